@@ -18,10 +18,12 @@ func GapsCommand() *cli.Command {
 		Name:      "gaps",
 		Usage:     "show a campaign's under-represented, failing, and rare but costly scenarios",
 		ArgsUsage: "[CAMPAIGN]",
-		Description: "Analyzes the campaign's samples and its newest model. The deployment distribution comes from\n" +
-			"observations (hone observations push), or from the space's target if there are too few. The SQL view gaps\n" +
-			"has the same data for every pair of levels, and hone report includes it.\n\n" +
-			"Example:\n   hone gaps loop",
+		Description: `Analyzes the campaign's samples and its newest model. The deployment distribution comes from
+observations (hone observations push), or from the space's target if there are too few. The SQL view gaps
+has the same data for every pair of levels, and hone report includes it.
+
+Example:
+   hone gaps loop`,
 		Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 			gaps, err := cmdutil.NewClient(c).Gaps(c.Context, campaign)
 			return cmdutil.ShowResult(c, gaps, err, writeGaps)

@@ -38,20 +38,26 @@ func SlicesCommand() *cli.Command {
 			flags.OptionalString("example", "with --compare: the `COLUMNS` that identify an example", "a column that is unique for each model"),
 			flags.Int("top", search.Slices, "show the top `N` slices"),
 			&cli.Float64Flag{Name: "fdr", Usage: "control the false discovery rate at `Q`", Value: search.FalseDiscovery}), objectiveFlags()...),
-		Description: "FILE is " + tableinput.Formats + ".\n\n" +
-			"It has one row per evaluated example. Columns become factors, numeric columns are binned (a\n" +
-			"condition may span adjacent bins: speed=[40,60)), and a list column becomes one factor per tag.\n" +
-			"--error is a DuckDB SQL expression: a condition, a 0/1 value, or a non-negative loss, which is\n" +
-			"tested by its mean. It defaults to the column correct, if there is one.\n\n" +
-			"Rows from the same clip, image or patient are correlated: pass that column to --group, and slices\n" +
-			"are tested with their effective sample size. Each slice after the first is tested on the rows that\n" +
-			"the slices above it do not cover. A significant slice is listed as less certain if it may not\n" +
-			"replicate on a new table of the same size (\"again\" below 0.7 in JSON).\n\n" +
-			"--objective sliceline ranks by the exact SliceLine score (Sagadeeva and Boehm, SIGMOD 2021) instead\n" +
-			"of a significance test, for comparison with other tools.\n\n" +
-			"Examples:\n   hone slices evals.parquet --error 'correct = false' --group clip\n" +
-			"   hone slices new.csv --compare old.csv\n   hone slices benchmark.csv --compare model=small,large\n" +
-			"   hone slices evals.parquet --error 'correct = false' --objective sliceline --alpha 0.95 --support 100 --top 10",
+		Description: "FILE is " + tableinput.Formats + `.
+
+It has one row per evaluated example. Columns become factors, numeric columns are binned (a
+condition may span adjacent bins: speed=[40,60)), and a list column becomes one factor per tag.
+--error is a DuckDB SQL expression: a condition, a 0/1 value, or a non-negative loss, which is
+tested by its mean. It defaults to the column correct, if there is one.
+
+Rows from the same clip, image or patient are correlated: pass that column to --group, and slices
+are tested with their effective sample size. Each slice after the first is tested on the rows that
+the slices above it do not cover. A significant slice is listed as less certain if it may not
+replicate on a new table of the same size ("again" below 0.7 in JSON).
+
+--objective sliceline ranks by the exact SliceLine score (Sagadeeva and Boehm, SIGMOD 2021) instead
+of a significance test, for comparison with other tools.
+
+Examples:
+   hone slices evals.parquet --error 'correct = false' --group clip
+   hone slices new.csv --compare old.csv
+   hone slices benchmark.csv --compare model=small,large
+   hone slices evals.parquet --error 'correct = false' --objective sliceline --alpha 0.95 --support 100 --top 10`,
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			if err := checkObjective(c); err != nil {
 				return err

@@ -26,9 +26,11 @@ func CampaignCommand() *cli.Command {
 				Name:      "create",
 				Usage:     "create a campaign from a YAML or JSON file, and start it",
 				ArgsUsage: "FILE|-",
-				Description: "Submitting the same document again has no effect. A campaign pauses automatically if none of its\n" +
-					"samples pass its gates; hone gate list shows the files that each gate requires.\n\n" +
-					"Example:\n   hone campaign create examples/campaign.yaml",
+				Description: `Submitting the same document again has no effect. A campaign pauses automatically if none of its
+samples pass its gates; hone gate list shows the files that each gate requires.
+
+Example:
+   hone campaign create examples/campaign.yaml`,
 				Flags: []cli.Flag{ForceFlag()},
 				Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 					text, err := cmdutil.ReadDocument(c, path)
@@ -42,8 +44,10 @@ func CampaignCommand() *cli.Command {
 				Name:      "show",
 				Usage:     "show a campaign and its sample counts",
 				ArgsUsage: "[CAMPAIGN]",
-				Description: "At all times, requested = committed + abandoned + in flight + pending.\n\n" +
-					"Example:\n   hone campaign show loop --output json",
+				Description: `At all times, requested = committed + abandoned + in flight + pending.
+
+Example:
+   hone campaign show loop --output json`,
 				Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
 					campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 					if err != nil {

@@ -26,8 +26,10 @@ func steerCommand(verb, summary string, steer func(*api.Client, context.Context,
 		Name:      verb,
 		Usage:     summary,
 		ArgsUsage: "NAME",
-		Description: fmt.Sprintf("Repeating the command has no effect.\n\n"+
-			"Example:\n   hone campaign %s loop --reason \"the GPUs are needed elsewhere\"", verb),
+		Description: fmt.Sprintf(`Repeating the command has no effect.
+
+Example:
+   hone campaign %s loop --reason "the GPUs are needed elsewhere"`, verb),
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			campaign, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
@@ -41,11 +43,15 @@ func extendCommand() *cli.Command {
 		Name:      "extend",
 		Usage:     "change a campaign's total samples, rounds or cost limit",
 		ArgsUsage: "NAME",
-		Description: "A number with a sign is relative to the current value. Later rounds share the remaining samples, and\n" +
-			"a finished campaign restarts. The totals cannot go below what past rounds have already decided. If\n" +
-			"the sample count is derived from money, future rounds are planned like the first until their actual\n" +
-			"cost is known.\n\n" +
-			"Examples:\n   hone campaign extend loop --samples +6000 --rounds +4\n   hone campaign extend loop --samples 12000 --rounds 8\n   hone campaign extend loop --money +200 --rounds +2",
+		Description: `A number with a sign is relative to the current value. Later rounds share the remaining samples, and
+a finished campaign restarts. The totals cannot go below what past rounds have already decided. If
+the sample count is derived from money, future rounds are planned like the first until their actual
+cost is known.
+
+Examples:
+   hone campaign extend loop --samples +6000 --rounds +4
+   hone campaign extend loop --samples 12000 --rounds 8
+   hone campaign extend loop --money +200 --rounds +2`,
 		Flags: cmdutil.WithAuditFlags(
 			flags.String("samples", "`N` training samples in total, or +N more"),
 			flags.String("rounds", "`N` rounds in total, or +N more"),
@@ -94,10 +100,12 @@ func gatesCommand() *cli.Command {
 		Name:      "gates",
 		Usage:     "change a campaign's gates, even while it runs",
 		ArgsUsage: "NAME",
-		Description: "The new gates apply to all samples that are not yet committed. hone gate list shows the available\n" +
-			"gates, their parameters and the files that each requires. A gate that is given by name only has no\n" +
-			"parameters afterwards. A dataset that is named without a version is pinned to its latest.\n\n" +
-			"Example:\n   hone campaign gates loop --gates format,visible --reason \"blank images were accepted\"",
+		Description: `The new gates apply to all samples that are not yet committed. hone gate list shows the available
+gates, their parameters and the files that each requires. A gate that is given by name only has no
+parameters afterwards. A dataset that is named without a version is pinned to its latest.
+
+Example:
+   hone campaign gates loop --gates format,visible --reason "blank images were accepted"`,
 		Flags: cmdutil.WithAuditFlags(
 			flags.String("gates", "the complete new list of `GATES`, "+cmdutil.GatesUsage+"; '' for none"),
 			cmdutil.FalseRejectionsFlag("unchanged"),
@@ -164,8 +172,10 @@ func watchCampaignCommand() *cli.Command {
 		Name:      "watch",
 		Usage:     "print a line whenever a campaign changes, until it ends",
 		ArgsUsage: "[CAMPAIGN]",
-		Description: "Exits with 0 if the campaign ends as done, and with 1 if it ends as done_short or closed.\n\n" +
-			"Example:\n   hone campaign watch loop --output json",
+		Description: `Exits with 0 if the campaign ends as done, and with 1 if it ends as done_short or closed.
+
+Example:
+   hone campaign watch loop --output json`,
 		Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
 			if _, err := cmdutil.NewClient(c).Campaign(c.Context, name); err != nil {
 				return err

@@ -29,8 +29,10 @@ func prioritizeCommand() *cli.Command {
 		Aliases:   []string{"prioritise"},
 		Usage:     "set a campaign's scheduling priority",
 		ArgsUsage: "NAME low|normal|high",
-		Description: "Workers serve campaigns of higher priority before campaigns of lower priority.\n\n" +
-			"Example:\n   hone campaign prioritize loop high --reason \"the demo is tomorrow\"",
+		Description: `Workers serve campaigns of higher priority before campaigns of lower priority.
+
+Example:
+   hone campaign prioritize loop high --reason "the demo is tomorrow"`,
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "PRIORITY", func(c *cli.Context, name, priority string) error {
 			campaign, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)})
@@ -44,9 +46,13 @@ func deadlineCommand() *cli.Command {
 		Name:      "deadline",
 		Usage:     "set or remove a campaign's deadline",
 		ArgsUsage: "NAME WHEN|none",
-		Description: "WHEN is " + DeadlineUsage + ".\n" +
-			"A deadline that cannot be met is rejected, and the error gives the earliest feasible one.\nA campaign that misses its deadline keeps running.\n\n" +
-			"Examples:\n   hone campaign deadline loop 3d\n   hone campaign deadline loop none",
+		Description: "WHEN is " + DeadlineUsage + `.
+A deadline that cannot be met is rejected, and the error gives the earliest feasible one.
+A campaign that misses its deadline keeps running.
+
+Examples:
+   hone campaign deadline loop 3d
+   hone campaign deadline loop none`,
 		Flags: cmdutil.WithAuditFlags(ForceFlag()),
 		Action: cmdutil.TwoArgs("NAME", "WHEN", func(c *cli.Context, name, when string) error {
 			campaign, err := SetDeadline(c.Context, cmdutil.NewClient(c), name, when, c.Bool("force"), cmdutil.AuditInfo(c))

@@ -36,13 +36,17 @@ func policyCanaryCommand() *cli.Command {
 		Name:      "canary",
 		Usage:     "compare a canary with the stable version of its policy",
 		ArgsUsage: "NAME[@VERSION]",
-		Description: "hone policy put --canary 10% starts a canary: campaigns that use the policy then decide that share\n" +
-			"of each round with the canary, and the rest with their current version. For each campaign, this\n" +
-			"command compares the two arms by sample count, gate rejections, cost per sample, the slices that\n" +
-			"only one arm boosts, and the models' failure rate on each arm's evaluation samples.\n\n" +
-			"Both arms train the same model, so the comparison cannot show which arm improved it; use hone\n" +
-			"experiment create for that. VERSION defaults to the latest canary that a campaign tried.\n\n" +
-			"Examples:\n   hone policy canary careful\n   hone policy canary careful@5 --campaign loop",
+		Description: `hone policy put --canary 10% starts a canary: campaigns that use the policy then decide that share
+of each round with the canary, and the rest with their current version. For each campaign, this
+command compares the two arms by sample count, gate rejections, cost per sample, the slices that
+only one arm boosts, and the models' failure rate on each arm's evaluation samples.
+
+Both arms train the same model, so the comparison cannot show which arm improved it; use hone
+experiment create for that. VERSION defaults to the latest canary that a campaign tried.
+
+Examples:
+   hone policy canary careful
+   hone policy canary careful@5 --campaign loop`,
 		Flags: []cli.Flag{flags.OptionalString("campaign", "show only this `CAMPAIGN`", "all")},
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, versioned string) error {
 			name, version, err := usage.ParseVersioned(versioned)
@@ -69,11 +73,14 @@ func policyWithdrawCommand() *cli.Command {
 
 func endCanaryCommand(verb, usage, description, reason string, end func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error)) *cli.Command {
 	return &cli.Command{
-		Name:        verb,
-		Usage:       usage,
-		ArgsUsage:   "NAME",
-		Description: fmt.Sprintf("%s\n\nExample:\n   hone policy %s careful --reason %q", description, verb, reason),
-		Flags:       policyEditFlags(),
+		Name:      verb,
+		Usage:     usage,
+		ArgsUsage: "NAME",
+		Description: fmt.Sprintf(`%s
+
+Example:
+   hone policy %s careful --reason %q`, description, verb, reason),
+		Flags: policyEditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			why, err := policyEditInfo(c)
 			if err != nil {

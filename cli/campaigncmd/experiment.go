@@ -52,10 +52,13 @@ Examples:
 				Action: cmdutil.OneArg("FILE", createExperiment),
 			},
 			{
-				Name:        "list",
-				Usage:       "list the experiments and their arms",
-				Description: "An experiment is a campaign NAME.control with the other campaigns NAME.ARM.\n\nExample:\n   hone experiment list",
-				Action:      cmdutil.NoArgs(listExperiments),
+				Name:  "list",
+				Usage: "list the experiments and their arms",
+				Description: `An experiment is a campaign NAME.control with the other campaigns NAME.ARM.
+
+Example:
+   hone experiment list`,
+				Action: cmdutil.NoArgs(listExperiments),
 			},
 			{
 				Name:      "show",

@@ -131,11 +131,15 @@ func policyDiffCommand() *cli.Command {
 		Name:      "diff",
 		Usage:     "compare two versions of a policy, or a version with a file, setting by setting",
 		ArgsUsage: "NAME [A [B]] | FILE | NAME[@VERSION] FILE | FILE FILE",
-		Description: "A and B are version numbers. B defaults to the latest version, and A to the version before it. A\n" +
-			"single FILE is compared with the latest version of the policy that it names. Comparing two files\n" +
-			"needs no server. Settings are compared with defaults filled in; --text compares the documents\n" +
-			"themselves, including comments, like diff -u.\n\n" +
-			"Examples:\n   hone policy diff careful\n   hone policy diff careful 3 7 --text\n   hone policy diff careful.yaml",
+		Description: `A and B are version numbers. B defaults to the latest version, and A to the version before it. A
+single FILE is compared with the latest version of the policy that it names. Comparing two files
+needs no server. Settings are compared with defaults filled in; --text compares the documents
+themselves, including comments, like diff -u.
+
+Examples:
+   hone policy diff careful
+   hone policy diff careful 3 7 --text
+   hone policy diff careful.yaml`,
 		Flags: []cli.Flag{flags.Bool("text", "show a unified diff of the documents")},
 		Action: func(c *cli.Context) error {
 			args := c.Args().Slice()
@@ -201,8 +205,10 @@ func policyRollbackCommand() *cli.Command {
 		Name:      "rollback",
 		Usage:     "restore an older version of a policy as the next version",
 		ArgsUsage: "NAME VERSION",
-		Description: "No version is ever deleted. The command fails if the latest version already has the same content.\n\n" +
-			"Example:\n   hone policy rollback careful 3 --reason \"the last two made the worst slice worse\"",
+		Description: `No version is ever deleted. The command fails if the latest version already has the same content.
+
+Example:
+   hone policy rollback careful 3 --reason "the last two made the worst slice worse"`,
 		Flags: policyEditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "VERSION", func(c *cli.Context, name, number string) error {
 			version, err := cmdutil.ParseCount("VERSION", number)

@@ -56,8 +56,10 @@ func pinCommand() *cli.Command {
 		Name:      "pin",
 		Usage:     "fix a slice's share of every training mixture, regardless of the evidence",
 		ArgsUsage: "NAME",
-		Description: "The slice gets its own component with this share; other components can still draw from the slice.\nPinning a slice again updates its share.\n" +
-			editHelp + "Example:\n   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason \"the night shift begins\" --expires 2030-12-31",
+		Description: `The slice gets its own component with this share; other components can still draw from the slice.
+Pinning a slice again updates its share.
+` + editHelp + `Example:
+   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason "the night shift begins" --expires 2030-12-31`,
 		Flags: sliceFlags(flags.String("share", "the slice's `SHARE`, such as 10% or 0.1"), expiresFlag()),
 		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
 			share, err := parseShareFlag("share", c.String("share"))
@@ -87,8 +89,9 @@ func banCommand() *cli.Command {
 		Name:      "ban",
 		Usage:     "exclude a slice and its sub-slices from boosting and probing",
 		ArgsUsage: "NAME",
-		Description: "The base component still draws from the slice, and its rows still count as evidence.\n" + editHelp +
-			"Example:\n   hone policy ban careful --where background=metal --reason \"the renderer is broken there\"",
+		Description: `The base component still draws from the slice, and its rows still count as evidence.
+` + editHelp + `Example:
+   hone policy ban careful --where background=metal --reason "the renderer is broken there"`,
 		Flags: sliceFlags(expiresFlag()),
 		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
 			return cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{Slice: slice, Expires: c.String("expires"), Because: reason})
@@ -115,9 +118,11 @@ func adoptCommand() *cli.Command {
 		Name:      "policy",
 		Usage:     "switch a campaign to a policy version from its next round on",
 		ArgsUsage: "NAME POLICY[@VERSION]",
-		Description: "VERSION defaults to the latest. Decided rounds keep their policy. The command fails if the policy\n" +
-			"cannot decide the campaign's next round. Repeating it has no effect.\n\n" +
-			"Example:\n   hone campaign policy loop careful@4 --reason \"more exploration\"",
+		Description: `VERSION defaults to the latest. Decided rounds keep their policy. The command fails if the policy
+cannot decide the campaign's next round. Repeating it has no effect.
+
+Example:
+   hone campaign policy loop careful@4 --reason "more exploration"`,
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "POLICY", func(c *cli.Context, name, versioned string) error {
 			policy, version, err := usage.ParseVersioned(versioned)

@@ -102,8 +102,10 @@ func policyCheckCommand() *cli.Command {
 		Usage:     "validate a policy, and list the settings that differ from the defaults; needs no server",
 		ArgsUsage: "FILE|-",
 		Flags:     []cli.Flag{flags.String("space", "also decide a first round with the space in `FILE`, to validate pins, bans and coverage")},
-		Description: "Validation errors include the line and column.\n\n" +
-			"Example:\n   hone policy check examples/shapes/policy.yaml --space examples/shapes/space.yaml",
+		Description: `Validation errors include the line and column.
+
+Example:
+   hone policy check examples/shapes/policy.yaml --space examples/shapes/space.yaml`,
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, file string) error {
 			p, err := readPolicy(c, file)
 			if err != nil {

@@ -20,9 +20,12 @@ func previewCommand() *cli.Command {
 		Name:      "preview",
 		Usage:     "preview the next round: its changes, cost and guard rails",
 		ArgsUsage: "[CAMPAIGN] [N]",
-		Description: "Shows the proposal that awaits approval or, if the campaign needs no approval, the round that would\n" +
-			"be decided now. Changes nothing.\n\n" +
-			"Examples:\n   hone round preview loop\n   hone round preview loop 4 --output json",
+		Description: `Shows the proposal that awaits approval or, if the campaign needs no approval, the round that would
+be decided now. Changes nothing.
+
+Examples:
+   hone round preview loop
+   hone round preview loop 4 --output json`,
 		Action: func(c *cli.Context) error {
 			name, n, err := roundArguments(c)
 			if err != nil {

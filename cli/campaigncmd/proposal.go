@@ -29,8 +29,8 @@ func proposalCommands() []*cli.Command {
 			Name:      "proposals",
 			Usage:     "list a campaign's proposals with their author and status",
 			ArgsUsage: "[CAMPAIGN]",
-			Description: "Applies to campaigns with `decide: propose`.\n\n" +
-				"Example:\n   hone round proposals loop",
+			Description: "Applies to campaigns with `decide: propose`.\n\n" + `Example:
+   hone round proposals loop`,
 			Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 				list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
 				return cmdutil.ShowResult(c, api.ProposalList{Proposals: list}, err, writeProposals)
@@ -40,10 +40,12 @@ func proposalCommands() []*cli.Command {
 			Name:      "propose",
 			Usage:     "request a new proposal for the next round",
 			ArgsUsage: "[CAMPAIGN]",
-			Description: "Decides the round again, without earlier amendments, and replaces any pending proposal. After a\n" +
-				"rejection, a campaign proposes again automatically only when it has new evidence or a different\n" +
-				"policy.\n\n" +
-				"Example:\n   hone round propose loop --reason \"the labels are fixed\"",
+			Description: `Decides the round again, without earlier amendments, and replaces any pending proposal. After a
+rejection, a campaign proposes again automatically only when it has new evidence or a different
+policy.
+
+Example:
+   hone round propose loop --reason "the labels are fixed"`,
 			Flags: cmdutil.AuditFlags(),
 			Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 				p, err := cmdutil.NewClient(c).ProposeRound(c.Context, campaign, cmdutil.AuditInfo(c))
@@ -95,11 +97,15 @@ func selectedProposal(c *cli.Context) (api.Proposal, error) {
 // rulingCommand returns the approve or reject command, which rules on a proposal by calling send.
 func rulingCommand(verb, summary, details, exampleReason string, send func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error)) *cli.Command {
 	return &cli.Command{
-		Name:        verb,
-		Usage:       summary,
-		ArgsUsage:   "[CAMPAIGN] [N]",
-		Description: fmt.Sprintf("N defaults to the round that waits for approval.\n%s\n\nExample:\n   hone round %s loop --reason %q", details, verb, exampleReason),
-		Flags:       append(cmdutil.AuditFlags(), digestFlag()),
+		Name:      verb,
+		Usage:     summary,
+		ArgsUsage: "[CAMPAIGN] [N]",
+		Description: fmt.Sprintf(`N defaults to the round that waits for approval.
+%s
+
+Example:
+   hone round %s loop --reason %q`, details, verb, exampleReason),
+		Flags: append(cmdutil.AuditFlags(), digestFlag()),
 		Action: func(c *cli.Context) error {
 			p, err := selectedProposal(c)
 			if err != nil {
@@ -116,11 +122,13 @@ func amendCommand() *cli.Command {
 		Name:      "amend",
 		Usage:     "pin or ban a slice in a proposed round",
 		ArgsUsage: "[CAMPAIGN] [N]",
-		Description: "Decides the round again from the same evidence, with the change applied to this round only, and\n" +
-			"creates a new proposal to review and approve. Earlier amendments are kept. To affect all future\n" +
-			"rounds, change the policy. N defaults to the round that waits for approval.\n\n" +
-			"Examples:\n   hone round amend loop 4 --where 'light=low & glove=yes' --share 10% --reason \"the night shift\"\n" +
-			"   hone round amend loop 4 --where 'light=glare' --ban --reason \"the camera is being replaced\"",
+		Description: `Decides the round again from the same evidence, with the change applied to this round only, and
+creates a new proposal to review and approve. Earlier amendments are kept. To affect all future
+rounds, change the policy. N defaults to the round that waits for approval.
+
+Examples:
+   hone round amend loop 4 --where 'light=low & glove=yes' --share 10% --reason "the night shift"
+   hone round amend loop 4 --where 'light=glare' --ban --reason "the camera is being replaced"`,
 		Flags: append([]cli.Flag{
 			flags.String("where", "the `SLICE`, such as 'light=low & glove=yes'"),
 			flags.String("share", "give the slice this `SHARE` of the training mixture, such as 10% or 0.1"),

@@ -19,10 +19,13 @@ func replayCommand() *cli.Command {
 		Name:      "replay",
 		Usage:     "recompute past rounds from their inputs and check that the results are identical",
 		ArgsUsage: "[CAMPAIGN] [N]",
-		Description: "Given a round's evidence, space and policy versions, previous round, budget and seed, the same build\n" +
-			"must produce the same bytes. Without N, replays every round. If a round differs, shows the first\n" +
-			"differences and exits with 1. Changes nothing.\n\n" +
-			"Examples:\n   hone round replay loop\n   hone round replay loop 3 --output json",
+		Description: `Given a round's evidence, space and policy versions, previous round, budget and seed, the same build
+must produce the same bytes. Without N, replays every round. If a round differs, shows the first
+differences and exits with 1. Changes nothing.
+
+Examples:
+   hone round replay loop
+   hone round replay loop 3 --output json`,
 		Action: func(c *cli.Context) error {
 			campaign, n, err := roundArguments(c)
 			if err != nil {

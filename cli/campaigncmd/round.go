@@ -34,8 +34,10 @@ func RoundCommand() *cli.Command {
 				Name:      "show",
 				Usage:     "show a round's mixture and progress",
 				ArgsUsage: "[CAMPAIGN] [N]",
-				Description: "Rounds are numbered from 1. N defaults to the latest round.\n\n" +
-					"Example:\n   hone round show loop 3",
+				Description: `Rounds are numbered from 1. N defaults to the latest round.
+
+Example:
+   hone round show loop 3`,
 				Action: func(c *cli.Context) error {
 					r, err := namedRound(c)
 					return cmdutil.ShowResult(c, r, err, writeRound)
@@ -45,8 +47,10 @@ func RoundCommand() *cli.Command {
 				Name:      "explain",
 				Usage:     "explain why a round has its mixture",
 				ArgsUsage: "[CAMPAIGN] [N]",
-				Description: "Shows the reason and the evidence for every boosted slice. N defaults to the latest round.\n\n" +
-					"Example:\n   hone round explain loop 3",
+				Description: `Shows the reason and the evidence for every boosted slice. N defaults to the latest round.
+
+Example:
+   hone round explain loop 3`,
 				Action: func(c *cli.Context) error {
 					r, err := namedRound(c)
 					if err != nil {

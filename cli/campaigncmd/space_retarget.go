@@ -27,12 +27,14 @@ func SpaceRetargetCommand() *cli.Command {
 			flags.String("source", "use only observations from the source `NAME`"),
 			flags.Bool("approve", "approve the change, for a space with approve: required"),
 		),
-		Description: "Factors that have drifted get their observed shares, shrunk towards the old shares if there are few\n" +
-			"observations. If the dependence between two factors has drifted, the later factor gets shares for\n" +
-			"each level of the earlier one (key given). The rest of the document is unchanged. Campaigns with\n" +
-			"follow_target: true use the new target from their next round on; switch other campaigns with hone\n" +
-			"campaign space.\n\n" +
-			"Example:\n   hone space retarget shapes --from observations --since 30d",
+		Description: `Factors that have drifted get their observed shares, shrunk towards the old shares if there are few
+observations. If the dependence between two factors has drifted, the later factor gets shares for
+each level of the earlier one (key given). The rest of the document is unchanged. Campaigns with
+follow_target: true use the new target from their next round on; switch other campaigns with hone
+campaign space.
+
+Example:
+   hone space retarget shapes --from observations --since 30d`,
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			if from := c.String("from"); from != "observations" {
 				return usage.Errorf("--from is observations, not %q", from)
@@ -64,9 +66,11 @@ func adoptSpaceCommand() *cli.Command {
 		Name:      "space",
 		Usage:     "switch a campaign to the target of another space version from its next round on",
 		ArgsUsage: "NAME SPACE[@VERSION]",
-		Description: "VERSION defaults to the latest, and may differ from the campaign's current version only in its\n" +
-			"target. Decided rounds keep their version. Repeating the command has no effect.\n\n" +
-			"Example:\n   hone campaign space loop shapes@4 --reason \"the night shift began\"",
+		Description: `VERSION defaults to the latest, and may differ from the campaign's current version only in its
+target. Decided rounds keep their version. Repeating the command has no effect.
+
+Example:
+   hone campaign space loop shapes@4 --reason "the night shift began"`,
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "SPACE", func(c *cli.Context, campaign, versioned string) error {
 			space, version, err := usage.ParseVersioned(versioned)

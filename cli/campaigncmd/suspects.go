@@ -19,11 +19,15 @@ func suspectsCommand() *cli.Command {
 		Name:      "suspects",
 		Usage:     "list possibly mislabelled failures in quarantined, damped or seemingly unlearnable slices",
 		ArgsUsage: "[CAMPAIGN] [N]",
-		Description: "More samples have not improved these slices, which can mean either wrong labels or a hard slice. For\n" +
-			"each slice, lists failures of the newest sealed model version, one per group, highest loss first.\n" +
-			"Each failure has a location: the posted uri, or the server path of a generated sample. N defaults to\n" +
-			"the latest round.\n\n" +
-			"Examples:\n   hone round suspects loop\n   hone round suspects loop 3 --top 50 --output json\n   hone round suspects loop --where 'light=low & glove=yes'",
+		Description: `More samples have not improved these slices, which can mean either wrong labels or a hard slice. For
+each slice, lists failures of the newest sealed model version, one per group, highest loss first.
+Each failure has a location: the posted uri, or the server path of a generated sample. N defaults to
+the latest round.
+
+Examples:
+   hone round suspects loop
+   hone round suspects loop 3 --top 50 --output json
+   hone round suspects loop --where 'light=low & glove=yes'`,
 		Flags: []cli.Flag{
 			flags.Int("top", 20, "list at most `N` failures per slice"),
 			flags.String("where", "list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"),

@@ -18,8 +18,11 @@ func PutCommand(kind, details string, flags []cli.Flag, put func(c *cli.Context,
 		Name:      "put",
 		Usage:     "create or update a " + kind + " from a YAML or JSON file",
 		ArgsUsage: "FILE|-",
-		Description: fmt.Sprintf("A changed document becomes the next version; submitting the same content again has no effect.\nValidation errors include the line and column.%[2]s\n\n"+
-			"Example:\n   hone %[1]s put %[1]s.yaml", kind, details),
+		Description: fmt.Sprintf(`A changed document becomes the next version; submitting the same content again has no effect.
+Validation errors include the line and column.%[2]s
+
+Example:
+   hone %[1]s put %[1]s.yaml`, kind, details),
 		Flags: flags,
 		Action: OneArg("FILE", func(c *cli.Context, path string) error {
 			text, err := ReadDocument(c, path)
@@ -51,10 +54,13 @@ func ShowCommand(kind string) *cli.Command {
 		argsUsage, argument, get = "NAME[@VERSION]", versionedArgument, (*api.Client).ShowPolicy
 	}
 	return &cli.Command{
-		Name:        "show",
-		Usage:       "print a " + kind + "'s original document",
-		ArgsUsage:   argsUsage,
-		Description: fmt.Sprintf("VERSION defaults to the latest.\n\nExample:\n   hone %[1]s show shapes > %[1]s.yaml", kind),
+		Name:      "show",
+		Usage:     "print a " + kind + "'s original document",
+		ArgsUsage: argsUsage,
+		Description: fmt.Sprintf(`VERSION defaults to the latest.
+
+Example:
+   hone %[1]s show shapes > %[1]s.yaml`, kind),
 		Action: func(c *cli.Context) error {
 			name, version, err := argument(c)
 			if err != nil {

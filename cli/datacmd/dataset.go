@@ -44,8 +44,10 @@ func DatasetCommand() *cli.Command {
 				Name:      "show",
 				Usage:     "show a version of a dataset",
 				ArgsUsage: "NAME[@VERSION]",
-				Description: "VERSION defaults to the latest.\n\n" +
-					"Example:\n   hone dataset show loop@12",
+				Description: `VERSION defaults to the latest.
+
+Example:
+   hone dataset show loop@12`,
 				Action: func(c *cli.Context) error {
 					d, err := namedDataset(c)
 					if err != nil {

@@ -20,8 +20,10 @@ func datasetDiffCommand() *cli.Command {
 		Name:      "diff",
 		Usage:     "compare the contents and provenance of two dataset versions",
 		ArgsUsage: "A[@VERSION] B[@VERSION]",
-		Description: "Shares are unweighted sample counts, which is what a model sees in training.\n\n" +
-			"Example:\n   hone dataset diff loop@3 loop@4",
+		Description: `Shares are unweighted sample counts, which is what a model sees in training.
+
+Example:
+   hone dataset diff loop@3 loop@4`,
 		Action: func(c *cli.Context) error {
 			name, version, second, err := twoVersions(c)
 			if err != nil {

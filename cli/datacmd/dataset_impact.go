@@ -23,9 +23,11 @@ func datasetImpactCommand() *cli.Command {
 			flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]", "a held-out set, if there is one"),
 			flags.Bool("all", "also show slices with no significant difference"),
 		},
-		Description: "Uses the sealed models that are recorded as trained on either version. hone.Run in Python records\n" +
-			"that automatically; hone model trained-on does it manually.\n\n" +
-			"Example:\n   hone dataset impact loop@3 loop@4",
+		Description: `Uses the sealed models that are recorded as trained on either version. hone.Run in Python records
+that automatically; hone model trained-on does it manually.
+
+Example:
+   hone dataset impact loop@3 loop@4`,
 		Action: func(c *cli.Context) error {
 			name, version, second, err := twoVersions(c)
 			if err != nil {

@@ -18,8 +18,10 @@ func retireDatasetCommand() *cli.Command {
 		Usage:     "deprecate a dataset version",
 		ArgsUsage: "NAME@VERSION",
 		Flags:     cmdutil.AuditFlags(),
-		Description: "The data stays available, but readers such as hone.dataset in Python get a warning.\n\n" +
-			"Example:\n   hone dataset retire loop@3 --reason \"half of the labels are mirrored\"",
+		Description: `The data stays available, but readers such as hone.dataset in Python get a warning.
+
+Example:
+   hone dataset retire loop@3 --reason "half of the labels are mirrored"`,
 		Action: cmdutil.OneArg("NAME@VERSION", func(c *cli.Context, versioned string) error {
 			name, version, err := usage.ParseVersioned(versioned)
 			if err != nil {

@@ -26,10 +26,12 @@ func ModelCommand() *cli.Command {
 			Usage:     "mark a model version's outcomes as complete",
 			ArgsUsage: "LINE@VERSION",
 			Flags:     []cli.Flag{&cli.Int64Flag{Name: "rows", Usage: "the number of rows posted; the command fails if the server counted a different number"}},
-			Description: "Campaigns that learn from the model line can then decide their next round. A sealed version accepts\n" +
-				"no more rows. If examples were posted more than once, for example by a restarted job, --rows may be\n" +
-				"the number of distinct examples; the last row of each example is then used.\n\n" +
-				"Example:\n   hone model seal detector@7 --rows 3000",
+			Description: `Campaigns that learn from the model line can then decide their next round. A sealed version accepts
+no more rows. If examples were posted more than once, for example by a restarted job, --rows may be
+the number of distinct examples; the last row of each example is then used.
+
+Example:
+   hone model seal detector@7 --rows 3000`,
 			Action: cmdutil.OneArg("LINE@VERSION", func(c *cli.Context, model string) error {
 				line, version, err := cmdutil.ParseModelVersion(model)
 				if err != nil {
@@ -55,10 +57,12 @@ func ModelCommand() *cli.Command {
 			Name:      "trained-on",
 			Usage:     "record the datasets that a model version was trained on",
 			ArgsUsage: "LINE@VERSION DATASET[@VERSION]...",
-			Description: "With this record, hone sample why lists the models trained on a sample, and hone dataset impact\n" +
-				"compares the effect of two dataset versions. It can be added at any time. In Python, hone.Run\n" +
-				"records it automatically.\n\n" +
-				"Example:\n   hone model trained-on detector@7 loop@3 real-train@1",
+			Description: `With this record, hone sample why lists the models trained on a sample, and hone dataset impact
+compares the effect of two dataset versions. It can be added at any time. In Python, hone.Run
+records it automatically.
+
+Example:
+   hone model trained-on detector@7 loop@3 real-train@1`,
 			Action: func(c *cli.Context) error {
 				if c.NArg() < 2 {
 					return usage.Errorf("a model and a dataset are required: hone model trained-on LINE@VERSION DATASET@VERSION")
@@ -81,11 +85,14 @@ func ModelCommand() *cli.Command {
 				return cmdutil.ShowList(c, models, err, writeModels)
 			}),
 		}, {
-			Name:        "show",
-			Usage:       "show a model version's rows, training data and state",
-			ArgsUsage:   "LINE[@VERSION]",
-			Description: "VERSION defaults to the newest, by its first post. hone outcomes show has its failure rates.\n\nExample:\n   hone model show detector@7",
-			Action:      cmdutil.OneArg("LINE[@VERSION]", showModel),
+			Name:      "show",
+			Usage:     "show a model version's rows, training data and state",
+			ArgsUsage: "LINE[@VERSION]",
+			Description: `VERSION defaults to the newest, by its first post. hone outcomes show has its failure rates.
+
+Example:
+   hone model show detector@7`,
+			Action: cmdutil.OneArg("LINE[@VERSION]", showModel),
 		}},
 	}
 }

@@ -31,13 +31,16 @@ func ObservationsCommand() *cli.Command {
 				flags.OptionalFloat("weight", "count each row as `N` observations: 10 if one frame in ten was kept", "1"),
 				flags.OptionalString("key", "the Idempotency-`KEY`; a file pushed twice under one key counts once", "the window, or else the file's content"),
 			}, pushFlags(loop.ObservationColumns)),
-			Description: "FILE is " + tableinput.Formats + ".\n\n" +
-				"It has one column per known factor, and one row per observation or per combination with its count.\n" +
-				"Alternatively it has the columns factor, level and count. An empty value means unknown. A value that\n" +
-				"matches no level is kept, and hone space drift lists it. The post is atomic. Each source may report\n" +
-				"a time window only once.\n\n" +
-				"Example:\n   hone observations push week-50.csv --space shapes --source line-2 --from 2026-12-07 --until 2026-12-13\n" +
-				"   hone observations push frames.parquet --space shapes --group clip --ignore '*'",
+			Description: "FILE is " + tableinput.Formats + `.
+
+It has one column per known factor, and one row per observation or per combination with its count.
+Alternatively it has the columns factor, level and count. An empty value means unknown. A value that
+matches no level is kept, and hone space drift lists it. The post is atomic. Each source may report
+a time window only once.
+
+Example:
+   hone observations push week-50.csv --space shapes --source line-2 --from 2026-12-07 --until 2026-12-13
+   hone observations push frames.parquet --space shapes --group clip --ignore '*'`,
 			Action: cmdutil.OneArg("FILE", pushObservations),
 		}},
 	}

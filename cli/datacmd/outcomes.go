@@ -32,19 +32,23 @@ func OutcomesCommand() *cli.Command {
 				flags.String("observed-by", "also count the examples as observations from `SOURCE`, once across all models; they must be real and representative of deployment"),
 				flags.String("score", "post sample scores instead of outcomes, from the `COLUMN` that rates each training sample's usefulness"),
 			}, pushFlags(loop.OutcomeColumns)),
-			Description: "FILE is " + tableinput.Formats + ".\n\n" +
-				"It has one row per evaluated example. One column names the example, one says whether the model was\n" +
-				"correct (or holds a metric of its task), and columns named after factors give the scenario; an empty\n" +
-				"value means unknown. A row may instead name a sample that Hone generated. The COLUMN flags list the\n" +
-				"other supported columns; a column that has the default name needs no flag. NDJSON may nest the\n" +
-				"factors: {\"example\":\"a17\",\"scenario\":{\"light\":\"low\"},\"correct\":false}.\n\n" +
-				"The post is atomic. More than 500,000 rows are posted in chunks, each of which is atomic. For an\n" +
-				"imported evaluation set (hone import), a row names an example and Hone fills in its scenario. With\n" +
-				"--score, each row has a training sample's digest and its score (higher is more useful); other\n" +
-				"columns are ignored.\n\n" +
-				"Example:\n   hone outcomes push rows.ndjson --space shapes --model detector@7 --eval-set field@3 --key nightly-7\n" +
-				"   hone outcomes push evals.xlsx --space shapes --model detector@7 --example image_id --group clip --correct prediction_ok --ignore score\n" +
-				"   hone outcomes push scores.csv --space shapes --model detector@7 --score usefulness",
+			Description: "FILE is " + tableinput.Formats + `.
+
+It has one row per evaluated example. One column names the example, one says whether the model was
+correct (or holds a metric of its task), and columns named after factors give the scenario; an empty
+value means unknown. A row may instead name a sample that Hone generated. The COLUMN flags list the
+other supported columns; a column that has the default name needs no flag. NDJSON may nest the
+factors: {"example":"a17","scenario":{"light":"low"},"correct":false}.
+
+The post is atomic. More than 500,000 rows are posted in chunks, each of which is atomic. For an
+imported evaluation set (hone import), a row names an example and Hone fills in its scenario. With
+--score, each row has a training sample's digest and its score (higher is more useful); other
+columns are ignored.
+
+Example:
+   hone outcomes push rows.ndjson --space shapes --model detector@7 --eval-set field@3 --key nightly-7
+   hone outcomes push evals.xlsx --space shapes --model detector@7 --example image_id --group clip --correct prediction_ok --ignore score
+   hone outcomes push scores.csv --space shapes --model detector@7 --score usefulness`,
 			Action: cmdutil.OneArg("FILE", pushOutcomes),
 		}, {
 			Name:      "show",
@@ -55,9 +59,11 @@ func OutcomesCommand() *cli.Command {
 				flags.String("task", "only outcomes of the `TASK`"),
 				flags.String("eval-set", "only outcomes of `NAME[@VERSION]`"),
 			},
-			Description: "An outcome with an unknown factor still counts for its known factors. A higher failure rate where a\n" +
-				"factor is unknown means that missing values hide failures.\n\n" +
-				"Example:\n   hone outcomes show detector@7 --space shapes --eval-set field",
+			Description: `An outcome with an unknown factor still counts for its known factors. A higher failure rate where a
+factor is unknown means that missing values hide failures.
+
+Example:
+   hone outcomes show detector@7 --space shapes --eval-set field`,
 			Action: cmdutil.OneArg("LINE@VERSION", showOutcomes),
 		}, deletecmd.OutcomesCommand()},
 	}

@@ -28,8 +28,10 @@ func SampleCommand() *cli.Command {
 				Name:      "why",
 				Usage:     "show why a sample was generated and which models were trained on it",
 				ArgsUsage: "DIGEST",
-				Description: "DIGEST is the sample's digest in a dataset manifest, or hone.Sample.digest in Python.\n\n" +
-					"Example:\n   hone sample why sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
+				Description: `DIGEST is the sample's digest in a dataset manifest, or hone.Sample.digest in Python.
+
+Example:
+   hone sample why sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08`,
 				Action: cmdutil.OneArg("DIGEST", func(c *cli.Context, text string) error {
 					digest, err := loop.ParseDigest(text)
 					if err != nil {
@@ -45,10 +47,12 @@ func SampleCommand() *cli.Command {
 				ArgsUsage: "DIGEST...",
 				Flags: append(cmdutil.AuditFlags(),
 					flags.Strings("only", "among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable")),
-				Description: "A digest selects every sample with that content. Their campaign generates replacements, except for\n" +
-					"imported samples. Published versions keep their data and get an advisory. The replacements are\n" +
-					"published in NAME.revised and in later rounds.\n\n" +
-					"Example:\n   hone sample withdraw sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --reason \"the label is mirrored\"",
+				Description: `A digest selects every sample with that content. Their campaign generates replacements, except for
+imported samples. Published versions keep their data and get an advisory. The replacements are
+published in NAME.revised and in later rounds.
+
+Example:
+   hone sample withdraw sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --reason "the label is mirrored"`,
 				Action: func(c *cli.Context) error {
 					if c.NArg() == 0 {
 						return usage.Errorf("at least one sample digest is required")

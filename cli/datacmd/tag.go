@@ -38,9 +38,12 @@ func TagCommand() *cli.Command {
 					flags.Int("samples", 2000, "train on at most `N` samples"),
 					flags.OptionalString("member", "the `FILE` in each sample that holds its image", "image.png, or the first image"),
 				},
-				Description: "Taggers that are accurate on samples can be confidently wrong on real images; hone tag check\n" +
-					"measures that.\n\n" +
-					"Example:\n   hone tag learn parts-first\n   hone tag learn parts-first --encoder timm/resnet18.a1_in1k --encoder facebook/dinov2-small",
+				Description: `Taggers that are accurate on samples can be confidently wrong on real images; hone tag check
+measures that.
+
+Example:
+   hone tag learn parts-first
+   hone tag learn parts-first --encoder timm/resnet18.a1_in1k --encoder facebook/dinov2-small`,
 				Action: cmdutil.OneArg("DATASET", tagLearn),
 			},
 			{
@@ -54,9 +57,12 @@ func TagCommand() *cli.Command {
 					flags.Bool("terminal", "prompt in the terminal instead of a browser"),
 					flags.OptionalInt("port", "serve the page on this loopback `PORT`", "any free port"),
 				},
-				Description: "PICTURES is a folder of images, or a CSV table of image paths. Each answer is saved immediately, so\n" +
-					"you can stop and resume. At the end, you are asked to confirm answers that look wrong.\n\n" +
-					"Example:\n   hone tag check field-pictures\n   hone tag check field-pictures --terminal",
+				Description: `PICTURES is a folder of images, or a CSV table of image paths. Each answer is saved immediately, so
+you can stop and resume. At the end, you are asked to confirm answers that look wrong.
+
+Example:
+   hone tag check field-pictures
+   hone tag check field-pictures --terminal`,
 				Action: cmdutil.OneArg("PICTURES", tagCheck),
 			},
 			{
@@ -70,8 +76,11 @@ func TagCommand() *cli.Command {
 					flags.String("observations", "write a table for hone observations push to `FILE`"),
 					flags.OptionalInt("things", "the images show `N` independent things, such as the clips that they are frames of", "one per image"),
 				},
-				Description: "Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.\n\n" +
-					"Example:\n   hone tag apply field-pictures --tags tags.csv --observations field.csv\n   hone observations push field.csv --space parts --source line-2",
+				Description: `Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.
+
+Example:
+   hone tag apply field-pictures --tags tags.csv --observations field.csv
+   hone observations push field.csv --space parts --source line-2`,
 				Action: cmdutil.OneArg("PICTURES", tagApply),
 			},
 		},

@@ -38,10 +38,12 @@ func verifyCommand() *cli.Command {
 		Name:      "verify",
 		Usage:     "download a dataset version and verify its checksums",
 		ArgsUsage: "NAME[@VERSION]",
-		Description: "Checks that the manifest matches the version's digest, that every sample matches its digest in the\n" +
-			"manifest, and that no index occurs twice. Exits with 1 on any fault. Samples whose content is in\n" +
-			"both the training and evaluation splits, and erased samples, are reported but are not a fault.\n\n" +
-			"Example:\n   hone dataset verify loop@12",
+		Description: `Checks that the manifest matches the version's digest, that every sample matches its digest in the
+manifest, and that no index occurs twice. Exits with 1 on any fault. Samples whose content is in
+both the training and evaluation splits, and erased samples, are reported but are not a fault.
+
+Example:
+   hone dataset verify loop@12`,
 		Action: func(c *cli.Context) error {
 			d, err := namedDataset(c)
 			if err != nil {

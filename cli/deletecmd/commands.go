@@ -22,10 +22,12 @@ func DatasetCommand() *cli.Command {
 		Usage:     "delete a dataset, or one of its versions",
 		ArgsUsage: "NAME[@VERSION]",
 		Flags:     deletionFlags(),
-		Description: "Without VERSION, all versions are deleted. A version that an unfinished campaign or a mixture uses is\n" +
-			"refused. Generated samples belong to their campaign, and are deleted with it. Outcomes on the dataset\n" +
-			"stay. hone lake gc then frees the bytes.\n\n" +
-			"Example:\n   hone dataset delete field@2 --reason \"the licence has ended\"",
+		Description: `Without VERSION, all versions are deleted. A version that an unfinished campaign or a mixture uses is
+refused. Generated samples belong to their campaign, and are deleted with it. Outcomes on the dataset
+stay. hone lake gc then frees the bytes.
+
+Example:
+   hone dataset delete field@2 --reason "the licence has ended"`,
 		Action: cmdutil.OneArg("NAME[@VERSION]", func(c *cli.Context, versioned string) error {
 			name, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
@@ -45,9 +47,11 @@ func CampaignCommand() *cli.Command {
 		Usage:     "delete a finished campaign with its samples and datasets",
 		ArgsUsage: "NAME",
 		Flags:     deletionFlags(flags.Bool("only-rejected", "keep the campaign, even a running one, and delete only the rejected samples that it keeps for review")),
-		Description: "The campaign must be done or closed, and no other dataset may hold its samples. Outcomes, scores and\n" +
-			"its cost stay, and its name cannot be used again. hone lake gc then frees the bytes.\n\n" +
-			"Example:\n   hone campaign delete trial --reason \"superseded by loop\"",
+		Description: `The campaign must be done or closed, and no other dataset may hold its samples. Outcomes, scores and
+its cost stay, and its name cannot be used again. hone lake gc then frees the bytes.
+
+Example:
+   hone campaign delete trial --reason "superseded by loop"`,
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				return client.DeleteCampaign(c.Context, name, api.DeleteCampaign{OnlyRejected: c.Bool("only-rejected"), Delete: d})
@@ -65,10 +69,12 @@ func OutcomesCommand() *cli.Command {
 			flags.String("space", "the `SPACE` of the rows"),
 			flags.String("where", "the SQL `CONDITION` on the table's columns; it is not stored"),
 			flags.StringWithDefault("table", string(loop.OutcomeParts), "the `TABLE`: outcomes, scores or observations")),
-		Description: "Rows of sealed model versions can be deleted too. Rounds that learned from those versions stay, but\n" +
-			"their evidence is deleted, so they can no longer be replayed. hone lake gc then removes the rows from\n" +
-			"the lake's files and from every node.\n\n" +
-			"Example:\n   hone outcomes delete --space shapes --where \"example LIKE 'patient-17/%'\" --reason \"request 2041\"",
+		Description: `Rows of sealed model versions can be deleted too. Rounds that learned from those versions stay, but
+their evidence is deleted, so they can no longer be replayed. hone lake gc then removes the rows from
+the lake's files and from every node.
+
+Example:
+   hone outcomes delete --space shapes --where "example LIKE 'patient-17/%'" --reason "request 2041"`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "space", "where"); err != nil {
 				return err
@@ -89,10 +95,12 @@ func EraseCommand() *cli.Command {
 		Flags: deletionFlags(
 			flags.String("space", "the `SPACE` that --where refers to"),
 			flags.String("where", "erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored")),
-		Description: "Every sample with the same content is erased, whether it is committed, withdrawn or rejected, with its\n" +
-			"verdicts and the outcomes and scores that name it. Versions keep their manifests and record what is gone,\n" +
-			"and readers skip it. Campaigns generate replacements, as after hone sample withdraw. hone lake gc then removes the bytes.\n\n" +
-			"Example:\n   hone sample erase --space shapes --where \"example LIKE 'patient-17/%'\" --reason \"request 2041\"",
+		Description: `Every sample with the same content is erased, whether it is committed, withdrawn or rejected, with its
+verdicts and the outcomes and scores that name it. Versions keep their manifests and record what is gone,
+and readers skip it. Campaigns generate replacements, as after hone sample withdraw. hone lake gc then removes the bytes.
+
+Example:
+   hone sample erase --space shapes --where "example LIKE 'patient-17/%'" --reason "request 2041"`,
 		Action: func(c *cli.Context) error {
 			erase := api.Erase{Space: c.String("space"), Where: c.String("where")}
 			// Exactly one of the two forms must be given, and a condition needs both of its flags.
@@ -121,8 +129,10 @@ func UnsealCommand() *cli.Command {
 		Usage:     "take back a seal that no round has used",
 		ArgsUsage: "LINE@VERSION",
 		Flags:     cmdutil.AuditFlags(),
-		Description: "The version keeps its outcomes, accepts more, and can be sealed again.\n\n" +
-			"Example:\n   hone model unseal detector@7 --reason \"the night set is missing\"",
+		Description: `The version keeps its outcomes, accepts more, and can be sealed again.
+
+Example:
+   hone model unseal detector@7 --reason "the night set is missing"`,
 		Action: cmdutil.OneArg("LINE@VERSION", func(c *cli.Context, model string) error {
 			line, version, err := cmdutil.ParseModelVersion(model)
 			if err != nil {
@@ -144,9 +154,11 @@ func ListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "deletions",
 		Usage: "list what was deleted or erased, and why",
-		Description: "PURGED says whether a garbage collection has completed since, and whether older snapshots in the\n" +
-			"lake still keep the data, which hone lake gc --replace-snapshots frees.\n\n" +
-			"Example:\n   hone lake deletions",
+		Description: `PURGED says whether a garbage collection has completed since, and whether older snapshots in the
+lake still keep the data, which hone lake gc --replace-snapshots frees.
+
+Example:
+   hone lake deletions`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			list, err := cmdutil.NewClient(c).DeletionList(c.Context)
 			deletions := append(slices.Clip(list.Deletions), list.Unfinished...)

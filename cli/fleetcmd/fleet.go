@@ -19,7 +19,6 @@ import (
 	"hone/cli/flags"
 	"hone/coordinator/fleet"
 	"hone/internal/humanize"
-	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -39,9 +38,11 @@ func fleetDraftCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "draft",
 		Usage: "print a fleet file for hone fleet simulate from the connected workers and the remaining work",
-		Description: "The file uses each worker's measured throughput. Edit it to try more GPUs, other prices or another\n" +
-			"campaign.\n\n" +
-			"Example:\n   hone fleet draft > fleet.yaml",
+		Description: `The file uses each worker's measured throughput. Edit it to try more GPUs, other prices or another
+campaign.
+
+Example:
+   hone fleet draft > fleet.yaml`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			s, err := cmdutil.NewClient(c).Status(c.Context)
 			if err != nil {

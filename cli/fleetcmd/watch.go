@@ -25,9 +25,11 @@ func WatchCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "watch",
 		Usage: "show a live view of the server, campaigns, workers and latest boosts",
-		Description: "Runs until Ctrl-C. On a terminal the view is redrawn in place; otherwise a line is printed for each\n" +
-			"campaign that changes. NO_COLOR=1 disables colors.\n\n" +
-			"Example:\n   hone watch --every 2s",
+		Description: `Runs until Ctrl-C. On a terminal the view is redrawn in place; otherwise a line is printed for each
+campaign that changes. NO_COLOR=1 disables colors.
+
+Example:
+   hone watch --every 2s`,
 		Flags: []cli.Flag{
 			flags.Duration("every", time.Second, "refresh every `TIME`, at least 250ms"),
 		},

@@ -68,8 +68,11 @@ automatic decision. hone work starts a worker.`,
 func steerWorkerCommand(verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error)) *cli.Command {
 	return &cli.Command{
 		Name: verb, Usage: summary, ArgsUsage: "NAME",
-		Description: fmt.Sprintf("The worker finishes its current units, and they are counted.\n\nExample:\n   hone worker %s gpu-7 --reason \"its fan is loud\"", verb),
-		Flags:       cmdutil.AuditFlags(),
+		Description: fmt.Sprintf(`The worker finishes its current units, and they are counted.
+
+Example:
+   hone worker %s gpu-7 --reason "its fan is loud"`, verb),
+		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			updated, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
 			return cmdutil.ShowResult(c, updated, err, func(w io.Writer, updated *api.Worker) {

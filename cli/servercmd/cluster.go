@@ -75,8 +75,10 @@ Example:
 				Name:      "transfer",
 				Usage:     "transfer leadership to another node, for example before stopping the leader",
 				ArgsUsage: "[NODE]",
-				Description: "Without NODE, the node with the most up-to-date log becomes the leader.\n\n" +
-					"Example:\n   hone cluster transfer n2",
+				Description: `Without NODE, the node with the most up-to-date log becomes the leader.
+
+Example:
+   hone cluster transfer n2`,
 				Action: func(c *cli.Context) error {
 					if c.NArg() > 1 {
 						_, err := cmdutil.Arguments(c, "NODE")

@@ -20,10 +20,13 @@ func gateListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "list",
 		Usage: "list the gates, the files that each requires in a sample, their parameters, and the gate machines",
-		Description: "A campaign selects gates by name in its gates key. A campaign is rejected if its generator declares\n" +
-			"that its samples lack a file that one of its gates requires. If there are gate machines (hone gate work),\n" +
-			"the list also shows who serves each gate, and the machines.\n\n" +
-			"Examples:\n   hone gate list\n   hone gate list --machines --output json",
+		Description: `A campaign selects gates by name in its gates key. A campaign is rejected if its generator declares
+that its samples lack a file that one of its gates requires. If there are gate machines (hone gate work),
+the list also shows who serves each gate, and the machines.
+
+Examples:
+   hone gate list
+   hone gate list --machines --output json`,
 		Flags: []cli.Flag{flags.Bool("machines", "show only the gate machines and the slots that are wanted")},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			list, err := cmdutil.NewClient(c).GateList(c.Context)

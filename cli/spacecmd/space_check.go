@@ -25,9 +25,11 @@ func spaceCheckCommand() *cli.Command {
 		Name:      "check",
 		Usage:     "validate a space, show its size and constraints, and draw scenarios; needs no server",
 		ArgsUsage: "FILE|-",
-		Description: "Validation errors include the line and column. Shares are those of the target distribution after\n" +
-			"applying the constraints.\n\n" +
-			"Example:\n   hone space check examples/shapes/space.yaml",
+		Description: `Validation errors include the line and column. Shares are those of the target distribution after
+applying the constraints.
+
+Example:
+   hone space check examples/shapes/space.yaml`,
 		Flags: []cli.Flag{
 			flags.Int("draw", 10, "draw `N` scenarios from the target distribution"),
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random `SEED`"},

@@ -16,10 +16,12 @@ func spaceDiffCommand() *cli.Command {
 		Name:      "diff",
 		Usage:     "compare two spaces or versions: levels, shares, constraints and affected campaigns",
 		ArgsUsage: "A[@VERSION] B[@VERSION]",
-		Description: "Shares are those of the target distribution after applying the constraints. Lists the risk,\n" +
-			"protected and boosted slices whose share differs or that B lacks. Factors and levels that were\n" +
-			"renamed (key was) are matched with their old names.\n\n" +
-			"Example:\n   hone space diff shapes@1 shapes@2",
+		Description: `Shares are those of the target distribution after applying the constraints. Lists the risk,
+protected and boosted slices whose share differs or that B lacks. Factors and levels that were
+renamed (key was) are matched with their old names.
+
+Example:
+   hone space diff shapes@1 shapes@2`,
 		Action: cmdutil.TwoArgs("A", "B", func(c *cli.Context, a, b string) error {
 			var spaces [2]*loop.Space
 			for i, arg := range []string{a, b} {

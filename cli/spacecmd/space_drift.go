@@ -34,13 +34,17 @@ func spaceDriftCommand() *cli.Command {
 		}, tableinput.ColumnFlags(loop.ObservationColumns), []cli.Flag{
 			flags.Strings("ignore", "skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"),
 		}, tableinput.ReadFlags()),
-		Description: "A factor has drifted if its observed shares differ significantly from the target. If individual rows\n" +
-			"were posted, the command also tests the dependence between pairs of factors, and the slices that the\n" +
-			"space names or campaigns boost. The test is anytime-valid: however often you run it, the probability\n" +
-			"of ever getting a false alarm is at most 5%. The rows of a group count as one observation.\n\n" +
-			"Exit codes: 0 no drift, 1 drift, 2 no result (no observations, an unreadable file or a usage error),\n" +
-			"3 space not found, 6 server unavailable.\n\n" +
-			"Example:\n   hone space drift shapes --since 30d\n   hone space drift shapes --field week-50.csv",
+		Description: `A factor has drifted if its observed shares differ significantly from the target. If individual rows
+were posted, the command also tests the dependence between pairs of factors, and the slices that the
+space names or campaigns boost. The test is anytime-valid: however often you run it, the probability
+of ever getting a false alarm is at most 5%. The rows of a group count as one observation.
+
+Exit codes: 0 no drift, 1 drift, 2 no result (no observations, an unreadable file or a usage error),
+3 space not found, 6 server unavailable.
+
+Example:
+   hone space drift shapes --since 30d
+   hone space drift shapes --field week-50.csv`,
 		Action: func(c *cli.Context) error {
 			drift, err := showDrift(c)
 			if err != nil {

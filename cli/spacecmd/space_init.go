@@ -31,16 +31,19 @@ func spaceInitCommand() *cli.Command {
 			flags.Bool("dependence", "also fit dependencies: shares that are conditional on another factor's level"),
 			flags.OptionalString("name", "the `NAME` of the space", "the file's name"),
 			flags.OptionalString("to", "write to this new `FILE`", "standard output")),
-		Description: "Columns become factors with levels or bin edges and their shares. A column that has values only\n" +
-			"under some condition becomes a conditional factor. Comments in the output list skipped columns,\n" +
-			"missing values, correlated factors and combinations that never occur. Review and edit the file, then\n" +
-			"run hone space check FILE.\n\n" +
-			"With --dependence, the target is a Chow-Liu tree fitted to the rows of --field, or else of --from:\n" +
-			"each factor may depend on one other factor. A dependency is kept only if it is significant (a\n" +
-			"likelihood ratio test at 1%, corrected for all pairs; the rows of a --group count as one) and\n" +
-			"contributes at least 0.002 nats, so independent factors stay independent. Shares for levels with few\n" +
-			"rows are shrunk towards the overall shares. Unknown values are ignored.\n\n" +
-			"Example:\n   hone space init --from evals.parquet --field real.parquet --error 'correct = false' > space.yaml",
+		Description: `Columns become factors with levels or bin edges and their shares. A column that has values only
+under some condition becomes a conditional factor. Comments in the output list skipped columns,
+missing values, correlated factors and combinations that never occur. Review and edit the file, then
+run hone space check FILE.
+
+With --dependence, the target is a Chow-Liu tree fitted to the rows of --field, or else of --from:
+each factor may depend on one other factor. A dependency is kept only if it is significant (a
+likelihood ratio test at 1%, corrected for all pairs; the rows of a --group count as one) and
+contributes at least 0.002 nats, so independent factors stay independent. Shares for levels with few
+rows are shrunk towards the overall shares. Unknown values are ignored.
+
+Example:
+   hone space init --from evals.parquet --field real.parquet --error 'correct = false' > space.yaml`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "from"); err != nil {
 				return err

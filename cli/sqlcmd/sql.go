@@ -26,13 +26,16 @@ func Command() *cli.Command {
 		Usage:     "query outcomes and samples with SQL",
 		ArgsUsage: "[QUERY|-]",
 		Flags:     []cli.Flag{&cli.Uint64Flag{Name: "at-least", Usage: "wait until the query sees this `SEQUENCE`, as returned by posts and commits; 0 does not wait", DefaultText: "the latest"}},
-		Description: "Each space is a schema with tables such as outcomes and samples, which have one column per factor.\n" +
-			"Queries are read-only. judged has the outcomes that reports and forecasts use for each campaign:\n" +
-			"failed marks the failures, and age 0 is the newest model.\n\n" +
-			"--output csv, ndjson, parquet and arrow (an IPC stream) print all rows; the other formats print at\n" +
-			"most 10,000. On a terminal, hone sql without a query starts an interactive shell.\n\n" +
-			"Example:\n   hone sql \"select light, count(*) n, avg(correct::int) accuracy from shapes.outcomes group by light order by accuracy\"\n" +
-			"   hone sql \"select light, avg(failed::int) from shapes.judged where campaign = 'loop' and age = 0 and source = 'target' group by light\"",
+		Description: `Each space is a schema with tables such as outcomes and samples, which have one column per factor.
+Queries are read-only. judged has the outcomes that reports and forecasts use for each campaign:
+failed marks the failures, and age 0 is the newest model.
+
+--output csv, ndjson, parquet and arrow (an IPC stream) print all rows; the other formats print at
+most 10,000. On a terminal, hone sql without a query starts an interactive shell.
+
+Example:
+   hone sql "select light, count(*) n, avg(correct::int) accuracy from shapes.outcomes group by light order by accuracy"
+   hone sql "select light, avg(failed::int) from shapes.judged where campaign = 'loop' and age = 0 and source = 'target' group by light"`,
 		Action: func(c *cli.Context) error {
 			// Without a query, and with a user at a terminal, start the shell.
 			if in, ok := c.App.Reader.(*os.File); ok && c.NArg() == 0 && c.String("output") == cmdutil.OutputTable && cmdutil.IsTerminal(in) && cmdutil.IsTerminal(c.App.Writer) {
