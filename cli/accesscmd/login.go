@@ -79,7 +79,7 @@ func login(c *cli.Context) error {
 	if !strings.HasPrefix(flow.URL, "http") { // the opener would also start programs
 		return fmt.Errorf("the identity provider's address %q is not a web page", flow.URL)
 	}
-	fmt.Fprintf(c.App.ErrWriter, "confirm the code %q at this address:\n", flow.UserCode)
+	cmdutil.Notef(c, "confirm the code %q at this address:", flow.UserCode)
 	openBrowser(c, flow.URL)
 	for interval := max(flow.Interval, 1); ; { // the provider ends a flow that has expired
 		if !wait.Sleep(c.Context, time.Duration(interval)*time.Second) {
@@ -110,9 +110,9 @@ func saveLogin(c *cli.Context, client *api.Client) error {
 	if err := ca.WriteSecret(api.LoginPath(), []byte(token.Encode()+"\n")); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.App.ErrWriter, "signed in: commands use %s until hone logout; the token is in %s\n", configured[0], api.LoginPath())
+	cmdutil.Notef(c, "signed in: commands use %s until hone logout; the token is in %s", configured[0], api.LoginPath())
 	if envToken, _ := api.EnvToken(); envToken != "" {
-		fmt.Fprintln(c.App.ErrWriter, "unset HONE_TOKEN and HONE_TOKEN_FILE, which take precedence")
+		cmdutil.Notef(c, "unset HONE_TOKEN and HONE_TOKEN_FILE, which take precedence")
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func open(c *cli.Context) error {
 	}
 	forwarder := &http.Server{Handler: newForwarder(client), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(c.Context, func() { _ = forwarder.Close() })() // open pages just lose their connection
-	fmt.Fprintf(c.App.ErrWriter, "forwarding to %s as %s until you press Ctrl-C\n", client.Servers, identity.Name)
+	cmdutil.Notef(c, "forwarding to %s as %s until you press Ctrl-C", client.Servers, identity.Name)
 	openBrowser(c, "http://"+listener.Addr().String()+login)
 	if err := forwarder.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("forward: %w", err)
@@ -110,7 +110,7 @@ func openBrowser(c *cli.Context, address string) {
 	}
 	browser := child.Command(context.WithoutCancel(c.Context), opener[0], append(opener[1:], address)...)
 	if err := browser.Start(); err != nil {
-		fmt.Fprintf(c.App.ErrWriter, "no browser was started (%v); open the address yourself\n", err)
+		cmdutil.Notef(c, "no browser was started (%v); open the address yourself", err)
 		return
 	}
 	go func() { _ = browser.Wait() }() // the address is printed in any case

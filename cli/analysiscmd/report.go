@@ -3,7 +3,6 @@ package analysiscmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -87,7 +86,7 @@ func resolveShortFlag(c *cli.Context) error {
 	case slices.Contains([]string{"csv", "ndjson", "parquet", "arrow"}, value):
 		return usage.Errorf("-o %s: the formats of a report are table, json and yaml; to write a file of that name, use --to", value)
 	default:
-		fmt.Fprintf(c.App.ErrWriter, "-o FILE is deprecated, because -o is the output format: use --to %s\n", value)
+		cmdutil.Notef(c, "-o FILE is deprecated, because -o is the output format: use --to %s", value)
 		return c.Set("to", value)
 	}
 }
@@ -116,6 +115,6 @@ func writeReport(c *cli.Context, n *report.Numbers) error {
 	if err := report.Save(path, n); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.App.ErrWriter, "wrote %s\n", path)
+	cmdutil.Notef(c, "wrote %s", path)
 	return nil
 }

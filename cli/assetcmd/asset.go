@@ -14,7 +14,6 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
-	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -59,7 +58,7 @@ func listCommand() *cli.Command {
 					return err
 				}
 				if len(assets) == limit && limit > 0 {
-					defer fmt.Fprintln(c.App.ErrWriter, "There are more; --limit 0 lists all.")
+					defer cmdutil.Notef(c, "There are more; --limit 0 lists all.")
 					break
 				}
 				a.Fingerprint = nil
@@ -111,7 +110,7 @@ Examples:
 		),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("where") == (c.NArg() > 0) {
-				return usage.Errorf("%s needs either names or --where (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+				return cmdutil.Misusef(c, "needs either names or --where")
 			}
 			client, progress := cmdutil.OperationClient(c)
 			digests, err := selectedDigests(c, client)

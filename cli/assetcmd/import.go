@@ -131,13 +131,13 @@ func runImport(c *cli.Context, path string) error {
 	result, err := importer.Import(c.Context, items, o)
 	bar.Close()
 	if err != nil {
-		fmt.Fprintf(c.App.ErrWriter, "Stopped after importing %s; the same command continues.\n", cmdutil.CountNoun(result.Imported, "asset"))
+		cmdutil.Notef(c, "Stopped after importing %s; the same command continues.", cmdutil.CountNoun(result.Imported, "asset"))
 		return err
 	}
 	// A file that turned out to be part of another asset was imported with it, not skipped.
 	unknown = slices.DeleteFunc(unknown, func(name string) bool { return result.Parts[name] })
 	if len(unknown) > 0 {
-		fmt.Fprintf(c.App.ErrWriter, "Skipped %s of unknown formats, such as %s; --kind imports them.\n", cmdutil.CountNoun(len(unknown), "file"), humanize.Printable(unknown[0]))
+		cmdutil.Notef(c, "Skipped %s of unknown formats, such as %s; --kind imports them.", cmdutil.CountNoun(len(unknown), "file"), humanize.Printable(unknown[0]))
 	}
 	if err := cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, &result, o.DryRun) }); err != nil {
 		return err

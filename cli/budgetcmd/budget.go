@@ -48,10 +48,7 @@ Examples:
 				Name:        "list",
 				Usage:       "list the budgets, with what is spent, reserved and forecast",
 				Description: "Example:\n   hone budget list",
-				Action: cmdutil.NoArgs(func(c *cli.Context) error {
-					list, err := cmdutil.NewClient(c).Budgets(c.Context)
-					return cmdutil.ShowResult(c, list, err, writeBudgets)
-				}),
+				Action:      cmdutil.Query((*api.Client).Budgets, writeBudgets),
 			},
 			{
 				Name:        "delete",

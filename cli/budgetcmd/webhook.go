@@ -42,10 +42,7 @@ Example:
 				Name:        "list",
 				Usage:       "list the webhooks and their failures",
 				Description: "Example:\n   hone webhook list",
-				Action: cmdutil.NoArgs(func(c *cli.Context) error {
-					list, err := cmdutil.NewClient(c).Webhooks(c.Context)
-					return cmdutil.ShowResult(c, list, err, writeWebhooks)
-				}),
+				Action:      cmdutil.Query((*api.Client).Webhooks, writeWebhooks),
 			},
 			{
 				Name:        "test",

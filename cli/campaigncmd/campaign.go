@@ -55,7 +55,7 @@ Example:
 					}
 					forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, api.Ahead{})
 					if err != nil { // the campaign is shown all the same
-						defer fmt.Fprintf(c.App.ErrWriter, "hone: no forecast: %v\n", err)
+						defer cmdutil.Notef(c, "hone: no forecast: %v", err)
 					}
 					return cmdutil.Show(c, cmdutil.ShownCampaign{Campaign: campaign, Generators: forecast.Generators}, func(w io.Writer) {
 						writeCampaign(w, &campaign)

@@ -59,7 +59,7 @@ Examples:
 		),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") {
-				return usage.Errorf("%s needs --samples, --rounds or --money (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+				return cmdutil.Misusef(c, "needs --samples, --rounds or --money")
 			}
 			campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 			if err != nil {
@@ -112,7 +112,7 @@ Example:
 		),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			if !c.IsSet("gates") {
-				return usage.Errorf("%s needs --gates, the complete new list of gates (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+				return cmdutil.Misusef(c, "needs --gates, the complete new list of gates")
 			}
 			names, setups, err := spec.ParseGates(c.String("gates"))
 			if err != nil {

@@ -13,7 +13,6 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 )
 
 func canaryFlag() cli.Flag {
@@ -48,11 +47,7 @@ Examples:
    hone policy canary careful
    hone policy canary careful@5 --campaign loop`,
 		Flags: []cli.Flag{flags.OptionalString("campaign", "show only this `CAMPAIGN`", "all")},
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, versioned string) error {
-			name, version, err := usage.ParseVersioned(versioned)
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OnVersioned("NAME", func(c *cli.Context, name string, version int) error {
 			out, err := cmdutil.NewClient(c).PolicyCanary(c.Context, name, version, c.String("campaign"))
 			return cmdutil.ShowResult(c, out, err, writeComparison)
 		}),
@@ -137,14 +132,14 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 				names []string
 			}{{"the stable version", r.OnlyStable}, {"the canary", r.OnlyCanary}} {
 				if len(exclusive.names) > 0 {
-					cmdutil.Paragraph(w, "", fmt.Sprintf("In round %d only %s boosts %s.", r.Round, exclusive.arm, strings.Join(exclusive.names, ", ")))
+					cmdutil.Paragraphf(w, "", "In round %d only %s boosts %s.", r.Round, exclusive.arm, strings.Join(exclusive.names, ", "))
 				}
 			}
 		}
 		if difference := trial.Together.Above; difference != nil {
-			cmdutil.Paragraph(w, "", fmt.Sprintf("The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
+			cmdutil.Paragraphf(w, "", "The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
 				"A higher rate means that the arm finds more failures.", humanize.Percent(*trial.Together.Canary.FailureRate), humanize.Percent(*trial.Together.Stable.FailureRate),
-				signedPoints(difference.Expected), signedPoints(difference.Lower), signedPoints(difference.Upper)))
+				signedPoints(difference.Expected), signedPoints(difference.Lower), signedPoints(difference.Upper))
 		} else {
 			cmdutil.Paragraph(w, "", "The failure rates of the two arms cannot be compared: "+trial.Together.Refused+".")
 		}

@@ -31,20 +31,20 @@ func explain(w io.Writer, r *api.Round) {
 		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n", humanize.Thousands(d.EvidenceRows), failureRateClause(d), r.Sequence)
 	}
 	if r.Round > 1 && d.KL > 1e-12 {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %s nats, not counting tilt and replay).",
-			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64)))
+		cmdutil.Paragraphf(w, "", "The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %s nats, not counting tilt and replay).",
+			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64))
 	}
 	if canary := d.Canary; canary != nil {
 		canaryStep := ""
 		if r.Round > 1 && d.EvidenceRows > 0 {
 			canaryStep = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%s nats). ", d.PolicyVersion, humanize.Percent(canary.Step), strconv.FormatFloat(canary.KL, 'g', 3, 64))
 		}
-		cmdutil.Paragraph(w, "", fmt.Sprintf("%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
-			canaryStep, humanize.Thousands(canary.Quota), canary.PolicyVersion, canary.Strategy, d.PolicyVersion))
+		cmdutil.Paragraphf(w, "", "%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
+			canaryStep, humanize.Thousands(canary.Quota), canary.PolicyVersion, canary.Strategy, d.PolicyVersion)
 	}
 	writeTargetChange(w, d)
 	if d.Effective > 0 {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).", 100*d.Effective))
+		cmdutil.Paragraphf(w, "", "If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).", 100*d.Effective)
 	}
 	boosts := 0
 	for i := range d.Components {
@@ -67,7 +67,7 @@ func explain(w io.Writer, r *api.Round) {
 			}
 		}
 		if component.Accepted > 0 && component.Accepted < 1 {
-			cmdutil.Paragraph(w, "    ", fmt.Sprintf("The constraints accept %s of its draws.", humanize.Percent(component.Accepted)))
+			cmdutil.Paragraphf(w, "    ", "The constraints accept %s of its draws.", humanize.Percent(component.Accepted))
 		}
 	}
 	if boosts == 0 {

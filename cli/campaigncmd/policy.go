@@ -144,7 +144,7 @@ Examples:
 		Action: func(c *cli.Context) error {
 			args := c.Args().Slice()
 			if len(args) == 0 || len(args) > 3 {
-				return usage.Errorf("%s takes NAME [A [B]] (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+				return cmdutil.Misusef(c, "takes NAME [A [B]]")
 			}
 			if len(args) <= 2 && isPolicyFile(args[len(args)-1], len(args) == 1) {
 				return diffPolicyFile(c, args)

@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -51,6 +52,13 @@ func sliceAction(edit func(c *cli.Context, policy string, slice map[string]strin
 	})
 }
 
+// releaseAction returns the action of a command that removes a pin or a ban.
+func releaseAction(release func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error)) cli.ActionFunc {
+	return sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+		return release(cmdutil.NewClient(c), c.Context, name, api.Release{Slice: slice, Because: reason})
+	})
+}
+
 func pinCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "pin",
@@ -78,9 +86,7 @@ func unpinCommand() *cli.Command {
 		ArgsUsage:   "NAME",
 		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + editHelp + "Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
 		Flags:       sliceFlags(),
-		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-			return cmdutil.NewClient(c).UnpinSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
-		}),
+		Action:      releaseAction((*api.Client).UnpinSlice),
 	}
 }
 
@@ -106,9 +112,7 @@ func unbanCommand() *cli.Command {
 		ArgsUsage:   "NAME",
 		Description: editHelp + "Example:\n   hone policy unban careful --where background=metal",
 		Flags:       sliceFlags(),
-		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-			return cmdutil.NewClient(c).UnbanSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
-		}),
+		Action:      releaseAction((*api.Client).UnbanSlice),
 	}
 }
 

@@ -155,13 +155,13 @@ func writeGuards(w io.Writer, round int, g *api.Guards) {
 		"evidence", "at least "+humanize.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
 	)
 	for _, p := range g.Protected {
-		cmdutil.Paragraph(w, "  ", fmt.Sprintf("%s is protected by the space: at least %s%s.", p.Name, humanize.Percent(p.Share), humanize.Optional(" (%s)", p.Reason)))
+		cmdutil.Paragraphf(w, "  ", "%s is protected by the space: at least %s%s.", p.Name, humanize.Percent(p.Share), humanize.Optional(" (%s)", p.Reason))
 	}
 	for _, o := range g.Pins {
-		cmdutil.Paragraph(w, "  ", fmt.Sprintf("Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe()))
+		cmdutil.Paragraphf(w, "  ", "Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe())
 	}
 	for _, o := range g.Bans {
-		cmdutil.Paragraph(w, "  ", fmt.Sprintf("Banned: %s.", o.Describe()))
+		cmdutil.Paragraphf(w, "  ", "Banned: %s.", o.Describe())
 	}
 }
 

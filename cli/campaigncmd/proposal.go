@@ -143,7 +143,7 @@ Examples:
 				return usage.Errorf("--where: %v", err)
 			}
 			if c.IsSet("share") == c.Bool("ban") {
-				return usage.Errorf("%s needs --share or --ban, and not both (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+				return cmdutil.Misusef(c, "needs --share or --ban, and not both")
 			}
 			override := loop.Override{Slice: slice}
 			var amend api.Amend

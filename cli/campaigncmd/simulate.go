@@ -68,11 +68,11 @@ func writeSimulation(w io.Writer, s *api.Simulation) {
 		rounds = fmt.Sprintf("rounds %d to %d", first, last)
 	}
 	if s.Replay {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("Simulation of policy %s on campaign %s for %s, compared with the actual decisions. Each round uses the evidence that was available then.",
-			s.Candidate, s.Campaign, rounds))
+		cmdutil.Paragraphf(w, "", "Simulation of policy %s on campaign %s for %s, compared with the actual decisions. Each round uses the evidence that was available then.",
+			s.Candidate, s.Campaign, rounds)
 	} else {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
-			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), strings.Join(s.Models, ", ")))
+		cmdutil.Paragraphf(w, "", "Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
+			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), strings.Join(s.Models, ", "))
 	}
 	fmt.Fprintln(w)
 	writeSimulatedTotal(w, s)
@@ -247,7 +247,7 @@ func formatMoney(money float64, currency string) string {
 func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 	fmt.Fprintln(w)
 	if y.To == nil {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("The yield for %s cannot be estimated: %s.", y.ModelLine, y.Refused))
+		cmdutil.Paragraphf(w, "", "The yield for %s cannot be estimated: %s.", y.ModelLine, y.Refused)
 		return
 	}
 	text := fmt.Sprintf("The yield for %s is estimated from %s rows that it was evaluated on, with an effective sample size of %s for the mixture (95%% intervals)",

@@ -53,8 +53,8 @@ Example:
 					return
 				}
 				cmdutil.WritePut(w, "space", &out.Put)
-				fmt.Fprintf(c.App.ErrWriter, "Campaigns with follow_target: true use it from their next round on. To switch another campaign:\n"+
-					"   hone campaign space CAMPAIGN %s@%d\n", out.Name, out.Version)
+				cmdutil.Notef(c, "Campaigns with follow_target: true use it from their next round on. To switch another campaign:\n"+
+					"   hone campaign space CAMPAIGN %s@%d", out.Name, out.Version)
 			})
 		}),
 	}
@@ -106,5 +106,5 @@ func writeTargetChange(w io.Writer, d *api.Decision) {
 		}
 		byFactor[len(byFactor)-1] += fmt.Sprintf("%s from %s to %s", m.Level, humanize.Percent(m.From), humanize.Percent(m.To))
 	}
-	cmdutil.Paragraph(w, "", fmt.Sprintf("The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.", d.SpaceVersion, strings.Join(byFactor, "; ")))
+	cmdutil.Paragraphf(w, "", "The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.", d.SpaceVersion, strings.Join(byFactor, "; "))
 }

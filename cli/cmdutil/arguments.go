@@ -1,6 +1,7 @@
 package cmdutil
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/internal/usage"
+	"hone/loop"
 )
 
 // Arguments returns the positional arguments, or a usage error unless there is exactly one per name.
@@ -17,12 +19,12 @@ func Arguments(c *cli.Context, names ...string) ([]string, error) {
 		return c.Args().Slice(), nil
 	}
 	if len(names) == 0 {
-		return nil, usage.Errorf("%s takes no argument, got %q (see %s --help)", c.Command.HelpName, c.Args().First(), c.Command.HelpName)
+		return nil, Misusef(c, "takes no argument, got %q", c.Args().First())
 	}
 	if c.NArg() < len(names) {
-		return nil, usage.Errorf("%s needs %s (see %s --help)", c.Command.HelpName, strings.Join(names[c.NArg():], " and "), c.Command.HelpName)
+		return nil, Misusef(c, "needs %s", strings.Join(names[c.NArg():], " and "))
 	}
-	return nil, usage.Errorf("%s takes %s, but got the extra argument %q (see %s --help)", c.Command.HelpName, strings.Join(names, " and "), c.Args().Get(len(names)), c.Command.HelpName)
+	return nil, Misusef(c, "takes %s, but got the extra argument %q", strings.Join(names, " and "), c.Args().Get(len(names)))
 }
 
 // NoArgs returns an action that rejects positional arguments, and otherwise calls action.
@@ -91,4 +93,33 @@ func RejectNamePrefix(argName, command string) error {
 // SplitList splits a comma-separated list, trims the items and drops empty ones. It returns nil for an empty list.
 func SplitList(names string) []string {
 	return lists.Filter(lists.Map(strings.Split(names, ","), strings.TrimSpace), func(name string) bool { return name != "" })
+}
+
+// Misusef returns a usage error that points to the command's help. The command's name is the subject of the message,
+// so format starts with a verb, as in "needs --to".
+func Misusef(c *cli.Context, format string, args ...any) error {
+	return usage.Errorf("%s %s (see %[1]s --help)", c.Command.HelpName, fmt.Sprintf(format, args...))
+}
+
+// OnVersioned is like [OneArg] for an argument NAME[@VERSION]. The version is 0 if the argument has none.
+func OnVersioned(argName string, action func(c *cli.Context, name string, version int) error) cli.ActionFunc {
+	return OneArg(argName, func(c *cli.Context, arg string) error {
+		name, version, err := usage.ParseVersioned(arg)
+		if err != nil {
+			return err
+		}
+		return action(c, name, version)
+	})
+}
+
+// ParseDigests parses the positional arguments as digests.
+func ParseDigests(c *cli.Context) (digests []loop.Digest, err error) {
+	for _, text := range c.Args().Slice() {
+		digest, err := loop.ParseDigest(text)
+		if err != nil {
+			return nil, usage.Errorf("%v", err)
+		}
+		digests = append(digests, digest)
+	}
+	return digests, nil
 }

@@ -26,7 +26,7 @@ func NewClient(c *cli.Context) *api.Client {
 	var once sync.Once
 	client.Labelled = func(sequence string) {
 		once.Do(func() {
-			fmt.Fprintf(c.App.ErrWriter, "stale: read from one node's local state, up to sequence %s\n", sequence)
+			Notef(c, "stale: read from one node's local state, up to sequence %s", sequence)
 		})
 	}
 	client.Waiting = warnWaiting(c.App.ErrWriter)

@@ -1,8 +1,6 @@
 package cmdutil
 
 import (
-	"fmt"
-
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
@@ -77,6 +75,6 @@ func onlyName(c *cli.Context, kind, argument string, names []string, listErr err
 	if len(names) != 1 {
 		return "", usage.Errorf("%s needs %s, because the server has %s (hone %s list)", c.Command.HelpName, argument, CountNoun(len(names), kind), kind)
 	}
-	fmt.Fprintf(c.App.ErrWriter, "using the only %s, %s\n", kind, names[0])
+	Notef(c, "using the only %s, %s", kind, names[0])
 	return names[0], nil
 }

@@ -18,7 +18,7 @@ import (
 func RequireFlags(c *cli.Context, flags ...string) error {
 	for _, f := range flags {
 		if !c.IsSet(f) {
-			return usage.Errorf("%s needs --%s (see %s --help)", c.Command.HelpName, f, c.Command.HelpName)
+			return Misusef(c, "needs --%s", f)
 		}
 	}
 	return nil

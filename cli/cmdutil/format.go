@@ -39,6 +39,11 @@ func Paragraph(w io.Writer, indent, text string) {
 	}
 }
 
+// Paragraphf is [Paragraph] with a formatted text.
+func Paragraphf(w io.Writer, indent, format string, args ...any) {
+	Paragraph(w, indent, fmt.Sprintf(format, args...))
+}
+
 // WriteLines prints each text on a line of its own, with control characters escaped.
 func WriteLines(w io.Writer, texts []string) {
 	for _, text := range texts {

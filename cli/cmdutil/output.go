@@ -146,3 +146,8 @@ func CountNoun[T int | int64 | uint64](n T, singular string) string {
 
 // Digits formats n in decimal, without separators.
 func Digits[T int | int64 | uint64](n T) string { return fmt.Sprint(n) }
+
+// Notef prints a line on stderr, so that stdout has only the command's result.
+func Notef(c *cli.Context, format string, args ...any) {
+	fmt.Fprintln(c.App.ErrWriter, fmt.Sprintf(format, args...))
+}

@@ -55,7 +55,7 @@ Example:
 					}
 					p, err := cmdutil.ProvenanceOf(c, &d, false)
 					if err != nil {
-						fmt.Fprintf(c.App.ErrWriter, "The provenance of its samples is currently unavailable: %v\n", err)
+						cmdutil.Notef(c, "The provenance of its samples is currently unavailable: %v", err)
 					}
 					return cmdutil.Show(c, cmdutil.ShownDataset{Dataset: d, Made: p.Made, GateSetups: p.GateSetups}, func(w io.Writer) {
 						cmdutil.WriteFields(w, slices.Concat([]string{

@@ -22,11 +22,7 @@ func retireDatasetCommand() *cli.Command {
 
 Example:
    hone dataset retire loop@3 --reason "half of the labels are mirrored"`,
-		Action: cmdutil.OneArg("NAME@VERSION", func(c *cli.Context, versioned string) error {
-			name, version, err := usage.ParseVersioned(versioned)
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OnVersioned("NAME@VERSION", func(c *cli.Context, name string, version int) error {
 			if version == 0 {
 				return usage.Errorf("a version of %s is required, such as %s@1", name, name)
 			}

@@ -107,7 +107,7 @@ Examples:
 			}
 			p, err := cmdutil.ProvenanceOf(c, &out.Dataset, true)
 			if err != nil {
-				fmt.Fprintf(c.App.ErrWriter, "It was not compared with the other split (hone dataset verify does): %v\n", err)
+				cmdutil.Notef(c, "It was not compared with the other split (hone dataset verify does): %v", err)
 			}
 			out.Shared = p.Shared
 			return cmdutil.Show(c, out, func(w io.Writer) {
@@ -141,17 +141,17 @@ func runImport(c *cli.Context, job *importing.Import, source *importing.Source, 
 		Packing: func(samples int64) {
 			stop()
 			packing = true
-			fmt.Fprintf(c.App.ErrWriter, "Hashing and packing %s samples.\n", humanize.Thousands(samples))
+			cmdutil.Notef(c, "Hashing and packing %s samples.", humanize.Thousands(samples))
 		},
 		Retrying: func(cause error) {
-			fmt.Fprintf(c.App.ErrWriter, "The server is missing some samples, possibly after a leader change (%v): sending them again.\n", cause)
+			cmdutil.Notef(c, "The server is missing some samples, possibly after a leader change (%v): sending them again.", cause)
 		},
 	})
 	stop()
 	if packing {
 		progress.Close()
 	} else if c.Context.Err() != nil {
-		fmt.Fprintln(c.App.ErrWriter, "Interrupted; nothing was imported. The same command sends only what the server does not have yet.")
+		cmdutil.Notef(c, "Interrupted; nothing was imported. The same command sends only what the server does not have yet.")
 	}
 	return out, err
 }

@@ -48,7 +48,7 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 			return realImages{}, err
 		}
 		if n := len(images.Ignored); n > 0 {
-			fmt.Fprintf(c.App.ErrWriter, "Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.\n", cmdutil.CountNoun(n, "file"), firstFew(images.Ignored))
+			cmdutil.Notef(c, "Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.", cmdutil.CountNoun(n, "file"), firstFew(images.Ignored))
 		}
 		return realImages{fmt.Sprintf("like-%.40s-%x", space.Name, images.Digest[:5]), images}, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):

@@ -45,7 +45,7 @@ func applyProject(c *cli.Context, project *loop.Campaign, generator string) erro
 			"remove that key, or add tilt_by and use hone run")
 	}
 	if len(project.SettingsFor) > 0 {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: hone make ignores the campaign's settings_for.")
+		cmdutil.Notef(c, "Warning: hone make ignores the campaign's settings_for.")
 	}
 
 	defaults, err := projectFlags(c, project)

@@ -102,7 +102,7 @@ func requestedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error)
 		return readScenarios(c, path, space)
 	}
 	if n := c.Int64("samples"); n < 1 || uint64(n) >= loop.MaxQuota {
-		return nil, usage.Errorf("%s needs -n, a number of samples from 1, or --scenarios (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+		return nil, cmdutil.Misusef(c, "needs -n, a number of samples from 1, or --scenarios")
 	}
 	r := loop.Request{Count: uint64(c.Int64("samples"))}
 	if where := c.String("where"); strings.TrimSpace(where) != "" {

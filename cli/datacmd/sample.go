@@ -57,14 +57,11 @@ Example:
 					if c.NArg() == 0 {
 						return usage.Errorf("at least one sample digest is required")
 					}
-					request := api.Withdraw{Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
-					for _, text := range c.Args().Slice() {
-						digest, err := loop.ParseDigest(text)
-						if err != nil {
-							return usage.Errorf("%v", err)
-						}
-						request.Digests = append(request.Digests, digest)
+					digests, err := cmdutil.ParseDigests(c)
+					if err != nil {
+						return err
 					}
+					request := api.Withdraw{Digests: digests, Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
 					out, err := cmdutil.NewClient(c).Withdraw(c.Context, request)
 					return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Withdrawn) {
 						switch out.Samples {

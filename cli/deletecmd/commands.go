@@ -28,11 +28,7 @@ stay. hone lake gc then frees the bytes.
 
 Example:
    hone dataset delete field@2 --reason "the licence has ended"`,
-		Action: cmdutil.OneArg("NAME[@VERSION]", func(c *cli.Context, versioned string) error {
-			name, version, err := usage.ParseVersioned(versioned)
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OnVersioned("NAME[@VERSION]", func(c *cli.Context, name string, version int) error {
 			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				return client.DeleteDataset(c.Context, name, api.DeleteDataset{Version: version, Delete: d})
 			})
@@ -107,13 +103,11 @@ Example:
 			if byCondition := erase.Space != "" || erase.Where != ""; byCondition == (c.NArg() > 0) || (erase.Space == "") != (erase.Where == "") {
 				return usage.Errorf("give either digests, or --space and --where")
 			}
-			for _, text := range c.Args().Slice() {
-				digest, err := loop.ParseDigest(text)
-				if err != nil {
-					return usage.Errorf("%v", err)
-				}
-				erase.Digests = append(erase.Digests, digest)
+			digests, err := cmdutil.ParseDigests(c)
+			if err != nil {
+				return err
 			}
+			erase.Digests = digests
 			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				erase.Delete = d
 				return client.Erase(c.Context, erase)

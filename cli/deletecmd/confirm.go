@@ -48,8 +48,8 @@ func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.De
 	}
 	d, err := send(client, request)
 	if c.Context.Err() != nil && !request.DryRun {
-		fmt.Fprintln(c.App.ErrWriter, "Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
-		fmt.Fprintln(c.App.ErrWriter, "If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed with a number.")
+		cmdutil.Notef(c, "Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
+		cmdutil.Notef(c, "If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed with a number.")
 	}
 	return cmdutil.ShowResult(c, d, err, writeDeletion)
 }

@@ -59,7 +59,7 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 			return err
 		}
 	}
-	fmt.Fprintf(c.App.ErrWriter, "Wrote %s to %s\n", sheet.Subtitle, strings.Join(slices.DeleteFunc([]string{dir, path}, func(s string) bool { return s == "" }), " and "))
+	cmdutil.Notef(c, "Wrote %s to %s", sheet.Subtitle, strings.Join(slices.DeleteFunc([]string{dir, path}, func(s string) bool { return s == "" }), " and "))
 	return nil
 }
 

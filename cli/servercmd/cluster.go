@@ -35,10 +35,7 @@ tolerates two. Start each node with hone serve --node NAME, and add --join on al
 				Name:        "status",
 				Usage:       "list the nodes with their role, health and log index",
 				Description: "Example:\n   hone cluster status",
-				Action: cmdutil.NoArgs(func(c *cli.Context) error {
-					cluster, err := cmdutil.NewClient(c).Cluster(c.Context)
-					return cmdutil.ShowResult(c, cluster, err, writeCluster)
-				}),
+				Action:      cmdutil.Query((*api.Client).Cluster, writeCluster),
 			},
 			{
 				Name:      "add",
@@ -101,10 +98,7 @@ rejects writes until an operator confirms the clock.
 
 Example:
    hone cluster confirm-clock`,
-				Action: cmdutil.NoArgs(func(c *cli.Context) error {
-					cluster, err := cmdutil.NewClient(c).ConfirmClock(c.Context)
-					return cmdutil.ShowResult(c, cluster, err, writeCluster)
-				}),
+				Action: cmdutil.Query((*api.Client).ConfirmClock, writeCluster),
 			},
 			clusterCACommand(),
 			clusterSnapshotCommand(),
@@ -276,7 +270,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(c.App.ErrWriter, "Changes after %s are lost. Repeat any later deletion or erasure.\n", info.At.Format(time.RFC3339))
+			cmdutil.Notef(c, "Changes after %s are lost. Repeat any later deletion or erasure.", info.At.Format(time.RFC3339))
 			return showSnapshot(c, info, "created node "+c.String("node")+" in "+c.String("data"))
 		},
 	}

@@ -2,7 +2,6 @@ package servercmd
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"runtime"
 	"time"
@@ -71,7 +70,7 @@ Examples:
 					Credentials: worker.ProgramCredentials(client, c.StringSlice("pass-env"))},
 				Grace: c.Duration("grace"), Logger: worker.Logger(c),
 				Connected: func(server string) {
-					fmt.Fprintf(c.App.ErrWriter, "gate machine %s judges samples for %s\n", name, server)
+					cmdutil.Notef(c, "gate machine %s judges samples for %s", name, server)
 				},
 			})
 		}),

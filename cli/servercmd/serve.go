@@ -1,7 +1,6 @@
 package servercmd
 
 import (
-	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -121,15 +120,15 @@ func serve(c *cli.Context) error {
 		},
 		TLS: secure, PassEnv: c.StringSlice("pass-env"),
 		Ready: func(url string) {
-			fmt.Fprintf(c.App.ErrWriter, "hone serves %s, data in %s\n", url, c.String("data"))
+			cmdutil.Notef(c, "hone serves %s, data in %s", url, c.String("data"))
 			if strings.HasPrefix(url, "https:") {
-				fmt.Fprintf(c.App.ErrWriter, "web UI: %s/ (hone open signs you in)\n", url)
+				cmdutil.Notef(c, "web UI: %s/ (hone open signs you in)", url)
 			} else {
-				fmt.Fprintf(c.App.ErrWriter, "web UI: %s/\n", url)
+				cmdutil.Notef(c, "web UI: %s/", url)
 			}
 			path := server.OperatorTokenPath(c.String("data"))
 			if _, err := os.Stat(path); err == nil {
-				fmt.Fprintf(c.App.ErrWriter, "the operator's token is in %s\n", path)
+				cmdutil.Notef(c, "the operator's token is in %s", path)
 			}
 		},
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/gate"
@@ -59,7 +60,7 @@ Examples:
 			} else if c.NArg() > 0 {
 				return usage.Errorf("--builtin takes no CMD, got %q", c.Args().First())
 			} else {
-				fmt.Fprintln(c.App.ErrWriter, "--builtin is deprecated: use hone gate test --gates NAME --generator-cmd CMD")
+				cmdutil.Notef(c, "--builtin is deprecated: use hone gate test --gates NAME --generator-cmd CMD")
 			}
 			samples, err := testSamples(c, o, space)
 			if err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"time"
@@ -17,7 +16,6 @@ import (
 	"hone/cli/gatetrial"
 	"hone/cli/worker"
 	"hone/gate"
-	"hone/internal/invalid"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
@@ -106,7 +104,7 @@ func testGates(c *cli.Context) (err error) {
 	if report.Samples == 0 {
 		return errors.New("there are no samples to judge")
 	}
-	if err := cmdutil.Show(c, report, func(w io.Writer) { report.Write(w) }); err != nil {
+	if err := cmdutil.Show(c, report, report.Write); err != nil {
 		return err
 	}
 	for _, g := range report.Gates {
@@ -158,7 +156,7 @@ func loadGates(c *cli.Context, stage *gate.Stage, source *trialSource, names []s
 	setups, err = stage.Pin(c.Context, source.space, names, setups, func(name string, version int) (loop.Reference, error) {
 		r, err := findDataset(c, name, version)
 		if err == nil && r == source.dataset {
-			fmt.Fprintf(c.App.ErrWriter, "Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.\n", r)
+			cmdutil.Notef(c, "Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.", r)
 		}
 		return r, err
 	})

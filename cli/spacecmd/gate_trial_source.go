@@ -82,7 +82,7 @@ func sampleSubset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool
 	if limit == 0 || limit >= total {
 		return func(loop.Digest) bool { return true }, total
 	}
-	fmt.Fprintf(c.App.ErrWriter, "Judging about %s of %s samples; --limit 0 judges all.\n", humanize.Thousands(limit), humanize.Thousands(total))
+	cmdutil.Notef(c, "Judging about %s of %s samples; --limit 0 judges all.", humanize.Thousands(limit), humanize.Thousands(total))
 	// Calibration splits references by the first 8 bytes of their digests, so this uses the next 8.
 	return func(hash loop.Digest) bool { return binary.BigEndian.Uint64(hash[8:])%uint64(total) < uint64(limit) }, limit
 }
@@ -94,7 +94,7 @@ func findDataset(c *cli.Context, name string, version int) (loop.Reference, erro
 		return loop.Reference{}, &loop.Error{Problem: "there is no dataset " + missing, Remedy: "hone dataset list shows them"}
 	}
 	if d.Retired {
-		fmt.Fprintf(c.App.ErrWriter, "Warning: %s@%d is retired.\n", d.Name, d.Version)
+		cmdutil.Notef(c, "Warning: %s@%d is retired.", d.Name, d.Version)
 	}
 	return loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest, Samples: uint64(d.Samples), Protected: d.Protected}, err
 }

@@ -60,7 +60,7 @@ Example:
 				if err := writeNew(path, text); err != nil {
 					return err
 				}
-				fmt.Fprintf(c.App.ErrWriter, "wrote %s; review and edit it, then run: hone space check %s\n", path, path)
+				cmdutil.Notef(c, "wrote %s; review and edit it, then run: hone space check %s", path, path)
 				return nil
 			}
 			_, err = io.WriteString(c.App.Writer, text)

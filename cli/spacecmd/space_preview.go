@@ -185,7 +185,7 @@ func contactOf(space *loop.Space, scenario loop.Scenario, members []loop.Member)
 func previewGenerator(c *cli.Context, dir string, assets program.AssetSource) (gpuworker.Generator, func(), error) {
 	command, name := c.String("generator-cmd"), c.String("generator")
 	if (command == "") == (name == "") {
-		return nil, nil, usage.Errorf("%s needs one of --generator-cmd and --generator (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+		return nil, nil, cmdutil.Misusef(c, "needs one of --generator-cmd and --generator")
 	}
 	if name != "" {
 		if name != shapes.GeneratorName {

@@ -69,7 +69,7 @@ Example:
 				return err
 			}
 			if result.Truncated {
-				fmt.Fprintf(c.App.ErrWriter, "hone: there are more rows than these %d: aggregate, or get all by --output csv, ndjson, parquet or arrow\n", len(result.Rows))
+				cmdutil.Notef(c, "hone: there are more rows than these %d: aggregate, or get all by --output csv, ndjson, parquet or arrow", len(result.Rows))
 			}
 			switch c.String("output") {
 			case cmdutil.OutputJSON:
@@ -82,7 +82,7 @@ Example:
 				return humanize.WriteYAML(c.App.Writer, json.RawMessage(objects.Bytes()))
 			}
 			writeResult(c.App.Writer, &result)
-			fmt.Fprintf(c.App.ErrWriter, "%s, as of sequence %d\n", cmdutil.CountNoun(len(result.Rows), "row"), result.Sequence)
+			cmdutil.Notef(c, "%s, as of sequence %d", cmdutil.CountNoun(len(result.Rows), "row"), result.Sequence)
 			return nil
 		},
 	}
