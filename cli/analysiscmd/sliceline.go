@@ -104,7 +104,7 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 		}
 		cells := make([][]string, len(best))
 		for i, s := range best {
-			cells[i] = []string{decimals(s.Score), rows.Space.Describe(s.Slice), cmdutil.Digits(s.Rows), strconv.FormatFloat(s.Errors, 'g', 6, 64), decimals(list[i].Rate), decimals(list[i].Lift)}
+			cells[i] = cmdutil.Row(decimals(s.Score), rows.Space.Describe(s.Slice), s.Rows, strconv.FormatFloat(s.Errors, 'g', 6, 64), decimals(list[i].Rate), decimals(list[i].Lift))
 		}
 		cmdutil.WriteTable(w, []string{"SCORE", "SLICE", "ROWS", "ERRORS", "MEAN", "LIFT"}, cells)
 	})

@@ -120,6 +120,6 @@ func writeWebhooks(w io.Writer, list *api.WebhookList) {
 		return
 	}
 	cmdutil.WriteList(w, []string{"WEBHOOK", "FORMAT", "OWNER", "LAST DELIVERY", "PENDING", "PROBLEM"}, list.Webhooks, func(h api.Webhook) []string {
-		return []string{h.Name, h.Format, h.Owner, cmp.Or(cmdutil.UTC(h.Delivered), "never"), cmdutil.Digits(h.Pending), h.Problem}
+		return cmdutil.Row(h.Name, h.Format, h.Owner, cmp.Or(cmdutil.UTC(h.Delivered), "never"), h.Pending, h.Problem)
 	})
 }

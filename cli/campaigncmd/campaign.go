@@ -148,8 +148,8 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	fmt.Fprintln(w)
 	rows := [][]string{}
 	add := func(name string, n api.Counts) {
-		rows = append(rows, []string{name, cmdutil.Digits(n.Requested), cmdutil.Digits(n.Committed), cmdutil.Digits(n.Abandoned), cmdutil.Digits(n.InFlight),
-			cmdutil.Digits(n.Pending), cmdutil.Digits(n.Rejected), cmdutil.Digits(n.Replaced)})
+		rows = append(rows, cmdutil.Row(name, n.Requested, n.Committed, n.Abandoned, n.InFlight,
+			n.Pending, n.Rejected, n.Replaced))
 	}
 	if c.Samples == 0 && c.Evaluation == nil {
 		add("evaluation", c.Counts) // the campaign has no training samples
@@ -204,8 +204,8 @@ func WriteCampaignTable(w io.Writer, list []api.CampaignSummary) {
 		if deadline != "" && completion.Deadline != "" {
 			deadline += " " + strings.ReplaceAll(completion.Deadline, "_", " ")
 		}
-		return []string{s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
-			cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested), s.Priority, cmdutil.UTC(completion.Expected), deadline}
+		return cmdutil.Row(s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
+			s.Committed, s.Requested, s.Priority, cmdutil.UTC(completion.Expected), deadline)
 	}, "PRIORITY", "ENDS", "DEADLINE")
 }
 

@@ -114,8 +114,8 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 				if arm.FailureRate != nil {
 					failed = fmt.Sprintf("%s of %d", humanize.Percent(*arm.FailureRate), arm.Evaluated)
 				}
-				rows = append(rows, []string{round, arm.name, cmdutil.Digits(arm.Samples), cmdutil.Digits(arm.Accepted), cmdutil.Share(arm.RejectionRate),
-					sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed})
+				rows = append(rows, cmdutil.Row(round, arm.name, arm.Samples, arm.Accepted, cmdutil.Share(arm.RejectionRate),
+					sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed))
 			}
 		}
 		for j := range trial.Rounds {

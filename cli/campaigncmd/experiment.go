@@ -247,8 +247,8 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 
 func writeExperiment(w io.Writer, e *api.Experiment) {
 	cmdutil.WriteList(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST"}, e.Arms, func(a api.ExperimentArm) []string {
-		return []string{a.Arm, a.Policy, a.State, cmdutil.Digits(a.Round), humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
-			costText(&a.Training), costText(&a.Cost)}
+		return cmdutil.Row(a.Arm, a.Policy, a.State, a.Round, humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
+			costText(&a.Training), costText(&a.Cost))
 	})
 	separator := "\n"
 	for _, a := range e.Arms {

@@ -152,7 +152,7 @@ func writeForecastTable(w io.Writer, list []api.SliceForecast) {
 			name += " (" + s.Learned() + ")"
 		}
 		// The cells FAILS NOW, THEN and AFTER 1,000 TARGETED stay empty for a slice without a learning curve.
-		rows[i] = []string{name, cmdutil.Digits(s.Samples), "", "+" + cmdutil.Digits(s.More), "", "", string(s.Outlook)}
+		rows[i] = cmdutil.Row(name, s.Samples, "", "+"+cmdutil.Digits(s.More), "", "", string(s.Outlook))
 		if s.Estimated {
 			rows[i][1] = "about " + rows[i][1]
 		}

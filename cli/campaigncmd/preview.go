@@ -99,7 +99,7 @@ func writePreview(w io.Writer, p *api.Preview) {
 // writeMixture prints the shares of a first round.
 func writeMixture(w io.Writer, shares []api.ShareChange) {
 	cmdutil.WriteList(w, []string{"SLICE", "SHARE", "SAMPLES"}, shares, func(s api.ShareChange) []string {
-		return []string{s.Name, humanize.Percent(s.To), cmdutil.Digits(s.Quota)}
+		return cmdutil.Row(s.Name, humanize.Percent(s.To), s.Quota)
 	})
 }
 

@@ -170,7 +170,7 @@ func writeProposals(w io.Writer, list *api.ProposalList) {
 	header := []string{"SERIAL", "ROUND", "PROPOSED", "BY", "WHY", "STATE", "RULED BY", "BECAUSE", "DIGEST"}
 	cmdutil.WriteList(w, header, list.Proposals, func(p api.Proposal) []string {
 		ruling := cmp.Or(p.Ruling, new(api.Ruling))
-		return []string{cmdutil.Digits(p.Serial), cmdutil.Digits(p.Round), cmdutil.UTC(p.At), p.Author, p.Reason, p.State, ruling.Author, ruling.Reason, p.Digest.String()[:19]}
+		return cmdutil.Row(p.Serial, p.Round, cmdutil.UTC(p.At), p.Author, p.Reason, p.State, ruling.Author, ruling.Reason, p.Digest.String()[:19])
 	})
 }
 

@@ -63,7 +63,7 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 		case !r.Identical:
 			result = "DIFFERENT"
 		}
-		return []string{cmdutil.Digits(r.Round), result, r.Digest.String(), r.Evidence}
+		return cmdutil.Row(r.Round, result, r.Digest.String(), r.Evidence)
 	})
 	for _, r := range replays {
 		if r.Identical {

@@ -103,7 +103,7 @@ func namedRound(c *cli.Context) (api.Round, error) {
 
 func writeRounds(w io.Writer, rounds []api.Round) {
 	cmdutil.WriteList(w, []string{"ROUND", "STATE", "REQUESTED", "COMMITTED", "DATASET"}, rounds, func(r api.Round) []string {
-		return []string{cmdutil.Digits(r.Round), r.State, humanize.Thousands(r.Requested), humanize.Thousands(r.Committed), r.Dataset}
+		return cmdutil.Row(r.Round, r.State, humanize.Thousands(r.Requested), humanize.Thousands(r.Committed), r.Dataset)
 	})
 }
 
@@ -121,7 +121,7 @@ func writeRound(w io.Writer, r *api.Round) {
 	fmt.Fprintln(w)
 	rows := make([][]string, len(r.Decision.Components))
 	for i, component := range r.Decision.Components {
-		rows[i] = []string{component.Domain, cmdutil.Digits(component.Number), component.Name, humanize.Percent(component.Share), cmdutil.Digits(component.Quota), component.Source, "", "", ""}
+		rows[i] = cmdutil.Row(component.Domain, component.Number, component.Name, humanize.Percent(component.Share), component.Quota, component.Source, "", "", "")
 		if reason := component.Reason; reason != nil {
 			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(reason.Rows), cmdutil.Digits(reason.Failures), strconv.FormatFloat(reason.Lift, 'f', 2, 64)
 		}

@@ -149,7 +149,7 @@ func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 	rows := [][]string{}
 	for i := range s.Rounds {
 		r := &s.Rounds[i]
-		row := []string{cmdutil.Digits(r.Round), humanize.Thousands(uint64(r.Samples.To)), humanize.Percent(1 - r.Base.From), humanize.Percent(1 - r.Base.To), humanize.Percent(r.Step), "infinite", "", ""}
+		row := cmdutil.Row(r.Round, humanize.Thousands(uint64(r.Samples.To)), humanize.Percent(1-r.Base.From), humanize.Percent(1-r.Base.To), humanize.Percent(r.Step), "infinite", "", "")
 		if r.KL != nil {
 			row[5] = fmt.Sprintf("%.3f", *r.KL)
 		}

@@ -99,6 +99,11 @@ func WriteList[T any](w io.Writer, header []string, items []T, row func(T) []str
 	WriteTable(w, header, lists.Map(items, row), optional...)
 }
 
+// Row returns the cells of a table's row. A value is a string or an integer, which is formatted like [Digits].
+func Row(values ...any) []string {
+	return lists.Map(values, func(value any) string { return fmt.Sprint(value) })
+}
+
 func cells(row []string) table.Row {
 	// Escape line breaks and control sequences, so that a cell cannot forge output.
 	return lists.Map(row, func(s string) any { return humanize.Printable(s) })

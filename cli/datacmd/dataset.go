@@ -107,7 +107,7 @@ func namedDataset(c *cli.Context) (api.Dataset, error) {
 
 func writeDatasets(w io.Writer, list []api.Dataset) {
 	cmdutil.WriteList(w, []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"}, list, func(d api.Dataset) []string {
-		return []string{d.Name, cmdutil.Digits(d.Version), cmdutil.Digits(d.Samples), d.Split, d.Campaign, d.Manifest.String()}
+		return cmdutil.Row(d.Name, d.Version, d.Samples, d.Split, d.Campaign, d.Manifest.String())
 	})
 }
 

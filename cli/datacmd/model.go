@@ -121,6 +121,6 @@ func writeModels(w io.Writer, list []api.Model) {
 		if m.Scores > 0 {
 			state += ", with " + cmdutil.CountNoun(m.Scores, "sample score")
 		}
-		return []string{m.ModelLine + "@" + m.Version, cmdutil.Digits(m.Rows), m.TrainedOn, state}
+		return cmdutil.Row(m.ModelLine+"@"+m.Version, m.Rows, m.TrainedOn, state)
 	})
 }

@@ -169,7 +169,7 @@ Example:
 					if d.Number > 0 {
 						number = cmdutil.Digits(d.Number)
 					}
-					return []string{number, cmdutil.UTC(d.At.Format(time.RFC3339)), d.Kind, d.Name, cmdutil.Digits(d.Samples), cmdutil.Digits(d.Rows), purged, d.Author, d.Reason}
+					return cmdutil.Row(number, cmdutil.UTC(d.At.Format(time.RFC3339)), d.Kind, d.Name, d.Samples, d.Rows, purged, d.Author, d.Reason)
 				})
 				for _, d := range deletions {
 					if d.Unfinished != "" {

@@ -125,7 +125,7 @@ const topBoosts = 4
 
 // round shows a finished round and the reasons for its boosts.
 func (s *screen) round(p shapes.Progress, d *api.Decision) {
-	row := []string{cmdutil.Digits(p.Round), humanize.Thousands(p.Samples), "", "", fmt.Sprintf("%d of %d", p.Failures, p.Evaluated)}
+	row := cmdutil.Row(p.Round, humanize.Thousands(p.Samples), "", "", fmt.Sprintf("%d of %d", p.Failures, p.Evaluated))
 	if p.Score != nil {
 		row[2], row[3] = fmt.Sprintf("%.3f", p.Score.Mean), fmt.Sprintf("%.3f", p.Score.Worst())
 	}

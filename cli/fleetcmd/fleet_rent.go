@@ -65,7 +65,7 @@ Example:
 
 func writeMachines(w io.Writer, pools []api.Rentable, m *api.Machines) {
 	cmdutil.WriteList(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""}, pools, func(p api.Rentable) []string {
-		return []string{p.Name, p.Type, strconv.FormatFloat(p.Price, 'f', -1, 64), cmdutil.Digits(m.There[p.Name]), cmdutil.Digits(m.Wanted[p.Name]), "of " + cmdutil.Digits(p.Count)}
+		return cmdutil.Row(p.Name, p.Type, strconv.FormatFloat(p.Price, 'f', -1, 64), m.There[p.Name], m.Wanted[p.Name], "of "+cmdutil.Digits(p.Count))
 	})
 	fmt.Fprintf(w, "\nThe recommended machines cost %.2f an hour.\n", m.Cost)
 }

@@ -117,8 +117,8 @@ func writeWorkers(w io.Writer, workers []api.Worker) {
 		if anyLoading {
 			loading = humanize.Seconds(worker.Loading)
 		}
-		return []string{worker.Name, worker.Type, fmt.Sprintf("%d of %d", worker.Busy, worker.Slots), strings.Join(worker.Generators, " "),
-			cmdutil.Digits(worker.Committed), cmdutil.Digits(worker.Rejected), perSecond(worker.Rate), loading, poolName(worker.Pool)}
+		return cmdutil.Row(worker.Name, worker.Type, fmt.Sprintf("%d of %d", worker.Busy, worker.Slots), strings.Join(worker.Generators, " "),
+			worker.Committed, worker.Rejected, perSecond(worker.Rate), loading, poolName(worker.Pool))
 	}, "LOADING", "POOL")
 	writeWorkerStatuses(w, workers)
 }

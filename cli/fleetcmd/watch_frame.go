@@ -59,8 +59,8 @@ func (v *liveView) campaignRows() string {
 	for i := range v.Campaigns {
 		c := &v.Campaigns[i]
 		rate := v.campaigns[c.Name].rate()
-		rows[i] = []string{c.Name, humanize.CampaignState(c.State, c.Halt), fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
-			cmdutil.Digits(c.Committed), cmdutil.Digits(c.Requested), perSecond(rate), timeLeft(c, rate), rejectedShare(c.Rejected, c.Committed)}
+		rows[i] = cmdutil.Row(c.Name, humanize.CampaignState(c.State, c.Halt), fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
+			c.Committed, c.Requested, perSecond(rate), timeLeft(c, rate), rejectedShare(c.Rejected, c.Committed))
 	}
 	cmdutil.WriteTable(&b, []string{"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED"}, rows)
 	for i := range v.Campaigns {
@@ -80,8 +80,8 @@ func (v *liveView) workerRows() string {
 	}
 	var b bytes.Buffer
 	cmdutil.WriteList(&b, []string{"WORKER", "TYPE", "BUSY", "PER SECOND", "COMMITTED", "REJECTED", "GENERATORS"}, v.Status.Workers, func(w api.Worker) []string {
-		return []string{w.Name, w.Type, fmt.Sprintf("%d of %d", w.Busy, w.Slots), perSecond(v.workers[w.Name].rate()),
-			cmdutil.Digits(w.Committed), rejectedShare(w.Rejected, w.Committed), strings.Join(w.Generators, " ")}
+		return cmdutil.Row(w.Name, w.Type, fmt.Sprintf("%d of %d", w.Busy, w.Slots), perSecond(v.workers[w.Name].rate()),
+			w.Committed, rejectedShare(w.Rejected, w.Committed), strings.Join(w.Generators, " "))
 	})
 	writeWorkerStatuses(&b, v.Status.Workers)
 	return b.String()

@@ -22,13 +22,13 @@ const (
 func (r *Report) Write(w io.Writer) {
 	var gates, reasons [][]string
 	for _, g := range r.Gates {
-		gates = append(gates, []string{g.Gate, strconv.Itoa(r.Samples - g.Rejected), strconv.Itoa(g.Rejected), strconv.Itoa(g.Review)})
+		gates = append(gates, cmdutil.Row(g.Gate, r.Samples-g.Rejected, g.Rejected, g.Review))
 		for _, reason := range g.Reasons[:min(len(g.Reasons), maxReasons)] {
-			reasons = append(reasons, []string{g.Gate, strconv.Itoa(reason.Samples), reason.Reason, reason.Example})
+			reasons = append(reasons, cmdutil.Row(g.Gate, reason.Samples, reason.Reason, reason.Example))
 		}
 		if omitted := g.Reasons[min(len(g.Reasons), maxReasons):]; len(omitted) > 0 {
 			n := lists.SumOf(omitted, func(r Reason) int { return r.Samples })
-			reasons = append(reasons, []string{g.Gate, strconv.Itoa(n), cmdutil.CountNoun(len(omitted), "other reason"), ""})
+			reasons = append(reasons, cmdutil.Row(g.Gate, n, cmdutil.CountNoun(len(omitted), "other reason"), ""))
 		}
 	}
 	fmt.Fprintf(w, "%d of %s rejected\n\n", r.Rejected, cmdutil.CountNoun(r.Samples, "sample"))
@@ -62,7 +62,7 @@ func (g *GateReport) writeScores(w io.Writer) {
 	// needed is the largest number of references that a stratum without a threshold requires.
 	calibrated, needed := false, 0
 	for _, s := range g.Scores[:min(len(g.Scores), maxScores)] {
-		row := []string{g.Gate + "." + s.Score, cmdutil.StratumName(s.Stratum), strconv.Itoa(s.Samples), formatScore(s.Min), formatScore(s.Median), formatScore(s.P99), formatScore(s.Max), "", "", ""}
+		row := cmdutil.Row(g.Gate+"."+s.Score, cmdutil.StratumName(s.Stratum), s.Samples, formatScore(s.Min), formatScore(s.Median), formatScore(s.P99), formatScore(s.Max), "", "", "")
 		if s.Threshold != nil {
 			row[7], row[8], calibrated = formatScore(*s.Threshold), strconv.Itoa(s.Above), true
 		}

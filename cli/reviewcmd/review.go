@@ -184,7 +184,7 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 	if len(q.Slices) > 0 {
 		fmt.Fprintln(w)
 		cmdutil.WriteList(w, []string{"SLICE", "ROUND", "QUEUED", "REVIEWED", "ACCEPTED", "SIGN-OFF"}, q.Slices, func(s api.SliceReview) []string {
-			return []string{s.Slice, cmdutil.Digits(s.Round), cmdutil.Digits(s.Queued), cmdutil.Digits(s.Reviewed), cmdutil.Digits(s.Accepted), strings.ReplaceAll(s.SignOff, "_", " ")}
+			return cmdutil.Row(s.Slice, s.Round, s.Queued, s.Reviewed, s.Accepted, strings.ReplaceAll(s.SignOff, "_", " "))
 		})
 	}
 	var rows [][]string

@@ -309,7 +309,7 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 		case !m.Healthy:
 			health = "not healthy"
 		}
-		return []string{m.Name, m.Role, health, cmdutil.Digits(m.LastIndex), m.URL, m.Address, m.Build}
+		return cmdutil.Row(m.Name, m.Role, health, m.LastIndex, m.URL, m.Address, m.Build)
 	})
 }
 

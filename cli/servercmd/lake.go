@@ -51,7 +51,7 @@ func writeCollected(w io.Writer, out *api.Collected) {
 		verb = "GARBAGE"
 	}
 	cmdutil.WriteList(w, []string{"KIND", verb, "BYTES", "KEPT", "BYTES KEPT"}, out.Kinds, func(k api.CollectedKind) []string {
-		return []string{k.Kind, cmdutil.Digits(k.Objects), cmdutil.Digits(k.Bytes), cmdutil.Digits(k.Kept), cmdutil.Digits(k.KeptBytes)}
+		return cmdutil.Row(k.Kind, k.Objects, k.Bytes, k.Kept, k.KeptBytes)
 	})
 	if s := out.Staged; s.Units+s.Kept > 0 {
 		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n", cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))

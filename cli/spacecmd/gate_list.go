@@ -76,7 +76,7 @@ func writeGatePool(w io.Writer, pool *api.GatePool) {
 			if m.Why != "" {
 				state = "other version"
 			}
-			return []string{m.Name, cmp.Or(m.Standing, state), cmdutil.Digits(m.Slots), cmdutil.Digits(m.Busy), cmdutil.Digits(m.Judged), cmdutil.Digits(m.Rejected), m.Why}
+			return cmdutil.Row(m.Name, cmp.Or(m.Standing, state), m.Slots, m.Busy, m.Judged, m.Rejected, m.Why)
 		})
 		fmt.Fprintln(w)
 	}

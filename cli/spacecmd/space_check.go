@@ -85,7 +85,7 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 		if len(shares) > 8 {
 			shares = append(slices.Clone(shares[:7]), fmt.Sprintf("and %d more", len(shares)-7))
 		}
-		return []string{f.Name, describeFactor(&f), cmdutil.Digits(len(f.Levels)), strings.Join(shares, ", ")}
+		return cmdutil.Row(f.Name, describeFactor(&f), len(f.Levels), strings.Join(shares, ", "))
 	})
 	writeSpaceExtras(w, s)
 	for _, warning := range out.Warnings {
