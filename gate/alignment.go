@@ -5,10 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 )
@@ -109,13 +109,13 @@ func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Cl
 			continue
 		}
 		references := slices.Insert(byClass[label], at, reference{s.Digest, neighbours.Normalised(img)})
-		byClass[label] = references[:min(len(references), limit)]
+		byClass[label] = lists.Head(references, limit)
 	}
 	if len(byClass) == 0 {
 		return nil, fmt.Errorf("%s has too few usable samples to compare with: %s", data.Setup.References["reference"], problem)
 	}
 	classes := new(neighbours.Classes)
-	for _, label := range slices.Sorted(maps.Keys(byClass)) {
+	for _, label := range lists.SortedKeys(byClass) {
 		for _, r := range byClass[label] {
 			classes.Add(label, r.vector)
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"hone/internal/lists"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
@@ -85,7 +85,7 @@ func appendText(parts []fingerprint.Part, exact []byte, m loop.Member) ([]finger
 		switch value := value.(type) {
 		case nil:
 		case map[string]any:
-			for _, key := range slices.Sorted(maps.Keys(value)) {
+			for _, key := range lists.SortedKeys(value) {
 				if argument || !slices.Contains([]string{"id", "tool_call_id", "created", "created_at"}, key) { // APIs set these anew for each call
 					walk(value[key], answer || value["role"] == "assistant" || value["from"] == "gpt", argument || key == "arguments" || key == "input")
 				}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -101,7 +100,7 @@ func (c *configuredGate) validate(space *loop.Space) error {
 // checkDeclared compares parameter values with their declarations.
 func checkDeclared(gate string, declared []loop.GateParameter, values map[string]any) error {
 	names := lists.Map(declared, func(p loop.GateParameter) string { return p.Name })
-	for _, name := range slices.Sorted(maps.Keys(values)) {
+	for _, name := range lists.SortedKeys(values) {
 		i := slices.Index(names, name)
 		if i < 0 {
 			return invalid.Errorf(name, "gate %q has no parameter %q", gate, name).
@@ -216,7 +215,7 @@ func (c *configuredGate) readThresholds(value any, hasReference bool) error {
 		}
 	}
 	given, _ := value.(map[string]any)
-	for _, name := range slices.Sorted(maps.Keys(given)) {
+	for _, name := range lists.SortedKeys(given) {
 		x, ok := given[name].(float64)
 		switch field := "thresholds." + name; {
 		case !slices.Contains(names, name):

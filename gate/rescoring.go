@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"iter"
-	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -156,7 +155,7 @@ func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Dige
 	budget := shareOfBudget(nil, c.gating)
 	formerAlpha := budget / max(1, budget/c.alpha-float64(addedChecks))
 	before := &Calibrated{configuredGate: c.configuredGate, reference: c.reference, reviewed: former, alpha: formerAlpha}
-	for _, stratum := range slices.Sorted(maps.Keys(former)) {
+	for _, stratum := range lists.SortedKeys(former) {
 		for i, t := range c.Thresholds(stratum) {
 			if !t.Set && before.Thresholds(stratum)[i].Set {
 				return fmt.Errorf("its version changed, and %s needs %d valid samples, but only %d can be scored again: "+

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -120,7 +120,7 @@ func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 	for i, name := range names {
 		g, ok := s.gates[name]
 		if !ok || slices.Contains(names[:i], name) {
-			known := slices.Sorted(maps.Keys(s.gates))
+			known := lists.SortedKeys(s.gates)
 			problem := fmt.Sprintf("there is no gate %q", name)
 			if ok {
 				problem = fmt.Sprintf("gate %q is named twice", name)

@@ -16,6 +16,7 @@ import (
 	"hone/api"
 	"hone/gpuworker/wire"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -243,7 +244,7 @@ func (a *Agent) hello(instance string) *wire.Hello {
 	for u := range a.busy {
 		h.Announced = append(h.Announced, u.ID())
 	}
-	h.Announced = h.Announced[:min(len(h.Announced), wire.MaxAnnounced)]
+	h.Announced = lists.Head(h.Announced, wire.MaxAnnounced)
 	for _, p := range a.paces {
 		if a.generators[p.Generator] != nil {
 			h.Throughput = append(h.Throughput, p)

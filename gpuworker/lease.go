@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"hone/gpuworker/wire"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -71,7 +72,7 @@ func (h *Hub) definitionFrames(key roundKey) ([][]byte, error) {
 		return nil, fmt.Errorf("definition of %s round %d: %w", key.campaign, key.round, err)
 	}
 	for last := false; !last; {
-		chunk := b[:min(len(b), wire.MaxChunk)]
+		chunk := lists.Head(b, wire.MaxChunk)
 		b = b[len(chunk):]
 		last = len(b) == 0
 		frames = append(frames, wire.Encode(wire.Frame{Definition: &wire.Definition{Campaign: key.campaign, Round: key.round, JSON: chunk, Last: last}}))

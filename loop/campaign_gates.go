@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hone/internal/invalid"
+	"hone/internal/lists"
 )
 
 // DefaultFalseRejections is the default false-rejection budget of a campaign: the share of valid samples that its
@@ -93,7 +94,7 @@ func (s GateSetup) ID() string {
 // Key is equal for two setups exactly if they have the same parameters and references.
 func (s GateSetup) Key() string {
 	key := string(s.Parameters)
-	for _, name := range slices.Sorted(maps.Keys(s.References)) {
+	for _, name := range lists.SortedKeys(s.References) {
 		key += fmt.Sprintf("\n%s %s %s", name, s.References[name], s.References[name].Manifest)
 	}
 	return key
@@ -187,7 +188,7 @@ func (g *Gating) Validate(gates []string) error {
 		return invalid.Errorf("false_rejections", "%v is not a false-rejection budget", a).
 			WithRemedy("a share from %g to %g, such as 0.001 for 0.1%%", minFalseRejections, maxFalseRejections)
 	}
-	for _, name := range slices.Sorted(maps.Keys(g.Setups)) {
+	for _, name := range lists.SortedKeys(g.Setups) {
 		i, p := slices.Index(gates, name), g.Setups[name].Parameters
 		switch {
 		case i < 0:

@@ -2,7 +2,6 @@ package loop
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -27,14 +26,14 @@ const (
 
 // String formats the settings as "fidelity=draft, steps=20".
 func (s Settings) String() string {
-	return strings.Join(lists.Map(slices.Sorted(maps.Keys(s)), func(name string) string { return name + "=" + s[name] }), ", ")
+	return strings.Join(lists.Map(lists.SortedKeys(s), func(name string) string { return name + "=" + s[name] }), ", ")
 }
 
 func (s Settings) validate() error {
 	if len(s) > maxSettings {
 		return invalid.Errorf("settings", "%d settings; at most %d are allowed", len(s), maxSettings)
 	}
-	for _, name := range slices.Sorted(maps.Keys(s)) {
+	for _, name := range lists.SortedKeys(s) {
 		if err := checkSetting("settings."+name, name, s[name]); err != nil {
 			return err
 		}
@@ -57,7 +56,7 @@ func (c Choices) Validate() error {
 	if len(c) > maxSettings {
 		return invalid.Errorf("settings", "%d settings; at most %d are allowed", len(c), maxSettings)
 	}
-	for _, name := range slices.Sorted(maps.Keys(c)) {
+	for _, name := range lists.SortedKeys(c) {
 		if len(c[name]) > maxChoices {
 			return invalid.Errorf("settings."+name, "%d values to choose from; at most %d are allowed", len(c[name]), maxChoices)
 		}
@@ -86,13 +85,13 @@ func (c Choices) Allow(generator string, s Settings) *Error {
 	if c.Have(s) {
 		return nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(s)) {
+	for _, name := range lists.SortedKeys(s) {
 		values, ok := c[name]
 		switch field := "settings." + name; {
 		case !ok && len(c) == 0:
 			return invalid.Errorf(field, "generator %q has no settings", generator).WithRemedy("remove it, or have the generator declare it")
 		case !ok:
-			return invalid.Errorf(field, "generator %q has no such setting", generator).WithRemedy("it has %s", strings.Join(slices.Sorted(maps.Keys(c)), ", "))
+			return invalid.Errorf(field, "generator %q has no such setting", generator).WithRemedy("it has %s", strings.Join(lists.SortedKeys(c), ", "))
 		case len(values) > 0 && !slices.Contains(values, s[name]):
 			return invalid.Errorf(field, "generator %q does not know the value %q", generator, s[name]).WithRemedy("%s", oneOf(values))
 		}

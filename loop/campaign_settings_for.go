@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop/space"
 )
 
@@ -117,7 +118,7 @@ func (rules SettingsRules) validate(s *Space, base Settings) error {
 			if err := space.ValidatePredicates(s, field+".slice", r.Slice); err != nil {
 				return err
 			}
-			for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
+			for _, name := range lists.SortedKeys(r.Settings) {
 				if err := checkSetting(field+".settings."+name, name, r.Settings[name]); err != nil {
 					return err
 				}

@@ -3,10 +3,10 @@ package loop
 import (
 	"maps"
 	"regexp"
-	"slices"
 	"strings"
 
 	"hone/internal/invalid"
+	"hone/internal/lists"
 )
 
 // Usage counts what generators and gates have consumed of an outside service, such as input_tokens or calls, by name.
@@ -27,7 +27,7 @@ func (u Usage) Validate() error {
 	if len(u) > MaxUsageNames {
 		return invalid.Errorf("usage", "%d names; at most %d are allowed", len(u), MaxUsageNames)
 	}
-	for _, name := range slices.Sorted(maps.Keys(u)) {
+	for _, name := range lists.SortedKeys(u) {
 		if err := checkUsageName("usage", name); err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (u Usage) Plus(other Usage) Usage {
 	}
 	sum := make(Usage, len(u)+len(other))
 	maps.Copy(sum, u)
-	for _, name := range slices.Sorted(maps.Keys(other)) {
+	for _, name := range lists.SortedKeys(other) {
 		if _, known := sum[name]; other[name] > 0 && (known || len(sum) < MaxUsageNames) {
 			sum[name] = min(sum[name]+min(other[name], MaxUsageAmount), MaxUsageAmount)
 		}
@@ -71,7 +71,7 @@ func (p UsagePrices) validate() error {
 	if len(p) == 0 || len(p) > MaxUsageNames {
 		return invalid.Errorf("price.per_million", "%d prices", len(p)).WithRemedy("1 to %d, for example {input_tokens: 0.15}", MaxUsageNames)
 	}
-	for _, name := range slices.Sorted(maps.Keys(p)) {
+	for _, name := range lists.SortedKeys(p) {
 		if err := checkUsageName("price.per_million", name); err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (p *Price) OfAmount(name string, amount uint64) (money float64, ok bool) {
 
 // OfUsage returns the cost of the priced part of a usage.
 func (p *Price) OfUsage(u Usage) (money float64) {
-	for _, name := range slices.Sorted(maps.Keys(u)) {
+	for _, name := range lists.SortedKeys(u) {
 		cost, _ := p.OfAmount(name, u[name])
 		money += cost
 	}

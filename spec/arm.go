@@ -2,8 +2,6 @@ package spec
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -44,7 +42,7 @@ func (v *Variation) Apply(doc []byte) ([]byte, error) {
 		rules, _ := valueOf(root, "settings_for").([]any)
 		root = setKey(root, "settings_for", append(rules, setKey(rule, "settings", v.Settings)))
 	}
-	for _, factor := range slices.Sorted(maps.Keys(v.Hold)) {
+	for _, factor := range lists.SortedKeys(v.Hold) {
 		hold, _ := valueOf(root, "hold").(yaml.MapSlice)
 		root = setKey(root, "hold", setKey(hold, factor, v.Hold[factor]))
 	}

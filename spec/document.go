@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"unicode/utf8"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -96,7 +97,7 @@ func firstInvalid(doc []byte) int {
 
 // position is the line and column of a byte of the document.
 func position(doc []byte, offset int) *node {
-	before := doc[:min(offset, len(doc))]
+	before := lists.Head(doc, offset)
 	line := bytes.Count(before, []byte("\n"))
 	return &node{line: line + 1, column: utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]) + 1}
 }

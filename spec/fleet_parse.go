@@ -2,7 +2,6 @@ package spec
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -132,7 +131,7 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetG
 			g.Seconds[t] = forAllTypes
 		}
 	default:
-		byType := d.object(secondsNode, o.path("seconds"), slices.Sorted(maps.Keys(types))...)
+		byType := d.object(secondsNode, o.path("seconds"), lists.SortedKeys(types)...)
 		for _, k := range secondsNode.keys {
 			var seconds float64
 			byType.positive(k.text, "leave the type out if it cannot run the generator", &seconds)

@@ -372,7 +372,7 @@ func formatOverride(o *loop.Override, list string, quoted bool) string {
 		}
 		return jsonString(s)
 	}
-	where := lists.Map(slices.Sorted(maps.Keys(o.Slice)), func(factor string) string { return scalar(factor) + ": " + scalar(o.Slice[factor]) })
+	where := lists.Map(lists.SortedKeys(o.Slice), func(factor string) string { return scalar(factor) + ": " + scalar(o.Slice[factor]) })
 	fields := []string{scalar("slice") + ": " + flowMapping(where...)}
 	if list == Pins {
 		fields = append(fields, scalar("share")+": "+strconv.FormatFloat(o.Share, 'f', -1, 64))

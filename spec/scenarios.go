@@ -5,10 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -26,7 +25,7 @@ func PredicatesOf(space *loop.Space, field string, names map[string]string) (loo
 // readNamed passes names of factors and levels to read as a mapping. Its error has no position.
 func readNamed(names map[string]string, read func(*document, *node) loop.Slice) (loop.Slice, error) {
 	n := &node{kind: mapping}
-	for _, factor := range slices.Sorted(maps.Keys(names)) {
+	for _, factor := range lists.SortedKeys(names) {
 		n.keys = append(n.keys, &node{kind: text, text: factor})
 		n.items = append(n.items, &node{kind: text, text: names[factor]})
 	}

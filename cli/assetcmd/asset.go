@@ -14,6 +14,7 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -77,7 +78,7 @@ func writeAssets(w io.Writer, assets []api.CatalogueAsset) {
 	var rows [][]string
 	for _, a := range assets {
 		labels := slices.Clone(a.Tags)
-		for _, name := range slices.Sorted(maps.Keys(a.Attributes)) {
+		for _, name := range lists.SortedKeys(a.Attributes) {
 			labels = append(labels, name+"="+a.Attributes[name])
 		}
 		if a.Withdrawn {

@@ -1,7 +1,6 @@
 package assetcmd
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -12,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop/statistics"
 )
@@ -154,7 +154,7 @@ func significant(effects []Effect, tail func(*Effect) float64) []Effect {
 	for i := range effects {
 		effects[i].Q = tail(&effects[i])
 	}
-	slices.SortStableFunc(effects, func(a, b Effect) int { return cmp.Compare(a.Q, b.Q) })
+	lists.SortBy(effects, func(e Effect) float64 { return e.Q })
 	minQ := 1.0
 	for i := len(effects) - 1; i >= 0; i-- {
 		minQ = min(minQ, effects[i].Q*float64(len(effects))/float64(i+1))
@@ -176,7 +176,7 @@ func (r *Ranking) write(w io.Writer, top int) {
 			fmt.Fprintln(w)
 		}
 		fmt.Fprintf(w, "%s: %s of %s with %s.\n", list.title, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.evidence)
-		if shown := list.effects[:min(top, len(list.effects))]; len(shown) > 0 {
+		if shown := lists.Head(list.effects, top); len(shown) > 0 {
 			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"}, shown, func(e Effect) []string {
 				return []string{e.Factor, humanize.Printable(e.Name), humanize.Thousands(e.Samples), humanize.Percent(e.Mean), humanize.Percent(e.Expected), fmt.Sprintf("%.2g", e.Q)}
 			})

@@ -3,7 +3,6 @@ package campaigncmd
 import (
 	"fmt"
 	"io"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -94,7 +93,7 @@ func listExperiments(c *cli.Context) error {
 			arms[campaign.Name[:dot]] = append(arms[campaign.Name[:dot]], campaign.Name[dot+1:])
 		}
 	}
-	names := lists.Filter(slices.Sorted(maps.Keys(arms)), func(name string) bool { return slices.Contains(arms[name], controlArm) })
+	names := lists.Filter(lists.SortedKeys(arms), func(name string) bool { return slices.Contains(arms[name], controlArm) })
 	list := lists.Map(names, func(name string) listedExperiment { return listedExperiment{name, arms[name]} })
 	return cmdutil.ShowList(c, list, err, func(w io.Writer, list []listedExperiment) {
 		cmdutil.WriteList(w, []string{"EXPERIMENT", "ARMS"}, list, func(e listedExperiment) []string { return []string{e.Experiment, strings.Join(e.Arms, ", ")} })

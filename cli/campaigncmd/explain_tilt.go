@@ -7,6 +7,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // writeTilt shows a round's tilt: which levels the sample scores made more or less frequent, and why.
@@ -24,7 +25,7 @@ func writeTilt(w io.Writer, heading string, t *api.Tilt) {
 		return
 	}
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, t.Within[:min(len(t.Within), maxStrata)], func(l api.TiltedLevel) []string {
+	cmdutil.WriteList(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, lists.Head(t.Within, maxStrata), func(l api.TiltedLevel) []string {
 		return []string{l.Stratum, l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To)}
 	})
 	if omitted := len(t.Within) - maxStrata; omitted > 0 {

@@ -13,6 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 )
@@ -137,7 +138,7 @@ func writeUnlearnable(w io.Writer, list []api.SliceForecast, maxExamples int) {
 			continue
 		}
 		cmdutil.NewParagraph(w, s.Sentence)
-		for _, e := range s.Examples[:min(len(s.Examples), maxExamples)] {
+		for _, e := range lists.Head(s.Examples, maxExamples) {
 			fmt.Fprintf(w, "   %s\n", humanize.Printable(strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
 		}
 	}

@@ -1,11 +1,9 @@
 package campaigncmd
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"strconv"
 
 	"github.com/urfave/cli/v2"
@@ -13,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 func previewCommand() *cli.Command {
@@ -130,10 +129,10 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 	if len(changes) == 0 {
 		return
 	}
-	slices.SortStableFunc(changes, func(a, b levelChange) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
+	lists.SortByDescending(changes, func(l levelChange) float64 { return math.Abs(l.To - l.From) })
 	const maxShown = 16
 	fmt.Fprint(w, "\nShares by factor:\n")
-	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, changes[:min(len(changes), maxShown)], func(l levelChange) []string {
+	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, lists.Head(changes, maxShown), func(l levelChange) []string {
 		return []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
 	})
 	if len(changes) > maxShown {

@@ -1,7 +1,6 @@
 package campaigncmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 )
@@ -187,7 +187,7 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 	}
 	fmt.Fprint(w, "\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
 	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
-	cmdutil.WriteList(w, header, list[:min(maxShown, len(list))], func(slice api.SimulatedSlice) []string {
+	cmdutil.WriteList(w, header, lists.Head(list, maxShown), func(slice api.SimulatedSlice) []string {
 		return append([]string{slice.Name, failureRates[slice.Name], cmdutil.FormatRounded(slice.Quota.From), cmdutil.FormatRounded(slice.Quota.To), formatChange(slice.Quota), cmdutil.FormatRounded(slice.Samples.From), cmdutil.FormatRounded(slice.Samples.To)},
 			costCells(s, slice.Seconds, slice.Money)...)
 	})
@@ -200,11 +200,9 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 func writeLevelChanges(w io.Writer, s *api.Simulation) {
 	const maxShown = 8
 	levels := slices.Clone(s.Total.Levels)
-	slices.SortStableFunc(levels, func(a, b api.SimulatedLevel) int {
-		return cmp.Compare(math.Abs(b.Samples.To-b.Samples.From), math.Abs(a.Samples.To-a.Samples.From))
-	})
+	lists.SortByDescending(levels, func(s api.SimulatedLevel) float64 { return math.Abs(s.Samples.To - s.Samples.From) })
 	rows := [][]string{}
-	for _, l := range levels[:min(maxShown, len(levels))] {
+	for _, l := range lists.Head(levels, maxShown) {
 		// Skip changes below 1% of the samples.
 		if math.Abs(l.Samples.To-l.Samples.From) >= .01*s.Total.Samples.To {
 			rows = append(rows, append([]string{l.Factor + "=" + l.Level, cmdutil.FormatRounded(l.Samples.From), cmdutil.FormatRounded(l.Samples.To), formatChange(l.Samples)},

@@ -93,7 +93,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 		}
 		fmt.Fprint(w, ".\n\n")
 	}
-	for i := range lineage.Made[:min(len(lineage.Made), maxShown)] {
+	for i := range lists.Head(lineage.Made, maxShown) {
 		m := &lineage.Made[i]
 		if i > 0 {
 			fmt.Fprintln(w)

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"text/template"
 
@@ -70,7 +68,7 @@ func (d *demo) submit(ctx context.Context) error {
 		}
 	}
 	pinned := lists.Map(shapes.Learnable(), func(slice map[string]string) string {
-		return strings.Join(lists.Map(slices.Sorted(maps.Keys(slice)), func(factor string) string { return factor + ": " + slice[factor] }), ", ")
+		return strings.Join(lists.Map(lists.SortedKeys(slice), func(factor string) string { return factor + ": " + slice[factor] }), ", ")
 	})
 	err := d.create(ctx, examDocument, map[string]any{"Seed": d.seed + shapes.ExamSeed, "Target": d.size.ExamTarget, "Pinned": pinned, "Count": d.size.Pinned})
 	for _, arm := range []struct{ name, policy string }{{ArmLoop, "hone"}, {ArmUniform, "uniform"}} {

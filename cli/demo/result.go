@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -119,7 +117,7 @@ func (d *demo) countManifest(ctx context.Context, arm string) (listed, distinct 
 // noiseShare returns the unlearnable slice's share of an arm's training samples.
 func (d *demo) noiseShare(ctx context.Context, arm string, minSequence uint64) (float64, error) {
 	slice := shapes.Unlearnable()
-	conditions := lists.Map(slices.Sorted(maps.Keys(slice)), func(factor string) string { return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]) })
+	conditions := lists.Map(lists.SortedKeys(slice), func(factor string) string { return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]) })
 	table, err := d.client.SQL(ctx, fmt.Sprintf(
 		`select avg((coalesce(%s, false))::int)::double from shapes.samples where campaign = '%s' and split = 'train'`,
 		strings.Join(conditions, " and "), arm), minSequence)

@@ -133,7 +133,7 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 	fmt.Fprintln(&b)
 	cmdutil.WriteTable(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "FAILED WHEN UNSEEN"}, [][]string{row})
 	boosts := lists.Filter(d.Components, func(c api.Component) bool { return c.Domain == loop.Train.String() && c.Reason != nil })
-	for _, c := range boosts[:min(len(boosts), topBoosts)] {
+	for _, c := range lists.Head(boosts, topBoosts) {
 		cmdutil.Paragraph(&b, "   ", c.Reason.Sentence)
 	}
 	switch omitted := len(boosts) - topBoosts; {

@@ -77,10 +77,10 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		b.WriteString("}\n")
 	}
 	b.WriteString("\ngenerators:\n")
-	for _, g := range slices.Sorted(maps.Keys(sampleSeconds)) {
+	for _, g := range lists.SortedKeys(sampleSeconds) {
 		var perType []string
 		note := ""
-		for _, kind := range slices.Sorted(maps.Keys(sampleSeconds[g])) {
+		for _, kind := range lists.SortedKeys(sampleSeconds[g]) {
 			seconds, measured := median(sampleSeconds[g][kind])
 			if !measured {
 				note = "   # only partly measured so far"

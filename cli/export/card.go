@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -124,7 +125,7 @@ func (e *Export) columns() (out []column) {
 	}
 	// Declare for each member a type that loads its values unchanged, and warn where there is none.
 	isJSONL, metadata := e.o.Format == "jsonl", metadataFeature(&e.header)
-	for _, member := range slices.Sorted(maps.Keys(all)) {
+	for _, member := range lists.SortedKeys(all) {
 		f := all[member].losslessType(isJSONL, false)
 		switch {
 		case all[member].Type == mixed:

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/annotation"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -105,7 +106,7 @@ func boolToInt(b bool) int {
 func mergeClass(c *loop.ObjectClass, o *annotation.Object) {
 	order := o.Order
 	if order == nil { // the shard was written by an earlier release
-		order = slices.Sorted(maps.Keys(o.Points))
+		order = lists.SortedKeys(o.Points)
 	}
 	next := len(c.Keypoints)
 	for _, name := range slices.Backward(order) {

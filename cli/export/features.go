@@ -246,7 +246,7 @@ func (f *feature) write(out *strings.Builder, indent, key string) {
 			key = "struct"
 		}
 		fmt.Fprintf(out, "%s%s:\n", indent, key)
-		writeFeatures(out, lists.Map(slices.Sorted(maps.Keys(f.Fields)), func(name string) column { return column{name, f.Fields[name]} }), indent)
+		writeFeatures(out, lists.Map(lists.SortedKeys(f.Fields), func(name string) column { return column{name, f.Fields[name]} }), indent)
 	case "list":
 		if key == "list" { // a list of lists
 			fmt.Fprintf(out, "%s%s:\n", indent, key)

@@ -71,7 +71,7 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 		byMembers[key] = append(byMembers[key], i)
 	}
 	// Prefer a list of members that at least probeSamples samples share, and then the longest list.
-	best := slices.MaxFunc(slices.Sorted(maps.Keys(byMembers)), func(a, b string) int {
+	best := slices.MaxFunc(lists.SortedKeys(byMembers), func(a, b string) int {
 		cappedCount := func(key string) int { return min(probeSamples, len(byMembers[key])) }
 		return cmp.Or(cmp.Compare(cappedCount(a), cappedCount(b)), cmp.Compare(strings.Count(a, "\n"), strings.Count(b, "\n")))
 	})

@@ -117,8 +117,8 @@ func Search(t *Table, search loop.Search) (Result, error) {
 	if err := result.reportUnknown(t, search); err != nil {
 		return result, err
 	}
-	result.Findings = result.Findings[:min(len(result.Findings), search.Slices)]
-	result.Uncertain = result.Uncertain[:min(len(result.Uncertain), search.Slices-len(result.Findings))]
+	result.Findings = lists.Head(result.Findings, search.Slices)
+	result.Uncertain = lists.Head(result.Uncertain, search.Slices-len(result.Findings))
 	return result, nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"hone/cli/flags"
 	"hone/coordinator/fleet"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -234,7 +235,7 @@ func writeCompletionTimes(w io.Writer, results []fleet.Result) {
 		header = append(header, results[i].Name)
 	}
 	var rows [][]string
-	for _, i := range order[:min(maxShown, len(order))] {
+	for _, i := range lists.Head(order, maxShown) {
 		row := []string{campaigns[i].Name, ""}
 		if campaigns[i].Deadline > 0 {
 			row[1] = roughDuration(campaigns[i].Deadline)

@@ -16,6 +16,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/internal/wait"
 )
@@ -107,7 +108,7 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 			}
 		}
 	}
-	names = names[:min(len(names), watchedCampaigns)]
+	names = lists.Head(names, watchedCampaigns)
 	slices.Sort(names)
 	campaigns := make([]api.Campaign, 0, len(names))
 	for _, name := range names {

@@ -2,9 +2,7 @@ package fleetcmd
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -97,10 +95,10 @@ func (v *liveView) boostRows(c *api.Campaign) string {
 	if len(boosts) == 0 {
 		return ""
 	}
-	slices.SortStableFunc(boosts, func(a, b api.Component) int { return cmp.Compare(b.Share, a.Share) })
+	lists.SortByDescending(boosts, func(c api.Component) float64 { return c.Share })
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, ROUND %d: %d BOOSTS\n", c.Name, round.Round, len(boosts))
-	for _, boost := range boosts[:min(len(boosts), watchedBoosts)] {
+	for _, boost := range lists.Head(boosts, watchedBoosts) {
 		fmt.Fprintf(&b, "%6s  %s: %s\n", humanize.Percent(boost.Share), humanize.Printable(boost.Name), humanize.Printable(boost.Reason.Sentence))
 	}
 	return b.String()

@@ -23,7 +23,7 @@ func (r *Report) Write(w io.Writer) {
 	var gates, reasons [][]string
 	for _, g := range r.Gates {
 		gates = append(gates, cmdutil.Row(g.Gate, r.Samples-g.Rejected, g.Rejected, g.Review))
-		for _, reason := range g.Reasons[:min(len(g.Reasons), maxReasons)] {
+		for _, reason := range lists.Head(g.Reasons, maxReasons) {
 			reasons = append(reasons, cmdutil.Row(g.Gate, reason.Samples, reason.Reason, reason.Example))
 		}
 		if omitted := g.Reasons[min(len(g.Reasons), maxReasons):]; len(omitted) > 0 {
@@ -61,7 +61,7 @@ func (g *GateReport) writeScores(w io.Writer) {
 	var rows [][]string
 	// needed is the largest number of references that a stratum without a threshold requires.
 	calibrated, needed := false, 0
-	for _, s := range g.Scores[:min(len(g.Scores), maxScores)] {
+	for _, s := range lists.Head(g.Scores, maxScores) {
 		row := cmdutil.Row(g.Gate+"."+s.Score, cmdutil.StratumName(s.Stratum), s.Samples, formatScore(s.Min), formatScore(s.Median), formatScore(s.P99), formatScore(s.Max), "", "", "")
 		if s.Threshold != nil {
 			row[7], row[8], calibrated = formatScore(*s.Threshold), strconv.Itoa(s.Above), true

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -118,7 +117,7 @@ func (t *Trial) scoreNames(i int) []string {
 			names[score.Name] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	return lists.SortedKeys(names)
 }
 
 // WriteCSV writes one row per sample, with each gate's reason for rejecting it, and its scores.

@@ -134,7 +134,7 @@ func (i *Import) Run(ctx context.Context, source *Source, p Progress) (*Result, 
 		}
 		imported, err := i.client.ImportDataset(ctx, i.name, i.request)
 		if err == nil {
-			return &Result{Imported: imported, Bytes: i.bytes, Factors: i.factors, LeftOut: len(source.LeftOut), LeftFiles: source.LeftOut[:min(len(source.LeftOut), maxLeftOut)],
+			return &Result{Imported: imported, Bytes: i.bytes, Factors: i.factors, LeftOut: len(source.LeftOut), LeftFiles: lists.Head(source.LeftOut, maxLeftOut),
 				Notes: i.registerClasses(ctx)}, nil
 		}
 		if !isMissingUnits(err) || attempt == maxAttempts {

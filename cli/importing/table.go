@@ -82,7 +82,7 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 			i := spec.Alike(given, columns)
 			if i < 0 {
 				return invalid.Errorf(option.flag, "%s has no column %q", s.name, given).
-					WithRemedy("it has %s", strings.Join(columns[:min(len(columns), 20)], ", "))
+					WithRemedy("it has %s", strings.Join(lists.Head(columns, 20), ", "))
 			}
 			*option.column = columns[i]
 			continue
@@ -98,7 +98,7 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 	// that the examples would have no content, or if some column seems to name files.
 	if o.Path == "" && o.ID == "" && (!slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil }) || s.hasFileName(first.values)) {
 		return invalid.Errorf(s.name, "no column names a file or an example").
-			WithRemedy("specify one with --path or --id; it has %s", strings.Join(columns[:min(len(columns), 20)], ", "))
+			WithRemedy("specify one with --path or --id; it has %s", strings.Join(lists.Head(columns, 20), ", "))
 	}
 	if o.Path == "" && o.ID == "" {
 		s.Notes = append(s.Notes, "No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")

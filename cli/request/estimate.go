@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -94,7 +94,7 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 // sameSettingsQuery returns SQL that selects the campaigns with exactly these generator settings.
 func sameSettingsQuery(settings loop.Settings) string {
 	query := fmt.Sprintf("SELECT campaign FROM main.rounds WHERE len(settings_for) = 0 AND cardinality(settings) = %d", len(settings))
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
+	for _, name := range lists.SortedKeys(settings) {
 		query += " AND settings[" + api.SQLText(name) + "] = " + api.SQLText(settings[name])
 	}
 	return query

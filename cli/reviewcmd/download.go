@@ -3,7 +3,6 @@ package reviewcmd
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/report"
@@ -118,7 +118,7 @@ func contactOf(item *api.ReviewItem, members []loop.Member) report.Contact {
 
 // factsOf lists a sample's factors, then its derived labels.
 func factsOf(item *api.ReviewItem) (facts []report.Fact) {
-	for _, name := range slices.Sorted(maps.Keys(item.Scenario)) {
+	for _, name := range lists.SortedKeys(item.Scenario) {
 		value := fmt.Sprint(item.Scenario[name])
 		if number, ok := item.Scenario[name].(interface{ Float64() (float64, error) }); ok {
 			if x, err := number.Float64(); err == nil {
@@ -127,7 +127,7 @@ func factsOf(item *api.ReviewItem) (facts []report.Fact) {
 		}
 		facts = append(facts, report.Fact{Name: name, Value: value})
 	}
-	for _, name := range slices.Sorted(maps.Keys(item.Labels)) {
+	for _, name := range lists.SortedKeys(item.Labels) {
 		facts = append(facts, report.Fact{Name: name, Value: item.Labels[name]})
 	}
 	return facts

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -213,7 +212,7 @@ func writeItems(w io.Writer, items []api.ReviewItem) {
 	for i := range items {
 		item := &items[i]
 		scenario := lists.Map(factsOf(item), func(fact report.Fact) string { return fact.Name + "=" + fact.Value })
-		scores := lists.Map(slices.Sorted(maps.Keys(item.Scores)), func(name string) string { return fmt.Sprintf("%s=%.4g", name, item.Scores[name]) })
+		scores := lists.Map(lists.SortedKeys(item.Scores), func(name string) string { return fmt.Sprintf("%s=%.4g", name, item.Scores[name]) })
 		files := lists.Map(item.Files, func(f api.ReviewFile) string { return f.Member })
 		if item.Withdrawn {
 			files = []string{"none: the sample is withdrawn"}

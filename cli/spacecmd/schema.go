@@ -1,13 +1,12 @@
 package spacecmd
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/program"
 	"hone/spec"
@@ -25,7 +24,7 @@ var Schemas = map[string]func() []byte{
 
 // SchemaCommand returns `hone schema`.
 func SchemaCommand() *cli.Command {
-	known := slices.Sorted(maps.Keys(Schemas))
+	known := lists.SortedKeys(Schemas)
 	return &cli.Command{
 		Name:      "schema",
 		Usage:     "print the JSON Schema of a document or protocol: " + strings.Join(known, ", "),

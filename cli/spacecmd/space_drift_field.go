@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +19,7 @@ import (
 	"hone/cli/spacediff"
 	"hone/cli/tableinput"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -180,7 +180,7 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 // forEachCombination calls visit for every combination of levels, in a deterministic order.
 func (c *fieldCounts) forEachCombination(visit func(codes []loop.Code, weight float64)) {
 	codes := make([]loop.Code, len(c.space.Factors))
-	for _, combination := range slices.Sorted(maps.Keys(c.combinations)) {
+	for _, combination := range lists.SortedKeys(c.combinations) {
 		for f := range codes {
 			codes[f] = loop.Code(binary.BigEndian.Uint16([]byte(combination[2*f:])))
 		}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -152,7 +151,7 @@ func (t *LoadedTable) references(ctx context.Context, text string) ([]string, er
 					}
 				}
 			}
-			for _, key := range slices.Sorted(maps.Keys(v)) {
+			for _, key := range lists.SortedKeys(v) {
 				walk(v[key])
 			}
 		}

@@ -3,12 +3,12 @@
 package tablefile
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -35,7 +35,7 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 				m.As = AsText // the value names a bin or a range of bins
 			}
 		} else if spec.Alike(name, []string{count}) == 0 {
-			if words := slices.Sorted(maps.Keys(f.markerCounts[c.Name])); len(words) > 0 {
+			if words := lists.SortedKeys(f.markerCounts[c.Name]); len(words) > 0 {
 				return nil, invalid.Errorf(f.Name+", column "+c.Name, "%q is not a number of samples", words[0]).
 					WithRemedy("write a whole number, or nothing for 1")
 			}

@@ -5,9 +5,10 @@ package tablefile
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // flatten turns the fields of nested objects into columns called OBJECT.FIELD. Fields of scenario keep their own names.
@@ -69,6 +70,6 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 
 // cleanSQL returns SQL that trims a string column and turns missing-value markers into NULL.
 func (f *TableFile) cleanSQL(column string) string {
-	words := slices.DeleteFunc(slices.Sorted(maps.Keys(f.missing)), func(w string) bool { return !f.missing[w] })
+	words := slices.DeleteFunc(lists.SortedKeys(f.missing), func(w string) bool { return !f.missing[w] })
 	return "CASE WHEN NOT list_contains([" + quotedWords(words) + "], trim(" + ident(column) + ")) THEN trim(" + ident(column) + ") END"
 }

@@ -134,12 +134,12 @@ func (g *grid) width() int {
 // index. It returns 0 if there is no such line.
 func (g *grid) headerAt(width int) int {
 	maxFilled := 0
-	for _, r := range g.head[:min(len(g.head), titleLines)] {
+	for _, r := range lists.Head(g.head, titleLines) {
 		if len(r.cells) <= width {
 			maxFilled = max(maxFilled, r.filled())
 		}
 	}
-	for i, r := range g.head[:min(len(g.head), titleLines)] {
+	for i, r := range lists.Head(g.head, titleLines) {
 		// Skip what cannot be a header: a line that is too short, a title in a single cell, and a Markdown code fence.
 		if n := len(r.cells); n < width-1 && !g.ragged || width > 1 && r.filled() < 2 && n < maxFilled || strings.HasPrefix(r.cells[0], "```") {
 			continue

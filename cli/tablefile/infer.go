@@ -225,7 +225,7 @@ func (f *TableFile) sample(ctx context.Context, col *columnScan) (sample []value
 
 // candidates returns the candidate interpretations of the sample, most likely first.
 func (f *TableFile) candidates(col *columnScan, sample []valueCount) []candidate {
-	capped := sample[:min(len(sample), sampleSize)]
+	capped := lists.Head(sample, sampleSize)
 	rawSQL := col.raw
 	return slices.Concat(booleanCandidates(rawSQL, capped, col), numberCandidates(rawSQL, capped, col, f.decimalComma), dateCandidates(rawSQL, capped, col), timeCandidates(rawSQL, capped))
 }

@@ -9,14 +9,13 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"hone/internal/invalid"
+	"hone/internal/lists"
 )
 
 // loadJSON loads a JSON array of objects, a sequence of objects, or a single object that contains a table, as pandas
@@ -138,7 +137,7 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 	var keys map[string]json.RawMessage
 	_ = json.Unmarshal([]byte(*structure), &keys) // DuckDB wrote it
 	spellings := map[string]string{}
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
+	for _, key := range lists.SortedKeys(keys) {
 		if other, ok := spellings[strings.ToLower(key)]; ok { // DuckDB would give both columns the values of one
 			return invalid.Errorf(name, "the keys %q and %q differ only in case", other, key).
 				WithRemedy("spell them alike, or rename one")

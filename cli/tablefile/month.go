@@ -91,7 +91,7 @@ func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 		part := func(group int) string {
 			return fmt.Sprintf("regexp_extract(lower(%s), %s, %d)", rawSQL, literal(layout.pattern.String()), group)
 		}
-		names := slices.Sorted(maps.Keys(months))
+		names := lists.SortedKeys(months)
 		numbers := lists.Map(names, func(name string) string { return fmt.Sprint(months[name]) })
 		month := fmt.Sprintf("coalesce([%s][list_position([%s], %s)], %[3]s)", quotedWords(numbers), quotedWords(names), part(layout.month))
 		var formats []string

@@ -71,7 +71,7 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 		if versionName.MatchString(col.Name) {
 			continue
 		}
-		head := col.head[:min(len(col.head), 200)]
+		head := lists.Head(col.head, 200)
 		if countMatching(certainComma, head)*4 > len(head) {
 			commas++
 		} else if countMatching(certainPoint, head)*4 > len(head) {

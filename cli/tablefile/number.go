@@ -4,12 +4,12 @@ package tablefile
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // numberStyle is a locale- or unit-specific number format.
@@ -103,7 +103,7 @@ func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma
 	switch {
 	case (len(prefixes) > 1 || len(suffixes) > 1) && col.distinct > 3*fewLevels && col.declaration.kind == "" && max(len(prefixes), len(suffixes))*4 < len(bodies):
 		c.optIn, c.mixedUnits = true, true
-		units := slices.Concat(slices.Sorted(maps.Keys(prefixes)), slices.Sorted(maps.Keys(suffixes)))
+		units := slices.Concat(lists.SortedKeys(prefixes), lists.SortedKeys(suffixes))
 		c.note = fmt.Sprintf("its values have units that cannot be converted into each other (%s), so they are kept as text; write them in one unit",
 			joinNames(slices.DeleteFunc(units, func(unit string) bool { return unit == "" })))
 	case unknownUnit != "":

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
+
+	"hone/internal/lists"
 )
 
 // LoadedTable is a [TableFile] loaded for analysis, with its values converted to the inferred types. Both the data and
@@ -151,7 +153,7 @@ func (t *LoadedTable) FailureExpression(ctx context.Context, name string) (expre
 	}
 	switch {
 	case len(others) > 0 || len(values) == 0:
-		return "", others[:min(len(others), 5)], nil
+		return "", lists.Head(others, 5), nil
 	case len(failed) == 0:
 		return "NOT " + verdictSQL(ident(name)), nil, nil
 	}

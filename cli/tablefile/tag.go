@@ -61,7 +61,7 @@ func (f *TableFile) findTags(ctx context.Context, col *columnScan, c *FileColumn
 	if len(tags) > maxTags {
 		c.InferenceNote = appendNote(c.InferenceNote, fmt.Sprintf("only its %d most frequent tags become columns", maxTags))
 	}
-	for _, tag := range tags[:min(len(tags), maxTags)] {
+	for _, tag := range lists.Head(tags, maxTags) {
 		f.addTag(c, tag)
 	}
 	return nil

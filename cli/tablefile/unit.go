@@ -5,11 +5,11 @@ package tablefile
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // unitScales has, for each physical dimension, the size of each unit in the smallest one.
@@ -39,7 +39,7 @@ func dimensionOf(units ...string) map[string]float64 {
 // is the unit that the user declares, else the unit in the column's name, else the most frequent. It returns false if
 // the units cannot be converted.
 func unitConversionCandidate(rawSQL string, style numberStyle, units map[string]int, col *columnScan) (candidate, bool) {
-	found := slices.Sorted(maps.Keys(units))
+	found := lists.SortedKeys(units)
 	scales := dimensionOf(found...)
 	unitInName := ""
 	if words := strings.FieldsFunc(col.Name, func(r rune) bool { return strings.ContainsRune(" _.()[]", r) }); len(words) > 1 && scales[words[len(words)-1]] != 0 {
@@ -51,7 +51,7 @@ func unitConversionCandidate(rawSQL string, style numberStyle, units map[string]
 	}
 	// All units of the dimension are accepted, since the sample may lack a rare one.
 	var cases strings.Builder
-	for _, unit := range slices.Sorted(maps.Keys(scales)) {
+	for _, unit := range lists.SortedKeys(scales) {
 		fmt.Fprintf(&cases, " WHEN %s THEN %s", literal(unit), double(scales[unit]))
 	}
 	const suffix = `'\s*([^\d\s]+)$'`

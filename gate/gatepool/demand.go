@@ -2,7 +2,6 @@ package gatepool
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"runtime"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/gate"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -164,7 +164,7 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 			}
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(known)) {
+	for _, name := range lists.SortedKeys(known) {
 		_, onServer := p.serverGates[name]
 		g := api.Gate{Name: name, Members: known[name].Members, Parameters: known[name].Parameters, Server: onServer, Wanted: int(math.Ceil(wanted[name]))}
 		for _, s := range p.eligible([]string{name}) {
@@ -172,7 +172,7 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 		}
 		out.Gates = append(out.Gates, g)
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.sessions)) {
+	for _, name := range lists.SortedKeys(p.sessions) {
 		s := p.sessions[name]
 		m := api.GateMachine{Name: name, Build: s.Build, Since: s.connectedAt.UTC().Format(time.RFC3339), Slots: s.Slots, Busy: min(s.Slots, s.load.samples),
 			Gates: map[string]string{}, Judged: s.judged, Rejected: s.rejected, Standing: s.status, Why: s.reason}

@@ -11,6 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"hone/gate"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -165,7 +166,7 @@ func (s *socket) send(f *frame) error {
 	// The deadline applies to each chunk, so that a large frame may take long on a slow link.
 	for ; err == nil && len(b) > 0; b = b[min(len(b), writeChunk):] {
 		if err = s.conn.SetWriteDeadline(time.Now().Add(silenceLimit)); err == nil {
-			_, err = w.Write(b[:min(len(b), writeChunk)])
+			_, err = w.Write(lists.Head(b, writeChunk))
 		}
 	}
 	if err == nil {

@@ -5,9 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -114,7 +112,7 @@ func (p *Pool) serves(s *session, gates []string) bool {
 // mismatch lists the gates of a machine whose version differs from the server's.
 func (p *Pool) mismatch(s *session) string {
 	var all []string
-	for _, name := range slices.Sorted(maps.Keys(s.Gates)) {
+	for _, name := range lists.SortedKeys(s.Gates) {
 		if !p.serves(s, []string{name}) {
 			all = append(all, fmt.Sprintf("it has %s@%s, but the server has %[1]s@%[3]s", name, s.Gates[name].Version, p.serverGates[name].Version))
 		}

@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"cmp"
 	"slices"
 
 	"hone/internal/invalid"
@@ -69,7 +68,7 @@ func (d *decision) allocate(components []space.Component, n uint64) {
 		}
 		unassigned -= components[i].Quota
 	}
-	slices.SortStableFunc(rest, func(a, b remainder) int { return cmp.Compare(b.rest, a.rest) })
+	lists.SortByDescending(rest, func(r remainder) uint64 { return r.rest })
 	for i := range unassigned {
 		components[rest[i].Index].Quota++
 	}

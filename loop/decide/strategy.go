@@ -1,10 +1,9 @@
 package decide
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 )
 
@@ -56,6 +55,6 @@ var strategies = map[string]strategy{
 }
 
 // Strategies returns the valid strategy names, sorted.
-func Strategies() []string { return slices.Sorted(maps.Keys(strategies)) }
+func Strategies() []string { return lists.SortedKeys(strategies) }
 
 func strategyNames() string { return strings.Join(Strategies(), ", ") }

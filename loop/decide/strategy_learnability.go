@@ -1,9 +1,9 @@
 package decide
 
 import (
-	"cmp"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/space"
 )
@@ -54,7 +54,7 @@ func (learnabilityStrategy) propose(d *decision) (proposal, error) {
 		p.rate = p.observed.smoothed(e.rate, pairSupport)
 		p.score = p.rate * (1 - p.rate)
 	}
-	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(b.score, a.score) })
+	lists.SortByDescending(pairs, func(p pair) float64 { return p.score })
 	pairs = slices.DeleteFunc(pairs, func(p pair) bool { return p.score <= 0 })
 	if len(pairs) == 0 {
 		return proposal{}, nil
@@ -76,7 +76,7 @@ func (learnabilityStrategy) propose(d *decision) (proposal, error) {
 			p.share += staleness * harmonic(len(pairs)) * float64(d.budget.Number-p.lastRound) / totalStaleness
 		}
 	}
-	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(b.share, a.share) })
+	lists.SortByDescending(pairs, func(p pair) float64 { return p.share })
 	boosts, err := d.replayPairs(pairs, e.rate)
 	if err != nil {
 		return proposal{}, err
@@ -147,7 +147,7 @@ func (d *decision) recordDrawn(boosts []mixturePart) {
 	}
 	if len(scores) > maxRememberedPairs {
 		newest := slices.Clone(scores)
-		slices.SortStableFunc(newest, func(a, b space.Scored) int { return cmp.Compare(b.Round, a.Round) })
+		lists.SortByDescending(newest, func(s space.Scored) int { return s.Round })
 		scores = newest[:maxRememberedPairs]
 		slices.SortFunc(scores, func(a, b space.Scored) int { return space.CompareSlices(a.Slice, b.Slice) })
 	}
@@ -199,7 +199,7 @@ func (d *deploymentEvidence) forEachPair(first, second []space.Code, rows, colum
 			lines = append(lines, i)
 		}
 	}
-	slices.SortStableFunc(lines, func(a, b int) int { return cmp.Compare(cellOf(a), cellOf(b)) })
+	lists.SortBy(lines, cellOf)
 	var sum weightedRate
 	for i, line := range lines {
 		sum.add(d, line)

@@ -83,8 +83,8 @@ func (r *Rows) Draft() Draft {
 	}
 	slices.SortStableFunc(d.Associations, func(a, b Association) int { return -cmp.Compare(a.Strength, b.Strength) })
 	slices.SortStableFunc(d.Gaps, func(a, b Gap) int { return -cmp.Compare(a.Expected, b.Expected) })
-	d.Associations = d.Associations[:min(len(d.Associations), maxSuggested)]
-	d.Gaps = d.Gaps[:min(len(d.Gaps), maxSuggested)]
+	d.Associations = lists.Head(d.Associations, maxSuggested)
+	d.Gaps = lists.Head(d.Gaps, maxSuggested)
 	return d
 }
 
@@ -200,7 +200,7 @@ func millionths(counts []float64) []float64 {
 		rest[l] = remainder{l, exact - parts[l]}
 	}
 	slices.SortStableFunc(rest, func(a, b remainder) int { return -cmp.Compare(a.part, b.part) })
-	for _, r := range rest[:min(max(unassigned, 0), len(rest))] {
+	for _, r := range lists.Head(rest, max(unassigned, 0)) {
 		parts[r.level]++
 	}
 	for l := range parts {

@@ -216,7 +216,7 @@ func (b *boundedSearch) addIfTop(c *conjunct) {
 	}
 	s.Slice = slices.Clone(s.Slice)
 	b.best = slices.Insert(b.best, at, s)
-	b.best = b.best[:min(len(b.best), b.Top)]
+	b.best = lists.Head(b.best, b.Top)
 }
 
 // join intersects two conjuncts that differ only in their last predicate. It returns false if no slice inside
@@ -271,7 +271,7 @@ func (b *boundedSearch) greedy() {
 	slices.SortStableFunc(start, func(x, y conjunct) int {
 		return -cmp.Compare(b.score(x.rows, x.errors), b.score(y.rows, y.errors))
 	})
-	for _, current := range start[:min(len(start), 8)] {
+	for _, current := range lists.Head(start, 8) {
 		for depth := 1; depth < b.Depth; depth++ {
 			var next conjunct
 			for i := range b.singles {

@@ -2,8 +2,6 @@ package focusing
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"hone/internal/lists"
 	"hone/loop/internal/display"
@@ -19,7 +17,7 @@ const (
 
 // describe returns a sentence for each state that the model is in. states has one for each draw.
 func (p *Problem) describe(focus *space.Focus, states []string) (sentences []string) {
-	for _, state := range slices.Sorted(maps.Keys(lists.Set(states))) {
+	for _, state := range lists.SortedKeys(lists.Set(states)) {
 		var ofTarget, ofFocus mean
 		member := make([]float64, len(states))
 		for i, x := range p.Draws {

@@ -1,7 +1,6 @@
 package space
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -172,7 +171,7 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 			unexpected += v.Things
 		}
 	}
-	slices.SortStableFunc(d.New, func(a, b NewValue) int { return cmp.Compare(b.Things, a.Things) })
+	lists.SortByDescending(d.New, func(n NewValue) float64 { return n.Things })
 	if d.Things == 0 {
 		return d, 1, 1
 	}

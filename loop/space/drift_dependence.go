@@ -1,7 +1,6 @@
 package space
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -14,7 +13,7 @@ import (
 // there is no drift that a target can express.
 func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, skipped []PairDrift, err error) {
 	pairs = slices.DeleteFunc(slices.Clone(pairs), func(p PairDrift) bool { return !p.Drifted })
-	slices.SortStableFunc(pairs, func(a, b PairDrift) int { return cmp.Compare(b.divergence(), a.divergence()) })
+	lists.SortByDescending(pairs, func(p PairDrift) float64 { return p.divergence() })
 	fitted, drift := *s, Drift{Factors: slices.Clone(d.Factors)}
 	var children []int
 	for _, pair := range pairs {

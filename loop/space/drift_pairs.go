@@ -1,7 +1,6 @@
 package space
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -128,7 +127,7 @@ func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 		d.Drifted = d.Drifted && d.Evidence >= 1/(pairAlphaShare*driftAlpha)
 		out = append(out, d)
 	}
-	slices.SortStableFunc(out, func(a, b PairDrift) int { return cmp.Compare(b.Evidence, a.Evidence) })
+	lists.SortByDescending(out, func(p PairDrift) float64 { return p.Evidence })
 	return out, nil
 }
 
@@ -151,9 +150,7 @@ func (t *pairTable) drift() (d PairDrift) {
 	for cell, share := range t.shares {
 		d.Cells = append(d.Cells, PairCell{[2]int{cell / t.width, cell % t.width}, share, t.counts[cell] / d.Things, explained[cell]})
 	}
-	slices.SortStableFunc(d.Cells, func(a, b PairCell) int {
-		return cmp.Compare(math.Abs(b.Observed-b.Explained), math.Abs(a.Observed-a.Explained))
-	})
+	lists.SortByDescending(d.Cells, func(p PairCell) float64 { return math.Abs(p.Observed - p.Explained) })
 	return d
 }
 

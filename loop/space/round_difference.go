@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/sample"
 )
 
@@ -57,7 +58,7 @@ func (w *jsonDifferences) walk(field string, before, after any) {
 		if after, ok := after.(map[string]any); ok {
 			names := maps.Clone(before)
 			maps.Copy(names, after)
-			for _, name := range slices.Sorted(maps.Keys(names)) {
+			for _, name := range lists.SortedKeys(names) {
 				path := name
 				if field != "" {
 					path = field + "." + name

@@ -1,8 +1,6 @@
 package space
 
 import (
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,7 +34,7 @@ type Override struct {
 
 // Words formats the slice: "light=low ∧ scale=near".
 func (o *Override) Words() string {
-	parts := lists.Map(slices.Sorted(maps.Keys(o.Slice)), func(factor string) string { return factor + "=" + o.Slice[factor] })
+	parts := lists.Map(lists.SortedKeys(o.Slice), func(factor string) string { return factor + "=" + o.Slice[factor] })
 	return strings.Join(parts, " ∧ ")
 }
 
@@ -118,7 +116,7 @@ func ValidateOverride(o *Override, field string) error {
 func (o *Override) Resolve(s *Space, field string) (Slice, error) {
 	field = strings.TrimPrefix(field+".slice", ".")
 	var slice Slice
-	for _, factor := range slices.Sorted(maps.Keys(o.Slice)) {
+	for _, factor := range lists.SortedKeys(o.Slice) {
 		f := s.Factor(factor)
 		if f < 0 {
 			return nil, invalid.Errorf(field+"."+factor, "space %q has no factor %q", s.Name, factor).WithRemedy("its factors are %s", display.List(len(s.Factors), func(i int) string { return s.Factors[i].Name }))

@@ -1,7 +1,6 @@
 package tilting
 
 import (
-	"cmp"
 	"slices"
 
 	"hone/internal/lists"
@@ -120,7 +119,7 @@ func (x *stepper) fixedBecause(g *grid) string {
 // size of objects, does not.
 func (e *labelEffect) minimises(g *grid, logOdds table) bool {
 	cells := lists.Indices(g.cells())
-	slices.SortStableFunc(cells, func(a, b int) int { return cmp.Compare(e.ranks[a], e.ranks[b]) })
+	lists.SortBy(cells, func(i int) float64 { return e.ranks[i] })
 
 	// between integrates the log odds of all strata between two quantiles of the property.
 	between := func(from, to float64) (sum float64) {

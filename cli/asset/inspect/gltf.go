@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // gltf is the part of a glTF 2.0 document that locates its geometry and its other files.
@@ -48,7 +50,7 @@ type gltfURI struct{ text, raw string }
 
 // UnmarshalJSON implements [json.Unmarshaler].
 func (u *gltfURI) UnmarshalJSON(raw []byte) error {
-	u.raw = string(raw[:min(len(raw), 1<<14)])
+	u.raw = string(lists.Head(raw, 1<<14))
 	return json.Unmarshal(raw, &u.text)
 }
 

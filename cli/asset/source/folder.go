@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -12,6 +11,7 @@ import (
 	"strings"
 
 	"hone/cli/asset/inspect"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -85,7 +85,7 @@ func HasFiles(names []string) bool {
 func Row(dir string, number int, row map[string]string) (item Item) {
 	fields := map[string]string{}
 	item.Declared.Attributes = map[string]string{}
-	for _, name := range slices.Sorted(maps.Keys(row)) {
+	for _, name := range lists.SortedKeys(row) {
 		switch meaning, value := columns[strings.ToLower(name)], strings.TrimSpace(row[name]); {
 		case value == "":
 		case meaning != "":

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -186,7 +187,7 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 		return nil, err
 	}
 	c.listClasses()
-	for _, id := range slices.Sorted(maps.Keys(used)) {
+	for _, id := range lists.SortedKeys(used) {
 		if c.categories[id] == nil && len(c.Notes) < 3 {
 			c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d annotations have the category_id %s, which categories does not list; their class is called %[2]s.", used[id], id))
 		}
@@ -251,7 +252,7 @@ func (c *COCO) Columns() []string {
 	for _, image := range c.images {
 		maps.Copy(columns, image)
 	}
-	return append(slices.Sorted(maps.Keys(columns)), cocoAnnotations)
+	return append(lists.SortedKeys(columns), cocoAnnotations)
 }
 
 // Record returns the fields of image i and its annotations. It adds the category name and the keypoint names to each

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	"hone/internal/invalid"
+	"hone/internal/lists"
 )
 
 // File is a file of an example.
@@ -82,7 +82,7 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	}
 	examples := f.group(names, words != nil)
 	mergeSiblingDirs(examples)
-	for _, name := range slices.Sorted(maps.Keys(examples)) {
+	for _, name := range lists.SortedKeys(examples) {
 		f.Examples = append(f.Examples, Example{name, examples[name]})
 	}
 	f.dropMetadataOnly(files)
@@ -129,7 +129,7 @@ func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 	}
 	examples := map[string][]File{}
 	var firstMember, firstSeparate *parsedName // the first file treated as a member, and as a separate example, for the notes
-	for _, key := range slices.Sorted(maps.Keys(stems)) {
+	for _, key := range lists.SortedKeys(stems) {
 		sameStem := stems[key]
 		hasWordless := slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.words == "" })
 		wordsAreMembers := explicit || hasWordless || wordsNameMembers(sameStem, stemsPerWord, stemsWithWords)
@@ -204,7 +204,7 @@ func mergeSiblingDirs(examples map[string][]File) {
 	if len(imageDirsIn) == 0 {
 		return
 	}
-	for _, name := range slices.Sorted(maps.Keys(examples)) {
+	for _, name := range lists.SortedKeys(examples) {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 			if slices.Contains(imageDirsIn[path.Dir(dir)], dir) {
 				break // the example is itself in an image folder

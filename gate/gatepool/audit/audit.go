@@ -2,13 +2,13 @@ package audit
 
 import (
 	"cmp"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -183,7 +183,7 @@ func (a *Auditor) plan(b *Batch) []Request {
 	}
 	if len(b.Peers) == 0 {
 		// The limit is shared, so that neither many rejections nor a large sample hide the other.
-		rejected = rejected[:min(len(rejected), b.ServerLimit-min(n, b.ServerLimit/2))]
+		rejected = lists.Head(rejected, b.ServerLimit-min(n, b.ServerLimit/2))
 		n = min(n, b.ServerLimit-len(rejected))
 	}
 	samples := slices.Concat(rejected, accepted[:n])
@@ -195,7 +195,7 @@ func (a *Auditor) plan(b *Batch) []Request {
 	}
 	// The peer that was asked longest ago checks the samples. The others are shown the known faults that they are due.
 	peers := slices.Clone(b.Peers)
-	slices.SortStableFunc(peers, func(p, q string) int { return cmp.Compare(a.machineRecord(p).lastAsked, a.machineRecord(q).lastAsked) })
+	lists.SortBy(peers, func(s string) int { return a.machineRecord(s).lastAsked })
 	questions := []Request{{peers[0], samples}}
 	for _, peer := range peers[1:] {
 		if shown := a.machineRecord(peer).overdueFaults(faults); len(shown) > 0 && len(questions) < maxShown {
@@ -211,7 +211,7 @@ func (a *Auditor) plan(b *Batch) []Request {
 
 // overdueFaults returns the known faults of the gates with which the machine has not rejected a sample recently.
 func (r *machineRecord) overdueFaults(faults map[string]int) (samples []int) {
-	for _, gate := range slices.Sorted(maps.Keys(faults)) {
+	for _, gate := range lists.SortedKeys(faults) {
 		if g := r.gates[gate]; g == nil || r.samples-g.samples >= canaryInterval {
 			samples = append(samples, faults[gate])
 		}

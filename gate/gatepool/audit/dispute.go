@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -115,7 +116,7 @@ func (d *dispute) jury(o *Outcome) []string {
 		return nil
 	}
 	jury := slices.DeleteFunc(slices.Clone(d.batch.Peers), func(p string) bool { return p == d.other || o.blames(p) })
-	if jury = jury[:min(len(jury), maxJury)]; d.batch.Server {
+	if jury = lists.Head(jury, maxJury); d.batch.Server {
 		jury = append(jury, Server)
 	}
 	return jury

@@ -1,6 +1,10 @@
 package artifacts
 
-import "math"
+import (
+	"math"
+
+	"hone/internal/lists"
+)
 
 // radius is the largest distance, in frequency bins, of the neighbours that a peak is compared with.
 const radius = 6
@@ -82,7 +86,7 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 	bases := make([]basis, min(chunkSize, width/2+1))
 	// Transform the pixels of each parity separately: each row horizontally, and its result vertically.
 	for from := 1; from <= width/2; from += len(bases) { // the window is 0 at position 0
-		bases = bases[:min(len(bases), width/2+1-from)]
+		bases = lists.Head(bases, width/2+1-from)
 		for i := range bases {
 			if bases[i] = basisAt(from+i, width); from+i == width/2 {
 				for k := range bases[i].cos {

@@ -6,6 +6,8 @@ import (
 	"image/color"
 	"image/draw"
 	"math/bits"
+
+	"hone/internal/lists"
 )
 
 // Image holds what the scores need of an image.
@@ -59,7 +61,7 @@ func (p *Image) read(img image.Image) {
 	b := img.Bounds()
 	var palette [256]color.NRGBA
 	if img, ok := img.(*image.Paletted); ok {
-		for i, c := range img.Palette[:min(len(img.Palette), len(palette))] {
+		for i, c := range lists.Head(img.Palette, len(palette)) {
 			palette[i] = color.NRGBAModel.Convert(c).(color.NRGBA)
 		}
 	}

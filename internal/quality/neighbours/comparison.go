@@ -71,7 +71,7 @@ func measure(view int, samples, real []*Views) *distances {
 		}
 	}
 
-	probes := wanted[:min(len(wanted), maxProbes)]
+	probes := lists.Head(wanted, maxProbes)
 	nearSamples := neighbourCount(len(made) - 1)
 	nearReal := neighbourCount(len(wanted) - 1)
 	return &distances{
