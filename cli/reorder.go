@@ -63,7 +63,7 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 		}
 	}
 	if len(level) > 0 && len(path) > 1 && !slices.ContainsFunc(options, isHelp) {
-		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], strings.Join(names(level), ", "))
+		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], humanize.List(names(level)))
 	}
 	if slices.ContainsFunc(options, isHelp) {
 		app.Commands = separateAliases(app.Commands)

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/internal/annotation"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -266,7 +267,7 @@ func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configuredGate,
 	case count == 0:
 		return &loop.Error{Problem: r.String() + " has no samples", Remedy: "name another dataset"}
 	case len(members) > 0:
-		return invalid.Errorf("", "%s has %s, which the gate reads; the last has %s", none, members[0], strings.Join(lastMembers, ", ")).
+		return invalid.Errorf("", "%s has %s, which the gate reads; the last has %s", none, members[0], humanize.List(lastMembers)).
 			WithRemedy("import the dataset again with --as MEMBER=%s", strings.Replace(members[0], anyImage, imageMember, 1))
 	case len(factors) > 0:
 		return invalid.Errorf("", "%s has a value for factor %q, by which the gate is calibrated", none, space.Factors[factors[0]].Name).

@@ -8,13 +8,13 @@ import (
 	"io"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -125,7 +125,7 @@ func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 			if ok {
 				problem = fmt.Sprintf("gate %q is named twice", name)
 			}
-			return nil, &loop.Error{Field: invalid.Index("gates", i), Problem: problem, Remedy: "the gates are " + strings.Join(known, ", ") + "; hone serve --gate-cmd adds one"}
+			return nil, &loop.Error{Field: invalid.Index("gates", i), Problem: problem, Remedy: "the gates are " + humanize.List(known) + "; hone serve --gate-cmd adds one"}
 		}
 		gates[i] = g
 	}

@@ -118,8 +118,8 @@ func Suggest(got string, known []string) string {
 	case len(known) == 0:
 		return ""
 	case len(known) > 16:
-		return "expected one of: " + strings.Join(known[:16], ", ") + ", ..."
+		return "expected one of: " + humanize.List(known[:16]) + ", ..."
 	default:
-		return "expected one of: " + strings.Join(known, ", ")
+		return "expected one of: " + humanize.List(known)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
-	"strconv"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -122,7 +121,7 @@ func (d *document) readRow(s *loop.Space, i int, n *node, field string) []float6
 // checkSum checks that shares sum to 1, unless an error has already been recorded.
 func (d *document) checkSum(n *node, field string, shares []float64) bool {
 	if sum := lists.Sum(shares); math.Abs(sum-1) > 1e-6 && len(d.errs) == 0 {
-		d.reject(n, field, "they must sum to 1", "the shares sum to %s", strconv.FormatFloat(sum, 'g', 8, 64))
+		d.reject(n, field, "they must sum to 1", "the shares sum to %.8g", sum)
 	}
 	return len(d.errs) == 0
 }

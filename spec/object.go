@@ -2,11 +2,13 @@ package spec
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -49,7 +51,7 @@ func (d *document) object(n *node, field string, known ...string) object {
 	d.nodeByPath[field] = n
 	o := object{document: d, node: n, field: field}
 	if n.kind != mapping {
-		d.reject(n, field, "known keys are "+strings.Join(known, ", "), "a mapping is expected, not %s", n.kind)
+		d.reject(n, field, "known keys are "+humanize.List(known), "a mapping is expected, not %s", n.kind)
 		return o
 	}
 	for _, k := range n.keys {
@@ -158,7 +160,7 @@ func (d *document) readNumber(n *node, field string, to *float64) bool {
 		remedy := ""
 		if digits, percent := strings.CutSuffix(n.text, "%"); n.kind == text && percent {
 			if v, err := strconv.ParseFloat(strings.TrimSpace(digits), 64); err == nil && !math.IsInf(v, 0) && !math.IsNaN(v) {
-				remedy = "write " + strconv.FormatFloat(v/100, 'g', 6, 64)
+				remedy = "write " + fmt.Sprintf("%.6g", v/100)
 			}
 		}
 		d.reject(n, field, remedy, "a number is expected, not %s", describe(n))

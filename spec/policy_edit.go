@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -375,7 +376,7 @@ func formatOverride(o *loop.Override, list string, quoted bool) string {
 	where := lists.Map(lists.SortedKeys(o.Slice), func(factor string) string { return scalar(factor) + ": " + scalar(o.Slice[factor]) })
 	fields := []string{scalar("slice") + ": " + flowMapping(where...)}
 	if list == Pins {
-		fields = append(fields, scalar("share")+": "+strconv.FormatFloat(o.Share, 'f', -1, 64))
+		fields = append(fields, scalar("share")+": "+humanize.Decimal(o.Share))
 	}
 	for _, f := range [...][2]string{{"author", o.Author}, {"reason", o.Reason}, {"expires", o.Expires}} {
 		if f[1] != "" {

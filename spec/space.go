@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -221,7 +222,7 @@ func (d *document) completeShares(n *node, field string, levels []loop.Level, sh
 		sum += levels[i].Target
 	}
 	if given == len(levels) && math.Abs(sum-1) > 1e-6 {
-		d.reject(n, field, "they must sum to 1", "the target shares sum to %s", strconv.FormatFloat(sum, 'g', 8, 64))
+		d.reject(n, field, "they must sum to 1", "the target shares sum to %.8g", sum)
 	}
 }
 
@@ -279,5 +280,5 @@ func formatEdge(v float64) string {
 	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
 		return strconv.FormatFloat(v, 'g', -1, 64)
 	}
-	return strconv.FormatFloat(v, 'f', -1, 64)
+	return humanize.Decimal(v)
 }

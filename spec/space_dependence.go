@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -85,7 +85,7 @@ func (e *editor) addGiven(factor *node, next *loop.Space, f int) []textEdit {
 }
 
 func shareList(shares []float64) string {
-	return flowList(lists.Map(shares, func(share float64) string { return strconv.FormatFloat(share, 'f', -1, 64) }))
+	return flowList(lists.Map(shares, humanize.Decimal))
 }
 
 func targetShares(levels []loop.Level) []float64 {

@@ -3,9 +3,9 @@ package spec
 import (
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 )
@@ -104,7 +104,7 @@ func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEd
 		return nil, false
 	}
 	for l, item := range written.items {
-		share := strconv.FormatFloat(levels[l].Target, 'f', -1, 64)
+		share := humanize.Decimal(levels[l].Target)
 		// A bare name becomes a mapping with the share. Any other scalar is the share, and a mapping has it under target.
 		switch {
 		case list == nil && written.kind == sequence && item.isScalar():
@@ -160,7 +160,7 @@ func (e *editor) editRow(written *node, factor *loop.Factor, shares []float64) (
 
 func (e *editor) editNumber(item *node, share float64) textEdit {
 	from := e.offset(item)
-	return textEdit{from, from + len(e.sourceText(item)), strconv.FormatFloat(share, 'f', -1, 64)}
+	return textEdit{from, from + len(e.sourceText(item)), humanize.Decimal(share)}
 }
 
 // editClasses returns the changes that set the shares of a mixture's classes or a joint table's rows.

@@ -3,9 +3,9 @@ package spec
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -189,7 +189,7 @@ func (w *widening) rewriteBins(factor *node) {
 	for i, l := range w.levels {
 		entries := []string{w.quote("name") + ": " + w.quote(l.Name), w.quote("low") + ": " + formatEdge(l.Low), w.quote("high") + ": " + formatEdge(l.High)}
 		if child(items(factor, "levels")[0], "target") != nil {
-			entries = append(entries, w.quote("target")+": "+strconv.FormatFloat(shares[i], 'f', -1, 64))
+			entries = append(entries, w.quote("target")+": "+humanize.Decimal(shares[i]))
 		}
 		if l.Was != "" {
 			entries = append(entries, w.quote("was")+": "+w.quote(l.Was))
@@ -254,7 +254,7 @@ func (w *widening) rewriteClasses(target *node) {
 	for k, row := range items(joint, "rows") {
 		cells := lists.Map(row.items, func(cell *node) string { return w.quote(cell.text) })
 		names := w.successors(row.items[column].text)
-		cells[len(cells)-1] = strconv.FormatFloat(w.space.Classes[k]/float64(len(names)), 'f', -1, 64)
+		cells[len(cells)-1] = humanize.Decimal(w.space.Classes[k] / float64(len(names)))
 		for _, cells[column] = range names {
 			rows = append(rows, flowList(cells))
 		}

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/humanize"
 	"hone/internal/usage"
 )
 
@@ -27,7 +27,7 @@ of a worker or gate machine belongs to the token that first connected with it.`,
 			{Name: "list", Usage: "list the resources that have an owner", Description: "Example:\n   hone owner list", Action: cmdutil.NoArgs(listOwners)},
 			{
 				Name: "set", Usage: "assign a resource to an owner, or a worker's name to a token", ArgsUsage: "KIND NAME OWNER", Action: setOwner,
-				Description: "KIND is one of " + strings.Join(resourceKinds, ", ") + `. An empty OWNER removes the assignment.
+				Description: "KIND is one of " + humanize.List(resourceKinds) + `. An empty OWNER removes the assignment.
 
 Examples:
    hone owner set model detector perception
@@ -49,7 +49,7 @@ func listOwners(c *cli.Context) error {
 func setOwner(c *cli.Context) error {
 	args := c.Args().Slice()
 	if len(args) != 3 || !slices.Contains(resourceKinds, args[0]) {
-		return usage.Errorf("owner set takes KIND NAME OWNER, where KIND is one of %s", strings.Join(resourceKinds, ", "))
+		return usage.Errorf("owner set takes KIND NAME OWNER, where KIND is one of %s", humanize.List(resourceKinds))
 	}
 	ownership := api.Ownership{Kind: args[0], Name: args[1], Owner: args[2]}
 	if err := cmdutil.NewClient(c).SetOwner(c.Context, ownership); err != nil {

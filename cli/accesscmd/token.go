@@ -19,6 +19,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/worker"
+	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/ca"
@@ -234,7 +235,7 @@ func showToken(c *cli.Context) error {
 		pin = hex.EncodeToString(token.Pins[0][:])
 	}
 	return cmdutil.Show(c, identity, func(w io.Writer) {
-		cmdutil.WriteFields(w, "name", identity.Name, "id", identity.TokenID, "role", string(identity.Role), "owners", strings.Join(identity.Owners, ", "),
+		cmdutil.WriteFields(w, "name", identity.Name, "id", identity.TokenID, "role", string(identity.Role), "owners", humanize.List(identity.Owners),
 			"expires", identity.Expires, "authentication", identity.Authentication, "pin", pin)
 	})
 }

@@ -3,7 +3,6 @@ package analysiscmd
 import (
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -34,7 +33,7 @@ Example:
 func writeGaps(w io.Writer, g *api.Gaps) {
 	deployment := "as " + g.Space + " says"
 	if len(g.Sources) > 0 {
-		deployment = "as observed (source: " + humanize.Printable(strings.Join(g.Sources, ", ")) + ")"
+		deployment = "as observed (source: " + humanize.Printable(humanize.List(g.Sources)) + ")"
 	}
 	fmt.Fprintf(w, "Deployment is %s. Campaign %s has %s training %s", deployment, g.Campaign, humanize.Thousands(g.Samples), humanize.Plural(g.Samples, "sample"))
 	if g.Boosted > 0 {
@@ -62,7 +61,7 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 	case g.Examples == 0:
 		fmt.Fprintln(w, "  Not known yet: the campaign has no outcomes of a sealed model to learn from.")
 	case len(g.Breaking) == 0:
-		fmt.Fprintf(w, "  None: %s has no slice with a significantly higher failure rate.\n", humanize.Printable(strings.Join(g.Models, ", ")))
+		fmt.Fprintf(w, "  None: %s has no slice with a significantly higher failure rate.\n", humanize.Printable(humanize.List(g.Models)))
 	}
 	fmt.Fprintf(w, "\nWhich are rare, but costly?\n")
 	if len(g.Costly) == 0 {

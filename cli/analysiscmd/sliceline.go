@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -104,7 +103,7 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 		}
 		cells := make([][]string, len(best))
 		for i, s := range best {
-			cells[i] = cmdutil.Row(decimals(s.Score), rows.Space.Describe(s.Slice), s.Rows, strconv.FormatFloat(s.Errors, 'g', 6, 64), decimals(list[i].Rate), decimals(list[i].Lift))
+			cells[i] = cmdutil.Row(decimals(s.Score), rows.Space.Describe(s.Slice), s.Rows, fmt.Sprintf("%.6g", s.Errors), decimals(list[i].Rate), decimals(list[i].Lift))
 		}
 		cmdutil.WriteTable(w, []string{"SCORE", "SLICE", "ROWS", "ERRORS", "MEAN", "LIFT"}, cells)
 	})
@@ -120,4 +119,4 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 	return nil
 }
 
-func decimals(x float64) string { return strconv.FormatFloat(x, 'f', 4, 64) }
+func decimals(x float64) string { return fmt.Sprintf("%.4f", x) }

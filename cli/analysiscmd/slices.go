@@ -136,7 +136,7 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 			return expression, err
 		}
 		if len(invalid) > 0 {
-			hint = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s", names[i], strings.Join(invalid, ", "))
+			hint = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s", names[i], humanize.List(invalid))
 		}
 	}
 	// Without a usable column "correct", fail, but suggest an expression if another column looks like a verdict.
@@ -147,7 +147,7 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 			}
 		}
 	}
-	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, strings.Join(tablefile.QuoteNames(names), ", "), hint)
+	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, humanize.List(tablefile.QuoteNames(names)), hint)
 }
 
 // verdictName matches the names that evaluation tools give to a column that says whether the model was right.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -100,7 +99,7 @@ func writeSlices(w io.Writer, coded *tablefile.Encoded, result *findings.Result,
 			}
 		}
 		if len(names) > 0 {
-			fmt.Fprintf(w, "    Examples: %s\n", humanize.Printable(strings.Join(names, ", ")))
+			fmt.Fprintf(w, "    Examples: %s\n", humanize.Printable(humanize.List(names)))
 		}
 	}
 	if len(list) > 0 {
@@ -156,7 +155,7 @@ func notes(coded *tablefile.Encoded, result *findings.Result, search loop.Search
 		add("The loss is tested by its mean, with its measured variance; for the test only, losses are capped at %.3g (the 99th percentile).", survey.Cap)
 	}
 	add("False discovery rate: at most %s%% of the slices shown are expected to be due to chance (Benjamini-Hochberg, over the %d slices that are testable by Tarone's criterion).",
-		strings.TrimSuffix(strconv.FormatFloat(100*search.FalseDiscovery, 'f', 2, 64), ".00"), lists.Sum(survey.Tested))
+		strings.TrimSuffix(fmt.Sprintf("%.2f", 100*search.FalseDiscovery), ".00"), lists.Sum(survey.Tested))
 	if len(survey.Findings) > 0 {
 		add("Expected rates for new data have 95%% confidence. They are usually below the observed rates, because the slices that stand out among many are partly selected by chance.")
 	}
@@ -184,5 +183,5 @@ func leftOutNotes(c *tablefile.Encoded, add func(format string, args ...any)) {
 }
 
 func factorNames(space *loop.Space) string {
-	return strings.Join(lists.Map(space.Factors, func(f loop.Factor) string { return f.Name }), ", ")
+	return humanize.List(lists.Map(space.Factors, func(f loop.Factor) string { return f.Name }))
 }

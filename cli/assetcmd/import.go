@@ -48,7 +48,7 @@ Examples:
 			&cli.StringFlag{Name: "license", Aliases: []string{"licence"}, Usage: "the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal"},
 			flags.String("attribution", "the credit `TEXT` of assets without their own"),
 			flags.String("source", "where assets without their own source came from, as `TEXT`"),
-			flags.OptionalString("kind", "the `KIND` of assets without their own, which also admits unknown formats: "+strings.Join(loop.AssetKinds, ", "), "by format"),
+			flags.OptionalString("kind", "the `KIND` of assets without their own, which also admits unknown formats: "+humanize.List(loop.AssetKinds), "by format"),
 			flags.Strings("tag", "give all assets a `TAG`; repeatable"),
 			flags.Strings("attribute", "give all assets an attribute, as `NAME=VALUE`; repeatable"),
 			flags.String("prefix", "begin every name with `TEXT`, such as kitchen/"),
@@ -82,7 +82,7 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 	case errors.Join(errs[:]...) != nil || !(o.MinExtent <= o.MaxExtent):
 		return nil, usage.Errorf("--extent is LOW..HIGH in metres, such as 0.01..5, not %q", c.String("extent"))
 	case c.IsSet("kind") && !slices.Contains(loop.AssetKinds, o.Defaults.Kind):
-		return nil, usage.Errorf("--kind is one of %s, not %q", strings.Join(loop.AssetKinds, ", "), o.Defaults.Kind)
+		return nil, usage.Errorf("--kind is one of %s, not %q", humanize.List(loop.AssetKinds), o.Defaults.Kind)
 	case !(size > 0 && size <= loop.MaxAssetBytes>>30) || c.Duration("timeout") <= 0:
 		return nil, usage.Errorf("--max-size is above 0 and at most %d, and --timeout more than 0s", loop.MaxAssetBytes>>30)
 	}
@@ -191,7 +191,7 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 	}
 	if !source.HasFiles(names) {
 		return nil, invalid.Errorf(path, "the table has no column path or url").
-			WithRemedy("its columns are %s", humanize.Printable(strings.Join(names, ", ")))
+			WithRemedy("its columns are %s", humanize.Printable(humanize.List(names)))
 	}
 	converted := filepath.Join(scratch, "rows.ndjson")
 	if _, err := table.Write(c.Context, converted, members); err != nil {

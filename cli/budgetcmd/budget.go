@@ -134,6 +134,6 @@ func writeBudgets(w io.Writer, list *api.BudgetList) {
 	}
 	cmdutil.WriteTable(w, []string{"OWNER", "PERIOD", "LIMIT", "SPENT", "RESERVED", "AVAILABLE", "FORECAST", "CURRENCY"}, rows)
 	if slices.Sort(uncounted); len(uncounted) > 0 {
-		fmt.Fprintf(w, "\nRunning but not counted, for lack of a price in %s: %s\n", list.Budgets[0].Currency, strings.Join(slices.Compact(uncounted), ", "))
+		fmt.Fprintf(w, "\nRunning but not counted, for lack of a price in %s: %s\n", list.Budgets[0].Currency, humanize.List(slices.Compact(uncounted)))
 	}
 }

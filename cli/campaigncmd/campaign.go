@@ -119,7 +119,7 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		"settings", loop.Settings(c.Settings).String(),
 		"other settings", strings.Join(c.SettingsFor, "; "),
 		"holds", c.Hold,
-		"gates", strings.Join(c.Gates, ", "),
+		"gates", humanize.List(c.Gates),
 	}
 	lines = slices.Concat(lines, cmdutil.SetupFields(c.GateSetups), cmdutil.CalibrationFields(c.GateStatus))
 	if c.FalseRejections != 0 {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -132,7 +130,7 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 				names []string
 			}{{"the stable version", r.OnlyStable}, {"the canary", r.OnlyCanary}} {
 				if len(exclusive.names) > 0 {
-					cmdutil.Paragraphf(w, "", "In round %d only %s boosts %s.", r.Round, exclusive.arm, strings.Join(exclusive.names, ", "))
+					cmdutil.Paragraphf(w, "", "In round %d only %s boosts %s.", r.Round, exclusive.arm, humanize.List(exclusive.names))
 				}
 			}
 		}
@@ -155,7 +153,7 @@ func sampleCost(c *api.Cost) string {
 	if c == nil {
 		return ""
 	}
-	text := strconv.FormatFloat(c.GPUSeconds, 'g', 3, 64) + " s"
+	text := fmt.Sprintf("%.3g", c.GPUSeconds) + " s"
 	if c.Money != nil {
 		text += ", " + c.Text()
 	}

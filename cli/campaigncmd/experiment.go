@@ -96,7 +96,7 @@ func listExperiments(c *cli.Context) error {
 	names := lists.Filter(lists.SortedKeys(arms), func(name string) bool { return slices.Contains(arms[name], controlArm) })
 	list := lists.Map(names, func(name string) listedExperiment { return listedExperiment{name, arms[name]} })
 	return cmdutil.ShowList(c, list, err, func(w io.Writer, list []listedExperiment) {
-		cmdutil.WriteList(w, []string{"EXPERIMENT", "ARMS"}, list, func(e listedExperiment) []string { return []string{e.Experiment, strings.Join(e.Arms, ", ")} })
+		cmdutil.WriteList(w, []string{"EXPERIMENT", "ARMS"}, list, func(e listedExperiment) []string { return []string{e.Experiment, humanize.List(e.Arms)} })
 	})
 }
 

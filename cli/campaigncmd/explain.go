@@ -3,7 +3,6 @@ package campaigncmd
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"hone/api"
@@ -31,13 +30,13 @@ func explain(w io.Writer, r *api.Round) {
 		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n", humanize.Thousands(d.EvidenceRows), failureRateClause(d), r.Sequence)
 	}
 	if r.Round > 1 && d.KL > 1e-12 {
-		cmdutil.Paragraphf(w, "", "The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %s nats, not counting tilt and replay).",
-			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64))
+		cmdutil.Paragraphf(w, "", "The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %.3g nats, not counting tilt and replay).",
+			humanize.Percent(d.Step), d.KL)
 	}
 	if canary := d.Canary; canary != nil {
 		canaryStep := ""
 		if r.Round > 1 && d.EvidenceRows > 0 {
-			canaryStep = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%s nats). ", d.PolicyVersion, humanize.Percent(canary.Step), strconv.FormatFloat(canary.KL, 'g', 3, 64))
+			canaryStep = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%.3g nats). ", d.PolicyVersion, humanize.Percent(canary.Step), canary.KL)
 		}
 		cmdutil.Paragraphf(w, "", "%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
 			canaryStep, humanize.Thousands(canary.Quota), canary.PolicyVersion, canary.Strategy, d.PolicyVersion)
@@ -107,13 +106,13 @@ func explainFixedRequest(w io.Writer, r *api.Round) {
 // significance describes the statistical support for a boost, which its sentence omits.
 func significance(reason *loop.Reason) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Based on a smoothed rate of %s in outcomes that count as %s independent ones (they are weighted, and earlier models are discounted): %s standard deviations above the rest",
-		humanize.Percent(reason.Rate), strconv.FormatFloat(reason.Support, 'f', 0, 64), strconv.FormatFloat(reason.Z, 'f', 1, 64))
+	fmt.Fprintf(&b, "Based on a smoothed rate of %s in outcomes that count as %.0f independent ones (they are weighted, and earlier models are discounted): %.1f standard deviations above the rest",
+		humanize.Percent(reason.Rate), reason.Support, reason.Z)
 	if reason.Groups != reason.Rows {
 		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(reason.Groups))
 	}
 	if reason.Q > 0 {
-		fmt.Fprintf(&b, "; q-value %s", strconv.FormatFloat(reason.Q, 'g', 2, 64))
+		fmt.Fprintf(&b, "; q-value %.2g", reason.Q)
 	}
 	b.WriteByte('.')
 	return b.String()
@@ -168,7 +167,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	}
 	if evaluation > 0 {
 		counted := lists.Map(sources, func(source string) string { return humanize.Thousands(quotas[source]) + " " + source })
-		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(strings.Join(humanize.Abbreviate(counted, 6), ", ")))
+		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(humanize.List(humanize.Abbreviate(counted, 6))))
 	}
 }
 

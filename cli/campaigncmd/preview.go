@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -141,8 +140,8 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 }
 
 func writeGuards(w io.Writer, round int, g *api.Guards) {
-	trustRegion := fmt.Sprintf("%s of %s nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
-		strconv.FormatFloat(g.KL, 'g', 3, 64), strconv.FormatFloat(g.TrustRegion, 'g', 3, 64), humanize.Percent(g.Step))
+	trustRegion := fmt.Sprintf("%.3g of %.3g nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
+		g.KL, g.TrustRegion, humanize.Percent(g.Step))
 	if round == 1 {
 		trustRegion = "not applicable to the first round"
 	}

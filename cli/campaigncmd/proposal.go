@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -222,5 +221,5 @@ func percentagePoints(x float64) string {
 	if math.Abs(x) < minShareChange {
 		return ""
 	}
-	return strconv.FormatFloat(100*x, 'f', 2, 64)
+	return fmt.Sprintf("%.2f", 100*x)
 }

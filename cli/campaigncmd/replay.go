@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -77,7 +76,7 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 			fmt.Fprintf(w, ": %s.\n", humanize.Printable(r.Problem))
 			continue
 		}
-		fmt.Fprintf(w, ": no share differs by more than %s.\n", strconv.FormatFloat(r.ShareDistance, 'g', 3, 64))
+		fmt.Fprintf(w, ": no share differs by more than %.3g.\n", r.ShareDistance)
 		for _, d := range r.Differences {
 			fmt.Fprintf(w, "  %s: was %s, is %s\n", humanize.Printable(d.Field), humanize.Printable(cmp.Or(d.Was, "nothing")), humanize.Printable(cmp.Or(d.Is, "nothing")))
 		}

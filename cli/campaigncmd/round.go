@@ -123,7 +123,7 @@ func writeRound(w io.Writer, r *api.Round) {
 	for i, component := range r.Decision.Components {
 		rows[i] = cmdutil.Row(component.Domain, component.Number, component.Name, humanize.Percent(component.Share), component.Quota, component.Source, "", "", "")
 		if reason := component.Reason; reason != nil {
-			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(reason.Rows), cmdutil.Digits(reason.Failures), strconv.FormatFloat(reason.Lift, 'f', 2, 64)
+			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(reason.Rows), cmdutil.Digits(reason.Failures), fmt.Sprintf("%.2f", reason.Lift)
 		}
 	}
 	header := []string{"DOMAIN", "NUMBER", "SLICE", "SHARE", "QUOTA", "SOURCE", "ROWS", "FAILED", "LIFT"}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -72,7 +71,7 @@ func writeSimulation(w io.Writer, s *api.Simulation) {
 			s.Candidate, s.Campaign, rounds)
 	} else {
 		cmdutil.Paragraphf(w, "", "Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
-			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), strings.Join(s.Models, ", "))
+			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), humanize.List(s.Models))
 	}
 	fmt.Fprintln(w)
 	writeSimulatedTotal(w, s)
@@ -267,7 +266,7 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		}
 	}
 	if len(exclusions) > 0 {
-		cmdutil.Paragraph(w, "", "Rows left out: "+strings.Join(exclusions, ", ")+".")
+		cmdutil.Paragraph(w, "", "Rows left out: "+humanize.List(exclusions)+".")
 	}
 }
 

@@ -3,7 +3,6 @@ package campaigncmd
 import (
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -87,7 +86,7 @@ func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 	for i, e := range s.Examples {
 		rows[i] = []string{e.EvalSet, failureName(&e), "", failureLocation(&e)}
 		if e.Loss != nil {
-			rows[i][2] = strconv.FormatFloat(*e.Loss, 'g', 4, 64)
+			rows[i][2] = fmt.Sprintf("%.4g", *e.Loss)
 		}
 	}
 	cmdutil.WriteTable(w, []string{"EVAL SET", "EXAMPLE", "LOSS", "OPEN"}, rows)

@@ -97,5 +97,5 @@ func NewParagraph(w io.Writer, text string) {
 // WriteOptional writes format with the texts, separated by commas, as its one argument. Without any text it writes
 // nothing.
 func WriteOptional(w io.Writer, format string, texts ...string) {
-	fmt.Fprint(w, humanize.Optional(format, strings.Join(texts, ", ")))
+	fmt.Fprint(w, humanize.Optional(format, humanize.List(texts)))
 }

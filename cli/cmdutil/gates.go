@@ -3,7 +3,6 @@ package cmdutil
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -56,7 +55,7 @@ func CalibrationFields(statuses []api.GateStatus) (fields []string) {
 			add("%s: %s of %s strata lack thresholds; their samples are accepted and marked for review", s.Gate,
 				humanize.Thousands(s.Strata-s.Calibrated), humanize.Thousands(s.Strata))
 			for _, u := range s.Uncalibrated {
-				add("  %s has %s of the %s references needed for %s", StratumName(u.Stratum), humanize.Thousands(u.References), humanize.Thousands(u.Needed), strings.Join(u.Checks, ", "))
+				add("  %s has %s of the %s references needed for %s", StratumName(u.Stratum), humanize.Thousands(u.References), humanize.Thousands(u.Needed), humanize.List(u.Checks))
 			}
 			if omitted := s.Strata - s.Calibrated - int64(len(s.Uncalibrated)); omitted > 0 {
 				add("  and %s more", humanize.Thousands(omitted))

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -121,9 +120,9 @@ func mixtureSources(d *api.Dataset) []api.Source {
 
 // formatSources formats the sources of a mixed version.
 func formatSources(d *api.Dataset) string {
-	return strings.Join(lists.Map(mixtureSources(d), func(source api.Source) string {
+	return humanize.List(lists.Map(mixtureSources(d), func(source api.Source) string {
 		return fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset)
-	}), ", ")
+	}))
 }
 
 // formatOrigin describes the origin of an imported version.

@@ -3,7 +3,6 @@ package datacmd
 import (
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -47,7 +46,7 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 	if !d.Paired {
 		set += ", but different examples of it: not paired"
 	}
-	cmdutil.WriteFields(w, d.A, "trained "+strings.Join(d.Models[0], ", "), d.B, "trained "+strings.Join(d.Models[1], ", "), "evaluation set", set)
+	cmdutil.WriteFields(w, d.A, "trained "+humanize.List(d.Models[0]), d.B, "trained "+humanize.List(d.Models[1]), "evaluation set", set)
 	cmdutil.WriteOptional(w, "\n%s\n", d.Verdict)
 	fmt.Fprintln(w)
 	insignificant, omitted := 0, 0

@@ -221,7 +221,7 @@ func writeImported(w io.Writer, result *importing.Result) {
 		if n := result.LeftOut - len(result.LeftFiles); n > 0 {
 			more = fmt.Sprintf(" and %s more", humanize.Thousands(n))
 		}
-		cmdutil.WriteFields(w, "left out", "not part of any example: "+strings.Join(result.LeftFiles, ", ")+more)
+		cmdutil.WriteFields(w, "left out", "not part of any example: "+humanize.List(result.LeftFiles)+more)
 	}
 	if result.Protected {
 		fmt.Fprintln(w, "Only the files were stored: no example names, no factors and no rows in SQL.")
@@ -241,5 +241,5 @@ func UnlistedText(unlisted map[string]int64) string {
 		return cmp.Or(cmp.Compare(unlisted[b], unlisted[a]), strings.Compare(a, b))
 	})
 	counted := lists.Map(values, func(v string) string { return fmt.Sprintf("%q %s×", v, humanize.Thousands(unlisted[v])) })
-	return strings.Join(humanize.Abbreviate(counted, maxUnlistedShown), ", ")
+	return humanize.List(humanize.Abbreviate(counted, maxUnlistedShown))
 }

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -68,7 +67,7 @@ func firstFew(items []string) string {
 	if len(items) > 5 {
 		items = append(items[:5:5], "...")
 	}
-	return humanize.Printable(strings.Join(items, ", "))
+	return humanize.Printable(humanize.List(items))
 }
 
 // importReal imports the folder of --like for a new campaign, unless an earlier run has. exportDir is the value of

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
+	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
 )
@@ -73,7 +73,7 @@ Example:
 				}
 				m, err := cmdutil.NewClient(c).NoteTraining(c.Context, line, version, c.Args().Tail()...)
 				return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Training) {
-					fmt.Fprintf(w, "%s@%s was trained on %s\n", line, version, strings.Join(m.Datasets, ", "))
+					fmt.Fprintf(w, "%s@%s was trained on %s\n", line, version, humanize.List(m.Datasets))
 				})
 			},
 		}, {

@@ -81,13 +81,13 @@ func pushOutcomes(c *cli.Context, path string) error {
 func pushFlags(columns []loop.OutcomeColumn) []cli.Flag {
 	return slices.Concat(tableinput.ColumnFlags(columns), []cli.Flag{
 		flags.Strings("ignore", "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"),
-		flags.String("format", "the `FORMAT` of standard input, if it cannot be detected: "+strings.Join(tableinput.RowFormats, ", ")),
+		flags.String("format", "the `FORMAT` of standard input, if it cannot be detected: "+humanize.List(tableinput.RowFormats)),
 	}, tableinput.ReadFlags())
 }
 
 func checkFormat(c *cli.Context) error {
 	if format := c.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
-		return usage.Errorf("--format is %s, not %q", strings.Join(tableinput.RowFormats, ", "), format)
+		return usage.Errorf("--format is %s, not %q", humanize.List(tableinput.RowFormats), format)
 	}
 	return nil
 }

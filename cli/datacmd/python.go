@@ -7,11 +7,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	root "hone"
 	"hone/internal/child"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -81,7 +81,7 @@ func findPython(ctx context.Context, feature string) (string, error) {
 			return python, nil
 		}
 	}
-	tried := strings.Join(candidates, ", ")
+	tried := humanize.List(candidates)
 	return "", &loop.Error{
 		Problem: feature + " needs Python 3.10 or newer with some packages, and tried " + tried,
 		Remedy:  "pip install numpy scipy pillow torch transformers timm",

@@ -73,7 +73,7 @@ Example:
 							fmt.Fprintf(w, "%d samples are withdrawn\n", out.Samples)
 						}
 						if out.Samples > len(request.Digests) {
-							cmdutil.Paragraph(w, "", "Several samples had the same bytes (--only selects among them): "+strings.Join(out.Names, ", "))
+							cmdutil.Paragraph(w, "", "Several samples had the same bytes (--only selects among them): "+humanize.List(out.Names))
 						}
 						cmdutil.WriteOptional(w, "Published versions that contain one and now have an advisory: %s\n", out.Versions...)
 					})
@@ -101,11 +101,11 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 		cmdutil.WriteFields(w, slices.Concat([]string{
 			"sample", m.Sample,
 			"shows", m.Shows,
-			"assets", strings.Join(m.Assets, ", "),
+			"assets", humanize.List(m.Assets),
 			"requested by", m.AskedFor,
 			"because", m.Sentence,
 			"evidence", describeEvidence(m),
-			"tilted by", strings.Join(m.TiltedBy, ", "),
+			"tilted by", humanize.List(m.TiltedBy),
 			"policy", m.Policy,
 			"generator", strings.TrimSuffix(m.Generator+"@"+m.GeneratorVersion, "@"),
 			"settings", m.Settings,
@@ -114,9 +114,9 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 			"rejected by", m.RejectedBy,
 			"review", m.Review.String(),
 			"withdrawn", m.Withdrawn,
-			"datasets", strings.Join(m.Datasets, ", "),
-			"trained on by", strings.Join(m.Models, ", "),
-			"perhaps by", strings.Join(m.NamedAfter, ", "),
+			"datasets", humanize.List(m.Datasets),
+			"trained on by", humanize.List(m.Models),
+			"perhaps by", humanize.List(m.NamedAfter),
 		})...)
 		if m.Slice != "" && m.Rows > 0 {
 			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, humanize.Printable(m.Slice))
@@ -124,7 +124,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 	}
 	scores := lists.Map(lineage.Scores, func(s api.SampleScore) string { return fmt.Sprintf("%.4g by %s", s.Score, s.Model) })
 	if len(scores) > 0 {
-		cmdutil.Paragraph(w, "", "Scores: "+strings.Join(scores, ", "))
+		cmdutil.Paragraph(w, "", "Scores: "+humanize.List(scores))
 	}
 }
 
@@ -132,5 +132,5 @@ func describeEvidence(m *api.Made) string {
 	if m.Rows == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s outcomes of %s", humanize.Thousands(m.Rows), strings.Join(m.LearnedFrom, ", "))
+	return fmt.Sprintf("%s outcomes of %s", humanize.Thousands(m.Rows), humanize.List(m.LearnedFrom))
 }

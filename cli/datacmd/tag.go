@@ -142,7 +142,7 @@ func tagLearn(c *cli.Context, dataset string) error {
 	return cmdutil.ShowResult(c, result, err, func(w io.Writer, result *learntTaggers) {
 		var rows [][]string
 		for _, f := range result.Factors {
-			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, strings.Join(f.Levels, ", ")})
+			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, humanize.List(f.Levels)})
 		}
 		cmdutil.WriteTable(w, []string{"factor", "right", "seen by", "levels"}, rows)
 		fmt.Fprintf(w, "\nThese are the taggers' accuracies on held-out samples of %s.\nTo measure them on real images: hone tag check PICTURES\n", result.Dataset)

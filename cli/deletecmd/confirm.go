@@ -89,7 +89,7 @@ func writeDeletion(w io.Writer, d *api.Deletion) {
 func abridged(names []string) string {
 	const maxShown = 8
 	if len(names) <= maxShown {
-		return strings.Join(names, ", ")
+		return humanize.List(names)
 	}
-	return fmt.Sprintf("%s, ..., %s (%d in all)", strings.Join(names[:maxShown-1], ", "), names[len(names)-1], len(names))
+	return fmt.Sprintf("%s, ..., %s (%d in all)", humanize.List(names[:maxShown-1]), names[len(names)-1], len(names))
 }

@@ -2,7 +2,6 @@ package draft
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	"hone/internal/humanize"
@@ -217,5 +216,5 @@ func (w *writer) root(f int) int {
 }
 
 func shareTexts(shares []float64) []string {
-	return lists.Map(shares, func(s float64) string { return strconv.FormatFloat(s, 'f', -1, 64) })
+	return lists.Map(shares, humanize.Decimal)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -150,5 +151,5 @@ func uniqueName(text string, used map[string]bool) string {
 // as text.
 func withoutExponent(x float64, digits int) string {
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', digits, 64), 64)
-	return strconv.FormatFloat(rounded, 'f', -1, 64)
+	return humanize.Decimal(rounded)
 }

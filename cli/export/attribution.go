@@ -72,5 +72,5 @@ func (e *Export) licences() string {
 	}
 	slices.Sort(all)
 	return fmt.Sprintf("\nThe samples contain assets under these licences: %s. `%s`, beside `dataset.json`, credits them: distribute it with the samples.\n",
-		escapeMarkdown(strings.Join(slices.Compact(all), ", ")), attributionFile)
+		escapeMarkdown(humanize.List(slices.Compact(all))), attributionFile)
 }

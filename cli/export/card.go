@@ -50,7 +50,7 @@ func (e *Export) writeCard(d *Description) error {
 	fmt.Fprintf(&card, "---\n\n# %s\n\n%s\n\n", d.Dataset, d.summary())
 	card.WriteString("| factor | levels |\n| --- | --- |\n")
 	for _, f := range d.Factors {
-		fmt.Fprintf(&card, "| %s | %s |\n", escapeMarkdown(f.Name), escapeMarkdown(strings.Join(d.Levels[f.Name], ", ")))
+		fmt.Fprintf(&card, "| %s | %s |\n", escapeMarkdown(f.Name), escapeMarkdown(humanize.List(d.Levels[f.Name])))
 	}
 	writeSets(&card, d, e.target.format.ext)
 	if len(d.Lineage.Made) > 0 {

@@ -81,7 +81,7 @@ func checkShardBy(ctx context.Context, client *api.Client, d *api.Dataset, by st
 		return nil
 	}
 	return invalid.Errorf("--shard-by", "%q is not a factor or derived label of space %s", by, header.Space).
-		WithRemedy("one of %s", strings.Join(names, ", "))
+		WithRemedy("one of %s", humanize.List(names))
 }
 
 // rowsHeader fetches the header of a version's rows, without the rows.

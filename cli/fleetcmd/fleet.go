@@ -19,7 +19,6 @@ import (
 	"hone/cli/flags"
 	"hone/coordinator/fleet"
 	"hone/internal/humanize"
-	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -214,7 +213,7 @@ func writeGateCPU(w io.Writer, results []fleet.Result) {
 	}
 
 	cores := lists.Map(results, func(r fleet.Result) string { return fmt.Sprintf("%.1f (%s)", seconds/r.Seconds, r.Name) })
-	fmt.Fprintf(w, "\nThe gates need %.1f CPU hours. Cores busy on average: %s.\n", seconds/3600, strings.Join(cores, ", "))
+	fmt.Fprintf(w, "\nThe gates need %.1f CPU hours. Cores busy on average: %s.\n", seconds/3600, humanize.List(cores))
 }
 
 // writeCompletionTimes prints each campaign's completion time, campaigns with a deadline first.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -14,6 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/worker"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -65,7 +65,7 @@ Example:
 
 func writeMachines(w io.Writer, pools []api.Rentable, m *api.Machines) {
 	cmdutil.WriteList(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""}, pools, func(p api.Rentable) []string {
-		return cmdutil.Row(p.Name, p.Type, strconv.FormatFloat(p.Price, 'f', -1, 64), m.There[p.Name], m.Wanted[p.Name], "of "+cmdutil.Digits(p.Count))
+		return cmdutil.Row(p.Name, p.Type, humanize.Decimal(p.Price), m.There[p.Name], m.Wanted[p.Name], "of "+cmdutil.Digits(p.Count))
 	})
 	fmt.Fprintf(w, "\nThe recommended machines cost %.2f an hour.\n", m.Cost)
 }

@@ -92,7 +92,7 @@ func diskByKind(uses []api.DiskUse) string {
 	if total == 0 {
 		return "empty"
 	}
-	return humanize.Size(total) + " (" + strings.Join(parts, ", ") + ")"
+	return humanize.Size(total) + " (" + humanize.List(parts) + ")"
 }
 
 func writeAttention(w io.Writer, items []api.Attention) {

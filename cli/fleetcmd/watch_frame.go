@@ -119,7 +119,7 @@ func perSecond(rate float64) string {
 	if rate <= 0 {
 		return ""
 	}
-	return strconv.FormatFloat(rate, 'f', 1, 64)
+	return fmt.Sprintf("%.1f", rate)
 }
 
 // timeLeft formats the time to finish the remaining samples at the given rate. Longer times are rounded more.

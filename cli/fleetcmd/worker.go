@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -94,12 +93,12 @@ func writePool(w io.Writer, pool *loop.Pool) {
 	if pool == nil {
 		return
 	}
-	fmt.Fprintf(w, "\nPool %s: an hour costs %s; ", humanize.Printable(pool.Name), strconv.FormatFloat(pool.Price, 'f', -1, 64))
+	fmt.Fprintf(w, "\nPool %s: an hour costs %s; ", humanize.Printable(pool.Name), humanize.Decimal(pool.Price))
 	if pool.Preemptions == 0 {
 		fmt.Fprintln(w, "its machines are not preempted.")
 		return
 	}
-	fmt.Fprintf(w, "a machine is preempted about every %s hours.\n", strconv.FormatFloat(1/pool.Preemptions, 'g', 3, 64))
+	fmt.Fprintf(w, "a machine is preempted about every %.3g hours.\n", 1/pool.Preemptions)
 }
 
 // writeGPUs prints GPU health. Values that a GPU does not report stay empty.

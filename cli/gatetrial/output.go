@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
@@ -89,11 +88,11 @@ func (g *GateReport) writeScores(w io.Writer) {
 	}
 }
 
-func formatScore(x float64) string { return strconv.FormatFloat(x, 'g', 4, 64) }
+func formatScore(x float64) string { return fmt.Sprintf("%.4g", x) }
 
 func formatExamples(names []string) string {
 	if len(names) > maxExamples {
-		return humanize.Thousands(len(names)) + ", such as " + strings.Join(names[:maxExamples], ", ")
+		return humanize.Thousands(len(names)) + ", such as " + humanize.List(names[:maxExamples])
 	}
-	return strings.Join(names, ", ")
+	return humanize.List(names)
 }

@@ -10,6 +10,7 @@ import (
 
 	"hone/cli/importing/folder"
 	"hone/internal/annotation"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 )
@@ -50,7 +51,7 @@ func (s *Source) addClassNames(x *labelledExample, y *annotation.YOLOLabel) (err
 			if err != nil {
 				continue // an export reports the invalid line
 			}
-			number := strconv.FormatFloat(n, 'f', -1, 64)
+			number := humanize.Decimal(n)
 			if label.Names[number] = y.Names[number]; y.Names[number] == "" {
 				return invalid.Errorf(x.files[at].Path, "class %s has no name in the list of %d classes", number, len(y.Names)).
 					WithRemedy("add its name to the list of classes")

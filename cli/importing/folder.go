@@ -76,7 +76,7 @@ func (s *Source) noteSplits(examples []folder.Example) {
 		}
 	}
 	if len(splits) > 1 {
-		s.Notes = append(s.Notes, fmt.Sprintf("Warning: the folders %s become one dataset with one split. To keep training and evaluation apart, import them separately.", strings.Join(splits, ", ")))
+		s.Notes = append(s.Notes, fmt.Sprintf("Warning: the folders %s become one dataset with one split. To keep training and evaluation apart, import them separately.", humanize.List(splits)))
 	}
 }
 

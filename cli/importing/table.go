@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"hone/cli/importing/folder"
 	"hone/internal/humanize"
@@ -82,7 +81,7 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 			i := spec.Alike(given, columns)
 			if i < 0 {
 				return invalid.Errorf(option.flag, "%s has no column %q", s.name, given).
-					WithRemedy("it has %s", strings.Join(lists.Head(columns, 20), ", "))
+					WithRemedy("it has %s", humanize.List(lists.Head(columns, 20)))
 			}
 			*option.column = columns[i]
 			continue
@@ -98,7 +97,7 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 	// that the examples would have no content, or if some column seems to name files.
 	if o.Path == "" && o.ID == "" && (!slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil }) || s.hasFileName(first.values)) {
 		return invalid.Errorf(s.name, "no column names a file or an example").
-			WithRemedy("specify one with --path or --id; it has %s", strings.Join(lists.Head(columns, 20), ", "))
+			WithRemedy("specify one with --path or --id; it has %s", humanize.List(lists.Head(columns, 20)))
 	}
 	if o.Path == "" && o.ID == "" {
 		s.Notes = append(s.Notes, "No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
@@ -167,9 +166,9 @@ func (s *Source) noteUnmatchedFactors(columns []string, space *loop.Space, o *Op
 func abbreviate(names []string) string {
 	const limit = 10
 	if n := len(names) - limit; n > 0 {
-		return strings.Join(names[:limit], ", ") + fmt.Sprintf(" and %d more", n)
+		return humanize.List(names[:limit]) + fmt.Sprintf(" and %d more", n)
 	}
-	return strings.Join(names, ", ")
+	return humanize.List(names)
 }
 
 // readRecords yields the records of a table.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -157,7 +156,7 @@ func rateText(rate float64) string {
 	if rate >= 100 {
 		return humanize.Thousands(int64(math.Round(rate)))
 	}
-	return strconv.FormatFloat(rate, 'g', 3, 64)
+	return fmt.Sprintf("%.3g", rate)
 }
 
 // Cost describes the estimated cost for the user.

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -209,5 +208,5 @@ func (r *Request) Describe() string {
 	}
 	samples := r.Campaign.Samples - r.Campaign.SearchSamples
 	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s", humanize.Thousands(samples), subject,
-		r.Space.Name, generator, cmp.Or(strings.Join(r.Campaign.Gates, ", "), "none"))
+		r.Space.Name, generator, cmp.Or(humanize.List(r.Campaign.Gates), "none"))
 }

@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -153,7 +154,7 @@ func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.Revie
 	case limit < 1:
 		return q, usage.Errorf("--limit must be at least 1")
 	case filter.Queue != "" && !slices.Contains(queues, filter.Queue):
-		return q, usage.Errorf("--queue is one of %s, not %q", strings.Join(queues, ", "), filter.Queue)
+		return q, usage.Errorf("--queue is one of %s, not %q", humanize.List(queues), filter.Queue)
 	case !slices.Contains([]string{api.ReviewPending, api.ReviewReviewed, api.ReviewAll}, filter.Status):
 		return q, usage.Errorf("--status is pending, reviewed or all, not %q", filter.Status)
 	}
@@ -176,7 +177,7 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 			counts = append(counts, fmt.Sprintf("%s %d", name, n))
 		}
 	}
-	fmt.Fprintf(w, "%s to review%s, %d reviewed\n", cmdutil.CountNoun(q.Pending, "sample"), strings.TrimSuffix(" ("+strings.Join(counts, ", ")+")", " ()"), q.Reviewed)
+	fmt.Fprintf(w, "%s to review%s, %d reviewed\n", cmdutil.CountNoun(q.Pending, "sample"), strings.TrimSuffix(" ("+humanize.List(counts)+")", " ()"), q.Reviewed)
 	if n := q.Queues[api.QueueTilt]; n > 0 {
 		fmt.Fprintf(w, "--queue tilt has %s of tilted rounds\n", cmdutil.CountNoun(n, "further sample"))
 	}
@@ -221,6 +222,6 @@ func writeItems(w io.Writer, items []api.ReviewItem) {
 			fmt.Fprintln(w)
 		}
 		cmdutil.WriteFields(w, "sample", item.Sample, "digest", item.Digest.String(), "scenario", strings.Join(scenario, " "), "queued", strings.Join(item.Why, "; "),
-			"scores", strings.Join(scores, " "), "files", strings.Join(files, ", "), "review", item.Review.String())
+			"scores", strings.Join(scores, " "), "files", humanize.List(files), "review", item.Review.String())
 	}
 }

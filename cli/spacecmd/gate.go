@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -14,6 +13,7 @@ import (
 	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/gate"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -81,7 +81,7 @@ Examples:
 }
 
 func builtInGates() string {
-	return strings.Join(lists.Map(gate.BuiltIn(), gate.Gate.Name), ", ")
+	return humanize.List(lists.Map(gate.BuiltIn(), gate.Gate.Name))
 }
 
 // checkBuiltInGate reports the files that a built-in gate requires and its verdicts on the samples.
@@ -92,7 +92,7 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 	}
 	needs := "no particular file"
 	if g, ok := g.(interface{ Members() []string }); ok {
-		needs = strings.Join(g.Members(), ", ")
+		needs = humanize.List(g.Members())
 	}
 	if len(samples) > 0 { // apply the default parameters
 		stage := gate.New(gate.Options{Gates: []gate.Gate{g}})

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -50,7 +50,7 @@ func writeGates(w io.Writer, list *api.GateList) {
 		if pooled {
 			providers = servedBy(&g)
 		}
-		return []string{g.Name, strings.Join(g.Members, ", "), strings.Join(parameters, ", "), providers}
+		return []string{g.Name, humanize.List(g.Members), humanize.List(parameters), providers}
 	}, "SERVED BY")
 	if pooled {
 		fmt.Fprintln(w)
@@ -66,7 +66,7 @@ func servedBy(g *api.Gate) string {
 	if g.Server {
 		providers = append(providers, "server")
 	}
-	return cmp.Or(strings.Join(providers, ", "), "none")
+	return cmp.Or(humanize.List(providers), "none")
 }
 
 func writeGatePool(w io.Writer, pool *api.GatePool) {

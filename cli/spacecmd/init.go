@@ -47,11 +47,11 @@ current folder.
 Examples:
    hone init my-task
    hone init --example handwriting digits`,
-		Flags: []cli.Flag{flags.String("example", "write the example `NAME`: "+strings.Join(examples, ", "))},
+		Flags: []cli.Flag{flags.String("example", "write the example `NAME`: "+humanize.List(examples))},
 		Action: func(c *cli.Context) error {
 			example, out := c.String("example"), initResult{Dir: "."}
 			if c.IsSet("example") && !slices.Contains(examples, example) {
-				return usage.Errorf("there is no example %q; the examples are %s", example, strings.Join(examples, ", "))
+				return usage.Errorf("there is no example %q; the examples are %s", example, humanize.List(examples))
 			}
 			if example == "" || c.NArg() > 0 {
 				args, err := cmdutil.Arguments(c, "DIR")

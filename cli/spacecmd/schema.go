@@ -1,11 +1,10 @@
 package spacecmd
 
 import (
-	"strings"
-
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/program"
@@ -27,7 +26,7 @@ func SchemaCommand() *cli.Command {
 	known := lists.SortedKeys(Schemas)
 	return &cli.Command{
 		Name:      "schema",
-		Usage:     "print the JSON Schema of a document or protocol: " + strings.Join(known, ", "),
+		Usage:     "print the JSON Schema of a document or protocol: " + humanize.List(known),
 		ArgsUsage: "NAME",
 		Description: `Editors use the schema for completion and validation. Save it next to the document
 and reference it in the document's first line:
@@ -40,7 +39,7 @@ Example:
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			schema, ok := Schemas[name]
 			if !ok {
-				return usage.Errorf("there is no schema %q; there are %s", name, strings.Join(known, ", "))
+				return usage.Errorf("there is no schema %q; there are %s", name, humanize.List(known))
 			}
 			_, err := c.App.Writer.Write(schema())
 			return err

@@ -85,7 +85,7 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 		if len(shares) > 8 {
 			shares = append(slices.Clone(shares[:7]), fmt.Sprintf("and %d more", len(shares)-7))
 		}
-		return cmdutil.Row(f.Name, describeFactor(&f), len(f.Levels), strings.Join(shares, ", "))
+		return cmdutil.Row(f.Name, describeFactor(&f), len(f.Levels), humanize.List(shares))
 	})
 	writeSpaceExtras(w, s)
 	for _, warning := range out.Warnings {
@@ -124,7 +124,7 @@ func writeSpaceExtras(w io.Writer, s *loop.Space) {
 		pairs = append(pairs, "target", fmt.Sprintf("a mixture; classes within which factors are independent: %d", n))
 	}
 	for _, d := range s.Derived {
-		pairs = append(pairs, "derived "+d.Name, strings.Join(d.Levels, ", "))
+		pairs = append(pairs, "derived "+d.Name, humanize.List(d.Levels))
 	}
 	for _, p := range s.Protected {
 		pairs = append(pairs, "protected", s.Describe(p.Slice)+": at least "+humanize.Percent(p.Share)+" of every training mixture")
@@ -153,7 +153,7 @@ func approximate(n float64) string {
 	if n < 1e15 {
 		return humanize.Thousands(int(n))
 	}
-	return strconv.FormatFloat(n, 'g', 3, 64)
+	return fmt.Sprintf("%.3g", n)
 }
 
 // scenarioText formats the value of one factor in a scenario.

@@ -99,7 +99,7 @@ func driftError(drift *api.Drift) error {
 			names = append(names, s.Name)
 		}
 	}
-	return errors.New(humanize.Printable(strings.Join(names, ", ")) + " drifted from the target")
+	return errors.New(humanize.Printable(humanize.List(names)) + " drifted from the target")
 }
 
 // retargetHint returns the command that fits the target to the compared data.
@@ -128,7 +128,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 		if d.From == d.Until { // the window has no start
 			from = "until"
 		}
-		fmt.Fprintf(w, "observed by %s, %s %s\n", humanize.Printable(strings.Join(d.Sources, ", ")), from, utcDate(d.Until, -time.Microsecond))
+		fmt.Fprintf(w, "observed by %s, %s %s\n", humanize.Printable(humanize.List(d.Sources)), from, utcDate(d.Until, -time.Microsecond))
 	}
 	fmt.Fprintln(w)
 	var rows [][]string
@@ -178,7 +178,7 @@ func writeRetargetHint(w io.Writer, d *api.Drift, command string, blankLine bool
 	for i := range d.Factors {
 		if f := &d.Factors[i]; f.Drifted && !f.OnlyNew {
 			shares := lists.Map(f.Levels, func(l api.LevelDrift) string { return l.Level + " " + humanize.Percent(l.Next) })
-			changes = append(changes, f.Factor+": "+strings.Join(shares, ", "))
+			changes = append(changes, f.Factor+": "+humanize.List(shares))
 		}
 	}
 	for _, p := range d.Pairs {
@@ -274,7 +274,7 @@ func newValues(d *api.Drift) string {
 			values = append(values, fmt.Sprintf("%s (%s)", newValue(f.Factor, v.Value), countText(v.Things)))
 		}
 	}
-	return humanize.Printable(strings.Join(values, ", "))
+	return humanize.Printable(humanize.List(values))
 }
 
 func newValue(factor, value string) string {

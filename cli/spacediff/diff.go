@@ -134,10 +134,10 @@ func Write(w io.Writer, d *Diff) {
 	if len(d.Slices) > 0 {
 		fmt.Fprintln(w)
 		cmdutil.WriteList(w, []string{"slice", d.A, d.B, "used by"}, d.Slices, func(s sliceDiff) []string {
-			return []string{s.Name, cmdutil.Share(&s.A), cmdutil.Share(s.B), strings.Join(s.By, ", ")}
+			return []string{s.Name, cmdutil.Share(&s.A), cmdutil.Share(s.B), humanize.List(s.By)}
 		})
 	}
 	if len(d.Campaigns) > 0 {
-		fmt.Fprintf(w, "\nCampaigns that follow %s: %s\n", d.A, strings.Join(d.Campaigns, ", "))
+		fmt.Fprintf(w, "\nCampaigns that follow %s: %s\n", d.A, humanize.List(d.Campaigns))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/server/sqlconsole"
 	"hone/spec"
 )
@@ -115,7 +116,7 @@ func (s *sqlShell) columns(table string) {
 		fmt.Fprintf(s.out, "%s:\n", qualified[0])
 		s.execute(sqlconsole.ColumnsQuery(qualified[0]))
 	default:
-		fmt.Fprintf(s.out, "each space has a table %q: %s\n", table, strings.Join(qualified, ", "))
+		fmt.Fprintf(s.out, "each space has a table %q: %s\n", table, humanize.List(qualified))
 	}
 }
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"hone/gate"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 )
@@ -37,7 +37,7 @@ func (p *Pool) CheckGates(names []string) error {
 	slices.Sort(known)
 	for i, name := range names {
 		field := invalid.Index("gates", i)
-		remedy := "the gates are " + strings.Join(slices.Compact(slices.Clone(known)), ", ") + "; hone serve --gate-cmd adds one, as does hone gate work --gate-cmd"
+		remedy := "the gates are " + humanize.List(slices.Compact(slices.Clone(known))) + "; hone serve --gate-cmd adds one, as does hone gate work --gate-cmd"
 		if slices.Contains(names[:i], name) {
 			return invalid.Errorf(field, "gate %q is named twice", name).WithRemedy("%s", remedy)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"hone/gate"
 	"hone/gate/gatepool/audit"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -160,7 +161,7 @@ func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) 
 	}
 	if missing := p.missingOnServer(gates); c.Machines == 0 && len(missing) > 0 {
 		c.Missing = fmt.Sprintf("the server has no gate %q, and no active gate machine has all of %s (run hone gate work --gate-cmd %[1]s=CMD, or see hone gate list)",
-			missing[0], strings.Join(gates, ", "))
+			missing[0], humanize.List(gates))
 	}
 	return c
 }

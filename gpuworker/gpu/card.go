@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -159,5 +160,5 @@ func explainNoGPUs() string {
 }
 
 func describeCards(cards []Device) string {
-	return strings.Join(lists.Map(cards, func(c Device) string { return fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID) }), ", ")
+	return humanize.List(lists.Map(cards, func(c Device) string { return fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID) }))
 }

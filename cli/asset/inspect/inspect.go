@@ -131,7 +131,7 @@ func readAll(r io.Reader) ([]byte, error) {
 func (f *file) setInt(attribute string, n int64) { f.Attributes[attribute] = strconv.FormatInt(n, 10) }
 
 func (f *file) setFloat(attribute string, x float64) {
-	f.Attributes[attribute] = strconv.FormatFloat(x, 'g', 6, 64)
+	f.Attributes[attribute] = fmt.Sprintf("%.6g", x)
 }
 
 // signature returns a check that a file begins with one of the prefixes.

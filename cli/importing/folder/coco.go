@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -133,7 +134,7 @@ func normalizeID(id any) string {
 	text := fmt.Sprint(id)
 	if _, isNumber := id.(json.Number); isNumber && strings.ContainsAny(text, ".eE") {
 		if x, err := strconv.ParseFloat(text, 64); err == nil {
-			return strconv.FormatFloat(x, 'f', -1, 64)
+			return humanize.Decimal(x)
 		}
 	}
 	return text
