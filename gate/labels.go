@@ -3,7 +3,6 @@ package gate
 import (
 	"context"
 	"encoding/json"
-	"errors"
 
 	"hone/internal/annotation"
 	"hone/internal/invalid"
@@ -77,8 +76,8 @@ func (labelGeometry) Name() string { return Labels{}.Name() }
 
 func (g labelGeometry) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, error) {
 	err := annotation.Validator{Decode: s.Picture, Geometry: g.geometry}.Check(s.Members)
-	if invalid, ok := errors.AsType[*loop.Error](err); ok {
-		return false, invalid.Field + ": " + invalid.Problem, nil, nil
+	if fieldErr, ok := invalid.As(err); ok {
+		return false, fieldErr.Field + ": " + fieldErr.Problem, nil, nil
 	}
 	return err == nil, "", nil, err
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -189,8 +190,8 @@ func (l *load) wait(ctx context.Context, timeout time.Duration) error {
 // result returns the gate of a finished load. Its error is plain text, so that it is not mistaken for an invalid
 // delivery, unless it is about tilt_by: that error pauses the campaign.
 func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating, alpha float64) (Gate, error) {
-	if invalid, ok := errors.AsType[*loop.Error](l.err); ok && invalid.Field == "tilt_by" {
-		return nil, invalid
+	if fieldErr, ok := invalid.As(l.err); ok && fieldErr.Field == "tilt_by" {
+		return nil, fieldErr
 	} else if l.err != nil {
 		return nil, errors.New(l.err.Error())
 	}

@@ -53,12 +53,12 @@ func (s *Stage) configure(space *loop.Space, names []string, gating *loop.Gating
 
 // gateFieldError makes the field of an error relative to the campaign document.
 func gateFieldError(i int, name string, err error) *loop.Error {
-	invalid := loop.Error{Problem: err.Error()}
-	if e, ok := errors.AsType[*loop.Error](err); ok {
-		invalid = *e
+	fieldErr := loop.Error{Problem: err.Error()}
+	if e, ok := invalid.As(err); ok {
+		fieldErr = *e
 	}
-	invalid.Field = strings.TrimSuffix(fmt.Sprintf("gates[%d].%s.%s", i, name, invalid.Field), ".")
-	return &invalid
+	fieldErr.Field = strings.TrimSuffix(fmt.Sprintf("gates[%d].%s.%s", i, name, fieldErr.Field), ".")
+	return &fieldErr
 }
 
 func (c *configuredGate) validate(space *loop.Space) error {
@@ -78,7 +78,7 @@ func (c *configuredGate) validate(space *loop.Space) error {
 		return err
 	}
 	plan, err := g.Configure(space, parameters)
-	if _, invalid := errors.AsType[*loop.Error](err); invalid {
+	if _, fieldErr := invalid.As(err); fieldErr {
 		return err
 	} else if err != nil { // Configure does no I/O, so the parameters are at fault
 		return &loop.Error{Problem: err.Error()}
@@ -107,11 +107,11 @@ func checkDeclared(gate string, declared []loop.GateParameter, values map[string
 				WithRemedy("%s", cmp.Or(spec.Suggest(name, names), "it has no parameters; write only its name"))
 		}
 		if ok, want := hasType(values[name], declared[i].Type); !ok {
-			invalid := invalid.Errorf(name, "%s is not %s", jsonText(values[name]), want)
+			fieldErr := invalid.Errorf(name, "%s is not %s", jsonText(values[name]), want)
 			if _, isText := values[name].(string); isText && declared[i].Type == loop.ParameterList {
-				invalid.Remedy = "write [" + jsonText(values[name]) + "]"
+				fieldErr.Remedy = "write [" + jsonText(values[name]) + "]"
 			}
-			return invalid
+			return fieldErr
 		}
 	}
 	for _, p := range declared {

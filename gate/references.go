@@ -179,8 +179,8 @@ func (s *Stage) Pin(ctx context.Context, space *loop.Space, names []string, setu
 			err = s.pin(ctx, space, c, resolve)
 			pinned[name] = c.setup
 		}
-		if invalid, ok := errors.AsType[*loop.Error](err); ok {
-			return nil, gateFieldError(i, name, invalid)
+		if fieldErr, ok := invalid.As(err); ok {
+			return nil, gateFieldError(i, name, fieldErr)
 		} else if err != nil {
 			return nil, fmt.Errorf("gate %s: %w", name, err)
 		}
@@ -210,8 +210,8 @@ func (s *Stage) pin(ctx context.Context, space *loop.Space, c *configuredGate, r
 		if err == nil {
 			err = s.probe(ctx, space, c, p.Name, r)
 		}
-		if invalid, ok := errors.AsType[*loop.Error](err); ok {
-			return &loop.Error{Field: p.Name, Problem: invalid.Problem, Remedy: invalid.Remedy}
+		if fieldErr, ok := invalid.As(err); ok {
+			return &loop.Error{Field: p.Name, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
 		} else if err != nil {
 			return err
 		}

@@ -95,7 +95,7 @@ func (s *session) close() {
 // isRefusal reports whether err is a permanent rejection of what the peer sent. An unknown outcome (C10) never
 // is, even if it also wraps a *loop.Error.
 func isRefusal(err error) bool {
-	_, refusal := errors.AsType[*loop.Error](err)
+	_, refusal := invalid.As(err)
 	return refusal && !errors.Is(err, loop.ErrUnavailable)
 }
 
@@ -200,7 +200,7 @@ func (s *session) handle(f *wire.Frame) error {
 
 func (s *session) handleGPUs(gpus []loop.Card) error {
 	if len(gpus) > wire.MaxGPUs {
-		return invalid.Errorf("cards", "%d cards; at most %d are allowed", len(gpus), wire.MaxGPUs)
+		return invalid.TooMany("cards", len(gpus), "cards", wire.MaxGPUs)
 	}
 	for i := range gpus {
 		for _, text := range []*string{&gpus[i].ID, &gpus[i].Name, &gpus[i].Slowed, &gpus[i].Fault} {

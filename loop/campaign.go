@@ -134,22 +134,22 @@ func (c *Campaign) Validate(s *Space) error {
 	rest := c.withoutSearch()
 	switch {
 	case !ValidName(c.Name):
-		return invalid.Errorf("name", "%q is not a name", c.Name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return invalid.NotAName("name", c.Name).WithRemedy(invalid.NameRule)
 	case c.Evaluation.Samples() > 0 && !ValidName(EvaluationSet(c.Name)):
 		return invalid.Errorf("name", "%q is too long for the name of its evaluation set, %s", c.Name, EvaluationSet(c.Name)).
 			WithRemedy("at most %d letters", 63-len(evaluationSuffix))
 	case c.Space != s.Name:
 		return invalid.Errorf("space", "the campaign uses space %q, not %q", c.Space, s.Name)
 	case len(c.Make) == 0 && !ValidName(c.Policy):
-		return invalid.Errorf("policy", "%q is not a name", c.Policy)
+		return invalid.NotAName("policy", c.Policy)
 	case !ValidName(c.Generator):
-		return invalid.Errorf("generator", "%q is not a name", c.Generator)
+		return invalid.NotAName("generator", c.Generator)
 	case len(c.GeneratorVersion) > 128 || strings.ContainsFunc(c.GeneratorVersion, unicode.IsControl):
 		return invalid.Errorf("generator", "%.40q is not a version", c.GeneratorVersion).WithRemedy("write NAME@VERSION as hone worker list shows it")
 	case c.Rounds < 1 || c.Rounds > MaxRounds:
 		return invalid.Errorf("rounds", "%d rounds; 1 to %d are allowed", c.Rounds, MaxRounds)
 	case c.Samples >= MaxQuota:
-		return invalid.Errorf("samples", "%d samples; at most %d are allowed", c.Samples, MaxQuota-1)
+		return invalid.TooMany("samples", c.Samples, "samples", MaxQuota-1)
 	case rest.Samples > 0 && rest.Samples < uint64(rest.Rounds):
 		return invalid.Errorf("samples", "%d samples cannot be spread over %d rounds", rest.Samples, rest.Rounds).WithRemedy("use fewer rounds")
 	case c.FirstSamples > 0 && rest.Rounds == 1:
@@ -197,7 +197,7 @@ func (c *Campaign) Validate(s *Space) error {
 		return invalid.Errorf("evaluation.probe", "probes need evidence, but the campaign has no learn_from").WithRemedy("set evaluation.target instead")
 	}
 	if len(c.LearnFrom) > MaxLearned {
-		return invalid.Errorf("learn_from", "%d entries; at most %d are allowed", len(c.LearnFrom), MaxLearned)
+		return invalid.TooMany("learn_from", len(c.LearnFrom), "entries", MaxLearned)
 	}
 	for i := range c.LearnFrom {
 		if err := c.LearnFrom[i].validate(s, invalid.Index("learn_from", i)); err != nil {
@@ -220,7 +220,7 @@ func (c *Campaign) Validate(s *Space) error {
 func (l *LearnFrom) validate(s *Space, field string) error {
 	switch {
 	case !ValidName(l.ModelLine):
-		return invalid.Errorf(field+".model_line", "%q is not a name", l.ModelLine)
+		return invalid.NotAName(field+".model_line", l.ModelLine)
 	case l.Task != "" && len(s.Tasks) > 0 && s.Task(l.Task) == nil:
 		return invalid.Errorf(field+".task", "space %q has no task %q", s.Name, l.Task).
 			WithRemedy("the task of outcomes that can be posted: %s", space.TaskNames(s))

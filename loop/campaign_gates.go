@@ -194,7 +194,7 @@ func (g *Gating) Validate(gates []string) error {
 		case i < 0:
 			return invalid.Errorf("gates", "there are parameters for gate %q, which is not in the list", name).WithRemedy("add the gate, or remove its parameters")
 		case len(p) > MaxGateParameters:
-			return invalid.Errorf(invalid.Index("gates", i)+"."+name, "%d bytes of parameters; at most %d are allowed", len(p), MaxGateParameters).
+			return invalid.TooMany(invalid.Index("gates", i)+"."+name, len(p), "bytes of parameters", MaxGateParameters).
 				WithRemedy("put large data in a dataset, or in a file that the gate program reads")
 		case len(p) > 0 && (p[0] != '{' || !json.Valid(p)):
 			return invalid.Errorf(invalid.Index("gates", i)+"."+name, "the parameters are not a JSON object")

@@ -31,7 +31,7 @@ func (s Settings) String() string {
 
 func (s Settings) validate() error {
 	if len(s) > maxSettings {
-		return invalid.Errorf("settings", "%d settings; at most %d are allowed", len(s), maxSettings)
+		return invalid.TooMany("settings", len(s), "settings", maxSettings)
 	}
 	for _, name := range lists.SortedKeys(s) {
 		if err := checkSetting("settings."+name, name, s[name]); err != nil {
@@ -44,7 +44,7 @@ func (s Settings) validate() error {
 func checkSetting(field, name, value string) error {
 	switch {
 	case !ValidName(name):
-		return invalid.Errorf(field, "%q is not a name", name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return invalid.NotAName(field, name).WithRemedy(invalid.NameRule)
 	case len(value) > maxSettingBytes || !utf8.ValidString(value):
 		return invalid.Errorf(field, "a value of %d bytes", len(value)).WithRemedy("text of at most %d bytes", maxSettingBytes)
 	}
@@ -54,11 +54,11 @@ func checkSetting(field, name, value string) error {
 // Validate checks the names and sizes of the declared settings.
 func (c Choices) Validate() error {
 	if len(c) > maxSettings {
-		return invalid.Errorf("settings", "%d settings; at most %d are allowed", len(c), maxSettings)
+		return invalid.TooMany("settings", len(c), "settings", maxSettings)
 	}
 	for _, name := range lists.SortedKeys(c) {
 		if len(c[name]) > maxChoices {
-			return invalid.Errorf("settings."+name, "%d values to choose from; at most %d are allowed", len(c[name]), maxChoices)
+			return invalid.TooMany("settings."+name, len(c[name]), "values to choose from", maxChoices)
 		}
 		// The empty value has the name checked even if the setting lists no values.
 		for _, value := range append([]string{""}, c[name]...) {

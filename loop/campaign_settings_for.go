@@ -104,7 +104,7 @@ func (rules SettingsRules) Describe(s *Space) (texts []string) {
 
 func (rules SettingsRules) validate(s *Space, base Settings) error {
 	if len(rules) > maxSettingsRules {
-		return invalid.Errorf("settings_for", "%d entries; at most %d are allowed", len(rules), maxSettingsRules)
+		return invalid.TooMany("settings_for", len(rules), "entries", maxSettingsRules)
 	}
 	for i, r := range rules {
 		switch field := invalid.Index("settings_for", i); {
@@ -126,7 +126,7 @@ func (rules SettingsRules) validate(s *Space, base Settings) error {
 		}
 	}
 	if n := len(rules.Overall(base)); n > maxSettings {
-		return invalid.Errorf("settings_for", "%d settings in all; at most %d are allowed", n, maxSettings)
+		return invalid.TooMany("settings_for", n, "settings in all", maxSettings)
 	}
 	return nil
 }

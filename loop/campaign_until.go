@@ -284,7 +284,7 @@ func standardError(a, b Proportion) float64 {
 // validateUntil checks the conditions that end the campaign.
 func (c *Campaign) validateUntil(s *Space) error {
 	if len(c.Until) > MaxUntil {
-		return invalid.Errorf("until", "%d conditions; at most %d are allowed", len(c.Until), MaxUntil)
+		return invalid.TooMany("until", len(c.Until), "conditions", MaxUntil)
 	}
 	if len(c.Until) > 0 && len(c.Make) > 0 {
 		return invalid.Errorf("until", "a campaign with a make list has one round and cannot stop early").WithRemedy("leave until out")

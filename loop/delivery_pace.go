@@ -32,7 +32,7 @@ const (
 // Validate rejects an invalid generator name, invalid settings and implausible measurements.
 func (p *Pace) Validate() error {
 	if !ValidName(p.Generator) {
-		return invalid.Errorf("generator", "%q is not a name", p.Generator)
+		return invalid.NotAName("generator", p.Generator)
 	}
 	if p.Samples < 1 || p.Samples > maxPaceSamples || p.Millis < 1 || p.Millis > maxPaceMillis || p.Loading < 0 || p.Loading > maxPaceMillis {
 		return invalid.Errorf("pace", "%d samples in %d ms, and %d ms of loading", p.Samples, p.Millis, p.Loading)

@@ -21,7 +21,7 @@ func (p *Pool) Validate() error {
 	case *p == Pool{}:
 		return nil
 	case !ValidName(p.Name):
-		return invalid.Errorf("pool", "%q is not a name", p.Name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return invalid.NotAName("pool", p.Name).WithRemedy(invalid.NameRule)
 	case !(p.Price >= 0 && p.Price <= maxPrice):
 		return invalid.Errorf("price", "%v is not a valid hourly price", p.Price).WithRemedy("0 to %g", maxPrice)
 	case !(p.Preemptions >= 0 && p.Preemptions <= maxPreemptions):

@@ -25,7 +25,7 @@ var usageName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]{0,126}$`)
 // Validate rejects invalid names, and too many names or too large amounts.
 func (u Usage) Validate() error {
 	if len(u) > MaxUsageNames {
-		return invalid.Errorf("usage", "%d names; at most %d are allowed", len(u), MaxUsageNames)
+		return invalid.TooMany("usage", len(u), "names", MaxUsageNames)
 	}
 	for _, name := range lists.SortedKeys(u) {
 		if err := checkUsageName("usage", name); err != nil {

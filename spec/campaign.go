@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -167,7 +167,7 @@ func (d *document) findSpace(root object, name string, lookup func(string) (*loo
 	}
 	space, err := lookup(name)
 	if err != nil {
-		fieldErr, ok := errors.AsType[*loop.Error](err)
+		fieldErr, ok := invalid.As(err)
 		if !ok {
 			return nil, fmt.Errorf("spec: look up space %q: %w", name, err)
 		}

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,7 +84,7 @@ func withPosition(err error, nodeByPath map[string]*node, root *node) error {
 	if err == nil {
 		return nil
 	}
-	fieldErr, ok := errors.AsType[*loop.Error](err)
+	fieldErr, ok := invalid.As(err)
 	if !ok {
 		return err
 	}

@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -75,7 +74,7 @@ const (
 func (f *Fleet) Validate() error {
 	for i := range f.Pools {
 		p := f.Pools[i].Pool
-		if fieldErr, ok := errors.AsType[*loop.Error](p.Validate()); ok {
+		if fieldErr, ok := invalid.As(p.Validate()); ok {
 			return prefixField(indexPath("pools", i), fieldErr)
 		}
 	}
@@ -90,7 +89,7 @@ func (f *Fleet) Validate() error {
 	}
 	for i := range f.WhatIf {
 		_, err := f.With(&f.WhatIf[i])
-		if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
+		if fieldErr, ok := invalid.As(err); ok {
 			return prefixField(indexPath("what_if", i), fieldErr)
 		}
 	}

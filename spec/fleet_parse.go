@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -71,7 +72,7 @@ func (o object) readName(to *string) {
 		return
 	}
 	if !loop.ValidName(*to) {
-		o.reject(n, o.path("name"), "a letter, then up to 62 letters, digits, '_', '.' or '-'", "%q is not a name", *to)
+		o.reject(n, o.path("name"), invalid.NameRule, "%q is not a name", *to)
 	}
 }
 

@@ -1,10 +1,10 @@
 package spec
 
 import (
-	"errors"
 	"math"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -32,7 +32,7 @@ func ParseGates(list string) (names []string, setups loop.GateSetups, err error)
 		names, err = append(names, parsed...), d.err()
 	}
 	// The position would refer to the document built here.
-	if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
+	if fieldErr, ok := invalid.As(err); ok {
 		if fieldErr.Field == "" {
 			fieldErr.Field, fieldErr.Remedy = "gates", gateSyntax
 		}

@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -121,7 +121,7 @@ func (o object) parse(key string, read func(string) error) {
 	if n == nil || !o.readText(n, o.path(key), &value) {
 		return
 	}
-	if fieldErr, ok := errors.AsType[*loop.Error](read(value)); ok {
+	if fieldErr, ok := invalid.As(read(value)); ok {
 		positioned := *fieldErr
 		positioned.Field = o.path(key)
 		o.add(n, &positioned)

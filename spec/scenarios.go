@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -31,7 +32,7 @@ func readNamed(names map[string]string, read func(*document, *node) loop.Slice) 
 	}
 	var d document
 	slice := read(&d, n)
-	if fieldErr, ok := errors.AsType[*loop.Error](d.err()); ok {
+	if fieldErr, ok := invalid.As(d.err()); ok {
 		return nil, fieldErr
 	}
 	return slice, nil

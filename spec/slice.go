@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -124,11 +123,11 @@ func (d *document) readPredicates(space *loop.Space, n *node, field string) loop
 func (d *document) predicate(space *loop.Space, f int, n *node, field string) (loop.Predicate, bool) {
 	if n.isScalar() && strings.Contains(n.text, "..") {
 		p, err := space.Predicate(field, f, n.text)
-		fieldErr, invalid := errors.AsType[*loop.Error](err)
-		if invalid && !d.full() {
+		fieldErr, isInvalid := invalid.As(err)
+		if isInvalid && !d.full() {
 			d.reject(n, field, fieldErr.Remedy, "%s", fieldErr.Problem)
 		}
-		return p, !invalid
+		return p, !isInvalid
 	}
 	l := d.level(space, f, n, field)
 	return loop.Predicate{Factor: f, Level: l}, l >= 0

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -52,7 +51,7 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 	}
 	// locate reports a validation error at the key assets of factor f.
 	locate := func(f int, err error) error {
-		if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
+		if fieldErr, ok := invalid.As(err); ok {
 			return Locate(doc, &loop.Error{Field: indexPath("factors", f) + ".assets", Problem: fieldErr.Problem, Remedy: fieldErr.Remedy})
 		}
 		return err

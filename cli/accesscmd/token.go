@@ -20,6 +20,7 @@ import (
 	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/ca"
@@ -114,7 +115,7 @@ func expiry(text string, role api.Role) (string, error) {
 		return "", nil
 	} else if text != "" {
 		deadline, err := loop.ParseDeadline(text)
-		if problem, ok := errors.AsType[*loop.Error](err); ok {
+		if problem, ok := invalid.As(err); ok {
 			problem.Field = "--expires"
 		}
 		if err != nil {

@@ -2,7 +2,6 @@ package fleetcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"hone/cli/flags"
 	"hone/coordinator/fleet"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -136,8 +136,8 @@ func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Result, err 
 	fleets, names := []spec.Fleet{*f}, []string{"as it is"}
 	for i := range f.WhatIf {
 		changed, err := f.With(&f.WhatIf[i])
-		if invalid, ok := errors.AsType[*loop.Error](err); ok {
-			return nil, usage.Errorf("--more %s: %s", f.WhatIf[i].Name, invalid.Problem)
+		if fieldErr, ok := invalid.As(err); ok {
+			return nil, usage.Errorf("--more %s: %s", f.WhatIf[i].Name, fieldErr.Problem)
 		}
 		fleets, names = append(fleets, changed), append(names, f.WhatIf[i].Name)
 	}

@@ -170,8 +170,8 @@ func (i *Import) validate(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if err != nil {
-			if invalid, ok := errors.AsType[*loop.Error](err); ok {
-				i.addError(invalid)
+			if fieldErr, ok := invalid.As(err); ok {
+				i.addError(fieldErr)
 				continue
 			}
 			return err

@@ -5,11 +5,11 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -143,8 +143,8 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	}
 	r.Campaign, err = spec.ParseCampaign(r.Document, func(string) (*loop.Space, error) { return space, nil })
 	// The document is generated, so omit its line and column from the error.
-	if invalid, ok := errors.AsType[*loop.Error](err); ok {
-		return nil, invalid
+	if fieldErr, ok := invalid.As(err); ok {
+		return nil, fieldErr
 	}
 	return r, err
 }

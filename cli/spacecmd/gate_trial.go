@@ -16,6 +16,7 @@ import (
 	"hone/cli/gatetrial"
 	"hone/cli/worker"
 	"hone/gate"
+	"hone/internal/invalid"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
@@ -150,8 +151,8 @@ func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules [
 // loadGates validates the parameters as the server does, and loads the references.
 func loadGates(c *cli.Context, stage *gate.Stage, source *trialSource, names []string, setups loop.GateSetups) (loaded *gate.Loaded, err error) {
 	if err = stage.CheckGates(names); err != nil {
-		invalid, _ := errors.AsType[*loop.Error](err)
-		return nil, usage.Errorf("--gates: %s (the built-in gates are %s; --gate-cmd adds a program)", invalid.Problem, builtInGates())
+		fieldErr, _ := invalid.As(err)
+		return nil, usage.Errorf("--gates: %s (the built-in gates are %s; --gate-cmd adds a program)", fieldErr.Problem, builtInGates())
 	}
 	setups, err = stage.Pin(c.Context, source.space, names, setups, func(name string, version int) (loop.Reference, error) {
 		r, err := findDataset(c, name, version)

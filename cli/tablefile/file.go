@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -201,7 +202,7 @@ func (f *TableFile) userError(ctx context.Context, name string, err error) error
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if _, ok := errors.AsType[*loop.Error](err); ok || errors.Is(err, os.ErrNotExist) {
+	if _, ok := invalid.As(err); ok || errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	problem := strings.ReplaceAll(cleanDuckError(err).Error(), f.store.dir+string(filepath.Separator), "")

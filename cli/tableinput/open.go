@@ -13,7 +13,6 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/usage"
-	"hone/loop"
 )
 
 // SelectionFlags returns the flags of commands that read a table of evaluation results.
@@ -34,16 +33,16 @@ func Selection(c *cli.Context) tablefile.Selection {
 
 // FlagError converts a validation error about a flag's value into a usage error.
 func FlagError(err error) error {
-	invalid, ok := errors.AsType[*loop.Error](err)
+	fieldErr, ok := invalid.As(err)
 	if !ok {
 		return err
 	}
-	switch invalid.Field {
+	switch fieldErr.Field {
 	case "order", "runs", "top", "fdr", "alpha", "support":
-		invalid.Field = "--" + invalid.Field
+		fieldErr.Field = "--" + fieldErr.Field
 	}
-	if strings.HasPrefix(invalid.Field, "--") {
-		return usage.Errorf("%s", invalid.Error())
+	if strings.HasPrefix(fieldErr.Field, "--") {
+		return usage.Errorf("%s", fieldErr.Error())
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"hone/gate"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -115,7 +116,7 @@ func resultOf(j *loop.Judged) result {
 		r.Error, r.Gone, r.Loading = err.Error(), errors.Is(err, loop.ErrStagingGone), errors.Is(err, loop.ErrGateLoading)
 		// The lake's errors have remedies too, but do not blame the worker.
 		if !errors.Is(err, loop.ErrUnavailable) && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) {
-			r.Refusal, _ = errors.AsType[*loop.Error](err)
+			r.Refusal, _ = invalid.As(err)
 		}
 	}
 	return r

@@ -146,7 +146,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 
 func (m *Machine) confirm(ctx context.Context, cluster string) error {
 	err := m.o.CheckLake(ctx, cluster)
-	if _, final := errors.AsType[*loop.Error](err); final && !errors.Is(err, loop.ErrUnavailable) {
+	if _, final := invalid.As(err); final && !errors.Is(err, loop.ErrUnavailable) {
 		return foreignLakeError{err}
 	}
 	return err
@@ -238,7 +238,7 @@ func (h *hello) validate() error {
 	switch {
 	case !loop.ValidName(h.Name):
 		return invalid.Errorf("name", "%q is not a valid name for a gate machine", h.Name).
-			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+			WithRemedy(invalid.NameRule)
 	case h.Slots < 1 || h.Slots > maxSlots:
 		return invalid.Errorf("slots", "%d slots", h.Slots).WithRemedy("1 to %d", maxSlots)
 	case len(h.Gates) > maxGates || len(h.Process) > maxText || len(h.Build) > maxText:

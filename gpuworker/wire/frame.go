@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"errors"
 	"strings"
 
 	"github.com/fxamacker/cbor/v2"
@@ -254,8 +253,8 @@ func (f *Fault) Error() string {
 // FaultOf converts an error for the peer: either a validation error that the peer must fix, or a local failure.
 func FaultOf(err error, final bool) *Fault {
 	f := &Fault{Final: final, Problem: Clip(err.Error())}
-	if invalid, ok := errors.AsType[*loop.Error](err); ok {
-		f.Field, f.Problem, f.Remedy = Clip(invalid.Field), Clip(invalid.Problem), Clip(invalid.Remedy)
+	if fieldErr, ok := invalid.As(err); ok {
+		f.Field, f.Problem, f.Remedy = Clip(fieldErr.Field), Clip(fieldErr.Problem), Clip(fieldErr.Remedy)
 	}
 	return f
 }

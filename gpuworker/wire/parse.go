@@ -16,7 +16,7 @@ func GeneratorOf(g loop.Generator) Generator {
 func (g Generator) Parse() (loop.Generator, error) {
 	out := loop.Generator{Name: g.Name, Version: g.Version, Deterministic: g.Deterministic}
 	if !loop.ValidName(g.Name) {
-		return out, invalid.Errorf("generator.name", "%q is not a name", Clip(g.Name))
+		return out, invalid.NotAName("generator.name", Clip(g.Name))
 	}
 	if g.Version == "" || len(g.Version) > maxVersion {
 		return out, invalid.Errorf("generator.version", "a version of %d bytes", len(g.Version)).
@@ -33,7 +33,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 	switch {
 	case !loop.ValidName(h.Name):
 		return w, invalid.Errorf("name", "%q is not a worker's name", Clip(h.Name)).
-			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+			WithRemedy(invalid.NameRule)
 	case len(h.Instance) < 16 || len(h.Instance) > 128:
 		return w, invalid.Errorf("instance", "%d bytes; 16 to 128 are allowed", len(h.Instance))
 	case len(h.Process) > 128:
@@ -45,9 +45,9 @@ func (h *Hello) Parse() (loop.Worker, error) {
 	case len(h.Generators) < 1 || len(h.Generators) > maxGenerators:
 		return w, invalid.Errorf("generators", "%d generators; 1 to %d are allowed", len(h.Generators), maxGenerators)
 	case len(h.Throughput) > loop.MaxPaces:
-		return w, invalid.Errorf("paces", "%d of them; at most %d are allowed", len(h.Throughput), loop.MaxPaces)
+		return w, invalid.TooMany("paces", len(h.Throughput), "of them", loop.MaxPaces)
 	case len(h.Announced) > MaxAnnounced:
-		return w, invalid.Errorf("holds", "%d units; at most %d are allowed", len(h.Announced), MaxAnnounced)
+		return w, invalid.TooMany("holds", len(h.Announced), "units", MaxAnnounced)
 	}
 	if h.Pool != nil {
 		w.Pool = loop.Pool(*h.Pool)

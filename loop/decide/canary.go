@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
@@ -78,7 +77,7 @@ func (a Arms) DecideEncoded(executor evidence.Executor, s *space.Space, previous
 	continuing := previous != nil && previous.Canary != nil && previous.Canary.PolicyVersion == a.Canary.Version
 	canaryDecision, err := decideTraining(executor, s, a.Canary, previous.Arm(continuing), a.Canary.evidenceFor(e), canary, seed)
 	if err != nil {
-		if invalidErr, ok := errors.AsType[*invalid.Error](err); ok {
+		if invalidErr, ok := invalid.As(err); ok {
 			prefixed := *invalidErr
 			prefixed.Problem = "the canary: " + invalidErr.Problem
 			return space.Round{}, &prefixed

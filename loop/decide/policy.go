@@ -146,7 +146,7 @@ func DefaultPolicy() Policy {
 // Validate checks that the policy's settings are in range and consistent.
 func (p *Policy) Validate() error {
 	if !sample.ValidName(p.Name) {
-		return invalid.Errorf("name", "%q is not a name", p.Name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return invalid.NotAName("name", p.Name).WithRemedy(invalid.NameRule)
 	}
 	if strategies[p.Strategy] == nil {
 		return invalid.Errorf("strategy", "%q is not a strategy", p.Strategy).WithRemedy("one of %s", strategyNames())

@@ -252,7 +252,7 @@ func (e *Evidence) validateLine(i int) error {
 
 func (e *Evidence) validateMade(s *space.Space) error {
 	if len(e.Made) > maxMade {
-		return invalid.Errorf("evidence.made", "%d slices; at most %d are allowed", len(e.Made), maxMade)
+		return invalid.TooMany("evidence.made", len(e.Made), "slices", maxMade)
 	}
 	for i := range e.Made {
 		m, field := &e.Made[i], invalid.Index("evidence.made", i)
@@ -313,7 +313,7 @@ func MatchesLine(e *Evidence, slice space.Slice, line int) bool {
 
 func (e *Evidence) validateLearned() error {
 	if len(e.Learned) > MaxLearned {
-		return invalid.Errorf("evidence.learned", "%d objectives; at most %d are allowed", len(e.Learned), MaxLearned)
+		return invalid.TooMany("evidence.learned", len(e.Learned), "objectives", MaxLearned)
 	}
 	for i := range e.Learned {
 		l, field := &e.Learned[i], invalid.Index("evidence.learned", i)

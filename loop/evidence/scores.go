@@ -104,7 +104,7 @@ func (e *Evidence) validateScores(s *space.Space) error {
 
 func validateScoreSets(s *space.Space, name string, sets []SampleScores) error {
 	if len(sets) > maxScoreSets {
-		return invalid.Errorf(name, "%d sets of scores; at most %d are allowed", len(sets), maxScoreSets)
+		return invalid.TooMany(name, len(sets), "sets of scores", maxScoreSets)
 	}
 	for i := range sets {
 		scores, field := &sets[i], invalid.Index(name, i)

@@ -86,7 +86,7 @@ func ReadSample(b []byte, limit int) (key string, members []Member, digest Diges
 		return fail(invalid.Errorf("sample", "no bytes"))
 	}
 	if len(b) > min(limit, MaxSampleBytes) {
-		return fail(invalid.Errorf("sample", "%d bytes; at most %d are allowed", len(b), min(limit, MaxSampleBytes)))
+		return fail(invalid.TooMany("sample", len(b), "bytes", min(limit, MaxSampleBytes)))
 	}
 	for offset := 0; offset < len(b); {
 		if len(members) == MaxMembers {

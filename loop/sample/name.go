@@ -142,7 +142,7 @@ func ParseUnit(id string) (Unit, error) {
 func (u Unit) Validate() error {
 	switch {
 	case !ValidName(u.Campaign):
-		return invalid.Errorf("unit.campaign", "%q is not a name", u.Campaign)
+		return invalid.NotAName("unit.campaign", u.Campaign)
 	case int(u.Domain) >= len(domainNames):
 		return invalid.Errorf("unit.domain", "%d is not a domain", u.Domain)
 	case u.Round < 1 || u.Component < 0 || u.Attempt < 0 || u.Attempt > MaxAttempt:
@@ -179,4 +179,4 @@ func ValidName(name string) bool {
 }
 
 // NameRemedy describes valid names, for the remedy of a validation error.
-const NameRemedy = "a letter, then up to 62 letters, digits, '_', '.' or '-'"
+const NameRemedy = invalid.NameRule

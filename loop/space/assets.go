@@ -165,7 +165,7 @@ func (s *Space) validateAssets(i int, field string) error {
 	case f.Level(AnyAsset) >= 0 && len(f.Levels) > 1:
 		return invalid.Errorf(field, "the level %q stands alone", AnyAsset).WithRemedy("name the remaining assets %q", OtherAssets)
 	case len(q.Match) > MaxMatches:
-		return invalid.Errorf(field+".match", "%d factors; at most %d are allowed", len(q.Match), MaxMatches)
+		return invalid.TooMany(field+".match", len(q.Match), "factors", MaxMatches)
 	}
 	for k, m := range q.Match {
 		if m.Factor < 0 || m.Factor >= i {

@@ -80,7 +80,7 @@ func (s *Space) validateDerived(i int, columns columnNames) error {
 			return invalid.Errorf(ruleField+".when", "the rule matches every scenario").WithRemedy("use otherwise instead")
 		}
 		if len(rule.When) > MaxSets {
-			return invalid.Errorf(ruleField+".when", "%d level sets; at most %d are allowed", len(rule.When), MaxSets)
+			return invalid.TooMany(ruleField+".when", len(rule.When), "level sets", MaxSets)
 		}
 		for _, set := range rule.When {
 			if err := s.validateSet(ruleField+".when", set); err != nil {

@@ -83,7 +83,7 @@ func (s *Space) validateClasses() error {
 		return nil
 	}
 	if len(s.Classes) > MaxClasses {
-		return invalid.Errorf("classes", "%d classes; at most %d are allowed", len(s.Classes), MaxClasses)
+		return invalid.TooMany("classes", len(s.Classes), "classes", MaxClasses)
 	}
 	if err := validateShares("classes", "the classes", s.Classes); err != nil {
 		return err

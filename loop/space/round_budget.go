@@ -76,7 +76,7 @@ func ValidateEvaluationPlan(e *EvaluationPlan, s *Space) error {
 		count uint64
 	}{{"evaluation.target", e.Target}, {"evaluation.mixture", e.Mixture}, {"evaluation.probe", e.Probe}} {
 		if c.count >= sample.MaxQuota {
-			return invalid.Errorf(c.field, "%d samples; at most %d are allowed", c.count, sample.MaxQuota-1)
+			return invalid.TooMany(c.field, c.count, "samples", sample.MaxQuota-1)
 		}
 	}
 	// If no slice is suspected, the target component also takes the probe samples.
@@ -148,7 +148,7 @@ func ValidateQuotaBy(s *Space, name string) error {
 // ValidateRequests rejects requests that no component can satisfy.
 func ValidateRequests(s *Space, requests []Request) error {
 	if len(requests) > MaxRequests {
-		return invalid.Errorf("make", "%d requests; at most %d are allowed", len(requests), MaxRequests).
+		return invalid.TooMany("make", len(requests), "requests", MaxRequests).
 			WithRemedy("merge requests for the same scenario, or split them across campaigns")
 	}
 	x, target := NewFeasibility(s), TargetMarginals(s)
@@ -174,7 +174,7 @@ func ValidateBudget(b *Budget, s *Space) error {
 		return invalid.Errorf("budget.number", "rounds count from 1, got %d", b.Number)
 	}
 	if b.Train >= sample.MaxQuota {
-		return invalid.Errorf("budget.train", "%d samples; at most %d are allowed", b.Train, sample.MaxQuota-1)
+		return invalid.TooMany("budget.train", b.Train, "samples", sample.MaxQuota-1)
 	}
 	return cmp.Or(ValidateQuotaBy(s, b.QuotaBy), ValidateHold(s, b.Hold), ValidateRequests(s, b.Make), ValidateEvaluationPlan(&b.Evaluation, s))
 }

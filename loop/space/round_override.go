@@ -100,9 +100,9 @@ func ValidateOverride(o *Override, field string) error {
 	}
 	switch {
 	case len(o.Author) > maxAuthor:
-		return invalid.Errorf(field+".author", "%d bytes; at most %d are allowed", len(o.Author), maxAuthor)
+		return invalid.TooMany(field+".author", len(o.Author), "bytes", maxAuthor)
 	case len(o.Reason) > maxReasonBytes:
-		return invalid.Errorf(field+".reason", "%d bytes; at most %d are allowed", len(o.Reason), maxReasonBytes)
+		return invalid.TooMany(field+".reason", len(o.Reason), "bytes", maxReasonBytes)
 	}
 	if _, err := LastDay(o); err != nil {
 		err.Field = field + "." + err.Field

@@ -109,7 +109,7 @@ func (s *Space) validateTasks(columns columnNames) error {
 		task, field := &s.Tasks[i], invalid.Index("tasks", i)
 		switch {
 		case !sample.ValidName(task.Name):
-			return invalid.Errorf(field+".name", "%q is not a name", task.Name).WithRemedy(sample.NameRemedy)
+			return invalid.NotAName(field+".name", task.Name).WithRemedy(sample.NameRemedy)
 		case tasks[task.Name]:
 			return invalid.Errorf(field+".name", "there are two tasks %q", task.Name).WithRemedy("merge them into one task")
 		}

@@ -21,7 +21,7 @@ const (
 // scenario is feasible. It returns an *Error that names the field.
 func (s *Space) Validate() error {
 	if !sample.ValidName(s.Name) {
-		return invalid.Errorf("name", "%q is not a name", s.Name).WithRemedy(sample.NameRemedy)
+		return invalid.NotAName("name", s.Name).WithRemedy(sample.NameRemedy)
 	}
 	if s.Visibility != "" && s.Visibility != "public" && (s.Visibility != "private" || s.Owner == "") {
 		return invalid.Errorf("visibility", "a space is either public, or private with an owner").WithRemedy("add owner: NAME, the owner whose tokens may see it")
@@ -56,7 +56,7 @@ func (s *Space) Validate() error {
 			return invalid.Errorf(invalid.Index("constraints", i), "the constraint is empty")
 		}
 		if len(c.When)+len(c.Then) > MaxSets {
-			return invalid.Errorf(invalid.Index("constraints", i), "%d level sets; at most %d are allowed", len(c.When)+len(c.Then), MaxSets)
+			return invalid.TooMany(invalid.Index("constraints", i), len(c.When)+len(c.Then), "level sets", MaxSets)
 		}
 		for _, set := range c.sets() {
 			if err := s.validateSet(invalid.Index("constraints", i), set); err != nil {

@@ -20,6 +20,7 @@ import (
 	"hone/api"
 	"hone/cli/asset/inspect"
 	"hone/cli/asset/source"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
@@ -44,8 +45,8 @@ type candidate struct {
 }
 
 func (c *candidate) reject(gate string, err error) *candidate {
-	if invalid, ok := errors.AsType[*loop.Error](err); ok {
-		err = &loop.Error{Problem: invalid.Problem, Remedy: invalid.Remedy}
+	if fieldErr, ok := invalid.As(err); ok {
+		err = &loop.Error{Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
 	}
 	c.gate, c.reason = gate, err.Error()
 	return c
