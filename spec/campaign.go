@@ -71,9 +71,9 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 			c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
 		}
 	}
-	for i, n := range root.boundedList("forbid_licenses", 256) {
+	for path, n := range root.items("forbid_licenses", 256) {
 		var id string
-		if d.readText(n, indexPath("forbid_licenses", i), &id) {
+		if d.readText(n, path, &id) {
 			c.ForbidLicenses = append(c.ForbidLicenses, id)
 		}
 	}
@@ -91,8 +91,8 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	c.Gates, c.GateSetups = d.readGates(root)
 	root.text("tilt_by", &c.TiltBy)
 	root.positive("false_rejections", "a share such as 0.001, for 0.1%", &c.FalseRejections)
-	for i, n := range root.list("learn_from") {
-		c.LearnFrom = append(c.LearnFrom, d.readLearnFrom(n, indexPath("learn_from", i)))
+	for path, n := range root.allItems("learn_from") {
+		c.LearnFrom = append(c.LearnFrom, d.readLearnFrom(n, path))
 	}
 	// The remaining keys name factors and levels, so they need the space.
 	space, err := d.findSpace(root, c.Space, lookup)
@@ -104,8 +104,8 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 			c.Samples = loop.Requested(c.Make)
 		}
 	}
-	for i, n := range root.list("settings_for") {
-		c.SettingsFor = append(c.SettingsFor, d.readSettingsRule(space, n, indexPath("settings_for", i)))
+	for path, n := range root.allItems("settings_for") {
+		c.SettingsFor = append(c.SettingsFor, d.readSettingsRule(space, n, path))
 	}
 	c.Hold = root.predicates("hold", space)
 	if root.get("until") != nil {
@@ -213,8 +213,8 @@ func (d *document) readEvaluation(space *loop.Space, o object, plan *loop.Evalua
 	o.count("target", math.MaxInt64, &plan.Target)
 	o.count("mixture", math.MaxInt64, &plan.Mixture)
 	o.count("probe", math.MaxInt64, &plan.Probe)
-	for i, n := range o.list("pinned") {
-		p := d.object(n, indexPath("evaluation.pinned", i), "slice", "count")
+	for path, n := range o.allItems("pinned") {
+		p := d.object(n, path, "slice", "count")
 		pinned := loop.Pinned{Slice: p.required().slice("slice", space)}
 		p.required().count("count", math.MaxInt64, &pinned.Count)
 		plan.Pinned = append(plan.Pinned, pinned)
@@ -232,8 +232,7 @@ func DefaultSeed(name string) uint64 {
 // readUsagePrices reads price.per_million.
 func (d *document) readUsagePrices(n *node) *loop.UsagePrices {
 	const field = "price.per_million"
-	if n.kind != mapping {
-		d.reject(n, field, "for example {input_tokens: 0.15, output_tokens: 0.60}", "a mapping from usage to price is expected, not %s", n.kind)
+	if !d.expect(n, mapping, field, "for example {input_tokens: 0.15, output_tokens: 0.60}", "a mapping from usage to price") {
 		return nil
 	}
 	prices := loop.UsagePrices{}

@@ -39,8 +39,7 @@ func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Con
 // readSets reads a mapping from factor to one or more levels. The result is sorted by factor, so the order in the
 // document does not matter.
 func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSet {
-	if n.kind != mapping {
-		d.reject(n, field, "factor: level, or factor: [level, level]", "a mapping is expected, not %s", n.kind)
+	if !d.expect(n, mapping, field, "factor: level, or factor: [level, level]", "a mapping") {
 		return nil
 	}
 	sets := make([]loop.LevelSet, 0, len(n.keys))

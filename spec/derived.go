@@ -10,14 +10,12 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 	o.required().text("name", &out.Name)
 	explicitLevels := o.get("levels") != nil
 	positions := make(map[string]int)
-	for i, n := range o.boundedList("levels", loop.MaxLevels) {
-		subfield := indexPath(o.path("levels"), i)
-		if !n.isScalar() {
-			d.reject(n, subfield, "", "the name of a level is expected, not %s", n.kind)
+	for path, n := range o.items("levels", loop.MaxLevels) {
+		if !d.expectLevelName(n, path) {
 			continue
 		}
 		if _, duplicate := positions[n.text]; duplicate {
-			d.reject(n, subfield, "name it once", "duplicate level %q", n.text)
+			d.reject(n, path, "name it once", "duplicate level %q", n.text)
 			continue
 		}
 		positions[n.text] = len(out.Levels)
@@ -30,8 +28,7 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		if n == nil {
 			return 0
 		}
-		if !n.isScalar() {
-			d.reject(n, o.path(key), "", "the name of a level is expected, not %s", n.kind)
+		if !d.expectLevelName(n, o.path(key)) {
 			return 0
 		}
 		l, known := positions[n.text]
@@ -49,9 +46,9 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		}
 		return l
 	}
-	for i, n := range o.required().boundedList("rules", loop.MaxRules) {
+	for path, n := range o.required().items("rules", loop.MaxRules) {
 		var rule loop.DerivedRule
-		r := d.object(n, indexPath(o.path("rules"), i), "when", "level")
+		r := d.object(n, path, "when", "level")
 		if when := r.getRequired("when"); when != nil {
 			rule.When = d.readSets(s, when, r.path("when"))
 		}

@@ -69,12 +69,12 @@ func parse(doc []byte) (*node, error) {
 	}
 	// A document that starts with { is JSON or flow-style YAML. If it is neither, report the JSON error if its first
 	// key is quoted, and the YAML error otherwise.
-	rest, flow := bytes.CutPrefix(bytes.TrimLeft(doc, " \t\r\n"), []byte("{"))
+	rest, flow := bytes.CutPrefix(bytes.TrimLeft(doc, whiteSpace), []byte("{"))
 	if flow && json.Valid(doc) {
 		return parseJSON(doc)
 	}
 	root, err := parseYAML(doc)
-	if err != nil && flow && bytes.HasPrefix(bytes.TrimLeft(rest, " \t\r\n"), []byte(`"`)) {
+	if err != nil && flow && bytes.HasPrefix(bytes.TrimLeft(rest, whiteSpace), []byte(`"`)) {
 		return parseJSON(doc)
 	}
 	return root, err
@@ -113,3 +113,6 @@ func (r *errorList) rejectDuplicateKeys(n *node) {
 		seen[k.text] = k
 	}
 }
+
+// whiteSpace is the white space of JSON and YAML.
+const whiteSpace = " \t\r\n"

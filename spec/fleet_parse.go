@@ -20,18 +20,18 @@ func ParseFleet(doc []byte) (Fleet, error) {
 		return Fleet{}, err
 	}
 	f := Fleet{Pools: d.readPools(root)}
-	for i, n := range root.required().boundedList("generators", maxPools) {
-		f.Generators = append(f.Generators, d.readFleetGenerator(&f, n, indexPath("generators", i)))
+	for path, n := range root.required().items("generators", maxPools) {
+		f.Generators = append(f.Generators, d.readFleetGenerator(&f, n, path))
 	}
-	for i, n := range root.required().boundedList("campaigns", maxCampaigns) {
-		f.Campaigns = append(f.Campaigns, d.readFleetCampaign(&f, n, indexPath("campaigns", i)))
+	for path, n := range root.required().items("campaigns", maxCampaigns) {
+		f.Campaigns = append(f.Campaigns, d.readFleetCampaign(&f, n, path))
 	}
 	gates := root.section("gates", "seconds", "cores", "rejects")
 	gates.numberIn("seconds", 0, 3600, &f.Gates.Seconds)
 	gates.numberIn("rejects", 0, .9, &f.Gates.Rejects)
 	gates.smallCount("cores", &f.Gates.Cores)
-	for i, n := range root.boundedList("what_if", maxPools) {
-		f.WhatIf = append(f.WhatIf, d.readChange(&f, n, indexPath("what_if", i)))
+	for path, n := range root.items("what_if", maxPools) {
+		f.WhatIf = append(f.WhatIf, d.readChange(&f, n, path))
 	}
 	d.rejectDuplicateNames("pools", f.poolNames())
 	d.rejectDuplicateNames("generators", lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }))
@@ -44,8 +44,8 @@ func ParseFleet(doc []byte) (Fleet, error) {
 }
 
 func (d *document) readPools(root object) (pools []FleetPool) {
-	for i, n := range root.required().boundedList("pools", maxPools) {
-		pools = append(pools, d.readPool(n, indexPath("pools", i)))
+	for path, n := range root.required().items("pools", maxPools) {
+		pools = append(pools, d.readPool(n, path))
 	}
 	return pools
 }

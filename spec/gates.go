@@ -45,8 +45,8 @@ const gateSyntax = "write NAME, or {NAME: {PARAMETER: VALUE, ...}}"
 
 // readGates reads the key gates. An entry is a name, or a mapping from one name to its parameters.
 func (d *document) readGates(root object) (names []string, setups loop.GateSetups) {
-	for i, n := range root.list("gates") {
-		field, name := indexPath("gates", i), ""
+	for path, n := range root.allItems("gates") {
+		field, name := path, ""
 		switch {
 		case n.kind != mapping:
 			d.readText(n, field, &name)

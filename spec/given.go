@@ -51,7 +51,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 		if l < 0 {
 			continue
 		}
-		if f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l) {
+		if isAbsentAt(f, g.Factor, l) {
 			d.reject(key, subfield, "remove it", "factor %q is absent where %s is %s", f.Name, parent.Name, key.text)
 			continue
 		}
@@ -63,7 +63,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	// Every level of the parent needs a row, unless the factor is absent there. After any other error this is not
 	// reported, because that error may be why the row is missing.
 	for l, r := range g.Of {
-		if r != loop.None || d.full() || len(d.errs) > 0 || f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l) {
+		if r != loop.None || d.full() || len(d.errs) > 0 || isAbsentAt(f, g.Factor, l) {
 			continue
 		}
 		d.reject(table, field, "every level needs its shares", "no shares are given for factor %q where %s is %s", f.Name, parent.Name, parent.Levels[l].Name)
@@ -76,8 +76,9 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 func (d *document) requireNoShares(s *loop.Space, i int, field string) bool {
 	f := &s.Factors[i]
 	for l := range f.Levels {
-		if share := d.nodeByPath[indexPath(indexPath("factors", i)+".levels", l)+".target"]; share != nil {
-			d.reject(share, indexPath(indexPath("factors", i)+".levels", l)+".target", "list only its level names: levels: [a, b]",
+		path := indexPath(indexPath("factors", i)+".levels", l) + ".target"
+		if share := d.nodeByPath[path]; share != nil {
+			d.reject(share, path, "list only its level names: levels: [a, b]",
 				"factor %q has its shares in %s already", f.Name, field)
 			return false
 		}
@@ -249,8 +250,8 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 	o.getRequired("rows")
 	var factors []int
 	var rows []*rowSet
-	for i, key := range o.boundedList("factors", loop.MaxFactors) {
-		f := d.factor(s, key, indexPath(o.path("factors"), i))
+	for path, key := range o.items("factors", loop.MaxFactors) {
+		f := d.factor(s, key, path)
 		if f < 0 {
 			return
 		}
@@ -295,4 +296,9 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 	if rows := o.get("rows"); rows != nil && rows.kind == sequence {
 		d.checkSum(rows, o.path("rows"), s.Classes)
 	}
+}
+
+// isAbsentAt reports whether f's condition excludes a level of the factor parent.
+func isAbsentAt(f *loop.Factor, parent, level int) bool {
+	return f.When != nil && f.When.Factor == parent && !f.When.Contains(level)
 }

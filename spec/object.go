@@ -2,6 +2,7 @@ package spec
 
 import (
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"strconv"
@@ -50,8 +51,7 @@ type object struct {
 func (d *document) object(n *node, field string, known ...string) object {
 	d.nodeByPath[field] = n
 	o := object{document: d, node: n, field: field}
-	if n.kind != mapping {
-		d.reject(n, field, "known keys are "+humanize.List(known), "a mapping is expected, not %s", n.kind)
+	if !d.expect(n, mapping, field, "known keys are "+humanize.List(known), "a mapping") {
 		return o
 	}
 	for _, k := range n.keys {
@@ -91,7 +91,8 @@ func (o object) path(key string) string {
 	return o.field + "." + key
 }
 
-func indexPath(field string, i int) string { return field + "[" + strconv.Itoa(i) + "]" }
+// indexPath returns the path of a list's item.
+func indexPath(field string, i int) string { return invalid.Index(field, i) }
 
 // get returns the value of a key, or nil, and records its position.
 func (o object) get(key string) *node {
@@ -235,8 +236,7 @@ func (o object) list(key string) []*node {
 	if n == nil {
 		return nil
 	}
-	if n.kind != sequence {
-		o.reject(n, o.path(key), "", "a list is expected, not %s", n.kind)
+	if !o.expect(n, sequence, o.path(key), "", "a list") {
 		return nil
 	}
 	for i, item := range n.items {
@@ -253,6 +253,43 @@ func (o object) boundedList(key string, limit int) []*node {
 		items = items[:limit]
 	}
 	return items
+}
+
+// items returns an iterator over the paths and items of [object.boundedList].
+func (o object) items(key string, limit int) iter.Seq2[string, *node] {
+	return func(yield func(string, *node) bool) {
+		for i, item := range o.boundedList(key, limit) {
+			if !yield(indexPath(o.path(key), i), item) {
+				return
+			}
+		}
+	}
+}
+
+// allItems is like [object.items] for a list of any length.
+func (o object) allItems(key string) iter.Seq2[string, *node] { return o.items(key, math.MaxInt) }
+
+// texts reads a list of texts.
+func (o object) texts(key string, limit int) (texts []string) {
+	for path, item := range o.items(key, limit) {
+		var value string
+		o.readText(item, path, &value)
+		texts = append(texts, value)
+	}
+	return texts
+}
+
+// expect reports whether n is of the kind, and rejects it otherwise. expected describes the value, as in "a list".
+func (d *document) expect(n *node, kind nodeKind, field, remedy, expected string) bool {
+	if n.kind != kind {
+		d.reject(n, field, remedy, "%s is expected, not %s", expected, n.kind)
+	}
+	return n.kind == kind
+}
+
+// expectLevelName is like [document.expect] for the name of a level, which is any scalar.
+func (d *document) expectLevelName(n *node, field string) bool {
+	return n.isScalar() || d.expect(n, text, field, "", "the name of a level")
 }
 
 // choose sets *to if the key is there and names one of the values.
@@ -321,8 +358,7 @@ func (d *document) levelOf(f *loop.Factor, n *node, field string) int {
 }
 
 func (d *document) findLevel(f *loop.Factor, n *node, field string, lookup func(name string) int) int {
-	if !n.isScalar() {
-		d.reject(n, field, "", "the name of a level is expected, not %s", n.kind)
+	if !d.expectLevelName(n, field) {
 		return -1
 	}
 	l := lookup(n.text)

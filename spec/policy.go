@@ -1,6 +1,8 @@
 package spec
 
 import (
+	"math"
+
 	"hone/loop"
 	"hone/loop/decide"
 )
@@ -66,22 +68,18 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 	coverage.smallCount("order", &p.Coverage.Order)
 	coverage.smallCount("samples", &p.Coverage.Samples)
 	coverage.number("share", &p.Coverage.Share)
-	for i, n := range coverage.list("factors") {
-		var name string
-		d.readText(n, indexPath("coverage.factors", i), &name)
-		p.Coverage.Factors = append(p.Coverage.Factors, name)
-	}
+	p.Coverage.Factors = coverage.texts("factors", math.MaxInt)
 
 	if signOff := root.section("sign_off", "samples", "accepted"); signOff.present() {
 		p.SignOff = loop.DefaultSignOff()
 		signOff.smallCount("samples", &p.SignOff.Samples)
 		signOff.number("accepted", &p.SignOff.Accepted)
 	}
-	for i, n := range root.boundedList("pins", loop.MaxOverrides) {
-		p.Pins = append(p.Pins, d.readOverride(n, indexPath("pins", i), true))
+	for path, n := range root.items("pins", loop.MaxOverrides) {
+		p.Pins = append(p.Pins, d.readOverride(n, path, true))
 	}
-	for i, n := range root.boundedList("bans", loop.MaxOverrides) {
-		p.Bans = append(p.Bans, d.readOverride(n, indexPath("bans", i), false))
+	for path, n := range root.items("bans", loop.MaxOverrides) {
+		p.Bans = append(p.Bans, d.readOverride(n, path, false))
 	}
 	if err := d.validated(p.Validate); err != nil {
 		return loop.Policy{}, err

@@ -196,7 +196,7 @@ func (e *editor) edit(list string, index int, override *loop.Override) (out []by
 	case value == nil && flow:
 		return e.addKey(list, entry)
 	case value == nil:
-		text := strings.TrimRight(string(e.text), " \t\r\n") + e.newline()
+		text := strings.TrimRight(string(e.text), whiteSpace) + e.newline()
 		return []byte(text + e.newline() + list + ":" + e.newline() + "  - " + entry + e.newline()), true
 	case len(value.items) == 0:
 		return e.fillEmptyList(value, entry, flow)
@@ -212,7 +212,7 @@ func (e *editor) addKey(list, entry string) ([]byte, bool) {
 	if !ok {
 		return nil, false
 	}
-	last := len(bytes.TrimRight(e.text[:end], " \t\r\n"))
+	last := e.skipSpaceBack(end)
 	// If the closing bracket is on a line of its own, give the new key a line too, indented like the first key.
 	separator := ", "
 	if first := e.offset(e.root.keys[0]); bytes.ContainsRune(e.text[last:end], '\n') {
@@ -243,12 +243,9 @@ func (e *editor) fillEmptyList(value *node, entry string, flow bool) ([]byte, bo
 
 // editFlow edits a list that is written in brackets. Its entries must be in brackets too.
 func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
-	entryIndex := index
-	if index < 0 {
-		entryIndex = len(value.items) - 1
-	}
-	from := e.offset(value.items[entryIndex])
-	if !e.startsWithBracket(value.items[entryIndex]) {
+	item := itemOrLast(value, index)
+	from := e.offset(item)
+	if !e.startsWithBracket(item) {
 		return nil, false
 	}
 	last, ok := e.closingBracket(from)
@@ -270,24 +267,20 @@ func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 	if after := skipSpace(e.text, to); after < len(e.text) && e.text[after] == ',' {
 		return e.replace(from, skipSpace(e.text, after+1), ""), true
 	}
-	if before := len(bytes.TrimRight(e.text[:from], " \t\r\n")); before > 0 && e.text[before-1] == ',' {
+	if before := e.skipSpaceBack(from); before > 0 && e.text[before-1] == ',' {
 		from = before - 1
 	}
 	return e.replace(from, to, ""), true
 }
 
 func skipSpace(text []byte, pos int) int {
-	return len(text) - len(bytes.TrimLeft(text[pos:], " \t\r\n"))
+	return len(text) - len(bytes.TrimLeft(text[pos:], whiteSpace))
 }
 
 // editBlock edits a list whose entries each start a line with a dash.
 func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) {
-	entryIndex := index
-	if index < 0 {
-		entryIndex = len(value.items) - 1
-	}
-	item := value.items[entryIndex]
-	dash := len(bytes.TrimRight(e.text[:e.offset(item)], " \t\r\n")) - 1
+	item := itemOrLast(value, index)
+	dash := e.skipSpaceBack(e.offset(item)) - 1
 	if dash < 0 || e.text[dash] != '-' {
 		return nil, false
 	}
@@ -354,7 +347,7 @@ func (e *editor) closingBracket(open int) (int, bool) {
 					pos++
 				}
 			}
-		case c == '#' && bytes.IndexByte([]byte(" \t\r\n"), before) >= 0:
+		case c == '#' && bytes.IndexByte([]byte(whiteSpace), before) >= 0:
 			for pos+1 < len(e.text) && e.text[pos+1] != '\n' {
 				pos++
 			}
@@ -388,3 +381,14 @@ func formatOverride(o *loop.Override, list string, quoted bool) string {
 
 // plainScalar matches strings that need no quotes in flow or block style.
 var plainScalar = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_ ./()%-]*[A-Za-z0-9_./)%])?$`)
+
+// itemOrLast returns the list's item at index, or its last item if index is negative.
+func itemOrLast(list *node, index int) *node {
+	if index < 0 {
+		index = len(list.items) - 1
+	}
+	return list.items[index]
+}
+
+// skipSpaceBack returns the offset at which the white space before pos begins.
+func (e *editor) skipSpaceBack(pos int) int { return len(bytes.TrimRight(e.text[:pos], whiteSpace)) }

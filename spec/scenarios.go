@@ -81,8 +81,7 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 // factor named where or count, that key is the factor.
 func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.Request, bool) {
 	r := loop.Request{Count: 1}
-	if n.kind != mapping {
-		d.reject(n, field, "for example {light: low, count: 100}", "a mapping from factor to level is expected, not %s", n.kind)
+	if !d.expect(n, mapping, field, "for example {light: low, count: 100}", "a mapping from factor to level") {
 		return r, false
 	}
 	where, o := n, object{document: d, node: n, field: field}
@@ -108,12 +107,12 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 // scenarioList parses the list, in the format that its first line suggests: NDJSON if that is a whole object, JSON or
 // YAML if it starts with their punctuation, and otherwise CSV.
 func scenarioList(doc []byte) (*node, error) {
-	first, _, _ := bytes.Cut(bytes.TrimLeft(bytes.TrimPrefix(doc, []byte("\xEF\xBB\xBF")), " \t\r\n"), []byte("\n"))
+	first, _, _ := bytes.Cut(bytes.TrimLeft(bytes.TrimPrefix(doc, byteOrderMark), whiteSpace), []byte("\n"))
 	line := strings.TrimSpace(string(first))
 	switch {
 	case strings.HasPrefix(line, "{") && strings.HasSuffix(line, "}"):
 		return ndjsonList(doc)
-	case strings.HasPrefix(line, "{") || strings.HasPrefix(line, "[") || strings.HasPrefix(line, "-") || strings.HasPrefix(line, "#") || strings.HasPrefix(line, "%"):
+	case strings.IndexAny(line, "{[-#%") == 0:
 		return parse(doc)
 	default:
 		return csvList(doc)

@@ -16,7 +16,7 @@ func csvList(doc []byte) (*node, error) {
 	if len(doc) > MaxBytes {
 		return parse(doc) // reports the size error
 	}
-	table := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(doc, []byte("\xEF\xBB\xBF"))))
+	table := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(doc, byteOrderMark)))
 	header, err := table.Read()
 	list := &node{kind: sequence, line: 1, column: 1}
 	var keys []*node

@@ -100,8 +100,7 @@ func (d *document) readSlice(space *loop.Space, n *node, field string) loop.Slic
 
 // readPredicates is like readSlice, without a length limit.
 func (d *document) readPredicates(space *loop.Space, n *node, field string) loop.Slice {
-	if n.kind != mapping {
-		d.reject(n, field, "for example {light: low, glove: yes}", "a mapping from factor to level is expected, not %s", n.kind)
+	if !d.expect(n, mapping, field, "for example {light: low, glove: yes}", "a mapping from factor to level") {
 		return nil
 	}
 	slice := make(loop.Slice, 0, len(n.keys))

@@ -3,7 +3,6 @@ package spec
 import (
 	"math"
 	"slices"
-	"strconv"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -30,28 +29,28 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 	if target := root.get("target"); target != nil {
 		d.readTarget(&s, target)
 	}
-	for i, n := range root.boundedList("constraints", loop.MaxConstraints) {
-		s.Constraints = append(s.Constraints, d.readConstraint(&s, n, indexPath("constraints", i)))
+	for path, n := range root.items("constraints", loop.MaxConstraints) {
+		s.Constraints = append(s.Constraints, d.readConstraint(&s, n, path))
 	}
 	// Retired levels become further constraints, after those of the document.
 	for i, n := range root.boundedList("factors", loop.MaxFactors) {
 		d.readRetired(&s, i, n)
 	}
-	for i, n := range root.boundedList("risks", loop.MaxRisks) {
+	for path, n := range root.items("risks", loop.MaxRisks) {
 		risk := loop.Risk{}
-		risk.Slice, risk.Reason = d.readWeightedSlice(&s, n, indexPath("risks", i), "weight", &risk.Weight)
+		risk.Slice, risk.Reason = d.readWeightedSlice(&s, n, path, "weight", &risk.Weight)
 		s.Risks = append(s.Risks, risk)
 	}
-	for i, n := range root.boundedList("protected", loop.MaxProtected) {
+	for path, n := range root.items("protected", loop.MaxProtected) {
 		protected := loop.Protected{}
-		protected.Slice, protected.Reason = d.readWeightedSlice(&s, n, indexPath("protected", i), "share", &protected.Share)
+		protected.Slice, protected.Reason = d.readWeightedSlice(&s, n, path, "share", &protected.Share)
 		s.Protected = append(s.Protected, protected)
 	}
-	for i, n := range root.boundedList("derived", loop.MaxDerived) {
-		s.Derived = append(s.Derived, d.readDerived(&s, n, indexPath("derived", i)))
+	for path, n := range root.items("derived", loop.MaxDerived) {
+		s.Derived = append(s.Derived, d.readDerived(&s, n, path))
 	}
-	for i, n := range root.boundedList("tasks", loop.MaxTasks) {
-		s.Tasks = append(s.Tasks, d.readTask(n, indexPath("tasks", i)))
+	for path, n := range root.items("tasks", loop.MaxTasks) {
+		s.Tasks = append(s.Tasks, d.readTask(n, path))
 	}
 	if err := d.validated(s.Validate); err != nil {
 		return loop.Space{}, err
@@ -178,12 +177,8 @@ func (d *document) readLevels(o object, n *node) []loop.Level {
 			level.Name = item.text
 		default:
 			l := d.object(item, subfield, "name", "target", "low", "high", "was")
-			if name := l.getRequired("name"); name != nil {
-				if name.isScalar() {
-					level.Name = name.text
-				} else {
-					d.reject(name, l.path("name"), "", "the name of a level is expected, not %s", name.kind)
-				}
+			if name := l.getRequired("name"); name != nil && d.expectLevelName(name, l.path("name")) {
+				level.Name = name.text
 			}
 			if share = l.get("target"); share != nil {
 				d.readShare(share, l.path("target"), &level.Target)
@@ -273,12 +268,6 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 }
 
 // binName is the name of a bin that is given by its edges.
-func binName(low, high float64) string { return "[" + formatEdge(low) + "," + formatEdge(high) + ")" }
-
-// formatEdge formats a bin edge, avoiding exponents such as 1e+06 except for extreme values.
-func formatEdge(v float64) string {
-	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
-		return strconv.FormatFloat(v, 'g', -1, 64)
-	}
-	return humanize.Decimal(v)
+func binName(low, high float64) string {
+	return "[" + humanize.Edge(low) + "," + humanize.Edge(high) + ")"
 }

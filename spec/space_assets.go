@@ -52,7 +52,7 @@ func setAssetLevels(doc []byte, factor int, names []string) (edited []byte, ok b
 		return nil, false
 	}
 	n := child(root, "factors").items[factor]
-	i := slices.IndexFunc(n.keys, func(key *node) bool { return key.text == "assets" })
+	i := n.keyIndex("assets")
 	lines := strings.SplitAfter(string(doc), "\n")
 	if i < 0 || child(n, "levels") != nil || n.keys[i].line > len(lines) {
 		return nil, false

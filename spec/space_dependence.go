@@ -41,11 +41,11 @@ func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 			if err != nil {
 				return nil, false
 			}
-			factors := child(e.root, "factors")
-			if factors == nil || len(factors.items) != len(next.Factors) {
+			factors := items(e.root, "factors")
+			if len(factors) != len(next.Factors) {
 				return nil, false
 			}
-			doc = applyEdits(doc, step(e, factors.items[f]))
+			doc = applyEdits(doc, step(e, factors[f]))
 		}
 	}
 	return doc, true
@@ -105,7 +105,7 @@ func (e *editor) addEntry(mapping *node, entry string) []textEdit {
 
 // removeEntry deletes an entry from a mapping, unless it is the only one.
 func (e *editor) removeEntry(mapping *node, key string) []textEdit {
-	i := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
+	i := mapping.keyIndex(key)
 	// Cut up to the next key. The last entry is cut from the end of the previous value in flow style, and by whole lines
 	// in block style.
 	switch {

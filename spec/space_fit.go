@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -93,7 +94,7 @@ func (x *fitting) rebin(doc []byte, f *ranges.Factor) (_ []byte, ok bool) {
 		return doc, false
 	}
 
-	edges := lists.Map(f.Edges(), func(e ranges.Edge) string { return formatEdge(e.Value) })
+	edges := lists.Map(f.Edges(), func(e ranges.Edge) string { return humanize.Edge(e.Value) })
 	change := textEdit{
 		from: e.offset(factor.keys[i]),
 		to:   e.endOffset(factor.items[i]),
@@ -172,7 +173,7 @@ func (x *fitting) sharesByStratum(f *ranges.Factor, positions []float64) *loop.G
 	rows := rowSet{given: given}
 	for stratum := range x.original.Factors[given.Factor].Levels {
 		row := loop.None
-		if absent := f.When != nil && f.When.Factor == given.Factor && !f.When.Contains(stratum); !absent {
+		if !isAbsentAt(f.Factor, given.Factor, stratum) {
 			row = rows.add(x.shares(f.In(stratum), positions))
 		}
 		given.Of = append(given.Of, row)

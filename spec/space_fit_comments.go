@@ -41,9 +41,9 @@ func fitHeader(s *loop.Space, r *loop.Round) []string {
 // rangeNotes describes what the tilt says about a factor's range.
 func rangeNotes(f *ranges.Factor, rebinned bool) (notes []string) {
 	if low, high, narrowed := f.Range(); narrowed {
-		former := formatEdge(f.Levels[0].Low) + " to " + formatEdge(f.Levels[len(f.Levels)-1].High)
+		former := humanize.Edge(f.Levels[0].Low) + " to " + humanize.Edge(f.Levels[len(f.Levels)-1].High)
 		reason := fmt.Sprintf("the tilt puts %.0f%% of its values between %s and %s.",
-			100*f.Tilted.Mass(low.Position, high.Position), formatEdge(low.Value), formatEdge(high.Value))
+			100*f.Tilted.Mass(low.Position, high.Position), humanize.Edge(low.Value), humanize.Edge(high.Value))
 		if rebinned {
 			notes = append(notes, "was "+former+", which is too wide: "+reason)
 		} else {

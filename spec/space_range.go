@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -42,7 +43,7 @@ func (d *document) readRange(o object, n *node, scale loop.Scale) []loop.Level {
 			d.reject(n, field, "use edges", "the range is too narrow or too wide to divide into %d bins", rangeBins)
 			return nil
 		}
-		list.items = append(list.items, &node{kind: number, text: formatEdge(edge), line: n.line, column: n.column})
+		list.items = append(list.items, &node{kind: number, text: humanize.Edge(edge), line: n.line, column: n.column})
 	}
 
 	levels := d.readBins(o, list)

@@ -85,12 +85,15 @@ func applyEdits(doc []byte, changes []textEdit) []byte {
 
 // child returns the value of a mapping's key, or nil.
 func child(n *node, key string) *node {
-	for i, k := range n.keys {
-		if k.text == key {
-			return n.items[i]
-		}
+	if i := n.keyIndex(key); i >= 0 {
+		return n.items[i]
 	}
 	return nil
+}
+
+// keyIndex returns the position of a key in a mapping, or -1.
+func (n *node) keyIndex(key string) int {
+	return slices.IndexFunc(n.keys, func(k *node) bool { return k.text == key })
 }
 
 // editShares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares
@@ -169,11 +172,11 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 		return nil, false
 	}
 	if joint := child(target, "joint"); joint != nil {
-		rows := child(joint, "rows")
-		if rows == nil || len(rows.items) != len(next.Classes) {
+		rows := items(joint, "rows")
+		if len(rows) != len(next.Classes) {
 			return nil, false
 		}
-		for k, row := range rows.items {
+		for k, row := range rows {
 			if len(row.items) == 0 || !row.items[len(row.items)-1].isScalar() {
 				return nil, false
 			}
@@ -181,11 +184,11 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 		}
 		return changes, true
 	}
-	mixture := child(target, "mixture")
-	if mixture == nil || len(mixture.items) != len(next.Classes) {
+	mixture := items(target, "mixture")
+	if len(mixture) != len(next.Classes) {
 		return nil, false
 	}
-	for k, class := range mixture.items {
+	for k, class := range mixture {
 		share, levels := child(class, "share"), child(class, "levels")
 		if share == nil || levels == nil || !share.isScalar() {
 			return nil, false

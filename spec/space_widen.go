@@ -125,7 +125,7 @@ func (w *widening) extendRange(factor *node) ([]loop.SpaceEdit, []byte) {
 		return nil, nil
 	}
 
-	bounds := []string{formatEdge(w.levels[0].Low), formatEdge(w.levels[len(w.levels)-1].High)}
+	bounds := []string{humanize.Edge(w.levels[0].Low), humanize.Edge(w.levels[len(w.levels)-1].High)}
 	change := w.replacement(factor, "range", "range", flowList(bounds))
 	edited := applyEdits(w.text, []textEdit{change})
 	if _, err := ParseSpace(edited); err != nil {
@@ -141,7 +141,7 @@ func (w *widening) replaceValue(mapping *node, key, value string) {
 
 // replacement returns the change that replaces a mapping's entry with newKey and value.
 func (w *widening) replacement(mapping *node, key, newKey, value string) textEdit {
-	i := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
+	i := mapping.keyIndex(key)
 	return textEdit{w.offset(mapping.keys[i]), w.endOffset(mapping.items[i]), w.quote(newKey) + ": " + value}
 }
 
@@ -175,9 +175,9 @@ func (w *widening) rewriteBins(factor *node) {
 		key = "range"
 	}
 	if child(factor, key) != nil {
-		edges := []string{formatEdge(w.levels[0].Low)}
+		edges := []string{humanize.Edge(w.levels[0].Low)}
 		for _, l := range w.levels {
-			edges = append(edges, formatEdge(l.High))
+			edges = append(edges, humanize.Edge(l.High))
 		}
 		w.changes = append(w.changes, w.replacement(factor, key, "edges", flowList(edges)))
 		if child(factor, "target") != nil {
@@ -187,7 +187,7 @@ func (w *widening) rewriteBins(factor *node) {
 	}
 	var levels []string
 	for i, l := range w.levels {
-		entries := []string{w.quote("name") + ": " + w.quote(l.Name), w.quote("low") + ": " + formatEdge(l.Low), w.quote("high") + ": " + formatEdge(l.High)}
+		entries := []string{w.quote("name") + ": " + w.quote(l.Name), w.quote("low") + ": " + humanize.Edge(l.Low), w.quote("high") + ": " + humanize.Edge(l.High)}
 		if child(items(factor, "levels")[0], "target") != nil {
 			entries = append(entries, w.quote("target")+": "+humanize.Decimal(shares[i]))
 		}

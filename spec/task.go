@@ -11,9 +11,9 @@ func (d *document) readTask(n *node, field string) loop.Task {
 	o := d.object(n, field, "name", "description", "metrics", "verdict")
 	o.required().text("name", &task.Name)
 	o.text("description", &task.Description)
-	for i, n := range o.boundedList("metrics", loop.MaxMetrics) {
+	for path, n := range o.items("metrics", loop.MaxMetrics) {
 		var metric loop.Metric
-		m := d.object(n, indexPath(o.path("metrics"), i), "name", "unit", "better", "fail")
+		m := d.object(n, path, "name", "unit", "better", "fail")
 		m.required().text("name", &metric.Name)
 		m.text("unit", &metric.Unit)
 		choose(m.required(), "better", "a direction", &metric.Better, loop.Higher, loop.Lower)
@@ -43,10 +43,6 @@ func (d *document) readCriterion(task object) *loop.Criterion {
 	o.text("metric", &c.Metric)
 	o.positive("quantile", "0.99 is the 99th percentile", &c.Quantile)
 	o.bool("whole_set", &c.WholeSet)
-	for i, item := range o.boundedList("worst_of", loop.MaxFactors) {
-		var name string
-		d.readText(item, indexPath(o.path("worst_of"), i), &name)
-		c.WorstOf = append(c.WorstOf, name)
-	}
+	c.WorstOf = o.texts("worst_of", loop.MaxFactors)
 	return c
 }

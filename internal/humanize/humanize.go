@@ -161,7 +161,7 @@ func ParseShare(text string) (float64, error) {
 	return share, err
 }
 
-// Edge formats a bin edge as package spec does in bin names.
+// Edge formats a bin edge. Package spec builds the names of bins from it, so the format must not change.
 func Edge(v float64) string {
 	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
 		return strconv.FormatFloat(v, 'g', -1, 64)
