@@ -116,7 +116,7 @@ func numberValue(number *float64) OutcomeValue {
 	if number == nil {
 		return OutcomeValue{}
 	}
-	return OutcomeValue{Number: *number, Known: true}
+	return knownNumber(*number)
 }
 
 // Length limits of posted strings, in bytes.
@@ -130,10 +130,10 @@ const (
 var OutcomeColumns = []OutcomeColumn{
 	{Name: "model_line", Type: OutcomeText,
 		Doc: "The model line: the part of the model's name before the @.",
-		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.ModelLine) }},
+		Get: getModelLine},
 	{Name: "model_version", Type: OutcomeText,
 		Doc: "The evaluated version of the model line.",
-		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.Version) }},
+		Get: getVersion},
 	{Name: "task", Type: OutcomeText,
 		Doc: "The model's task; empty in a space without tasks, unless the client specified one.",
 		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.Task) }},
@@ -142,12 +142,12 @@ var OutcomeColumns = []OutcomeColumn{
 		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.EvalSet) }},
 	{Name: "run", Type: OutcomeText,
 		Doc: "The training or evaluation job that posted the row; empty if it gave no name.",
-		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.Run) }},
+		Get: getRun},
 	{Name: "example", Type: OutcomeText, Most: MaxOutcomeName, Key: true, Varied: true,
 		Doc:   "The example's name within the evaluation set. Defaults to the sample.",
 		Words: []string{"image", "img", "file", "path", "frame", "photo", "id", "name", "key", "example"},
-		Get:   func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Example) },
-		Set:   func(o *Outcome, v OutcomeValue) { o.Example = v.Text }},
+		Get:   getExample,
+		Set:   setExample},
 	{Name: "object", Type: OutcomeText, Most: MaxOutcomeName, Optional: true, Key: true,
 		Doc: "The ID of an object within the example, such as one that a detector should find in an image; each object has its own outcome. " +
 			"The rows of one example form a group, unless group is set.",
@@ -157,8 +157,8 @@ var OutcomeColumns = []OutcomeColumn{
 	{Name: "group", Type: OutcomeText, Most: MaxOutcomeName, Varied: true,
 		Doc:   "The clip, image or patient that the row belongs to: rows of one group are not independent. Defaults to the example.",
 		Words: []string{"clip", "video", "scene", "patient", "session", "sequence", "group", "subject", "recording"},
-		Get:   func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Group) },
-		Set:   func(o *Outcome, v OutcomeValue) { o.Group = v.Text }},
+		Get:   getGroup,
+		Set:   setGroup},
 	{Name: "sample", Type: OutcomeText, Optional: true, Varied: true,
 		Doc: "The digest of the committed sample that was evaluated, if the example is a sample.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue {
@@ -167,7 +167,7 @@ var OutcomeColumns = []OutcomeColumn{
 			}
 			return textValue(o.Sample.String())
 		},
-		Set: func(o *Outcome, v OutcomeValue) { o.Sample, _ = ParseDigest(v.Text) }},
+		Set: setSample},
 	{Name: "origin", Type: OutcomeText,
 		Doc: "Whether the example is real or synthetic. Defaults to synthetic for a sample that Hone generated, and to real otherwise.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(string(o.Origin)) },
@@ -234,3 +234,16 @@ func (c *OutcomeColumn) PartName() string {
 	}
 	return c.Name
 }
+
+func knownNumber(x float64) OutcomeValue { return OutcomeValue{Number: x, Known: true} }
+
+// Outcomes, scores and observations share these accessors.
+
+func getRun(p *Post, _ *Outcome) OutcomeValue       { return textValue(p.Run) }
+func getExample(_ *Post, o *Outcome) OutcomeValue   { return textValue(o.Example) }
+func setExample(o *Outcome, v OutcomeValue)         { o.Example = v.Text }
+func getModelLine(p *Post, _ *Outcome) OutcomeValue { return textValue(p.ModelLine) }
+func getVersion(p *Post, _ *Outcome) OutcomeValue   { return textValue(p.Version) }
+func getGroup(_ *Post, o *Outcome) OutcomeValue     { return textValue(o.Group) }
+func setGroup(o *Outcome, v OutcomeValue)           { o.Group = v.Text }
+func setSample(o *Outcome, v OutcomeValue)          { o.Sample, _ = ParseDigest(v.Text) }

@@ -122,12 +122,12 @@ func (d *decision) damp(r *space.Remembered, l *learningObjective, v progressVer
 		return
 	}
 	r.Damping = max(settings.Least, r.Damping/2)
-	finding := fmt.Sprintf("%s %s when first boosted in round %d and %s in round %d, after %d samples of its own",
-		d.space.Describe(r.Slice), l.failedText(v.before), r.Round, display.Percent(v.now), d.budget.Number, r.Samples)
+	format := "%s %s when first boosted in round %d and %s in round %d, after %d samples of its own"
 	if !v.transfers {
-		finding = fmt.Sprintf("%s is fixed in synthetic and unchanged in real rows, which %s in round %d and %s in round %d, after %d samples of its own: what is made does not transfer",
-			d.space.Describe(r.Slice), l.failedText(v.before), r.Round, display.Percent(v.now), d.budget.Number, r.Samples)
+		format = "%s is fixed in synthetic and unchanged in real rows, which %s in round %d and %s in round %d, after %d samples of its own: what is made does not transfer"
 	}
+	finding := fmt.Sprintf(format,
+		d.space.Describe(r.Slice), l.failedText(v.before), r.Round, display.Percent(v.now), d.budget.Number, r.Samples)
 	r.Sentence = fmt.Sprintf("%s: its share is damped to %s.", finding, display.Percent(r.Damping))
 	if r.Damping <= settings.Quarantine {
 		r.Quarantined = true

@@ -14,6 +14,7 @@ func explain(s *space.Space, c *space.Component) string {
 		return ""
 	}
 	share := float64(c.Share) / space.Whole
+	name := s.Describe(c.Slice)
 	// A value of 0 means that the evidence does not ask for the component, so it has some other cause.
 	switch {
 	case r.Value == 0 && r.Pin != nil:
@@ -22,14 +23,14 @@ func explain(s *space.Space, c *space.Component) string {
 		return fmt.Sprintf("%s A component of its own gets %s of the round: %d samples.", explainProtection(s, c.Slice, r.Protected), display.Percent(share), c.Quota)
 	case r.Value == 0 && r.Until > 0:
 		return fmt.Sprintf("%s is in quarantine until round %d; a trickle of %d samples shows by then whether it has become learnable.",
-			s.Describe(c.Slice), r.Until, c.Quota)
+			name, r.Until, c.Quota)
 	case r.Value == 0:
 		formerly := "among the failing slices"
 		if r.Asked {
 			formerly = "protected or pinned"
 		}
 		return fmt.Sprintf("%s is no longer %s; its share is being handed back and is %s now (%d samples).",
-			s.Describe(c.Slice), formerly, display.Percent(share), c.Quota)
+			name, formerly, display.Percent(share), c.Quota)
 	}
 	// Otherwise describe how the slice fails, and then everything that has changed its share.
 	effectiveText := ""
@@ -39,20 +40,20 @@ func explain(s *space.Space, c *space.Component) string {
 	// Lift refers to the smoothed Rate. The sentence quotes the measured rate, so rescale the lift to match.
 	lift := r.Lift * r.Measured / r.Rate
 	sentence := fmt.Sprintf("%s fails %s of the time (%d of %d rows%s, 95%% interval %s to %s), %.1f times the rate in deployment.",
-		s.Describe(c.Slice), display.Percent(r.Measured), r.Failures, r.Rows, effectiveText, display.Percent(r.Lower), display.Percent(r.Upper), lift)
+		name, display.Percent(r.Measured), r.Failures, r.Rows, effectiveText, display.Percent(r.Lower), display.Percent(r.Upper), lift)
 	switch {
 	case r.Graded != nil && r.Rows == 0:
 		sentence = fmt.Sprintf("%s had a mean severity of %s in versions before the newest, which has no rows of it: %.1f times that in deployment; %s.",
-			s.Describe(c.Slice), display.Percent(r.Rate), r.Lift, r.Graded)
+			name, display.Percent(r.Rate), r.Lift, r.Graded)
 	case r.Graded != nil:
 		sentence = fmt.Sprintf("%s has a mean severity of %s (%d rows%s, 95%% interval %s to %s), %.1f times that in deployment; %s.",
-			s.Describe(c.Slice), display.Percent(r.Measured), r.Rows, effectiveText, display.Percent(r.Lower), display.Percent(r.Upper), lift, r.Graded)
+			name, display.Percent(r.Measured), r.Rows, effectiveText, display.Percent(r.Lower), display.Percent(r.Upper), lift, r.Graded)
 		if r.Failures > 0 {
 			sentence += fmt.Sprintf(" %d of the rows were posted as failures.", r.Failures)
 		}
 	case r.Rows == 0:
 		sentence = fmt.Sprintf("%s failed %s of the time in versions before the newest, which has no rows of it: %.1f times the rate in deployment.",
-			s.Describe(c.Slice), display.Percent(r.Rate), r.Lift)
+			name, display.Percent(r.Rate), r.Lift)
 	}
 	if r.Loss != nil {
 		sentence += fmt.Sprintf(" It has %s, against %s in deployment.", lossText(r.Loss, r.Loss.Slice), lossText(r.Loss, r.Loss.Deployment))

@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"maps"
 	"slices"
 
 	"hone/loop/space"
@@ -17,13 +16,13 @@ func (p *Policy) Amended(b space.Budget) *Policy {
 	amended := *p
 	amended.Pins, amended.Bans = slices.Clone(b.Pins), slices.Clone(b.Bans)
 	for _, pin := range p.Pins {
-		replaced := slices.ContainsFunc(b.Pins, func(o space.Override) bool { return maps.Equal(o.Slice, pin.Slice) })
+		replaced := findOverride(b.Pins, pin.Slice) >= 0
 		if !replaced && !slices.ContainsFunc(b.Bans, func(o space.Override) bool { return space.OverrideWithin(&pin, &o) }) {
 			amended.Pins = append(amended.Pins, pin)
 		}
 	}
 	for _, ban := range p.Bans {
-		replaced := slices.ContainsFunc(b.Bans, func(o space.Override) bool { return maps.Equal(o.Slice, ban.Slice) })
+		replaced := findOverride(b.Bans, ban.Slice) >= 0
 		if !replaced && !slices.ContainsFunc(b.Pins, func(o space.Override) bool { return space.OverrideWithin(&o, &ban) }) {
 			amended.Bans = append(amended.Bans, ban)
 		}

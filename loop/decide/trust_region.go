@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"fmt"
 	"slices"
 
 	"hone/internal/lists"
@@ -69,7 +68,7 @@ func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curricu
 			return nil, nil, err
 		}
 		if acceptance < space.MinAcceptance {
-			d.round.Notes = append(d.round.Notes, fmt.Sprintf("The constraints leave %.2g of the curriculum, too little to draw from: its share stays with the base.", acceptance))
+			d.note("The constraints leave %.2g of the curriculum, too little to draw from: its share stays with the base.", acceptance)
 			curriculum = nil
 		}
 	}

@@ -225,25 +225,27 @@ func (e *Evidence) Validate(s *space.Space) error {
 }
 
 func (e *Evidence) validateLine(i int) error {
+	field := func(name string) string { return invalid.Index("evidence", i) + "." + name }
+
 	switch {
 	case int(e.From[i]) >= max(1, len(e.Learned)):
-		return invalid.Errorf(invalid.Index("evidence", i)+".from", "objective %d of %d", e.From[i], max(1, len(e.Learned)))
+		return invalid.Errorf(field("from"), "objective %d of %d", e.From[i], max(1, len(e.Learned)))
 	case e.Rows[i] < 1 || e.Rows[i] > MaxTotalRows:
-		return invalid.Errorf(invalid.Index("evidence", i)+".rows", "%d is not a number of rows", e.Rows[i])
+		return invalid.Errorf(field("rows"), "%d is not a number of rows", e.Rows[i])
 	case e.Failures[i] < 0 || e.Failures[i] > e.Rows[i]:
-		return invalid.Errorf(invalid.Index("evidence", i)+".failures", "%d failures of %d rows", e.Failures[i], e.Rows[i])
+		return invalid.Errorf(field("failures"), "%d failures of %d rows", e.Failures[i], e.Rows[i])
 	case e.Weight[i] < 1 || e.Weight[i] > MaxLineWeight:
-		return invalid.Errorf(invalid.Index("evidence", i)+".weight", "%d micro-units is not an importance weight", e.Weight[i]).WithRemedy("1 to %d", int64(MaxLineWeight))
+		return invalid.Errorf(field("weight"), "%d micro-units is not an importance weight", e.Weight[i]).WithRemedy("1 to %d", int64(MaxLineWeight))
 	case e.Source[i] != space.SourceTarget && e.Source[i] != space.SourceMixture && e.Source[i] != space.SourceProbe:
-		return invalid.Errorf(invalid.Index("evidence", i)+".source", "%q is not an evaluation source", e.Source[i]).WithRemedy("target, mixture or probe")
+		return invalid.Errorf(field("source"), "%q is not an evaluation source", e.Source[i]).WithRemedy("target, mixture or probe")
 	case e.Origin[i] != Real && e.Origin[i] != Synthetic:
-		return invalid.Errorf(invalid.Index("evidence", i)+".origin", "%q is not an origin", e.Origin[i]).WithRemedy("real or synthetic")
+		return invalid.Errorf(field("origin"), "%q is not an origin", e.Origin[i]).WithRemedy("real or synthetic")
 	case e.Graded() && (e.Severity[i] < 0 || e.Severity[i] > e.Rows[i]*MicroUnits):
-		return invalid.Errorf(invalid.Index("evidence", i)+".severity", "%d micro-units of %d rows", e.Severity[i], e.Rows[i])
+		return invalid.Errorf(field("severity"), "%d micro-units of %d rows", e.Severity[i], e.Rows[i])
 	case e.Graded() && (e.Squares[i] < 0 || e.Squares[i] > e.Severity[i]+e.Rows[i]):
 		// The square of a number from 0 to 1 is at most that number, except for
 		// rounding.
-		return invalid.Errorf(invalid.Index("evidence", i)+".squares", "%d micro-units, of severities that sum to %d", e.Squares[i], e.Severity[i])
+		return invalid.Errorf(field("squares"), "%d micro-units, of severities that sum to %d", e.Squares[i], e.Severity[i])
 	case i > 0 && e.compare(i-1, i) >= 0:
 		return invalid.Errorf(invalid.Index("evidence", i), "the lines are not in canonical order").WithRemedy("sort them")
 	}
@@ -284,10 +286,7 @@ func Reachable(e *Evidence, s *space.Space) *Evidence {
 	if len(pins) == 0 || e.Len() == 0 {
 		return e
 	}
-	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores, Labels: e.Labels}
-	if e.Graded() {
-		out.Severity, out.Squares = []int64{}, []int64{}
-	}
+	out := e.withoutLines()
 	for i := range e.Len() {
 		outside := false
 		for _, p := range pins {
@@ -349,3 +348,12 @@ const (
 
 // MicroUnits is the fixed-point scale of losses, severities and weights: the integer that stands for 1.
 const MicroUnits = 1_000_000
+
+// withoutLines returns evidence that has no lines, but everything else of e.
+func (e *Evidence) withoutLines() *Evidence {
+	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores, Labels: e.Labels}
+	if e.Graded() {
+		out.Severity, out.Squares = []int64{}, []int64{}
+	}
+	return out
+}

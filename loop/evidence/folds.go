@@ -61,10 +61,7 @@ func (e *Evidence) Views() []*Evidence {
 
 // withoutFold returns a copy of the evidence without the newest model's rows in one fold.
 func (e *Evidence) withoutFold(fold int) *Evidence {
-	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores, Labels: e.Labels}
-	if e.Graded() {
-		out.Severity, out.Squares = []int64{}, []int64{}
-	}
+	out := e.withoutLines()
 	n := NumFolds(e)
 	for i := range e.Len() {
 		l := LineAt(e, i)

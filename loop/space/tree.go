@@ -116,8 +116,7 @@ func mixUniform(levels int, floor float64, share func(l int) float64) Marginal {
 // restricted to levels at which the slice can occur, and are updated by Bayes' rule. mass is the probability
 // of the slice before constraints. out is nil if the slice has no mass.
 func ConditionOn(s *Space, marginals []Marginal, slice Slice) (out []Marginal, mass float64) {
-	c := conditioning{space: s, out: append([]Marginal(nil), marginals...), mass: 1,
-		mustBePresent: make([]bool, NumNodes(s)), likelihood: make([][]float64, NumNodes(s))}
+	c := newConditioning(s, marginals)
 	for i := len(slice) - 1; i >= 0; i-- {
 		if !c.fix(slice[i]) {
 			return nil, 0
@@ -281,8 +280,7 @@ func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 	}
 	shares := make([]float64, levels)
 	// Condition on this factor being present, which may change its parent's shares.
-	c := conditioning{space: s, out: append([]Marginal(nil), marginals...), mass: 1,
-		mustBePresent: make([]bool, NumNodes(s)), likelihood: make([][]float64, NumNodes(s))}
+	c := newConditioning(s, marginals)
 	c.mustBePresent[node] = true
 	if !c.propagate() {
 		return shares
@@ -299,4 +297,15 @@ func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 		}
 	}
 	return shares
+}
+
+// newConditioning starts a conditioning of a copy of the marginals.
+func newConditioning(s *Space, marginals []Marginal) conditioning {
+	return conditioning{
+		space:         s,
+		out:           append([]Marginal(nil), marginals...),
+		mass:          1,
+		mustBePresent: make([]bool, NumNodes(s)),
+		likelihood:    make([][]float64, NumNodes(s)),
+	}
 }
