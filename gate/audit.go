@@ -3,7 +3,6 @@ package gate
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"iter"
 	"math"
@@ -66,7 +65,7 @@ func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
 	// record is chosen with probability maxAttacked/holdout.Samples, and every audit chooses the same.
 	holdout := a.data.Setup.References["holdout"]
 	inSubset := func(d loop.Digest) bool {
-		return float64(binary.BigEndian.Uint32(d[8:]))/(1<<32)*float64(holdout.Samples) < maxAttacked
+		return uniformOf(d, 8)*float64(holdout.Samples) < maxAttacked
 	}
 	for sample, err := range a.data.samples(ctx, "holdout", inSubset) {
 		if err != nil {
@@ -113,7 +112,7 @@ func (s *Stage) NewAudit(ctx context.Context, space *loop.Space, names []string,
 		return nil, nil //nolint:nilnil // there is nothing to audit
 	}
 	// Gates that only gate machines have do not matter, except for their share of the budget.
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return s.gates[name] == nil })
+	names = s.ownGates(names)
 	all, err := s.configure(space, names, gating)
 	if err != nil {
 		return nil, err

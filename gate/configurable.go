@@ -151,7 +151,7 @@ func (d *Data) Samples(ctx context.Context, parameter string) iter.Seq2[*Sample,
 // forFitting selects the samples that Fit reads. It reads four bytes of the digest as a uniform number in [0, 1), so
 // that identical samples are never on both sides of the split.
 func (d *Data) forFitting(digest loop.Digest) bool {
-	return float64(binary.BigEndian.Uint32(digest[:]))/(1<<32) < d.plan.FitShare
+	return uniformOf(digest, 0) < d.plan.FitShare
 }
 
 // maxCalibration bounds the expected number of reference samples that are scored, and so the memory for their scores.
@@ -160,7 +160,7 @@ const maxCalibration = 1_000_000
 // forCalibration selects the samples that Fit does not read. It thins a larger reference by other bits of the digest.
 func (d *Data) forCalibration(digest loop.Digest) bool {
 	rest := float64(d.Setup.References[d.plan.CalibrateOn].Samples) * (1 - d.plan.FitShare)
-	return !d.forFitting(digest) && float64(binary.BigEndian.Uint32(digest[4:]))/(1<<32)*rest < maxCalibration
+	return !d.forFitting(digest) && uniformOf(digest, 4)*rest < maxCalibration
 }
 
 func (d *Data) samples(ctx context.Context, parameter string, keep func(loop.Digest) bool) iter.Seq2[*Sample, error] {
@@ -196,4 +196,10 @@ func (m MemoryReferences) Samples(_ context.Context, r loop.Reference, space *lo
 			}
 		}
 	}
+}
+
+// uniformOf maps the four bytes of a digest at offset to a number in [0, 1). Offsets that do not overlap give
+// independent numbers.
+func uniformOf(d loop.Digest, offset int) float64 {
+	return float64(binary.BigEndian.Uint32(d[offset:])) / (1 << 32)
 }

@@ -20,7 +20,7 @@ func (s *Stage) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop
 	if err != nil {
 		return loop.Judged{}, fmt.Errorf("gate: import %s: %w", d.Unit.ID(), err)
 	}
-	p := &packer{lake: s.lake, epoch: epoch, limit: s.packBytes, judged: judged, open: map[group]*pack{}}
+	p := s.newPacker(epoch, judged)
 	p.add(ctx, 0, samples)
 	p.flush(ctx)
 	return judged[0], errors.Join(judged[0].Err, ctx.Err())

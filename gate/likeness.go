@@ -3,7 +3,6 @@ package gate
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"image"
@@ -75,8 +74,7 @@ func uprightImage(s *Sample) (image.Image, error) {
 func steeringSamples(ctx context.Context, data *Data, limit float64) iter.Seq2[*Sample, error] {
 	total := float64(data.Setup.References["reference"].Samples)
 	return data.samples(ctx, "reference", func(d loop.Digest) bool {
-		uniform := float64(binary.BigEndian.Uint32(d[:])) / (1 << 32)
-		return !neighbours.HeldOut(d) && uniform*total < limit
+		return !neighbours.HeldOut(d) && uniformOf(d, 0)*total < limit
 	})
 }
 

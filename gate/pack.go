@@ -105,3 +105,8 @@ func (p *packer) put(ctx context.Context, open *pack) {
 		}
 	}
 }
+
+// newPacker returns a packer that writes the samples of the judged deliveries under the lake's epoch.
+func (s *Stage) newPacker(epoch uint64, judged []loop.Judged) *packer {
+	return &packer{lake: s.lake, epoch: epoch, limit: s.packBytes, judged: judged, open: map[group]*pack{}}
+}

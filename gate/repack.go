@@ -14,7 +14,7 @@ import (
 // fails like [Stage.Judge].
 func (s *Stage) Repack(ctx context.Context, epoch uint64, before []loop.Judged) ([]loop.Judged, error) {
 	judged := slices.Clone(before)
-	packer := &packer{lake: s.lake, epoch: epoch, limit: s.packBytes, judged: judged, open: map[group]*pack{}}
+	packer := s.newPacker(epoch, judged)
 	for i := range judged {
 		j := &judged[i]
 		j.Samples, j.Packs = slices.Clone(j.Samples), nil

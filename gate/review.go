@@ -58,7 +58,7 @@ func (t *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop.
 // Strata describes the named gates whose thresholds reviewers can calibrate. It does not wait for references: until
 // they are loaded, every stratum lacks all of its scores.
 func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) map[string]loop.GateStrata {
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return s.gates[name] == nil })
+	names = s.ownGates(names)
 	all, err := s.configure(space, names, gating)
 	if err != nil {
 		return nil // the campaign's deliveries fail with this error, which its status shows

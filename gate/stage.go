@@ -138,7 +138,7 @@ func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 // when ctx ends, and then no result is valid.
 func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
 	judged := make([]loop.Judged, len(deliveries))
-	packer := &packer{lake: s.lake, epoch: epoch, limit: s.packBytes, judged: judged, open: map[group]*pack{}}
+	packer := s.newPacker(epoch, judged)
 	// Judge just enough deliveries concurrently to fill their gates' slots, and pack them in order. finishers has a
 	// function for each started delivery, which waits for it and packs it. finishOldest calls them until fewer than
 	// limit samples are in flight.
@@ -247,4 +247,9 @@ func recordResults(j *loop.Judged, results []result) (accepted [][]byte) {
 		}
 	}
 	return accepted
+}
+
+// ownGates returns those of the names that are gates of this stage.
+func (s *Stage) ownGates(names []string) []string {
+	return lists.Filter(names, func(name string) bool { return s.gates[name] != nil })
 }

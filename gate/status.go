@@ -24,7 +24,7 @@ func (s *Stage) Parameters() map[string][]loop.GateParameter {
 // Status reports, without waiting, on the named gates that are calibrated or have references. If start is set, it
 // starts to load those that are not loaded. It skips gates that the stage lacks.
 func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, start bool) (report []api.GateStatus) {
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return s.gates[name] == nil })
+	names = s.ownGates(names)
 	all, err := s.configure(space, names, gating)
 	if err != nil {
 		return nil // the campaign's deliveries fail with this error, which its status shows
