@@ -124,7 +124,7 @@ func (e *Export) writeCroissant(d *Description) error {
 	case e.target.format.finish == nil:
 		// WebDataset: each member is a set of files inside the tars, with a record set of their names and contents.
 		for _, m := range members {
-			addFileSet("files/"+m, "*."+m, cmp.Or(mediaTypes[m[strings.LastIndexByte(m, '.')+1:]], "application/octet-stream"))
+			addFileSet("files/"+m, "*."+m, cmp.Or(mediaTypes[extensionOf(m)], "application/octet-stream"))
 			text := &feature{Type: "string"}
 			field := func(property string, f *feature) croissantField {
 				return fieldOf(m, property, f, croissantSource{croissantID{"files/" + m}, map[string]string{"fileProperty": property}})

@@ -395,10 +395,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	if samples != e.samples() {
 		return nil, fmt.Errorf("the shards hold %d samples of %d", samples, e.samples())
 	}
-	shards := e.target.shards
-	if shards == nil {
-		shards = []Shard{}
-	}
+	shards := append([]Shard{}, e.target.shards...) // never nil, so that it is [] in JSON
 	return &Description{Head: e.target.head, Dir: e.o.Dir, MetadataDir: e.metadataLocation(), Samples: samples, Bytes: bytes, Split: d.Split, Audit: d.Audit, Advisory: d.Advisory,
 		Space: e.header.Space, Factors: e.header.Factors, Labels: e.header.Labels, Levels: e.header.Levels, Shards: shards,
 		Lineage: lineage}, nil

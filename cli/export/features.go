@@ -260,9 +260,6 @@ func (f *feature) write(out *strings.Builder, indent, key string) {
 
 // quoted returns text as a JSON string, which is also valid YAML.
 func quoted(text string) string {
-	out, err := json.Marshal(text)
-	if err != nil {
-		return `""`
-	}
+	out, _ := json.Marshal(text) // a string always encodes
 	return string(out)
 }

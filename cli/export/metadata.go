@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -15,8 +16,8 @@ import (
 // version, as typed readers require. Absent and unknown values are null. The result is valid until the next call.
 func metadataEncoder(h *api.RowsHeader) func(*api.Row) []byte {
 	factors, labels := slices.Sorted(slices.Values(factorNames(h))), slices.Sorted(slices.Values(h.Labels))
-	numeric := slices.DeleteFunc(slices.Clone(factors), func(name string) bool {
-		return !slices.Contains(h.Factors, api.RowFactor{Name: name, Kind: loop.Numeric})
+	numeric := lists.Filter(factors, func(name string) bool {
+		return slices.Contains(h.Factors, api.RowFactor{Name: name, Kind: loop.Numeric})
 	})
 	var b []byte
 	return func(row *api.Row) []byte {

@@ -76,10 +76,7 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 		return cmp.Or(cmp.Compare(cappedCount(a), cappedCount(b)), cmp.Compare(strings.Count(a, "\n"), strings.Count(b, "\n")))
 	})
 	front := greedyCover(h, group, byMembers[best])
-	out := make([]entry, 0, len(group))
-	for _, i := range front {
-		out = append(out, group[i])
-	}
+	out := lists.Map(front, func(i int) entry { return group[i] })
 	for i, x := range group {
 		if !slices.Contains(front, i) {
 			out = append(out, x)
@@ -90,10 +87,7 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 
 // greedyCover greedily picks up to probeSamples candidates, each time the one that covers the most uncovered factors.
 func greedyCover(h *api.RowsHeader, group []entry, candidates []int) (picked []int) {
-	uncovered := make(map[string]bool, len(h.Factors))
-	for _, f := range h.Factors {
-		uncovered[f.Name] = true
-	}
+	uncovered := lists.Set(factorNames(h))
 	gain := func(i int) (n int) {
 		for name, value := range group[i].row.Scenario {
 			if value != nil && uncovered[name] {

@@ -34,13 +34,14 @@ func openRemote(ctx context.Context, o Options, head Head) (*target, error) {
 	t := &target{displayName: o.Dir, scratch: scratch, remote: o.Remote, head: head, format: formats[head.Format]}
 	t.dir = filepath.Join(scratch, path.Base(o.Dir))
 	t.metadataDir = t.dir + aboutSuffix
-	if err := errors.Join(os.Mkdir(t.dir, 0o777), os.Mkdir(t.metadataDir, 0o777)); err != nil {
-		return nil, errors.Join(err, t.close())
+	err = errors.Join(os.Mkdir(t.dir, 0o777), os.Mkdir(t.metadataDir, 0o777))
+	if err == nil {
+		err = t.downloadState(ctx)
 	}
-	if err := t.downloadState(ctx); err != nil {
-		return nil, errors.Join(err, t.close())
+	if err == nil {
+		err = t.loadState()
 	}
-	if err := t.loadState(); err != nil {
+	if err != nil {
 		return nil, errors.Join(err, t.close())
 	}
 	return t, nil
