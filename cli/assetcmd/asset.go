@@ -84,7 +84,7 @@ func writeAssets(w io.Writer, assets []api.CatalogueAsset) {
 		if a.Withdrawn {
 			a.Name += " (withdrawn)"
 		}
-		rows = append(rows, []string{humanize.Printable(a.Name), a.Kind, humanize.Size(a.Bytes), a.License, humanize.Printable(strings.Join(labels, " "))})
+		rows = append(rows, []string{a.Name, a.Kind, humanize.Size(a.Bytes), a.License, strings.Join(labels, " ")})
 	}
 	cmdutil.WriteTable(w, []string{"asset", "kind", "size", "licence", "tags and attributes"}, rows)
 }

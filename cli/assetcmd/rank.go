@@ -178,7 +178,7 @@ func (r *Ranking) write(w io.Writer, top int) {
 		fmt.Fprintf(w, "%s: %s of %s with %s.\n", list.title, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.evidence)
 		if shown := lists.Head(list.effects, top); len(shown) > 0 {
 			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"}, shown, func(e Effect) []string {
-				return []string{e.Factor, humanize.Printable(e.Name), humanize.Thousands(e.Samples), humanize.Percent(e.Mean), humanize.Percent(e.Expected), fmt.Sprintf("%.2g", e.Q)}
+				return []string{e.Factor, e.Name, humanize.Thousands(e.Samples), humanize.Percent(e.Mean), humanize.Percent(e.Expected), fmt.Sprintf("%.2g", e.Q)}
 			})
 		}
 	}

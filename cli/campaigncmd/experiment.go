@@ -137,18 +137,19 @@ func createExperiment(c *cli.Context, path string) error {
 	}
 	// Validate every arm before creating any.
 	for i := range arms {
-		if arms[i].document, err = arms[i].Document(text, &base); err != nil {
+		arm := &arms[i]
+		if arm.document, err = arm.Document(text, &base); err != nil {
 			return err
 		}
-		if arms[i].document, err = arms[i].Apply(arms[i].document); err != nil {
+		if arm.document, err = arm.Apply(arm.document); err != nil {
 			return err
 		}
-		if _, err := spec.ParseCampaign(arms[i].document, lookup); err != nil {
-			return fmt.Errorf("arm %s: %w", arms[i].Name, err)
+		if _, err := spec.ParseCampaign(arm.document, lookup); err != nil {
+			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
-		if arms[i].policy == nil {
-			if _, err := client.ShowPolicy(c.Context, arms[i].Policy, 0); err != nil {
-				return fmt.Errorf("arm %s: %w", arms[i].Name, err)
+		if arm.policy == nil {
+			if _, err := client.ShowPolicy(c.Context, arm.Policy, 0); err != nil {
+				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
 		}
 	}

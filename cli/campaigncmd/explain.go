@@ -73,6 +73,11 @@ func explain(w io.Writer, r *api.Round) {
 		fmt.Fprint(w, "\nNo slice was boosted.\n")
 	}
 	writeOtherComponents(w, d)
+	writeDetails(w, d)
+}
+
+// writeDetails prints what a decision has besides its mixture.
+func writeDetails(w io.Writer, d *api.Decision) {
 	writeTilt(w, "Tilt", d.Tilt)
 	writeAdvice(w, d.Advice)
 	writeTwins(w, d.Twins)

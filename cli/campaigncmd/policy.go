@@ -161,7 +161,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			return showDiff(c, diff, fmt.Sprintf("%s@%d", diff.Name, diff.From), fmt.Sprintf("%s@%d", diff.Name, diff.To))
+			return showDiff(c, diff, usage.Versioned(diff.Name, diff.From), usage.Versioned(diff.Name, diff.To))
 		},
 	}
 }

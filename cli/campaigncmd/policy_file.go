@@ -45,7 +45,7 @@ func storedPolicy(c *cli.Context, versioned string) (policyDocument, error) {
 	}
 	policy, err := spec.ParsePolicy([]byte(stored.Document))
 	policy.Version = stored.Version
-	return policyDocument{policy, fmt.Sprintf("%s@%d", stored.Name, stored.Version), stored.Document}, err
+	return policyDocument{policy, usage.Versioned(stored.Name, stored.Version), stored.Document}, err
 }
 
 // isPolicyFile reports whether an argument is a file rather than a name or version. A number is a version, and - or a
@@ -84,7 +84,7 @@ func diffPolicyFile(c *cli.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	diff := api.PolicyDiff{Name: to.Name, From: from.Version, Changes: append([]loop.PolicyChange{}, from.Changes(&to.Policy)...), Text: spec.Unified(from.label, to.label, from.text, to.text)}
+	diff := api.PolicyDiff{Name: to.Name, From: from.Version, Changes: cmdutil.OrEmpty(from.Changes(&to.Policy)), Text: spec.Unified(from.label, to.label, from.text, to.text)}
 	return showDiff(c, diff, from.label, to.label)
 }
 
@@ -127,7 +127,7 @@ Example:
 				return err
 			}
 			defaults.Name, defaults.Owner = p.Name, p.Owner
-			out := checkedPolicy{p.Name, p.Strategy, append([]loop.PolicyChange{}, defaults.Changes(&p.Policy)...)}
+			out := checkedPolicy{p.Name, p.Strategy, cmdutil.OrEmpty(defaults.Changes(&p.Policy))}
 			return cmdutil.Show(c, out, func(w io.Writer) {
 				fmt.Fprintf(w, "policy %s is valid; strategy %s\n", p.Name, p.Strategy)
 				if len(p.Pins)+len(p.Bans) > 0 && c.String("space") == "" {

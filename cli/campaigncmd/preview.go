@@ -82,12 +82,7 @@ func writePreview(w io.Writer, p *api.Preview) {
 	if p.Guards != nil {
 		writeGuards(w, p.Round, p.Guards)
 	}
-	writeTilt(w, "Tilt", p.Decision.Tilt)
-	writeAdvice(w, p.Decision.Advice)
-	writeTwins(w, p.Decision.Twins)
-	writeMemory(w, "Damped or quarantined", p.Decision.Memory)
-	writeNotes(w, "Notes", humanize.Notes(p.Decision.Notes, p.Decision.Tilt != nil))
-	writeCanaryArm(w, p.Decision.Canary)
+	writeDetails(w, p.Decision)
 	if p.Standing == "proposed" {
 		// The digest is abbreviated to the 12 digits after "sha256:".
 		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Digest.String()[7:19])

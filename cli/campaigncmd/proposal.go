@@ -15,6 +15,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
@@ -182,7 +183,7 @@ func writeProposal(w io.Writer, p *api.Proposal) {
 		"digest", p.Digest.String(),
 	)
 	// Hide changes that are only rounding differences.
-	changes := slices.DeleteFunc(slices.Clone(p.Changes), func(s api.ShareChange) bool { return math.Abs(s.To-s.From) < minShareChange })
+	changes := lists.Filter(p.Changes, func(s api.ShareChange) bool { return math.Abs(s.To-s.From) >= minShareChange })
 	if len(changes) > 0 {
 		fmt.Fprintln(w)
 		writeShares(w, changes)

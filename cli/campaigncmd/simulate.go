@@ -104,9 +104,9 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	round := yieldRound(s)
 	boosted := api.Move{From: 1 - total.Base.From, To: 1 - total.Base.To}
 	rows := [][]string{
-		{"samples", cmdutil.FormatRounded(total.Samples.From), cmdutil.FormatRounded(total.Samples.To), formatChange(total.Samples)},
+		changeRow("samples", total.Samples),
 		{"of them for slices", humanize.Percent(boosted.From), humanize.Percent(boosted.To), cmdutil.Points(boosted.To - boosted.From)},
-		{"effective sample size for deployment", cmdutil.FormatRounded(total.Effective.From), cmdutil.FormatRounded(total.Effective.To), formatChange(total.Effective)},
+		changeRow("effective sample size for deployment", total.Effective),
 	}
 	if total.Seconds != nil {
 		rows = append(rows, []string{"GPU time", humanize.Seconds(total.Seconds.From), humanize.Seconds(total.Seconds.To), formatRelativeChange(*total.Seconds)})
@@ -129,8 +129,8 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 		rows = append(rows, row)
 	}
 	if coverage := total.Coverage; coverage != nil {
-		rows = append(rows, []string{fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(coverage.Possible)), cmdutil.FormatRounded(coverage.Covered.From), cmdutil.FormatRounded(coverage.Covered.To), formatChange(coverage.Covered)},
-			[]string{"pairs of levels with none", cmdutil.FormatRounded(coverage.Never.From), cmdutil.FormatRounded(coverage.Never.To), formatChange(coverage.Never)})
+		rows = append(rows, changeRow(fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(coverage.Possible)), coverage.Covered),
+			changeRow("pairs of levels with none", coverage.Never))
 	}
 	currentHeader := s.Current
 	if s.Replay {
@@ -204,7 +204,7 @@ func writeLevelChanges(w io.Writer, s *api.Simulation) {
 	for _, l := range lists.Head(levels, maxShown) {
 		// Skip changes below 1% of the samples.
 		if math.Abs(l.Samples.To-l.Samples.From) >= .01*s.Total.Samples.To {
-			rows = append(rows, append([]string{l.Factor + "=" + l.Level, cmdutil.FormatRounded(l.Samples.From), cmdutil.FormatRounded(l.Samples.To), formatChange(l.Samples)},
+			rows = append(rows, append(changeRow(l.Factor+"="+l.Level, l.Samples),
 				costCells(s, l.Seconds, l.Money)...))
 		}
 	}
@@ -287,4 +287,9 @@ func formatRelativeChange(m api.Move) string {
 		return ""
 	}
 	return fmt.Sprintf("%+.1f%%", 100*(m.To/m.From-1))
+}
+
+// changeRow returns a table's row for a count: its label, both values and their difference.
+func changeRow(label string, m api.Move) []string {
+	return []string{label, cmdutil.FormatRounded(m.From), cmdutil.FormatRounded(m.To), formatChange(m)}
 }

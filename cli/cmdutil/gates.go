@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
@@ -24,6 +25,11 @@ func FalseRejectionsFlag(defaultText string) cli.Flag {
 			}
 			return nil
 		}}
+}
+
+// GateCommandFlag returns the flag --gate-cmd.
+func GateCommandFlag() cli.Flag {
+	return flags.Strings("gate-cmd", "run a program as a gate: `NAME=\"CMD ...\"`, repeatable")
 }
 
 // SetupFields returns a field "parameters" for [WriteFields], with one line per setup.

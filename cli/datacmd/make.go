@@ -21,6 +21,7 @@ import (
 	"hone/cli/runcmd"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
+	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/report"
 )
@@ -287,7 +288,7 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 	if err != nil {
 		return err
 	}
-	m.out.Dataset = fmt.Sprintf("%s@%d", d.Name, d.Version)
+	m.out.Dataset = usage.Versioned(d.Name, d.Version)
 	m.out.separateSearch(m.request.Campaign.SearchSamples, uint64(d.Samples))
 	resultsDir := results.Dir(m.out.Campaign)
 	if options.Dir != "" {
@@ -358,7 +359,7 @@ func closedError(c *api.Campaign) error {
 func writeMakeResult(w io.Writer, m *MakeResult) {
 	shards, size := "", ""
 	if m.Dir != "" {
-		shards, size = humanize.Thousands(uint64(m.Shards)), humanize.Size(m.Bytes)
+		shards, size = humanize.Thousands(m.Shards), humanize.Size(m.Bytes)
 	}
 	cmdutil.WriteFields(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
 		"search", m.describeSearch(),

@@ -176,9 +176,9 @@ func writeTagged(w io.Writer, a *taggedImages) {
 		}
 	}
 	cmdutil.WriteTable(w, []string{"factor", "level", "share", "90% interval", "tagged"}, rows)
-	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", humanize.Thousands(int64(a.Pictures)), a.Checked)
+	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", humanize.Thousands(a.Pictures), a.Checked)
 	if a.Seen < a.Pictures {
-		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n", humanize.Thousands(int64(a.Seen)))
+		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n", humanize.Thousands(a.Seen))
 	}
 	for _, f := range a.Factors {
 		if f.Tagged == 0 {

@@ -61,7 +61,7 @@ func NameOf(path string) string {
 	base, _, _ := strings.Cut(filepath.Base(path), ".")
 	name := strings.Trim(strings.Map(func(r rune) rune {
 		// The prefix "a" tests whether r is valid inside a name, where more characters are allowed than at its start.
-		if r < 0x80 && loop.ValidName("a"+string(r)) {
+		if isNameRune(r) {
 			return r
 		}
 		return '-'
@@ -77,7 +77,7 @@ func NameOf(path string) string {
 // matches the column to the factor.
 func plainName(column string) string {
 	words := strings.FieldsFunc(spec.Plain(column), func(r rune) bool {
-		return r >= 0x80 || r == '_' || r == '.' || r == '-' || !loop.ValidName("a"+string(r))
+		return !isNameRune(r) || strings.ContainsRune("_.-", r)
 	})
 	return strings.Join(words, "_")
 }
@@ -137,3 +137,6 @@ func (d *Draft) Document() (string, error) {
 	}
 	return text, nil
 }
+
+// isNameRune reports whether r may follow the first letter of a name.
+func isNameRune(r rune) bool { return loop.ValidName("a" + string(r)) }

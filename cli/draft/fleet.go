@@ -132,7 +132,7 @@ func median(seconds []float64) (float64, bool) {
 // uniqueName derives a valid name from text that is not yet in used, and adds it.
 func uniqueName(text string, used map[string]bool) string {
 	name := strings.Map(func(r rune) rune {
-		if r < 128 && (r == '_' || r == '.' || r == '-' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z') {
+		if isNameRune(r) {
 			return r
 		}
 		return '-'

@@ -55,26 +55,27 @@ func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 	out := Review{Name: s.Name, Constraints: len(s.Constraints), Classes: len(s.Classes), Scenarios: census.Scenarios,
 		Acceptance: Acceptance{Target: census.Target, Uniform: census.Uniform}, Warnings: []string{}, Drawn: []map[string]any{}}
 	for f := range s.Factors {
-		factor := Factor{Name: s.Factors[f].Name, Kind: s.Factors[f].Kind, Scale: s.Factors[f].Scale, Sticky: s.Factors[f].Sticky}
-		if pin := s.Factors[f].Pin; pin != nil {
-			factor.Pin = s.Factors[f].Levels[*pin].Name
+		declared := &s.Factors[f]
+		factor := Factor{Name: declared.Name, Kind: declared.Kind, Scale: declared.Scale, Sticky: declared.Sticky}
+		if pin := declared.Pin; pin != nil {
+			factor.Pin = declared.Levels[*pin].Name
 		}
-		if given := s.Factors[f].Given; given != nil {
+		if given := declared.Given; given != nil {
 			if factor.Given = "the class"; given.Factor != loop.Hidden {
 				factor.Given = s.Factors[given.Factor].Name
 			}
 		}
 		present, zeroShare := 0.0, []string{}
 		for l, share := range census.Levels[f] {
-			name := s.Factors[f].Levels[l].Name
+			name := declared.Levels[l].Name
 			share = math.Round(share*1e8) / 1e8 // shares are stored as multiples of 2^-32
 			factor.Levels = append(factor.Levels, Level{Name: name, Share: share})
 			present += share
-			if share == 0 && s.Factors[f].Pin == nil {
+			if share == 0 && declared.Pin == nil {
 				zeroShare = append(zeroShare, name)
 			}
 		}
-		if s.Factors[f].When != nil {
+		if declared.When != nil {
 			factor.Absent = max(0, 1-present)
 		}
 		if len(zeroShare) > 0 {

@@ -39,7 +39,7 @@ Examples:
 			flags.OptionalString("name", "the machine's `NAME`: stable across restarts, unique among gate machines and workers", "HOSTNAME-gates"),
 			flags.OptionalInt("slots", "judge `N` samples at a time, with up to N processes of each gate program", "the number of CPUs"),
 			flags.OptionalString("data", "keep temporary files in `DIR`", "./hone-gates-NAME"),
-			flags.Strings("gate-cmd", "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"),
+			cmdutil.GateCommandFlag(),
 			flags.Duration("gate-timeout", time.Minute, "the `TIME` limit for a gate program to check one sample or batch, such as 90s"),
 			worker.PassEnvFlag(),
 			worker.StartTimeoutFlag(),

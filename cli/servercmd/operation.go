@@ -46,6 +46,6 @@ func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
 		if o.Problem != nil {
 			problem = o.Problem.Detail
 		}
-		return []string{cmp.Or(o.Request, o.Kind), o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), humanize.Printable(problem)}
+		return []string{cmp.Or(o.Request, o.Kind), o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), problem}
 	})
 }

@@ -69,7 +69,7 @@ Examples:
 			flags.OptionalString("flight", "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", "disabled"),
 			flags.Bool("insecure-listen", "serve non-loopback addresses without TLS and tokens: any client that can connect has full access"),
 			flags.Strings("host", "also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"),
-			flags.Strings("gate-cmd", "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"),
+			cmdutil.GateCommandFlag(),
 			flags.Int("gate-slots", 1, "run up to `N` processes of each gate program, regardless of the CPU count; campaigns share them by priority"),
 			flags.Duration("gate-timeout", time.Minute, "the `TIME` limit for a gate program to check one sample or batch, such as 90s"),
 			worker.PassEnvFlag(),

@@ -44,7 +44,7 @@ Examples:
    hone gate test --gates format,blank --space space.yaml --generator-cmd "python3 generator.py"`,
 		Flags: []cli.Flag{
 			flags.OptionalString("gates", "the `GATES` to run, "+cmdutil.GatesUsage, "those of --gate-cmd"),
-			flags.Strings("gate-cmd", "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"),
+			cmdutil.GateCommandFlag(),
 			cmdutil.FalseRejectionsFlag("0.001"),
 			flags.Strings("threshold", "show the effect of rejecting scores above X: `GATE.SCORE=X`, repeatable"),
 			flags.Strings("minimum", "show the effect of rejecting scores below X: `GATE.SCORE=X`, repeatable"),

@@ -157,10 +157,11 @@ func writeStarter(dir string, files []starterFile) error {
 		}
 	}
 	for _, f := range files {
-		if err := target.MkdirAll(path.Dir(f.name), 0o755); err != nil {
-			return fmt.Errorf("init: %w", err)
+		err := target.MkdirAll(path.Dir(f.name), 0o755)
+		if err == nil {
+			err = target.WriteFile(f.name, f.text, 0o644)
 		}
-		if err := target.WriteFile(f.name, f.text, 0o644); err != nil {
+		if err != nil {
 			return fmt.Errorf("init: %w", err)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -83,7 +82,7 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 			shares = append(shares, "absent "+humanize.Percent(f.Absent))
 		}
 		if len(shares) > 8 {
-			shares = append(slices.Clone(shares[:7]), fmt.Sprintf("and %d more", len(shares)-7))
+			shares = humanize.Abbreviate(shares, 7)
 		}
 		return cmdutil.Row(f.Name, describeFactor(&f), len(f.Levels), humanize.List(shares))
 	})

@@ -10,6 +10,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -39,7 +40,7 @@ type shareDiff struct {
 
 // Compare returns the differences between two versions of a space.
 func Compare(a, b *loop.Space) (*Diff, error) {
-	d := &Diff{A: fmt.Sprintf("%s@%d", a.Name, a.Version), B: fmt.Sprintf("%s@%d", b.Name, b.Version), Shares: []shareDiff{}, Removed: []string{}, Added: []string{}, Slices: []sliceDiff{}, Campaigns: []string{}}
+	d := &Diff{A: usage.Versioned(a.Name, a.Version), B: usage.Versioned(b.Name, b.Version), Shares: []shareDiff{}, Removed: []string{}, Added: []string{}, Slices: []sliceDiff{}, Campaigns: []string{}}
 	// List the levels of A (i == 0), then those of B. A level of A is keyed by the factor and level names that it has in
 	// B, so that a renamed level shares its entry with its successor. indexOf maps a key to its index in d.Shares.
 	indexOf := map[[2]string]int{}

@@ -59,6 +59,6 @@ const largeTableRows = 300_000
 // AnnounceStep prints the current processing step if the table is large.
 func AnnounceStep(w io.Writer, rows int, step string) {
 	if rows >= largeTableRows {
-		fmt.Fprintf(w, "%s rows: %s\n", humanize.Thousands(int64(rows)), step)
+		fmt.Fprintf(w, "%s rows: %s\n", humanize.Thousands(rows), step)
 	}
 }
