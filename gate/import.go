@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -19,7 +20,7 @@ func (s *Stage) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop
 	if err != nil {
 		return loop.Judged{}, fmt.Errorf("gate: import %s: %w", d.Unit.ID(), err)
 	}
-	p := &packer{lake: s.lake, epoch: epoch, limit: s.packBytes, judged: judged, open: map[group]*pack{}}
+	p := s.newPacker(epoch, judged)
 	p.add(ctx, 0, samples)
 	p.flush(ctx)
 	return judged[0], errors.Join(judged[0].Err, ctx.Err())
@@ -47,7 +48,7 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 	samples, offset := make([][]byte, len(d.Samples)), int64(0)
 	for i, staged := range d.Samples {
 		if staged.Offset != offset || offset+staged.Length > size {
-			return nil, &loop.Error{Field: fmt.Sprintf("samples[%d]", i), Problem: fmt.Sprintf("bytes %d+%d of a bundle of %d", staged.Offset, staged.Length, size)}
+			return nil, invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d of a bundle of %d", staged.Offset, staged.Length, size)
 		}
 		offset += staged.Length
 		samples[i] = make([]byte, staged.Length)
@@ -61,7 +62,7 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 		j.Samples = append(j.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: d.Unit.Name(i), Digest: digest, Content: loop.ContentDigest(members), Weight: 1})
 	}
 	if offset != size {
-		return nil, &loop.Error{Field: "samples", Problem: fmt.Sprintf("the bundle has %d bytes, its samples %d", size, offset)}
+		return nil, invalid.Errorf("samples", "the bundle has %d bytes, its samples %d", size, offset)
 	}
 	return samples, nil
 }

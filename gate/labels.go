@@ -3,10 +3,9 @@ package gate
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 
 	"hone/internal/annotation"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -46,17 +45,19 @@ func (Labels) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error)
 	var g labelGeometry
 	if params.Geometry != nil {
 		if *params.Geometry != "modal" && *params.Geometry != "amodal" {
-			return Plan{}, &loop.Error{Field: "geometry", Problem: fmt.Sprintf("%q is neither modal nor amodal", *params.Geometry),
-				Remedy: "write modal if a box encloses the visible part of its object, amodal if it includes occluded parts"}
+			return Plan{}, invalid.Errorf("geometry", "%q is neither modal nor amodal", *params.Geometry).
+				WithRemedy("write modal if a box encloses the visible part of its object, amodal if it includes occluded parts")
 		}
 		g.geometry = &annotation.Geometry{Amodal: *params.Geometry == "amodal", Tolerance: defaultTolerance}
 	}
 	switch tolerance := params.Tolerance; {
 	case tolerance == nil:
 	case g.geometry == nil:
-		return Plan{}, &loop.Error{Field: "tolerance", Problem: "it has no effect without geometry", Remedy: "add geometry: modal or geometry: amodal"}
+		return Plan{}, invalid.Errorf("tolerance", "it has no effect without geometry").
+			WithRemedy("add geometry: modal or geometry: amodal")
 	case *tolerance < 0 || *tolerance >= 1:
-		return Plan{}, &loop.Error{Field: "tolerance", Problem: fmt.Sprintf("%g is not at least 0 and below 1", *tolerance), Remedy: "give a share of the object's longer side, such as 0.1"}
+		return Plan{}, invalid.Errorf("tolerance", "%g is not at least 0 and below 1", *tolerance).
+			WithRemedy("give a share of the object's longer side, such as 0.1")
 	default:
 		g.geometry.Tolerance = *tolerance
 	}
@@ -75,8 +76,8 @@ func (labelGeometry) Name() string { return Labels{}.Name() }
 
 func (g labelGeometry) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, error) {
 	err := annotation.Validator{Decode: s.Picture, Geometry: g.geometry}.Check(s.Members)
-	if invalid, ok := errors.AsType[*loop.Error](err); ok {
-		return false, invalid.Field + ": " + invalid.Problem, nil, nil
+	if fieldErr, ok := invalid.As(err); ok {
+		return false, fieldErr.Field + ": " + fieldErr.Problem, nil, nil
 	}
 	return err == nil, "", nil, err
 }

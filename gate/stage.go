@@ -6,16 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -119,12 +120,12 @@ func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 	for i, name := range names {
 		g, ok := s.gates[name]
 		if !ok || slices.Contains(names[:i], name) {
-			known := slices.Sorted(maps.Keys(s.gates))
+			known := lists.SortedKeys(s.gates)
 			problem := fmt.Sprintf("there is no gate %q", name)
 			if ok {
 				problem = fmt.Sprintf("gate %q is named twice", name)
 			}
-			return nil, &loop.Error{Field: fmt.Sprintf("gates[%d]", i), Problem: problem, Remedy: "the gates are " + strings.Join(known, ", ") + "; hone serve --gate-cmd adds one"}
+			return nil, &loop.Error{Field: invalid.Index("gates", i), Problem: problem, Remedy: "the gates are " + humanize.List(known) + "; hone serve --gate-cmd adds one"}
 		}
 		gates[i] = g
 	}
@@ -137,7 +138,7 @@ func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 // when ctx ends, and then no result is valid.
 func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
 	judged := make([]loop.Judged, len(deliveries))
-	packer := &packer{lake: s.lake, epoch: epoch, limit: s.packBytes, judged: judged, open: map[group]*pack{}}
+	packer := s.newPacker(epoch, judged)
 	// Judge just enough deliveries concurrently to fill their gates' slots, and pack them in order. finishers has a
 	// function for each started delivery, which waits for it and packs it. finishOldest calls them until fewer than
 	// limit samples are in flight.
@@ -204,7 +205,7 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 		return nil, fmt.Errorf("look up: %w", err)
 	}
 	if d.Generator.Name != definition.Generator {
-		return nil, &loop.Error{Field: "generator", Problem: fmt.Sprintf("%q; the campaign is of generator %q", d.Generator.Name, definition.Generator)}
+		return nil, invalid.Errorf("generator", "%q; the campaign is of generator %q", d.Generator.Name, definition.Generator)
 	}
 	loaded, err := s.load(ctx, &definition.Space, names, definition.Gating, s.loadWait)
 	if errors.Is(err, loop.ErrGateLoading) {
@@ -218,7 +219,7 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 		return nil, fmt.Errorf("the campaign's round: %s", err.Error())
 	}
 	if definition.Round.Find(d.Unit.Domain, d.Unit.Component) == nil {
-		return nil, &loop.Error{Field: "unit.component", Problem: fmt.Sprintf("round %d has no %s component %d", d.Unit.Round, d.Unit.Domain, d.Unit.Component)}
+		return nil, invalid.Errorf("unit.component", "round %d has no %s component %d", d.Unit.Round, d.Unit.Domain, d.Unit.Component)
 	}
 	judge := &deliveryJudge{stage: s, delivery: d, definition: definition, sampler: sampler, gates: loaded.Gates, versions: loaded.Versions,
 		rank: rank{d.Priority, s.arrivals.Add(1)}}
@@ -246,4 +247,9 @@ func recordResults(j *loop.Judged, results []result) (accepted [][]byte) {
 		}
 	}
 	return accepted
+}
+
+// ownGates returns those of the names that are gates of this stage.
+func (s *Stage) ownGates(names []string) []string {
+	return lists.Filter(names, func(name string) bool { return s.gates[name] != nil })
 }

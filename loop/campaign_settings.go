@@ -2,13 +2,12 @@ package loop
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 )
 
 // Settings are a campaign's generator parameters, such as fidelity: draft. Values are opaque strings that
@@ -27,14 +26,14 @@ const (
 
 // String formats the settings as "fidelity=draft, steps=20".
 func (s Settings) String() string {
-	return strings.Join(lists.Map(slices.Sorted(maps.Keys(s)), func(name string) string { return name + "=" + s[name] }), ", ")
+	return strings.Join(lists.Map(lists.SortedKeys(s), func(name string) string { return name + "=" + s[name] }), ", ")
 }
 
 func (s Settings) validate() error {
 	if len(s) > maxSettings {
-		return invalid.Errorf("settings", "%d settings; at most %d are allowed", len(s), maxSettings)
+		return invalid.TooMany("settings", len(s), "settings", maxSettings)
 	}
-	for _, name := range slices.Sorted(maps.Keys(s)) {
+	for _, name := range lists.SortedKeys(s) {
 		if err := checkSetting("settings."+name, name, s[name]); err != nil {
 			return err
 		}
@@ -45,7 +44,7 @@ func (s Settings) validate() error {
 func checkSetting(field, name, value string) error {
 	switch {
 	case !ValidName(name):
-		return invalid.Errorf(field, "%q is not a name", name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return invalid.NotAName(field, name).WithRemedy(invalid.NameRule)
 	case len(value) > maxSettingBytes || !utf8.ValidString(value):
 		return invalid.Errorf(field, "a value of %d bytes", len(value)).WithRemedy("text of at most %d bytes", maxSettingBytes)
 	}
@@ -55,11 +54,11 @@ func checkSetting(field, name, value string) error {
 // Validate checks the names and sizes of the declared settings.
 func (c Choices) Validate() error {
 	if len(c) > maxSettings {
-		return invalid.Errorf("settings", "%d settings; at most %d are allowed", len(c), maxSettings)
+		return invalid.TooMany("settings", len(c), "settings", maxSettings)
 	}
-	for _, name := range slices.Sorted(maps.Keys(c)) {
+	for _, name := range lists.SortedKeys(c) {
 		if len(c[name]) > maxChoices {
-			return invalid.Errorf("settings."+name, "%d values to choose from; at most %d are allowed", len(c[name]), maxChoices)
+			return invalid.TooMany("settings."+name, len(c[name]), "values to choose from", maxChoices)
 		}
 		// The empty value has the name checked even if the setting lists no values.
 		for _, value := range append([]string{""}, c[name]...) {
@@ -86,13 +85,13 @@ func (c Choices) Allow(generator string, s Settings) *Error {
 	if c.Have(s) {
 		return nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(s)) {
+	for _, name := range lists.SortedKeys(s) {
 		values, ok := c[name]
 		switch field := "settings." + name; {
 		case !ok && len(c) == 0:
 			return invalid.Errorf(field, "generator %q has no settings", generator).WithRemedy("remove it, or have the generator declare it")
 		case !ok:
-			return invalid.Errorf(field, "generator %q has no such setting", generator).WithRemedy("it has %s", strings.Join(slices.Sorted(maps.Keys(c)), ", "))
+			return invalid.Errorf(field, "generator %q has no such setting", generator).WithRemedy("it has %s", strings.Join(lists.SortedKeys(c), ", "))
 		case len(values) > 0 && !slices.Contains(values, s[name]):
 			return invalid.Errorf(field, "generator %q does not know the value %q", generator, s[name]).WithRemedy("%s", oneOf(values))
 		}

@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )
@@ -284,7 +284,7 @@ func standardError(a, b Proportion) float64 {
 // validateUntil checks the conditions that end the campaign.
 func (c *Campaign) validateUntil(s *Space) error {
 	if len(c.Until) > MaxUntil {
-		return invalid.Errorf("until", "%d conditions; at most %d are allowed", len(c.Until), MaxUntil)
+		return invalid.TooMany("until", len(c.Until), "conditions", MaxUntil)
 	}
 	if len(c.Until) > 0 && len(c.Make) > 0 {
 		return invalid.Errorf("until", "a campaign with a make list has one round and cannot stop early").WithRemedy("leave until out")

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"unicode/utf8"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -68,12 +69,12 @@ func parse(doc []byte) (*node, error) {
 	}
 	// A document that starts with { is JSON or flow-style YAML. If it is neither, report the JSON error if its first
 	// key is quoted, and the YAML error otherwise.
-	rest, flow := bytes.CutPrefix(bytes.TrimLeft(doc, " \t\r\n"), []byte("{"))
+	rest, flow := bytes.CutPrefix(bytes.TrimLeft(doc, whiteSpace), []byte("{"))
 	if flow && json.Valid(doc) {
 		return parseJSON(doc)
 	}
 	root, err := parseYAML(doc)
-	if err != nil && flow && bytes.HasPrefix(bytes.TrimLeft(rest, " \t\r\n"), []byte(`"`)) {
+	if err != nil && flow && bytes.HasPrefix(bytes.TrimLeft(rest, whiteSpace), []byte(`"`)) {
 		return parseJSON(doc)
 	}
 	return root, err
@@ -96,7 +97,7 @@ func firstInvalid(doc []byte) int {
 
 // position is the line and column of a byte of the document.
 func position(doc []byte, offset int) *node {
-	before := doc[:min(offset, len(doc))]
+	before := lists.Head(doc, offset)
 	line := bytes.Count(before, []byte("\n"))
 	return &node{line: line + 1, column: utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]) + 1}
 }
@@ -112,3 +113,6 @@ func (r *errorList) rejectDuplicateKeys(n *node) {
 		seen[k.text] = k
 	}
 }
+
+// whiteSpace is the white space of JSON and YAML.
+const whiteSpace = " \t\r\n"

@@ -2,12 +2,12 @@ package spec
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -62,7 +62,7 @@ func located(n *node, fieldErr *loop.Error) *Error {
 func clip(s string, limit int) string { return humanize.Truncate(s, limit, "…") }
 
 func (r *errorList) reject(n *node, field, remedy, format string, args ...any) {
-	r.add(n, &loop.Error{Field: field, Problem: fmt.Sprintf(format, args...), Remedy: remedy})
+	r.add(n, invalid.Errorf(field, format, args...).WithRemedy("%s", remedy))
 }
 
 // errorAt returns a single error that belongs to no field, such as a syntax error.
@@ -84,7 +84,7 @@ func withPosition(err error, nodeByPath map[string]*node, root *node) error {
 	if err == nil {
 		return nil
 	}
-	fieldErr, ok := errors.AsType[*loop.Error](err)
+	fieldErr, ok := invalid.As(err)
 	if !ok {
 		return err
 	}
@@ -117,8 +117,8 @@ func Suggest(got string, known []string) string {
 	case len(known) == 0:
 		return ""
 	case len(known) > 16:
-		return "expected one of: " + strings.Join(known[:16], ", ") + ", ..."
+		return "expected one of: " + humanize.List(known[:16]) + ", ..."
 	default:
-		return "expected one of: " + strings.Join(known, ", ")
+		return "expected one of: " + humanize.List(known)
 	}
 }

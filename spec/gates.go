@@ -1,10 +1,10 @@
 package spec
 
 import (
-	"errors"
 	"math"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -32,7 +32,7 @@ func ParseGates(list string) (names []string, setups loop.GateSetups, err error)
 		names, err = append(names, parsed...), d.err()
 	}
 	// The position would refer to the document built here.
-	if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
+	if fieldErr, ok := invalid.As(err); ok {
 		if fieldErr.Field == "" {
 			fieldErr.Field, fieldErr.Remedy = "gates", gateSyntax
 		}
@@ -45,8 +45,8 @@ const gateSyntax = "write NAME, or {NAME: {PARAMETER: VALUE, ...}}"
 
 // readGates reads the key gates. An entry is a name, or a mapping from one name to its parameters.
 func (d *document) readGates(root object) (names []string, setups loop.GateSetups) {
-	for i, n := range root.list("gates") {
-		field, name := indexPath("gates", i), ""
+	for path, n := range root.allItems("gates") {
+		field, name := path, ""
 		switch {
 		case n.kind != mapping:
 			d.readText(n, field, &name)

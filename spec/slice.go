@@ -1,11 +1,11 @@
 package spec
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -26,12 +26,12 @@ func ParsePredicates(input string) (map[string]string, error) {
 	for _, part := range splitPredicates(input) {
 		factor, level, ok := strings.Cut(part, "=")
 		if !ok {
-			return nil, &loop.Error{Field: "slice", Problem: "\"" + strings.TrimSpace(part) + "\" is not factor=level",
-				Remedy: "for example light=low & glove=yes"}
+			return nil, invalid.Errorf("slice", "\"%s\" is not factor=level", strings.TrimSpace(part)).
+				WithRemedy("for example light=low & glove=yes")
 		}
 		factor = strings.TrimSpace(factor)
 		if _, duplicate := names[factor]; duplicate {
-			return nil, &loop.Error{Field: "slice." + factor, Problem: "duplicate factor", Remedy: "name it once"}
+			return nil, invalid.Errorf("slice."+factor, "duplicate factor").WithRemedy("name it once")
 		}
 		names[factor] = strings.TrimSpace(level)
 	}
@@ -100,8 +100,7 @@ func (d *document) readSlice(space *loop.Space, n *node, field string) loop.Slic
 
 // readPredicates is like readSlice, without a length limit.
 func (d *document) readPredicates(space *loop.Space, n *node, field string) loop.Slice {
-	if n.kind != mapping {
-		d.reject(n, field, "for example {light: low, glove: yes}", "a mapping from factor to level is expected, not %s", n.kind)
+	if !d.expect(n, mapping, field, "for example {light: low, glove: yes}", "a mapping from factor to level") {
 		return nil
 	}
 	slice := make(loop.Slice, 0, len(n.keys))
@@ -123,11 +122,11 @@ func (d *document) readPredicates(space *loop.Space, n *node, field string) loop
 func (d *document) predicate(space *loop.Space, f int, n *node, field string) (loop.Predicate, bool) {
 	if n.isScalar() && strings.Contains(n.text, "..") {
 		p, err := space.Predicate(field, f, n.text)
-		fieldErr, invalid := errors.AsType[*loop.Error](err)
-		if invalid && !d.full() {
+		fieldErr, isInvalid := invalid.As(err)
+		if isInvalid && !d.full() {
 			d.reject(n, field, fieldErr.Remedy, "%s", fieldErr.Problem)
 		}
-		return p, !invalid
+		return p, !isInvalid
 	}
 	l := d.level(space, f, n, field)
 	return loop.Predicate{Factor: f, Level: l}, l >= 0

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
@@ -25,7 +27,7 @@ func FitSpace(doc []byte, round *loop.Round) ([]byte, error) {
 		return nil, err
 	}
 	if round.Tilt == nil {
-		return nil, &loop.Error{Field: "round", Problem: "the round is not tilted", Remedy: "choose a tilted round"}
+		return nil, invalid.Errorf("round", "the round is not tilted").WithRemedy("choose a tilted round")
 	}
 	factors, err := ranges.Fit(&original, round)
 	if err != nil {
@@ -92,7 +94,7 @@ func (x *fitting) rebin(doc []byte, f *ranges.Factor) (_ []byte, ok bool) {
 		return doc, false
 	}
 
-	edges := lists.Map(f.Edges(), func(e ranges.Edge) string { return formatEdge(e.Value) })
+	edges := lists.Map(f.Edges(), func(e ranges.Edge) string { return humanize.Edge(e.Value) })
 	change := textEdit{
 		from: e.offset(factor.keys[i]),
 		to:   e.endOffset(factor.items[i]),
@@ -171,7 +173,7 @@ func (x *fitting) sharesByStratum(f *ranges.Factor, positions []float64) *loop.G
 	rows := rowSet{given: given}
 	for stratum := range x.original.Factors[given.Factor].Levels {
 		row := loop.None
-		if absent := f.When != nil && f.When.Factor == given.Factor && !f.When.Contains(stratum); !absent {
+		if !isAbsentAt(f.Factor, given.Factor, stratum) {
 			row = rows.add(x.shares(f.In(stratum), positions))
 		}
 		given.Of = append(given.Of, row)

@@ -11,6 +11,7 @@ import (
 	"github.com/goccy/go-yaml/token"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
@@ -40,9 +41,9 @@ func fitHeader(s *loop.Space, r *loop.Round) []string {
 // rangeNotes describes what the tilt says about a factor's range.
 func rangeNotes(f *ranges.Factor, rebinned bool) (notes []string) {
 	if low, high, narrowed := f.Range(); narrowed {
-		former := formatEdge(f.Levels[0].Low) + " to " + formatEdge(f.Levels[len(f.Levels)-1].High)
+		former := humanize.Edge(f.Levels[0].Low) + " to " + humanize.Edge(f.Levels[len(f.Levels)-1].High)
 		reason := fmt.Sprintf("the tilt puts %.0f%% of its values between %s and %s.",
-			100*f.Tilted.Mass(low.Position, high.Position), formatEdge(low.Value), formatEdge(high.Value))
+			100*f.Tilted.Mass(low.Position, high.Position), humanize.Edge(low.Value), humanize.Edge(high.Value))
 		if rebinned {
 			notes = append(notes, "was "+former+", which is too wide: "+reason)
 		} else {
@@ -130,11 +131,8 @@ func withComments(doc []byte, header []string, byFactor [][]string) ([]byte, err
 
 	commented := append([]byte(lines("", header)), applyEdits(doc, changes)...)
 	if !sameSpace(doc, commented) {
-		return nil, &loop.Error{
-			Field:   "space",
-			Problem: "the document's size or layout does not allow comments",
-			Remedy:  "edit it by hand, following hone round explain",
-		}
+		return nil, invalid.Errorf("space", "the document's size or layout does not allow comments").
+			WithRemedy("edit it by hand, following hone round explain")
 	}
 	return commented, nil
 }

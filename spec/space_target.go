@@ -3,9 +3,10 @@ package spec
 import (
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -16,7 +17,8 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	uneditable := &loop.Error{Field: "target", Problem: "the document's layout does not allow editing its shares automatically", Remedy: "edit it by hand and put it"}
+	uneditable := invalid.Errorf("target", "the document's layout does not allow editing its shares automatically").
+		WithRemedy("edit it by hand and put it")
 	// First change the document's structure, so that every new share has a place in it.
 	ok := len(current.Factors) == len(next.Factors)
 	if ok {
@@ -83,12 +85,15 @@ func applyEdits(doc []byte, changes []textEdit) []byte {
 
 // child returns the value of a mapping's key, or nil.
 func child(n *node, key string) *node {
-	for i, k := range n.keys {
-		if k.text == key {
-			return n.items[i]
-		}
+	if i := n.keyIndex(key); i >= 0 {
+		return n.items[i]
 	}
 	return nil
+}
+
+// keyIndex returns the position of a key in a mapping, or -1.
+func (n *node) keyIndex(key string) int {
+	return slices.IndexFunc(n.keys, func(k *node) bool { return k.text == key })
 }
 
 // editShares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares
@@ -102,7 +107,7 @@ func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEd
 		return nil, false
 	}
 	for l, item := range written.items {
-		share := strconv.FormatFloat(levels[l].Target, 'f', -1, 64)
+		share := humanize.Decimal(levels[l].Target)
 		// A bare name becomes a mapping with the share. Any other scalar is the share, and a mapping has it under target.
 		switch {
 		case list == nil && written.kind == sequence && item.isScalar():
@@ -158,7 +163,7 @@ func (e *editor) editRow(written *node, factor *loop.Factor, shares []float64) (
 
 func (e *editor) editNumber(item *node, share float64) textEdit {
 	from := e.offset(item)
-	return textEdit{from, from + len(e.sourceText(item)), strconv.FormatFloat(share, 'f', -1, 64)}
+	return textEdit{from, from + len(e.sourceText(item)), humanize.Decimal(share)}
 }
 
 // editClasses returns the changes that set the shares of a mixture's classes or a joint table's rows.
@@ -167,11 +172,11 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 		return nil, false
 	}
 	if joint := child(target, "joint"); joint != nil {
-		rows := child(joint, "rows")
-		if rows == nil || len(rows.items) != len(next.Classes) {
+		rows := items(joint, "rows")
+		if len(rows) != len(next.Classes) {
 			return nil, false
 		}
-		for k, row := range rows.items {
+		for k, row := range rows {
 			if len(row.items) == 0 || !row.items[len(row.items)-1].isScalar() {
 				return nil, false
 			}
@@ -179,11 +184,11 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 		}
 		return changes, true
 	}
-	mixture := child(target, "mixture")
-	if mixture == nil || len(mixture.items) != len(next.Classes) {
+	mixture := items(target, "mixture")
+	if len(mixture) != len(next.Classes) {
 		return nil, false
 	}
-	for k, class := range mixture.items {
+	for k, class := range mixture {
 		share, levels := child(class, "share"), child(class, "levels")
 		if share == nil || levels == nil || !share.isScalar() {
 			return nil, false

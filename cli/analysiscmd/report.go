@@ -3,7 +3,6 @@ package analysiscmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/usage"
 	"hone/server/report"
 )
@@ -36,11 +36,11 @@ Examples:
    hone report loop --output json`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Aliases: []string{"file"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
-			&cli.StringFlag{Name: "control", Usage: "compare with `CAMPAIGN`", DefaultText: "the control of its experiment, if any"},
+			flags.OptionalString("control", "compare with `CAMPAIGN`", "the control of its experiment, if any"),
 			&cli.StringFlag{Name: "eval-set", Aliases: []string{"exam"}, Usage: "measure accuracy on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
-			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one hour of generation, for reporting costs", DefaultText: "the campaign's price, if any"},
-			&cli.StringFlag{Name: "o", Usage: "short for --output `FORMAT`"},
-			&cli.StringFlag{Name: "output", Usage: "the output `FORMAT`: table, json or yaml", Value: cmdutil.OutputTable},
+			flags.OptionalFloat("price-per-hour", "the price `X` of one hour of generation, for reporting costs", "the campaign's price, if any"),
+			flags.String("o", "short for --output `FORMAT`"),
+			flags.StringWithDefault("output", cmdutil.OutputTable, "the output `FORMAT`: table, json or yaml"),
 		},
 		Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 			if err := resolveShortFlag(c); err != nil {
@@ -86,7 +86,7 @@ func resolveShortFlag(c *cli.Context) error {
 	case slices.Contains([]string{"csv", "ndjson", "parquet", "arrow"}, value):
 		return usage.Errorf("-o %s: the formats of a report are table, json and yaml; to write a file of that name, use --to", value)
 	default:
-		fmt.Fprintf(c.App.ErrWriter, "-o FILE is deprecated, because -o is the output format: use --to %s\n", value)
+		cmdutil.Notef(c, "-o FILE is deprecated, because -o is the output format: use --to %s", value)
 		return c.Set("to", value)
 	}
 }
@@ -115,6 +115,6 @@ func writeReport(c *cli.Context, n *report.Numbers) error {
 	if err := report.Save(path, n); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.App.ErrWriter, "wrote %s\n", path)
+	cmdutil.Notef(c, "wrote %s", path)
 	return nil
 }

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
 	"hone/cli/findings"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
@@ -26,9 +26,9 @@ const (
 
 func objectiveFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "objective", Usage: "rank slices by `OBJECTIVE`: excess (failures beyond chance) or sliceline (the SliceLine score)", Value: objectiveExcess},
+		flags.StringWithDefault("objective", objectiveExcess, "rank slices by `OBJECTIVE`: excess (failures beyond chance) or sliceline (the SliceLine score)"),
 		&cli.Float64Flag{Name: "alpha", Usage: "with sliceline: weight a slice's error by `A` and its size by 1-A", Value: .95},
-		&cli.IntFlag{Name: "support", Usage: "with sliceline: require at least `N` rows per slice", DefaultText: "1% of the rows, at least 32"},
+		flags.OptionalInt("support", "with sliceline: require at least `N` rows per slice", "1% of the rows, at least 32"),
 	}
 }
 
@@ -103,7 +103,7 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 		}
 		cells := make([][]string, len(best))
 		for i, s := range best {
-			cells[i] = []string{decimals(s.Score), rows.Space.Describe(s.Slice), cmdutil.Digits(s.Rows), strconv.FormatFloat(s.Errors, 'g', 6, 64), decimals(list[i].Rate), decimals(list[i].Lift)}
+			cells[i] = cmdutil.Row(decimals(s.Score), rows.Space.Describe(s.Slice), s.Rows, fmt.Sprintf("%.6g", s.Errors), decimals(list[i].Rate), decimals(list[i].Lift))
 		}
 		cmdutil.WriteTable(w, []string{"SCORE", "SLICE", "ROWS", "ERRORS", "MEAN", "LIFT"}, cells)
 	})
@@ -119,4 +119,4 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 	return nil
 }
 
-func decimals(x float64) string { return strconv.FormatFloat(x, 'f', 4, 64) }
+func decimals(x float64) string { return fmt.Sprintf("%.4f", x) }

@@ -14,6 +14,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/findings"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
@@ -32,25 +33,31 @@ func SlicesCommand() *cli.Command {
 		ArgsUsage: "FILE",
 		Flags: append(append(tableinput.SelectionFlags(),
 			&cli.IntFlag{Name: "order", Usage: "search for conjunctions of up to `N` conditions", Value: search.Order, DefaultText: fmt.Sprintf("%d; unlimited with sliceline", search.Order)},
-			&cli.IntFlag{Name: "runs", Usage: "let a condition span up to `N` adjacent bins of a numeric column; not with sliceline", Value: search.Runs},
-			&cli.StringFlag{Name: "compare", Usage: "find regressions against a `BASELINE`: another file, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"},
-			&cli.StringFlag{Name: "example", Usage: "with --compare: the `COLUMNS` that identify an example", DefaultText: "a column that is unique for each model"},
-			&cli.IntFlag{Name: "top", Usage: "show the top `N` slices", Value: search.Slices},
+			flags.Int("runs", search.Runs, "let a condition span up to `N` adjacent bins of a numeric column; not with sliceline"),
+			flags.String("compare", "find regressions against a `BASELINE`: another file, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"),
+			flags.OptionalString("example", "with --compare: the `COLUMNS` that identify an example", "a column that is unique for each model"),
+			flags.Int("top", search.Slices, "show the top `N` slices"),
 			&cli.Float64Flag{Name: "fdr", Usage: "control the false discovery rate at `Q`", Value: search.FalseDiscovery}), objectiveFlags()...),
-		Description: "FILE is " + tableinput.Formats + ".\n\n" +
-			"It has one row per evaluated example. Columns become factors, numeric columns are binned (a\n" +
-			"condition may span adjacent bins: speed=[40,60)), and a list column becomes one factor per tag.\n" +
-			"--error is a DuckDB SQL expression: a condition, a 0/1 value, or a non-negative loss, which is\n" +
-			"tested by its mean. It defaults to the column correct, if there is one.\n\n" +
-			"Rows from the same clip, image or patient are correlated: pass that column to --group, and slices\n" +
-			"are tested with their effective sample size. Each slice after the first is tested on the rows that\n" +
-			"the slices above it do not cover. A significant slice is listed as less certain if it may not\n" +
-			"replicate on a new table of the same size (\"again\" below 0.7 in JSON).\n\n" +
-			"--objective sliceline ranks by the exact SliceLine score (Sagadeeva and Boehm, SIGMOD 2021) instead\n" +
-			"of a significance test, for comparison with other tools.\n\n" +
-			"Examples:\n   hone slices evals.parquet --error 'correct = false' --group clip\n" +
-			"   hone slices new.csv --compare old.csv\n   hone slices benchmark.csv --compare model=small,large\n" +
-			"   hone slices evals.parquet --error 'correct = false' --objective sliceline --alpha 0.95 --support 100 --top 10",
+		Description: "FILE is " + tableinput.Formats + `.
+
+It has one row per evaluated example. Columns become factors, numeric columns are binned (a
+condition may span adjacent bins: speed=[40,60)), and a list column becomes one factor per tag.
+--error is a DuckDB SQL expression: a condition, a 0/1 value, or a non-negative loss, which is
+tested by its mean. It defaults to the column correct, if there is one.
+
+Rows from the same clip, image or patient are correlated: pass that column to --group, and slices
+are tested with their effective sample size. Each slice after the first is tested on the rows that
+the slices above it do not cover. A significant slice is listed as less certain if it may not
+replicate on a new table of the same size ("again" below 0.7 in JSON).
+
+--objective sliceline ranks by the exact SliceLine score (Sagadeeva and Boehm, SIGMOD 2021) instead
+of a significance test, for comparison with other tools.
+
+Examples:
+   hone slices evals.parquet --error 'correct = false' --group clip
+   hone slices new.csv --compare old.csv
+   hone slices benchmark.csv --compare model=small,large
+   hone slices evals.parquet --error 'correct = false' --objective sliceline --alpha 0.95 --support 100 --top 10`,
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			if err := checkObjective(c); err != nil {
 				return err
@@ -129,7 +136,7 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 			return expression, err
 		}
 		if len(invalid) > 0 {
-			hint = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s", names[i], strings.Join(invalid, ", "))
+			hint = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s", names[i], humanize.List(invalid))
 		}
 	}
 	// Without a usable column "correct", fail, but suggest an expression if another column looks like a verdict.
@@ -140,7 +147,7 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 			}
 		}
 	}
-	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, strings.Join(tablefile.QuoteNames(names), ", "), hint)
+	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, humanize.List(tablefile.QuoteNames(names)), hint)
 }
 
 // verdictName matches the names that evaluation tools give to a column that says whether the model was right.

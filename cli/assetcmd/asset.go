@@ -11,8 +11,10 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -37,7 +39,7 @@ func listCommand() *cli.Command {
 		Usage:       "list assets",
 		Description: "Example:\n   hone asset list --where \"kind = 'model' AND attributes['material'] = 'glass'\"",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "where", Usage: whereUsage, DefaultText: "all"},
+			flags.OptionalString("where", whereUsage, "all"),
 			&cli.UintFlag{Name: "limit", Value: 100, Usage: "list at most `N` assets; 0 lists all"},
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
@@ -57,7 +59,7 @@ func listCommand() *cli.Command {
 					return err
 				}
 				if len(assets) == limit && limit > 0 {
-					defer fmt.Fprintln(c.App.ErrWriter, "There are more; --limit 0 lists all.")
+					defer cmdutil.Notef(c, "There are more; --limit 0 lists all.")
 					break
 				}
 				a.Fingerprint = nil
@@ -76,13 +78,13 @@ func writeAssets(w io.Writer, assets []api.CatalogueAsset) {
 	var rows [][]string
 	for _, a := range assets {
 		labels := slices.Clone(a.Tags)
-		for _, name := range slices.Sorted(maps.Keys(a.Attributes)) {
+		for _, name := range lists.SortedKeys(a.Attributes) {
 			labels = append(labels, name+"="+a.Attributes[name])
 		}
 		if a.Withdrawn {
 			a.Name += " (withdrawn)"
 		}
-		rows = append(rows, []string{humanize.Printable(a.Name), a.Kind, humanize.Size(a.Bytes), a.License, humanize.Printable(strings.Join(labels, " "))})
+		rows = append(rows, []string{a.Name, a.Kind, humanize.Size(a.Bytes), a.License, strings.Join(labels, " ")})
 	}
 	cmdutil.WriteTable(w, []string{"asset", "kind", "size", "licence", "tags and attributes"}, rows)
 }
@@ -101,15 +103,15 @@ removes their files and thumbnails from the lake.
 Examples:
    hone asset withdraw bottles/green --dry-run
    hone asset withdraw --where "license = 'CC-BY-NC-4.0'" --samples --reason "not for commercial use"`,
-		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "where", Usage: whereUsage + ", including replaced ones"},
-			&cli.BoolFlag{Name: "samples", Usage: "also withdraw every sample that contains one of the assets"},
-			&cli.BoolFlag{Name: "delete", Usage: "also delete the assets' files and thumbnails; needs --reason"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "only name the samples"},
-		}, cmdutil.AuditFlags()...),
+		Flags: cmdutil.WithAuditFlags(
+			flags.String("where", whereUsage+", including replaced ones"),
+			flags.Bool("samples", "also withdraw every sample that contains one of the assets"),
+			flags.Bool("delete", "also delete the assets' files and thumbnails; needs --reason"),
+			flags.Bool("dry-run", "only name the samples"),
+		),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("where") == (c.NArg() > 0) {
-				return usage.Errorf("%s needs either names or --where (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+				return cmdutil.Misusef(c, "needs either names or --where")
 			}
 			client, progress := cmdutil.OperationClient(c)
 			digests, err := selectedDigests(c, client)
@@ -153,7 +155,7 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 	case len(digests) == 0:
 		return nil, loop.NotFound("--where", "no asset matches")
 	case len(digests) > loop.MaxWithdrawnAssets:
-		return nil, &loop.Error{Field: "--where", Problem: fmt.Sprintf("%d assets match; at most %d can be withdrawn at once", len(digests), loop.MaxWithdrawnAssets)}
+		return nil, invalid.Errorf("--where", "%d assets match; at most %d can be withdrawn at once", len(digests), loop.MaxWithdrawnAssets)
 	}
 	return digests, nil
 }

@@ -21,8 +21,10 @@ import (
 	"hone/cli/asset/importer"
 	"hone/cli/asset/source"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/license"
 	"hone/internal/usage"
 	"hone/loop"
@@ -44,18 +46,18 @@ Examples:
    hone asset import downloads.csv --allow-license 'CC0-1.0,CC-BY-4.0'`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "license", Aliases: []string{"licence"}, Usage: "the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal"},
-			&cli.StringFlag{Name: "attribution", Usage: "the credit `TEXT` of assets without their own"},
-			&cli.StringFlag{Name: "source", Usage: "where assets without their own source came from, as `TEXT`"},
-			&cli.StringFlag{Name: "kind", Usage: "the `KIND` of assets without their own, which also admits unknown formats: " + strings.Join(loop.AssetKinds, ", "), DefaultText: "by format"},
-			&cli.StringSliceFlag{Name: "tag", Usage: "give all assets a `TAG`; repeatable"},
-			&cli.StringSliceFlag{Name: "attribute", Usage: "give all assets an attribute, as `NAME=VALUE`; repeatable"},
-			&cli.StringFlag{Name: "prefix", Usage: "begin every name with `TEXT`, such as kitchen/"},
-			&cli.StringFlag{Name: "allow-license", Usage: "reject assets without one of these comma-separated `LICENCES`, in which * matches any text", DefaultText: "any licence"},
-			&cli.StringFlag{Name: "extent", Value: "0.001..1000", Usage: "reject models whose longest side is outside this `RANGE` of metres"},
-			&cli.BoolFlag{Name: "keep-similar", Usage: "accept near duplicates of images and texts"},
+			flags.String("attribution", "the credit `TEXT` of assets without their own"),
+			flags.String("source", "where assets without their own source came from, as `TEXT`"),
+			flags.OptionalString("kind", "the `KIND` of assets without their own, which also admits unknown formats: "+humanize.List(loop.AssetKinds), "by format"),
+			flags.Strings("tag", "give all assets a `TAG`; repeatable"),
+			flags.Strings("attribute", "give all assets an attribute, as `NAME=VALUE`; repeatable"),
+			flags.String("prefix", "begin every name with `TEXT`, such as kitchen/"),
+			flags.OptionalString("allow-license", "reject assets without one of these comma-separated `LICENCES`, in which * matches any text", "any licence"),
+			flags.StringWithDefault("extent", "0.001..1000", "reject models whose longest side is outside this `RANGE` of metres"),
+			flags.Bool("keep-similar", "accept near duplicates of images and texts"),
 			&cli.Float64Flag{Name: "max-size", Value: 8, Usage: "give up a download after `GIB`"},
-			&cli.DurationFlag{Name: "timeout", Value: 30 * time.Minute, Usage: "give up a download after `TIME`"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "check the assets, and import nothing"},
+			flags.Duration("timeout", 30*time.Minute, "give up a download after `TIME`"),
+			flags.Bool("dry-run", "check the assets, and import nothing"),
 		},
 		Action: cmdutil.OneArg("FOLDER|ARCHIVE|TABLE|FILE", runImport),
 	}
@@ -80,7 +82,7 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 	case errors.Join(errs[:]...) != nil || !(o.MinExtent <= o.MaxExtent):
 		return nil, usage.Errorf("--extent is LOW..HIGH in metres, such as 0.01..5, not %q", c.String("extent"))
 	case c.IsSet("kind") && !slices.Contains(loop.AssetKinds, o.Defaults.Kind):
-		return nil, usage.Errorf("--kind is one of %s, not %q", strings.Join(loop.AssetKinds, ", "), o.Defaults.Kind)
+		return nil, usage.Errorf("--kind is one of %s, not %q", humanize.List(loop.AssetKinds), o.Defaults.Kind)
 	case !(size > 0 && size <= loop.MaxAssetBytes>>30) || c.Duration("timeout") <= 0:
 		return nil, usage.Errorf("--max-size is above 0 and at most %d, and --timeout more than 0s", loop.MaxAssetBytes>>30)
 	}
@@ -113,7 +115,8 @@ func runImport(c *cli.Context, path string) error {
 		return err
 	}
 	if len(items) == 0 {
-		return &loop.Error{Field: path, Problem: "it has no file of a known format", Remedy: "--kind imports files of any format"}
+		return invalid.Errorf(path, "it has no file of a known format").
+			WithRemedy("--kind imports files of any format")
 	}
 	bar := cmdutil.NewProgressBar(c.App.ErrWriter, "assets", int64(len(items)))
 	var received atomic.Int64
@@ -128,13 +131,13 @@ func runImport(c *cli.Context, path string) error {
 	result, err := importer.Import(c.Context, items, o)
 	bar.Close()
 	if err != nil {
-		fmt.Fprintf(c.App.ErrWriter, "Stopped after importing %s; the same command continues.\n", cmdutil.CountNoun(result.Imported, "asset"))
+		cmdutil.Notef(c, "Stopped after importing %s; the same command continues.", cmdutil.CountNoun(result.Imported, "asset"))
 		return err
 	}
 	// A file that turned out to be part of another asset was imported with it, not skipped.
 	unknown = slices.DeleteFunc(unknown, func(name string) bool { return result.Parts[name] })
 	if len(unknown) > 0 {
-		fmt.Fprintf(c.App.ErrWriter, "Skipped %s of unknown formats, such as %s; --kind imports them.\n", cmdutil.CountNoun(len(unknown), "file"), humanize.Printable(unknown[0]))
+		cmdutil.Notef(c, "Skipped %s of unknown formats, such as %s; --kind imports them.", cmdutil.CountNoun(len(unknown), "file"), humanize.Printable(unknown[0]))
 	}
 	if err := cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, &result, o.DryRun) }); err != nil {
 		return err
@@ -178,7 +181,7 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
 	if table.Rows == 0 {
-		return nil, &loop.Error{Field: path, Problem: "the table has no rows", Remedy: "add a row for each asset"}
+		return nil, invalid.Errorf(path, "the table has no rows").WithRemedy("add a row for each asset")
 	}
 	// Convert the table to NDJSON and read that, so that every format yields its cells as text.
 	var names []string
@@ -187,7 +190,8 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 		names, members = append(names, column.Name), append(members, tablefile.OutputField{Name: column.Name, Column: column.Name, As: tablefile.AsWritten})
 	}
 	if !source.HasFiles(names) {
-		return nil, &loop.Error{Field: path, Problem: "the table has no column path or url", Remedy: "its columns are " + humanize.Printable(strings.Join(names, ", "))}
+		return nil, invalid.Errorf(path, "the table has no column path or url").
+			WithRemedy("its columns are %s", humanize.Printable(humanize.List(names)))
 	}
 	converted := filepath.Join(scratch, "rows.ndjson")
 	if _, err := table.Write(c.Context, converted, members); err != nil {

@@ -26,9 +26,11 @@ func CampaignCommand() *cli.Command {
 				Name:      "create",
 				Usage:     "create a campaign from a YAML or JSON file, and start it",
 				ArgsUsage: "FILE|-",
-				Description: "Submitting the same document again has no effect. A campaign pauses automatically if none of its\n" +
-					"samples pass its gates; hone gate list shows the files that each gate requires.\n\n" +
-					"Example:\n   hone campaign create examples/campaign.yaml",
+				Description: `Submitting the same document again has no effect. A campaign pauses automatically if none of its
+samples pass its gates; hone gate list shows the files that each gate requires.
+
+Example:
+   hone campaign create examples/campaign.yaml`,
 				Flags: []cli.Flag{ForceFlag()},
 				Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 					text, err := cmdutil.ReadDocument(c, path)
@@ -42,8 +44,10 @@ func CampaignCommand() *cli.Command {
 				Name:      "show",
 				Usage:     "show a campaign and its sample counts",
 				ArgsUsage: "[CAMPAIGN]",
-				Description: "At all times, requested = committed + abandoned + in flight + pending.\n\n" +
-					"Example:\n   hone campaign show loop --output json",
+				Description: `At all times, requested = committed + abandoned + in flight + pending.
+
+Example:
+   hone campaign show loop --output json`,
 				Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
 					campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 					if err != nil {
@@ -51,7 +55,7 @@ func CampaignCommand() *cli.Command {
 					}
 					forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, api.Ahead{})
 					if err != nil { // the campaign is shown all the same
-						defer fmt.Fprintf(c.App.ErrWriter, "hone: no forecast: %v\n", err)
+						defer cmdutil.Notef(c, "hone: no forecast: %v", err)
 					}
 					return cmdutil.Show(c, cmdutil.ShownCampaign{Campaign: campaign, Generators: forecast.Generators}, func(w io.Writer) {
 						writeCampaign(w, &campaign)
@@ -115,7 +119,7 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		"settings", loop.Settings(c.Settings).String(),
 		"other settings", strings.Join(c.SettingsFor, "; "),
 		"holds", c.Hold,
-		"gates", strings.Join(c.Gates, ", "),
+		"gates", humanize.List(c.Gates),
 	}
 	lines = slices.Concat(lines, cmdutil.SetupFields(c.GateSetups), cmdutil.CalibrationFields(c.GateStatus))
 	if c.FalseRejections != 0 {
@@ -144,8 +148,8 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	fmt.Fprintln(w)
 	rows := [][]string{}
 	add := func(name string, n api.Counts) {
-		rows = append(rows, []string{name, cmdutil.Digits(n.Requested), cmdutil.Digits(n.Committed), cmdutil.Digits(n.Abandoned), cmdutil.Digits(n.InFlight),
-			cmdutil.Digits(n.Pending), cmdutil.Digits(n.Rejected), cmdutil.Digits(n.Replaced)})
+		rows = append(rows, cmdutil.Row(name, n.Requested, n.Committed, n.Abandoned, n.InFlight,
+			n.Pending, n.Rejected, n.Replaced))
 	}
 	if c.Samples == 0 && c.Evaluation == nil {
 		add("evaluation", c.Counts) // the campaign has no training samples
@@ -200,8 +204,8 @@ func WriteCampaignTable(w io.Writer, list []api.CampaignSummary) {
 		if deadline != "" && completion.Deadline != "" {
 			deadline += " " + strings.ReplaceAll(completion.Deadline, "_", " ")
 		}
-		return []string{s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
-			cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested), s.Priority, cmdutil.UTC(completion.Expected), deadline}
+		return cmdutil.Row(s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
+			s.Committed, s.Requested, s.Priority, cmdutil.UTC(completion.Expected), deadline)
 	}, "PRIORITY", "ENDS", "DEADLINE")
 }
 

@@ -4,19 +4,17 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 )
 
 func canaryFlag() cli.Flag {
-	return &cli.StringFlag{Name: "canary", Usage: "submit the version as a canary, which campaigns try on this `SHARE` of every round (10% or 0.1) alongside their current version"}
+	return flags.String("canary", "submit the version as a canary, which campaigns try on this `SHARE` of every round (10% or 0.1) alongside their current version")
 }
 
 // writeCanaryPut lists the campaigns that will try a new canary, and the next commands to run.
@@ -35,19 +33,19 @@ func policyCanaryCommand() *cli.Command {
 		Name:      "canary",
 		Usage:     "compare a canary with the stable version of its policy",
 		ArgsUsage: "NAME[@VERSION]",
-		Description: "hone policy put --canary 10% starts a canary: campaigns that use the policy then decide that share\n" +
-			"of each round with the canary, and the rest with their current version. For each campaign, this\n" +
-			"command compares the two arms by sample count, gate rejections, cost per sample, the slices that\n" +
-			"only one arm boosts, and the models' failure rate on each arm's evaluation samples.\n\n" +
-			"Both arms train the same model, so the comparison cannot show which arm improved it; use hone\n" +
-			"experiment create for that. VERSION defaults to the latest canary that a campaign tried.\n\n" +
-			"Examples:\n   hone policy canary careful\n   hone policy canary careful@5 --campaign loop",
-		Flags: []cli.Flag{&cli.StringFlag{Name: "campaign", Usage: "show only this `CAMPAIGN`", DefaultText: "all"}},
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, versioned string) error {
-			name, version, err := usage.ParseVersioned(versioned)
-			if err != nil {
-				return err
-			}
+		Description: `hone policy put --canary 10% starts a canary: campaigns that use the policy then decide that share
+of each round with the canary, and the rest with their current version. For each campaign, this
+command compares the two arms by sample count, gate rejections, cost per sample, the slices that
+only one arm boosts, and the models' failure rate on each arm's evaluation samples.
+
+Both arms train the same model, so the comparison cannot show which arm improved it; use hone
+experiment create for that. VERSION defaults to the latest canary that a campaign tried.
+
+Examples:
+   hone policy canary careful
+   hone policy canary careful@5 --campaign loop`,
+		Flags: []cli.Flag{flags.OptionalString("campaign", "show only this `CAMPAIGN`", "all")},
+		Action: cmdutil.OnVersioned("NAME", func(c *cli.Context, name string, version int) error {
 			out, err := cmdutil.NewClient(c).PolicyCanary(c.Context, name, version, c.String("campaign"))
 			return cmdutil.ShowResult(c, out, err, writeComparison)
 		}),
@@ -68,11 +66,14 @@ func policyWithdrawCommand() *cli.Command {
 
 func endCanaryCommand(verb, usage, description, reason string, end func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error)) *cli.Command {
 	return &cli.Command{
-		Name:        verb,
-		Usage:       usage,
-		ArgsUsage:   "NAME",
-		Description: fmt.Sprintf("%s\n\nExample:\n   hone policy %s careful --reason %q", description, verb, reason),
-		Flags:       policyEditFlags(),
+		Name:      verb,
+		Usage:     usage,
+		ArgsUsage: "NAME",
+		Description: fmt.Sprintf(`%s
+
+Example:
+   hone policy %s careful --reason %q`, description, verb, reason),
+		Flags: policyEditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			why, err := policyEditInfo(c)
 			if err != nil {
@@ -111,8 +112,8 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 				if arm.FailureRate != nil {
 					failed = fmt.Sprintf("%s of %d", humanize.Percent(*arm.FailureRate), arm.Evaluated)
 				}
-				rows = append(rows, []string{round, arm.name, cmdutil.Digits(arm.Samples), cmdutil.Digits(arm.Accepted), cmdutil.Share(arm.RejectionRate),
-					sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed})
+				rows = append(rows, cmdutil.Row(round, arm.name, arm.Samples, arm.Accepted, cmdutil.Share(arm.RejectionRate),
+					sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed))
 			}
 		}
 		for j := range trial.Rounds {
@@ -129,14 +130,14 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 				names []string
 			}{{"the stable version", r.OnlyStable}, {"the canary", r.OnlyCanary}} {
 				if len(exclusive.names) > 0 {
-					cmdutil.Paragraph(w, "", fmt.Sprintf("In round %d only %s boosts %s.", r.Round, exclusive.arm, strings.Join(exclusive.names, ", ")))
+					cmdutil.Paragraphf(w, "", "In round %d only %s boosts %s.", r.Round, exclusive.arm, humanize.List(exclusive.names))
 				}
 			}
 		}
 		if difference := trial.Together.Above; difference != nil {
-			cmdutil.Paragraph(w, "", fmt.Sprintf("The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
+			cmdutil.Paragraphf(w, "", "The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
 				"A higher rate means that the arm finds more failures.", humanize.Percent(*trial.Together.Canary.FailureRate), humanize.Percent(*trial.Together.Stable.FailureRate),
-				signedPoints(difference.Expected), signedPoints(difference.Lower), signedPoints(difference.Upper)))
+				signedPoints(difference.Expected), signedPoints(difference.Lower), signedPoints(difference.Upper))
 		} else {
 			cmdutil.Paragraph(w, "", "The failure rates of the two arms cannot be compared: "+trial.Together.Refused+".")
 		}
@@ -152,7 +153,7 @@ func sampleCost(c *api.Cost) string {
 	if c == nil {
 		return ""
 	}
-	text := strconv.FormatFloat(c.GPUSeconds, 'g', 3, 64) + " s"
+	text := fmt.Sprintf("%.3g", c.GPUSeconds) + " s"
 	if c.Money != nil {
 		text += ", " + c.Text()
 	}

@@ -3,7 +3,6 @@ package campaigncmd
 import (
 	"fmt"
 	"io"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -33,11 +33,11 @@ func ExperimentCommand() *cli.Command {
 				Usage:     "create one campaign per arm: the control from FILE, the others with a change",
 				ArgsUsage: "FILE|-",
 				Flags: []cli.Flag{
-					&cli.StringSliceFlag{Name: "arm", Usage: "add an arm as `ARM=POLICY`, where POLICY is a policy name or a file to submit; repeatable"},
-					&cli.StringSliceFlag{Name: "set", Usage: "give an arm's training samples a generator setting, as `ARM:NAME=VALUE`; repeatable"},
-					&cli.StringSliceFlag{Name: "where", Usage: "limit an arm's --set to a slice, as `ARM:SLICE`; repeatable"},
-					&cli.StringSliceFlag{Name: "hold", Usage: "keep a factor at one level in an arm's training samples, as `ARM:FACTOR=LEVEL`; repeatable"},
-					&cli.StringFlag{Name: "name", Usage: "the experiment's `NAME`, instead of the campaign name in FILE"},
+					flags.Strings("arm", "add an arm as `ARM=POLICY`, where POLICY is a policy name or a file to submit; repeatable"),
+					flags.Strings("set", "give an arm's training samples a generator setting, as `ARM:NAME=VALUE`; repeatable"),
+					flags.Strings("where", "limit an arm's --set to a slice, as `ARM:SLICE`; repeatable"),
+					flags.Strings("hold", "keep a factor at one level in an arm's training samples, as `ARM:FACTOR=LEVEL`; repeatable"),
+					flags.String("name", "the experiment's `NAME`, instead of the campaign name in FILE"),
 				},
 				Description: `FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
 evaluation set NAME.ARM.eval and model lines (line L in FILE becomes L.ARM). All arms share the
@@ -51,16 +51,19 @@ Examples:
 				Action: cmdutil.OneArg("FILE", createExperiment),
 			},
 			{
-				Name:        "list",
-				Usage:       "list the experiments and their arms",
-				Description: "An experiment is a campaign NAME.control with the other campaigns NAME.ARM.\n\nExample:\n   hone experiment list",
-				Action:      cmdutil.NoArgs(listExperiments),
+				Name:  "list",
+				Usage: "list the experiments and their arms",
+				Description: `An experiment is a campaign NAME.control with the other campaigns NAME.ARM.
+
+Example:
+   hone experiment list`,
+				Action: cmdutil.NoArgs(listExperiments),
 			},
 			{
 				Name:      "show",
 				Usage:     "compare the arms' samples, cost and accuracy",
 				ArgsUsage: "NAME",
-				Flags:     []cli.Flag{&cli.StringFlag{Name: "eval-set", Usage: "compare on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"}},
+				Flags:     []cli.Flag{flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]", "a held-out set, if there is one")},
 				Description: `Compares each arm's newest sealed model version with the control's, on the same examples of one
 evaluation set. A positive gain means that the arm's model is more accurate. The 95% confidence
 intervals account for correlation within groups, but not for training seeds.
@@ -90,10 +93,10 @@ func listExperiments(c *cli.Context) error {
 			arms[campaign.Name[:dot]] = append(arms[campaign.Name[:dot]], campaign.Name[dot+1:])
 		}
 	}
-	names := lists.Filter(slices.Sorted(maps.Keys(arms)), func(name string) bool { return slices.Contains(arms[name], controlArm) })
+	names := lists.Filter(lists.SortedKeys(arms), func(name string) bool { return slices.Contains(arms[name], controlArm) })
 	list := lists.Map(names, func(name string) listedExperiment { return listedExperiment{name, arms[name]} })
 	return cmdutil.ShowList(c, list, err, func(w io.Writer, list []listedExperiment) {
-		cmdutil.WriteList(w, []string{"EXPERIMENT", "ARMS"}, list, func(e listedExperiment) []string { return []string{e.Experiment, strings.Join(e.Arms, ", ")} })
+		cmdutil.WriteList(w, []string{"EXPERIMENT", "ARMS"}, list, func(e listedExperiment) []string { return []string{e.Experiment, humanize.List(e.Arms)} })
 	})
 }
 
@@ -134,18 +137,19 @@ func createExperiment(c *cli.Context, path string) error {
 	}
 	// Validate every arm before creating any.
 	for i := range arms {
-		if arms[i].document, err = arms[i].Document(text, &base); err != nil {
+		arm := &arms[i]
+		if arm.document, err = arm.Document(text, &base); err != nil {
 			return err
 		}
-		if arms[i].document, err = arms[i].Apply(arms[i].document); err != nil {
+		if arm.document, err = arm.Apply(arm.document); err != nil {
 			return err
 		}
-		if _, err := spec.ParseCampaign(arms[i].document, lookup); err != nil {
-			return fmt.Errorf("arm %s: %w", arms[i].Name, err)
+		if _, err := spec.ParseCampaign(arm.document, lookup); err != nil {
+			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
-		if arms[i].policy == nil {
-			if _, err := client.ShowPolicy(c.Context, arms[i].Policy, 0); err != nil {
-				return fmt.Errorf("arm %s: %w", arms[i].Name, err)
+		if arm.policy == nil {
+			if _, err := client.ShowPolicy(c.Context, arm.Policy, 0); err != nil {
+				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
 		}
 	}
@@ -243,8 +247,8 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 
 func writeExperiment(w io.Writer, e *api.Experiment) {
 	cmdutil.WriteList(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST"}, e.Arms, func(a api.ExperimentArm) []string {
-		return []string{a.Arm, a.Policy, a.State, cmdutil.Digits(a.Round), humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
-			costText(&a.Training), costText(&a.Cost)}
+		return cmdutil.Row(a.Arm, a.Policy, a.State, a.Round, humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
+			costText(&a.Training), costText(&a.Cost))
 	})
 	separator := "\n"
 	for _, a := range e.Arms {

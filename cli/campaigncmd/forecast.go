@@ -11,7 +11,9 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 )
@@ -23,7 +25,7 @@ func campaignForecastCommand() *cli.Command {
 		ArgsUsage: "[CAMPAIGN]",
 		Flags: []cli.Flag{
 			&cli.Uint64Flag{Name: "samples", Usage: "forecast the effect of `N` more training samples", DefaultText: "1000"},
-			&cli.Float64Flag{Name: "money", Usage: "forecast the effect of spending `X` more; the campaign must have a price", DefaultText: "the cost of the samples"},
+			flags.OptionalFloat("money", "forecast the effect of spending `X` more; the campaign must have a price", "the cost of the samples"),
 		},
 		Description: `Fits the learning curve err(n) = c + a·n^-b to the campaign's sealed model versions, for every slice
 that the campaign has boosted, and extrapolates it with 90% intervals. MORE is the slice's number of
@@ -136,7 +138,7 @@ func writeUnlearnable(w io.Writer, list []api.SliceForecast, maxExamples int) {
 			continue
 		}
 		cmdutil.NewParagraph(w, s.Sentence)
-		for _, e := range s.Examples[:min(len(s.Examples), maxExamples)] {
+		for _, e := range lists.Head(s.Examples, maxExamples) {
 			fmt.Fprintf(w, "   %s\n", humanize.Printable(strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
 		}
 	}
@@ -151,7 +153,7 @@ func writeForecastTable(w io.Writer, list []api.SliceForecast) {
 			name += " (" + s.Learned() + ")"
 		}
 		// The cells FAILS NOW, THEN and AFTER 1,000 TARGETED stay empty for a slice without a learning curve.
-		rows[i] = []string{name, cmdutil.Digits(s.Samples), "", "+" + cmdutil.Digits(s.More), "", "", string(s.Outlook)}
+		rows[i] = cmdutil.Row(name, s.Samples, "", "+"+cmdutil.Digits(s.More), "", "", string(s.Outlook))
 		if s.Estimated {
 			rows[i][1] = "about " + rows[i][1]
 		}

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -45,7 +46,7 @@ func PolicyCommand() *cli.Command {
 }
 
 func policyEditFlags() []cli.Flag {
-	return append(cmdutil.AuditFlags(), &cli.IntFlag{Name: "expect", Usage: "fail with exit code 4 unless `VERSION` is the policy's latest", DefaultText: "no check"})
+	return append(cmdutil.AuditFlags(), flags.OptionalInt("expect", "fail with exit code 4 unless `VERSION` is the policy's latest", "no check"))
 }
 
 func policyEditInfo(c *cli.Context) (api.Because, error) {
@@ -108,7 +109,7 @@ func policyHistoryCommand() *cli.Command {
 func writeHistory(w io.Writer, history *api.PolicyHistory) {
 	rows := make([][]string, len(history.Versions))
 	for i, v := range history.Versions {
-		rows[i] = []string{cmdutil.Digits(v.Version), cmdutil.UTC(v.At), cmp.Or(v.Author, v.Owner), summariseChanges(i == 0, v.Changes), v.Reason}
+		rows[i] = cmdutil.Row(v.Version, cmdutil.UTC(v.At), cmp.Or(v.Author, v.Owner), summariseChanges(i == 0, v.Changes), v.Reason)
 	}
 	cmdutil.WriteTable(w, []string{"VERSION", "PUT", "BY", "CHANGED", "WHY"}, rows)
 }
@@ -130,16 +131,20 @@ func policyDiffCommand() *cli.Command {
 		Name:      "diff",
 		Usage:     "compare two versions of a policy, or a version with a file, setting by setting",
 		ArgsUsage: "NAME [A [B]] | FILE | NAME[@VERSION] FILE | FILE FILE",
-		Description: "A and B are version numbers. B defaults to the latest version, and A to the version before it. A\n" +
-			"single FILE is compared with the latest version of the policy that it names. Comparing two files\n" +
-			"needs no server. Settings are compared with defaults filled in; --text compares the documents\n" +
-			"themselves, including comments, like diff -u.\n\n" +
-			"Examples:\n   hone policy diff careful\n   hone policy diff careful 3 7 --text\n   hone policy diff careful.yaml",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "text", Usage: "show a unified diff of the documents"}},
+		Description: `A and B are version numbers. B defaults to the latest version, and A to the version before it. A
+single FILE is compared with the latest version of the policy that it names. Comparing two files
+needs no server. Settings are compared with defaults filled in; --text compares the documents
+themselves, including comments, like diff -u.
+
+Examples:
+   hone policy diff careful
+   hone policy diff careful 3 7 --text
+   hone policy diff careful.yaml`,
+		Flags: []cli.Flag{flags.Bool("text", "show a unified diff of the documents")},
 		Action: func(c *cli.Context) error {
 			args := c.Args().Slice()
 			if len(args) == 0 || len(args) > 3 {
-				return usage.Errorf("%s takes NAME [A [B]] (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+				return cmdutil.Misusef(c, "takes NAME [A [B]]")
 			}
 			if len(args) <= 2 && isPolicyFile(args[len(args)-1], len(args) == 1) {
 				return diffPolicyFile(c, args)
@@ -156,7 +161,7 @@ func policyDiffCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return showDiff(c, diff, fmt.Sprintf("%s@%d", diff.Name, diff.From), fmt.Sprintf("%s@%d", diff.Name, diff.To))
+			return showDiff(c, diff, usage.Versioned(diff.Name, diff.From), usage.Versioned(diff.Name, diff.To))
 		},
 	}
 }
@@ -200,8 +205,10 @@ func policyRollbackCommand() *cli.Command {
 		Name:      "rollback",
 		Usage:     "restore an older version of a policy as the next version",
 		ArgsUsage: "NAME VERSION",
-		Description: "No version is ever deleted. The command fails if the latest version already has the same content.\n\n" +
-			"Example:\n   hone policy rollback careful 3 --reason \"the last two made the worst slice worse\"",
+		Description: `No version is ever deleted. The command fails if the latest version already has the same content.
+
+Example:
+   hone policy rollback careful 3 --reason "the last two made the worst slice worse"`,
 		Flags: policyEditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "VERSION", func(c *cli.Context, name, number string) error {
 			version, err := cmdutil.ParseCount("VERSION", number)

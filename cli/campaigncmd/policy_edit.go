@@ -1,12 +1,15 @@
 package campaigncmd
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/usage"
 	"hone/spec"
 )
@@ -14,12 +17,12 @@ import (
 // The commands pin, unpin, ban and unban each name a slice and edit the policy's document.
 
 func sliceFlags(extra ...cli.Flag) []cli.Flag {
-	flags := []cli.Flag{&cli.StringFlag{Name: "where", Usage: "the `SLICE`, as in 'light=low & scale=near'"}}
-	return append(append(flags, extra...), policyEditFlags()...)
+	where := flags.String("where", "the `SLICE`, as in 'light=low & scale=near'")
+	return slices.Concat([]cli.Flag{where}, extra, policyEditFlags())
 }
 
 func expiresFlag() cli.Flag {
-	return &cli.StringFlag{Name: "expires", Usage: "the last `DAY` on which it applies, as YYYY-MM-DD in UTC", DefaultText: "never"}
+	return flags.OptionalString("expires", "the last `DAY` on which it applies, as YYYY-MM-DD in UTC", "never")
 }
 
 const editHelp = "The command edits the policy document, keeping its comments and order, and creates the next version.\n\n"
@@ -49,14 +52,23 @@ func sliceAction(edit func(c *cli.Context, policy string, slice map[string]strin
 	})
 }
 
+// releaseAction returns the action of a command that removes a pin or a ban.
+func releaseAction(release func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error)) cli.ActionFunc {
+	return sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+		return release(cmdutil.NewClient(c), c.Context, name, api.Release{Slice: slice, Because: reason})
+	})
+}
+
 func pinCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "pin",
 		Usage:     "fix a slice's share of every training mixture, regardless of the evidence",
 		ArgsUsage: "NAME",
-		Description: "The slice gets its own component with this share; other components can still draw from the slice.\nPinning a slice again updates its share.\n" +
-			editHelp + "Example:\n   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason \"the night shift begins\" --expires 2030-12-31",
-		Flags: sliceFlags(&cli.StringFlag{Name: "share", Usage: "the slice's `SHARE`, such as 10% or 0.1"}, expiresFlag()),
+		Description: `The slice gets its own component with this share; other components can still draw from the slice.
+Pinning a slice again updates its share.
+` + editHelp + `Example:
+   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason "the night shift begins" --expires 2030-12-31`,
+		Flags: sliceFlags(flags.String("share", "the slice's `SHARE`, such as 10% or 0.1"), expiresFlag()),
 		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
 			share, err := parseShareFlag("share", c.String("share"))
 			if err != nil {
@@ -74,9 +86,7 @@ func unpinCommand() *cli.Command {
 		ArgsUsage:   "NAME",
 		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + editHelp + "Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
 		Flags:       sliceFlags(),
-		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-			return cmdutil.NewClient(c).UnpinSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
-		}),
+		Action:      releaseAction((*api.Client).UnpinSlice),
 	}
 }
 
@@ -85,8 +95,9 @@ func banCommand() *cli.Command {
 		Name:      "ban",
 		Usage:     "exclude a slice and its sub-slices from boosting and probing",
 		ArgsUsage: "NAME",
-		Description: "The base component still draws from the slice, and its rows still count as evidence.\n" + editHelp +
-			"Example:\n   hone policy ban careful --where background=metal --reason \"the renderer is broken there\"",
+		Description: `The base component still draws from the slice, and its rows still count as evidence.
+` + editHelp + `Example:
+   hone policy ban careful --where background=metal --reason "the renderer is broken there"`,
 		Flags: sliceFlags(expiresFlag()),
 		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
 			return cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{Slice: slice, Expires: c.String("expires"), Because: reason})
@@ -101,9 +112,7 @@ func unbanCommand() *cli.Command {
 		ArgsUsage:   "NAME",
 		Description: editHelp + "Example:\n   hone policy unban careful --where background=metal",
 		Flags:       sliceFlags(),
-		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-			return cmdutil.NewClient(c).UnbanSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
-		}),
+		Action:      releaseAction((*api.Client).UnbanSlice),
 	}
 }
 
@@ -113,9 +122,11 @@ func adoptCommand() *cli.Command {
 		Name:      "policy",
 		Usage:     "switch a campaign to a policy version from its next round on",
 		ArgsUsage: "NAME POLICY[@VERSION]",
-		Description: "VERSION defaults to the latest. Decided rounds keep their policy. The command fails if the policy\n" +
-			"cannot decide the campaign's next round. Repeating it has no effect.\n\n" +
-			"Example:\n   hone campaign policy loop careful@4 --reason \"more exploration\"",
+		Description: `VERSION defaults to the latest. Decided rounds keep their policy. The command fails if the policy
+cannot decide the campaign's next round. Repeating it has no effect.
+
+Example:
+   hone campaign policy loop careful@4 --reason "more exploration"`,
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "POLICY", func(c *cli.Context, name, versioned string) error {
 			policy, version, err := usage.ParseVersioned(versioned)

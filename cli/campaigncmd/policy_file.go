@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
@@ -44,7 +45,7 @@ func storedPolicy(c *cli.Context, versioned string) (policyDocument, error) {
 	}
 	policy, err := spec.ParsePolicy([]byte(stored.Document))
 	policy.Version = stored.Version
-	return policyDocument{policy, fmt.Sprintf("%s@%d", stored.Name, stored.Version), stored.Document}, err
+	return policyDocument{policy, usage.Versioned(stored.Name, stored.Version), stored.Document}, err
 }
 
 // isPolicyFile reports whether an argument is a file rather than a name or version. A number is a version, and - or a
@@ -83,7 +84,7 @@ func diffPolicyFile(c *cli.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	diff := api.PolicyDiff{Name: to.Name, From: from.Version, Changes: append([]loop.PolicyChange{}, from.Changes(&to.Policy)...), Text: spec.Unified(from.label, to.label, from.text, to.text)}
+	diff := api.PolicyDiff{Name: to.Name, From: from.Version, Changes: cmdutil.OrEmpty(from.Changes(&to.Policy)), Text: spec.Unified(from.label, to.label, from.text, to.text)}
 	return showDiff(c, diff, from.label, to.label)
 }
 
@@ -100,9 +101,11 @@ func policyCheckCommand() *cli.Command {
 		Name:      "check",
 		Usage:     "validate a policy, and list the settings that differ from the defaults; needs no server",
 		ArgsUsage: "FILE|-",
-		Flags:     []cli.Flag{&cli.StringFlag{Name: "space", Usage: "also decide a first round with the space in `FILE`, to validate pins, bans and coverage"}},
-		Description: "Validation errors include the line and column.\n\n" +
-			"Example:\n   hone policy check examples/shapes/policy.yaml --space examples/shapes/space.yaml",
+		Flags:     []cli.Flag{flags.String("space", "also decide a first round with the space in `FILE`, to validate pins, bans and coverage")},
+		Description: `Validation errors include the line and column.
+
+Example:
+   hone policy check examples/shapes/policy.yaml --space examples/shapes/space.yaml`,
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, file string) error {
 			p, err := readPolicy(c, file)
 			if err != nil {
@@ -124,7 +127,7 @@ func policyCheckCommand() *cli.Command {
 				return err
 			}
 			defaults.Name, defaults.Owner = p.Name, p.Owner
-			out := checkedPolicy{p.Name, p.Strategy, append([]loop.PolicyChange{}, defaults.Changes(&p.Policy)...)}
+			out := checkedPolicy{p.Name, p.Strategy, cmdutil.OrEmpty(defaults.Changes(&p.Policy))}
 			return cmdutil.Show(c, out, func(w io.Writer) {
 				fmt.Fprintf(w, "policy %s is valid; strategy %s\n", p.Name, p.Strategy)
 				if len(p.Pins)+len(p.Bans) > 0 && c.String("space") == "" {

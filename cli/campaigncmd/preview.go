@@ -1,18 +1,16 @@
 package campaigncmd
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
-	"slices"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 func previewCommand() *cli.Command {
@@ -20,9 +18,12 @@ func previewCommand() *cli.Command {
 		Name:      "preview",
 		Usage:     "preview the next round: its changes, cost and guard rails",
 		ArgsUsage: "[CAMPAIGN] [N]",
-		Description: "Shows the proposal that awaits approval or, if the campaign needs no approval, the round that would\n" +
-			"be decided now. Changes nothing.\n\n" +
-			"Examples:\n   hone round preview loop\n   hone round preview loop 4 --output json",
+		Description: `Shows the proposal that awaits approval or, if the campaign needs no approval, the round that would
+be decided now. Changes nothing.
+
+Examples:
+   hone round preview loop
+   hone round preview loop 4 --output json`,
 		Action: func(c *cli.Context) error {
 			name, n, err := roundArguments(c)
 			if err != nil {
@@ -81,12 +82,7 @@ func writePreview(w io.Writer, p *api.Preview) {
 	if p.Guards != nil {
 		writeGuards(w, p.Round, p.Guards)
 	}
-	writeTilt(w, "Tilt", p.Decision.Tilt)
-	writeAdvice(w, p.Decision.Advice)
-	writeTwins(w, p.Decision.Twins)
-	writeMemory(w, "Damped or quarantined", p.Decision.Memory)
-	writeNotes(w, "Notes", humanize.Notes(p.Decision.Notes, p.Decision.Tilt != nil))
-	writeCanaryArm(w, p.Decision.Canary)
+	writeDetails(w, p.Decision)
 	if p.Standing == "proposed" {
 		// The digest is abbreviated to the 12 digits after "sha256:".
 		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Digest.String()[7:19])
@@ -96,7 +92,7 @@ func writePreview(w io.Writer, p *api.Preview) {
 // writeMixture prints the shares of a first round.
 func writeMixture(w io.Writer, shares []api.ShareChange) {
 	cmdutil.WriteList(w, []string{"SLICE", "SHARE", "SAMPLES"}, shares, func(s api.ShareChange) []string {
-		return []string{s.Name, humanize.Percent(s.To), cmdutil.Digits(s.Quota)}
+		return cmdutil.Row(s.Name, humanize.Percent(s.To), s.Quota)
 	})
 }
 
@@ -127,10 +123,10 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 	if len(changes) == 0 {
 		return
 	}
-	slices.SortStableFunc(changes, func(a, b levelChange) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
+	lists.SortByDescending(changes, func(l levelChange) float64 { return math.Abs(l.To - l.From) })
 	const maxShown = 16
 	fmt.Fprint(w, "\nShares by factor:\n")
-	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, changes[:min(len(changes), maxShown)], func(l levelChange) []string {
+	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, lists.Head(changes, maxShown), func(l levelChange) []string {
 		return []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
 	})
 	if len(changes) > maxShown {
@@ -139,8 +135,8 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 }
 
 func writeGuards(w io.Writer, round int, g *api.Guards) {
-	trustRegion := fmt.Sprintf("%s of %s nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
-		strconv.FormatFloat(g.KL, 'g', 3, 64), strconv.FormatFloat(g.TrustRegion, 'g', 3, 64), humanize.Percent(g.Step))
+	trustRegion := fmt.Sprintf("%.3g of %.3g nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
+		g.KL, g.TrustRegion, humanize.Percent(g.Step))
 	if round == 1 {
 		trustRegion = "not applicable to the first round"
 	}
@@ -152,13 +148,13 @@ func writeGuards(w io.Writer, round int, g *api.Guards) {
 		"evidence", "at least "+humanize.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
 	)
 	for _, p := range g.Protected {
-		cmdutil.Paragraph(w, "  ", fmt.Sprintf("%s is protected by the space: at least %s%s.", p.Name, humanize.Percent(p.Share), humanize.Optional(" (%s)", p.Reason)))
+		cmdutil.Paragraphf(w, "  ", "%s is protected by the space: at least %s%s.", p.Name, humanize.Percent(p.Share), humanize.Optional(" (%s)", p.Reason))
 	}
 	for _, o := range g.Pins {
-		cmdutil.Paragraph(w, "  ", fmt.Sprintf("Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe()))
+		cmdutil.Paragraphf(w, "  ", "Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe())
 	}
 	for _, o := range g.Bans {
-		cmdutil.Paragraph(w, "  ", fmt.Sprintf("Banned: %s.", o.Describe()))
+		cmdutil.Paragraphf(w, "  ", "Banned: %s.", o.Describe())
 	}
 }
 

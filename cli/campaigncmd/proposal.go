@@ -7,14 +7,15 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
@@ -28,8 +29,8 @@ func proposalCommands() []*cli.Command {
 			Name:      "proposals",
 			Usage:     "list a campaign's proposals with their author and status",
 			ArgsUsage: "[CAMPAIGN]",
-			Description: "Applies to campaigns with `decide: propose`.\n\n" +
-				"Example:\n   hone round proposals loop",
+			Description: "Applies to campaigns with `decide: propose`.\n\n" + `Example:
+   hone round proposals loop`,
 			Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 				list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
 				return cmdutil.ShowResult(c, api.ProposalList{Proposals: list}, err, writeProposals)
@@ -39,10 +40,12 @@ func proposalCommands() []*cli.Command {
 			Name:      "propose",
 			Usage:     "request a new proposal for the next round",
 			ArgsUsage: "[CAMPAIGN]",
-			Description: "Decides the round again, without earlier amendments, and replaces any pending proposal. After a\n" +
-				"rejection, a campaign proposes again automatically only when it has new evidence or a different\n" +
-				"policy.\n\n" +
-				"Example:\n   hone round propose loop --reason \"the labels are fixed\"",
+			Description: `Decides the round again, without earlier amendments, and replaces any pending proposal. After a
+rejection, a campaign proposes again automatically only when it has new evidence or a different
+policy.
+
+Example:
+   hone round propose loop --reason "the labels are fixed"`,
 			Flags: cmdutil.AuditFlags(),
 			Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 				p, err := cmdutil.NewClient(c).ProposeRound(c.Context, campaign, cmdutil.AuditInfo(c))
@@ -59,7 +62,7 @@ func proposalCommands() []*cli.Command {
 
 // digestFlag identifies the proposal that the user reviewed.
 func digestFlag() cli.Flag {
-	return &cli.StringFlag{Name: "digest", Usage: "act only if the proposal's digest, as shown by preview, starts with `DIGEST`"}
+	return flags.String("digest", "act only if the proposal's digest, as shown by preview, starts with `DIGEST`")
 }
 
 // selectedProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
@@ -94,11 +97,15 @@ func selectedProposal(c *cli.Context) (api.Proposal, error) {
 // rulingCommand returns the approve or reject command, which rules on a proposal by calling send.
 func rulingCommand(verb, summary, details, exampleReason string, send func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error)) *cli.Command {
 	return &cli.Command{
-		Name:        verb,
-		Usage:       summary,
-		ArgsUsage:   "[CAMPAIGN] [N]",
-		Description: fmt.Sprintf("N defaults to the round that waits for approval.\n%s\n\nExample:\n   hone round %s loop --reason %q", details, verb, exampleReason),
-		Flags:       append(cmdutil.AuditFlags(), digestFlag()),
+		Name:      verb,
+		Usage:     summary,
+		ArgsUsage: "[CAMPAIGN] [N]",
+		Description: fmt.Sprintf(`N defaults to the round that waits for approval.
+%s
+
+Example:
+   hone round %s loop --reason %q`, details, verb, exampleReason),
+		Flags: append(cmdutil.AuditFlags(), digestFlag()),
 		Action: func(c *cli.Context) error {
 			p, err := selectedProposal(c)
 			if err != nil {
@@ -115,15 +122,17 @@ func amendCommand() *cli.Command {
 		Name:      "amend",
 		Usage:     "pin or ban a slice in a proposed round",
 		ArgsUsage: "[CAMPAIGN] [N]",
-		Description: "Decides the round again from the same evidence, with the change applied to this round only, and\n" +
-			"creates a new proposal to review and approve. Earlier amendments are kept. To affect all future\n" +
-			"rounds, change the policy. N defaults to the round that waits for approval.\n\n" +
-			"Examples:\n   hone round amend loop 4 --where 'light=low & glove=yes' --share 10% --reason \"the night shift\"\n" +
-			"   hone round amend loop 4 --where 'light=glare' --ban --reason \"the camera is being replaced\"",
+		Description: `Decides the round again from the same evidence, with the change applied to this round only, and
+creates a new proposal to review and approve. Earlier amendments are kept. To affect all future
+rounds, change the policy. N defaults to the round that waits for approval.
+
+Examples:
+   hone round amend loop 4 --where 'light=low & glove=yes' --share 10% --reason "the night shift"
+   hone round amend loop 4 --where 'light=glare' --ban --reason "the camera is being replaced"`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "where", Usage: "the `SLICE`, such as 'light=low & glove=yes'"},
-			&cli.StringFlag{Name: "share", Usage: "give the slice this `SHARE` of the training mixture, such as 10% or 0.1"},
-			&cli.BoolFlag{Name: "ban", Usage: "exclude the slice and its sub-slices from boosting and probing"},
+			flags.String("where", "the `SLICE`, such as 'light=low & glove=yes'"),
+			flags.String("share", "give the slice this `SHARE` of the training mixture, such as 10% or 0.1"),
+			flags.Bool("ban", "exclude the slice and its sub-slices from boosting and probing"),
 		}, append(cmdutil.AuditFlags(), digestFlag())...),
 		Action: func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "where"); err != nil {
@@ -134,7 +143,7 @@ func amendCommand() *cli.Command {
 				return usage.Errorf("--where: %v", err)
 			}
 			if c.IsSet("share") == c.Bool("ban") {
-				return usage.Errorf("%s needs --share or --ban, and not both (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+				return cmdutil.Misusef(c, "needs --share or --ban, and not both")
 			}
 			override := loop.Override{Slice: slice}
 			var amend api.Amend
@@ -161,7 +170,7 @@ func writeProposals(w io.Writer, list *api.ProposalList) {
 	header := []string{"SERIAL", "ROUND", "PROPOSED", "BY", "WHY", "STATE", "RULED BY", "BECAUSE", "DIGEST"}
 	cmdutil.WriteList(w, header, list.Proposals, func(p api.Proposal) []string {
 		ruling := cmp.Or(p.Ruling, new(api.Ruling))
-		return []string{cmdutil.Digits(p.Serial), cmdutil.Digits(p.Round), cmdutil.UTC(p.At), p.Author, p.Reason, p.State, ruling.Author, ruling.Reason, p.Digest.String()[:19]}
+		return cmdutil.Row(p.Serial, p.Round, cmdutil.UTC(p.At), p.Author, p.Reason, p.State, ruling.Author, ruling.Reason, p.Digest.String()[:19])
 	})
 }
 
@@ -174,7 +183,7 @@ func writeProposal(w io.Writer, p *api.Proposal) {
 		"digest", p.Digest.String(),
 	)
 	// Hide changes that are only rounding differences.
-	changes := slices.DeleteFunc(slices.Clone(p.Changes), func(s api.ShareChange) bool { return math.Abs(s.To-s.From) < minShareChange })
+	changes := lists.Filter(p.Changes, func(s api.ShareChange) bool { return math.Abs(s.To-s.From) >= minShareChange })
 	if len(changes) > 0 {
 		fmt.Fprintln(w)
 		writeShares(w, changes)
@@ -213,5 +222,5 @@ func percentagePoints(x float64) string {
 	if math.Abs(x) < minShareChange {
 		return ""
 	}
-	return strconv.FormatFloat(100*x, 'f', 2, 64)
+	return fmt.Sprintf("%.2f", 100*x)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -19,10 +18,13 @@ func replayCommand() *cli.Command {
 		Name:      "replay",
 		Usage:     "recompute past rounds from their inputs and check that the results are identical",
 		ArgsUsage: "[CAMPAIGN] [N]",
-		Description: "Given a round's evidence, space and policy versions, previous round, budget and seed, the same build\n" +
-			"must produce the same bytes. Without N, replays every round. If a round differs, shows the first\n" +
-			"differences and exits with 1. Changes nothing.\n\n" +
-			"Examples:\n   hone round replay loop\n   hone round replay loop 3 --output json",
+		Description: `Given a round's evidence, space and policy versions, previous round, budget and seed, the same build
+must produce the same bytes. Without N, replays every round. If a round differs, shows the first
+differences and exits with 1. Changes nothing.
+
+Examples:
+   hone round replay loop
+   hone round replay loop 3 --output json`,
 		Action: func(c *cli.Context) error {
 			campaign, n, err := roundArguments(c)
 			if err != nil {
@@ -60,7 +62,7 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 		case !r.Identical:
 			result = "DIFFERENT"
 		}
-		return []string{cmdutil.Digits(r.Round), result, r.Digest.String(), r.Evidence}
+		return cmdutil.Row(r.Round, result, r.Digest.String(), r.Evidence)
 	})
 	for _, r := range replays {
 		if r.Identical {
@@ -74,7 +76,7 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 			fmt.Fprintf(w, ": %s.\n", humanize.Printable(r.Problem))
 			continue
 		}
-		fmt.Fprintf(w, ": no share differs by more than %s.\n", strconv.FormatFloat(r.ShareDistance, 'g', 3, 64))
+		fmt.Fprintf(w, ": no share differs by more than %.3g.\n", r.ShareDistance)
 		for _, d := range r.Differences {
 			fmt.Fprintf(w, "  %s: was %s, is %s\n", humanize.Printable(d.Field), humanize.Printable(cmp.Or(d.Was, "nothing")), humanize.Printable(cmp.Or(d.Is, "nothing")))
 		}

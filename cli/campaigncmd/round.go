@@ -34,8 +34,10 @@ func RoundCommand() *cli.Command {
 				Name:      "show",
 				Usage:     "show a round's mixture and progress",
 				ArgsUsage: "[CAMPAIGN] [N]",
-				Description: "Rounds are numbered from 1. N defaults to the latest round.\n\n" +
-					"Example:\n   hone round show loop 3",
+				Description: `Rounds are numbered from 1. N defaults to the latest round.
+
+Example:
+   hone round show loop 3`,
 				Action: func(c *cli.Context) error {
 					r, err := namedRound(c)
 					return cmdutil.ShowResult(c, r, err, writeRound)
@@ -45,8 +47,10 @@ func RoundCommand() *cli.Command {
 				Name:      "explain",
 				Usage:     "explain why a round has its mixture",
 				ArgsUsage: "[CAMPAIGN] [N]",
-				Description: "Shows the reason and the evidence for every boosted slice. N defaults to the latest round.\n\n" +
-					"Example:\n   hone round explain loop 3",
+				Description: `Shows the reason and the evidence for every boosted slice. N defaults to the latest round.
+
+Example:
+   hone round explain loop 3`,
 				Action: func(c *cli.Context) error {
 					r, err := namedRound(c)
 					if err != nil {
@@ -99,7 +103,7 @@ func namedRound(c *cli.Context) (api.Round, error) {
 
 func writeRounds(w io.Writer, rounds []api.Round) {
 	cmdutil.WriteList(w, []string{"ROUND", "STATE", "REQUESTED", "COMMITTED", "DATASET"}, rounds, func(r api.Round) []string {
-		return []string{cmdutil.Digits(r.Round), r.State, humanize.Thousands(r.Requested), humanize.Thousands(r.Committed), r.Dataset}
+		return cmdutil.Row(r.Round, r.State, humanize.Thousands(r.Requested), humanize.Thousands(r.Committed), r.Dataset)
 	})
 }
 
@@ -117,9 +121,9 @@ func writeRound(w io.Writer, r *api.Round) {
 	fmt.Fprintln(w)
 	rows := make([][]string, len(r.Decision.Components))
 	for i, component := range r.Decision.Components {
-		rows[i] = []string{component.Domain, cmdutil.Digits(component.Number), component.Name, humanize.Percent(component.Share), cmdutil.Digits(component.Quota), component.Source, "", "", ""}
+		rows[i] = cmdutil.Row(component.Domain, component.Number, component.Name, humanize.Percent(component.Share), component.Quota, component.Source, "", "", "")
 		if reason := component.Reason; reason != nil {
-			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(reason.Rows), cmdutil.Digits(reason.Failures), strconv.FormatFloat(reason.Lift, 'f', 2, 64)
+			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(reason.Rows), cmdutil.Digits(reason.Failures), fmt.Sprintf("%.2f", reason.Lift)
 		}
 	}
 	header := []string{"DOMAIN", "NUMBER", "SLICE", "SHARE", "QUOTA", "SOURCE", "ROWS", "FAILED", "LIFT"}

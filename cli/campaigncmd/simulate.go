@@ -1,19 +1,19 @@
 package campaigncmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 )
@@ -25,8 +25,8 @@ func policySimulateCommand() *cli.Command {
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "campaign", Aliases: []string{"C"}, Usage: "decide for the campaign `NAME`"},
-			&cli.IntFlag{Name: "rounds", Usage: "simulate the next `N` rounds; with --replay the last N", DefaultText: fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)},
-			&cli.BoolFlag{Name: "replay", Usage: "simulate past rounds, each from its own evidence, instead of future rounds"},
+			flags.OptionalInt("rounds", "simulate the next `N` rounds; with --replay the last N", fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)),
+			flags.Bool("replay", "simulate past rounds, each from its own evidence, instead of future rounds"),
 		},
 		Description: `Decides the next rounds twice from the same evidence, with the policy in FILE and with the
 campaign's current policy, and shows the differences: samples by slice and level, GPU time, cost,
@@ -67,11 +67,11 @@ func writeSimulation(w io.Writer, s *api.Simulation) {
 		rounds = fmt.Sprintf("rounds %d to %d", first, last)
 	}
 	if s.Replay {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("Simulation of policy %s on campaign %s for %s, compared with the actual decisions. Each round uses the evidence that was available then.",
-			s.Candidate, s.Campaign, rounds))
+		cmdutil.Paragraphf(w, "", "Simulation of policy %s on campaign %s for %s, compared with the actual decisions. Each round uses the evidence that was available then.",
+			s.Candidate, s.Campaign, rounds)
 	} else {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
-			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), strings.Join(s.Models, ", ")))
+		cmdutil.Paragraphf(w, "", "Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
+			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), humanize.List(s.Models))
 	}
 	fmt.Fprintln(w)
 	writeSimulatedTotal(w, s)
@@ -104,9 +104,9 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	round := yieldRound(s)
 	boosted := api.Move{From: 1 - total.Base.From, To: 1 - total.Base.To}
 	rows := [][]string{
-		{"samples", cmdutil.FormatRounded(total.Samples.From), cmdutil.FormatRounded(total.Samples.To), formatChange(total.Samples)},
+		changeRow("samples", total.Samples),
 		{"of them for slices", humanize.Percent(boosted.From), humanize.Percent(boosted.To), cmdutil.Points(boosted.To - boosted.From)},
-		{"effective sample size for deployment", cmdutil.FormatRounded(total.Effective.From), cmdutil.FormatRounded(total.Effective.To), formatChange(total.Effective)},
+		changeRow("effective sample size for deployment", total.Effective),
 	}
 	if total.Seconds != nil {
 		rows = append(rows, []string{"GPU time", humanize.Seconds(total.Seconds.From), humanize.Seconds(total.Seconds.To), formatRelativeChange(*total.Seconds)})
@@ -129,8 +129,8 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 		rows = append(rows, row)
 	}
 	if coverage := total.Coverage; coverage != nil {
-		rows = append(rows, []string{fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(coverage.Possible)), cmdutil.FormatRounded(coverage.Covered.From), cmdutil.FormatRounded(coverage.Covered.To), formatChange(coverage.Covered)},
-			[]string{"pairs of levels with none", cmdutil.FormatRounded(coverage.Never.From), cmdutil.FormatRounded(coverage.Never.To), formatChange(coverage.Never)})
+		rows = append(rows, changeRow(fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(coverage.Possible)), coverage.Covered),
+			changeRow("pairs of levels with none", coverage.Never))
 	}
 	currentHeader := s.Current
 	if s.Replay {
@@ -148,7 +148,7 @@ func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 	rows := [][]string{}
 	for i := range s.Rounds {
 		r := &s.Rounds[i]
-		row := []string{cmdutil.Digits(r.Round), humanize.Thousands(uint64(r.Samples.To)), humanize.Percent(1 - r.Base.From), humanize.Percent(1 - r.Base.To), humanize.Percent(r.Step), "infinite", "", ""}
+		row := cmdutil.Row(r.Round, humanize.Thousands(uint64(r.Samples.To)), humanize.Percent(1-r.Base.From), humanize.Percent(1-r.Base.To), humanize.Percent(r.Step), "infinite", "", "")
 		if r.KL != nil {
 			row[5] = fmt.Sprintf("%.3f", *r.KL)
 		}
@@ -186,7 +186,7 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 	}
 	fmt.Fprint(w, "\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
 	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
-	cmdutil.WriteList(w, header, list[:min(maxShown, len(list))], func(slice api.SimulatedSlice) []string {
+	cmdutil.WriteList(w, header, lists.Head(list, maxShown), func(slice api.SimulatedSlice) []string {
 		return append([]string{slice.Name, failureRates[slice.Name], cmdutil.FormatRounded(slice.Quota.From), cmdutil.FormatRounded(slice.Quota.To), formatChange(slice.Quota), cmdutil.FormatRounded(slice.Samples.From), cmdutil.FormatRounded(slice.Samples.To)},
 			costCells(s, slice.Seconds, slice.Money)...)
 	})
@@ -199,14 +199,12 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 func writeLevelChanges(w io.Writer, s *api.Simulation) {
 	const maxShown = 8
 	levels := slices.Clone(s.Total.Levels)
-	slices.SortStableFunc(levels, func(a, b api.SimulatedLevel) int {
-		return cmp.Compare(math.Abs(b.Samples.To-b.Samples.From), math.Abs(a.Samples.To-a.Samples.From))
-	})
+	lists.SortByDescending(levels, func(s api.SimulatedLevel) float64 { return math.Abs(s.Samples.To - s.Samples.From) })
 	rows := [][]string{}
-	for _, l := range levels[:min(maxShown, len(levels))] {
+	for _, l := range lists.Head(levels, maxShown) {
 		// Skip changes below 1% of the samples.
 		if math.Abs(l.Samples.To-l.Samples.From) >= .01*s.Total.Samples.To {
-			rows = append(rows, append([]string{l.Factor + "=" + l.Level, cmdutil.FormatRounded(l.Samples.From), cmdutil.FormatRounded(l.Samples.To), formatChange(l.Samples)},
+			rows = append(rows, append(changeRow(l.Factor+"="+l.Level, l.Samples),
 				costCells(s, l.Seconds, l.Money)...))
 		}
 	}
@@ -246,7 +244,7 @@ func formatMoney(money float64, currency string) string {
 func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 	fmt.Fprintln(w)
 	if y.To == nil {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("The yield for %s cannot be estimated: %s.", y.ModelLine, y.Refused))
+		cmdutil.Paragraphf(w, "", "The yield for %s cannot be estimated: %s.", y.ModelLine, y.Refused)
 		return
 	}
 	text := fmt.Sprintf("The yield for %s is estimated from %s rows that it was evaluated on, with an effective sample size of %s for the mixture (95%% intervals)",
@@ -268,7 +266,7 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		}
 	}
 	if len(exclusions) > 0 {
-		cmdutil.Paragraph(w, "", "Rows left out: "+strings.Join(exclusions, ", ")+".")
+		cmdutil.Paragraph(w, "", "Rows left out: "+humanize.List(exclusions)+".")
 	}
 }
 
@@ -289,4 +287,9 @@ func formatRelativeChange(m api.Move) string {
 		return ""
 	}
 	return fmt.Sprintf("%+.1f%%", 100*(m.To/m.From-1))
+}
+
+// changeRow returns a table's row for a count: its label, both values and their difference.
+func changeRow(label string, m api.Move) []string {
+	return []string{label, cmdutil.FormatRounded(m.From), cmdutil.FormatRounded(m.To), formatChange(m)}
 }

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 )
@@ -20,18 +21,20 @@ func SpaceRetargetCommand() *cli.Command {
 		Name:      "retarget",
 		Usage:     "create the next version of a space with its target fitted to observations",
 		ArgsUsage: "NAME",
-		Flags: slices.Concat([]cli.Flag{
-			&cli.StringFlag{Name: "from", Usage: "the data to fit the target to: `observations`", Value: "observations"},
-			&cli.StringFlag{Name: "since", Usage: "use only observations since `WHEN`: a date, or a duration such as 30d", DefaultText: "all"},
-			&cli.StringFlag{Name: "source", Usage: "use only observations from the source `NAME`"},
-			&cli.BoolFlag{Name: "approve", Usage: "approve the change, for a space with approve: required"},
-		}, cmdutil.AuditFlags()),
-		Description: "Factors that have drifted get their observed shares, shrunk towards the old shares if there are few\n" +
-			"observations. If the dependence between two factors has drifted, the later factor gets shares for\n" +
-			"each level of the earlier one (key given). The rest of the document is unchanged. Campaigns with\n" +
-			"follow_target: true use the new target from their next round on; switch other campaigns with hone\n" +
-			"campaign space.\n\n" +
-			"Example:\n   hone space retarget shapes --from observations --since 30d",
+		Flags: cmdutil.WithAuditFlags(
+			flags.StringWithDefault("from", "observations", "the data to fit the target to: `observations`"),
+			flags.OptionalString("since", "use only observations since `WHEN`: a date, or a duration such as 30d", "all"),
+			flags.String("source", "use only observations from the source `NAME`"),
+			flags.Bool("approve", "approve the change, for a space with approve: required"),
+		),
+		Description: `Factors that have drifted get their observed shares, shrunk towards the old shares if there are few
+observations. If the dependence between two factors has drifted, the later factor gets shares for
+each level of the earlier one (key given). The rest of the document is unchanged. Campaigns with
+follow_target: true use the new target from their next round on; switch other campaigns with hone
+campaign space.
+
+Example:
+   hone space retarget shapes --from observations --since 30d`,
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			if from := c.String("from"); from != "observations" {
 				return usage.Errorf("--from is observations, not %q", from)
@@ -50,8 +53,8 @@ func SpaceRetargetCommand() *cli.Command {
 					return
 				}
 				cmdutil.WritePut(w, "space", &out.Put)
-				fmt.Fprintf(c.App.ErrWriter, "Campaigns with follow_target: true use it from their next round on. To switch another campaign:\n"+
-					"   hone campaign space CAMPAIGN %s@%d\n", out.Name, out.Version)
+				cmdutil.Notef(c, "Campaigns with follow_target: true use it from their next round on. To switch another campaign:\n"+
+					"   hone campaign space CAMPAIGN %s@%d", out.Name, out.Version)
 			})
 		}),
 	}
@@ -63,9 +66,11 @@ func adoptSpaceCommand() *cli.Command {
 		Name:      "space",
 		Usage:     "switch a campaign to the target of another space version from its next round on",
 		ArgsUsage: "NAME SPACE[@VERSION]",
-		Description: "VERSION defaults to the latest, and may differ from the campaign's current version only in its\n" +
-			"target. Decided rounds keep their version. Repeating the command has no effect.\n\n" +
-			"Example:\n   hone campaign space loop shapes@4 --reason \"the night shift began\"",
+		Description: `VERSION defaults to the latest, and may differ from the campaign's current version only in its
+target. Decided rounds keep their version. Repeating the command has no effect.
+
+Example:
+   hone campaign space loop shapes@4 --reason "the night shift began"`,
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "SPACE", func(c *cli.Context, campaign, versioned string) error {
 			space, version, err := usage.ParseVersioned(versioned)
@@ -101,5 +106,5 @@ func writeTargetChange(w io.Writer, d *api.Decision) {
 		}
 		byFactor[len(byFactor)-1] += fmt.Sprintf("%s from %s to %s", m.Level, humanize.Percent(m.From), humanize.Percent(m.To))
 	}
-	cmdutil.Paragraph(w, "", fmt.Sprintf("The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.", d.SpaceVersion, strings.Join(byFactor, "; ")))
+	cmdutil.Paragraphf(w, "", "The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.", d.SpaceVersion, strings.Join(byFactor, "; "))
 }

@@ -3,12 +3,12 @@ package campaigncmd
 import (
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 )
@@ -18,14 +18,18 @@ func suspectsCommand() *cli.Command {
 		Name:      "suspects",
 		Usage:     "list possibly mislabelled failures in quarantined, damped or seemingly unlearnable slices",
 		ArgsUsage: "[CAMPAIGN] [N]",
-		Description: "More samples have not improved these slices, which can mean either wrong labels or a hard slice. For\n" +
-			"each slice, lists failures of the newest sealed model version, one per group, highest loss first.\n" +
-			"Each failure has a location: the posted uri, or the server path of a generated sample. N defaults to\n" +
-			"the latest round.\n\n" +
-			"Examples:\n   hone round suspects loop\n   hone round suspects loop 3 --top 50 --output json\n   hone round suspects loop --where 'light=low & glove=yes'",
+		Description: `More samples have not improved these slices, which can mean either wrong labels or a hard slice. For
+each slice, lists failures of the newest sealed model version, one per group, highest loss first.
+Each failure has a location: the posted uri, or the server path of a generated sample. N defaults to
+the latest round.
+
+Examples:
+   hone round suspects loop
+   hone round suspects loop 3 --top 50 --output json
+   hone round suspects loop --where 'light=low & glove=yes'`,
 		Flags: []cli.Flag{
-			&cli.IntFlag{Name: "top", Value: 20, Usage: "list at most `N` failures per slice"},
-			&cli.StringFlag{Name: "where", Usage: "list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"},
+			flags.Int("top", 20, "list at most `N` failures per slice"),
+			flags.String("where", "list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"),
 		},
 		Action: func(c *cli.Context) error {
 			if top := c.Int("top"); top < 1 || top > 1000 {
@@ -82,7 +86,7 @@ func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 	for i, e := range s.Examples {
 		rows[i] = []string{e.EvalSet, failureName(&e), "", failureLocation(&e)}
 		if e.Loss != nil {
-			rows[i][2] = strconv.FormatFloat(*e.Loss, 'g', 4, 64)
+			rows[i][2] = fmt.Sprintf("%.4g", *e.Loss)
 		}
 	}
 	cmdutil.WriteTable(w, []string{"EVAL SET", "EXAMPLE", "LOSS", "OPEN"}, rows)

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/cli/flags"
 	"hone/internal/lists"
 	"hone/internal/usage"
 )
@@ -17,7 +18,7 @@ import (
 func RequireFlags(c *cli.Context, flags ...string) error {
 	for _, f := range flags {
 		if !c.IsSet(f) {
-			return usage.Errorf("%s needs --%s (see %s --help)", c.Command.HelpName, f, c.Command.HelpName)
+			return Misusef(c, "needs --%s", f)
 		}
 	}
 	return nil
@@ -35,7 +36,7 @@ func RejectFlags(c *cli.Context, problem string, flags ...string) error {
 // AuditFlags returns the flags that record the author of a change and its reason.
 func AuditFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "reason", Usage: "the `REASON` to record with the change"},
+		flags.String("reason", "the `REASON` to record with the change"),
 		AuthorFlag(),
 	}
 }
@@ -49,6 +50,9 @@ func AuthorFlag() cli.Flag {
 		EnvVars:     []string{"HONE_AUTHOR"},
 	}
 }
+
+// WithAuditFlags returns a command's own flags, followed by [AuditFlags].
+func WithAuditFlags(own ...cli.Flag) []cli.Flag { return append(own, AuditFlags()...) }
 
 // AuditInfo returns the author and reason from the flags. The author defaults to the login name.
 func AuditInfo(c *cli.Context) api.Steer {

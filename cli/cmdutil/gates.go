@@ -3,11 +3,11 @@ package cmdutil
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
@@ -25,6 +25,11 @@ func FalseRejectionsFlag(defaultText string) cli.Flag {
 			}
 			return nil
 		}}
+}
+
+// GateCommandFlag returns the flag --gate-cmd.
+func GateCommandFlag() cli.Flag {
+	return flags.Strings("gate-cmd", "run a program as a gate: `NAME=\"CMD ...\"`, repeatable")
 }
 
 // SetupFields returns a field "parameters" for [WriteFields], with one line per setup.
@@ -56,7 +61,7 @@ func CalibrationFields(statuses []api.GateStatus) (fields []string) {
 			add("%s: %s of %s strata lack thresholds; their samples are accepted and marked for review", s.Gate,
 				humanize.Thousands(s.Strata-s.Calibrated), humanize.Thousands(s.Strata))
 			for _, u := range s.Uncalibrated {
-				add("  %s has %s of the %s references needed for %s", StratumName(u.Stratum), humanize.Thousands(u.References), humanize.Thousands(u.Needed), strings.Join(u.Checks, ", "))
+				add("  %s has %s of the %s references needed for %s", StratumName(u.Stratum), humanize.Thousands(u.References), humanize.Thousands(u.Needed), humanize.List(u.Checks))
 			}
 			if omitted := s.Strata - s.Calibrated - int64(len(s.Uncalibrated)); omitted > 0 {
 				add("  and %s more", humanize.Thousands(omitted))

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -44,8 +43,10 @@ func DatasetCommand() *cli.Command {
 				Name:      "show",
 				Usage:     "show a version of a dataset",
 				ArgsUsage: "NAME[@VERSION]",
-				Description: "VERSION defaults to the latest.\n\n" +
-					"Example:\n   hone dataset show loop@12",
+				Description: `VERSION defaults to the latest.
+
+Example:
+   hone dataset show loop@12`,
 				Action: func(c *cli.Context) error {
 					d, err := namedDataset(c)
 					if err != nil {
@@ -53,7 +54,7 @@ func DatasetCommand() *cli.Command {
 					}
 					p, err := cmdutil.ProvenanceOf(c, &d, false)
 					if err != nil {
-						fmt.Fprintf(c.App.ErrWriter, "The provenance of its samples is currently unavailable: %v\n", err)
+						cmdutil.Notef(c, "The provenance of its samples is currently unavailable: %v", err)
 					}
 					return cmdutil.Show(c, cmdutil.ShownDataset{Dataset: d, Made: p.Made, GateSetups: p.GateSetups}, func(w io.Writer) {
 						cmdutil.WriteFields(w, slices.Concat([]string{
@@ -105,7 +106,7 @@ func namedDataset(c *cli.Context) (api.Dataset, error) {
 
 func writeDatasets(w io.Writer, list []api.Dataset) {
 	cmdutil.WriteList(w, []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"}, list, func(d api.Dataset) []string {
-		return []string{d.Name, cmdutil.Digits(d.Version), cmdutil.Digits(d.Samples), d.Split, d.Campaign, d.Manifest.String()}
+		return cmdutil.Row(d.Name, d.Version, d.Samples, d.Split, d.Campaign, d.Manifest.String())
 	})
 }
 
@@ -119,9 +120,9 @@ func mixtureSources(d *api.Dataset) []api.Source {
 
 // formatSources formats the sources of a mixed version.
 func formatSources(d *api.Dataset) string {
-	return strings.Join(lists.Map(mixtureSources(d), func(source api.Source) string {
+	return humanize.List(lists.Map(mixtureSources(d), func(source api.Source) string {
 		return fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset)
-	}), ", ")
+	}))
 }
 
 // formatOrigin describes the origin of an imported version.

@@ -3,12 +3,12 @@ package datacmd
 import (
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 )
 
@@ -18,13 +18,15 @@ func datasetImpactCommand() *cli.Command {
 		Usage:     "compare the models that were trained on two dataset versions, slice by slice",
 		ArgsUsage: "A[@VERSION] B[@VERSION]",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "model", Usage: "include only versions of this model `LINE`"},
-			&cli.StringFlag{Name: "eval-set", Usage: "compare on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
-			&cli.BoolFlag{Name: "all", Usage: "also show slices with no significant difference"},
+			flags.String("model", "include only versions of this model `LINE`"),
+			flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]", "a held-out set, if there is one"),
+			flags.Bool("all", "also show slices with no significant difference"),
 		},
-		Description: "Uses the sealed models that are recorded as trained on either version. hone.Run in Python records\n" +
-			"that automatically; hone model trained-on does it manually.\n\n" +
-			"Example:\n   hone dataset impact loop@3 loop@4",
+		Description: `Uses the sealed models that are recorded as trained on either version. hone.Run in Python records
+that automatically; hone model trained-on does it manually.
+
+Example:
+   hone dataset impact loop@3 loop@4`,
 		Action: func(c *cli.Context) error {
 			name, version, second, err := twoVersions(c)
 			if err != nil {
@@ -44,7 +46,7 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 	if !d.Paired {
 		set += ", but different examples of it: not paired"
 	}
-	cmdutil.WriteFields(w, d.A, "trained "+strings.Join(d.Models[0], ", "), d.B, "trained "+strings.Join(d.Models[1], ", "), "evaluation set", set)
+	cmdutil.WriteFields(w, d.A, "trained "+humanize.List(d.Models[0]), d.B, "trained "+humanize.List(d.Models[1]), "evaluation set", set)
 	cmdutil.WriteOptional(w, "\n%s\n", d.Verdict)
 	fmt.Fprintln(w)
 	insignificant, omitted := 0, 0

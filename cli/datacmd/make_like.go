@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,7 +20,9 @@ import (
 	"hone/gate"
 	"hone/internal/humanize"
 	"hone/internal/imagefile"
+	"hone/internal/invalid"
 	"hone/internal/quality/neighbours"
+	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/report"
 )
@@ -48,7 +49,7 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 			return realImages{}, err
 		}
 		if n := len(images.Ignored); n > 0 {
-			fmt.Fprintf(c.App.ErrWriter, "Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.\n", cmdutil.CountNoun(n, "file"), firstFew(images.Ignored))
+			cmdutil.Notef(c, "Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.", cmdutil.CountNoun(n, "file"), firstFew(images.Ignored))
 		}
 		return realImages{fmt.Sprintf("like-%.40s-%x", space.Name, images.Digest[:5]), images}, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -56,11 +57,11 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 	}
 	if name, version, err := gate.SplitDataset(like); err == nil {
 		if d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version); !errors.Is(err, loop.ErrNotFound) {
-			return realImages{dataset: fmt.Sprintf("%s@%d", d.Name, d.Version)}, err
+			return realImages{dataset: usage.Versioned(d.Name, d.Version)}, err
 		}
 	}
-	return realImages{}, &loop.Error{Field: "--like", Problem: fmt.Sprintf("%q is neither a folder nor a dataset", like),
-		Remedy: fmt.Sprintf("name a folder with at least %d images", neighbours.MinReal)}
+	return realImages{}, invalid.Errorf("--like", "%q is neither a folder nor a dataset", like).
+		WithRemedy("name a folder with at least %d images", neighbours.MinReal)
 }
 
 // firstFew lists up to five items.
@@ -68,7 +69,7 @@ func firstFew(items []string) string {
 	if len(items) > 5 {
 		items = append(items[:5:5], "...")
 	}
-	return humanize.Printable(strings.Join(items, ", "))
+	return humanize.Printable(humanize.List(items))
 }
 
 // importReal imports the folder of --like for a new campaign, unless an earlier run has. exportDir is the value of

@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/outcomes"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
@@ -52,7 +53,7 @@ func pushOutcomes(c *cli.Context, path string) error {
 		if err := cmp.Or(parseErr, err); err != nil {
 			return err
 		}
-		trainedOn[i] = fmt.Sprintf("%s@%d", name, d.Version)
+		trainedOn[i] = usage.Versioned(name, d.Version)
 	}
 	kind := loop.OutcomeParts
 	if c.String("score") != "" {
@@ -79,14 +80,14 @@ func pushOutcomes(c *cli.Context, path string) error {
 // pushFlags returns the flags that say how to read a table with the given columns.
 func pushFlags(columns []loop.OutcomeColumn) []cli.Flag {
 	return slices.Concat(tableinput.ColumnFlags(columns), []cli.Flag{
-		&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"},
-		&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of standard input, if it cannot be detected: " + strings.Join(tableinput.RowFormats, ", ")},
+		flags.Strings("ignore", "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"),
+		flags.String("format", "the `FORMAT` of standard input, if it cannot be detected: "+humanize.List(tableinput.RowFormats)),
 	}, tableinput.ReadFlags())
 }
 
 func checkFormat(c *cli.Context) error {
 	if format := c.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
-		return usage.Errorf("--format is %s, not %q", strings.Join(tableinput.RowFormats, ", "), format)
+		return usage.Errorf("--format is %s, not %q", humanize.List(tableinput.RowFormats), format)
 	}
 	return nil
 }

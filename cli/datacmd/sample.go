@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -27,8 +28,10 @@ func SampleCommand() *cli.Command {
 				Name:      "why",
 				Usage:     "show why a sample was generated and which models were trained on it",
 				ArgsUsage: "DIGEST",
-				Description: "DIGEST is the sample's digest in a dataset manifest, or hone.Sample.digest in Python.\n\n" +
-					"Example:\n   hone sample why sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
+				Description: `DIGEST is the sample's digest in a dataset manifest, or hone.Sample.digest in Python.
+
+Example:
+   hone sample why sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08`,
 				Action: cmdutil.OneArg("DIGEST", func(c *cli.Context, text string) error {
 					digest, err := loop.ParseDigest(text)
 					if err != nil {
@@ -43,23 +46,22 @@ func SampleCommand() *cli.Command {
 				Usage:     "withdraw bad samples",
 				ArgsUsage: "DIGEST...",
 				Flags: append(cmdutil.AuditFlags(),
-					&cli.StringSliceFlag{Name: "only", Usage: "among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable"}),
-				Description: "A digest selects every sample with that content. Their campaign generates replacements, except for\n" +
-					"imported samples. Published versions keep their data and get an advisory. The replacements are\n" +
-					"published in NAME.revised and in later rounds.\n\n" +
-					"Example:\n   hone sample withdraw sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --reason \"the label is mirrored\"",
+					flags.Strings("only", "among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable")),
+				Description: `A digest selects every sample with that content. Their campaign generates replacements, except for
+imported samples. Published versions keep their data and get an advisory. The replacements are
+published in NAME.revised and in later rounds.
+
+Example:
+   hone sample withdraw sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --reason "the label is mirrored"`,
 				Action: func(c *cli.Context) error {
 					if c.NArg() == 0 {
 						return usage.Errorf("at least one sample digest is required")
 					}
-					request := api.Withdraw{Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
-					for _, text := range c.Args().Slice() {
-						digest, err := loop.ParseDigest(text)
-						if err != nil {
-							return usage.Errorf("%v", err)
-						}
-						request.Digests = append(request.Digests, digest)
+					digests, err := cmdutil.ParseDigests(c)
+					if err != nil {
+						return err
 					}
+					request := api.Withdraw{Digests: digests, Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
 					out, err := cmdutil.NewClient(c).Withdraw(c.Context, request)
 					return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Withdrawn) {
 						switch out.Samples {
@@ -71,7 +73,7 @@ func SampleCommand() *cli.Command {
 							fmt.Fprintf(w, "%d samples are withdrawn\n", out.Samples)
 						}
 						if out.Samples > len(request.Digests) {
-							cmdutil.Paragraph(w, "", "Several samples had the same bytes (--only selects among them): "+strings.Join(out.Names, ", "))
+							cmdutil.Paragraph(w, "", "Several samples had the same bytes (--only selects among them): "+humanize.List(out.Names))
 						}
 						cmdutil.WriteOptional(w, "Published versions that contain one and now have an advisory: %s\n", out.Versions...)
 					})
@@ -91,7 +93,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 		}
 		fmt.Fprint(w, ".\n\n")
 	}
-	for i := range lineage.Made[:min(len(lineage.Made), maxShown)] {
+	for i := range lists.Head(lineage.Made, maxShown) {
 		m := &lineage.Made[i]
 		if i > 0 {
 			fmt.Fprintln(w)
@@ -99,11 +101,11 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 		cmdutil.WriteFields(w, slices.Concat([]string{
 			"sample", m.Sample,
 			"shows", m.Shows,
-			"assets", strings.Join(m.Assets, ", "),
+			"assets", humanize.List(m.Assets),
 			"requested by", m.AskedFor,
 			"because", m.Sentence,
 			"evidence", describeEvidence(m),
-			"tilted by", strings.Join(m.TiltedBy, ", "),
+			"tilted by", humanize.List(m.TiltedBy),
 			"policy", m.Policy,
 			"generator", strings.TrimSuffix(m.Generator+"@"+m.GeneratorVersion, "@"),
 			"settings", m.Settings,
@@ -112,9 +114,9 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 			"rejected by", m.RejectedBy,
 			"review", m.Review.String(),
 			"withdrawn", m.Withdrawn,
-			"datasets", strings.Join(m.Datasets, ", "),
-			"trained on by", strings.Join(m.Models, ", "),
-			"perhaps by", strings.Join(m.NamedAfter, ", "),
+			"datasets", humanize.List(m.Datasets),
+			"trained on by", humanize.List(m.Models),
+			"perhaps by", humanize.List(m.NamedAfter),
 		})...)
 		if m.Slice != "" && m.Rows > 0 {
 			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, humanize.Printable(m.Slice))
@@ -122,7 +124,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 	}
 	scores := lists.Map(lineage.Scores, func(s api.SampleScore) string { return fmt.Sprintf("%.4g by %s", s.Score, s.Model) })
 	if len(scores) > 0 {
-		cmdutil.Paragraph(w, "", "Scores: "+strings.Join(scores, ", "))
+		cmdutil.Paragraph(w, "", "Scores: "+humanize.List(scores))
 	}
 }
 
@@ -130,5 +132,5 @@ func describeEvidence(m *api.Made) string {
 	if m.Rows == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s outcomes of %s", humanize.Thousands(m.Rows), strings.Join(m.LearnedFrom, ", "))
+	return fmt.Sprintf("%s outcomes of %s", humanize.Thousands(m.Rows), humanize.List(m.LearnedFrom))
 }

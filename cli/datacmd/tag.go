@@ -14,14 +14,15 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/internal/humanize"
 )
 
 // TagCommand returns `hone tag`.
 func TagCommand() *cli.Command {
-	tagger := &cli.StringFlag{Name: "tagger", Usage: "the `DIR` that stores the trained taggers and your answers", Value: "tagger"}
-	column := &cli.StringFlag{Name: "column", Usage: "the `COLUMN` with the image paths, if the input is a table", DefaultText: "path, file, file_name or image"}
+	tagger := flags.StringWithDefault("tagger", "tagger", "the `DIR` that stores the trained taggers and your answers")
+	column := flags.OptionalString("column", "the `COLUMN` with the image paths, if the input is a table", "path, file, file_name or image")
 	return &cli.Command{
 		Name:  "tag",
 		Usage: "label real images with factor levels, using classifiers trained on samples",
@@ -33,13 +34,16 @@ func TagCommand() *cli.Command {
 				Flags: []cli.Flag{
 					tagger,
 					&cli.StringSliceFlag{Name: "encoder", Usage: "the image encoder: the `NAME` of a model on huggingface.co, or its folder; several are compared, and 'none' uses no encoder", DefaultText: "facebook/dinov2-small"},
-					&cli.StringSliceFlag{Name: "factors", Usage: "train only for these `FACTORS`, comma-separated"},
-					&cli.IntFlag{Name: "samples", Usage: "train on at most `N` samples", Value: 2000},
-					&cli.StringFlag{Name: "member", Usage: "the `FILE` in each sample that holds its image", DefaultText: "image.png, or the first image"},
+					flags.Strings("factors", "train only for these `FACTORS`, comma-separated"),
+					flags.Int("samples", 2000, "train on at most `N` samples"),
+					flags.OptionalString("member", "the `FILE` in each sample that holds its image", "image.png, or the first image"),
 				},
-				Description: "Taggers that are accurate on samples can be confidently wrong on real images; hone tag check\n" +
-					"measures that.\n\n" +
-					"Example:\n   hone tag learn parts-first\n   hone tag learn parts-first --encoder timm/resnet18.a1_in1k --encoder facebook/dinov2-small",
+				Description: `Taggers that are accurate on samples can be confidently wrong on real images; hone tag check
+measures that.
+
+Example:
+   hone tag learn parts-first
+   hone tag learn parts-first --encoder timm/resnet18.a1_in1k --encoder facebook/dinov2-small`,
 				Action: cmdutil.OneArg("DATASET", tagLearn),
 			},
 			{
@@ -49,13 +53,16 @@ func TagCommand() *cli.Command {
 				Flags: []cli.Flag{
 					tagger,
 					column,
-					&cli.IntFlag{Name: "count", Usage: "check `N` images", Value: 50},
-					&cli.BoolFlag{Name: "terminal", Usage: "prompt in the terminal instead of a browser"},
-					&cli.IntFlag{Name: "port", Usage: "serve the page on this loopback `PORT`", DefaultText: "any free port"},
+					flags.Int("count", 50, "check `N` images"),
+					flags.Bool("terminal", "prompt in the terminal instead of a browser"),
+					flags.OptionalInt("port", "serve the page on this loopback `PORT`", "any free port"),
 				},
-				Description: "PICTURES is a folder of images, or a CSV table of image paths. Each answer is saved immediately, so\n" +
-					"you can stop and resume. At the end, you are asked to confirm answers that look wrong.\n\n" +
-					"Example:\n   hone tag check field-pictures\n   hone tag check field-pictures --terminal",
+				Description: `PICTURES is a folder of images, or a CSV table of image paths. Each answer is saved immediately, so
+you can stop and resume. At the end, you are asked to confirm answers that look wrong.
+
+Example:
+   hone tag check field-pictures
+   hone tag check field-pictures --terminal`,
 				Action: cmdutil.OneArg("PICTURES", tagCheck),
 			},
 			{
@@ -65,12 +72,15 @@ func TagCommand() *cli.Command {
 				Flags: []cli.Flag{
 					tagger,
 					column,
-					&cli.StringFlag{Name: "tags", Usage: "write a table to `FILE` with one row per image and one column per factor; uncertain tags are empty"},
-					&cli.StringFlag{Name: "observations", Usage: "write a table for hone observations push to `FILE`"},
-					&cli.IntFlag{Name: "things", Usage: "the images show `N` independent things, such as the clips that they are frames of", DefaultText: "one per image"},
+					flags.String("tags", "write a table to `FILE` with one row per image and one column per factor; uncertain tags are empty"),
+					flags.String("observations", "write a table for hone observations push to `FILE`"),
+					flags.OptionalInt("things", "the images show `N` independent things, such as the clips that they are frames of", "one per image"),
 				},
-				Description: "Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.\n\n" +
-					"Example:\n   hone tag apply field-pictures --tags tags.csv --observations field.csv\n   hone observations push field.csv --space parts --source line-2",
+				Description: `Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.
+
+Example:
+   hone tag apply field-pictures --tags tags.csv --observations field.csv
+   hone observations push field.csv --space parts --source line-2`,
 				Action: cmdutil.OneArg("PICTURES", tagApply),
 			},
 		},
@@ -132,7 +142,7 @@ func tagLearn(c *cli.Context, dataset string) error {
 	return cmdutil.ShowResult(c, result, err, func(w io.Writer, result *learntTaggers) {
 		var rows [][]string
 		for _, f := range result.Factors {
-			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, strings.Join(f.Levels, ", ")})
+			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, humanize.List(f.Levels)})
 		}
 		cmdutil.WriteTable(w, []string{"factor", "right", "seen by", "levels"}, rows)
 		fmt.Fprintf(w, "\nThese are the taggers' accuracies on held-out samples of %s.\nTo measure them on real images: hone tag check PICTURES\n", result.Dataset)
@@ -166,9 +176,9 @@ func writeTagged(w io.Writer, a *taggedImages) {
 		}
 	}
 	cmdutil.WriteTable(w, []string{"factor", "level", "share", "90% interval", "tagged"}, rows)
-	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", humanize.Thousands(int64(a.Pictures)), a.Checked)
+	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", humanize.Thousands(a.Pictures), a.Checked)
 	if a.Seen < a.Pictures {
-		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n", humanize.Thousands(int64(a.Seen)))
+		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n", humanize.Thousands(a.Seen))
 	}
 	for _, f := range a.Factors {
 		if f.Tagged == 0 {

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/lists"
+	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -38,10 +39,12 @@ func verifyCommand() *cli.Command {
 		Name:      "verify",
 		Usage:     "download a dataset version and verify its checksums",
 		ArgsUsage: "NAME[@VERSION]",
-		Description: "Checks that the manifest matches the version's digest, that every sample matches its digest in the\n" +
-			"manifest, and that no index occurs twice. Exits with 1 on any fault. Samples whose content is in\n" +
-			"both the training and evaluation splits, and erased samples, are reported but are not a fault.\n\n" +
-			"Example:\n   hone dataset verify loop@12",
+		Description: `Checks that the manifest matches the version's digest, that every sample matches its digest in the
+manifest, and that no index occurs twice. Exits with 1 on any fault. Samples whose content is in
+both the training and evaluation splits, and erased samples, are reported but are not a fault.
+
+Example:
+   hone dataset verify loop@12`,
 		Action: func(c *cli.Context) error {
 			d, err := namedDataset(c)
 			if err != nil {
@@ -124,7 +127,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 		fault("the manifest has %d rows, but should have %d", v.Rows, d.Samples)
 	}
 	// The client hashes every sample again and stops at the first that differs.
-	for s, err := range client.DatasetRows(c.Context, fmt.Sprintf("%s@%d", d.Name, d.Version), rows, digests) {
+	for s, err := range client.DatasetRows(c.Context, usage.Versioned(d.Name, d.Version), rows, digests) {
 		if c.Context.Err() != nil {
 			return nil, c.Context.Err()
 		}
@@ -151,7 +154,7 @@ func writeVerified(w io.Writer, v *VerifyResult) {
 		erased = cmdutil.CountNoun(v.Erased, "sample") + "; hone dataset show says why"
 	}
 	cmdutil.WriteFields(w,
-		"dataset", fmt.Sprintf("%s@%d", v.Name, v.Version),
+		"dataset", usage.Versioned(v.Name, v.Version),
 		"manifest", v.Manifest.String(),
 		"samples", fmt.Sprintf("%d of %d hashed again, %d bytes", v.Samples, v.Rows, v.Bytes),
 		"erased", erased,

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 )
@@ -18,7 +19,7 @@ import (
 // deletionFlags returns a command's own flags, followed by those of every deletion.
 func deletionFlags(own ...cli.Flag) []cli.Flag {
 	return slices.Concat(own, cmdutil.AuditFlags(), []cli.Flag{
-		&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; report what would be deleted"},
+		flags.Bool("dry-run", "change nothing; report what would be deleted"),
 		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "delete without asking; required if there is no terminal"},
 	})
 }
@@ -47,8 +48,8 @@ func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.De
 	}
 	d, err := send(client, request)
 	if c.Context.Err() != nil && !request.DryRun {
-		fmt.Fprintln(c.App.ErrWriter, "Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
-		fmt.Fprintln(c.App.ErrWriter, "If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed with a number.")
+		cmdutil.Notef(c, "Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
+		cmdutil.Notef(c, "If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed with a number.")
 	}
 	return cmdutil.ShowResult(c, d, err, writeDeletion)
 }
@@ -88,7 +89,7 @@ func writeDeletion(w io.Writer, d *api.Deletion) {
 func abridged(names []string) string {
 	const maxShown = 8
 	if len(names) <= maxShown {
-		return strings.Join(names, ", ")
+		return humanize.List(names)
 	}
-	return fmt.Sprintf("%s, ..., %s (%d in all)", strings.Join(names[:maxShown-1], ", "), names[len(names)-1], len(names))
+	return fmt.Sprintf("%s, ..., %s (%d in all)", humanize.List(names[:maxShown-1]), names[len(names)-1], len(names))
 }

@@ -4,14 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/internal/lists"
+	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -94,7 +93,7 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 	if err != nil {
 		return nil, err
 	}
-	r.Dataset = demoDataset{Version: fmt.Sprintf("%s@%d", version.Name, version.Version), Manifest: version.Manifest, Samples: version.Samples}
+	r.Dataset = demoDataset{Version: usage.Versioned(version.Name, version.Version), Manifest: version.Manifest, Samples: version.Samples}
 	r.Elapsed = float64(time.Since(d.started).Round(100*time.Millisecond)) / float64(time.Second)
 	return r, nil
 }
@@ -119,7 +118,7 @@ func (d *demo) countManifest(ctx context.Context, arm string) (listed, distinct 
 // noiseShare returns the unlearnable slice's share of an arm's training samples.
 func (d *demo) noiseShare(ctx context.Context, arm string, minSequence uint64) (float64, error) {
 	slice := shapes.Unlearnable()
-	conditions := lists.Map(slices.Sorted(maps.Keys(slice)), func(factor string) string { return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]) })
+	conditions := lists.Map(lists.SortedKeys(slice), func(factor string) string { return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]) })
 	table, err := d.client.SQL(ctx, fmt.Sprintf(
 		`select avg((coalesce(%s, false))::int)::double from shapes.samples where campaign = '%s' and split = 'train'`,
 		strings.Join(conditions, " and "), arm), minSequence)

@@ -125,7 +125,7 @@ const topBoosts = 4
 
 // round shows a finished round and the reasons for its boosts.
 func (s *screen) round(p shapes.Progress, d *api.Decision) {
-	row := []string{cmdutil.Digits(p.Round), humanize.Thousands(p.Samples), "", "", fmt.Sprintf("%d of %d", p.Failures, p.Evaluated)}
+	row := cmdutil.Row(p.Round, humanize.Thousands(p.Samples), "", "", fmt.Sprintf("%d of %d", p.Failures, p.Evaluated))
 	if p.Score != nil {
 		row[2], row[3] = fmt.Sprintf("%.3f", p.Score.Mean), fmt.Sprintf("%.3f", p.Score.Worst())
 	}
@@ -133,7 +133,7 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 	fmt.Fprintln(&b)
 	cmdutil.WriteTable(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "FAILED WHEN UNSEEN"}, [][]string{row})
 	boosts := lists.Filter(d.Components, func(c api.Component) bool { return c.Domain == loop.Train.String() && c.Reason != nil })
-	for _, c := range boosts[:min(len(boosts), topBoosts)] {
+	for _, c := range lists.Head(boosts, topBoosts) {
 		cmdutil.Paragraph(&b, "   ", c.Reason.Sentence)
 	}
 	switch omitted := len(boosts) - topBoosts; {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -77,10 +78,10 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		b.WriteString("}\n")
 	}
 	b.WriteString("\ngenerators:\n")
-	for _, g := range slices.Sorted(maps.Keys(sampleSeconds)) {
+	for _, g := range lists.SortedKeys(sampleSeconds) {
 		var perType []string
 		note := ""
-		for _, kind := range slices.Sorted(maps.Keys(sampleSeconds[g])) {
+		for _, kind := range lists.SortedKeys(sampleSeconds[g]) {
 			seconds, measured := median(sampleSeconds[g][kind])
 			if !measured {
 				note = "   # only partly measured so far"
@@ -131,7 +132,7 @@ func median(seconds []float64) (float64, bool) {
 // uniqueName derives a valid name from text that is not yet in used, and adds it.
 func uniqueName(text string, used map[string]bool) string {
 	name := strings.Map(func(r rune) rune {
-		if r < 128 && (r == '_' || r == '.' || r == '-' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z') {
+		if isNameRune(r) {
 			return r
 		}
 		return '-'
@@ -150,5 +151,5 @@ func uniqueName(text string, used map[string]bool) string {
 // as text.
 func withoutExponent(x float64, digits int) string {
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', digits, 64), 64)
-	return strconv.FormatFloat(rounded, 'f', -1, 64)
+	return humanize.Decimal(rounded)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -49,7 +50,7 @@ func (e *Export) writeCard(d *Description) error {
 	fmt.Fprintf(&card, "---\n\n# %s\n\n%s\n\n", d.Dataset, d.summary())
 	card.WriteString("| factor | levels |\n| --- | --- |\n")
 	for _, f := range d.Factors {
-		fmt.Fprintf(&card, "| %s | %s |\n", escapeMarkdown(f.Name), escapeMarkdown(strings.Join(d.Levels[f.Name], ", ")))
+		fmt.Fprintf(&card, "| %s | %s |\n", escapeMarkdown(f.Name), escapeMarkdown(humanize.List(d.Levels[f.Name])))
 	}
 	writeSets(&card, d, e.target.format.ext)
 	if len(d.Lineage.Made) > 0 {
@@ -124,7 +125,7 @@ func (e *Export) columns() (out []column) {
 	}
 	// Declare for each member a type that loads its values unchanged, and warn where there is none.
 	isJSONL, metadata := e.o.Format == "jsonl", metadataFeature(&e.header)
-	for _, member := range slices.Sorted(maps.Keys(all)) {
+	for _, member := range lists.SortedKeys(all) {
 		f := all[member].losslessType(isJSONL, false)
 		switch {
 		case all[member].Type == mixed:

@@ -14,7 +14,9 @@ import (
 	"syscall"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -50,21 +52,21 @@ func (e *Export) metadataLocation() string {
 // Validate returns a *loop.Error for invalid options. The message names the command-line flags.
 func (o *Options) Validate() error {
 	if _, ok := formats[o.Format]; !ok {
-		return &loop.Error{Problem: fmt.Sprintf("--format is webdataset, parquet, jsonl, coco or yolo, not %q", o.Format)}
+		return invalid.Errorf("", "--format is webdataset, parquet, jsonl, coco or yolo, not %q", o.Format)
 	}
 	scheme, location, isURL := strings.Cut(o.Dir, "://")
 	_, prefix, _ := strings.Cut(strings.Trim(location, "/"), "/")
 	if isURL && (scheme != "s3" || prefix == "") {
-		return &loop.Error{Problem: fmt.Sprintf("--to is a directory, or s3://BUCKET/PREFIX, not %q", o.Dir)}
+		return invalid.Errorf("", "--to is a directory, or s3://BUCKET/PREFIX, not %q", o.Dir)
 	}
 	if isURL && formats[o.Format].finish != nil {
-		return &loop.Error{Problem: fmt.Sprintf("--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)}
+		return invalid.Errorf("", "--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)
 	}
 	if o.ShardBy != "" && formats[o.Format].finish != nil {
-		return &loop.Error{Problem: fmt.Sprintf("--shard-by needs --format webdataset, parquet or jsonl: %s has a file for each sample, not shards", o.Format)}
+		return invalid.Errorf("", "--shard-by needs --format webdataset, parquet or jsonl: %s has a file for each sample, not shards", o.Format)
 	}
 	if o.Order != "" && o.Order != OrderShuffled && o.Order != OrderManifest {
-		return &loop.Error{Problem: fmt.Sprintf("--order is %s or %s, not %q", OrderShuffled, OrderManifest, o.Order)}
+		return invalid.Errorf("", "--order is %s or %s, not %q", OrderShuffled, OrderManifest, o.Order)
 	}
 	if o.ShardSamples < 0 || o.ShardBytes < 1<<20 || o.ShardBytes > math.MaxInt32<<20 {
 		return &loop.Error{Problem: "--shard-samples and --shard-size must be at least 1"}
@@ -137,7 +139,7 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 		open = func(head Head) (*target, error) { return openRemote(ctx, o, head) }
 	}
 	erased := d.Erased.Rows()
-	target, err := open(Head{Hone: headFormat, Erased: int64(len(erased)), Dataset: fmt.Sprintf("%s@%d", d.Name, d.Version), Manifest: d.Manifest,
+	target, err := open(Head{Hone: headFormat, Erased: int64(len(erased)), Dataset: usage.Versioned(d.Name, d.Version), Manifest: d.Manifest,
 		Format: o.Format, Order: o.Order, OrderSeed: o.OrderSeed, ShardSamples: o.ShardSamples, ShardBytes: o.ShardBytes, ShardBy: o.ShardBy})
 	if err != nil {
 		return nil, fmt.Errorf("export %s@%d: %w", d.Name, d.Version, err)
@@ -396,10 +398,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	if samples != e.samples() {
 		return nil, fmt.Errorf("the shards hold %d samples of %d", samples, e.samples())
 	}
-	shards := e.target.shards
-	if shards == nil {
-		shards = []Shard{}
-	}
+	shards := append([]Shard{}, e.target.shards...) // never nil, so that it is [] in JSON
 	return &Description{Head: e.target.head, Dir: e.o.Dir, MetadataDir: e.metadataLocation(), Samples: samples, Bytes: bytes, Split: d.Split, Audit: d.Audit, Advisory: d.Advisory,
 		Space: e.header.Space, Factors: e.header.Factors, Labels: e.header.Labels, Levels: e.header.Levels, Shards: shards,
 		Lineage: lineage}, nil

@@ -247,7 +247,7 @@ func (f *feature) write(out *strings.Builder, indent, key string) {
 			key = "struct"
 		}
 		fmt.Fprintf(out, "%s%s:\n", indent, key)
-		writeFeatures(out, lists.Map(slices.Sorted(maps.Keys(f.Fields)), func(name string) column { return column{name, f.Fields[name]} }), indent)
+		writeFeatures(out, lists.Map(lists.SortedKeys(f.Fields), func(name string) column { return column{name, f.Fields[name]} }), indent)
 	case "list":
 		if key == "list" { // a list of lists
 			fmt.Fprintf(out, "%s%s:\n", indent, key)
@@ -261,9 +261,6 @@ func (f *feature) write(out *strings.Builder, indent, key string) {
 
 // quoted returns text as a JSON string, which is also valid YAML.
 func quoted(text string) string {
-	out, err := json.Marshal(text)
-	if err != nil {
-		return `""`
-	}
+	out, _ := json.Marshal(text) // a string always encodes
 	return string(out)
 }

@@ -71,15 +71,12 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 		byMembers[key] = append(byMembers[key], i)
 	}
 	// Prefer a list of members that at least probeSamples samples share, and then the longest list.
-	best := slices.MaxFunc(slices.Sorted(maps.Keys(byMembers)), func(a, b string) int {
+	best := slices.MaxFunc(lists.SortedKeys(byMembers), func(a, b string) int {
 		cappedCount := func(key string) int { return min(probeSamples, len(byMembers[key])) }
 		return cmp.Or(cmp.Compare(cappedCount(a), cappedCount(b)), cmp.Compare(strings.Count(a, "\n"), strings.Count(b, "\n")))
 	})
 	front := greedyCover(h, group, byMembers[best])
-	out := make([]entry, 0, len(group))
-	for _, i := range front {
-		out = append(out, group[i])
-	}
+	out := lists.Map(front, func(i int) entry { return group[i] })
 	for i, x := range group {
 		if !slices.Contains(front, i) {
 			out = append(out, x)
@@ -90,10 +87,7 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 
 // greedyCover greedily picks up to probeSamples candidates, each time the one that covers the most uncovered factors.
 func greedyCover(h *api.RowsHeader, group []entry, candidates []int) (picked []int) {
-	uncovered := make(map[string]bool, len(h.Factors))
-	for _, f := range h.Factors {
-		uncovered[f.Name] = true
-	}
+	uncovered := lists.Set(factorNames(h))
 	gain := func(i int) (n int) {
 		for name, value := range group[i].row.Scenario {
 			if value != nil && uncovered[name] {

@@ -2,7 +2,6 @@ package fleetcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -16,8 +15,10 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/draft"
+	"hone/cli/flags"
 	"hone/coordinator/fleet"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -37,9 +38,11 @@ func fleetDraftCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "draft",
 		Usage: "print a fleet file for hone fleet simulate from the connected workers and the remaining work",
-		Description: "The file uses each worker's measured throughput. Edit it to try more GPUs, other prices or another\n" +
-			"campaign.\n\n" +
-			"Example:\n   hone fleet draft > fleet.yaml",
+		Description: `The file uses each worker's measured throughput. Edit it to try more GPUs, other prices or another
+campaign.
+
+Example:
+   hone fleet draft > fleet.yaml`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			s, err := cmdutil.NewClient(c).Status(c.Context)
 			if err != nil {
@@ -85,7 +88,7 @@ func fleetSimulateCommand() *cli.Command {
 		Usage:     "estimate campaign completion times and costs for a fleet and its variants",
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
-			&cli.StringSliceFlag{Name: "more", Usage: "compare with a fleet that has N more GPUs (fewer if negative): `POOL=N`, comma-separated; repeatable"},
+			flags.Strings("more", "compare with a fleet that has N more GPUs (fewer if negative): `POOL=N`, comma-separated; repeatable"),
 			&cli.Uint64Flag{Name: "seed", Usage: "the random `SEED` for simulated slowdowns and preemptions", Value: 1},
 		},
 		Description: `Simulates the fleet in FILE in virtual time, using the server's real scheduler. GPU speeds vary
@@ -133,8 +136,8 @@ func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Result, err 
 	fleets, names := []spec.Fleet{*f}, []string{"as it is"}
 	for i := range f.WhatIf {
 		changed, err := f.With(&f.WhatIf[i])
-		if invalid, ok := errors.AsType[*loop.Error](err); ok {
-			return nil, usage.Errorf("--more %s: %s", f.WhatIf[i].Name, invalid.Problem)
+		if fieldErr, ok := invalid.As(err); ok {
+			return nil, usage.Errorf("--more %s: %s", f.WhatIf[i].Name, fieldErr.Problem)
 		}
 		fleets, names = append(fleets, changed), append(names, f.WhatIf[i].Name)
 	}
@@ -210,7 +213,7 @@ func writeGateCPU(w io.Writer, results []fleet.Result) {
 	}
 
 	cores := lists.Map(results, func(r fleet.Result) string { return fmt.Sprintf("%.1f (%s)", seconds/r.Seconds, r.Name) })
-	fmt.Fprintf(w, "\nThe gates need %.1f CPU hours. Cores busy on average: %s.\n", seconds/3600, strings.Join(cores, ", "))
+	fmt.Fprintf(w, "\nThe gates need %.1f CPU hours. Cores busy on average: %s.\n", seconds/3600, humanize.List(cores))
 }
 
 // writeCompletionTimes prints each campaign's completion time, campaigns with a deadline first.
@@ -231,7 +234,7 @@ func writeCompletionTimes(w io.Writer, results []fleet.Result) {
 		header = append(header, results[i].Name)
 	}
 	var rows [][]string
-	for _, i := range order[:min(maxShown, len(order))] {
+	for _, i := range lists.Head(order, maxShown) {
 		row := []string{campaigns[i].Name, ""}
 		if campaigns[i].Deadline > 0 {
 			row[1] = roughDuration(campaigns[i].Deadline)

@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -25,8 +26,8 @@ func fleetRentCommand() *cli.Command {
 		Usage:     "recommend the number of machines for each on-demand pool (autoscaling)",
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "within", Usage: "the `TIME` allowed for campaigns that have no deadline", Value: "1h"},
-			&cli.BoolFlag{Name: "url", Usage: "print the URL that returns the same result, for use by an autoscaler"},
+			flags.StringWithDefault("within", "1h", "the `TIME` allowed for campaigns that have no deadline"),
+			flags.Bool("url", "print the URL that returns the same result, for use by an autoscaler"),
 		},
 		Description: `Recommends the fewest and cheapest machines that meet all deadlines, and only while there is enough
 work to justify them. FILE lists the pools and their maximum sizes; on-demand pools have "rented:
@@ -64,7 +65,7 @@ Example:
 
 func writeMachines(w io.Writer, pools []api.Rentable, m *api.Machines) {
 	cmdutil.WriteList(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""}, pools, func(p api.Rentable) []string {
-		return []string{p.Name, p.Type, strconv.FormatFloat(p.Price, 'f', -1, 64), cmdutil.Digits(m.There[p.Name]), cmdutil.Digits(m.Wanted[p.Name]), "of " + cmdutil.Digits(p.Count)}
+		return cmdutil.Row(p.Name, p.Type, humanize.Decimal(p.Price), m.There[p.Name], m.Wanted[p.Name], "of "+cmdutil.Digits(p.Count))
 	})
 	fmt.Fprintf(w, "\nThe recommended machines cost %.2f an hour.\n", m.Cost)
 }

@@ -14,7 +14,9 @@ import (
 	"hone/api"
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/internal/wait"
 )
@@ -24,11 +26,13 @@ func WatchCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "watch",
 		Usage: "show a live view of the server, campaigns, workers and latest boosts",
-		Description: "Runs until Ctrl-C. On a terminal the view is redrawn in place; otherwise a line is printed for each\n" +
-			"campaign that changes. NO_COLOR=1 disables colors.\n\n" +
-			"Example:\n   hone watch --every 2s",
+		Description: `Runs until Ctrl-C. On a terminal the view is redrawn in place; otherwise a line is printed for each
+campaign that changes. NO_COLOR=1 disables colors.
+
+Example:
+   hone watch --every 2s`,
 		Flags: []cli.Flag{
-			&cli.DurationFlag{Name: "every", Value: time.Second, Usage: "refresh every `TIME`, at least 250ms"},
+			flags.Duration("every", time.Second, "refresh every `TIME`, at least 250ms"),
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			interval := c.Duration("every")
@@ -104,7 +108,7 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 			}
 		}
 	}
-	names = names[:min(len(names), watchedCampaigns)]
+	names = lists.Head(names, watchedCampaigns)
 	slices.Sort(names)
 	campaigns := make([]api.Campaign, 0, len(names))
 	for _, name := range names {

@@ -2,9 +2,7 @@ package fleetcmd
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -59,8 +57,8 @@ func (v *liveView) campaignRows() string {
 	for i := range v.Campaigns {
 		c := &v.Campaigns[i]
 		rate := v.campaigns[c.Name].rate()
-		rows[i] = []string{c.Name, humanize.CampaignState(c.State, c.Halt), fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
-			cmdutil.Digits(c.Committed), cmdutil.Digits(c.Requested), perSecond(rate), timeLeft(c, rate), rejectedShare(c.Rejected, c.Committed)}
+		rows[i] = cmdutil.Row(c.Name, humanize.CampaignState(c.State, c.Halt), fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
+			c.Committed, c.Requested, perSecond(rate), timeLeft(c, rate), rejectedShare(c.Rejected, c.Committed))
 	}
 	cmdutil.WriteTable(&b, []string{"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED"}, rows)
 	for i := range v.Campaigns {
@@ -80,8 +78,8 @@ func (v *liveView) workerRows() string {
 	}
 	var b bytes.Buffer
 	cmdutil.WriteList(&b, []string{"WORKER", "TYPE", "BUSY", "PER SECOND", "COMMITTED", "REJECTED", "GENERATORS"}, v.Status.Workers, func(w api.Worker) []string {
-		return []string{w.Name, w.Type, fmt.Sprintf("%d of %d", w.Busy, w.Slots), perSecond(v.workers[w.Name].rate()),
-			cmdutil.Digits(w.Committed), rejectedShare(w.Rejected, w.Committed), strings.Join(w.Generators, " ")}
+		return cmdutil.Row(w.Name, w.Type, fmt.Sprintf("%d of %d", w.Busy, w.Slots), perSecond(v.workers[w.Name].rate()),
+			w.Committed, rejectedShare(w.Rejected, w.Committed), strings.Join(w.Generators, " "))
 	})
 	writeWorkerStatuses(&b, v.Status.Workers)
 	return b.String()
@@ -97,10 +95,10 @@ func (v *liveView) boostRows(c *api.Campaign) string {
 	if len(boosts) == 0 {
 		return ""
 	}
-	slices.SortStableFunc(boosts, func(a, b api.Component) int { return cmp.Compare(b.Share, a.Share) })
+	lists.SortByDescending(boosts, func(c api.Component) float64 { return c.Share })
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, ROUND %d: %d BOOSTS\n", c.Name, round.Round, len(boosts))
-	for _, boost := range boosts[:min(len(boosts), watchedBoosts)] {
+	for _, boost := range lists.Head(boosts, watchedBoosts) {
 		fmt.Fprintf(&b, "%6s  %s: %s\n", humanize.Percent(boost.Share), humanize.Printable(boost.Name), humanize.Printable(boost.Reason.Sentence))
 	}
 	return b.String()
@@ -121,7 +119,7 @@ func perSecond(rate float64) string {
 	if rate <= 0 {
 		return ""
 	}
-	return strconv.FormatFloat(rate, 'f', 1, 64)
+	return fmt.Sprintf("%.1f", rate)
 }
 
 // timeLeft formats the time to finish the remaining samples at the given rate. Longer times are rounded more.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -68,8 +67,11 @@ automatic decision. hone work starts a worker.`,
 func steerWorkerCommand(verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error)) *cli.Command {
 	return &cli.Command{
 		Name: verb, Usage: summary, ArgsUsage: "NAME",
-		Description: fmt.Sprintf("The worker finishes its current units, and they are counted.\n\nExample:\n   hone worker %s gpu-7 --reason \"its fan is loud\"", verb),
-		Flags:       cmdutil.AuditFlags(),
+		Description: fmt.Sprintf(`The worker finishes its current units, and they are counted.
+
+Example:
+   hone worker %s gpu-7 --reason "its fan is loud"`, verb),
+		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			updated, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
 			return cmdutil.ShowResult(c, updated, err, func(w io.Writer, updated *api.Worker) {
@@ -91,12 +93,12 @@ func writePool(w io.Writer, pool *loop.Pool) {
 	if pool == nil {
 		return
 	}
-	fmt.Fprintf(w, "\nPool %s: an hour costs %s; ", humanize.Printable(pool.Name), strconv.FormatFloat(pool.Price, 'f', -1, 64))
+	fmt.Fprintf(w, "\nPool %s: an hour costs %s; ", humanize.Printable(pool.Name), humanize.Decimal(pool.Price))
 	if pool.Preemptions == 0 {
 		fmt.Fprintln(w, "its machines are not preempted.")
 		return
 	}
-	fmt.Fprintf(w, "a machine is preempted about every %s hours.\n", strconv.FormatFloat(1/pool.Preemptions, 'g', 3, 64))
+	fmt.Fprintf(w, "a machine is preempted about every %.3g hours.\n", 1/pool.Preemptions)
 }
 
 // writeGPUs prints GPU health. Values that a GPU does not report stay empty.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
@@ -22,13 +21,13 @@ const (
 func (r *Report) Write(w io.Writer) {
 	var gates, reasons [][]string
 	for _, g := range r.Gates {
-		gates = append(gates, []string{g.Gate, strconv.Itoa(r.Samples - g.Rejected), strconv.Itoa(g.Rejected), strconv.Itoa(g.Review)})
-		for _, reason := range g.Reasons[:min(len(g.Reasons), maxReasons)] {
-			reasons = append(reasons, []string{g.Gate, strconv.Itoa(reason.Samples), reason.Reason, reason.Example})
+		gates = append(gates, cmdutil.Row(g.Gate, r.Samples-g.Rejected, g.Rejected, g.Review))
+		for _, reason := range lists.Head(g.Reasons, maxReasons) {
+			reasons = append(reasons, cmdutil.Row(g.Gate, reason.Samples, reason.Reason, reason.Example))
 		}
 		if omitted := g.Reasons[min(len(g.Reasons), maxReasons):]; len(omitted) > 0 {
 			n := lists.SumOf(omitted, func(r Reason) int { return r.Samples })
-			reasons = append(reasons, []string{g.Gate, strconv.Itoa(n), cmdutil.CountNoun(len(omitted), "other reason"), ""})
+			reasons = append(reasons, cmdutil.Row(g.Gate, n, cmdutil.CountNoun(len(omitted), "other reason"), ""))
 		}
 	}
 	fmt.Fprintf(w, "%d of %s rejected\n\n", r.Rejected, cmdutil.CountNoun(r.Samples, "sample"))
@@ -61,8 +60,8 @@ func (g *GateReport) writeScores(w io.Writer) {
 	var rows [][]string
 	// needed is the largest number of references that a stratum without a threshold requires.
 	calibrated, needed := false, 0
-	for _, s := range g.Scores[:min(len(g.Scores), maxScores)] {
-		row := []string{g.Gate + "." + s.Score, cmdutil.StratumName(s.Stratum), strconv.Itoa(s.Samples), formatScore(s.Min), formatScore(s.Median), formatScore(s.P99), formatScore(s.Max), "", "", ""}
+	for _, s := range lists.Head(g.Scores, maxScores) {
+		row := cmdutil.Row(g.Gate+"."+s.Score, cmdutil.StratumName(s.Stratum), s.Samples, formatScore(s.Min), formatScore(s.Median), formatScore(s.P99), formatScore(s.Max), "", "", "")
 		if s.Threshold != nil {
 			row[7], row[8], calibrated = formatScore(*s.Threshold), strconv.Itoa(s.Above), true
 		}
@@ -89,11 +88,11 @@ func (g *GateReport) writeScores(w io.Writer) {
 	}
 }
 
-func formatScore(x float64) string { return strconv.FormatFloat(x, 'g', 4, 64) }
+func formatScore(x float64) string { return fmt.Sprintf("%.4g", x) }
 
 func formatExamples(names []string) string {
 	if len(names) > maxExamples {
-		return humanize.Thousands(len(names)) + ", such as " + strings.Join(names[:maxExamples], ", ")
+		return humanize.Thousands(len(names)) + ", such as " + humanize.List(names[:maxExamples])
 	}
-	return strings.Join(names, ", ")
+	return humanize.List(names)
 }

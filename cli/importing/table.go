@@ -12,10 +12,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"hone/cli/importing/folder"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -80,7 +80,8 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 		if given := *option.column; given != "" {
 			i := spec.Alike(given, columns)
 			if i < 0 {
-				return &loop.Error{Field: option.flag, Problem: fmt.Sprintf("%s has no column %q", s.name, given), Remedy: "it has " + strings.Join(columns[:min(len(columns), 20)], ", ")}
+				return invalid.Errorf(option.flag, "%s has no column %q", s.name, given).
+					WithRemedy("it has %s", humanize.List(lists.Head(columns, 20)))
 			}
 			*option.column = columns[i]
 			continue
@@ -95,7 +96,8 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 	// Without a path or ID column, examples are named by their row. That is an error if every column is a factor, so
 	// that the examples would have no content, or if some column seems to name files.
 	if o.Path == "" && o.ID == "" && (!slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil }) || s.hasFileName(first.values)) {
-		return &loop.Error{Field: s.name, Problem: "no column names a file or an example", Remedy: "specify one with --path or --id; it has " + strings.Join(columns[:min(len(columns), 20)], ", ")}
+		return invalid.Errorf(s.name, "no column names a file or an example").
+			WithRemedy("specify one with --path or --id; it has %s", humanize.List(lists.Head(columns, 20)))
 	}
 	if o.Path == "" && o.ID == "" {
 		s.Notes = append(s.Notes, "No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
@@ -164,9 +166,9 @@ func (s *Source) noteUnmatchedFactors(columns []string, space *loop.Space, o *Op
 func abbreviate(names []string) string {
 	const limit = 10
 	if n := len(names) - limit; n > 0 {
-		return strings.Join(names[:limit], ", ") + fmt.Sprintf(" and %d more", n)
+		return humanize.List(names[:limit]) + fmt.Sprintf(" and %d more", n)
 	}
-	return strings.Join(names, ", ")
+	return humanize.List(names)
 }
 
 // readRecords yields the records of a table.
@@ -189,7 +191,7 @@ func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool
 			values, err = readRecord([]byte(raw))
 		}
 		if err != nil {
-			err = &loop.Error{Field: location, Problem: "it is not a JSON object: " + err.Error()}
+			err = invalid.Errorf(location, "it is not a JSON object: %s", err.Error())
 		}
 		if !yield(record{values, location}, err) {
 			return
@@ -213,7 +215,7 @@ func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*l
 		case json.Number:
 			return v.String(), nil
 		}
-		return "", &loop.Error{Field: r.location + ", column " + column, Problem: "it must be a non-empty string or a number"}
+		return "", invalid.Errorf(r.location+", column "+column, "it must be a non-empty string or a number")
 	}
 	for column, value := range r.values {
 		if factor := spec.FactorOf(space, column); factor != nil && !slices.Contains(o.Ignore, column) {

@@ -4,15 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -94,7 +93,7 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 // sameSettingsQuery returns SQL that selects the campaigns with exactly these generator settings.
 func sameSettingsQuery(settings loop.Settings) string {
 	query := fmt.Sprintf("SELECT campaign FROM main.rounds WHERE len(settings_for) = 0 AND cardinality(settings) = %d", len(settings))
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
+	for _, name := range lists.SortedKeys(settings) {
 		query += " AND settings[" + api.SQLText(name) + "] = " + api.SQLText(settings[name])
 	}
 	return query
@@ -157,7 +156,7 @@ func rateText(rate float64) string {
 	if rate >= 100 {
 		return humanize.Thousands(int64(math.Round(rate)))
 	}
-	return strconv.FormatFloat(rate, 'g', 3, 64)
+	return fmt.Sprintf("%.3g", rate)
 }
 
 // Cost describes the estimated cost for the user.

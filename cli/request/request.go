@@ -5,12 +5,11 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
-	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -144,8 +143,8 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	}
 	r.Campaign, err = spec.ParseCampaign(r.Document, func(string) (*loop.Space, error) { return space, nil })
 	// The document is generated, so omit its line and column from the error.
-	if invalid, ok := errors.AsType[*loop.Error](err); ok {
-		return nil, invalid
+	if fieldErr, ok := invalid.As(err); ok {
+		return nil, fieldErr
 	}
 	return r, err
 }
@@ -209,5 +208,5 @@ func (r *Request) Describe() string {
 	}
 	samples := r.Campaign.Samples - r.Campaign.SearchSamples
 	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s", humanize.Thousands(samples), subject,
-		r.Space.Name, generator, cmp.Or(strings.Join(r.Campaign.Gates, ", "), "none"))
+		r.Space.Name, generator, cmp.Or(humanize.List(r.Campaign.Gates), "none"))
 }

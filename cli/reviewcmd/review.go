@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -13,6 +12,8 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -42,15 +43,15 @@ Examples:
    hone review show loop r2-t1-i0-a0
    hone review loop r2-t1-i0-a0 r2-t1-i1-a0 --verdict accept
    hone review loop r2-t1-i2-a0 --verdict wrong_label --reason "it is a 7, not a 1"`,
-		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "queue", Usage: "list only the `QUEUE` slice, tilt, uncalibrated, suspected_label or rejected"},
-			&cli.StringFlag{Name: "status", Value: api.ReviewPending, Usage: "list the samples whose `STATUS` is pending or reviewed, or all"},
-			&cli.IntFlag{Name: "limit", Value: 50, Usage: "list the first `N` samples"},
-			&cli.StringFlag{Name: "sheet", Usage: "write a contact sheet of the listed samples to `FILE`, which ends in .html or .png"},
-			&cli.StringFlag{Name: "save", Usage: "write the files of the listed samples to `DIR`, as SAMPLE.MEMBER"},
-			&cli.StringFlag{Name: "verdict", Usage: "record the `VERDICT` accept, reject or wrong_label"},
-			&cli.BoolFlag{Name: "overrule", Usage: "let the verdict replace earlier acceptances"},
-		}, cmdutil.AuditFlags()...),
+		Flags: cmdutil.WithAuditFlags(
+			flags.String("queue", "list only the `QUEUE` slice, tilt, uncalibrated, suspected_label or rejected"),
+			flags.StringWithDefault("status", api.ReviewPending, "list the samples whose `STATUS` is pending or reviewed, or all"),
+			flags.Int("limit", 50, "list the first `N` samples"),
+			flags.String("sheet", "write a contact sheet of the listed samples to `FILE`, which ends in .html or .png"),
+			flags.String("save", "write the files of the listed samples to `DIR`, as SAMPLE.MEMBER"),
+			flags.String("verdict", "record the `VERDICT` accept, reject or wrong_label"),
+			flags.Bool("overrule", "let the verdict replace earlier acceptances"),
+		),
 		Action: func(c *cli.Context) error {
 			campaign, samples, err := arguments(c)
 			if err != nil {
@@ -153,7 +154,7 @@ func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.Revie
 	case limit < 1:
 		return q, usage.Errorf("--limit must be at least 1")
 	case filter.Queue != "" && !slices.Contains(queues, filter.Queue):
-		return q, usage.Errorf("--queue is one of %s, not %q", strings.Join(queues, ", "), filter.Queue)
+		return q, usage.Errorf("--queue is one of %s, not %q", humanize.List(queues), filter.Queue)
 	case !slices.Contains([]string{api.ReviewPending, api.ReviewReviewed, api.ReviewAll}, filter.Status):
 		return q, usage.Errorf("--status is pending, reviewed or all, not %q", filter.Status)
 	}
@@ -176,14 +177,14 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 			counts = append(counts, fmt.Sprintf("%s %d", name, n))
 		}
 	}
-	fmt.Fprintf(w, "%s to review%s, %d reviewed\n", cmdutil.CountNoun(q.Pending, "sample"), strings.TrimSuffix(" ("+strings.Join(counts, ", ")+")", " ()"), q.Reviewed)
+	fmt.Fprintf(w, "%s to review%s, %d reviewed\n", cmdutil.CountNoun(q.Pending, "sample"), strings.TrimSuffix(" ("+humanize.List(counts)+")", " ()"), q.Reviewed)
 	if n := q.Queues[api.QueueTilt]; n > 0 {
 		fmt.Fprintf(w, "--queue tilt has %s of tilted rounds\n", cmdutil.CountNoun(n, "further sample"))
 	}
 	if len(q.Slices) > 0 {
 		fmt.Fprintln(w)
 		cmdutil.WriteList(w, []string{"SLICE", "ROUND", "QUEUED", "REVIEWED", "ACCEPTED", "SIGN-OFF"}, q.Slices, func(s api.SliceReview) []string {
-			return []string{s.Slice, cmdutil.Digits(s.Round), cmdutil.Digits(s.Queued), cmdutil.Digits(s.Reviewed), cmdutil.Digits(s.Accepted), strings.ReplaceAll(s.SignOff, "_", " ")}
+			return cmdutil.Row(s.Slice, s.Round, s.Queued, s.Reviewed, s.Accepted, strings.ReplaceAll(s.SignOff, "_", " "))
 		})
 	}
 	var rows [][]string
@@ -212,7 +213,7 @@ func writeItems(w io.Writer, items []api.ReviewItem) {
 	for i := range items {
 		item := &items[i]
 		scenario := lists.Map(factsOf(item), func(fact report.Fact) string { return fact.Name + "=" + fact.Value })
-		scores := lists.Map(slices.Sorted(maps.Keys(item.Scores)), func(name string) string { return fmt.Sprintf("%s=%.4g", name, item.Scores[name]) })
+		scores := lists.Map(lists.SortedKeys(item.Scores), func(name string) string { return fmt.Sprintf("%s=%.4g", name, item.Scores[name]) })
 		files := lists.Map(item.Files, func(f api.ReviewFile) string { return f.Member })
 		if item.Withdrawn {
 			files = []string{"none: the sample is withdrawn"}
@@ -221,6 +222,6 @@ func writeItems(w io.Writer, items []api.ReviewItem) {
 			fmt.Fprintln(w)
 		}
 		cmdutil.WriteFields(w, "sample", item.Sample, "digest", item.Digest.String(), "scenario", strings.Join(scenario, " "), "queued", strings.Join(item.Why, "; "),
-			"scores", strings.Join(scores, " "), "files", strings.Join(files, ", "), "review", item.Review.String())
+			"scores", strings.Join(scores, " "), "files", humanize.List(files), "review", item.Review.String())
 	}
 }

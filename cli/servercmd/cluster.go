@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/cli/accesscmd"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/lists"
@@ -34,10 +35,7 @@ tolerates two. Start each node with hone serve --node NAME, and add --join on al
 				Name:        "status",
 				Usage:       "list the nodes with their role, health and log index",
 				Description: "Example:\n   hone cluster status",
-				Action: cmdutil.NoArgs(func(c *cli.Context) error {
-					cluster, err := cmdutil.NewClient(c).Cluster(c.Context)
-					return cmdutil.ShowResult(c, cluster, err, writeCluster)
-				}),
+				Action:      cmdutil.Query((*api.Client).Cluster, writeCluster),
 			},
 			{
 				Name:      "add",
@@ -74,8 +72,10 @@ Example:
 				Name:      "transfer",
 				Usage:     "transfer leadership to another node, for example before stopping the leader",
 				ArgsUsage: "[NODE]",
-				Description: "Without NODE, the node with the most up-to-date log becomes the leader.\n\n" +
-					"Example:\n   hone cluster transfer n2",
+				Description: `Without NODE, the node with the most up-to-date log becomes the leader.
+
+Example:
+   hone cluster transfer n2`,
 				Action: func(c *cli.Context) error {
 					if c.NArg() > 1 {
 						_, err := cmdutil.Arguments(c, "NODE")
@@ -98,10 +98,7 @@ rejects writes until an operator confirms the clock.
 
 Example:
    hone cluster confirm-clock`,
-				Action: cmdutil.NoArgs(func(c *cli.Context) error {
-					cluster, err := cmdutil.NewClient(c).ConfirmClock(c.Context)
-					return cmdutil.ShowResult(c, cluster, err, writeCluster)
-				}),
+				Action: cmdutil.Query((*api.Client).ConfirmClock, writeCluster),
 			},
 			clusterCACommand(),
 			clusterSnapshotCommand(),
@@ -148,8 +145,8 @@ Examples:
    hone cluster snapshot --to monday.snapshot
    hone cluster snapshot --data ./n2 --to last.snapshot`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Usage: "write to `FILE`"},
-			&cli.StringFlag{Name: "data", Usage: "save the state of the stopped node whose data is in `DIR`"},
+			flags.String("to", "write to `FILE`"),
+			flags.String("data", "save the state of the stopped node whose data is in `DIR`"),
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "to"); err != nil {
@@ -227,10 +224,10 @@ Examples:
    hone cluster restore monday.snapshot --data ./n1 --node n1 --lake ./lake
    hone serve --node n1 --data ./n1 --lake ./lake`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "latest", Usage: "instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"},
-			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "create the node in `DIR`, which must not contain one"},
-			&cli.StringFlag{Name: "node", Value: "n1", Usage: "the new node's `NAME`"},
-			&cli.StringFlag{Name: "lake", Usage: "take over the lake in `DIR`, or at s3://BUCKET/PREFIX", DefaultText: "lake in --data"},
+			flags.Bool("latest", "instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"),
+			flags.StringWithDefault("data", "./hone-data", "create the node in `DIR`, which must not contain one"),
+			flags.StringWithDefault("node", "n1", "the new node's `NAME`"),
+			flags.OptionalString("lake", "take over the lake in `DIR`, or at s3://BUCKET/PREFIX", "lake in --data"),
 		},
 		Action: func(c *cli.Context) error {
 			var file *os.File
@@ -273,7 +270,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(c.App.ErrWriter, "Changes after %s are lost. Repeat any later deletion or erasure.\n", info.At.Format(time.RFC3339))
+			cmdutil.Notef(c, "Changes after %s are lost. Repeat any later deletion or erasure.", info.At.Format(time.RFC3339))
 			return showSnapshot(c, info, "created node "+c.String("node")+" in "+c.String("data"))
 		},
 	}
@@ -312,7 +309,7 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 		case !m.Healthy:
 			health = "not healthy"
 		}
-		return []string{m.Name, m.Role, health, cmdutil.Digits(m.LastIndex), m.URL, m.Address, m.Build}
+		return cmdutil.Row(m.Name, m.Role, health, m.LastIndex, m.URL, m.Address, m.Build)
 	})
 }
 

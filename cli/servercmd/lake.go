@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
+	"hone/cli/flags"
 )
 
 // LakeCommand returns `hone lake`.
@@ -22,8 +23,8 @@ func LakeCommand() *cli.Command {
 			Aliases: []string{"collect"},
 			Usage:   "garbage-collect unreferenced objects",
 			Flags: []cli.Flag{
-				&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"},
-				&cli.BoolFlag{Name: "replace-snapshots", Usage: "first replace all snapshots in the lake with a new one, so that they keep no deleted data"},
+				flags.Bool("dry-run", "delete nothing; report what would be deleted if no writes were in progress"),
+				flags.Bool("replace-snapshots", "first replace all snapshots in the lake with a new one, so that they keep no deleted data"),
 			},
 			Description: `Deleted or revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
 they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes
@@ -50,7 +51,7 @@ func writeCollected(w io.Writer, out *api.Collected) {
 		verb = "GARBAGE"
 	}
 	cmdutil.WriteList(w, []string{"KIND", verb, "BYTES", "KEPT", "BYTES KEPT"}, out.Kinds, func(k api.CollectedKind) []string {
-		return []string{k.Kind, cmdutil.Digits(k.Objects), cmdutil.Digits(k.Bytes), cmdutil.Digits(k.Kept), cmdutil.Digits(k.KeptBytes)}
+		return cmdutil.Row(k.Kind, k.Objects, k.Bytes, k.Kept, k.KeptBytes)
 	})
 	if s := out.Staged; s.Units+s.Kept > 0 {
 		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n", cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))

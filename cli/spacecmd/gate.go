@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/gate"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -43,8 +45,8 @@ Examples:
    hone gate check "python3 gate.py"
    hone gate check --space space.yaml --generator-cmd "python3 generator.py" "python3 gate.py"`,
 		Flags: append(checkFlags(),
-			&cli.StringFlag{Name: "builtin", Usage: "check the built-in gate `NAME` (deprecated: use hone gate test)"},
-			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"}),
+			flags.String("builtin", "check the built-in gate `NAME` (deprecated: use hone gate test)"),
+			flags.String("generator-cmd", "use samples from the generator `\"CMD ...\"`")),
 		Action: func(c *cli.Context) error {
 			space, o, err := checkOptions(c, !c.IsSet("generator-cmd"))
 			if err != nil {
@@ -58,7 +60,7 @@ Examples:
 			} else if c.NArg() > 0 {
 				return usage.Errorf("--builtin takes no CMD, got %q", c.Args().First())
 			} else {
-				fmt.Fprintln(c.App.ErrWriter, "--builtin is deprecated: use hone gate test --gates NAME --generator-cmd CMD")
+				cmdutil.Notef(c, "--builtin is deprecated: use hone gate test --gates NAME --generator-cmd CMD")
 			}
 			samples, err := testSamples(c, o, space)
 			if err != nil {
@@ -79,7 +81,7 @@ Examples:
 }
 
 func builtInGates() string {
-	return strings.Join(lists.Map(gate.BuiltIn(), gate.Gate.Name), ", ")
+	return humanize.List(lists.Map(gate.BuiltIn(), gate.Gate.Name))
 }
 
 // checkBuiltInGate reports the files that a built-in gate requires and its verdicts on the samples.
@@ -90,7 +92,7 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 	}
 	needs := "no particular file"
 	if g, ok := g.(interface{ Members() []string }); ok {
-		needs = strings.Join(g.Members(), ", ")
+		needs = humanize.List(g.Members())
 	}
 	if len(samples) > 0 { // apply the default parameters
 		stage := gate.New(gate.Options{Gates: []gate.Gate{g}})

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -19,11 +20,14 @@ func gateListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "list",
 		Usage: "list the gates, the files that each requires in a sample, their parameters, and the gate machines",
-		Description: "A campaign selects gates by name in its gates key. A campaign is rejected if its generator declares\n" +
-			"that its samples lack a file that one of its gates requires. If there are gate machines (hone gate work),\n" +
-			"the list also shows who serves each gate, and the machines.\n\n" +
-			"Examples:\n   hone gate list\n   hone gate list --machines --output json",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "machines", Usage: "show only the gate machines and the slots that are wanted"}},
+		Description: `A campaign selects gates by name in its gates key. A campaign is rejected if its generator declares
+that its samples lack a file that one of its gates requires. If there are gate machines (hone gate work),
+the list also shows who serves each gate, and the machines.
+
+Examples:
+   hone gate list
+   hone gate list --machines --output json`,
+		Flags: []cli.Flag{flags.Bool("machines", "show only the gate machines and the slots that are wanted")},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			list, err := cmdutil.NewClient(c).GateList(c.Context)
 			if err != nil {
@@ -46,7 +50,7 @@ func writeGates(w io.Writer, list *api.GateList) {
 		if pooled {
 			providers = servedBy(&g)
 		}
-		return []string{g.Name, strings.Join(g.Members, ", "), strings.Join(parameters, ", "), providers}
+		return []string{g.Name, humanize.List(g.Members), humanize.List(parameters), providers}
 	}, "SERVED BY")
 	if pooled {
 		fmt.Fprintln(w)
@@ -62,7 +66,7 @@ func servedBy(g *api.Gate) string {
 	if g.Server {
 		providers = append(providers, "server")
 	}
-	return cmp.Or(strings.Join(providers, ", "), "none")
+	return cmp.Or(humanize.List(providers), "none")
 }
 
 func writeGatePool(w io.Writer, pool *api.GatePool) {
@@ -72,7 +76,7 @@ func writeGatePool(w io.Writer, pool *api.GatePool) {
 			if m.Why != "" {
 				state = "other version"
 			}
-			return []string{m.Name, cmp.Or(m.Standing, state), cmdutil.Digits(m.Slots), cmdutil.Digits(m.Busy), cmdutil.Digits(m.Judged), cmdutil.Digits(m.Rejected), m.Why}
+			return cmdutil.Row(m.Name, cmp.Or(m.Standing, state), m.Slots, m.Busy, m.Judged, m.Rejected, m.Why)
 		})
 		fmt.Fprintln(w)
 	}

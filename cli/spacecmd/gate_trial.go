@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"time"
@@ -13,9 +12,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/gatetrial"
 	"hone/cli/worker"
 	"hone/gate"
+	"hone/internal/invalid"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
@@ -42,18 +43,18 @@ Examples:
    hone gate test ./renders --gate-cmd sharp="python3 sharp.py" --minimum sharp.sharpness=0.1
    hone gate test --gates format,blank --space space.yaml --generator-cmd "python3 generator.py"`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "gates", Usage: "the `GATES` to run, " + cmdutil.GatesUsage, DefaultText: "those of --gate-cmd"},
-			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
+			flags.OptionalString("gates", "the `GATES` to run, "+cmdutil.GatesUsage, "those of --gate-cmd"),
+			cmdutil.GateCommandFlag(),
 			cmdutil.FalseRejectionsFlag("0.001"),
-			&cli.StringSliceFlag{Name: "threshold", Usage: "show the effect of rejecting scores above X: `GATE.SCORE=X`, repeatable"},
-			&cli.StringSliceFlag{Name: "minimum", Usage: "show the effect of rejecting scores below X: `GATE.SCORE=X`, repeatable"},
-			&cli.StringFlag{Name: "space", Usage: "the `SPACE` of a folder's or generator's samples: a file, or a name on the server"},
-			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"},
+			flags.Strings("threshold", "show the effect of rejecting scores above X: `GATE.SCORE=X`, repeatable"),
+			flags.Strings("minimum", "show the effect of rejecting scores below X: `GATE.SCORE=X`, repeatable"),
+			flags.String("space", "the `SPACE` of a folder's or generator's samples: a file, or a name on the server"),
+			flags.String("generator-cmd", "use samples from the generator `\"CMD ...\"`"),
 			&cli.Int64Flag{Name: "limit", Value: 10_000, Usage: "judge a random subset of about `N` samples; 0 for all"},
-			&cli.StringFlag{Name: "scores", Usage: "write each sample's scores and reasons to the CSV `FILE`"},
+			flags.String("scores", "write each sample's scores and reasons to the CSV `FILE`"),
 			worker.StartTimeoutFlag(), worker.PassEnvFlag(),
-			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a program's response, such as 90s"},
-			&cli.BoolFlag{Name: "verbose", Usage: "show what programs write to standard error"},
+			flags.Duration("gate-timeout", time.Minute, "the `TIME` limit for a program's response, such as 90s"),
+			flags.Bool("verbose", "show what programs write to standard error"),
 		},
 		Action: testGates,
 	}
@@ -104,7 +105,7 @@ func testGates(c *cli.Context) (err error) {
 	if report.Samples == 0 {
 		return errors.New("there are no samples to judge")
 	}
-	if err := cmdutil.Show(c, report, func(w io.Writer) { report.Write(w) }); err != nil {
+	if err := cmdutil.Show(c, report, report.Write); err != nil {
 		return err
 	}
 	for _, g := range report.Gates {
@@ -150,13 +151,13 @@ func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules [
 // loadGates validates the parameters as the server does, and loads the references.
 func loadGates(c *cli.Context, stage *gate.Stage, source *trialSource, names []string, setups loop.GateSetups) (loaded *gate.Loaded, err error) {
 	if err = stage.CheckGates(names); err != nil {
-		invalid, _ := errors.AsType[*loop.Error](err)
-		return nil, usage.Errorf("--gates: %s (the built-in gates are %s; --gate-cmd adds a program)", invalid.Problem, builtInGates())
+		fieldErr, _ := invalid.As(err)
+		return nil, usage.Errorf("--gates: %s (the built-in gates are %s; --gate-cmd adds a program)", fieldErr.Problem, builtInGates())
 	}
 	setups, err = stage.Pin(c.Context, source.space, names, setups, func(name string, version int) (loop.Reference, error) {
 		r, err := findDataset(c, name, version)
 		if err == nil && r == source.dataset {
-			fmt.Fprintf(c.App.ErrWriter, "Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.\n", r)
+			cmdutil.Notef(c, "Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.", r)
 		}
 		return r, err
 	})

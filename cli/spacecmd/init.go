@@ -18,6 +18,7 @@ import (
 
 	root "hone"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -46,11 +47,11 @@ current folder.
 Examples:
    hone init my-task
    hone init --example handwriting digits`,
-		Flags: []cli.Flag{&cli.StringFlag{Name: "example", Usage: "write the example `NAME`: " + strings.Join(examples, ", ")}},
+		Flags: []cli.Flag{flags.String("example", "write the example `NAME`: "+humanize.List(examples))},
 		Action: func(c *cli.Context) error {
 			example, out := c.String("example"), initResult{Dir: "."}
 			if c.IsSet("example") && !slices.Contains(examples, example) {
-				return usage.Errorf("there is no example %q; the examples are %s", example, strings.Join(examples, ", "))
+				return usage.Errorf("there is no example %q; the examples are %s", example, humanize.List(examples))
 			}
 			if example == "" || c.NArg() > 0 {
 				args, err := cmdutil.Arguments(c, "DIR")
@@ -156,10 +157,11 @@ func writeStarter(dir string, files []starterFile) error {
 		}
 	}
 	for _, f := range files {
-		if err := target.MkdirAll(path.Dir(f.name), 0o755); err != nil {
-			return fmt.Errorf("init: %w", err)
+		err := target.MkdirAll(path.Dir(f.name), 0o755)
+		if err == nil {
+			err = target.WriteFile(f.name, f.text, 0o644)
 		}
-		if err := target.WriteFile(f.name, f.text, 0o644); err != nil {
+		if err != nil {
 			return fmt.Errorf("init: %w", err)
 		}
 	}

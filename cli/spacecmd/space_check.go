@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/draft"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -24,13 +24,15 @@ func spaceCheckCommand() *cli.Command {
 		Name:      "check",
 		Usage:     "validate a space, show its size and constraints, and draw scenarios; needs no server",
 		ArgsUsage: "FILE|-",
-		Description: "Validation errors include the line and column. Shares are those of the target distribution after\n" +
-			"applying the constraints.\n\n" +
-			"Example:\n   hone space check examples/shapes/space.yaml",
+		Description: `Validation errors include the line and column. Shares are those of the target distribution after
+applying the constraints.
+
+Example:
+   hone space check examples/shapes/space.yaml`,
 		Flags: []cli.Flag{
-			&cli.IntFlag{Name: "draw", Value: 10, Usage: "draw `N` scenarios from the target distribution"},
+			flags.Int("draw", 10, "draw `N` scenarios from the target distribution"),
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random `SEED`"},
-			&cli.StringFlag{Name: "where", Usage: "draw from a `SLICE`, such as 'light=low & shape=ring'"},
+			flags.String("where", "draw from a `SLICE`, such as 'light=low & shape=ring'"),
 		},
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			if n := c.Int("draw"); n < 0 || n > 10_000 {
@@ -80,9 +82,9 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 			shares = append(shares, "absent "+humanize.Percent(f.Absent))
 		}
 		if len(shares) > 8 {
-			shares = append(slices.Clone(shares[:7]), fmt.Sprintf("and %d more", len(shares)-7))
+			shares = humanize.Abbreviate(shares, 7)
 		}
-		return []string{f.Name, describeFactor(&f), cmdutil.Digits(len(f.Levels)), strings.Join(shares, ", ")}
+		return cmdutil.Row(f.Name, describeFactor(&f), len(f.Levels), humanize.List(shares))
 	})
 	writeSpaceExtras(w, s)
 	for _, warning := range out.Warnings {
@@ -121,7 +123,7 @@ func writeSpaceExtras(w io.Writer, s *loop.Space) {
 		pairs = append(pairs, "target", fmt.Sprintf("a mixture; classes within which factors are independent: %d", n))
 	}
 	for _, d := range s.Derived {
-		pairs = append(pairs, "derived "+d.Name, strings.Join(d.Levels, ", "))
+		pairs = append(pairs, "derived "+d.Name, humanize.List(d.Levels))
 	}
 	for _, p := range s.Protected {
 		pairs = append(pairs, "protected", s.Describe(p.Slice)+": at least "+humanize.Percent(p.Share)+" of every training mixture")
@@ -150,7 +152,7 @@ func approximate(n float64) string {
 	if n < 1e15 {
 		return humanize.Thousands(int(n))
 	}
-	return strconv.FormatFloat(n, 'g', 3, 64)
+	return fmt.Sprintf("%.3g", n)
 }
 
 // scenarioText formats the value of one factor in a scenario.

@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -26,20 +27,24 @@ func spaceDriftCommand() *cli.Command {
 		Usage:     "compare observations with the target distribution; exit with 1 on drift",
 		ArgsUsage: "[NAME[@VERSION]]",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.StringFlag{Name: "since", Usage: "use only observations since `WHEN`: a date, or a duration such as 30d", DefaultText: "all"},
-			&cli.StringFlag{Name: "source", Usage: "use only observations from the source `NAME`"},
-			&cli.StringFlag{Name: "field", Usage: "compare the table `FILE` without posting it; the format is that of hone observations push"},
-			&cli.BoolFlag{Name: "all", Usage: "also show factors that have not drifted"},
+			flags.OptionalString("since", "use only observations since `WHEN`: a date, or a duration such as 30d", "all"),
+			flags.String("source", "use only observations from the source `NAME`"),
+			flags.String("field", "compare the table `FILE` without posting it; the format is that of hone observations push"),
+			flags.Bool("all", "also show factors that have not drifted"),
 		}, tableinput.ColumnFlags(loop.ObservationColumns), []cli.Flag{
-			&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"},
+			flags.Strings("ignore", "skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"),
 		}, tableinput.ReadFlags()),
-		Description: "A factor has drifted if its observed shares differ significantly from the target. If individual rows\n" +
-			"were posted, the command also tests the dependence between pairs of factors, and the slices that the\n" +
-			"space names or campaigns boost. The test is anytime-valid: however often you run it, the probability\n" +
-			"of ever getting a false alarm is at most 5%. The rows of a group count as one observation.\n\n" +
-			"Exit codes: 0 no drift, 1 drift, 2 no result (no observations, an unreadable file or a usage error),\n" +
-			"3 space not found, 6 server unavailable.\n\n" +
-			"Example:\n   hone space drift shapes --since 30d\n   hone space drift shapes --field week-50.csv",
+		Description: `A factor has drifted if its observed shares differ significantly from the target. If individual rows
+were posted, the command also tests the dependence between pairs of factors, and the slices that the
+space names or campaigns boost. The test is anytime-valid: however often you run it, the probability
+of ever getting a false alarm is at most 5%. The rows of a group count as one observation.
+
+Exit codes: 0 no drift, 1 drift, 2 no result (no observations, an unreadable file or a usage error),
+3 space not found, 6 server unavailable.
+
+Example:
+   hone space drift shapes --since 30d
+   hone space drift shapes --field week-50.csv`,
 		Action: func(c *cli.Context) error {
 			drift, err := showDrift(c)
 			if err != nil {
@@ -94,7 +99,7 @@ func driftError(drift *api.Drift) error {
 			names = append(names, s.Name)
 		}
 	}
-	return errors.New(humanize.Printable(strings.Join(names, ", ")) + " drifted from the target")
+	return errors.New(humanize.Printable(humanize.List(names)) + " drifted from the target")
 }
 
 // retargetHint returns the command that fits the target to the compared data.
@@ -123,7 +128,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 		if d.From == d.Until { // the window has no start
 			from = "until"
 		}
-		fmt.Fprintf(w, "observed by %s, %s %s\n", humanize.Printable(strings.Join(d.Sources, ", ")), from, utcDate(d.Until, -time.Microsecond))
+		fmt.Fprintf(w, "observed by %s, %s %s\n", humanize.Printable(humanize.List(d.Sources)), from, utcDate(d.Until, -time.Microsecond))
 	}
 	fmt.Fprintln(w)
 	var rows [][]string
@@ -173,7 +178,7 @@ func writeRetargetHint(w io.Writer, d *api.Drift, command string, blankLine bool
 	for i := range d.Factors {
 		if f := &d.Factors[i]; f.Drifted && !f.OnlyNew {
 			shares := lists.Map(f.Levels, func(l api.LevelDrift) string { return l.Level + " " + humanize.Percent(l.Next) })
-			changes = append(changes, f.Factor+": "+strings.Join(shares, ", "))
+			changes = append(changes, f.Factor+": "+humanize.List(shares))
 		}
 	}
 	for _, p := range d.Pairs {
@@ -269,7 +274,7 @@ func newValues(d *api.Drift) string {
 			values = append(values, fmt.Sprintf("%s (%s)", newValue(f.Factor, v.Value), countText(v.Things)))
 		}
 	}
-	return humanize.Printable(strings.Join(values, ", "))
+	return humanize.Printable(humanize.List(values))
 }
 
 func newValue(factor, value string) string {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,6 +18,8 @@ import (
 	"hone/cli/outcomes"
 	"hone/cli/spacediff"
 	"hone/cli/tableinput"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -113,10 +114,10 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		}
 		n := *cmp.Or(r.Count, new(1.0))
 		if n < 0 {
-			return nil, &loop.Error{Field: rows.Position(row), Problem: fmt.Sprintf("%v is not a valid count", n)}
+			return nil, invalid.Errorf(rows.Position(row), "%v is not a valid count", n)
 		}
 		if r.Factor != "" && space.Factor(r.Factor) < 0 {
-			return nil, &loop.Error{Field: rows.Position(row), Problem: fmt.Sprintf("%q is not a factor of space %q", r.Factor, space.Name)}
+			return nil, invalid.Errorf(rows.Position(row), "%q is not a factor of space %q", r.Factor, space.Name)
 		}
 		// A row of a group is counted in that group for now, and any other row directly in the totals.
 		values, combinations := valueCounts, c.combinations
@@ -179,7 +180,7 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 // forEachCombination calls visit for every combination of levels, in a deterministic order.
 func (c *fieldCounts) forEachCombination(visit func(codes []loop.Code, weight float64)) {
 	codes := make([]loop.Code, len(c.space.Factors))
-	for _, combination := range slices.Sorted(maps.Keys(c.combinations)) {
+	for _, combination := range lists.SortedKeys(c.combinations) {
 		for f := range codes {
 			codes[f] = loop.Code(binary.BigEndian.Uint16([]byte(combination[2*f:])))
 		}

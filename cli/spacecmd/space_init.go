@@ -13,6 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/draft"
 	"hone/cli/findings"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
 	"hone/internal/lists"
@@ -25,21 +26,24 @@ func spaceInitCommand() *cli.Command {
 		Name:  "init",
 		Usage: "draft a commented space from a table of evaluation results; needs no server",
 		Flags: append(tableinput.SelectionFlags(),
-			&cli.StringFlag{Name: "from", Usage: "the `FILE` of evaluation results: " + tableinput.Formats},
-			&cli.StringFlag{Name: "field", Usage: "a `FILE` of deployment data with the same column names; its shares become the target"},
-			&cli.BoolFlag{Name: "dependence", Usage: "also fit dependencies: shares that are conditional on another factor's level"},
-			&cli.StringFlag{Name: "name", Usage: "the `NAME` of the space", DefaultText: "the file's name"},
-			&cli.StringFlag{Name: "to", Usage: "write to this new `FILE`", DefaultText: "standard output"}),
-		Description: "Columns become factors with levels or bin edges and their shares. A column that has values only\n" +
-			"under some condition becomes a conditional factor. Comments in the output list skipped columns,\n" +
-			"missing values, correlated factors and combinations that never occur. Review and edit the file, then\n" +
-			"run hone space check FILE.\n\n" +
-			"With --dependence, the target is a Chow-Liu tree fitted to the rows of --field, or else of --from:\n" +
-			"each factor may depend on one other factor. A dependency is kept only if it is significant (a\n" +
-			"likelihood ratio test at 1%, corrected for all pairs; the rows of a --group count as one) and\n" +
-			"contributes at least 0.002 nats, so independent factors stay independent. Shares for levels with few\n" +
-			"rows are shrunk towards the overall shares. Unknown values are ignored.\n\n" +
-			"Example:\n   hone space init --from evals.parquet --field real.parquet --error 'correct = false' > space.yaml",
+			flags.String("from", "the `FILE` of evaluation results: "+tableinput.Formats),
+			flags.String("field", "a `FILE` of deployment data with the same column names; its shares become the target"),
+			flags.Bool("dependence", "also fit dependencies: shares that are conditional on another factor's level"),
+			flags.OptionalString("name", "the `NAME` of the space", "the file's name"),
+			flags.OptionalString("to", "write to this new `FILE`", "standard output")),
+		Description: `Columns become factors with levels or bin edges and their shares. A column that has values only
+under some condition becomes a conditional factor. Comments in the output list skipped columns,
+missing values, correlated factors and combinations that never occur. Review and edit the file, then
+run hone space check FILE.
+
+With --dependence, the target is a Chow-Liu tree fitted to the rows of --field, or else of --from:
+each factor may depend on one other factor. A dependency is kept only if it is significant (a
+likelihood ratio test at 1%, corrected for all pairs; the rows of a --group count as one) and
+contributes at least 0.002 nats, so independent factors stay independent. Shares for levels with few
+rows are shrunk towards the overall shares. Unknown values are ignored.
+
+Example:
+   hone space init --from evals.parquet --field real.parquet --error 'correct = false' > space.yaml`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "from"); err != nil {
 				return err
@@ -56,7 +60,7 @@ func spaceInitCommand() *cli.Command {
 				if err := writeNew(path, text); err != nil {
 					return err
 				}
-				fmt.Fprintf(c.App.ErrWriter, "wrote %s; review and edit it, then run: hone space check %s\n", path, path)
+				cmdutil.Notef(c, "wrote %s; review and edit it, then run: hone space check %s", path, path)
 				return nil
 			}
 			_, err = io.WriteString(c.App.Writer, text)

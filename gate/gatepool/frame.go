@@ -11,6 +11,8 @@ import (
 	"github.com/gorilla/websocket"
 
 	"hone/gate"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -114,7 +116,7 @@ func resultOf(j *loop.Judged) result {
 		r.Error, r.Gone, r.Loading = err.Error(), errors.Is(err, loop.ErrStagingGone), errors.Is(err, loop.ErrGateLoading)
 		// The lake's errors have remedies too, but do not blame the worker.
 		if !errors.Is(err, loop.ErrUnavailable) && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) {
-			r.Refusal, _ = errors.AsType[*loop.Error](err)
+			r.Refusal, _ = invalid.As(err)
 		}
 	}
 	return r
@@ -165,7 +167,7 @@ func (s *socket) send(f *frame) error {
 	// The deadline applies to each chunk, so that a large frame may take long on a slow link.
 	for ; err == nil && len(b) > 0; b = b[min(len(b), writeChunk):] {
 		if err = s.conn.SetWriteDeadline(time.Now().Add(silenceLimit)); err == nil {
-			_, err = w.Write(b[:min(len(b), writeChunk)])
+			_, err = w.Write(lists.Head(b, writeChunk))
 		}
 	}
 	if err == nil {

@@ -5,15 +5,14 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"hone/gate"
 	"hone/gate/gatepool/audit"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -114,7 +113,7 @@ func (p *Pool) serves(s *session, gates []string) bool {
 // mismatch lists the gates of a machine whose version differs from the server's.
 func (p *Pool) mismatch(s *session) string {
 	var all []string
-	for _, name := range slices.Sorted(maps.Keys(s.Gates)) {
+	for _, name := range lists.SortedKeys(s.Gates) {
 		if !p.serves(s, []string{name}) {
 			all = append(all, fmt.Sprintf("it has %s@%s, but the server has %[1]s@%[3]s", name, s.Gates[name].Version, p.serverGates[name].Version))
 		}
@@ -162,7 +161,7 @@ func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) 
 	}
 	if missing := p.missingOnServer(gates); c.Machines == 0 && len(missing) > 0 {
 		c.Missing = fmt.Sprintf("the server has no gate %q, and no active gate machine has all of %s (run hone gate work --gate-cmd %[1]s=CMD, or see hone gate list)",
-			missing[0], strings.Join(gates, ", "))
+			missing[0], humanize.List(gates))
 	}
 	return c
 }

@@ -1,11 +1,10 @@
 package decide
 
 import (
-	"cmp"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
@@ -69,7 +68,7 @@ func (d *decision) allocate(components []space.Component, n uint64) {
 		}
 		unassigned -= components[i].Quota
 	}
-	slices.SortStableFunc(rest, func(a, b remainder) int { return cmp.Compare(b.rest, a.rest) })
+	lists.SortByDescending(rest, func(r remainder) uint64 { return r.rest })
 	for i := range unassigned {
 		components[rest[i].Index].Quota++
 	}

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 )
 
 // These limits bound the size of a round's probability tables and the cost of computing with them.
@@ -83,7 +83,7 @@ func (s *Space) validateClasses() error {
 		return nil
 	}
 	if len(s.Classes) > MaxClasses {
-		return invalid.Errorf("classes", "%d classes; at most %d are allowed", len(s.Classes), MaxClasses)
+		return invalid.TooMany("classes", len(s.Classes), "classes", MaxClasses)
 	}
 	if err := validateShares("classes", "the classes", s.Classes); err != nil {
 		return err

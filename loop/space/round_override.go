@@ -1,15 +1,13 @@
 package space
 
 import (
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 )
 
 // Override is a manual pin or ban of a slice, which applies regardless of the evidence.
@@ -36,7 +34,7 @@ type Override struct {
 
 // Words formats the slice: "light=low ∧ scale=near".
 func (o *Override) Words() string {
-	parts := lists.Map(slices.Sorted(maps.Keys(o.Slice)), func(factor string) string { return factor + "=" + o.Slice[factor] })
+	parts := lists.Map(lists.SortedKeys(o.Slice), func(factor string) string { return factor + "=" + o.Slice[factor] })
 	return strings.Join(parts, " ∧ ")
 }
 
@@ -102,9 +100,9 @@ func ValidateOverride(o *Override, field string) error {
 	}
 	switch {
 	case len(o.Author) > maxAuthor:
-		return invalid.Errorf(field+".author", "%d bytes; at most %d are allowed", len(o.Author), maxAuthor)
+		return invalid.TooMany(field+".author", len(o.Author), "bytes", maxAuthor)
 	case len(o.Reason) > maxReasonBytes:
-		return invalid.Errorf(field+".reason", "%d bytes; at most %d are allowed", len(o.Reason), maxReasonBytes)
+		return invalid.TooMany(field+".reason", len(o.Reason), "bytes", maxReasonBytes)
 	}
 	if _, err := LastDay(o); err != nil {
 		err.Field = field + "." + err.Field
@@ -118,7 +116,7 @@ func ValidateOverride(o *Override, field string) error {
 func (o *Override) Resolve(s *Space, field string) (Slice, error) {
 	field = strings.TrimPrefix(field+".slice", ".")
 	var slice Slice
-	for _, factor := range slices.Sorted(maps.Keys(o.Slice)) {
+	for _, factor := range lists.SortedKeys(o.Slice) {
 		f := s.Factor(factor)
 		if f < 0 {
 			return nil, invalid.Errorf(field+"."+factor, "space %q has no factor %q", s.Name, factor).WithRemedy("its factors are %s", display.List(len(s.Factors), func(i int) string { return s.Factors[i].Name }))

@@ -16,6 +16,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -132,7 +134,7 @@ func normalizeID(id any) string {
 	text := fmt.Sprint(id)
 	if _, isNumber := id.(json.Number); isNumber && strings.ContainsAny(text, ".eE") {
 		if x, err := strconv.ParseFloat(text, 64); err == nil {
-			return strconv.FormatFloat(x, 'f', -1, 64)
+			return humanize.Decimal(x)
 		}
 	}
 	return text
@@ -195,7 +197,7 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 		c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d annotations have more than four numbers in their bbox. "+
 			"Exports ignore the rest: give a rotated box as a segmentation, without a bbox.", longBoxes))
 	}
-	for _, id := range slices.Sorted(maps.Keys(used)) {
+	for _, id := range lists.SortedKeys(used) {
 		if c.categories[id] == nil && len(c.Notes) < 3 {
 			c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d annotations have the category_id %s, which categories does not list; their class is called %[2]s.", used[id], id))
 		}
@@ -260,7 +262,7 @@ func (c *COCO) Columns() []string {
 	for _, image := range c.images {
 		maps.Copy(columns, image)
 	}
-	return append(slices.Sorted(maps.Keys(columns)), cocoAnnotations)
+	return append(lists.SortedKeys(columns), cocoAnnotations)
 }
 
 // Record returns the fields of image i and its annotations. It adds the category name and the keypoint names to each

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path"
 	"slices"
 	"strings"
 
-	"hone/loop"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 )
 
 // File is a file of an example.
@@ -67,7 +67,8 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	var names []parsedName
 	err := walk(files, func(file string) error {
 		if slices.Contains(Metadata, path.Base(file)) && path.Dir(file) != "." {
-			return &loop.Error{Field: file, Problem: "it describes only the files in its own folder", Remedy: fmt.Sprintf("import the folder %s separately", path.Dir(file))}
+			return invalid.Errorf(file, "it describes only the files in its own folder").
+				WithRemedy("import the folder %s separately", path.Dir(file))
 		}
 		if n, ok := parseName(file, isMemberWord); ok {
 			names = append(names, n)
@@ -81,7 +82,7 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	}
 	examples := f.group(names, words != nil)
 	mergeSiblingDirs(examples)
-	for _, name := range slices.Sorted(maps.Keys(examples)) {
+	for _, name := range lists.SortedKeys(examples) {
 		f.Examples = append(f.Examples, Example{name, examples[name]})
 	}
 	f.dropMetadataOnly(files)
@@ -128,7 +129,7 @@ func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 	}
 	examples := map[string][]File{}
 	var firstMember, firstSeparate *parsedName // the first file treated as a member, and as a separate example, for the notes
-	for _, key := range slices.Sorted(maps.Keys(stems)) {
+	for _, key := range lists.SortedKeys(stems) {
 		sameStem := stems[key]
 		hasWordless := slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.words == "" })
 		wordsAreMembers := explicit || hasWordless || wordsNameMembers(sameStem, stemsPerWord, stemsWithWords)
@@ -203,7 +204,7 @@ func mergeSiblingDirs(examples map[string][]File) {
 	if len(imageDirsIn) == 0 {
 		return
 	}
-	for _, name := range slices.Sorted(maps.Keys(examples)) {
+	for _, name := range lists.SortedKeys(examples) {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 			if slices.Contains(imageDirsIn[path.Dir(dir)], dir) {
 				break // the example is itself in an image folder
