@@ -17,26 +17,26 @@ import (
 
 // assetColumns describe an asset, in asset_versions and in the view assets.
 var assetColumns = []sqlColumn{
-	{name: "name", kind: "VARCHAR", comment: "The asset's name."},
-	{name: "digest", kind: "VARCHAR", comment: "The SHA-256 of its file or, if it has several, of a tar of them."},
-	{name: "kind", kind: "VARCHAR", comment: "model, environment, image, font, audio, text, checkpoint or file."},
-	{name: "format", kind: "VARCHAR", comment: "The file format, such as glb."},
-	{name: "file", kind: "VARCHAR", comment: "The file that generators open."},
-	{name: "files", kind: "INTEGER", comment: "The number of files, including those that it refers to."},
-	{name: "bytes", kind: "BIGINT", comment: "The size of its content."},
+	varcharColumn("name", "The asset's name."),
+	varcharColumn("digest", "The SHA-256 of its file or, if it has several, of a tar of them."),
+	varcharColumn("kind", "model, environment, image, font, audio, text, checkpoint or file."),
+	varcharColumn("format", "The file format, such as glb."),
+	varcharColumn("file", "The file that generators open."),
+	integerColumn("files", "The number of files, including those that it refers to."),
+	bigintColumn("bytes", "The size of its content."),
 	{name: "tags", kind: "VARCHAR[]", source: "coalesce(tags, [])", comment: "Its tags: 'glass' IN tags."},
 	{name: "attributes", kind: "MAP(VARCHAR, VARCHAR)", source: "coalesce(attributes, MAP {})", comment: "What the import was told and has measured: attributes['material'], attributes['extent']::DOUBLE."},
-	{name: "source", kind: "VARCHAR", comment: "Where it came from; NULL if unknown."},
-	{name: "license", kind: "VARCHAR", comment: "Its licence, as an SPDX expression."},
-	{name: "attribution", kind: "VARCHAR", comment: "The credit that exports carry; NULL without one."},
-	{name: "imported_at", kind: "TIMESTAMPTZ", source: "make_timestamptz($2::BIGINT)", comment: "When it was imported."},
+	varcharColumn("source", "Where it came from; NULL if unknown."),
+	varcharColumn("license", "Its licence, as an SPDX expression."),
+	varcharColumn("attribution", "The credit that exports carry; NULL without one."),
+	timestampColumn("imported_at", "When it was imported.").from("make_timestamptz($2::BIGINT)"),
 	{name: "_fingerprint", kind: "BLOB", source: "from_base64(fingerprint)", comment: "Internal: what finds near duplicates of an image or a text."},
 }
 
 const addressType = `STRUCT(key VARCHAR, "offset" BIGINT, length BIGINT)`
 
 var assetVersionsTable = sqlTable{name: "asset_versions", comment: "Every content that an asset's name has had, with its latest description.", columns: slices.Concat(assetColumns, []sqlColumn{
-	{name: "replaced", kind: "BOOLEAN", source: "false", comment: "Whether a later import has given the name other content."},
+	booleanColumn("replaced", "Whether a later import has given the name other content.").from("false"),
 	{name: "_content", kind: addressType, source: "content", comment: "Internal: where the content lies."},
 	{name: "_thumbnail", kind: addressType, source: "thumbnail", comment: "Internal: where the thumbnail lies."},
 })}
@@ -45,25 +45,25 @@ var assetVersionsTable = sqlTable{name: "asset_versions", comment: "Every conten
 var assetTables = []sqlTable{
 	assetVersionsTable,
 	{name: "asset_withdrawals", comment: "The withdrawals of assets.", columns: []sqlColumn{
-		{name: "digest", kind: "VARCHAR", comment: "The asset's digest."},
-		{name: "samples", kind: "BOOLEAN", comment: "Whether its samples were withdrawn too."},
-		{name: "author", kind: "VARCHAR", comment: "Who withdrew it."},
-		{name: "reason", kind: "VARCHAR", comment: "The reason."},
-		{name: "withdrawn_at", kind: "TIMESTAMPTZ", comment: "When it was withdrawn."},
+		varcharColumn("digest", "The asset's digest."),
+		booleanColumn("samples", "Whether its samples were withdrawn too."),
+		varcharColumn("author", "Who withdrew it."),
+		varcharColumn("reason", "The reason."),
+		timestampColumn("withdrawn_at", "When it was withdrawn."),
 	}},
 	{name: "space_assets", comment: "The assets that each version of a space draws from: the frozen results of its queries.", columns: []sqlColumn{
-		{name: "space", kind: "VARCHAR", comment: "The space's name."},
-		{name: "version", kind: "INTEGER", comment: "The version, from 1."},
-		{name: "factor", kind: "VARCHAR", comment: "The factor that draws the asset."},
-		{name: "name", kind: "VARCHAR", comment: "The asset's name."},
-		{name: "digest", kind: "VARCHAR", comment: "The asset's digest."},
-		{name: "_slot", kind: "INTEGER", comment: "Internal: the asset's position in the version's list."},
+		varcharColumn("space", "The space's name."),
+		integerColumn("version", "The version, from 1."),
+		varcharColumn("factor", "The factor that draws the asset."),
+		varcharColumn("name", "The asset's name."),
+		varcharColumn("digest", "The asset's digest."),
+		integerColumn("_slot", "Internal: the asset's position in the version's list."),
 	}},
 }
 
 var assetsView = sqlTable{name: "assets", view: true, comment: "The asset catalogue: one row per name.", columns: slices.Concat(assetColumns, []sqlColumn{
-	{name: "thumbnail", comment: "Whether it has a thumbnail."},
-	{name: "withdrawn", comment: "Whether it is withdrawn. The queries of spaces leave such assets out."},
+	viewColumn("thumbnail", "Whether it has a thumbnail."),
+	viewColumn("withdrawn", "Whether it is withdrawn. The queries of spaces leave such assets out."),
 })}
 
 const createAssetsView = `CREATE VIEW assets AS SELECT * EXCLUDE (replaced, _content, _thumbnail), _thumbnail IS NOT NULL AS thumbnail,
@@ -71,12 +71,12 @@ const createAssetsView = `CREATE VIEW assets AS SELECT * EXCLUDE (replaced, _con
 
 // sampleAssetsView is in the schema of each space.
 var sampleAssetsView = sqlTable{name: "sample_assets", view: true, comment: "The assets of each committed sample: one row per sample and factor that draws assets.", columns: []sqlColumn{
-	{name: "sample", comment: "The sample's digest."},
+	viewColumn("sample", "The sample's digest."),
 	campaignColumn, roundColumn, splitColumn, componentColumn, indexColumn,
-	{name: "attempt", comment: "The number of earlier attempts at this index."},
-	{name: "factor", comment: "The factor that drew the asset."},
-	{name: "name", comment: "The asset's name. With digest, it joins asset_versions."},
-	{name: "digest", comment: "The asset's digest."},
+	viewColumn("attempt", "The number of earlier attempts at this index."),
+	viewColumn("factor", "The factor that drew the asset."),
+	viewColumn("name", "The asset's name. With digest, it joins asset_versions."),
+	viewColumn("digest", "The asset's digest."),
 }}
 
 // sampleAssetsDDL returns the statement that creates the view sample_assets (C37).

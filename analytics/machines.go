@@ -28,51 +28,57 @@ type Machines interface {
 // These tables are not stored in any file. A query that names one of them gets a snapshot of its current rows.
 var (
 	holdsTable = sqlTable{name: "holds", comment: "Past and current holds (cordons) of workers: the latest 4,096 automatic holds, and the latest manual decisions. A held worker gets no work.", columns: []sqlColumn{
-		{name: "worker", kind: "VARCHAR", comment: "The worker. It need not be connected."},
-		{name: "generator", kind: "VARCHAR", source: "nullif(p.generator, '')", comment: "The generator that the hold applies to; NULL for a manual hold, which applies to all, and for a gate machine."},
-		{name: "gate", kind: "VARCHAR", source: "nullif(p.gate, '')", comment: "The gate that gave a wrong verdict, if the worker is a gate machine; otherwise NULL."},
-		{name: "author", kind: "VARCHAR", source: "nullif(p.author, '')", comment: "The author of a manual hold, if given."},
-		{name: "reason", kind: "VARCHAR", comment: "The reason for the hold."},
-		{name: "clean_at", kind: "TIMESTAMPTZ", comment: "When the worker was last known to be healthy: its later samples may be bad. NULL for a manual hold."},
-		{name: "held_at", kind: "TIMESTAMPTZ", comment: "When the hold began."},
-		{name: "until", kind: "TIMESTAMPTZ", comment: "When the worker is retried, or was released; NULL if it is held until a user releases it."},
+		varcharColumn("worker", "The worker. It need not be connected."),
+		varcharColumn("generator", "The generator that the hold applies to; NULL for a manual hold, which applies to all, and for a gate machine.").
+			from("nullif(p.generator, '')"),
+		varcharColumn("gate", "The gate that gave a wrong verdict, if the worker is a gate machine; otherwise NULL.").
+			from("nullif(p.gate, '')"),
+		varcharColumn("author", "The author of a manual hold, if given.").from("nullif(p.author, '')"),
+		varcharColumn("reason", "The reason for the hold."),
+		timestampColumn("clean_at", "When the worker was last known to be healthy: its later samples may be bad. NULL for a manual hold."),
+		timestampColumn("held_at", "When the hold began."),
+		timestampColumn("until", "When the worker is retried, or was released; NULL if it is held until a user releases it."),
 	}}
 	gpusTable = sqlTable{name: "gpus", comment: "Telemetry of the workers' GPUs (hone work --gpus): one reading per GPU and minute, and one whenever a GPU is throttled or has errors. The leader keeps the latest 32,768 since its election; other servers have none.", columns: []sqlColumn{
-		{name: "worker", kind: "VARCHAR", comment: "The worker that has the GPU."},
+		varcharColumn("worker", "The worker that has the GPU."),
 		{name: "card", kind: "VARCHAR", source: "p.id", part: "id", comment: "The GPU's UUID."},
 		{name: "model", kind: "VARCHAR", source: "p.name", part: "name", comment: "The GPU model, such as NVIDIA L4."},
-		{name: "read_at", kind: "TIMESTAMPTZ", comment: "The time of the reading."},
-		{name: "busy", kind: "INTEGER", source: "nullif(p.busy, -1)", comment: "Utilization, in percent. This and the other numbers are NULL if the GPU does not report them."},
-		{name: "used", kind: "BIGINT", source: "nullif(p.used, -1)", comment: "Memory in use, in MiB."},
-		{name: "others", kind: "BIGINT", source: "coalesce(p.others, 0)", comment: "Memory used by processes other than the worker's, in MiB."},
-		{name: "memory", kind: "BIGINT", source: "nullif(p.memory, -1)", comment: "Total memory, in MiB."},
-		{name: "celsius", kind: "INTEGER", source: "nullif(p.celsius, -1)", comment: "The temperature."},
-		{name: "watts", kind: "INTEGER", source: "nullif(p.watts, -1)", comment: "The power draw."},
-		{name: "slowed", kind: "VARCHAR", source: "nullif(p.slowed, '')", comment: "The cause of throttling: heat or power. NULL if the GPU was not throttled."},
-		{name: "errors", kind: "BIGINT", source: "nullif(p.errors, -1)", comment: "Uncorrected memory errors since the driver was loaded."},
-		{name: "fault", kind: "VARCHAR", source: "nullif(p.fault, '')", comment: "The fault that the driver reports: the GPU is lost or needs a reset, or the last Xid error."},
+		timestampColumn("read_at", "The time of the reading."),
+		integerColumn("busy", "Utilization, in percent. This and the other numbers are NULL if the GPU does not report them.").
+			from("nullif(p.busy, -1)"),
+		bigintColumn("used", "Memory in use, in MiB.").from("nullif(p.used, -1)"),
+		bigintColumn("others", "Memory used by processes other than the worker's, in MiB.").
+			from("coalesce(p.others, 0)"),
+		bigintColumn("memory", "Total memory, in MiB.").from("nullif(p.memory, -1)"),
+		integerColumn("celsius", "The temperature.").from("nullif(p.celsius, -1)"),
+		integerColumn("watts", "The power draw.").from("nullif(p.watts, -1)"),
+		varcharColumn("slowed", "The cause of throttling: heat or power. NULL if the GPU was not throttled.").
+			from("nullif(p.slowed, '')"),
+		bigintColumn("errors", "Uncorrected memory errors since the driver was loaded.").from("nullif(p.errors, -1)"),
+		varcharColumn("fault", "The fault that the driver reports: the GPU is lost or needs a reset, or the last Xid error.").
+			from("nullif(p.fault, '')"),
 	}}
 	cardsView     = sqlTable{name: "cards", view: true, comment: "The former name of gpus.", columns: gpusTable.columns}
 	promisesTable = sqlTable{name: "promises", comment: "The deadlines and ETAs of campaigns. Only the leader knows the ETAs.", columns: []sqlColumn{
-		{name: "campaign", kind: "VARCHAR", comment: "The campaign."},
-		{name: "priority", kind: "VARCHAR", comment: "The scheduling priority: high, normal or low."},
-		{name: "deadline", kind: "TIMESTAMPTZ", comment: "When all samples are due; NULL if there is no deadline."},
-		{name: "ends", kind: "TIMESTAMPTZ", comment: "The ETA of all samples, excluding training time; NULL if the campaign has ended or there is no estimate yet."},
-		{name: "earliest", kind: "TIMESTAMPTZ", comment: "The start of the 90% interval of the ETA."},
-		{name: "latest", kind: "TIMESTAMPTZ", comment: "The end of that interval."},
-		{name: "keeps", kind: "VARCHAR", source: "nullif(p.keeps, '')", comment: "Whether the deadline is kept, at risk or missed."},
+		varcharColumn("campaign", "The campaign."),
+		varcharColumn("priority", "The scheduling priority: high, normal or low."),
+		timestampColumn("deadline", "When all samples are due; NULL if there is no deadline."),
+		timestampColumn("ends", "The ETA of all samples, excluding training time; NULL if the campaign has ended or there is no estimate yet."),
+		timestampColumn("earliest", "The start of the 90% interval of the ETA."),
+		timestampColumn("latest", "The end of that interval."),
+		varcharColumn("keeps", "Whether the deadline is kept, at risk or missed.").from("nullif(p.keeps, '')"),
 	}}
 	doubtfulView = sqlTable{name: "doubtful", view: true, comment: "Suspect samples: those that a worker made, and gates passed, between the time it was last known to be healthy and its automatic hold.", columns: []sqlColumn{
-		{name: "worker", comment: "The worker."},
-		{name: "generator", comment: "The generator, as NAME@VERSION."},
-		{name: "space", comment: "The schema that has the sample."},
-		{name: "campaign", comment: "The campaign that it was made for."},
-		{name: "round", comment: "The campaign's round, from 1."},
-		{name: "split", comment: splitColumn.comment},
-		{name: "digest", comment: "The digest of the sample's bytes."},
-		{name: "committed_at", comment: "When it was committed."},
-		{name: "held_at", comment: "When the worker was held."},
-		{name: "reason", comment: "The reason for the hold."},
+		viewColumn("worker", "The worker."),
+		viewColumn("generator", "The generator, as NAME@VERSION."),
+		viewColumn("space", "The schema that has the sample."),
+		viewColumn("campaign", "The campaign that it was made for."),
+		viewColumn("round", "The campaign's round, from 1."),
+		viewColumn("split", splitColumn.comment),
+		viewColumn("digest", "The digest of the sample's bytes."),
+		viewColumn("committed_at", "When it was committed."),
+		viewColumn("held_at", "When the worker was held."),
+		viewColumn("reason", "The reason for the hold."),
 	}}
 )
 

@@ -17,33 +17,33 @@ import (
 var (
 	observedView = sqlTable{name: "observed", view: true, comment: "How often each value of each factor was observed in deployment, as hone space drift counts it: a group of rows is one item.",
 		columns: []sqlColumn{
-			{name: "factor", comment: "The factor."},
-			{name: "value", comment: "A level, absent, or a value that matched no level of the space."},
-			{name: "source", comment: "The source of the observations."},
-			{name: "observed_from", comment: "The start of the observation period."},
-			{name: "observed_until", comment: "The end of the observation period."},
-			{name: "things", comment: "The weighted number of items with this value. A group whose rows differ is split among their values."},
-			{name: "counted", comment: "The unweighted number."},
+			viewColumn("factor", "The factor."),
+			viewColumn("value", "A level, absent, or a value that matched no level of the space."),
+			viewColumn("source", "The source of the observations."),
+			viewColumn("observed_from", "The start of the observation period."),
+			viewColumn("observed_until", "The end of the observation period."),
+			viewColumn("things", "The weighted number of items with this value. A group whose rows differ is split among their values."),
+			viewColumn("counted", "The unweighted number."),
 		}}
 	driftView = sqlTable{name: "drift", view: true, comment: "The share of each level in the target, in observed deployment, in the samples that rounds requested, in the training samples, and in the evaluation examples. " +
 		"Absent and unknown values are left out, so the levels of a factor sum to 1. hone space drift reports which differences are statistically significant.",
 		columns: []sqlColumn{
-			{name: "factor", comment: "The factor."},
-			{name: "level", comment: "The level, or a value that matches no level of the space."},
-			{name: "target", comment: "Its share in the newest version of the space; NULL if that version lacks the level."},
-			{name: "observed", comment: "Its share of the observations; NULL if there are none."},
-			{name: "requested", comment: "Its share of the training samples that rounds requested. If made is lower, gates rejected samples."},
-			{name: "made", comment: "Its share of the training samples, which oversample the model's failures."},
-			{name: "evaluated", comment: "Its share of the outcomes."},
-			{name: "things", comment: "The number of observed items with this level."},
+			viewColumn("factor", "The factor."),
+			viewColumn("level", "The level, or a value that matches no level of the space."),
+			viewColumn("target", "Its share in the newest version of the space; NULL if that version lacks the level."),
+			viewColumn("observed", "Its share of the observations; NULL if there are none."),
+			viewColumn("requested", "Its share of the training samples that rounds requested. If made is lower, gates rejected samples."),
+			viewColumn("made", "Its share of the training samples, which oversample the model's failures."),
+			viewColumn("evaluated", "Its share of the outcomes."),
+			viewColumn("things", "The number of observed items with this level."),
 		}}
 )
 
 // thingsView is internal. Counts over several factors at once are built on it. A "thing" is one item that was observed
 // in deployment. A row stands for as many items as its count says, but all rows of a group together are one item.
 var thingsView = sqlTable{name: "_things", view: true, comment: "Internal: the observations, with the number of items that each represents.", columns: []sqlColumn{
-	{name: "_counted", comment: "Internal: the number of items that the row represents. The rows of a group sum to one."},
-	{name: "_things", comment: "Internal: that number times the weight."},
+	viewColumn("_counted", "Internal: the number of items that the row represents. The rows of a group sum to one."),
+	viewColumn("_things", "Internal: that number times the weight."),
 }}
 
 // thingsDDL returns the statement that creates the view _things.

@@ -19,22 +19,23 @@ import (
 )
 
 var reviewsTable = sqlTable{name: "reviews", comment: "Reviewers' verdicts on samples. A sample has a second row if its acceptance was overruled.", columns: []sqlColumn{
-	{name: "campaign", kind: "VARCHAR", comment: "The campaign."},
-	{name: "sample", kind: "VARCHAR", comment: "The sample's name, as hone review lists it."},
-	{name: "digest", kind: "VARCHAR", comment: "The digest of the sample's bytes."},
-	{name: "round", kind: "INTEGER", comment: "The campaign's round, from 1."},
-	{name: "split", kind: "VARCHAR", comment: splitColumn.comment},
-	{name: "component", kind: "INTEGER", comment: "The component of the round's mixture, from 0 in each split."},
-	{name: "index", kind: "UBIGINT", comment: "The sample's index in its component."},
-	{name: "attempt", kind: "INTEGER", comment: "The attempt that was reviewed, from 0."},
-	{name: "verdict", kind: "VARCHAR", comment: "accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."},
-	{name: "author", kind: "VARCHAR", comment: "The reviewer."},
-	{name: "reason", kind: "VARCHAR", source: "nullif(p.reason, '')", comment: "The reviewer's reason."},
+	varcharColumn("campaign", "The campaign."),
+	varcharColumn("sample", "The sample's name, as hone review lists it."),
+	varcharColumn("digest", "The digest of the sample's bytes."),
+	integerColumn("round", "The campaign's round, from 1."),
+	varcharColumn("split", splitColumn.comment),
+	integerColumn("component", "The component of the round's mixture, from 0 in each split."),
+	ubigintColumn("index", "The sample's index in its component."),
+	integerColumn("attempt", "The attempt that was reviewed, from 0."),
+	varcharColumn("verdict", "accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."),
+	varcharColumn("author", "The reviewer."),
+	varcharColumn("reason", "The reviewer's reason.").from("nullif(p.reason, '')"),
 	{name: "queues", kind: "VARCHAR[]", source: "coalesce(p.queues, [])", comment: "Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it."},
-	{name: "rejected_by", kind: "VARCHAR", source: "nullif(p.rejected_by, '')", comment: "The gate that had rejected it; NULL for a committed sample."},
-	{name: "calibrates", kind: "BOOLEAN", comment: "Whether its scores are passed to the gates for calibration."},
-	{name: "overruled", kind: "BOOLEAN", comment: "Whether a later verdict replaced this one."},
-	{name: "reviewed_at", kind: "TIMESTAMPTZ", comment: "When the verdict was recorded."},
+	varcharColumn("rejected_by", "The gate that had rejected it; NULL for a committed sample.").
+		from("nullif(p.rejected_by, '')"),
+	booleanColumn("calibrates", "Whether its scores are passed to the gates for calibration."),
+	booleanColumn("overruled", "Whether a later verdict replaced this one."),
+	timestampColumn("reviewed_at", "When the verdict was recorded."),
 }}
 
 // ReviewRows returns the rows from which a campaign's review queue is derived, from one snapshot (C32). The score

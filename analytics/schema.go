@@ -81,13 +81,13 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 		levels := enum(append(slices.Clone(c.levels), loop.AbsentName))
 		if c.numeric {
 			columns = append(columns,
-				sqlColumn{name: c.valueColumn(), kind: "DOUBLE", comment: "The factor " + c.name + ": its value, NULL where it is not known."},
+				doubleColumn(c.valueColumn(), "The factor "+c.name+": its value, NULL where it is not known."),
 				sqlColumn{name: c.levelColumn(), kind: levels, comment: "The bin that the value of " + c.name + " lies in; absent where the scenario has no such factor, NULL where it is not known."})
 			continue
 		}
 		columns = append(columns, sqlColumn{name: c.levelColumn(), kind: levels, comment: "The factor " + c.name + ": its level; absent where the scenario has no such factor, NULL where it is not known."})
 		if c.hasValues {
-			columns = append(columns, sqlColumn{name: c.valueColumn(), kind: "DOUBLE", comment: "The values that " + c.name + " had while it was a number."})
+			columns = append(columns, doubleColumn(c.valueColumn(), "The values that "+c.name+" had while it was a number."))
 		}
 	}
 	for i := range l.derived {
@@ -96,7 +96,7 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 	}
 	if kind == loop.OutcomeParts {
 		for _, m := range l.metrics {
-			columns = append(columns, sqlColumn{name: m.base, kind: "DOUBLE", comment: "The metric " + m.name + "; NULL where it was not posted."})
+			columns = append(columns, doubleColumn(m.base, "The metric "+m.name+"; NULL where it was not posted."))
 		}
 	}
 	for _, c := range partTables[kind].columns {

@@ -12,14 +12,14 @@ import (
 // talliesTable aggregates the tables samples and verdicts of all spaces, so that the totals of a campaign cost a row per
 // commit and component instead of a row per sample. It changes in the same transaction as they do.
 var talliesTable = sqlTable{name: "_tallies", comment: "Internal: sums over samples and verdicts, by commit. A removal adds negative rows.", columns: []sqlColumn{
-	{name: "space", kind: "VARCHAR", comment: "Internal: the space of the rows."},
-	{name: "kind", kind: "VARCHAR", comment: "Internal: their table, samples or verdicts."},
+	varcharColumn("space", "Internal: the space of the rows."),
+	varcharColumn("kind", "Internal: their table, samples or verdicts."),
 	campaignColumn, roundColumn, splitColumn, componentColumn, generatorColumn,
-	{name: "committed_at", kind: "TIMESTAMPTZ", comment: "Internal: when they were committed or rejected."},
-	{name: loop.SequenceColumn, kind: "UBIGINT", comment: "Internal: the sequence of the change that first added them."},
-	{name: "n", kind: "BIGINT", comment: "Internal: their number."},
-	{name: "micros", kind: "BIGINT", comment: "Internal: their generation time, in microseconds."},
-	{name: "flagged", kind: "BIGINT", comment: "Internal: how many may have a score that asks for a review."},
+	timestampColumn("committed_at", "Internal: when they were committed or rejected."),
+	ubigintColumn(loop.SequenceColumn, "Internal: the sequence of the change that first added them."),
+	bigintColumn("n", "Internal: their number."),
+	bigintColumn("micros", "Internal: their generation time, in microseconds."),
+	bigintColumn("flagged", "Internal: how many may have a score that asks for a review."),
 }}
 
 // mayBeFlagged is true at least for the samples with a score GATE.review or GATE.suspected_label of 1.
