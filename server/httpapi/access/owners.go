@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -196,8 +195,8 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 }
 
 func (c *routes) registerOwners(to huma.API) {
-	route.Add(to, c, c.listOwners, route.Operation(http.MethodGet, "/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
-	route.Add(to, c, c.setOwner, route.Operation(http.MethodPost, "/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
+	route.Add(to, c, c.listOwners, route.Get("/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
+	route.Add(to, c, c.setOwner, route.Post("/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
 		"An owner that the resource's own document names takes precedence, and cannot be changed here.")
 }
 

@@ -134,22 +134,22 @@ type sessionResponse struct {
 }
 
 func (c *routes) registerSessions(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/whoami", "whoami", "Get the caller, and what its role allows", tag, api.RoleAnyone)
-	o.Description = "A caller without a token or a valid session has the role anyone. A token that is not valid gets 401."
+	o := route.Get("/v1/whoami", "whoami", "Get the caller, and what its role allows", tag, api.RoleAnyone)
 	o.Errors = append(o.Errors, http.StatusUnauthorized)
-	huma.Register(to, o, route.Handler(c, c.whoami))
-	o = route.Operation(http.MethodPost, codePath, "create-sign-in-code", "Create a code with which a browser signs in", tag, api.RoleViewer)
-	o.Description = "The code works once, within a minute. The browser gets the rights of the caller's token."
+	route.Add(to, c, c.whoami, o,
+		"A caller without a token or a valid session has the role anyone. A token that is not valid gets 401.")
+	o = route.Post(codePath, "create-sign-in-code", "Create a code with which a browser signs in", tag, api.RoleViewer)
 	o.Errors = append(o.Errors, http.StatusTooManyRequests)
-	huma.Register(to, o, route.Handler(c, c.createCode))
-	o = route.Operation(http.MethodPost, "/v1/session", "sign-in", "Exchange a sign-in code or a token for a cookie", tag, api.RoleAnyone)
+	route.Add(to, c, c.createCode, o,
+		"The code works once, within a minute. The browser gets the rights of the caller's token.")
+	o = route.Post("/v1/session", "sign-in", "Exchange a sign-in code or a token for a cookie", tag, api.RoleAnyone)
 	o.Description, o.MaxBodyBytes = "The cookie lasts 12 hours, or until its token ends. Every node accepts it.", maxSignIn
 	o.Errors = append(o.Errors, http.StatusUnauthorized)
 	huma.Register(to, o, c.signIn)
 	huma.Register(to, route.Operation(http.MethodDelete, "/v1/session", "sign-out", "End a session, or a token from single sign-on", tag, api.RoleAnyone), c.signOut)
-	o = route.Operation(http.MethodPost, signOnPath, "sign-on", "Begin or continue single sign-on, which ends with a token", tag, api.RoleAnyone)
+	o = route.Post(signOnPath, "sign-on", "Begin or continue single sign-on, which ends with a token", tag, api.RoleAnyone)
 	o.MaxBodyBytes, o.Errors = maxSignIn, append(o.Errors, http.StatusUnauthorized, http.StatusForbidden)
-	huma.Register(to, o, route.Handler(c, c.signOn))
+	route.Add(to, c, c.signOn, o)
 }
 
 func (c *routes) whoami(ctx context.Context, _ *struct{}) (api.Identity, error) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,10 +28,10 @@ type revokeRequest struct {
 }
 
 func (c *routes) registerTokens(to huma.API) {
-	route.Add(to, c, c.createTokens, route.Operation(http.MethodPost, "/v1/tokens", createTokens, "Register tokens by their hashes", tag, api.RoleOperator),
+	route.Add(to, c, c.createTokens, route.Post("/v1/tokens", createTokens, "Register tokens by their hashes", tag, api.RoleOperator),
 		"All are registered, or none. A token that is registered already stays as it is, even if it was revoked.")
-	route.Add(to, c, c.listTokens, route.Operation(http.MethodGet, "/v1/tokens", "list-tokens", "List tokens", tag, api.RoleOperator))
-	route.Add(to, c, c.revokeToken, route.Operation(http.MethodPost, "/v1/tokens/{token}/revoke", "revoke-token", "Revoke a token", tag, api.RoleOperator),
+	route.Add(to, c, c.listTokens, route.Get("/v1/tokens", "list-tokens", "List tokens", tag, api.RoleOperator))
+	route.Add(to, c, c.revokeToken, route.Post("/v1/tokens/{token}/revoke", "revoke-token", "Revoke a token", tag, api.RoleOperator),
 		"Its read-only form and its browser sessions end with it, and its connections are closed within about a second.")
 }
 

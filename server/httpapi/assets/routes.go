@@ -22,24 +22,24 @@ const tag = "Assets"
 // Register adds the routes of assets.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
-	o := route.Operation(http.MethodPost, "/v1/assets", "import-assets", "Add a batch of assets to the catalogue", tag, api.RoleTuner)
-	o.Description = "The body is a tar. Its first entry, assets.json, lists up to 1,000 assets, each with name, digest, bytes, kind, file, files and license, " +
-		"and optionally format, tags, attributes, source and attribution. For each asset follow its content, named 0, 1 and so on, and optionally its " +
-		"thumbnail, such as 0.jpg. An asset replaces an earlier one of its name."
+	o := route.Post("/v1/assets", "import-assets", "Add a batch of assets to the catalogue", tag, api.RoleTuner)
 	o.RequestBody = &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{"application/x-tar": {}}}
 	o.MaxBodyBytes, o.Metadata = maxBatchBytes, map[string]any{route.StreamedBody: true}
-	huma.Register(to, o, route.Handler(c, c.importAssets))
-	route.Add(to, c, c.list, route.Operation(http.MethodGet, "/v1/assets", "list-assets", "List assets", tag, api.RoleViewer),
+	route.Add(to, c, c.importAssets, o,
+		"The body is a tar. Its first entry, assets.json, lists up to 1,000 assets, each with name, digest, bytes, kind, file, files and license, "+
+			"and optionally format, tags, attributes, source and attribution. For each asset follow its content, named 0, 1 and so on, and optionally its "+
+			"thumbnail, such as 0.jpg. An asset replaces an earlier one of its name.")
+	route.Add(to, c, c.list, route.Get("/v1/assets", "list-assets", "List assets", tag, api.RoleViewer),
 		"For any other condition, query the table assets.")
-	o = route.Operation(http.MethodPost, "/v1/assets/withdraw", "withdraw-assets", "Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator)
+	o = route.Post("/v1/assets/withdraw", "withdraw-assets", "Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator)
 	o.Description = "New versions of spaces leave the assets out, and running campaigns draw others with the same levels. A withdrawal is final."
 	route.RegisterLong(to, s, o, func(r *api.OperationResult) **api.AssetsWithdrawn { return &r.Withdrawn }, c.withdraw)
-	route.Add(to, c, c.withdrawals, route.Operation(http.MethodGet, "/v1/assets/withdrawals", "list-asset-withdrawals", "List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/assets/{digest}/content", "asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
+	route.Add(to, c, c.withdrawals, route.Get("/v1/assets/withdrawals", "list-asset-withdrawals", "List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
+	huma.Register(to, route.Streams(route.Get("/v1/assets/{digest}/content", "asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
 		"application/octet-stream", "The asset's file or, if it has several, a tar of them"), c.content)
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
+	huma.Register(to, route.Streams(route.Get("/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
 		"image/jpeg", "The thumbnail"), c.thumbnail)
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/spaces/{name}/{version}/assets", "space-assets", "Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
+	huma.Register(to, route.Streams(route.Get("/v1/spaces/{name}/{version}/assets", "space-assets", "Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
 		api.NDJSON, "One line per asset and factor"), c.spaceAssets)
 }
 

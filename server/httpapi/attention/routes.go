@@ -27,16 +27,16 @@ type listQuery struct {
 func Register(to huma.API, s *route.Server) {
 	c, source := &routes{s}, NewSource(s)
 	const hook, tag = "/v1/webhooks/{name}", "Attention"
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/attention", "list-attention", "List what needs a person", tag, api.RoleViewer),
+	huma.Register(to, route.Get("/v1/attention", "list-attention", "List what needs a person", tag, api.RoleViewer),
 		route.Handler(c, func(ctx context.Context, in *listQuery) (api.AttentionList, error) {
 			all := source.List(ctx)
 			rest := all[min(in.Offset, len(all)):]
 			return api.AttentionList{Items: rest[:min(cmp.Or(in.Limit, len(rest)), len(rest))], Total: len(all)}, nil
 		}))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/webhooks", "list-webhooks", "List the webhooks, without their URLs and secrets", tag, api.RoleOperator), route.Handler(c, c.list))
-	huma.Register(to, route.Operation(http.MethodPost, hook, "put-webhook", "Create or replace a webhook", tag, api.RoleOperator), route.Handler(c, c.put))
-	huma.Register(to, route.Operation(http.MethodDelete, hook, "delete-webhook", "Remove a webhook, if it exists", tag, api.RoleOperator), route.Handler(c, c.remove))
-	huma.Register(to, route.Operation(http.MethodPost, hook+"/test", "test-webhook", "Send a test message, and report whether it was acknowledged", tag, api.RoleOperator), route.Handler(c, c.test))
+	route.Add(to, c, c.list, route.Get("/v1/webhooks", "list-webhooks", "List the webhooks, without their URLs and secrets", tag, api.RoleOperator))
+	route.Add(to, c, c.put, route.Post(hook, "put-webhook", "Create or replace a webhook", tag, api.RoleOperator))
+	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, hook, "delete-webhook", "Remove a webhook, if it exists", tag, api.RoleOperator))
+	route.Add(to, c, c.test, route.Post(hook+"/test", "test-webhook", "Send a test message, and report whether it was acknowledged", tag, api.RoleOperator))
 }
 
 func (c *routes) list(ctx context.Context, _ *struct{}) (api.WebhookList, error) {

@@ -3,7 +3,6 @@ package browse
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -33,7 +32,7 @@ type routes struct {
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s, pictures: newRenderCache()}
 	get := func(path, id, summary, tag string) huma.Operation {
-		return route.Operation(http.MethodGet, path, id, summary, tag, api.RoleViewer)
+		return route.Get(path, id, summary, tag, api.RoleViewer)
 	}
 	route.Add(to, c, c.rates, get("/v1/campaigns/{name}/rates", "campaign-rates", "Get a campaign's throughput over time, by class", "Campaigns"))
 	route.Add(to, c, c.passRates, get("/v1/campaigns/{name}/pass-rates", "campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"))

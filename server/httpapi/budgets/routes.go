@@ -19,11 +19,11 @@ type routes struct{ *route.Server }
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
 	const path, tag = "/v1/budgets", "Budgets"
-	route.Add(to, c, c.list, route.Operation(http.MethodGet, path, "list-budgets", "List the budgets, with what is spent, reserved and forecast", tag, api.RoleViewer))
-	route.Add(to, c, c.set, route.Operation(http.MethodPost, path, "set-budget", "Create or replace a budget", tag, api.RoleOperator),
+	route.Add(to, c, c.list, route.Get(path, "list-budgets", "List the budgets, with what is spent, reserved and forecast", tag, api.RoleViewer))
+	route.Add(to, c, c.set, route.Post(path, "set-budget", "Create or replace a budget", tag, api.RoleOperator),
 		"What was spent earlier in the period counts. Running campaigns that no longer fit are paused within seconds.")
 	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, path, "delete-budget", "Remove a budget, if it exists", tag, api.RoleOperator))
-	route.Add(to, c, c.costs, route.Operation(http.MethodGet, "/v1/costs", "report-costs", "Report cost by owner, campaign, slice and cause", tag, api.RoleViewer))
+	route.Add(to, c, c.costs, route.Get("/v1/costs", "report-costs", "Report cost by owner, campaign, slice and cause", tag, api.RoleViewer))
 }
 
 func (c *routes) list(ctx context.Context, _ *struct{}) (api.BudgetList, error) {

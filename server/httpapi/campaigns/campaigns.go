@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -38,10 +37,10 @@ learn_from: [{model_line: detector}]
 `
 
 func (c *routes) registerCampaigns(to huma.API) {
-	route.Add(to, c, c.createCampaign, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
+	route.Add(to, c, c.createCampaign, route.Post("/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
-	route.Add(to, c, c.listCampaigns, route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
-	route.Add(to, c, c.showCampaign, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
+	route.Add(to, c, c.listCampaigns, route.Get("/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
+	route.Add(to, c, c.showCampaign, route.Get("/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
 	c.registerSteering(to)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
 	"strconv"
 
@@ -19,7 +18,7 @@ import (
 
 // registerCanaries adds the routes that compare, promote and withdraw a canary policy.
 func (c *routes) registerCanaries(to huma.API) {
-	route.Add(to, c, c.policyCanary, route.Operation(http.MethodGet, "/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
+	route.Add(to, c, c.policyCanary, route.Get("/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
 		"Reports on the latest canary of each campaign: samples per arm, gate rejections, cost per sample, slices",
 		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show",
 		"which arm improved a model, because one model is trained on both. Use an experiment for that.")
@@ -38,7 +37,7 @@ func (c *routes) registerCanaries(to huma.API) {
 				return versions[len(versions)-1]
 			}},
 	} {
-		o := route.Operation(http.MethodPost, "/v1/policies/{name}/"+action.verb, action.id, action.summary, "Policies", api.RoleTuner)
+		o := route.Post("/v1/policies/{name}/"+action.verb, action.id, action.summary, "Policies", api.RoleTuner)
 		o.Description = action.description
 		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
 			return c.editPolicy(ctx, in.Name, in.Body, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {

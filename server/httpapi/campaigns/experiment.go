@@ -3,7 +3,6 @@ package campaigns
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -26,7 +25,7 @@ type experimentRequest struct {
 }
 
 func (c *routes) registerExperiments(to huma.API) {
-	route.Add(to, c, c.showExperiment, route.Operation(http.MethodGet, "/v1/experiments/{name}", "show-experiment", "Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
+	route.Add(to, c, c.showExperiment, route.Get("/v1/experiments/{name}", "show-experiment", "Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
 }
 
 func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api.Experiment, error) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -29,7 +28,7 @@ const (
 )
 
 func (c *routes) registerForecasts(to huma.API) {
-	route.Add(to, c, c.forecast, route.Operation(http.MethodGet, "/v1/campaigns/{name}/forecast", "forecast-campaign",
+	route.Add(to, c, c.forecast, route.Get("/v1/campaigns/{name}/forecast", "forecast-campaign",
 		"Forecast the effect of more samples, by slice", "Campaigns", api.RoleViewer))
 }
 

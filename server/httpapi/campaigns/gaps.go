@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +24,7 @@ import (
 const maxGaps = 10
 
 func (c *routes) registerGaps(to huma.API) {
-	route.Add(to, c, c.findGaps, route.Operation(http.MethodGet, "/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer),
+	route.Add(to, c, c.findGaps, route.Get("/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer),
 		"Lists under-represented scenarios, combinations on which the model fails, and rare but costly slices. The",
 		"deployment distribution is estimated from observations or, where they are few, from the space's target.")
 }

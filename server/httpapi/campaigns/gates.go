@@ -3,7 +3,6 @@ package campaigns
 import (
 	"context"
 	"maps"
-	"net/http"
 	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -15,10 +14,10 @@ import (
 )
 
 func (c *routes) registerGates(to huma.API) {
-	route.Add(to, c, c.changeGates, route.Operation(http.MethodPost, "/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.changeGates, route.Post("/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner),
 		"The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates",
 		"rejected keep their verdict.")
-	route.Add(to, c, c.listGates, route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
+	route.Add(to, c, c.listGates, route.Get("/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
 		"A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator",
 		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots.")
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 
@@ -47,15 +46,15 @@ type policyRequest[T any] struct {
 // registerPolicies adds the routes that manage policies.
 func (c *routes) registerPolicies(to huma.API) {
 	post := func(path, id, summary string) huma.Operation {
-		return route.Operation(http.MethodPost, path, id, summary, "Policies", api.RoleTuner)
+		return route.Post(path, id, summary, "Policies", api.RoleTuner)
 	}
 	route.Add(to, c, c.putPolicy, post("/v1/policies", "put-policy", "Create or update a policy"),
 		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this version, until any newer version is stored.")
 	route.DescribeDocumentBody(to, "/v1/policies", "policy", policyExample)
-	route.Add(to, c, c.listPolicies, route.Operation(http.MethodGet, "/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer))
-	route.Add(to, c, c.showPolicy, route.Operation(http.MethodGet, "/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer))
-	route.Add(to, c, c.policyHistory, route.Operation(http.MethodGet, "/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies", api.RoleViewer))
-	route.Add(to, c, c.diffPolicy, route.Operation(http.MethodGet, "/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer))
+	route.Add(to, c, c.listPolicies, route.Get("/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer))
+	route.Add(to, c, c.showPolicy, route.Get("/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer))
+	route.Add(to, c, c.policyHistory, route.Get("/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies", api.RoleViewer))
+	route.Add(to, c, c.diffPolicy, route.Get("/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer))
 	route.Add(to, c, c.rollbackPolicy, post("/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version"),
 		"The older version's document and settings become the next version. No version is ever deleted.")
 	const editNote = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
@@ -68,7 +67,7 @@ func (c *routes) registerPolicies(to huma.API) {
 
 	c.registerCanaries(to)
 
-	route.Add(to, c, c.adoptPolicy, route.Operation(http.MethodPost, "/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.adoptPolicy, route.Post("/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
 		"Takes effect from the next round. Rounds already decided keep their version. The request is idempotent.")
 }
 

@@ -23,25 +23,25 @@ type roundRequest[T any] struct {
 }
 
 func (c *routes) registerProposals(to huma.API) {
-	route.Add(to, c, c.listProposals, route.Operation(http.MethodGet, "/v1/campaigns/{name}/proposals", "list-proposals", "List a campaign's proposals and their states", "Rounds", api.RoleViewer))
-	route.Add(to, c, c.proposeRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/propose", "propose-round", "Request a new proposal for the next round", "Rounds", api.RoleTuner),
+	route.Add(to, c, c.listProposals, route.Get("/v1/campaigns/{name}/proposals", "list-proposals", "List a campaign's proposals and their states", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.proposeRound, route.Post("/v1/campaigns/{name}/propose", "propose-round", "Request a new proposal for the next round", "Rounds", api.RoleTuner),
 		"Recomputes the round without earlier amendments, and replaces any waiting proposal.")
-	o := route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/preview", "preview-round", "Preview the next round and its changes", "Rounds", api.RoleViewer)
-	o.Description = "Returns the waiting proposal or, if there is none, a dry run that is not stored."
+	o := route.Get("/v1/campaigns/{name}/rounds/{number}/preview", "preview-round", "Preview the next round and its changes", "Rounds", api.RoleViewer)
 	o.Errors = append(o.Errors, http.StatusConflict)
-	huma.Register(to, o, route.Handler(c, c.previewRound))
-	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/approve", "approve-round", "Approve and open a proposed round", "Rounds", api.RoleTuner)
+	route.Add(to, c, c.previewRound, o,
+		"Returns the waiting proposal or, if there is none, a dry run that is not stored.")
+	o = route.Post("/v1/campaigns/{name}/rounds/{number}/approve", "approve-round", "Approve and open a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "Opens exactly the round with the given digest. The request is idempotent."
 	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
 		return c.ruleProposal(ctx, in, true)
 	}))
-	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/reject", "reject-round", "Reject a proposed round", "Rounds", api.RoleTuner)
+	o = route.Post("/v1/campaigns/{name}/rounds/{number}/reject", "reject-round", "Reject a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "The campaign then waits for new evidence, another policy, or a request for a new proposal. The request is " +
 		"idempotent."
 	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
 		return c.ruleProposal(ctx, in, false)
 	}))
-	route.Add(to, c, c.amendRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/amend", "amend-round", "Change the shares of a proposed round", "Rounds", api.RoleTuner),
+	route.Add(to, c, c.amendRound, route.Post("/v1/campaigns/{name}/rounds/{number}/amend", "amend-round", "Change the shares of a proposed round", "Rounds", api.RoleTuner),
 		"Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments.",
 		"They apply to this round only. The result replaces the proposal and needs approval. The request is",
 		"idempotent.")

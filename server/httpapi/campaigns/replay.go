@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"runtime"
 	"strings"
 
@@ -23,7 +22,7 @@ import (
 const maxDifferences = 20
 
 func (c *routes) registerReplays(to huma.API) {
-	route.Add(to, c, c.replayRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer),
+	route.Add(to, c, c.replayRound, route.Post("/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer),
 		"Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same",
 		"build on the same architecture must produce the same bytes. No state is changed.")
 }

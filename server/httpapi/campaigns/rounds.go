@@ -3,7 +3,6 @@ package campaigns
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -29,9 +28,9 @@ type showRoundRequest struct {
 }
 
 func (c *routes) registerRounds(to huma.API) {
-	route.Add(to, c, c.listRounds, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
-	route.Add(to, c, c.showRound, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds", api.RoleViewer),
+	route.Add(to, c, c.listRounds, route.Get("/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.showRound, route.Get("/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
+	huma.Register(to, route.Streams(route.Get("/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds", api.RoleViewer),
 		"application/json", "The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes"), c.canonicalRound)
 }
 

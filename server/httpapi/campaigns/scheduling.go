@@ -3,7 +3,6 @@ package campaigns
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -17,7 +16,7 @@ import (
 
 // registerTerms adds the routes that set a campaign's priority and deadline.
 func (c *routes) registerTerms(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
+	o := route.Post("/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
 	o.Description = "Applies to leases from now on; units in flight finish. It does not change which samples the campaign " +
 		"generates."
 	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
@@ -30,7 +29,7 @@ func (c *routes) registerTerms(to huma.API) {
 		}
 		return c.changeTerms(ctx, &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Priority: &priority, Author: in.Body.Author, Reason: in.Body.Reason})
 	}))
-	route.Add(to, c, c.setDeadline, route.Operation(http.MethodPost, "/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.setDeadline, route.Post("/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner),
 		"Unless forced, a deadline that cannot be met is rejected, and the error names the earliest feasible one. A",
 		"campaign that misses its deadline keeps running.")
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -30,11 +29,11 @@ const (
 )
 
 func (c *routes) registerSimulations(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/simulate", "simulate-policy", "Simulate what another policy would decide", "Campaigns", api.RoleViewer)
-	o.Description = "Decides future or past rounds with a candidate policy, which need not be stored, and compares them with the " +
-		"campaign's own policy. No state is changed. Only one simulation runs at a time."
+	o := route.Post("/v1/campaigns/{name}/simulate", "simulate-policy", "Simulate what another policy would decide", "Campaigns", api.RoleViewer)
 	o.Metadata = map[string]any{route.EmbedsYAML: true}
-	huma.Register(to, o, route.Handler(c, c.simulate))
+	route.Add(to, c, c.simulate, o,
+		"Decides future or past rounds with a candidate policy, which need not be stored, and compares them with the "+
+			"campaign's own policy. No state is changed. Only one simulation runs at a time.")
 }
 
 // simulationInputs holds the inputs of a simulation.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -15,7 +14,7 @@ import (
 )
 
 func (c *routes) registerSpaceAdoption(to huma.API) {
-	route.Add(to, c, c.adoptSpace, route.Operation(http.MethodPost, "/v1/campaigns/{name}/space", "adopt-space", "Switch a campaign to another version of its space", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.adoptSpace, route.Post("/v1/campaigns/{name}/space", "adopt-space", "Switch a campaign to another version of its space", "Campaigns", api.RoleTuner),
 		"Takes effect from the next round. The version may differ from the current one only in its target. Rounds",
 		"already decided keep their version. The request is idempotent.")
 }

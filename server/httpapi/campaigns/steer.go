@@ -37,7 +37,7 @@ func (c *routes) registerSteering(to huma.API) {
 		{"close", "Close a campaign permanently", "No further round is decided and no unit is leased. Units in flight may still be committed; " +
 			"the remaining samples are cancelled. The last round is published with its committed samples, and published versions are kept.", state.Closed},
 	} {
-		o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/"+r.verb, r.verb+"-campaign", r.summary, "Campaigns", api.RoleTuner)
+		o := route.Post("/v1/campaigns/{name}/"+r.verb, r.verb+"-campaign", r.summary, "Campaigns", api.RoleTuner)
 		o.Description = r.description
 		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
 			command := state.SteerCampaign{Campaign: in.Name, To: r.to}
@@ -59,13 +59,13 @@ func (c *routes) registerSteering(to huma.API) {
 			return c.steered(ctx, in.Name, steer())
 		}))
 	}
-	route.Add(to, c, c.extendCampaign, route.Operation(http.MethodPost, "/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.extendCampaign, route.Post("/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
 		"The values are totals: later rounds share the remaining samples. A finished campaign starts running again.")
 
 	c.registerGates(to)
 	c.registerTerms(to)
 
-	watch := route.Operation(http.MethodGet, "/v1/campaigns/{name}/watch", "watch-campaign", "Watch a campaign until it ends", "Campaigns", api.RoleViewer)
+	watch := route.Get("/v1/campaigns/{name}/watch", "watch-campaign", "Watch a campaign until it ends", "Campaigns", api.RoleViewer)
 	watch.Description = "Sends the current status as a line of JSON, and another line on every change; at most one per second if " +
 		"only counts change. The stream ends when the campaign is done, done_short, or closed with nothing in flight. " +
 		"It also ends when the server stops, and the client should then reconnect."

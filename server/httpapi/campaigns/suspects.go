@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 
@@ -28,7 +27,7 @@ type suspectsRequest struct {
 }
 
 func (c *routes) registerSuspects(to huma.API) {
-	route.Add(to, c, c.suspects, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
+	route.Add(to, c, c.suspects, route.Get("/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
 		"List failures that may be mislabelled", "Rounds", api.RoleViewer),
 		"Covers the slices that the round quarantines or damps because more samples have not helped, and those",
 		"forecast to be unlearnable. For each it lists failures of the newest sealed model version, one per group,",

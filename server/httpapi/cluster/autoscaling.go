@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -24,11 +23,10 @@ type machinesRequest struct {
 }
 
 func (c *routes) registerAutoscaling(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer)
-	o.Description = "Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can " +
-		"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count " +
-		"as fixed capacity."
-	huma.Register(to, o, route.Handler(c, c.machines))
+	route.Add(to, c, c.machines, route.Get("/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer),
+		"Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can "+
+			"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count "+
+			"as fixed capacity.")
 }
 
 func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Machines, err error) {

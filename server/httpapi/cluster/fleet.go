@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"time"
 
@@ -22,12 +21,10 @@ type fleetQuery struct {
 }
 
 func (c *routes) registerFleet(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/fleet", "list-workers", "List the connected workers, worst first", "Status", api.RoleViewer)
-	o.Description = "q searches names, hardware types, pools and generators. The sort keys are health, name, rate, rejected and temperature. " +
-		"By health, held workers come first; then those with a GPU problem, on trial, doubted and draining; then those with many rejections."
-	huma.Register(to, o, route.Handler(c, c.listWorkers))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/workers/{name}", "show-worker", "Get a worker that is connected or held", "Status", api.RoleViewer),
-		route.Handler(c, c.showWorker))
+	route.Add(to, c, c.listWorkers, route.Get("/v1/fleet", "list-workers", "List the connected workers, worst first", "Status", api.RoleViewer),
+		"q searches names, hardware types, pools and generators. The sort keys are health, name, rate, rejected and temperature. "+
+			"By health, held workers come first; then those with a GPU problem, on trial, doubted and draining; then those with many rejections.")
+	route.Add(to, c, c.showWorker, route.Get("/v1/workers/{name}", "show-worker", "Get a worker that is connected or held", "Status", api.RoleViewer))
 }
 
 // workerKeys are the sort keys of a worker.

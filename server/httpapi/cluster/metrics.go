@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"net/http"
 	"slices"
 	"strconv"
 
@@ -26,7 +25,7 @@ import (
 func (c *routes) registerMetrics(to huma.API) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/metrics", "metrics", "Get Prometheus metrics", "Status", api.RoleViewer), "text/plain", "The Prometheus text format"),
+	huma.Register(to, route.Streams(route.Get("/metrics", "metrics", "Get Prometheus metrics", "Status", api.RoleViewer), "text/plain", "The Prometheus text format"),
 		func(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
 			scrapeRegistry := prometheus.NewRegistry()
 			scrapeRegistry.MustRegister(collector{c, ctx})

@@ -35,15 +35,15 @@ type demandRequest struct {
 
 // registerProbes adds the routes for orchestrators and autoscalers, such as Kubernetes.
 func (c *routes) registerProbes(to huma.API) {
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/healthz", "healthy", "Liveness probe", "Status", api.RoleAnyone), "text/plain", "The process is responding, although it may still be starting"),
+	huma.Register(to, route.Streams(route.Get("/healthz", "healthy", "Liveness probe", "Status", api.RoleAnyone), "text/plain", "The process is responding, although it may still be starting"),
 		func(context.Context, *struct{}) (*huma.StreamResponse, error) {
 			return &huma.StreamResponse{Body: func(to huma.Context) {
 				to.SetHeader("Content-Type", "text/plain")
 				_, _ = io.WriteString(to.BodyWriter(), Healthy)
 			}}, nil
 		})
-	huma.Register(to, route.Operation(http.MethodGet, "/readyz", "ready", "Readiness probe: this node leads, or votes and has caught up with the leader", "Status", api.RoleAnyone), route.Handler(c, c.ready))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/demand", "demand", "Get the backlog for a generator's workers", "Workers", api.RoleViewer), route.Handler(c, c.demand))
+	route.Add(to, c, c.ready, route.Get("/readyz", "ready", "Readiness probe: this node leads, or votes and has caught up with the leader", "Status", api.RoleAnyone))
+	route.Add(to, c, c.demand, route.Get("/v1/demand", "demand", "Get the backlog for a generator's workers", "Workers", api.RoleViewer))
 }
 
 func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {

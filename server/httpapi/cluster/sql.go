@@ -39,10 +39,10 @@ type sqlRowsRequest struct {
 }
 
 func (c *routes) registerSQL(to huma.API) {
-	post := route.Operation(http.MethodPost, "/v1/sql", "sql", "Run a read-only SQL query", "Queries", api.RoleViewer)
+	post := route.Post("/v1/sql", "sql", "Run a read-only SQL query", "Queries", api.RoleViewer)
 	post.Middlewares = huma.Middlewares{c.streamIfAccepted}
-	huma.Register(to, post, route.Handler(c, c.query))
-	get := route.Operation(http.MethodGet, "/v1/sql", "sql-rows", "Run a read-only SQL query and stream all rows", "Queries", api.RoleViewer)
+	route.Add(to, c, c.query, post)
+	get := route.Get("/v1/sql", "sql-rows", "Run a read-only SQL query and stream all rows", "Queries", api.RoleViewer)
 	get.Responses = map[string]*huma.Response{"200": {Description: "All rows, streamed", Content: map[string]*huma.MediaType{}}}
 	huma.Register(to, get, func(_ context.Context, in *sqlRowsRequest) (*huma.StreamResponse, error) {
 		return &huma.StreamResponse{Body: func(response huma.Context) {

@@ -51,11 +51,11 @@ const maxStaged = 1 << 30
 func (c *routes) registerStaging(to huma.API) {
 	o := route.Operation(http.MethodPut, "/v1/staging/{worker}/{unit}/{name}", "stage", "Upload a file of a finished unit for the gates", "Workers", api.RoleWorker, api.RoleTuner)
 	o.RequestBody = &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{"application/octet-stream": {}}}
-	o.Description = "The file may be up to 1 GiB. The unit must belong to an existing round or to an import."
 	o.MaxBodyBytes, o.Metadata = maxStaged, map[string]any{route.StreamedBody: true}
-	huma.Register(to, o, route.Handler(c, c.stage))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/staging/{worker}/{unit}/{name}", "show-staged", "Get a staged file's size and digest, to avoid uploading it again", "Workers", api.RoleWorker, api.RoleTuner), route.Handler(c, c.showStaged))
-	o = route.Operation(http.MethodGet, "/v1/staging/{worker}/{unit}/{name}/content", "download-staged", "Download a staged file", "Workers", api.RoleGate)
+	route.Add(to, c, c.stage, o,
+		"The file may be up to 1 GiB. The unit must belong to an existing round or to an import.")
+	route.Add(to, c, c.showStaged, route.Get("/v1/staging/{worker}/{unit}/{name}", "show-staged", "Get a staged file's size and digest, to avoid uploading it again", "Workers", api.RoleWorker, api.RoleTuner))
+	o = route.Get("/v1/staging/{worker}/{unit}/{name}/content", "download-staged", "Download a staged file", "Workers", api.RoleGate)
 	o.Description = "Gate machines use this for files that are on the leader's disk, and not in the shared lake."
 	huma.Register(to, route.Streams(o, "application/octet-stream", "The file"), c.downloadStaged)
 }

@@ -22,10 +22,10 @@ type query struct {
 }
 
 func (c *routes) registerStatus(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer), route.Handler(c, c.showStatus))
-	disk := route.Operation(http.MethodGet, "/v1/disk", "show-disk", "Get the disk usage of the lake and the node", "Status", api.RoleViewer)
+	route.Add(to, c, c.showStatus, route.Get("/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer))
+	disk := route.Get("/v1/disk", "show-disk", "Get the disk usage of the lake and the node", "Status", api.RoleViewer)
 	disk.Errors = append(disk.Errors, http.StatusNotFound)
-	huma.Register(to, disk, route.Handler(c, c.showDisk))
+	route.Add(to, c, c.showDisk, disk)
 	c.registerSQL(to)
 }
 

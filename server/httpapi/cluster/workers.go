@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -34,7 +33,7 @@ func (c *routes) registerWorkers(to huma.API) {
 		{"drain", "Drain a worker before stopping it", "Like hold, but a restart releases the worker. The worker must be connected.", state.WorkerDraining},
 		{"release", "Release (uncordon) a worker", "Ends a hold, whether a user or Hone set it. Hone also discards its evidence against the worker.", state.WorkerFree},
 	} {
-		o := route.Operation(http.MethodPost, "/v1/workers/{name}/"+r.verb, r.verb+"-worker", r.summary, "Status", api.RoleOperator)
+		o := route.Post("/v1/workers/{name}/"+r.verb, r.verb+"-worker", r.summary, "Status", api.RoleOperator)
 		o.Description = r.description
 		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *workerRequest) (api.Worker, error) {
 			return c.steerWorker(ctx, in, r.to)

@@ -3,7 +3,6 @@ package datasets
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -23,27 +22,25 @@ type versionPath struct {
 }
 
 func (c *routes) registerDatasets(to huma.API) {
-	huma.Register(to, withListDescription(route.Operation(http.MethodGet, "/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer)), route.Handler(c, c.listDatasets))
-	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets", "publish-dataset", "Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner), route.Handler(c, c.publishDataset))
-	o := route.Operation(http.MethodPost, "/v1/datasets/{name}/import", "import-dataset", "Import staged samples as a dataset's next version", "Datasets", api.RoleTuner)
-	o.Description = "Outcomes posted with this version as their evaluation set need only name its examples. All digests are " +
-		"verified. Errors are reported by example and column, and any error aborts the whole import."
-	huma.Register(to, o, route.Handler(c, c.importDataset))
-	huma.Register(to, withListDescription(route.Operation(http.MethodGet, "/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)), route.Handler(c, c.listVersions))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer), route.Handler(c, c.showDataset))
-	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets/{name}/{version}/retire", "retire-dataset", "Retire (deprecate) a dataset version", "Datasets", api.RoleTuner), route.Handler(c, c.retireDataset))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/diff", "diff-datasets", "Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer), route.Handler(c, c.difference))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/assets", "dataset-assets", "List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer), route.Handler(c, c.usedAssets))
-	impact := route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/impact", "dataset-impact", "Compare the models trained on two dataset versions", "Datasets", api.RoleViewer)
-	impact.Description = "Uses the sealed models that are known to be trained on exactly one of the two versions. If all were " +
-		"evaluated on the same examples, the comparison is paired. The notes list caveats, for example that only one " +
-		"model was trained on each version."
-	huma.Register(to, impact, route.Handler(c, c.impact))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/provenance", "dataset-provenance",
-		"Get a dataset version's provenance and its overlap with the other split", "Datasets", api.RoleViewer), route.Handler(c, c.provenance))
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
+	route.Add(to, c, c.listDatasets, withListDescription(route.Get("/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer)))
+	route.Add(to, c, c.publishDataset, route.Post("/v1/datasets", "publish-dataset", "Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner))
+	route.Add(to, c, c.importDataset, route.Post("/v1/datasets/{name}/import", "import-dataset", "Import staged samples as a dataset's next version", "Datasets", api.RoleTuner),
+		"Outcomes posted with this version as their evaluation set need only name its examples. All digests are "+
+			"verified. Errors are reported by example and column, and any error aborts the whole import.")
+	route.Add(to, c, c.listVersions, withListDescription(route.Get("/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)))
+	route.Add(to, c, c.showDataset, route.Get("/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer))
+	route.Add(to, c, c.retireDataset, route.Post("/v1/datasets/{name}/{version}/retire", "retire-dataset", "Retire (deprecate) a dataset version", "Datasets", api.RoleTuner))
+	route.Add(to, c, c.difference, route.Get("/v1/datasets/{name}/{version}/diff", "diff-datasets", "Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer))
+	route.Add(to, c, c.usedAssets, route.Get("/v1/datasets/{name}/{version}/assets", "dataset-assets", "List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer))
+	route.Add(to, c, c.impact, route.Get("/v1/datasets/{name}/{version}/impact", "dataset-impact", "Compare the models trained on two dataset versions", "Datasets", api.RoleViewer),
+		"Uses the sealed models that are known to be trained on exactly one of the two versions. If all were "+
+			"evaluated on the same examples, the comparison is paired. The notes list caveats, for example that only one "+
+			"model was trained on each version.")
+	route.Add(to, c, c.provenance, route.Get("/v1/datasets/{name}/{version}/provenance", "dataset-provenance",
+		"Get a dataset version's provenance and its overlap with the other split", "Datasets", api.RoleViewer))
+	huma.Register(to, route.Streams(route.Get("/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
 		"Download a dataset version's manifest", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample; the bytes hash to the version's manifest_sha256"), c.manifest)
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/rows", "dataset-rows",
+	huma.Register(to, route.Streams(route.Get("/v1/datasets/{name}/{version}/rows", "dataset-rows",
 		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample"), c.rows)
 }
 

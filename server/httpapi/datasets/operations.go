@@ -3,7 +3,6 @@ package datasets
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -27,12 +26,11 @@ type operationRequest struct {
 }
 
 func (c *routes) registerOperations(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/operations", "operate", "Start a long-running publish, import or garbage collection", "Operations", api.RoleTuner)
-	o.Description = "An identical request joins the running operation. Operations are atomic: if the leader fails, the operation " +
-		"has either fully happened or not at all. Repeat the request to restart it on the new leader."
-	huma.Register(to, o, route.Handler(c, c.startOperation))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations", "list-operations", "List running and recently finished operations", "Operations", api.RoleViewer), route.Handler(c, c.listOperations))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations", api.RoleViewer), route.Handler(c, c.showOperation))
+	route.Add(to, c, c.startOperation, route.Post("/v1/operations", "operate", "Start a long-running publish, import or garbage collection", "Operations", api.RoleTuner),
+		"An identical request joins the running operation. Operations are atomic: if the leader fails, the operation "+
+			"has either fully happened or not at all. Repeat the request to restart it on the new leader.")
+	route.Add(to, c, c.listOperations, route.Get("/v1/operations", "list-operations", "List running and recently finished operations", "Operations", api.RoleViewer))
+	route.Add(to, c, c.showOperation, route.Get("/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations", api.RoleViewer))
 }
 
 func (c *routes) startOperation(ctx context.Context, in *operateRequest) (api.Operation, error) {

@@ -24,15 +24,14 @@ type samplesRequest struct {
 const tarType = "application/x-tar"
 
 func (c *routes) registerSamples(to huma.API) {
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
+	huma.Register(to, route.Streams(route.Get("/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT"), c.sample)
-	huma.Register(to, route.Streams(route.Operation(http.MethodPost, "/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
+	huma.Register(to, route.Streams(route.Post("/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
 		"A tar in WebDataset layout: samples in request order, with the members of each adjacent"), c.manySamples)
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer), route.Handler(c, c.why))
-	o := route.Operation(http.MethodPost, "/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner)
-	o.Description = "Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an " +
-		"advisory."
-	huma.Register(to, o, route.Handler(c, c.withdraw))
+	route.Add(to, c, c.why, route.Get("/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer))
+	route.Add(to, c, c.withdraw, route.Post("/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner),
+		"Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an "+
+			"advisory.")
 }
 
 func (c *routes) sample(ctx context.Context, in *digestPath) (*huma.StreamResponse, error) {

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -25,7 +24,7 @@ type routes struct{ *route.Server }
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s}
 	post := func(path, id, summary string, role api.Role, description string) huma.Operation {
-		o := route.Operation(http.MethodPost, path, id, summary, "Deletions", role)
+		o := route.Post(path, id, summary, "Deletions", role)
 		o.Description = description
 		return o
 	}
@@ -38,9 +37,9 @@ func Register(to huma.API, s *route.Server) {
 		"Also deletes the evidence of the rounds that learned from the affected model versions."), result, c.deleteRows)
 	route.RegisterLong(to, s, post("/v1/samples/erase", "erase-samples", "Erase samples", api.RoleOperator,
 		"Erases their bytes and rows, and the outcomes and scores that name them. Dataset versions keep their manifests, and record which rows are erased."), result, c.erase)
-	huma.Register(to, post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
-		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."), route.Handler(c, c.unseal))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer), route.Handler(c, c.list))
+	route.Add(to, c, c.unseal, post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
+		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."))
+	route.Add(to, c, c.list, route.Get("/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer))
 }
 
 // deleteTracked is delete for personal data: the request is listed as unfinished until it has succeeded or is refused.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -26,7 +25,7 @@ type outcomesRequest struct {
 }
 
 func (c *routes) registerOutcomes(to huma.API) {
-	route.Add(to, c, c.summariseOutcomes, route.Operation(http.MethodGet, "/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer))
+	route.Add(to, c, c.summariseOutcomes, route.Get("/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer))
 }
 
 func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (out api.OutcomeSummary, err error) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"path"
 	"slices"
 
@@ -32,12 +31,12 @@ var memberTypes = map[string]string{".png": "image/png", ".jpg": "image/jpeg", "
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
 	const queue, tag = "/v1/campaigns/{name}/review", "Review"
-	route.Add(to, c, c.list, route.Operation(http.MethodGet, queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer))
-	route.Add(to, c, c.record, route.Operation(http.MethodPost, queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer),
+	route.Add(to, c, c.list, route.Get(queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer))
+	route.Add(to, c, c.record, route.Post(queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer),
 		"All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing.",
 		"If a sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample and the other reviewer.")
-	route.Add(to, c, c.show, route.Operation(http.MethodGet, queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer))
-	files := route.Streams(route.Operation(http.MethodGet, queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag, api.RoleViewer), tarType,
+	route.Add(to, c, c.show, route.Get(queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer))
+	files := route.Streams(route.Get(queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag, api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT; or, with member, that member's bytes")
 	content := files.Responses["200"].Content
 	for _, mediaType := range append(slices.Collect(maps.Values(memberTypes)), binaryType) {

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"reflect"
@@ -29,6 +30,16 @@ func Operation(method, path, id, summary, tag string, role api.Role, alternative
 			http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType)
 	}
 	return o
+}
+
+// Get describes a GET route; see [Operation].
+func Get(path, id, summary, tag string, role api.Role, alternatives ...api.Role) huma.Operation {
+	return Operation(http.MethodGet, path, id, summary, tag, role, alternatives...)
+}
+
+// Post describes a POST route; see [Operation].
+func Post(path, id, summary, tag string, role api.Role, alternatives ...api.Role) huma.Operation {
+	return Operation(http.MethodPost, path, id, summary, tag, role, alternatives...)
 }
 
 // Roles returns the roles that an operation declares, any of which may use it.
@@ -92,8 +103,8 @@ func Handler[I, O any](c problemConverter, f func(context.Context, *I) (O, error
 }
 
 // Add registers a route whose handler returns a JSON body; see [Handler]. The parts of its description are joined by
-// spaces.
+// spaces; without any, the operation keeps its own.
 func Add[I, O any](to huma.API, c problemConverter, f func(context.Context, *I) (O, error), o huma.Operation, description ...string) {
-	o.Description = strings.Join(description, " ")
+	o.Description = cmp.Or(strings.Join(description, " "), o.Description)
 	huma.Register(to, o, Handler(c, f))
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -28,7 +27,7 @@ type driftRequest struct {
 }
 
 func (c *routes) registerDrift(to huma.API) {
-	route.Add(to, c, c.drift, route.Operation(http.MethodGet, "/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer),
+	route.Add(to, c, c.drift, route.Get("/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer),
 		"A factor has drifted if its observed shares differ significantly from the target. The test is",
 		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however",
 		"often it is run. The rows of a group count as one item.")

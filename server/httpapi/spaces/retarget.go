@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -17,7 +16,7 @@ import (
 )
 
 func (c *routes) registerRetarget(to huma.API) {
-	route.Add(to, c, c.retarget, route.Operation(http.MethodPost, "/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner),
+	route.Add(to, c, c.retarget, route.Post("/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner),
 		"Creates the next version of the space, in which drifted factors have their observed shares, shrunk towards",
 		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is",
 		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use",
