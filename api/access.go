@@ -181,7 +181,7 @@ func (c *Client) Tokens(ctx context.Context) ([]TokenInfo, error) {
 
 // RevokeToken revokes the token with this ID, or all tokens with this name, and returns them.
 func (c *Client) RevokeToken(ctx context.Context, nameOrID string, why Steer) ([]TokenInfo, error) {
-	list, err := postJSON[TokenList](ctx, c, segments("v1", "tokens", nameOrID, "revoke"), why)
+	list, err := postJSON[TokenList](ctx, c, v1Path("tokens", nameOrID, "revoke"), why)
 	return list.Tokens, err
 }
 

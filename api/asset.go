@@ -112,18 +112,18 @@ func (c *Client) AssetWithdrawals(ctx context.Context, skip int) (AssetWithdrawa
 
 // DatasetAssets returns the assets in the samples of a dataset version.
 func (c *Client) DatasetAssets(ctx context.Context, name string, version int) (DatasetAssets, error) {
-	return get[DatasetAssets](ctx, c, segments("v1", "datasets", name, number(version), "assets"), nil)
+	return get[DatasetAssets](ctx, c, v1Path("datasets", name, number(version), "assets"), nil)
 }
 
 // AssetContent writes the content of an asset, and verifies its size and digest. An interrupted download is resumed.
 // After an error, discard what was written.
 func (c *Client) AssetContent(ctx context.Context, digest loop.Digest, size int64, to io.Writer) error {
-	return c.downloadVerified(ctx, segments("v1", "assets", digest.String(), "content"), digest, size, to)
+	return c.downloadVerified(ctx, v1Path("assets", digest.String(), "content"), digest, size, to)
 }
 
 // SpaceAssets writes the list of assets of a space's version, like AssetContent.
 func (c *Client) SpaceAssets(ctx context.Context, space *loop.Space, to io.Writer) error {
-	return c.downloadVerified(ctx, segments("v1", "spaces", space.Name, number(space.Version), "assets"), space.Assets.Digest, space.Assets.Bytes, to)
+	return c.downloadVerified(ctx, v1Path("spaces", space.Name, number(space.Version), "assets"), space.Assets.Digest, space.Assets.Bytes, to)
 }
 
 // downloadVerified writes the size bytes at path, resuming after interruptions, and then checks their digest.

@@ -84,16 +84,16 @@ func (c *Client) Webhooks(ctx context.Context) (WebhookList, error) {
 
 // PutWebhook creates or replaces a webhook.
 func (c *Client) PutWebhook(ctx context.Context, name string, w PutWebhook) (Webhook, error) {
-	return postJSON[Webhook](ctx, c, segments("v1", "webhooks", name), w)
+	return postJSON[Webhook](ctx, c, v1Path("webhooks", name), w)
 }
 
 // DeleteWebhook removes a webhook, and returns the remaining ones.
 func (c *Client) DeleteWebhook(ctx context.Context, name string) (out WebhookList, err error) {
-	err = c.call(ctx, request{method: http.MethodDelete, path: segments("v1", "webhooks", name)}, &out)
+	err = c.call(ctx, request{method: http.MethodDelete, path: v1Path("webhooks", name)}, &out)
 	return out, err
 }
 
 // TestWebhook sends a test message. The result's Problem is set if the endpoint did not acknowledge it.
 func (c *Client) TestWebhook(ctx context.Context, name string) (Webhook, error) {
-	return postJSON[Webhook](ctx, c, segments("v1", "webhooks", name, "test"), struct{}{})
+	return postJSON[Webhook](ctx, c, v1Path("webhooks", name, "test"), struct{}{})
 }

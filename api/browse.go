@@ -72,7 +72,7 @@ type RateSeries struct {
 
 // Rates returns a campaign's throughput over time, by the levels of a factor.
 func (c *Client) Rates(ctx context.Context, campaign string, o RatesOptions) (Rates, error) {
-	return get[Rates](ctx, c, segments("v1", "campaigns", campaign, "rates"), o.query("by", o.By, "window", o.Window))
+	return get[Rates](ctx, c, campaignPath(campaign, "rates"), o.query("by", o.By, "window", o.Window))
 }
 
 // PassRate is the fraction of attempts that passed a gate, or all gates.
@@ -92,7 +92,7 @@ type PassRates struct {
 
 // PassRates returns the pass rate of each of a campaign's gates.
 func (c *Client) PassRates(ctx context.Context, campaign string, s Selection) (PassRates, error) {
-	return get[PassRates](ctx, c, segments("v1", "campaigns", campaign, "pass-rates"), s.query())
+	return get[PassRates](ctx, c, campaignPath(campaign, "pass-rates"), s.query())
 }
 
 // CoverageOptions selects a coverage map.
@@ -130,7 +130,7 @@ type Covered struct {
 
 // Coverage returns a campaign's coverage map.
 func (c *Client) Coverage(ctx context.Context, campaign string, o CoverageOptions) (Coverage, error) {
-	return get[Coverage](ctx, c, segments("v1", "campaigns", campaign, "coverage"), Selection{AtLeast: o.AtLeast}.query("rows", o.Rows, "columns", o.Columns, "find", o.Find, "page", o.Page))
+	return get[Coverage](ctx, c, campaignPath(campaign, "coverage"), Selection{AtLeast: o.AtLeast}.query("rows", o.Rows, "columns", o.Columns, "find", o.Find, "page", o.Page))
 }
 
 // None is the value of [AccuracyOptions].Control or Exam that turns the default off.
@@ -204,7 +204,7 @@ type FailureRate struct {
 
 // Accuracy returns the accuracy of a campaign's models by version and slice, beside a control.
 func (c *Client) Accuracy(ctx context.Context, campaign string, o AccuracyOptions) (Accuracy, error) {
-	return get[Accuracy](ctx, c, segments("v1", "campaigns", campaign, "accuracy"), o.query("control", o.Control, "exam", o.Exam))
+	return get[Accuracy](ctx, c, campaignPath(campaign, "accuracy"), o.query("control", o.Control, "exam", o.Exam))
 }
 
 // SampleFilter selects a page of a campaign's committed samples.
@@ -237,7 +237,7 @@ type ListedSample struct {
 
 // ListSamples returns a page of a campaign's committed samples.
 func (c *Client) ListSamples(ctx context.Context, campaign string, f SampleFilter) (SampleList, error) {
-	return get[SampleList](ctx, c, segments("v1", "campaigns", campaign, "samples"), f.query("split", f.Split, "round", f.Round, "after", f.After, "limit", f.Limit))
+	return get[SampleList](ctx, c, campaignPath(campaign, "samples"), f.query("split", f.Split, "round", f.Round, "after", f.After, "limit", f.Limit))
 }
 
 // SamplePreview describes a sample's contents for display.
@@ -284,7 +284,7 @@ type PreviewTurn struct {
 // PreviewSample describes a committed sample's image and text. If campaign is set, the sample may also be a rejected
 // attempt that this campaign kept for review.
 func (c *Client) PreviewSample(ctx context.Context, digest loop.Digest, campaign string) (SamplePreview, error) {
-	return get[SamplePreview](ctx, c, segments("v1", "samples", digest.String(), "preview"), Selection{}.query("campaign", campaign))
+	return get[SamplePreview](ctx, c, v1Path("samples", digest.String(), "preview"), Selection{}.query("campaign", campaign))
 }
 
 // ThumbnailOptions says how to draw a thumbnail.
@@ -305,7 +305,7 @@ func (o ThumbnailOptions) Values() url.Values {
 
 // Thumbnail returns a sample's image, scaled down and with its labels drawn, and its media type: PNG or JPEG.
 func (c *Client) Thumbnail(ctx context.Context, digest loop.Digest, o ThumbnailOptions) (image []byte, mediaType string, err error) {
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "samples", digest.String(), "thumbnail"), query: o.Values()})
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: v1Path("samples", digest.String(), "thumbnail"), query: o.Values()})
 	if err != nil {
 		return nil, "", err
 	}

@@ -260,42 +260,42 @@ func (c *Client) Campaigns(ctx context.Context) ([]CampaignSummary, error) {
 
 // Campaign returns one campaign with its accounting.
 func (c *Client) Campaign(ctx context.Context, name string) (Campaign, error) {
-	return get[Campaign](ctx, c, segments("v1", "campaigns", name), nil)
+	return get[Campaign](ctx, c, campaignPath(name), nil)
 }
 
 // PauseCampaign pauses a campaign: no round is decided and no unit is leased until it is resumed. Like the methods
 // below, it returns the updated campaign.
 func (c *Client) PauseCampaign(ctx context.Context, name string, why Steer) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "pause"), why)
+	return postJSON[Campaign](ctx, c, campaignPath(name, "pause"), why)
 }
 
 // ResumeCampaign resumes a paused campaign.
 func (c *Client) ResumeCampaign(ctx context.Context, name string, why Steer) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "resume"), why)
+	return postJSON[Campaign](ctx, c, campaignPath(name, "resume"), why)
 }
 
 // CloseCampaign ends a campaign permanently.
 func (c *Client) CloseCampaign(ctx context.Context, name string, why Steer) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "close"), why)
+	return postJSON[Campaign](ctx, c, campaignPath(name, "close"), why)
 }
 
 // ExtendCampaign sets a campaign's total samples, rounds or spending limit.
 func (c *Client) ExtendCampaign(ctx context.Context, name string, to Extend) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "extend"), to)
+	return postJSON[Campaign](ctx, c, campaignPath(name, "extend"), to)
 }
 
 // ChangeGates replaces a campaign's gates.
 func (c *Client) ChangeGates(ctx context.Context, name string, to ChangeGates) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "gates"), to)
+	return postJSON[Campaign](ctx, c, campaignPath(name, "gates"), to)
 }
 
 // PrioritiseCampaign sets a campaign's scheduling priority.
 func (c *Client) PrioritiseCampaign(ctx context.Context, name string, to Prioritise) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "priority"), to)
+	return postJSON[Campaign](ctx, c, campaignPath(name, "priority"), to)
 }
 
 // SetDeadline sets a campaign's deadline. Unless forced, a deadline that cannot be met fails with a 409 that names
 // the earliest feasible one.
 func (c *Client) SetDeadline(ctx context.Context, name string, to SetDeadline) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "deadline"), to)
+	return postJSON[Campaign](ctx, c, campaignPath(name, "deadline"), to)
 }

@@ -465,4 +465,15 @@ func segments(elements ...string) string {
 	return b.String()
 }
 
+// v1Path returns the path of a route under /v1, with each element escaped.
+func v1Path(elements ...string) string { return "/v1" + segments(elements...) }
+
+func campaignPath(campaign string, rest ...string) string {
+	return v1Path("campaigns", campaign) + segments(rest...)
+}
+
+func roundPath(campaign string, round int, rest ...string) string {
+	return campaignPath(campaign, "rounds", number(round)) + segments(rest...)
+}
+
 func number(n int) string { return strconv.Itoa(n) }

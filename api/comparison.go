@@ -56,7 +56,7 @@ func (c *Client) Experiment(ctx context.Context, name string) (Experiment, error
 
 // ExperimentOn is like Experiment, on the given evaluation set. If that is "", the server chooses one.
 func (c *Client) ExperimentOn(ctx context.Context, name, evalSet string) (Experiment, error) {
-	return get[Experiment](ctx, c, segments("v1", "experiments", name), Selection{}.query("eval_set", evalSet))
+	return get[Experiment](ctx, c, v1Path("experiments", name), Selection{}.query("eval_set", evalSet))
 }
 
 // DatasetImpact is the response to GET /v1/datasets/NAME/VERSION/impact. It compares the models trained on two
@@ -95,5 +95,5 @@ func (c *Client) DatasetImpact(ctx context.Context, name string, version int, wi
 // DatasetImpactOn is like DatasetImpact, on the given evaluation set. If that is "", the server chooses one.
 func (c *Client) DatasetImpactOn(ctx context.Context, name string, version int, with, line, evalSet string) (DatasetImpact, error) {
 	query := Selection{}.query("with", with, "model", line, "eval_set", evalSet)
-	return get[DatasetImpact](ctx, c, segments("v1", "datasets", name, strconv.Itoa(version), "impact"), query)
+	return get[DatasetImpact](ctx, c, v1Path("datasets", name, strconv.Itoa(version), "impact"), query)
 }

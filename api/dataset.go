@@ -190,14 +190,14 @@ func (c *Client) Datasets(ctx context.Context) ([]Dataset, error) {
 
 // DatasetVersions lists the versions of a dataset, oldest first.
 func (c *Client) DatasetVersions(ctx context.Context, name string) ([]Dataset, error) {
-	list, err := get[DatasetList](ctx, c, segments("v1", "datasets", name), nil)
+	list, err := get[DatasetList](ctx, c, v1Path("datasets", name), nil)
 	return list.Datasets, err
 }
 
 // Dataset returns a version of a dataset, 0 for the latest.
 func (c *Client) Dataset(ctx context.Context, name string, version int) (Dataset, error) {
 	if version > 0 {
-		return get[Dataset](ctx, c, segments("v1", "datasets", name, number(version)), nil)
+		return get[Dataset](ctx, c, v1Path("datasets", name, number(version)), nil)
 	}
 	versions, err := c.DatasetVersions(ctx, name)
 	if err != nil {
@@ -225,15 +225,15 @@ func (c *Client) ImportDataset(ctx context.Context, name string, i Import) (Impo
 
 // Withdraw revokes samples that turned out to be bad.
 func (c *Client) Withdraw(ctx context.Context, w Withdraw) (Withdrawn, error) {
-	return postJSON[Withdrawn](ctx, c, segments("v1", "samples", "withdraw"), w)
+	return postJSON[Withdrawn](ctx, c, v1Path("samples", "withdraw"), w)
 }
 
 // RetireDataset marks a dataset version as deprecated. Its data is kept.
 func (c *Client) RetireDataset(ctx context.Context, name string, version int, why Steer) (Dataset, error) {
-	return postJSON[Dataset](ctx, c, segments("v1", "datasets", name, strconv.Itoa(version), "retire"), why)
+	return postJSON[Dataset](ctx, c, v1Path("datasets", name, strconv.Itoa(version), "retire"), why)
 }
 
 // DiffDatasets compares the scenario distributions of two dataset versions. with is NAME or NAME@VERSION.
 func (c *Client) DiffDatasets(ctx context.Context, name string, version int, with string) (DatasetDiff, error) {
-	return get[DatasetDiff](ctx, c, segments("v1", "datasets", name, strconv.Itoa(version), "diff"), url.Values{"with": {with}})
+	return get[DatasetDiff](ctx, c, v1Path("datasets", name, strconv.Itoa(version), "diff"), url.Values{"with": {with}})
 }

@@ -55,12 +55,12 @@ func (c *Client) PutSpace(ctx context.Context, document []byte) (Put, error) {
 
 // ShowSpace returns a version of a space, 0 for the latest.
 func (c *Client) ShowSpace(ctx context.Context, name string, version int) (Definition, error) {
-	return get[Definition](ctx, c, segments("v1", "spaces", name), atVersion(version))
+	return get[Definition](ctx, c, v1Path("spaces", name), atVersion(version))
 }
 
 // ShowPolicy returns a version of a policy, 0 for the latest.
 func (c *Client) ShowPolicy(ctx context.Context, name string, version int) (Definition, error) {
-	return get[Definition](ctx, c, segments("v1", "policies", name), atVersion(version))
+	return get[Definition](ctx, c, v1Path("policies", name), atVersion(version))
 }
 
 func atVersion(version int) url.Values { return withOptional(url.Values{}, "version", version) }
@@ -85,6 +85,6 @@ type Classes struct {
 // RegisterClasses assigns numbers to the classes that are new to the space, and returns all of its classes. Numbers
 // never change.
 func (c *Client) RegisterClasses(ctx context.Context, space string, classes []loop.ObjectClass) ([]loop.ObjectClass, error) {
-	all, err := postJSON[Classes](ctx, c, segments("v1", "spaces", space, "classes"), Classes{append([]loop.ObjectClass{}, classes...)})
+	all, err := postJSON[Classes](ctx, c, v1Path("spaces", space, "classes"), Classes{append([]loop.ObjectClass{}, classes...)})
 	return all.Classes, err
 }

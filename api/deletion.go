@@ -116,13 +116,13 @@ func deletionResult(r OperationResult) *Deletion { return r.Deleted }
 // DeleteDataset deletes one or all versions of a dataset.
 func (c *Client) DeleteDataset(ctx context.Context, name string, d DeleteDataset) (Deletion, error) {
 	d.Delete = d.withID()
-	return postLong(ctx, c, segments("v1", "datasets", name, "delete"), d, deletionResult)
+	return postLong(ctx, c, v1Path("datasets", name, "delete"), d, deletionResult)
 }
 
 // DeleteCampaign deletes a finished campaign with its samples and datasets.
 func (c *Client) DeleteCampaign(ctx context.Context, name string, d DeleteCampaign) (Deletion, error) {
 	d.Delete = d.withID()
-	return postLong(ctx, c, segments("v1", "campaigns", name, "delete"), d, deletionResult)
+	return postLong(ctx, c, campaignPath(name, "delete"), d, deletionResult)
 }
 
 // DeleteRows deletes the outcomes, scores or observations that match a condition.
@@ -139,7 +139,7 @@ func (c *Client) Erase(ctx context.Context, e Erase) (Deletion, error) {
 
 // UnsealModel takes back the seal of a model version that no round has used.
 func (c *Client) UnsealModel(ctx context.Context, line, version string, d Delete) (Deletion, error) {
-	return postJSON[Deletion](ctx, c, segments("v1", "models", line, version, "unseal"), d.withID())
+	return postJSON[Deletion](ctx, c, v1Path("models", line, version, "unseal"), d.withID())
 }
 
 // Deletions lists all deletions, oldest first.

@@ -157,7 +157,7 @@ type DriftOptions struct {
 // Drift compares observations from deployment with a space's target.
 func (c *Client) Drift(ctx context.Context, space string, o DriftOptions) (Drift, error) {
 	query := withOptional(atVersion(o.Version), "since", o.Since, "source", o.Source)
-	return get[Drift](ctx, c, segments("v1", "spaces", space, "drift"), query)
+	return get[Drift](ctx, c, v1Path("spaces", space, "drift"), query)
 }
 
 // Retarget is a request to update a space's target to the observed distribution.
@@ -180,7 +180,7 @@ type Retargeted struct {
 
 // Retarget updates a space's target to the observed distribution.
 func (c *Client) Retarget(ctx context.Context, space string, how Retarget) (Retargeted, error) {
-	return postJSON[Retargeted](ctx, c, segments("v1", "spaces", space, "retarget"), how)
+	return postJSON[Retargeted](ctx, c, v1Path("spaces", space, "retarget"), how)
 }
 
 // AdoptSpace is a request to switch a campaign to another version of its space.
@@ -193,7 +193,7 @@ type AdoptSpace struct {
 // AdoptSpace switches a campaign to another version of its space, starting with its next round. The versions may
 // differ only in their target.
 func (c *Client) AdoptSpace(ctx context.Context, campaign string, to AdoptSpace) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", campaign, "space"), to)
+	return postJSON[Campaign](ctx, c, campaignPath(campaign, "space"), to)
 }
 
 // TargetMove is the change in a level's target share from the previous round to this one.

@@ -54,17 +54,17 @@ func (c *Client) Status(ctx context.Context) (Status, error) {
 
 // HoldWorker cordons a worker: it gets no new units until it is released.
 func (c *Client) HoldWorker(ctx context.Context, name string, why Steer) (Worker, error) {
-	return postJSON[Worker](ctx, c, segments("v1", "workers", name, "hold"), why)
+	return postJSON[Worker](ctx, c, v1Path("workers", name, "hold"), why)
 }
 
 // DrainWorker drains a worker: it gets no new units until it is restarted.
 func (c *Client) DrainWorker(ctx context.Context, name string, why Steer) (Worker, error) {
-	return postJSON[Worker](ctx, c, segments("v1", "workers", name, "drain"), why)
+	return postJSON[Worker](ctx, c, v1Path("workers", name, "drain"), why)
 }
 
 // ReleaseWorker uncordons a held or draining worker.
 func (c *Client) ReleaseWorker(ctx context.Context, name string, why Steer) (Worker, error) {
-	return postJSON[Worker](ctx, c, segments("v1", "workers", name, "release"), why)
+	return postJSON[Worker](ctx, c, v1Path("workers", name, "release"), why)
 }
 
 // Demand is the backlog for the workers of a generator.

@@ -138,5 +138,5 @@ func (c *Client) Forecast(ctx context.Context, campaign string, ahead Ahead) (Fo
 	if ahead.Money > 0 {
 		query.Set("money", strconv.FormatFloat(ahead.Money, 'g', -1, 64))
 	}
-	return get[Forecast](ctx, c, segments("v1", "campaigns", campaign, "forecast"), query)
+	return get[Forecast](ctx, c, campaignPath(campaign, "forecast"), query)
 }

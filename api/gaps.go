@@ -57,5 +57,5 @@ type CostlySlice struct {
 
 // Gaps returns the under-represented, failing and costly slices of a campaign.
 func (c *Client) Gaps(ctx context.Context, campaign string) (Gaps, error) {
-	return get[Gaps](ctx, c, segments("v1", "campaigns", campaign, "gaps"), nil)
+	return get[Gaps](ctx, c, campaignPath(campaign, "gaps"), nil)
 }

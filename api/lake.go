@@ -78,7 +78,7 @@ func (c *Client) Stage(ctx context.Context, worker string, unit loop.Unit, name 
 	if err != nil {
 		return err
 	}
-	r := request{method: http.MethodPut, path: segments("v1", "staging", worker, unit.ID(), name),
+	r := request{method: http.MethodPut, path: v1Path("staging", worker, unit.ID(), name),
 		header: http.Header{"Content-Type": {"application/octet-stream"}}, body: open, size: size}
 	var staged struct{ Bytes int64 }
 	return c.call(ctx, r, &staged)
@@ -86,13 +86,13 @@ func (c *Client) Stage(ctx context.Context, worker string, unit loop.Unit, name 
 
 // Staged returns the size and digest of a staged file, or loop.ErrNotFound.
 func (c *Client) Staged(ctx context.Context, worker string, unit loop.Unit, name string) (Staged, error) {
-	return get[Staged](ctx, c, segments("v1", "staging", worker, unit.ID(), name), nil)
+	return get[Staged](ctx, c, v1Path("staging", worker, unit.ID(), name), nil)
 }
 
 // OpenStaged downloads a staged file from the leader and returns its size, or loop.ErrNotFound. The size is
 // math.MaxInt64 if a proxy hides it. The caller closes the file.
 func (c *Client) OpenStaged(ctx context.Context, worker, unitID, name string) (io.ReadCloser, int64, error) {
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "staging", worker, unitID, name, "content"),
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: v1Path("staging", worker, unitID, name, "content"),
 		header: http.Header{"Accept-Encoding": {"identity"}}}) // so that a proxy keeps the length
 	if err != nil {
 		return nil, 0, err

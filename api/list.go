@@ -121,7 +121,7 @@ func (c *Client) Fleet(ctx context.Context, only string, q ListQuery) (Fleet, er
 
 // Worker returns a worker that is connected or that a user has held.
 func (c *Client) Worker(ctx context.Context, name string) (FleetWorker, error) {
-	return get[FleetWorker](ctx, c, segments("v1", "workers", name), nil)
+	return get[FleetWorker](ctx, c, v1Path("workers", name), nil)
 }
 
 // Disk returns the disk usage, or loop.ErrNotFound until the files have been counted once.

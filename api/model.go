@@ -93,13 +93,13 @@ type MetricSummary struct {
 // SealModel declares that all outcomes of a model version have been posted. It fails with a 409 if rows differs
 // from the server's count.
 func (c *Client) SealModel(ctx context.Context, line, version string, rows int64) (Model, error) {
-	return postJSON[Model](ctx, c, segments("v1", "models", line, version, "seal"), Seal{Rows: rows})
+	return postJSON[Model](ctx, c, v1Path("models", line, version, "seal"), Seal{Rows: rows})
 }
 
 // NoteTraining records the dataset versions (NAME@VERSION) that a model version was trained on, and returns all
 // that are recorded for it.
 func (c *Client) NoteTraining(ctx context.Context, line, version string, datasets ...string) (Training, error) {
-	return postJSON[Training](ctx, c, segments("v1", "models", line, version, "trained-on"), Training{Datasets: datasets})
+	return postJSON[Training](ctx, c, v1Path("models", line, version, "trained-on"), Training{Datasets: datasets})
 }
 
 // Models lists the model versions that have outcomes.
@@ -111,5 +111,5 @@ func (c *Client) Models(ctx context.Context) ([]Model, error) {
 // OutcomeSummary counts the outcomes of a model version in a space. A non-empty task or evalSet filters them.
 func (c *Client) OutcomeSummary(ctx context.Context, line, version, space, task, evalSet string) (OutcomeSummary, error) {
 	query := withOptional(url.Values{"space": {space}}, "task", task, "eval_set", evalSet)
-	return get[OutcomeSummary](ctx, c, segments("v1", "models", line, version, "outcomes"), query)
+	return get[OutcomeSummary](ctx, c, v1Path("models", line, version, "outcomes"), query)
 }

@@ -136,7 +136,7 @@ func (c *Client) follow(ctx context.Context, start request, syncResult any) (Ope
 			if c.Working != nil {
 				c.Working(op)
 			}
-			next, err := get[Operation](ctx, c, segments("v1", "operations", op.ID), wait)
+			next, err := get[Operation](ctx, c, v1Path("operations", op.ID), wait)
 			if errors.Is(err, loop.ErrNotFound) {
 				break // a new leader does not know the operation: start it again
 			}

@@ -113,44 +113,44 @@ func (c *Client) PutCanary(ctx context.Context, document []byte, share float64, 
 
 // PolicyHistory returns every version of a policy and what it changed.
 func (c *Client) PolicyHistory(ctx context.Context, name string) (PolicyHistory, error) {
-	return get[PolicyHistory](ctx, c, segments("v1", "policies", name, "history"), nil)
+	return get[PolicyHistory](ctx, c, v1Path("policies", name, "history"), nil)
 }
 
 // PolicyDiff compares two versions of a policy. If to is 0 it is the latest version; if from is 0 it is the version
 // before to.
 func (c *Client) PolicyDiff(ctx context.Context, name string, from, to int) (PolicyDiff, error) {
 	query := withOptional(url.Values{}, "from", max(0, from), "to", max(0, to))
-	return get[PolicyDiff](ctx, c, segments("v1", "policies", name, "diff"), query)
+	return get[PolicyDiff](ctx, c, v1Path("policies", name, "diff"), query)
 }
 
 // RollbackPolicy stores the content of an older version as the next version.
 func (c *Client) RollbackPolicy(ctx context.Context, name string, to Rollback) (PolicyEdited, error) {
-	return postJSON[PolicyEdited](ctx, c, segments("v1", "policies", name, "rollback"), to)
+	return postJSON[PolicyEdited](ctx, c, v1Path("policies", name, "rollback"), to)
 }
 
 // PinSlice pins a slice in a policy, or changes its pin.
 func (c *Client) PinSlice(ctx context.Context, name string, pin Pin) (PolicyEdited, error) {
-	return postJSON[PolicyEdited](ctx, c, segments("v1", "policies", name, "pin"), pin)
+	return postJSON[PolicyEdited](ctx, c, v1Path("policies", name, "pin"), pin)
 }
 
 // UnpinSlice removes a pin.
 func (c *Client) UnpinSlice(ctx context.Context, name string, pin Release) (PolicyEdited, error) {
-	return postJSON[PolicyEdited](ctx, c, segments("v1", "policies", name, "unpin"), pin)
+	return postJSON[PolicyEdited](ctx, c, v1Path("policies", name, "unpin"), pin)
 }
 
 // BanSlice bans a slice in a policy, or changes its ban.
 func (c *Client) BanSlice(ctx context.Context, name string, ban Ban) (PolicyEdited, error) {
-	return postJSON[PolicyEdited](ctx, c, segments("v1", "policies", name, "ban"), ban)
+	return postJSON[PolicyEdited](ctx, c, v1Path("policies", name, "ban"), ban)
 }
 
 // UnbanSlice removes a ban.
 func (c *Client) UnbanSlice(ctx context.Context, name string, ban Release) (PolicyEdited, error) {
-	return postJSON[PolicyEdited](ctx, c, segments("v1", "policies", name, "unban"), ban)
+	return postJSON[PolicyEdited](ctx, c, v1Path("policies", name, "unban"), ban)
 }
 
 // AdoptPolicy switches a campaign to a policy version and returns the updated campaign.
 func (c *Client) AdoptPolicy(ctx context.Context, campaign string, to Adopt) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", campaign, "policy"), to)
+	return postJSON[Campaign](ctx, c, campaignPath(campaign, "policy"), to)
 }
 
 // CanaryComparison is the response to GET /v1/policies/NAME/canary.
@@ -208,15 +208,15 @@ const CanaryCaveat = "One model is trained on the samples of both arms, so that 
 // version 0 means the latest canary that each campaign ran.
 func (c *Client) PolicyCanary(ctx context.Context, name string, version int, campaign string) (CanaryComparison, error) {
 	query := withOptional(url.Values{}, "version", max(0, version), "campaign", campaign)
-	return get[CanaryComparison](ctx, c, segments("v1", "policies", name, "canary"), query)
+	return get[CanaryComparison](ctx, c, v1Path("policies", name, "canary"), query)
 }
 
 // PromotePolicy stores the content of a policy's canary as its next stable version.
 func (c *Client) PromotePolicy(ctx context.Context, name string, why Because) (PolicyEdited, error) {
-	return postJSON[PolicyEdited](ctx, c, segments("v1", "policies", name, "promote"), why)
+	return postJSON[PolicyEdited](ctx, c, v1Path("policies", name, "promote"), why)
 }
 
 // WithdrawPolicy ends a policy's canary by storing the content of the stable version as the next version.
 func (c *Client) WithdrawPolicy(ctx context.Context, name string, why Because) (PolicyEdited, error) {
-	return postJSON[PolicyEdited](ctx, c, segments("v1", "policies", name, "withdraw"), why)
+	return postJSON[PolicyEdited](ctx, c, v1Path("policies", name, "withdraw"), why)
 }

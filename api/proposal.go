@@ -130,32 +130,32 @@ type Held struct {
 
 // PreviewRound shows the next round before it opens.
 func (c *Client) PreviewRound(ctx context.Context, campaign string, n int) (Preview, error) {
-	return get[Preview](ctx, c, segments("v1", "campaigns", campaign, "rounds", number(n), "preview"), nil)
+	return get[Preview](ctx, c, roundPath(campaign, n, "preview"), nil)
 }
 
 // Proposals lists all proposals of a campaign, oldest first.
 func (c *Client) Proposals(ctx context.Context, campaign string) ([]Proposal, error) {
-	list, err := get[ProposalList](ctx, c, segments("v1", "campaigns", campaign, "proposals"), nil)
+	list, err := get[ProposalList](ctx, c, campaignPath(campaign, "proposals"), nil)
 	return list.Proposals, err
 }
 
 // ProposeRound requests a new proposal for a campaign's next round.
 func (c *Client) ProposeRound(ctx context.Context, campaign string, why Steer) (Proposal, error) {
-	return postJSON[Proposal](ctx, c, segments("v1", "campaigns", campaign, "propose"), why)
+	return postJSON[Proposal](ctx, c, campaignPath(campaign, "propose"), why)
 }
 
 // ApproveRound opens a proposed round, provided that it has the digest in r. Like the methods below, it returns the
 // updated proposal.
 func (c *Client) ApproveRound(ctx context.Context, campaign string, n int, r Rule) (Proposal, error) {
-	return postJSON[Proposal](ctx, c, segments("v1", "campaigns", campaign, "rounds", number(n), "approve"), r)
+	return postJSON[Proposal](ctx, c, roundPath(campaign, n, "approve"), r)
 }
 
 // RejectRound rejects a proposed round.
 func (c *Client) RejectRound(ctx context.Context, campaign string, n int, r Rule) (Proposal, error) {
-	return postJSON[Proposal](ctx, c, segments("v1", "campaigns", campaign, "rounds", number(n), "reject"), r)
+	return postJSON[Proposal](ctx, c, roundPath(campaign, n, "reject"), r)
 }
 
 // AmendRound changes the shares of a proposed round and returns the proposal that replaces it.
 func (c *Client) AmendRound(ctx context.Context, campaign string, n int, a Amend) (Proposal, error) {
-	return postJSON[Proposal](ctx, c, segments("v1", "campaigns", campaign, "rounds", number(n), "amend"), a)
+	return postJSON[Proposal](ctx, c, roundPath(campaign, n, "amend"), a)
 }

@@ -32,7 +32,7 @@ type Provenance struct {
 // Provenance reports how the samples of a dataset version were generated. If shared is true it also checks for
 // leakage into the other split of the space, which reads the digests of all samples.
 func (c *Client) Provenance(ctx context.Context, name string, version int, shared bool) (Provenance, error) {
-	return get[Provenance](ctx, c, segments("v1", "datasets", name, strconv.Itoa(version), "provenance"), url.Values{"shared": {strconv.FormatBool(shared)}})
+	return get[Provenance](ctx, c, v1Path("datasets", name, strconv.Itoa(version), "provenance"), url.Values{"shared": {strconv.FormatBool(shared)}})
 }
 
 // Why is the response to GET /v1/samples/DIGEST/why.
@@ -79,5 +79,5 @@ type Made struct {
 
 // Why returns a sample's lineage: the round that requested it and the models trained on it.
 func (c *Client) Why(ctx context.Context, digest loop.Digest) (Why, error) {
-	return get[Why](ctx, c, segments("v1", "samples", digest.String(), "why"), nil)
+	return get[Why](ctx, c, v1Path("samples", digest.String(), "why"), nil)
 }

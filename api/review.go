@@ -121,17 +121,17 @@ type VerdictsRecorded struct {
 // ReviewQueue returns a page of a campaign's review queue.
 func (c *Client) ReviewQueue(ctx context.Context, campaign string, f ReviewFilter) (ReviewQueue, error) {
 	query := withOptional(url.Values{}, "status", f.Status, "queue", f.Queue, "after", f.After, "limit", f.Limit)
-	return get[ReviewQueue](ctx, c, segments("v1", "campaigns", campaign, "review"), query)
+	return get[ReviewQueue](ctx, c, campaignPath(campaign, "review"), query)
 }
 
 // ReviewItem returns a sample that is committed, kept after its rejection, or reviewed. It need not be queued.
 func (c *Client) ReviewItem(ctx context.Context, campaign, sample string) (ReviewItem, error) {
-	return get[ReviewItem](ctx, c, segments("v1", "campaigns", campaign, "review", sample), nil)
+	return get[ReviewItem](ctx, c, campaignPath(campaign, "review", sample), nil)
 }
 
 // ReviewFiles downloads an item's members, and verifies them against its digest.
 func (c *Client) ReviewFiles(ctx context.Context, campaign string, item *ReviewItem) ([]loop.Member, error) {
-	resp, err := c.tryServers(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", campaign, "review", item.Sample, "files")})
+	resp, err := c.tryServers(ctx, request{method: http.MethodGet, path: campaignPath(campaign, "review", item.Sample, "files")})
 	if err != nil {
 		return nil, err
 	}
@@ -154,5 +154,5 @@ func (c *Client) ReviewFiles(ctx context.Context, campaign string, item *ReviewI
 // RecordVerdicts records all of the verdicts or none. If a sample has another verdict, or was withdrawn meanwhile, the
 // error wraps loop.ErrConflict. The request is idempotent.
 func (c *Client) RecordVerdicts(ctx context.Context, campaign string, v Verdicts) (VerdictsRecorded, error) {
-	return postJSON[VerdictsRecorded](ctx, c, segments("v1", "campaigns", campaign, "review"), v)
+	return postJSON[VerdictsRecorded](ctx, c, campaignPath(campaign, "review"), v)
 }

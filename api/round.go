@@ -187,14 +187,14 @@ func newMemory(space *loop.Space, remembered []loop.Remembered) (out []Memory) {
 
 // Rounds returns the rounds of a campaign that were decided so far.
 func (c *Client) Rounds(ctx context.Context, campaign string) ([]Round, error) {
-	list, err := get[RoundList](ctx, c, segments("v1", "campaigns", campaign, "rounds"), nil)
+	list, err := get[RoundList](ctx, c, campaignPath(campaign, "rounds"), nil)
 	return list.Rounds, err
 }
 
 // Round returns round n, counted from 1. If wait > 0 it waits up to that long for the round to be published; the
 // caller must check State. It fails with a 404 if the round is still undecided when the wait ends.
 func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Duration) (Round, error) {
-	path := segments("v1", "campaigns", campaign, "rounds", number(n))
+	path := roundPath(campaign, n)
 	// One long poll lasts at most maxWait, so a longer wait takes several.
 	for {
 		part := min(wait, maxWait)
@@ -216,7 +216,7 @@ func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Du
 
 // CanonicalRound returns the canonical bytes of a decision (I4).
 func (c *Client) CanonicalRound(ctx context.Context, campaign string, n int) ([]byte, error) {
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", campaign, "rounds", number(n), "canonical")})
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: roundPath(campaign, n, "canonical")})
 	if err != nil {
 		return nil, err
 	}
@@ -263,5 +263,5 @@ type ReplayList struct {
 
 // ReplayRound recomputes a past round and compares the result with the original (I4).
 func (c *Client) ReplayRound(ctx context.Context, campaign string, n int) (Replay, error) {
-	return postJSON[Replay](ctx, c, segments("v1", "campaigns", campaign, "rounds", number(n), "replay"), struct{}{})
+	return postJSON[Replay](ctx, c, roundPath(campaign, n, "replay"), struct{}{})
 }

@@ -166,7 +166,7 @@ type rowStream struct {
 
 func (c *Client) openRows(ctx context.Context, name string, version int, from int64) (*rowStream, RowsHeader, error) {
 	var header RowsHeader
-	req := request{method: http.MethodGet, path: segments("v1", "datasets", name, number(version), "rows"), query: url.Values{"from": {strconv.FormatInt(from, 10)}}}
+	req := request{method: http.MethodGet, path: v1Path("datasets", name, number(version), "rows"), query: url.Values{"from": {strconv.FormatInt(from, 10)}}}
 	resp, err := c.tryServers(ctx, req) //nolint:bodyclose // the stream closes it
 	if err != nil {
 		return nil, header, err

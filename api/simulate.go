@@ -133,7 +133,7 @@ type SimulatedReason struct {
 
 // Simulate reports what a policy would decide for a campaign. It changes no state.
 func (c *Client) Simulate(ctx context.Context, campaign string, what Simulate) (Simulation, error) {
-	return postJSON[Simulation](ctx, c, segments("v1", "campaigns", campaign, "simulate"), what)
+	return postJSON[Simulation](ctx, c, campaignPath(campaign, "simulate"), what)
 }
 
 // NewSimulation converts a simulation to its API form. price is the campaign's price, learned lists what the

@@ -34,7 +34,7 @@ func (s *Sample) Member(ext string) []byte {
 }
 
 func manifestRequest(name string, version int) request {
-	return request{method: http.MethodGet, path: segments("v1", "datasets", name, number(version), "manifest")}
+	return request{method: http.MethodGet, path: v1Path("datasets", name, number(version), "manifest")}
 }
 
 // OpenManifest opens the bytes of a version's manifest, whose SHA-256 is the

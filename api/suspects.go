@@ -55,5 +55,5 @@ type Failure struct {
 // lists those of that slice instead, e.g. "light=low & glove=yes".
 func (c *Client) Suspects(ctx context.Context, campaign string, n, top int, where string) (Suspects, error) {
 	query := withOptional(url.Values{"top": {number(top)}}, "where", where)
-	return get[Suspects](ctx, c, segments("v1", "campaigns", campaign, "rounds", number(n), "suspects"), query)
+	return get[Suspects](ctx, c, roundPath(campaign, n, "suspects"), query)
 }

@@ -18,7 +18,7 @@ func (c *Client) WatchCampaign(ctx context.Context, name string) iter.Seq2[Campa
 	return func(yield func(Campaign, error) bool) {
 		var last Campaign
 		for {
-			resp, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", name, "watch")})
+			resp, err := c.send(ctx, request{method: http.MethodGet, path: campaignPath(name, "watch")})
 			if err != nil {
 				yield(Campaign{}, err)
 				return
