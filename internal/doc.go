@@ -13,6 +13,7 @@
 //   - [hone/internal/fsync]: making changes to a directory durable
 //   - [hone/internal/humanize]: formatting of numbers and external text
 //   - [hone/internal/imagefile]: decoding image files: formats, limits and EXIF orientation
+//   - [hone/internal/invalid]: validation errors
 //   - [hone/internal/leadersocket]: opening a WebSocket to the leader, for workers and gate machines
 //   - [hone/internal/license]: SPDX licence expressions
 //   - [hone/internal/lists]: operations on slices that the standard library lacks

@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // AssetKinds are the kinds of asset.

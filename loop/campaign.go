@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/space"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // Priority orders campaigns for scheduling: higher priorities are served first, and campaigns of equal

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // DefaultFalseRejections is the default false-rejection budget of a campaign: the share of valid samples that its

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strconv"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/statistics"
 )
 

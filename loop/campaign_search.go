@@ -1,6 +1,6 @@
 package loop
 
-import "hone/loop/internal/invalid"
+import "hone/internal/invalid"
 
 // DatasetStart returns the first round whose samples are in the training dataset version of the given round: 1, or
 // the first round after the search.

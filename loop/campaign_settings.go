@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 )
 
 // Settings are a campaign's generator parameters, such as fidelity: draft. Values are opaque strings that

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/space"
 )
 

@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )

@@ -3,7 +3,7 @@ package loop
 import (
 	"cmp"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // Generator identifies a program that generates samples.

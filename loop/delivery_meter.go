@@ -1,6 +1,6 @@
 package loop
 
-import "hone/loop/internal/invalid"
+import "hone/internal/invalid"
 
 // Meter is what one worker process has spent on one campaign since it started, including the units that failed. Its
 // numbers only grow, and a reading is their value at some moment. The coordinator counts only the highest reading. So a

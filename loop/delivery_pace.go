@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // Pace is a worker's recent throughput for one generator with particular settings. A worker sends its paces when it

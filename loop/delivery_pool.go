@@ -1,6 +1,6 @@
 package loop
 
-import "hone/loop/internal/invalid"
+import "hone/internal/invalid"
 
 // Pool is a group of machines with the same price and preemption rate, such as spot instances of one type.
 type Pool struct {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // Usage counts what generators and gates have consumed of an outside service, such as input_tokens or calls, by name.

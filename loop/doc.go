@@ -42,7 +42,6 @@
 // They share these helpers:
 //
 //   - [hone/loop/statistics]: confidence intervals, tail probabilities and priors of rates; rank regression
-//   - [hone/loop/internal/invalid]: validation errors
 //   - [hone/loop/internal/display]: formatting for messages and explanations
 //   - [hone/loop/internal/looptest]: fixtures for tests
 //

@@ -3,7 +3,7 @@ package loop
 import (
 	"errors"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // Sentinel errors that callers distinguish with errors.Is. An error may wrap one of them together with an

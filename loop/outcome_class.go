@@ -3,7 +3,7 @@ package loop
 import (
 	"slices"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // ObjectClass is a class of objects in images, as COCO and YOLO number them.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // ReviewVerdict is a reviewer's judgement of one sample (C32).

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

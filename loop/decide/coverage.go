@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

@@ -3,8 +3,8 @@ package decide
 import (
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 	"hone/loop/space"
 )
 

@@ -3,8 +3,8 @@ package decide
 import (
 	"fmt"
 
+	"hone/internal/invalid"
 	"hone/loop/evidence"
-	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

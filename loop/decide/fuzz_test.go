@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"hone/internal/invalid"
 	"hone/loop/evidence"
-	"hone/loop/internal/invalid"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
 )

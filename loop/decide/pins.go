@@ -3,10 +3,10 @@ package decide
 import (
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 	"hone/loop/space"
 )
 

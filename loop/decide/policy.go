@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/loop/evidence"
-	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

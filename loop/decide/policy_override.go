@@ -3,7 +3,7 @@ package decide
 import (
 	"slices"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/space"
 )
 

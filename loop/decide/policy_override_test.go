@@ -10,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"hone/internal/invalid"
 	"hone/loop/evidence"
-	"hone/loop/internal/invalid"
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"

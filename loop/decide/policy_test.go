@@ -5,7 +5,7 @@ import (
 	"math"
 	"testing"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // Every refusal of a policy names the field that the user wrote; NaN and Inf are

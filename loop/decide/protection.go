@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )

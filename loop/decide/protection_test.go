@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"hone/internal/invalid"
 	"hone/loop/evidence"
-	"hone/loop/internal/invalid"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
 )

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

@@ -1,8 +1,8 @@
 package decide
 
 import (
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

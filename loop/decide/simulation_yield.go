@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )

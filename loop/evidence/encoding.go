@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

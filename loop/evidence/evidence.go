@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 	"hone/loop/space"
 )
 

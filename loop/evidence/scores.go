@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 	"hone/loop/space"
 )
 

@@ -1,7 +1,7 @@
 package evidence
 
 import (
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/space"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // CountedRows holds rows together with their slice counts, so that rows can be added incrementally and

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 )
 
 // A staged or packed sample is a sequence of USTAR entries: one per member, named KEY.EXT, sorted by EXT,

@@ -12,7 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 var shape = []Member{{"label.json", []byte(`{"class":2}`)}, {"image.png", bytes.Repeat([]byte{7}, 700)}}

@@ -4,7 +4,7 @@ import (
 	"encoding/hex"
 	"strings"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // Digest is a SHA-256 hash.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // Domain is the purpose of a sample. The round assigns it and it never changes (C7). Components are numbered

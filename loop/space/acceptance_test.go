@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"

@@ -1,7 +1,7 @@
 package space
 
 import (
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 
 	"hone/internal/lists"
 )

@@ -5,9 +5,9 @@ import (
 	"reflect"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 )
 
 // Retarget returns a copy of the space whose target has the observed shares for the drifted factors and is

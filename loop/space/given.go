@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 )
 
 // These limits bound the size of a round's probability tables and the cost of computing with them.

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 )
 
 // runMark separates the first and last level of a run, an inclusive range of adjacent levels.

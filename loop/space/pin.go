@@ -1,6 +1,6 @@
 package space
 
-import "hone/loop/internal/invalid"
+import "hone/internal/invalid"
 
 // PinnedLevels lists every pinned factor with its level.
 func PinnedLevels(s *Space) Slice {

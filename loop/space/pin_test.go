@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
 )

@@ -1,6 +1,6 @@
 package space
 
-import "hone/loop/internal/invalid"
+import "hone/internal/invalid"
 
 // validateProtected rejects protected slices that claim too much of the mixture or cannot be drawn from the
 // target.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/internal/display"
-	"hone/loop/internal/invalid"
 )
 
 // Override is a manual pin or ban of a slice, which applies regardless of the evidence.

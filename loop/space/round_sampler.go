@@ -3,8 +3,8 @@ package space
 import (
 	"math"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 )
 

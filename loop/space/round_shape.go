@@ -3,7 +3,7 @@ package space
 import (
 	"slices"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 )
 
 // Bounds of a TiltedFactor.Shape: the parts of one bin, and a weight, so that the sum of a bin's weights is finite.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 )
 
 // Tilt reweights the base of a round towards levels whose training samples scored high.

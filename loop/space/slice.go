@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/internal/invalid"
 )
 
 // MaxOrder is the largest number of predicates in a slice.

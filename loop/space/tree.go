@@ -3,7 +3,7 @@ package space
 import (
 	"slices"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 
 	"hone/internal/lists"
 )

@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"hone/loop/internal/invalid"
+	"hone/internal/invalid"
 	"hone/loop/sample"
 )
 
