@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"hone/internal/invalid"
 	"hone/internal/wait"
-	"hone/loop"
 )
 
 // Result holds the rows of an analyst's query.
@@ -224,12 +224,12 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case timeoutCtx.Err() != nil:
-		return &loop.Error{Field: "query", Problem: fmt.Sprintf("it ran for longer than %v", timeout),
-			Remedy: "query less data at a time, or aggregate earlier"}
+		return invalid.Errorf("query", "it ran for longer than %v", timeout).
+			WithRemedy("query less data at a time, or aggregate earlier")
 	case crashed:
 		v.o.Logger.Warn("a query crashed its process", "query", s.text[:min(len(s.text), 200)], "error", crash)
-		return &loop.Error{Field: "query", Problem: "its process crashed, most likely because it ran out of memory",
-			Remedy: "query less data at a time, or aggregate earlier"}
+		return invalid.Errorf("query", "its process crashed, most likely because it ran out of memory").
+			WithRemedy("query less data at a time, or aggregate earlier")
 	case errors.Is(err, errDamaged):
 		files.markDamaged()
 	}

@@ -24,6 +24,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/internal/duck"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -168,8 +169,8 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 		return r
 	}
 	if duckErr, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(duckErr.Msg, "limit was set by the 'max_temp_directory_size'") {
-		return response{Refusal: &loop.Error{Field: "query", Problem: fmt.Sprintf("it needs more than its %d MiB of memory and %d MiB of disk", q.Limits.Memory>>20, q.Limits.Disk>>20),
-			Remedy: "query less data at a time, or aggregate earlier"}}
+		return response{Refusal: invalid.Errorf("query", "it needs more than its %d MiB of memory and %d MiB of disk",
+			q.Limits.Memory>>20, q.Limits.Disk>>20).WithRemedy("query less data at a time, or aggregate earlier")}
 	} else if ok {
 		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevelError(duckErr.Msg)}}
 	}
@@ -214,7 +215,8 @@ func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error
 			return err
 		}
 		if size += len(text); size > q.Limits.Bytes {
-			return &loop.Error{Field: "query", Problem: fmt.Sprintf("the result exceeds %d bytes", q.Limits.Bytes), Remedy: "select fewer rows or columns"}
+			return invalid.Errorf("query", "the result exceeds %d bytes", q.Limits.Bytes).
+				WithRemedy("select fewer rows or columns")
 		}
 		r.Rows = append(r.Rows, text)
 		return nil

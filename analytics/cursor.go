@@ -14,7 +14,7 @@ import (
 	bindings "github.com/duckdb/duckdb-go-bindings"
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // cursor is a DuckDB connection that streams results. DuckDB's Go driver materializes the whole result before it
@@ -309,4 +309,5 @@ func (r *rows) next() (arrow.RecordBatch, error) {
 	return batch, nil
 }
 
-var errMultipleStatements = &loop.Error{Field: "query", Problem: "there are several statements", Remedy: "send them one at a time; with a PIVOT that does not list its values, use no semicolon at all"}
+var errMultipleStatements = invalid.Errorf("query", "there are several statements").
+	WithRemedy("send them one at a time; with a PIVOT that does not list its values, use no semicolon at all")

@@ -15,6 +15,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/duck"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
@@ -94,8 +95,8 @@ func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQue
 	if s.Scored == 0 && s.Unscored > 0 { // generating the remaining rounds untilted would hide a mistyped name
 		var known string
 		err := r.conn.QueryRowContext(ctx, "SELECT coalesce(string_agg(DISTINCT name, ', ' ORDER BY name), 'none') FROM (SELECT unnest(json_keys("+scores+")) AS name"+from+")").Scan(&known)
-		return cmp.Or(err, error(&loop.Error{Field: "tilt_by", Problem: fmt.Sprintf("no sample has the score %s (their scores: %s)", name, known),
-			Remedy: "close the campaign, and create one with another tilt_by"}))
+		return cmp.Or(err, error(invalid.Errorf("tilt_by", "no sample has the score %s (their scores: %s)", name,
+			known).WithRemedy("close the campaign, and create one with another tilt_by")))
 	}
 	limit, maxDigest := r.subsample(s.Scored)
 	err := r.scanScores(ctx, &s, fmt.Sprintf("SELECT _digest, %s AS _value%s%s AND _value IS NOT NULL AND _digest <= %d::UBIGINT ORDER BY ALL LIMIT %d", value, r.levelCodes(), from, maxDigest, limit))

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -46,7 +47,7 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 	if namedFactors < len(described) {
 		for name := range described {
 			if space.Factor(name) < 0 {
-				errs = append(errs, &loop.Error{Field: name, Problem: fmt.Sprintf("%q is not a factor of space %q", name, space.Name)})
+				errs = append(errs, invalid.Errorf(name, "%q is not a factor of space %q", name, space.Name))
 			}
 		}
 		slices.SortFunc(errs, func(a, b *loop.Error) int { return strings.Compare(a.Field, b.Field) })

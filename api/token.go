@@ -8,13 +8,13 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
-	"fmt"
 	"hash/crc32"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -87,14 +87,16 @@ func IsToken(text string) bool { return strings.HasPrefix(strings.TrimSpace(text
 func ParseToken(text string) (Token, error) {
 	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), TokenPrefix)
 	if !ok {
-		return Token{}, &loop.Error{Field: "token", Problem: "not a Hone token, which begins with " + TokenPrefix, Remedy: "hone token create prints one"}
+		return Token{}, invalid.Errorf("token", "not a Hone token, which begins with %s", TokenPrefix).
+			WithRemedy("hone token create prints one")
 	}
 	if b, err := base64.RawURLEncoding.DecodeString(encoded); err == nil {
 		if t, ok := decodeToken(b); ok {
 			return t, nil
 		}
 	}
-	return Token{}, &loop.Error{Field: "token", Problem: "the token is truncated or mistyped", Remedy: "copy the whole line that hone token create printed"}
+	return Token{}, invalid.Errorf("token", "the token is truncated or mistyped").
+		WithRemedy("copy the whole line that hone token create printed")
 }
 
 // decodeToken parses the binary form that [Token.Encode] describes.
@@ -135,14 +137,15 @@ func EnvToken() (string, error) {
 		return token, nil
 	}
 	if IsToken(path) {
-		return "", &loop.Error{Field: "HONE_TOKEN_FILE", Problem: "it is a token, not the name of a file", Remedy: "set HONE_TOKEN instead"}
+		return "", invalid.Errorf("HONE_TOKEN_FILE", "it is a token, not the name of a file").
+			WithRemedy("set HONE_TOKEN instead")
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return "", &loop.Error{Field: "HONE_TOKEN_FILE", Problem: err.Error()}
 	}
 	if token = strings.TrimSpace(string(text)); token == "" || strings.ContainsAny(token, "\r\n") {
-		return "", &loop.Error{Field: "HONE_TOKEN_FILE", Problem: fmt.Sprintf("%s must contain a token on one line, and nothing else", path)}
+		return "", invalid.Errorf("HONE_TOKEN_FILE", "%s must contain a token on one line, and nothing else", path)
 	}
 	return token, nil
 }

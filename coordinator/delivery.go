@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -261,7 +262,7 @@ func (t *term) respondSettled(deliveries []*delivery) {
 		known, standing := t.unitStatus(d.Unit)
 		if !known {
 			t.c.Metered(d.Meter) // its campaign may have been deleted
-			d.respond(loop.Answer{Err: &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s is not a unit of this cluster", d.Unit.ID())}})
+			d.respond(loop.Answer{Err: invalid.Errorf("unit", "%s is not a unit of this cluster", d.Unit.ID())})
 			continue
 		}
 		// Its bytes may have been swept already, and the gates do not need them.

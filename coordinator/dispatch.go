@@ -10,6 +10,7 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -21,8 +22,8 @@ func (c *Coordinator) Join(ctx context.Context, w loop.Worker, sendLeases func([
 		return "", nil, err
 	}
 	if !loop.ValidName(w.Name) {
-		return "", nil, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a worker's name", w.Name),
-			Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+		return "", nil, invalid.Errorf("name", "%q is not a worker's name", w.Name).
+			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	}
 	for _, g := range w.Generators {
 		var known bool

@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -185,7 +186,7 @@ func (t *term) reroute() {
 		}
 		missing := t.lanes.capacity(gates, d.Generator.Name).Missing
 		if missing != "" {
-			t.reject(d, &loop.Error{Field: "unit", Problem: "its campaign is closed, and " + missing})
+			t.reject(d, invalid.Errorf("unit", "its campaign is closed, and %s", missing))
 		}
 		return missing != ""
 	})

@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -38,7 +39,7 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 	}
 	domain, ok := loop.ParseDomain(body.Split)
 	if !ok || domain == loop.Probe {
-		return out, false, &loop.Error{Field: "split", Problem: fmt.Sprintf("%q; train and evaluation are allowed", body.Split)}
+		return out, false, invalid.Errorf("split", "%q; train and evaluation are allowed", body.Split)
 	}
 	select {
 	case c.importSlot <- struct{}{}:
@@ -82,12 +83,13 @@ func Imported(n *replica.Node, space, evalSet string) (set string, version int, 
 	case latest.Import == nil:
 		return "", 0, nil
 	case d.Version == 0 || strconv.Itoa(version) != versionText || version < 1:
-		err = &loop.Error{Field: "eval_set", Problem: fmt.Sprintf("%q is not a version of the imported dataset %s", evalSet, set),
-			Remedy: fmt.Sprintf("the latest is %s@%d", set, latest.Version)}
+		err = invalid.Errorf("eval_set", "%q is not a version of the imported dataset %s", evalSet, set).
+			WithRemedy("the latest is %s@%d", set, latest.Version)
 	case d.Protected():
-		err = &loop.Error{Field: "eval_set", Problem: evalSet + " is protected, and outcomes for its records would be visible in SQL", Remedy: "evaluate on a dataset that is not protected"}
+		err = invalid.Errorf("eval_set", "%s is protected, and outcomes for its records would be visible in SQL",
+			evalSet).WithRemedy("evaluate on a dataset that is not protected")
 	case d.Import.Space != space:
-		err = &loop.Error{Field: "eval_set", Problem: fmt.Sprintf("%s was imported for space %q, not for %q", evalSet, d.Import.Space, space)}
+		err = invalid.Errorf("eval_set", "%s was imported for space %q, not for %q", evalSet, d.Import.Space, space)
 	}
 	return set, version, err
 }

@@ -8,13 +8,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hone/api"
-	"hone/loop"
 	"io"
 	"io/fs"
 	"math"
 	"net/http"
 	"strings"
+
+	"hone/api"
+	"hone/internal/invalid"
+	"hone/loop"
 )
 
 // validateRows validates and counts all rows.
@@ -52,7 +54,7 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 	u := &i.body.Units[n]
 	id := api.ImportedUnit(i.name, i.domain, first, u.Samples).ID()
 	reject := func(format string, args ...any) ([]api.ImportRow, error) {
-		return nil, &loop.Error{Field: fmt.Sprintf("units[%d]", n), Problem: fmt.Sprintf(format, args...)}
+		return nil, invalid.Errorf(fmt.Sprintf("units[%d]", n), format, args...)
 	}
 	in, size, err := i.t.c.options.Staging.OpenStaged(ctx, api.ImportWorker, id, api.ImportRows)
 	if errors.Is(err, fs.ErrNotExist) {

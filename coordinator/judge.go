@@ -11,6 +11,7 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -261,7 +262,7 @@ func (t *term) applyBreaker(batch []*delivery) (rest []*delivery) {
 func (t *term) retryLater(d *delivery, exhausted bool, cause error) {
 	if exhausted {
 		t.c.log.Error("unit could not be judged and will be regenerated", "worker", d.Worker, "unit", d.Unit.ID(), "error", cause)
-		t.reject(d, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s cannot be judged: %v", d.Unit.ID(), cause)})
+		t.reject(d, invalid.Errorf("unit", "%s cannot be judged: %v", d.Unit.ID(), cause))
 		return
 	}
 	d.respond(loop.Answer{Err: fmt.Errorf("%w: %w", cause, loop.ErrUnavailable)})

@@ -8,6 +8,7 @@ import (
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -70,7 +71,8 @@ func (p *republication) changed() (changed bool) {
 // checkDatasetName rejects invalid names and those reserved for campaigns' rounds.
 func (t *term) checkDatasetName(name string) (err error) {
 	if !loop.ValidName(name) {
-		return &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a name", name), Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+		return invalid.Errorf("name", "%q is not a name", name).
+			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	}
 	t.c.node.View(func(s *state.State) {
 		if campaign := s.CampaignPublishing(name); campaign != "" {
@@ -82,7 +84,7 @@ func (t *term) checkDatasetName(name string) (err error) {
 
 func (p *republication) publish(ctx context.Context) (latest state.DatasetVersion, created bool, revoked int64, err error) {
 	if len(p.From.Selection) == 0 {
-		return latest, false, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d holds no sample", p.From.Name, p.From.Version)}
+		return latest, false, 0, invalid.Errorf("from", "%s@%d holds no sample", p.From.Name, p.From.Version)
 	}
 	command := state.Publish{Name: p.Name, Campaign: p.From.Campaign, Owner: p.Owner, Reason: p.Reason}
 	snapshot, err := p.t.c.node.Snapshot()
@@ -138,7 +140,8 @@ func (p *republication) selection(from *state.DatasetVersion) (out []state.Selec
 		}
 	}
 	if len(out) == 0 {
-		return nil, 0, &loop.Error{Field: "where", Problem: fmt.Sprintf("%s@%d has no committed sample of %s", from.Name, from.Version, p.Slice)}
+		return nil, 0, invalid.Errorf("where", "%s@%d has no committed sample of %s", from.Name, from.Version,
+			p.Slice)
 	}
 	return out, revoked, nil
 }

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -32,7 +32,7 @@ func (c *Coordinator) UploadTarget(ctx context.Context, worker string, u loop.Un
 	known := false
 	c.node.View(func(s *state.State) { _, known = s.Round(u.Campaign, u.Round) })
 	if !known || worker == api.ImportWorker {
-		return loop.UploadTarget{}, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s is not a unit of this cluster", u.ID())}
+		return loop.UploadTarget{}, invalid.Errorf("unit", "%s is not a unit of this cluster", u.ID())
 	}
 	c.Brings(worker)
 	return c.options.Uploads.UploadTarget(ctx, worker, u.ID(), size)

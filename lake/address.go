@@ -11,6 +11,7 @@ import (
 	"math"
 	"strconv"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -72,14 +73,14 @@ func appendAddress(b []byte, pack int, a loop.Address) []byte {
 func checkPack(key string) error {
 	k, err := ParseKey(key)
 	if err == nil && k.Kind != Pack {
-		err = &loop.Error{Field: "pack", Problem: fmt.Sprintf("%q is not the key of a pack", key)}
+		err = invalid.Errorf("pack", "%q is not the key of a pack", key)
 	}
 	return err
 }
 
 func checkAddress(a loop.Address) error {
 	if a.Offset < 0 || a.Length <= 0 || a.Length > loop.MaxSampleBytes || a.Offset > math.MaxInt64-a.Length {
-		return &loop.Error{Field: "address", Problem: fmt.Sprintf("bytes %d+%d are out of bounds", a.Offset, a.Length)}
+		return invalid.Errorf("address", "bytes %d+%d are out of bounds", a.Offset, a.Length)
 	}
 	return nil
 }
@@ -167,7 +168,8 @@ func (d *addressReader) next() (loop.Address, error) {
 	}
 	pack, a := numbers[0], loop.Address{Offset: numbers[1], Length: numbers[2]}
 	if pack < 0 || pack >= int64(len(d.packs)) || newPack && pack != int64(len(d.packs)-1) {
-		return loop.Address{}, &loop.Error{Field: "pack", Problem: fmt.Sprintf("pack %d is not declared yet, or is not the pack just declared", pack)}
+		return loop.Address{}, invalid.Errorf("pack", "pack %d is not declared yet, or is not the pack just declared",
+			pack)
 	}
 	if err := checkAddress(a); err != nil {
 		return loop.Address{}, err

@@ -19,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -62,8 +63,8 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 		problem = errors.New("the prefix must be a slash-separated path")
 	}
 	if problem != nil {
-		return nil, &loop.Error{Field: "lake", Problem: fmt.Sprintf("%q is not s3://BUCKET or s3://BUCKET/PREFIX: %v", bucketURL, problem),
-			Remedy: "set the endpoint with AWS_ENDPOINT_URL and the region with AWS_REGION"}
+		return nil, invalid.Errorf("lake", "%q is not s3://BUCKET or s3://BUCKET/PREFIX: %v", bucketURL, problem).
+			WithRemedy("set the endpoint with AWS_ENDPOINT_URL and the region with AWS_REGION")
 	}
 	if prefix != "" {
 		prefix += "/"
@@ -79,8 +80,8 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 	b := &bucket{lake: l, endpoint: cmp.Or(custom, "https://s3.amazonaws.com"), name: name, prefix: prefix}
 	endpoint, err := url.Parse(b.endpoint)
 	if err != nil || endpoint.Host == "" || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
-		return nil, &loop.Error{Field: "AWS_ENDPOINT_URL", Problem: fmt.Sprintf("%q is not the URL of a server", b.endpoint),
-			Remedy: "as in http://127.0.0.1:7071, without a path"}
+		return nil, invalid.Errorf("AWS_ENDPOINT_URL", "%q is not the URL of a server", b.endpoint).
+			WithRemedy("as in http://127.0.0.1:7071, without a path")
 	}
 	transport, err := minio.DefaultTransport(endpoint.Scheme == "https")
 	if err != nil {
@@ -302,7 +303,8 @@ func isPermanent(response minio.ErrorResponse) bool {
 
 // permanentError describes a non-retryable response and suggests a remedy.
 func (b *bucket) permanentError(response minio.ErrorResponse) *loop.Error {
-	problem := &loop.Error{Field: "lake", Problem: fmt.Sprintf("bucket %q at %s: %s", b.name, b.endpoint, strings.TrimSuffix(response.Error(), "."))}
+	problem := invalid.Errorf("lake", "bucket %q at %s: %s", b.name, b.endpoint,
+		strings.TrimSuffix(response.Error(), "."))
 	problem.Remedy = "check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and the clock; the credentials must allow listing, reading, writing and deleting objects"
 	if response.Code == minio.NoSuchBucket {
 		problem.Remedy = "create the bucket or name another, and check AWS_ENDPOINT_URL and AWS_REGION"

@@ -14,6 +14,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -165,8 +166,8 @@ func ignoring(err, target error) error {
 
 func (b *bucket) owner(ctx context.Context) (string, error) {
 	if _, err := b.client.GetCreds(); err != nil {
-		return "", &loop.Error{Field: "AWS_ACCESS_KEY_ID", Problem: fmt.Sprintf("there are no credentials for %s: %v", b.endpoint, err),
-			Remedy: "set it and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"}
+		return "", invalid.Errorf("AWS_ACCESS_KEY_ID", "there are no credentials for %s: %v", b.endpoint, err).
+			WithRemedy("set it and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
 	}
 	in, err := b.open(ctx, claimPath, minio.GetObjectOptions{})
 	if errors.Is(err, fs.ErrNotExist) {
@@ -218,8 +219,8 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	response, responded := errors.AsType[minio.ErrorResponse](err)
 	switch {
 	case !responded:
-		return &loop.Error{Field: "AWS_ENDPOINT_URL", Problem: fmt.Sprintf("%s does not answer: %v", b.endpoint, err),
-			Remedy: "set it to the server that hosts the bucket, and check that the server is running"}
+		return invalid.Errorf("AWS_ENDPOINT_URL", "%s does not answer: %v", b.endpoint, err).
+			WithRemedy("set it to the server that hosts the bucket, and check that the server is running")
 	case isPermanent(response):
 		return b.permanentError(response)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -19,7 +20,7 @@ import (
 func (l *Lake) Objects(ctx context.Context, folder string, last uint64) iter.Seq2[loop.Object, error] {
 	return func(yield func(loop.Object, error) bool) {
 		if !slices.ContainsFunc(kinds[:], func(k kindLayout) bool { return k.folder == folder }) {
-			yield(loop.Object{}, &loop.Error{Field: "kind", Problem: fmt.Sprintf("there are no objects of kind %q", folder)})
+			yield(loop.Object{}, invalid.Errorf("kind", "there are no objects of kind %q", folder))
 			return
 		}
 		err := l.walk(ctx, folder, func(path string, file fileInfo) bool {
@@ -114,7 +115,7 @@ func (l *Lake) forEachAddress(ctx context.Context, key string, listed map[string
 	columnIndex := reader.ParquetReader().MetaData().Schema.ColumnIndexByName
 	columns := []int{columnIndex("campaign"), columnIndex("pack"), columnIndex("offset"), columnIndex("length")}
 	if slices.Contains(columns, -1) {
-		return &loop.Error{Field: "key", Problem: "it is not a part of samples"}
+		return invalid.Errorf("key", "it is not a part of samples")
 	}
 	batches, err := reader.GetRecordReader(ctx, columns, nil)
 	if err != nil {

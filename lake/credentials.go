@@ -3,7 +3,6 @@ package lake
 import (
 	"context"
 	"crypto/x509"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -11,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // credentialsTimeout bounds the retrieval of credentials, which may involve an external program or server.
@@ -32,8 +31,8 @@ func loadAWSSettings(ctx context.Context) (awsSettings, error) {
 		o.ExpiryWindow = 5 * time.Minute
 	}))
 	if err != nil {
-		return awsSettings{}, &loop.Error{Field: "lake", Problem: fmt.Sprintf("cannot load the AWS configuration: %v", err),
-			Remedy: "check AWS_PROFILE, AWS_CA_BUNDLE and ~/.aws/config"}
+		return awsSettings{}, invalid.Errorf("lake", "cannot load the AWS configuration: %v", err).
+			WithRemedy("check AWS_PROFILE, AWS_CA_BUNDLE and ~/.aws/config")
 	}
 	settings := awsSettings{region: cfg.Region, endpoint: s3Endpoint(ctx, &cfg), credentials: credentials.New(awsProvider{cfg.Credentials})}
 	if settings.addressing, err = addressingStyle(&cfg); err != nil {

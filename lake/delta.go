@@ -12,6 +12,7 @@ import (
 	"iter"
 	"os"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -72,7 +73,7 @@ func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseA
 			return errors.Join(addrWriter.write(a), w.copy())
 		})
 		if err == nil && w.written != rows {
-			err = &loop.Error{Field: "copies", Problem: fmt.Sprintf("only %d of %d rows are in order", w.written, rows)}
+			err = invalid.Errorf("copies", "only %d of %d rows are in order", w.written, rows)
 		}
 		return errors.Join(err, w.full.Flush())
 	})

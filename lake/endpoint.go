@@ -3,7 +3,6 @@ package lake
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net"
 	"net/url"
 	"os"
@@ -14,7 +13,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"gopkg.in/ini.v1"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // s3Endpoint returns the configured endpoint of S3, "" for AWS itself. As in AWS's SDKs, the
@@ -54,7 +53,7 @@ func addressingStyle(cfg *aws.Config) (string, error) {
 	case "virtual", "path":
 		return style, nil
 	}
-	return "", &loop.Error{Field: field, Problem: fmt.Sprintf("%q is not an addressing style", style), Remedy: "use virtual, path or auto"}
+	return "", invalid.Errorf(field, "%q is not an addressing style", style).WithRemedy("use virtual, path or auto")
 }
 
 // profileAddressingStyle reads the setting of the AWS CLI and boto3, which the SDK for Go does not expose.

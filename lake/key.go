@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -72,6 +73,6 @@ func ParseKey(key string) (Key, error) {
 			}
 		}
 	}
-	return Key{}, &loop.Error{Field: "key", Problem: fmt.Sprintf("%q is not the key of an object", key),
-		Remedy: "KIND/EPOCH/HH/DIGEST.EXT, as references hold it"}
+	return Key{}, invalid.Errorf("key", "%q is not the key of an object", key).
+		WithRemedy("KIND/EPOCH/HH/DIGEST.EXT, as references hold it")
 }

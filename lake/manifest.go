@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -59,7 +60,7 @@ func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows 
 		return loop.Object{}, loop.Object{}, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
 	if !loop.ValidName(name) {
-		return fail(&loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a name", name)})
+		return fail(invalid.Errorf("name", "%q is not a name", name))
 	}
 	lines, err := l.draft(ctx)
 	if err != nil {
@@ -106,7 +107,7 @@ func writeRows(manifest io.Writer, rows int64, samples iter.Seq2[loop.ManifestRo
 		n++
 	}
 	if n != rows {
-		return &loop.Error{Field: "rows", Problem: fmt.Sprintf("expected %d rows, got %d", rows, n)}
+		return invalid.Errorf("rows", "expected %d rows, got %d", rows, n)
 	}
 	return nil
 }
@@ -126,14 +127,14 @@ func checkManifestRow(r, last loop.ManifestRow, first bool) error {
 	}
 	switch {
 	case r.Split != r.Name.Domain.String():
-		return &loop.Error{Field: "split", Problem: fmt.Sprintf("%q, but the sample is of domain %q", r.Split, r.Name.Domain)}
+		return invalid.Errorf("split", "%q, but the sample is of domain %q", r.Split, r.Name.Domain)
 	case !(r.Weight > 0) || math.IsInf(r.Weight, 0):
-		return &loop.Error{Field: "importance_weight", Problem: fmt.Sprintf("%v is not an importance weight", r.Weight)}
+		return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
 	case r.Digest.IsZero():
-		return &loop.Error{Field: "digest", Problem: "there is none"}
+		return invalid.Errorf("digest", "there is none")
 	case !first && compareNames(last.Name, r.Name) >= 0:
-		return &loop.Error{Field: "index", Problem: fmt.Sprintf("%s is out of order after %s", r.Name.Key(), last.Name.Key()),
-			Remedy: "rows ascend by split, round, component and index, each once"}
+		return invalid.Errorf("index", "%s is out of order after %s", r.Name.Key(), last.Name.Key()).
+			WithRemedy("rows ascend by split, round, component and index, each once")
 	}
 	return nil
 }
@@ -191,14 +192,14 @@ func parseManifestRow(line []byte) (r loop.ManifestRow, _ error) {
 	return r, nil
 }
 
-var errNotCanonical error = &loop.Error{Field: "line", Problem: "it is not in canonical form"}
+var errNotCanonical error = invalid.Errorf("line", "it is not in canonical form")
 
 // readLine reads one line, including its newline, into memory that the next call reuses.
 func readLine(in *bufio.Reader) ([]byte, error) {
 	line, err := in.ReadSlice('\n')
 	switch {
 	case errors.Is(err, bufio.ErrBufferFull) || len(line) > maxLine:
-		return nil, &loop.Error{Field: "line", Problem: fmt.Sprintf("longer than %d bytes", maxLine)}
+		return nil, invalid.Errorf("line", "longer than %d bytes", maxLine)
 	case errors.Is(err, io.EOF):
 		return nil, io.ErrUnexpectedEOF
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/compress"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -63,8 +64,8 @@ func withFactors(fields []field, space *loop.Space, last ...field) ([]field, err
 	seen := make(map[string]bool, len(fields))
 	for _, f := range fields {
 		if seen[f.name] {
-			return nil, &loop.Error{Field: "space", Problem: fmt.Sprintf("space %q needs two columns called %q", space.Name, f.name),
-				Remedy: "rename the factor or metric"}
+			return nil, invalid.Errorf("space", "space %q needs two columns called %q", space.Name, f.name).
+				WithRemedy("rename the factor or metric")
 		}
 		seen[f.name] = true
 	}
@@ -131,7 +132,7 @@ func (c *columns) level(code int, s string) {
 
 func (c *columns) checkUTF8(s string) {
 	if !utf8.ValidString(s) && c.err == nil {
-		c.err = &loop.Error{Field: c.fields[c.next].name, Problem: fmt.Sprintf("%q is not UTF-8", s)}
+		c.err = invalid.Errorf(c.fields[c.next].name, "%q is not UTF-8", s)
 	}
 }
 
@@ -183,11 +184,12 @@ func (c *columns) write(out *pqarrow.FileWriter) error {
 // value of a numeric factor whose code is a level.
 func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(factor int) (float64, bool)) error {
 	if len(codes) != len(space.Factors) {
-		return &loop.Error{Field: "scenario", Problem: fmt.Sprintf("%d codes for the %d factors of space %q", len(codes), len(space.Factors), space.Name)}
+		return invalid.Errorf("scenario", "%d codes for the %d factors of space %q", len(codes), len(space.Factors),
+			space.Name)
 	}
 	for f, code := range codes {
 		if code.IsLevel() && int(code) >= len(space.Factors[f].Levels) {
-			return &loop.Error{Field: space.Factors[f].Name, Problem: fmt.Sprintf("there is no level %d", code)}
+			return invalid.Errorf(space.Factors[f].Name, "there is no level %d", code)
 		}
 		if space.Factors[f].Kind == loop.Numeric {
 			// A value is stored if it falls in a level, or if it has no level because it lies outside the factor's
@@ -214,14 +216,14 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 // metrics when the row was read.
 func (c *columns) metrics(declared []loop.Metric, values []float64) error {
 	if len(values) != 0 && len(values) != len(declared) {
-		return &loop.Error{Field: "metrics", Problem: fmt.Sprintf("%d values for %d metrics", len(values), len(declared))}
+		return invalid.Errorf("metrics", "%d values for %d metrics", len(values), len(declared))
 	}
 	for m := range declared {
 		switch {
 		case len(values) == 0 || math.IsNaN(values[m]):
 			c.null()
 		case math.IsInf(values[m], 0):
-			return &loop.Error{Field: declared[m].Name, Problem: fmt.Sprintf("%v is not a finite number", values[m])}
+			return invalid.Errorf(declared[m].Name, "%v is not a finite number", values[m])
 		default:
 			c.double(values[m])
 		}
@@ -233,7 +235,7 @@ func (c *columns) metrics(declared []loop.Metric, values []float64) error {
 // no timestamp or library version is written.
 func (l *Lake) writePart(ctx context.Context, epoch uint64, fields []field, rows int, row func(i int, c *columns) error) (loop.Object, error) {
 	if rows == 0 {
-		return loop.Object{}, &loop.Error{Field: "rows", Problem: "a part has at least one row"}
+		return loop.Object{}, invalid.Errorf("rows", "a part has at least one row")
 	}
 	schema := schemaOf(fields)
 	return l.Put(ctx, Part, epoch, int64(rows), func(w io.Writer) error {
@@ -299,7 +301,7 @@ type noCloseWriter struct{ io.Writer }
 func checkName(n loop.Name) error {
 	if _, ok := loop.ParseDomain(n.Domain.String()); !ok || n.Round < 1 || n.Round > math.MaxInt32 ||
 		n.Component < 0 || n.Component > math.MaxInt32 || n.Index >= loop.MaxQuota || n.Attempt < 0 || n.Attempt > loop.MaxAttempt {
-		return &loop.Error{Field: "name", Problem: fmt.Sprintf("%+v is not the name of a sample", n)}
+		return invalid.Errorf("name", "%+v is not the name of a sample", n)
 	}
 	return nil
 }

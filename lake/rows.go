@@ -10,6 +10,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -135,13 +136,14 @@ func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space
 			return err
 		}
 		if !(r.Weight > 0) || math.IsInf(r.Weight, 0) {
-			return &loop.Error{Field: "importance_weight", Problem: fmt.Sprintf("%v is not an importance weight", r.Weight)}
+			return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
 		}
 		if len(r.Scenario.Fractions) != len(r.Scenario.Codes) {
-			return &loop.Error{Field: "scenario", Problem: fmt.Sprintf("%d fractions for %d codes", len(r.Scenario.Fractions), len(r.Scenario.Codes))}
+			return invalid.Errorf("scenario", "%d fractions for %d codes", len(r.Scenario.Fractions),
+				len(r.Scenario.Codes))
 		}
 		if (r.Example != "") != imported {
-			return &loop.Error{Field: "example", Problem: "imported samples and others in one part"}
+			return invalid.Errorf("example", "imported samples and others in one part")
 		}
 		c.text(r.Digest.String())
 		c.text(r.Campaign)
@@ -243,7 +245,8 @@ func (l *Lake) WriteVerdicts(ctx context.Context, epoch uint64, space *loop.Spac
 			return err
 		}
 		if len(r.Scenario.Fractions) != len(r.Scenario.Codes) {
-			return &loop.Error{Field: "scenario", Problem: fmt.Sprintf("%d fractions for %d codes", len(r.Scenario.Fractions), len(r.Scenario.Codes))}
+			return invalid.Errorf("scenario", "%d fractions for %d codes", len(r.Scenario.Fractions),
+				len(r.Scenario.Codes))
 		}
 		c.text(r.Campaign)
 		c.name(r.Name)
@@ -300,7 +303,7 @@ func (l *Lake) WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Spac
 		}
 		p, r := &posts[post].Post, &posts[post].Rows[i-first]
 		if r.Kind() != kind {
-			return &loop.Error{Field: "posts", Problem: "rows of different kinds in one part"}
+			return invalid.Errorf("posts", "rows of different kinds in one part")
 		}
 		c.posted(list, p, r)
 		err := c.factors(space, r.Scenario, func(f int) (float64, bool) {
@@ -359,12 +362,13 @@ func (c *columns) scores(scores []loop.Score) error {
 	for i, s := range scores {
 		if i > 0 {
 			if s.Name <= scores[i-1].Name {
-				return &loop.Error{Field: "scores", Problem: fmt.Sprintf("%q is out of order after %q", s.Name, scores[i-1].Name), Remedy: "scores ascend by name"}
+				return invalid.Errorf("scores", "%q is out of order after %q", s.Name, scores[i-1].Name).
+					WithRemedy("scores ascend by name")
 			}
 			b = append(b, ',')
 		}
 		if math.IsNaN(s.Value) || math.IsInf(s.Value, 0) {
-			return &loop.Error{Field: "scores", Problem: fmt.Sprintf("%q is %v, not a number", s.Name, s.Value)}
+			return invalid.Errorf("scores", "%q is %v, not a number", s.Name, s.Value)
 		}
 		name, err := json.Marshal(s.Name)
 		if err != nil {

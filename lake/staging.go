@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -20,8 +21,8 @@ var stagedName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}$`)
 
 func workerPath(worker string) (string, error) {
 	if !loop.ValidName(worker) {
-		return "", &loop.Error{Field: "worker", Problem: fmt.Sprintf("%q is not a name", worker),
-			Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+		return "", invalid.Errorf("worker", "%q is not a name", worker).
+			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	}
 	return "staging/" + worker, nil
 }
@@ -41,8 +42,8 @@ func stagedPath(worker, unitID, name string) (parent, unit, path string, err err
 		return "", "", "", err
 	}
 	if !stagedName.MatchString(name) {
-		return "", "", "", &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not the name of a staged file", name),
-			Remedy: "a letter or digit, then up to 62 letters, digits, '_', '.' or '-'"}
+		return "", "", "", invalid.Errorf("name", "%q is not the name of a staged file", name).
+			WithRemedy("a letter or digit, then up to 62 letters, digits, '_', '.' or '-'")
 	}
 	return parent, unit, unit + "/" + name, nil
 }
@@ -72,8 +73,8 @@ func (l *Lake) stage(ctx context.Context, parent, unit, path string, r io.Reader
 	}
 	if d.size > l.stageLimit {
 		d.discard()
-		return 0, &loop.Error{Field: "body", Problem: fmt.Sprintf("more than %d bytes", l.stageLimit),
-			Remedy: "make smaller units, or raise the limit of staged files"}
+		return 0, invalid.Errorf("body", "more than %d bytes", l.stageLimit).
+			WithRemedy("make smaller units, or raise the limit of staged files")
 	}
 	err = d.finish()
 	if err == nil {

@@ -3,12 +3,11 @@ package lake
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"math"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // store is the backend that holds a lake's finished objects. Readers use a file in the lake's local directory, which
@@ -73,8 +72,7 @@ func (l directory) read(ctx context.Context, key string, offset, length int64) (
 	}
 	defer f.Close()
 	if offset < 0 || length < 0 || length > math.MaxInt64-offset || offset+length > size {
-		return nil, &loop.Error{Field: "address",
-			Problem: fmt.Sprintf("%d bytes from %d of %s, which has %d", length, offset, key, size)}
+		return nil, invalid.Errorf("address", "%d bytes from %d of %s, which has %d", length, offset, key, size)
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, err

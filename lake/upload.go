@@ -14,6 +14,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -29,7 +30,8 @@ func (l *Lake) UploadTarget(ctx context.Context, worker, unitID string, size int
 		return target, err
 	}
 	if size < 1 || size > l.stageLimit {
-		return target, &loop.Error{Field: "size", Problem: fmt.Sprintf("%d bytes; 1 to %d are allowed", size, l.stageLimit), Remedy: "make smaller units"}
+		return target, invalid.Errorf("size", "%d bytes; 1 to %d are allowed", size, l.stageLimit).
+			WithRemedy("make smaller units")
 	}
 	if b, ok := l.store.(*bucket); ok {
 		target.URL, err = b.presign(ctx, path, size)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/internal/filelock"
+	"hone/internal/invalid"
 	"hone/lake"
 	"hone/loop"
 )
@@ -26,7 +27,8 @@ func LockDir(dir string) (unlock func(), err error) {
 	if err := filelock.TryLock(file); err != nil {
 		_ = file.Close()
 		if !errors.Is(err, filelock.ErrLocked) {
-			return nil, &loop.Error{Field: "data", Problem: fmt.Sprintf("%s cannot be locked: %v", dir, err), Remedy: "choose a --data on a disk of this machine"}
+			return nil, invalid.Errorf("data", "%s cannot be locked: %v", dir, err).
+				WithRemedy("choose a --data on a disk of this machine")
 		}
 		return nil, loop.Conflict("data", "%s is in use by another process: stop that one, or choose another --data", dir)
 	}

@@ -23,6 +23,7 @@ import (
 	"hone/ingest"
 	"hone/internal/buildinfo"
 	"hone/internal/child"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/lake"
 	"hone/loop"
@@ -85,7 +86,8 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	if o.AuditLog != "" && !wantsTLS {
-		return &loop.Error{Field: "--audit-log", Problem: "a server without tokens cannot tell who sends a request", Remedy: "add --secure"}
+		return invalid.Errorf("--audit-log", "a server without tokens cannot tell who sends a request").
+			WithRemedy("add --secure")
 	}
 	// Take the addresses and the data directory.
 	p := new(process)

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/ca"
@@ -89,8 +90,8 @@ func (o *Options) openTLS(ctx context.Context, listenAddr net.Addr) (_ *nodeTLS,
 		s.authority, err = ca.Load(caPath)
 	case o.Peers.Clustered && exists(RaftDir(o.Dir)):
 		// Each node would create a CA of its own, and trust no other node.
-		err = &loop.Error{Field: "--ca", Problem: o.Dir + " belongs to a cluster, but has no CA",
-			Remedy: "pass the cluster's CA, or a new one from hone cluster ca --create, to all nodes, as docs/tls.md describes; or pass --insecure-listen"}
+		err = invalid.Errorf("--ca", "%s belongs to a cluster, but has no CA", o.Dir).
+			WithRemedy("pass the cluster's CA, or a new one from hone cluster ca --create, to all nodes, as docs/tls.md describes; or pass --insecure-listen")
 	case len(o.Peers.Join) > 0:
 		s.authority, err = o.redeemJoinToken(ctx)
 	default:
@@ -132,7 +133,9 @@ func (o *Options) redeemJoinToken(ctx context.Context) (*ca.Authority, error) {
 		return nil, err
 	}
 	if len(token.Pins) == 0 {
-		return nil, &loop.Error{Field: "token", Problem: "it was created through a proxy, so it does not identify the cluster's CA", Remedy: "create it with --server set to a node"}
+		return nil, invalid.Errorf("token",
+			"it was created through a proxy, so it does not identify the cluster's CA").
+			WithRemedy("create it with --server set to a node")
 	}
 	client := directClient(token, o.Peers.Join...)
 	defer client.HTTP.CloseIdleConnections()

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -84,11 +85,12 @@ func (b *Ledger) checkPrice(c *loop.Campaign) error {
 		switch s := &b.Statuses[i]; {
 		case !s.covers(c.Owner) || s.appliesTo(c):
 		case !c.Price.Known():
-			return &loop.Error{Field: "price", Problem: fmt.Sprintf("the campaign has no price, so %s cannot count it", s.Title()),
-				Remedy: fmt.Sprintf("create it with price: {gpu_hour: 2.50, currency: %s}, or give the budget a default: hone budget set --gpu-hour", s.Currency)}
+			return invalid.Errorf("price", "the campaign has no price, so %s cannot count it", s.Title()).
+				WithRemedy("create it with price: {gpu_hour: 2.50, currency: %s}, or give the budget a default: hone budget set --gpu-hour",
+					s.Currency)
 		default:
-			return &loop.Error{Field: "price.currency", Problem: fmt.Sprintf("the price is in %s, but %s is in %s", c.Price.Currency, s.Title(), s.Currency),
-				Remedy: "create the campaign with a price in " + s.Currency}
+			return invalid.Errorf("price.currency", "the price is in %s, but %s is in %s", c.Price.Currency,
+				s.Title(), s.Currency).WithRemedy("create the campaign with a price in %s", s.Currency)
 		}
 	}
 	return nil

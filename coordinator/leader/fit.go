@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -38,7 +39,9 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 		choices := s.worker.Settings[spec.Generator]
 		err := cmp.Or(choices.Allow(spec.Generator, spec.Settings), spec.SettingsFor.AllowedBy(choices, spec.Generator))
 		if err == nil && len(spec.SettingsFor) > 0 && !s.worker.SettingsFor {
-			err = &loop.Error{Field: "settings_for", Problem: "the workers with generator " + spec.Generator + " run a release that cannot vary settings", Remedy: "upgrade them"}
+			err = invalid.Errorf("settings_for",
+				"the workers with generator %s run a release that cannot vary settings", spec.Generator).
+				WithRemedy("upgrade them")
 		}
 		if err == nil {
 			return nil
@@ -81,9 +84,11 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 				lacking = max(lacking, outputs)
 			}
 			if lacking != "" {
-				return &loop.Error{Field: fmt.Sprintf("gates[%d]", i),
-					Problem: fmt.Sprintf("gate %q needs the member %s of every sample, and generator %q makes %s", gate, member, generator, strings.ReplaceAll(lacking, " ", ", ")),
-					Remedy:  fmt.Sprintf("have the generator make %s and name it in its outputs, or leave %q out of the gates", member, gate)}
+				return invalid.Errorf(fmt.Sprintf("gates[%d]", i),
+					"gate %q needs the member %s of every sample, and generator %q makes %s", gate, member, generator,
+					strings.ReplaceAll(lacking, " ", ", ")).
+					WithRemedy("have the generator make %s and name it in its outputs, or leave %q out of the gates",
+						member, gate)
 			}
 		}
 	}

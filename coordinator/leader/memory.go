@@ -1,10 +1,10 @@
 package leader
 
 import (
-	"fmt"
 	"slices"
 
 	"hone/coordinator/health"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -48,9 +48,11 @@ func (l *Leader) checkMemory(generator string, memoryOf func(*session) int64) *l
 	if minNeed == 0 {
 		return nil
 	}
-	return &loop.Error{Field: "generator",
-		Problem: fmt.Sprintf("%q needs %d MiB of GPU memory, but no worker with this generator has more than %d MiB", generator, minNeed, largest),
-		Remedy:  fmt.Sprintf("start a worker with it on a GPU with %d MiB, or reduce its memory use and its declared need", minNeed)}
+	return invalid.Errorf("generator",
+		"%q needs %d MiB of GPU memory, but no worker with this generator has more than %d MiB", generator, minNeed,
+		largest).
+		WithRemedy("start a worker with it on a GPU with %d MiB, or reduce its memory use and its declared need",
+			minNeed)
 }
 
 // checkFreeMemory is checkMemory for the memory that other programs leave free.

@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
@@ -58,7 +59,7 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 		return loop.Conflict("cluster", "node %s belongs to cluster %s, but this is cluster %s: name nodes of its own cluster in --join, or start it with an empty --data to join this one", node.Name, cluster, ownCluster)
 	}
 	if (node.Address == "" || node.URL == "") && node.Name != n.o.Name {
-		return &loop.Error{Field: "address", Problem: "node " + node.Name + " has no client URL or no peer address"}
+		return invalid.Errorf("address", "node %s has no client URL or no peer address", node.Name)
 	}
 	if n.address() == "" && node.Name != n.o.Name {
 		return loop.Conflict("peer-listen", "node %s has no peer listener: start it again with --peer-listen HOST:PORT", n.o.Name)

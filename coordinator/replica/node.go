@@ -21,6 +21,7 @@ import (
 	"hone/internal/fault"
 	"hone/internal/filelock"
 	"hone/internal/fsync"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -134,8 +135,8 @@ func New(o Options) (*Node, error) {
 		o.Hooks.PeerAPI = httpPeerAPI{}
 	}
 	if !loop.ValidName(o.Name) {
-		return nil, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", o.Name),
-			Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+		return nil, invalid.Errorf("node", "%q is not a node's name", o.Name).
+			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	}
 	n := &Node{o: o, clock: newClock(o.Hooks.Now), proposals: make(chan proposal), leaderChanged: make(chan struct{}, 1), fatal: make(chan error, 1), started: make(chan struct{}), stopped: make(chan struct{})}
 	err := os.MkdirAll(filepath.Join(o.Dir, "log"), 0o755)

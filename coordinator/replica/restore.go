@@ -20,6 +20,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/fsync"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -69,7 +70,7 @@ func RestoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 
 func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake, others PeerAPI) (_ Restored, err error) {
 	if !loop.ValidName(name) {
-		return Restored{}, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", name)}
+		return Restored{}, invalid.Errorf("node", "%q is not a node's name", name)
 	}
 	restored, err := state.Restore(r)
 	if _, newer := errors.AsType[*state.VersionError](err); newer {

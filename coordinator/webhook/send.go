@@ -20,7 +20,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 const (
@@ -32,7 +32,8 @@ const (
 // Check validates an endpoint. Its errors repeat neither the URL nor the secret.
 func Check(e *state.Endpoint) error {
 	if u, err := url.Parse(e.URL); err != nil || len(e.URL) > maxURL || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return &loop.Error{Field: "url", Problem: fmt.Sprintf("it is not an http or https URL of at most %d bytes", maxURL), Remedy: "copy the URL of the chat tool's incoming webhook"}
+		return invalid.Errorf("url", "it is not an http or https URL of at most %d bytes", maxURL).
+			WithRemedy("copy the URL of the chat tool's incoming webhook")
 	}
 	_, err := signingKey(e.Secret)
 	return err
@@ -42,7 +43,8 @@ func signingKey(secret string) ([]byte, error) {
 	encoded, prefixed := strings.CutPrefix(secret, "whsec_")
 	key, err := base64.StdEncoding.DecodeString(encoded)
 	if !prefixed || err != nil || len(key) < 24 || len(key) > 64 {
-		return nil, &loop.Error{Field: "secret", Problem: "it is not whsec_ followed by 24 to 64 bytes in base64", Remedy: "hone webhook set generates one"}
+		return nil, invalid.Errorf("secret", "it is not whsec_ followed by 24 to 64 bytes in base64").
+			WithRemedy("hone webhook set generates one")
 	}
 	return key, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/statistics"
 )
@@ -133,14 +134,16 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 func (r *Request) check() error {
 	models := r.models()
 	if len(r.Sides[0]) == 0 || len(r.Sides[1]) == 0 {
-		return &loop.Error{Field: "control", Problem: "a comparison needs a model on each side"}
+		return invalid.Errorf("control", "a comparison needs a model on each side")
 	}
 	for i, m := range models {
 		if slices.ContainsFunc(models[:i], func(other Model) bool { return other.String() == m.String() }) {
-			return &loop.Error{Field: "control", Problem: fmt.Sprintf("%s is the newest model of more than one of the campaigns", m), Remedy: "give each campaign its own model line in learn_from"}
+			return invalid.Errorf("control", "%s is the newest model of more than one of the campaigns", m).
+				WithRemedy("give each campaign its own model line in learn_from")
 		}
 		if m.Metric != models[0].Metric {
-			return &loop.Error{Field: "control", Problem: fmt.Sprintf("%s and %s define a failure by different metrics", m.Campaign, models[0].Campaign), Remedy: "name the same metric in learn_from"}
+			return invalid.Errorf("control", "%s and %s define a failure by different metrics", m.Campaign,
+				models[0].Campaign).WithRemedy("name the same metric in learn_from")
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -120,11 +121,8 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[int][2]float64, error) {
 	c := r.Criterion
 	if c.WholeSet && whole.examples > 1 {
-		return nil, &loop.Error{
-			Field:   "verdict",
-			Problem: fmt.Sprintf("%s is a metric of the whole set, but %d examples have it", c.Metric, whole.examples),
-			Remedy:  "post it once, in a row without an example",
-		}
+		return nil, invalid.Errorf("verdict", "%s is a metric of the whole set, but %d examples have it", c.Metric,
+			whole.examples).WithRemedy("post it once, in a row without an example")
 	}
 
 	candidates := map[string]bool{"": len(c.WorstOf) == 0}
@@ -155,11 +153,8 @@ func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[i
 	}
 
 	if len(values) == 0 {
-		return nil, &loop.Error{
-			Field:   "verdict",
-			Problem: fmt.Sprintf("no level of %s has %d independent examples", strings.Join(c.WorstOf, " or "), minSliceGroups),
-			Remedy:  "post each outcome with its scenario or label",
-		}
+		return nil, invalid.Errorf("verdict", "no level of %s has %d independent examples",
+			strings.Join(c.WorstOf, " or "), minSliceGroups).WithRemedy("post each outcome with its scenario or label")
 	}
 	return values, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -120,7 +121,8 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 		}
 	}
 	if condition == "" {
-		return Page{}, &loop.Error{Field: "result", Problem: fmt.Sprintf("%q is not a result here", l.Result), Remedy: "use right or wrong or, with a second model, fixed or broken"}
+		return Page{}, invalid.Errorf("result", "%q is not a result here", l.Result).
+			WithRemedy("use right or wrong or, with a second model, fixed or broken")
 	}
 	// page picks the page's rows, shown reads their text, and stored finds the samples whose files Hone has.
 	page, err := r.list(ctx, l, filters, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
@@ -143,7 +145,8 @@ func (s *Source) Samples(ctx context.Context, where string, l *Listing) (Page, e
 		return Page{}, err
 	}
 	if join == "" && value != "NULL" {
-		return Page{}, &loop.Error{Field: "sort", Problem: "a sample has a loss only for a model", Remedy: "open a model that was evaluated on it"}
+		return Page{}, invalid.Errorf("sort", "a sample has a loss only for a model").
+			WithRemedy("open a model that was evaluated on it")
 	}
 	return s.list(ctx, l, resultFilters[:1], fmt.Sprintf(`WITH e AS NOT MATERIALIZED (SELECT *, _reference << 32 | _row AS _position FROM (SELECT %s FROM %s.samples) WHERE %s AND %s),
 page AS (SELECT _position, %s AS _value FROM e %s ORDER BY %s LIMIT %d OFFSET %d),
@@ -167,7 +170,8 @@ func (s *Source) sortValue(sort, scorers string) (value, join string, _ error) {
 	case isGate:
 		return "_found", fmt.Sprintf(joinFormat, "max(try_cast(scores->>"+api.SQLText(gate)+" AS DOUBLE))", api.SQLName(s.Schema), "samples WHERE scores IS NOT NULL"), nil
 	}
-	return "", "", &loop.Error{Field: "sort", Problem: fmt.Sprintf("examples cannot be sorted by %q", sort), Remedy: "use loss, score or gate:NAME, with a leading - for descending order"}
+	return "", "", invalid.Errorf("sort", "examples cannot be sorted by %q", sort).
+		WithRemedy("use loss, score or gate:NAME, with a leading - for descending order")
 }
 
 func order(sort string) string {

@@ -10,7 +10,7 @@ import (
 	"text/template"
 
 	"hone/api"
-	"hone/loop"
+	"hone/internal/invalid"
 	"hone/loop/space"
 )
 
@@ -148,11 +148,8 @@ func (r *Request) addCells(ctx context.Context, bySeed [][]cell, parts ...measur
 		return err
 	}
 	if table.Truncated || len(table.Rows) > maxCells {
-		return &loop.Error{
-			Field:   "verdict",
-			Problem: fmt.Sprintf("the examples have more than %d levels", maxCells),
-			Remedy:  "name factors with fewer levels",
-		}
+		return invalid.Errorf("verdict", "the examples have more than %d levels", maxCells).
+			WithRemedy("name factors with fewer levels")
 	}
 
 	for _, row := range table.Rows {

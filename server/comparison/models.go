@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -101,8 +102,8 @@ func failureSQL(task string, metric *loop.Metric) string {
 }
 
 func noSealedModelError(campaign string) error {
-	return &loop.Error{Field: "campaign", Problem: campaign + " has no sealed model version with outcomes",
-		Remedy: "post outcomes for the model line in its learn_from, and seal the version: hone outcomes push, hone model seal"}
+	return invalid.Errorf("campaign", "%s has no sealed model version with outcomes", campaign).
+		WithRemedy("post outcomes for the model line in its learn_from, and seal the version: hone outcomes push, hone model seal")
 }
 
 // Pair names two campaigns. Each is represented by the newest sealed version of its first learn_from line.
@@ -123,7 +124,8 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 					return Result{}, err
 				}
 			} else if spaceName != s.Space.Name {
-				return Result{}, &loop.Error{Field: "control", Problem: fmt.Sprintf("%s uses space %s, but %s uses %s", name, spaceName, pairs[0].Campaign, s.Space.Name), Remedy: "compare campaigns of one space"}
+				return Result{}, invalid.Errorf("control", "%s uses space %s, but %s uses %s", name, spaceName,
+					pairs[0].Campaign, s.Space.Name).WithRemedy("compare campaigns of one space")
 			}
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -113,7 +114,8 @@ func (s *server) DoPutPreparedStatementQuery(_ context.Context, q flightsql.Prep
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	if p.Parameters = values.Bytes(); len(p.handle()) > maxMessage {
-		return nil, s.grpcError(&loop.Error{Field: "parameters", Problem: "the values exceed 3 MB", Remedy: "send one row, with a value for each ? of the query"})
+		return nil, s.grpcError(invalid.Errorf("parameters", "the values exceed 3 MB").
+			WithRemedy("send one row, with a value for each ? of the query"))
 	}
 	return p.handle(), nil
 }

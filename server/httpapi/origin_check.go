@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/loop"
+	"hone/internal/invalid"
 	"hone/server/httpapi/route"
 )
 
@@ -29,7 +29,8 @@ func NewOriginGuard(loopbackOnly bool, hosts ...string) (*OriginGuard, error) {
 	for _, host := range hosts {
 		name, ok := hostName(host)
 		if !ok || strings.ContainsAny(host, "/@* ") {
-			return nil, &loop.Error{Field: "host", Problem: fmt.Sprintf("%q is not a host name", host), Remedy: "write it as in hone.example.com"}
+			return nil, invalid.Errorf("host", "%q is not a host name", host).
+				WithRemedy("write it as in hone.example.com")
 		}
 		g.hosts[name] = true
 	}

@@ -2,13 +2,13 @@ package web
 
 import (
 	"context"
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/spec"
 )
@@ -195,7 +195,7 @@ func (r *request) withParameters(path string, names ...string) string {
 func (r *request) intParameter(name string) (int, error) {
 	n, err := strconv.ParseUint(r.query(name), 10, 31)
 	if err != nil && r.query(name) != "" {
-		return 0, &loop.Error{Field: name, Problem: fmt.Sprintf("%q is not a whole number", r.query(name)), Remedy: "correct the address"}
+		return 0, invalid.Errorf(name, "%q is not a whole number", r.query(name)).WithRemedy("correct the address")
 	}
 	return int(n), nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/comparison"
 )
@@ -116,7 +117,8 @@ func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source
 	// prefixes are the first 64 bits of the digests, as in the column _digest. The 0 keeps IN (...) valid without any.
 	space, prefixes, out := s.Space, []string{"0"}, comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
 	if len(l.Slice) > 0 || l.Sort != "" {
-		return out, &loop.Error{Field: "where", Problem: "a subset or a mixture cannot be filtered or sorted", Remedy: "open one of its sources"}
+		return out, invalid.Errorf("where", "a subset or a mixture cannot be filtered or sorted").
+			WithRemedy("open one of its sources")
 	}
 	_, rows, err := r.API.Rows(ctx, v.Name, v.Version, min(int64(l.Offset), v.Samples))
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/resultcache"
 	"hone/spec"
@@ -196,7 +197,7 @@ func (r *request) postedShare() (float64, error) {
 func postedNumber(name, text string) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		return 0, &loop.Error{Field: name, Problem: "the form does not say what was shown", Remedy: "reload the page"}
+		return 0, invalid.Errorf(name, "the form does not say what was shown").WithRemedy("reload the page")
 	}
 	return n, nil
 }

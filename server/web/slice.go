@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/comparison"
 )
@@ -46,7 +47,8 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 		return page{}, err
 	}
 	if len(slice) == 0 {
-		return page{}, &loop.Error{Field: "where", Problem: "the address names no slice", Remedy: "add ?where=FACTOR=LEVEL, or open a cell of the coverage map"}
+		return page{}, invalid.Errorf("where", "the address names no slice").
+			WithRemedy("add ?where=FACTOR=LEVEL, or open a cell of the coverage map")
 	}
 	if _, err := r.sliceOf(space); err != nil {
 		return page{}, err

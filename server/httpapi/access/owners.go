@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -169,7 +170,7 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 	case r.caller.Name == "":
 		return nil
 	case !loop.ValidName(worker):
-		return &loop.Error{Field: "worker", Problem: fmt.Sprintf("%.80q is not a worker's name", worker)}
+		return invalid.Errorf("worker", "%.80q is not a worker's name", worker)
 	}
 	// Only a connection binds the name. The loop repeats if another request has changed the binding meanwhile.
 	connects := !strings.Contains(r.operation, "stage") // an upload may still be refused

@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/license"
 	"hone/loop"
 )
@@ -94,7 +95,8 @@ func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImpor
 }
 
 func malformed(format string, args ...any) error {
-	return &loop.Error{Field: "body", Problem: fmt.Sprintf(format, args...), Remedy: "a tar of " + api.AssetBatchList + ", then each asset's content and thumbnail"}
+	return invalid.Errorf("body", format, args...).
+		WithRemedy("a tar of %s, then each asset's content and thumbnail", api.AssetBatchList)
 }
 
 // readList reads and validates the first entry of a batch.
@@ -186,7 +188,8 @@ func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 			return err
 		}
 		if digest != a.Digest {
-			return &loop.Error{Field: fmt.Sprintf("assets[%d].digest", i), Problem: fmt.Sprintf("the content of asset %q has the digest %s, not %s", a.Name, digest, a.Digest)}
+			return invalid.Errorf(fmt.Sprintf("assets[%d].digest", i),
+				"the content of asset %q has the digest %s, not %s", a.Name, digest, a.Digest)
 		}
 		if nextErr != nil || h.Name != name+api.ThumbnailSuffix {
 			continue

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -125,7 +126,7 @@ const chunkSize = 4 << 20
 // send streams a range of an object, from one of its bytes on.
 func (c *routes) send(ctx context.Context, address loop.Address, from int64, contentType string) (*huma.StreamResponse, error) {
 	if from >= address.Length {
-		return nil, c.Problem(ctx, &loop.Error{Field: "from", Problem: fmt.Sprintf("there are only %d bytes", address.Length)})
+		return nil, c.Problem(ctx, invalid.Errorf("from", "there are only %d bytes", address.Length))
 	}
 	nextChunk := func() ([]byte, error) {
 		b, err := c.Objects.ReadRange(ctx, address.Key, address.Offset+from, min(chunkSize, address.Length-from))

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -32,7 +33,8 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 	}
 	if !in.Body.DryRun {
 		if in.Body.Delete && strings.TrimSpace(withdrawal.Reason) == "" {
-			return out, &loop.Error{Field: "reason", Problem: "a deletion needs a reason", Remedy: "say why, without naming a person: the reason is kept"}
+			return out, invalid.Errorf("reason", "a deletion needs a reason").
+				WithRemedy("say why, without naming a person: the reason is kept")
 		}
 		if _, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: withdrawal}}); err != nil {
 			return out, err

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/server/httpapi/reviews"
@@ -173,7 +174,8 @@ type thumbnailRequest struct {
 
 func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.StreamResponse, error) {
 	if in.Level != 0 && in.Window == 0 {
-		return nil, c.Problem(ctx, &loop.Error{Field: "window", Problem: "level is set, but window is not", Remedy: "give both, or neither"})
+		return nil, c.Problem(ctx, invalid.Errorf("window", "level is set, but window is not").
+			WithRemedy("give both, or neither"))
 	}
 	drawing := report.Drawing{
 		Size:     in.Size,

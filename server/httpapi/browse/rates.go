@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/server/report"
@@ -34,7 +35,8 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 	}
 	window, err := time.ParseDuration(cmp.Or(in.Window, "15m"))
 	if err != nil || window < time.Minute || window > maxWindow {
-		return api.Rates{}, &loop.Error{Field: "window", Problem: fmt.Sprintf("%q is not a duration from 1m to 8760h", in.Window), Remedy: "for example 1h"}
+		return api.Rates{}, invalid.Errorf("window", "%q is not a duration from 1m to 8760h", in.Window).
+			WithRemedy("for example 1h")
 	}
 	by, err := subject.factor("by", cmp.Or(in.By, subject.classFactor()))
 	if err != nil {

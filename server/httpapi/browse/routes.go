@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -86,20 +87,21 @@ func (c *routes) selected(ctx context.Context, name string, selection api.Select
 		return nil, nil, err
 	}
 	if selection.AtLeast > k.Sequence {
-		return nil, nil, &loop.Error{Field: "at_least", Problem: fmt.Sprintf("there is no sequence %d yet; the newest is %d", selection.AtLeast, k.Sequence),
-			Remedy: "give one that a post or a commit has returned"}
+		return nil, nil, invalid.Errorf("at_least", "there is no sequence %d yet; the newest is %d",
+			selection.AtLeast, k.Sequence).WithRemedy("give one that a post or a commit has returned")
 	}
 	for _, predicate := range selection.Where {
 		factor, level, ok := strings.Cut(predicate, "=")
 		if !ok {
-			return nil, nil, &loop.Error{Field: "where", Problem: fmt.Sprintf("%q is not FACTOR=LEVEL", predicate), Remedy: "for example light=low"}
+			return nil, nil, invalid.Errorf("where", "%q is not FACTOR=LEVEL", predicate).
+				WithRemedy("for example light=low")
 		}
 		f, err := k.factor("where", factor)
 		if err != nil {
 			return nil, nil, err
 		}
 		if slice.Of(f) != nil {
-			return nil, nil, &loop.Error{Field: "where", Problem: fmt.Sprintf("factor %q is named twice", factor), Remedy: "name it once"}
+			return nil, nil, invalid.Errorf("where", "factor %q is named twice", factor).WithRemedy("name it once")
 		}
 		p, err := k.Space.Predicate("where", f, level)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -70,7 +71,8 @@ func afterCursor(cursor string) (string, error) {
 	at, err := strconv.ParseInt(micros, 10, 64)
 	name, keyErr := loop.ParseKey(key)
 	if err != nil || keyErr != nil {
-		return "", &loop.Error{Field: "after", Problem: fmt.Sprintf("%q is not a cursor", cursor), Remedy: "pass the previous page's next, or nothing for the first page"}
+		return "", invalid.Errorf("after", "%q is not a cursor", cursor).
+			WithRemedy("pass the previous page's next, or nothing for the first page")
 	}
 	return fmt.Sprintf("(%s) < (%d::BIGINT, %d, %t, %d, %d::UBIGINT)", listOrder, at, name.Round, name.Domain == loop.Train, name.Component, name.Index), nil
 }

@@ -13,7 +13,7 @@ import (
 	"hone/api"
 	"hone/coordinator/budget"
 	"hone/coordinator/state"
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // period is a range of months, including both ends.
@@ -30,7 +30,8 @@ func parsePeriod(text string) (period, error) {
 			return period{first, first + months - 1}, nil
 		}
 	}
-	return period{}, &loop.Error{Field: "period", Problem: fmt.Sprintf("%.40q is not a period", text), Remedy: "a month such as 2027-03, a year such as 2027, or all"}
+	return period{}, invalid.Errorf("period", "%.40q is not a period", text).
+		WithRemedy("a month such as 2027-03, a year such as 2027, or all")
 }
 
 // contains returns a SQL condition on a timestamp column.
@@ -54,7 +55,8 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 	}
 	for _, dimension := range out.By {
 		if !slices.Contains([]string{api.ByOwner, api.ByCampaign, api.BySlice, api.ByCause}, dimension) {
-			return out, &loop.Error{Field: "by", Problem: fmt.Sprintf("%.40q is not a dimension", dimension), Remedy: "owner, campaign, slice or cause, separated by commas"}
+			return out, invalid.Errorf("by", "%.40q is not a dimension", dimension).
+				WithRemedy("owner, campaign, slice or cause, separated by commas")
 		}
 	}
 	var accounts map[state.ChargeKey]account
@@ -137,7 +139,8 @@ func (c *routes) readWork(ctx context.Context, work map[string][]budget.Work, sp
 	case err != nil:
 		return err
 	case table.Truncated && half == 0:
-		return &loop.Error{Field: "period", Problem: fmt.Sprintf("campaign %s has too many slices for one report", campaigns[0]), Remedy: "choose a shorter period"}
+		return invalid.Errorf("period", "campaign %s has too many slices for one report", campaigns[0]).
+			WithRemedy("choose a shorter period")
 	case table.Truncated:
 		if err := c.readWork(ctx, work, space, campaigns[:half], months, sequence); err != nil {
 			return err

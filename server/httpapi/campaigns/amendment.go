@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -18,7 +19,8 @@ import (
 func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (api.Proposal, error) {
 	pins, bans := withDefaultAuthor(&in.Body, in.Body.Pins), withDefaultAuthor(&in.Body, in.Body.Bans)
 	if len(pins)+len(bans) == 0 {
-		return api.Proposal{}, &loop.Error{Field: "pins", Problem: "the amendment is empty", Remedy: "name a slice and its share under pins, or a slice under bans"}
+		return api.Proposal{}, invalid.Errorf("pins", "the amendment is empty").
+			WithRemedy("name a slice and its share under pins, or a slice under bans")
 	}
 	var proposal state.Proposal
 	var inputs decisionInputs

@@ -17,6 +17,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/decide"
@@ -225,8 +226,9 @@ func (c *routes) checkEndDate(ctx context.Context, campaign *loop.Campaign) erro
 	campaignExists, now := c.campaignExists(ctx, campaign.Name), time.Now().UTC()
 	for i := range campaign.Until {
 		if u := &campaign.Until[i]; !campaignExists && u.Over(leader.Day(time.Now())) {
-			return &loop.Error{Field: fmt.Sprintf("until[%d].date", i), Problem: fmt.Sprintf("%s is in the past: the server's date is %s (UTC)", u.Date, now.Format(time.DateOnly)),
-				Remedy: "the last day on which a round is to be decided"}
+			return invalid.Errorf(fmt.Sprintf("until[%d].date", i),
+				"%s is in the past: the server's date is %s (UTC)", u.Date, now.Format(time.DateOnly)).
+				WithRemedy("the last day on which a round is to be decided")
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -134,7 +135,8 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 	}
 	switch {
 	case in.Samples > 0 && in.Money > 0:
-		return api.Forecast{}, &loop.Error{Field: "money", Problem: "both samples and money are set", Remedy: "name samples or money"}
+		return api.Forecast{}, invalid.Errorf("money", "both samples and money are set").
+			WithRemedy("name samples or money")
 	case in.Samples > 0:
 		inputs.extraSamples = in.Samples
 	case in.Money > 0:

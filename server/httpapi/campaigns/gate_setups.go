@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -28,7 +29,8 @@ func (c *routes) pinGates(ctx context.Context, space *loop.Space, campaign *loop
 	gates, ok := c.Gates.(route.ConfigurableGates)
 	if !ok {
 		if len(campaign.GateSetups) > 0 {
-			return &loop.Error{Field: "gates", Problem: "this server's gates have no parameters", Remedy: "write only their names"}
+			return invalid.Errorf("gates", "this server's gates have no parameters").
+				WithRemedy("write only their names")
 		}
 		return nil
 	}

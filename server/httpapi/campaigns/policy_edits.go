@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -76,7 +77,8 @@ func (c *routes) banSlice(ctx context.Context, in *policyRequest[api.Ban]) (api.
 
 func (c *routes) setOverride(ctx context.Context, name, list string, meta api.Because, o loop.Override) (api.PolicyEdited, error) {
 	if o.Expired(leader.Day(time.Now())) {
-		return api.PolicyEdited{}, &loop.Error{Field: "expires", Problem: o.Expires + " is in the past", Remedy: "give a future date, or none"}
+		return api.PolicyEdited{}, invalid.Errorf("expires", "%s is in the past", o.Expires).
+			WithRemedy("give a future date, or none")
 	}
 	return c.editPolicy(ctx, name, meta, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		if err := cmp.Or(checkNotCanary(latest), checkSliceKnown(s, name, &o)); err != nil {

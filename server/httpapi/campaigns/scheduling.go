@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -93,9 +94,10 @@ func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bo
 	if prognosis != leader.DeadlineMissed {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{Field: "deadline",
-		Problem: fmt.Sprintf("%s cannot be kept with the connected workers and their other work; %s can", formatMinute(due), formatMinute(possible.Add(time.Minute))),
-		Remedy:  "use that deadline, add workers, raise the priority, or override with --force (HTTP: force=true)"})
+	return fmt.Errorf("%w: %w", loop.ErrConflict, invalid.Errorf("deadline",
+		"%s cannot be kept with the connected workers and their other work; %s can", formatMinute(due),
+		formatMinute(possible.Add(time.Minute))).
+		WithRemedy("use that deadline, add workers, raise the priority, or override with --force (HTTP: force=true)"))
 }
 
 // formatMinute formats a time to the minute.

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -108,8 +109,8 @@ func (p *spending) estimateCost(samples uint64) *api.Cost {
 func (p *spending) samplesFor(money float64) (uint64, error) {
 	switch {
 	case !p.campaign.Campaign.Price.Known():
-		return 0, &loop.Error{Field: "money", Problem: fmt.Sprintf("campaign %q has no price", p.campaign.Campaign.Name),
-			Remedy: "forecast by samples instead; a new campaign can set price: {gpu_hour: 2.50}"}
+		return 0, invalid.Errorf("money", "campaign %q has no price", p.campaign.Campaign.Name).
+			WithRemedy("forecast by samples instead; a new campaign can set price: {gpu_hour: 2.50}")
 	case p.progress.Samples == 0 || !(p.progress.Money > 0):
 		return 0, loop.Conflict("money", "the cost per sample of campaign %q is unknown until it has generated some", p.campaign.Campaign.Name)
 	}

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -32,7 +33,7 @@ func (c *routes) registerAutoscaling(to huma.API) {
 func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Machines, err error) {
 	timeLimit, err := loop.ParseDeadline(in.Within)
 	if err != nil || timeLimit.Within == 0 {
-		return out, &loop.Error{Field: "within", Problem: fmt.Sprintf("%q is not a duration", in.Within), Remedy: "for example 1h, 30m or 2d"}
+		return out, invalid.Errorf("within", "%q is not a duration", in.Within).WithRemedy("for example 1h, 30m or 2d")
 	}
 	pools := make([]schedule.Pool, len(in.Pools))
 	for i, text := range in.Pools {

@@ -17,7 +17,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"hone/api"
-	"hone/loop"
+	"hone/internal/invalid"
 	"hone/server/httpapi/route"
 )
 
@@ -115,7 +115,8 @@ func (c *routes) streamIfAccepted(ctx huma.Context, next func(huma.Context)) {
 	}
 	if err != nil || q.Query == "" {
 		_, w := humago.Unwrap(ctx)
-		route.WriteProblem(w, api.ProblemFrom(&loop.Error{Field: "body", Problem: "expected a JSON object with a query", Remedy: `e.g. {"query": "select 1"}`}))
+		route.WriteProblem(w, api.ProblemFrom(invalid.Errorf("body", "expected a JSON object with a query").
+			WithRemedy(`e.g. {"query": "select 1"}`)))
 		return
 	}
 	c.stream(ctx, &q, format)
@@ -131,7 +132,7 @@ func (c *routes) stream(ctx huma.Context, q *api.Query, format string) {
 		if streams, ok := c.Queries.(Streams); ok {
 			err = streams.Stream(ctx.Context(), q.Query, atLeast, format, out)
 		} else {
-			err = &loop.Error{Field: "format", Problem: "this server supports only JSON results"}
+			err = invalid.Errorf("format", "this server supports only JSON results")
 		}
 	}
 	switch {

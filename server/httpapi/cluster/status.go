@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/campaigns"
 	"hone/server/httpapi/route"
@@ -45,8 +45,8 @@ func (c *routes) checkSequence(ctx context.Context, sequence uint64) error {
 			return ctx.Err()
 		}
 	}
-	return &loop.Error{Field: "at_least", Problem: fmt.Sprintf("there is no sequence %d yet; the newest is %d", sequence, c.Node.Sequence()),
-		Remedy: "give one that a post or a commit has returned"}
+	return invalid.Errorf("at_least", "there is no sequence %d yet; the newest is %d", sequence, c.Node.Sequence()).
+		WithRemedy("give one that a post or a commit has returned")
 }
 
 func (c *routes) query(ctx context.Context, in *query) (api.Table, error) {

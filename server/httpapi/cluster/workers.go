@@ -12,6 +12,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -43,7 +44,7 @@ func (c *routes) registerWorkers(to huma.API) {
 
 func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.WorkerState) (api.Worker, error) {
 	if !loop.ValidName(in.Name) {
-		return api.Worker{}, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a valid worker name", in.Name)}
+		return api.Worker{}, invalid.Errorf("name", "%q is not a valid worker name", in.Name)
 	}
 	current, connected := c.worker(ctx, in.Name)
 	command := state.SteerWorker{Worker: in.Name, To: to}

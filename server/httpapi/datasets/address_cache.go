@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -60,8 +61,8 @@ type rowAddress struct {
 func (a *addressCache) lookup(ctx context.Context, d *state.DatasetVersion, rows []int64) ([]loop.Address, error) {
 	for _, row := range rows {
 		if row < 0 || uint64(row) >= d.Samples {
-			return nil, &loop.Error{Field: "rows", Problem: fmt.Sprintf("%s@%d has no row %d", d.Name, d.Version, row),
-				Remedy: fmt.Sprintf("it has %d, counted from 0", d.Samples)}
+			return nil, invalid.Errorf("rows", "%s@%d has no row %d", d.Name, d.Version, row).
+				WithRemedy("it has %d, counted from 0", d.Samples)
 		}
 		if e := d.ErasureOf(uint64(row)); e != nil {
 			return nil, api.NewProblem(http.StatusGone, fmt.Sprintf("row %d of %s@%d was erased: %s (open the version again to skip its erased rows, with a client of this release)", row, d.Name, d.Version, e.Reason))

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -141,11 +142,13 @@ func (c *routes) publishDataset(ctx context.Context, in *publishBody) (api.Publi
 // committed in the same attempt.
 func (c *routes) publish(ctx context.Context, request *api.Publish, from *state.DatasetVersion, progress operations.ProgressFunc) (api.Published, error) {
 	if len(from.Sources) > 0 {
-		return api.Published{}, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is a mixture", from.Name, from.Version), Remedy: "publish a subset of one of its sources"}
+		return api.Published{}, invalid.Errorf("from", "%s@%d is a mixture", from.Name, from.Version).
+			WithRemedy("publish a subset of one of its sources")
 	}
 	if from.Import != nil {
-		return api.Published{}, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d was imported, and only generated samples can be republished", from.Name, from.Version),
-			Remedy: "import the subset under another name"}
+		return api.Published{}, invalid.Errorf("from",
+			"%s@%d was imported, and only generated samples can be republished", from.Name, from.Version).
+			WithRemedy("import the subset under another name")
 	}
 	x, err := c.newExpansion(ctx, from)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/comparison"
 	"hone/server/httpapi/route"
@@ -109,7 +110,8 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 		spaces[side] = s.SpaceOf(d)
 	}
 	if spaces[0] != spaces[1] {
-		return &loop.Error{Field: "with", Problem: fmt.Sprintf("%s belongs to space %q, but %s to %q", x.datasets[0], spaces[0], x.datasets[1], spaces[1])}
+		return invalid.Errorf("with", "%s belongs to space %q, but %s to %q", x.datasets[0], spaces[0], x.datasets[1],
+			spaces[1])
 	}
 	space, ok := s.Space(spaces[0], 0)
 	if !ok {
@@ -165,8 +167,9 @@ func (x *modelComparison) keepSharedLine() error {
 			x.models[side] = slices.DeleteFunc(x.models[side], func(m trainedModel) bool { return m.line != lines[0] })
 		}
 		if len(x.models[side]) == 0 {
-			return &loop.Error{Field: "dataset", Problem: fmt.Sprintf("no sealed model is known to be trained on %s but not on the other version", x.datasets[side]),
-				Remedy: fmt.Sprintf("hone model trained-on LINE@VERSION %s records that", x.datasets[side])}
+			return invalid.Errorf("dataset",
+				"no sealed model is known to be trained on %s but not on the other version", x.datasets[side]).
+				WithRemedy("hone model trained-on LINE@VERSION %s records that", x.datasets[side])
 		}
 		x.models[side] = x.models[side][max(0, len(x.models[side])-impactModels):]
 	}

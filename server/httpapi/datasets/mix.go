@@ -15,6 +15,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -33,7 +34,8 @@ type mixSource struct {
 // weights: each weighted source matches the target distribution, and so does any mix of them.
 func (c *routes) mix(ctx context.Context, request *api.Publish, progress operations.ProgressFunc) (api.Published, error) {
 	if len(request.Where) > 0 {
-		return api.Published{}, &loop.Error{Field: "where", Problem: "a filter cannot be combined with several sources", Remedy: "publish the filtered subset first, then mix it"}
+		return api.Published{}, invalid.Errorf("where", "a filter cannot be combined with several sources").
+			WithRemedy("publish the filtered subset first, then mix it")
 	}
 	for tries := 0; ; tries++ {
 		all, sequence, err := c.mixSources(ctx, request)
@@ -75,26 +77,29 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 			x.origin = from.Import.Origin
 		}
 		if from.Protected() {
-			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is protected", from.Name, from.Version), Remedy: "mix only datasets that are not protected"}
+			return nil, 0, invalid.Errorf("from", "%s@%d is protected", from.Name, from.Version).
+				WithRemedy("mix only datasets that are not protected")
 		}
 		if len(from.Sources) > 0 {
-			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is a mixture itself", from.Name, from.Version), Remedy: "mix its sources instead"}
+			return nil, 0, invalid.Errorf("from", "%s@%d is a mixture itself", from.Name, from.Version).
+				WithRemedy("mix its sources instead")
 		}
 		if x.available == 0 {
-			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has no samples", from.Name, from.Version)}
+			return nil, 0, invalid.Errorf("from", "%s@%d has no samples", from.Name, from.Version)
 		}
 		c.View(ctx, func(s *state.State) { x.space = s.SpaceOf(&from) })
 		for _, other := range all {
 			switch o := &other.from; {
 			case other.space != x.space:
-				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d belongs to space %q, but %s@%d to %q", o.Name, o.Version, other.space, from.Name, from.Version, x.space),
-					Remedy: "mix samples of one space"}
+				return nil, 0, invalid.Errorf("from", "%s@%d belongs to space %q, but %s@%d to %q", o.Name, o.Version,
+					other.space, from.Name, from.Version, x.space).WithRemedy("mix samples of one space")
 			case o.Split != from.Split:
-				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d belongs to split %s, but %s@%d to %s", o.Name, o.Version, o.Split, from.Name, from.Version, from.Split),
-					Remedy: "mix only versions of the same split"}
+				return nil, 0, invalid.Errorf("from", "%s@%d belongs to split %s, but %s@%d to %s", o.Name, o.Version,
+					o.Split, from.Name, from.Version, from.Split).WithRemedy("mix only versions of the same split")
 			case o.Campaign == from.Campaign && (o.Campaign != "" || o.Name == from.Name):
-				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d and %s@%d may contain the same samples", o.Name, o.Version, from.Name, from.Version),
-					Remedy: "take one of them: a campaign's latest version has all of its rounds"}
+				return nil, 0, invalid.Errorf("from", "%s@%d and %s@%d may contain the same samples", o.Name,
+					o.Version, from.Name, from.Version).
+					WithRemedy("take one of them: a campaign's latest version has all of its rounds")
 			}
 		}
 		all = append(all, x)
@@ -133,7 +138,8 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 	for _, key := range slices.Sorted(maps.Keys(mix)) {
 		share := mix[key]
 		if !(share > 0 && share <= 1) {
-			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("%v is not a valid share", share), Remedy: "a number above 0 and at most 1"}
+			return invalid.Errorf("mix."+key, "%v is not a valid share", share).
+				WithRemedy("a number above 0 and at most 1")
 		}
 		matches := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
 		matched := lists.Filter(rest, matches)
@@ -165,7 +171,8 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		}
 	}
 	if x := slices.MinFunc(all, func(a, b mixSource) int { return cmp.Compare(a.take, b.take) }); x.take == 0 {
-		return &loop.Error{Field: "mix", Problem: fmt.Sprintf("no sample of %s@%d is left at these shares", x.from.Name, x.from.Version), Remedy: "take more of it, or leave it out"}
+		return invalid.Errorf("mix", "no sample of %s@%d is left at these shares", x.from.Name, x.from.Version).
+			WithRemedy("take more of it, or leave it out")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -32,7 +33,8 @@ func (c *routes) openSources(ctx context.Context, d *state.DatasetVersion) (*mix
 			return nil, err
 		}
 		if i > 0 && x.space.Name != o.sources[0].space.Name {
-			return nil, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d belongs to space %q, but %s@%d to %q", d.Sources[0].Dataset, d.Sources[0].Version, o.sources[0].space.Name, from.Name, from.Version, x.space.Name)}
+			return nil, invalid.Errorf("from", "%s@%d belongs to space %q, but %s@%d to %q", d.Sources[0].Dataset,
+				d.Sources[0].Version, o.sources[0].space.Name, from.Name, from.Version, x.space.Name)
 		}
 		o.sources = append(o.sources, x)
 		next, stop := iter.Pull(samplesOf(source.Selection))

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -171,7 +172,8 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 	case publish != nil && imp == nil && collect == nil:
 		if len(publish.Sources) > 0 {
 			if publish.From != "" {
-				return description, nil, &loop.Error{Field: "from", Problem: "from and sources are mutually exclusive", Remedy: "leave one of them out"}
+				return description, nil, invalid.Errorf("from", "from and sources are mutually exclusive").
+					WithRemedy("leave one of them out")
 			}
 			return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 				published, err := c.mix(ctx, publish, progress)
@@ -179,7 +181,8 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 			}, nil
 		}
 		if publish.From == "" {
-			return description, nil, &loop.Error{Field: "from", Problem: "it is missing", Remedy: "name the version to take samples from"}
+			return description, nil, invalid.Errorf("from", "it is missing").
+				WithRemedy("name the version to take samples from")
 		}
 		name, version, err := route.SplitVersion("from", publish.From)
 		if err != nil {

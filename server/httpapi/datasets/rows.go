@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -34,7 +35,7 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 		return nil, c.Problem(ctx, err)
 	}
 	if uint64(in.From) > d.Samples {
-		return nil, c.Problem(ctx, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has only %d rows", in.Name, in.Version, d.Samples)})
+		return nil, c.Problem(ctx, invalid.Errorf("from", "%s@%d has only %d rows", in.Name, in.Version, d.Samples))
 	}
 
 	// Read neither the rows nor the provenance of the components before the first row. A mixed version has no selection.

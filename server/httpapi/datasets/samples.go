@@ -3,12 +3,12 @@ package datasets
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -57,9 +57,11 @@ func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.Str
 func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Address, error) {
 	switch {
 	case len(w.Digests)+len(w.Rows) == 0: // minItems does not apply to null
-		return nil, &loop.Error{Field: "digests", Problem: "no samples were requested", Remedy: "give digests, or a dataset and rows"}
+		return nil, invalid.Errorf("digests", "no samples were requested").
+			WithRemedy("give digests, or a dataset and rows")
 	case len(w.Digests) > 0 && (len(w.Rows) > 0 || w.Dataset != ""):
-		return nil, &loop.Error{Field: "digests", Problem: "both digests and dataset rows are set", Remedy: "give digests, or a dataset and rows"}
+		return nil, invalid.Errorf("digests", "both digests and dataset rows are set").
+			WithRemedy("give digests, or a dataset and rows")
 	case len(w.Digests) > 0:
 		return c.locate(ctx, w.Digests)
 	}
@@ -68,7 +70,8 @@ func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Add
 		return nil, err
 	}
 	if version == 0 {
-		return nil, &loop.Error{Field: "dataset", Problem: fmt.Sprintf("%q has no version, which rows requires", w.Dataset), Remedy: "write NAME@VERSION"}
+		return nil, invalid.Errorf("dataset", "%q has no version, which rows requires", w.Dataset).
+			WithRemedy("write NAME@VERSION")
 	}
 	d, err := c.ReadableVersion(ctx, name, version)
 	if err != nil {

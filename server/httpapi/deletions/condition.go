@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -74,8 +75,11 @@ func (s *traceSearch) match(ctx context.Context, from string, strict bool) error
 		}
 		if s.wanted[digest] = true; row[1] == nil {
 			column := lostColumns.FindString(s.request.Where)
-			return &loop.Error{Field: "where", Problem: fmt.Sprintf("the withdrawn sample %s may match, but its %s is no longer known; nothing was erased", digest, column),
-				Remedy: fmt.Sprintf("select by campaign, round or factors; or add AND %s IS NOT NULL to leave out withdrawn samples", api.SQLName(column))}
+			return invalid.Errorf("where",
+				"the withdrawn sample %s may match, but its %s is no longer known; nothing was erased", digest,
+				column).
+				WithRemedy("select by campaign, round or factors; or add AND %s IS NOT NULL to leave out withdrawn samples",
+					api.SQLName(column))
 		}
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -23,7 +24,8 @@ type eraseRequest struct {
 func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, error) {
 	request := &in.Body
 	if byCondition := request.Where != "" || request.Space != ""; byCondition == (len(request.Digests) > 0) {
-		return api.Deletion{}, &loop.Error{Field: "digests", Problem: "samples are selected either by digest or by a condition", Remedy: "give digests, or space and where"}
+		return api.Deletion{}, invalid.Errorf("digests", "samples are selected either by digest or by a condition").
+			WithRemedy("give digests, or space and where")
 	}
 	unexamined := c.unexamined(request.Space) // before the search, so that a sample that is committed meanwhile is counted or examined
 	d, err := c.deleteTracked(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {

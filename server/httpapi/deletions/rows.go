@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -32,7 +33,8 @@ func (c *routes) query(ctx context.Context, space string, table loop.PartKind, f
 		return nil, &loop.Error{Field: "where", Problem: problem, Remedy: invalid.Remedy}
 	}
 	if err == nil && result.Truncated {
-		err = &loop.Error{Field: "where", Problem: "it selects too much for one request", Remedy: "narrow the condition, and repeat the request for the rest"}
+		err = invalid.Errorf("where", "it selects too much for one request").
+			WithRemedy("narrow the condition, and repeat the request for the rest")
 	}
 	return result.Rows, err
 }
@@ -49,7 +51,7 @@ func (c *routes) schemaOf(ctx context.Context, space string, sequence uint64) (s
 // checkCondition rejects a blank condition, rather than take it for all rows.
 func checkCondition(where string) error {
 	if strings.TrimSpace(where) == "" {
-		return &loop.Error{Field: "where", Problem: "it is empty", Remedy: "write a SQL condition, such as example = 'a17'"}
+		return invalid.Errorf("where", "it is empty").WithRemedy("write a SQL condition, such as example = 'a17'")
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // Document is a request body in YAML or JSON.
@@ -32,7 +32,7 @@ func SplitVersion(field, s string) (name string, version int, err error) {
 	name, text, ok := strings.Cut(s, "@")
 	if ok {
 		if version, err = strconv.Atoi(text); err != nil || version < 1 {
-			return "", 0, &loop.Error{Field: field, Problem: fmt.Sprintf("%q is not NAME or NAME@VERSION", s)}
+			return "", 0, invalid.Errorf(field, "%q is not NAME or NAME@VERSION", s)
 		}
 	}
 	return name, version, nil
@@ -48,7 +48,7 @@ func ParseWait(text string) (time.Duration, error) {
 	}
 	wait, err := time.ParseDuration(text)
 	if err != nil || wait < 0 {
-		return 0, &loop.Error{Field: "wait", Problem: fmt.Sprintf("%q is not a duration", text), Remedy: "for example 30s"}
+		return 0, invalid.Errorf("wait", "%q is not a duration", text).WithRemedy("for example 30s")
 	}
 	return min(wait, MaxWait), nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -87,7 +88,8 @@ func (in *driftRequest) condition(source string, now time.Time) (string, error) 
 		if span, err = loop.ParseSpan(in.Since); err == nil && span >= 0 {
 			since = now.Add(-span)
 		} else {
-			return "", &loop.Error{Field: "since", Problem: fmt.Sprintf("%q is not a date, timestamp or duration", in.Since), Remedy: "for example 2026-12-01, 30d or 12h"}
+			return "", invalid.Errorf("since", "%q is not a date, timestamp or duration", in.Since).
+				WithRemedy("for example 2026-12-01, 30d or 12h")
 		}
 	}
 	return where + " AND observed_until >= " + api.SQLText(since.UTC().Format(time.RFC3339Nano)) + "::TIMESTAMPTZ", nil
