@@ -4,87 +4,87 @@ import "github.com/prometheus/client_golang/prometheus"
 
 // Hone's own metrics. docs/metrics.md is generated from them.
 var (
-	nodeInfoMetric = newMetric("hone_node_info", prometheus.GaugeValue, everyNode,
+	nodeInfoMetric = everyNode.gauge("hone_node_info",
 		"Always 1. The labels are the node's name and build version.", "node", "version")
-	leadingMetric = newMetric("hone_leading", prometheus.GaugeValue, everyNode,
+	leadingMetric = everyNode.gauge("hone_leading",
 		"1 if the node is the leader, otherwise 0.")
-	sequenceMetric = newMetric("hone_sequence", prometheus.GaugeValue, everyNode,
+	sequenceMetric = everyNode.gauge("hone_sequence",
 		"Sequence number of the latest change in the node's replicated state.")
-	viewSequenceMetric = newMetric("hone_view_sequence", prometheus.GaugeValue, everyNode,
+	viewSequenceMetric = everyNode.gauge("hone_view_sequence",
 		"Sequence number of the latest change that SQL queries on the node can see.")
-	responsesMetric = newMetric("hone_http_responses_total", prometheus.CounterValue, everyNode,
+	responsesMetric = everyNode.counter("hone_http_responses_total",
 		"Total number of HTTP responses, by status code.", "code")
-	nodeBytesMetric = newMetric("hone_node_bytes", prometheus.GaugeValue, everyNode,
+	nodeBytesMetric = everyNode.gauge("hone_node_bytes",
 		"Size of the files in the node's data directory, by kind: raft, analytics or cache.", "kind")
-	diskFreeMetric = newMetric("hone_disk_free_bytes", prometheus.GaugeValue, everyNode,
+	diskFreeMetric = everyNode.gauge("hone_disk_free_bytes",
 		"Available space on the file system of the node's data directory.")
-	diskCapacityMetric = newMetric("hone_disk_capacity_bytes", prometheus.GaugeValue, everyNode,
+	diskCapacityMetric = everyNode.gauge("hone_disk_capacity_bytes",
 		"Size of the file system of the node's data directory.")
-	lakeFreeMetric = newMetric("hone_lake_free_bytes", prometheus.GaugeValue, everyNode,
+	lakeFreeMetric = everyNode.gauge("hone_lake_free_bytes",
 		"Available space on the file system of the lake. A bucket has no such metric.")
-	lakeCapacityMetric = newMetric("hone_lake_capacity_bytes", prometheus.GaugeValue, everyNode,
+	lakeCapacityMetric = everyNode.gauge("hone_lake_capacity_bytes",
 		"Size of the file system of the lake.")
-	nodeFailingMetric = newMetric("hone_node_failing", prometheus.GaugeValue, everyNode,
+	nodeFailingMetric = everyNode.gauge("hone_node_failing",
 		"1 if a part of the node fails, otherwise 0, by part: view (it or its copy for SQL cannot be updated), disk or lake (less than 64 MiB are free), ownership (another copy of the data directory has used the lake).", "part")
-	lakeBytesMetric = newMetric("hone_lake_bytes", prometheus.GaugeValue, leaderOnly,
+	lakeBytesMetric = leaderOnly.gauge("hone_lake_bytes",
 		"Size of the lake's files, by folder.", "kind")
-	nodesMetric = newMetric("hone_nodes", prometheus.GaugeValue, leaderOnly,
+	nodesMetric = leaderOnly.gauge("hone_nodes",
 		"Number of nodes in the cluster.")
-	failureToleranceMetric = newMetric("hone_failure_tolerance", prometheus.GaugeValue, leaderOnly,
+	failureToleranceMetric = leaderOnly.gauge("hone_failure_tolerance",
 		"Number of nodes that may fail now without loss of the quorum.")
-	jobFailingMetric = newMetric("hone_maintenance_failing", prometheus.GaugeValue, leaderOnly,
+	jobFailingMetric = leaderOnly.gauge("hone_maintenance_failing",
 		"1 if the last run of a scheduled task failed, otherwise 0, by task: snapshot or gc.", "task")
-	refusalsMetric = newMetric("hone_access_refusals_total", prometheus.CounterValue, everyNode,
+	refusalsMetric = everyNode.counter("hone_access_refusals_total",
 		"Total number of requests that were refused for their token, role or owner, or would be without --log-only, by reason.", "reason")
-	campaignsMetric = newMetric("hone_campaigns", prometheus.GaugeValue, leaderOnly,
+	campaignsMetric = leaderOnly.gauge("hone_campaigns",
 		"Number of campaigns, by state: running, paused, done, done_short or closed.", "state")
-	campaignsHaltedMetric = newMetric("hone_campaigns_halted", prometheus.GaugeValue, leaderOnly,
+	campaignsHaltedMetric = leaderOnly.gauge("hone_campaigns_halted",
 		"Number of campaigns that make no progress although no user paused them: the stalled ones, and those paused because of their gates.")
-	campaignStalledMetric = newMetric("hone_campaign_stalled", prometheus.GaugeValue, leaderOnly,
+	campaignStalledMetric = leaderOnly.gauge("hone_campaign_stalled",
 		"1 for each campaign that makes no progress, by cause: workers, gates, step, units, rate_limit, unknown, or paused (by Hone).", "campaign", "cause")
-	samplesOwedMetric = newMetric("hone_samples_owed", prometheus.GaugeValue, leaderOnly,
+	samplesOwedMetric = leaderOnly.gauge("hone_samples_owed",
 		"Backlog: number of uncommitted samples in the open rounds of running campaigns, by generator.", "generator")
-	samplesCommittedMetric = newMetric("hone_samples_committed", prometheus.GaugeValue, leaderOnly,
+	samplesCommittedMetric = leaderOnly.gauge("hone_samples_committed",
 		"Number of committed samples. It decreases when samples are withdrawn.")
-	samplesRejectedMetric = newMetric("hone_samples_rejected_total", prometheus.CounterValue, leaderOnly,
+	samplesRejectedMetric = leaderOnly.counter("hone_samples_rejected_total",
 		"Total number of samples that gates rejected.")
-	stagedBytesMetric = newMetric("hone_staged_bytes", prometheus.GaugeValue, leaderOnly,
+	stagedBytesMetric = leaderOnly.gauge("hone_staged_bytes",
 		"Size of the delivered samples that await a verdict, for each running campaign.", "campaign")
-	stagingFullMetric = newMetric("hone_campaigns_staging_full", prometheus.GaugeValue, leaderOnly,
+	stagingFullMetric = leaderOnly.gauge("hone_campaigns_staging_full",
 		"Number of campaigns that lease no units because they have reached --staging-limit.")
-	deliveredBytesMetric = newMetric("hone_delivered_bytes_total", prometheus.CounterValue, leaderOnly,
+	deliveredBytesMetric = leaderOnly.counter("hone_delivered_bytes_total",
 		"Total size of the samples delivered to this leader, by upload route: direct (into the lake) or leader.", "route")
-	budgetLimitMetric = newMetric("hone_budget_limit", prometheus.GaugeValue, leaderOnly,
+	budgetLimitMetric = leaderOnly.gauge("hone_budget_limit",
 		"A budget's limit for the current month or year. The installation's budget has no owner.", "owner", "currency")
-	budgetSpentMetric = newMetric("hone_budget_spent", prometheus.GaugeValue, leaderOnly,
+	budgetSpentMetric = leaderOnly.gauge("hone_budget_spent",
 		"Money spent of a budget in the current month or year.", "owner", "currency")
-	budgetReservedMetric = newMetric("hone_budget_reserved", prometheus.GaugeValue, leaderOnly,
+	budgetReservedMetric = leaderOnly.gauge("hone_budget_reserved",
 		"Money that a budget's running campaigns are still expected to spend.", "owner", "currency")
-	budgetForecastMetric = newMetric("hone_budget_forecast", prometheus.GaugeValue, leaderOnly,
+	budgetForecastMetric = leaderOnly.gauge("hone_budget_forecast",
 		"Money that is expected to be spent of a budget by the end of the current month or year.", "owner", "currency")
-	webhookFailuresMetric = newMetric("hone_webhook_failures_total", prometheus.CounterValue, leaderOnly,
+	webhookFailuresMetric = leaderOnly.counter("hone_webhook_failures_total",
 		"Total number of messages that a webhook did not acknowledge, since the node started.", "webhook")
-	webhookPendingMetric = newMetric("hone_webhook_pending", prometheus.GaugeValue, leaderOnly,
+	webhookPendingMetric = leaderOnly.gauge("hone_webhook_pending",
 		"Number of announcements that a webhook has not acknowledged yet.", "webhook")
-	workersMetric = newMetric("hone_workers", prometheus.GaugeValue, leaderOnly,
+	workersMetric = leaderOnly.gauge("hone_workers",
 		"Number of connected workers, by health status: sound (healthy), doubted (suspect), held (cordoned), on trial (on probation) or draining.", "standing")
-	slotsMetric = newMetric("hone_slots", prometheus.GaugeValue, leaderOnly,
+	slotsMetric = leaderOnly.gauge("hone_slots",
 		"Number of units that the connected workers can run concurrently.")
-	slotsBusyMetric = newMetric("hone_slots_busy", prometheus.GaugeValue, leaderOnly,
+	slotsBusyMetric = leaderOnly.gauge("hone_slots_busy",
 		"Number of units that the connected workers are running.")
-	gateMachinesMetric = newMetric("hone_gate_machines", prometheus.GaugeValue, leaderOnly,
+	gateMachinesMetric = leaderOnly.gauge("hone_gate_machines",
 		"Number of connected gate machines, by status: sound (healthy), failing, held or draining.", "standing")
-	gateSlotsMetric = newMetric("hone_gate_slots", prometheus.GaugeValue, leaderOnly,
+	gateSlotsMetric = leaderOnly.gauge("hone_gate_slots",
 		"Number of samples that the active gate machines can judge concurrently.")
-	gateSlotsBusyMetric = newMetric("hone_gate_slots_busy", prometheus.GaugeValue, leaderOnly,
+	gateSlotsBusyMetric = leaderOnly.gauge("hone_gate_slots_busy",
 		"Number of samples that the active gate machines are judging.")
-	gateSlotsWantedMetric = newMetric("hone_gate_slots_wanted", prometheus.GaugeValue, leaderOnly,
+	gateSlotsWantedMetric = leaderOnly.gauge("hone_gate_slots_wanted",
 		"Number of gate machine slots that would keep up with the workers and drain the queues.")
-	gateQueueMetric = newMetric("hone_gate_queue_samples", prometheus.GaugeValue, leaderOnly,
+	gateQueueMetric = leaderOnly.gauge("hone_gate_queue_samples",
 		"Number of samples that wait for gates or are being judged.")
-	gateChecksMetric = newMetric("hone_gate_second_opinions_total", prometheus.CounterValue, leaderOnly,
+	gateChecksMetric = leaderOnly.counter("hone_gate_second_opinions_total",
 		"Total number of samples that a second judge checked for a gate machine, since the node started.")
-	gateDisputesMetric = newMetric("hone_gate_disputes_total", prometheus.CounterValue, leaderOnly,
+	gateDisputesMetric = leaderOnly.counter("hone_gate_disputes_total",
 		"Total number of times that a second judge disagreed with a gate machine, since the node started.")
 )
 
@@ -107,6 +107,14 @@ type metric struct {
 
 // allMetrics has every metric that newMetric has returned, in order.
 var allMetrics []metric
+
+func (r reporter) gauge(name, help string, labels ...string) metric {
+	return newMetric(name, prometheus.GaugeValue, r, help, labels...)
+}
+
+func (r reporter) counter(name, help string, labels ...string) metric {
+	return newMetric(name, prometheus.CounterValue, r, help, labels...)
+}
 
 func newMetric(name string, kind prometheus.ValueType, reportedBy reporter, help string, labels ...string) metric {
 	m := metric{name: name, help: help, kind: kind, reporter: reportedBy, labels: labels, desc: prometheus.NewDesc(name, help, labels, nil)}
