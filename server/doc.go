@@ -10,6 +10,7 @@
 //   - [hone/server/httpapi]: the HTTP API: middleware, leader routing, and a subpackage of routes for each resource
 //   - [hone/server/web]: the web UI, on top of the HTTP API
 //   - [hone/server/report]: HTML campaign reports and contact sheets
+//   - [hone/server/htmltable]: template functions for the headers and cells of tables
 //   - [hone/server/flight]: the Arrow Flight SQL server
 //   - [hone/server/ca]: a secure cluster's CA: node certificates, derived keys and the TLS listener
 //   - [hone/server/sso]: single sign-on with OpenID Connect, and the mapping of groups to roles and owners

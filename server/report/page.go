@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/server/htmltable"
 )
 
 var (
@@ -24,7 +25,7 @@ var (
 
 // pageLayout is parsed at initialization, so that a template error fails every test. html/template contextually escapes
 // all user input.
-var pageLayout = template.Must(template.New("report").Funcs(template.FuncMap{
+var pageLayout = template.Must(template.New("report").Funcs(htmltable.Functions).Funcs(template.FuncMap{
 	"percent":   humanize.Percent,
 	"state":     humanize.CampaignState,
 	"thousands": thousandsOf,

@@ -21,7 +21,8 @@
 // scripts. Files in styles/ are concatenated by name into one stylesheet, and those in static/ are served as they are.
 //
 // The components are in templates/shared/components.html, with their types in components.go; styles/0-tokens.css has
-// the colours and sizes, and styles/2-components.css the classes. Template functions are in format.go.
+// the colours and sizes, and styles/2-components.css the classes. Template functions are in format.go;
+// those for tables are in [hone/server/htmltable].
 //
 // # Live updates
 //

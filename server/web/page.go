@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/server/htmltable"
 )
 
 // view is a page of the UI.
@@ -168,7 +169,7 @@ var templates = sync.OnceValue(func() map[string]*template.Template {
 		template.Must(t.New(name).Parse(indentation.ReplaceAllString(string(text), "\n")))
 		return t
 	}
-	shared := template.New("").Funcs(functions)
+	shared := template.New("").Funcs(functions).Funcs(htmltable.Functions)
 	names, _ := fs.Glob(files, "templates/shared/*.html")
 	for _, name := range names {
 		parse(shared, name)
