@@ -58,7 +58,7 @@ func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdra
 // only after revokeLate has found none (C37).
 func (c *campaignRunner) revokeLate(ctx context.Context, campaign *state.Campaign) (found bool, err error) {
 	var space state.SpaceVersion
-	c.t.c.node.View(func(s *state.State) { space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion) })
+	c.t.node.View(func(s *state.State) { space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion) })
 	if space.Space == nil || space.Space.Assets == nil {
 		return false, nil
 	}
@@ -73,7 +73,7 @@ func (t *term) finishWithdrawals(ctx context.Context) error {
 		if err == nil || ctx.Err() != nil {
 			return nil //nolint:nilerr // the term has ended, and the next leader continues
 		}
-		t.c.log.Warn("cannot finish the withdrawal of assets; retrying", "error", err)
+		t.log.Warn("cannot finish the withdrawal of assets; retrying", "error", err)
 		if !wait.Sleep(ctx, backoff) {
 			return nil
 		}

@@ -49,7 +49,7 @@ type auditResult struct {
 // audit audits the selected version, or returns nil if the campaign has no audit. It runs in the campaign's own
 // goroutine and holds no lock, so it does not delay other campaigns.
 func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*auditResult, error) {
-	o, began := &c.t.c.options, time.Now()
+	o, began := c.t.options, time.Now()
 	if o.Auditor == nil {
 		return nil, nil //nolint:nilnil // there is nothing to audit
 	}
@@ -120,7 +120,7 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 	if limit == samples {
 		c.audits[selection.Domain] = progress
 	}
-	c.t.c.log.Info("audited", "campaign", c.name, "split", selection.Domain.String(), "round", selection.LastRound, "result", result.Describe(samples),
+	c.t.log.Info("audited", "campaign", c.name, "split", selection.Domain.String(), "round", selection.LastRound, "result", result.Describe(samples),
 		"took", time.Since(began).Round(time.Millisecond))
 	return result, nil
 }
@@ -163,7 +163,7 @@ func (a *auditResult) checkCurrent(campaign *state.Campaign, samples uint64) err
 // withhold pauses the campaign instead of publishing a version whose audit exceeds its bound.
 func (c *campaignRunner) withhold(ctx context.Context, version string, a *auditResult) error {
 	var campaign state.Campaign
-	c.t.c.node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
+	c.t.node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
 	if err := a.checkCurrent(&campaign, a.samples); err != nil {
 		return err
 	}
@@ -176,9 +176,9 @@ func (c *campaignRunner) withhold(ctx context.Context, version string, a *auditR
 	}
 	reason := fmt.Sprintf("%s is not published, because its membership audit exceeds the bound: %s. %s; or raise max_tpr of gate privacy", version, a.Describe(a.samples), remedy)
 	command := state.SteerCampaign{Campaign: c.name, To: state.Paused, Author: state.SystemAuthor, Reason: reason, Version: campaign.Steered.Version(), Withhold: true}
-	if _, err := c.t.c.node.Propose(ctx, state.Command{SteerCampaign: &command}); err != nil {
+	if _, err := c.t.node.Propose(ctx, state.Command{SteerCampaign: &command}); err != nil {
 		return fmt.Errorf("withhold %s: %w", version, err)
 	}
-	c.t.c.log.Warn("campaign paused", "campaign", c.name, "why", reason)
+	c.t.log.Warn("campaign paused", "campaign", c.name, "why", reason)
 	return nil
 }

@@ -21,7 +21,7 @@ import (
 
 // runCampaigns runs one goroutine per campaign, so that a campaign that waits for its evidence does not block others.
 func (t *term) runCampaigns(ctx context.Context) error {
-	watch, stopWatch := startWatch(t.c.node)
+	watch, stopWatch := startWatch(t.node)
 	defer stopWatch()
 	group, ctx := errgroup.WithContext(ctx)
 	runners := make(map[string]*campaignRunner)
@@ -35,7 +35,7 @@ func (t *term) runCampaigns(ctx context.Context) error {
 		signal(c.changed)
 	}
 	var names []string
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		for _, c := range s.Campaigns() {
 			names = append(names, c.Campaign.Name)
 		}
@@ -170,11 +170,11 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 		}
 		return step.Action, c.t.propose(ctx, &step.Campaign, step.Round, step.Proposal)
 	case leader.GiveUp:
-		event, err := c.t.c.node.Propose(ctx, state.Command{GiveUp: step.GiveUp})
+		event, err := c.t.node.Propose(ctx, state.Command{GiveUp: step.GiveUp})
 		if err != nil {
 			return step.Action, fmt.Errorf("give up the open indices of %s: %w", c.name, err)
 		}
-		c.t.c.log.Info("campaign ended", "campaign", c.name, "why", cmp.Or(step.GiveUp.Reason, "closed"), "given_up", event.(state.GivenUp).Indices)
+		c.t.log.Info("campaign ended", "campaign", c.name, "why", cmp.Or(step.GiveUp.Reason, "closed"), "given_up", event.(state.GivenUp).Indices)
 	default: // there is nothing to do
 		current := step.Campaign.State
 		if c.ended = current == state.Done || current == state.DoneShort || current == state.Closed; c.ended {
@@ -186,7 +186,7 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 
 // checkStopping resizes a campaign if a stopping condition holds or its budget covers a different number of samples.
 func (c *campaignRunner) checkStopping(ctx context.Context, check *leader.StopCheck) error {
-	evidence, _, err := c.t.c.options.View.Evidence(ctx, check.Query)
+	evidence, _, err := c.t.options.View.Evidence(ctx, check.Query)
 	if err != nil {
 		return fmt.Errorf("read the evidence for the stopping conditions of %s: %w", c.name, err)
 	}
@@ -194,10 +194,10 @@ func (c *campaignRunner) checkStopping(ctx context.Context, check *leader.StopCh
 	if extend == nil {
 		return nil
 	}
-	if _, err := c.t.c.node.Propose(ctx, state.Command{ExtendCampaign: extend}); err != nil {
+	if _, err := c.t.node.Propose(ctx, state.Command{ExtendCampaign: extend}); err != nil {
 		return fmt.Errorf("resize %s (%s): %w", c.name, extend.Reason, err)
 	}
-	c.t.c.log.Info("campaign resized", "campaign", c.name, "samples", extend.Samples, "rounds", extend.Rounds, "why", extend.Reason)
+	c.t.log.Info("campaign resized", "campaign", c.name, "samples", extend.Samples, "rounds", extend.Rounds, "why", extend.Reason)
 	return nil
 }
 
@@ -205,7 +205,7 @@ func (c *campaignRunner) checkStopping(ctx context.Context, check *leader.StopCh
 func (t *term) openRound(ctx context.Context, campaign *state.Campaign, previous *state.Round) error {
 	c, number := campaign.Campaign, campaign.Round+1
 	var command *state.OpenRound
-	_, err := t.c.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
+	_, err := t.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
 		if command, err = t.decide(ctx, campaign, previous, decisionOptions{epoch: epoch}); err != nil {
 			err = fmt.Errorf("decide: %w", err)
 		}
@@ -215,7 +215,7 @@ func (t *term) openRound(ctx context.Context, campaign *state.Campaign, previous
 	if err != nil {
 		return fmt.Errorf("open round %d of %s: %w", number, c.Name, err)
 	}
-	t.c.log.Info("round opened", "campaign", c.Name, "round", number, "boosts", countBoosts(&command.Round), "evidence_rows", command.Round.EvidenceRows)
+	t.log.Info("round opened", "campaign", c.Name, "round", number, "boosts", countBoosts(&command.Round), "evidence_rows", command.Round.EvidenceRows)
 	return nil
 }
 
@@ -234,16 +234,16 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 		return nil, err
 	}
 	var d *leader.Decision
-	t.c.node.View(func(s *state.State) { d = leader.Decide(s, campaign, previous, &models, time.Now()) })
+	t.node.View(func(s *state.State) { d = leader.Decide(s, campaign, previous, &models, time.Now()) })
 	d.Override(options.pins, options.bans)
-	d.Open.Build, d.Open.Architecture = t.c.options.Build, runtime.GOARCH
+	d.Open.Build, d.Open.Architecture = t.options.Build, runtime.GOARCH
 	var evidence *loop.Evidence
 	var digest loop.Digest
 	var upload errgroup.Group
 	// Read the evidence, if the campaign learns from models or is tilted by a gate's scores. Unless this is a dry run,
 	// also store it in the lake, so that the decision can be replayed.
 	if len(d.Query.Models) > 0 || d.Query.TiltBy != "" {
-		read, sequence, err := t.c.options.View.Evidence(ctx, d.Query)
+		read, sequence, err := t.options.View.Evidence(ctx, d.Query)
 		if err != nil {
 			return nil, err
 		}
@@ -260,7 +260,7 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 			encoded := read.Encode()
 			digest = sha256.Sum256(encoded)
 			upload.Go(func() error { // concurrently with the decision
-				object, err := t.c.options.Parts.PutEvidence(ctx, options.epoch, int64(read.Len()), encoded)
+				object, err := t.options.Parts.PutEvidence(ctx, options.epoch, int64(read.Len()), encoded)
 				d.Open.EvidenceKey = object.Key
 				return err
 			})

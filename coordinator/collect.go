@@ -58,12 +58,12 @@ func (c *Coordinator) CollectGarbage(ctx context.Context, options api.Collect, p
 // coordination and no lock, and a deletion that is late, repeated or made by a deposed leader is harmless.
 func (t *term) collect(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (out api.Collected, err error) {
 	dryRun := options.DryRun
-	defer t.c.options.OnMaintenance()
-	out.DryRun, out.Epoch, out.Versioned = dryRun, t.c.node.Epoch(), t.c.options.Collection.Versioned(ctx)
+	defer t.options.OnMaintenance()
+	out.DryRun, out.Epoch, out.Versioned = dryRun, t.node.Epoch(), t.options.Collection.Versioned(ctx)
 	lastEpoch := out.Epoch
 	// Read the deletions before the epoch closes, so that all objects with their data are of closed epochs.
 	var deletions []state.Deletion
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		all, purged := s.Deletions()
 		deletions = slices.DeleteFunc(slices.Clone(all), func(d state.Deletion) bool { return d.Purged(purged) })
 	})
@@ -77,7 +77,7 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 	}
 	// Close the epoch. A dry run closes nothing, and scans the open epoch as well.
 	if !dryRun {
-		event, err := t.c.node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
+		event, err := t.node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 			return state.Command{RaiseEpoch: &state.RaiseEpoch{Closes: s.Epoch()}}, nil
 		})
 		if err != nil {
@@ -136,9 +136,9 @@ type PurgedView interface {
 // awaitView waits until this node's view has followed all purges. A stalled view does not fail the collection: it
 // removes its files when it recovers.
 func (t *term) awaitView(ctx context.Context) {
-	if view, ok := t.c.options.View.(PurgedView); ok {
-		if err := view.WaitPurged(ctx, t.c.node.Sequence()); err != nil && ctx.Err() == nil {
-			t.c.log.Warn("the view has not followed the purge yet", "error", err)
+	if view, ok := t.options.View.(PurgedView); ok {
+		if err := view.WaitPurged(ctx, t.node.Sequence()); err != nil && ctx.Err() == nil {
+			t.log.Warn("the view has not followed the purge yet", "error", err)
 		}
 	}
 }
@@ -155,13 +155,13 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 	default:
 		return 0, nil // an import is running
 	}
-	staged, err := t.c.options.Staging.StagedUnits(ctx, api.ImportWorker)
+	staged, err := t.options.Staging.StagedUnits(ctx, api.ImportWorker)
 	if err != nil {
 		return 0, err
 	}
 	latest := make(map[string]time.Time) // by dataset
 	for _, u := range staged {
-		stagedAt, err := t.c.options.Collection.StagedAt(ctx, api.ImportWorker, u.ID())
+		stagedAt, err := t.options.Collection.StagedAt(ctx, api.ImportWorker, u.ID())
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return 0, err
 		}
@@ -174,7 +174,7 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 			continue
 		}
 		if !dryRun {
-			if err := t.c.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()); err != nil {
+			if err := t.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()); err != nil {
 				return units, err
 			}
 		}
@@ -197,7 +197,7 @@ func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint
 	}
 	cache := packLists{}
 	// A dry run that would replace the snapshots ignores what the present ones pin.
-	if kept, *sequence, err = t.referencedKeys(ctx, t.c.node.View, cache, aside); err != nil || options.ReplaceSnapshots && options.DryRun {
+	if kept, *sequence, err = t.referencedKeys(ctx, t.node.View, cache, aside); err != nil || options.ReplaceSnapshots && options.DryRun {
 		return kept, nil, err
 	}
 	pinned, err = t.pinnedKeys(ctx, cache, aside)
@@ -223,7 +223,7 @@ func (c packLists) packs(ctx context.Context, lake Collection, key string, liste
 // listableKeys returns every key that an unreadable object might list.
 func (t *term) listableKeys(ctx context.Context) (keys []string, _ error) {
 	for _, kind := range []string{"packs", "manifests"} {
-		for object, err := range t.c.options.Collection.Objects(ctx, kind, t.c.node.Epoch()) {
+		for object, err := range t.options.Collection.Objects(ctx, kind, t.node.Epoch()) {
 			if err != nil {
 				return nil, err
 			}
@@ -249,7 +249,7 @@ func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State))
 		})
 		missing, listed := "", lists.Set(objects)
 		for _, list := range objects {
-			packs, err := cache.packs(ctx, t.c.options.Collection, list, listed)
+			packs, err := cache.packs(ctx, t.options.Collection, list, listed)
 			if errors.Is(err, fs.ErrNotExist) {
 				missing = list
 				break

@@ -62,11 +62,11 @@ func (t *term) commitLoop(ctx context.Context) error {
 		}
 		switch {
 		case len(batch) == 0:
-			if !gather(ctx, t.judged, func() time.Duration { return t.c.options.Linger }, take) {
+			if !gather(ctx, t.judged, func() time.Duration { return t.options.Linger }, take) {
 				return errors.Join(context.Cause(ctx), group.Wait())
 			}
 		case more:
-			gatherMore(ctx, t.judged, t.c.options.Linger, take)
+			gatherMore(ctx, t.judged, t.options.Linger, take)
 		}
 		// Deliveries that are not urgent wait for a larger batch, until bulkInterval has passed since the last commit.
 		targetRows := enoughRows
@@ -111,7 +111,7 @@ func (t *term) canWait(batch []*delivery) (can bool) {
 
 // spaceOf returns the space version that a campaign is pinned to, which determines the columns of a part.
 func (t *term) spaceOf(campaign string) (space string) {
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		if d, ok := s.Definition(campaign, 1); ok {
 			space = fmt.Sprintf("%s@%d", d.Space.Name, d.Space.Version)
 		}
@@ -139,15 +139,15 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		readings = commit.Meters
 		return state.Command{Commit: &commit}, err
 	}
-	event, err := t.c.node.ProposePut(ctx, prepare)
+	event, err := t.node.ProposePut(ctx, prepare)
 	// The state rejects verdicts of gates that have changed since. On the retry, prepare sends those deliveries back to
 	// the gates, and commits the rest.
 	for errors.Is(err, replica.ErrStale) && slices.ContainsFunc(batch, t.gatesChangedSince) && ctx.Err() == nil {
-		event, err = t.c.node.ProposePut(ctx, prepare)
+		event, err = t.node.ProposePut(ctx, prepare)
 	}
 	if err != nil {
 		if ctx.Err() == nil {
-			t.c.log.Error("cannot commit deliveries", "deliveries", len(batch), "error", err)
+			t.log.Error("cannot commit deliveries", "deliveries", len(batch), "error", err)
 		}
 		for _, d := range batch {
 			t.respondUnknown(d, fmt.Errorf("commit: %w", err))
@@ -176,7 +176,7 @@ func unwrapAll(batch []*delivery) []*leader.Delivery {
 
 // gatesChangedSince reports whether the campaign's gates have changed since the delivery was judged.
 func (t *term) gatesChangedSince(d *delivery) (changed bool) {
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		_, changes := s.Gates(d.Unit.Campaign)
 		changed = changes != d.GateChanges
 	})
@@ -219,7 +219,7 @@ func (t *term) repack(ctx context.Context, epoch uint64, stale []*delivery) (rep
 	if len(stale) == 0 {
 		return nil, nil
 	}
-	stage, ok := t.c.options.Gates.(Repacker)
+	stage, ok := t.options.Gates.(Repacker)
 	if !ok {
 		return t.runGates(ctx, epoch, stale)
 	}
@@ -254,14 +254,14 @@ func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery)
 		return command, err
 	}
 	if len(b.Samples) > 0 {
-		part, err := t.c.options.Parts.WriteSamples(ctx, epoch, &definition.Space, b.Samples)
+		part, err := t.options.Parts.WriteSamples(ctx, epoch, &definition.Space, b.Samples)
 		if err != nil {
 			return command, err
 		}
 		command.Samples = &part
 	}
 	if len(b.Verdicts) > 0 {
-		part, err := t.c.options.Parts.WriteVerdicts(ctx, epoch, &definition.Space, b.Verdicts)
+		part, err := t.options.Parts.WriteVerdicts(ctx, epoch, &definition.Space, b.Verdicts)
 		if err != nil {
 			return command, err
 		}

@@ -54,7 +54,7 @@ func (t *term) compact(ctx context.Context) error {
 			began := time.Now()
 			merged, err := c.step(ctx)
 			if err != nil && ctx.Err() == nil && !errors.Is(err, replica.ErrStale) { // a concurrent revoke
-				t.c.log.Warn("cannot compact parts; retrying", "error", err)
+				t.log.Warn("cannot compact parts; retrying", "error", err)
 			}
 			if err != nil || !merged {
 				break
@@ -87,7 +87,7 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 	}
 	defer unlock()
 	var run []loop.Added
-	c.t.c.node.View(func(s *state.State) {
+	c.t.node.View(func(s *state.State) {
 		if s.Version() < 2 || s.Sequence() == c.idleSequence {
 			return
 		}
@@ -100,7 +100,7 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 				}
 			}
 		}
-		if list, first, n := pickCompaction(partLists, c.t.c.options.MergeParts, c.unmergeable); n > 0 {
+		if list, first, n := pickCompaction(partLists, c.t.options.MergeParts, c.unmergeable); n > 0 {
 			run = s.Parts(list.Kind, list.Space)[first : first+n]
 			return
 		}
@@ -122,16 +122,16 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	c.t.c.log.Info("parts compacted", "kind", run[0].Part.Kind, "space", run[0].Part.Space, "parts", taken, "sequence", event.(state.Compacted).Sequence)
+	c.t.log.Info("parts compacted", "kind", run[0].Part.Kind, "space", run[0].Part.Space, "parts", taken, "sequence", event.(state.Compacted).Sequence)
 	return true, nil
 }
 
 // merge replaces the longest compatible prefix of run by one part, and returns the prefix's length. forwards allows
 // rewriting a single part that has no void rows, to update its references to replaced packs.
 func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (event state.Event, taken int, err error) {
-	event, err = t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
+	event, err = t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		command := state.Compact{Forwards: forwards}
-		if command.Part, taken, err = t.c.options.Merger.Merge(ctx, epoch, run); err != nil {
+		if command.Part, taken, err = t.options.Merger.Merge(ctx, epoch, run); err != nil {
 			return state.Command{}, err
 		}
 		if command.Part.Key == "" {
@@ -162,7 +162,7 @@ func (t *term) lockParts(ctx context.Context) (unlock func(), err error) {
 // skipDamaged excludes a missing or damaged part from compaction, and logs the consequences.
 func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 	// A deposed leader would see parts that the new leader has merged and collected as missing.
-	if err := c.t.c.node.Barrier(); err != nil {
+	if err := c.t.node.Barrier(); err != nil {
 		return err
 	}
 	rows := int64(0)
@@ -172,7 +172,7 @@ func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 			rows = run[i].Part.Object.Rows
 		}
 	}
-	c.t.c.log.Error("a part is missing or damaged in the lake: existing views still have its rows, but rebuilding a view will stop at it; "+
+	c.t.log.Error("a part is missing or damaged in the lake: existing views still have its rows, but rebuilding a view will stop at it; "+
 		"restore the file from a backup of the lake", "key", damage.Key, "kind", run[0].Part.Kind, "space", run[0].Part.Space, "rows", rows, "error", damage.Err)
 	return nil
 }

@@ -230,7 +230,7 @@ func (t *term) enqueue(deliveries []*delivery) {
 // partition splits deliveries into those with open indices and the rest.
 func (t *term) partition(deliveries []*delivery) (open, settled []*delivery) {
 	open = make([]*delivery, 0, len(deliveries))
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		deletions, _ := s.Deletions()
 		for _, d := range deliveries {
 			if _, known := s.Round(d.Unit.Campaign, d.Unit.Round); known && s.ClassifyUnit(d.Unit).Fresh > 0 {
@@ -247,7 +247,7 @@ func (t *term) partition(deliveries []*delivery) (open, settled []*delivery) {
 // barrier first: a deposed or lagging leader may not know the round or the attempt yet.
 func (t *term) respondSettled(deliveries []*delivery) {
 	if !fault.Planted("settle a unit by what a deposed leader has") {
-		if err := t.c.node.Barrier(); err != nil {
+		if err := t.node.Barrier(); err != nil {
 			for _, d := range deliveries {
 				d.respond(loop.Answer{Err: fmt.Errorf("deliver: %w: %w", err, loop.ErrUnavailable)})
 			}
@@ -274,7 +274,7 @@ func (t *term) respondSettled(deliveries []*delivery) {
 
 // unitStatus returns the result that committing a unit now would have; known is false if its round does not exist.
 func (t *term) unitStatus(u loop.Unit) (known bool, standing loop.Standing) {
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		if _, known = s.Round(u.Campaign, u.Round); known {
 			standing = s.ClassifyUnit(u)
 		}

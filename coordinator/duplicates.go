@@ -20,7 +20,7 @@ import (
 func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
 	began, d := time.Now(), &c.duplicates
 	rebuild := d.Begin(pass, func(name loop.Name) (withdrawn bool) {
-		c.t.c.node.View(func(s *state.State) { withdrawn = s.Classify(c.name, name) != state.JudgedDuplicate })
+		c.t.node.View(func(s *state.State) { withdrawn = s.Classify(c.name, name) != state.JudgedDuplicate })
 		return withdrawn
 	})
 	if rebuild {
@@ -39,23 +39,23 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 			return fmt.Errorf("reject the duplicates of %s: %w", c.name, err)
 		}
 		if d.Recorded(&command, event); event.Halted {
-			c.t.c.log.Warn("campaign paused: most of its samples are duplicates", "campaign", c.name, "why", command.Halt,
+			c.t.log.Warn("campaign paused: most of its samples are duplicates", "campaign", c.name, "why", command.Halt,
 				"remedy", "fix the generator or change the gates, then run hone campaign resume "+c.name)
 		}
 		more = command.More
 	}
 	stats := d.Stats()
 	if stats.OlderTexts > 0 {
-		c.t.c.log.Warn("near duplicates of texts that duplicates@1 accepted may be missed, because this release hashes long texts and several files differently",
+		c.t.log.Warn("near duplicates of texts that duplicates@1 accepted may be missed, because this release hashes long texts and several files differently",
 			"campaign", c.name, "older_samples", stats.OlderTexts, "remedy", "start a new campaign, or check an export with hone gate test --gates duplicates")
 	}
-	c.t.c.log.Info("checked for duplicates", "campaign", c.name, "samples", stats.Checked, "duplicates", stats.Duplicates,
+	c.t.log.Info("checked for duplicates", "campaign", c.name, "samples", stats.Checked, "duplicates", stats.Duplicates,
 		"truncated_searches", stats.Truncated, "index_rebuilt", rebuild, "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
 func (c *campaignRunner) eachFingerprint(ctx context.Context, q loop.FingerprintQuery, visit func(loop.Fingerprinted) error) error {
-	for sample, err := range c.t.c.options.View.Fingerprints(ctx, q) {
+	for sample, err := range c.t.options.View.Fingerprints(ctx, q) {
 		if err == nil {
 			err = errors.Join(ctx.Err(), visit(sample))
 		}
@@ -70,7 +70,7 @@ func (c *campaignRunner) eachFingerprint(ctx context.Context, q loop.Fingerprint
 // a revoke makes the command stale; the rows are then looked up again, without repeating the pass. So a sample that is
 // withdrawn during the pass may still have matched another, as if it had been withdrawn just afterwards.
 func (c *campaignRunner) rejectDuplicates(ctx context.Context, space string, command *state.Deduplicate, duplicates []leader.Duplicate) (state.Deduplicated, error) {
-	node := c.t.c.node
+	node := c.t.node
 	for {
 		var sequence uint64
 		node.View(func(s *state.State) {
@@ -102,7 +102,7 @@ func (c *campaignRunner) locateRows(ctx context.Context, epoch uint64, space str
 		return nil
 	}
 	names := lists.Map(duplicates, func(d leader.Duplicate) loop.Name { return d.Name })
-	rows, err := c.t.c.options.View.SamplesByName(ctx, space, c.name, names, c.t.c.node.Sequence())
+	rows, err := c.t.options.View.SamplesByName(ctx, space, c.name, names, c.t.node.Sequence())
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (c *campaignRunner) locateRows(ctx context.Context, epoch uint64, space str
 			Gate: loop.DuplicatesGate, Reason: duplicates[i].Reason(), Scenario: scenario,
 			Scores: []loop.Score{{Name: loop.DuplicatesGate + ".distance", Value: float64(duplicates[i].Distance)}}}
 	}
-	part, err := c.t.c.options.Parts.WriteVerdicts(ctx, epoch, &definition.Space, verdicts)
+	part, err := c.t.options.Parts.WriteVerdicts(ctx, epoch, &definition.Space, verdicts)
 	command.Verdicts = &part
 	return err
 }

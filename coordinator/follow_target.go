@@ -18,7 +18,7 @@ func (t *term) followTarget(ctx context.Context, campaign *state.Campaign) (bool
 	}
 	var latest state.SpaceVersion
 	adoptable := false
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		current, _ := s.Space(c.Space, campaign.SpaceVersion)
 		latest, _ = s.Space(c.Space, 0)
 		adoptable = latest.Space.Version > campaign.SpaceVersion && s.Adoptable(current.Space, latest.Space)
@@ -27,7 +27,7 @@ func (t *term) followTarget(ctx context.Context, campaign *state.Campaign) (bool
 		return false, nil
 	}
 	version := latest.Space.Version
-	_, err := t.c.node.Propose(ctx, state.Command{AdoptSpace: &state.AdoptSpace{Campaign: c.Name, Version: campaign.Version, SpaceVersion: version,
+	_, err := t.node.Propose(ctx, state.Command{AdoptSpace: &state.AdoptSpace{Campaign: c.Name, Version: campaign.Version, SpaceVersion: version,
 		Author: state.SystemAuthor, Reason: "follow_target: the target has moved"}})
 	if errors.Is(err, replica.ErrStale) {
 		return true, nil // the campaign changed concurrently: read it again
@@ -35,6 +35,6 @@ func (t *term) followTarget(ctx context.Context, campaign *state.Campaign) (bool
 	if err != nil {
 		return false, fmt.Errorf("move %s to version %d of space %s: %w", c.Name, version, c.Space, err)
 	}
-	t.c.log.Info("campaign follows the target", "campaign", c.Name, "space", c.Space, "version", version)
+	t.log.Info("campaign follows the target", "campaign", c.Name, "space", c.Space, "version", version)
 	return true, nil
 }

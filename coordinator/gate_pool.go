@@ -107,7 +107,7 @@ func (c *Coordinator) GateQueues() (queues []loop.GateQueue) {
 
 // gateMachineHeld reports whether the gate machine that judged a delivery has been held since.
 func (t *term) gateMachineHeld(d *delivery) (held bool) {
-	t.c.node.View(func(s *state.State) { held = d.JudgeHeld(s) })
+	t.node.View(func(s *state.State) { held = d.JudgeHeld(s) })
 	return held
 }
 
@@ -140,11 +140,11 @@ func (t *term) withdrawAll(ctx context.Context) (done bool) {
 		return false
 	}
 	var holds []state.Hold
-	t.c.node.View(func(s *state.State) { holds = leader.GateHolds(s) })
+	t.node.View(func(s *state.State) { holds = leader.GateHolds(s) })
 	done = true
 	for _, h := range holds {
 		if err := t.withdrawPassed(ctx, h); err != nil && ctx.Err() == nil {
-			t.c.log.Warn("cannot withdraw what a held gate machine passed; retrying", "machine", h.Worker, "error", err)
+			t.log.Warn("cannot withdraw what a held gate machine passed; retrying", "machine", h.Worker, "error", err)
 			done = false
 		}
 	}
@@ -153,11 +153,11 @@ func (t *term) withdrawAll(ctx context.Context) (done bool) {
 
 func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 	for {
-		rows, err := t.c.options.GateRows.PassedBy(ctx, h.Worker, time.UnixMicro(h.Since), time.UnixMicro(h.Until), maxWithdrawn, t.c.node.Sequence())
+		rows, err := t.options.GateRows.PassedBy(ctx, h.Worker, time.UnixMicro(h.Since), time.UnixMicro(h.Until), maxWithdrawn, t.node.Sequence())
 		if err != nil || len(rows) == 0 {
 			return err
 		}
-		event, err := t.c.node.Propose(ctx, state.Command{Revoke: leader.WithdrawPassed(h, rows, t.c.node.EncodingVersion())})
+		event, err := t.node.Propose(ctx, state.Command{Revoke: leader.WithdrawPassed(h, rows, t.node.EncodingVersion())})
 		if errors.Is(err, replica.ErrStale) { // parts were merged, or a user withdrew some
 			continue
 		} else if err != nil {
@@ -167,7 +167,7 @@ func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 		if len(revoked.Reopened) == 0 {
 			return errors.New("the view lists samples that are not committed")
 		}
-		t.c.log.Warn("withdrew samples that a held gate machine passed; they are regenerated", "machine", h.Worker, "samples", len(revoked.Reopened))
+		t.log.Warn("withdrew samples that a held gate machine passed; they are regenerated", "machine", h.Worker, "samples", len(revoked.Reopened))
 	}
 }
 
@@ -177,7 +177,7 @@ func (t *term) reroute() {
 	waiting := slices.DeleteFunc(t.lanes.takeAll(), func(d *delivery) bool {
 		var steered state.Steered
 		var gates []string
-		t.c.node.View(func(s *state.State) {
+		t.node.View(func(s *state.State) {
 			steered, _ = s.Steered(d.Unit.Campaign)
 			gates, _ = s.Gates(d.Unit.Campaign)
 		})

@@ -112,7 +112,7 @@ type importJob struct {
 func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created bool, err error) {
 	var latest state.DatasetVersion
 	var last int
-	i.t.c.node.View(func(s *state.State) {
+	i.t.node.View(func(s *state.State) {
 		last = s.LastVersion(i.name)
 		space, _ := s.Space(i.body.Space, 0)
 		i.space = space.Space
@@ -145,14 +145,14 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 	if err := i.pack(ctx, int64(samples), &command); err != nil {
 		return out, false, err
 	}
-	event, err := i.t.c.node.Propose(ctx, state.Command{Import: &command})
+	event, err := i.t.node.Propose(ctx, state.Command{Import: &command})
 	if err != nil {
 		return out, false, fmt.Errorf("import %s: %w", i.name, err)
 	}
 	published := event.(state.Published)
 	var version state.DatasetVersion
-	i.t.c.node.View(func(s *state.State) { version, _ = s.Dataset(i.name, published.Version) })
-	i.t.c.log.Info("imported", "dataset", fmt.Sprintf("%s@%d", i.name, version.Version), "samples", version.Samples)
+	i.t.node.View(func(s *state.State) { version, _ = s.Dataset(i.name, published.Version) })
+	i.t.log.Info("imported", "dataset", fmt.Sprintf("%s@%d", i.name, version.Version), "samples", version.Samples)
 	return version, !published.Duplicate, nil
 }
 
@@ -167,13 +167,13 @@ func (i *importJob) contentDigest() (loop.Digest, error) {
 func (i *importJob) pack(ctx context.Context, samples int64, command *state.Import) error {
 	var iterErr error
 	var rows []loop.SampleRow
-	epoch := i.t.c.node.Epoch()
+	epoch := i.t.node.Epoch()
 	flush := func() error {
 		if len(rows) == 0 || command.Protected { // protected samples have no rows (C31)
 			rows = nil
 			return nil
 		}
-		object, err := i.t.c.options.Parts.WriteSamples(ctx, epoch, i.space, rows)
+		object, err := i.t.options.Parts.WriteSamples(ctx, epoch, i.space, rows)
 		if err != nil {
 			return err
 		}
@@ -207,7 +207,7 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 		iterErr = flush()
 	}
 	var err error
-	command.Manifest, command.Addresses, err = i.t.c.options.Parts.WriteManifest(ctx, epoch, i.name, samples, manifestRows)
+	command.Manifest, command.Addresses, err = i.t.options.Parts.WriteManifest(ctx, epoch, i.name, samples, manifestRows)
 	if iterErr != nil {
 		err = iterErr
 	}
@@ -229,7 +229,7 @@ func (i *importJob) packUnit(ctx context.Context, epoch uint64, n int, first uin
 		d.Samples[j] = loop.Staged{Index: first + uint64(j), Digest: importRows[j].Digest, Offset: offset, Length: importRows[j].Bytes}
 		offset += importRows[j].Bytes
 	}
-	judged, err := i.t.c.options.Gates.Import(ctx, epoch, d)
+	judged, err := i.t.options.Gates.Import(ctx, epoch, d)
 	if errors.Is(err, loop.ErrStagingGone) {
 		return nil, i.unitMissingError(d.Unit.ID())
 	}
@@ -252,13 +252,13 @@ func (i *importJob) packUnit(ctx context.Context, epoch uint64, n int, first uin
 // sweep removes everything that was ever staged for this dataset. If that fails, the next
 // import sweeps again.
 func (i *importJob) sweep(ctx context.Context) {
-	units, err := i.t.c.options.Staging.StagedUnits(ctx, api.ImportWorker)
+	units, err := i.t.options.Staging.StagedUnits(ctx, api.ImportWorker)
 	for _, u := range units {
 		if u.Campaign == i.name {
-			err = errors.Join(err, i.t.c.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()))
+			err = errors.Join(err, i.t.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()))
 		}
 	}
 	if err != nil {
-		i.t.c.log.Warn("cannot delete an import's staged data", "dataset", i.name, "error", err)
+		i.t.log.Warn("cannot delete an import's staged data", "dataset", i.name, "error", err)
 	}
 }

@@ -56,7 +56,7 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 	reject := func(format string, args ...any) ([]api.ImportRow, error) {
 		return nil, invalid.Errorf(fmt.Sprintf("units[%d]", n), format, args...)
 	}
-	in, size, err := i.t.c.options.Staging.OpenStaged(ctx, api.ImportWorker, id, api.ImportRows)
+	in, size, err := i.t.options.Staging.OpenStaged(ctx, api.ImportWorker, id, api.ImportRows)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, i.unitMissingError(id)
 	}

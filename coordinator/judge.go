@@ -30,7 +30,7 @@ func (t *term) batchSpacing() time.Duration {
 	if t.startSequence > 0 && time.Since(t.startTime) < time.Second {
 		return 0
 	}
-	return spacingFactor * t.c.options.Linger
+	return spacingFactor * t.options.Linger
 }
 
 // judgeLoop runs deliveries through the gates in batches of up to a pack. The first delivery after an idle period waits
@@ -45,7 +45,7 @@ func (t *term) judgeLoop(ctx context.Context) error {
 		case <-ctx.Done():
 			return errors.Join(context.Cause(ctx), group.Wait())
 		}
-		timer := time.NewTimer(max(t.c.options.Linger, time.Until(nextBatchAt)))
+		timer := time.NewTimer(max(t.options.Linger, time.Until(nextBatchAt)))
 		for lingering := true; lingering && !t.inbox.fillsPack(); {
 			select {
 			case <-t.inbox.arrived:
@@ -123,10 +123,10 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 	if batch = t.applyBreaker(t.dropErased(batch)); len(batch) == 0 {
 		return
 	}
-	judged, err := t.runGates(gateCtx, t.c.node.Epoch(), batch)
+	judged, err := t.runGates(gateCtx, t.node.Epoch(), batch)
 	if err != nil {
 		if ctx.Err() == nil {
-			t.c.log.Error("the gate stage failed", "deliveries", len(batch), "error", err)
+			t.log.Error("the gate stage failed", "deliveries", len(batch), "error", err)
 		}
 		for _, d := range batch {
 			t.respondUnknown(d, fmt.Errorf("judge: %w", err))
@@ -160,7 +160,7 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (judged []*delivery, err error) {
 	deliveries := lists.Map(batch, func(d *delivery) loop.Delivery { return d.Delivery.Delivery })
 	lookup := &gateLookup{t: t, byCampaign: make(map[string]campaignGates)}
-	results, err := t.c.options.Gates.Judge(ctx, lookup.lookup, epoch, deliveries)
+	results, err := t.options.Gates.Judge(ctx, lookup.lookup, epoch, deliveries)
 	if err != nil && errors.Is(context.Cause(ctx), loop.ErrRerouted) { // see interruptErased
 		results, err = slices.Repeat([]loop.Judged{{Err: loop.ErrRerouted}}, len(batch)), nil
 	}
@@ -193,7 +193,7 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 		t.route([]*delivery{d})
 	case errors.Is(err, loop.ErrStagingGone):
 		if d.Direct {
-			t.c.log.Warn("cannot read a direct upload; the worker will send it through the leader", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
+			t.log.Warn("cannot read a direct upload; the worker will send it through the leader", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 			t.sweep(t.ctx, d) // a damaged copy must not hide the next one
 		}
 		t.respondStagingGone(d)
@@ -201,12 +201,12 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.GateLoading(s, &d.Delivery, err, now) })
 		t.retryLater(d, false, err)
 	case isRejection && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) && !errors.Is(err, loop.ErrUnavailable):
-		t.c.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
+		t.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
 		t.reject(d, rejection)
 	default:
 		// Not-found and unavailable errors are failures of the stage, not invalid data from the worker.
-		t.c.log.Error("delivery not judged", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
+		t.log.Error("delivery not judged", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.respondUnknown(d, fmt.Errorf("judge: %w", err))
 	}
 }
@@ -261,7 +261,7 @@ func (t *term) applyBreaker(batch []*delivery) (rest []*delivery) {
 // the delivery.
 func (t *term) retryLater(d *delivery, exhausted bool, cause error) {
 	if exhausted {
-		t.c.log.Error("unit could not be judged and will be regenerated", "worker", d.Worker, "unit", d.Unit.ID(), "error", cause)
+		t.log.Error("unit could not be judged and will be regenerated", "worker", d.Worker, "unit", d.Unit.ID(), "error", cause)
 		t.reject(d, invalid.Errorf("unit", "%s cannot be judged: %v", d.Unit.ID(), cause))
 		return
 	}

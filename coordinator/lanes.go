@@ -90,7 +90,7 @@ func (t *term) route(deliveries []*delivery) {
 	for _, d := range deliveries {
 		if d.Unit.Campaign != campaign {
 			campaign = d.Unit.Campaign
-			t.c.node.View(func(s *state.State) { gates, _ = s.Gates(campaign) })
+			t.node.View(func(s *state.State) { gates, _ = s.Gates(campaign) })
 			pooled = t.lanes.capacity(gates, d.Generator.Name).Pooled()
 		}
 		if !t.lanes.put(d, gates, pooled) {
@@ -150,7 +150,7 @@ func (t *term) judgeLanes(ctx context.Context) error {
 		case <-spacingTimer:
 			spacingTimer = nil
 		case <-t.lanes.changed:
-			members := t.c.options.Gates.Members()
+			members := t.options.Gates.Members()
 			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.GatesChanged(s, members) })
 			t.reroute()
 		case <-rerouteTimer:
@@ -165,7 +165,7 @@ func (t *term) judgeLanes(ctx context.Context) error {
 		for _, lane := range all {
 			batch, reason := t.nextBatch(lane)
 			if reason == tooSmall && spacingTimer == nil {
-				spacingTimer = time.After(t.c.options.Linger)
+				spacingTimer = time.After(t.options.Linger)
 			} else if reason == noMachine && rerouteTimer == nil {
 				rerouteTimer = time.After(rerouteEvery)
 			}

@@ -74,14 +74,14 @@ func (t *term) runEvery(ctx context.Context, name string, interval time.Duration
 			return context.Cause(ctx)
 		}
 		if err = job(ctx); err != nil && ctx.Err() == nil {
-			t.c.log.Warn("a scheduled job failed; retrying", "job", name, "error", err)
+			t.log.Warn("a scheduled job failed; retrying", "job", name, "error", err)
 		}
 	}
 }
 
 // collectPeriodically runs garbage collection as an operation, so that its progress is visible.
 func (t *term) collectPeriodically(ctx context.Context) error {
-	return t.runEvery(ctx, collectJob, t.c.options.Maintenance.CollectEvery, false, func(ctx context.Context) error {
+	return t.runEvery(ctx, collectJob, t.options.Maintenance.CollectEvery, false, func(ctx context.Context) error {
 		// cause is the collection's own error, for the log. The operation's error is for clients, and may replace it.
 		var cause error
 		_, err := t.operations.Start(api.Operation{ID: "scheduled-gc", Kind: "collect"}, operations.Audience{}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
@@ -98,8 +98,8 @@ func (t *term) collectPeriodically(ctx context.Context) error {
 
 // snapshotPeriodically stores a snapshot at every interval, and also at the start of the term if the latest is overdue.
 func (t *term) snapshotPeriodically(ctx context.Context) error {
-	m := t.c.options.Maintenance
-	stored, err := t.c.options.Snapshots.Snapshots(ctx)
+	m := t.options.Maintenance
+	stored, err := t.options.Snapshots.Snapshots(ctx)
 	overdue := err != nil || len(stored) == 0 || time.Since(stored[0]) > m.SnapshotEvery
 	return t.runEvery(ctx, snapshotJob, m.SnapshotEvery, overdue, func(ctx context.Context) error { return t.snapshot(ctx, m.SnapshotsKept) })
 }
@@ -108,22 +108,22 @@ func (t *term) snapshotPeriodically(ctx context.Context) error {
 func (t *term) snapshot(ctx context.Context, keep int) error {
 	t.c.snapshotMu.Lock()
 	defer t.c.snapshotMu.Unlock()
-	defer t.c.options.OnMaintenance()
+	defer t.options.OnMaintenance()
 	if err := t.checkMarks(ctx); err != nil { // a restore would take the snapshot of an outdated copy for the latest
 		return err
 	}
-	snapshot, err := t.c.node.Snapshot()
+	snapshot, err := t.node.Snapshot()
 	if err != nil {
 		return err
 	}
-	store := t.c.options.Snapshots
+	store := t.options.Snapshots
 	if err := store.PutSnapshot(ctx, time.UnixMicro(snapshot.Time()), snapshot.Encode); err != nil {
 		return err
 	}
 	// Confirm that this node still leads before deleting older snapshots. If it was deposed, the new leader may have
 	// collected garbage without seeing the snapshot that was just stored. That snapshot may then lack objects, and the
 	// older ones are still needed.
-	if err := errors.Join(t.c.node.Verify(), ctx.Err()); err != nil {
+	if err := errors.Join(t.node.Verify(), ctx.Err()); err != nil {
 		return fmt.Errorf("snapshot: %w", err)
 	}
 	stored, err := store.Snapshots(ctx)
@@ -141,12 +141,12 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 // storedSnapshots lists the snapshots in the lake, newest first. It first waits for any snapshot that is being written.
 // So a snapshot that is missing from the list will be taken later, from a state that is newer than this call.
 func (t *term) storedSnapshots(ctx context.Context) ([]time.Time, error) {
-	if t.c.options.Snapshots == nil {
+	if t.options.Snapshots == nil {
 		return nil, nil
 	}
 	t.c.snapshotMu.Lock()
 	defer t.c.snapshotMu.Unlock()
-	return t.c.options.Snapshots.Snapshots(ctx)
+	return t.options.Snapshots.Snapshots(ctx)
 }
 
 // pinnedKeys returns the keys that stored snapshots reference, which garbage collection must keep (C38). An unreadable
@@ -169,7 +169,7 @@ func (t *term) pinnedKeys(ctx context.Context, lists packLists, aside setAside) 
 		}
 		keys, _, err := t.referencedKeys(ctx, func(read func(*state.State)) { read(s) }, lists, aside)
 		if errors.Is(err, errObjectLost) {
-			t.c.log.Warn("a snapshot in the lake cannot be restored, and keeps no objects", "snapshot", at, "error", err)
+			t.log.Warn("a snapshot in the lake cannot be restored, and keeps no objects", "snapshot", at, "error", err)
 			continue
 		} else if err != nil {
 			return nil, err
@@ -182,7 +182,7 @@ func (t *term) pinnedKeys(ctx context.Context, lists packLists, aside setAside) 
 }
 
 func (t *term) readSnapshot(ctx context.Context, at time.Time) (*state.State, error) {
-	r, err := t.c.options.Snapshots.OpenSnapshot(ctx, at)
+	r, err := t.options.Snapshots.OpenSnapshot(ctx, at)
 	if err != nil {
 		return nil, err
 	}

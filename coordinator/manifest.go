@@ -20,7 +20,7 @@ func (t *term) writeManifest(ctx context.Context, snapshot *state.Snapshot, epoc
 	// If an earlier version shares samples with this one, copy their rows from its manifest, and read only the fresh
 	// ones. The versions of an evaluation set share no samples, so they are always written in full.
 	if copies, fresh := base.Difference(command.Selection); len(copies) > 0 {
-		if deltas, ok := t.c.options.Parts.(DeltaWriter); ok {
+		if deltas, ok := t.options.Parts.(DeltaWriter); ok {
 			var stored bool
 			r.selection = fresh
 			command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch, base.Manifest.Key, base.Addresses.Key, command.Name, rows, copies, r.samples)
@@ -31,10 +31,10 @@ func (t *term) writeManifest(ctx context.Context, snapshot *state.Snapshot, epoc
 		}
 	}
 	// Write the whole manifest. Before encoding version PacksInLake, the command must also list the packs.
-	if r.selection = command.Selection; t.c.node.EncodingVersion() < state.PacksInLake {
+	if r.selection = command.Selection; t.node.EncodingVersion() < state.PacksInLake {
 		r.packs = map[string]bool{}
 	}
-	command.Manifest, command.Addresses, err = t.c.options.Parts.WriteManifest(ctx, epoch, command.Name, rows, r.samples)
+	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(ctx, epoch, command.Name, rows, r.samples)
 	return cmp.Or(r.err, err)
 }
 
@@ -70,7 +70,7 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 			indices = slices.AppendSeq(indices, rest[i].Indices.All())
 		}
 		round := loop.Selection{Space: r.space, Campaign: r.command.Campaign, Domain: first.Domain, FirstRound: first.Round, LastRound: first.Round, AtLeast: r.command.Sequence}
-		for sample, err := range r.t.c.options.View.Committed(r.ctx, round, indices...) {
+		for sample, err := range r.t.options.View.Committed(r.ctx, round, indices...) {
 			if r.err = err; err != nil {
 				return
 			}

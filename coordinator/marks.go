@@ -70,7 +70,7 @@ func (t *term) keepMark(ctx context.Context) error {
 	var listed time.Time
 	var failing bool
 	for {
-		sequence := t.c.node.Sequence()
+		sequence := t.node.Sequence()
 		var err error
 		if time.Since(listed) < listInterval {
 			err = t.updateMark(ctx)
@@ -81,14 +81,14 @@ func (t *term) keepMark(ctx context.Context) error {
 			}
 		}
 		if err != nil && !failing && ctx.Err() == nil {
-			t.c.log.Warn("cannot confirm that this cluster owns its lake", "error", err)
+			t.log.Warn("cannot confirm that this cluster owns its lake", "error", err)
 		}
 		failing = err != nil
 
 		// A change is marked at once, but changes in quick succession share a mark.
 		tick, cancel := context.WithTimeout(ctx, markInterval)
 		wait.Sleep(tick, markInterval/5)
-		_, _ = t.c.node.Changes(tick, sequence, 1)
+		_, _ = t.node.Changes(tick, sequence, 1)
 		cancel()
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -97,11 +97,11 @@ func (t *term) keepMark(ctx context.Context) error {
 }
 
 func (t *term) usesMarks() bool {
-	return t.c.options.Marks != nil && t.c.node.EncodingVersion() >= state.Tenures
+	return t.options.Marks != nil && t.node.EncodingVersion() >= state.Tenures
 }
 
 // markName includes the cluster's ID, so that a restored cluster ignores the marks of the one that it replaces.
-func (t *term) markName(tenure string) string { return t.c.node.Cluster() + "." + tenure }
+func (t *term) markName(tenure string) string { return t.node.Cluster() + "." + tenure }
 
 // updateMark writes the leader's position to the lake, if it has changed.
 func (t *term) updateMark(ctx context.Context) error {
@@ -112,7 +112,7 @@ func (t *term) updateMark(ctx context.Context) error {
 	// If a successor has removed the mark but this node still leads, the successor is a copy. It knows the present
 	// tenure, so only a new one can stop it.
 	if m.written != "" {
-		_, err := t.c.options.Marks.ReadMark(ctx, t.markName(m.tenure.ID))
+		_, err := t.options.Marks.ReadMark(ctx, t.markName(m.tenure.ID))
 		if errors.Is(err, fs.ErrNotExist) {
 			m.tenure = state.Tenure{}
 			m.written = ""
@@ -124,7 +124,7 @@ func (t *term) updateMark(ctx context.Context) error {
 		if err := t.markEarlierRelease(ctx); err != nil {
 			return err
 		}
-		event, err := t.c.node.Propose(t.ctx, state.Command{BeginTenure: &state.BeginTenure{ID: rand.Text()}})
+		event, err := t.node.Propose(t.ctx, state.Command{BeginTenure: &state.BeginTenure{ID: rand.Text()}})
 		if err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func (t *term) updateMark(ctx context.Context) error {
 	}
 
 	var position uint64
-	t.c.node.View(func(s *state.State) { position, _ = s.TenurePosition(m.tenure.ID) })
+	t.node.View(func(s *state.State) { position, _ = s.TenurePosition(m.tenure.ID) })
 	content := strconv.FormatUint(position, 10)
 	if content == m.written {
 		return nil
@@ -144,7 +144,7 @@ func (t *term) updateMark(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := t.c.options.Marks.PutMark(ctx, t.markName(m.tenure.ID), content); err != nil {
+	if err := t.options.Marks.PutMark(ctx, t.markName(m.tenure.ID), content); err != nil {
 		return err
 	}
 	m.marked = true
@@ -157,7 +157,7 @@ func (t *term) updateMark(ctx context.Context) error {
 func (t *term) markEarlierRelease(ctx context.Context) error {
 	var last []loop.Change
 	var alone bool
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		// During a rolling upgrade, an unknown manifest may be one that the previous leader was about to publish.
 		alone = len(s.Nodes()) <= 1
 		if !s.HasTenures() && t.startSequence > 0 {
@@ -169,12 +169,12 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	}
 
 	// One sign is an unknown dataset version from after this history's last change. A bucket's times are whole seconds.
-	recent, err := t.c.options.Marks.ManifestsBetween(ctx, time.UnixMicro(last[0].At).Truncate(time.Second).Add(-1), t.startTime)
+	recent, err := t.options.Marks.ManifestsBetween(ctx, time.UnixMicro(last[0].At).Truncate(time.Second).Add(-1), t.startTime)
 	if err != nil {
 		return err
 	}
 	var behind bool
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		behind = alone && slices.ContainsFunc(recent, func(key string) bool {
 			var epoch uint64
 			_, _ = fmt.Sscanf(key, "manifests/%d/", &epoch)
@@ -183,10 +183,10 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	})
 
 	// The other is a snapshot that is ahead. An unreadable one stops collection by itself.
-	stored, err := t.c.options.Snapshots.Snapshots(ctx)
+	stored, err := t.options.Snapshots.Snapshots(ctx)
 	if len(stored) > 0 {
 		if latest, err := t.readSnapshot(ctx, stored[0]); err == nil {
-			t.c.node.View(func(s *state.State) {
+			t.node.View(func(s *state.State) {
 				behind = behind || latest.Cluster() == s.Cluster() && !latest.HasTenures() && latest.Position() > s.Position()
 			})
 		}
@@ -194,25 +194,25 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	if !behind {
 		return err
 	}
-	return t.c.options.Marks.PutMark(ctx, t.markName("earlier-release"), "0")
+	return t.options.Marks.PutMark(ctx, t.markName("earlier-release"), "0")
 }
 
 // readMarks returns the names of the cluster's marks, or a conflict if one is foreign.
 func (t *term) readMarks(ctx context.Context) ([]string, error) {
 	prefix := t.markName("")
-	names, err := t.c.options.Marks.Marks(ctx, prefix)
+	names, err := t.options.Marks.Marks(ctx, prefix)
 	if err != nil {
 		return nil, err
 	}
 
 	var foreign []string
 	for _, name := range names {
-		content, err := t.c.options.Marks.ReadMark(ctx, name)
+		content, err := t.options.Marks.ReadMark(ctx, name)
 		if err != nil {
 			return nil, fmt.Errorf("read a leader's mark: %w", err)
 		}
 		position, err := strconv.ParseUint(content, 10, 64)
-		t.c.node.View(func(s *state.State) {
+		t.node.View(func(s *state.State) {
 			if err != nil || !s.Includes(strings.TrimPrefix(name, prefix), position) {
 				foreign = append(foreign, "leaders/"+name)
 			}
@@ -224,7 +224,7 @@ func (t *term) readMarks(ctx context.Context) ([]string, error) {
 	}
 
 	// To a deposed leader, the mark of its legitimate successor looks foreign.
-	if err := t.c.node.Verify(); err != nil {
+	if err := t.node.Verify(); err != nil {
 		return nil, err
 	}
 	problem := "a server with another copy of this data directory has used the lake, so this one deletes nothing and stores " +
@@ -250,7 +250,7 @@ func (t *term) checkMarks(ctx context.Context) error {
 	names, err := t.readMarks(ctx)
 	for _, name := range names {
 		if name != t.markName(m.tenure.ID) && err == nil {
-			err = t.c.options.Marks.DeleteMark(ctx, name)
+			err = t.options.Marks.DeleteMark(ctx, name)
 			m.takenOver = time.Now()
 		}
 	}

@@ -30,7 +30,7 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 		return v, false, err
 	}
 	var epoch uint64
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		v, _ = s.Dataset(command.Name, 0)
 		epoch, command.ExpectedLatest = s.Epoch(), s.LastVersion(command.Name)
 	})
@@ -43,7 +43,7 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 	}
 	var iterErr error
 	done := int64(0)
-	command.Manifest, command.Addresses, err = t.c.options.Parts.WriteManifest(ctx, epoch, command.Name, int64(rows), func(yield func(loop.ManifestRow, loop.Address) bool) {
+	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(ctx, epoch, command.Name, int64(rows), func(yield func(loop.ManifestRow, loop.Address) bool) {
 		for sample, err := range samples {
 			if err != nil {
 				iterErr = err
@@ -65,7 +65,7 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 		return v, false, nil
 	}
 	if err == nil {
-		_, err = t.c.node.Propose(ctx, state.Command{Publish: &command})
+		_, err = t.node.Propose(ctx, state.Command{Publish: &command})
 	}
 	if errors.Is(err, replica.ErrStale) {
 		err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
@@ -73,6 +73,6 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 	if err != nil {
 		return v, false, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
-	t.c.node.View(func(s *state.State) { v, _ = s.Dataset(command.Name, command.Version) })
+	t.node.View(func(s *state.State) { v, _ = s.Dataset(command.Name, command.Version) })
 	return v, true, nil
 }

@@ -12,7 +12,7 @@ import (
 func (t *term) propose(ctx context.Context, campaign *state.Campaign, previous *state.Round, p leader.Proposal) error {
 	c, number := campaign.Campaign, campaign.Round+1
 	var open *state.OpenRound
-	_, err := t.c.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
+	_, err := t.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
 		if open, err = t.decide(ctx, campaign, previous, decisionOptions{pins: p.Pins, bans: p.Bans, epoch: epoch}); err != nil {
 			return state.Command{}, fmt.Errorf("decide: %w", err)
 		}
@@ -21,6 +21,6 @@ func (t *term) propose(ctx context.Context, campaign *state.Campaign, previous *
 	if err != nil {
 		return fmt.Errorf("propose round %d of %s: %w", number, c.Name, err)
 	}
-	t.c.log.Info("round proposed", "campaign", c.Name, "round", number, "serial", p.Serial, "author", p.Author, "boosts", countBoosts(&open.Round))
+	t.log.Info("round proposed", "campaign", c.Name, "round", number, "serial", p.Serial, "author", p.Author, "boosts", countBoosts(&open.Round))
 	return nil
 }

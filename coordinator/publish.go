@@ -29,7 +29,7 @@ func (c *campaignRunner) publishStep(ctx context.Context, step *leader.Step) (le
 		c.reviseAfter = time.Now().Add(revisionPause * time.Since(began))
 	}
 	var superseded bool
-	c.t.c.node.View(func(s *state.State) {
+	c.t.node.View(func(s *state.State) {
 		current, _ := s.Campaign(c.name)
 		superseded = current.LastRevoke != step.Campaign.LastRevoke || s.Deduplication(c.name).Due()
 	})
@@ -86,13 +86,13 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 		return c.withhold(ctx, version, audit)
 	}
 	var command state.Publish
-	_, err = t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
+	_, err = t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		command = state.Publish{Name: set, Version: round, Campaign: name}
 		if revises != 0 {
 			command.Name, command.Revises = state.RevisedSet(set), revises
 			command.Reason = fmt.Sprintf("%s@%d with replacements for its withdrawn samples", set, revises)
 		}
-		snapshot, err := t.c.node.Snapshot()
+		snapshot, err := t.node.Snapshot()
 		if err != nil {
 			return state.Command{}, err
 		}
@@ -104,7 +104,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 		command.Selection = snapshot.Select(name, domain, selection.FirstRound, selection.LastRound)
 		var current state.Campaign // no older than the snapshot
 		var unchecked bool
-		t.c.node.View(func(s *state.State) {
+		t.node.View(func(s *state.State) {
 			current, _ = s.Campaign(name)
 			unchecked = s.Deduplication(name).Due()
 		})
@@ -112,7 +112,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 		if unchecked || current.LastRevoke != campaign.LastRevoke {
 			return state.Command{}, errSuperseded
 		}
-		command.Checked = campaign.Total.Pending > 0 && t.c.node.EncodingVersion() >= state.PublishingUnderReview
+		command.Checked = campaign.Total.Pending > 0 && t.node.EncodingVersion() >= state.PublishingUnderReview
 		if audit != nil {
 			if err := audit.checkCurrent(&current, state.Count(command.Selection)); err != nil {
 				return state.Command{}, err
@@ -126,7 +126,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 	if err != nil {
 		return fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
-	t.c.log.Info("published", "dataset", fmt.Sprintf("%s@%d", command.Name, command.Version), "samples", command.Manifest.Rows)
+	t.log.Info("published", "dataset", fmt.Sprintf("%s@%d", command.Name, command.Version), "samples", command.Manifest.Rows)
 	return nil
 }
 

@@ -57,7 +57,7 @@ func (p *purge) rewrite(ctx context.Context) error {
 			return fmt.Errorf("purge deleted data: %w", err)
 		}
 	}
-	p.t.c.node.View(func(s *state.State) { p.rewritten = s.Time() })
+	p.t.node.View(func(s *state.State) { p.rewritten = s.Time() })
 	return nil
 }
 
@@ -66,7 +66,7 @@ func (p *purge) record(ctx context.Context, kept map[string]bool) error {
 	// An object that was set aside so far may hold the data of any deletion. And if it is a part, no view could be
 	// rebuilt from it.
 	verified := len(p.aside) == 0
-	node := p.t.c.node
+	node := p.t.node
 
 	command := &state.Purge{Through: p.deletions[len(p.deletions)-1].Number, Since: p.rewritten}
 	for _, key := range slices.Sorted(maps.Keys(p.skipped)) {
@@ -130,13 +130,13 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 		}
 	}
 	var erasing map[string][]loop.Address
-	t.c.node.View(func(s *state.State) { erasing = s.PendingErasures() })
+	t.node.View(func(s *state.State) { erasing = s.PendingErasures() })
 	for pack, samples := range erasing {
 		ranges[pack] = append(ranges[pack], samples...)
 	}
 	for _, pack := range slices.Sorted(maps.Keys(ranges)) {
-		_, err := t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
-			rewritten, err := t.c.options.Collection.Erase(ctx, epoch, pack, ranges[pack])
+		_, err := t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
+			rewritten, err := t.options.Collection.Erase(ctx, epoch, pack, ranges[pack])
 			return state.Command{Purge: &state.Purge{Pack: pack, Rewritten: rewritten.Key, Erased: len(erasing[pack]), Unused: erasing[pack] == nil}}, err
 		})
 		if isObjectFault(ctx, err) {
@@ -156,7 +156,7 @@ func (p *purge) rewriteParts(ctx context.Context, erased bool) error {
 	t := p.t
 
 	// A Purge without a pack drops the parts that have no live row, so that they need no rewriting.
-	if _, err := t.c.node.Propose(ctx, state.Command{Purge: &state.Purge{}}); err != nil {
+	if _, err := t.node.Propose(ctx, state.Command{Purge: &state.Purge{}}); err != nil {
 		return err
 	}
 	// A compaction in progress may name a replaced pack. Any later one leaves nothing to rewrite.
@@ -165,7 +165,7 @@ func (p *purge) rewriteParts(ctx context.Context, erased bool) error {
 		return err
 	}
 	var partLists []state.PartList
-	t.c.node.View(func(s *state.State) { partLists = s.PartLists() })
+	t.node.View(func(s *state.State) { partLists = s.PartLists() })
 	unlock()
 	for _, partList := range partLists {
 		for _, part := range partList.Parts {
@@ -189,7 +189,7 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, forwards bool
 	read := func(s *state.State) { part, exists = s.Added(reference) }
 	// Check once without the lock, to skip most parts cheaply, and again with it: a compaction may have replaced the
 	// part.
-	if t.c.node.View(read); !exists || len(part.Part.Void) == 0 && !forwards {
+	if t.node.View(read); !exists || len(part.Part.Void) == 0 && !forwards {
 		return nil
 	}
 	unlock, err := t.lockParts(ctx)
@@ -197,16 +197,16 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, forwards bool
 		return err
 	}
 	defer unlock()
-	if t.c.node.View(read); !exists {
+	if t.node.View(read); !exists {
 		return nil
 	}
 	rewrite := len(part.Part.Void) > 0
 	if !rewrite {
-		packs, err := t.c.options.Collection.Packs(ctx, part.Part.Object.Key, nil)
+		packs, err := t.options.Collection.Packs(ctx, part.Part.Object.Key, nil)
 		if err != nil {
 			return p.aside.add(ctx, part.Part.Object.Key, err)
 		}
-		t.c.node.View(func(s *state.State) {
+		t.node.View(func(s *state.State) {
 			rewrite = slices.ContainsFunc(packs, func(pack string) bool { return s.Forwarded(pack) != pack })
 		})
 	}

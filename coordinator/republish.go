@@ -61,7 +61,7 @@ type republication struct {
 
 // changed reports whether any value that the last attempt read has changed.
 func (p *republication) changed() (changed bool) {
-	p.t.c.node.View(func(s *state.State) {
+	p.t.node.View(func(s *state.State) {
 		latest, _ := s.Dataset(p.Name, 0)
 		changed = s.Sequence() != p.sequence || latest.Version != p.latest || s.Epoch() != p.epoch
 	})
@@ -74,7 +74,7 @@ func (t *term) checkDatasetName(name string) (err error) {
 		return invalid.Errorf("name", "%q is not a name", name).
 			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	}
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		if campaign := s.CampaignPublishing(name); campaign != "" {
 			err = loop.Conflict("name", "%q is reserved for the rounds of campaign %q; choose another name", name, campaign)
 		}
@@ -87,7 +87,7 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 		return latest, false, 0, invalid.Errorf("from", "%s@%d holds no sample", p.From.Name, p.From.Version)
 	}
 	command := state.Publish{Name: p.Name, Campaign: p.From.Campaign, Owner: p.Owner, Reason: p.Reason}
-	snapshot, err := p.t.c.node.Snapshot()
+	snapshot, err := p.t.node.Snapshot()
 	if err != nil {
 		return latest, false, 0, err
 	}
@@ -104,11 +104,11 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 		return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
 	if latest.Version == 0 || latest.Manifest.Digest != command.Manifest.Digest {
-		if _, err := p.t.c.node.Propose(ctx, state.Command{Publish: &command}); err != nil {
+		if _, err := p.t.node.Propose(ctx, state.Command{Publish: &command}); err != nil {
 			return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 		}
 		created = true
-		p.t.c.node.View(func(s *state.State) { latest, _ = s.Dataset(p.Name, command.Version) })
+		p.t.node.View(func(s *state.State) { latest, _ = s.Dataset(p.Name, command.Version) })
 	}
 	return latest, created, revoked, nil
 }

@@ -48,15 +48,15 @@ type stagedUnit struct {
 // removeStaged deletes staged bytes.
 func (t *term) removeStaged(ctx context.Context, s stagedUnit) error {
 	if s.uploaded {
-		return t.c.options.Uploads.SweepUploaded(ctx, s.worker, s.unit.ID())
+		return t.options.Uploads.SweepUploaded(ctx, s.worker, s.unit.ID())
 	}
-	return t.c.options.Staging.Sweep(ctx, s.worker, s.unit.ID())
+	return t.options.Staging.Sweep(ctx, s.worker, s.unit.ID())
 }
 
 // sweepUnit is removeStaged for callers that leave a failure to the periodic sweep.
 func (t *term) sweepUnit(ctx context.Context, s stagedUnit) {
 	if err := t.removeStaged(ctx, s); err != nil && ctx.Err() == nil {
-		t.c.log.Warn("cannot sweep staging", "worker", s.worker, "unit", s.unit.ID(), "error", err)
+		t.log.Warn("cannot sweep staging", "worker", s.worker, "unit", s.unit.ID(), "error", err)
 	}
 }
 
@@ -66,7 +66,7 @@ func (t *term) sweep(ctx context.Context, d *delivery) {
 		return
 	}
 	t.sweepUnit(ctx, stagedUnit{worker: d.Worker, unit: d.Unit})
-	if d.Direct && t.c.options.Uploads != nil {
+	if d.Direct && t.options.Uploads != nil {
 		t.sweepUnit(ctx, stagedUnit{worker: d.Worker, unit: d.Unit, uploaded: true})
 	}
 }
@@ -97,12 +97,12 @@ func (t *term) acknowledge(ctx context.Context, batch []*delivery, statuses []lo
 // final response for them, but a sweep is not durable, so a power loss may have restored the data. The bucket is left
 // to the periodic sweep, because a reconnecting fleet must not wait for a request per worker (C2).
 func (t *term) sweepLeftovers(ctx context.Context, w *loop.Worker) {
-	staged, err := t.c.options.Staging.StagedUnits(ctx, w.Name)
+	staged, err := t.options.Staging.StagedUnits(ctx, w.Name)
 	if err != nil {
-		t.c.log.Warn("cannot list staged units", "worker", w.Name, "error", err)
+		t.log.Warn("cannot list staged units", "worker", w.Name, "error", err)
 		return
 	}
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		staged = slices.DeleteFunc(staged, func(u loop.Unit) bool {
 			_, known := s.Round(u.Campaign, u.Round)
 			return !known || slices.Contains(w.Holds, u) || s.ClassifyUnit(u).Fresh > 0
@@ -132,12 +132,12 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 		}
 		staged, err := t.listStaged(ctx)
 		if err == nil && len(staged) > 0 {
-			if err = t.c.node.Barrier(); err == nil {
+			if err = t.node.Barrier(); err == nil {
 				_, _, err = t.sweepSettled(ctx, staged, false, false)
 			}
 		}
 		if err != nil && ctx.Err() == nil {
-			t.c.log.Warn("cannot sweep staging", "error", err)
+			t.log.Warn("cannot sweep staging", "error", err)
 		}
 		timer.Reset(sweepInterval)
 	}
@@ -149,7 +149,7 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 // then read the state. Once that entry is applied, the state includes every listed attempt, even if another node has
 // become leader (C9). An older state might not know an attempt, and its bytes would be swept.
 func (t *term) listStaged(ctx context.Context) (staged []stagedUnit, err error) {
-	workers, err := t.c.options.Collection.StagingWorkers(ctx)
+	workers, err := t.options.Collection.StagingWorkers(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ func (t *term) listStaged(ctx context.Context) (staged []stagedUnit, err error) 
 		if worker == api.ImportWorker {
 			continue
 		}
-		units, err := t.c.options.Staging.StagedUnits(ctx, worker)
+		units, err := t.options.Staging.StagedUnits(ctx, worker)
 		if err != nil {
 			return nil, err
 		}
@@ -165,10 +165,10 @@ func (t *term) listStaged(ctx context.Context) (staged []stagedUnit, err error) 
 			staged = append(staged, stagedUnit{worker: worker, unit: u})
 		}
 	}
-	if t.c.options.Uploads == nil {
+	if t.options.Uploads == nil {
 		return staged, nil
 	}
-	uploaded, err := t.c.options.Uploads.Uploaded(ctx)
+	uploaded, err := t.options.Uploads.Uploaded(ctx)
 	for worker, units := range uploaded {
 		for _, u := range units {
 			staged = append(staged, stagedUnit{worker: worker, unit: u, uploaded: true})

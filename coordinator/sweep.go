@@ -70,7 +70,7 @@ func (s *sweeper) sweep(ctx context.Context, kind string, out *api.Collected) er
 
 	// The open epoch holds what the purge has rewritten. Its objects count if they are kept, and are never deleted.
 	openPrefix := fmt.Sprintf("%s/%d/", kind, s.lastEpoch+1)
-	for object, err := range s.t.c.options.Collection.Objects(ctx, kind, s.lastEpoch+1) {
+	for object, err := range s.t.options.Collection.Objects(ctx, kind, s.lastEpoch+1) {
 		if err != nil {
 			return err
 		}
@@ -98,12 +98,12 @@ func (s *sweeper) sweep(ctx context.Context, kind string, out *api.Collected) er
 	if err := s.delete(ctx, kind, garbage); err != nil {
 		return err
 	}
-	s.t.c.log.Info("collected garbage", "kind", kind, "objects", stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
+	s.t.log.Info("collected garbage", "kind", kind, "objects", stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
 	return nil
 }
 
 func (s *sweeper) delete(ctx context.Context, kind string, garbage map[string]bool) error {
-	lake := s.t.c.options.Collection
+	lake := s.t.options.Collection
 
 	// Ownership is confirmed after the listing, which may have found the objects of a copy that started meanwhile.
 	var confirmed time.Time

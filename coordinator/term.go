@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"crypto/rand"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/operations"
+	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/loop"
@@ -18,6 +20,11 @@ import (
 // term is one term of leadership. It calls package leader under a lock and executes its decisions: it proposes
 // commands, sends leases, runs deliveries through the gates, and reads evidence.
 type term struct {
+	// node, log and options are the coordinator's.
+	node    *replica.Node
+	log     *slog.Logger
+	options *Options
+
 	c   *Coordinator
 	ctx context.Context
 	// startSequence and startTime are the state's sequence and the time when the term began.
@@ -72,6 +79,10 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		load.Capacity = lanes.pool.Capacity
 	}
 	return &term{
+		node:    c.node,
+		log:     c.log,
+		options: &c.options,
+
 		c: c, ctx: ctx, startTime: time.Now(),
 		inbox: newInbox(), lanes: lanes, judged: make(chan []*delivery),
 		reserveNeeded: make(chan struct{}, 1), timerChanged: make(chan struct{}, 1), workAvailable: make(chan struct{}, 1), holdsChanged: make(chan struct{}, 1),
@@ -96,25 +107,25 @@ func (t *term) run() error {
 	group.Go(func() error { return t.reportMeters(ctx) })
 	group.Go(func() error { return t.replicateHolds(ctx) })
 	group.Go(func() error { return t.solvePlans(ctx) })
-	if t.c.options.Uploads != nil && t.c.options.Collection != nil {
+	if t.options.Uploads != nil && t.options.Collection != nil {
 		group.Go(func() error { return t.sweepPeriodically(ctx) })
 	}
-	if t.c.options.Marks != nil {
+	if t.options.Marks != nil {
 		group.Go(func() error { return t.keepMark(ctx) })
 	}
 	if t.lanes.pool != nil {
 		group.Go(func() error { return t.withdrawMisjudged(ctx) })
 	}
-	if t.c.options.Assets != nil {
+	if t.options.Assets != nil {
 		group.Go(func() error { return t.finishWithdrawals(ctx) })
 	}
-	if t.c.options.Maintenance.SnapshotEvery > 0 && t.c.options.Snapshots != nil {
+	if t.options.Maintenance.SnapshotEvery > 0 && t.options.Snapshots != nil {
 		group.Go(func() error { return t.snapshotPeriodically(ctx) })
 	}
-	if t.c.options.Maintenance.CollectEvery > 0 {
+	if t.options.Maintenance.CollectEvery > 0 {
 		group.Go(func() error { return t.collectPeriodically(ctx) })
 	}
-	if t.c.options.Merger != nil {
+	if t.options.Merger != nil {
 		group.Go(func() error { return t.compact(ctx) })
 	}
 	return group.Wait()
@@ -123,7 +134,7 @@ func (t *term) run() error {
 // withLeader calls do with the leader and the state locked, and then triggers the actions that the leader wants.
 func (t *term) withLeader(do func(l *leader.Leader, s *state.State, now time.Time)) {
 	t.mu.Lock()
-	t.c.node.View(func(s *state.State) { do(t.leader, s, time.Now()) })
+	t.node.View(func(s *state.State) { do(t.leader, s, time.Now()) })
 	t.unlock()
 }
 
@@ -155,7 +166,7 @@ func (t *term) unlock() {
 		}
 	}
 	for _, n := range wants.LogLines {
-		t.c.log.Warn(n.Text, n.Attributes...)
+		t.log.Warn(n.Text, n.Attributes...)
 	}
 }
 
@@ -175,7 +186,7 @@ func (t *term) tick(ctx context.Context) error {
 		// Check t.nextTick rather than Leader.NextTick: another call may already have fired a timer that waiting workers
 		// still depend on.
 		if !t.nextTick.IsZero() && !t.nextTick.After(now) {
-			t.c.node.View(func(s *state.State) { t.leader.Tick(s, now) })
+			t.node.View(func(s *state.State) { t.leader.Tick(s, now) })
 		}
 		due, pending := t.leader.NextTick()
 		if t.nextTick = due; !pending {
@@ -192,7 +203,7 @@ func (t *term) tick(ctx context.Context) error {
 // feedLeader tells the leader which campaigns log entries have changed, and proposes new reservations when they run
 // low.
 func (t *term) feedLeader(ctx context.Context) error {
-	watch, stopWatch := startWatch(t.c.node)
+	watch, stopWatch := startWatch(t.node)
 	defer stopWatch()
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Begin(s, now) })
 	for {
@@ -204,8 +215,8 @@ func (t *term) feedLeader(ctx context.Context) error {
 		t.unlock()
 		var retry <-chan time.Time
 		if len(extensions) > 0 {
-			if _, err := t.c.node.Propose(ctx, state.Command{Commit: &state.Commit{Extensions: extensions}}); err != nil && ctx.Err() == nil {
-				t.c.log.Warn("cannot reserve more indices", "error", err)
+			if _, err := t.node.Propose(ctx, state.Command{Commit: &state.Commit{Extensions: extensions}}); err != nil && ctx.Err() == nil {
+				t.log.Warn("cannot reserve more indices", "error", err)
 				retry = time.After(retryAfter)
 			}
 		}
@@ -231,8 +242,8 @@ func (t *term) replicateHolds(ctx context.Context) error {
 		var holds []*state.HoldWorker
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { holds = l.HoldCommands(s, now) })
 		for _, h := range holds {
-			if _, err := t.c.node.Propose(ctx, state.Command{HoldWorker: h}); err != nil && ctx.Err() == nil {
-				t.c.log.Warn("cannot replicate a worker hold; retrying", "worker", h.Worker, "error", err)
+			if _, err := t.node.Propose(ctx, state.Command{HoldWorker: h}); err != nil && ctx.Err() == nil {
+				t.log.Warn("cannot replicate a worker hold; retrying", "worker", h.Worker, "error", err)
 				retry = time.After(retryAfter)
 			}
 		}
@@ -281,20 +292,20 @@ func (t *term) reportMeters(ctx context.Context) error {
 			overBudget = l.OverBudget(s, now)
 		})
 		for _, pause := range overBudget {
-			_, err := t.c.node.Propose(ctx, state.Command{SteerCampaign: pause})
-			t.c.log.Warn("pausing a campaign that would exceed a budget", "campaign", pause.Campaign, "why", pause.Reason, "error", err)
+			_, err := t.node.Propose(ctx, state.Command{SteerCampaign: pause})
+			t.log.Warn("pausing a campaign that would exceed a budget", "campaign", pause.Campaign, "why", pause.Reason, "error", err)
 		}
 		for _, pause := range pauses {
-			_, err := t.c.node.Propose(ctx, state.Command{SteerCampaign: pause})
-			t.c.log.Warn("pausing a campaign that keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
+			_, err := t.node.Propose(ctx, state.Command{SteerCampaign: pause})
+			t.log.Warn("pausing a campaign that keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
 				"remedy", "remove the cause, then: hone campaign resume "+pause.Campaign, "error", err)
 		}
 		if len(readings) == 0 {
 			continue
 		}
-		if _, err := t.c.node.Propose(ctx, state.Command{Account: &state.Account{Meters: readings}}); err != nil {
+		if _, err := t.node.Propose(ctx, state.Command{Account: &state.Account{Meters: readings}}); err != nil {
 			if ctx.Err() == nil {
-				t.c.log.Warn("cannot replicate meter readings; retrying", "error", err)
+				t.log.Warn("cannot replicate meter readings; retrying", "error", err)
 			}
 			continue
 		}

@@ -75,7 +75,7 @@ func (c *Coordinator) InFlight(space string) (n int64) {
 
 // isErased reports whether a delivery has no open index left, and may hold a sample that was erased since it arrived.
 func (t *term) isErased(d *delivery) (erased bool) {
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		all, _ := s.Deletions()
 		erased = len(all) > d.deletionsSeen && s.ClassifyUnit(d.Unit).Fresh == 0
 	})
