@@ -161,30 +161,22 @@ func (c *Coordinator) Leave(id string, cause error) {
 
 // Unfinished records that a worker is stopping in the middle of a unit, which it returns through Fail.
 func (c *Coordinator) Unfinished(session string, unit loop.Unit) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Unfinished(s, session, unit, now) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, now time.Time) { l.Unfinished(s, session, unit, now) })
 }
 
 // Used records the usage of a unit that a worker returns through Fail.
 func (c *Coordinator) Used(_ string, unit loop.Unit, used loop.Usage) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordUsage(s, unit.Campaign, used) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordUsage(s, unit.Campaign, used) })
 }
 
 // Metered records a reading of a worker's meter.
 func (c *Coordinator) Metered(reading *loop.Meter) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordMeter(s, reading) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordMeter(s, reading) })
 }
 
 // RateLimited records that a worker's generator waits for an outside service.
 func (c *Coordinator) RateLimited(session string, unit loop.Unit, reason string) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.RateLimited(session, unit, reason, now) })
-	}
+	c.ifLeading(func(l *leader.Leader, _ *state.State, now time.Time) { l.RateLimited(session, unit, reason, now) })
 }
 
 // Fail records that a worker could not generate a unit. An empty problem means that the worker is stopping.

@@ -99,9 +99,7 @@ func (c *Coordinator) UsedGates() (names []string) {
 
 // GateQueues returns the gate queue of every campaign that is generating; none on a follower.
 func (c *Coordinator) GateQueues() (queues []loop.GateQueue) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { queues = l.GateQueues(s) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, _ time.Time) { queues = l.GateQueues(s) })
 	return queues
 }
 

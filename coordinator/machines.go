@@ -33,8 +33,6 @@ func (c *Coordinator) Holds() (holds []loop.Hold) {
 
 // Readings returns the workers' GPU readings of this term, oldest first; none on a follower.
 func (c *Coordinator) Readings() (readings []loop.Reading) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { readings = l.Readings() })
-	}
+	c.ifLeading(func(l *leader.Leader, _ *state.State, _ time.Time) { readings = l.Readings() })
 	return readings
 }

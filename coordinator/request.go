@@ -40,31 +40,23 @@ func (c *Coordinator) CampaignSteered(campaign string) {
 
 // WorkerSteered tells the leader that an operator has made a decision about a worker.
 func (c *Coordinator) WorkerSteered(worker string) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.ApplyWorkerState(s, worker) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, _ time.Time) { l.ApplyWorkerState(s, worker) })
 }
 
 // Cards passes a worker's GPU telemetry to the leader.
 func (c *Coordinator) Cards(session string, cards []loop.Card) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.RecordGPUs(s, session, cards, now) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, now time.Time) { l.RecordGPUs(s, session, cards, now) })
 }
 
 // Brings tells the leader that a worker is uploading a unit, which may take long.
 func (c *Coordinator) Brings(worker string) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.Uploading(worker, now) })
-	}
+	c.ifLeading(func(l *leader.Leader, _ *state.State, now time.Time) { l.Uploading(worker, now) })
 }
 
 // Unstaged tells the leader why the bytes of a unit could not be stored. The worker keeps the
 // unit and sends them again.
 func (c *Coordinator) Unstaged(worker string, unit loop.Unit, cause error) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.StagingFailed(s, worker, unit, cause, now) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, now time.Time) { l.StagingFailed(s, worker, unit, cause, now) })
 }
 
 // Incompatibility explains why, going by the connected workers' declarations, a campaign's generator cannot serve it.
@@ -85,10 +77,8 @@ func (c *Coordinator) Incompatibility(campaign *loop.Campaign) error {
 // AdmitDeadline reports whether a campaign can meet a deadline, and the earliest deadline that it can meet. The result
 // is unknown on a follower.
 func (c *Coordinator) AdmitDeadline(campaign *loop.Campaign, deadline time.Time) (keeps leader.DeadlineState, possible time.Time) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-			keeps, possible = l.AdmitDeadline(s, campaign, deadline, now)
-		})
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, now time.Time) {
+		keeps, possible = l.AdmitDeadline(s, campaign, deadline, now)
+	})
 	return keeps, possible
 }

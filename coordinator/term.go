@@ -97,36 +97,40 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 func (t *term) run() error {
 	defer t.operations.Shutdown()
 	group, ctx := errgroup.WithContext(t.ctx)
-	group.Go(func() error { return t.feedLeader(ctx) })
-	group.Go(func() error { return t.dispatch(ctx) })
-	group.Go(func() error { return t.tick(ctx) })
-	group.Go(func() error { return t.judgeLoop(ctx) })
-	group.Go(func() error { return t.judgeLanes(ctx) })
-	group.Go(func() error { return t.commitLoop(ctx) })
-	group.Go(func() error { return t.runCampaigns(ctx) })
-	group.Go(func() error { return t.reportMeters(ctx) })
-	group.Go(func() error { return t.replicateHolds(ctx) })
-	group.Go(func() error { return t.solvePlans(ctx) })
+	start := func(job func(context.Context) error) {
+		group.Go(func() error { return job(ctx) })
+	}
+
+	start(t.feedLeader)
+	start(t.dispatch)
+	start(t.tick)
+	start(t.judgeLoop)
+	start(t.judgeLanes)
+	start(t.commitLoop)
+	start(t.runCampaigns)
+	start(t.reportMeters)
+	start(t.replicateHolds)
+	start(t.solvePlans)
 	if t.options.Uploads != nil && t.options.Collection != nil {
-		group.Go(func() error { return t.sweepPeriodically(ctx) })
+		start(t.sweepPeriodically)
 	}
 	if t.options.Marks != nil {
-		group.Go(func() error { return t.keepMark(ctx) })
+		start(t.keepMark)
 	}
 	if t.lanes.pool != nil {
-		group.Go(func() error { return t.withdrawMisjudged(ctx) })
+		start(t.withdrawMisjudged)
 	}
 	if t.options.Assets != nil {
-		group.Go(func() error { return t.finishWithdrawals(ctx) })
+		start(t.finishWithdrawals)
 	}
 	if t.options.Maintenance.SnapshotEvery > 0 && t.options.Snapshots != nil {
-		group.Go(func() error { return t.snapshotPeriodically(ctx) })
+		start(t.snapshotPeriodically)
 	}
 	if t.options.Maintenance.CollectEvery > 0 {
-		group.Go(func() error { return t.collectPeriodically(ctx) })
+		start(t.collectPeriodically)
 	}
 	if t.options.Merger != nil {
-		group.Go(func() error { return t.compact(ctx) })
+		start(t.compact)
 	}
 	return group.Wait()
 }
@@ -136,6 +140,13 @@ func (t *term) withLeader(do func(l *leader.Leader, s *state.State, now time.Tim
 	t.mu.Lock()
 	t.node.View(func(s *state.State) { do(t.leader, s, time.Now()) })
 	t.unlock()
+}
+
+// ifLeading is [term.withLeader] for the current term. On a follower it does nothing.
+func (c *Coordinator) ifLeading(do func(*leader.Leader, *state.State, time.Time)) {
+	if t, err := c.currentTerm(); err == nil {
+		t.withLeader(do)
+	}
 }
 
 // unlock releases mu and triggers the actions that the leader wants.
