@@ -33,7 +33,7 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 	}
 	mostSettings := 0
 	for _, s := range l.sessions {
-		if !slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == spec.Generator }) {
+		if !hasGenerator(&s.worker, spec.Generator) {
 			continue
 		}
 		choices := s.worker.Settings[spec.Generator]
@@ -58,7 +58,7 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 func (l *Leader) recheckCampaigns(s *state.State, w *loop.Worker) {
 	for name, info := range l.campaignInfos {
 		hasRequirements := len(info.campaign.Settings)+len(info.campaign.SettingsFor) > 0 || w.Needs[info.campaign.Generator].Memory > 0
-		if hasRequirements && len(info.open) > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == info.campaign.Generator }) {
+		if hasRequirements && len(info.open) > 0 && hasGenerator(w, info.campaign.Generator) {
 			l.updateLeasing(s, name)
 		}
 	}

@@ -1,8 +1,6 @@
 package leader
 
 import (
-	"slices"
-
 	"hone/coordinator/health"
 	"hone/internal/invalid"
 	"hone/loop"
@@ -33,7 +31,7 @@ func (s *session) lacksMemory(generator string) bool {
 func (l *Leader) checkMemory(generator string, memoryOf func(*session) int64) *loop.Error {
 	var minNeed, largest int64
 	for _, s := range l.sessions {
-		if !slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
+		if !hasGenerator(&s.worker, generator) {
 			continue
 		}
 		needs, available := s.worker.Needs[generator].Memory, memoryOf(s)

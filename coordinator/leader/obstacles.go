@@ -98,7 +98,7 @@ func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, supports func
 		return false
 	}
 	for _, sess := range l.sessions {
-		if supports(&sess.worker) && slices.ContainsFunc(sess.worker.Generators, func(g loop.Generator) bool { return g.Name == campaign.Generator }) {
+		if supports(&sess.worker) && hasGenerator(&sess.worker, campaign.Generator) {
 			return false
 		}
 	}

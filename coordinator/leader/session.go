@@ -293,9 +293,14 @@ func (l *Leader) hasWorkerFor(generator string) bool {
 		return false
 	}
 	for _, s := range l.sessions {
-		if !s.steered.Blocks(s.worker.Process) && l.schedule.Eligible(s.worker.Name, generator) && slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
+		if !s.steered.Blocks(s.worker.Process) && l.schedule.Eligible(s.worker.Name, generator) && hasGenerator(&s.worker, generator) {
 			return true
 		}
 	}
 	return false
+}
+
+// hasGenerator reports whether a worker has any version of a generator.
+func hasGenerator(w *loop.Worker, name string) bool {
+	return slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == name })
 }

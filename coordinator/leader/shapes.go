@@ -1,10 +1,7 @@
 package leader
 
 import (
-	"slices"
-
 	"hone/coordinator/state"
-	"hone/loop"
 	"hone/loop/space"
 )
 
@@ -22,7 +19,7 @@ func (l *Leader) WholeBins(s *state.State, campaign *state.Campaign) (wholeBins,
 
 	connected := false
 	for _, sess := range l.sessions {
-		if !slices.ContainsFunc(sess.worker.Generators, func(g loop.Generator) bool { return g.Name == spec.Generator }) {
+		if !hasGenerator(&sess.worker, spec.Generator) {
 			continue
 		}
 		if !sess.worker.Shapes {

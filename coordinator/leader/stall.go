@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"hone/coordinator/state"
@@ -94,7 +93,7 @@ func (l *Leader) resetIdleTimer(s *state.State, info *campaignInfo, now time.Tim
 // busy reports whether a worker that has a generator is working on a unit.
 func (l *Leader) busy(generator string) bool {
 	for _, sess := range l.sessions {
-		if len(sess.leased)+len(sess.judging) > 0 && slices.ContainsFunc(sess.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
+		if len(sess.leased)+len(sess.judging) > 0 && hasGenerator(&sess.worker, generator) {
 			return true
 		}
 	}
