@@ -54,7 +54,7 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 	u := &i.body.Units[n]
 	id := api.ImportedUnit(i.name, i.domain, first, u.Samples).ID()
 	reject := func(format string, args ...any) ([]api.ImportRow, error) {
-		return nil, invalid.Errorf(fmt.Sprintf("units[%d]", n), format, args...)
+		return nil, invalid.Errorf(invalid.Index("units", n), format, args...)
 	}
 	in, size, err := i.t.options.Staging.OpenStaged(ctx, api.ImportWorker, id, api.ImportRows)
 	if errors.Is(err, fs.ErrNotExist) {

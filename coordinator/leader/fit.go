@@ -84,7 +84,7 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 				lacking = max(lacking, outputs)
 			}
 			if lacking != "" {
-				return invalid.Errorf(fmt.Sprintf("gates[%d]", i),
+				return invalid.Errorf(invalid.Index("gates", i),
 					"gate %q needs the member %s of every sample, and generator %q makes %s", gate, member, generator,
 					strings.ReplaceAll(lacking, " ", ", ")).
 					WithRemedy("have the generator make %s and name it in its outputs, or leave %q out of the gates",

@@ -104,7 +104,7 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 	rejected := make([]rowRange, len(c.Deliveries))
 	for i := range c.Deliveries {
 		d := &c.Deliveries[i]
-		field := "deliveries[" + strconv.Itoa(i) + "]"
+		field := element("deliveries", i)
 		if err := d.Unit.Validate(); err != nil {
 			return "", invalid(err)
 		}
@@ -146,7 +146,7 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 		return "", r
 	}
 	for i := range c.Packs {
-		if r := s.admitObject("packs["+strconv.Itoa(i)+"]", &c.Packs[i]); r != nil {
+		if r := s.admitObject(element("packs", i), &c.Packs[i]); r != nil {
 			return "", r
 		}
 	}
@@ -199,3 +199,6 @@ func countJudgement(s *loop.Standing, j Judgement) {
 		s.Closed++
 	}
 }
+
+// element returns the path of element i of a list field, for a rejection: "deliveries[2]".
+func element(field string, i int) string { return field + "[" + strconv.Itoa(i) + "]" }

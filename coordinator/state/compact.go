@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"hone/internal/fault"
 	"hone/loop"
@@ -41,7 +40,7 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 	var all []*loop.Change
 	rows := int64(0)
 	for i := range c.Inputs {
-		input, field := &c.Inputs[i], "inputs["+strconv.Itoa(i)+"]"
+		input, field := &c.Inputs[i], element("inputs", i)
 		change, ok := s.findChange(input.Reference)
 		if !ok {
 			if sequence, ok := s.findReplacement(c); ok {

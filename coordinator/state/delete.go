@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/loop"
@@ -259,7 +258,7 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 	}
 	counts, seen := map[counter]uint64{}, map[uint64]*set{}
 	for i := range all {
-		x, field := &all[i], "rows["+strconv.Itoa(i)+"]"
+		x, field := &all[i], element("rows", i)
 		change, ok := s.findChange(x.Reference)
 		if !ok || partOf(change) == nil {
 			return 0, refused(Stale, field, "change %d is not a part of the catalogue", x.Reference)

@@ -3,7 +3,6 @@ package state
 import (
 	"maps"
 	"slices"
-	"strconv"
 
 	"hone/loop"
 )
@@ -118,7 +117,7 @@ func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *R
 		return nil, r
 	}
 	if i := slices.IndexFunc(d.Samples, func(x RevokedSample) bool { return x.Campaign != d.Campaign }); i >= 0 {
-		return nil, refused(Invalid, "samples["+strconv.Itoa(i)+"]", "it is of another campaign")
+		return nil, refused(Invalid, element("samples", i), "it is of another campaign")
 	}
 	revocable, rows, r := s.checkRevoke(&Revoke{Samples: d.Samples})
 	if r != nil {

@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"hone/loop"
 )
@@ -98,7 +97,7 @@ func checkGates(gates []string) *Refused {
 	}
 	for i, name := range gates {
 		if !loop.ValidName(name) || slices.Contains(gates[:i], name) {
-			return refused(Invalid, "gates["+strconv.Itoa(i)+"]", "%q is no name, or is there twice", name)
+			return refused(Invalid, element("gates", i), "%q is no name, or is there twice", name)
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package state
 
 import (
 	"slices"
-	"strconv"
 
 	"hone/loop"
 )
@@ -79,13 +78,13 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		return r
 	}
 	for i, key := range c.Packs {
-		if r := s.admitKey("packs["+strconv.Itoa(i)+"]", key); r != nil {
+		if r := s.admitKey(element("packs", i), key); r != nil {
 			return r
 		}
 	}
 	rows := int64(0)
 	for i := range c.Samples {
-		field := "samples[" + strconv.Itoa(i) + "]"
+		field := element("samples", i)
 		if r := s.admitObject(field, &c.Samples[i]); r != nil {
 			return r
 		}

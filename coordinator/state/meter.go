@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 
 	"hone/internal/fault"
 	"hone/loop"
@@ -47,7 +46,7 @@ const (
 // checkMeters rejects readings that are out of bounds.
 func checkMeters(readings []Meter) *Refused {
 	for i := range readings {
-		m, field := &readings[i], "meters["+strconv.Itoa(i)+"]"
+		m, field := &readings[i], element("meters", i)
 		switch {
 		case m.Connection == "" || len(m.Connection) > maxConnection:
 			return refused(Invalid, field+".connection", "%d bytes; 1 to %d are allowed", len(m.Connection), maxConnection)

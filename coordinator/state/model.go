@@ -159,7 +159,7 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 	}
 	for i, d := range c.Datasets {
 		if _, ok := s.Dataset(d.Name, d.Version); !ok || d.Version < 1 {
-			return *refused(NotFound, "datasets["+strconv.Itoa(i)+"]", "there is no dataset %s", d)
+			return *refused(NotFound, element("datasets", i), "there is no dataset %s", d)
 		}
 	}
 	v, _ := s.Model(c.Line, c.Version)
@@ -233,7 +233,7 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	fresh := make([][]uint32, len(c.Parts))
 	total := uint64(0)
 	for i := range c.Parts {
-		x, field := &c.Parts[i], "parts["+strconv.Itoa(i)+"]"
+		x, field := &c.Parts[i], element("parts", i)
 		if i > 0 && x.Reference <= c.Parts[i-1].Reference {
 			return *refused(Invalid, field, "references ascend")
 		}

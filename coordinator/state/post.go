@@ -3,7 +3,6 @@ package state
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"strconv"
 
 	"hone/loop"
 )
@@ -95,7 +94,7 @@ func (s *State) checkAppend(c *Append) *Refused {
 	rows := make([]rowRange, len(c.Posts))
 	for i := range c.Posts {
 		p := &c.Posts[i]
-		field := "posts[" + strconv.Itoa(i) + "]"
+		field := element("posts", i)
 		switch {
 		case p.Post.Space != c.Posts[0].Post.Space:
 			return refused(Invalid, field+".space", "%q, but the part is of space %q", p.Post.Space, c.Posts[0].Post.Space)

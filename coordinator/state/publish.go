@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 
 	"hone/internal/fault"
 	"hone/loop"
@@ -157,7 +156,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	// catalogue since the selection's sequence, or the command would be rejected. So the packs are referenced at least
 	// indirectly (C18).
 	for i, key := range c.Packs {
-		if _, r := s.finalKey("packs["+strconv.Itoa(i)+"]", key); r != nil {
+		if _, r := s.finalKey(element("packs", i), key); r != nil {
 			return r
 		}
 	}
@@ -255,7 +254,7 @@ func (s *State) checkSources(c *Publish) *Refused {
 	}
 	var total uint64
 	for i, source := range c.Sources {
-		field := "sources[" + strconv.Itoa(i) + "]"
+		field := element("sources", i)
 		from, ok := s.Dataset(source.Dataset, source.Version)
 		if !ok || source.Version == 0 {
 			return refused(NotFound, field, "there is no dataset %s@%d", source.Dataset, source.Version)
@@ -325,7 +324,7 @@ func (s *State) retireDataset(c *RetireDataset) Event {
 // checkSelection counts the selected samples, and rejects the selection unless all are committed (I2, I7).
 func (s *State) checkSelection(field, campaign string, selection []Selected) (samples uint64, _ *Refused) {
 	for i, x := range selection {
-		field := field + "[" + strconv.Itoa(i) + "]"
+		field := element(field, i)
 		if i > 0 && compareSelected(selection[i-1], x) >= 0 {
 			return 0, refused(Invalid, field, "components are ascending by round, domain and number")
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"slices"
-	"strconv"
 
 	"hone/loop"
 )
@@ -180,7 +179,7 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 	}
 	latest := LatestReviews(campaign.review.verdicts)
 	for i, x := range c.Samples {
-		field := "samples[" + strconv.Itoa(i) + "]"
+		field := element("samples", i)
 		// Skip a repeated verdict. Only an acceptance may be replaced by another verdict, and only with Overrule.
 		switch previous := latest[x.Name]; {
 		case previous != nil && previous.Verdict == c.Verdict:

@@ -3,7 +3,6 @@ package state
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/internal/fault"
@@ -84,7 +83,7 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 	seen := map[sample]bool{}
 	rows = map[uint64]map[uint32]bool{}
 	for i, x := range c.Samples {
-		field := "samples[" + strconv.Itoa(i) + "]"
+		field := element("samples", i)
 		ignoreAttempt := fault.Planted("revoke without the attempt")
 		if k := s.component(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component); k != nil && ignoreAttempt {
 			x.Name.Attempt = k.attempt(x.Name.Index)
@@ -125,7 +124,7 @@ func (s *State) checkImported(c *Revoke) (revocable []ImportedSample, r *Refused
 	for i, x := range c.Imported {
 		v, ok := s.Dataset(x.Dataset, x.Name.Round)
 		if !ok || v.Import == nil || x.Name.Round == 0 || !selectionContains(v.Selection, x.Name) {
-			return nil, refused(NotFound, "imported["+strconv.Itoa(i)+"]", "no imported version %s@%d holds the sample", x.Dataset, x.Name.Round)
+			return nil, refused(NotFound, element("imported", i), "no imported version %s@%d holds the sample", x.Dataset, x.Name.Round)
 		}
 		if !selectionContains(v.Advisory, x.Name) && !seen[x] {
 			seen[x] = true

@@ -3,7 +3,6 @@ package state
 import (
 	"bytes"
 	"slices"
-	"strconv"
 
 	"hone/internal/fault"
 	"hone/internal/lists"
@@ -197,7 +196,7 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 	}
 	for i, k := range previous.components {
 		if o.Cuts[i] != k.reserved && !fault.Planted("let an extension slip in") {
-			return refused(Stale, "cuts["+strconv.Itoa(i)+"]", "computed with %d reserved, but %d are", o.Cuts[i], k.reserved)
+			return refused(Stale, element("cuts", i), "computed with %d reserved, but %d are", o.Cuts[i], k.reserved)
 		}
 	}
 	return nil
@@ -214,7 +213,7 @@ func checkComponents(components []loop.Component) *Refused {
 		if k.Domain > domain {
 			domain, number = k.Domain, 0
 		}
-		field := "round.components[" + strconv.Itoa(i) + "]"
+		field := element("round.components", i)
 		switch {
 		case k.Domain != domain || k.Number != number:
 			return refused(Invalid, field, "%s component %d is out of order", k.Domain, k.Number)

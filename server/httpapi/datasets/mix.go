@@ -64,7 +64,7 @@ func (c *routes) mix(ctx context.Context, request *api.Publish, progress operati
 // mixSources returns the current state of the source versions, and its sequence.
 func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mixSource, sequence uint64, err error) {
 	for i, text := range request.Sources {
-		name, version, err := route.SplitVersion(fmt.Sprintf("sources[%d]", i), text)
+		name, version, err := route.SplitVersion(invalid.Index("sources", i), text)
 		if err != nil {
 			return nil, 0, err
 		}

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/server/httpapi/route"
 )
@@ -46,7 +47,7 @@ func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (a
 func (c *routes) noteTraining(ctx context.Context, in *versionRequest[api.Training]) (out api.Training, err error) {
 	command := state.NoteTraining{Line: in.Line, Version: in.Version}
 	for i, text := range in.Body.Datasets {
-		name, version, err := route.SplitVersion(fmt.Sprintf("datasets[%d]", i), text)
+		name, version, err := route.SplitVersion(invalid.Index("datasets", i), text)
 		if err != nil {
 			return out, err
 		}

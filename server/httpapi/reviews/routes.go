@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -218,7 +219,7 @@ type recordRequest struct {
 func (c *routes) record(ctx context.Context, in *recordRequest) (out api.VerdictsRecorded, err error) {
 	var names []loop.Name
 	for i, key := range in.Body.Samples {
-		name, err := parseKey(fmt.Sprintf("samples[%d]", i), key)
+		name, err := parseKey(invalid.Index("samples", i), key)
 		if err != nil {
 			return out, err
 		}
@@ -264,7 +265,7 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 				return nil, err
 			}
 		case e == nil: // otherwise it is withdrawn and has a verdict, which the state machine compares
-			if err := c.explainMissing(ctx, fmt.Sprintf("samples[%d]", i), in.Name, name); err != nil {
+			if err := c.explainMissing(ctx, invalid.Index("samples", i), in.Name, name); err != nil {
 				return nil, err
 			}
 		}
