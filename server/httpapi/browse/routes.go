@@ -64,7 +64,7 @@ type campaign struct {
 func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	found, ok := s.Campaign(name)
 	if !ok {
-		return nil, loop.NotFound("campaign", "there is no campaign %q", name)
+		return nil, route.MissingCampaign(name)
 	}
 	space, _ := s.Space(found.Campaign.Space, found.SpaceVersion)
 	k := &campaign{created: found.At, epoch: s.Epoch(), Source: report.Source{Query: c.Queries.Query, Campaign: found.Campaign, Space: space.Space, Sequence: s.Sequence()}}

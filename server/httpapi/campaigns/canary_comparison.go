@@ -38,11 +38,11 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 	var err error
 	c.View(ctx, func(s *state.State) {
 		if _, ok := s.Policy(in.Name, in.Version); !ok {
-			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.Version})
+			err = missingPolicy(in.Name, in.Version)
 			return
 		}
 		if _, ok := s.Campaign(in.Campaign); !ok && in.Campaign != "" {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Campaign)
+			err = route.MissingCampaign(in.Campaign)
 			return
 		}
 		for _, campaign := range s.Campaigns() {

@@ -167,7 +167,7 @@ func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.Po
 	var versions []state.PolicyVersion
 	c.View(ctx, func(s *state.State) { versions = s.PolicyVersions(in.Name) })
 	if len(versions) == 0 {
-		return out, route.MissingVersion("policy", &route.NamedVersion{Name: in.Name})
+		return out, missingPolicy(in.Name, 0)
 	}
 	for i, v := range versions {
 		version := api.PolicyVersion{Version: v.Policy.Version, At: route.RFC3339(v.At), Owner: v.Policy.Owner, Author: v.Author, Reason: v.Reason}
@@ -183,14 +183,14 @@ func (c *routes) diffPolicy(ctx context.Context, in *diffRequest) (out api.Polic
 	c.View(ctx, func(s *state.State) {
 		b, ok := s.Policy(in.Name, cmp.Or(in.To, len(s.PolicyVersions(in.Name))))
 		if !ok {
-			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.To})
+			err = missingPolicy(in.Name, in.To)
 			return
 		}
 		// The first version has no predecessor.
 		from := cmp.Or(in.From, max(1, b.Policy.Version-1))
 		a, ok := s.Policy(in.Name, from)
 		if !ok {
-			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: from})
+			err = missingPolicy(in.Name, from)
 			return
 		}
 		out = policyDiff(&a, &b)
@@ -240,4 +240,9 @@ func (c *routes) listPolicies(ctx context.Context, _ *struct{}) (out api.PolicyL
 		})
 	})
 	return out, nil
+}
+
+// missingPolicy returns the error for a version of a policy that does not exist. Version 0 stands for all versions.
+func missingPolicy(name string, version int) error {
+	return route.MissingVersion("policy", &route.NamedVersion{Name: name, Version: version})
 }

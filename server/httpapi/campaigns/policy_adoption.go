@@ -11,7 +11,6 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
-	"hone/server/httpapi/route"
 )
 
 // maxDryRuns is the maximum number of campaigns against which a new version is dry-run. Each dry run decides a
@@ -25,7 +24,7 @@ func (c *routes) adoptPolicy(ctx context.Context, in *policyRequest[api.Adopt]) 
 		name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
 		policy, ok := s.Policy(name, in.Body.Version)
 		if !ok {
-			return state.Command{}, nil, route.MissingVersion("policy", &route.NamedVersion{Name: name, Version: in.Body.Version})
+			return state.Command{}, nil, missingPolicy(name, in.Body.Version)
 		}
 		command := state.Command{AdoptPolicy: &state.AdoptPolicy{Campaign: in.Name, Version: version,
 			Policy: name, PolicyVersion: policy.Policy.Version, Author: in.Body.Author, Reason: in.Body.Reason}}

@@ -11,7 +11,6 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
-	"hone/server/httpapi/route"
 	"hone/spec"
 )
 
@@ -20,7 +19,7 @@ func (c *routes) editPolicy(ctx context.Context, name string, meta api.Because, 
 	from := 0
 	out.PolicyPut, err = c.newPolicy(ctx, name, meta, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		if latest == nil {
-			return nil, route.MissingVersion("policy", &route.NamedVersion{Name: name})
+			return nil, missingPolicy(name, 0)
 		}
 		from = latest.Policy.Version
 		put, err := edit(s, latest)
@@ -57,7 +56,7 @@ func (c *routes) rollbackPolicy(ctx context.Context, in *policyRequest[api.Rollb
 		old, ok := s.Policy(in.Name, in.Body.Version)
 		switch {
 		case !ok:
-			return nil, route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.Body.Version})
+			return nil, missingPolicy(in.Name, in.Body.Version)
 		case latest.Canary == 0 && len(old.Policy.Changes(latest.Policy)) == 0:
 			return nil, loop.Conflict("version", "version %d, the latest, has the same content as version %d", latest.Policy.Version, in.Body.Version)
 		}

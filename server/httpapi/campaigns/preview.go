@@ -10,6 +10,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	loopspace "hone/loop/space"
+	"hone/server/httpapi/route"
 )
 
 // previewSamples is the number of samples from which level shares are estimated.
@@ -31,7 +32,7 @@ func (c *routes) previewRound(ctx context.Context, in *roundPath) (api.Preview, 
 	c.View(ctx, func(s *state.State) {
 		var ok bool
 		if campaign, ok = s.Campaign(in.Name); !ok {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
+			err = route.MissingCampaign(in.Name)
 			return
 		}
 		if err = checkPreviewable(&campaign, in.Number); err != nil {

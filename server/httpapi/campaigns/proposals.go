@@ -97,7 +97,7 @@ func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.Pr
 // may only decide on a proposal that they have reviewed.
 func reviewedProposal(s *state.State, name string, number int, digest loop.Digest) (p state.Proposal, err error) {
 	if _, ok := s.Campaign(name); !ok {
-		return p, loop.NotFound("campaign", "there is no campaign %q", name)
+		return p, route.MissingCampaign(name)
 	}
 	all := s.Proposals(name)
 	all = slices.DeleteFunc(all, func(p state.Proposal) bool { return p.Number != number })
@@ -150,7 +150,7 @@ func pausedError(name string) error {
 func checkRoundDue(s *state.State, name string, models *leader.Models) (campaign state.Campaign, previous *state.Round, err error) {
 	campaign, ok := s.Campaign(name)
 	if !ok {
-		return campaign, nil, loop.NotFound("campaign", "there is no campaign %q", name)
+		return campaign, nil, route.MissingCampaign(name)
 	}
 	if campaign.State == state.Paused {
 		return campaign, nil, pausedError(name)

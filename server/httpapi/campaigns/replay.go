@@ -42,7 +42,7 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 	r := &decided.Round
 	campaign, ok := s.Campaign(r.Campaign)
 	if !ok {
-		return inputs, loop.NotFound("campaign", "there is no campaign %q", r.Campaign)
+		return inputs, route.MissingCampaign(r.Campaign)
 	}
 	inputs = decisionInputs{decided: decided, budget: decided.BudgetOf(campaign.Campaign), seed: campaign.Campaign.Seed}
 	space, ok := s.Space(decided.Space, r.SpaceVersion)
@@ -117,7 +117,7 @@ func (c *routes) replayRound(ctx context.Context, in *roundPath) (api.Replay, er
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
 		if !ok {
-			err = loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number)
+			err = route.MissingRound(in.Name, in.Number)
 			return
 		}
 		inputs, err = decisionInputsOf(s, round.Decided)

@@ -86,7 +86,7 @@ func checkRoundPossible(s *state.State, in *showRoundRequest) error {
 	campaign, ok := s.Campaign(in.Name)
 	switch {
 	case !ok:
-		return loop.NotFound("campaign", "there is no campaign %q", in.Name)
+		return route.MissingCampaign(in.Name)
 	case in.Number > campaign.Campaign.Rounds:
 		return loop.NotFound("round", "campaign %q has only %d rounds", in.Name, campaign.Campaign.Rounds)
 	case in.Number > campaign.Round && campaign.State == state.Closed:
@@ -169,7 +169,7 @@ func (c *routes) canonicalRound(ctx context.Context, in *roundPath) (*canonical,
 		}
 	})
 	if out == nil {
-		return nil, c.Problem(ctx, loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number))
+		return nil, c.Problem(ctx, route.MissingRound(in.Name, in.Number))
 	}
 	return out, nil
 }

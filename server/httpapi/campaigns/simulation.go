@@ -91,7 +91,7 @@ func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) 
 	c.View(ctx, func(s *state.State) {
 		var ok bool
 		if sim.campaign, ok = s.Campaign(in.Name); !ok {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
+			err = route.MissingCampaign(in.Name)
 			return
 		}
 		if len(sim.campaign.Campaign.Make) > 0 || sim.campaign.Campaign.Samples == 0 {

@@ -107,7 +107,7 @@ func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Cam
 func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	campaign, ok := s.Campaign(in.Name)
 	if !ok {
-		return state.Command{}, loop.NotFound("campaign", "there is no campaign %q", in.Name)
+		return state.Command{}, route.MissingCampaign(in.Name)
 	}
 	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 	next := *campaign.Campaign
@@ -221,7 +221,7 @@ func (c *routes) amend(ctx context.Context, name string, expected int, build com
 	for {
 		var command state.Command
 		var check func() error
-		err := loop.NotFound("campaign", "there is no campaign %q", name)
+		err := route.MissingCampaign(name)
 		c.View(ctx, func(s *state.State) {
 			if campaign, ok := s.Campaign(name); ok {
 				command, check, err = build(s, &campaign, cmp.Or(expected, campaign.Version))

@@ -45,7 +45,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
 		if !ok {
-			err = loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number)
+			err = route.MissingRound(in.Name, in.Number)
 			return
 		}
 		remembered = damped(round.Decided.Round.Memory.Slices)

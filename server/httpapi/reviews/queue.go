@@ -104,7 +104,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 		}
 	})
 	if q.space == nil {
-		return nil, noCampaign(name)
+		return nil, route.MissingCampaign(name)
 	}
 	if stage, ok := c.Gates.(Strata); ok {
 		q.strata = stage.Strata(q.space, gates, gating)
@@ -166,8 +166,6 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 	return q, nil
 }
 
-func noCampaign(name string) error { return loop.NotFound("campaign", "there is no campaign %q", name) }
-
 // rows reads the view.
 func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.ReviewRow, error) {
 	view, ok := c.Samples.(Rows)
@@ -228,7 +226,7 @@ func (q *queue) scenario(ctx context.Context, name loop.Name) (loop.Scenario, er
 		var d loop.Definition
 		var ok bool
 		if q.routes.View(ctx, func(s *state.State) { d, ok = s.Definition(q.campaign, name.Round) }); !ok {
-			return loop.Scenario{}, loop.NotFound("round", "campaign %q has no round %d", q.campaign, name.Round)
+			return loop.Scenario{}, route.MissingRound(q.campaign, name.Round)
 		}
 		sampler, err := loop.NewSampler(&d.Space, &d.Round)
 		if err != nil {

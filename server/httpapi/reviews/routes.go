@@ -191,7 +191,7 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, media
 		}
 	})
 	if query.Space == "" {
-		return nil, "", noCampaign(in.Name)
+		return nil, "", route.MissingCampaign(in.Name)
 	}
 	rows, err := c.rows(ctx, query)
 	if err != nil {

@@ -55,6 +55,16 @@ func MissingVersion(kind string, in *NamedVersion) error {
 	return loop.NotFound(kind, "there is no %s %q", kind, in.Name)
 }
 
+// MissingCampaign returns the error for a campaign that does not exist.
+func MissingCampaign(name string) error {
+	return loop.NotFound("campaign", "there is no campaign %q", name)
+}
+
+// MissingRound returns the error for a round that has not been decided.
+func MissingRound(campaign string, number int) error {
+	return loop.NotFound("round", "campaign %q has no round %d", campaign, number)
+}
+
 // MissingName returns the error for a document that refers to an unknown space or policy.
 func MissingName[T any](kind, name string, known []T, nameOf func(T) string) error {
 	names := lists.Map(known, nameOf)
