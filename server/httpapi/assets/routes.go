@@ -54,13 +54,9 @@ func (c *routes) list(ctx context.Context, in *pageRequest) (api.AssetPage, erro
 	return c.Assets.AssetPage(ctx, api.ListQuery{Search: in.Search, Offset: in.Offset, Limit: in.Limit}, c.Node.Sequence())
 }
 
-type thumbnailRequest struct {
-	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
-}
-
 type contentRequest struct {
-	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
-	From   int64  `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
+	route.DigestPath
+	From int64 `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
 }
 
 type spaceAssetsRequest struct {
@@ -95,7 +91,7 @@ func (c *routes) content(ctx context.Context, in *contentRequest) (*huma.StreamR
 	return c.send(ctx, found[0].Content, in.From, "application/octet-stream")
 }
 
-func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.StreamResponse, error) {
+func (c *routes) thumbnail(ctx context.Context, in *route.DigestPath) (*huma.StreamResponse, error) {
 	found, err := c.find(ctx, in.Digest)
 	i := slices.IndexFunc(found, func(a loop.StoredAsset) bool { return a.Thumbnail.Length > 0 })
 	if err == nil && i < 0 {

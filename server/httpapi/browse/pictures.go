@@ -18,6 +18,7 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/server/httpapi/reviews"
+	"hone/server/httpapi/route"
 	"hone/server/report"
 )
 
@@ -147,13 +148,8 @@ func (c *routes) renderCached(ctx context.Context, digest, campaign string, draw
 	return result, err
 }
 
-// SampleOf names a sample in a request's path. It is exported so that huma sees its field when it is embedded.
-type SampleOf struct {
-	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
-}
-
 type previewRequest struct {
-	SampleOf
+	route.DigestPath
 	Campaign string `query:"campaign" doc:"Also look among the rejected attempts that this campaign kept for review"`
 }
 
@@ -168,7 +164,7 @@ func (c *routes) preview(ctx context.Context, in *previewRequest) (api.SamplePre
 }
 
 type thumbnailRequest struct {
-	SampleOf
+	route.DigestPath
 	api.ThumbnailOptions
 }
 

@@ -18,7 +18,7 @@ import (
 const canaryRounds = 64
 
 type canaryRequest struct {
-	Name     string `path:"name" doc:"The policy" example:"careful"`
+	PolicyPath
 	Version  int    `query:"version" minimum:"0" doc:"A canary version. Defaults to the latest that each campaign ran"`
 	Campaign string `query:"campaign" doc:"Only this campaign"`
 }

@@ -95,7 +95,7 @@ func (c *routes) arm(ctx context.Context, experiment, name string) (api.Experime
 			return
 		}
 		var round api.Round
-		if round, err = decidedRound(s, &showRoundRequest{Name: campaign.Name, Number: campaign.Round}); err != nil || round.Decision == nil {
+		if round, err = decidedRound(s, &RoundPath{Name: campaign.Name, Number: campaign.Round}); err != nil || round.Decision == nil {
 			return
 		}
 		for _, k := range round.Decision.Components {

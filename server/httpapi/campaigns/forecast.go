@@ -46,7 +46,7 @@ type forecastInputs struct {
 }
 
 type forecastRequest struct {
-	Name    string  `path:"name" doc:"The campaign" example:"loop"`
+	CampaignPath
 	Samples uint64  `query:"samples" maximum:"4294967295" doc:"The number of additional training samples to forecast. Defaults to 1,000"`
 	Money   float64 `query:"money" minimum:"0" maximum:"1e12" doc:"Forecast as many samples as this amount buys, at the campaign's price and the cost per sample so far"`
 }

@@ -29,11 +29,7 @@ func (c *routes) registerGaps(to huma.API) {
 		"deployment distribution is estimated from observations or, where they are few, from the space's target.")
 }
 
-type gapsRequest struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
-}
-
-func (c *routes) findGaps(ctx context.Context, in *gapsRequest) (out api.Gaps, err error) {
+func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, err error) {
 	models, err := c.Coordinator.Models(ctx, in.Name)
 	if err != nil {
 		return out, err

@@ -33,13 +33,13 @@ type putPolicyRequest struct {
 }
 
 type diffRequest struct {
-	Name string `path:"name" doc:"The policy" example:"careful"`
-	From int    `query:"from" minimum:"0" doc:"The version to compare from. Defaults to the one before to"`
-	To   int    `query:"to" minimum:"0" doc:"The version to compare to. Defaults to the latest"`
+	PolicyPath
+	From int `query:"from" minimum:"0" doc:"The version to compare from. Defaults to the one before to"`
+	To   int `query:"to" minimum:"0" doc:"The version to compare to. Defaults to the latest"`
 }
 
 type policyRequest[T any] struct {
-	Name string `path:"name" doc:"The policy" example:"careful"`
+	PolicyPath
 	Body T
 }
 

@@ -20,7 +20,7 @@ const previewSamples = 20_000
 const changeSamples = 2000
 
 // previewRound returns the proposal that is waiting for approval or, if there is none, a dry run of the next round.
-func (c *routes) previewRound(ctx context.Context, in *roundPath) (api.Preview, error) {
+func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, error) {
 	var campaign state.Campaign
 	var previous *state.Round
 	var proposal state.Proposal

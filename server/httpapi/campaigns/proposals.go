@@ -17,8 +17,8 @@ import (
 )
 
 type roundRequest[T any] struct {
-	Name   string `path:"name" doc:"The campaign" example:"loop"`
-	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
+	CampaignPath
+	Number int `path:"number" minimum:"1" doc:"The round, from 1"`
 	Body   T
 }
 

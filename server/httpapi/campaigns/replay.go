@@ -111,7 +111,7 @@ func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loo
 	return &e, nil
 }
 
-func (c *routes) replayRound(ctx context.Context, in *roundPath) (api.Replay, error) {
+func (c *routes) replayRound(ctx context.Context, in *RoundPath) (api.Replay, error) {
 	var inputs decisionInputs
 	var err error
 	c.View(ctx, func(s *state.State) {

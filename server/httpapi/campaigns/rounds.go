@@ -16,15 +16,9 @@ import (
 	"hone/spec"
 )
 
-type roundPath struct {
-	Name   string `path:"name" doc:"The campaign"`
-	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
-}
-
 type showRoundRequest struct {
-	Name   string `path:"name" doc:"The campaign"`
-	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
-	Wait   string `query:"wait" example:"30s" doc:"Wait up to this long for the round to be published; at most 1m"`
+	RoundPath
+	Wait string `query:"wait" example:"30s" doc:"Wait up to this long for the round to be published; at most 1m"`
 }
 
 func (c *routes) registerRounds(to huma.API) {
@@ -62,9 +56,9 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 				space, _ = s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion)
 			}
 			if ready || timedOut {
-				out, err = decidedRound(s, in)
+				out, err = decidedRound(s, &in.RoundPath)
 			} else if !ok {
-				err = checkRoundPossible(s, in)
+				err = checkRoundPossible(s, &in.RoundPath)
 			}
 		})
 		if ready || timedOut || err != nil {
@@ -82,7 +76,7 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 }
 
 // checkRoundPossible returns an error for a round that the campaign will never have.
-func checkRoundPossible(s *state.State, in *showRoundRequest) error {
+func checkRoundPossible(s *state.State, in *RoundPath) error {
 	campaign, ok := s.Campaign(in.Name)
 	switch {
 	case !ok:
@@ -95,7 +89,7 @@ func checkRoundPossible(s *state.State, in *showRoundRequest) error {
 	return nil
 }
 
-func decidedRound(s *state.State, in *showRoundRequest) (api.Round, error) {
+func decidedRound(s *state.State, in *RoundPath) (api.Round, error) {
 	round, ok := s.Round(in.Name, in.Number)
 	if !ok {
 		if err := checkRoundPossible(s, in); err != nil {
@@ -161,7 +155,7 @@ type canonical struct {
 	Body        []byte
 }
 
-func (c *routes) canonicalRound(ctx context.Context, in *roundPath) (*canonical, error) {
+func (c *routes) canonicalRound(ctx context.Context, in *RoundPath) (*canonical, error) {
 	var out *canonical
 	c.View(ctx, func(s *state.State) {
 		if round, ok := s.Round(in.Name, in.Number); ok {

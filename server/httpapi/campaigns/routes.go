@@ -19,9 +19,25 @@ type routes struct {
 	admitting chan struct{}
 }
 
+// CampaignPath is the part of a request that names a campaign. Huma reads only exported embedded types.
+type CampaignPath struct {
+	Name string `path:"name" doc:"The campaign" example:"loop"`
+}
+
+// RoundPath is the part of a request that names a round.
+type RoundPath struct {
+	Name   string `path:"name" doc:"The campaign"`
+	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
+}
+
+// PolicyPath is the part of a request that names a policy.
+type PolicyPath struct {
+	Name string `path:"name" doc:"The policy" example:"careful"`
+}
+
 // campaignRequest is a request with a body about the campaign that the path names.
 type campaignRequest[T any] struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
+	CampaignPath
 	Body T
 }
 

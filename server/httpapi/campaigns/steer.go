@@ -21,7 +21,7 @@ import (
 )
 
 type extendRequest struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
+	CampaignPath
 	Body api.Extend
 }
 

@@ -20,10 +20,9 @@ import (
 const suspectSlices = 24
 
 type suspectsRequest struct {
-	Name   string `path:"name" doc:"The campaign"`
-	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
-	Top    int    `query:"top" minimum:"1" maximum:"1000" default:"20" doc:"The maximum number of failures listed per slice"`
-	Where  string `query:"where" maxLength:"1024" example:"light=low & glove=yes" doc:"List this slice instead of the damped ones"`
+	RoundPath
+	Top   int    `query:"top" minimum:"1" maximum:"1000" default:"20" doc:"The maximum number of failures listed per slice"`
+	Where string `query:"where" maxLength:"1024" example:"light=low & glove=yes" doc:"List this slice instead of the damped ones"`
 }
 
 func (c *routes) registerSuspects(to huma.API) {

@@ -101,13 +101,8 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 	return uses, nil
 }
 
-type assetsRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-}
-
 // usedAssets lists the assets of a version, with their current licences.
-func (c *routes) usedAssets(ctx context.Context, in *assetsRequest) (out api.DatasetAssets, err error) {
+func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.DatasetAssets, err error) {
 	out.Assets = []api.UsedAsset{}
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	if err != nil {

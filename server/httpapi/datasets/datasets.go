@@ -17,7 +17,8 @@ import (
 	"hone/spec"
 )
 
-type versionPath struct {
+// DatasetPath is the part of a request that names a dataset version. Huma reads only exported embedded types.
+type DatasetPath struct {
 	Name    string `path:"name" example:"loop"`
 	Version int    `path:"version" minimum:"1"`
 }
@@ -110,15 +111,14 @@ func advisory(d *state.DatasetVersion) string {
 	return strings.Join(all, "; ")
 }
 
-func (c *routes) showDataset(ctx context.Context, in *versionPath) (api.Dataset, error) {
+func (c *routes) showDataset(ctx context.Context, in *DatasetPath) (api.Dataset, error) {
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	return datasetResponse(&d), err
 }
 
 type retireRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	Body    api.Steer
+	DatasetPath
+	Body api.Steer
 }
 
 func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.Dataset, err error) {
@@ -126,7 +126,7 @@ func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.
 	if err != nil {
 		return out, err
 	}
-	return c.showDataset(ctx, &versionPath{in.Name, in.Version})
+	return c.showDataset(ctx, &DatasetPath{in.Name, in.Version})
 }
 
 type publishBody struct {

@@ -23,9 +23,8 @@ const (
 )
 
 type diffRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	With    string `query:"with" required:"true" example:"both@1" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
+	DatasetPath
+	With string `query:"with" required:"true" example:"both@1" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
 }
 
 // difference compares the scenario distributions and the provenance of two dataset versions.
@@ -36,7 +35,7 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 	}
 	var both [2]*tally
 	var setups []api.GateSetup
-	for i, path := range []*versionPath{{in.Name, in.Version}, {name, version}} {
+	for i, path := range []*DatasetPath{{in.Name, in.Version}, {name, version}} {
 		d, err := c.ReadableVersion(ctx, path.Name, path.Version)
 		if err != nil {
 			return out, err

@@ -23,8 +23,7 @@ const (
 )
 
 type impactRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
+	DatasetPath
 	With    string `query:"with" required:"true" example:"loop@4" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
 	Line    string `query:"model" example:"detector" doc:"Only models of this line. Required if several lines were trained on both versions"`
 	EvalSet string `query:"eval_set" example:"test" doc:"The evaluation set, NAME or NAME@VERSION. Default: one that all models were evaluated on, held out if possible"`
@@ -37,7 +36,7 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 		return out, err
 	}
 	var both [2]state.DatasetVersion
-	for i, path := range []*versionPath{{in.Name, in.Version}, {name, version}} {
+	for i, path := range []*DatasetPath{{in.Name, in.Version}, {name, version}} {
 		if both[i], err = c.DatasetVersion(ctx, path.Name, path.Version); err != nil {
 			return out, err
 		}

@@ -15,7 +15,7 @@ import (
 
 // why returns a sample's lineage: the round that requested it, and the models trained on it. Only the location of
 // its row comes from the view; the rest comes from the decisions in the state.
-func (c *routes) why(ctx context.Context, in *digestPath) (out api.Why, err error) {
+func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, err error) {
 	digest, err := loop.ParseDigest(in.Digest)
 	if err != nil {
 		return out, err

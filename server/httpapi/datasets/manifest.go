@@ -14,9 +14,8 @@ import (
 )
 
 type manifestRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	Base    string `query:"base" doc:"An earlier version's manifest_sha256. If this version only appends rows to it, the response lists only those, and its digest is in the header Hone-Appended"`
+	DatasetPath
+	Base string `query:"base" doc:"An earlier version's manifest_sha256. If this version only appends rows to it, the response lists only those, and its digest is in the header Hone-Appended"`
 }
 
 // manifest sends the bytes that hash to the version's digest, or only the rows that the version appends to a base.

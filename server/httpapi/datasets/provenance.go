@@ -182,9 +182,8 @@ func (c *routes) addVersionSetups(ctx context.Context, all []api.GateSetup, d *s
 }
 
 type provenanceRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	Shared  bool   `query:"shared" doc:"Also count the samples whose content is in the other split of the space"`
+	DatasetPath
+	Shared bool `query:"shared" doc:"Also count the samples whose content is in the other split of the space"`
 }
 
 func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api.Provenance, err error) {

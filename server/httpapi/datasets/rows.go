@@ -21,9 +21,8 @@ import (
 )
 
 type rowsRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	From    int64  `query:"from" minimum:"0" doc:"The first row to return, counted from 0. Use it to resume a download"`
+	DatasetPath
+	From int64 `query:"from" minimum:"0" doc:"The first row to return, counted from 0. Use it to resume a download"`
 }
 
 // rows streams the samples of a version with their scenarios. Scenarios are not stored: a sample's name determines

@@ -13,10 +13,6 @@ import (
 	"hone/server/httpapi/route"
 )
 
-type digestPath struct {
-	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
-}
-
 type samplesRequest struct {
 	Body api.Wanted
 }
@@ -34,7 +30,7 @@ func (c *routes) registerSamples(to huma.API) {
 			"advisory.")
 }
 
-func (c *routes) sample(ctx context.Context, in *digestPath) (*huma.StreamResponse, error) {
+func (c *routes) sample(ctx context.Context, in *route.DigestPath) (*huma.StreamResponse, error) {
 	digest, err := loop.ParseDigest(in.Digest)
 	if err != nil {
 		return nil, c.Problem(ctx, err)

@@ -265,9 +265,8 @@ func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion,
 }
 
 type unsealRequest struct {
-	Line    string `path:"line" doc:"The model line" example:"detector"`
-	Version string `path:"version" doc:"The model version" example:"7"`
-	Body    api.Delete
+	route.ModelPath
+	Body api.Delete
 }
 
 func (c *routes) unseal(ctx context.Context, in *unsealRequest) (api.Deletion, error) {

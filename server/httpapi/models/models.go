@@ -16,9 +16,8 @@ import (
 )
 
 type versionRequest[T any] struct {
-	Line    string `path:"line" doc:"The model line" example:"detector"`
-	Version string `path:"version" doc:"The model version" example:"7"`
-	Body    T
+	route.ModelPath
+	Body T
 }
 
 func (c *routes) registerModels(to huma.API) {

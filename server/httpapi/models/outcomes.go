@@ -17,8 +17,7 @@ import (
 
 // outcomesRequest selects outcomes of a model version.
 type outcomesRequest struct {
-	Line    string `path:"line" doc:"The model line" example:"detector"`
-	Version string `path:"version" doc:"The model version" example:"7"`
+	route.ModelPath
 	Space   string `query:"space" required:"true" doc:"The space that the outcomes belong to" example:"shapes"`
 	Task    string `query:"task" doc:"Only outcomes of this task"`
 	EvalSet string `query:"eval_set" doc:"Only outcomes on this evaluation set, NAME or NAME@VERSION"`

@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/server/httpapi/route"
 	"hone/server/httpapi/route/routetest"
 	"hone/spec"
 )
@@ -35,7 +36,7 @@ func TestSummarise(t *testing.T) {
 		"GROUP BY":    {Rows: [][]any{{"detect", "field@3", int64(9), int64(4), int64(8)}, {"detect", "", int64(2), int64(0), int64(0)}}},
 		"count(uri)":  {Rows: [][]any{{10, 4, 3, 10, 9, 2, 3, 7, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 10, 0, 0, 0, 2, 1, 2, 10, 0.75, 2, 0, nil, 0}}, Sequence: 7},
 	}
-	got, err := summarise(t.Context(), view, &space, &outcomesRequest{Line: "detector", Version: "7"}, 7)
+	got, err := summarise(t.Context(), view, &space, &outcomesRequest{ModelPath: route.ModelPath{Line: "detector", Version: "7"}}, 7)
 	if err != nil {
 		t.Fatal(err)
 	}

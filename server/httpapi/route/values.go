@@ -27,6 +27,17 @@ type NamedVersion struct {
 	Version int    `query:"version" minimum:"0" doc:"The version. Defaults to the latest"`
 }
 
+// DigestPath is the part of a request that names a sample or an asset.
+type DigestPath struct {
+	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
+}
+
+// ModelPath is the part of a request that names a model version.
+type ModelPath struct {
+	Line    string `path:"line" doc:"The model line" example:"detector"`
+	Version string `path:"version" doc:"The model version" example:"7"`
+}
+
 // SplitVersion reads NAME or NAME@VERSION from a field; version 0 means the latest.
 func SplitVersion(field, s string) (name string, version int, err error) {
 	name, text, ok := strings.Cut(s, "@")
