@@ -205,7 +205,7 @@ func (c *routes) queryByComponent(ctx context.Context, query string, sequence ui
 			}
 			var numbers [2]float64
 			for i := range numbers {
-				if numbers[i], err = strconv.ParseFloat(fmt.Sprint(row[2+i]), 64); err != nil {
+				if numbers[i], err = route.CellFloat(row[2+i]); err != nil {
 					return nil, err
 				}
 			}

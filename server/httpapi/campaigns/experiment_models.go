@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"hone/api"
 	"hone/loop"
 	"hone/server/comparison"
+	"hone/server/httpapi/route"
 )
 
 // armModel is an arm's newest sealed model version.
@@ -117,7 +117,7 @@ FROM (SELECT _source, "group", count(*) AS n, sum(_failed) AS k FROM (%s) WHERE 
 	for _, row := range table.Rows {
 		var sums [6]float64
 		for i := range sums {
-			if sums[i], err = strconv.ParseFloat(fmt.Sprint(row[1+i]), 64); err != nil {
+			if sums[i], err = route.CellFloat(row[1+i]); err != nil {
 				return err
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -140,8 +139,8 @@ WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`,
 
 // presence reads a count and its denominator from a row.
 func presence(row []any) loop.Presence {
-	count, _ := strconv.ParseFloat(fmt.Sprint(row[0]), 64)
-	total, _ := strconv.ParseFloat(fmt.Sprint(row[1]), 64)
+	count, _ := route.CellFloat(row[0])
+	total, _ := route.CellFloat(row[1])
 	return loop.Presence{Count: count, Of: total}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -181,7 +180,7 @@ SELECT eval_set, f.example, f.sample, uri, loss, coalesce(made, ''), object, tot
 		}
 		text := func(i int) string { s, _ := row[i].(string); return s }
 		f := api.Failure{EvalSet: text(0), Example: text(1), Object: text(6), Sample: text(2), URI: text(3), Made: text(5)}
-		if loss, err := strconv.ParseFloat(fmt.Sprint(row[4]), 64); err == nil { // NULL means no loss was posted
+		if loss, err := route.CellFloat(row[4]); err == nil { // NULL means no loss was posted
 			f.Loss = &loss
 		}
 		out, total = append(out, f), route.CellInt(row[7])

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/api"
@@ -111,7 +110,7 @@ WHERE _digest = '0x%x'::UBIGINT AND sample = '%s' GROUP BY ALL ORDER BY max(_seq
 		return nil, err
 	}
 	for _, row := range table.Rows {
-		score, err := strconv.ParseFloat(fmt.Sprint(row[1]), 64)
+		score, err := route.CellFloat(row[1])
 		if err != nil {
 			return nil, err
 		}

@@ -101,3 +101,6 @@ func CellInt(cell any) int64 {
 	n, _ := strconv.ParseInt(CellText(cell), 10, 64)
 	return n
 }
+
+// CellFloat returns a cell of a query's result as a number. NULL is an error.
+func CellFloat(cell any) (float64, error) { return strconv.ParseFloat(fmt.Sprint(cell), 64) }

@@ -144,7 +144,7 @@ func factorDrift(ctx context.Context, queries route.Queries, space *loop.Space, 
 		earliest, latest = min(earliest, first), max(latest, last)
 		name, _ := row[0].(string)
 		value, _ := row[1].(string)
-		weight, err := strconv.ParseFloat(fmt.Sprint(row[2]), 64)
+		weight, err := route.CellFloat(row[2])
 		f := space.Factor(name)
 		if f < 0 || err != nil {
 			continue // a factor that this version does not have

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 const (
@@ -56,7 +57,7 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 				}
 				s.Levels[i] = space.Factors[s.Factors[i]].Held(fmt.Sprint(row[2+i]))
 			}
-			if s.Things, err = strconv.ParseFloat(fmt.Sprint(row[4]), 64); err == nil && s.Levels[0] >= 0 && s.Levels[1] >= 0 {
+			if s.Things, err = route.CellFloat(row[4]); err == nil && s.Levels[0] >= 0 && s.Levels[1] >= 0 {
 				pairSightings = append(pairSightings, s)
 			}
 		}

@@ -3,13 +3,13 @@ package spaces
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 // addLevelUses adds each level's uses to d. The uses of a level or slice are its shares of three sets: the training
@@ -35,7 +35,7 @@ func (c *routes) addLevelUses(ctx context.Context, schema string, atLeast uint64
 
 // share parses a nullable number from a query result.
 func share(value any) *float64 {
-	if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); err == nil {
+	if x, err := route.CellFloat(value); err == nil {
 		return &x
 	}
 	return nil

@@ -2,11 +2,11 @@ package spaces
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	"hone/api"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 // PresenceColumns is the number of columns that [CountsOf] returns.
@@ -37,7 +37,7 @@ func CountsOf(space *loop.Space, slice loop.Slice, n string) string {
 func PresenceOf(row []any) loop.Presence {
 	var n [PresenceColumns]float64
 	for i := range n {
-		n[i], _ = strconv.ParseFloat(fmt.Sprint(row[i]), 64) // NULL counts as 0
+		n[i], _ = route.CellFloat(row[i]) // NULL counts as 0
 	}
 	return loop.PresenceAmong(n[0], n[1], n[2]-n[1], n[3]-n[1])
 }
