@@ -288,8 +288,7 @@ type componentRow struct {
 // thousands, and each statement would cost the transaction several hundred kilobytes.
 func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop.Space) error {
 	rows := make([]componentRow, len(r.Components))
-	for i := range r.Components {
-		c := &r.Components[i]
+	for i, c := range r.Components {
 		fixed := c.Fixed()
 		rows[i] = componentRow{Split: c.Domain.String(), Component: c.Number, Slice: space.Describe(fixed), Share: float64(c.Share) / (1 << 32),
 			Quota: c.Quota, Source: string(c.Source), Factors: make([]string, len(fixed)), Fixed: make([]string, len(fixed)), Levels: make([][]string, len(fixed))}

@@ -303,8 +303,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 	}
 	var s strings.Builder
 	s.WriteString("(CASE WHEN " + value + " IS NULL THEN " + label + "::VARCHAR")
-	for i := range f.Levels {
-		bin := &f.Levels[i]
+	for i, bin := range f.Levels {
 		upperOp := " < "
 		if i == len(f.Levels)-1 { // as loop.Factor.Code
 			upperOp = " <= "

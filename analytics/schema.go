@@ -90,8 +90,7 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 			columns = append(columns, doubleColumn(c.valueColumn(), "The values that "+c.name+" had while it was a number."))
 		}
 	}
-	for i := range l.derived {
-		d := &l.derived[i]
+	for _, d := range l.derived {
 		columns = append(columns, sqlColumn{name: d.base, kind: d.definition, comment: "The derived label " + d.name + ", by the rules of the space's newest version; NULL where it is not known."})
 	}
 	if kind == loop.OutcomeParts {

@@ -64,8 +64,7 @@ const maxPairLevels = 3
 // AddTogether adds the drift of factor pairs and of slices. Pairs that have not drifted are left out. Infinite
 // evidence is capped, because JSON cannot represent it.
 func (d *Drift) AddTogether(space *loop.Space, pairs []loop.PairDrift, slices []loop.SliceDrift) {
-	for i := range pairs {
-		from := &pairs[i]
+	for _, from := range pairs {
 		if !from.Drifted {
 			continue
 		}
@@ -116,8 +115,7 @@ type NewValue struct {
 // DriftOf converts a loop.Drift to its API form. Infinite evidence is capped, because JSON cannot represent it.
 func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 	out := Drift{Space: space.Name, Version: space.Version, Sources: []string{}, Drifted: []string{}, Factors: []FactorDrift{}}
-	for i := range d.Factors {
-		from := &d.Factors[i]
+	for _, from := range d.Factors {
 		factor := &space.Factors[from.Factor]
 		f := FactorDrift{Factor: factor.Name, Drifted: from.Drifted, OnlyNew: from.OnlyNew, Things: from.Things, Effect: from.Effect, Evidence: min(from.Evidence, math.MaxFloat64)}
 		// The observed shares in d leave out values that the space lacks. Those of the API are shares of all items,

@@ -102,8 +102,7 @@ const machinesPath = "/v1/machines"
 
 func machinesQuery(pools []Rentable, within time.Duration) url.Values {
 	query := url.Values{"within": {within.String()}}
-	for i := range pools {
-		p := &pools[i]
+	for _, p := range pools {
 		query.Add("pool", fmt.Sprintf("%s,type:%s,count:%d,price:%g,preemptions:%g", p.Name, p.Type, p.Count, p.Price, p.Preemptions))
 	}
 	return query

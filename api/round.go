@@ -129,8 +129,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 	if len(space.Constraints) > 0 {
 		sampler, _ = loop.NewSampler(space, round) // a decided round has a valid sampler; otherwise Accepted is omitted
 	}
-	for i := range round.Components {
-		c := &round.Components[i]
+	for _, c := range round.Components {
 		out := Component{
 			Domain: c.Domain.String(), Number: c.Number, Name: space.Describe(c.Fixed()), Over: string(c.Over),
 			Slice: space.Names(c.Slice), Share: float64(c.Share) / shareScale, Quota: c.Quota,

@@ -153,8 +153,8 @@ func NewSimulation(space *loop.Space, price loop.Price, simulation *loop.Simulat
 	if ok {
 		out.Total.Coverage = &SimulatedPairs{Possible: to.Possible, Covered: newMove(from.Covered, to.Covered), Never: newMove(from.Never, to.Never)}
 	}
-	for i := range last.Components {
-		if k := &last.Components[i]; k.Domain == loop.Train && k.Reason != nil && k.Reason.Sentence != "" {
+	for _, k := range last.Components {
+		if k.Domain == loop.Train && k.Reason != nil && k.Reason.Sentence != "" {
 			out.Boosts = append(out.Boosts, SimulatedReason{Name: space.Describe(k.Slice), Sentence: k.Reason.Sentence})
 		}
 	}

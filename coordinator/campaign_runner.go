@@ -295,8 +295,8 @@ func (t *term) wholeBins(ctx context.Context, campaign *state.Campaign, awaitWor
 
 // countBoosts counts the components of a round that boost a slice with extra training samples.
 func countBoosts(r *loop.Round) (n int) {
-	for i := range r.Components {
-		if c := &r.Components[i]; c.Domain == loop.Train && c.Over == loop.OverBase && len(c.Slice) > 0 {
+	for _, c := range r.Components {
+		if c.Domain == loop.Train && c.Over == loop.OverBase && len(c.Slice) > 0 {
 			n++
 		}
 	}

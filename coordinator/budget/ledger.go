@@ -122,8 +122,7 @@ func (b *Status) tally(charges []state.Charge, now time.Time) {
 	// recent is the spending of this month and the last. It began with last month or, if later, with the first campaign
 	// that was charged.
 	recent, began := uint64(0), now.UnixMicro()
-	for i := range charges {
-		c := &charges[i]
+	for _, c := range charges {
 		if !b.covers(c.Owner) || !b.acceptsCurrency(c.Currency) || c.Spent.Micros == 0 {
 			continue
 		}

@@ -184,8 +184,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 	request, space, where := v.request, v.request.Space, map[string]string{}
 	// Request a slice for each level, but skip a factor whose levels would exceed maxLevels. Omitted starts as the number
 	// of all levels, and those that are shown are subtracted at the end.
-	for f := range space.Factors {
-		factor := &space.Factors[f]
+	for f, factor := range space.Factors {
 		if out.Omitted += len(factor.Levels); len(request.Slices)+len(factor.Levels) > maxLevels {
 			continue
 		}

@@ -69,8 +69,7 @@ func (r *request) models(ctx context.Context) ([]modelRow, error) {
 // includes their latest posts.
 func cachedForModels[T any](ctx context.Context, r *request, models []modelRow, key []any, fetch func(context.Context) (T, error)) (T, error) {
 	revision, atLeast := resultcache.Revision{Sequence: r.node.Sequence}, uint64(0)
-	for i := range models {
-		m := &models[i]
+	for _, m := range models {
 		// The models' names extend the key, and their row counts, seals and sequences make up the revision.
 		if key, revision.Inputs = append(key, m.Name), revision.Inputs+fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";"); !r.Live {
 			atLeast = max(atLeast, min(m.Sequence, revision.Sequence))

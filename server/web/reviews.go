@@ -37,8 +37,7 @@ func loadReviews(r *request) (page, error) {
 	loader.wait()
 
 	v.Ended = map[string]bool{}
-	for i := range list.Campaigns {
-		c := &list.Campaigns[i]
+	for _, c := range list.Campaigns {
 		v.Ended[c.Name] = c.State != api.CampaignRunning && c.State != api.CampaignPaused
 	}
 	return page{Title: "Review", Data: v}, nil

@@ -115,8 +115,7 @@ func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 	var choices []choice
 	// typed starts with all the URL's conditions. Each choice takes out the one that it shows.
 	typed, optionsLeft, all := slices.Clone(r.where()), maxFilterOptions, option{Text: "all"}
-	for i := range space.Factors {
-		factor := &space.Factors[i]
+	for i, factor := range space.Factors {
 		if len(factor.Levels) > optionsLeft {
 			continue
 		}

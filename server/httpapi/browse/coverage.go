@@ -87,8 +87,7 @@ func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
 	// Take every stride-th sample of the round. index carries over from one component to the next.
 	stride := (k.latest.Quota(loop.Train) + report.CoverageDraws - 1) / report.CoverageDraws
 	var index uint64
-	for i := range k.latest.Components {
-		component := &k.latest.Components[i]
+	for _, component := range k.latest.Components {
 		if component.Domain != loop.Train {
 			continue
 		}

@@ -178,8 +178,7 @@ func boostedOnlyBy(space *loop.Space, r *loop.Round, canary bool) (names []strin
 			return c.Domain == loop.Train && c.Canary == arm && c.Slice.Equal(slice)
 		})
 	}
-	for i := range r.Components {
-		c := &r.Components[i]
+	for _, c := range r.Components {
 		if c.Domain != loop.Train || c.Canary != canary || len(c.Slice) == 0 || boosts(!canary, c.Slice) {
 			continue
 		}

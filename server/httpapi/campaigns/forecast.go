@@ -94,15 +94,15 @@ func Boosted(rounds []state.Round) []loop.Slice {
 	}
 	for n := range rounds {
 		decided, latest := &rounds[n].Decided.Round, n == len(rounds)-1
-		for i := range decided.Components {
-			if k := &decided.Components[i]; k.Domain == loop.Train && len(k.Slice) > 0 {
+		for _, k := range decided.Components {
+			if k.Domain == loop.Train && len(k.Slice) > 0 {
 				f := findOrAdd(k.Slice)
 				f.samples += k.Quota
 				f.prioritised = f.prioritised || latest
 			}
 		}
-		for i := range decided.Memory.Slices {
-			if m := &decided.Memory.Slices[i]; latest && m.Quarantined {
+		for _, m := range decided.Memory.Slices {
+			if latest && m.Quarantined {
 				findOrAdd(m.Slice).prioritised = true
 			}
 		}

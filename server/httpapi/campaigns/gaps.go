@@ -72,8 +72,8 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 func unboostedPart(rounds []state.Round) float64 {
 	all, boosted := uint64(0), uint64(0)
 	for n := range rounds {
-		for i := range rounds[n].Decided.Round.Components {
-			if k := &rounds[n].Decided.Round.Components[i]; k.Domain == loop.Train {
+		for _, k := range rounds[n].Decided.Round.Components {
+			if k.Domain == loop.Train {
 				if all += k.Quota; k.Reason != nil {
 					boosted += k.Quota
 				}

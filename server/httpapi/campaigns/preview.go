@@ -157,8 +157,7 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 		return nil, err
 	}
 	change := 0.0
-	for i := range next.Components {
-		c := &next.Components[i]
+	for _, c := range next.Components {
 		share := float64(c.Quota) / float64(next.Quota(loop.Train))
 		n := uint64(math.Ceil(share * changeSamples))
 		for index := uint64(0); c.Domain == loop.Train && index < n; index++ {

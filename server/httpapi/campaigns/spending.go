@@ -48,8 +48,8 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	sliceByComponent := map[[2]int64]loop.Slice{}
 	for i := range p.rounds {
 		round := &p.rounds[i].Decided.Round
-		for j := range round.Components {
-			if k := &round.Components[j]; k.Domain == loop.Train && len(k.Slice) > 0 {
+		for _, k := range round.Components {
+			if k.Domain == loop.Train && len(k.Slice) > 0 {
 				sliceByComponent[[2]int64{int64(round.Number), int64(k.Number)}] = k.Slice
 			}
 		}
@@ -160,8 +160,8 @@ func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, 
 		}
 		for i := range p.rounds {
 			round, quota := &p.rounds[i].Decided.Round, uint64(0)
-			for j := range round.Components {
-				if k := &round.Components[j]; k.Domain == loop.Train && k.Slice.Equal(slice) {
+			for _, k := range round.Components {
+				if k.Domain == loop.Train && k.Slice.Equal(slice) {
 					quota += k.Quota
 				}
 			}

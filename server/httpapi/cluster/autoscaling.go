@@ -52,8 +52,7 @@ func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Mac
 	}
 	wanted := rental.Solve()
 	out = api.Machines{Wanted: make(map[string]int), There: make(map[string]int)}
-	for i := range pools {
-		p := &pools[i]
+	for i, p := range pools {
 		out.Wanted[p.Name], out.There[p.Name] = wanted[i], p.Current
 		out.Cost += float64(wanted[i]) * p.Price
 	}

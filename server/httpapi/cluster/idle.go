@@ -65,8 +65,8 @@ func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 			explanations = append(explanations, fmt.Sprintf("it has too little memory for generator %s, which needs %d MiB", g.Name, w.Needs[g.Name].Memory))
 			continue
 		}
-		for i := range all {
-			if r := &all[i]; r.generator == g.Name {
+		for _, r := range all {
+			if r.generator == g.Name {
 				if r.why == "" {
 					return ""
 				}

@@ -243,8 +243,8 @@ func (x *modelComparison) notes(paired bool) []string {
 	}
 	var guessed []string
 	for side := range x.models {
-		for i := range x.models[side] {
-			if m := &x.models[side][i]; m.guessed {
+		for _, m := range x.models[side] {
+			if m.guessed {
 				guessed = append(guessed, m.String())
 			}
 		}

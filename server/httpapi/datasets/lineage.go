@@ -224,8 +224,7 @@ func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 			// sample's campaign, or is an import into the sample's dataset, whose name is then in k.Campaign.
 			has := holds(v.Selection, v.Advisory) && (v.Campaign == k.Campaign || v.Import != nil && v.Name == k.Campaign)
 			// A mixed version may have the sample through a source. One without a campaign is matched by dataset name.
-			for i := range v.Sources {
-				source := &v.Sources[i]
+			for _, source := range v.Sources {
 				has = has || holds(source.Selection, source.Advisory) && (source.Campaign == k.Campaign || source.Campaign == "" && source.Dataset == k.Campaign)
 			}
 			if has {

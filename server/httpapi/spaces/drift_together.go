@@ -110,8 +110,8 @@ func (c *routes) notableSlices(ctx context.Context, space *loop.Space) (all []lo
 				continue
 			}
 			roundSpace, _ := s.Space(space.Name, round.Decided.Round.SpaceVersion)
-			for i := range round.Decided.Round.Components {
-				if k := &round.Decided.Round.Components[i]; k.Reason != nil && roundSpace.Space != nil {
+			for _, k := range round.Decided.Round.Components {
+				if k.Reason != nil && roundSpace.Space != nil {
 					if slice, ok := space.Translate(roundSpace.Space, k.Slice); ok {
 						add(slice)
 					}
