@@ -118,6 +118,11 @@ func (p *page) Filter(label string) filter {
 // emptyState explains why there is nothing to show and what to do next, for the component "empty".
 type emptyState struct{ Title, Text, Command string }
 
+// newEmptyState takes at most one command.
+func newEmptyState(title, text string, command ...string) emptyState {
+	return emptyState{Title: title, Text: text, Command: strings.Join(command, "")}
+}
+
 // command returns a hone command line with its arguments quoted for a shell.
 func command(arguments ...string) string {
 	return strings.Join(append([]string{"hone"}, lists.Map(arguments, humanize.ShellQuote)...), " ")

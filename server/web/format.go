@@ -51,7 +51,7 @@ var functions = template.FuncMap{
 	"command":   command,
 	"join":      strings.Join,
 	"badge":     func(text, tone string) badge { return badge{text, tone} },
-	"empty":     func(title, text, command string) emptyState { return emptyState{title, text, command} },
+	"empty":     newEmptyState,
 	"shift":     shiftSVG,
 	"interval":  intervalSVG,
 	"tick":      numeric(func(x float64) string { return strings.TrimSuffix(rate(x), ".0") }),
