@@ -225,11 +225,11 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 		return ctx.Err()
 	case timeoutCtx.Err() != nil:
 		return invalid.Errorf("query", "it ran for longer than %v", timeout).
-			WithRemedy("query less data at a time, or aggregate earlier")
+			WithRemedy(lessData)
 	case crashed:
 		v.o.Logger.Warn("a query crashed its process", "query", s.text[:min(len(s.text), 200)], "error", crash)
 		return invalid.Errorf("query", "its process crashed, most likely because it ran out of memory").
-			WithRemedy("query less data at a time, or aggregate earlier")
+			WithRemedy(lessData)
 	case errors.Is(err, errDamaged):
 		files.markDamaged()
 	}

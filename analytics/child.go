@@ -170,7 +170,7 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 	}
 	if duckErr, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(duckErr.Msg, "limit was set by the 'max_temp_directory_size'") {
 		return response{Refusal: invalid.Errorf("query", "it needs more than its %d MiB of memory and %d MiB of disk",
-			q.Limits.Memory>>20, q.Limits.Disk>>20).WithRemedy("query less data at a time, or aggregate earlier")}
+			q.Limits.Memory>>20, q.Limits.Disk>>20).WithRemedy(lessData)}
 	} else if ok {
 		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevelError(duckErr.Msg)}}
 	}
@@ -412,3 +412,6 @@ func (b *cappedBuffer) Write(p []byte) (int, error) {
 	b.kept = append(b.kept, p[:min(len(p), b.limit-len(b.kept))]...)
 	return len(p), nil
 }
+
+// lessData is the remedy for a query that exceeds a limit on its time or memory.
+const lessData = "query less data at a time, or aggregate earlier"

@@ -195,11 +195,6 @@ var (
 func (q *prepared) parameters() (*arrow.Schema, error) {
 	n := bindings.NParams(q.statement)
 	types, names := make([]bindings.LogicalType, n), make([]string, n)
-	defer func() {
-		for i := range types {
-			bindings.DestroyLogicalType(&types[i])
-		}
-	}()
 	for i := range n {
 		names[i] = bindings.ParameterName(q.statement, i+1)
 		types[i] = bindings.ParamLogicalType(q.statement, i+1)
@@ -216,11 +211,6 @@ func (q *prepared) parameters() (*arrow.Schema, error) {
 func (q *prepared) columns() (*arrow.Schema, error) {
 	n := bindings.PreparedStatementColumnCount(q.statement)
 	types, names := make([]bindings.LogicalType, n), make([]string, n)
-	defer func() {
-		for i := range types {
-			bindings.DestroyLogicalType(&types[i])
-		}
-	}()
 	for i := range n {
 		names[i] = bindings.PreparedStatementColumnName(q.statement, i)
 		types[i] = bindings.PreparedStatementColumnLogicalType(q.statement, i)
@@ -233,7 +223,14 @@ func (q *prepared) columns() (*arrow.Schema, error) {
 	return q.schema(types, names)
 }
 
+// schema converts types to an Arrow schema, and destroys them.
 func (q *prepared) schema(types []bindings.LogicalType, names []string) (*arrow.Schema, error) {
+	defer func() {
+		for i := range types {
+			bindings.DestroyLogicalType(&types[i])
+		}
+	}()
+
 	if len(types) == 0 {
 		return arrow.NewSchema(nil, nil), nil
 	}
@@ -265,9 +262,6 @@ func (q *prepared) run() (*rows, error) {
 	}
 	var err error
 	r.schema, err = q.schema(types, names)
-	for i := range types {
-		bindings.DestroyLogicalType(&types[i])
-	}
 	if err != nil {
 		r.close()
 		return nil, err

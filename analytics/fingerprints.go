@@ -29,11 +29,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 	return func(yield func(loop.Fingerprinted, error) bool) {
 		// read calls f on a new snapshot, with the FROM and WHERE clauses that select the query's samples.
 		read := func(f func(ctx context.Context, conn *sql.Conn, from string) error) error {
-			_, err := v.read(ctx, q.AtLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-				l := spaces[q.Space]
-				if l == nil {
-					return loop.NotFound("space", "%q is not a space", q.Space)
-				}
+			_, err := v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 				return f(ctx, conn, fmt.Sprintf(` FROM %s WHERE campaign = %s AND _sequence > %d AND _sequence <= %d AND _fingerprint IS NOT NULL`,
 					l.table("samples"), literal(q.Campaign), q.After, q.Through))
 			})
@@ -103,7 +99,7 @@ func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]lo
 	fingerprints, ok5 := b.Column(5).(*array.Binary)
 	digests, ok6 := b.Column(6).(*array.String)
 	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5 && ok6) {
-		return nil, fmt.Errorf("columns of unexpected types: %s", b.Schema())
+		return nil, unexpectedTypes(b)
 	}
 	for i := range int(b.NumRows()) {
 		domain, ok := loop.ParseDomain(split.Value(i))

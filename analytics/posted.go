@@ -156,7 +156,7 @@ func voidSuperseded(ctx context.Context, conn *sql.Conn, from, key string, args 
 			references, ok0 := b.Column(0).(*array.Uint64)
 			rows, ok1 := b.Column(1).(*array.Uint32)
 			if !ok0 || !ok1 {
-				return fmt.Errorf("columns of unexpected types: %s", b.Schema())
+				return unexpectedTypes(b)
 			}
 			for i, reference := range references.Uint64Values() {
 				void := voids[reference]

@@ -28,11 +28,7 @@ import (
 // The loop body must not read from the view. If indices are given, only the samples with those indices are read.
 func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint64) iter.Seq2[loop.CommittedSample, error] {
 	return func(yield func(loop.CommittedSample, error) bool) {
-		_, err := v.read(ctx, s.AtLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-			l := spaces[s.Space]
-			if l == nil {
-				return loop.NotFound("space", "%q is not a space", s.Space)
-			}
+		_, err := v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 			pages, err := committedPages(ctx, conn, l, &s, indices, v.pageSize)
 			if err != nil {
 				return err
@@ -122,7 +118,7 @@ func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.Commi
 	offset, ok7 := b.Column(7).(*array.Int64)
 	length, ok8 := b.Column(8).(*array.Int64)
 	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5 && ok6 && ok7 && ok8) {
-		return fmt.Errorf("columns of unexpected types: %s", b.Schema())
+		return unexpectedTypes(b)
 	}
 	for i := range int(b.NumRows()) {
 		d, err := loop.ParseDigest(digest.Value(i))

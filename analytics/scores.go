@@ -155,12 +155,12 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 	values := make([][]float64, len(r.space.Factors))
 	err := duck.ReadArrow(ctx, r.conn, query, args, func(b arrow.RecordBatch) error {
 		if !columnAppender(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
-			return fmt.Errorf("columns of unexpected types: %s", b.Schema())
+			return unexpectedTypes(b)
 		}
 		for f := range s.Codes {
 			column, ok := b.Column(2 + f).(*array.Int32)
 			if !ok {
-				return fmt.Errorf("columns of unexpected types: %s", b.Schema())
+				return unexpectedTypes(b)
 			}
 			codes := append([]loop.Code{loop.Unknown}, r.layout.codes(r.space, f)...) // shifted by one: -1 stands for NULL
 			for _, number := range column.Int32Values() {
@@ -169,7 +169,7 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 		}
 		for i, f := range positioned {
 			if !columnAppender(&values[f], 0, (*array.Float64).Float64Values)(b.Column(2 + len(s.Codes) + i)) {
-				return fmt.Errorf("columns of unexpected types: %s", b.Schema())
+				return unexpectedTypes(b)
 			}
 		}
 		return nil

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/internal/duck"
@@ -297,4 +299,9 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("lock %s: its file system does not support locks, choose another: %w", dir, err)
 	}
 	return f, nil
+}
+
+// unexpectedTypes returns the error for a batch whose columns do not have the types that its query asked for.
+func unexpectedTypes(b arrow.RecordBatch) error {
+	return fmt.Errorf("columns of unexpected types: %s", b.Schema())
 }
