@@ -146,13 +146,13 @@ func (x *evidenceEntry) ageSQL() string {
 		if first.Task != "" {
 			where += " AND _task = " + literal(first.Task)
 		}
-		age := "map_extract_value(MAP {" + strings.Join(versions, ", ") + "}, model_version)"
+		age := "map_extract_value(MAP {" + sqlList(versions) + "}, model_version)"
 		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" { // a sole, unfiltered run needs no CASE: addSubquery selects its model line
 			age = "CASE WHEN " + where + " THEN " + age + " END"
 		}
 		all = append(all, age)
 	}
-	return "coalesce(" + strings.Join(all, ", ") + ")"
+	return "coalesce(" + sqlList(all) + ")"
 }
 
 // indexMapSQL returns the entries of an SQL map from each string to its index.
@@ -161,7 +161,7 @@ func indexMapSQL[T ~string](texts []T) string {
 	for i, text := range texts {
 		all = append(all, fmt.Sprintf("%s: %d::UTINYINT", literal(string(text)), i))
 	}
-	return strings.Join(all, ", ")
+	return sqlList(all)
 }
 
 // findMetricRange finds the best value and the cap (the worst value) of a metric without a threshold: see loop.Learned.
@@ -260,7 +260,7 @@ func (x *evidenceEntry) rowsQuery(r *evidenceReader) *sqlBuilder {
 			sums[i], groupBy = "greatest(least(sum("+sums[i]+"), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT", " GROUP BY ALL"
 		}
 	}
-	s.add(" FROM o)\nSELECT " + r.codes.selectWords(r.levelColumn) + group + strings.Join(sums, ", ") + ", _age, _drawn, _origin, _weight" +
+	s.add(" FROM o)\nSELECT " + r.codes.selectWords(r.levelColumn) + group + sqlList(sums) + ", _age, _drawn, _origin, _weight" +
 		"\nFROM l" + join + groupBy)
 	return s
 }

@@ -4,7 +4,6 @@ package analytics
 
 import (
 	"fmt"
-	"strings"
 
 	"hone/api"
 	"hone/loop"
@@ -72,10 +71,10 @@ func (l *layout) gapsDDL() string {
 		}
 		keys = append(keys, code)
 	}
-	of := strings.Join(columns, ", ")
+	of := sqlList(columns)
 	// decodeLevel returns SQL that turns an encoded level back into the names of its factor (k) and its level (v).
 	decodeLevel := func(key string) string {
-		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}", literals(append(factors, "")), key, strings.Join(append(levels, "['']"), ", "))
+		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}", literals(append(factors, "")), key, sqlList(append(levels, "['']")))
 	}
 	var judged []string // the columns of judged, renamed to their names in outcomes
 	for _, c := range l.outcomeColumnsAfter(examinedView.columns) {
@@ -122,8 +121,8 @@ SELECT campaign, array_to_string(list_transform(named, lambda x: x.k || '=' || x
 	failures / nullif(examples, 0) AS failing, 1000 * deployment * cost AS cost, things, samples::BIGINT AS samples, examples::BIGINT AS examples, failures::BIGINT AS failures,
 	_things, _samples::BIGINT AS _samples, _examples::BIGINT AS _examples
 FROM n`,
-		l.table(gapsView.name), of, l.table("samples"), l.riskSQL(), strings.Join(judged, ", "), l.table("judged"), l.table(thingsView.name),
-		strings.Join(keys, ", "), targetPriorWeight, decodeLevel("(key >> 32)"), decodeLevel("(key & 4294967295)"), gapAbsent, denominator("c.samples"), denominator("c.examples"), denominator("o.things"), gapUnreported)
+		l.table(gapsView.name), of, l.table("samples"), l.riskSQL(), sqlList(judged), l.table("judged"), l.table(thingsView.name),
+		sqlList(keys), targetPriorWeight, decodeLevel("(key >> 32)"), decodeLevel("(key & 4294967295)"), gapAbsent, denominator("c.samples"), denominator("c.examples"), denominator("o.things"), gapUnreported)
 }
 
 // riskSQL returns SQL for the risk weight of a row.
@@ -132,5 +131,5 @@ func (l *layout) riskSQL() string {
 	for _, r := range l.current.Risks {
 		weights = append(weights, fmt.Sprintf("CASE WHEN %s THEN %v END", api.InSlice(l.current, r.Slice), r.Weight))
 	}
-	return "coalesce(greatest(" + strings.Join(weights, ", ") + "), 1)"
+	return "coalesce(greatest(" + sqlList(weights) + "), 1)"
 }

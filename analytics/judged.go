@@ -96,7 +96,7 @@ func (l *layout) examinedDDL() string {
 		WHEN models.better = ` + literal(string(loop.Lower)) + ` THEN ` + metricValue + ` > models.threshold
 		ELSE ` + metricValue + ` < models.threshold END AS failed,
 	models.counts AND outcomes._source IN ` + countedSources + ` AS counts,
-	` + strings.Join(outcomeColumns, ", ") + `
+	` + sqlList(outcomeColumns) + `
 FROM ` + l.table("outcomes") + ` outcomes JOIN main.campaign_models models ON models.model_line = outcomes.model_line
 	AND models.model_version = outcomes.model_version AND models.eval_set = coalesce(outcomes.eval_set, '')
 WHERE models.space = ` + literal(l.space) + ` AND (models.task = '' OR models.task = outcomes._task)
@@ -153,7 +153,7 @@ func learnFromValues(campaign string, space *loop.Space, entries []loop.LearnFro
 		rows[i] = fmt.Sprintf("(%s, %d, %s, %s, %s, %s, %s, %s, %s::DOUBLE)", literal(campaign), i, literal(space.Name), literal(entry.ModelLine),
 			literal(entry.EvalSet), literal(entry.Task), literal(entry.Metric), literal(better), threshold)
 	}
-	return "VALUES " + strings.Join(rows, ", ")
+	return "VALUES " + sqlList(rows)
 }
 
 // recordEvaluations adds to evaluated_on the model versions and evaluation sets of the outcomes that were added at
@@ -209,7 +209,7 @@ func (v *View) JudgedModels(ctx context.Context, c *loop.Campaign, sealed map[st
 // entries are its current ones, which no round may have stored yet. The evaluations are those of sealed versions only,
 // and a sealed version without outcomes gets one on the empty set.
 func judgedModelsQuery(c *loop.Campaign, space *loop.Space, sealedRows []string) string {
-	return `WITH sealed(model_line, model_version) AS (VALUES ` + strings.Join(sealedRows, ", ") + `),
+	return `WITH sealed(model_line, model_version) AS (VALUES ` + sqlList(sealedRows) + `),
 current_entries AS (
 	SELECT * FROM main.learned_from WHERE campaign <> ` + literal(c.Name) + ` UNION ALL ` + learnFromValues(c.Name, space, c.LearnFrom) + `),
 sealed_evaluations AS (

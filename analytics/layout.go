@@ -387,7 +387,7 @@ func (l *layout) labelSQL(d *loop.Derived) string {
 		levels, mayMatch, mustMatch = append(levels, level), append(mayMatch, "("+condition+") IS DISTINCT FROM false"), append(mustMatch, "("+condition+") IS NOT DISTINCT FROM true")
 	}
 	otherwise := literal(d.Levels[d.Otherwise])
-	list := func(of []string, last string) string { return "[" + strings.Join(append(of, last), ", ") + "]" }
+	list := func(of []string, last string) string { return "[" + sqlList(append(of, last)) + "]" }
 	upTo := "[:list_position(" + list(mustMatch, "true") + ", true)]"
 	return fmt.Sprintf("coalesce(CASE%s ELSE %s END, array_to_string(list_distinct(list_where(%s%s, %s%s)), chr(10)))",
 		firstMatch.String(), otherwise, list(levels, otherwise), upTo, list(mayMatch, "true"), upTo)

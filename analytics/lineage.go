@@ -87,5 +87,5 @@ LEFT JOIN (
 	WHERE o._source IN %s AND len(list_filter(m.wanted, lambda w:
 		(w.e = '' OR %s) AND (w.t = '' OR o._task = w.t) AND (%s))) > 0
 ) o ON o._campaign = r.campaign AND o._round = r.round AND o._sequence <= r.evidence_sequence%s`,
-		strings.Join(selectList, ", "), samples, literal(l.space), l.table("outcomes"), countedSources, api.OnEvalSet("o.eval_set", "w.e"), scored, inSlice.String())
+		sqlList(selectList), samples, literal(l.space), l.table("outcomes"), countedSources, api.OnEvalSet("o.eval_set", "w.e"), scored, inSlice.String())
 }

@@ -203,8 +203,8 @@ func (t *sqlTable) insertSQL() string {
 		}
 		parts[i] = fmt.Sprintf("%q: %q", part, c.kind)
 	}
-	return "INSERT INTO " + t.name + " SELECT " + strings.Join(values, ", ") +
-		" FROM (SELECT unnest(from_json(?, " + literal("[{"+strings.Join(parts, ", ")+"}]") + "), recursive := true)) p"
+	return "INSERT INTO " + t.name + " SELECT " + sqlList(values) +
+		" FROM (SELECT unnest(from_json(?, " + literal("[{"+sqlList(parts)+"}]") + "), recursive := true)) p"
 }
 
 // doubtfulQuery returns the query for the samples, in all spaces, that workers made shortly before they were held.

@@ -135,7 +135,7 @@ func (b *batch) insertTargets(ctx context.Context, s *loop.Space) error {
 			rows = append(rows, fmt.Sprintf("(%s, %d, %s, %s, %v::DOUBLE, %d)", literal(s.Name), s.Version, literal(s.Factors[f].Name), literal(s.Factors[f].Levels[l].Name), share, len(rows)))
 		}
 	}
-	return b.exec(ctx, "INSERT INTO targets VALUES "+strings.Join(rows, ", "))
+	return b.exec(ctx, "INSERT INTO targets VALUES "+sqlList(rows))
 }
 
 // insertRequested stores how many samples of each level a round requests. It stores nothing if constraints couple too
@@ -160,5 +160,5 @@ func (b *batch) insertRequested(ctx context.Context, r *loop.Round, s *loop.Spac
 	if len(rows) == 0 {
 		return nil
 	}
-	return b.exec(ctx, "INSERT INTO requested VALUES "+strings.Join(rows, ", "))
+	return b.exec(ctx, "INSERT INTO requested VALUES "+sqlList(rows))
 }

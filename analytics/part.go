@@ -149,7 +149,7 @@ func (b *batch) flush(ctx context.Context) error {
 		}
 	}
 	b.release()
-	return b.exec(ctx, "INSERT INTO parts VALUES "+strings.Join(rows, ", "))
+	return b.exec(ctx, "INSERT INTO parts VALUES "+sqlList(rows))
 }
 
 // partsRow returns the row of the table parts for a part that a change added.
@@ -213,7 +213,7 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 		paths[i], references[i], times[i] = pending.path, fmt.Sprint(pending.change.Sequence), fmt.Sprint(pending.change.At)
 	}
 	perFile := func(values []string, sql string) string {
-		return fmt.Sprintf("([%s]::%s[])[p._file::BIGINT + 1]", strings.Join(values, ", "), sql)
+		return fmt.Sprintf("([%s]::%s[])[p._file::BIGINT + 1]", sqlList(values), sql)
 	}
 	reference := perFile(references, "UBIGINT")
 	// A merged part stores the sequence and time of each row. Other parts take them from their change.

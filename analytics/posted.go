@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -138,7 +137,7 @@ func (l *layout) keySQL(render func(column string) string) string {
 	for i := range l.columns {
 		columns = append(columns, ident(l.columns[i].levelColumn()))
 	}
-	return strings.Join(columns, ", ")
+	return sqlList(columns)
 }
 
 // voidDuplicates adds to voids the rows of a set that a later duplicate supersedes. It partitions by MD5 digests,
@@ -196,8 +195,8 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 			joinColumns, args = append(joinColumns, name), append(args, texts)
 		}
 		args = append(args, p.ModelLine, p.Version, p.Task, p.EvalSet)
-		return conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT `+strings.Join(postedColumns, ", ")+`) q
-			ANTI JOIN (SELECT `+strings.Join(storedColumns, ", ")+` FROM `+l.table("outcomes")+` WHERE `+whereSet+`) o USING (`+strings.Join(joinColumns, ", ")+`)`, args...).Scan(&n)
+		return conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT `+sqlList(postedColumns)+`) q
+			ANTI JOIN (SELECT `+sqlList(storedColumns)+` FROM `+l.table("outcomes")+` WHERE `+whereSet+`) o USING (`+sqlList(joinColumns)+`)`, args...).Scan(&n)
 	})
 	if err != nil {
 		return 0, fmt.Errorf("unposted: %w", err)

@@ -3,8 +3,6 @@
 package analytics
 
 import (
-	"strings"
-
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -80,7 +78,7 @@ func (t *sqlTable) createSQL() string {
 	if t.temporary {
 		prefix = "CREATE TEMP TABLE "
 	}
-	return prefix + t.name + "(" + strings.Join(columns, ", ") + ")"
+	return prefix + t.name + "(" + sqlList(columns) + ")"
 }
 
 // uncompressed follows the type of a column of hashes. Compression would at best halve it, but makes inserts and

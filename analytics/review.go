@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
@@ -97,7 +96,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			// Keep the first f.PerStratum flagged samples of each stratum, and take f.Total of them, lowest ranks
 			// first.
 			const order = `round, "index", split, component`
-			if err := read(i, committed+`JOIN (SELECT _reference AS _at, _row AS _in, row_number() OVER (PARTITION BY `+strings.Join(strata, ", ")+` ORDER BY `+order+`) AS _rank
+			if err := read(i, committed+`JOIN (SELECT _reference AS _at, _row AS _in, row_number() OVER (PARTITION BY `+sqlList(strata)+` ORDER BY `+order+`) AS _rank
 				FROM `+l.table("samples")+` WHERE campaign = $1`+rankFilter+` AND (contains(scores::VARCHAR, $2 || ':1,') OR suffix(scores::VARCHAR, $2 || ':1}'))
 				AND ($3 = '' OR contains(',' || `+gates+` || ',', ',' || $3 || ',')) QUALIFY _rank <= `+fmt.Sprint(f.PerStratum)+`) k ON s._reference = k._at AND s._row = k._in
 				ORDER BY k._rank, `+order+` LIMIT `+fmt.Sprint(f.Total), q.Campaign, string(name), f.Gate); err != nil {
@@ -135,7 +134,7 @@ func placeValues(names []loop.Name) string {
 	for i, n := range names {
 		rows[i] = fmt.Sprintf("(%d, '%s', %d, %d)", n.Round, n.Domain, n.Component, n.Index)
 	}
-	return strings.Join(rows, ", ")
+	return sqlList(rows)
 }
 
 func scanReviewRow(rows *sql.Rows, flag int) (loop.ReviewRow, error) {

@@ -211,7 +211,7 @@ func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLea
 // digestPrefixes returns an SQL list of the digests' values in the column _digest.
 func digestPrefixes(digests []loop.Digest) string {
 	all := lists.Map(digests, func(d loop.Digest) string { return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10) })
-	return strings.Join(all, ", ")
+	return sqlList(all)
 }
 
 // selectKept returns the SELECT and FROM clauses whose rows appendKept reads.

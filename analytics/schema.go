@@ -135,7 +135,7 @@ func sharedViewsDDL() []string {
 func enum(levels []string) string { return "ENUM(" + literals(levels) + ")" }
 
 func literals(texts []string) string {
-	return strings.Join(lists.Map(texts, literal), ", ")
+	return sqlList(lists.Map(texts, literal))
 }
 
 // migrateSQL returns the statement that copies a table's rows into a table of the next layout. New columns are NULL.
@@ -180,8 +180,8 @@ func (m *columnMapping) add(column, expression string) {
 	m.into, m.from = append(m.into, ident(column)), append(m.from, expression)
 }
 
-func (m *columnMapping) columns() string     { return strings.Join(m.into, ", ") }
-func (m *columnMapping) expressions() string { return strings.Join(m.from, ", ") }
+func (m *columnMapping) columns() string     { return sqlList(m.into) }
+func (m *columnMapping) expressions() string { return sqlList(m.from) }
 
 // table is the qualified name of a table of the space.
 func (l *layout) table(name string) string { return ident(l.schema) + "." + ident(name) }
@@ -189,3 +189,6 @@ func (l *layout) table(name string) string { return ident(l.schema) + "." + iden
 // ident quotes an identifier, literal a string.
 func ident(name string) string   { return api.SQLName(name) }
 func literal(text string) string { return api.SQLText(text) }
+
+// sqlList separates items with commas.
+func sqlList(items []string) string { return strings.Join(items, ", ") }
