@@ -30,14 +30,13 @@ const (
 )
 
 // registerObservations adds POST /v1/observations.
-func (in *Ingest) registerObservations(server huma.API, parameter func(name, description, example string, required bool) *huma.Param) {
+func (in *Ingest) registerObservations(server huma.API) {
 	schemas := server.OpenAPI().Components.Schemas
 	row := rowSchema[api.ObservationRow](schemas, loop.ObservationColumns)
 	weight := &huma.Param{Name: "weight", In: "query", Description: "The sampling weight of each observation: 10 if one frame in ten was kept", Example: 10,
 		Schema: &huma.Schema{Type: huma.TypeNumber}}
 	in.addRoute(server, &huma.Operation{
 		OperationID: "post-observations",
-		Method:      http.MethodPost,
 		Path:        ObservationsPath,
 		Summary:     "Post observations",
 		Description: "Stores observations from deployment, and responds when they are durable: a row per observed thing, or per combination with its count, or per factor and level with its count. " +
@@ -51,10 +50,8 @@ func (in *Ingest) registerObservations(server huma.API, parameter func(name, des
 			parameter("until", "The end of the window; a day is inclusive. Defaults to now", "2026-12-07", false),
 			weight,
 			keyParameter("space and source"),
-			encodingParameter(),
 		},
 		RequestBody: in.requestBody(row, `{"scenario":{"light":"low","pose":null},"count":812}`, "light,pose,count\nlow,,812\n"),
-		Responses:   postedResponse(schemas),
 	}, in.handleObservations)
 }
 

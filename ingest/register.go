@@ -28,15 +28,10 @@ const Path = "/v1/outcomes"
 // described by hand and served through the adapter.
 func (in *Ingest) Register(server huma.API) {
 	schemas := server.OpenAPI().Components.Schemas
-	parameter := func(name, description, example string, required bool) *huma.Param {
-		return &huma.Param{Name: name, In: "query", Description: description, Example: example, Required: required,
-			Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxName)}}
-	}
 	row := rowSchema[api.OutcomeRow](schemas, loop.OutcomeColumns)
 	row.AdditionalProperties = &huma.Schema{Type: huma.TypeNumber, Nullable: true, Description: "A metric of the post's task"}
 	op := &huma.Operation{
 		OperationID: "post-outcomes",
-		Method:      http.MethodPost,
 		Path:        Path,
 		Summary:     "Post outcomes",
 		Description: "Records how a model version did, row by row, and responds when the rows are durable. A post counts whole or not at all; " +
@@ -58,15 +53,13 @@ func (in *Ingest) Register(server huma.API) {
 			parameter("run", "The training or evaluation job. With it, and without a key, an equal body is a duplicate", "job-5512", false),
 			parameter("observed_by", "The source of the real examples, if they are a representative sample of deployment: they then also count as observations, once for all models", "field-test", false),
 			keyParameter("space, model and run"),
-			encodingParameter(),
 		},
 		RequestBody: in.requestBody(row, `{"example":"a17","group":"clip3","scenario":{"light":"low","pose":null},"correct":false,"loss":1.2,"origin":"real","uri":"s3://field/3/a17.png"}`,
 			"example,group,light,correct\na17,clip3,low,false\n"),
-		Responses: postedResponse(schemas),
 	}
 	in.addRoute(server, op, in.handleOutcomes)
-	in.registerObservations(server, parameter)
-	in.registerScores(server, parameter)
+	in.registerObservations(server)
+	in.registerScores(server)
 }
 
 // rowSchema returns the schema of a row of type T, whose properties are described as the columns are.
@@ -96,28 +89,35 @@ func (in *Ingest) requestBody(row *huma.Schema, line, table string) *huma.Reques
 	}
 }
 
+// parameter describes a query parameter of a post.
+func parameter(name, description, example string, required bool) *huma.Param {
+	return &huma.Param{Name: name, In: "query", Description: description, Example: example, Required: required,
+		Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxName)}}
+}
+
 // keyParameter describes the Idempotency-Key of a route whose keys have that scope.
 func keyParameter(scope string) *huma.Param {
 	return &huma.Param{Name: "Idempotency-Key", In: "header", Description: "The same key with the same body counts once, however often it is sent; with another body it is rejected. " +
 		"Keys are kept per " + scope, Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxKey)}}
 }
 
-func postedResponse(schemas huma.Registry) map[string]*huma.Response {
-	return map[string]*huma.Response{
+// addRoute registers a POST operation for trainers. It adds what all of them share: compression and the responses.
+func (in *Ingest) addRoute(server huma.API, op *huma.Operation, handle func(huma.Context) (*api.Posted, error)) {
+	op.Method = http.MethodPost
+	op.Parameters = append(op.Parameters, &huma.Param{
+		Name:        "Content-Encoding",
+		In:          "header",
+		Description: "How the body is compressed, if it is",
+		Schema:      &huma.Schema{Type: huma.TypeString, Enum: []any{"gzip", "zstd"}},
+	})
+
+	schemas := server.OpenAPI().Components.Schemas
+	op.Responses = map[string]*huma.Response{
 		"200": {Description: "The rows were accepted, now or by an earlier post", Content: map[string]*huma.MediaType{
 			"application/json": {Schema: schemas.Schema(reflect.TypeFor[api.Posted](), true, "Posted")},
 		}},
 	}
-}
-
-func encodingParameter() *huma.Param {
-	return &huma.Param{Name: "Content-Encoding", In: "header", Description: "How the body is compressed, if it is",
-		Schema: &huma.Schema{Type: huma.TypeString, Enum: []any{"gzip", "zstd"}}}
-}
-
-// addRoute registers an operation for trainers, and its error responses.
-func (in *Ingest) addRoute(server huma.API, op *huma.Operation, handle func(huma.Context) (*api.Posted, error)) {
-	problem := server.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")
+	problem := schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")
 	for _, status := range []int{400, 404, 409, 413, 415, 422, 503} {
 		op.Responses[strconv.Itoa(status)] = &huma.Response{Description: http.StatusText(status),
 			Content: map[string]*huma.MediaType{api.ProblemType: {Schema: problem}}}

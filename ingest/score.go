@@ -2,7 +2,6 @@ package ingest
 
 import (
 	"math"
-	"net/http"
 	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -23,13 +22,12 @@ var (
 )
 
 // registerScores adds POST /v1/scores.
-func (in *Ingest) registerScores(server huma.API, parameter func(name, description, example string, required bool) *huma.Param) {
+func (in *Ingest) registerScores(server huma.API) {
 	schemas := server.OpenAPI().Components.Schemas
 	row := rowSchema[api.ScoreRow](schemas, loop.ScoreColumns)
 	const digest = "sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
 	in.addRoute(server, &huma.Operation{
 		OperationID: "post-scores",
-		Method:      http.MethodPost,
 		Path:        ScoresPath,
 		Summary:     "Post sample scores",
 		Description: "Stores how useful each training sample is for a model version, and responds when the rows are durable. " +
@@ -43,10 +41,8 @@ func (in *Ingest) registerScores(server huma.API, parameter func(name, descripti
 			parameter("model", "The model version, LINE@VERSION", "detector@7", true),
 			parameter("run", "The training job. With it, and without a key, an equal body is a duplicate", "job-5512", false),
 			keyParameter("space, model and run"),
-			encodingParameter(),
 		},
 		RequestBody: in.requestBody(row, `{"sample":"`+digest+`","score":0.83}`, "sample,score\n"+digest+",0.83\n"),
-		Responses:   postedResponse(schemas),
 	}, in.handleScores)
 }
 
