@@ -83,9 +83,9 @@ func (n *Node) submit(ctx context.Context, c state.Command) (state.Event, error)
 	select {
 	case n.proposals <- p:
 	case <-n.stopped:
-		return nil, fmt.Errorf("propose: %w: %w", loop.ErrStopped, loop.ErrUnavailable)
+		return nil, proposalUnavailable(loop.ErrStopped)
 	case <-ctx.Done():
-		return nil, fmt.Errorf("propose: %w: %w", context.Cause(ctx), loop.ErrUnavailable)
+		return nil, proposalUnavailable(context.Cause(ctx))
 	}
 	select {
 	case a := <-p.reply:
@@ -94,10 +94,15 @@ func (n *Node) submit(ctx context.Context, c state.Command) (state.Event, error)
 		}
 		return n.eventOrError(ctx, &c, a.event)
 	case <-n.stopped:
-		return nil, fmt.Errorf("propose: %w: %w", loop.ErrStopped, loop.ErrUnavailable)
+		return nil, proposalUnavailable(loop.ErrStopped)
 	case <-ctx.Done():
-		return nil, fmt.Errorf("propose: %w: %w", context.Cause(ctx), loop.ErrUnavailable)
+		return nil, proposalUnavailable(context.Cause(ctx))
 	}
+}
+
+// proposalUnavailable returns the error for a proposal that the caller should retry.
+func proposalUnavailable(cause error) error {
+	return fmt.Errorf("propose: %w: %w", cause, loop.ErrUnavailable)
 }
 
 // precheck returns the rejection of a client's command, which then stays out of the log (C33), or nil. The request has
@@ -291,7 +296,7 @@ func encode(batch []proposal, now time.Time) ([]byte, error) {
 // context ends, so that earlier proposals get their real results.
 func (n *Node) deliverResults(batch []proposal, future raft.ApplyFuture) {
 	fail := func(err error) {
-		err = fmt.Errorf("propose: %w: %w", err, loop.ErrUnavailable)
+		err = proposalUnavailable(err)
 		if fault.Planted("report a timed-out proposal as failed") {
 			err = &loop.Error{Problem: "the proposal failed"}
 		}

@@ -106,41 +106,46 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 		return Restored{}, err
 	}
 	defer os.RemoveAll(dir)
+	if err := installRestored(ctx, restored, name, dir, finalDir, lake); err != nil {
+		return Restored{}, fmt.Errorf("restore: %w", err)
+	}
+	now := time.Now().UnixMicro()
+	return Restored{inspect(restored), slices.DeleteFunc(restored.Tokens(), func(t state.Token) bool { return !t.Active(now) || t.Holder != "" })}, nil
+}
+
+// installRestored writes a node's files into dir, takes over the lake, and renames dir to finalDir.
+func installRestored(ctx context.Context, restored *state.State, name, dir, finalDir string, lake Lake) error {
 	snapshots, err := openSnapshots(dir, 2, hclog.NewNullLogger())
 	if err != nil {
-		return Restored{}, fmt.Errorf("restore: %w", err)
+		return err
 	}
 	// Store the state as a Raft snapshot at index 1 and term 1, whose configuration has this node as the only voter.
 	_, transport := raft.NewInmemTransport(raft.ServerAddress(name))
 	voters := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(name), Address: raft.ServerAddress(name)}}}
 	sink, err := snapshots.Create(raft.SnapshotVersionMax, 1, 1, voters, 1, transport)
 	if err != nil {
-		return Restored{}, fmt.Errorf("restore: %w", err)
+		return err
 	}
 	if err := restored.Snapshot().Encode(sink); err != nil {
-		return Restored{}, errors.Join(fmt.Errorf("restore: %w", err), sink.Cancel())
+		return errors.Join(err, sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {
-		return Restored{}, fmt.Errorf("restore: %w", err)
+		return err
 	}
 	if err := pinName(filepath.Join(dir, "name"), name); err != nil {
-		return Restored{}, fmt.Errorf("restore: %w", err)
+		return err
 	}
 	if err := replaceFile(filepath.Join(dir, "cluster"), []byte(restored.Cluster()+"\n")); err != nil {
-		return Restored{}, fmt.Errorf("restore: %w", err)
+		return err
 	}
 	// Transfer the lake first: a node directory without the lake could neither start nor be restored again.
 	if err := lake.Transfer(ctx, restored.Cluster()); err != nil {
-		return Restored{}, fmt.Errorf("restore: %w", err)
+		return err
 	}
 	if err := os.Rename(dir, finalDir); err != nil {
-		return Restored{}, fmt.Errorf("restore: %w", err)
+		return err
 	}
-	if err := fsync.Dir(filepath.Dir(finalDir)); err != nil {
-		return Restored{}, fmt.Errorf("restore: %w", err)
-	}
-	now := time.Now().UnixMicro()
-	return Restored{inspect(restored), slices.DeleteFunc(restored.Tokens(), func(t state.Token) bool { return !t.Active(now) || t.Holder != "" })}, nil
+	return fsync.Dir(filepath.Dir(finalDir))
 }
 
 // checkLakeComplete rejects a state that references objects missing from the lake. An old snapshot may reference parts

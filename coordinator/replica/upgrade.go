@@ -7,7 +7,6 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/fault"
-	"hone/loop"
 )
 
 // upgrade completes a rolling upgrade. While this node is the leader, it activates the latest encoding version that all
@@ -72,7 +71,7 @@ func (n *Node) checkVersion(c *state.Command) error {
 	case refused == nil:
 		return nil
 	case refused.Reason == state.Stale: // the version is about to be raised
-		return fmt.Errorf("propose: %w: %w", refused.Err, loop.ErrUnavailable)
+		return proposalUnavailable(refused.Err)
 	}
 	return RejectionError(*refused)
 }
