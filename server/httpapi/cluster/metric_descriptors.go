@@ -126,3 +126,10 @@ func newMetric(name string, kind prometheus.ValueType, reportedBy reporter, help
 func (m metric) emit(out chan<- prometheus.Metric, value float64, labels ...string) {
 	out <- prometheus.MustNewConstMetric(m.desc, m.kind, value, labels...)
 }
+
+// emitEach sends the values of a metric that has one label, by the label's value. The registry sorts them.
+func (m metric) emitEach(out chan<- prometheus.Metric, values map[string]float64) {
+	for label, value := range values {
+		m.emit(out, value, label)
+	}
+}

@@ -3,8 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"maps"
-	"slices"
 	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -55,7 +53,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	_, leads := g.Coordinator.LeadsSince()
 	// What every node reports. A map from true to 1 converts a boolean to a gauge.
 	nodeInfoMetric.emit(out, 1, g.Node.Name(), g.Version)
-	leadingMetric.emit(out, map[bool]float64{true: 1}[leads])
+	leadingMetric.emit(out, float64(oneIf(leads)))
 	sequenceMetric.emit(out, float64(g.Node.Sequence()))
 	viewSequenceMetric.emit(out, float64(g.Queries.Sequence()))
 	if g.Responses != nil {
@@ -65,7 +63,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	}
 	g.collectDisk(out, leads)
 	for part, problem := range g.Problems() {
-		nodeFailingMetric.emit(out, map[bool]float64{true: 1}[problem != ""], part)
+		nodeFailingMetric.emit(out, float64(oneIf(problem != "")), part)
 	}
 	if g.Refusals != nil {
 		for reason, count := range g.Refusals() {
@@ -76,7 +74,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 		return
 	}
 	for job, failing := range g.Coordinator.FailingJobs() {
-		jobFailingMetric.emit(out, map[bool]float64{true: 1}[failing], job)
+		jobFailingMetric.emit(out, float64(oneIf(failing)), job)
 	}
 	if cluster, err := g.Node.Members(); err == nil {
 		nodesMetric.emit(out, float64(len(cluster.Members)))
@@ -115,21 +113,15 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 			}
 		}
 	})
-	for _, name := range slices.Sorted(maps.Keys(states)) {
-		campaignsMetric.emit(out, states[name], name)
-	}
+	campaignsMetric.emitEach(out, states)
 	campaignsHaltedMetric.emit(out, halted)
 	for name, kind := range stallKinds {
 		campaignStalledMetric.emit(out, 1, name, kind)
 	}
-	for _, name := range slices.Sorted(maps.Keys(backlog)) {
-		samplesOwedMetric.emit(out, backlog[name], name)
-	}
+	samplesOwedMetric.emitEach(out, backlog)
 	samplesCommittedMetric.emit(out, committed)
 	samplesRejectedMetric.emit(out, rejected)
-	for _, name := range slices.Sorted(maps.Keys(staged)) {
-		stagedBytesMetric.emit(out, staged[name], name)
-	}
+	stagedBytesMetric.emitEach(out, staged)
 	stagingFullMetric.emit(out, stagingFull)
 	deliveredBytesMetric.emit(out, float64(delivered.Direct), "direct")
 	deliveredBytesMetric.emit(out, float64(delivered.ThroughLeader), "leader")
@@ -141,9 +133,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 		byStatus[cmp.Or(w.Standing, healthyLabel)]++
 		slots, busy = slots+float64(w.Slots), busy+float64(w.Busy)
 	}
-	for _, name := range slices.Sorted(maps.Keys(byStatus)) {
-		workersMetric.emit(out, byStatus[name], name)
-	}
+	workersMetric.emitEach(out, byStatus)
 	slotsMetric.emit(out, slots)
 	slotsBusyMetric.emit(out, busy)
 	g.collectGatePool(out)
@@ -201,9 +191,7 @@ func (g collector) collectGatePool(out chan<- prometheus.Metric) {
 	for i := range pool.Machines {
 		byStatus[cmp.Or(pool.Machines[i].Standing, healthyLabel)]++
 	}
-	for _, name := range slices.Sorted(maps.Keys(byStatus)) {
-		gateMachinesMetric.emit(out, byStatus[name], name)
-	}
+	gateMachinesMetric.emitEach(out, byStatus)
 	gateSlotsMetric.emit(out, float64(pool.Slots))
 	gateSlotsBusyMetric.emit(out, float64(pool.Busy))
 	gateSlotsWantedMetric.emit(out, float64(pool.Wanted))
