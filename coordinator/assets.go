@@ -58,7 +58,7 @@ func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdra
 // only after revokeLate has found none (C37).
 func (c *campaignRunner) revokeLate(ctx context.Context, campaign *state.Campaign) (found bool, err error) {
 	var space state.SpaceVersion
-	c.t.node.View(func(s *state.State) { space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion) })
+	c.t.node.View(func(s *state.State) { space = s.CampaignSpace(campaign) })
 	if space.Space == nil || space.Space.Assets == nil {
 		return false, nil
 	}

@@ -61,7 +61,7 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 		if campaign, _ = s.Campaign(c.name); campaign.Campaign == nil {
 			return
 		}
-		space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		space = s.CampaignSpace(&campaign)
 		gates, _ = s.Gates(c.name)
 		gating, selection.AtLeast = s.Gating(c.name), s.Sequence()
 	})

@@ -158,7 +158,7 @@ func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff,
 		return required, nil
 	}
 	arms := ArmsOf(s, campaign)
-	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+	space := s.CampaignSpace(campaign)
 	for _, p := range space.Space.Protected {
 		exempt = append(exempt, p.Slice)
 	}

@@ -191,6 +191,12 @@ func (s *State) Campaign(name string) (Campaign, bool) {
 	return view, true
 }
 
+// CampaignSpace returns the version of its space that a campaign follows.
+func (s *State) CampaignSpace(c *Campaign) SpaceVersion {
+	space, _ := s.Space(c.Campaign.Space, c.SpaceVersion)
+	return space
+}
+
 // CampaignSpec returns the current definition of a campaign. It is shared and must not be modified.
 func (s *State) CampaignSpec(name string) (*loop.Campaign, bool) {
 	c := s.campaigns[name]

@@ -66,7 +66,7 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	if !ok {
 		return nil, route.MissingCampaign(name)
 	}
-	space, _ := s.Space(found.Campaign.Space, found.SpaceVersion)
+	space := s.CampaignSpace(&found)
 	k := &campaign{created: found.At, epoch: s.Epoch(), Source: report.Source{Query: c.Queries.Query, Campaign: found.Campaign, Space: space.Space, Sequence: s.Sequence()}}
 	if round, ok := s.Round(name, found.Round); ok {
 		k.latest = &round.Decided.Round

@@ -24,7 +24,7 @@ func describeArms(s *state.State, e *api.Experiment) {
 		if !ok {
 			continue
 		}
-		space, _ := s.Space(c.Campaign.Space, c.SpaceVersion)
+		space := s.CampaignSpace(&c)
 		rules := append(loop.SettingsRules{{Settings: c.Campaign.Settings}}, c.Campaign.SettingsFor...)
 		traits := rules.Describe(space.Space)
 		for _, p := range c.Campaign.Hold {

@@ -110,7 +110,7 @@ func (c *routes) addGateStatus(ctx context.Context, out *api.Campaign) {
 		if !ok { // deleted or hidden meanwhile
 			return
 		}
-		version, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		version := s.CampaignSpace(&campaign)
 		space, gating = version.Space, s.Gating(out.Name)
 		out.GateSetups, out.FalseRejections = api.NewGateSetups(campaign.Campaign.GateSetups), campaign.Campaign.FalseRejections
 		for _, r := range referencesOf(gating) {

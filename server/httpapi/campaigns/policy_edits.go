@@ -92,7 +92,7 @@ func (c *routes) setOverride(ctx context.Context, name, list string, meta api.Be
 func checkSliceKnown(s *state.State, policy string, o *loop.Override) (err error) {
 	for _, user := range campaignsBehind(s, policy, math.MaxInt) {
 		campaign, _ := s.Campaign(user.Campaign)
-		space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		space := s.CampaignSpace(&campaign)
 		if _, err = o.Resolve(space.Space, ""); err == nil {
 			return nil
 		}

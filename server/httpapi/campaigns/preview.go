@@ -42,7 +42,7 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 			previous = &round
 		}
 		proposal, invalidated, proposed = s.Proposed(in.Name)
-		space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		space = s.CampaignSpace(&campaign)
 		policy, _ = s.Policy(campaign.Campaign.Policy, campaign.PolicyVersion)
 	})
 	if err != nil {

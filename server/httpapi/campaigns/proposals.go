@@ -81,7 +81,7 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 		return nil
 	}
 	campaign, _ := s.Campaign(name)
-	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+	space := s.CampaignSpace(&campaign)
 	response := proposalResponse(name, space.Space, &p)
 	return &response
 }
@@ -133,7 +133,7 @@ func (c *routes) proposal(ctx context.Context, name string, serial int, err erro
 	c.View(ctx, func(s *state.State) {
 		if all := s.Proposals(name); serial >= 1 && serial <= len(all) {
 			campaign, _ := s.Campaign(name)
-			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			space := s.CampaignSpace(&campaign)
 			out = proposalResponse(name, space.Space, &all[serial-1])
 		}
 	})

@@ -46,7 +46,7 @@ func (c *routes) viewCampaign(ctx context.Context, name string, read func(*state
 	err := route.MissingCampaign(name)
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
-			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			space := s.CampaignSpace(&campaign)
 			read(s, &campaign, space.Space)
 			err = nil
 		}

@@ -98,7 +98,7 @@ func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) 
 			err = loop.Conflict("campaign", "%q lists its samples explicitly, so it has no policy", in.Name)
 			return
 		}
-		space, _ := s.Space(sim.campaign.Campaign.Space, sim.campaign.SpaceVersion)
+		space := s.CampaignSpace(&sim.campaign)
 		policy, _ := s.Policy(sim.campaign.Campaign.Policy, sim.campaign.PolicyVersion)
 		sim.space, sim.current, sim.rounds = space.Space, policy.Policy, s.Rounds(in.Name)
 		sim.query = leader.EvidenceQuery(s, &sim.campaign, leader.CoveringPolicy(policy.Policy, &candidate), &models)

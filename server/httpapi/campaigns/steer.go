@@ -109,7 +109,7 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	if !ok {
 		return state.Command{}, route.MissingCampaign(in.Name)
 	}
-	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+	space := s.CampaignSpace(&campaign)
 	next := *campaign.Campaign
 	if campaign.Round < next.Rounds {
 		// Restore the samples and rounds that the spending limit cut. The leader cuts them again if the money is

@@ -137,7 +137,7 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 	ok := false
 	c.View(ctx, func(s *state.State) {
 		if campaign, exists := s.Campaign(d.Campaign); exists {
-			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			space := s.CampaignSpace(&campaign)
 			x.space, x.seed, ok = space.Space, campaign.Campaign.Seed, space.Space != nil
 		}
 	})

@@ -95,7 +95,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 	// of tilted rounds, then those of new slices that await sign-off, and those that have a verdict.
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
-			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			space := s.CampaignSpace(&campaign)
 			q.space, q.slices, reviews = space.Space, leader.NewSlices(s, &campaign), s.Reviews(name)
 			gates, gating, query.Space, query.AtLeast = campaign.Campaign.Gates, s.Gating(name), campaign.Campaign.Space, s.Sequence()
 			for _, place := range leader.TiltedSamples(s, &campaign) {
