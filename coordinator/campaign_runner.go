@@ -44,9 +44,7 @@ func (t *term) runCampaigns(ctx context.Context) error {
 		notify(name)
 	}
 	for {
-		select {
-		case <-watch.wake:
-		case <-ctx.Done():
+		if !wait.For(ctx, watch.wake) {
 			return errors.Join(context.Cause(ctx), group.Wait())
 		}
 		touched := watch.take()

@@ -7,6 +7,7 @@ import (
 
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -45,9 +46,7 @@ func (t *term) compact(ctx context.Context) error {
 	defer ticker.Stop()
 	c := &compaction{t: t, unmergeable: make(map[uint64]bool), damaged: make(map[uint64]bool)}
 	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, ticker.C) {
 			return context.Cause(ctx)
 		}
 		for {

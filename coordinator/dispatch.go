@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -70,9 +71,7 @@ func (c *Coordinator) Ask(id string, free int) error {
 // dispatch leases work to waiting workers as it becomes available.
 func (t *term) dispatch(ctx context.Context) error {
 	for {
-		select {
-		case <-t.workAvailable:
-		case <-ctx.Done():
+		if !wait.For(ctx, t.workAvailable) {
 			return context.Cause(ctx)
 		}
 		t.mu.Lock()

@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"hone/internal/wait"
 )
 
 // The heap may accumulate garbageWindow's worth of allocations, up to maxGarbageBytes bytes or the live heap size,
@@ -32,9 +34,7 @@ func TuneGC(ctx context.Context) error {
 	defer ticker.Stop()
 	for percent := uint64(defaultPercent); ; {
 		before := heapMetrics[1].Value.Uint64()
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, ticker.C) {
 			return nil
 		}
 		metrics.Read(heapMetrics)

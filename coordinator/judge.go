@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -40,9 +41,7 @@ func (t *term) judgeLoop(ctx context.Context) error {
 	semaphore := make(chan struct{}, maxConcurrentBatches) // semaphore for the gates
 	var nextBatchAt time.Time
 	for {
-		select {
-		case <-t.inbox.arrived:
-		case <-ctx.Done():
+		if !wait.For(ctx, t.inbox.arrived) {
 			return errors.Join(context.Cause(ctx), group.Wait())
 		}
 		timer := time.NewTimer(max(t.options.Linger, time.Until(nextBatchAt)))

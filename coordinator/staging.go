@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -125,9 +126,7 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 	timer := time.NewTimer(firstSweep)
 	defer timer.Stop()
 	for {
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, timer.C) {
 			return context.Cause(ctx)
 		}
 		staged, err := t.listStaged(ctx)

@@ -14,6 +14,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -291,9 +292,7 @@ func (t *term) reportMeters(ctx context.Context) error {
 	ticker := time.NewTicker(reportEvery)
 	defer ticker.Stop()
 	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, ticker.C) {
 			return context.Cause(ctx)
 		}
 		var readings []state.Meter

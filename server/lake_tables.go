@@ -7,6 +7,7 @@ import (
 
 	"hone/coordinator"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/lake"
 	"hone/loop"
 )
@@ -21,9 +22,7 @@ func maintainTablesSQL(ctx context.Context, coord *coordinator.Coordinator, stor
 	defer ticker.Stop()
 	writtenSequence, failing := uint64(0), false
 	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, ticker.C) {
 			return ctx.Err()
 		}
 		if _, leads := coord.LeadsSince(); !leads || coord.Node().Sequence() == writtenSequence {

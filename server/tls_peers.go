@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/server/ca"
 )
 
@@ -101,9 +102,7 @@ func (s *nodeTLS) keepOperatorToken(ctx context.Context, dir string, node *repli
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for warned := false; ; {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, tick.C) {
 			return ctx.Err()
 		}
 		var servers []string

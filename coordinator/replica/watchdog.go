@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"hone/internal/wait"
 )
 
 // watchdog detects a stalled log while entries are in flight. A leader with a hung disk keeps sending heartbeats, which
@@ -18,9 +20,7 @@ func (n *Node) watchdog(ctx context.Context) error {
 	var stalled time.Duration // time without progress
 	transferTried := false
 	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, tick.C) {
 			return context.Cause(ctx)
 		}
 		// raft's applied index includes entries that are only queued for the FSM. Count the FSM's own index too, so

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -79,9 +80,7 @@ func Get[T any](ctx context.Context, cache *Cache, key string, revision Revision
 		if err != nil {
 			return out, err
 		}
-		select {
-		case <-c.done:
-		case <-ctx.Done():
+		if !wait.For(ctx, c.done) {
 			return out, fmt.Errorf("the result is still being computed: %w", loop.ErrUnavailable)
 		}
 		// A computation that was already under way may be too old for this caller. The next turn starts a newer one.
