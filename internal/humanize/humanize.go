@@ -62,11 +62,11 @@ func Percent(x float64) string {
 	case p > 99.9 && p < 100-1e-9:
 		return "99.9%"
 	case p == 0 || p >= 9.995: // 1 - 0.9 is just below 0.1
-		return strconv.FormatFloat(p, 'f', 1, 64) + "%"
+		return fmt.Sprintf("%.1f", p) + "%"
 	case p >= 0.995:
-		return strconv.FormatFloat(p, 'f', 2, 64) + "%"
+		return fmt.Sprintf("%.2f", p) + "%"
 	default:
-		return strconv.FormatFloat(p, 'g', 2, 64) + "%"
+		return fmt.Sprintf("%.2g", p) + "%"
 	}
 }
 
@@ -74,13 +74,13 @@ func Percent(x float64) string {
 func Seconds(x float64) string {
 	switch {
 	case x >= 2*3600:
-		return strconv.FormatFloat(x/3600, 'f', 1, 64) + " h"
+		return fmt.Sprintf("%.1f", x/3600) + " h"
 	case x >= 120:
-		return strconv.FormatFloat(x/60, 'f', 1, 64) + " min"
+		return fmt.Sprintf("%.1f", x/60) + " min"
 	case x >= 1:
-		return strconv.FormatFloat(x, 'f', 1, 64) + " s"
+		return fmt.Sprintf("%.1f", x) + " s"
 	}
-	return strconv.FormatFloat(1000*x, 'f', 0, 64) + " ms"
+	return fmt.Sprintf("%.0f", 1000*x) + " ms"
 }
 
 // CampaignState returns the word for a campaign's state, given the API's fields state and halt. A running campaign that
@@ -161,10 +161,16 @@ func ParseShare(text string) (float64, error) {
 	return share, err
 }
 
-// Edge formats a bin edge as package spec does in bin names.
+// Edge formats a bin edge. Package spec builds the names of bins from it, so the format must not change.
 func Edge(v float64) string {
 	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
 		return strconv.FormatFloat(v, 'g', -1, 64)
 	}
-	return strconv.FormatFloat(v, 'f', -1, 64)
+	return Decimal(v)
 }
+
+// List separates items with commas.
+func List(items []string) string { return strings.Join(items, ", ") }
+
+// Decimal formats x without an exponent, with the fewest digits that identify it.
+func Decimal(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }

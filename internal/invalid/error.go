@@ -1,6 +1,7 @@
 package invalid
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 )
@@ -40,3 +41,17 @@ func (e *Error) WithRemedy(format string, args ...any) *Error {
 
 // Index returns the path of element i of a list field: "factors[2]".
 func Index(field string, i int) string { return field + "[" + strconv.Itoa(i) + "]" }
+
+// As returns the first [Error] in err's tree, if there is one.
+func As(err error) (*Error, bool) { return errors.AsType[*Error](err) }
+
+// TooMany returns the error for a field that has n things, which is more than its limit. things is a plural noun.
+func TooMany[N int | int64 | uint64](field string, n N, things string, limit N) *Error {
+	return Errorf(field, "%d %s; at most %d are allowed", n, things, limit)
+}
+
+// NameRule is the remedy for an invalid name.
+const NameRule = "a letter, then up to 62 letters, digits, '_', '.' or '-'"
+
+// NotAName returns the error for a field whose text is not a valid name.
+func NotAName(field, text string) *Error { return Errorf(field, "%q is not a name", text) }

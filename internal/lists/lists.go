@@ -1,6 +1,10 @@
 package lists
 
-import "slices"
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
 
 // Map returns f of each element. The result is never nil.
 func Map[T, U any](s []T, f func(T) U) []U {
@@ -83,4 +87,20 @@ func Set[T comparable](s []T) map[T]bool {
 		set[x] = true
 	}
 	return set
+}
+
+// Head returns the first n elements, or all if there are fewer. The result shares the storage of s.
+func Head[S ~[]T, T any](s S, n int) S { return s[:min(len(s), n)] }
+
+// SortedKeys returns a map's keys in ascending order.
+func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
+
+// SortBy sorts the elements in ascending order of their keys. The sort is stable.
+func SortBy[T any, K cmp.Ordered](s []T, key func(T) K) {
+	slices.SortStableFunc(s, func(a, b T) int { return cmp.Compare(key(a), key(b)) })
+}
+
+// SortByDescending is like [SortBy], but puts the largest key first.
+func SortByDescending[T any, K cmp.Ordered](s []T, key func(T) K) {
+	slices.SortStableFunc(s, func(a, b T) int { return cmp.Compare(key(b), key(a)) })
 }

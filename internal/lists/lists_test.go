@@ -49,3 +49,26 @@ func TestFirst(t *testing.T) {
 		t.Errorf("of no match: %d, %v", got, ok)
 	}
 }
+
+func TestHeadReturnsAtMostNElements(t *testing.T) {
+	for n, want := range map[int][]int{0: {}, 2: {1, 2}, 5: {1, 2, 3}} {
+		if got := lists.Head([]int{1, 2, 3}, n); !slices.Equal(got, want) {
+			t.Errorf("Head(1 2 3, %d) = %v, want %v", n, got, want)
+		}
+	}
+}
+
+func TestSortByKeepsTheOrderOfEqualKeys(t *testing.T) {
+	words := lists.SortedKeys(map[string]bool{"dd": true, "c": true, "bb": true, "a": true})
+	length := func(word string) int { return len(word) }
+
+	lists.SortBy(words, length)
+	if want := []string{"a", "c", "bb", "dd"}; !slices.Equal(words, want) {
+		t.Errorf("SortBy gives %v, want %v", words, want)
+	}
+
+	lists.SortByDescending(words, length)
+	if want := []string{"bb", "dd", "a", "c"}; !slices.Equal(words, want) {
+		t.Errorf("SortByDescending gives %v, want %v", words, want)
+	}
+}
