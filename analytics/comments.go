@@ -7,10 +7,10 @@ import (
 	"database/sql"
 	"fmt"
 	"hash/crc32"
-	"maps"
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -26,7 +26,7 @@ func (s *statement) wantsComments() bool {
 // writeComments writes the comments of all tables, views and columns, unless the file already has the current ones.
 func (s *store) writeComments(ctx context.Context) error {
 	tables := append([]sqlTable{viewTable, campaignModelsView, assetsView}, sharedTables...)
-	for _, name := range slices.Sorted(maps.Keys(s.spaces)) {
+	for _, name := range lists.SortedKeys(s.spaces) {
 		tables = append(tables, s.spaces[name].tablesAndViews()...)
 	}
 	// The comment on _view ends in a checksum of all comments.

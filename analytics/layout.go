@@ -282,7 +282,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 	// Translate the names that other versions use for the levels.
 	if renamed := l.levelRenames(f); len(renamed) > 0 {
 		cases := ""
-		for _, old := range slices.Sorted(maps.Keys(renamed)) {
+		for _, old := range lists.SortedKeys(renamed) {
 			cases += " WHEN " + literal(old) + " THEN " + literal(renamed[old])
 		}
 		label = "(CASE " + label + "::VARCHAR" + cases + " ELSE " + label + "::VARCHAR END)::" + enum(append(slices.Clone(c.levels), loop.AbsentName))

@@ -3,12 +3,13 @@
 package analytics
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync"
 	"time"
+
+	"hone/internal/lists"
 )
 
 // slowAfter is how long a query may run before it counts as slow.
@@ -178,7 +179,7 @@ func (t *queryLimiter) admit() (waiting []*ticket) {
 			waiting = append(waiting, k)
 		}
 	}
-	slices.SortStableFunc(waiting, func(a, b *ticket) int { return cmp.Compare(a.preemptThreshold(), b.preemptThreshold()) })
+	lists.SortBy(waiting, (*ticket).preemptThreshold)
 	admitted, protected := t.count()
 	// Two limits apply: the total number of slots, and the number of unprotected queries.
 	free := max(0, min(len(waiting), 2*t.concurrency-admitted, t.concurrency-(admitted-protected)))
@@ -199,7 +200,7 @@ func (t *queryLimiter) preempt(waiting []*ticket, now time.Time) {
 		}
 	}
 	// Pair the longest running query with the shortest waiting one, and so on.
-	slices.SortStableFunc(running, func(a, b *ticket) int { return cmp.Compare(b.runTime(now), a.runTime(now)) })
+	lists.SortByDescending(running, func(t *ticket) time.Duration { return t.runTime(now) })
 	for i, k := range running[:min(len(running), len(waiting))] {
 		if k.runTime(now) >= waiting[i].preemptThreshold() {
 			k.preempted = true

@@ -5,10 +5,9 @@ package analytics
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -111,7 +110,7 @@ func (l *layout) requestedQuery() string {
 		level, renamed := "level", l.levelRenames(f)
 		if len(renamed) > 0 {
 			level = "CASE level"
-			for _, old := range slices.Sorted(maps.Keys(renamed)) {
+			for _, old := range lists.SortedKeys(renamed) {
 				level += " WHEN " + literal(old) + " THEN " + literal(renamed[old])
 			}
 			level += " ELSE level END"

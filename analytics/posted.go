@@ -6,8 +6,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -61,7 +59,7 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 
 // byReference returns the voids in the order of their references.
 func byReference(voids map[uint64]*loop.Void) (all []loop.Void) {
-	for _, reference := range slices.Sorted(maps.Keys(voids)) {
+	for _, reference := range lists.SortedKeys(voids) {
 		all = append(all, *voids[reference])
 	}
 	return all

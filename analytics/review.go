@@ -9,11 +9,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -148,7 +148,7 @@ func scanReviewRow(rows *sql.Rows, flag int) (loop.ReviewRow, error) {
 	var scores map[string]float64
 	r.Digest, err = loop.ParseDigest(digest)
 	err = errors.Join(err, r.Name.Domain.UnmarshalText([]byte(split)), json.Unmarshal([]byte(text), &scores))
-	for _, name := range slices.Sorted(maps.Keys(scores)) {
+	for _, name := range lists.SortedKeys(scores) {
 		r.Scores = append(r.Scores, loop.Score{Name: name, Value: scores[name]})
 	}
 	return r, err

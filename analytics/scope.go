@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -103,7 +104,7 @@ var errScope = errors.New("a space has become private or public")
 // matches reports whether a file that has reached the scope's sequence has exactly its spaces. It does not if a space
 // has become private or public since the file was begun.
 func (s *Scope) matches(file *store) bool {
-	return s == nil || slices.Equal(s.Spaces, slices.Sorted(maps.Keys(file.spaces)))
+	return s == nil || slices.Equal(s.Spaces, lists.SortedKeys(file.spaces))
 }
 
 // suffix distinguishes the audience's files.

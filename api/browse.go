@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -21,7 +21,7 @@ type Selection struct {
 
 // Where converts a slice, given as the level of each factor, to the form of [Selection].Where.
 func Where(slice map[string]string) (where []string) {
-	for _, factor := range slices.Sorted(maps.Keys(slice)) {
+	for _, factor := range lists.SortedKeys(slice) {
 		where = append(where, factor+"="+slice[factor])
 	}
 	return where

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -69,7 +70,7 @@ func (d *Drift) AddTogether(space *loop.Space, pairs []loop.PairDrift, slices []
 			continue
 		}
 		p := PairDrift{Factors: []string{space.Factors[from.Factors[0]].Name, space.Factors[from.Factors[1]].Name}, Things: from.Things, Evidence: min(from.Evidence, math.MaxFloat64)}
-		for _, cell := range from.Cells[:min(len(from.Cells), maxPairLevels)] {
+		for _, cell := range lists.Head(from.Cells, maxPairLevels) {
 			slice := loop.Slice{{Factor: from.Factors[0], Level: cell.Levels[0]}, {Factor: from.Factors[1], Level: cell.Levels[1]}}
 			p.Levels = append(p.Levels, PairLevel{Name: space.Describe(slice), Target: cell.Target, Observed: cell.Observed})
 		}

@@ -4,9 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -20,7 +19,7 @@ type GateSetup struct {
 
 // NewGateSetups lists setups by gate name.
 func NewGateSetups(setups loop.GateSetups) (all []GateSetup) {
-	for _, name := range slices.Sorted(maps.Keys(setups)) {
+	for _, name := range lists.SortedKeys(setups) {
 		s := GateSetup{Gate: name, ID: setups[name].ID(), References: setups[name].References}
 		_ = json.Unmarshal(setups[name].Parameters, &s.Parameters) // validated when the campaign was created
 		all = append(all, s)
@@ -32,7 +31,7 @@ func NewGateSetups(setups loop.GateSetups) (all []GateSetup) {
 func (s GateSetup) String() string {
 	parameters, _ := loop.CanonicalParameters(s.Parameters) // they were decoded from JSON
 	text := fmt.Sprintf("%s+%s %s", s.Gate, s.ID, parameters)
-	for _, name := range slices.Sorted(maps.Keys(s.References)) {
+	for _, name := range lists.SortedKeys(s.References) {
 		text += fmt.Sprintf("; %s is %s", s.References[name], s.References[name].Manifest)
 	}
 	return text

@@ -1,12 +1,12 @@
 package api
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
 )
@@ -105,11 +105,11 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 			out.Within[i], distances[i] = level, distance
 		}
 	}
-	out.Within = out.Within[:min(len(out.Within), maxTiltedLevels)]
+	out.Within = lists.Head(out.Within, maxTiltedLevels)
 	// Keep the levels that change most in either direction, then order them from the largest rise to the largest fall.
-	slices.SortStableFunc(out.Levels, func(a, b TiltedLevel) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
-	out.Levels = out.Levels[:min(len(out.Levels), maxTiltedLevels)]
-	slices.SortStableFunc(out.Levels, func(a, b TiltedLevel) int { return cmp.Compare(b.To-b.From, a.To-a.From) })
+	lists.SortByDescending(out.Levels, func(l TiltedLevel) float64 { return math.Abs(l.To - l.From) })
+	out.Levels = lists.Head(out.Levels, maxTiltedLevels)
+	lists.SortByDescending(out.Levels, func(l TiltedLevel) float64 { return l.To - l.From })
 	return out
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -70,7 +71,7 @@ func sourcePlaces(samples []loop.PlacedSample, round int, selection []state.Sele
 	}
 	// A sample's index in the mixed version is its position in the source's selection. Walk the selection once, and
 	// pick the wanted positions in ascending order; end is the position after the current entry.
-	places, remaining, end := make(map[loop.PlacedSample]loop.PlacedSample, len(wanted)), slices.Sorted(maps.Keys(wanted)), uint64(0)
+	places, remaining, end := make(map[loop.PlacedSample]loop.PlacedSample, len(wanted)), lists.SortedKeys(wanted), uint64(0)
 	for _, selected := range selection {
 		position := end
 		end += selected.Indices.Count()

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -43,10 +42,10 @@ func (s setAside) err() error {
 	if len(s) == 0 {
 		return nil
 	}
-	keys := slices.Sorted(maps.Keys(s))
+	keys := lists.SortedKeys(s)
 	return loop.Conflict("lake", "the collection is complete except for %s (%d in all; the first: %v): remove the cause, "+
 		"restore the objects from a backup, or delete their dataset or campaign; then collect again",
-		strings.Join(keys[:min(len(keys), 10)], ", "), len(keys), s[keys[0]])
+		strings.Join(lists.Head(keys, 10), ", "), len(keys), s[keys[0]])
 }
 
 // sweeper deletes the objects of closed epochs that nothing references.
@@ -107,7 +106,7 @@ func (s *sweeper) delete(ctx context.Context, kind string, garbage map[string]bo
 
 	// Ownership is confirmed after the listing, which may have found the objects of a copy that started meanwhile.
 	var confirmed time.Time
-	for _, key := range slices.Sorted(maps.Keys(garbage)) {
+	for _, key := range lists.SortedKeys(garbage) {
 		if time.Since(confirmed) > listInterval {
 			if err := s.t.confirmOwnership(ctx); err != nil {
 				return err

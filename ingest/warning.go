@@ -2,11 +2,10 @@ package ingest
 
 import (
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -34,7 +33,7 @@ func (b *builder) warnings() string {
 			}
 		}
 	}
-	for _, excess := range slices.Sorted(maps.Keys(outOfRange)) {
+	for _, excess := range lists.SortedKeys(outOfRange) {
 		lines = append(lines, fmt.Sprintf("%d of %d rows have %s, beyond the factor's edges. Their values are kept, and count in a bin once the edges are widened.", outOfRange[excess], len(b.outcomes), excess))
 	}
 	if b.ambiguous > 0 {

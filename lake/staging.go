@@ -7,12 +7,11 @@ import (
 	"io"
 	"io/fs"
 	"regexp"
-	"slices"
-	"strings"
 	"time"
 
 	"hone/api"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -174,7 +173,7 @@ func (l *Lake) StagedUnits(_ context.Context, worker string) ([]loop.Unit, error
 			units = append(units, u)
 		}
 	}
-	slices.SortFunc(units, func(a, b loop.Unit) int { return strings.Compare(a.ID(), b.ID()) })
+	lists.SortBy(units, loop.Unit.ID)
 	return units, nil
 }
 

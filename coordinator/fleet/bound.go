@@ -63,7 +63,7 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 		workerCount[f.Pools[i].Type] += float64(f.Pools[i].Count)
 		memory[f.Pools[i].Type] = max(memory[f.Pools[i].Type], f.Pools[i].Memory)
 	}
-	types := slices.Sorted(maps.Keys(workerCount))
+	types := lists.SortedKeys(workerCount)
 	demands := slices.SortedFunc(maps.Keys(samples), func(matrix, limits demand) int {
 		return cmp.Or(cmp.Compare(matrix.generator.Name, limits.generator.Name), cmp.Compare(matrix.end, limits.end), matrix.unitSize-limits.unitSize)
 	})

@@ -1,11 +1,10 @@
 package leader
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"hone/coordinator/schedule"
+	"hone/internal/lists"
 )
 
 // AutoscaleProblem returns the autoscaling problem for some pools, and fills in their current sizes. Workers outside
@@ -27,7 +26,7 @@ func (l *Leader) AutoscaleProblem(pools []schedule.Pool, maxWait time.Duration, 
 		}
 	}
 	all := pools
-	for _, hardwareType := range slices.Sorted(maps.Keys(unpooledSlots)) {
+	for _, hardwareType := range lists.SortedKeys(unpooledSlots) {
 		all = append(all, schedule.Pool{Type: hardwareType, Max: unpooledSlots[hardwareType], Current: unpooledSlots[hardwareType], Slots: 1})
 	}
 	return l.schedule.AutoscaleProblem(all, maxWait, now)

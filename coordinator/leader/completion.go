@@ -9,6 +9,7 @@ import (
 
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -86,7 +87,7 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 		return l.outlook
 	}
 	o := &outlook{at: now, capacity: l.schedule.Capacities(), demandsOf: make(map[string][]int), gateBacklog: make(map[string]int), lowMemorySlots: make(map[string]int)}
-	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
+	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		info := l.campaignInfos[name]
 		if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || info.terms.Remaining+info.terms.Future == 0 {
 			continue
@@ -309,7 +310,7 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 	}
 	maps.DeleteFunc(l.loggedDeadlines, func(name string, _ DeadlineState) bool { return !hasDeadline(l.campaignInfos[name]) })
 	var o *outlook
-	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
+	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		if !hasDeadline(l.campaignInfos[name]) {
 			continue
 		}

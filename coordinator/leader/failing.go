@@ -2,12 +2,11 @@ package leader
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -56,7 +55,7 @@ func (l *Leader) recordExhausted(campaign, problem string) bool {
 // generating one of its units, nor for its last few samples if others have succeeded: those are abandoned individually
 // (C4).
 func (l *Leader) PauseCommands(s *state.State, now time.Time) (pauses []*state.SteerCampaign) {
-	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
+	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		info := l.campaignInfos[name]
 		streak, reason := info.failureStreak, info.pauseReason
 		if streak == nil && reason == "" {

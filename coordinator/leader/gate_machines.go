@@ -1,13 +1,13 @@
 package leader
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -15,7 +15,7 @@ import (
 // have joined or left.
 func (l *Leader) GatesChanged(s *state.State, members map[string][]string) {
 	l.options.Members, l.outlook, l.wants.Dispatch = members, nil, true
-	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
+	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		if info := l.campaignInfos[name]; len(info.open) > 0 {
 			l.throttle(s, info)
 			l.updateLeasing(s, name)
@@ -34,7 +34,7 @@ func (l *Leader) missingGate(s *state.State, campaign string) string {
 
 // GateQueues returns the gate queue of every campaign that has one, or is running and has open samples.
 func (l *Leader) GateQueues(s *state.State) (queues []loop.GateQueue) {
-	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
+	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		info := l.campaignInfos[name]
 		if steered, _ := s.Steered(name); info.queued > 0 || len(info.open) > 0 && steered.To != state.Paused && steered.To != state.Closed {
 			gates, _ := s.Gates(name)

@@ -10,6 +10,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -176,7 +177,7 @@ func (l *Leader) readings(s *state.State, keys iter.Seq[meterKey]) (out []state.
 	slices.SortFunc(out, func(a, b state.Meter) int {
 		return cmp.Or(cmp.Compare(a.Connection, b.Connection), cmp.Compare(a.Campaign, b.Campaign))
 	})
-	return out[:min(len(out), maxReadings)]
+	return lists.Head(out, maxReadings)
 }
 
 // Accounted records that these readings are in state.

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/health"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -100,7 +101,7 @@ func (l *Leader) endSession(s *state.State, sess *session, now time.Time) {
 	units := slices.SortedFunc(maps.Keys(sess.leased), func(a, b loop.Unit) int {
 		return cmp.Or(sess.leased[a].Compare(sess.leased[b]), cmp.Compare(a.ID(), b.ID()))
 	})
-	for _, u := range units[:min(len(units), sess.worker.Slots)] {
+	for _, u := range lists.Head(units, sess.worker.Slots) {
 		l.chargeTime(s, sess, u, now)
 	}
 	l.health.Leave(sess.worker.Name)
@@ -233,7 +234,7 @@ func (l *Leader) Workers() []Worker {
 	for w := range l.EachWorker() {
 		out = append(out, *w)
 	}
-	slices.SortFunc(out, func(a, b Worker) int { return cmp.Compare(a.Name, b.Name) })
+	lists.SortBy(out, func(w Worker) string { return w.Name })
 	return out
 }
 

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -57,6 +55,6 @@ func (n *Node) Members() (api.Cluster, error) {
 	if n.pilot.hasReport() {
 		out.Tolerate = max(0, healthy-(voters/2+1))
 	}
-	slices.SortFunc(out.Members, func(a, b api.Member) int { return cmp.Compare(a.Name, b.Name) })
+	lists.SortBy(out.Members, func(m api.Member) string { return m.Name })
 	return out, nil
 }

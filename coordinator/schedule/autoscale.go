@@ -2,11 +2,11 @@ package schedule
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -64,7 +64,7 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 		samples, at float64
 	}
 	var requests []request
-	for _, campaign := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, campaign := range lists.SortedKeys(s.campaigns) {
 		c := s.campaigns[campaign]
 		remaining := float64(c.pending + c.inFlight)
 		if c.hasTerms {

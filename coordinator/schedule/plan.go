@@ -2,7 +2,6 @@ package schedule
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -280,7 +279,7 @@ func apportion(assignments map[string]*assignment, slots map[string]float64) (ta
 	var all []claimant
 	sum := 0.0
 	// Round all shares down. sum collects the fractions, which are then handed out one slot at a time.
-	for _, g := range slices.Sorted(maps.Keys(slots)) {
+	for _, g := range lists.SortedKeys(slots) {
 		if assigned := assignments[g]; assigned != nil {
 			assigned.target = int(slots[g] + 1e-6)
 			sum += slots[g] - float64(assigned.target)
@@ -323,7 +322,7 @@ func (s *Schedule) dropPlan() {
 			p.target = 0
 		}
 	}
-	for _, campaign := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, campaign := range lists.SortedKeys(s.campaigns) {
 		if c := s.campaigns[campaign]; c.planned {
 			c.planned = false
 			s.reorder(c)

@@ -1,9 +1,7 @@
 package schedule
 
 import (
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"hone/internal/lists"
@@ -258,7 +256,7 @@ func (r *rates) mean(generator string) (float64, bool) {
 		return 0, false
 	}
 	// Sum in name order, because floating-point addition is not associative.
-	sum := lists.SumOf(slices.Sorted(maps.Keys(byType)), func(hwType string) float64 { return byType[hwType].millis })
+	sum := lists.SumOf(lists.SortedKeys(byType), func(hwType string) float64 { return byType[hwType].millis })
 	return sum / float64(len(byType)), true
 }
 
@@ -275,12 +273,12 @@ func (r *rates) relativeCost(c *campaignState) float64 {
 // predictor returns a function that predicts milliseconds per sample by hardware type and generator. Unmeasured pairs
 // are imputed from a multiplicative model with one effect per type and one per generator.
 func (r *rates) predictor() func(hwType, generator string) float64 {
-	generators := slices.Sorted(maps.Keys(r.byGenerator))
+	generators := lists.SortedKeys(r.byGenerator)
 	typeEffects, generatorEffects := make(map[string]float64), make(map[string]float64)
 	for range 4 { // alternating least squares on the logarithms
 		sums, counts := make(map[string]float64), make(map[string]float64)
 		for _, g := range generators {
-			sum := lists.SumOf(slices.Sorted(maps.Keys(r.byGenerator[g])), func(hwType string) float64 { return math.Log(r.byGenerator[g][hwType].millis) - typeEffects[hwType] })
+			sum := lists.SumOf(lists.SortedKeys(r.byGenerator[g]), func(hwType string) float64 { return math.Log(r.byGenerator[g][hwType].millis) - typeEffects[hwType] })
 			generatorEffects[g] = sum / float64(len(r.byGenerator[g]))
 			for hwType, e := range r.byGenerator[g] {
 				sums[hwType] += math.Log(e.millis) - generatorEffects[g]

@@ -2,9 +2,9 @@ package state
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -209,7 +209,7 @@ func (s *State) CampaignSpec(name string) (*loop.Campaign, bool) {
 // Campaigns returns all campaigns, sorted by name.
 func (s *State) Campaigns() []Campaign {
 	all := make([]Campaign, 0, len(s.campaigns))
-	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, name := range lists.SortedKeys(s.campaigns) {
 		if view, ok := s.Campaign(name); ok {
 			all = append(all, view)
 		}

@@ -3,10 +3,10 @@ package state
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -33,7 +33,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 			return SpacePut{Name: space.Name, Version: n}
 		}
 	} else {
-		for _, name := range slices.Sorted(maps.Keys(s.spaces)) {
+		for _, name := range lists.SortedKeys(s.spaces) {
 			if strings.EqualFold(name, space.Name) {
 				return *refused(Conflict, "name", "there is a space %q, and upper and lower case are not told apart", name).
 					remedy("choose another name")
@@ -174,7 +174,7 @@ func (s *State) PolicyVersions(name string) []PolicyVersion { return slices.Clon
 // Policies returns the stable version of every policy, sorted by name.
 func (s *State) Policies() []PolicyVersion {
 	all := make([]PolicyVersion, 0, len(s.policies))
-	for _, name := range slices.Sorted(maps.Keys(s.policies)) {
+	for _, name := range lists.SortedKeys(s.policies) {
 		v, _ := stableVersion(s.policies[name])
 		all = append(all, v)
 	}
@@ -184,7 +184,7 @@ func (s *State) Policies() []PolicyVersion {
 // Generators returns every known version of every generator, sorted by name and then by order of registration.
 func (s *State) Generators() []loop.Generator {
 	var all []loop.Generator
-	for _, name := range slices.Sorted(maps.Keys(s.generators)) {
+	for _, name := range lists.SortedKeys(s.generators) {
 		all = append(all, s.generators[name]...)
 	}
 	return all
@@ -203,7 +203,7 @@ func versionAt[T any](versions []T, version int) (T, bool) {
 
 func latestVersions[T any](named map[string][]T) []T {
 	all := make([]T, 0, len(named))
-	for _, name := range slices.Sorted(maps.Keys(named)) {
+	for _, name := range lists.SortedKeys(named) {
 		versions := named[name]
 		all = append(all, versions[len(versions)-1])
 	}

@@ -2,10 +2,10 @@ package state
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -335,7 +335,7 @@ func (s *State) voidRows(all []DeletedRows) {
 	}
 	// A part that loses all its live rows is dropped. In the others, the rows become void.
 	var emptied []uint64
-	for _, reference := range slices.Sorted(maps.Keys(byPart)) {
+	for _, reference := range lists.SortedKeys(byPart) {
 		rows := byPart[reference].bitmap()
 		if change, _ := s.findChange(reference); rows.GetCardinality() >= s.liveRows(change) {
 			emptied = append(emptied, reference) // a list of its rows might be huge
@@ -415,7 +415,7 @@ func (s *State) erase(c *Delete, d *Deletion) {
 		}
 	}
 	// Release the packs of rejected samples that hold an erased one, and remove the reasons that may quote one.
-	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, name := range lists.SortedKeys(s.campaigns) {
 		s.dropKept(name, func(key string) bool { return slices.Contains(c.Kept, key) })
 		if slices.Contains(c.Quoting, name) {
 			s.mutableCampaign(name).eraseReasons()
@@ -459,7 +459,7 @@ func (s *State) checkUnseal(name string, d *Deletion) *Refused {
 		return refused(Conflict, "model", "%s is not sealed", name)
 	}
 	d.Models = []ModelName{{line, version}}
-	for _, campaign := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, campaign := range lists.SortedKeys(s.campaigns) {
 		for n, r := range s.campaigns[campaign].rounds {
 			if countsAny(r.decided.Models, d.Models) {
 				return refused(Conflict, "model", "round %d of campaign %q was decided from %s", n+1, campaign, name).

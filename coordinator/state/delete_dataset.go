@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -102,7 +103,7 @@ func (s *State) checkUnused(versions []*DatasetVersion, except string, d *Deleti
 
 // usersOf describes the mixtures and the unfinished campaigns that need a version.
 func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
-	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, name := range lists.SortedKeys(s.campaigns) {
 		c := s.campaigns[name]
 		addUse := func(how string) {
 			if name != except && !c.finished() {
@@ -112,7 +113,7 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 		if v.Campaign == name && isRoundSet(v) {
 			addUse("it publishes the dataset")
 		}
-		for _, gate := range slices.Sorted(maps.Keys(c.spec.GateSetups)) {
+		for _, gate := range lists.SortedKeys(c.spec.GateSetups) {
 			if slices.ContainsFunc(slices.Collect(maps.Values(c.spec.GateSetups[gate].References)), func(r loop.Reference) bool { return r.Dataset == v.Name && r.Version == v.Version }) {
 				addUse("a reference of its gate " + gate)
 			}

@@ -1,9 +1,9 @@
 package state
 
 import (
-	"maps"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -84,8 +84,8 @@ func (s *State) deduplicate(d *Deduplicate) Event {
 			k.reject(name.Index, name.Attempt, c.spec.MaxAttempts, loop.DuplicatesGate, duplicateReason)
 		}
 	}
-	for _, reference := range slices.Sorted(maps.Keys(rows)) {
-		c.lastRevoke = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: slices.Sorted(maps.Keys(rows[reference]))}})
+	for _, reference := range lists.SortedKeys(rows) {
+		c.lastRevoke = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: lists.SortedKeys(rows[reference])}})
 	}
 	if d.Verdicts != nil {
 		s.addChange(loop.Change{Part: newPart(loop.VerdictParts, c.spec.Space, *d.Verdicts, nil)})

@@ -1,11 +1,11 @@
 package state
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -210,7 +210,7 @@ func (s *State) ModelLine(name string) (ModelLine, bool) {
 // ModelLines returns all model lines, sorted by name.
 func (s *State) ModelLines() []ModelLine {
 	all := make([]ModelLine, 0, len(s.models))
-	for _, name := range slices.Sorted(maps.Keys(s.models)) {
+	for _, name := range lists.SortedKeys(s.models) {
 		view, _ := s.ModelLine(name)
 		all = append(all, view)
 	}

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"maps"
 	"slices"
 
 	"hone/internal/lists"
@@ -98,7 +97,7 @@ func (s *State) ResetCluster(cluster string, epoch uint64) {
 
 // Nodes returns the registered cluster members, sorted by name.
 func (s *State) Nodes() []Node {
-	return lists.Map(slices.Sorted(maps.Keys(s.nodes)), func(name string) Node { return s.nodes[name] })
+	return lists.Map(lists.SortedKeys(s.nodes), func(name string) Node { return s.nodes[name] })
 }
 
 // Node returns the metadata of a registered node.

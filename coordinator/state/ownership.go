@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -338,7 +339,7 @@ func (s *State) checkVisibility(next *loop.Space) *Refused {
 	if next.Visibility != private || previousOwner == next.Owner {
 		return nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, name := range lists.SortedKeys(s.campaigns) {
 		if c := s.campaigns[name]; c.spec.Space == next.Name && c.spec.Owner != "" && c.spec.Owner != next.Owner && !c.finished() {
 			return refused(Conflict, "visibility", "campaign %q of %s uses the space, and would be hidden from its owner", name, c.spec.Owner).
 				remedy("wait until it is done, or have it closed")

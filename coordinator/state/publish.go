@@ -2,10 +2,10 @@ package state
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -357,7 +357,7 @@ type source struct {
 // addAdvisories adds an advisory to every dataset version that contains one of the revoked samples. The version's data
 // does not change (I8, C13). A version that contains an earlier attempt got its advisory when that attempt was revoked.
 func (s *State) addAdvisories(origin source, names []loop.Name, c *Revoke, affected map[DatasetName]bool) {
-	for _, dataset := range slices.Sorted(maps.Keys(s.datasets)) {
+	for _, dataset := range lists.SortedKeys(s.datasets) {
 		versions := s.datasets[dataset]
 		for i, v := range versions {
 			updated := v.withAdvisory(origin, names)
@@ -474,7 +474,7 @@ func (s *State) DatasetVersions(name string) []DatasetVersion {
 }
 
 // Datasets returns the names of all datasets, in order.
-func (s *State) Datasets() []string { return slices.Sorted(maps.Keys(s.datasets)) }
+func (s *State) Datasets() []string { return lists.SortedKeys(s.datasets) }
 
 // Select returns the committed samples of one domain in a campaign's rounds first..last, in the form that Publish
 // takes. It copies the sets; [Snapshot.Select] does not need to.

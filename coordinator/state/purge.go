@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -143,7 +144,7 @@ func (s *State) purge(c *Purge) Event {
 		return *refused(Invalid, "through", "there is no deletion %d", c.Through)
 	}
 	var empty []uint64
-	for _, reference := range slices.Sorted(maps.Keys(s.void)) {
+	for _, reference := range lists.SortedKeys(s.void) {
 		if change, ok := s.findChange(reference); ok && s.liveRows(change) == 0 {
 			empty = append(empty, reference)
 		}
@@ -363,10 +364,10 @@ func (e *emitter) retention(r *retention) {
 		e.put(&record{Deletion: &r.deletions[i]})
 	}
 	stored := &retentionRecord{Purged: r.purged, Rebuilt: r.rebuilt, Begun: r.begun}
-	for _, pack := range slices.Sorted(maps.Keys(r.erasing)) {
+	for _, pack := range lists.SortedKeys(r.erasing) {
 		stored.Erasing = append(stored.Erasing, r.erasing[pack]...)
 	}
-	for _, pack := range slices.Sorted(maps.Keys(r.forwarded)) {
+	for _, pack := range lists.SortedKeys(r.forwarded) {
 		stored.Forwarded = append(stored.Forwarded, forwardedRecord{pack, r.forwarded[pack]})
 	}
 	e.put(&record{Retention: stored})

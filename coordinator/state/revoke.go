@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -46,12 +47,12 @@ func (s *State) revoke(c *Revoke) Event {
 		event.Reopened = append(event.Reopened, x)
 	}
 	// Void the samples' rows, with one change per part.
-	references := slices.Sorted(maps.Keys(rows))
+	references := lists.SortedKeys(rows)
 	if fault.Planted("iterate a map in Apply") {
 		references = slices.Collect(maps.Keys(rows))
 	}
 	for _, reference := range references {
-		void := slices.Sorted(maps.Keys(rows[reference]))
+		void := lists.SortedKeys(rows[reference])
 		event.Sequence = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: void}})
 	}
 	// Add advisories to the dataset versions that contain the samples: first the generated ones, then the imported
@@ -64,7 +65,7 @@ func (s *State) revoke(c *Revoke) Event {
 	for _, x := range imported {
 		datasets[x.Dataset] = append(datasets[x.Dataset], x.Name)
 	}
-	for _, name := range slices.Sorted(maps.Keys(datasets)) {
+	for _, name := range lists.SortedKeys(datasets) {
 		s.addAdvisories(source{dataset: name}, datasets[name], c, affected)
 	}
 	for name := range affected {

@@ -119,12 +119,12 @@ func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 func (s *State) records(emit func(*record) error) error {
 	e := emitter{emit: emit}
 	e.put(&record{Header: &headerRecord{s.cluster, s.logTime, s.epoch, s.keys.size, s.tenures}})
-	for _, name := range slices.Sorted(maps.Keys(s.spaces)) {
+	for _, name := range lists.SortedKeys(s.spaces) {
 		for _, v := range s.spaces[name] {
 			e.put(&record{Space: &v})
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.policies)) {
+	for _, name := range lists.SortedKeys(s.policies) {
 		for _, v := range s.policies[name] {
 			e.put(&record{Policy: &v})
 		}
@@ -132,13 +132,13 @@ func (s *State) records(emit func(*record) error) error {
 	for _, g := range s.Generators() {
 		e.put(&record{Generator: &g})
 	}
-	for _, space := range slices.Sorted(maps.Keys(s.classes)) {
+	for _, space := range lists.SortedKeys(s.classes) {
 		e.put(&record{Classes: &RegisterClasses{space, s.classes[space]}})
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, name := range lists.SortedKeys(s.campaigns) {
 		e.campaign(s.campaigns[name])
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.models)) {
+	for _, name := range lists.SortedKeys(s.models) {
 		l := s.models[name]
 		e.put(&record{Model: &modelRecord{Line: name, Versions: l.versions, Sealed: l.sealed}})
 	}
@@ -285,14 +285,14 @@ func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
 			}
 		}
 	}
-	table := slices.Sorted(maps.Keys(positions))
+	table := lists.SortedKeys(positions)
 	for i, key := range table {
 		positions[key] = uint64(i)
 	}
 	for chunk := range slices.Chunk(table, packsPerRecord) {
 		e.put(&record{Packs: chunk})
 	}
-	for _, name := range slices.Sorted(maps.Keys(datasets)) {
+	for _, name := range lists.SortedKeys(datasets) {
 		for _, v := range datasets[name] {
 			packs := lists.Map(v.Packs, func(key string) uint64 { return positions[key] })
 			r := &datasetRecord{v.Name, v.Version, v.Campaign, objectRecord(v.Manifest), objectRecord(v.Addresses),

@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 
@@ -84,7 +83,7 @@ func (s *State) SteeredWorker(name string) SteeredWorker { return s.workers[name
 
 // SteeredWorkers returns all workers that users have ever steered, sorted by name.
 func (s *State) SteeredWorkers() []SteeredWorker {
-	return lists.Map(slices.Sorted(maps.Keys(s.workers)), func(name string) SteeredWorker { return s.workers[name] })
+	return lists.Map(lists.SortedKeys(s.workers), func(name string) SteeredWorker { return s.workers[name] })
 }
 
 // Hold is a period in which the leader leases no units of a generator to a worker, because the worker's samples were

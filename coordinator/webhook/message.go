@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 )
 
 // message is the content of one request.
@@ -30,7 +31,7 @@ const (
 // announcement returns the message about the first maxItems unannounced items. Its ID depends only on the replicated
 // state and the items, so a retry has the same ID, on any node.
 func announcement(hook *state.Webhook, unannounced []api.Attention) *message {
-	m := &message{kind: "hone.attention", items: unannounced[:min(len(unannounced), maxItems)]}
+	m := &message{kind: "hone.attention", items: lists.Head(unannounced, maxItems)}
 	identity, size := fmt.Appendln(nil, hook.Name, hook.Serial, hook.At), 0
 	for _, item := range m.items {
 		identity = fmt.Appendln(identity, item.ID)

@@ -42,7 +42,7 @@ func (r *Request) explain(ctx context.Context, out *Result) error {
 // addFinding adds a sentence that lists the first items, if there are any.
 func (r *Result) addFinding(format string, items ...string) {
 	if len(items) > 0 {
-		r.Findings = append(r.Findings, fmt.Sprintf(format, strings.Join(items[:min(len(items), maxNamed)], "; ")))
+		r.Findings = append(r.Findings, fmt.Sprintf(format, strings.Join(lists.Head(items, maxNamed), "; ")))
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"image"
 	"iter"
-	"maps"
 	"math/rand/v2"
 	"slices"
 
@@ -81,7 +80,7 @@ QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index
 		digests[round], weights[round] = append(digests[round], digest), append(weights[round], row.number(2))
 	}
 	out := &Alignment{Reference: r.String(), References: len(reference), Rounds: []RoundAlignment{}}
-	for _, round := range slices.Sorted(maps.Keys(digests)) {
+	for _, round := range lists.SortedKeys(digests) {
 		samples, err := weightedImages(q.client.Samples(ctx, digests[round]), weights[round], comparedBytes)
 		if err != nil {
 			return nil, err

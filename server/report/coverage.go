@@ -125,8 +125,8 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 		factors = append(factors, f)
 		totalShifts[f] = lists.Sum(levelShifts(space, f, n.latest))
 	}
-	slices.SortStableFunc(factors, func(a, b int) int { return cmp.Compare(totalShifts[b], totalShifts[a]) })
-	factors = factors[:min(len(factors), 4)]
+	lists.SortByDescending(factors, func(i int) float64 { return totalShifts[i] })
+	factors = lists.Head(factors, 4)
 	for j := range factors {
 		for i := range j {
 			add(factors[i], factors[j])

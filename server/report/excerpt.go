@@ -58,7 +58,7 @@ func Excerpt(members []loop.Member, maxBytes int) []api.PreviewTurn {
 		}
 	}
 	for _, shown := range [][]api.PreviewTurn{turns, prose, data} {
-		if shown = shown[:min(len(shown), maxTurns)]; len(shown) > 0 {
+		if shown = lists.Head(shown, maxTurns); len(shown) > 0 {
 			clipTurns(shown, maxBytes)
 			return shown
 		}

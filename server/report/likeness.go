@@ -272,7 +272,7 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 	titles := []string{"Real images", "Samples of the first round, which is not tilted", fmt.Sprintf("Samples of round %d", q.arm.Round), "The real images farthest from the samples"}
 	for i, shown := range [][]imageRequest{real.names, first.names, last.names, far} {
 		strip := sliceGallery{Name: titles[i], noLabels: true}
-		if err := q.fetchThumbnails(ctx, &strip, shown[:min(len(shown), imagesPerSlice)], &budget); err != nil {
+		if err := q.fetchThumbnails(ctx, &strip, lists.Head(shown, imagesPerSlice), &budget); err != nil {
 			return nil, err
 		}
 		if len(shown) > 0 {
@@ -324,14 +324,14 @@ func farImages(metric *neighbours.Real, real, samples [][]float32) (far []int) {
 			far = append(far, i)
 		}
 	}
-	slices.SortStableFunc(far, func(a, b int) int { return cmp.Compare(distances[b], distances[a]) })
+	lists.SortByDescending(far, func(i int) float64 { return distances[i] })
 	return far
 }
 
 // Sentences describes the result, except for the advice.
 func (t *GateTilt) Sentences() (out []string) {
 	var movedLevels []string
-	for _, m := range t.Moved[:min(len(t.Moved), namedLevels)] {
+	for _, m := range lists.Head(t.Moved, namedLevels) {
 		if math.Abs(m.To-m.From) >= math.Abs(t.Moved[0].To-t.Moved[0].From)/4 { // much smaller moves are mostly noise
 			movedLevels = append(movedLevels, fmt.Sprintf("%s=%s from %s to %s", m.Factor, m.Level, humanize.Percent(m.From), humanize.Percent(m.To)))
 		}
@@ -364,7 +364,7 @@ func (t *GateTilt) Sentences() (out []string) {
 	}
 	if len(l.Far) > 0 {
 		out = append(out, fmt.Sprintf("The generator did not reproduce %s of %s: none of %s is near. The farthest: %s.",
-			humanize.Thousands(len(l.Far)), plural(l.Real, "real image"), plural(l.Samples, "compared sample"), strings.Join(l.Far[:min(len(l.Far), namedImages)], ", ")))
+			humanize.Thousands(len(l.Far)), plural(l.Real, "real image"), plural(l.Samples, "compared sample"), strings.Join(lists.Head(l.Far, namedImages), ", ")))
 	} else if len(l.strips) > 0 {
 		out = append(out, fmt.Sprintf("None of the %s is unusually far from the samples in layout, colour and sharpness; finer differences are not compared.", plural(l.Real, "real image")))
 	}

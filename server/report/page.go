@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/htmltable"
 )
@@ -52,7 +53,7 @@ var pageLayout = template.Must(template.New("report").Funcs(htmltable.Functions)
 		return struct {
 			Caption, Head string
 			Rows          []PassRate
-		}{caption, head, rows[:min(len(rows), maxRows)]}
+		}{caption, head, lists.Head(rows, maxRows)}
 	},
 	"costs": func(caption, head string, rows []CostShare, cost Cost) any {
 		return struct {

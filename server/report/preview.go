@@ -79,7 +79,7 @@ func countObjects(objects []annotation.Object) (out []api.ObjectCount) {
 		counts[objects[i].Class]++
 	}
 	classes := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], strings.Compare(a, b)) })
-	for _, class := range classes[:min(len(classes), previewClasses)] {
+	for _, class := range lists.Head(classes, previewClasses) {
 		colour := classColour(class)
 		out = append(out, api.ObjectCount{Class: class, Count: counts[class], Colour: fmt.Sprintf("#%02x%02x%02x", colour.R, colour.G, colour.B)})
 	}

@@ -110,7 +110,7 @@ func (f *campaignFrame) Limit() statusNotice {
 	case f.State == api.CampaignDone:
 		return statusNotice{Icon: "check", Text: "Done: every requested sample is committed."}
 	case f.State == api.CampaignDoneShort:
-		return statusNotice{Icon: "alert", Tone: "warn", Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " + sentence(strings.Join(first(f.Reasons, 2), "; "))}
+		return statusNotice{Icon: "alert", Tone: "warn", Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " + sentence(strings.Join(lists.Head(f.Reasons, 2), "; "))}
 	case f.State == api.CampaignClosed:
 		return statusNotice{Icon: "info", Text: "Closed, with " + plural(float64(f.GivenUp), "sample") + " given up."}
 	case f.Completion != nil && f.Completion.Limit != "":

@@ -248,6 +248,3 @@ func newChoice(name, label, current string, values []string, leading ...option) 
 	}
 	return c
 }
-
-// first returns the first n entries of a list that is too long to show, or all of them.
-func first[T any](list []T, n int) []T { return list[:min(len(list), n)] }

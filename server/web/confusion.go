@@ -3,12 +3,12 @@ package web
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/server/comparison"
 )
 
@@ -126,7 +126,7 @@ func answerLines(a comparison.Answer) (lines []string) {
 		counts[strings.TrimSuffix(strings.TrimRight(object, "0123456789"), ":")]++
 	}
 	var missed []string
-	for _, class := range slices.Sorted(maps.Keys(counts)) {
+	for _, class := range lists.SortedKeys(counts) {
 		missed = append(missed, fmt.Sprintf("%d × %s", counts[class], class))
 	}
 

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/resultcache"
 	"hone/spec"
@@ -63,7 +64,7 @@ func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 		return page{}, err
 	}
 	slices.Reverse(proposals)
-	v.Rulings = first(slices.DeleteFunc(proposals, func(p api.Proposal) bool { return p.Ruling == nil }), maxRulings)
+	v.Rulings = lists.Head(slices.DeleteFunc(proposals, func(p api.Proposal) bool { return p.Ruling == nil }), maxRulings)
 	if f.CanTune && f.Proposal != nil && f.Proposal.State == api.ProposalRejected {
 		v.Propose = &form{ID: "propose", Label: "Propose again", Title: fmt.Sprintf("Propose round %d again", f.Round+1), Reason: true,
 			Text: "The round is decided again, without earlier amendments.", URL: f.URL + "/propose", Command: command("round", "propose", f.Name)}
@@ -103,7 +104,7 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	view := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts)}
 	view.Remarks = remarks(preview.Decision, f.otherArm("control") != "")
 	canDecide, parts := f.CanTune && f.Proposed() && preview.Void == "", f.parts(preview.Decision)
-	for _, change := range first(preview.Slices, maxParts) {
+	for _, change := range lists.Head(preview.Slices, maxParts) {
 		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice), Why: "No longer boosted."}
 		if i := slices.IndexFunc(parts, func(view mixturePart) bool {
 			return view.Name == change.Name || len(view.Slice) > 0 && maps.Equal(view.Slice, change.Slice)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"hone/api"
+	"hone/internal/lists"
 )
 
 // Bounds of what is shown of a drift: the factors that drifted most, and their levels that moved most.
@@ -49,15 +50,15 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 			continue
 		}
 		if len(factor.Levels) > maxDriftLevels {
-			factor.Levels = first(slices.SortedStableFunc(slices.Values(factor.Levels), func(a, b api.LevelDrift) int {
+			factor.Levels = lists.Head(slices.SortedStableFunc(slices.Values(factor.Levels), func(a, b api.LevelDrift) int {
 				return cmp.Compare(math.Abs(b.Observed-b.Target), math.Abs(a.Observed-a.Target))
 			}), maxDriftLevels)
 		}
-		factor.New = first(factor.New, maxDriftLevels)
+		factor.New = lists.Head(factor.New, maxDriftLevels)
 		d.Shown, canRetarget = append(d.Shown, factor), canRetarget || !factor.OnlyNew
 	}
-	slices.SortStableFunc(d.Shown, func(a, b api.FactorDrift) int { return cmp.Compare(b.Effect, a.Effect) })
-	d.Shown, d.Pairs = first(d.Shown, maxDriftFactors), first(d.Pairs, maxDriftFactors)
+	lists.SortByDescending(d.Shown, func(f api.FactorDrift) float64 { return f.Effect })
+	d.Shown, d.Pairs = lists.Head(d.Shown, maxDriftFactors), lists.Head(d.Pairs, maxDriftFactors)
 	if canRetarget && r.can(api.RoleTuner) && r.owns("space", name, latest.Owner) {
 		d.Retarget = &form{ID: "retarget", Label: "Retarget", Title: "Fit the target of " + name + " to the observations", Reason: true,
 			Text: fmt.Sprintf("This creates space %s@%d, in which the drifted factors have their new targets. A campaign uses it once it is switched to that version, or if it follows the target.", name, latest.Version+1),

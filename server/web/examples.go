@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
 	"hone/server/resultcache"
@@ -149,7 +150,7 @@ func caption(space *loop.Space, levels []string) string {
 			names = append(names, level)
 		}
 	}
-	return cmp.Or(strings.Join(first(names, captionFactors), " · "), strings.Join(first(bins, captionFactors), " · "))
+	return cmp.Or(strings.Join(lists.Head(names, captionFactors), " · "), strings.Join(lists.Head(bins, captionFactors), " · "))
 }
 
 func resultBadge(e *comparison.Example, counts map[string]int) badge {

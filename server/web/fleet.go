@@ -93,7 +93,7 @@ func worstMachines(all []api.GateMachine) []api.GateMachine {
 	const maxMachines = 8
 	unhealthy := lists.Filter(all, func(m api.GateMachine) bool { return m.Standing != "" })
 	others := lists.Filter(all, func(m api.GateMachine) bool { return m.Standing == "" })
-	return first(append(unhealthy, others...), maxMachines)
+	return lists.Head(append(unhealthy, others...), maxMachines)
 }
 
 func loadWorker(r *request) (page, error) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/report"
 )
@@ -61,7 +62,7 @@ func (f *campaignFrame) mixture() (*mixture, error) {
 		m.Next = f.r.with("round", strconv.Itoa(m.Round+1)) + "#mixture"
 	}
 	parts := f.parts(m.Decision)
-	m.Parts = first(parts, maxParts)
+	m.Parts = lists.Head(parts, maxParts)
 	m.Omitted = len(parts) - len(m.Parts)
 	if m.Tilt == nil { // a tilt may lower a level that the floor has raised
 		m.Floored = f.flooredLevels(m.Decision)
@@ -139,7 +140,7 @@ func remarks(d *api.Decision, hasControl bool) (out []string) {
 			out = append(out, m.Sentence)
 		}
 	}
-	return first(out, maxNotes)
+	return lists.Head(out, maxNotes)
 }
 
 // flooredLevels lists the levels that the policy's floor raises above their target.
@@ -165,6 +166,6 @@ const minShift = 0.005
 func largestShifts(shifts []levelShift) []levelShift {
 	size := func(s levelShift) float64 { return max(s.To-s.From, s.From-s.To) }
 	shifts = slices.DeleteFunc(shifts, func(s levelShift) bool { return size(s) < minShift })
-	slices.SortStableFunc(shifts, func(a, b levelShift) int { return cmp.Compare(size(b), size(a)) })
-	return first(shifts, maxLevelShifts)
+	lists.SortByDescending(shifts, size)
+	return lists.Head(shifts, maxLevelShifts)
 }

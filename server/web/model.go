@@ -219,8 +219,8 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		}
 		return 0
 	}
-	slices.SortStableFunc(bySlice, func(a, b api.ImpactSlice) int { return cmp.Compare(urgency(b), urgency(a)) })
-	for _, s := range first(bySlice, maxSliceRows) {
+	lists.SortByDescending(bySlice, urgency)
+	for _, s := range lists.Head(bySlice, maxSliceRows) {
 		row, result := modelSlice{Name: s.Name, Examples: s.Examples, Accuracy: 1 - s.B, Control: 1 - s.A}, "wrong"
 		if s.B < s.A {
 			result, row.Change = "fixed", badge{Text: "higher"}

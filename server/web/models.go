@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -61,7 +60,7 @@ func (r *request) models(ctx context.Context) ([]modelRow, error) {
 			rows[i].TrainedOn = append(rows[i].TrainedOn, link{Text: dataset, URL: datasetURL(dataset)})
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b modelRow) int { return cmp.Compare(b.Sequence, a.Sequence) })
+	lists.SortByDescending(rows, func(m modelRow) uint64 { return m.Sequence })
 	return rows, err
 }
 
@@ -97,7 +96,7 @@ func loadModels(r *request) (page, error) {
 	all = slices.DeleteFunc(all, func(m modelRow) bool {
 		return !strings.Contains(strings.ToLower(m.Name), strings.ToLower(r.query("q")))
 	})
-	v := modelsView{Pager: r.pager(pageSize, len(all)), Rows: first(all[min(r.offset(), len(all)):], pageSize)}
+	v := modelsView{Pager: r.pager(pageSize, len(all)), Rows: lists.Head(all[min(r.offset(), len(all)):], pageSize)}
 	if len(v.Rows) > 0 {
 		loader := r.deferredLoader()
 		v.Results.load(loader, func(ctx context.Context) (modelResults, error) { return r.modelResults(ctx, v.Rows) })
@@ -144,7 +143,7 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 			return out, err
 		}
 		for _, a := range withLinks(found) {
-			out.Accuracies[a.Model] = first(append(out.Accuracies[a.Model], a), 4)
+			out.Accuracies[a.Model] = lists.Head(append(out.Accuracies[a.Model], a), 4)
 		}
 	}
 	return out, nil

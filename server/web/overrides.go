@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -53,7 +54,7 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	view := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)}
 	add := func(list []loop.Override, kind badge, removeVerb string) {
 		view.Omitted += max(0, len(list)-maxRowForms)
-		for _, override := range first(list, maxRowForms) {
+		for _, override := range lists.Head(list, maxRowForms) {
 			row := overrideRow{Override: override, Name: sliceName(override.Slice), URL: f.SliceURL(override.Slice), Kind: kind}
 			if view.CanEdit {
 				row.Remove = new(view.override(f, removeVerb, override.Slice))
@@ -74,7 +75,7 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	diff, err := cached(r.Context(), r, immutable, []any{name, usedVersion, latest.Version}, func(ctx context.Context) (api.PolicyDiff, error) {
 		return r.API.PolicyDiff(ctx, name, usedVersion, latest.Version)
 	})
-	view.Changes = first(diff.Changes, maxParts)
+	view.Changes = lists.Head(diff.Changes, maxParts)
 	return view, err
 }
 

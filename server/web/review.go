@@ -87,7 +87,7 @@ func (f *campaignFrame) queue(filter api.ReviewFilter) (api.ReviewQueue, error) 
 func (v reviewView) SignOffs() []api.SliceReview {
 	needed := slices.DeleteFunc(slices.Clone(v.Queue.Slices), func(s api.SliceReview) bool { return s.SignOff == "not_required" })
 	slices.Reverse(needed)
-	return first(needed, maxParts)
+	return lists.Head(needed, maxParts)
 }
 
 // sampleURL returns the URL of a sample on the page of the queue that follows after. Without a sample, the URL opens

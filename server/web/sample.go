@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
 	"strconv"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -73,10 +73,10 @@ func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoad
 			s.Facts = append(s.Facts, fact)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(item.Labels)) {
+	for _, name := range lists.SortedKeys(item.Labels) {
 		s.Facts = append(s.Facts, sampleFact{Name: name, Value: item.Labels[name]})
 	}
-	for _, name := range slices.Sorted(maps.Keys(item.Scores)) {
+	for _, name := range lists.SortedKeys(item.Scores) {
 		s.Scored = append(s.Scored, sampleFact{Name: name, Value: formatSignificant(item.Scores[name])})
 	}
 	return s, nil

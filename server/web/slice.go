@@ -2,13 +2,13 @@ package web
 
 import (
 	"context"
-	"maps"
 	"net/url"
 	"slices"
 	"strconv"
 
 	"hone/api"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
 )
@@ -59,7 +59,7 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 		return page{}, err
 	}
 	if decision != nil {
-		v.Boosts = first(slices.DeleteFunc(f.parts(decision), func(p mixturePart) bool {
+		v.Boosts = lists.Head(slices.DeleteFunc(f.parts(decision), func(p mixturePart) bool {
 			return len(p.Slice) == 0 || !within(p.Slice, slice) && !within(slice, p.Slice)
 		}), maxParts)
 	}
@@ -89,7 +89,7 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 // sliceOf returns the slice in the request's URL, or an error if a space lacks its factors or levels.
 func (r *request) sliceOf(space *loop.Space) (out loop.Slice, _ error) {
 	levels := r.slice()
-	for _, factor := range slices.Sorted(maps.Keys(levels)) {
+	for _, factor := range lists.SortedKeys(levels) {
 		if space.Factor(factor) < 0 {
 			return nil, loop.NotFound("where", "space %s@%d has no factor %q", space.Name, space.Version, factor)
 		}

@@ -1,12 +1,12 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
 
 	"hone/api"
+	"hone/internal/lists"
 )
 
 // tiltExtremes is the number of rising levels that are shown, and of falling ones. Each costs a query for its examples.
@@ -57,7 +57,7 @@ func (f *campaignFrame) tilt(m *mixture, loader *deferredLoader) *tilt {
 		t.Classes = append(t.Classes, level(l))
 	}
 	if len(t.Classes) > tiltClasses {
-		slices.SortStableFunc(t.Classes, func(a, b *tiltedLevel) int { return cmp.Compare(b.To-b.From, a.To-a.From) })
+		lists.SortByDescending(t.Classes, func(l *tiltedLevel) float64 { return l.To - l.From })
 		t.Classes = t.Classes[:tiltClasses]
 	}
 	return t

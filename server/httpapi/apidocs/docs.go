@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"html/template"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/server/httpapi/route"
 )
 
@@ -137,7 +137,7 @@ func (d *docs) page() docsPage {
 	for name, schema := range d.api.Components.Schemas.Map() {
 		page.Types = append(page.Types, docsType{Name: name, Fields: d.fields(schema, "#/components/schemas/"+name)})
 	}
-	slices.SortFunc(page.Types, func(a, b docsType) int { return strings.Compare(a.Name, b.Name) })
+	lists.SortBy(page.Types, func(t docsType) string { return t.Name })
 	return page
 }
 
@@ -149,17 +149,17 @@ func (d *docs) route(method, path string, o *huma.Operation) docsRoute {
 		r.Parameters = append(r.Parameters, f)
 	}
 	if o.RequestBody != nil {
-		for _, contentType := range slices.Sorted(maps.Keys(o.RequestBody.Content)) {
+		for _, contentType := range lists.SortedKeys(o.RequestBody.Content) {
 			r.Bodies = append(r.Bodies, d.body("", o.RequestBody.Description, contentType, o.RequestBody.Content[contentType]))
 		}
 	}
-	for _, status := range slices.Sorted(maps.Keys(o.Responses)) {
+	for _, status := range lists.SortedKeys(o.Responses) {
 		response := o.Responses[status]
 		if status >= "400" {
 			r.Refusals = append(r.Refusals, docsRefusal{status, response.Description})
 			continue
 		}
-		for _, contentType := range slices.Sorted(maps.Keys(response.Content)) {
+		for _, contentType := range lists.SortedKeys(response.Content) {
 			r.Answers = append(r.Answers, d.body(status, response.Description, contentType, response.Content[contentType]))
 		}
 		if len(response.Content) == 0 {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -77,7 +76,7 @@ func (d *docs) fields(s *huma.Schema, ref string) []docsField {
 
 // order returns a schema's property names, in the field order of its Go type if it has one.
 func (d *docs) order(s *huma.Schema, ref string) []string {
-	names := slices.Sorted(maps.Keys(s.Properties))
+	names := lists.SortedKeys(s.Properties)
 	if ref == "" {
 		return names
 	}

@@ -1,12 +1,12 @@
 package browse
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/server/report"
@@ -110,7 +110,7 @@ func (k *campaign) boosted() (out []loop.Slice) {
 		return nil
 	}
 	remembered := slices.Clone(k.latest.Memory.Slices)
-	slices.SortStableFunc(remembered, func(a, b loop.Remembered) int { return cmp.Compare(b.Samples, a.Samples) })
+	lists.SortByDescending(remembered, func(r loop.Remembered) uint64 { return r.Samples })
 	for i := range remembered {
 		out = appendSlice(out, remembered[i].Slice)
 	}

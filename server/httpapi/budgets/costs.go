@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"hone/coordinator/budget"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 )
 
 // period is a range of months, including both ends.
@@ -71,7 +71,7 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 				campaigns[a.space] = append(campaigns[a.space], api.SQLText(key.Campaign))
 			}
 		}
-		for _, space := range slices.Sorted(maps.Keys(campaigns)) {
+		for _, space := range lists.SortedKeys(campaigns) {
 			if err := c.readWork(ctx, work, space, campaigns[space], months, sequence); err != nil {
 				return out, fmt.Errorf("cost of the campaigns of space %s: %w", space, err)
 			}

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -102,7 +103,7 @@ func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share flo
 			return
 		}
 		users := canaryUsers(s, campaignsBehind(s, policy.Name, math.MaxInt))
-		for _, user := range users[:min(len(users), maxDryRuns)] {
+		for _, user := range lists.Head(users, maxDryRuns) {
 			campaign, _ := s.Campaign(user.Campaign)
 			campaignArms := arms
 			campaignArms.Stable = leader.ArmsOf(s, &campaign).Stable

@@ -3,10 +3,10 @@ package campaigns
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
 	"hone/server/httpapi/route"
@@ -41,7 +41,7 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 	}
 	var lastErr error
 	found := false
-	for _, task := range slices.Sorted(maps.Keys(tasks)) {
+	for _, task := range lists.SortedKeys(tasks) {
 		err := addTask(ctx, e, comparison.Request{Source: source, EvalSet: evalSet, Task: &task}, tasks[task])
 		if _, fatal := comparison.Obstacle(err); fatal != nil {
 			return fatal

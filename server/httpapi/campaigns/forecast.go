@@ -110,7 +110,7 @@ func Boosted(rounds []state.Round) []loop.Slice {
 	slices.SortStableFunc(found, func(a, b sliceUsage) int {
 		return cmp.Or(trueFirst(a.prioritised, b.prioritised), cmp.Compare(b.samples, a.samples))
 	})
-	return lists.Map(found[:min(len(found), forecastSlices)], func(f sliceUsage) loop.Slice { return f.slice })
+	return lists.Map(lists.Head(found, forecastSlices), func(f sliceUsage) loop.Slice { return f.slice })
 }
 
 // trueFirst is a comparison that sorts true before false.

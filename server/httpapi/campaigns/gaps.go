@@ -1,7 +1,6 @@
 package campaigns
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -124,7 +123,7 @@ WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`,
 	if err != nil {
 		return err
 	}
-	for _, m := range underrepresented[:min(len(underrepresented), maxGaps)] {
+	for _, m := range lists.Head(underrepresented, maxGaps) {
 		u := api.Underrepresented{Name: g.space.Describe(m.Slice), Slice: g.space.Names(m.Slice), Deployment: m.Deployment}
 		if m.Made.Of > 0 {
 			u.Made = new(m.Made.Share())
@@ -195,8 +194,8 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, e *loop.Evid
 				Rate: c.Rate, Risk: c.Risk, PerThousand: c.PerThousand, Of: entryName})
 		}
 	}
-	slices.SortStableFunc(out.Costly, func(a, b api.CostlySlice) int { return cmp.Compare(b.PerThousand, a.PerThousand) })
-	out.Costly = out.Costly[:min(len(out.Costly), maxGaps)]
+	lists.SortByDescending(out.Costly, func(s api.CostlySlice) float64 { return s.PerThousand })
+	out.Costly = lists.Head(out.Costly, maxGaps)
 	return nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -78,9 +78,9 @@ func referencesOf(g *loop.Gating) (all []loop.Reference) {
 	if g == nil {
 		return nil
 	}
-	for _, gate := range slices.Sorted(maps.Keys(g.Setups)) {
+	for _, gate := range lists.SortedKeys(g.Setups) {
 		references := g.Setups[gate].References
-		for _, parameter := range slices.Sorted(maps.Keys(references)) {
+		for _, parameter := range lists.SortedKeys(references) {
 			if !slices.Contains(all, references[parameter]) {
 				all = append(all, references[parameter])
 			}

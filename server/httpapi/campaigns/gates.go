@@ -2,13 +2,12 @@ package campaigns
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -32,7 +31,7 @@ func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
 	if gates, ok := c.Gates.(route.ConfigurableGates); ok {
 		parameters = gates.Parameters()
 	}
-	for _, name := range slices.Sorted(maps.Keys(members)) {
+	for _, name := range lists.SortedKeys(members) {
 		out.Gates = append(out.Gates, api.Gate{Name: name, Members: members[name], Parameters: parameters[name]})
 	}
 	return out, nil

@@ -133,7 +133,7 @@ func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, c
 			current, _ := s.Policy(put.Name, user.Version)
 			return len(current.Policy.Changes(v.Policy)) == 0 // the campaign's version has the same content
 		})
-		for _, user := range out.Campaigns[:min(len(out.Campaigns), maxDryRuns)] {
+		for _, user := range lists.Head(out.Campaigns, maxDryRuns) {
 			if v.Canary > 0 {
 				break // canaryShare has already checked it against these campaigns
 			}

@@ -1,10 +1,8 @@
 package campaigns
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -12,6 +10,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -63,12 +62,12 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	for i := range evidence.Made {
 		evidence.Made[i].Millis = (evidence.Made[i].Millis + 500) / 1000 // the tallies have microseconds
 	}
-	for _, generator := range slices.Sorted(maps.Keys(byGenerator)) {
+	for _, generator := range lists.SortedKeys(byGenerator) {
 		if n := byGenerator[generator]; n > 0 {
 			p.generators = append(p.generators, api.MadeCount{MadeBy: api.MadeBy{Generator: generator}, Samples: n})
 		}
 	}
-	slices.SortStableFunc(p.generators, func(a, b api.MadeCount) int { return cmp.Compare(b.Samples, a.Samples) })
+	lists.SortByDescending(p.generators, func(c api.MadeCount) int64 { return c.Samples })
 	p.generationTimes, p.progress = evidence.Made, leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
 	leader.SetSpending(&p.progress, p.campaign.Campaign, p.generationTimes, p.campaign.Spent)
 	return p, nil
@@ -194,7 +193,7 @@ func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, 
 
 // usageOf lists a campaign's usage by name, with the cost of what has a price.
 func usageOf(campaign *state.Campaign) (all []api.Usage) {
-	for _, name := range slices.Sorted(maps.Keys(campaign.Usage)) {
+	for _, name := range lists.SortedKeys(campaign.Usage) {
 		u, price := api.Usage{Name: name, Amount: campaign.Usage[name]}, &campaign.Campaign.Price
 		if money, ok := price.OfAmount(name, u.Amount); ok {
 			u.Money, u.Currency = &money, price.Currency

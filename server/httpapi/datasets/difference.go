@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -43,7 +44,7 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 		if both[i], err = c.tallyVersion(ctx, &d); err != nil {
 			return out, err
 		}
-		for _, gates := range slices.Sorted(maps.Keys(both[i].gates.byValue)) {
+		for _, gates := range lists.SortedKeys(both[i].gates.byValue) {
 			setups = c.addVersionSetups(ctx, setups, &d, gates)
 		}
 	}
@@ -51,7 +52,7 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 	out = api.DatasetDiff{A: a.dataset, B: b.dataset, Samples: [2]int64{a.samples, b.samples}, GateSetups: setups}
 	out.Factors = differences(a.levels, b.levels, 0)
 	out.Slices = differences(a.slices, b.slices, minDifference)
-	out.Slices = out.Slices[:min(len(out.Slices), maxDiffSlices)]
+	out.Slices = lists.Head(out.Slices, maxDiffSlices)
 	out.Generators = differences(a.generators, b.generators, 0)
 	out.Versions, out.Settings, out.Gates = differences(a.versions, b.versions, 0), differences(a.settings, b.settings, 0), differences(a.gates, b.gates, 0)
 	out.Shared, out.Splits = b.sharedWith(a), [2]string{a.split, b.split}

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -72,7 +73,7 @@ func (c *routes) withReviewed(ctx context.Context, samples []loop.KeptSample, di
 			}
 		}
 	})
-	slices.SortStableFunc(samples[firstUncommitted:], func(a, b loop.KeptSample) int { return strings.Compare(a.Campaign, b.Campaign) })
+	lists.SortBy(samples[firstUncommitted:], func(s loop.KeptSample) string { return s.Campaign })
 	return samples, reviews
 }
 

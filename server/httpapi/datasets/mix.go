@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -135,7 +134,7 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		}
 		groups = append(groups, g)
 	}
-	for _, key := range slices.Sorted(maps.Keys(mix)) {
+	for _, key := range lists.SortedKeys(mix) {
 		share := mix[key]
 		if !(share > 0 && share <= 1) {
 			return invalid.Errorf("mix."+key, "%v is not a valid share", share).

@@ -3,13 +3,13 @@ package datasets
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"sort"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -218,7 +218,7 @@ func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api
 			shared[with] += n
 		}
 	}
-	for _, with := range slices.Sorted(maps.Keys(shared)) {
+	for _, with := range lists.SortedKeys(shared) {
 		out.Shared = append(out.Shared, api.Source{Dataset: with, Samples: shared[with]})
 	}
 	return out, nil

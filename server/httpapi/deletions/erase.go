@@ -6,13 +6,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -134,7 +134,7 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 			command.Withdraw.Imported = append(command.Withdraw.Imported, state.ImportedSample{Dataset: k.Campaign, Name: k.Name})
 		}
 	}
-	for _, reference := range slices.Sorted(maps.Keys(importedRows)) {
+	for _, reference := range lists.SortedKeys(importedRows) {
 		command.Rows = append(command.Rows, state.DeletedRows{Reference: reference, Rows: state.IndicesOf(importedRows[reference]...)})
 	}
 	for _, indices := range live {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -256,7 +255,7 @@ func (q *queue) levels(ctx context.Context, name loop.Name, factors []string) (m
 func (q *queue) calibration(ctx context.Context, e *entry) (*loop.Reviewed, error) {
 	out := &loop.Reviewed{Gates: e.row.Gates, RejectedBy: e.row.RejectedBy}
 	var factors []string
-	for _, gate := range slices.Sorted(maps.Keys(q.strata)) {
+	for _, gate := range lists.SortedKeys(q.strata) {
 		unjudged := slices.Contains(e.row.Scores, loop.Score{Name: gate + uncalibratedScore, Value: 1})
 		current := slices.Contains(strings.Split(e.row.Gates, ","), q.strata[gate].Label)
 		// The scores must be from the gate's current setup, and the gate must either have rejected the sample, or have

@@ -3,12 +3,12 @@ package route
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -39,7 +39,7 @@ func NewPage[T any](q api.ListQuery, defaultSort string, orders SortKeys[T]) (*P
 	order, tie := orders[key], orders["name"]
 	if order == nil {
 		return nil, &loop.Error{Field: "sort", Problem: fmt.Sprintf("%q is not a sort key", key),
-			Remedy: "use one of " + strings.Join(slices.Sorted(maps.Keys(orders)), ", ")}
+			Remedy: "use one of " + strings.Join(lists.SortedKeys(orders), ", ")}
 	}
 	p := &Page[T]{search: strings.ToLower(q.Search), offset: q.Offset, end: q.Offset + cmp.Or(q.Limit, math.MaxInt32/2)}
 	p.compare = func(a, b T) int {
