@@ -174,7 +174,7 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 	} else if ok {
 		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevelError(duckErr.Msg)}}
 	}
-	if queryErr, ok := errors.AsType[*loop.Error](err); ok {
+	if queryErr, ok := invalid.As(err); ok {
 		return response{Refusal: queryErr}
 	}
 	return response{Failure: err.Error()}

@@ -21,6 +21,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/filelock"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -252,8 +253,8 @@ func isFatal(err error) bool {
 // settings, or would drop them.
 func checkDir(dir string) error {
 	if dir == "" || strings.ContainsAny(dir, "?#%\x00") {
-		return &loop.Error{Field: "dir", Problem: fmt.Sprintf("%q cannot hold a view", dir),
-			Remedy: "name a directory without '?', '#' and '%'"}
+		return invalid.Errorf("dir", "%q cannot hold a view", dir).
+			WithRemedy("name a directory without '?', '#' and '%%'")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -89,7 +90,7 @@ func ProblemFrom(err error) *Problem {
 		return p
 	}
 	status := http.StatusInternalServerError
-	loopErr, isLoopErr := errors.AsType[*loop.Error](err)
+	loopErr, isLoopErr := invalid.As(err)
 	switch {
 	case errors.Is(err, context.Canceled): // if the client cancelled, it never sees this response
 		return NewProblem(http.StatusServiceUnavailable, "this node is stopping or is no longer the leader; retry the request")

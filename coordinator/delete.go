@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -86,7 +87,7 @@ func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(er
 	event, err := c.node.Propose(t.ctx, state.Command{TrackDeletion: &request})
 	return func(cause error) {
 		// A refusal ends a first request. It does not end an interrupted one, whose condition may have been another.
-		_, refused := errors.AsType[*loop.Error](cause)
+		_, refused := invalid.As(cause)
 		refused = refused && !errors.Is(cause, loop.ErrUnavailable)
 		if cause == nil || refused && !event.(state.DeletionTracked).Repeated {
 			end := request

@@ -24,7 +24,7 @@ func (c *Coordinator) Join(ctx context.Context, w loop.Worker, sendLeases func([
 	}
 	if !loop.ValidName(w.Name) {
 		return "", nil, invalid.Errorf("name", "%q is not a worker's name", w.Name).
-			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+			WithRemedy(invalid.NameRule)
 	}
 	for _, g := range w.Generators {
 		var known bool

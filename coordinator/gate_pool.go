@@ -69,7 +69,7 @@ func (c *Coordinator) HoldGateMachine(name, gate, reason string, since time.Time
 			t.withdrawAll(t.ctx)
 			return nil
 		}
-		if _, rejected := errors.AsType[*loop.Error](err); rejected && !errors.Is(err, loop.ErrUnavailable) {
+		if _, rejected := invalid.As(err); rejected && !errors.Is(err, loop.ErrUnavailable) {
 			return err
 		}
 		select {

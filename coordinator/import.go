@@ -61,7 +61,7 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 	// Sweep the staged data once the result is final: the import has succeeded, or the request is invalid or conflicts.
 	// Keep it after other failures, such as a full disk or a missing unit: the client retries with it, and uploads only
 	// the missing units.
-	_, rejected := errors.AsType[*loop.Error](err)
+	_, rejected := invalid.As(err)
 	_, invalidRows := errors.AsType[*api.Problem](err)
 	if ctx.Err() == nil && !i.unitMissing && !errors.Is(err, loop.ErrUnavailable) && (err == nil || rejected || invalidRows || errors.Is(err, loop.ErrConflict)) {
 		i.sweep(ctx)

@@ -185,7 +185,7 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 
 // respondUnjudged responds to a delivery that the gates could not judge.
 func (t *term) respondUnjudged(d *delivery, err error) {
-	rejection, isRejection := errors.AsType[*loop.Error](err)
+	rejection, isRejection := invalid.As(err)
 	switch {
 	case errors.Is(err, loop.ErrRerouted):
 		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })

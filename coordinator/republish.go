@@ -71,8 +71,8 @@ func (p *republication) changed() (changed bool) {
 // checkDatasetName rejects invalid names and those reserved for campaigns' rounds.
 func (t *term) checkDatasetName(name string) (err error) {
 	if !loop.ValidName(name) {
-		return invalid.Errorf("name", "%q is not a name", name).
-			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return invalid.NotAName("name", name).
+			WithRemedy(invalid.NameRule)
 	}
 	t.node.View(func(s *state.State) {
 		if campaign := s.CampaignPublishing(name); campaign != "" {

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -96,7 +97,7 @@ func (c *Coordinator) trySeal(ctx context.Context, in *SealRequest, version func
 		}
 	})
 	event, err := c.node.Propose(ctx, state.Command{SealModel: seal})
-	if rejection, ok := errors.AsType[*loop.Error](err); ok && repeated > 0 && rejection.Field == "rows" {
+	if rejection, ok := invalid.As(err); ok && repeated > 0 && rejection.Field == "rows" {
 		return SealResult{}, loop.Conflict("rows", "%d rows, but %d were posted for %s@%s, of which %d are of examples that were posted again: "+
 			"seal with %d to count each example once, as it was posted last, or with %d to count all",
 			rows, v.Rows, in.Line, in.Version, repeated, v.Rows-repeated, v.Rows)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/internal/fault"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -231,7 +232,7 @@ func (c *committer) write(ctx context.Context, space *loop.Space, posts []loop.P
 		}
 		// A *loop.Error is a rejection, which a retry would only repeat. If it came from writing the part, nothing is
 		// in the log yet. If it came from the log, it is final unless it says that the log is unavailable.
-		if _, rejected := errors.AsType[*loop.Error](err); rejected && (!written || !errors.Is(err, loop.ErrUnavailable)) {
+		if _, rejected := invalid.As(err); rejected && (!written || !errors.Is(err, loop.ErrUnavailable)) {
 			return nil, resent, err
 		}
 		if errors.Is(err, loop.ErrNotLeader) || errors.Is(err, loop.ErrStopped) {

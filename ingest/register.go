@@ -17,6 +17,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -241,7 +242,7 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 	}
 	// If the result is unknown, tell the client how to retry. Observations without a window get a random key (see
 	// assignKey), so their source does not make a retry safe.
-	if _, hasDetail := errors.AsType[*loop.Error](err); errors.Is(err, loop.ErrUnavailable) && !hasDetail {
+	if _, hasDetail := invalid.As(err); errors.Is(err, loop.ErrUnavailable) && !hasDetail {
 		if b.observed != nil && !strings.HasPrefix(post.Key, windowKeyPrefix) {
 			return nil, unknownResult(c.Header("Idempotency-Key"), "")
 		}

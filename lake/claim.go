@@ -213,7 +213,7 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	if problem, ok := errors.AsType[*loop.Error](err); ok {
+	if problem, ok := invalid.As(err); ok {
 		return problem
 	}
 	response, responded := errors.AsType[minio.ErrorResponse](err)

@@ -60,7 +60,7 @@ func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows 
 		return loop.Object{}, loop.Object{}, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
 	if !loop.ValidName(name) {
-		return fail(invalid.Errorf("name", "%q is not a name", name))
+		return fail(invalid.NotAName("name", name))
 	}
 	lines, err := l.draft(ctx)
 	if err != nil {

@@ -20,8 +20,8 @@ var stagedName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}$`)
 
 func workerPath(worker string) (string, error) {
 	if !loop.ValidName(worker) {
-		return "", invalid.Errorf("worker", "%q is not a name", worker).
-			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return "", invalid.NotAName("worker", worker).
+			WithRemedy(invalid.NameRule)
 	}
 	return "staging/" + worker, nil
 }

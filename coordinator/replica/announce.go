@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -145,7 +146,7 @@ func (n *Node) register(ctx context.Context, admitted bool) error {
 		err := n.o.Hooks.PeerAPI.Join(reqCtx, url, api.Join{Cluster: n.Cluster(), Node: api.Node{Name: self.Name, Instance: self.Instance,
 			URL: self.URL, Address: self.Address, Version: self.Version, Build: self.Build}})
 		cancel()
-		rejection, _ := errors.AsType[*loop.Error](err)
+		rejection, _ := invalid.As(err)
 		otherCluster := admitted && rejection != nil && rejection.Field == "cluster"
 		if err == nil || errors.Is(err, loop.ErrConflict) && !otherCluster {
 			return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -75,11 +76,10 @@ func (c *clock) read() (time.Time, error) {
 	if ahead >= -clockTolerance && (ahead <= clockTolerance || !c.live) {
 		return now, nil
 	}
-	return time.Time{}, fmt.Errorf("propose: %w: %w", &loop.Error{
-		Problem: fmt.Sprintf("this node's clock says %s, but the log implies %s; it rejects writes while the clock skew exceeds %v",
-			now.UTC().Format(time.RFC3339), expected.UTC().Format(time.RFC3339), clockTolerance),
-		Remedy: "correct the clock; if the clock is right and the log is wrong: hone cluster confirm-clock",
-	}, loop.ErrUnavailable)
+	return time.Time{}, fmt.Errorf("propose: %w: %w", invalid.Errorf("",
+		"this node's clock says %s, but the log implies %s; it rejects writes while the clock skew exceeds %v",
+		now.UTC().Format(time.RFC3339), expected.UTC().Format(time.RFC3339), clockTolerance).
+		WithRemedy("correct the clock; if the clock is right and the log is wrong: hone cluster confirm-clock"), loop.ErrUnavailable)
 }
 
 // suspendedTime returns how long the machine was suspended since the last call. If that is unknown it returns the

@@ -136,7 +136,7 @@ func New(o Options) (*Node, error) {
 	}
 	if !loop.ValidName(o.Name) {
 		return nil, invalid.Errorf("node", "%q is not a node's name", o.Name).
-			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+			WithRemedy(invalid.NameRule)
 	}
 	n := &Node{o: o, clock: newClock(o.Hooks.Now), proposals: make(chan proposal), leaderChanged: make(chan struct{}, 1), fatal: make(chan error, 1), started: make(chan struct{}), stopped: make(chan struct{})}
 	err := os.MkdirAll(filepath.Join(o.Dir, "log"), 0o755)

@@ -12,6 +12,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -268,7 +269,7 @@ func encodeEntries(batch []proposal, now time.Time) []entry {
 		return append(encodeEntries(batch[:half], now), encodeEntries(batch[half:], now)...)
 	}
 	if err == nil {
-		err = &loop.Error{Problem: fmt.Sprintf("the command has %d bytes; at most %d are allowed", len(encoded), maxCommandBytes)}
+		err = invalid.Errorf("", "the command has %d bytes; at most %d are allowed", len(encoded), maxCommandBytes)
 	} else {
 		err = &loop.Error{Problem: "the command cannot be replicated: " + err.Error()}
 	}

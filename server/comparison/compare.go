@@ -2,7 +2,6 @@ package comparison
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -234,7 +233,7 @@ func (s *Set) Caveats() []string {
 
 // Obstacle returns the sentence that says why models cannot be compared. If err has another cause, it returns err.
 func Obstacle(err error) (string, error) {
-	if e, ok := errors.AsType[*loop.Error](err); ok && e.Remedy != "" {
+	if e, ok := invalid.As(err); ok && e.Remedy != "" {
 		return fmt.Sprintf("No comparison: %s (%s).", e.Problem, e.Remedy), nil
 	}
 	return "", err

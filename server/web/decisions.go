@@ -189,7 +189,8 @@ func (r *request) postedShare() (float64, error) {
 	text := r.PostFormValue("share")
 	share, err := humanize.ParseShare(text)
 	if err != nil || !(share > 0 && share < 1) {
-		return 0, &loop.Error{Field: "share", Problem: fmt.Sprintf("%q is not a share between 0 and 100%%", text), Remedy: "for example 10% or 0.1"}
+		return 0, invalid.Errorf("share", "%q is not a share between 0 and 100%%", text).
+			WithRemedy("for example 10%% or 0.1")
 	}
 	return share, nil
 }

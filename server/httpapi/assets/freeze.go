@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/license"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -35,7 +36,8 @@ func Freeze(ctx context.Context, s *route.Server, space loop.Space, document []b
 		var rows limitedBuffer
 		err := s.Assets.Stream(ctx, query, sequence, api.NDJSON, &rows)
 		if rows.full {
-			err = &loop.Error{Problem: fmt.Sprintf("the assets and their attributes take more than %d MiB", maxResult>>20), Remedy: "select fewer"}
+			err = invalid.Errorf("", "the assets and their attributes take more than %d MiB", maxResult>>20).
+				WithRemedy("select fewer")
 		}
 		return rows.Bytes(), err
 	})

@@ -3,7 +3,6 @@ package campaigns
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -136,7 +135,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) }, func() (err error) {
 		event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
 		// Store the policy only for a campaign that lacks nothing else. Rounds replay from it, as from any other.
-		if rejection, ok := errors.AsType[*loop.Error](err); ok && rejection.Field == "policy" && builtIn != nil {
+		if rejection, ok := invalid.As(err); ok && rejection.Field == "policy" && builtIn != nil {
 			builtIn.Next, builtIn.Reason = 1, "built in"
 			if _, err = c.Node.Propose(ctx, state.Command{PutPolicy: builtIn}); err == nil {
 				event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})

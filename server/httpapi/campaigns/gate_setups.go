@@ -54,15 +54,16 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 		}
 		return loop.Reference{}, &loop.Error{Problem: fmt.Sprintf("there is no dataset %q", name), Remedy: remedy}
 	} else if !ok {
-		return loop.Reference{}, &loop.Error{Problem: fmt.Sprintf("dataset %q has no version %d", name, version), Remedy: fmt.Sprintf("its latest is %d", latest.Version)}
+		return loop.Reference{}, invalid.Errorf("", "dataset %q has no version %d", name, version).
+			WithRemedy("its latest is %d", latest.Version)
 	}
 	r := loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest.Digest, Samples: d.Samples, Protected: d.Protected()}
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
 		return r, &loop.Error{Problem: retiredMessage(&d), Remedy: "name another dataset or version"}
 	}
 	if space := s.SpaceOf(&d); space != campaign.Space {
-		return r, &loop.Error{Problem: fmt.Sprintf("%s belongs to space %q, but the campaign to %q", r, space, campaign.Space),
-			Remedy: "import the data with --space " + campaign.Space}
+		return r, invalid.Errorf("", "%s belongs to space %q, but the campaign to %q", r, space, campaign.Space).
+			WithRemedy("import the data with --space %s", campaign.Space)
 	}
 	return r, nil
 }

@@ -3,7 +3,6 @@ package campaigns
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -142,7 +142,7 @@ func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, c
 		}
 	})
 	for i, run := range dryRuns {
-		if rejection, ok := errors.AsType[*loop.Error](run()); ok {
+		if rejection, ok := invalid.As(run()); ok {
 			out.Campaigns[i].Refused = rejection.Error()
 		}
 	}

@@ -3,13 +3,13 @@ package campaigns
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -51,7 +51,7 @@ func dryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, action str
 	next := loop.Budget{Campaign: c.Name, Number: campaign.Round + 1, Train: min(2, c.Samples), Day: leader.Day(time.Now()), Evaluation: c.Evaluation, QuotaBy: c.QuotaBy, Hold: c.Hold}
 	return func() error {
 		_, err := arms.Decide(space.Space, last, nil, next, c.Seed)
-		if rejection, ok := errors.AsType[*loop.Error](err); ok {
+		if rejection, ok := invalid.As(err); ok {
 			reworded := *rejection
 			reworded.Problem = fmt.Sprintf("campaign %q cannot %s: %s", c.Name, action, rejection.Problem)
 			return &reworded

@@ -52,7 +52,8 @@ func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDea
 		deadline, err := loop.ParseDeadline(in.Body.Deadline)
 		if err == nil && deadline.At == 0 {
 			// A relative deadline is not idempotent: a retry would mean a later time.
-			err = &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%q is a duration, not a date and time", in.Body.Deadline), Remedy: "for example " + formatMinute(exampleDeadline())}
+			err = invalid.Errorf("deadline", "%q is a duration, not a date and time", in.Body.Deadline).
+				WithRemedy("for example %s", formatMinute(exampleDeadline()))
 		}
 		var campaign *loop.Campaign // nil for an unknown campaign, which the state machine reports
 		var currentDeadline int64
@@ -85,7 +86,9 @@ func exampleDeadline() time.Time { return time.Now().UTC().Add(24 * time.Hour).T
 func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bool) error {
 	due, now := time.UnixMicro(deadline), time.Now()
 	if !due.After(now) {
-		return &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%s has passed: the server's time is %s", formatMinute(due), formatMinute(now)), Remedy: "a later one, for example " + formatMinute(exampleDeadline())}
+		return invalid.Errorf("deadline", "%s has passed: the server's time is %s", formatMinute(due),
+			formatMinute(now)).
+			WithRemedy("a later one, for example %s", formatMinute(exampleDeadline()))
 	}
 	if force {
 		return nil

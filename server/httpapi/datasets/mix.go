@@ -153,7 +153,8 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 	case len(rest) > 0 && shareLeft > 1e-9:
 		add(shareLeft, rest)
 	case len(rest) > 0 || math.Abs(shareLeft) > 1e-9:
-		return &loop.Error{Field: "mix", Problem: fmt.Sprintf("the shares sum to %.4g%%", 100*(1-shareLeft)), Remedy: "shares of all sources sum to 100%; sources without a share get the rest"}
+		return invalid.Errorf("mix", "the shares sum to %.4g%%", 100*(1-shareLeft)).
+			WithRemedy("shares of all sources sum to 100%%; sources without a share get the rest")
 	}
 	// The total is as large as the scarcest group allows.
 	samples := math.Inf(1)

@@ -2,14 +2,13 @@ package route
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // SortKeys are the sort keys of a list, each with its ascending comparison. "name" must be one: it breaks ties.
@@ -38,8 +37,8 @@ func NewPage[T any](q api.ListQuery, defaultSort string, orders SortKeys[T]) (*P
 	key, descending := strings.CutPrefix(cmp.Or(q.Sort, defaultSort), "-")
 	order, tie := orders[key], orders["name"]
 	if order == nil {
-		return nil, &loop.Error{Field: "sort", Problem: fmt.Sprintf("%q is not a sort key", key),
-			Remedy: "use one of " + strings.Join(lists.SortedKeys(orders), ", ")}
+		return nil, invalid.Errorf("sort", "%q is not a sort key", key).
+			WithRemedy("use one of %s", strings.Join(lists.SortedKeys(orders), ", "))
 	}
 	p := &Page[T]{search: strings.ToLower(q.Search), offset: q.Offset, end: q.Offset + cmp.Or(q.Limit, math.MaxInt32/2)}
 	p.compare = func(a, b T) int {

@@ -3,13 +3,13 @@ package spaces
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -39,7 +39,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		return out, err
 	}
 	pairs, err := c.addJointDrift(ctx, space, selected, drift.schema, sequence, &drift.response)
-	if _, tooComplex := errors.AsType[*loop.Error](err); err != nil && !tooComplex {
+	if _, tooComplex := invalid.As(err); err != nil && !tooComplex {
 		return out, err
 	}
 	next, unfittedPairs, err := space.RetargetPairs(drift.drift, pairs)
