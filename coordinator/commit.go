@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -113,7 +114,7 @@ func (t *term) canWait(batch []*delivery) (can bool) {
 func (t *term) spaceOf(campaign string) (space string) {
 	t.node.View(func(s *state.State) {
 		if d, ok := s.Definition(campaign, 1); ok {
-			space = fmt.Sprintf("%s@%d", d.Space.Name, d.Space.Version)
+			space = humanize.Versioned(d.Space.Name, d.Space.Version)
 		}
 	})
 	return space

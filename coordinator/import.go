@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 )
@@ -152,7 +153,7 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 	published := event.(state.Published)
 	var version state.DatasetVersion
 	i.t.node.View(func(s *state.State) { version, _ = s.Dataset(i.name, published.Version) })
-	i.t.log.Info("imported", "dataset", fmt.Sprintf("%s@%d", i.name, version.Version), "samples", version.Samples)
+	i.t.log.Info("imported", "dataset", humanize.Versioned(i.name, version.Version), "samples", version.Samples)
 	return version, !published.Duplicate, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -74,7 +75,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 	if domain == loop.Evaluation {
 		set, selection.FirstRound = loop.EvaluationSet(name), round
 	}
-	version := fmt.Sprintf("%s@%d", set, round)
+	version := humanize.Versioned(set, round)
 	if revises != 0 {
 		version = "the revision of " + version
 	}
@@ -126,7 +127,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 	if err != nil {
 		return fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
-	t.log.Info("published", "dataset", fmt.Sprintf("%s@%d", command.Name, command.Version), "samples", command.Manifest.Rows)
+	t.log.Info("published", "dataset", humanize.Versioned(command.Name, command.Version), "samples", command.Manifest.Rows)
 	return nil
 }
 

@@ -1,11 +1,11 @@
 package coordinator
 
 import (
-	"fmt"
 	"time"
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -74,12 +74,12 @@ func timeFromMicros(micros int64) time.Time { return time.UnixMicro(micros).UTC(
 func campaignRecord(s *state.State, c *state.Campaign) loop.CampaignRecord {
 	spec := c.Campaign
 	r := loop.CampaignRecord{
-		Campaign: spec.Name, State: StateOf(s, c), Owner: spec.Owner, Space: fmt.Sprintf("%s@%d", spec.Space, c.SpaceVersion), Generator: spec.Generator, Gates: spec.Gates,
+		Campaign: spec.Name, State: StateOf(s, c), Owner: spec.Owner, Space: humanize.Versioned(spec.Space, c.SpaceVersion), Generator: spec.Generator, Gates: spec.Gates,
 		Samples: spec.Samples, Committed: c.Domains[loop.Train].Committed, Rejected: c.Total.Rejected, Abandoned: c.Total.Abandoned, Round: c.Round, Rounds: spec.Rounds,
 		Currency: spec.Price.Currency, Seconds: float64(c.Spent.Millis) / 1000, Document: c.Document, At: timeFromMicros(c.At),
 	}
 	if c.PolicyVersion > 0 {
-		r.Policy = fmt.Sprintf("%s@%d", spec.Policy, c.PolicyVersion)
+		r.Policy = humanize.Versioned(spec.Policy, c.PolicyVersion)
 	}
 	if spec.Money > 0 {
 		r.Budget = new(spec.Money)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/comparison"
@@ -42,7 +43,7 @@ func loadDataset(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	v, name := datasetView{Dataset: d}, fmt.Sprintf("%s@%d", d.Name, d.Version)
+	v, name := datasetView{Dataset: d}, humanize.Versioned(d.Name, d.Version)
 	if !d.Protected { // no role sees those records here, not even one that may download them (C31)
 		if err := v.load(r, name); err != nil {
 			return page{}, err

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -31,7 +32,7 @@ func loadDatasets(r *request) (page, error) {
 	}
 	v := datasetsView{Name: name, Pager: r.pager(pageSize, list.Total)}
 	for _, d := range list.Datasets {
-		row, version := datasetRow{Dataset: d}, fmt.Sprintf("%s@%d", d.Name, d.Version)
+		row, version := datasetRow{Dataset: d}, humanize.Versioned(d.Name, d.Version)
 		switch {
 		case d.Retired:
 			row.Status = badge{Text: "retired"}

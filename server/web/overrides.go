@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -141,7 +142,7 @@ func (f *campaignFrame) adoptionForm(kind, name string, version int) *form {
 	if !f.CanTune {
 		return nil
 	}
-	target := fmt.Sprintf("%s@%d", name, version)
+	target := humanize.Versioned(name, version)
 	return &form{ID: fmt.Sprintf("adopt-%s-%d", kind, version), Label: "Switch to " + target, Title: "Switch " + f.Name + " to " + kind + " " + target, Tone: "primary", Reason: true,
 		Text: "It applies from the next round on. A round that waits for approval is proposed again.", URL: f.URL + "/" + kind,
 		Hidden: map[string]string{"version": strconv.Itoa(version), "name": name}, Command: command("campaign", kind, f.Name, target)}

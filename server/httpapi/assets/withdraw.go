@@ -3,13 +3,13 @@ package assets
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 )
@@ -63,7 +63,7 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 		operations.Advance(ctx, len(kept))
 		out.Samples += int64(len(kept))
 		for _, v := range revoked.Advisories {
-			out.Versions = append(out.Versions, fmt.Sprintf("%s@%d", v.Name, v.Version))
+			out.Versions = append(out.Versions, humanize.Versioned(v.Name, v.Version))
 		}
 	})
 	slices.Sort(out.Versions)

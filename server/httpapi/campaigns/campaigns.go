@@ -260,7 +260,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		out = api.Campaign{
 			Name: in.Name, State: coordinator.StateOf(s, &campaign), Round: campaign.Round, Rounds: campaign.Campaign.Rounds, FirstSamples: campaign.Campaign.FirstSamples,
 			SearchSamples: campaign.Campaign.SearchSamples, SearchRounds: campaign.Campaign.SearchRounds,
-			Space:     fmt.Sprintf("%s@%d", campaign.Campaign.Space, campaign.SpaceVersion),
+			Space:     humanize.Versioned(campaign.Campaign.Space, campaign.SpaceVersion),
 			Generator: campaign.Campaign.Generator, GeneratorVersion: campaign.Campaign.GeneratorVersion, Settings: campaign.Campaign.Settings, Gates: campaign.Campaign.Gates, Owner: campaign.Campaign.Owner, Seed: campaign.Campaign.Seed,
 			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: campaign.Campaign.Samples, Money: campaign.Campaign.Money,
 			Spent: float64(campaign.Spent.Millis) / 1000, Loading: float64(campaign.Spent.Loading) / 1000, Usage: usageOf(&campaign),
@@ -290,10 +290,10 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			amendment := api.Amendment{Version: 2 + i, Samples: a.Samples, Rounds: a.Rounds,
 				Money: a.Money, At: route.RFC3339(a.At), Author: a.Author, Reason: a.Reason}
 			if a.Policy != "" {
-				amendment.Policy = fmt.Sprintf("%s@%d", a.Policy, a.PolicyVersion)
+				amendment.Policy = humanize.Versioned(a.Policy, a.PolicyVersion)
 			}
 			if a.SpaceVersion > 0 {
-				amendment.Space = fmt.Sprintf("%s@%d", campaign.Campaign.Space, a.SpaceVersion)
+				amendment.Space = humanize.Versioned(campaign.Campaign.Space, a.SpaceVersion)
 			}
 			if a.Priority != nil {
 				amendment.Priority = a.Priority.String()
@@ -307,9 +307,9 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Amendments = append(out.Amendments, amendment)
 		}
 		if campaign.PolicyVersion > 0 {
-			out.Policy = fmt.Sprintf("%s@%d", campaign.Campaign.Policy, campaign.PolicyVersion)
+			out.Policy = humanize.Versioned(campaign.Campaign.Policy, campaign.PolicyVersion)
 			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
-				out.Canary = &api.Canary{Policy: fmt.Sprintf("%s@%d", arms.Canary.Name, arms.Canary.Version), Share: fromMillionths(arms.Share)}
+				out.Canary = &api.Canary{Policy: humanize.Versioned(arms.Canary.Name, arms.Canary.Version), Share: fromMillionths(arms.Share)}
 			}
 		}
 		out.Proposal, out.Verdicts = latestProposal(s, in.Name), len(s.Reviews(in.Name))

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -44,7 +45,7 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 	if err != nil {
 		return out, err
 	}
-	out = api.Gaps{Campaign: in.Name, Space: fmt.Sprintf("%s@%d", space.Name, space.Version), Boosted: 1 - unboosted, Sources: []string{}, Models: []string{},
+	out = api.Gaps{Campaign: in.Name, Space: humanize.Versioned(space.Name, space.Version), Boosted: 1 - unboosted, Sources: []string{}, Models: []string{},
 		Underrepresented: []api.Underrepresented{}, Breaking: []api.BreakingSlice{}, Costly: []api.CostlySlice{}}
 	for _, m := range query.Models {
 		if name := m.ModelLine + "@" + m.Version; !slices.Contains(out.Models, name) {

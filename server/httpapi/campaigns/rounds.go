@@ -2,7 +2,6 @@ package campaigns
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -10,6 +9,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -142,9 +142,9 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 	out.Counts = accounting(counts.Quota, counts, 0)
 	for _, set := range leader.DatasetsOf(campaign) {
 		if _, ok := s.Dataset(set.Name, decided.Number); ok && set.Domain == loop.Train {
-			out.Dataset = fmt.Sprintf("%s@%d", set.Name, decided.Number)
+			out.Dataset = humanize.Versioned(set.Name, decided.Number)
 		} else if ok {
-			out.EvalDataset = fmt.Sprintf("%s@%d", set.Name, decided.Number)
+			out.EvalDataset = humanize.Versioned(set.Name, decided.Number)
 		}
 	}
 	return out

@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
@@ -293,7 +294,7 @@ func learnedEntries(sim *simulationInputs, e *loop.Evidence) []loop.Learned {
 // withNames adds the names of the campaign, the policies and the models to a response.
 func (sim *simulationInputs) withNames(out api.Simulation, models []loop.EvidenceModel) api.Simulation {
 	out.Campaign, out.Candidate = sim.campaign.Campaign.Name, sim.candidate.Name
-	out.Current = fmt.Sprintf("%s@%d", sim.current.Name, sim.current.Version)
+	out.Current = humanize.Versioned(sim.current.Name, sim.current.Version)
 	out.Models = []string{}
 	for _, m := range models {
 		if name := m.ModelLine + "@" + m.Version; len(out.Models) == 0 || out.Models[len(out.Models)-1] != name {

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -60,7 +61,7 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		for _, x := range source.Selection {
 			samples += x.Indices.Count()
 		}
-		out.Mixture.Sources = append(out.Mixture.Sources, api.Source{Dataset: fmt.Sprintf("%s@%d", source.Dataset, source.Version), Samples: int64(samples)})
+		out.Mixture.Sources = append(out.Mixture.Sources, api.Source{Dataset: humanize.Versioned(source.Dataset, source.Version), Samples: int64(samples)})
 	}
 	out.Owner, out.Reason, out.Retired = d.Owner, d.Reason, d.Retired != nil
 	if len(d.Erasures) > 0 {
@@ -74,7 +75,7 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		out.Erased.Erasures = append(out.Erased.Erasures, erasure)
 	}
 	if out.Advisory = advisory(d); d.Revised != 0 && !d.Revise {
-		out.Revised = fmt.Sprintf("%s@%d", state.RevisedSet(d.Name), d.Revised)
+		out.Revised = humanize.Versioned(state.RevisedSet(d.Name), d.Revised)
 		out.Advisory += "; " + out.Revised + " has their replacements"
 	}
 	return out

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -149,7 +150,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 		return nil, fmt.Errorf("open manifest: %w", err)
 	}
 	defer manifest.Close()
-	t := &tally{dataset: fmt.Sprintf("%s@%d", d.Name, d.Version), levels: newCounts(), slices: newCounts(), generators: newCounts(), policies: newCounts(),
+	t := &tally{dataset: humanize.Versioned(d.Name, d.Version), levels: newCounts(), slices: newCounts(), generators: newCounts(), policies: newCounts(),
 		versions: newCounts(), settings: newCounts(), gates: newCounts(), split: d.Split}
 	made, err := c.madeCounts(ctx, d)
 	if err != nil {
@@ -254,7 +255,7 @@ func (t *tally) add(ctx context.Context, c *routes, source *expansion, counted *
 			if campaign, ok := s.Campaign(source.version.Campaign); ok && source.version.Import == nil {
 				generator, policy = campaign.Campaign.Generator, campaign.Campaign.Policy
 				if r, ok := s.Round(source.version.Campaign, round); ok {
-					policy = fmt.Sprintf("%s@%d", policy, r.Decided.Round.PolicyVersion)
+					policy = humanize.Versioned(policy, r.Decided.Round.PolicyVersion)
 				}
 			}
 		})

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -183,7 +184,7 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 		out.Generator, out.Settings = campaign.Campaign.Generator, decided.SettingsFor.Of(decided.Settings, k.Name.Domain, scenario.Codes).String()
 		_, out.GeneratorVersion, _ = strings.Cut(k.Generator, "@")
 		out.Gates, out.GateSetups = k.Gates, addSetups(nil, s, k.Campaign, k.Gates)
-		out.Policy = fmt.Sprintf("%s@%d", decided.Policy, decided.Round.PolicyVersion)
+		out.Policy = humanize.Versioned(decided.Policy, decided.Round.PolicyVersion)
 		out.AskedFor = fmt.Sprintf("round %d of %s", k.Name.Round, k.Campaign)
 		out.Rows = decided.Round.EvidenceRows
 		for _, m := range decided.Models {
@@ -229,7 +230,7 @@ func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 				has = has || holds(source.Selection, source.Advisory) && (source.Campaign == k.Campaign || source.Campaign == "" && source.Dataset == k.Campaign)
 			}
 			if has {
-				all = append(all, fmt.Sprintf("%s@%d", v.Name, v.Version))
+				all = append(all, humanize.Versioned(v.Name, v.Version))
 			}
 		}
 	}

@@ -2,7 +2,6 @@ package datasets
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -192,7 +192,7 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 		if err != nil {
 			return description, nil, err
 		}
-		publish.From = fmt.Sprintf("%s@%d", from.Name, from.Version)
+		publish.From = humanize.Versioned(from.Name, from.Version)
 		return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 			published, err := c.publish(ctx, publish, &from, progress)
 			return api.OperationResult{Published: &published}, err

@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -204,8 +205,8 @@ func (x *expansion) imported(ctx context.Context, row *api.ManifestRow) (*loop.I
 
 func (x *expansion) header() api.RowsHeader {
 	d := x.version
-	h := api.RowsHeader{Hone: api.RowsFormat, Dataset: fmt.Sprintf("%s@%d", d.Name, d.Version), Manifest: d.Manifest.Digest,
-		Samples: int64(d.Samples), Campaign: d.Campaign, Space: fmt.Sprintf("%s@%d", x.space.Name, x.space.Version),
+	h := api.RowsHeader{Hone: api.RowsFormat, Dataset: humanize.Versioned(d.Name, d.Version), Manifest: d.Manifest.Digest,
+		Samples: int64(d.Samples), Campaign: d.Campaign, Space: humanize.Versioned(x.space.Name, x.space.Version),
 		Levels: make(map[string][]string, len(x.space.Factors))}
 	h.Assets = x.drawsAssets()
 	h.Provenance = x.provenanceIndex != nil || x.origins != nil && slices.ContainsFunc(x.origins.sources, func(source *expansion) bool { return source.provenanceIndex != nil })

@@ -3,12 +3,12 @@ package datasets
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -45,7 +45,7 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 			}
 			out.Names = out.Names[:min(len(out.Names), 20)]
 			for _, v := range revoked.Advisories {
-				out.Versions = append(out.Versions, fmt.Sprintf("%s@%d", v.Name, v.Version))
+				out.Versions = append(out.Versions, humanize.Versioned(v.Name, v.Version))
 			}
 		}
 		return out, nil

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -60,7 +61,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		return out, err
 	}
 	out = api.Retargeted{Put: api.Put{Name: in.Name, Version: space.Version}, Document: string(document),
-		Diff: spec.Unified(fmt.Sprintf("%s@%d", in.Name, space.Version), fmt.Sprintf("%s@%d", in.Name, space.Version+1), old, string(document))}
+		Diff: spec.Unified(humanize.Versioned(in.Name, space.Version), humanize.Versioned(in.Name, space.Version+1), old, string(document))}
 	if len(space.Constraints) > 0 {
 		out.Note = "The document's shares apply before the constraints. They are fitted so that the shares after the constraints, which hone space drift shows, are the observed ones."
 	}
