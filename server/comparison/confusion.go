@@ -111,7 +111,7 @@ func (r *Request) Confusion(ctx context.Context, set *Set, slice loop.Slice, sel
 	out := Confusion{Counts: map[Cell]int{}}
 	for _, row := range table.Rows {
 		cell := Cell{Label: fmt.Sprint(row[1]), Prediction: fmt.Sprint(row[2])}
-		outcomes := int(number(row[3]))
+		outcomes := integer(row[3])
 		switch row[0] {
 		case "class":
 			out.Classes = append(out.Classes, cell.Label)
@@ -147,7 +147,7 @@ FROM (%[2]s) GROUP BY 1`, key, outcomes, orNoClass(s.labelColumn()), s.predictio
 
 	out := map[string]Answer{}
 	for _, row := range table.Rows {
-		answer := Answer{FalseDetections: int(number(row[3]))}
+		answer := Answer{FalseDetections: integer(row[3])}
 		if pair, ok := row[1].([]any); ok {
 			answer.Cell = Cell{Label: fmt.Sprint(pair[0]), Prediction: fmt.Sprint(pair[1])}
 		}
@@ -168,7 +168,7 @@ func (s *Source) AnswersOn(ctx context.Context, sample loop.Digest) (map[string]
 func (r *Request) addAnswers(ctx context.Context, set *Set, examples []Example, where string) error {
 	names := lists.Map(examples, func(e Example) string { return api.SQLText(e.Name) })
 	outcomes := fmt.Sprintf("FROM (%s) WHERE example IN (%s) AND %s",
-		r.identifiedOutcomes(r.Sides[1][0], set), strings.Join(names, ", "), where)
+		r.identifiedOutcomes(r.Sides[1][0], set), sqlList(names), where)
 	answers, err := r.answers(ctx, "example", outcomes)
 	for i := range examples {
 		examples[i].Answer = answers[examples[i].Name]

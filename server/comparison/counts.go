@@ -91,7 +91,7 @@ func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 			return nil, err
 		}
 		for _, row := range table.Rows {
-			sums, counts := r.sums(row[2:]), &out[int(number(row[0]))]
+			sums, counts := r.sums(row[2:]), &out[integer(row[0])]
 			if counts.All.add(&sums); number(row[1]) == 1 {
 				counts.Target.add(&sums)
 			}
@@ -169,7 +169,7 @@ func (s *Source) rebinned() string {
 	if replaced == nil {
 		return "*"
 	}
-	return "* REPLACE (" + strings.Join(replaced, ", ") + ")"
+	return "* REPLACE (" + sqlList(replaced) + ")"
 }
 
 // query returns the query for one partition of the groups. It yields two rows per slice, for examples drawn from the
@@ -221,7 +221,6 @@ func (r *Request) query(set *Set, partition string) string {
 	for i, slice := range r.Slices {
 		numbers, conditions = append(numbers, strconv.Itoa(i+1)), append(conditions, "coalesce("+api.InSlice(r.Space, slice)+", false)")
 	}
-	list := func(items []string) string { return strings.Join(items, ", ") }
 	// The steps of the query:
 	//   - o has the outcomes of all models, and e merges them into one row per object;
 	//   - h adds each example's group, and which models were evaluated on it;
@@ -239,6 +238,6 @@ g AS (SELECT _slice, _target, count(DISTINCT _example) FILTER (_slice = 0 AND _p
 	count(DISTINCT _example) FILTER (_slice = 0 AND NOT _complete) AS _unpaired, %s FROM s GROUP BY _slice, _target, _group)
 SELECT _slice, _target::INTEGER, sum(_examples)::DOUBLE, sum(_unpaired)::DOUBLE, count(*) FILTER (_na > 0), sum(_na), sum(_ka), count(*) FILTER (_nb > 0), sum(_nb), sum(_kb), %s, %s
 FROM (SELECT *, %s FROM g) GROUP BY _slice, _target`,
-		strings.Join(rows, "\nUNION ALL "), list(failed), anyLevels, list(has), list(paired), strings.Join(complete, " AND "), strings.Join(anyPaired, " OR "),
-		list(numbers), list(conditions), list(counts), list(products), list(runs), list(means))
+		strings.Join(rows, "\nUNION ALL "), sqlList(failed), anyLevels, sqlList(has), sqlList(paired), strings.Join(complete, " AND "), strings.Join(anyPaired, " OR "),
+		sqlList(numbers), sqlList(conditions), sqlList(counts), sqlList(products), sqlList(runs), sqlList(means))
 }

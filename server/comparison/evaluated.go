@@ -35,7 +35,7 @@ func OfModels(names ...string) string {
 	}
 	// The first two terms let DuckDB skip row groups.
 	return fmt.Sprintf("(model_line IN (%s) AND model_version IN (%s) AND model_line || '@' || model_version IN (%s))",
-		strings.Join(lines, ", "), strings.Join(versions, ", "), strings.Join(fullNames, ", "))
+		sqlList(lines), sqlList(versions), sqlList(fullNames))
 }
 
 // Models returns the named model versions that have outcomes, plus the latest maxRecent versions. The latest comes
@@ -48,7 +48,7 @@ func (s *Source) Models(ctx context.Context, names []string, maxRecent int) ([]E
 		setDisplayName, OfModels(names...), maxRecent, failureDefinitions), s.Sequence)
 	out := make([]Evaluated, len(table.Rows))
 	for i, row := range table.Rows {
-		out[i].Model = Model{Line: fmt.Sprint(row[0]), Version: fmt.Sprint(row[1]), Campaign: fmt.Sprint(row[2]), Entry: int(number(row[3])), Metric: fmt.Sprint(row[4]), Sealed: row[5] == true}
+		out[i].Model = Model{Line: fmt.Sprint(row[0]), Version: fmt.Sprint(row[1]), Campaign: fmt.Sprint(row[2]), Entry: integer(row[3]), Metric: fmt.Sprint(row[4]), Sealed: row[5] == true}
 		out[i].Space = fmt.Sprint(row[6])
 		sets, _ := row[7].([]any)
 		for _, set := range sets {

@@ -131,7 +131,7 @@ shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[8]s AS _levels FRO
 	WHERE model_line = %[10]s AND model_version = %[11]s),
 stored AS (SELECT DISTINCT _digest FROM %[9]s.samples WHERE _digest IN (SELECT %[12]s FROM shown))
 SELECT example, if(_digest IS NULL, NULL, sample), uri, _levels, _value, _n, _k, _c, counts FROM (SELECT [%[13]s] AS counts FROM e) LEFT JOIN shown ON true LEFT JOIN stored ON _digest = %[12]s ORDER BY %[5]s`,
-		examples, value, join, condition, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, strings.Join(counts, ", "), r.rebinned()))
+		examples, value, join, condition, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, sqlList(counts), r.rebinned()))
 	if err != nil || len(page.Examples) == 0 {
 		return page, err
 	}
@@ -184,7 +184,7 @@ func order(sort string) string {
 // levels returns the SQL for the list of a row's levels.
 func (s *Source) levels() string {
 	columns := lists.Map(s.Space.Factors, func(f loop.Factor) string { return api.LevelColumn(&f) + "::VARCHAR" })
-	return "[" + strings.Join(columns, ", ") + "]"
+	return "[" + sqlList(columns) + "]"
 }
 
 // list runs the query of a page. Its columns are name, digest, URI, levels, sort value, outcomes, failures, the
@@ -199,13 +199,13 @@ func (s *Source) list(ctx context.Context, l *Listing, filters [][2]string, quer
 	for _, row := range table.Rows {
 		counts, _ := row[8].([]any)
 		for i, n := range counts {
-			out.Counts[filters[i][0]] = int(number(n))
+			out.Counts[filters[i][0]] = integer(n)
 		}
 		levels, ok := row[3].([]any)
 		if !ok {
 			continue
 		}
-		e := Example{Name: text(row[0]), Digest: text(row[1]), URI: text(row[2]), Outcomes: int(number(row[5])), Failures: int(number(row[6])), ControlFailures: int(number(row[7]))}
+		e := Example{Name: text(row[0]), Digest: text(row[1]), URI: text(row[2]), Outcomes: integer(row[5]), Failures: integer(row[6]), ControlFailures: integer(row[7])}
 		for f, level := range levels {
 			name, all := text(level), s.Space.Factors[f].Levels
 			// A row may have been stored under a level's former name.

@@ -48,7 +48,7 @@ func (r *Result) addFinding(format string, items ...string) {
 
 // campaignList returns the campaigns of a side for an SQL list.
 func (r *Request) campaignList(side int) string {
-	return strings.Join(lists.Map(r.Sides[side], func(m Model) string { return api.SQLText(m.Campaign) }), ", ")
+	return sqlList(lists.Map(r.Sides[side], func(m Model) string { return api.SQLText(m.Campaign) }))
 }
 
 // unsteeredQuery lists those of the campaigns %[1]s whose rounds all have the untilted mixture of the first.
@@ -72,9 +72,9 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 	}
 	row := table.Rows[0]
 	m := lists.Find(r.Sides[1], func(m *Model) bool { return m.Campaign == row[0] })
-	rounds := int(number(row[1]))
+	rounds := integer(row[1])
 	strategy := fmt.Sprint(row[2])
-	outcomes := int(number(row[3]))
+	outcomes := integer(row[3])
 
 	isFixed := slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, strategy)
 	if isFixed && ExperimentOf(m.Campaign) == "" {
@@ -232,7 +232,7 @@ func (r *Request) findMovedLevels(ctx context.Context, out *Result) error {
 	}
 
 	moves := lists.Map(table.Rows, func(row []any) string {
-		factor := r.Space.Factors[int(number(row[0]))].Name
+		factor := r.Space.Factors[integer(row[0])].Name
 		return fmt.Sprintf("%s=%v, %.0f %% against %.0f %%", factor, row[1], 100*number(row[3]), 100*number(row[2]))
 	})
 	out.addFinding("The levels whose share of the samples moved most from the control's: %s.", moves...)

@@ -85,7 +85,7 @@ func (r *Request) newMeasurement(set *Set, seed int, factors []string) measureme
 	m := measurement{
 		Control: r.identifiedOutcomes(r.Sides[0][seed], set),
 		Model:   r.identifiedOutcomes(r.Sides[1][seed], set),
-		Slices:  strings.Join(names, ", "),
+		Slices:  sqlList(names),
 		Value:   "1 - _failed",
 		Summary: "avg(_value)",
 		Seed:    seed,
@@ -153,12 +153,12 @@ func (r *Request) addCells(ctx context.Context, bySeed [][]cell, parts ...measur
 	}
 
 	for _, row := range table.Rows {
-		seed := int(number(row[8]))
+		seed := integer(row[8])
 		bySeed[seed] = append(bySeed[seed], cell{
 			slice:     fmt.Sprint(row[0]),
-			omitted:   int(number(row[1])),
+			omitted:   integer(row[1]),
 			values:    [2]float64{number(row[2]), number(row[3])},
-			groups:    int(number(row[4])),
+			groups:    integer(row[4]),
 			examples:  int64(number(row[5])),
 			unpaired:  int64(number(row[6])),
 			offTarget: number(row[7]) == 1,

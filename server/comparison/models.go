@@ -61,7 +61,7 @@ QUALIFY row_number() OVER (PARTITION BY campaign ORDER BY sealed DESC, began DES
 
 // newest is like Newest for several campaigns. It omits those without a model.
 func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map[string]Model, error) {
-	list := strings.Join(lists.Map(campaigns, api.SQLText), ", ")
+	list := sqlList(lists.Map(campaigns, api.SQLText))
 	table, err := s.Query(ctx, fmt.Sprintf(newestQuery, list, entry), s.Sequence)
 
 	models := map[string]Model{}
@@ -78,7 +78,7 @@ func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map
 			Version:  fmt.Sprint(row[2]),
 			Metric:   metric.Name,
 			Sealed:   number(row[4]) == 1,
-			Round:    int(number(row[5])),
+			Round:    integer(row[5]),
 			failed:   failureSQL(fmt.Sprint(row[6]), metric),
 		}
 	}
@@ -176,3 +176,9 @@ func number(cell any) float64 {
 	x, _ := strconv.ParseFloat(fmt.Sprint(cell), 64)
 	return x
 }
+
+// integer is like [number], for a count or an index.
+func integer(cell any) int { return int(number(cell)) }
+
+// sqlList separates items with commas.
+func sqlList(items []string) string { return strings.Join(items, ", ") }

@@ -57,7 +57,7 @@ func (s *Source) Outcomes(m Model, task *string) string {
 // the view's own columns has a suffix.
 func (s *Source) examinedColumns() string {
 	viewColumns := []string{"campaign", "entry", "age", "made", "failed", "counts"}
-	columns := "* EXCLUDE (" + strings.Join(viewColumns, ", ") + "), counts AS _counts"
+	columns := "* EXCLUDE (" + sqlList(viewColumns) + "), counts AS _counts"
 	for _, name := range viewColumns {
 		// The factor's column is NAME_n, with the first n that is not the name of another column of the space.
 		for n := 1; s.Space.HasColumn(name); n++ {
@@ -127,7 +127,7 @@ SELECT arg_max(name, model), joined::INTEGER, coalesce(max(used), ''), max(n), (
 	if(NOT bool_or(fresh) AND list_unique(flatten(list(versions))) > 1, list_reduce(list(versions), lambda a, b: list_intersect(a, b)), [])
 FROM (SELECT *, false AS joined FROM s UNION ALL SELECT *, true FROM s WHERE own) GROUP BY joined, if(joined, '', name)
 ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, min(n) DESC, 2, 1`,
-		strings.Join(versions, ", "), strings.Join(campaigns, ", "), nameOfSet, bySet, len(models), loop.EvaluationSet("")), r.Sequence)
+		sqlList(versions), sqlList(campaigns), nameOfSet, bySet, len(models), loop.EvaluationSet("")), r.Sequence)
 	if err != nil {
 		return nil, err
 	}
@@ -136,9 +136,9 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 	var sets []Set
 	setsByModel := make([][]string, len(models))
 	for _, row := range table.Rows {
-		set := Set{Name: fmt.Sprint(row[0]), Own: number(row[1]) == 1, Used: fmt.Sprint(row[2]), rows: int(number(row[3]))}
+		set := Set{Name: fmt.Sprint(row[0]), Own: number(row[1]) == 1, Used: fmt.Sprint(row[2]), rows: integer(row[3])}
 		for model := range strings.FieldsSeq(fmt.Sprint(row[5])) {
-			if i := int(number(model)); !set.Own {
+			if i := integer(model); !set.Own {
 				setsByModel[i] = append(setsByModel[i], describe(set.Name))
 			}
 		}
