@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
@@ -75,10 +75,10 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 		within = " within each level of " + out.By
 	}
 	out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
-		t.Scores, strings.Join(t.Models, ", "), within, 100*t.Explained)
+		t.Scores, humanize.List(t.Models), within, 100*t.Explained)
 	if t.Steps > 0 {
 		out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The tilt accumulates over the rounds, "+
-			"and is at step %d.", t.Scores, strings.Join(t.Models, ", "), within, t.Steps)
+			"and is at step %d.", t.Scores, humanize.List(t.Models), within, t.Steps)
 	}
 
 	// By factor and level: the mean rank of the scores, and the tilted share in the whole base.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -229,7 +230,7 @@ func (t *term) readMarks(ctx context.Context) ([]string, error) {
 	}
 	problem := "a server with another copy of this data directory has used the lake, so this one deletes nothing and stores " +
 		"no snapshots: stop one of the two. To keep this one, and give up what only the other has stored, " +
-		"delete from the lake: " + strings.Join(foreign, ", ")
+		"delete from the lake: " + humanize.List(foreign)
 	t.marker.problem.Store(problem)
 	return nil, loop.Conflict("lake", "%s", problem)
 }

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 )
@@ -279,7 +280,7 @@ func AwaitedRanks(v *state.ModelVersion) string {
 func abbreviateList(names []string) string {
 	const maxListed = 8
 	if len(names) > maxListed {
-		return strings.Join(names[:maxListed], ", ") + " and more"
+		return humanize.List(names[:maxListed]) + " and more"
 	}
-	return strings.Join(names, ", ")
+	return humanize.List(names)
 }

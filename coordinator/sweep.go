@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -45,7 +46,7 @@ func (s setAside) err() error {
 	keys := lists.SortedKeys(s)
 	return loop.Conflict("lake", "the collection is complete except for %s (%d in all; the first: %v): remove the cause, "+
 		"restore the objects from a backup, or delete their dataset or campaign; then collect again",
-		strings.Join(lists.Head(keys, 10), ", "), len(keys), s[keys[0]])
+		humanize.List(lists.Head(keys, 10)), len(keys), s[keys[0]])
 }
 
 // sweeper deletes the objects of closed epochs that nothing references.

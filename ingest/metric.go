@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -27,7 +28,7 @@ func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
 	names := lists.Map(space.Tasks, func(t loop.Task) string { return t.Name })
 	errs := &validationErrors{limit: 1}
 	if name == "" {
-		errs.add("query.task", nil, "missing: space %q has several tasks (%s)", space.Name, strings.Join(names, ", "))
+		errs.add("query.task", nil, "missing: space %q has several tasks (%s)", space.Name, humanize.List(names))
 	} else {
 		errs.add("query.task", name, "%s is not a task of space %q%s", quote(name), space.Name, suggest(name, names))
 	}
@@ -202,5 +203,5 @@ func (s *metricSet) explainCorrect(failing int, metrics []float64) string {
 			passing = append(passing, fmt.Sprintf("%s=%v", s.all[i].Name, metrics[i]))
 		}
 	}
-	return strings.Join(passing, ", ") + " passes every threshold"
+	return humanize.List(passing) + " passes every threshold"
 }

@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/replica"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/server/httpapi"
 )
@@ -114,7 +115,7 @@ func (o *PeerOptions) clusterToJoin(ctx context.Context, data string, secure *no
 // joinError explains why a request to the --join nodes failed.
 func (o *PeerOptions) joinError(err error) error {
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Unreached {
-		return fmt.Errorf("%w: no node answered at %s for %v; --join takes a node's HTTP address (its --listen): %s", loop.ErrUnavailable, strings.Join(o.Join, ", "), joinTimeout, p.Detail)
+		return fmt.Errorf("%w: no node answered at %s for %v; --join takes a node's HTTP address (its --listen): %s", loop.ErrUnavailable, humanize.List(o.Join), joinTimeout, p.Detail)
 	}
 	if _, untrusted := errors.AsType[*api.TrustError](err); untrusted {
 		return fmt.Errorf("--join: %w; the token, --ca or ca.key in --data must be from the cluster to join", err)

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"hone/analytics"
@@ -23,6 +22,7 @@ import (
 	"hone/ingest"
 	"hone/internal/buildinfo"
 	"hone/internal/child"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/lake"
@@ -310,7 +310,7 @@ func noLeaderMessage(node *replica.Node) string {
 	text := "no leader yet: a quorum (more than half of the nodes) must be running and connected"
 	if cluster, err := node.Members(); err == nil && len(cluster.Members) > 0 {
 		names := lists.Map(cluster.Members, func(m api.Member) string { return m.Name })
-		text += " (" + strings.Join(names, ", ") + ")"
+		text += " (" + humanize.List(names) + ")"
 	}
 	return text + "; if this node may have been removed, restart it with --join to find out"
 }

@@ -3,10 +3,10 @@ package leader
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -67,7 +67,7 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 		o.Incompatible = "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)"
 	}
 	if others := l.otherVersions(campaign); o.Incompatible == "" && len(others) > 0 {
-		o.Incompatible = fmt.Sprintf("it pins generator %s, and the connected workers have version %s", campaign.PinnedGenerator(), strings.Join(others, ", "))
+		o.Incompatible = fmt.Sprintf("it pins generator %s, and the connected workers have version %s", campaign.PinnedGenerator(), humanize.List(others))
 	}
 	return o
 }

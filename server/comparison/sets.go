@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -162,7 +163,7 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 		if len(setsByModel[i]) == 0 {
 			setsByModel[i] = []string{"no set"}
 		}
-		problem += fmt.Sprintf("; %s has outcomes on %s", m, strings.Join(setsByModel[i], ", "))
+		problem += fmt.Sprintf("; %s has outcomes on %s", m, humanize.List(setsByModel[i]))
 	}
 	return nil, &loop.Error{Field: "eval_set", Problem: problem, Remedy: sameSetRemedy}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"hone/internal/humanize"
 )
@@ -148,5 +147,5 @@ func formatRanges(numbers []int) string {
 			out[len(out)-1] += "–" + strconv.Itoa(n)
 		}
 	}
-	return strings.Join(out, ", ")
+	return humanize.List(out)
 }

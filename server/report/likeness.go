@@ -364,7 +364,7 @@ func (t *GateTilt) Sentences() (out []string) {
 	}
 	if len(l.Far) > 0 {
 		out = append(out, fmt.Sprintf("The generator did not reproduce %s of %s: none of %s is near. The farthest: %s.",
-			humanize.Thousands(len(l.Far)), plural(l.Real, "real image"), plural(l.Samples, "compared sample"), strings.Join(lists.Head(l.Far, namedImages), ", ")))
+			humanize.Thousands(len(l.Far)), plural(l.Real, "real image"), plural(l.Samples, "compared sample"), humanize.List(lists.Head(l.Far, namedImages))))
 	} else if len(l.strips) > 0 {
 		out = append(out, fmt.Sprintf("None of the %s is unusually far from the samples in layout, colour and sharpness; finer differences are not compared.", plural(l.Real, "real image")))
 	}

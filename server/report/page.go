@@ -8,7 +8,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -38,7 +37,7 @@ var pageLayout = template.Must(template.New("report").Funcs(htmltable.Functions)
 	"outlook":   outlookClass,
 	"link":      webLink,
 	"moment":    humanize.UTC,
-	"join":      func(texts []string) string { return strings.Join(texts, ", ") },
+	"join":      func(texts []string) string { return humanize.List(texts) },
 	"drifted": func(d api.Drift, drifted bool) []api.FactorDrift {
 		return slices.DeleteFunc(slices.Clone(d.Factors), func(f api.FactorDrift) bool { return f.Drifted != drifted })
 	},

@@ -131,7 +131,7 @@ func answerLines(a comparison.Answer) (lines []string) {
 	}
 
 	if len(missed) > 0 {
-		lines = append(lines, "missed "+strings.Join(missed, ", "))
+		lines = append(lines, "missed "+humanize.List(missed))
 	}
 	if a.FalseDetections > 0 {
 		lines = append(lines, fmt.Sprint(a.FalseDetections, " ", humanize.Plural(a.FalseDetections, "false detection")))

@@ -166,7 +166,7 @@ func plural(n float64, noun string) string { return count(n) + " " + humanize.Pl
 // joinAbbreviated joins a list. Of a long one it keeps the first two entries and the last.
 func joinAbbreviated(names []string) string {
 	if len(names) <= 6 {
-		return strings.Join(names, ", ")
+		return humanize.List(names)
 	}
 	return fmt.Sprintf("%s, %s, … %s (%d in all)", names[0], names[1], names[len(names)-1], len(names))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -46,7 +47,7 @@ func limits(s *huma.Schema) string {
 	var all []string
 	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	if len(s.Enum) > 0 {
-		add("%s", strings.Join(lists.Map(s.Enum, func(e any) string { return fmt.Sprint(e) }), ", "))
+		add("%s", humanize.List(lists.Map(s.Enum, func(e any) string { return fmt.Sprint(e) })))
 	}
 	if s.Minimum != nil {
 		add("at least %s", strconv.FormatFloat(*s.Minimum, 'f', -1, 64))

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -141,7 +140,7 @@ func amendedGates(a *state.Amendment) string {
 			gates[i] += " " + string(p)
 		}
 	}
-	text := cmp.Or(strings.Join(gates, ", "), "none")
+	text := cmp.Or(humanize.List(gates), "none")
 	text += humanize.Optional(", with false_rejections %g", a.FalseRejections)
 	return text
 }

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 )
 
 // idleReason is the reason why a campaign has no work for workers. why is empty if it has work or is about to.
@@ -75,7 +76,7 @@ func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 		}
 	}
 	if len(explanations) == 0 {
-		return "no campaign needs its generators: " + cmp.Or(strings.Join(names, ", "), "it has no generator")
+		return "no campaign needs its generators: " + cmp.Or(humanize.List(names), "it has no generator")
 	}
 	const maxListed = 3
 	if n := len(explanations); n > maxListed {

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/comparison"
@@ -159,7 +160,7 @@ func (x *modelComparison) keepSharedLine() error {
 		}
 	}
 	if len(lines) > 1 {
-		return &loop.Error{Field: "model", Problem: "models of " + strings.Join(lines, ", ") + " were trained on both versions", Remedy: "choose a line: --model " + lines[0]}
+		return &loop.Error{Field: "model", Problem: "models of " + humanize.List(lines) + " were trained on both versions", Remedy: "choose a line: --model " + lines[0]}
 	}
 	for side := range x.models {
 		if len(lines) == 1 {
@@ -250,7 +251,7 @@ func (x *modelComparison) notes(paired bool) []string {
 		}
 	}
 	if len(guessed) > 0 {
-		notes = append(notes, "Only the names of "+strings.Join(guessed, ", ")+" say what they were trained on.")
+		notes = append(notes, "Only the names of "+humanize.List(guessed)+" say what they were trained on.")
 	}
 	return notes
 }
@@ -272,5 +273,5 @@ func orNothing(datasets []string) string {
 	if len(datasets) == 0 {
 		return "nothing else"
 	}
-	return strings.Join(datasets, ", ")
+	return humanize.List(datasets)
 }

@@ -8,12 +8,12 @@ import (
 	"iter"
 	"math"
 	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -143,7 +143,7 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		matches := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
 		matched := lists.Filter(rest, matches)
 		if len(matched) == 0 {
-			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("no source has the name or origin %q", key), Remedy: "say " + strings.Join(sourceNames(all), ", ") + ", real or synthetic"}
+			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("no source has the name or origin %q", key), Remedy: "say " + humanize.List(sourceNames(all)) + ", real or synthetic"}
 		}
 		rest = slices.DeleteFunc(rest, matches)
 		add(share, matched)

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -52,7 +53,7 @@ func (c *routes) unexamined(space string) string {
 			return !slices.ContainsFunc(s.DatasetVersions(name), func(v state.DatasetVersion) bool { return v.Protected() && v.Import.Space == space })
 		})
 		if len(protected) > 0 {
-			notes = append(notes, fmt.Sprintf("Protected datasets were searched only for identical samples: %s; erase their other samples by digest.", strings.Join(protected, ", ")))
+			notes = append(notes, fmt.Sprintf("Protected datasets were searched only for identical samples: %s; erase their other samples by digest.", humanize.List(protected)))
 		}
 	})
 	if inFlight := c.Coordinator.InFlight(space); inFlight > 0 {

@@ -6,13 +6,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -135,7 +135,7 @@ func Describe(d *state.Deletion, purged int) api.Deletion {
 	out := api.Deletion{Number: d.Number, Kind: string(d.Kind), Name: d.Name, Author: d.Author, Reason: d.Reason, At: time.UnixMicro(d.At).UTC(),
 		Samples: int64(d.Samples), Bytes: int64(d.Bytes), Rows: int64(d.Rows), Evidence: len(d.Evidence), Purged: d.Purged(purged)}
 	if len(d.SetAside) > 0 {
-		out.Unfinished = "garbage collection cannot rewrite " + strings.Join(d.SetAside, ", ") + "; hone lake gc says why"
+		out.Unfinished = "garbage collection cannot rewrite " + humanize.List(d.SetAside) + "; hone lake gc says why"
 	}
 	if d.Kind == state.DeleteAssets { // clients of earlier releases do not know this kind
 		out.Kind, out.Name = string(state.DeleteSamples), "assets"

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/server/httpapi/route"
@@ -87,7 +88,7 @@ func modelResponse(line string, v *state.ModelVersion) api.Model {
 	for i, p := range v.Partial {
 		parts[i] = fmt.Sprintf("%s: %d of %d examples", p.EvalSet, p.Examples, p.Of)
 	}
-	m.Partial = strings.Join(parts, ", ")
-	m.TrainedOn = strings.Join(lists.Map(v.TrainedOn, state.DatasetName.String), ", ")
+	m.Partial = humanize.List(parts)
+	m.TrainedOn = humanize.List(lists.Map(v.TrainedOn, state.DatasetName.String))
 	return m
 }
