@@ -201,8 +201,8 @@ func (x *evidenceEntry) loadStats(ctx context.Context, r *evidenceReader) error 
 	if err != nil || x.rows == 0 {
 		return err
 	}
-	for f := range r.space.Factors {
-		scenarios *= float64(len(r.space.Factors[f].Levels))
+	for _, factor := range r.space.Factors {
+		scenarios *= float64(len(factor.Levels))
 	}
 	x.isMajority, x.noLoss, x.preaggregate = x.rows > total/2, losses == 0 && x.metric == nil, float64(x.rows) > r.preaggregateRatio*scenarios
 	return nil

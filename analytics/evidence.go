@@ -283,8 +283,8 @@ type packedCodes struct {
 func packCodes(l *layout, space *loop.Space) packedCodes {
 	var p packedCodes
 	valueCounts := make([]int, len(space.Factors))
-	for f := range space.Factors {
-		codes, levels := append(l.codes(space, f), loop.Unknown), len(space.Factors[f].Levels)
+	for f, factor := range space.Factors {
+		codes, levels := append(l.codes(space, f), loop.Unknown), len(factor.Levels)
 		recoded, same := make([]uint64, len(codes)), true
 		for i, code := range codes {
 			number := int(code)

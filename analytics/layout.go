@@ -143,9 +143,9 @@ func (l *layout) levelRenames(f *loop.Factor) map[string]string {
 	// Each rename links two names, in both directions.
 	aliases := map[string][]string{}
 	for _, s := range l.versions {
-		for i := range s.Factors {
-			for _, level := range s.Factors[i].Levels {
-				if level.Was != "" && l.storageColumn(s.Factors[i].Name) == c {
+		for _, factor := range s.Factors {
+			for _, level := range factor.Levels {
+				if level.Was != "" && l.storageColumn(factor.Name) == c {
 					aliases[level.Was], aliases[level.Name] = append(aliases[level.Was], level.Name), append(aliases[level.Name], level.Was)
 				}
 			}
@@ -320,8 +320,8 @@ func (l *layout) codes(s *loop.Space, factor int) []loop.Code {
 	f := &s.Factors[factor]
 	c, renamed := l.storageColumn(f.Name), l.levelRenames(f)
 	codeByName := make(map[string]loop.Code, len(f.Levels))
-	for i := range f.Levels {
-		codeByName[f.Levels[i].Name] = loop.Code(i)
+	for i, level := range f.Levels {
+		codeByName[level.Name] = loop.Code(i)
 	}
 	codes := make([]loop.Code, len(c.levels)+1)
 	for i, name := range c.levels {

@@ -129,9 +129,9 @@ func (b *batch) insertTargets(ctx context.Context, s *loop.Space) error {
 		return nil //nolint:nilerr // the view drift has no target then
 	}
 	var rows []string
-	for f := range s.Factors {
+	for f, factor := range s.Factors {
 		for l, share := range shares[f] {
-			rows = append(rows, fmt.Sprintf("(%s, %d, %s, %s, %v::DOUBLE, %d)", literal(s.Name), s.Version, literal(s.Factors[f].Name), literal(s.Factors[f].Levels[l].Name), share, len(rows)))
+			rows = append(rows, fmt.Sprintf("(%s, %d, %s, %s, %v::DOUBLE, %d)", literal(s.Name), s.Version, literal(factor.Name), literal(factor.Levels[l].Name), share, len(rows)))
 		}
 	}
 	return b.exec(ctx, "INSERT INTO targets VALUES "+sqlList(rows))

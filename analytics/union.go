@@ -125,9 +125,9 @@ func (f *queryFiles) markDamaged() {
 // createUnion returns the content of a new union file.
 func (f *queryFiles) createUnion(ctx context.Context, comments bool) ([]byte, error) {
 	statements := []string{"CREATE VIEW _view AS FROM _private.main._view"}
-	for i := range sharedTables {
+	for _, table := range sharedTables {
 		statements = append(statements,
-			fmt.Sprintf("CREATE VIEW %[1]s AS FROM _public.main.%[1]s UNION ALL FROM _private.main.%[1]s", sharedTables[i].name))
+			fmt.Sprintf("CREATE VIEW %[1]s AS FROM _public.main.%[1]s UNION ALL FROM _private.main.%[1]s", table.name))
 	}
 	statements = append(statements, sharedViewsDDL()...)
 

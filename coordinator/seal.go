@@ -136,8 +136,8 @@ func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loo
 
 // countRepeated counts the rows whose examples were posted again later.
 func countRepeated(posted *loop.Posted) (n uint64) {
-	for i := range posted.Repeated {
-		n += uint64(len(posted.Repeated[i].Rows))
+	for _, void := range posted.Repeated {
+		n += uint64(len(void.Rows))
 	}
 	return n
 }
@@ -162,8 +162,8 @@ const ranksPending = ^uint64(0)
 // maxObjects is the largest number of outcomes that an example of the sets has.
 func maxObjects(sets []loop.PostedSet) uint64 {
 	largest := int64(1)
-	for i := range sets {
-		largest = max(largest, sets[i].Objects)
+	for _, set := range sets {
+		largest = max(largest, set.Objects)
 	}
 	return uint64(largest)
 }
@@ -196,11 +196,11 @@ func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool)
 func (c *Coordinator) evalSetSizes(sets []loop.PostedSet) []int64 {
 	sizes := make([]int64, len(sets))
 	c.node.View(func(s *state.State) {
-		for i := range sets {
-			name, versionText, _ := strings.Cut(sets[i].EvalSet, "@")
+		for i, set := range sets {
+			name, versionText, _ := strings.Cut(set.EvalSet, "@")
 			version, err := strconv.Atoi(versionText)
 			d, ok := s.Dataset(name, version)
-			unseen := sets[i].Mixture && d.Campaign == name // only a training set's newest samples can be unseen
+			unseen := set.Mixture && d.Campaign == name // only a training set's newest samples can be unseen
 			if ok && err == nil && version > 0 && !unseen {
 				sizes[i] = int64(d.Samples - d.Erased())
 			}
@@ -234,12 +234,12 @@ func (c *Coordinator) allScored(v *state.ModelVersion, scores int64) bool {
 
 // partialSets returns the sets of which examples are missing. With dropRepeats, each example counts once.
 func partialSets(sets []loop.PostedSet, sizes []int64, dropRepeats bool) (parts []state.PartialSet) {
-	for i := range sets {
-		examples := sets[i].Examples
-		if sets[i].Unnamed && !dropRepeats && sets[i].Objects == 0 {
-			examples = sets[i].Rows
+	for i, set := range sets {
+		examples := set.Examples
+		if set.Unnamed && !dropRepeats && set.Objects == 0 {
+			examples = set.Rows
 		}
-		part := state.PartialSet{EvalSet: sets[i].EvalSet, Examples: uint64(examples), Of: uint64(sizes[i])}
+		part := state.PartialSet{EvalSet: set.EvalSet, Examples: uint64(examples), Of: uint64(sizes[i])}
 		if examples < sizes[i] && !slices.Contains(parts, part) {
 			parts = append(parts, part)
 		}

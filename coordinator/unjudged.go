@@ -32,8 +32,8 @@ func (c *Coordinator) UnjudgedUnits(ctx context.Context, wanted, found map[loop.
 	inInbox := map[stagedUnit]bool{}
 	for _, d := range t.inbox.deliveries() {
 		inInbox[stagedUnit{worker: d.Worker, unit: d.Unit}] = true
-		for i := range d.Samples {
-			recordMatch(d.Unit, d.Samples[i].Digest)
+		for _, sample := range d.Samples {
+			recordMatch(d.Unit, sample.Digest)
 		}
 	}
 	// Search the other staged units that have an open index, by reading their bundles.

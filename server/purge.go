@@ -53,11 +53,11 @@ func followDeletions(ctx context.Context, interval time.Duration, list func(cont
 	for handled, failing := 0, false; ; {
 		all, err := list(ctx)
 		purges := 0 // grows with each purge, although deletions may be purged out of order
-		for i := range all {
-			if all[i].Purged && all[i].Kind != string(state.DeleteSeal) {
-				purges += all[i].Number
+		for i, deletion := range all {
+			if deletion.Purged && deletion.Kind != string(state.DeleteSeal) {
+				purges += deletion.Number
 			}
-			for _, dataset := range all[i].Datasets {
+			for _, dataset := range deletion.Datasets {
 				if i >= handled {
 					err = errors.Join(err, stage.Forget(dataset))
 				}

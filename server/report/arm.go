@@ -58,8 +58,8 @@ func (a *arm) table(name string) string { return api.SQLName(a.schema) + "." + n
 
 // sliceOf converts the API's form of a slice. ok is false if the space lacks one of its factors or levels.
 func sliceOf(space *loop.Space, names map[string]string) (slice loop.Slice, ok bool) {
-	for f := range space.Factors {
-		level, named := names[space.Factors[f].Name]
+	for f, factor := range space.Factors {
+		level, named := names[factor.Name]
 		if !named {
 			continue
 		}

@@ -118,8 +118,8 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 	// only one level.
 	var factors []int
 	totalShifts := make([]float64, len(space.Factors))
-	for f := range space.Factors {
-		if len(space.Factors[f].Levels) < 2 {
+	for f, factor := range space.Factors {
+		if len(factor.Levels) < 2 {
 			continue
 		}
 		factors = append(factors, f)
@@ -245,8 +245,8 @@ func (p *PairCoverage) locator(space *loop.Space, pair [2]int) func([]loop.Code)
 	var indexByCode [2]map[loop.Code]int
 	for side, f := range pair {
 		indexByCode[side] = map[loop.Code]int{loop.Absent: levelIndex(p.Levels[side], loop.AbsentName)}
-		for l := range space.Factors[f].Levels {
-			indexByCode[side][loop.Code(l)] = levelIndex(p.Levels[side], space.Factors[f].Levels[l].Name)
+		for l, level := range space.Factors[f].Levels {
+			indexByCode[side][loop.Code(l)] = levelIndex(p.Levels[side], level.Name)
 		}
 	}
 	return func(codes []loop.Code) *CoverageCell {

@@ -75,8 +75,8 @@ func clipText(text string, maxBytes int) (_ string, clipped bool) {
 // countObjects counts objects by class, the most frequent first.
 func countObjects(objects []annotation.Object) (out []api.ObjectCount) {
 	counts := map[string]int{}
-	for i := range objects {
-		counts[objects[i].Class]++
+	for _, object := range objects {
+		counts[object.Class]++
 	}
 	classes := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], strings.Compare(a, b)) })
 	for _, class := range lists.Head(classes, previewClasses) {

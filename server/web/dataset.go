@@ -131,9 +131,9 @@ func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source
 		}
 		e := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
 		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
-		for f := range space.Factors {
-			level, _ := row.Scenario[space.Factors[f].Name].(string)
-			e.Levels = append(e.Levels, cmp.Or(row.Levels[space.Factors[f].Name], level))
+		for _, factor := range space.Factors {
+			level, _ := row.Scenario[factor.Name].(string)
+			e.Levels = append(e.Levels, cmp.Or(row.Levels[factor.Name], level))
 		}
 		if out.Examples = append(out.Examples, e); len(out.Examples) == l.Limit {
 			break

@@ -47,8 +47,8 @@ func loadExample(r *request) (page, error) {
 	key, quoted := []any{s.Schema, s.Space.Version, digest}, api.SQLText(digest.String())
 	found, err := cachedCurrent(r.Context(), r, key, func(ctx context.Context) (api.Table, error) {
 		columns := ""
-		for f := range s.Space.Factors {
-			columns += ", " + api.SQLName(s.Space.Factors[f].Name) + "::VARCHAR"
+		for _, factor := range s.Space.Factors {
+			columns += ", " + api.SQLName(factor.Name) + "::VARCHAR"
 		}
 		return s.Query(ctx, fmt.Sprintf(`SELECT campaign, example, round, split[1], component, "index", attempt%s FROM %s.samples
 WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequence DESC, _row LIMIT 1`, columns, api.SQLName(s.Schema), quoted), s.Sequence)

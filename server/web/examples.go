@@ -90,8 +90,8 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 		return err
 	}
 	var digests []loop.Digest
-	for i := range examples {
-		if digest, err := loop.ParseDigest(examples[i].Digest); err == nil {
+	for _, example := range examples {
+		if digest, err := loop.ParseDigest(example.Digest); err == nil {
 			digests = append(digests, digest)
 		}
 	}

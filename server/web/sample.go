@@ -59,8 +59,8 @@ func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoad
 	}
 	// List the scenario, each fact with a link to the samples of its level. item.Levels has only the bins of numeric
 	// factors; another factor's value is its level.
-	for i := range space.Factors {
-		name := space.Factors[i].Name
+	for _, factor := range space.Factors {
+		name := factor.Name
 		fact := sampleFact{Name: name, Value: fmt.Sprint(item.Scenario[name])}
 		level, numeric := item.Levels[name]
 		if !numeric {

@@ -129,8 +129,8 @@ func (d *docs) page() docsPage {
 		}
 	}
 	page.Groups = slices.DeleteFunc(page.Groups, func(g docsGroup) bool { return len(g.Routes) == 0 })
-	for i := range page.Groups {
-		slices.SortFunc(page.Groups[i].Routes, func(a, b docsRoute) int {
+	for _, group := range page.Groups {
+		slices.SortFunc(group.Routes, func(a, b docsRoute) int {
 			return cmp.Or(strings.Compare(a.Path, b.Path), strings.Compare(a.Method, b.Method))
 		})
 	}

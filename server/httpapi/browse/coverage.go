@@ -114,8 +114,8 @@ func (k *campaign) boosted() (out []loop.Slice) {
 	for i := range remembered {
 		out = appendSlice(out, remembered[i].Slice)
 	}
-	for i := range k.latest.Components {
-		out = appendSlice(out, k.latest.Components[i].Slice)
+	for _, component := range k.latest.Components {
+		out = appendSlice(out, component.Slice)
 	}
 	return out
 }

@@ -103,13 +103,13 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 		if err != nil {
 			return loop.Address{}, err
 		}
-		for i := range rows {
-			kept := rows[i].Digest == digest
+		for _, row := range rows {
+			kept := row.Digest == digest
 			if kept { // unless it was deleted (C35)
-				c.View(ctx, func(s *state.State) { kept = s.References(rows[i].Address.Key) })
+				c.View(ctx, func(s *state.State) { kept = s.References(row.Address.Key) })
 			}
 			if kept {
-				return rows[i].Address, nil
+				return row.Address, nil
 			}
 		}
 	}

@@ -65,9 +65,9 @@ func (c *routes) readForecastInputs(ctx context.Context, name string) (inputs fo
 		}
 		rounds, largest := s.Rounds(name), uint64(0)
 		inputs.slices = append([]loop.Slice{nil}, Boosted(rounds)...)
-		for i := range rounds {
-			for k := range rounds[i].Decided.Round.Components {
-				largest = max(largest, rounds[i].Decided.Round.Components[k].Quota)
+		for _, round := range rounds {
+			for k := range round.Decided.Round.Components {
+				largest = max(largest, round.Decided.Round.Components[k].Quota)
 			}
 		}
 		inputs.sampling = NewSampling(campaign.Total.Committed, largest)

@@ -71,8 +71,8 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 // unboostedPart returns the fraction of a campaign's training samples that are not in boosted components.
 func unboostedPart(rounds []state.Round) float64 {
 	all, boosted := uint64(0), uint64(0)
-	for n := range rounds {
-		for _, k := range rounds[n].Decided.Round.Components {
+	for _, round := range rounds {
+		for _, k := range round.Decided.Round.Components {
 			if k.Domain == loop.Train {
 				if all += k.Quota; k.Reason != nil {
 					boosted += k.Quota

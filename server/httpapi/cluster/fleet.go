@@ -82,8 +82,8 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 			unhealthy, idle := k.severity >= severityDraining, w.LeasedUnits == 0
 			t.Workers, t.Unhealthy, t.Idle, t.Rate = t.Workers+1, t.Unhealthy+oneIf(unhealthy), t.Idle+oneIf(idle), t.Rate+k.rate
 			t.Slots, t.Busy, t.GPUs = t.Slots+w.Slots, t.Busy+min(w.LeasedUnits, w.Slots), t.GPUs+len(w.GPUs)
-			for i := range w.GPUs {
-				if busy := w.GPUs[i].Busy; busy >= 0 {
+			for _, card := range w.GPUs {
+				if busy := card.Busy; busy >= 0 {
 					utilisation, reporting = utilisation+busy, reporting+1
 				}
 			}

@@ -188,8 +188,8 @@ func (g collector) collectGatePool(out chan<- prometheus.Metric) {
 		pool = gates.Describe(g.Coordinator.GateQueues()).Pool
 	}
 	byStatus := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
-	for i := range pool.Machines {
-		byStatus[cmp.Or(pool.Machines[i].Standing, healthyLabel)]++
+	for _, machine := range pool.Machines {
+		byStatus[cmp.Or(machine.Standing, healthyLabel)]++
 	}
 	gateMachinesMetric.emitEach(out, byStatus)
 	gateSlotsMetric.emit(out, float64(pool.Slots))

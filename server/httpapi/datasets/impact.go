@@ -140,8 +140,8 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 		return err
 	}
 	// Compare on every single level, and on the boosted slices. Those come last, so the limit drops them last.
-	for f := range x.space.Factors {
-		for level := range x.space.Factors[f].Levels {
+	for f, factor := range x.space.Factors {
+		for level := range factor.Levels {
 			x.slices = append(x.slices, loop.Slice{{Factor: f, Level: level}})
 		}
 	}
@@ -214,8 +214,8 @@ func (x *modelComparison) addBoostedSlices(s *state.State, both *[2]state.Datase
 }
 
 func (x *modelComparison) names(side int) (all []string) {
-	for i := range x.models[side] {
-		all = append(all, x.models[side][i].String())
+	for _, model := range x.models[side] {
+		all = append(all, model.String())
 	}
 	return all
 }
@@ -258,8 +258,8 @@ func (x *modelComparison) notes(paired bool) []string {
 
 // otherDatasets returns the other datasets that one side's models were trained on.
 func (x *modelComparison) otherDatasets(side int) (all []string) {
-	for i := range x.models[side] {
-		for _, d := range x.models[side][i].TrainedOn {
+	for _, model := range x.models[side] {
+		for _, d := range model.TrainedOn {
 			if d != x.datasets[side] && !slices.Contains(all, d.String()) {
 				all = append(all, d.String())
 			}

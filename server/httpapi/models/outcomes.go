@@ -149,8 +149,8 @@ func readSummary(space *loop.Space, table *api.Table) (api.OutcomeSummary, error
 	c := cells{remaining: table.Rows[0]}
 	out := api.OutcomeSummary{Rows: c.count(), Failures: c.count(), URIs: c.count(), Sequence: table.Sequence, Factors: []api.FactorSummary{}, Metrics: []api.MetricSummary{}, Sets: []api.SetSummary{}}
 	out.Rate = rate(out.Failures, c.count())
-	for i := range space.Factors {
-		f := api.FactorSummary{Factor: space.Factors[i].Name, Known: c.count(), Absent: c.count()}
+	for _, factor := range space.Factors {
+		f := api.FactorSummary{Factor: factor.Name, Known: c.count(), Absent: c.count()}
 		f.Unknown = out.Rows - f.Known
 		f.Known -= f.Absent
 		f.KnownRate = c.rate()
