@@ -39,8 +39,7 @@ func (c *routes) registerCanaries(to huma.API) {
 			}},
 	} {
 		o := route.Post("/v1/policies/{name}/"+action.verb, action.id, action.summary, "Policies", api.RoleTuner)
-		o.Description = action.description
-		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
+		route.Add(to, c, func(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
 			return c.editPolicy(ctx, in.Name, in.Body, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 				if latest.Canary == 0 {
 					return nil, loop.Conflict("policy", "%s@%d, the latest version, is not a canary", in.Name, latest.Policy.Version)
@@ -48,7 +47,7 @@ func (c *routes) registerCanaries(to huma.API) {
 				v := action.nextVersion(s, latest)
 				return &state.PutPolicy{Policy: *v.Policy, Document: v.Document}, nil
 			})
-		}))
+		}, o, action.description)
 	}
 }
 

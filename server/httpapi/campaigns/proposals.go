@@ -32,15 +32,15 @@ func (c *routes) registerProposals(to huma.API) {
 		"Returns the waiting proposal or, if there is none, a dry run that is not stored.")
 	o = route.Post("/v1/campaigns/{name}/rounds/{number}/approve", "approve-round", "Approve and open a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "Opens exactly the round with the given digest. The request is idempotent."
-	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+	route.Add(to, c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
 		return c.ruleProposal(ctx, in, true)
-	}))
+	}, o)
 	o = route.Post("/v1/campaigns/{name}/rounds/{number}/reject", "reject-round", "Reject a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "The campaign then waits for new evidence, another policy, or a request for a new proposal. The request is " +
 		"idempotent."
-	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+	route.Add(to, c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
 		return c.ruleProposal(ctx, in, false)
-	}))
+	}, o)
 	route.Add(to, c, c.amendRound, route.Post("/v1/campaigns/{name}/rounds/{number}/amend", "amend-round", "Change the shares of a proposed round", "Rounds", api.RoleTuner),
 		"Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments.",
 		"They apply to this round only. The result replaces the proposal and needs approval. The request is",

@@ -20,7 +20,7 @@ func (c *routes) registerTerms(to huma.API) {
 	o := route.Post("/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
 	o.Description = "Applies to leases from now on; units in flight finish. It does not change which samples the campaign " +
 		"generates."
-	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
+	route.Add(to, c, func(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
 		priority, err := loop.ParsePriority(in.Body.Priority)
 		if err == nil {
 			err = authoriseTerms(ctx, priority, false)
@@ -29,7 +29,7 @@ func (c *routes) registerTerms(to huma.API) {
 			return api.Campaign{}, err
 		}
 		return c.changeTerms(ctx, &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Priority: &priority, Author: in.Body.Author, Reason: in.Body.Reason})
-	}))
+	}, o)
 	route.Add(to, c, c.setDeadline, route.Post("/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner),
 		"Unless forced, a deadline that cannot be met is rejected, and the error names the earliest feasible one. A",
 		"campaign that misses its deadline keeps running.")

@@ -38,8 +38,7 @@ func (c *routes) registerSteering(to huma.API) {
 			"the remaining samples are cancelled. The last round is published with its committed samples, and published versions are kept.", state.Closed},
 	} {
 		o := route.Post("/v1/campaigns/{name}/"+r.verb, r.verb+"-campaign", r.summary, "Campaigns", api.RoleTuner)
-		o.Description = r.description
-		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
+		route.Add(to, c, func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
 			command := state.SteerCampaign{Campaign: in.Name, To: r.to}
 			if in.Body != nil {
 				command.Author, command.Reason = in.Body.Author, in.Body.Reason
@@ -57,7 +56,7 @@ func (c *routes) registerSteering(to huma.API) {
 				return c.steered(ctx, in.Name, c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckResume(in.Name) }, steer))
 			}
 			return c.steered(ctx, in.Name, steer())
-		}))
+		}, o, r.description)
 	}
 	route.Add(to, c, c.extendCampaign, route.Post("/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
 		"The values are totals: later rounds share the remaining samples. A finished campaign starts running again.")

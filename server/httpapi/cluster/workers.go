@@ -35,10 +35,9 @@ func (c *routes) registerWorkers(to huma.API) {
 		{"release", "Release (uncordon) a worker", "Ends a hold, whether a user or Hone set it. Hone also discards its evidence against the worker.", state.WorkerFree},
 	} {
 		o := route.Post("/v1/workers/{name}/"+r.verb, r.verb+"-worker", r.summary, "Status", api.RoleOperator)
-		o.Description = r.description
-		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *workerRequest) (api.Worker, error) {
+		route.Add(to, c, func(ctx context.Context, in *workerRequest) (api.Worker, error) {
 			return c.steerWorker(ctx, in, r.to)
-		}))
+		}, o, r.description)
 	}
 }
 
