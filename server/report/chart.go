@@ -28,9 +28,8 @@ type lineChart struct {
 	// look like a proven difference.
 	HasControl bool
 	// Asked is true if the evaluation set pins the slice. Linked is true if the dots are links.
-	Asked, Linked        bool
-	Rows                 int64
-	Points, ControlTable []AccuracyPoint
+	Asked, Linked bool
+	Rows          int64
 }
 
 // chartSegment joins consecutive points that are on the same examples. Band is the polygon of their confidence band.
@@ -73,7 +72,7 @@ func Chart(s *api.SliceCurves, control string, width, height int, zoom bool, lin
 // newLineChart lays out the chart of one slice, with a y axis from low to high.
 func newLineChart(s *SliceAccuracy, width, height int, low, high float64, control string) lineChart {
 	chart := lineChart{Title: s.Name, Width: width, Height: height, Left: 40, Right: float64(width) - 12, Top: 10, Bottom: float64(height) - 22,
-		Asked: s.Asked, Points: s.Campaign, ControlTable: s.Control, HasControl: len(s.Control) > 0}
+		Asked: s.Asked, HasControl: len(s.Control) > 0}
 	if width > 600 { // a wide chart's labels are enlarged on small screens
 		chart.Left = 50
 	}
