@@ -52,8 +52,8 @@ var assetTables = []sqlTable{
 		timestampColumn("withdrawn_at", "When it was withdrawn."),
 	}},
 	{name: "space_assets", comment: "The assets that each version of a space draws from: the frozen results of its queries.", columns: []sqlColumn{
-		varcharColumn("space", "The space's name."),
-		integerColumn("version", "The version, from 1."),
+		spaceNameColumn,
+		versionColumn,
 		varcharColumn("factor", "The factor that draws the asset."),
 		varcharColumn("name", "The asset's name."),
 		varcharColumn("digest", "The asset's digest."),

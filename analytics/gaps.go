@@ -14,7 +14,7 @@ var gapsView = sqlTable{name: "gaps", view: true, comment: "Coverage gaps of eac
 	"Sort by deployment - made to find under-represented scenarios, by failing to find combinations that break the model, and by cost to find the rare ones that matter. " +
 	"hone gaps reports which differences are statistically significant. The view covers the first 12 factors that have at most 50 levels.",
 	columns: []sqlColumn{
-		viewColumn("campaign", "The campaign."),
+		campaignViewColumn,
 		viewColumn("slice", "The levels, as text."),
 		viewColumn("fixed", "The levels by factor: fixed['light']."),
 		viewColumn("deployment", "The slice's share of deployment, as observed. With few observations it tends to the target, which is estimated from the importance weights of the training samples."),

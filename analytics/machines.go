@@ -60,7 +60,7 @@ var (
 	}}
 	cardsView     = sqlTable{name: "cards", view: true, comment: "The former name of gpus.", columns: gpusTable.columns}
 	promisesTable = sqlTable{name: "promises", comment: "The deadlines and ETAs of campaigns. Only the leader knows the ETAs.", columns: []sqlColumn{
-		varcharColumn("campaign", "The campaign."),
+		campaignColumn,
 		varcharColumn("priority", "The scheduling priority: high, normal or low."),
 		timestampColumn("deadline", "When all samples are due; NULL if there is no deadline."),
 		timestampColumn("ends", "The ETA of all samples, excluding training time; NULL if the campaign has ended or there is no estimate yet."),

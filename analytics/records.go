@@ -14,7 +14,7 @@ type Records interface{ Records() loop.Records }
 // These tables are not stored in any file. A query that names one of them gets a snapshot of the replicated state.
 var (
 	campaignsTable = sqlTable{name: "campaigns", comment: "The status of each campaign: its request, its progress and its cost.", columns: []sqlColumn{
-		varcharColumn("campaign", "The campaign."),
+		campaignColumn,
 		varcharColumn("state", "running, paused, done, done_short (some samples were abandoned) or closed."),
 		varcharColumn("owner", "The owner, if the campaign's document names one.").from("nullif(p.owner, '')"),
 		varcharColumn("space", "Its space, as NAME@VERSION."),
@@ -37,7 +37,7 @@ var (
 	}}
 	datasetsTable = sqlTable{name: "datasets", comment: "Every version of every dataset.", columns: []sqlColumn{
 		varcharColumn("dataset", "The dataset."),
-		integerColumn("version", "The version, from 1."),
+		versionColumn,
 		varcharColumn("campaign", "The campaign that made its samples; NULL for an imported version.").
 			from("nullif(p.campaign, '')"),
 		varcharColumn("split", "The split of its samples: train, evaluation or mixed.").from("nullif(p.split, '')"),
@@ -53,14 +53,14 @@ var (
 		varcharColumn("dataset", "The dataset."),
 		integerColumn("version", "Its version."),
 		varcharColumn("campaign", "The campaign that made the samples."),
-		integerColumn("round", "The campaign's round, from 1."),
+		roundColumn,
 		varcharColumn("split", splitColumn.comment),
-		integerColumn("component", "The component of the round's mixture, from 0 in each split."),
+		componentColumn,
 		ubigintColumn("samples", "The number of the component's samples in the version."),
 	}}
 	modelsTable = sqlTable{name: "models", comment: "Every model version with posted outcomes.", columns: []sqlColumn{
-		varcharColumn("model_line", "The model's line."),
-		varcharColumn("model_version", "Its version."),
+		modelLineColumn,
+		modelVersionColumn,
 		ubigintColumn("outcomes", "The number of outcomes."),
 		booleanColumn("sealed", "Whether the outcomes are complete, so that campaigns learn from them."),
 		timestampColumn("sealed_at", "When the version was sealed."),
@@ -69,7 +69,7 @@ var (
 	}}
 	policiesTable = sqlTable{name: "policies", comment: "Every version of every policy, as it was written.", columns: []sqlColumn{
 		varcharColumn("policy", "The policy."),
-		integerColumn("version", "The version, from 1."),
+		versionColumn,
 		varcharColumn("strategy", "Its strategy."),
 		doubleColumn("canary", "The share of each round on which it was tried; NULL if the version is not a canary.").
 			from("nullif(p.canary, 0)"),
@@ -94,7 +94,7 @@ var (
 		varcharColumn("command", "The command in the Raft log. A request that takes several has a row for each."),
 	}}
 	spendingView = sqlTable{name: "spending", view: true, comment: "The cost of each slice: the campaign's cost, apportioned by the generation time of its samples. It includes rejected attempts.", columns: []sqlColumn{
-		viewColumn("campaign", "The campaign."),
+		campaignViewColumn,
 		viewColumn("owner", "The campaign's owner."),
 		viewColumn("split", splitColumn.comment),
 		viewColumn("slice", "The slice, as text; everything for the base."),
@@ -104,7 +104,7 @@ var (
 		viewColumn("currency", "The currency of money."),
 	}}
 	gatesView = sqlTable{name: "gates", view: true, comment: "The samples that each gate passed and the attempts that it rejected, by campaign and generator.", columns: []sqlColumn{
-		viewColumn("campaign", "The campaign."),
+		campaignViewColumn,
 		viewColumn("generator", "The generator, as NAME@VERSION."),
 		viewColumn("gate", "The gate."),
 		viewColumn("passed", "The number of committed samples, which passed this gate and all others."),

@@ -39,6 +39,18 @@ var (
 	viewColumn = columnOfType("")
 )
 
+// Columns that several tables or views define alike.
+var (
+	versionColumn       = integerColumn("version", "The version, from 1.")
+	spaceNameColumn     = varcharColumn("space", "The space's name.")
+	campaignSpaceColumn = varcharColumn("space", "The campaign's space.")
+	modelVersionColumn  = varcharColumn("model_version", "Its version.")
+	modelLineColumn     = varcharColumn("model_line", "The model's line.")
+	levelNameColumn     = varcharColumn("level", "The level.")
+	factorColumn        = varcharColumn("factor", "The factor.")
+	campaignViewColumn  = viewColumn("campaign", "The campaign.")
+)
+
 func columnOfType(kind string) func(name, comment string) sqlColumn {
 	return func(name, comment string) sqlColumn {
 		return sqlColumn{name: name, kind: kind, comment: comment}
@@ -241,23 +253,23 @@ var viewTable = sqlTable{name: "_view", comment: "Internal: this file's position
 // sharedTables belong to no space.
 var sharedTables = append([]sqlTable{
 	{name: "spaces", comment: "Every version of every space, and the schema that has its tables.", columns: []sqlColumn{
-		varcharColumn("space", "The space's name."),
-		integerColumn("version", "The version, from 1."),
+		spaceNameColumn,
+		versionColumn,
 		varcharColumn("schema", "The schema of the space's tables: the space's name, unless that name is already taken in SQL."),
 		{name: "document", kind: "JSON", comment: "The version's definition: factors, levels, constraints, tasks."},
 		ubigintColumn("sequence", "The change that added the version."),
 	}},
 	{name: "targets", comment: "The target distribution of each version of a space, with constraints applied.", columns: []sqlColumn{
-		varcharColumn("space", "The space's name."),
-		integerColumn("version", "The version, from 1."),
-		varcharColumn("factor", "The factor."),
-		varcharColumn("level", "The level."),
+		spaceNameColumn,
+		versionColumn,
+		factorColumn,
+		levelNameColumn,
 		doubleColumn("share", "The level's share of all scenarios. The shares of a factor that may be absent sum to less than 1."),
 		integerColumn("position", "The level's position in the space, counted across all factors."),
 	}},
 	{name: "rounds", comment: "Every decision of every campaign: what to make next, and on which evidence.", columns: []sqlColumn{
 		campaignColumn, roundColumn,
-		varcharColumn("space", "The campaign's space."),
+		campaignSpaceColumn,
 		integerColumn("space_version", "The version of the space that the round was decided under."),
 		varcharColumn("policy", "The policy that turned evidence into the round's mixture."),
 		integerColumn("policy_version", "Its version."),
@@ -292,24 +304,24 @@ var sharedTables = append([]sqlTable{
 	}},
 	{name: "requested", comment: "The number of training samples of each level that each round requested: the expected value over its components.", columns: []sqlColumn{
 		campaignColumn, roundColumn,
-		varcharColumn("space", "The campaign's space."),
-		varcharColumn("factor", "The factor."),
-		varcharColumn("level", "The level."),
+		campaignSpaceColumn,
+		factorColumn,
+		levelNameColumn,
 		doubleColumn("samples", "The expected number of samples."),
 	}},
 	{name: "tilts", comment: "How sample scores moved the share of each level in the base of each tilted round.", columns: []sqlColumn{
 		campaignColumn, roundColumn,
 		{name: "models", kind: "VARCHAR[]", comment: "The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores. Also the campaign's tilt_by, if it has one."},
 		varcharColumn("stratum", "The stratum that the shares apply to: everything, or one level of the stratifying factor, such as digit=4."),
-		varcharColumn("factor", "The factor."),
-		varcharColumn("level", "The level."),
+		factorColumn,
+		levelNameColumn,
 		doubleColumn("untilted", "Its share without the tilt, before constraints."),
 		doubleColumn("tilted", "Its share with the tilt, before constraints."),
 	}},
 	{name: "evidence_models", comment: "The model versions whose outcomes are in each round's evidence.", columns: []sqlColumn{
 		campaignColumn, roundColumn,
-		varcharColumn("model_line", "The model's line."),
-		varcharColumn("model_version", "Its version."),
+		modelLineColumn,
+		modelVersionColumn,
 		{name: "age", kind: "UTINYINT", comment: "The number of later versions; 0 is the newest."},
 		varcharColumn("eval_set", "Only outcomes on this evaluation set count, in any of its versions; empty for all sets."),
 		varcharColumn("task", "Only outcomes of this task count; empty for all tasks."),
@@ -318,7 +330,7 @@ var sharedTables = append([]sqlTable{
 	{name: "learned_from", comment: "What each campaign learns from, as of its latest round: the entries of learn_from.", columns: []sqlColumn{
 		campaignColumn,
 		integerColumn("entry", "The entry's position, from 0."),
-		varcharColumn("space", "The campaign's space."),
+		campaignSpaceColumn,
 		varcharColumn("model_line", "The model line whose outcomes count."),
 		varcharColumn("eval_set", "The evaluation set that the entry names; empty if none."),
 		varcharColumn("task", "The task that the entry names; empty if none."),
@@ -328,8 +340,8 @@ var sharedTables = append([]sqlTable{
 	}},
 	{name: "evaluated_on", comment: "The evaluation sets of each model version.", constraint: "PRIMARY KEY (space, model_line, model_version, eval_set)", columns: []sqlColumn{
 		varcharColumn("space", "The space of the outcomes."),
-		varcharColumn("model_line", "The model's line."),
-		varcharColumn("model_version", "Its version."),
+		modelLineColumn,
+		modelVersionColumn,
 		varcharColumn("eval_set", "The evaluation set, as NAME or NAME@VERSION; empty for outcomes without a set."),
 		timestampColumn("first_post", "When the first of these outcomes was posted."),
 	}},

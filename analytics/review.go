@@ -18,12 +18,12 @@ import (
 )
 
 var reviewsTable = sqlTable{name: "reviews", comment: "Reviewers' verdicts on samples. A sample has a second row if its acceptance was overruled.", columns: []sqlColumn{
-	varcharColumn("campaign", "The campaign."),
+	campaignColumn,
 	varcharColumn("sample", "The sample's name, as hone review lists it."),
 	varcharColumn("digest", "The digest of the sample's bytes."),
-	integerColumn("round", "The campaign's round, from 1."),
+	roundColumn,
 	varcharColumn("split", splitColumn.comment),
-	integerColumn("component", "The component of the round's mixture, from 0 in each split."),
+	componentColumn,
 	ubigintColumn("index", "The sample's index in its component."),
 	integerColumn("attempt", "The attempt that was reviewed, from 0."),
 	varcharColumn("verdict", "accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."),
