@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 	"net/url"
-	"strconv"
 
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -106,7 +106,7 @@ func (c *Client) PutCanary(ctx context.Context, document []byte, share float64, 
 	r := postRequest("/v1/policies", documentType, document)
 	r.query = withOptional(url.Values{}, "author", why.Author, "reason", why.Reason, "expected", max(0, why.Expected))
 	if share > 0 {
-		r.query.Set("canary", strconv.FormatFloat(share, 'f', -1, 64))
+		r.query.Set("canary", humanize.Decimal(share))
 	}
 	return do[PolicyPut](ctx, c, r)
 }

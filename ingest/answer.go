@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -31,7 +32,7 @@ func (b *builder) setClassNumber(index int, v float64) {
 		v = 0 // rounding a small negative number gives -0
 	}
 	if !math.IsNaN(v) {
-		b.setString(index, strconv.FormatFloat(v, 'f', -1, 64))
+		b.setString(index, humanize.Decimal(v))
 	}
 }
 

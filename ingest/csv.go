@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -132,7 +133,7 @@ func (b *builder) setCSVLevel(f int, text string, number float64, isNumber bool)
 		b.setNumber(f, number)
 		return
 	case isNumber: // 3.0 is the class 3
-		name := strconv.FormatFloat(number, 'f', -1, 64)
+		name := humanize.Decimal(number)
 		if _, ok := b.levels[f][name]; ok {
 			text = name
 		}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -288,12 +289,12 @@ func (b *builder) setString(index int, text string) {
 func (b *builder) setNumber(f int, v float64) {
 	factor := &b.space.Factors[f]
 	if factor.Kind != loop.Numeric {
-		if code, ok := b.levels[f][strconv.FormatFloat(v, 'f', -1, 64)]; ok {
+		if code, ok := b.levels[f][humanize.Decimal(v)]; ok {
 			b.draft.codes[f] = code
 			return
 		}
 		if b.observed != nil {
-			b.addNewValue(f, strconv.FormatFloat(v, 'f', -1, 64))
+			b.addNewValue(f, humanize.Decimal(v))
 			return
 		}
 		b.addError(b.factorNames[f], jsonSafe(v), "%v is a number, but %q is %s (write the level's name, as a string)", v, b.factorNames[f], factor.Kind)

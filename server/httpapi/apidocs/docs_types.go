@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -50,10 +49,10 @@ func limits(s *huma.Schema) string {
 		add("%s", humanize.List(lists.Map(s.Enum, func(e any) string { return fmt.Sprint(e) })))
 	}
 	if s.Minimum != nil {
-		add("at least %s", strconv.FormatFloat(*s.Minimum, 'f', -1, 64))
+		add("at least %s", humanize.Decimal(*s.Minimum))
 	}
 	if s.Maximum != nil {
-		add("at most %s", strconv.FormatFloat(*s.Maximum, 'f', -1, 64))
+		add("at most %s", humanize.Decimal(*s.Maximum))
 	}
 	if s.MinItems != nil {
 		add("at least %d", *s.MinItems)
@@ -121,7 +120,7 @@ func (d *docs) example(s *huma.Schema, depth int) string {
 	case s.Type == huma.TypeObject:
 		return "{}"
 	case s.Type == huma.TypeInteger, s.Type == huma.TypeNumber:
-		return strconv.FormatFloat(max(1, *cmp.Or(s.Minimum, new(0.0))), 'f', -1, 64)
+		return humanize.Decimal(max(1, *cmp.Or(s.Minimum, new(0.0))))
 	case s.Type == huma.TypeBoolean:
 		return "true"
 	case s.Format == "date-time":
