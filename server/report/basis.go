@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/server/comparison"
 )
 
@@ -142,5 +143,5 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 // trend returns the points of a curve that are on the same examples as its last.
 func trend(points []AccuracyPoint) []AccuracyPoint {
 	newest, _ := last(points)
-	return slices.DeleteFunc(slices.Clone(points), func(p AccuracyPoint) bool { return p.Examples != newest.Examples })
+	return lists.Filter(points, func(p AccuracyPoint) bool { return p.Examples == newest.Examples })
 }

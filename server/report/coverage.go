@@ -171,7 +171,7 @@ func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) le
 		// One row is kept for OtherLevels. A search that matches no level is ignored.
 		const size = maxLevels - 1
 		find := strings.ToLower(q.Find)
-		if found := slices.DeleteFunc(slices.Clone(order), func(l int) bool { return !strings.Contains(strings.ToLower(f.Levels[l].Name), find) }); len(found) > 0 {
+		if found := lists.Filter(order, func(l int) bool { return strings.Contains(strings.ToLower(f.Levels[l].Name), find) }); len(found) > 0 {
 			order = found
 		}
 		page.pages = (len(order) + size - 1) / size

@@ -39,7 +39,7 @@ var pageLayout = template.Must(template.New("report").Funcs(htmltable.Functions)
 	"moment":    humanize.UTC,
 	"join":      func(texts []string) string { return humanize.List(texts) },
 	"drifted": func(d api.Drift, drifted bool) []api.FactorDrift {
-		return slices.DeleteFunc(slices.Clone(d.Factors), func(f api.FactorDrift) bool { return f.Drifted != drifted })
+		return lists.Filter(d.Factors, func(f api.FactorDrift) bool { return f.Drifted == drifted })
 	},
 	"share": func(x *float64) string {
 		if x == nil {

@@ -83,7 +83,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		return nil, err
 	}
 	// A version may have outcomes in several spaces. The set decides which.
-	inSpaces := slices.DeleteFunc(slices.Clone(evaluated), func(e comparison.Evaluated) bool { return e.String() != name })
+	inSpaces := lists.Filter(evaluated, func(e comparison.Evaluated) bool { return e.String() == name })
 	if len(inSpaces) == 0 {
 		view.Obstacle = name + " has no outcomes."
 		return view, nil
@@ -127,7 +127,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 func (v *modelView) addChoices(control string, others []string) {
 	set := v.request.EvalSet
 	// If the set has only one version, select it by its full name.
-	if versions := slices.DeleteFunc(slices.Clone(v.sets), func(s string) bool { return !strings.HasPrefix(s+"@", set+"@") }); len(versions) == 1 {
+	if versions := lists.Filter(v.sets, func(s string) bool { return strings.HasPrefix(s+"@", set+"@") }); len(versions) == 1 {
 		set = versions[0]
 	}
 	choices := []choice{newChoice("set", "On", set, v.sets), newChoice("vs", "Compare with", control, others, option{Text: "no other model"})}

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -141,7 +142,7 @@ func (inputs *forecastInputs) unlearnable(ctx context.Context, queries route.Que
 
 // damped returns the quarantined slices, and then the damped ones, most damped first.
 func damped(memory []loop.Remembered) []loop.Remembered {
-	filtered := slices.DeleteFunc(slices.Clone(memory), func(r loop.Remembered) bool { return !r.Quarantined && !(r.Damping < 1) })
+	filtered := lists.Filter(memory, func(r loop.Remembered) bool { return r.Quarantined || r.Damping < 1 })
 	slices.SortStableFunc(filtered, func(a, b loop.Remembered) int {
 		return cmp.Or(trueFirst(a.Quarantined, b.Quarantined), cmp.Compare(a.Damping, b.Damping))
 	})
