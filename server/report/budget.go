@@ -72,18 +72,19 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 	class := map[string]string{}
 	coloured := 0
 	for i := range legend {
-		legend[i].Share = float64(legend[i].Samples) / float64(max(1, total))
-		legend[i].Rounds = formatRanges(roundsBySlice[legend[i].Name])
+		entry := &legend[i]
+		entry.Share = float64(entry.Samples) / float64(max(1, total))
+		entry.Rounds = formatRanges(roundsBySlice[entry.Name])
 		switch {
-		case legend[i].Sentence == "":
-			legend[i].Class = "base"
+		case entry.Sentence == "":
+			entry.Class = "base"
 		case coloured < budgetColours:
-			legend[i].Class = "c" + strconv.Itoa(coloured)
+			entry.Class = "c" + strconv.Itoa(coloured)
 			coloured++
 		default:
-			legend[i].Class = "more"
+			entry.Class = "more"
 		}
-		class[legend[i].Name] = legend[i].Class
+		class[entry.Name] = entry.Class
 	}
 	// Fold the tail of a long legend into one row.
 	if len(legend) > legendRows {

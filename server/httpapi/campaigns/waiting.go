@@ -17,6 +17,7 @@ import (
 
 // waiting describes what a campaign is waiting for, or returns "" if it is not waiting.
 func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacles, models *leader.Models) string {
+	pending := campaign.Total.Pending
 	name, number := campaign.Campaign.Name, campaign.Round
 	inFlight := obstacles.InFlight != [3]uint64{}
 	switch {
@@ -28,23 +29,23 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		return "a user to resume it"
 	case obstacles.StepError != "":
 		return "another try, since this failed: " + obstacles.StepError
-	case campaign.State == state.Closed && campaign.Total.Pending > 0:
+	case campaign.State == state.Closed && pending > 0:
 		return "the units in flight"
 	case campaign.State == state.Closed:
 		if round, ok := s.Round(name, number); ok && len(leader.Unpublished(s, name, &round)) > 0 {
 			return fmt.Sprintf("round %d to be published", number)
 		}
 		return ""
-	case obstacles.MissingGate != "" && campaign.Total.Pending > 0:
+	case obstacles.MissingGate != "" && pending > 0:
 		return "a gate machine: " + obstacles.MissingGate
-	case obstacles.Incompatible != "" && campaign.Total.Pending > 0:
+	case obstacles.Incompatible != "" && pending > 0:
 		return "a suitable worker: " + obstacles.Incompatible
 	case obstacles.RateLimit != "" && inFlight:
 		return "a service that limits the rate of its generator: " + obstacles.RateLimit
-	case obstacles.BudgetExhausted && campaign.Total.Pending > 0:
+	case obstacles.BudgetExhausted && pending > 0:
 		return "the units in flight: its money is spent"
 	}
-	if campaign.Total.Pending == 0 {
+	if pending == 0 {
 		if text := waitingForApproval(s, name); text != "" {
 			return text
 		}
@@ -53,13 +54,13 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	switch {
 	case !ok:
 		return "its first round"
-	case campaign.Total.Pending > 0 && obstacles.Retrying:
+	case pending > 0 && obstacles.Retrying:
 		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, obstacles.Failed.ID(), obstacles.Problem)
-	case obstacles.Staging.Full() && campaign.Total.Pending > obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2]:
+	case obstacles.Staging.Full() && pending > obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2]:
 		return "staging space: its samples in flight fill the server's --staging-limit of " + humanize.Size(obstacles.Staging.Limit)
-	case campaign.Total.Pending > 0 && (inFlight || obstacles.HasWorker):
+	case pending > 0 && (inFlight || obstacles.HasWorker):
 		return ""
-	case campaign.Total.Pending > 0:
+	case pending > 0:
 		return api.WaitsForWorker + campaign.Campaign.Generator
 	case s.Deduplication(name).Due():
 		return "the check for duplicates"
