@@ -36,12 +36,12 @@ func Register(to huma.API, s *route.Server) {
 	o.Description = "New versions of spaces leave the assets out, and running campaigns draw others with the same levels. A withdrawal is final."
 	route.RegisterLong(to, s, o, func(r *api.OperationResult) **api.AssetsWithdrawn { return &r.Withdrawn }, c.withdraw)
 	route.Add(to, c, c.withdrawals, route.Get("/v1/assets/withdrawals", "list-asset-withdrawals", "List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
-	huma.Register(to, route.Streams(route.Get("/v1/assets/{digest}/content", "asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
-		"application/octet-stream", "The asset's file or, if it has several, a tar of them"), c.content)
-	huma.Register(to, route.Streams(route.Get("/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
-		"image/jpeg", "The thumbnail"), c.thumbnail)
-	huma.Register(to, route.Streams(route.Get("/v1/spaces/{name}/{version}/assets", "space-assets", "Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
-		api.NDJSON, "One line per asset and factor"), c.spaceAssets)
+	route.AddStream(to, c, c.content, route.Get("/v1/assets/{digest}/content", "asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
+		"application/octet-stream", "The asset's file or, if it has several, a tar of them")
+	route.AddStream(to, c, c.thumbnail, route.Get("/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
+		"image/jpeg", "The thumbnail")
+	route.AddStream(to, c, c.spaceAssets, route.Get("/v1/spaces/{name}/{version}/assets", "space-assets", "Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
+		api.NDJSON, "One line per asset and factor")
 }
 
 type pageRequest struct {
@@ -86,7 +86,7 @@ func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, err
 func (c *routes) content(ctx context.Context, in *contentRequest) (*huma.StreamResponse, error) {
 	found, err := c.find(ctx, in.Digest)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return c.send(ctx, found[0].Content, in.From, "application/octet-stream")
 }
@@ -98,7 +98,7 @@ func (c *routes) thumbnail(ctx context.Context, in *route.DigestPath) (*huma.Str
 		err = loop.NotFound("digest", "asset %s has no thumbnail", in.Digest)
 	}
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return c.send(ctx, found[i].Thumbnail, 0, "image/jpeg")
 }
@@ -111,7 +111,7 @@ func (c *routes) spaceAssets(ctx context.Context, in *spaceAssetsRequest) (*huma
 		}
 	})
 	if list == nil {
-		return nil, c.Problem(ctx, loop.NotFound("space", "there is no space %s@%d that draws assets", in.Name, in.Version))
+		return nil, loop.NotFound("space", "there is no space %s@%d that draws assets", in.Name, in.Version)
 	}
 	return c.send(ctx, loop.Address{Key: list.Key, Length: list.Bytes}, in.From, api.NDJSON)
 }
@@ -122,7 +122,7 @@ const chunkSize = 4 << 20
 // send streams a range of an object, from one of its bytes on.
 func (c *routes) send(ctx context.Context, address loop.Address, from int64, contentType string) (*huma.StreamResponse, error) {
 	if from >= address.Length {
-		return nil, c.Problem(ctx, invalid.Errorf("from", "there are only %d bytes", address.Length))
+		return nil, invalid.Errorf("from", "there are only %d bytes", address.Length)
 	}
 	nextChunk := func() ([]byte, error) {
 		b, err := c.Objects.ReadRange(ctx, address.Key, address.Offset+from, min(chunkSize, address.Length-from))
@@ -132,7 +132,7 @@ func (c *routes) send(ctx context.Context, address loop.Address, from int64, con
 	length := address.Length - from
 	b, err := nextChunk()
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		response.SetHeader("Content-Type", contentType)

@@ -40,8 +40,8 @@ func (c *routes) registerCluster(to huma.API) {
 	route.Add(to, c, c.transfer, route.Post("/v1/cluster/transfer", "transfer", "Transfer leadership", "Cluster", api.RoleOperator))
 	route.Add(to, c, c.verify, route.Post("/v1/cluster/verify", "verify", "Compare the state digests of all nodes", "Cluster", api.RoleOperator))
 	route.Add(to, c, c.confirmClock, route.Post("/v1/cluster/clock", "confirm-clock", "Confirm that the leader's clock is correct", "Cluster", api.RoleOperator))
-	huma.Register(to, route.Streams(route.Get("/v1/cluster/snapshot", "snapshot", "Download a snapshot of the state", "Cluster", api.RoleOperator),
-		"application/octet-stream", "The snapshot, followed by its SHA-256"), c.snapshot)
+	route.AddStream(to, c, c.snapshot, route.Get("/v1/cluster/snapshot", "snapshot", "Download a snapshot of the state", "Cluster", api.RoleOperator),
+		"application/octet-stream", "The snapshot, followed by its SHA-256")
 }
 
 func (c *routes) showNode(context.Context, *struct{}) (api.Node, error) { return c.Node.Self(), nil }
@@ -115,7 +115,7 @@ func (c *routes) confirmClock(ctx context.Context, _ *struct{}) (api.Cluster, er
 func (c *routes) snapshot(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
 	snapshot, err := c.Node.Snapshot()
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		response.SetHeader("Content-Type", "application/octet-stream")

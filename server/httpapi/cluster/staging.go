@@ -57,7 +57,7 @@ func (c *routes) registerStaging(to huma.API) {
 	route.Add(to, c, c.showStaged, route.Get("/v1/staging/{worker}/{unit}/{name}", "show-staged", "Get a staged file's size and digest, to avoid uploading it again", "Workers", api.RoleWorker, api.RoleTuner))
 	o = route.Get("/v1/staging/{worker}/{unit}/{name}/content", "download-staged", "Download a staged file", "Workers", api.RoleGate)
 	o.Description = "Gate machines use this for files that are on the leader's disk, and not in the shared lake."
-	huma.Register(to, route.Streams(o, "application/octet-stream", "The file"), c.downloadStaged)
+	route.AddStream(to, c, c.downloadStaged, o, "application/octet-stream", "The file")
 }
 
 func (c *routes) downloadStaged(ctx context.Context, in *stagedFilePath) (*huma.StreamResponse, error) {
@@ -66,7 +66,7 @@ func (c *routes) downloadStaged(ctx context.Context, in *stagedFilePath) (*huma.
 		err = loop.NotFound("name", "%s of unit %s is not staged", in.Name, in.Unit)
 	}
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		defer file.Close()

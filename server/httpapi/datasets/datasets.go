@@ -41,10 +41,10 @@ func (c *routes) registerDatasets(to huma.API) {
 			"model was trained on each version.")
 	route.Add(to, c, c.provenance, route.Get("/v1/datasets/{name}/{version}/provenance", "dataset-provenance",
 		"Get a dataset version's provenance and its overlap with the other split", "Datasets", api.RoleViewer))
-	huma.Register(to, route.Streams(route.Get("/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
-		"Download a dataset version's manifest", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample; the bytes hash to the version's manifest_sha256"), c.manifest)
-	huma.Register(to, route.Streams(route.Get("/v1/datasets/{name}/{version}/rows", "dataset-rows",
-		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample"), c.rows)
+	route.AddStream(to, c, c.manifest, route.Get("/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
+		"Download a dataset version's manifest", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample; the bytes hash to the version's manifest_sha256")
+	route.AddStream(to, c, c.rows, route.Get("/v1/datasets/{name}/{version}/rows", "dataset-rows",
+		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample")
 }
 
 func datasetResponse(d *state.DatasetVersion) api.Dataset {

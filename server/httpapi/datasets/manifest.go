@@ -22,7 +22,7 @@ type manifestRequest struct {
 func (c *routes) manifest(ctx context.Context, in *manifestRequest) (*huma.StreamResponse, error) {
 	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	base := c.prefixOf(ctx, &d, func(v *state.DatasetVersion) bool { return v.Manifest.Digest.String() == in.Base })
 	first := int64(base.Samples)
@@ -39,7 +39,7 @@ func (c *routes) manifest(ctx context.Context, in *manifestRequest) (*huma.Strea
 		}
 	}
 	if err != nil {
-		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
+		return nil, fmt.Errorf("open manifest: %w", err)
 	}
 
 	return &huma.StreamResponse{Body: func(response huma.Context) {

@@ -32,10 +32,10 @@ type rowsRequest struct {
 func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamResponse, error) {
 	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	if uint64(in.From) > d.Samples {
-		return nil, c.Problem(ctx, invalid.Errorf("from", "%s@%d has only %d rows", in.Name, in.Version, d.Samples))
+		return nil, invalid.Errorf("from", "%s@%d has only %d rows", in.Name, in.Version, d.Samples)
 	}
 
 	// Read neither the rows nor the provenance of the components before the first row. A mixed version has no selection.
@@ -47,16 +47,16 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 
 	x, err := c.newExpansion(ctx, &d)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	if err := c.addProvenance(ctx, x); err != nil {
 		x.close()
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	object, err := c.Objects.OpenManifest(ctx, d.Manifest.Key, skipped)
 	if err != nil {
 		x.close()
-		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
+		return nil, fmt.Errorf("open manifest: %w", err)
 	}
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		defer object.Close()

@@ -20,10 +20,10 @@ type samplesRequest struct {
 const tarType = "application/x-tar"
 
 func (c *routes) registerSamples(to huma.API) {
-	huma.Register(to, route.Streams(route.Get("/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
-		"A tar of the sample's members, named KEY.EXT"), c.sample)
-	huma.Register(to, route.Streams(route.Post("/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
-		"A tar in WebDataset layout: samples in request order, with the members of each adjacent"), c.manySamples)
+	route.AddStream(to, c, c.sample, route.Get("/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
+		"A tar of the sample's members, named KEY.EXT")
+	route.AddStream(to, c, c.manySamples, route.Post("/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
+		"A tar in WebDataset layout: samples in request order, with the members of each adjacent")
 	route.Add(to, c, c.why, route.Get("/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer))
 	route.Add(to, c, c.withdraw, route.Post("/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner),
 		"Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an "+
@@ -33,11 +33,11 @@ func (c *routes) registerSamples(to huma.API) {
 func (c *routes) sample(ctx context.Context, in *route.DigestPath) (*huma.StreamResponse, error) {
 	digest, err := loop.ParseDigest(in.Digest)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	addresses, err := c.locate(ctx, []loop.Digest{digest})
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return c.send(ctx, addresses), nil
 }
@@ -45,7 +45,7 @@ func (c *routes) sample(ctx context.Context, in *route.DigestPath) (*huma.Stream
 func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.StreamResponse, error) {
 	addresses, err := c.wantedAddresses(ctx, &in.Body)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return c.send(ctx, addresses), nil
 }

@@ -55,6 +55,18 @@ func Streams(o huma.Operation, contentType, description string) huma.Operation {
 	return o
 }
 
+// AddStream registers a route whose response is not JSON; see [Streams]. The handler's errors become problems.
+func AddStream[I any](to huma.API, c problemConverter, f func(context.Context, *I) (*huma.StreamResponse, error),
+	o huma.Operation, contentType, description string) {
+	huma.Register(to, Streams(o, contentType, description), func(ctx context.Context, in *I) (*huma.StreamResponse, error) {
+		response, err := f(ctx, in)
+		if err != nil {
+			return nil, c.Problem(ctx, err)
+		}
+		return response, nil
+	})
+}
+
 // DescribeDocumentBody describes the body of a route that takes a YAML or JSON document, which huma treats as raw
 // bytes.
 func DescribeDocumentBody(to huma.API, path, kind, example string) {
