@@ -117,11 +117,8 @@ func (s *State) trimVersion(v *ModelVersion) bool {
 // sealModel seals a model version if its row count is what the caller expects. The sealing order defines the age of
 // versions (C8).
 func (s *State) sealModel(c *SealModel) Event {
-	if !loop.ValidName(c.Line) {
-		return *refused(Invalid, "model", "%q is not a name", c.Line)
-	}
-	if c.Version == "" || len(c.Version) > maxVersionLength {
-		return *refused(Invalid, "version", "%d bytes; 1 to %d are allowed", len(c.Version), maxVersionLength)
+	if r := checkModelVersion(c.Line, c.Version); r != nil {
+		return *r
 	}
 	v, _ := s.Model(c.Line, c.Version) // a version without posts has no rows
 	if v.Rows != c.Rows {
@@ -149,11 +146,10 @@ const maxTrainedOn = 1024
 // noteTraining records dataset versions that a model version was trained on. The record is permanent, whatever happens
 // to the datasets, and does not advance any campaign.
 func (s *State) noteTraining(c *NoteTraining) Event {
+	if r := checkModelVersion(c.Line, c.Version); r != nil {
+		return *r
+	}
 	switch {
-	case !loop.ValidName(c.Line):
-		return *refused(Invalid, "model", "%q is not a name", c.Line)
-	case c.Version == "" || len(c.Version) > maxVersionLength:
-		return *refused(Invalid, "version", "%d bytes; 1 to %d are allowed", len(c.Version), maxVersionLength)
 	case len(c.Datasets) == 0:
 		return *refused(Invalid, "datasets", "there is none")
 	}
@@ -272,11 +268,10 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 
 // finishRank records that a rank has posted all its outcomes, replacing any earlier record for that rank.
 func (s *State) finishRank(c *FinishRank) Event {
+	if r := checkModelVersion(c.Line, c.Version); r != nil {
+		return *r
+	}
 	switch {
-	case !loop.ValidName(c.Line):
-		return *refused(Invalid, "model", "%q is not a name", c.Line)
-	case c.Version == "" || len(c.Version) > maxVersionLength:
-		return *refused(Invalid, "version", "%d bytes; 1 to %d are allowed", len(c.Version), maxVersionLength)
 	case len(c.Job) > maxJob:
 		return *refused(Invalid, "job", "%d bytes; at most %d are allowed", len(c.Job), maxJob)
 	case c.Ranks < 1 || c.Ranks > maxRanks:
@@ -295,4 +290,15 @@ func (s *State) finishRank(c *FinishRank) Event {
 	at, _ := slices.BinarySearchFunc(finished, c.Rank, func(r Rank, number int) int { return r.Number - number })
 	v.Finished = slices.Insert(finished, at, Rank{c.Rank, c.Rows})
 	return RankFinished{Finished: v.Finished}
+}
+
+// checkModelVersion refuses a model whose line or version is malformed.
+func checkModelVersion(line, version string) *Refused {
+	if !loop.ValidName(line) {
+		return refused(Invalid, "model", "%q is not a name", line)
+	}
+	if version == "" || len(version) > maxVersionLength {
+		return refused(Invalid, "version", "%d bytes; 1 to %d are allowed", len(version), maxVersionLength)
+	}
+	return nil
 }
