@@ -130,25 +130,26 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 	if err != nil {
 		return err
 	}
-	old := b.spaces[c.Space.Name]
+	name := c.Space.Name
+	old := b.spaces[name]
 	if old == nil {
-		old = &layout{space: c.Space.Name, schema: schemaName(c.Space.Name, b.spaces)}
+		old = &layout{space: name, schema: schemaName(name, b.spaces)}
 		if err := b.exec(ctx, "CREATE SCHEMA "+ident(old.schema)); err != nil {
 			return err
 		}
 	}
 	next := old.withVersion(c.Space)
 	if err := b.migrate(ctx, old, next); err != nil {
-		return fmt.Errorf("space %q: %w", c.Space.Name, err)
+		return fmt.Errorf("space %q: %w", name, err)
 	}
-	b.spaces[c.Space.Name] = next
+	b.spaces[name] = next
 	if err := b.insertSpaceAssets(ctx, c.Space); err != nil {
-		return fmt.Errorf("space %q: %w", c.Space.Name, err)
+		return fmt.Errorf("space %q: %w", name, err)
 	}
 	if err := b.insertTargets(ctx, c.Space); err != nil {
-		return fmt.Errorf("space %q: %w", c.Space.Name, err)
+		return fmt.Errorf("space %q: %w", name, err)
 	}
-	return b.exec(ctx, `INSERT INTO spaces VALUES (?, ?, ?, ?, ?)`, c.Space.Name, c.Space.Version, next.schema, string(document), c.Sequence)
+	return b.exec(ctx, `INSERT INTO spaces VALUES (?, ?, ?, ?, ?)`, name, c.Space.Version, next.schema, string(document), c.Sequence)
 }
 
 // migrate creates the tables of the next layout and copies the rows of the old layout into them.

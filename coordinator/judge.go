@@ -186,9 +186,10 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 // respondUnjudged responds to a delivery that the gates could not judge.
 func (t *term) respondUnjudged(d *delivery, err error) {
 	rejection, isRejection := invalid.As(err)
+	inconclusive := func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) }
 	switch {
 	case errors.Is(err, loop.ErrRerouted):
-		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
+		t.withLeader(inconclusive)
 		t.route([]*delivery{d})
 	case errors.Is(err, loop.ErrStagingGone):
 		if d.Direct {
@@ -201,7 +202,7 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 		t.retryLater(d, false, err)
 	case isRejection && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) && !errors.Is(err, loop.ErrUnavailable):
 		t.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
-		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
+		t.withLeader(inconclusive)
 		t.reject(d, rejection)
 	default:
 		// Not-found and unavailable errors are failures of the stage, not invalid data from the worker.

@@ -139,7 +139,8 @@ func New(o Options) (*Node, error) {
 			WithRemedy(invalid.NameRule)
 	}
 	n := &Node{o: o, clock: newClock(o.Hooks.Now), proposals: make(chan proposal), leaderChanged: make(chan struct{}, 1), fatal: make(chan error, 1), started: make(chan struct{}), stopped: make(chan struct{})}
-	err := os.MkdirAll(filepath.Join(o.Dir, "log"), 0o755)
+	logDir := filepath.Join(o.Dir, "log")
+	err := os.MkdirAll(logDir, 0o755)
 	if err == nil {
 		err = errors.Join(fsync.Dir(o.Dir), fsync.Dir(filepath.Dir(o.Dir)))
 	}
@@ -154,7 +155,7 @@ func New(o Options) (*Node, error) {
 		return nil, err
 	}
 	n.joined = joined
-	logFiles, err := os.ReadDir(filepath.Join(o.Dir, "log"))
+	logFiles, err := os.ReadDir(logDir)
 	if err != nil {
 		return nil, fmt.Errorf("open node: %w", err)
 	}
@@ -162,7 +163,7 @@ func New(o Options) (*Node, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("open node: %w", err)
 	}
-	_, err = os.Stat(createdMarkerPath(filepath.Join(o.Dir, "log"))) // the marker survives a lost log
+	_, err = os.Stat(createdMarkerPath(logDir)) // the marker survives a lost log
 	n.fresh = len(logFiles)+len(snapshots) == 0 && errors.Is(err, fs.ErrNotExist)
 	n.pilot = newPilot(n)
 	n.machine = newMachine(id, o.MaxVersion, n.clock, n.stop)

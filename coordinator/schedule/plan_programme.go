@@ -125,20 +125,21 @@ func (p *planProgramme) requireDueWork() {
 	for m := range p.models {
 		mod := &p.models[m]
 		for k := range p.last + 1 {
+			due, hardDue := mod.due[k], mod.hardDue[k]
 			// Skip an interval with nothing due, and a middle one in which nothing more falls due.
-			if mod.due[k] <= 0 || k < p.last && k > 0 && mod.due[k] == mod.due[k-1] {
+			if due <= 0 || k < p.last && k > 0 && due == mod.due[k-1] {
 				continue
 			}
 			r := p.AddRow(0)
-			if mod.hardDue[k] > 0 {
-				r[p.fractions[k].hard] = mod.hardDue[k] / mod.due[k]
+			if hardDue > 0 {
+				r[p.fractions[k].hard] = hardDue / due
 			}
-			if mod.due[k] > mod.hardDue[k] {
-				r[p.fractions[k].soft] = 1 - mod.hardDue[k]/mod.due[k]
+			if due > hardDue {
+				r[p.fractions[k].soft] = 1 - hardDue/due
 			}
 			for _, w := range p.workTimes {
 				if w.model == m && w.interval <= k {
-					r[w.variable] = -p.horizon / mod.perSample[w.hwType] / mod.due[k]
+					r[w.variable] = -p.horizon / mod.perSample[w.hwType] / due
 				}
 			}
 		}

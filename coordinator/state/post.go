@@ -91,13 +91,14 @@ func (s *State) checkAppend(c *Append) *Refused {
 	if r := s.admitObject("part", &c.Part); r != nil {
 		return r
 	}
+	space := c.Posts[0].Post.Space
 	rows := make([]rowRange, len(c.Posts))
 	for i := range c.Posts {
 		p := &c.Posts[i]
 		field := element("posts", i)
 		switch {
-		case p.Post.Space != c.Posts[0].Post.Space:
-			return refused(Invalid, field+".space", "%q, but the part is of space %q", p.Post.Space, c.Posts[0].Post.Space)
+		case p.Post.Space != space:
+			return refused(Invalid, field+".space", "%q, but the part is of space %q", p.Post.Space, space)
 		case p.Rows == 0:
 			return refused(Invalid, field+".rows", "an empty post")
 		case p.Post.Key == "":
@@ -112,8 +113,8 @@ func (s *State) checkAppend(c *Append) *Refused {
 		}
 		rows[i] = rowRange{p.FirstRow, p.Rows}
 	}
-	if _, ok := s.Space(c.Posts[0].Post.Space, 0); !ok {
-		return refused(NotFound, "space", "there is no space %q", c.Posts[0].Post.Space)
+	if _, ok := s.Space(space, 0); !ok {
+		return refused(NotFound, "space", "there is no space %q", space)
 	}
 	return checkCoverage("part", rows, c.Part.Rows)
 }

@@ -257,21 +257,22 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			err = *s.CampaignNotFound(in.Name)
 			return
 		}
+		terms := campaign.Campaign
 		out = api.Campaign{
-			Name: in.Name, State: coordinator.StateOf(s, &campaign), Round: campaign.Round, Rounds: campaign.Campaign.Rounds, FirstSamples: campaign.Campaign.FirstSamples,
-			SearchSamples: campaign.Campaign.SearchSamples, SearchRounds: campaign.Campaign.SearchRounds,
-			Space:     humanize.Versioned(campaign.Campaign.Space, campaign.SpaceVersion),
-			Generator: campaign.Campaign.Generator, GeneratorVersion: campaign.Campaign.GeneratorVersion, Settings: campaign.Campaign.Settings, Gates: campaign.Campaign.Gates, Owner: campaign.Campaign.Owner, Seed: campaign.Campaign.Seed,
-			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: campaign.Campaign.Samples, Money: campaign.Campaign.Money,
+			Name: in.Name, State: coordinator.StateOf(s, &campaign), Round: campaign.Round, Rounds: terms.Rounds, FirstSamples: terms.FirstSamples,
+			SearchSamples: terms.SearchSamples, SearchRounds: terms.SearchRounds,
+			Space:     humanize.Versioned(terms.Space, campaign.SpaceVersion),
+			Generator: terms.Generator, GeneratorVersion: terms.GeneratorVersion, Settings: terms.Settings, Gates: terms.Gates, Owner: terms.Owner, Seed: terms.Seed,
+			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: terms.Samples, Money: terms.Money,
 			Spent: float64(campaign.Spent.Millis) / 1000, Loading: float64(campaign.Spent.Loading) / 1000, Usage: usageOf(&campaign),
-			Priority: campaign.Campaign.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, &campaign)),
+			Priority: terms.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, &campaign)),
 		}
-		for _, entry := range campaign.Campaign.LearnFrom {
+		for _, entry := range terms.LearnFrom {
 			out.ModelLines = append(out.ModelLines, entry.ModelLine)
 		}
-		if space, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); ok {
-			if out.SettingsFor = campaign.Campaign.SettingsFor.Describe(space.Space); len(campaign.Campaign.Hold) > 0 {
-				out.Hold = space.Space.Describe(campaign.Campaign.Hold)
+		if space, ok := s.Space(terms.Space, campaign.SpaceVersion); ok {
+			if out.SettingsFor = terms.SettingsFor.Describe(space.Space); len(terms.Hold) > 0 {
+				out.Hold = space.Space.Describe(terms.Hold)
 			}
 		}
 		// The effect on other campaigns' deadlines and, if its own is at risk, the earliest one that is feasible.
@@ -280,7 +281,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Completion.Endangers = strings.Join(names, ",")
 		}
 		if e := out.Completion; e != nil && campaign.State != state.Done && (e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
-			e.Possible = route.ToSecond(l.EarliestDeadline(campaign.Campaign, time.UnixMicro(campaign.Deadline)))
+			e.Possible = route.ToSecond(l.EarliestDeadline(terms, time.UnixMicro(campaign.Deadline)))
 		}
 		// What users have changed. The campaign as created is version 1, so the first amendment makes version 2.
 		if steered := campaign.Steered; steered.To != "" {
@@ -293,7 +294,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 				amendment.Policy = humanize.Versioned(a.Policy, a.PolicyVersion)
 			}
 			if a.SpaceVersion > 0 {
-				amendment.Space = humanize.Versioned(campaign.Campaign.Space, a.SpaceVersion)
+				amendment.Space = humanize.Versioned(terms.Space, a.SpaceVersion)
 			}
 			if a.Priority != nil {
 				amendment.Priority = a.Priority.String()
@@ -307,19 +308,19 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Amendments = append(out.Amendments, amendment)
 		}
 		if campaign.PolicyVersion > 0 {
-			out.Policy = humanize.Versioned(campaign.Campaign.Policy, campaign.PolicyVersion)
+			out.Policy = humanize.Versioned(terms.Policy, campaign.PolicyVersion)
 			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
 				out.Canary = &api.Canary{Policy: humanize.Versioned(arms.Canary.Name, arms.Canary.Version), Share: fromMillionths(arms.Share)}
 			}
 		}
 		out.Proposal, out.Verdicts = latestProposal(s, in.Name), len(s.Reviews(in.Name))
-		out.Partial = describePartialEvaluation(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name))
+		out.Partial = describePartialEvaluation(s, terms, c.Coordinator.KnownModels(terms.Name))
 		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
-			out.Cost = new(metered(campaign.Campaign, spent))
+			out.Cost = new(metered(terms, spent))
 		}
 		// What it waits for, and its sample counts. inFlight is indexed by domain.
 		var inFlight [3]uint64
-		obstacles := l.Obstacles(s, campaign.Campaign)
+		obstacles := l.Obstacles(s, terms)
 		if out.Halt = l.Stalled(s, &campaign); obstacles != nil {
 			inFlight = obstacles.InFlight
 			if staging := api.Staging(obstacles.Staging); staging.Staged+staging.Leased > 0 {
@@ -328,7 +329,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			models := c.Coordinator.KnownModels(in.Name)
 			out.Waiting = waiting(s, &campaign, obstacles, &models)
 		}
-		domain := countedDomain(campaign.Campaign)
+		domain := countedDomain(terms)
 		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
 		out.GivenUp = campaign.GivenUp[domain]
 		if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {

@@ -162,16 +162,16 @@ func (x *modelComparison) keepSharedLine() error {
 	if len(lines) > 1 {
 		return &loop.Error{Field: "model", Problem: "models of " + humanize.List(lines) + " were trained on both versions", Remedy: "choose a line: --model " + lines[0]}
 	}
-	for side := range x.models {
+	for side, models := range x.models {
 		if len(lines) == 1 {
-			x.models[side] = slices.DeleteFunc(x.models[side], func(m trainedModel) bool { return m.line != lines[0] })
+			models = slices.DeleteFunc(models, func(m trainedModel) bool { return m.line != lines[0] })
 		}
-		if len(x.models[side]) == 0 {
+		if len(models) == 0 {
 			return invalid.Errorf("dataset",
 				"no sealed model is known to be trained on %s but not on the other version", x.datasets[side]).
 				WithRemedy("hone model trained-on LINE@VERSION %s records that", x.datasets[side])
 		}
-		x.models[side] = x.models[side][max(0, len(x.models[side])-impactModels):]
+		x.models[side] = models[max(0, len(models)-impactModels):]
 	}
 	return nil
 }
