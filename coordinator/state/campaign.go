@@ -99,7 +99,7 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 func checkCampaign(c *loop.Campaign) *Refused {
 	switch {
 	case !loop.ValidName(c.Name):
-		return refused(Invalid, "name", "%q is not a name", c.Name)
+		return refuseName("name", c.Name)
 	case c.Rounds < 1 || c.Rounds > loop.MaxRounds:
 		return refused(Invalid, "rounds", "%d rounds; 1 to %d are allowed", c.Rounds, loop.MaxRounds)
 	case c.UnitSize < 1 || c.UnitSize > loop.MaxUnit:
@@ -256,4 +256,19 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 		}
 	}
 	return all
+}
+
+// refuseName refuses a field whose text is not a valid name.
+func refuseName(field, text string) *Refused {
+	return refused(Invalid, field, "%q is not a name", text)
+}
+
+// unknownCampaign refuses a command for a campaign that does not exist.
+func unknownCampaign(name string) *Refused {
+	return refused(NotFound, "campaign", "there is no campaign %q", name)
+}
+
+// staleCampaignVersion refuses a command that was made for another version of its campaign.
+func staleCampaignVersion(expected, current int) *Refused {
+	return refused(Stale, "version", "version %d is not the campaign's, %d is", expected, current)
 }

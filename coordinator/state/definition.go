@@ -15,7 +15,7 @@ import (
 func (s *State) putSpace(c *PutSpace) Event {
 	space := c.Space
 	if !loop.ValidName(space.Name) {
-		return *refused(Invalid, "name", "%q is not a name", space.Name)
+		return *refuseName("name", space.Name)
 	}
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
@@ -56,7 +56,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 func (s *State) putPolicy(c *PutPolicy) Event {
 	policy := c.Policy
 	if !loop.ValidName(policy.Name) {
-		return *refused(Invalid, "name", "%q is not a name", policy.Name)
+		return *refuseName("name", policy.Name)
 	}
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
@@ -120,7 +120,7 @@ func (s *State) canary(c *campaign) int {
 func (s *State) registerGenerator(c *RegisterGenerator) Event {
 	g := c.Generator
 	if !loop.ValidName(g.Name) {
-		return *refused(Invalid, "generator.name", "%q is not a name", g.Name)
+		return *refuseName("generator.name", g.Name)
 	}
 	if g.Version == "" || len(g.Version) > maxVersionLength {
 		return *refused(Invalid, "generator.version", "%d bytes; 1 to %d are allowed", len(g.Version), maxVersionLength)

@@ -54,7 +54,7 @@ func allBelow(n uint64) (s Indices) {
 func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	switch {
 	case !loop.ValidName(c.Name):
-		return refused(Invalid, "name", "%q is not a name", c.Name)
+		return refuseName("name", c.Name)
 	case len(versions) > 0 && versions[0].Import.Space != c.Space:
 		return refused(Conflict, "space", "dataset %q is of space %q", c.Name, versions[0].Import.Space).remedy("choose another name")
 	case len(versions) > 0 && versions[0].Import.Protected != c.Protected:

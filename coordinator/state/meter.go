@@ -171,7 +171,7 @@ func (s *State) endAtCostLimit(g *GiveUp) Event {
 	c := s.campaigns[g.Campaign]
 	switch {
 	case g.Version != c.version():
-		return *refused(Stale, "version", "version %d is not the campaign's, %d is", g.Version, c.version())
+		return *staleCampaignVersion(g.Version, c.version())
 	case len(c.rounds) == 0:
 		return *refused(Conflict, "campaign", "campaign %q has decided nothing that could be given up", g.Campaign)
 	}

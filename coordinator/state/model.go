@@ -295,7 +295,7 @@ func (s *State) finishRank(c *FinishRank) Event {
 // checkModelVersion refuses a model whose line or version is malformed.
 func checkModelVersion(line, version string) *Refused {
 	if !loop.ValidName(line) {
-		return refused(Invalid, "model", "%q is not a name", line)
+		return refuseName("model", line)
 	}
 	if version == "" || len(version) > maxVersionLength {
 		return refused(Invalid, "version", "%d bytes; 1 to %d are allowed", len(version), maxVersionLength)

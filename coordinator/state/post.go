@@ -107,7 +107,7 @@ func (s *State) checkAppend(c *Append) *Refused {
 			return refused(Invalid, field+".model", "observations of model %s@%s", p.Post.ModelLine, p.Post.Version)
 		case c.Observed:
 		case !loop.ValidName(p.Post.ModelLine):
-			return refused(Invalid, field+".model", "%q is not a name", p.Post.ModelLine)
+			return refuseName(field+".model", p.Post.ModelLine)
 		case p.Post.Version == "" || len(p.Post.Version) > maxVersionLength:
 			return refused(Invalid, field+".version", "%d bytes; 1 to %d are allowed", len(p.Post.Version), maxVersionLength)
 		}

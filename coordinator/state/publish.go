@@ -106,7 +106,7 @@ func splitOf(selection []Selected) string {
 
 func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	if !loop.ValidName(c.Name) {
-		return refused(Invalid, "name", "%q is not a name", c.Name)
+		return refuseName("name", c.Name)
 	}
 	if r := checkAuthorAndReason(c.Owner, c.Reason); r != nil {
 		return r

@@ -81,7 +81,7 @@ func (s *State) mutableComponent(campaign string, n int, domain loop.Domain, num
 func (s *State) openRound(o *OpenRound) Event {
 	c := s.campaigns[o.Round.Campaign]
 	if c == nil {
-		return *refused(NotFound, "campaign", "there is no campaign %q", o.Round.Campaign)
+		return *unknownCampaign(o.Round.Campaign)
 	}
 	if existing := c.round(o.Round.Number); existing != nil {
 		content, err := encoding.Marshal(&o.Round)

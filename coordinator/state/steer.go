@@ -20,7 +20,7 @@ const closedReason = "the campaign was closed before it was made"
 func (s *State) steer(c *SteerCampaign) Event {
 	campaign := s.campaigns[c.Campaign]
 	if campaign == nil {
-		return *refused(NotFound, "campaign", "there is no campaign %q", c.Campaign)
+		return *unknownCampaign(c.Campaign)
 	}
 	if !steerable(c.To) {
 		return *refused(Invalid, "to", "%q is no state to steer to", c.To)
@@ -148,7 +148,7 @@ func (c *campaign) state() CampaignState {
 func (s *State) giveUp(g *GiveUp) Event {
 	c := s.campaigns[g.Campaign]
 	if c == nil {
-		return *refused(NotFound, "campaign", "there is no campaign %q", g.Campaign)
+		return *unknownCampaign(g.Campaign)
 	}
 	switch {
 	case c.steered.To == Closed:
@@ -169,7 +169,7 @@ func (s *State) extend(e *ExtendCampaign) Event {
 		return CampaignExtended{Name: e.Campaign, Version: c.version(), Duplicate: true}
 	}
 	if e.Version != 0 && e.Version != c.version() {
-		return *refused(Stale, "version", "version %d is not the campaign's, %d is", e.Version, c.version())
+		return *staleCampaignVersion(e.Version, c.version())
 	}
 	if r := c.checkExtension(e); r != nil {
 		return *r

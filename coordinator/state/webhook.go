@@ -53,7 +53,7 @@ func (s *State) putWebhook(c *PutWebhook) Event {
 	hook, exists := s.budgeting.webhooks[next.Name]
 	switch {
 	case !loop.ValidName(next.Name):
-		return *refused(Invalid, "name", "%q is not a name", next.Name)
+		return *refuseName("name", next.Name)
 	case hook.Endpoint == next, !exists && next.URL == "":
 		return Configured{Duplicate: true}
 	case c.Version != s.budgeting.version:
