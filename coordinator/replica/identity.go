@@ -29,7 +29,7 @@ func membership(dir, join string) (id string, joined bool, err error) {
 		return join, true, replaceFile(path, []byte(join+" joined\n"))
 	}
 	if err != nil {
-		return "", false, fmt.Errorf("open node: %w", err)
+		return "", false, openError(err)
 	}
 	if join != "" && id != join {
 		return "", false, loop.Conflict("join", "%s belongs to cluster %s, but the cluster to join is %s: use a --data that is empty or belongs to that cluster", dir, id, join)

@@ -145,10 +145,10 @@ func New(o Options) (*Node, error) {
 		err = errors.Join(fsync.Dir(o.Dir), fsync.Dir(filepath.Dir(o.Dir)))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open node: %w", err)
+		return nil, openError(err)
 	}
 	if n.instance, err = instance(o.Dir, o.Name); err != nil {
-		return nil, fmt.Errorf("open node: %w", err)
+		return nil, openError(err)
 	}
 	id, joined, err := membership(o.Dir, o.Cluster)
 	if err != nil {
@@ -157,11 +157,11 @@ func New(o Options) (*Node, error) {
 	n.joined = joined
 	logFiles, err := os.ReadDir(logDir)
 	if err != nil {
-		return nil, fmt.Errorf("open node: %w", err)
+		return nil, openError(err)
 	}
 	snapshots, err := os.ReadDir(filepath.Join(o.Dir, "snapshots")) // a restored node has only a snapshot
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("open node: %w", err)
+		return nil, openError(err)
 	}
 	_, err = os.Stat(createdMarkerPath(logDir)) // the marker survives a lost log
 	n.fresh = len(logFiles)+len(snapshots) == 0 && errors.Is(err, fs.ErrNotExist)
@@ -182,7 +182,7 @@ func (n *Node) stop(err error) {
 func (n *Node) start(ctx context.Context) (err error) {
 	// The log's own lock would make a second node block forever without an error.
 	if n.lock, err = os.OpenFile(filepath.Join(n.o.Dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644); err != nil {
-		return fmt.Errorf("open node: %w", err)
+		return openError(err)
 	}
 	defer func() {
 		if err != nil {
@@ -198,11 +198,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 	logger := hclog.New(&hclog.LoggerOptions{Name: "raft", Level: hclog.Warn, Output: newRaftLog(n.o.Logger), DisableTime: true})
 	snapshots, err := openSnapshots(n.o.Dir, 2, logger)
 	if err != nil {
-		return fmt.Errorf("open node: %w", err)
+		return openError(err)
 	}
 	n.log, err = openLog(filepath.Join(n.o.Dir, "log"), snapshots, n.stop, logger)
 	if err != nil {
-		return fmt.Errorf("open node: %w", err)
+		return openError(err)
 	}
 	defer func() {
 		if err != nil {
@@ -211,10 +211,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}()
 	n.log.beforeWrite = n.o.Hooks.BeforeWrite
 	if err := n.log.checkOwner(n.Cluster(), n.instance); err != nil {
-		return fmt.Errorf("open node: %w", err)
+		return openError(err)
 	}
 	if err := snapshots.removePartial(); err != nil {
-		return fmt.Errorf("open node: %w", err)
+		return openError(err)
 	}
 	if !n.joined {
 		if err := n.log.resetPartialBootstrap(); err != nil {
@@ -432,3 +432,6 @@ func (n *Node) notifyLeaderChanged() {
 func (n *Node) Leading() bool {
 	return !wait.Closed(n.stopped) && wait.Closed(n.started) && n.raft.State() == raft.Leader
 }
+
+// openError wraps an error that prevents a node from opening.
+func openError(err error) error { return fmt.Errorf("open node: %w", err) }
