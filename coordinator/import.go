@@ -56,9 +56,7 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 			break
 		}
 	}
-	if errors.Is(err, replica.ErrStale) {
-		err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
-	}
+	err = staleAsConflict(err)
 	// Sweep the staged data once the result is final: the import has succeeded, or the request is invalid or conflicts.
 	// Keep it after other failures, such as a full disk or a missing unit: the client retries with it, and uploads only
 	// the missing units.

@@ -2,12 +2,10 @@ package coordinator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 
 	"hone/coordinator/operations"
-	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -67,10 +65,7 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 	if err == nil {
 		_, err = t.node.Propose(ctx, state.Command{Publish: &command})
 	}
-	if errors.Is(err, replica.ErrStale) {
-		err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
-	}
-	if err != nil {
+	if err = staleAsConflict(err); err != nil {
 		return v, false, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
 	t.node.View(func(s *state.State) { v, _ = s.Dataset(command.Name, command.Version) })

@@ -41,10 +41,7 @@ func (c *Coordinator) PublishSubset(ctx context.Context, subset Subset, progress
 		if err != nil && tries < 3 && ctx.Err() == nil && p.changed() {
 			continue
 		}
-		if errors.Is(err, replica.ErrStale) {
-			err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
-		}
-		return v, created, revoked, err
+		return v, created, revoked, staleAsConflict(err)
 	}
 }
 
@@ -144,4 +141,12 @@ func (p *republication) selection(from *state.DatasetVersion) (out []state.Selec
 			p.Slice)
 	}
 	return out, revoked, nil
+}
+
+// staleAsConflict marks the error of a command that lost a race with another change as a conflict.
+func staleAsConflict(err error) error {
+	if errors.Is(err, replica.ErrStale) {
+		return fmt.Errorf("%w: %w", loop.ErrConflict, err)
+	}
+	return err
 }
