@@ -58,6 +58,7 @@ func (c *Coordinator) CollectGarbage(ctx context.Context, options api.Collect, p
 // coordination and no lock, and a deletion that is late, repeated or made by a deposed leader is harmless.
 func (t *term) collect(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (out api.Collected, err error) {
 	dryRun := options.DryRun
+	failed := func(err error) error { return fmt.Errorf("collect: %w", err) }
 	defer t.options.OnMaintenance()
 	out.DryRun, out.Epoch, out.Versioned = dryRun, t.node.Epoch(), t.options.Collection.Versioned(ctx)
 	lastEpoch := out.Epoch
@@ -73,7 +74,7 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 	}
 	staged, err := t.listStaged(ctx)
 	if err != nil {
-		return out, fmt.Errorf("collect: %w", err)
+		return out, failed(err)
 	}
 	// Close the epoch. A dry run closes nothing, and scans the open epoch as well.
 	if !dryRun {
@@ -95,33 +96,33 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 	purging := len(deletions) > 0 && !dryRun
 	if purging {
 		if err := purge.rewrite(ctx); err != nil {
-			return out, fmt.Errorf("collect: %w", err)
+			return out, failed(err)
 		}
 	}
 	// Remove the staged data that nothing will commit: that of settled units, and of abandoned imports.
 	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, false, dryRun); err != nil {
-		return out, fmt.Errorf("collect: %w", err)
+		return out, failed(err)
 	}
 	abandoned, err := t.sweepAbandonedImports(ctx, importTimeout, dryRun)
 	if err != nil {
-		return out, fmt.Errorf("collect: %w", err)
+		return out, failed(err)
 	}
 	out.Staged.Units += abandoned
 	// Mark the keys that are in use, and then sweep the objects that have any other key.
 	kept, pinned, err := t.liveKeys(ctx, options, &out.Sequence, aside)
 	if err != nil {
-		return out, fmt.Errorf("collect: %w", err)
+		return out, failed(err)
 	}
 	sweeper := &sweeper{t: t, kept: kept, pinned: pinned, lastEpoch: lastEpoch, verify: purging, aside: aside, progress: progress}
 	for _, kind := range objectKinds {
 		if err := sweeper.sweep(ctx, kind, &out); err != nil {
-			return out, fmt.Errorf("collect: %w", err)
+			return out, failed(err)
 		}
 	}
 	// Only now is the deleted data gone from the lake, so only now may the state record the purge.
 	if purging {
 		if err := purge.record(ctx, kept); err != nil {
-			return out, fmt.Errorf("collect: %w", err)
+			return out, failed(err)
 		}
 	}
 	return out, aside.err()
