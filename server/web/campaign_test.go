@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -41,7 +42,7 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		proposals.Proposals = append(proposals.Proposals, api.Proposal{Round: 1, State: api.ProposalRejected, Ruling: &api.Ruling{}})
 		if key := fmt.Sprintf("r1-t0-i%d-a0", i); i < galleryPage {
 			samples.Samples = append(samples.Samples, api.ListedSample{Sample: key, Levels: slice})
-			queue.Items = first(append(queue.Items, api.ReviewItem{Sample: key}), reviewPage)
+			queue.Items = lists.Head(append(queue.Items, api.ReviewItem{Sample: key}), reviewPage)
 			overrides = append(overrides, fmt.Sprintf("{slice: {part: %s}, author: ann, reason: broken}", level))
 		}
 	}
@@ -75,7 +76,7 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		route + "/accuracy":         accuracy,
 		route + "/samples": func(_ http.ResponseWriter, r *http.Request) any {
 			limit, _ := strconv.Atoi(r.FormValue("limit"))
-			return api.SampleList{Samples: first(samples.Samples, limit)}
+			return api.SampleList{Samples: lists.Head(samples.Samples, limit)}
 		},
 		route + "/review":             queue,
 		route + "/review/r1-t0-i0-a0": queue.Items[0],
