@@ -50,7 +50,7 @@ func TestSummarise(t *testing.T) {
 	}
 
 	view["count(uri)"] = api.Table{Rows: [][]any{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, nil, 0, 0, nil, 0}}}
-	if _, err := summarise(t.Context(), view, &space, &outcomesRequest{Line: "detector", Version: "8"}, 7); !errors.Is(err, loop.ErrNotFound) {
+	if _, err := summarise(t.Context(), view, &space, &outcomesRequest{ModelPath: route.ModelPath{Line: "detector", Version: "8"}}, 7); !errors.Is(err, loop.ErrNotFound) {
 		t.Errorf("a version without outcomes: %v", err)
 	}
 }
