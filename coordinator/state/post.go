@@ -13,7 +13,6 @@ func (s *State) appendPart(c *Append) Event {
 	if r := s.checkAppend(c); r != nil {
 		return *r
 	}
-	space := c.Posts[0].Post.Space
 	results := make([]PostResult, len(c.Posts))
 	sequence := s.Sequence() + 1 // of the part's change, if one is added
 	fresh := false
@@ -91,14 +90,13 @@ func (s *State) checkAppend(c *Append) *Refused {
 	if r := s.admitObject("part", &c.Part); r != nil {
 		return r
 	}
-	space := c.Posts[0].Post.Space
 	rows := make([]rowRange, len(c.Posts))
 	for i := range c.Posts {
 		p := &c.Posts[i]
 		field := element("posts", i)
 		switch {
-		case p.Post.Space != space:
-			return refused(Invalid, field+".space", "%q, but the part is of space %q", p.Post.Space, space)
+		case p.Post.Space != c.Posts[0].Post.Space:
+			return refused(Invalid, field+".space", "%q, but the part is of space %q", p.Post.Space, c.Posts[0].Post.Space)
 		case p.Rows == 0:
 			return refused(Invalid, field+".rows", "an empty post")
 		case p.Post.Key == "":
@@ -113,8 +111,8 @@ func (s *State) checkAppend(c *Append) *Refused {
 		}
 		rows[i] = rowRange{p.FirstRow, p.Rows}
 	}
-	if _, ok := s.Space(space, 0); !ok {
-		return refused(NotFound, "space", "there is no space %q", space)
+	if _, ok := s.Space(c.Posts[0].Post.Space, 0); !ok {
+		return refused(NotFound, "space", "there is no space %q", c.Posts[0].Post.Space)
 	}
 	return checkCoverage("part", rows, c.Part.Rows)
 }
