@@ -165,7 +165,7 @@ func checkToken(t *Token) *Refused {
 		return refused(Invalid, "name", "%q is not a name for a token", t.Name).
 			remedy("use up to 63 letters, digits, '_', '.', '-' and one '@', starting with a letter")
 	case strings.EqualFold(t.Name, SystemAuthor):
-		return refused(Invalid, "name", "%q is the author of the server's own changes", t.Name).remedy("choose another name")
+		return refused(Invalid, "name", "%q is the author of the server's own changes", t.Name).remedy(anotherName)
 	case slices.ContainsFunc(t.Owners, func(o string) bool { return o == "" || len(o) > maxAuthorLength }):
 		return refused(Invalid, "owners", "an owner must have 1 to %d bytes", maxAuthorLength)
 	}

@@ -63,7 +63,7 @@ func (s *State) amendable(name, author, reason string) (*campaign, *Refused) {
 	c := s.campaigns[name]
 	switch {
 	case c == nil:
-		return nil, unknownCampaign(name)
+		return nil, refused(NotFound, "campaign", "there is no campaign %q", name)
 	case c.steered.To == Closed:
 		return nil, refused(Conflict, "campaign", "campaign %q is closed, and stays so", name).remedy("create another campaign")
 	}
@@ -75,7 +75,7 @@ func (s *State) amendable(name, author, reason string) (*campaign, *Refused) {
 func (s *State) amend(c *campaign, version int, a Amendment) (*campaign, *Refused) {
 	switch {
 	case version != 0 && version != c.version():
-		return nil, staleCampaignVersion(version, c.version())
+		return nil, staleCampaignVersion("version", version, c.version())
 	case len(c.amendments) >= MaxAmendments:
 		return nil, refused(Conflict, "campaign", "campaign %q was changed %d times already", c.spec.Name, MaxAmendments).remedy("create another campaign")
 	}

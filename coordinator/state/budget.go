@@ -118,7 +118,7 @@ func (s *State) checkBudget(b *Budget) *Refused {
 	case b.Micros == 0:
 		return nil
 	case len(b.Owner) > maxOwnerLength:
-		return refused(Invalid, "owner", "%d bytes; at most %d are allowed", len(b.Owner), maxOwnerLength)
+		return refuseTooLong("owner", b.Owner, maxOwnerLength)
 	case b.Micros > MaxBudgetMicros:
 		return refused(Invalid, "limit", "the limit exceeds %g", loop.MaxMoney)
 	case !exists && len(s.budgeting.budgets) >= maxBudgets:

@@ -46,11 +46,11 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 		return *refused(Invalid, "", "the campaign cannot be encoded: %v", err)
 	}
 	if old := s.campaigns[campaignName]; old != nil && old.deleted {
-		return *refused(Conflict, "name", "campaign %q was deleted, and names are not used twice", campaignName).remedy("choose another name")
+		return *refused(Conflict, "name", "campaign %q was deleted, and names are not used twice", campaignName).remedy(anotherName)
 	} else if old != nil {
 		// The command is a duplicate if it matches the original or the amended definition.
 		if !bytes.Equal(must(encoding.Marshal(old.original)), content) && !bytes.Equal(must(encoding.Marshal(old.spec)), content) {
-			return *refused(Conflict, "name", "there is another campaign %q", campaignName).remedy("choose another name")
+			return *refused(Conflict, "name", "there is another campaign %q", campaignName).remedy(anotherName)
 		}
 		return CampaignCreated{Name: campaignName, Version: old.version(),
 			SpaceVersion: old.spaceVersion, PolicyVersion: old.policyVersion}
@@ -67,13 +67,13 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	for _, set := range sets {
 		if other := s.publisher(set, s.version >= Claiming); other != "" {
 			return *refused(Conflict, "name", "its datasets would bear the same name as those of campaign %q", other).
-				remedy("choose another name")
+				remedy(anotherName)
 		}
 		if len(s.datasets[set]) == 0 && s.LastVersion(set) > 0 {
-			return *refused(Conflict, "name", "dataset %q was deleted, and version numbers are not used twice", set).remedy("choose another name")
+			return *refused(Conflict, "name", "dataset %q was deleted, and version numbers are not used twice", set).remedy(anotherName)
 		}
 		if len(s.datasets[set]) > 0 {
-			return *refused(Conflict, "name", "there is a dataset %q already", set).remedy("choose another name")
+			return *refused(Conflict, "name", "there is a dataset %q already", set).remedy(anotherName)
 		}
 	}
 	// The policy comes last, so that the proposer can tell that only a built-in policy is missing.
@@ -258,17 +258,25 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 	return all
 }
 
+// anotherName is the remedy for a name that is taken.
+const anotherName = "choose another name"
+
+// refuseLength refuses a field whose text is empty, or longer than limit.
+func refuseLength(field, text string, limit int) *Refused {
+	return refused(Invalid, field, "%d bytes; 1 to %d are allowed", len(text), limit)
+}
+
+// refuseTooLong refuses a field whose text is longer than limit.
+func refuseTooLong(field, text string, limit int) *Refused {
+	return refused(Invalid, field, "%d bytes; at most %d are allowed", len(text), limit)
+}
+
 // refuseName refuses a field whose text is not a valid name.
 func refuseName(field, text string) *Refused {
 	return refused(Invalid, field, "%q is not a name", text)
 }
 
-// unknownCampaign refuses a command for a campaign that does not exist.
-func unknownCampaign(name string) *Refused {
-	return refused(NotFound, "campaign", "there is no campaign %q", name)
-}
-
-// staleCampaignVersion refuses a command that was made for another version of its campaign.
-func staleCampaignVersion(expected, current int) *Refused {
-	return refused(Stale, "version", "version %d is not the campaign's, %d is", expected, current)
+// staleCampaignVersion refuses a command that was made for another version of a campaign, its space or its policy.
+func staleCampaignVersion(field string, expected, current int) *Refused {
+	return refused(Stale, field, "version %d is not the campaign's, %d is", expected, current)
 }

@@ -36,7 +36,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 		for _, name := range lists.SortedKeys(s.spaces) {
 			if strings.EqualFold(name, space.Name) {
 				return *refused(Conflict, "name", "there is a space %q, and upper and lower case are not told apart", name).
-					remedy("choose another name")
+					remedy(anotherName)
 			}
 		}
 	}
@@ -123,7 +123,7 @@ func (s *State) registerGenerator(c *RegisterGenerator) Event {
 		return *refuseName("generator.name", g.Name)
 	}
 	if g.Version == "" || len(g.Version) > maxVersionLength {
-		return *refused(Invalid, "generator.version", "%d bytes; 1 to %d are allowed", len(g.Version), maxVersionLength)
+		return *refuseLength("generator.version", g.Version, maxVersionLength)
 	}
 	for _, existing := range s.generators[g.Name] {
 		if existing.Version != g.Version {

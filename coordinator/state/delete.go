@@ -211,7 +211,7 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 	case r != nil:
 		return d, r
 	case c.ID == "" || len(c.ID) > maxVersionLength:
-		return d, refused(Invalid, "id", "%d bytes; 1 to %d are allowed", len(c.ID), maxVersionLength)
+		return d, refuseLength("id", c.ID, maxVersionLength)
 	case strings.TrimSpace(c.Reason) == "":
 		return d, refused(Invalid, "reason", "a deletion needs a reason").remedy("say why, without naming a person: the reason is kept")
 	}

@@ -103,7 +103,7 @@ func (s *State) deduplicate(d *Deduplicate) Event {
 func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *Refused) {
 	c := s.campaigns[d.Campaign]
 	if c == nil {
-		return nil, unknownCampaign(d.Campaign)
+		return nil, refused(NotFound, "campaign", "there is no campaign %q", d.Campaign)
 	}
 	switch current := c.deduplication; {
 	case d.After != current.Checked || current.Partial != 0 && d.Through != current.Partial:

@@ -49,7 +49,7 @@ func checkMeters(readings []Meter) *Refused {
 		m, field := &readings[i], element("meters", i)
 		switch {
 		case m.Connection == "" || len(m.Connection) > maxConnection:
-			return refused(Invalid, field+".connection", "%d bytes; 1 to %d are allowed", len(m.Connection), maxConnection)
+			return refuseLength(field+".connection", m.Connection, maxConnection)
 		case m.Millis > MaxMillis || m.Micros > MaxMicros || m.Loading > m.Millis:
 			return refused(Invalid, field, "%d milliseconds, %d of them for loading, and %d millionths are out of bounds", m.Millis, m.Loading, m.Micros)
 		case m.UsageMicros > m.Micros || m.Usage.Validate() != nil:
@@ -171,7 +171,7 @@ func (s *State) endAtCostLimit(g *GiveUp) Event {
 	c := s.campaigns[g.Campaign]
 	switch {
 	case g.Version != c.version():
-		return *staleCampaignVersion(g.Version, c.version())
+		return *staleCampaignVersion("version", g.Version, c.version())
 	case len(c.rounds) == 0:
 		return *refused(Conflict, "campaign", "campaign %q has decided nothing that could be given up", g.Campaign)
 	}

@@ -273,7 +273,7 @@ func (s *State) finishRank(c *FinishRank) Event {
 	}
 	switch {
 	case len(c.Job) > maxJob:
-		return *refused(Invalid, "job", "%d bytes; at most %d are allowed", len(c.Job), maxJob)
+		return *refuseTooLong("job", c.Job, maxJob)
 	case c.Ranks < 1 || c.Ranks > maxRanks:
 		return *refused(Invalid, "ranks", "%d; 1 to %d are allowed", c.Ranks, maxRanks)
 	case c.Rank < 0 || c.Rank >= c.Ranks:
@@ -298,7 +298,7 @@ func checkModelVersion(line, version string) *Refused {
 		return refuseName("model", line)
 	}
 	if version == "" || len(version) > maxVersionLength {
-		return refused(Invalid, "version", "%d bytes; 1 to %d are allowed", len(version), maxVersionLength)
+		return refuseLength("version", version, maxVersionLength)
 	}
 	return nil
 }

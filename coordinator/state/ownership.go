@@ -33,7 +33,7 @@ func (s *State) checkClaim(c *AssignOwner) *Refused {
 	// Unless the name is the claimant's already, it must be as the proposer saw it: with the same owner, and unused if
 	// New.
 	if current := s.AssignedOwner(a.Kind, a.Name); current != a.Owner && (current != c.Previous || c.New && s.nameInUse(a.Kind, a.Name)) {
-		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).remedy("choose another name")
+		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).remedy(anotherName)
 	}
 	return nil
 }

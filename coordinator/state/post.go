@@ -107,7 +107,7 @@ func (s *State) checkAppend(c *Append) *Refused {
 		case !loop.ValidName(p.Post.ModelLine):
 			return refuseName(field+".model", p.Post.ModelLine)
 		case p.Post.Version == "" || len(p.Post.Version) > maxVersionLength:
-			return refused(Invalid, field+".version", "%d bytes; 1 to %d are allowed", len(p.Post.Version), maxVersionLength)
+			return refuseLength(field+".version", p.Post.Version, maxVersionLength)
 		}
 		rows[i] = rowRange{p.FirstRow, p.Rows}
 	}

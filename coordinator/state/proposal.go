@@ -77,7 +77,7 @@ func (s *State) proposeRound(p *ProposeRound) Event {
 	o := &p.Open
 	c := s.campaigns[o.Round.Campaign]
 	if c == nil {
-		return *unknownCampaign(o.Round.Campaign)
+		return *refused(NotFound, "campaign", "there is no campaign %q", o.Round.Campaign)
 	}
 	if c.spec.Decide != loop.DecidePropose {
 		return *refused(Conflict, "campaign", "campaign %q opens its rounds without approval", c.spec.Name)
@@ -127,7 +127,7 @@ func (s *State) proposeRound(p *ProposeRound) Event {
 func (s *State) ruleProposal(ruling *RuleProposal) Event {
 	c := s.campaigns[ruling.Campaign]
 	if c == nil {
-		return *unknownCampaign(ruling.Campaign)
+		return *refused(NotFound, "campaign", "there is no campaign %q", ruling.Campaign)
 	}
 	if r := checkAuthorAndReason(ruling.Author, ruling.Reason); r != nil {
 		return *r

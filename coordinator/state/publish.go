@@ -234,15 +234,15 @@ func (s *State) checkOwner(name string, wanted datasetOwner) *Refused {
 		switch current := (datasetOwner{versions[0].Campaign, versions[0].Import != nil}); {
 		case current == wanted:
 		case current.imported:
-			return refused(Conflict, "name", "dataset %q was imported", name).remedy("choose another name")
+			return refused(Conflict, "name", "dataset %q was imported", name).remedy(anotherName)
 		case current.campaign == "":
-			return refused(Conflict, "name", "dataset %q mixes several", name).remedy("choose another name")
+			return refused(Conflict, "name", "dataset %q mixes several", name).remedy(anotherName)
 		default:
-			return refused(Conflict, "name", "dataset %q is of campaign %q", name, current.campaign).remedy("choose another name")
+			return refused(Conflict, "name", "dataset %q is of campaign %q", name, current.campaign).remedy(anotherName)
 		}
 	}
 	if campaign := s.publisher(name, s.version >= Claiming); campaign != "" && campaign != wanted.campaign {
-		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).remedy("choose another name")
+		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).remedy(anotherName)
 	}
 	return nil
 }

@@ -332,7 +332,7 @@ func (s *State) CampaignNotFound(name string) *Refused {
 			return refused(NotFound, "campaign", "campaign %q was deleted%s", name, d.attribution())
 		}
 	}
-	return unknownCampaign(name)
+	return refused(NotFound, "campaign", "there is no campaign %q", name)
 }
 
 func (d *Deletion) attribution() string {

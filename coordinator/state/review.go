@@ -164,7 +164,7 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 	campaign := s.campaigns[c.Campaign]
 	switch err := c.Verdict.Validate(); {
 	case campaign == nil:
-		return nil, unknownCampaign(c.Campaign)
+		return nil, refused(NotFound, "campaign", "there is no campaign %q", c.Campaign)
 	case err != nil:
 		return nil, invalid(err)
 	case c.Author == "":

@@ -81,7 +81,7 @@ func (s *State) mutableComponent(campaign string, n int, domain loop.Domain, num
 func (s *State) openRound(o *OpenRound) Event {
 	c := s.campaigns[o.Round.Campaign]
 	if c == nil {
-		return *unknownCampaign(o.Round.Campaign)
+		return *refused(NotFound, "campaign", "there is no campaign %q", o.Round.Campaign)
 	}
 	if existing := c.round(o.Round.Number); existing != nil {
 		content, err := encoding.Marshal(&o.Round)
@@ -165,13 +165,13 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 	case c.steered.To == Closed:
 		return refused(Stale, "campaign", "campaign %q is closed, and opens no round any more", c.spec.Name)
 	case !c.acceptsVersion(o.CampaignVersion):
-		return refused(Stale, "campaign_version", "version %d is not the campaign's, %d is", o.CampaignVersion, c.version())
+		return staleCampaignVersion("campaign_version", o.CampaignVersion, c.version())
 	case o.Round.Number > c.spec.Rounds:
 		return refused(Conflict, "round.number", "the campaign has only %d rounds", c.spec.Rounds)
 	case o.SpaceVersion != c.spaceVersion || o.Round.SpaceVersion != c.spaceVersion:
-		return refused(Stale, "space_version", "version %d is not the campaign's, %d is", o.SpaceVersion, c.spaceVersion)
+		return staleCampaignVersion("space_version", o.SpaceVersion, c.spaceVersion)
 	case o.PolicyVersion != c.policyVersion || o.Round.PolicyVersion != c.policyVersion:
-		return refused(Stale, "policy_version", "version %d is not the campaign's, %d is", o.PolicyVersion, c.policyVersion)
+		return staleCampaignVersion("policy_version", o.PolicyVersion, c.policyVersion)
 	case o.Canary != s.canary(c):
 		return refused(Stale, "canary", "decided beside version %d of policy %q, but version %d is its canary (0 is none)", o.Canary, c.spec.Policy, s.canary(c))
 	case o.Round.Canary != nil && o.Round.Canary.PolicyVersion != o.Canary:

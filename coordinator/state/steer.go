@@ -20,7 +20,7 @@ const closedReason = "the campaign was closed before it was made"
 func (s *State) steer(c *SteerCampaign) Event {
 	campaign := s.campaigns[c.Campaign]
 	if campaign == nil {
-		return *unknownCampaign(c.Campaign)
+		return *refused(NotFound, "campaign", "there is no campaign %q", c.Campaign)
 	}
 	if !steerable(c.To) {
 		return *refused(Invalid, "to", "%q is no state to steer to", c.To)
@@ -100,9 +100,9 @@ func steerable(to CampaignState) bool { return to == Running || to == Paused || 
 func checkAuthorAndReason(author, reason string) *Refused {
 	switch {
 	case len(author) > maxAuthorLength:
-		return refused(Invalid, "author", "%d bytes; at most %d are allowed", len(author), maxAuthorLength)
+		return refuseTooLong("author", author, maxAuthorLength)
 	case len(reason) > maxUserReasonLength:
-		return refused(Invalid, "reason", "%d bytes; at most %d are allowed", len(reason), maxUserReasonLength)
+		return refuseTooLong("reason", reason, maxUserReasonLength)
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (c *campaign) state() CampaignState {
 func (s *State) giveUp(g *GiveUp) Event {
 	c := s.campaigns[g.Campaign]
 	if c == nil {
-		return *unknownCampaign(g.Campaign)
+		return *refused(NotFound, "campaign", "there is no campaign %q", g.Campaign)
 	}
 	switch {
 	case c.steered.To == Closed:
@@ -169,7 +169,7 @@ func (s *State) extend(e *ExtendCampaign) Event {
 		return CampaignExtended{Name: e.Campaign, Version: c.version(), Duplicate: true}
 	}
 	if e.Version != 0 && e.Version != c.version() {
-		return *staleCampaignVersion(e.Version, c.version())
+		return *staleCampaignVersion("version", e.Version, c.version())
 	}
 	if r := c.checkExtension(e); r != nil {
 		return *r
