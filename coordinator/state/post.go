@@ -13,6 +13,7 @@ func (s *State) appendPart(c *Append) Event {
 	if r := s.checkAppend(c); r != nil {
 		return *r
 	}
+	space := c.Posts[0].Post.Space
 	results := make([]PostResult, len(c.Posts))
 	sequence := s.Sequence() + 1 // of the part's change, if one is added
 	fresh := false
