@@ -130,25 +130,26 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 	if err != nil {
 		return err
 	}
-	old := b.spaces[c.Space.Name]
+	name := c.Space.Name
+	old := b.spaces[name]
 	if old == nil {
-		old = &layout{space: c.Space.Name, schema: schemaName(c.Space.Name, b.spaces)}
+		old = &layout{space: name, schema: schemaName(name, b.spaces)}
 		if err := b.exec(ctx, "CREATE SCHEMA "+ident(old.schema)); err != nil {
 			return err
 		}
 	}
 	next := old.withVersion(c.Space)
 	if err := b.migrate(ctx, old, next); err != nil {
-		return fmt.Errorf("space %q: %w", c.Space.Name, err)
+		return fmt.Errorf("space %q: %w", name, err)
 	}
-	b.spaces[c.Space.Name] = next
+	b.spaces[name] = next
 	if err := b.insertSpaceAssets(ctx, c.Space); err != nil {
-		return fmt.Errorf("space %q: %w", c.Space.Name, err)
+		return fmt.Errorf("space %q: %w", name, err)
 	}
 	if err := b.insertTargets(ctx, c.Space); err != nil {
-		return fmt.Errorf("space %q: %w", c.Space.Name, err)
+		return fmt.Errorf("space %q: %w", name, err)
 	}
-	return b.exec(ctx, `INSERT INTO spaces VALUES (?, ?, ?, ?, ?)`, c.Space.Name, c.Space.Version, next.schema, string(document), c.Sequence)
+	return b.exec(ctx, `INSERT INTO spaces VALUES (?, ?, ?, ?, ?)`, name, c.Space.Version, next.schema, string(document), c.Sequence)
 }
 
 // migrate creates the tables of the next layout and copies the rows of the old layout into them.
@@ -288,8 +289,7 @@ type componentRow struct {
 // thousands, and each statement would cost the transaction several hundred kilobytes.
 func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop.Space) error {
 	rows := make([]componentRow, len(r.Components))
-	for i := range r.Components {
-		c := &r.Components[i]
+	for i, c := range r.Components {
 		fixed := c.Fixed()
 		rows[i] = componentRow{Split: c.Domain.String(), Component: c.Number, Slice: space.Describe(fixed), Share: float64(c.Share) / (1 << 32),
 			Quota: c.Quota, Source: string(c.Source), Factors: make([]string, len(fixed)), Fixed: make([]string, len(fixed)), Levels: make([][]string, len(fixed))}

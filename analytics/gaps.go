@@ -4,7 +4,6 @@ package analytics
 
 import (
 	"fmt"
-	"strings"
 
 	"hone/api"
 	"hone/loop"
@@ -15,21 +14,21 @@ var gapsView = sqlTable{name: "gaps", view: true, comment: "Coverage gaps of eac
 	"Sort by deployment - made to find under-represented scenarios, by failing to find combinations that break the model, and by cost to find the rare ones that matter. " +
 	"hone gaps reports which differences are statistically significant. The view covers the first 12 factors that have at most 50 levels.",
 	columns: []sqlColumn{
-		{name: "campaign", comment: "The campaign."},
-		{name: "slice", comment: "The levels, as text."},
-		{name: "fixed", comment: "The levels by factor: fixed['light']."},
-		{name: "deployment", comment: "The slice's share of deployment, as observed. With few observations it tends to the target, which is estimated from the importance weights of the training samples."},
-		{name: "made", comment: "The slice's share of the campaign's training samples."},
-		{name: "evaluated", comment: "The slice's share of the newest model's evaluation examples, among those drawn from the target."},
-		{name: "failing", comment: "The model's failure rate on these examples."},
-		{name: "cost", comment: "Expected failures in the slice per 1,000 items in deployment, weighted by the space's risks."},
-		{name: "things", comment: "The number of observed items in the slice."},
-		{name: "samples", comment: "The number of training samples in the slice."},
-		{name: "examples", comment: "The number of evaluation examples in the slice."},
-		{name: "failures", comment: "The number of these examples that the model failed."},
-		{name: "_things", comment: "Internal: the denominator of the share of observed items."},
-		{name: "_samples", comment: "Internal: the denominator of the share of training samples."},
-		{name: "_examples", comment: "Internal: the denominator of the share of examples."},
+		campaignViewColumn,
+		viewColumn("slice", "The levels, as text."),
+		viewColumn("fixed", "The levels by factor: fixed['light']."),
+		viewColumn("deployment", "The slice's share of deployment, as observed. With few observations it tends to the target, which is estimated from the importance weights of the training samples."),
+		viewColumn("made", "The slice's share of the campaign's training samples."),
+		viewColumn("evaluated", "The slice's share of the newest model's evaluation examples, among those drawn from the target."),
+		viewColumn("failing", "The model's failure rate on these examples."),
+		viewColumn("cost", "Expected failures in the slice per 1,000 items in deployment, weighted by the space's risks."),
+		viewColumn("things", "The number of observed items in the slice."),
+		viewColumn("samples", "The number of training samples in the slice."),
+		viewColumn("examples", "The number of evaluation examples in the slice."),
+		viewColumn("failures", "The number of these examples that the model failed."),
+		viewColumn("_things", "Internal: the denominator of the share of observed items."),
+		viewColumn("_samples", "Internal: the denominator of the share of training samples."),
+		viewColumn("_examples", "Internal: the denominator of the share of examples."),
 	}}
 
 const (
@@ -72,10 +71,10 @@ func (l *layout) gapsDDL() string {
 		}
 		keys = append(keys, code)
 	}
-	of := strings.Join(columns, ", ")
+	of := sqlList(columns)
 	// decodeLevel returns SQL that turns an encoded level back into the names of its factor (k) and its level (v).
 	decodeLevel := func(key string) string {
-		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}", literals(append(factors, "")), key, strings.Join(append(levels, "['']"), ", "))
+		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}", literals(append(factors, "")), key, sqlList(append(levels, "['']")))
 	}
 	var judged []string // the columns of judged, renamed to their names in outcomes
 	for _, c := range l.outcomeColumnsAfter(examinedView.columns) {
@@ -122,8 +121,8 @@ SELECT campaign, array_to_string(list_transform(named, lambda x: x.k || '=' || x
 	failures / nullif(examples, 0) AS failing, 1000 * deployment * cost AS cost, things, samples::BIGINT AS samples, examples::BIGINT AS examples, failures::BIGINT AS failures,
 	_things, _samples::BIGINT AS _samples, _examples::BIGINT AS _examples
 FROM n`,
-		l.table(gapsView.name), of, l.table("samples"), l.riskSQL(), strings.Join(judged, ", "), l.table("judged"), l.table(thingsView.name),
-		strings.Join(keys, ", "), targetPriorWeight, decodeLevel("(key >> 32)"), decodeLevel("(key & 4294967295)"), gapAbsent, denominator("c.samples"), denominator("c.examples"), denominator("o.things"), gapUnreported)
+		l.table(gapsView.name), of, l.table("samples"), l.riskSQL(), sqlList(judged), l.table("judged"), l.table(thingsView.name),
+		sqlList(keys), targetPriorWeight, decodeLevel("(key >> 32)"), decodeLevel("(key & 4294967295)"), gapAbsent, denominator("c.samples"), denominator("c.examples"), denominator("o.things"), gapUnreported)
 }
 
 // riskSQL returns SQL for the risk weight of a row.
@@ -132,5 +131,5 @@ func (l *layout) riskSQL() string {
 	for _, r := range l.current.Risks {
 		weights = append(weights, fmt.Sprintf("CASE WHEN %s THEN %v END", api.InSlice(l.current, r.Slice), r.Weight))
 	}
-	return "coalesce(greatest(" + strings.Join(weights, ", ") + "), 1)"
+	return "coalesce(greatest(" + sqlList(weights) + "), 1)"
 }

@@ -143,9 +143,9 @@ func (l *layout) levelRenames(f *loop.Factor) map[string]string {
 	// Each rename links two names, in both directions.
 	aliases := map[string][]string{}
 	for _, s := range l.versions {
-		for i := range s.Factors {
-			for _, level := range s.Factors[i].Levels {
-				if level.Was != "" && l.storageColumn(s.Factors[i].Name) == c {
+		for _, factor := range s.Factors {
+			for _, level := range factor.Levels {
+				if level.Was != "" && l.storageColumn(factor.Name) == c {
 					aliases[level.Was], aliases[level.Name] = append(aliases[level.Was], level.Name), append(aliases[level.Name], level.Was)
 				}
 			}
@@ -282,7 +282,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 	// Translate the names that other versions use for the levels.
 	if renamed := l.levelRenames(f); len(renamed) > 0 {
 		cases := ""
-		for _, old := range slices.Sorted(maps.Keys(renamed)) {
+		for _, old := range lists.SortedKeys(renamed) {
 			cases += " WHEN " + literal(old) + " THEN " + literal(renamed[old])
 		}
 		label = "(CASE " + label + "::VARCHAR" + cases + " ELSE " + label + "::VARCHAR END)::" + enum(append(slices.Clone(c.levels), loop.AbsentName))
@@ -303,8 +303,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 	}
 	var s strings.Builder
 	s.WriteString("(CASE WHEN " + value + " IS NULL THEN " + label + "::VARCHAR")
-	for i := range f.Levels {
-		bin := &f.Levels[i]
+	for i, bin := range f.Levels {
 		upperOp := " < "
 		if i == len(f.Levels)-1 { // as loop.Factor.Code
 			upperOp = " <= "
@@ -321,8 +320,8 @@ func (l *layout) codes(s *loop.Space, factor int) []loop.Code {
 	f := &s.Factors[factor]
 	c, renamed := l.storageColumn(f.Name), l.levelRenames(f)
 	codeByName := make(map[string]loop.Code, len(f.Levels))
-	for i := range f.Levels {
-		codeByName[f.Levels[i].Name] = loop.Code(i)
+	for i, level := range f.Levels {
+		codeByName[level.Name] = loop.Code(i)
 	}
 	codes := make([]loop.Code, len(c.levels)+1)
 	for i, name := range c.levels {
@@ -388,7 +387,7 @@ func (l *layout) labelSQL(d *loop.Derived) string {
 		levels, mayMatch, mustMatch = append(levels, level), append(mayMatch, "("+condition+") IS DISTINCT FROM false"), append(mustMatch, "("+condition+") IS NOT DISTINCT FROM true")
 	}
 	otherwise := literal(d.Levels[d.Otherwise])
-	list := func(of []string, last string) string { return "[" + strings.Join(append(of, last), ", ") + "]" }
+	list := func(of []string, last string) string { return "[" + sqlList(append(of, last)) + "]" }
 	upTo := "[:list_position(" + list(mustMatch, "true") + ", true)]"
 	return fmt.Sprintf("coalesce(CASE%s ELSE %s END, array_to_string(list_distinct(list_where(%s%s, %s%s)), chr(10)))",
 		firstMatch.String(), otherwise, list(levels, otherwise), upTo, list(mayMatch, "true"), upTo)

@@ -6,9 +6,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -62,7 +59,7 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 
 // byReference returns the voids in the order of their references.
 func byReference(voids map[uint64]*loop.Void) (all []loop.Void) {
-	for _, reference := range slices.Sorted(maps.Keys(voids)) {
+	for _, reference := range lists.SortedKeys(voids) {
 		all = append(all, *voids[reference])
 	}
 	return all
@@ -138,7 +135,7 @@ func (l *layout) keySQL(render func(column string) string) string {
 	for i := range l.columns {
 		columns = append(columns, ident(l.columns[i].levelColumn()))
 	}
-	return strings.Join(columns, ", ")
+	return sqlList(columns)
 }
 
 // voidDuplicates adds to voids the rows of a set that a later duplicate supersedes. It partitions by MD5 digests,
@@ -156,7 +153,7 @@ func voidSuperseded(ctx context.Context, conn *sql.Conn, from, key string, args 
 			references, ok0 := b.Column(0).(*array.Uint64)
 			rows, ok1 := b.Column(1).(*array.Uint32)
 			if !ok0 || !ok1 {
-				return fmt.Errorf("columns of unexpected types: %s", b.Schema())
+				return unexpectedTypes(b)
 			}
 			for i, reference := range references.Uint64Values() {
 				void := voids[reference]
@@ -196,8 +193,8 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 			joinColumns, args = append(joinColumns, name), append(args, texts)
 		}
 		args = append(args, p.ModelLine, p.Version, p.Task, p.EvalSet)
-		return conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT `+strings.Join(postedColumns, ", ")+`) q
-			ANTI JOIN (SELECT `+strings.Join(storedColumns, ", ")+` FROM `+l.table("outcomes")+` WHERE `+whereSet+`) o USING (`+strings.Join(joinColumns, ", ")+`)`, args...).Scan(&n)
+		return conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT `+sqlList(postedColumns)+`) q
+			ANTI JOIN (SELECT `+sqlList(storedColumns)+` FROM `+l.table("outcomes")+` WHERE `+whereSet+`) o USING (`+sqlList(joinColumns)+`)`, args...).Scan(&n)
 	})
 	if err != nil {
 		return 0, fmt.Errorf("unposted: %w", err)

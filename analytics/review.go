@@ -9,32 +9,32 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
 var reviewsTable = sqlTable{name: "reviews", comment: "Reviewers' verdicts on samples. A sample has a second row if its acceptance was overruled.", columns: []sqlColumn{
-	{name: "campaign", kind: "VARCHAR", comment: "The campaign."},
-	{name: "sample", kind: "VARCHAR", comment: "The sample's name, as hone review lists it."},
-	{name: "digest", kind: "VARCHAR", comment: "The digest of the sample's bytes."},
-	{name: "round", kind: "INTEGER", comment: "The campaign's round, from 1."},
-	{name: "split", kind: "VARCHAR", comment: splitColumn.comment},
-	{name: "component", kind: "INTEGER", comment: "The component of the round's mixture, from 0 in each split."},
-	{name: "index", kind: "UBIGINT", comment: "The sample's index in its component."},
-	{name: "attempt", kind: "INTEGER", comment: "The attempt that was reviewed, from 0."},
-	{name: "verdict", kind: "VARCHAR", comment: "accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."},
-	{name: "author", kind: "VARCHAR", comment: "The reviewer."},
-	{name: "reason", kind: "VARCHAR", source: "nullif(p.reason, '')", comment: "The reviewer's reason."},
+	campaignColumn,
+	varcharColumn("sample", "The sample's name, as hone review lists it."),
+	varcharColumn("digest", "The digest of the sample's bytes."),
+	roundColumn,
+	varcharColumn("split", splitColumn.comment),
+	componentColumn,
+	ubigintColumn("index", "The sample's index in its component."),
+	integerColumn("attempt", "The attempt that was reviewed, from 0."),
+	varcharColumn("verdict", "accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."),
+	varcharColumn("author", "The reviewer."),
+	varcharColumn("reason", "The reviewer's reason.").from("nullif(p.reason, '')"),
 	{name: "queues", kind: "VARCHAR[]", source: "coalesce(p.queues, [])", comment: "Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it."},
-	{name: "rejected_by", kind: "VARCHAR", source: "nullif(p.rejected_by, '')", comment: "The gate that had rejected it; NULL for a committed sample."},
-	{name: "calibrates", kind: "BOOLEAN", comment: "Whether its scores are passed to the gates for calibration."},
-	{name: "overruled", kind: "BOOLEAN", comment: "Whether a later verdict replaced this one."},
-	{name: "reviewed_at", kind: "TIMESTAMPTZ", comment: "When the verdict was recorded."},
+	varcharColumn("rejected_by", "The gate that had rejected it; NULL for a committed sample.").
+		from("nullif(p.rejected_by, '')"),
+	booleanColumn("calibrates", "Whether its scores are passed to the gates for calibration."),
+	booleanColumn("overruled", "Whether a later verdict replaced this one."),
+	timestampColumn("reviewed_at", "When the verdict was recorded."),
 }}
 
 // ReviewRows returns the rows from which a campaign's review queue is derived, from one snapshot (C32). The score
@@ -96,7 +96,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			// Keep the first f.PerStratum flagged samples of each stratum, and take f.Total of them, lowest ranks
 			// first.
 			const order = `round, "index", split, component`
-			if err := read(i, committed+`JOIN (SELECT _reference AS _at, _row AS _in, row_number() OVER (PARTITION BY `+strings.Join(strata, ", ")+` ORDER BY `+order+`) AS _rank
+			if err := read(i, committed+`JOIN (SELECT _reference AS _at, _row AS _in, row_number() OVER (PARTITION BY `+sqlList(strata)+` ORDER BY `+order+`) AS _rank
 				FROM `+l.table("samples")+` WHERE campaign = $1`+rankFilter+` AND (contains(scores::VARCHAR, $2 || ':1,') OR suffix(scores::VARCHAR, $2 || ':1}'))
 				AND ($3 = '' OR contains(',' || `+gates+` || ',', ',' || $3 || ',')) QUALIFY _rank <= `+fmt.Sprint(f.PerStratum)+`) k ON s._reference = k._at AND s._row = k._in
 				ORDER BY k._rank, `+order+` LIMIT `+fmt.Sprint(f.Total), q.Campaign, string(name), f.Gate); err != nil {
@@ -134,7 +134,7 @@ func placeValues(names []loop.Name) string {
 	for i, n := range names {
 		rows[i] = fmt.Sprintf("(%d, '%s', %d, %d)", n.Round, n.Domain, n.Component, n.Index)
 	}
-	return strings.Join(rows, ", ")
+	return sqlList(rows)
 }
 
 func scanReviewRow(rows *sql.Rows, flag int) (loop.ReviewRow, error) {
@@ -148,7 +148,7 @@ func scanReviewRow(rows *sql.Rows, flag int) (loop.ReviewRow, error) {
 	var scores map[string]float64
 	r.Digest, err = loop.ParseDigest(digest)
 	err = errors.Join(err, r.Name.Domain.UnmarshalText([]byte(split)), json.Unmarshal([]byte(text), &scores))
-	for _, name := range slices.Sorted(maps.Keys(scores)) {
+	for _, name := range lists.SortedKeys(scores) {
 		r.Scores = append(r.Scores, loop.Score{Name: name, Value: scores[name]})
 	}
 	return r, err

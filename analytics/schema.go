@@ -81,22 +81,21 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 		levels := enum(append(slices.Clone(c.levels), loop.AbsentName))
 		if c.numeric {
 			columns = append(columns,
-				sqlColumn{name: c.valueColumn(), kind: "DOUBLE", comment: "The factor " + c.name + ": its value, NULL where it is not known."},
+				doubleColumn(c.valueColumn(), "The factor "+c.name+": its value, NULL where it is not known."),
 				sqlColumn{name: c.levelColumn(), kind: levels, comment: "The bin that the value of " + c.name + " lies in; absent where the scenario has no such factor, NULL where it is not known."})
 			continue
 		}
 		columns = append(columns, sqlColumn{name: c.levelColumn(), kind: levels, comment: "The factor " + c.name + ": its level; absent where the scenario has no such factor, NULL where it is not known."})
 		if c.hasValues {
-			columns = append(columns, sqlColumn{name: c.valueColumn(), kind: "DOUBLE", comment: "The values that " + c.name + " had while it was a number."})
+			columns = append(columns, doubleColumn(c.valueColumn(), "The values that "+c.name+" had while it was a number."))
 		}
 	}
-	for i := range l.derived {
-		d := &l.derived[i]
+	for _, d := range l.derived {
 		columns = append(columns, sqlColumn{name: d.base, kind: d.definition, comment: "The derived label " + d.name + ", by the rules of the space's newest version; NULL where it is not known."})
 	}
 	if kind == loop.OutcomeParts {
 		for _, m := range l.metrics {
-			columns = append(columns, sqlColumn{name: m.base, kind: "DOUBLE", comment: "The metric " + m.name + "; NULL where it was not posted."})
+			columns = append(columns, doubleColumn(m.base, "The metric "+m.name+"; NULL where it was not posted."))
 		}
 	}
 	for _, c := range partTables[kind].columns {
@@ -136,7 +135,7 @@ func sharedViewsDDL() []string {
 func enum(levels []string) string { return "ENUM(" + literals(levels) + ")" }
 
 func literals(texts []string) string {
-	return strings.Join(lists.Map(texts, literal), ", ")
+	return sqlList(lists.Map(texts, literal))
 }
 
 // migrateSQL returns the statement that copies a table's rows into a table of the next layout. New columns are NULL.
@@ -181,8 +180,8 @@ func (m *columnMapping) add(column, expression string) {
 	m.into, m.from = append(m.into, ident(column)), append(m.from, expression)
 }
 
-func (m *columnMapping) columns() string     { return strings.Join(m.into, ", ") }
-func (m *columnMapping) expressions() string { return strings.Join(m.from, ", ") }
+func (m *columnMapping) columns() string     { return sqlList(m.into) }
+func (m *columnMapping) expressions() string { return sqlList(m.from) }
 
 // table is the qualified name of a table of the space.
 func (l *layout) table(name string) string { return ident(l.schema) + "." + ident(name) }
@@ -190,3 +189,6 @@ func (l *layout) table(name string) string { return ident(l.schema) + "." + iden
 // ident quotes an identifier, literal a string.
 func ident(name string) string   { return api.SQLName(name) }
 func literal(text string) string { return api.SQLText(text) }
+
+// sqlList separates items with commas.
+func sqlList(items []string) string { return strings.Join(items, ", ") }

@@ -15,10 +15,13 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/internal/duck"
 	"hone/internal/filelock"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -250,8 +253,8 @@ func isFatal(err error) bool {
 // settings, or would drop them.
 func checkDir(dir string) error {
 	if dir == "" || strings.ContainsAny(dir, "?#%\x00") {
-		return &loop.Error{Field: "dir", Problem: fmt.Sprintf("%q cannot hold a view", dir),
-			Remedy: "name a directory without '?', '#' and '%'"}
+		return invalid.Errorf("dir", "%q cannot hold a view", dir).
+			WithRemedy("name a directory without '?', '#' and '%%'")
 	}
 	return nil
 }
@@ -297,4 +300,9 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("lock %s: its file system does not support locks, choose another: %w", dir, err)
 	}
 	return f, nil
+}
+
+// unexpectedTypes returns the error for a batch whose columns do not have the types that its query asked for.
+func unexpectedTypes(b arrow.RecordBatch) error {
+	return fmt.Errorf("columns of unexpected types: %s", b.Schema())
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -64,13 +65,12 @@ const maxPairLevels = 3
 // AddTogether adds the drift of factor pairs and of slices. Pairs that have not drifted are left out. Infinite
 // evidence is capped, because JSON cannot represent it.
 func (d *Drift) AddTogether(space *loop.Space, pairs []loop.PairDrift, slices []loop.SliceDrift) {
-	for i := range pairs {
-		from := &pairs[i]
+	for _, from := range pairs {
 		if !from.Drifted {
 			continue
 		}
 		p := PairDrift{Factors: []string{space.Factors[from.Factors[0]].Name, space.Factors[from.Factors[1]].Name}, Things: from.Things, Evidence: min(from.Evidence, math.MaxFloat64)}
-		for _, cell := range from.Cells[:min(len(from.Cells), maxPairLevels)] {
+		for _, cell := range lists.Head(from.Cells, maxPairLevels) {
 			slice := loop.Slice{{Factor: from.Factors[0], Level: cell.Levels[0]}, {Factor: from.Factors[1], Level: cell.Levels[1]}}
 			p.Levels = append(p.Levels, PairLevel{Name: space.Describe(slice), Target: cell.Target, Observed: cell.Observed})
 		}
@@ -116,8 +116,7 @@ type NewValue struct {
 // DriftOf converts a loop.Drift to its API form. Infinite evidence is capped, because JSON cannot represent it.
 func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 	out := Drift{Space: space.Name, Version: space.Version, Sources: []string{}, Drifted: []string{}, Factors: []FactorDrift{}}
-	for i := range d.Factors {
-		from := &d.Factors[i]
+	for _, from := range d.Factors {
 		factor := &space.Factors[from.Factor]
 		f := FactorDrift{Factor: factor.Name, Drifted: from.Drifted, OnlyNew: from.OnlyNew, Things: from.Things, Effect: from.Effect, Evidence: min(from.Evidence, math.MaxFloat64)}
 		// The observed shares in d leave out values that the space lacks. Those of the API are shares of all items,
@@ -157,7 +156,7 @@ type DriftOptions struct {
 // Drift compares observations from deployment with a space's target.
 func (c *Client) Drift(ctx context.Context, space string, o DriftOptions) (Drift, error) {
 	query := withOptional(atVersion(o.Version), "since", o.Since, "source", o.Source)
-	return get[Drift](ctx, c, segments("v1", "spaces", space, "drift"), query)
+	return get[Drift](ctx, c, v1Path("spaces", space, "drift"), query)
 }
 
 // Retarget is a request to update a space's target to the observed distribution.
@@ -180,7 +179,7 @@ type Retargeted struct {
 
 // Retarget updates a space's target to the observed distribution.
 func (c *Client) Retarget(ctx context.Context, space string, how Retarget) (Retargeted, error) {
-	return postJSON[Retargeted](ctx, c, segments("v1", "spaces", space, "retarget"), how)
+	return postJSON[Retargeted](ctx, c, v1Path("spaces", space, "retarget"), how)
 }
 
 // AdoptSpace is a request to switch a campaign to another version of its space.
@@ -193,7 +192,7 @@ type AdoptSpace struct {
 // AdoptSpace switches a campaign to another version of its space, starting with its next round. The versions may
 // differ only in their target.
 func (c *Client) AdoptSpace(ctx context.Context, campaign string, to AdoptSpace) (Campaign, error) {
-	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", campaign, "space"), to)
+	return postJSON[Campaign](ctx, c, campaignPath(campaign, "space"), to)
 }
 
 // TargetMove is the change in a level's target share from the previous round to this one.

@@ -133,7 +133,7 @@ type SimulatedReason struct {
 
 // Simulate reports what a policy would decide for a campaign. It changes no state.
 func (c *Client) Simulate(ctx context.Context, campaign string, what Simulate) (Simulation, error) {
-	return postJSON[Simulation](ctx, c, segments("v1", "campaigns", campaign, "simulate"), what)
+	return postJSON[Simulation](ctx, c, campaignPath(campaign, "simulate"), what)
 }
 
 // NewSimulation converts a simulation to its API form. price is the campaign's price, learned lists what the
@@ -153,8 +153,8 @@ func NewSimulation(space *loop.Space, price loop.Price, simulation *loop.Simulat
 	if ok {
 		out.Total.Coverage = &SimulatedPairs{Possible: to.Possible, Covered: newMove(from.Covered, to.Covered), Never: newMove(from.Never, to.Never)}
 	}
-	for i := range last.Components {
-		if k := &last.Components[i]; k.Domain == loop.Train && k.Reason != nil && k.Reason.Sentence != "" {
+	for _, k := range last.Components {
+		if k.Domain == loop.Train && k.Reason != nil && k.Reason.Sentence != "" {
 			out.Boosts = append(out.Boosts, SimulatedReason{Name: space.Describe(k.Slice), Sentence: k.Reason.Sentence})
 		}
 	}

@@ -1,12 +1,12 @@
 package api
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
+	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
 )
@@ -75,10 +75,10 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 		within = " within each level of " + out.By
 	}
 	out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
-		t.Scores, strings.Join(t.Models, ", "), within, 100*t.Explained)
+		t.Scores, humanize.List(t.Models), within, 100*t.Explained)
 	if t.Steps > 0 {
 		out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The tilt accumulates over the rounds, "+
-			"and is at step %d.", t.Scores, strings.Join(t.Models, ", "), within, t.Steps)
+			"and is at step %d.", t.Scores, humanize.List(t.Models), within, t.Steps)
 	}
 
 	// By factor and level: the mean rank of the scores, and the tilted share in the whole base.
@@ -105,11 +105,11 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 			out.Within[i], distances[i] = level, distance
 		}
 	}
-	out.Within = out.Within[:min(len(out.Within), maxTiltedLevels)]
+	out.Within = lists.Head(out.Within, maxTiltedLevels)
 	// Keep the levels that change most in either direction, then order them from the largest rise to the largest fall.
-	slices.SortStableFunc(out.Levels, func(a, b TiltedLevel) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
-	out.Levels = out.Levels[:min(len(out.Levels), maxTiltedLevels)]
-	slices.SortStableFunc(out.Levels, func(a, b TiltedLevel) int { return cmp.Compare(b.To-b.From, a.To-a.From) })
+	lists.SortByDescending(out.Levels, func(l TiltedLevel) float64 { return math.Abs(l.To - l.From) })
+	out.Levels = lists.Head(out.Levels, maxTiltedLevels)
+	lists.SortByDescending(out.Levels, func(l TiltedLevel) float64 { return l.To - l.From })
 	return out
 }
 

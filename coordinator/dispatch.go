@@ -10,6 +10,8 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -21,8 +23,8 @@ func (c *Coordinator) Join(ctx context.Context, w loop.Worker, sendLeases func([
 		return "", nil, err
 	}
 	if !loop.ValidName(w.Name) {
-		return "", nil, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a worker's name", w.Name),
-			Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+		return "", nil, invalid.Errorf("name", "%q is not a worker's name", w.Name).
+			WithRemedy(invalid.NameRule)
 	}
 	for _, g := range w.Generators {
 		var known bool
@@ -69,9 +71,7 @@ func (c *Coordinator) Ask(id string, free int) error {
 // dispatch leases work to waiting workers as it becomes available.
 func (t *term) dispatch(ctx context.Context) error {
 	for {
-		select {
-		case <-t.workAvailable:
-		case <-ctx.Done():
+		if !wait.For(ctx, t.workAvailable) {
 			return context.Cause(ctx)
 		}
 		t.mu.Lock()
@@ -160,30 +160,22 @@ func (c *Coordinator) Leave(id string, cause error) {
 
 // Unfinished records that a worker is stopping in the middle of a unit, which it returns through Fail.
 func (c *Coordinator) Unfinished(session string, unit loop.Unit) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Unfinished(s, session, unit, now) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, now time.Time) { l.Unfinished(s, session, unit, now) })
 }
 
 // Used records the usage of a unit that a worker returns through Fail.
 func (c *Coordinator) Used(_ string, unit loop.Unit, used loop.Usage) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordUsage(s, unit.Campaign, used) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordUsage(s, unit.Campaign, used) })
 }
 
 // Metered records a reading of a worker's meter.
 func (c *Coordinator) Metered(reading *loop.Meter) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordMeter(s, reading) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordMeter(s, reading) })
 }
 
 // RateLimited records that a worker's generator waits for an outside service.
 func (c *Coordinator) RateLimited(session string, unit loop.Unit, reason string) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.RateLimited(session, unit, reason, now) })
-	}
+	c.ifLeading(func(l *leader.Leader, _ *state.State, now time.Time) { l.RateLimited(session, unit, reason, now) })
 }
 
 // Fail records that a worker could not generate a unit. An empty problem means that the worker is stopping.

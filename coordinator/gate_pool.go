@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -68,7 +69,7 @@ func (c *Coordinator) HoldGateMachine(name, gate, reason string, since time.Time
 			t.withdrawAll(t.ctx)
 			return nil
 		}
-		if _, rejected := errors.AsType[*loop.Error](err); rejected && !errors.Is(err, loop.ErrUnavailable) {
+		if _, rejected := invalid.As(err); rejected && !errors.Is(err, loop.ErrUnavailable) {
 			return err
 		}
 		select {
@@ -98,15 +99,13 @@ func (c *Coordinator) UsedGates() (names []string) {
 
 // GateQueues returns the gate queue of every campaign that is generating; none on a follower.
 func (c *Coordinator) GateQueues() (queues []loop.GateQueue) {
-	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { queues = l.GateQueues(s) })
-	}
+	c.ifLeading(func(l *leader.Leader, s *state.State, _ time.Time) { queues = l.GateQueues(s) })
 	return queues
 }
 
 // gateMachineHeld reports whether the gate machine that judged a delivery has been held since.
 func (t *term) gateMachineHeld(d *delivery) (held bool) {
-	t.c.node.View(func(s *state.State) { held = d.JudgeHeld(s) })
+	t.node.View(func(s *state.State) { held = d.JudgeHeld(s) })
 	return held
 }
 
@@ -139,11 +138,11 @@ func (t *term) withdrawAll(ctx context.Context) (done bool) {
 		return false
 	}
 	var holds []state.Hold
-	t.c.node.View(func(s *state.State) { holds = leader.GateHolds(s) })
+	t.node.View(func(s *state.State) { holds = leader.GateHolds(s) })
 	done = true
 	for _, h := range holds {
 		if err := t.withdrawPassed(ctx, h); err != nil && ctx.Err() == nil {
-			t.c.log.Warn("cannot withdraw what a held gate machine passed; retrying", "machine", h.Worker, "error", err)
+			t.log.Warn("cannot withdraw what a held gate machine passed; retrying", "machine", h.Worker, "error", err)
 			done = false
 		}
 	}
@@ -152,11 +151,11 @@ func (t *term) withdrawAll(ctx context.Context) (done bool) {
 
 func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 	for {
-		rows, err := t.c.options.GateRows.PassedBy(ctx, h.Worker, time.UnixMicro(h.Since), time.UnixMicro(h.Until), maxWithdrawn, t.c.node.Sequence())
+		rows, err := t.options.GateRows.PassedBy(ctx, h.Worker, time.UnixMicro(h.Since), time.UnixMicro(h.Until), maxWithdrawn, t.node.Sequence())
 		if err != nil || len(rows) == 0 {
 			return err
 		}
-		event, err := t.c.node.Propose(ctx, state.Command{Revoke: leader.WithdrawPassed(h, rows, t.c.node.EncodingVersion())})
+		event, err := t.node.Propose(ctx, state.Command{Revoke: leader.WithdrawPassed(h, rows, t.node.EncodingVersion())})
 		if errors.Is(err, replica.ErrStale) { // parts were merged, or a user withdrew some
 			continue
 		} else if err != nil {
@@ -166,7 +165,7 @@ func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 		if len(revoked.Reopened) == 0 {
 			return errors.New("the view lists samples that are not committed")
 		}
-		t.c.log.Warn("withdrew samples that a held gate machine passed; they are regenerated", "machine", h.Worker, "samples", len(revoked.Reopened))
+		t.log.Warn("withdrew samples that a held gate machine passed; they are regenerated", "machine", h.Worker, "samples", len(revoked.Reopened))
 	}
 }
 
@@ -176,7 +175,7 @@ func (t *term) reroute() {
 	waiting := slices.DeleteFunc(t.lanes.takeAll(), func(d *delivery) bool {
 		var steered state.Steered
 		var gates []string
-		t.c.node.View(func(s *state.State) {
+		t.node.View(func(s *state.State) {
 			steered, _ = s.Steered(d.Unit.Campaign)
 			gates, _ = s.Gates(d.Unit.Campaign)
 		})
@@ -185,7 +184,7 @@ func (t *term) reroute() {
 		}
 		missing := t.lanes.capacity(gates, d.Generator.Name).Missing
 		if missing != "" {
-			t.reject(d, &loop.Error{Field: "unit", Problem: "its campaign is closed, and " + missing})
+			t.reject(d, invalid.Errorf("unit", "its campaign is closed, and %s", missing))
 		}
 		return missing != ""
 	})

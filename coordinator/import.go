@@ -13,6 +13,8 @@ import (
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -38,7 +40,7 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 	}
 	domain, ok := loop.ParseDomain(body.Split)
 	if !ok || domain == loop.Probe {
-		return out, false, &loop.Error{Field: "split", Problem: fmt.Sprintf("%q; train and evaluation are allowed", body.Split)}
+		return out, false, invalid.Errorf("split", "%q; train and evaluation are allowed", body.Split)
 	}
 	select {
 	case c.importSlot <- struct{}{}:
@@ -54,13 +56,11 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 			break
 		}
 	}
-	if errors.Is(err, replica.ErrStale) {
-		err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
-	}
+	err = staleAsConflict(err)
 	// Sweep the staged data once the result is final: the import has succeeded, or the request is invalid or conflicts.
 	// Keep it after other failures, such as a full disk or a missing unit: the client retries with it, and uploads only
 	// the missing units.
-	_, rejected := errors.AsType[*loop.Error](err)
+	_, rejected := invalid.As(err)
 	_, invalidRows := errors.AsType[*api.Problem](err)
 	if ctx.Err() == nil && !i.unitMissing && !errors.Is(err, loop.ErrUnavailable) && (err == nil || rejected || invalidRows || errors.Is(err, loop.ErrConflict)) {
 		i.sweep(ctx)
@@ -82,12 +82,13 @@ func Imported(n *replica.Node, space, evalSet string) (set string, version int, 
 	case latest.Import == nil:
 		return "", 0, nil
 	case d.Version == 0 || strconv.Itoa(version) != versionText || version < 1:
-		err = &loop.Error{Field: "eval_set", Problem: fmt.Sprintf("%q is not a version of the imported dataset %s", evalSet, set),
-			Remedy: fmt.Sprintf("the latest is %s@%d", set, latest.Version)}
+		err = invalid.Errorf("eval_set", "%q is not a version of the imported dataset %s", evalSet, set).
+			WithRemedy("the latest is %s@%d", set, latest.Version)
 	case d.Protected():
-		err = &loop.Error{Field: "eval_set", Problem: evalSet + " is protected, and outcomes for its records would be visible in SQL", Remedy: "evaluate on a dataset that is not protected"}
+		err = invalid.Errorf("eval_set", "%s is protected, and outcomes for its records would be visible in SQL",
+			evalSet).WithRemedy("evaluate on a dataset that is not protected")
 	case d.Import.Space != space:
-		err = &loop.Error{Field: "eval_set", Problem: fmt.Sprintf("%s was imported for space %q, not for %q", evalSet, d.Import.Space, space)}
+		err = invalid.Errorf("eval_set", "%s was imported for space %q, not for %q", evalSet, d.Import.Space, space)
 	}
 	return set, version, err
 }
@@ -110,7 +111,7 @@ type importJob struct {
 func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created bool, err error) {
 	var latest state.DatasetVersion
 	var last int
-	i.t.c.node.View(func(s *state.State) {
+	i.t.node.View(func(s *state.State) {
 		last = s.LastVersion(i.name)
 		space, _ := s.Space(i.body.Space, 0)
 		i.space = space.Space
@@ -143,14 +144,14 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 	if err := i.pack(ctx, int64(samples), &command); err != nil {
 		return out, false, err
 	}
-	event, err := i.t.c.node.Propose(ctx, state.Command{Import: &command})
+	event, err := i.t.node.Propose(ctx, state.Command{Import: &command})
 	if err != nil {
 		return out, false, fmt.Errorf("import %s: %w", i.name, err)
 	}
 	published := event.(state.Published)
 	var version state.DatasetVersion
-	i.t.c.node.View(func(s *state.State) { version, _ = s.Dataset(i.name, published.Version) })
-	i.t.c.log.Info("imported", "dataset", fmt.Sprintf("%s@%d", i.name, version.Version), "samples", version.Samples)
+	i.t.node.View(func(s *state.State) { version, _ = s.Dataset(i.name, published.Version) })
+	i.t.log.Info("imported", "dataset", humanize.Versioned(i.name, version.Version), "samples", version.Samples)
 	return version, !published.Duplicate, nil
 }
 
@@ -165,13 +166,13 @@ func (i *importJob) contentDigest() (loop.Digest, error) {
 func (i *importJob) pack(ctx context.Context, samples int64, command *state.Import) error {
 	var iterErr error
 	var rows []loop.SampleRow
-	epoch := i.t.c.node.Epoch()
+	epoch := i.t.node.Epoch()
 	flush := func() error {
 		if len(rows) == 0 || command.Protected { // protected samples have no rows (C31)
 			rows = nil
 			return nil
 		}
-		object, err := i.t.c.options.Parts.WriteSamples(ctx, epoch, i.space, rows)
+		object, err := i.t.options.Parts.WriteSamples(ctx, epoch, i.space, rows)
 		if err != nil {
 			return err
 		}
@@ -205,7 +206,7 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 		iterErr = flush()
 	}
 	var err error
-	command.Manifest, command.Addresses, err = i.t.c.options.Parts.WriteManifest(ctx, epoch, i.name, samples, manifestRows)
+	command.Manifest, command.Addresses, err = i.t.options.Parts.WriteManifest(ctx, epoch, i.name, samples, manifestRows)
 	if iterErr != nil {
 		err = iterErr
 	}
@@ -227,7 +228,7 @@ func (i *importJob) packUnit(ctx context.Context, epoch uint64, n int, first uin
 		d.Samples[j] = loop.Staged{Index: first + uint64(j), Digest: importRows[j].Digest, Offset: offset, Length: importRows[j].Bytes}
 		offset += importRows[j].Bytes
 	}
-	judged, err := i.t.c.options.Gates.Import(ctx, epoch, d)
+	judged, err := i.t.options.Gates.Import(ctx, epoch, d)
 	if errors.Is(err, loop.ErrStagingGone) {
 		return nil, i.unitMissingError(d.Unit.ID())
 	}
@@ -250,13 +251,13 @@ func (i *importJob) packUnit(ctx context.Context, epoch uint64, n int, first uin
 // sweep removes everything that was ever staged for this dataset. If that fails, the next
 // import sweeps again.
 func (i *importJob) sweep(ctx context.Context) {
-	units, err := i.t.c.options.Staging.StagedUnits(ctx, api.ImportWorker)
+	units, err := i.t.options.Staging.StagedUnits(ctx, api.ImportWorker)
 	for _, u := range units {
 		if u.Campaign == i.name {
-			err = errors.Join(err, i.t.c.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()))
+			err = errors.Join(err, i.t.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()))
 		}
 	}
 	if err != nil {
-		i.t.c.log.Warn("cannot delete an import's staged data", "dataset", i.name, "error", err)
+		i.t.log.Warn("cannot delete an import's staged data", "dataset", i.name, "error", err)
 	}
 }

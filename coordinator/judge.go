@@ -11,7 +11,9 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -29,7 +31,7 @@ func (t *term) batchSpacing() time.Duration {
 	if t.startSequence > 0 && time.Since(t.startTime) < time.Second {
 		return 0
 	}
-	return spacingFactor * t.c.options.Linger
+	return spacingFactor * t.options.Linger
 }
 
 // judgeLoop runs deliveries through the gates in batches of up to a pack. The first delivery after an idle period waits
@@ -39,12 +41,10 @@ func (t *term) judgeLoop(ctx context.Context) error {
 	semaphore := make(chan struct{}, maxConcurrentBatches) // semaphore for the gates
 	var nextBatchAt time.Time
 	for {
-		select {
-		case <-t.inbox.arrived:
-		case <-ctx.Done():
+		if !wait.For(ctx, t.inbox.arrived) {
 			return errors.Join(context.Cause(ctx), group.Wait())
 		}
-		timer := time.NewTimer(max(t.c.options.Linger, time.Until(nextBatchAt)))
+		timer := time.NewTimer(max(t.options.Linger, time.Until(nextBatchAt)))
 		for lingering := true; lingering && !t.inbox.fillsPack(); {
 			select {
 			case <-t.inbox.arrived:
@@ -122,10 +122,10 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 	if batch = t.applyBreaker(t.dropErased(batch)); len(batch) == 0 {
 		return
 	}
-	judged, err := t.runGates(gateCtx, t.c.node.Epoch(), batch)
+	judged, err := t.runGates(gateCtx, t.node.Epoch(), batch)
 	if err != nil {
 		if ctx.Err() == nil {
-			t.c.log.Error("the gate stage failed", "deliveries", len(batch), "error", err)
+			t.log.Error("the gate stage failed", "deliveries", len(batch), "error", err)
 		}
 		for _, d := range batch {
 			t.respondUnknown(d, fmt.Errorf("judge: %w", err))
@@ -159,7 +159,7 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (judged []*delivery, err error) {
 	deliveries := lists.Map(batch, func(d *delivery) loop.Delivery { return d.Delivery.Delivery })
 	lookup := &gateLookup{t: t, byCampaign: make(map[string]campaignGates)}
-	results, err := t.c.options.Gates.Judge(ctx, lookup.lookup, epoch, deliveries)
+	results, err := t.options.Gates.Judge(ctx, lookup.lookup, epoch, deliveries)
 	if err != nil && errors.Is(context.Cause(ctx), loop.ErrRerouted) { // see interruptErased
 		results, err = slices.Repeat([]loop.Judged{{Err: loop.ErrRerouted}}, len(batch)), nil
 	}
@@ -185,14 +185,15 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 
 // respondUnjudged responds to a delivery that the gates could not judge.
 func (t *term) respondUnjudged(d *delivery, err error) {
-	rejection, isRejection := errors.AsType[*loop.Error](err)
+	rejection, isRejection := invalid.As(err)
+	inconclusive := func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) }
 	switch {
 	case errors.Is(err, loop.ErrRerouted):
-		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
+		t.withLeader(inconclusive)
 		t.route([]*delivery{d})
 	case errors.Is(err, loop.ErrStagingGone):
 		if d.Direct {
-			t.c.log.Warn("cannot read a direct upload; the worker will send it through the leader", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
+			t.log.Warn("cannot read a direct upload; the worker will send it through the leader", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 			t.sweep(t.ctx, d) // a damaged copy must not hide the next one
 		}
 		t.respondStagingGone(d)
@@ -200,12 +201,12 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.GateLoading(s, &d.Delivery, err, now) })
 		t.retryLater(d, false, err)
 	case isRejection && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) && !errors.Is(err, loop.ErrUnavailable):
-		t.c.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
-		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
+		t.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
+		t.withLeader(inconclusive)
 		t.reject(d, rejection)
 	default:
 		// Not-found and unavailable errors are failures of the stage, not invalid data from the worker.
-		t.c.log.Error("delivery not judged", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
+		t.log.Error("delivery not judged", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.respondUnknown(d, fmt.Errorf("judge: %w", err))
 	}
 }
@@ -260,8 +261,8 @@ func (t *term) applyBreaker(batch []*delivery) (rest []*delivery) {
 // the delivery.
 func (t *term) retryLater(d *delivery, exhausted bool, cause error) {
 	if exhausted {
-		t.c.log.Error("unit could not be judged and will be regenerated", "worker", d.Worker, "unit", d.Unit.ID(), "error", cause)
-		t.reject(d, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s cannot be judged: %v", d.Unit.ID(), cause)})
+		t.log.Error("unit could not be judged and will be regenerated", "worker", d.Worker, "unit", d.Unit.ID(), "error", cause)
+		t.reject(d, invalid.Errorf("unit", "%s cannot be judged: %v", d.Unit.ID(), cause))
 		return
 	}
 	d.respond(loop.Answer{Err: fmt.Errorf("%w: %w", cause, loop.ErrUnavailable)})

@@ -8,6 +8,7 @@ import (
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -40,10 +41,7 @@ func (c *Coordinator) PublishSubset(ctx context.Context, subset Subset, progress
 		if err != nil && tries < 3 && ctx.Err() == nil && p.changed() {
 			continue
 		}
-		if errors.Is(err, replica.ErrStale) {
-			err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
-		}
-		return v, created, revoked, err
+		return v, created, revoked, staleAsConflict(err)
 	}
 }
 
@@ -60,7 +58,7 @@ type republication struct {
 
 // changed reports whether any value that the last attempt read has changed.
 func (p *republication) changed() (changed bool) {
-	p.t.c.node.View(func(s *state.State) {
+	p.t.node.View(func(s *state.State) {
 		latest, _ := s.Dataset(p.Name, 0)
 		changed = s.Sequence() != p.sequence || latest.Version != p.latest || s.Epoch() != p.epoch
 	})
@@ -70,9 +68,10 @@ func (p *republication) changed() (changed bool) {
 // checkDatasetName rejects invalid names and those reserved for campaigns' rounds.
 func (t *term) checkDatasetName(name string) (err error) {
 	if !loop.ValidName(name) {
-		return &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a name", name), Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+		return invalid.NotAName("name", name).
+			WithRemedy(invalid.NameRule)
 	}
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		if campaign := s.CampaignPublishing(name); campaign != "" {
 			err = loop.Conflict("name", "%q is reserved for the rounds of campaign %q; choose another name", name, campaign)
 		}
@@ -82,10 +81,10 @@ func (t *term) checkDatasetName(name string) (err error) {
 
 func (p *republication) publish(ctx context.Context) (latest state.DatasetVersion, created bool, revoked int64, err error) {
 	if len(p.From.Selection) == 0 {
-		return latest, false, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d holds no sample", p.From.Name, p.From.Version)}
+		return latest, false, 0, invalid.Errorf("from", "%s@%d holds no sample", p.From.Name, p.From.Version)
 	}
 	command := state.Publish{Name: p.Name, Campaign: p.From.Campaign, Owner: p.Owner, Reason: p.Reason}
-	snapshot, err := p.t.c.node.Snapshot()
+	snapshot, err := p.t.node.Snapshot()
 	if err != nil {
 		return latest, false, 0, err
 	}
@@ -102,11 +101,11 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 		return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
 	if latest.Version == 0 || latest.Manifest.Digest != command.Manifest.Digest {
-		if _, err := p.t.c.node.Propose(ctx, state.Command{Publish: &command}); err != nil {
+		if _, err := p.t.node.Propose(ctx, state.Command{Publish: &command}); err != nil {
 			return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 		}
 		created = true
-		p.t.c.node.View(func(s *state.State) { latest, _ = s.Dataset(p.Name, command.Version) })
+		p.t.node.View(func(s *state.State) { latest, _ = s.Dataset(p.Name, command.Version) })
 	}
 	return latest, created, revoked, nil
 }
@@ -138,7 +137,16 @@ func (p *republication) selection(from *state.DatasetVersion) (out []state.Selec
 		}
 	}
 	if len(out) == 0 {
-		return nil, 0, &loop.Error{Field: "where", Problem: fmt.Sprintf("%s@%d has no committed sample of %s", from.Name, from.Version, p.Slice)}
+		return nil, 0, invalid.Errorf("where", "%s@%d has no committed sample of %s", from.Name, from.Version,
+			p.Slice)
 	}
 	return out, revoked, nil
+}
+
+// staleAsConflict marks the error of a command that lost a race with another change as a conflict.
+func staleAsConflict(err error) error {
+	if errors.Is(err, replica.ErrStale) {
+		return fmt.Errorf("%w: %w", loop.ErrConflict, err)
+	}
+	return err
 }

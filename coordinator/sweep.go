@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
+	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -43,10 +43,10 @@ func (s setAside) err() error {
 	if len(s) == 0 {
 		return nil
 	}
-	keys := slices.Sorted(maps.Keys(s))
+	keys := lists.SortedKeys(s)
 	return loop.Conflict("lake", "the collection is complete except for %s (%d in all; the first: %v): remove the cause, "+
 		"restore the objects from a backup, or delete their dataset or campaign; then collect again",
-		strings.Join(keys[:min(len(keys), 10)], ", "), len(keys), s[keys[0]])
+		humanize.List(lists.Head(keys, 10)), len(keys), s[keys[0]])
 }
 
 // sweeper deletes the objects of closed epochs that nothing references.
@@ -70,7 +70,7 @@ func (s *sweeper) sweep(ctx context.Context, kind string, out *api.Collected) er
 
 	// The open epoch holds what the purge has rewritten. Its objects count if they are kept, and are never deleted.
 	openPrefix := fmt.Sprintf("%s/%d/", kind, s.lastEpoch+1)
-	for object, err := range s.t.c.options.Collection.Objects(ctx, kind, s.lastEpoch+1) {
+	for object, err := range s.t.options.Collection.Objects(ctx, kind, s.lastEpoch+1) {
 		if err != nil {
 			return err
 		}
@@ -98,16 +98,16 @@ func (s *sweeper) sweep(ctx context.Context, kind string, out *api.Collected) er
 	if err := s.delete(ctx, kind, garbage); err != nil {
 		return err
 	}
-	s.t.c.log.Info("collected garbage", "kind", kind, "objects", stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
+	s.t.log.Info("collected garbage", "kind", kind, "objects", stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
 	return nil
 }
 
 func (s *sweeper) delete(ctx context.Context, kind string, garbage map[string]bool) error {
-	lake := s.t.c.options.Collection
+	lake := s.t.options.Collection
 
 	// Ownership is confirmed after the listing, which may have found the objects of a copy that started meanwhile.
 	var confirmed time.Time
-	for _, key := range slices.Sorted(maps.Keys(garbage)) {
+	for _, key := range lists.SortedKeys(garbage) {
 		if time.Since(confirmed) > listInterval {
 			if err := s.t.confirmOwnership(ctx); err != nil {
 				return err

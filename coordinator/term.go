@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"crypto/rand"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -10,14 +11,21 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/operations"
+	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
 // term is one term of leadership. It calls package leader under a lock and executes its decisions: it proposes
 // commands, sends leases, runs deliveries through the gates, and reads evidence.
 type term struct {
+	// node, log and options are the coordinator's.
+	node    *replica.Node
+	log     *slog.Logger
+	options *Options
+
 	c   *Coordinator
 	ctx context.Context
 	// startSequence and startTime are the state's sequence and the time when the term began.
@@ -72,6 +80,10 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		load.Capacity = lanes.pool.Capacity
 	}
 	return &term{
+		node:    c.node,
+		log:     c.log,
+		options: &c.options,
+
 		c: c, ctx: ctx, startTime: time.Now(),
 		inbox: newInbox(), lanes: lanes, judged: make(chan []*delivery),
 		reserveNeeded: make(chan struct{}, 1), timerChanged: make(chan struct{}, 1), workAvailable: make(chan struct{}, 1), holdsChanged: make(chan struct{}, 1),
@@ -86,36 +98,40 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 func (t *term) run() error {
 	defer t.operations.Shutdown()
 	group, ctx := errgroup.WithContext(t.ctx)
-	group.Go(func() error { return t.feedLeader(ctx) })
-	group.Go(func() error { return t.dispatch(ctx) })
-	group.Go(func() error { return t.tick(ctx) })
-	group.Go(func() error { return t.judgeLoop(ctx) })
-	group.Go(func() error { return t.judgeLanes(ctx) })
-	group.Go(func() error { return t.commitLoop(ctx) })
-	group.Go(func() error { return t.runCampaigns(ctx) })
-	group.Go(func() error { return t.reportMeters(ctx) })
-	group.Go(func() error { return t.replicateHolds(ctx) })
-	group.Go(func() error { return t.solvePlans(ctx) })
-	if t.c.options.Uploads != nil && t.c.options.Collection != nil {
-		group.Go(func() error { return t.sweepPeriodically(ctx) })
+	start := func(job func(context.Context) error) {
+		group.Go(func() error { return job(ctx) })
 	}
-	if t.c.options.Marks != nil {
-		group.Go(func() error { return t.keepMark(ctx) })
+
+	start(t.feedLeader)
+	start(t.dispatch)
+	start(t.tick)
+	start(t.judgeLoop)
+	start(t.judgeLanes)
+	start(t.commitLoop)
+	start(t.runCampaigns)
+	start(t.reportMeters)
+	start(t.replicateHolds)
+	start(t.solvePlans)
+	if t.options.Uploads != nil && t.options.Collection != nil {
+		start(t.sweepPeriodically)
+	}
+	if t.options.Marks != nil {
+		start(t.keepMark)
 	}
 	if t.lanes.pool != nil {
-		group.Go(func() error { return t.withdrawMisjudged(ctx) })
+		start(t.withdrawMisjudged)
 	}
-	if t.c.options.Assets != nil {
-		group.Go(func() error { return t.finishWithdrawals(ctx) })
+	if t.options.Assets != nil {
+		start(t.finishWithdrawals)
 	}
-	if t.c.options.Maintenance.SnapshotEvery > 0 && t.c.options.Snapshots != nil {
-		group.Go(func() error { return t.snapshotPeriodically(ctx) })
+	if t.options.Maintenance.SnapshotEvery > 0 && t.options.Snapshots != nil {
+		start(t.snapshotPeriodically)
 	}
-	if t.c.options.Maintenance.CollectEvery > 0 {
-		group.Go(func() error { return t.collectPeriodically(ctx) })
+	if t.options.Maintenance.CollectEvery > 0 {
+		start(t.collectPeriodically)
 	}
-	if t.c.options.Merger != nil {
-		group.Go(func() error { return t.compact(ctx) })
+	if t.options.Merger != nil {
+		start(t.compact)
 	}
 	return group.Wait()
 }
@@ -123,8 +139,15 @@ func (t *term) run() error {
 // withLeader calls do with the leader and the state locked, and then triggers the actions that the leader wants.
 func (t *term) withLeader(do func(l *leader.Leader, s *state.State, now time.Time)) {
 	t.mu.Lock()
-	t.c.node.View(func(s *state.State) { do(t.leader, s, time.Now()) })
+	t.node.View(func(s *state.State) { do(t.leader, s, time.Now()) })
 	t.unlock()
+}
+
+// ifLeading is [term.withLeader] for the current term. On a follower it does nothing.
+func (c *Coordinator) ifLeading(do func(*leader.Leader, *state.State, time.Time)) {
+	if t, err := c.currentTerm(); err == nil {
+		t.withLeader(do)
+	}
 }
 
 // unlock releases mu and triggers the actions that the leader wants.
@@ -155,7 +178,7 @@ func (t *term) unlock() {
 		}
 	}
 	for _, n := range wants.LogLines {
-		t.c.log.Warn(n.Text, n.Attributes...)
+		t.log.Warn(n.Text, n.Attributes...)
 	}
 }
 
@@ -175,7 +198,7 @@ func (t *term) tick(ctx context.Context) error {
 		// Check t.nextTick rather than Leader.NextTick: another call may already have fired a timer that waiting workers
 		// still depend on.
 		if !t.nextTick.IsZero() && !t.nextTick.After(now) {
-			t.c.node.View(func(s *state.State) { t.leader.Tick(s, now) })
+			t.node.View(func(s *state.State) { t.leader.Tick(s, now) })
 		}
 		due, pending := t.leader.NextTick()
 		if t.nextTick = due; !pending {
@@ -192,7 +215,7 @@ func (t *term) tick(ctx context.Context) error {
 // feedLeader tells the leader which campaigns log entries have changed, and proposes new reservations when they run
 // low.
 func (t *term) feedLeader(ctx context.Context) error {
-	watch, stopWatch := startWatch(t.c.node)
+	watch, stopWatch := startWatch(t.node)
 	defer stopWatch()
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Begin(s, now) })
 	for {
@@ -204,8 +227,8 @@ func (t *term) feedLeader(ctx context.Context) error {
 		t.unlock()
 		var retry <-chan time.Time
 		if len(extensions) > 0 {
-			if _, err := t.c.node.Propose(ctx, state.Command{Commit: &state.Commit{Extensions: extensions}}); err != nil && ctx.Err() == nil {
-				t.c.log.Warn("cannot reserve more indices", "error", err)
+			if _, err := t.node.Propose(ctx, state.Command{Commit: &state.Commit{Extensions: extensions}}); err != nil && ctx.Err() == nil {
+				t.log.Warn("cannot reserve more indices", "error", err)
 				retry = time.After(retryAfter)
 			}
 		}
@@ -231,8 +254,8 @@ func (t *term) replicateHolds(ctx context.Context) error {
 		var holds []*state.HoldWorker
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { holds = l.HoldCommands(s, now) })
 		for _, h := range holds {
-			if _, err := t.c.node.Propose(ctx, state.Command{HoldWorker: h}); err != nil && ctx.Err() == nil {
-				t.c.log.Warn("cannot replicate a worker hold; retrying", "worker", h.Worker, "error", err)
+			if _, err := t.node.Propose(ctx, state.Command{HoldWorker: h}); err != nil && ctx.Err() == nil {
+				t.log.Warn("cannot replicate a worker hold; retrying", "worker", h.Worker, "error", err)
 				retry = time.After(retryAfter)
 			}
 		}
@@ -269,9 +292,7 @@ func (t *term) reportMeters(ctx context.Context) error {
 	ticker := time.NewTicker(reportEvery)
 	defer ticker.Stop()
 	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, ticker.C) {
 			return context.Cause(ctx)
 		}
 		var readings []state.Meter
@@ -281,20 +302,20 @@ func (t *term) reportMeters(ctx context.Context) error {
 			overBudget = l.OverBudget(s, now)
 		})
 		for _, pause := range overBudget {
-			_, err := t.c.node.Propose(ctx, state.Command{SteerCampaign: pause})
-			t.c.log.Warn("pausing a campaign that would exceed a budget", "campaign", pause.Campaign, "why", pause.Reason, "error", err)
+			_, err := t.node.Propose(ctx, state.Command{SteerCampaign: pause})
+			t.log.Warn("pausing a campaign that would exceed a budget", "campaign", pause.Campaign, "why", pause.Reason, "error", err)
 		}
 		for _, pause := range pauses {
-			_, err := t.c.node.Propose(ctx, state.Command{SteerCampaign: pause})
-			t.c.log.Warn("pausing a campaign that keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
+			_, err := t.node.Propose(ctx, state.Command{SteerCampaign: pause})
+			t.log.Warn("pausing a campaign that keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
 				"remedy", "remove the cause, then: hone campaign resume "+pause.Campaign, "error", err)
 		}
 		if len(readings) == 0 {
 			continue
 		}
-		if _, err := t.c.node.Propose(ctx, state.Command{Account: &state.Account{Meters: readings}}); err != nil {
+		if _, err := t.node.Propose(ctx, state.Command{Account: &state.Account{Meters: readings}}); err != nil {
 			if ctx.Err() == nil {
-				t.c.log.Warn("cannot replicate meter readings; retrying", "error", err)
+				t.log.Warn("cannot replicate meter readings; retrying", "error", err)
 			}
 			continue
 		}

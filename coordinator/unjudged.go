@@ -32,8 +32,8 @@ func (c *Coordinator) UnjudgedUnits(ctx context.Context, wanted, found map[loop.
 	inInbox := map[stagedUnit]bool{}
 	for _, d := range t.inbox.deliveries() {
 		inInbox[stagedUnit{worker: d.Worker, unit: d.Unit}] = true
-		for i := range d.Samples {
-			recordMatch(d.Unit, d.Samples[i].Digest)
+		for _, sample := range d.Samples {
+			recordMatch(d.Unit, sample.Digest)
 		}
 	}
 	// Search the other staged units that have an open index, by reading their bundles.
@@ -75,7 +75,7 @@ func (c *Coordinator) InFlight(space string) (n int64) {
 
 // isErased reports whether a delivery has no open index left, and may hold a sample that was erased since it arrived.
 func (t *term) isErased(d *delivery) (erased bool) {
-	t.c.node.View(func(s *state.State) {
+	t.node.View(func(s *state.State) {
 		all, _ := s.Deletions()
 		erased = len(all) > d.deletionsSeen && s.ClassifyUnit(d.Unit).Fresh == 0
 	})

@@ -108,7 +108,7 @@ func (f *TableFile) Pairs(ctx context.Context, first, second string) ([][2]strin
 	for _, name := range []string{first, second} {
 		c := f.Column(name)
 		if c == nil {
-			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("there is no column %q", name)}
+			return nil, invalid.Errorf(f.Name, "there is no column %q", name)
 		}
 		texts = append(texts, "coalesce("+c.text+", '')")
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -32,13 +33,15 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 	}
 	mostSettings := 0
 	for _, s := range l.sessions {
-		if !slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == spec.Generator }) {
+		if !hasGenerator(&s.worker, spec.Generator) {
 			continue
 		}
 		choices := s.worker.Settings[spec.Generator]
 		err := cmp.Or(choices.Allow(spec.Generator, spec.Settings), spec.SettingsFor.AllowedBy(choices, spec.Generator))
 		if err == nil && len(spec.SettingsFor) > 0 && !s.worker.SettingsFor {
-			err = &loop.Error{Field: "settings_for", Problem: "the workers with generator " + spec.Generator + " run a release that cannot vary settings", Remedy: "upgrade them"}
+			err = invalid.Errorf("settings_for",
+				"the workers with generator %s run a release that cannot vary settings", spec.Generator).
+				WithRemedy("upgrade them")
 		}
 		if err == nil {
 			return nil
@@ -55,7 +58,7 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 func (l *Leader) recheckCampaigns(s *state.State, w *loop.Worker) {
 	for name, info := range l.campaignInfos {
 		hasRequirements := len(info.campaign.Settings)+len(info.campaign.SettingsFor) > 0 || w.Needs[info.campaign.Generator].Memory > 0
-		if hasRequirements && len(info.open) > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == info.campaign.Generator }) {
+		if hasRequirements && len(info.open) > 0 && hasGenerator(w, info.campaign.Generator) {
 			l.updateLeasing(s, name)
 		}
 	}
@@ -81,9 +84,11 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 				lacking = max(lacking, outputs)
 			}
 			if lacking != "" {
-				return &loop.Error{Field: fmt.Sprintf("gates[%d]", i),
-					Problem: fmt.Sprintf("gate %q needs the member %s of every sample, and generator %q makes %s", gate, member, generator, strings.ReplaceAll(lacking, " ", ", ")),
-					Remedy:  fmt.Sprintf("have the generator make %s and name it in its outputs, or leave %q out of the gates", member, gate)}
+				return invalid.Errorf(invalid.Index("gates", i),
+					"gate %q needs the member %s of every sample, and generator %q makes %s", gate, member, generator,
+					strings.ReplaceAll(lacking, " ", ", ")).
+					WithRemedy("have the generator make %s and name it in its outputs, or leave %q out of the gates",
+						member, gate)
 			}
 		}
 	}

@@ -1,10 +1,8 @@
 package leader
 
 import (
-	"fmt"
-	"slices"
-
 	"hone/coordinator/health"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -33,7 +31,7 @@ func (s *session) lacksMemory(generator string) bool {
 func (l *Leader) checkMemory(generator string, memoryOf func(*session) int64) *loop.Error {
 	var minNeed, largest int64
 	for _, s := range l.sessions {
-		if !slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
+		if !hasGenerator(&s.worker, generator) {
 			continue
 		}
 		needs, available := s.worker.Needs[generator].Memory, memoryOf(s)
@@ -48,9 +46,11 @@ func (l *Leader) checkMemory(generator string, memoryOf func(*session) int64) *l
 	if minNeed == 0 {
 		return nil
 	}
-	return &loop.Error{Field: "generator",
-		Problem: fmt.Sprintf("%q needs %d MiB of GPU memory, but no worker with this generator has more than %d MiB", generator, minNeed, largest),
-		Remedy:  fmt.Sprintf("start a worker with it on a GPU with %d MiB, or reduce its memory use and its declared need", minNeed)}
+	return invalid.Errorf("generator",
+		"%q needs %d MiB of GPU memory, but no worker with this generator has more than %d MiB", generator, minNeed,
+		largest).
+		WithRemedy("start a worker with it on a GPU with %d MiB, or reduce its memory use and its declared need",
+			minNeed)
 }
 
 // checkFreeMemory is checkMemory for the memory that other programs leave free.

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/health"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -100,7 +101,7 @@ func (l *Leader) endSession(s *state.State, sess *session, now time.Time) {
 	units := slices.SortedFunc(maps.Keys(sess.leased), func(a, b loop.Unit) int {
 		return cmp.Or(sess.leased[a].Compare(sess.leased[b]), cmp.Compare(a.ID(), b.ID()))
 	})
-	for _, u := range units[:min(len(units), sess.worker.Slots)] {
+	for _, u := range lists.Head(units, sess.worker.Slots) {
 		l.chargeTime(s, sess, u, now)
 	}
 	l.health.Leave(sess.worker.Name)
@@ -233,7 +234,7 @@ func (l *Leader) Workers() []Worker {
 	for w := range l.EachWorker() {
 		out = append(out, *w)
 	}
-	slices.SortFunc(out, func(a, b Worker) int { return cmp.Compare(a.Name, b.Name) })
+	lists.SortBy(out, func(w Worker) string { return w.Name })
 	return out
 }
 
@@ -293,9 +294,14 @@ func (l *Leader) hasWorkerFor(generator string) bool {
 		return false
 	}
 	for _, s := range l.sessions {
-		if !s.steered.Blocks(s.worker.Process) && l.schedule.Eligible(s.worker.Name, generator) && slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
+		if !s.steered.Blocks(s.worker.Process) && l.schedule.Eligible(s.worker.Name, generator) && hasGenerator(&s.worker, generator) {
 			return true
 		}
 	}
 	return false
+}
+
+// hasGenerator reports whether a worker has any version of a generator.
+func hasGenerator(w *loop.Worker, name string) bool {
+	return slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == name })
 }

@@ -12,6 +12,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -83,9 +84,9 @@ func (n *Node) submit(ctx context.Context, c state.Command) (state.Event, error)
 	select {
 	case n.proposals <- p:
 	case <-n.stopped:
-		return nil, fmt.Errorf("propose: %w: %w", loop.ErrStopped, loop.ErrUnavailable)
+		return nil, proposalUnavailable(loop.ErrStopped)
 	case <-ctx.Done():
-		return nil, fmt.Errorf("propose: %w: %w", context.Cause(ctx), loop.ErrUnavailable)
+		return nil, proposalUnavailable(context.Cause(ctx))
 	}
 	select {
 	case a := <-p.reply:
@@ -94,10 +95,15 @@ func (n *Node) submit(ctx context.Context, c state.Command) (state.Event, error)
 		}
 		return n.eventOrError(ctx, &c, a.event)
 	case <-n.stopped:
-		return nil, fmt.Errorf("propose: %w: %w", loop.ErrStopped, loop.ErrUnavailable)
+		return nil, proposalUnavailable(loop.ErrStopped)
 	case <-ctx.Done():
-		return nil, fmt.Errorf("propose: %w: %w", context.Cause(ctx), loop.ErrUnavailable)
+		return nil, proposalUnavailable(context.Cause(ctx))
 	}
+}
+
+// proposalUnavailable returns the error for a proposal that the caller should retry.
+func proposalUnavailable(cause error) error {
+	return fmt.Errorf("propose: %w: %w", cause, loop.ErrUnavailable)
 }
 
 // precheck returns the rejection of a client's command, which then stays out of the log (C33), or nil. The request has
@@ -263,7 +269,7 @@ func encodeEntries(batch []proposal, now time.Time) []entry {
 		return append(encodeEntries(batch[:half], now), encodeEntries(batch[half:], now)...)
 	}
 	if err == nil {
-		err = &loop.Error{Problem: fmt.Sprintf("the command has %d bytes; at most %d are allowed", len(encoded), maxCommandBytes)}
+		err = invalid.Errorf("", "the command has %d bytes; at most %d are allowed", len(encoded), maxCommandBytes)
 	} else {
 		err = &loop.Error{Problem: "the command cannot be replicated: " + err.Error()}
 	}
@@ -291,7 +297,7 @@ func encode(batch []proposal, now time.Time) ([]byte, error) {
 // context ends, so that earlier proposals get their real results.
 func (n *Node) deliverResults(batch []proposal, future raft.ApplyFuture) {
 	fail := func(err error) {
-		err = fmt.Errorf("propose: %w: %w", err, loop.ErrUnavailable)
+		err = proposalUnavailable(err)
 		if fault.Planted("report a timed-out proposal as failed") {
 			err = &loop.Error{Problem: "the proposal failed"}
 		}

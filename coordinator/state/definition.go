@@ -3,10 +3,10 @@ package state
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -15,7 +15,7 @@ import (
 func (s *State) putSpace(c *PutSpace) Event {
 	space := c.Space
 	if !loop.ValidName(space.Name) {
-		return *refused(Invalid, "name", "%q is not a name", space.Name)
+		return *refuseName("name", space.Name)
 	}
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
@@ -33,10 +33,10 @@ func (s *State) putSpace(c *PutSpace) Event {
 			return SpacePut{Name: space.Name, Version: n}
 		}
 	} else {
-		for _, name := range slices.Sorted(maps.Keys(s.spaces)) {
+		for _, name := range lists.SortedKeys(s.spaces) {
 			if strings.EqualFold(name, space.Name) {
 				return *refused(Conflict, "name", "there is a space %q, and upper and lower case are not told apart", name).
-					remedy("choose another name")
+					remedy(anotherName)
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 func (s *State) putPolicy(c *PutPolicy) Event {
 	policy := c.Policy
 	if !loop.ValidName(policy.Name) {
-		return *refused(Invalid, "name", "%q is not a name", policy.Name)
+		return *refuseName("name", policy.Name)
 	}
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
@@ -120,10 +120,10 @@ func (s *State) canary(c *campaign) int {
 func (s *State) registerGenerator(c *RegisterGenerator) Event {
 	g := c.Generator
 	if !loop.ValidName(g.Name) {
-		return *refused(Invalid, "generator.name", "%q is not a name", g.Name)
+		return *refuseName("generator.name", g.Name)
 	}
 	if g.Version == "" || len(g.Version) > maxVersionLength {
-		return *refused(Invalid, "generator.version", "%d bytes; 1 to %d are allowed", len(g.Version), maxVersionLength)
+		return *refuseLength("generator.version", g.Version, maxVersionLength)
 	}
 	for _, existing := range s.generators[g.Name] {
 		if existing.Version != g.Version {
@@ -174,7 +174,7 @@ func (s *State) PolicyVersions(name string) []PolicyVersion { return slices.Clon
 // Policies returns the stable version of every policy, sorted by name.
 func (s *State) Policies() []PolicyVersion {
 	all := make([]PolicyVersion, 0, len(s.policies))
-	for _, name := range slices.Sorted(maps.Keys(s.policies)) {
+	for _, name := range lists.SortedKeys(s.policies) {
 		v, _ := stableVersion(s.policies[name])
 		all = append(all, v)
 	}
@@ -184,7 +184,7 @@ func (s *State) Policies() []PolicyVersion {
 // Generators returns every known version of every generator, sorted by name and then by order of registration.
 func (s *State) Generators() []loop.Generator {
 	var all []loop.Generator
-	for _, name := range slices.Sorted(maps.Keys(s.generators)) {
+	for _, name := range lists.SortedKeys(s.generators) {
 		all = append(all, s.generators[name]...)
 	}
 	return all
@@ -203,7 +203,7 @@ func versionAt[T any](versions []T, version int) (T, bool) {
 
 func latestVersions[T any](named map[string][]T) []T {
 	all := make([]T, 0, len(named))
-	for _, name := range slices.Sorted(maps.Keys(named)) {
+	for _, name := range lists.SortedKeys(named) {
 		versions := named[name]
 		all = append(all, versions[len(versions)-1])
 	}

@@ -2,11 +2,10 @@ package state
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -215,7 +214,7 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 	case r != nil:
 		return d, r
 	case c.ID == "" || len(c.ID) > maxVersionLength:
-		return d, refused(Invalid, "id", "%d bytes; 1 to %d are allowed", len(c.ID), maxVersionLength)
+		return d, refuseLength("id", c.ID, maxVersionLength)
 	case strings.TrimSpace(c.Reason) == "":
 		return d, refused(Invalid, "reason", "a deletion needs a reason").remedy("say why, without naming a person: the reason is kept")
 	}
@@ -265,7 +264,7 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 	}
 	counts, seen := map[counter]uint64{}, map[uint64]*set{}
 	for i := range all {
-		x, field := &all[i], "rows["+strconv.Itoa(i)+"]"
+		x, field := &all[i], element("rows", i)
 		change, ok := s.findChange(x.Reference)
 		if !ok || partOf(change) == nil {
 			return 0, refused(Stale, field, "change %d is not a part of the catalogue", x.Reference)
@@ -342,7 +341,7 @@ func (s *State) voidRows(all []DeletedRows) {
 	}
 	// A part that loses all its live rows is dropped. In the others, the rows become void.
 	var emptied []uint64
-	for _, reference := range slices.Sorted(maps.Keys(byPart)) {
+	for _, reference := range lists.SortedKeys(byPart) {
 		rows := byPart[reference].bitmap()
 		if change, _ := s.findChange(reference); rows.GetCardinality() >= s.liveRows(change) {
 			emptied = append(emptied, reference) // a list of its rows might be huge
@@ -422,7 +421,7 @@ func (s *State) erase(c *Delete, d *Deletion) {
 		}
 	}
 	// Release the packs of rejected samples that hold an erased one, and remove the reasons that may quote one.
-	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, name := range lists.SortedKeys(s.campaigns) {
 		s.dropKept(name, func(key string) bool { return slices.Contains(c.Kept, key) })
 		if slices.Contains(c.Quoting, name) {
 			s.mutableCampaign(name).eraseReasons()
@@ -466,7 +465,7 @@ func (s *State) checkUnseal(name string, d *Deletion) *Refused {
 		return refused(Conflict, "model", "%s is not sealed", name)
 	}
 	d.Models = []ModelName{{line, version}}
-	for _, campaign := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, campaign := range lists.SortedKeys(s.campaigns) {
 		for n, r := range s.campaigns[campaign].rounds {
 			if countsAny(r.decided.Models, d.Models) {
 				return refused(Conflict, "model", "round %d of campaign %q was decided from %s", n+1, campaign, name).

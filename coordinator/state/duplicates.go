@@ -1,10 +1,9 @@
 package state
 
 import (
-	"maps"
 	"slices"
-	"strconv"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -85,8 +84,8 @@ func (s *State) deduplicate(d *Deduplicate) Event {
 			k.reject(name.Index, name.Attempt, c.spec.MaxAttempts, loop.DuplicatesGate, duplicateReason)
 		}
 	}
-	for _, reference := range slices.Sorted(maps.Keys(rows)) {
-		c.lastRevoke = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: slices.Sorted(maps.Keys(rows[reference]))}})
+	for _, reference := range lists.SortedKeys(rows) {
+		c.lastRevoke = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: lists.SortedKeys(rows[reference])}})
 	}
 	if d.Verdicts != nil {
 		s.addChange(loop.Change{Part: newPart(loop.VerdictParts, c.spec.Space, *d.Verdicts, nil)})
@@ -118,7 +117,7 @@ func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *R
 		return nil, r
 	}
 	if i := slices.IndexFunc(d.Samples, func(x RevokedSample) bool { return x.Campaign != d.Campaign }); i >= 0 {
-		return nil, refused(Invalid, "samples["+strconv.Itoa(i)+"]", "it is of another campaign")
+		return nil, refused(Invalid, element("samples", i), "it is of another campaign")
 	}
 	revocable, rows, r := s.checkRevoke(&Revoke{Samples: d.Samples})
 	if r != nil {

@@ -2,7 +2,6 @@ package state
 
 import (
 	"slices"
-	"strconv"
 
 	"hone/loop"
 )
@@ -55,11 +54,11 @@ func allBelow(n uint64) (s Indices) {
 func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	switch {
 	case !loop.ValidName(c.Name):
-		return refused(Invalid, "name", "%q is not a name", c.Name)
+		return refuseName("name", c.Name)
 	case len(versions) > 0 && versions[0].Import.Space != c.Space:
-		return refused(Conflict, "space", "dataset %q is of space %q", c.Name, versions[0].Import.Space).remedy("choose another name")
+		return refused(Conflict, "space", "dataset %q is of space %q", c.Name, versions[0].Import.Space).remedy(anotherName)
 	case len(versions) > 0 && versions[0].Import.Protected != c.Protected:
-		return refused(Conflict, "protected", "either all versions of dataset %q are protected, or none", c.Name).remedy("choose another name")
+		return refused(Conflict, "protected", "either all versions of dataset %q are protected, or none", c.Name).remedy(anotherName)
 	case c.Protected && len(c.Samples) > 0:
 		return refused(Invalid, "samples", "a protected dataset has no rows")
 	case c.Domain != loop.Train && c.Domain != loop.Evaluation:
@@ -79,13 +78,13 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		return r
 	}
 	for i, key := range c.Packs {
-		if r := s.admitKey("packs["+strconv.Itoa(i)+"]", key); r != nil {
+		if r := s.admitKey(element("packs", i), key); r != nil {
 			return r
 		}
 	}
 	rows := int64(0)
 	for i := range c.Samples {
-		field := "samples[" + strconv.Itoa(i) + "]"
+		field := element("samples", i)
 		if r := s.admitObject(field, &c.Samples[i]); r != nil {
 			return r
 		}

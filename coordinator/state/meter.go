@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 
 	"hone/internal/fault"
 	"hone/loop"
@@ -47,10 +46,10 @@ const (
 // checkMeters rejects readings that are out of bounds.
 func checkMeters(readings []Meter) *Refused {
 	for i := range readings {
-		m, field := &readings[i], "meters["+strconv.Itoa(i)+"]"
+		m, field := &readings[i], element("meters", i)
 		switch {
 		case m.Connection == "" || len(m.Connection) > maxConnection:
-			return refused(Invalid, field+".connection", "%d bytes; 1 to %d are allowed", len(m.Connection), maxConnection)
+			return refuseLength(field+".connection", m.Connection, maxConnection)
 		case m.Millis > MaxMillis || m.Micros > MaxMicros || m.Loading > m.Millis:
 			return refused(Invalid, field, "%d milliseconds, %d of them for loading, and %d millionths are out of bounds", m.Millis, m.Loading, m.Micros)
 		case m.UsageMicros > m.Micros || m.Usage.Validate() != nil:
@@ -172,7 +171,7 @@ func (s *State) endAtCostLimit(g *GiveUp) Event {
 	c := s.campaigns[g.Campaign]
 	switch {
 	case g.Version != c.version():
-		return *refused(Stale, "version", "version %d is not the campaign's, %d is", g.Version, c.version())
+		return *staleCampaignVersion("version", g.Version, c.version())
 	case len(c.rounds) == 0:
 		return *refused(Conflict, "campaign", "campaign %q has decided nothing that could be given up", g.Campaign)
 	}

@@ -1,11 +1,11 @@
 package state
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -117,11 +117,8 @@ func (s *State) trimVersion(v *ModelVersion) bool {
 // sealModel seals a model version if its row count is what the caller expects. The sealing order defines the age of
 // versions (C8).
 func (s *State) sealModel(c *SealModel) Event {
-	if !loop.ValidName(c.Line) {
-		return *refused(Invalid, "model", "%q is not a name", c.Line)
-	}
-	if c.Version == "" || len(c.Version) > maxVersionLength {
-		return *refused(Invalid, "version", "%d bytes; 1 to %d are allowed", len(c.Version), maxVersionLength)
+	if r := checkModelVersion(c.Line, c.Version); r != nil {
+		return *r
 	}
 	v, _ := s.Model(c.Line, c.Version) // a version without posts has no rows
 	if v.Rows != c.Rows {
@@ -149,17 +146,16 @@ const maxTrainedOn = 1024
 // noteTraining records dataset versions that a model version was trained on. The record is permanent, whatever happens
 // to the datasets, and does not advance any campaign.
 func (s *State) noteTraining(c *NoteTraining) Event {
+	if r := checkModelVersion(c.Line, c.Version); r != nil {
+		return *r
+	}
 	switch {
-	case !loop.ValidName(c.Line):
-		return *refused(Invalid, "model", "%q is not a name", c.Line)
-	case c.Version == "" || len(c.Version) > maxVersionLength:
-		return *refused(Invalid, "version", "%d bytes; 1 to %d are allowed", len(c.Version), maxVersionLength)
 	case len(c.Datasets) == 0:
 		return *refused(Invalid, "datasets", "there is none")
 	}
 	for i, d := range c.Datasets {
 		if _, ok := s.Dataset(d.Name, d.Version); !ok || d.Version < 1 {
-			return *refused(NotFound, "datasets["+strconv.Itoa(i)+"]", "there is no dataset %s", d)
+			return *refused(NotFound, element("datasets", i), "there is no dataset %s", d)
 		}
 	}
 	v, _ := s.Model(c.Line, c.Version)
@@ -210,7 +206,7 @@ func (s *State) ModelLine(name string) (ModelLine, bool) {
 // ModelLines returns all model lines, sorted by name.
 func (s *State) ModelLines() []ModelLine {
 	all := make([]ModelLine, 0, len(s.models))
-	for _, name := range slices.Sorted(maps.Keys(s.models)) {
+	for _, name := range lists.SortedKeys(s.models) {
 		view, _ := s.ModelLine(name)
 		all = append(all, view)
 	}
@@ -233,7 +229,7 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	fresh := make([][]uint32, len(c.Parts))
 	total := uint64(0)
 	for i := range c.Parts {
-		x, field := &c.Parts[i], "parts["+strconv.Itoa(i)+"]"
+		x, field := &c.Parts[i], element("parts", i)
 		if i > 0 && x.Reference <= c.Parts[i-1].Reference {
 			return *refused(Invalid, field, "references ascend")
 		}
@@ -272,13 +268,12 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 
 // finishRank records that a rank has posted all its outcomes, replacing any earlier record for that rank.
 func (s *State) finishRank(c *FinishRank) Event {
+	if r := checkModelVersion(c.Line, c.Version); r != nil {
+		return *r
+	}
 	switch {
-	case !loop.ValidName(c.Line):
-		return *refused(Invalid, "model", "%q is not a name", c.Line)
-	case c.Version == "" || len(c.Version) > maxVersionLength:
-		return *refused(Invalid, "version", "%d bytes; 1 to %d are allowed", len(c.Version), maxVersionLength)
 	case len(c.Job) > maxJob:
-		return *refused(Invalid, "job", "%d bytes; at most %d are allowed", len(c.Job), maxJob)
+		return *refuseTooLong("job", c.Job, maxJob)
 	case c.Ranks < 1 || c.Ranks > maxRanks:
 		return *refused(Invalid, "ranks", "%d; 1 to %d are allowed", c.Ranks, maxRanks)
 	case c.Rank < 0 || c.Rank >= c.Ranks:
@@ -295,4 +290,15 @@ func (s *State) finishRank(c *FinishRank) Event {
 	at, _ := slices.BinarySearchFunc(finished, c.Rank, func(r Rank, number int) int { return r.Number - number })
 	v.Finished = slices.Insert(finished, at, Rank{c.Rank, c.Rows})
 	return RankFinished{Finished: v.Finished}
+}
+
+// checkModelVersion refuses a model whose line or version is malformed.
+func checkModelVersion(line, version string) *Refused {
+	if !loop.ValidName(line) {
+		return refuseName("model", line)
+	}
+	if version == "" || len(version) > maxVersionLength {
+		return refuseLength("version", version, maxVersionLength)
+	}
+	return nil
 }

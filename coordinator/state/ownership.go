@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -32,7 +33,7 @@ func (s *State) checkClaim(c *AssignOwner) *Refused {
 	// Unless the name is the claimant's already, it must be as the proposer saw it: with the same owner, and unused if
 	// New.
 	if current := s.AssignedOwner(a.Kind, a.Name); current != a.Owner && (current != c.Previous || c.New && s.nameInUse(a.Kind, a.Name)) {
-		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).remedy("choose another name")
+		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).remedy(anotherName)
 	}
 	return nil
 }
@@ -339,7 +340,7 @@ func (s *State) checkVisibility(next *loop.Space) *Refused {
 	if next.Visibility != private || previousOwner == next.Owner {
 		return nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+	for _, name := range lists.SortedKeys(s.campaigns) {
 		if c := s.campaigns[name]; c.spec.Space == next.Name && c.spec.Owner != "" && c.spec.Owner != next.Owner && !c.finished() {
 			return refused(Conflict, "visibility", "campaign %q of %s uses the space, and would be hidden from its owner", name, c.spec.Owner).
 				remedy("wait until it is done, or have it closed")

@@ -3,7 +3,6 @@ package state
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"strconv"
 
 	"hone/loop"
 )
@@ -95,7 +94,7 @@ func (s *State) checkAppend(c *Append) *Refused {
 	rows := make([]rowRange, len(c.Posts))
 	for i := range c.Posts {
 		p := &c.Posts[i]
-		field := "posts[" + strconv.Itoa(i) + "]"
+		field := element("posts", i)
 		switch {
 		case p.Post.Space != c.Posts[0].Post.Space:
 			return refused(Invalid, field+".space", "%q, but the part is of space %q", p.Post.Space, c.Posts[0].Post.Space)
@@ -107,9 +106,9 @@ func (s *State) checkAppend(c *Append) *Refused {
 			return refused(Invalid, field+".model", "observations of model %s@%s", p.Post.ModelLine, p.Post.Version)
 		case c.Observed:
 		case !loop.ValidName(p.Post.ModelLine):
-			return refused(Invalid, field+".model", "%q is not a name", p.Post.ModelLine)
+			return refuseName(field+".model", p.Post.ModelLine)
 		case p.Post.Version == "" || len(p.Post.Version) > maxVersionLength:
-			return refused(Invalid, field+".version", "%d bytes; 1 to %d are allowed", len(p.Post.Version), maxVersionLength)
+			return refuseLength(field+".version", p.Post.Version, maxVersionLength)
 		}
 		rows[i] = rowRange{p.FirstRow, p.Rows}
 	}

@@ -2,11 +2,10 @@ package state
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"strconv"
 
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -107,7 +106,7 @@ func splitOf(selection []Selected) string {
 
 func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	if !loop.ValidName(c.Name) {
-		return refused(Invalid, "name", "%q is not a name", c.Name)
+		return refuseName("name", c.Name)
 	}
 	if r := checkAuthorAndReason(c.Owner, c.Reason); r != nil {
 		return r
@@ -157,7 +156,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	// catalogue since the selection's sequence, or the command would be rejected. So the packs are referenced at least
 	// indirectly (C18).
 	for i, key := range c.Packs {
-		if _, r := s.finalKey("packs["+strconv.Itoa(i)+"]", key); r != nil {
+		if _, r := s.finalKey(element("packs", i), key); r != nil {
 			return r
 		}
 	}
@@ -235,15 +234,15 @@ func (s *State) checkOwner(name string, wanted datasetOwner) *Refused {
 		switch current := (datasetOwner{versions[0].Campaign, versions[0].Import != nil}); {
 		case current == wanted:
 		case current.imported:
-			return refused(Conflict, "name", "dataset %q was imported", name).remedy("choose another name")
+			return refused(Conflict, "name", "dataset %q was imported", name).remedy(anotherName)
 		case current.campaign == "":
-			return refused(Conflict, "name", "dataset %q mixes several", name).remedy("choose another name")
+			return refused(Conflict, "name", "dataset %q mixes several", name).remedy(anotherName)
 		default:
-			return refused(Conflict, "name", "dataset %q is of campaign %q", name, current.campaign).remedy("choose another name")
+			return refused(Conflict, "name", "dataset %q is of campaign %q", name, current.campaign).remedy(anotherName)
 		}
 	}
 	if campaign := s.publisher(name, s.version >= Claiming); campaign != "" && campaign != wanted.campaign {
-		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).remedy("choose another name")
+		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).remedy(anotherName)
 	}
 	return nil
 }
@@ -255,7 +254,7 @@ func (s *State) checkSources(c *Publish) *Refused {
 	}
 	var total uint64
 	for i, source := range c.Sources {
-		field := "sources[" + strconv.Itoa(i) + "]"
+		field := element("sources", i)
 		from, ok := s.Dataset(source.Dataset, source.Version)
 		if !ok || source.Version == 0 {
 			return refused(NotFound, field, "there is no dataset %s@%d", source.Dataset, source.Version)
@@ -325,7 +324,7 @@ func (s *State) retireDataset(c *RetireDataset) Event {
 // checkSelection counts the selected samples, and rejects the selection unless all are committed (I2, I7).
 func (s *State) checkSelection(field, campaign string, selection []Selected) (samples uint64, _ *Refused) {
 	for i, x := range selection {
-		field := field + "[" + strconv.Itoa(i) + "]"
+		field := element(field, i)
 		if i > 0 && compareSelected(selection[i-1], x) >= 0 {
 			return 0, refused(Invalid, field, "components are ascending by round, domain and number")
 		}
@@ -358,7 +357,7 @@ type source struct {
 // addAdvisories adds an advisory to every dataset version that contains one of the revoked samples. The version's data
 // does not change (I8, C13). A version that contains an earlier attempt got its advisory when that attempt was revoked.
 func (s *State) addAdvisories(origin source, names []loop.Name, c *Revoke, affected map[DatasetName]bool) {
-	for _, dataset := range slices.Sorted(maps.Keys(s.datasets)) {
+	for _, dataset := range lists.SortedKeys(s.datasets) {
 		versions := s.datasets[dataset]
 		for i, v := range versions {
 			updated := v.withAdvisory(origin, names)
@@ -475,7 +474,7 @@ func (s *State) DatasetVersions(name string) []DatasetVersion {
 }
 
 // Datasets returns the names of all datasets, in order.
-func (s *State) Datasets() []string { return slices.Sorted(maps.Keys(s.datasets)) }
+func (s *State) Datasets() []string { return lists.SortedKeys(s.datasets) }
 
 // Select returns the committed samples of one domain in a campaign's rounds first..last, in the form that Publish
 // takes. It copies the sets; [Snapshot.Select] does not need to.

@@ -3,10 +3,10 @@ package state
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -47,12 +47,12 @@ func (s *State) revoke(c *Revoke) Event {
 		event.Reopened = append(event.Reopened, x)
 	}
 	// Void the samples' rows, with one change per part.
-	references := slices.Sorted(maps.Keys(rows))
+	references := lists.SortedKeys(rows)
 	if fault.Planted("iterate a map in Apply") {
 		references = slices.Collect(maps.Keys(rows))
 	}
 	for _, reference := range references {
-		void := slices.Sorted(maps.Keys(rows[reference]))
+		void := lists.SortedKeys(rows[reference])
 		event.Sequence = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: void}})
 	}
 	// Add advisories to the dataset versions that contain the samples: first the generated ones, then the imported
@@ -65,7 +65,7 @@ func (s *State) revoke(c *Revoke) Event {
 	for _, x := range imported {
 		datasets[x.Dataset] = append(datasets[x.Dataset], x.Name)
 	}
-	for _, name := range slices.Sorted(maps.Keys(datasets)) {
+	for _, name := range lists.SortedKeys(datasets) {
 		s.addAdvisories(source{dataset: name}, datasets[name], c, affected)
 	}
 	for name := range affected {
@@ -84,7 +84,7 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 	seen := map[sample]bool{}
 	rows = map[uint64]map[uint32]bool{}
 	for i, x := range c.Samples {
-		field := "samples[" + strconv.Itoa(i) + "]"
+		field := element("samples", i)
 		ignoreAttempt := fault.Planted("revoke without the attempt")
 		if k := s.component(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component); k != nil && ignoreAttempt {
 			x.Name.Attempt = k.attempt(x.Name.Index)
@@ -125,7 +125,7 @@ func (s *State) checkImported(c *Revoke) (revocable []ImportedSample, r *Refused
 	for i, x := range c.Imported {
 		v, ok := s.Dataset(x.Dataset, x.Name.Round)
 		if !ok || v.Import == nil || x.Name.Round == 0 || !selectionContains(v.Selection, x.Name) {
-			return nil, refused(NotFound, "imported["+strconv.Itoa(i)+"]", "no imported version %s@%d holds the sample", x.Dataset, x.Name.Round)
+			return nil, refused(NotFound, element("imported", i), "no imported version %s@%d holds the sample", x.Dataset, x.Name.Round)
 		}
 		if !selectionContains(v.Advisory, x.Name) && !seen[x] {
 			seen[x] = true

@@ -3,7 +3,6 @@ package state
 import (
 	"bytes"
 	"slices"
-	"strconv"
 
 	"hone/internal/fault"
 	"hone/internal/lists"
@@ -166,13 +165,13 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 	case c.steered.To == Closed:
 		return refused(Stale, "campaign", "campaign %q is closed, and opens no round any more", c.spec.Name)
 	case !c.acceptsVersion(o.CampaignVersion):
-		return refused(Stale, "campaign_version", "version %d is not the campaign's, %d is", o.CampaignVersion, c.version())
+		return staleCampaignVersion("campaign_version", o.CampaignVersion, c.version())
 	case o.Round.Number > c.spec.Rounds:
 		return refused(Conflict, "round.number", "the campaign has only %d rounds", c.spec.Rounds)
 	case o.SpaceVersion != c.spaceVersion || o.Round.SpaceVersion != c.spaceVersion:
-		return refused(Stale, "space_version", "version %d is not the campaign's, %d is", o.SpaceVersion, c.spaceVersion)
+		return staleCampaignVersion("space_version", o.SpaceVersion, c.spaceVersion)
 	case o.PolicyVersion != c.policyVersion || o.Round.PolicyVersion != c.policyVersion:
-		return refused(Stale, "policy_version", "version %d is not the campaign's, %d is", o.PolicyVersion, c.policyVersion)
+		return staleCampaignVersion("policy_version", o.PolicyVersion, c.policyVersion)
 	case o.Canary != s.canary(c):
 		return refused(Stale, "canary", "decided beside version %d of policy %q, but version %d is its canary (0 is none)", o.Canary, c.spec.Policy, s.canary(c))
 	case o.Round.Canary != nil && o.Round.Canary.PolicyVersion != o.Canary:
@@ -197,7 +196,7 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 	}
 	for i, k := range previous.components {
 		if o.Cuts[i] != k.reserved && !fault.Planted("let an extension slip in") {
-			return refused(Stale, "cuts["+strconv.Itoa(i)+"]", "computed with %d reserved, but %d are", o.Cuts[i], k.reserved)
+			return refused(Stale, element("cuts", i), "computed with %d reserved, but %d are", o.Cuts[i], k.reserved)
 		}
 	}
 	return nil
@@ -214,7 +213,7 @@ func checkComponents(components []loop.Component) *Refused {
 		if k.Domain > domain {
 			domain, number = k.Domain, 0
 		}
-		field := "round.components[" + strconv.Itoa(i) + "]"
+		field := element("round.components", i)
 		switch {
 		case k.Domain != domain || k.Number != number:
 			return refused(Invalid, field, "%s component %d is out of order", k.Domain, k.Number)

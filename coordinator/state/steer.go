@@ -100,9 +100,9 @@ func steerable(to CampaignState) bool { return to == Running || to == Paused || 
 func checkAuthorAndReason(author, reason string) *Refused {
 	switch {
 	case len(author) > maxAuthorLength:
-		return refused(Invalid, "author", "%d bytes; at most %d are allowed", len(author), maxAuthorLength)
+		return refuseTooLong("author", author, maxAuthorLength)
 	case len(reason) > maxUserReasonLength:
-		return refused(Invalid, "reason", "%d bytes; at most %d are allowed", len(reason), maxUserReasonLength)
+		return refuseTooLong("reason", reason, maxUserReasonLength)
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func (s *State) extend(e *ExtendCampaign) Event {
 		return CampaignExtended{Name: e.Campaign, Version: c.version(), Duplicate: true}
 	}
 	if e.Version != 0 && e.Version != c.version() {
-		return *refused(Stale, "version", "version %d is not the campaign's, %d is", e.Version, c.version())
+		return *staleCampaignVersion("version", e.Version, c.version())
 	}
 	if r := c.checkExtension(e); r != nil {
 		return *r

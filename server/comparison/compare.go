@@ -2,13 +2,13 @@ package comparison
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/statistics"
 )
@@ -133,14 +133,16 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 func (r *Request) check() error {
 	models := r.models()
 	if len(r.Sides[0]) == 0 || len(r.Sides[1]) == 0 {
-		return &loop.Error{Field: "control", Problem: "a comparison needs a model on each side"}
+		return invalid.Errorf("control", "a comparison needs a model on each side")
 	}
 	for i, m := range models {
 		if slices.ContainsFunc(models[:i], func(other Model) bool { return other.String() == m.String() }) {
-			return &loop.Error{Field: "control", Problem: fmt.Sprintf("%s is the newest model of more than one of the campaigns", m), Remedy: "give each campaign its own model line in learn_from"}
+			return invalid.Errorf("control", "%s is the newest model of more than one of the campaigns", m).
+				WithRemedy("give each campaign its own model line in learn_from")
 		}
 		if m.Metric != models[0].Metric {
-			return &loop.Error{Field: "control", Problem: fmt.Sprintf("%s and %s define a failure by different metrics", m.Campaign, models[0].Campaign), Remedy: "name the same metric in learn_from"}
+			return invalid.Errorf("control", "%s and %s define a failure by different metrics", m.Campaign,
+				models[0].Campaign).WithRemedy("name the same metric in learn_from")
 		}
 	}
 	return nil
@@ -231,7 +233,7 @@ func (s *Set) Caveats() []string {
 
 // Obstacle returns the sentence that says why models cannot be compared. If err has another cause, it returns err.
 func Obstacle(err error) (string, error) {
-	if e, ok := errors.AsType[*loop.Error](err); ok && e.Remedy != "" {
+	if e, ok := invalid.As(err); ok && e.Remedy != "" {
 		return fmt.Sprintf("No comparison: %s (%s).", e.Problem, e.Remedy), nil
 	}
 	return "", err

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -120,7 +121,8 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 		}
 	}
 	if condition == "" {
-		return Page{}, &loop.Error{Field: "result", Problem: fmt.Sprintf("%q is not a result here", l.Result), Remedy: "use right or wrong or, with a second model, fixed or broken"}
+		return Page{}, invalid.Errorf("result", "%q is not a result here", l.Result).
+			WithRemedy("use right or wrong or, with a second model, fixed or broken")
 	}
 	// page picks the page's rows, shown reads their text, and stored finds the samples whose files Hone has.
 	page, err := r.list(ctx, l, filters, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
@@ -129,7 +131,7 @@ shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[8]s AS _levels FRO
 	WHERE model_line = %[10]s AND model_version = %[11]s),
 stored AS (SELECT DISTINCT _digest FROM %[9]s.samples WHERE _digest IN (SELECT %[12]s FROM shown))
 SELECT example, if(_digest IS NULL, NULL, sample), uri, _levels, _value, _n, _k, _c, counts FROM (SELECT [%[13]s] AS counts FROM e) LEFT JOIN shown ON true LEFT JOIN stored ON _digest = %[12]s ORDER BY %[5]s`,
-		examples, value, join, condition, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, strings.Join(counts, ", "), r.rebinned()))
+		examples, value, join, condition, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, sqlList(counts), r.rebinned()))
 	if err != nil || len(page.Examples) == 0 {
 		return page, err
 	}
@@ -143,7 +145,8 @@ func (s *Source) Samples(ctx context.Context, where string, l *Listing) (Page, e
 		return Page{}, err
 	}
 	if join == "" && value != "NULL" {
-		return Page{}, &loop.Error{Field: "sort", Problem: "a sample has a loss only for a model", Remedy: "open a model that was evaluated on it"}
+		return Page{}, invalid.Errorf("sort", "a sample has a loss only for a model").
+			WithRemedy("open a model that was evaluated on it")
 	}
 	return s.list(ctx, l, resultFilters[:1], fmt.Sprintf(`WITH e AS NOT MATERIALIZED (SELECT *, _reference << 32 | _row AS _position FROM (SELECT %s FROM %s.samples) WHERE %s AND %s),
 page AS (SELECT _position, %s AS _value FROM e %s ORDER BY %s LIMIT %d OFFSET %d),
@@ -167,7 +170,8 @@ func (s *Source) sortValue(sort, scorers string) (value, join string, _ error) {
 	case isGate:
 		return "_found", fmt.Sprintf(joinFormat, "max(try_cast(scores->>"+api.SQLText(gate)+" AS DOUBLE))", api.SQLName(s.Schema), "samples WHERE scores IS NOT NULL"), nil
 	}
-	return "", "", &loop.Error{Field: "sort", Problem: fmt.Sprintf("examples cannot be sorted by %q", sort), Remedy: "use loss, score or gate:NAME, with a leading - for descending order"}
+	return "", "", invalid.Errorf("sort", "examples cannot be sorted by %q", sort).
+		WithRemedy("use loss, score or gate:NAME, with a leading - for descending order")
 }
 
 func order(sort string) string {
@@ -180,7 +184,7 @@ func order(sort string) string {
 // levels returns the SQL for the list of a row's levels.
 func (s *Source) levels() string {
 	columns := lists.Map(s.Space.Factors, func(f loop.Factor) string { return api.LevelColumn(&f) + "::VARCHAR" })
-	return "[" + strings.Join(columns, ", ") + "]"
+	return "[" + sqlList(columns) + "]"
 }
 
 // list runs the query of a page. Its columns are name, digest, URI, levels, sort value, outcomes, failures, the
@@ -195,13 +199,13 @@ func (s *Source) list(ctx context.Context, l *Listing, filters [][2]string, quer
 	for _, row := range table.Rows {
 		counts, _ := row[8].([]any)
 		for i, n := range counts {
-			out.Counts[filters[i][0]] = int(number(n))
+			out.Counts[filters[i][0]] = integer(n)
 		}
 		levels, ok := row[3].([]any)
 		if !ok {
 			continue
 		}
-		e := Example{Name: text(row[0]), Digest: text(row[1]), URI: text(row[2]), Outcomes: int(number(row[5])), Failures: int(number(row[6])), ControlFailures: int(number(row[7]))}
+		e := Example{Name: text(row[0]), Digest: text(row[1]), URI: text(row[2]), Outcomes: integer(row[5]), Failures: integer(row[6]), ControlFailures: integer(row[7])}
 		for f, level := range levels {
 			name, all := text(level), s.Space.Factors[f].Levels
 			// A row may have been stored under a level's former name.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -60,7 +61,7 @@ QUALIFY row_number() OVER (PARTITION BY campaign ORDER BY sealed DESC, began DES
 
 // newest is like Newest for several campaigns. It omits those without a model.
 func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map[string]Model, error) {
-	list := strings.Join(lists.Map(campaigns, api.SQLText), ", ")
+	list := sqlList(lists.Map(campaigns, api.SQLText))
 	table, err := s.Query(ctx, fmt.Sprintf(newestQuery, list, entry), s.Sequence)
 
 	models := map[string]Model{}
@@ -77,7 +78,7 @@ func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map
 			Version:  fmt.Sprint(row[2]),
 			Metric:   metric.Name,
 			Sealed:   number(row[4]) == 1,
-			Round:    int(number(row[5])),
+			Round:    integer(row[5]),
 			failed:   failureSQL(fmt.Sprint(row[6]), metric),
 		}
 	}
@@ -101,8 +102,8 @@ func failureSQL(task string, metric *loop.Metric) string {
 }
 
 func noSealedModelError(campaign string) error {
-	return &loop.Error{Field: "campaign", Problem: campaign + " has no sealed model version with outcomes",
-		Remedy: "post outcomes for the model line in its learn_from, and seal the version: hone outcomes push, hone model seal"}
+	return invalid.Errorf("campaign", "%s has no sealed model version with outcomes", campaign).
+		WithRemedy("post outcomes for the model line in its learn_from, and seal the version: hone outcomes push, hone model seal")
 }
 
 // Pair names two campaigns. Each is represented by the newest sealed version of its first learn_from line.
@@ -123,7 +124,8 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 					return Result{}, err
 				}
 			} else if spaceName != s.Space.Name {
-				return Result{}, &loop.Error{Field: "control", Problem: fmt.Sprintf("%s uses space %s, but %s uses %s", name, spaceName, pairs[0].Campaign, s.Space.Name), Remedy: "compare campaigns of one space"}
+				return Result{}, invalid.Errorf("control", "%s uses space %s, but %s uses %s", name, spaceName,
+					pairs[0].Campaign, s.Space.Name).WithRemedy("compare campaigns of one space")
 			}
 		}
 	}
@@ -174,3 +176,9 @@ func number(cell any) float64 {
 	x, _ := strconv.ParseFloat(fmt.Sprint(cell), 64)
 	return x
 }
+
+// integer is like [number], for a count or an index.
+func integer(cell any) int { return int(number(cell)) }
+
+// sqlList separates items with commas.
+func sqlList(items []string) string { return strings.Join(items, ", ") }

@@ -118,15 +118,15 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 	// only one level.
 	var factors []int
 	totalShifts := make([]float64, len(space.Factors))
-	for f := range space.Factors {
-		if len(space.Factors[f].Levels) < 2 {
+	for f, factor := range space.Factors {
+		if len(factor.Levels) < 2 {
 			continue
 		}
 		factors = append(factors, f)
 		totalShifts[f] = lists.Sum(levelShifts(space, f, n.latest))
 	}
-	slices.SortStableFunc(factors, func(a, b int) int { return cmp.Compare(totalShifts[b], totalShifts[a]) })
-	factors = factors[:min(len(factors), 4)]
+	lists.SortByDescending(factors, func(i int) float64 { return totalShifts[i] })
+	factors = lists.Head(factors, 4)
 	for j := range factors {
 		for i := range j {
 			add(factors[i], factors[j])
@@ -171,7 +171,7 @@ func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) le
 		// One row is kept for OtherLevels. A search that matches no level is ignored.
 		const size = maxLevels - 1
 		find := strings.ToLower(q.Find)
-		if found := slices.DeleteFunc(slices.Clone(order), func(l int) bool { return !strings.Contains(strings.ToLower(f.Levels[l].Name), find) }); len(found) > 0 {
+		if found := lists.Filter(order, func(l int) bool { return strings.Contains(strings.ToLower(f.Levels[l].Name), find) }); len(found) > 0 {
 			order = found
 		}
 		page.pages = (len(order) + size - 1) / size
@@ -245,8 +245,8 @@ func (p *PairCoverage) locator(space *loop.Space, pair [2]int) func([]loop.Code)
 	var indexByCode [2]map[loop.Code]int
 	for side, f := range pair {
 		indexByCode[side] = map[loop.Code]int{loop.Absent: levelIndex(p.Levels[side], loop.AbsentName)}
-		for l := range space.Factors[f].Levels {
-			indexByCode[side][loop.Code(l)] = levelIndex(p.Levels[side], space.Factors[f].Levels[l].Name)
+		for l, level := range space.Factors[f].Levels {
+			indexByCode[side][loop.Code(l)] = levelIndex(p.Levels[side], level.Name)
 		}
 	}
 	return func(codes []loop.Code) *CoverageCell {

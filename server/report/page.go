@@ -8,11 +8,12 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/htmltable"
 )
 
 var (
@@ -24,7 +25,7 @@ var (
 
 // pageLayout is parsed at initialization, so that a template error fails every test. html/template contextually escapes
 // all user input.
-var pageLayout = template.Must(template.New("report").Funcs(template.FuncMap{
+var pageLayout = template.Must(template.New("report").Funcs(htmltable.Functions).Funcs(template.FuncMap{
 	"percent":   humanize.Percent,
 	"state":     humanize.CampaignState,
 	"thousands": thousandsOf,
@@ -36,9 +37,9 @@ var pageLayout = template.Must(template.New("report").Funcs(template.FuncMap{
 	"outlook":   outlookClass,
 	"link":      webLink,
 	"moment":    humanize.UTC,
-	"join":      func(texts []string) string { return strings.Join(texts, ", ") },
+	"join":      func(texts []string) string { return humanize.List(texts) },
 	"drifted": func(d api.Drift, drifted bool) []api.FactorDrift {
-		return slices.DeleteFunc(slices.Clone(d.Factors), func(f api.FactorDrift) bool { return f.Drifted != drifted })
+		return lists.Filter(d.Factors, func(f api.FactorDrift) bool { return f.Drifted == drifted })
 	},
 	"share": func(x *float64) string {
 		if x == nil {
@@ -51,7 +52,7 @@ var pageLayout = template.Must(template.New("report").Funcs(template.FuncMap{
 		return struct {
 			Caption, Head string
 			Rows          []PassRate
-		}{caption, head, rows[:min(len(rows), maxRows)]}
+		}{caption, head, lists.Head(rows, maxRows)}
 	},
 	"costs": func(caption, head string, rows []CostShare, cost Cost) any {
 		return struct {

@@ -3,12 +3,12 @@ package web
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/server/comparison"
 )
 
@@ -126,12 +126,12 @@ func answerLines(a comparison.Answer) (lines []string) {
 		counts[strings.TrimSuffix(strings.TrimRight(object, "0123456789"), ":")]++
 	}
 	var missed []string
-	for _, class := range slices.Sorted(maps.Keys(counts)) {
+	for _, class := range lists.SortedKeys(counts) {
 		missed = append(missed, fmt.Sprintf("%d × %s", counts[class], class))
 	}
 
 	if len(missed) > 0 {
-		lines = append(lines, "missed "+strings.Join(missed, ", "))
+		lines = append(lines, "missed "+humanize.List(missed))
 	}
 	if a.FalseDetections > 0 {
 		lines = append(lines, fmt.Sprint(a.FalseDetections, " ", humanize.Plural(a.FalseDetections, "false detection")))

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/comparison"
 )
@@ -41,7 +43,7 @@ func loadDataset(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	v, name := datasetView{Dataset: d}, fmt.Sprintf("%s@%d", d.Name, d.Version)
+	v, name := datasetView{Dataset: d}, humanize.Versioned(d.Name, d.Version)
 	if !d.Protected { // no role sees those records here, not even one that may download them (C31)
 		if err := v.load(r, name); err != nil {
 			return page{}, err
@@ -116,7 +118,8 @@ func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source
 	// prefixes are the first 64 bits of the digests, as in the column _digest. The 0 keeps IN (...) valid without any.
 	space, prefixes, out := s.Space, []string{"0"}, comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
 	if len(l.Slice) > 0 || l.Sort != "" {
-		return out, &loop.Error{Field: "where", Problem: "a subset or a mixture cannot be filtered or sorted", Remedy: "open one of its sources"}
+		return out, invalid.Errorf("where", "a subset or a mixture cannot be filtered or sorted").
+			WithRemedy("open one of its sources")
 	}
 	_, rows, err := r.API.Rows(ctx, v.Name, v.Version, min(int64(l.Offset), v.Samples))
 	if err != nil {
@@ -128,9 +131,9 @@ func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source
 		}
 		e := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
 		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
-		for f := range space.Factors {
-			level, _ := row.Scenario[space.Factors[f].Name].(string)
-			e.Levels = append(e.Levels, cmp.Or(row.Levels[space.Factors[f].Name], level))
+		for _, factor := range space.Factors {
+			level, _ := row.Scenario[factor.Name].(string)
+			e.Levels = append(e.Levels, cmp.Or(row.Levels[factor.Name], level))
 		}
 		if out.Examples = append(out.Examples, e); len(out.Examples) == l.Limit {
 			break

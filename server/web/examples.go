@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
 	"hone/server/resultcache"
@@ -89,8 +90,8 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 		return err
 	}
 	var digests []loop.Digest
-	for i := range examples {
-		if digest, err := loop.ParseDigest(examples[i].Digest); err == nil {
+	for _, example := range examples {
+		if digest, err := loop.ParseDigest(example.Digest); err == nil {
 			digests = append(digests, digest)
 		}
 	}
@@ -149,7 +150,7 @@ func caption(space *loop.Space, levels []string) string {
 			names = append(names, level)
 		}
 	}
-	return cmp.Or(strings.Join(first(names, captionFactors), " · "), strings.Join(first(bins, captionFactors), " · "))
+	return cmp.Or(strings.Join(lists.Head(names, captionFactors), " · "), strings.Join(lists.Head(bins, captionFactors), " · "))
 }
 
 func resultBadge(e *comparison.Example, counts map[string]int) badge {

@@ -83,7 +83,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		return nil, err
 	}
 	// A version may have outcomes in several spaces. The set decides which.
-	inSpaces := slices.DeleteFunc(slices.Clone(evaluated), func(e comparison.Evaluated) bool { return e.String() != name })
+	inSpaces := lists.Filter(evaluated, func(e comparison.Evaluated) bool { return e.String() == name })
 	if len(inSpaces) == 0 {
 		view.Obstacle = name + " has no outcomes."
 		return view, nil
@@ -127,7 +127,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 func (v *modelView) addChoices(control string, others []string) {
 	set := v.request.EvalSet
 	// If the set has only one version, select it by its full name.
-	if versions := slices.DeleteFunc(slices.Clone(v.sets), func(s string) bool { return !strings.HasPrefix(s+"@", set+"@") }); len(versions) == 1 {
+	if versions := lists.Filter(v.sets, func(s string) bool { return strings.HasPrefix(s+"@", set+"@") }); len(versions) == 1 {
 		set = versions[0]
 	}
 	choices := []choice{newChoice("set", "On", set, v.sets), newChoice("vs", "Compare with", control, others, option{Text: "no other model"})}
@@ -184,8 +184,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 	request, space, where := v.request, v.request.Space, map[string]string{}
 	// Request a slice for each level, but skip a factor whose levels would exceed maxLevels. Omitted starts as the number
 	// of all levels, and those that are shown are subtracted at the end.
-	for f := range space.Factors {
-		factor := &space.Factors[f]
+	for f, factor := range space.Factors {
 		if out.Omitted += len(factor.Levels); len(request.Slices)+len(factor.Levels) > maxLevels {
 			continue
 		}
@@ -220,8 +219,8 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		}
 		return 0
 	}
-	slices.SortStableFunc(bySlice, func(a, b api.ImpactSlice) int { return cmp.Compare(urgency(b), urgency(a)) })
-	for _, s := range first(bySlice, maxSliceRows) {
+	lists.SortByDescending(bySlice, urgency)
+	for _, s := range lists.Head(bySlice, maxSliceRows) {
 		row, result := modelSlice{Name: s.Name, Examples: s.Examples, Accuracy: 1 - s.B, Control: 1 - s.A}, "wrong"
 		if s.B < s.A {
 			result, row.Change = "fixed", badge{Text: "higher"}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -170,7 +170,7 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 	case r.caller.Name == "":
 		return nil
 	case !loop.ValidName(worker):
-		return &loop.Error{Field: "worker", Problem: fmt.Sprintf("%.80q is not a worker's name", worker)}
+		return invalid.Errorf("worker", "%.80q is not a worker's name", worker)
 	}
 	// Only a connection binds the name. The loop repeats if another request has changed the binding meanwhile.
 	connects := !strings.Contains(r.operation, "stage") // an upload may still be refused
@@ -196,8 +196,8 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 }
 
 func (c *routes) registerOwners(to huma.API) {
-	route.Add(to, c, c.listOwners, route.Operation(http.MethodGet, "/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
-	route.Add(to, c, c.setOwner, route.Operation(http.MethodPost, "/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
+	route.Add(to, c, c.listOwners, route.Get("/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
+	route.Add(to, c, c.setOwner, route.Post("/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
 		"An owner that the resource's own document names takes precedence, and cannot be changed here.")
 }
 

@@ -5,14 +5,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -47,13 +46,13 @@ func limits(s *huma.Schema) string {
 	var all []string
 	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	if len(s.Enum) > 0 {
-		add("%s", strings.Join(lists.Map(s.Enum, func(e any) string { return fmt.Sprint(e) }), ", "))
+		add("%s", humanize.List(lists.Map(s.Enum, func(e any) string { return fmt.Sprint(e) })))
 	}
 	if s.Minimum != nil {
-		add("at least %s", strconv.FormatFloat(*s.Minimum, 'f', -1, 64))
+		add("at least %s", humanize.Decimal(*s.Minimum))
 	}
 	if s.Maximum != nil {
-		add("at most %s", strconv.FormatFloat(*s.Maximum, 'f', -1, 64))
+		add("at most %s", humanize.Decimal(*s.Maximum))
 	}
 	if s.MinItems != nil {
 		add("at least %d", *s.MinItems)
@@ -77,7 +76,7 @@ func (d *docs) fields(s *huma.Schema, ref string) []docsField {
 
 // order returns a schema's property names, in the field order of its Go type if it has one.
 func (d *docs) order(s *huma.Schema, ref string) []string {
-	names := slices.Sorted(maps.Keys(s.Properties))
+	names := lists.SortedKeys(s.Properties)
 	if ref == "" {
 		return names
 	}
@@ -121,7 +120,7 @@ func (d *docs) example(s *huma.Schema, depth int) string {
 	case s.Type == huma.TypeObject:
 		return "{}"
 	case s.Type == huma.TypeInteger, s.Type == huma.TypeNumber:
-		return strconv.FormatFloat(max(1, *cmp.Or(s.Minimum, new(0.0))), 'f', -1, 64)
+		return humanize.Decimal(max(1, *cmp.Or(s.Minimum, new(0.0))))
 	case s.Type == huma.TypeBoolean:
 		return "true"
 	case s.Format == "date-time":

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -22,25 +23,25 @@ const tag = "Assets"
 // Register adds the routes of assets.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
-	o := route.Operation(http.MethodPost, "/v1/assets", "import-assets", "Add a batch of assets to the catalogue", tag, api.RoleTuner)
-	o.Description = "The body is a tar. Its first entry, assets.json, lists up to 1,000 assets, each with name, digest, bytes, kind, file, files and license, " +
-		"and optionally format, tags, attributes, source and attribution. For each asset follow its content, named 0, 1 and so on, and optionally its " +
-		"thumbnail, such as 0.jpg. An asset replaces an earlier one of its name."
+	o := route.Post("/v1/assets", "import-assets", "Add a batch of assets to the catalogue", tag, api.RoleTuner)
 	o.RequestBody = &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{"application/x-tar": {}}}
 	o.MaxBodyBytes, o.Metadata = maxBatchBytes, map[string]any{route.StreamedBody: true}
-	huma.Register(to, o, route.Handler(c, c.importAssets))
-	route.Add(to, c, c.list, route.Operation(http.MethodGet, "/v1/assets", "list-assets", "List assets", tag, api.RoleViewer),
+	route.Add(to, c, c.importAssets, o,
+		"The body is a tar. Its first entry, assets.json, lists up to 1,000 assets, each with name, digest, bytes, kind, file, files and license, "+
+			"and optionally format, tags, attributes, source and attribution. For each asset follow its content, named 0, 1 and so on, and optionally its "+
+			"thumbnail, such as 0.jpg. An asset replaces an earlier one of its name.")
+	route.Add(to, c, c.list, route.Get("/v1/assets", "list-assets", "List assets", tag, api.RoleViewer),
 		"For any other condition, query the table assets.")
-	o = route.Operation(http.MethodPost, "/v1/assets/withdraw", "withdraw-assets", "Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator)
+	o = route.Post("/v1/assets/withdraw", "withdraw-assets", "Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator)
 	o.Description = "New versions of spaces leave the assets out, and running campaigns draw others with the same levels. A withdrawal is final."
 	route.RegisterLong(to, s, o, func(r *api.OperationResult) **api.AssetsWithdrawn { return &r.Withdrawn }, c.withdraw)
-	route.Add(to, c, c.withdrawals, route.Operation(http.MethodGet, "/v1/assets/withdrawals", "list-asset-withdrawals", "List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/assets/{digest}/content", "asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
-		"application/octet-stream", "The asset's file or, if it has several, a tar of them"), c.content)
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
-		"image/jpeg", "The thumbnail"), c.thumbnail)
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/spaces/{name}/{version}/assets", "space-assets", "Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
-		api.NDJSON, "One line per asset and factor"), c.spaceAssets)
+	route.Add(to, c, c.withdrawals, route.Get("/v1/assets/withdrawals", "list-asset-withdrawals", "List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
+	route.AddStream(to, c, c.content, route.Get("/v1/assets/{digest}/content", "asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
+		"application/octet-stream", "The asset's file or, if it has several, a tar of them")
+	route.AddStream(to, c, c.thumbnail, route.Get("/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
+		"image/jpeg", "The thumbnail")
+	route.AddStream(to, c, c.spaceAssets, route.Get("/v1/spaces/{name}/{version}/assets", "space-assets", "Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
+		api.NDJSON, "One line per asset and factor")
 }
 
 type pageRequest struct {
@@ -53,13 +54,9 @@ func (c *routes) list(ctx context.Context, in *pageRequest) (api.AssetPage, erro
 	return c.Assets.AssetPage(ctx, api.ListQuery{Search: in.Search, Offset: in.Offset, Limit: in.Limit}, c.Node.Sequence())
 }
 
-type thumbnailRequest struct {
-	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
-}
-
 type contentRequest struct {
-	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
-	From   int64  `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
+	route.DigestPath
+	From int64 `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
 }
 
 type spaceAssetsRequest struct {
@@ -89,19 +86,19 @@ func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, err
 func (c *routes) content(ctx context.Context, in *contentRequest) (*huma.StreamResponse, error) {
 	found, err := c.find(ctx, in.Digest)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return c.send(ctx, found[0].Content, in.From, "application/octet-stream")
 }
 
-func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.StreamResponse, error) {
+func (c *routes) thumbnail(ctx context.Context, in *route.DigestPath) (*huma.StreamResponse, error) {
 	found, err := c.find(ctx, in.Digest)
 	i := slices.IndexFunc(found, func(a loop.StoredAsset) bool { return a.Thumbnail.Length > 0 })
 	if err == nil && i < 0 {
 		err = loop.NotFound("digest", "asset %s has no thumbnail", in.Digest)
 	}
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return c.send(ctx, found[i].Thumbnail, 0, "image/jpeg")
 }
@@ -114,7 +111,7 @@ func (c *routes) spaceAssets(ctx context.Context, in *spaceAssetsRequest) (*huma
 		}
 	})
 	if list == nil {
-		return nil, c.Problem(ctx, loop.NotFound("space", "there is no space %s@%d that draws assets", in.Name, in.Version))
+		return nil, loop.NotFound("space", "there is no space %s@%d that draws assets", in.Name, in.Version)
 	}
 	return c.send(ctx, loop.Address{Key: list.Key, Length: list.Bytes}, in.From, api.NDJSON)
 }
@@ -125,7 +122,7 @@ const chunkSize = 4 << 20
 // send streams a range of an object, from one of its bytes on.
 func (c *routes) send(ctx context.Context, address loop.Address, from int64, contentType string) (*huma.StreamResponse, error) {
 	if from >= address.Length {
-		return nil, c.Problem(ctx, &loop.Error{Field: "from", Problem: fmt.Sprintf("there are only %d bytes", address.Length)})
+		return nil, invalid.Errorf("from", "there are only %d bytes", address.Length)
 	}
 	nextChunk := func() ([]byte, error) {
 		b, err := c.Objects.ReadRange(ctx, address.Key, address.Offset+from, min(chunkSize, address.Length-from))
@@ -135,7 +132,7 @@ func (c *routes) send(ctx context.Context, address loop.Address, from int64, con
 	length := address.Length - from
 	b, err := nextChunk()
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		response.SetHeader("Content-Type", contentType)

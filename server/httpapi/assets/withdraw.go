@@ -3,13 +3,14 @@ package assets
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -32,7 +33,8 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 	}
 	if !in.Body.DryRun {
 		if in.Body.Delete && strings.TrimSpace(withdrawal.Reason) == "" {
-			return out, &loop.Error{Field: "reason", Problem: "a deletion needs a reason", Remedy: "say why, without naming a person: the reason is kept"}
+			return out, invalid.Errorf("reason", "a deletion needs a reason").
+				WithRemedy("say why, without naming a person: the reason is kept")
 		}
 		if _, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: withdrawal}}); err != nil {
 			return out, err
@@ -61,7 +63,7 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 		operations.Advance(ctx, len(kept))
 		out.Samples += int64(len(kept))
 		for _, v := range revoked.Advisories {
-			out.Versions = append(out.Versions, fmt.Sprintf("%s@%d", v.Name, v.Version))
+			out.Versions = append(out.Versions, humanize.Versioned(v.Name, v.Version))
 		}
 	})
 	slices.Sort(out.Versions)

@@ -1,12 +1,12 @@
 package browse
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/server/report"
@@ -87,8 +87,7 @@ func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
 	// Take every stride-th sample of the round. index carries over from one component to the next.
 	stride := (k.latest.Quota(loop.Train) + report.CoverageDraws - 1) / report.CoverageDraws
 	var index uint64
-	for i := range k.latest.Components {
-		component := &k.latest.Components[i]
+	for _, component := range k.latest.Components {
 		if component.Domain != loop.Train {
 			continue
 		}
@@ -111,12 +110,12 @@ func (k *campaign) boosted() (out []loop.Slice) {
 		return nil
 	}
 	remembered := slices.Clone(k.latest.Memory.Slices)
-	slices.SortStableFunc(remembered, func(a, b loop.Remembered) int { return cmp.Compare(b.Samples, a.Samples) })
+	lists.SortByDescending(remembered, func(r loop.Remembered) uint64 { return r.Samples })
 	for i := range remembered {
 		out = appendSlice(out, remembered[i].Slice)
 	}
-	for i := range k.latest.Components {
-		out = appendSlice(out, k.latest.Components[i].Slice)
+	for _, component := range k.latest.Components {
+		out = appendSlice(out, component.Slice)
 	}
 	return out
 }

@@ -14,9 +14,11 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/server/httpapi/reviews"
+	"hone/server/httpapi/route"
 	"hone/server/report"
 )
 
@@ -101,13 +103,13 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 		if err != nil {
 			return loop.Address{}, err
 		}
-		for i := range rows {
-			kept := rows[i].Digest == digest
+		for _, row := range rows {
+			kept := row.Digest == digest
 			if kept { // unless it was deleted (C35)
-				c.View(ctx, func(s *state.State) { kept = s.References(rows[i].Address.Key) })
+				c.View(ctx, func(s *state.State) { kept = s.References(row.Address.Key) })
 			}
 			if kept {
-				return rows[i].Address, nil
+				return row.Address, nil
 			}
 		}
 	}
@@ -146,13 +148,8 @@ func (c *routes) renderCached(ctx context.Context, digest, campaign string, draw
 	return result, err
 }
 
-// SampleOf names a sample in a request's path. It is exported so that huma sees its field when it is embedded.
-type SampleOf struct {
-	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
-}
-
 type previewRequest struct {
-	SampleOf
+	route.DigestPath
 	Campaign string `query:"campaign" doc:"Also look among the rejected attempts that this campaign kept for review"`
 }
 
@@ -167,13 +164,14 @@ func (c *routes) preview(ctx context.Context, in *previewRequest) (api.SamplePre
 }
 
 type thumbnailRequest struct {
-	SampleOf
+	route.DigestPath
 	api.ThumbnailOptions
 }
 
 func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.StreamResponse, error) {
 	if in.Level != 0 && in.Window == 0 {
-		return nil, c.Problem(ctx, &loop.Error{Field: "window", Problem: "level is set, but window is not", Remedy: "give both, or neither"})
+		return nil, c.Problem(ctx, invalid.Errorf("window", "level is set, but window is not").
+			WithRemedy("give both, or neither"))
 	}
 	drawing := report.Drawing{
 		Size:     in.Size,

@@ -3,7 +3,6 @@ package browse
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -33,7 +33,7 @@ type routes struct {
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s, pictures: newRenderCache()}
 	get := func(path, id, summary, tag string) huma.Operation {
-		return route.Operation(http.MethodGet, path, id, summary, tag, api.RoleViewer)
+		return route.Get(path, id, summary, tag, api.RoleViewer)
 	}
 	route.Add(to, c, c.rates, get("/v1/campaigns/{name}/rates", "campaign-rates", "Get a campaign's throughput over time, by class", "Campaigns"))
 	route.Add(to, c, c.passRates, get("/v1/campaigns/{name}/pass-rates", "campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"))
@@ -64,9 +64,9 @@ type campaign struct {
 func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	found, ok := s.Campaign(name)
 	if !ok {
-		return nil, loop.NotFound("campaign", "there is no campaign %q", name)
+		return nil, route.MissingCampaign(name)
 	}
-	space, _ := s.Space(found.Campaign.Space, found.SpaceVersion)
+	space := s.CampaignSpace(&found)
 	k := &campaign{created: found.At, epoch: s.Epoch(), Source: report.Source{Query: c.Queries.Query, Campaign: found.Campaign, Space: space.Space, Sequence: s.Sequence()}}
 	if round, ok := s.Round(name, found.Round); ok {
 		k.latest = &round.Decided.Round
@@ -87,20 +87,21 @@ func (c *routes) selected(ctx context.Context, name string, selection api.Select
 		return nil, nil, err
 	}
 	if selection.AtLeast > k.Sequence {
-		return nil, nil, &loop.Error{Field: "at_least", Problem: fmt.Sprintf("there is no sequence %d yet; the newest is %d", selection.AtLeast, k.Sequence),
-			Remedy: "give one that a post or a commit has returned"}
+		return nil, nil, invalid.Errorf("at_least", "there is no sequence %d yet; the newest is %d",
+			selection.AtLeast, k.Sequence).WithRemedy("give one that a post or a commit has returned")
 	}
 	for _, predicate := range selection.Where {
 		factor, level, ok := strings.Cut(predicate, "=")
 		if !ok {
-			return nil, nil, &loop.Error{Field: "where", Problem: fmt.Sprintf("%q is not FACTOR=LEVEL", predicate), Remedy: "for example light=low"}
+			return nil, nil, invalid.Errorf("where", "%q is not FACTOR=LEVEL", predicate).
+				WithRemedy("for example light=low")
 		}
 		f, err := k.factor("where", factor)
 		if err != nil {
 			return nil, nil, err
 		}
 		if slice.Of(f) != nil {
-			return nil, nil, &loop.Error{Field: "where", Problem: fmt.Sprintf("factor %q is named twice", factor), Remedy: "name it once"}
+			return nil, nil, invalid.Errorf("where", "factor %q is named twice", factor).WithRemedy("name it once")
 		}
 		p, err := k.Space.Predicate("where", f, level)
 		if err != nil {

@@ -3,9 +3,7 @@ package campaigns
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +16,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
@@ -39,10 +38,10 @@ learn_from: [{model_line: detector}]
 `
 
 func (c *routes) registerCampaigns(to huma.API) {
-	route.Add(to, c, c.createCampaign, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
+	route.Add(to, c, c.createCampaign, route.Post("/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
-	route.Add(to, c, c.listCampaigns, route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
-	route.Add(to, c, c.showCampaign, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
+	route.Add(to, c, c.listCampaigns, route.Get("/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
+	route.Add(to, c, c.showCampaign, route.Get("/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
 	c.registerSteering(to)
 }
 
@@ -137,7 +136,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) }, func() (err error) {
 		event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
 		// Store the policy only for a campaign that lacks nothing else. Rounds replay from it, as from any other.
-		if rejection, ok := errors.AsType[*loop.Error](err); ok && rejection.Field == "policy" && builtIn != nil {
+		if rejection, ok := invalid.As(err); ok && rejection.Field == "policy" && builtIn != nil {
 			builtIn.Next, builtIn.Reason = 1, "built in"
 			if _, err = c.Node.Propose(ctx, state.Command{PutPolicy: builtIn}); err == nil {
 				event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
@@ -227,8 +226,9 @@ func (c *routes) checkEndDate(ctx context.Context, campaign *loop.Campaign) erro
 	campaignExists, now := c.campaignExists(ctx, campaign.Name), time.Now().UTC()
 	for i := range campaign.Until {
 		if u := &campaign.Until[i]; !campaignExists && u.Over(leader.Day(time.Now())) {
-			return &loop.Error{Field: fmt.Sprintf("until[%d].date", i), Problem: fmt.Sprintf("%s is in the past: the server's date is %s (UTC)", u.Date, now.Format(time.DateOnly)),
-				Remedy: "the last day on which a round is to be decided"}
+			return invalid.Errorf(fmt.Sprintf("until[%d].date", i),
+				"%s is in the past: the server's date is %s (UTC)", u.Date, now.Format(time.DateOnly)).
+				WithRemedy("the last day on which a round is to be decided")
 		}
 	}
 	return nil
@@ -258,21 +258,22 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			err = *s.CampaignNotFound(in.Name)
 			return
 		}
+		terms := campaign.Campaign
 		out = api.Campaign{
-			Name: in.Name, State: coordinator.StateOf(s, &campaign), Round: campaign.Round, Rounds: campaign.Campaign.Rounds, FirstSamples: campaign.Campaign.FirstSamples,
-			SearchSamples: campaign.Campaign.SearchSamples, SearchRounds: campaign.Campaign.SearchRounds,
-			Space:     fmt.Sprintf("%s@%d", campaign.Campaign.Space, campaign.SpaceVersion),
-			Generator: campaign.Campaign.Generator, GeneratorVersion: campaign.Campaign.GeneratorVersion, Settings: campaign.Campaign.Settings, Gates: campaign.Campaign.Gates, Owner: campaign.Campaign.Owner, Seed: campaign.Campaign.Seed,
-			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: campaign.Campaign.Samples, Money: campaign.Campaign.Money,
+			Name: in.Name, State: coordinator.StateOf(s, &campaign), Round: campaign.Round, Rounds: terms.Rounds, FirstSamples: terms.FirstSamples,
+			SearchSamples: terms.SearchSamples, SearchRounds: terms.SearchRounds,
+			Space:     humanize.Versioned(terms.Space, campaign.SpaceVersion),
+			Generator: terms.Generator, GeneratorVersion: terms.GeneratorVersion, Settings: terms.Settings, Gates: terms.Gates, Owner: terms.Owner, Seed: terms.Seed,
+			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: terms.Samples, Money: terms.Money,
 			Spent: float64(campaign.Spent.Millis) / 1000, Loading: float64(campaign.Spent.Loading) / 1000, Usage: usageOf(&campaign),
-			Priority: campaign.Campaign.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, &campaign)),
+			Priority: terms.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, &campaign)),
 		}
-		for _, entry := range campaign.Campaign.LearnFrom {
+		for _, entry := range terms.LearnFrom {
 			out.ModelLines = append(out.ModelLines, entry.ModelLine)
 		}
-		if space, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); ok {
-			if out.SettingsFor = campaign.Campaign.SettingsFor.Describe(space.Space); len(campaign.Campaign.Hold) > 0 {
-				out.Hold = space.Space.Describe(campaign.Campaign.Hold)
+		if space, ok := s.Space(terms.Space, campaign.SpaceVersion); ok {
+			if out.SettingsFor = terms.SettingsFor.Describe(space.Space); len(terms.Hold) > 0 {
+				out.Hold = space.Space.Describe(terms.Hold)
 			}
 			if by := space.Space.Factor(campaign.Campaign.QuotaBy); by >= 0 {
 				out.Classes = lists.Map(space.Space.Factors[by].Levels, func(l loop.Level) string { return l.Name })
@@ -284,7 +285,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Completion.Endangers = strings.Join(names, ",")
 		}
 		if e := out.Completion; e != nil && campaign.State != state.Done && (e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
-			e.Possible = route.ToSecond(l.EarliestDeadline(campaign.Campaign, time.UnixMicro(campaign.Deadline)))
+			e.Possible = route.ToSecond(l.EarliestDeadline(terms, time.UnixMicro(campaign.Deadline)))
 		}
 		// What users have changed. The campaign as created is version 1, so the first amendment makes version 2.
 		if steered := campaign.Steered; steered.To != "" {
@@ -294,10 +295,10 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			amendment := api.Amendment{Version: 2 + i, Samples: a.Samples, Rounds: a.Rounds,
 				Money: a.Money, At: route.RFC3339(a.At), Author: a.Author, Reason: a.Reason}
 			if a.Policy != "" {
-				amendment.Policy = fmt.Sprintf("%s@%d", a.Policy, a.PolicyVersion)
+				amendment.Policy = humanize.Versioned(a.Policy, a.PolicyVersion)
 			}
 			if a.SpaceVersion > 0 {
-				amendment.Space = fmt.Sprintf("%s@%d", campaign.Campaign.Space, a.SpaceVersion)
+				amendment.Space = humanize.Versioned(terms.Space, a.SpaceVersion)
 			}
 			if a.Priority != nil {
 				amendment.Priority = a.Priority.String()
@@ -311,19 +312,19 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Amendments = append(out.Amendments, amendment)
 		}
 		if campaign.PolicyVersion > 0 {
-			out.Policy = fmt.Sprintf("%s@%d", campaign.Campaign.Policy, campaign.PolicyVersion)
+			out.Policy = humanize.Versioned(terms.Policy, campaign.PolicyVersion)
 			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
-				out.Canary = &api.Canary{Policy: fmt.Sprintf("%s@%d", arms.Canary.Name, arms.Canary.Version), Share: fromMillionths(arms.Share)}
+				out.Canary = &api.Canary{Policy: humanize.Versioned(arms.Canary.Name, arms.Canary.Version), Share: fromMillionths(arms.Share)}
 			}
 		}
 		out.Proposal, out.Verdicts = latestProposal(s, in.Name), len(s.Reviews(in.Name))
-		out.Partial = describePartialEvaluation(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name))
+		out.Partial = describePartialEvaluation(s, terms, c.Coordinator.KnownModels(terms.Name))
 		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
-			out.Cost = new(metered(campaign.Campaign, spent))
+			out.Cost = new(metered(terms, spent))
 		}
 		// What it waits for, and its sample counts. inFlight is indexed by domain.
 		var inFlight [3]uint64
-		obstacles := l.Obstacles(s, campaign.Campaign)
+		obstacles := l.Obstacles(s, terms)
 		if out.Halt = l.Stalled(s, &campaign); obstacles != nil {
 			inFlight = obstacles.InFlight
 			if staging := api.Staging(obstacles.Staging); staging.Staged+staging.Leased > 0 {
@@ -332,7 +333,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			models := c.Coordinator.KnownModels(in.Name)
 			out.Waiting = waiting(s, &campaign, obstacles, &models)
 		}
-		domain := countedDomain(campaign.Campaign)
+		domain := countedDomain(terms)
 		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
 		out.GivenUp = campaign.GivenUp[domain]
 		if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {

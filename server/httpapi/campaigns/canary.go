@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
 	"strconv"
 
@@ -13,13 +12,14 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
 // registerCanaries adds the routes that compare, promote and withdraw a canary policy.
 func (c *routes) registerCanaries(to huma.API) {
-	route.Add(to, c, c.policyCanary, route.Operation(http.MethodGet, "/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
+	route.Add(to, c, c.policyCanary, route.Get("/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
 		"Reports on the latest canary of each campaign: samples per arm, gate rejections, cost per sample, slices",
 		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show",
 		"which arm improved a model, because one model is trained on both. Use an experiment for that.")
@@ -38,9 +38,8 @@ func (c *routes) registerCanaries(to huma.API) {
 				return versions[len(versions)-1]
 			}},
 	} {
-		o := route.Operation(http.MethodPost, "/v1/policies/{name}/"+action.verb, action.id, action.summary, "Policies", api.RoleTuner)
-		o.Description = action.description
-		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
+		o := route.Post("/v1/policies/{name}/"+action.verb, action.id, action.summary, "Policies", api.RoleTuner)
+		route.Add(to, c, func(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
 			return c.editPolicy(ctx, in.Name, in.Body, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 				if latest.Canary == 0 {
 					return nil, loop.Conflict("policy", "%s@%d, the latest version, is not a canary", in.Name, latest.Policy.Version)
@@ -48,7 +47,7 @@ func (c *routes) registerCanaries(to huma.API) {
 				v := action.nextVersion(s, latest)
 				return &state.PutPolicy{Policy: *v.Policy, Document: v.Document}, nil
 			})
-		}))
+		}, o, action.description)
 	}
 }
 
@@ -103,7 +102,7 @@ func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share flo
 			return
 		}
 		users := canaryUsers(s, campaignsBehind(s, policy.Name, math.MaxInt))
-		for _, user := range users[:min(len(users), maxDryRuns)] {
+		for _, user := range lists.Head(users, maxDryRuns) {
 			campaign, _ := s.Campaign(user.Campaign)
 			campaignArms := arms
 			campaignArms.Stable = leader.ArmsOf(s, &campaign).Stable

@@ -18,7 +18,7 @@ import (
 const canaryRounds = 64
 
 type canaryRequest struct {
-	Name     string `path:"name" doc:"The policy" example:"careful"`
+	PolicyPath
 	Version  int    `query:"version" minimum:"0" doc:"A canary version. Defaults to the latest that each campaign ran"`
 	Campaign string `query:"campaign" doc:"Only this campaign"`
 }
@@ -38,11 +38,11 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 	var err error
 	c.View(ctx, func(s *state.State) {
 		if _, ok := s.Policy(in.Name, in.Version); !ok {
-			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.Version})
+			err = missingPolicy(in.Name, in.Version)
 			return
 		}
 		if _, ok := s.Campaign(in.Campaign); !ok && in.Campaign != "" {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Campaign)
+			err = route.MissingCampaign(in.Campaign)
 			return
 		}
 		for _, campaign := range s.Campaigns() {
@@ -178,8 +178,7 @@ func boostedOnlyBy(space *loop.Space, r *loop.Round, canary bool) (names []strin
 			return c.Domain == loop.Train && c.Canary == arm && c.Slice.Equal(slice)
 		})
 	}
-	for i := range r.Components {
-		c := &r.Components[i]
+	for _, c := range r.Components {
 		if c.Domain != loop.Train || c.Canary != canary || len(c.Slice) == 0 || boosts(!canary, c.Slice) {
 			continue
 		}
@@ -205,7 +204,7 @@ func (c *routes) queryByComponent(ctx context.Context, query string, sequence ui
 			}
 			var numbers [2]float64
 			for i := range numbers {
-				if numbers[i], err = strconv.ParseFloat(fmt.Sprint(row[2+i]), 64); err != nil {
+				if numbers[i], err = route.CellFloat(row[2+i]); err != nil {
 					return nil, err
 				}
 			}

@@ -3,13 +3,13 @@ package campaigns
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
+	"hone/server/httpapi/route"
 )
 
 // armModel is an arm's newest sealed model version.
@@ -41,7 +41,7 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 	}
 	var lastErr error
 	found := false
-	for _, task := range slices.Sorted(maps.Keys(tasks)) {
+	for _, task := range lists.SortedKeys(tasks) {
 		err := addTask(ctx, e, comparison.Request{Source: source, EvalSet: evalSet, Task: &task}, tasks[task])
 		if _, fatal := comparison.Obstacle(err); fatal != nil {
 			return fatal
@@ -117,7 +117,7 @@ FROM (SELECT _source, "group", count(*) AS n, sum(_failed) AS k FROM (%s) WHERE 
 	for _, row := range table.Rows {
 		var sums [6]float64
 		for i := range sums {
-			if sums[i], err = strconv.ParseFloat(fmt.Sprint(row[1+i]), 64); err != nil {
+			if sums[i], err = route.CellFloat(row[1+i]); err != nil {
 				return err
 			}
 		}

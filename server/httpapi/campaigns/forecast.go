@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -29,7 +29,7 @@ const (
 )
 
 func (c *routes) registerForecasts(to huma.API) {
-	route.Add(to, c, c.forecast, route.Operation(http.MethodGet, "/v1/campaigns/{name}/forecast", "forecast-campaign",
+	route.Add(to, c, c.forecast, route.Get("/v1/campaigns/{name}/forecast", "forecast-campaign",
 		"Forecast the effect of more samples, by slice", "Campaigns", api.RoleViewer))
 }
 
@@ -46,7 +46,7 @@ type forecastInputs struct {
 }
 
 type forecastRequest struct {
-	Name    string  `path:"name" doc:"The campaign" example:"loop"`
+	CampaignPath
 	Samples uint64  `query:"samples" maximum:"4294967295" doc:"The number of additional training samples to forecast. Defaults to 1,000"`
 	Money   float64 `query:"money" minimum:"0" maximum:"1e12" doc:"Forecast as many samples as this amount buys, at the campaign's price and the cost per sample so far"`
 }
@@ -65,9 +65,9 @@ func (c *routes) readForecastInputs(ctx context.Context, name string) (inputs fo
 		}
 		rounds, largest := s.Rounds(name), uint64(0)
 		inputs.slices = append([]loop.Slice{nil}, Boosted(rounds)...)
-		for i := range rounds {
-			for k := range rounds[i].Decided.Round.Components {
-				largest = max(largest, rounds[i].Decided.Round.Components[k].Quota)
+		for _, round := range rounds {
+			for k := range round.Decided.Round.Components {
+				largest = max(largest, round.Decided.Round.Components[k].Quota)
 			}
 		}
 		inputs.sampling = NewSampling(campaign.Total.Committed, largest)
@@ -94,15 +94,15 @@ func Boosted(rounds []state.Round) []loop.Slice {
 	}
 	for n := range rounds {
 		decided, latest := &rounds[n].Decided.Round, n == len(rounds)-1
-		for i := range decided.Components {
-			if k := &decided.Components[i]; k.Domain == loop.Train && len(k.Slice) > 0 {
+		for _, k := range decided.Components {
+			if k.Domain == loop.Train && len(k.Slice) > 0 {
 				f := findOrAdd(k.Slice)
 				f.samples += k.Quota
 				f.prioritised = f.prioritised || latest
 			}
 		}
-		for i := range decided.Memory.Slices {
-			if m := &decided.Memory.Slices[i]; latest && m.Quarantined {
+		for _, m := range decided.Memory.Slices {
+			if latest && m.Quarantined {
 				findOrAdd(m.Slice).prioritised = true
 			}
 		}
@@ -110,7 +110,7 @@ func Boosted(rounds []state.Round) []loop.Slice {
 	slices.SortStableFunc(found, func(a, b sliceUsage) int {
 		return cmp.Or(trueFirst(a.prioritised, b.prioritised), cmp.Compare(b.samples, a.samples))
 	})
-	return lists.Map(found[:min(len(found), forecastSlices)], func(f sliceUsage) loop.Slice { return f.slice })
+	return lists.Map(lists.Head(found, forecastSlices), func(f sliceUsage) loop.Slice { return f.slice })
 }
 
 // trueFirst is a comparison that sorts true before false.
@@ -135,7 +135,8 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 	}
 	switch {
 	case in.Samples > 0 && in.Money > 0:
-		return api.Forecast{}, &loop.Error{Field: "money", Problem: "both samples and money are set", Remedy: "name samples or money"}
+		return api.Forecast{}, invalid.Errorf("money", "both samples and money are set").
+			WithRemedy("name samples or money")
 	case in.Samples > 0:
 		inputs.extraSamples = in.Samples
 	case in.Money > 0:

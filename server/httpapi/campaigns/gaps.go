@@ -1,13 +1,10 @@
 package campaigns
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -15,6 +12,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -25,16 +23,12 @@ import (
 const maxGaps = 10
 
 func (c *routes) registerGaps(to huma.API) {
-	route.Add(to, c, c.findGaps, route.Operation(http.MethodGet, "/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer),
+	route.Add(to, c, c.findGaps, route.Get("/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer),
 		"Lists under-represented scenarios, combinations on which the model fails, and rare but costly slices. The",
 		"deployment distribution is estimated from observations or, where they are few, from the space's target.")
 }
 
-type gapsRequest struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
-}
-
-func (c *routes) findGaps(ctx context.Context, in *gapsRequest) (out api.Gaps, err error) {
+func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, err error) {
 	models, err := c.Coordinator.Models(ctx, in.Name)
 	if err != nil {
 		return out, err
@@ -51,7 +45,7 @@ func (c *routes) findGaps(ctx context.Context, in *gapsRequest) (out api.Gaps, e
 	if err != nil {
 		return out, err
 	}
-	out = api.Gaps{Campaign: in.Name, Space: fmt.Sprintf("%s@%d", space.Name, space.Version), Boosted: 1 - unboosted, Sources: []string{}, Models: []string{},
+	out = api.Gaps{Campaign: in.Name, Space: humanize.Versioned(space.Name, space.Version), Boosted: 1 - unboosted, Sources: []string{}, Models: []string{},
 		Underrepresented: []api.Underrepresented{}, Breaking: []api.BreakingSlice{}, Costly: []api.CostlySlice{}}
 	for _, m := range query.Models {
 		if name := m.ModelLine + "@" + m.Version; !slices.Contains(out.Models, name) {
@@ -77,9 +71,9 @@ func (c *routes) findGaps(ctx context.Context, in *gapsRequest) (out api.Gaps, e
 // unboostedPart returns the fraction of a campaign's training samples that are not in boosted components.
 func unboostedPart(rounds []state.Round) float64 {
 	all, boosted := uint64(0), uint64(0)
-	for n := range rounds {
-		for i := range rounds[n].Decided.Round.Components {
-			if k := &rounds[n].Decided.Round.Components[i]; k.Domain == loop.Train {
+	for _, round := range rounds {
+		for _, k := range round.Decided.Round.Components {
+			if k.Domain == loop.Train {
 				if all += k.Quota; k.Reason != nil {
 					boosted += k.Quota
 				}
@@ -130,7 +124,7 @@ WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`,
 	if err != nil {
 		return err
 	}
-	for _, m := range underrepresented[:min(len(underrepresented), maxGaps)] {
+	for _, m := range lists.Head(underrepresented, maxGaps) {
 		u := api.Underrepresented{Name: g.space.Describe(m.Slice), Slice: g.space.Names(m.Slice), Deployment: m.Deployment}
 		if m.Made.Of > 0 {
 			u.Made = new(m.Made.Share())
@@ -145,8 +139,8 @@ WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`,
 
 // presence reads a count and its denominator from a row.
 func presence(row []any) loop.Presence {
-	count, _ := strconv.ParseFloat(fmt.Sprint(row[0]), 64)
-	total, _ := strconv.ParseFloat(fmt.Sprint(row[1]), 64)
+	count, _ := route.CellFloat(row[0])
+	total, _ := route.CellFloat(row[1])
 	return loop.Presence{Count: count, Of: total}
 }
 
@@ -201,8 +195,8 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, e *loop.Evid
 				Rate: c.Rate, Risk: c.Risk, PerThousand: c.PerThousand, Of: entryName})
 		}
 	}
-	slices.SortStableFunc(out.Costly, func(a, b api.CostlySlice) int { return cmp.Compare(b.PerThousand, a.PerThousand) })
-	out.Costly = out.Costly[:min(len(out.Costly), maxGaps)]
+	lists.SortByDescending(out.Costly, func(s api.CostlySlice) float64 { return s.PerThousand })
+	out.Costly = lists.Head(out.Costly, maxGaps)
 	return nil
 }
 

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -28,7 +28,8 @@ func (c *routes) pinGates(ctx context.Context, space *loop.Space, campaign *loop
 	gates, ok := c.Gates.(route.ConfigurableGates)
 	if !ok {
 		if len(campaign.GateSetups) > 0 {
-			return &loop.Error{Field: "gates", Problem: "this server's gates have no parameters", Remedy: "write only their names"}
+			return invalid.Errorf("gates", "this server's gates have no parameters").
+				WithRemedy("write only their names")
 		}
 		return nil
 	}
@@ -52,15 +53,16 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 		}
 		return loop.Reference{}, &loop.Error{Problem: fmt.Sprintf("there is no dataset %q", name), Remedy: remedy}
 	} else if !ok {
-		return loop.Reference{}, &loop.Error{Problem: fmt.Sprintf("dataset %q has no version %d", name, version), Remedy: fmt.Sprintf("its latest is %d", latest.Version)}
+		return loop.Reference{}, invalid.Errorf("", "dataset %q has no version %d", name, version).
+			WithRemedy("its latest is %d", latest.Version)
 	}
 	r := loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest.Digest, Samples: d.Samples, Protected: d.Protected()}
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
 		return r, &loop.Error{Problem: retiredMessage(&d), Remedy: "name another dataset or version"}
 	}
 	if space := s.SpaceOf(&d); space != campaign.Space {
-		return r, &loop.Error{Problem: fmt.Sprintf("%s belongs to space %q, but the campaign to %q", r, space, campaign.Space),
-			Remedy: "import the data with --space " + campaign.Space}
+		return r, invalid.Errorf("", "%s belongs to space %q, but the campaign to %q", r, space, campaign.Space).
+			WithRemedy("import the data with --space %s", campaign.Space)
 	}
 	return r, nil
 }
@@ -76,9 +78,9 @@ func referencesOf(g *loop.Gating) (all []loop.Reference) {
 	if g == nil {
 		return nil
 	}
-	for _, gate := range slices.Sorted(maps.Keys(g.Setups)) {
+	for _, gate := range lists.SortedKeys(g.Setups) {
 		references := g.Setups[gate].References
-		for _, parameter := range slices.Sorted(maps.Keys(references)) {
+		for _, parameter := range lists.SortedKeys(references) {
 			if !slices.Contains(all, references[parameter]) {
 				all = append(all, references[parameter])
 			}
@@ -108,7 +110,7 @@ func (c *routes) addGateStatus(ctx context.Context, out *api.Campaign) {
 		if !ok { // deleted or hidden meanwhile
 			return
 		}
-		version, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		version := s.CampaignSpace(&campaign)
 		space, gating = version.Space, s.Gating(out.Name)
 		out.GateSetups, out.FalseRejections = api.NewGateSetups(campaign.Campaign.GateSetups), campaign.Campaign.FalseRejections
 		for _, r := range referencesOf(gating) {
@@ -138,7 +140,7 @@ func amendedGates(a *state.Amendment) string {
 			gates[i] += " " + string(p)
 		}
 	}
-	text := cmp.Or(strings.Join(gates, ", "), "none")
+	text := cmp.Or(humanize.List(gates), "none")
 	text += humanize.Optional(", with false_rejections %g", a.FalseRejections)
 	return text
 }

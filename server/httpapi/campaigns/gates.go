@@ -2,23 +2,21 @@ package campaigns
 
 import (
 	"context"
-	"maps"
-	"net/http"
-	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
 func (c *routes) registerGates(to huma.API) {
-	route.Add(to, c, c.changeGates, route.Operation(http.MethodPost, "/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.changeGates, route.Post("/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner),
 		"The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates",
 		"rejected keep their verdict.")
-	route.Add(to, c, c.listGates, route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
+	route.Add(to, c, c.listGates, route.Get("/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
 		"A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator",
 		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots.")
 }
@@ -33,7 +31,7 @@ func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
 	if gates, ok := c.Gates.(route.ConfigurableGates); ok {
 		parameters = gates.Parameters()
 	}
-	for _, name := range slices.Sorted(maps.Keys(members)) {
+	for _, name := range lists.SortedKeys(members) {
 		out.Gates = append(out.Gates, api.Gate{Name: name, Members: members[name], Parameters: parameters[name]})
 	}
 	return out, nil

@@ -3,9 +3,7 @@ package campaigns
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 
@@ -13,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -34,28 +33,28 @@ type putPolicyRequest struct {
 }
 
 type diffRequest struct {
-	Name string `path:"name" doc:"The policy" example:"careful"`
-	From int    `query:"from" minimum:"0" doc:"The version to compare from. Defaults to the one before to"`
-	To   int    `query:"to" minimum:"0" doc:"The version to compare to. Defaults to the latest"`
+	PolicyPath
+	From int `query:"from" minimum:"0" doc:"The version to compare from. Defaults to the one before to"`
+	To   int `query:"to" minimum:"0" doc:"The version to compare to. Defaults to the latest"`
 }
 
 type policyRequest[T any] struct {
-	Name string `path:"name" doc:"The policy" example:"careful"`
+	PolicyPath
 	Body T
 }
 
 // registerPolicies adds the routes that manage policies.
 func (c *routes) registerPolicies(to huma.API) {
 	post := func(path, id, summary string) huma.Operation {
-		return route.Operation(http.MethodPost, path, id, summary, "Policies", api.RoleTuner)
+		return route.Post(path, id, summary, "Policies", api.RoleTuner)
 	}
 	route.Add(to, c, c.putPolicy, post("/v1/policies", "put-policy", "Create or update a policy"),
 		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this version, until any newer version is stored.")
 	route.DescribeDocumentBody(to, "/v1/policies", "policy", policyExample)
-	route.Add(to, c, c.listPolicies, route.Operation(http.MethodGet, "/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer))
-	route.Add(to, c, c.showPolicy, route.Operation(http.MethodGet, "/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer))
-	route.Add(to, c, c.policyHistory, route.Operation(http.MethodGet, "/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies", api.RoleViewer))
-	route.Add(to, c, c.diffPolicy, route.Operation(http.MethodGet, "/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer))
+	route.Add(to, c, c.listPolicies, route.Get("/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer))
+	route.Add(to, c, c.showPolicy, route.Get("/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer))
+	route.Add(to, c, c.policyHistory, route.Get("/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies", api.RoleViewer))
+	route.Add(to, c, c.diffPolicy, route.Get("/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer))
 	route.Add(to, c, c.rollbackPolicy, post("/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version"),
 		"The older version's document and settings become the next version. No version is ever deleted.")
 	const editNote = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
@@ -68,7 +67,7 @@ func (c *routes) registerPolicies(to huma.API) {
 
 	c.registerCanaries(to)
 
-	route.Add(to, c, c.adoptPolicy, route.Operation(http.MethodPost, "/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.adoptPolicy, route.Post("/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
 		"Takes effect from the next round. Rounds already decided keep their version. The request is idempotent.")
 }
 
@@ -134,7 +133,7 @@ func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, c
 			current, _ := s.Policy(put.Name, user.Version)
 			return len(current.Policy.Changes(v.Policy)) == 0 // the campaign's version has the same content
 		})
-		for _, user := range out.Campaigns[:min(len(out.Campaigns), maxDryRuns)] {
+		for _, user := range lists.Head(out.Campaigns, maxDryRuns) {
 			if v.Canary > 0 {
 				break // canaryShare has already checked it against these campaigns
 			}
@@ -143,7 +142,7 @@ func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, c
 		}
 	})
 	for i, run := range dryRuns {
-		if rejection, ok := errors.AsType[*loop.Error](run()); ok {
+		if rejection, ok := invalid.As(run()); ok {
 			out.Campaigns[i].Refused = rejection.Error()
 		}
 	}
@@ -168,7 +167,7 @@ func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.Po
 	var versions []state.PolicyVersion
 	c.View(ctx, func(s *state.State) { versions = s.PolicyVersions(in.Name) })
 	if len(versions) == 0 {
-		return out, route.MissingVersion("policy", &route.NamedVersion{Name: in.Name})
+		return out, missingPolicy(in.Name, 0)
 	}
 	for i, v := range versions {
 		version := api.PolicyVersion{Version: v.Policy.Version, At: route.RFC3339(v.At), Owner: v.Policy.Owner, Author: v.Author, Reason: v.Reason}
@@ -184,14 +183,14 @@ func (c *routes) diffPolicy(ctx context.Context, in *diffRequest) (out api.Polic
 	c.View(ctx, func(s *state.State) {
 		b, ok := s.Policy(in.Name, cmp.Or(in.To, len(s.PolicyVersions(in.Name))))
 		if !ok {
-			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.To})
+			err = missingPolicy(in.Name, in.To)
 			return
 		}
 		// The first version has no predecessor.
 		from := cmp.Or(in.From, max(1, b.Policy.Version-1))
 		a, ok := s.Policy(in.Name, from)
 		if !ok {
-			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: from})
+			err = missingPolicy(in.Name, from)
 			return
 		}
 		out = policyDiff(&a, &b)
@@ -241,4 +240,9 @@ func (c *routes) listPolicies(ctx context.Context, _ *struct{}) (out api.PolicyL
 		})
 	})
 	return out, nil
+}
+
+// missingPolicy returns the error for a version of a policy that does not exist. Version 0 stands for all versions.
+func missingPolicy(name string, version int) error {
+	return route.MissingVersion("policy", &route.NamedVersion{Name: name, Version: version})
 }

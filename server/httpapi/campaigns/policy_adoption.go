@@ -3,15 +3,14 @@ package campaigns
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
-	"hone/server/httpapi/route"
 )
 
 // maxDryRuns is the maximum number of campaigns against which a new version is dry-run. Each dry run decides a
@@ -25,7 +24,7 @@ func (c *routes) adoptPolicy(ctx context.Context, in *policyRequest[api.Adopt]) 
 		name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
 		policy, ok := s.Policy(name, in.Body.Version)
 		if !ok {
-			return state.Command{}, nil, route.MissingVersion("policy", &route.NamedVersion{Name: name, Version: in.Body.Version})
+			return state.Command{}, nil, missingPolicy(name, in.Body.Version)
 		}
 		command := state.Command{AdoptPolicy: &state.AdoptPolicy{Campaign: in.Name, Version: version,
 			Policy: name, PolicyVersion: policy.Policy.Version, Author: in.Body.Author, Reason: in.Body.Reason}}
@@ -52,7 +51,7 @@ func dryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, action str
 	next := loop.Budget{Campaign: c.Name, Number: campaign.Round + 1, Train: min(2, c.Samples), Day: leader.Day(time.Now()), Evaluation: c.Evaluation, QuotaBy: c.QuotaBy, Hold: c.Hold}
 	return func() error {
 		_, err := arms.Decide(space.Space, last, nil, next, c.Seed)
-		if rejection, ok := errors.AsType[*loop.Error](err); ok {
+		if rejection, ok := invalid.As(err); ok {
 			reworded := *rejection
 			reworded.Problem = fmt.Sprintf("campaign %q cannot %s: %s", c.Name, action, rejection.Problem)
 			return &reworded

@@ -9,8 +9,8 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
-	"hone/server/httpapi/route"
 	"hone/spec"
 )
 
@@ -19,7 +19,7 @@ func (c *routes) editPolicy(ctx context.Context, name string, meta api.Because, 
 	from := 0
 	out.PolicyPut, err = c.newPolicy(ctx, name, meta, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		if latest == nil {
-			return nil, route.MissingVersion("policy", &route.NamedVersion{Name: name})
+			return nil, missingPolicy(name, 0)
 		}
 		from = latest.Policy.Version
 		put, err := edit(s, latest)
@@ -56,7 +56,7 @@ func (c *routes) rollbackPolicy(ctx context.Context, in *policyRequest[api.Rollb
 		old, ok := s.Policy(in.Name, in.Body.Version)
 		switch {
 		case !ok:
-			return nil, route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.Body.Version})
+			return nil, missingPolicy(in.Name, in.Body.Version)
 		case latest.Canary == 0 && len(old.Policy.Changes(latest.Policy)) == 0:
 			return nil, loop.Conflict("version", "version %d, the latest, has the same content as version %d", latest.Policy.Version, in.Body.Version)
 		}
@@ -76,7 +76,8 @@ func (c *routes) banSlice(ctx context.Context, in *policyRequest[api.Ban]) (api.
 
 func (c *routes) setOverride(ctx context.Context, name, list string, meta api.Because, o loop.Override) (api.PolicyEdited, error) {
 	if o.Expired(leader.Day(time.Now())) {
-		return api.PolicyEdited{}, &loop.Error{Field: "expires", Problem: o.Expires + " is in the past", Remedy: "give a future date, or none"}
+		return api.PolicyEdited{}, invalid.Errorf("expires", "%s is in the past", o.Expires).
+			WithRemedy("give a future date, or none")
 	}
 	return c.editPolicy(ctx, name, meta, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		if err := cmp.Or(checkNotCanary(latest), checkSliceKnown(s, name, &o)); err != nil {
@@ -91,7 +92,7 @@ func (c *routes) setOverride(ctx context.Context, name, list string, meta api.Be
 func checkSliceKnown(s *state.State, policy string, o *loop.Override) (err error) {
 	for _, user := range campaignsBehind(s, policy, math.MaxInt) {
 		campaign, _ := s.Campaign(user.Campaign)
-		space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		space := s.CampaignSpace(&campaign)
 		if _, err = o.Resolve(space.Space, ""); err == nil {
 			return nil
 		}

@@ -10,6 +10,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	loopspace "hone/loop/space"
+	"hone/server/httpapi/route"
 )
 
 // previewSamples is the number of samples from which level shares are estimated.
@@ -19,7 +20,7 @@ const previewSamples = 20_000
 const changeSamples = 2000
 
 // previewRound returns the proposal that is waiting for approval or, if there is none, a dry run of the next round.
-func (c *routes) previewRound(ctx context.Context, in *roundPath) (api.Preview, error) {
+func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, error) {
 	var campaign state.Campaign
 	var previous *state.Round
 	var proposal state.Proposal
@@ -31,7 +32,7 @@ func (c *routes) previewRound(ctx context.Context, in *roundPath) (api.Preview, 
 	c.View(ctx, func(s *state.State) {
 		var ok bool
 		if campaign, ok = s.Campaign(in.Name); !ok {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
+			err = route.MissingCampaign(in.Name)
 			return
 		}
 		if err = checkPreviewable(&campaign, in.Number); err != nil {
@@ -41,7 +42,7 @@ func (c *routes) previewRound(ctx context.Context, in *roundPath) (api.Preview, 
 			previous = &round
 		}
 		proposal, invalidated, proposed = s.Proposed(in.Name)
-		space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		space = s.CampaignSpace(&campaign)
 		policy, _ = s.Policy(campaign.Campaign.Policy, campaign.PolicyVersion)
 	})
 	if err != nil {
@@ -156,8 +157,7 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 		return nil, err
 	}
 	change := 0.0
-	for i := range next.Components {
-		c := &next.Components[i]
+	for _, c := range next.Components {
 		share := float64(c.Quota) / float64(next.Quota(loop.Train))
 		n := uint64(math.Ceil(share * changeSamples))
 		for index := uint64(0); c.Domain == loop.Train && index < n; index++ {

@@ -17,31 +17,31 @@ import (
 )
 
 type roundRequest[T any] struct {
-	Name   string `path:"name" doc:"The campaign" example:"loop"`
-	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
+	CampaignPath
+	Number int `path:"number" minimum:"1" doc:"The round, from 1"`
 	Body   T
 }
 
 func (c *routes) registerProposals(to huma.API) {
-	route.Add(to, c, c.listProposals, route.Operation(http.MethodGet, "/v1/campaigns/{name}/proposals", "list-proposals", "List a campaign's proposals and their states", "Rounds", api.RoleViewer))
-	route.Add(to, c, c.proposeRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/propose", "propose-round", "Request a new proposal for the next round", "Rounds", api.RoleTuner),
+	route.Add(to, c, c.listProposals, route.Get("/v1/campaigns/{name}/proposals", "list-proposals", "List a campaign's proposals and their states", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.proposeRound, route.Post("/v1/campaigns/{name}/propose", "propose-round", "Request a new proposal for the next round", "Rounds", api.RoleTuner),
 		"Recomputes the round without earlier amendments, and replaces any waiting proposal.")
-	o := route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/preview", "preview-round", "Preview the next round and its changes", "Rounds", api.RoleViewer)
-	o.Description = "Returns the waiting proposal or, if there is none, a dry run that is not stored."
+	o := route.Get("/v1/campaigns/{name}/rounds/{number}/preview", "preview-round", "Preview the next round and its changes", "Rounds", api.RoleViewer)
 	o.Errors = append(o.Errors, http.StatusConflict)
-	huma.Register(to, o, route.Handler(c, c.previewRound))
-	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/approve", "approve-round", "Approve and open a proposed round", "Rounds", api.RoleTuner)
+	route.Add(to, c, c.previewRound, o,
+		"Returns the waiting proposal or, if there is none, a dry run that is not stored.")
+	o = route.Post("/v1/campaigns/{name}/rounds/{number}/approve", "approve-round", "Approve and open a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "Opens exactly the round with the given digest. The request is idempotent."
-	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+	route.Add(to, c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
 		return c.ruleProposal(ctx, in, true)
-	}))
-	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/reject", "reject-round", "Reject a proposed round", "Rounds", api.RoleTuner)
+	}, o)
+	o = route.Post("/v1/campaigns/{name}/rounds/{number}/reject", "reject-round", "Reject a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "The campaign then waits for new evidence, another policy, or a request for a new proposal. The request is " +
 		"idempotent."
-	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+	route.Add(to, c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
 		return c.ruleProposal(ctx, in, false)
-	}))
-	route.Add(to, c, c.amendRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/amend", "amend-round", "Change the shares of a proposed round", "Rounds", api.RoleTuner),
+	}, o)
+	route.Add(to, c, c.amendRound, route.Post("/v1/campaigns/{name}/rounds/{number}/amend", "amend-round", "Change the shares of a proposed round", "Rounds", api.RoleTuner),
 		"Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments.",
 		"They apply to this round only. The result replaces the proposal and needs approval. The request is",
 		"idempotent.")
@@ -81,7 +81,7 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 		return nil
 	}
 	campaign, _ := s.Campaign(name)
-	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+	space := s.CampaignSpace(&campaign)
 	response := proposalResponse(name, space.Space, &p)
 	return &response
 }
@@ -97,7 +97,7 @@ func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.Pr
 // may only decide on a proposal that they have reviewed.
 func reviewedProposal(s *state.State, name string, number int, digest loop.Digest) (p state.Proposal, err error) {
 	if _, ok := s.Campaign(name); !ok {
-		return p, loop.NotFound("campaign", "there is no campaign %q", name)
+		return p, route.MissingCampaign(name)
 	}
 	all := s.Proposals(name)
 	all = slices.DeleteFunc(all, func(p state.Proposal) bool { return p.Number != number })
@@ -133,7 +133,7 @@ func (c *routes) proposal(ctx context.Context, name string, serial int, err erro
 	c.View(ctx, func(s *state.State) {
 		if all := s.Proposals(name); serial >= 1 && serial <= len(all) {
 			campaign, _ := s.Campaign(name)
-			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			space := s.CampaignSpace(&campaign)
 			out = proposalResponse(name, space.Space, &all[serial-1])
 		}
 	})
@@ -150,7 +150,7 @@ func pausedError(name string) error {
 func checkRoundDue(s *state.State, name string, models *leader.Models) (campaign state.Campaign, previous *state.Round, err error) {
 	campaign, ok := s.Campaign(name)
 	if !ok {
-		return campaign, nil, loop.NotFound("campaign", "there is no campaign %q", name)
+		return campaign, nil, route.MissingCampaign(name)
 	}
 	if campaign.State == state.Paused {
 		return campaign, nil, pausedError(name)

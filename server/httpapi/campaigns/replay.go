@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"runtime"
 	"strings"
 
@@ -23,7 +22,7 @@ import (
 const maxDifferences = 20
 
 func (c *routes) registerReplays(to huma.API) {
-	route.Add(to, c, c.replayRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer),
+	route.Add(to, c, c.replayRound, route.Post("/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer),
 		"Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same",
 		"build on the same architecture must produce the same bytes. No state is changed.")
 }
@@ -43,7 +42,7 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 	r := &decided.Round
 	campaign, ok := s.Campaign(r.Campaign)
 	if !ok {
-		return inputs, loop.NotFound("campaign", "there is no campaign %q", r.Campaign)
+		return inputs, route.MissingCampaign(r.Campaign)
 	}
 	inputs = decisionInputs{decided: decided, budget: decided.BudgetOf(campaign.Campaign), seed: campaign.Campaign.Seed}
 	space, ok := s.Space(decided.Space, r.SpaceVersion)
@@ -112,13 +111,13 @@ func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loo
 	return &e, nil
 }
 
-func (c *routes) replayRound(ctx context.Context, in *roundPath) (api.Replay, error) {
+func (c *routes) replayRound(ctx context.Context, in *RoundPath) (api.Replay, error) {
 	var inputs decisionInputs
 	var err error
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
 		if !ok {
-			err = loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number)
+			err = route.MissingRound(in.Name, in.Number)
 			return
 		}
 		inputs, err = decisionInputsOf(s, round.Decided)

@@ -2,8 +2,6 @@ package campaigns
 
 import (
 	"context"
-	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -11,27 +9,22 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
 
-type roundPath struct {
-	Name   string `path:"name" doc:"The campaign"`
-	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
-}
-
 type showRoundRequest struct {
-	Name   string `path:"name" doc:"The campaign"`
-	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
-	Wait   string `query:"wait" example:"30s" doc:"Wait up to this long for the round to be published; at most 1m"`
+	RoundPath
+	Wait string `query:"wait" example:"30s" doc:"Wait up to this long for the round to be published; at most 1m"`
 }
 
 func (c *routes) registerRounds(to huma.API) {
-	route.Add(to, c, c.listRounds, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
-	route.Add(to, c, c.showRound, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds", api.RoleViewer),
+	route.Add(to, c, c.listRounds, route.Get("/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.showRound, route.Get("/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
+	huma.Register(to, route.Streams(route.Get("/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds", api.RoleViewer),
 		"application/json", "The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes"), c.canonicalRound)
 }
 
@@ -63,9 +56,9 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 				space, _ = s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion)
 			}
 			if ready || timedOut {
-				out, err = decidedRound(s, in)
+				out, err = decidedRound(s, &in.RoundPath)
 			} else if !ok {
-				err = checkRoundPossible(s, in)
+				err = checkRoundPossible(s, &in.RoundPath)
 			}
 		})
 		if ready || timedOut || err != nil {
@@ -83,11 +76,11 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 }
 
 // checkRoundPossible returns an error for a round that the campaign will never have.
-func checkRoundPossible(s *state.State, in *showRoundRequest) error {
+func checkRoundPossible(s *state.State, in *RoundPath) error {
 	campaign, ok := s.Campaign(in.Name)
 	switch {
 	case !ok:
-		return loop.NotFound("campaign", "there is no campaign %q", in.Name)
+		return route.MissingCampaign(in.Name)
 	case in.Number > campaign.Campaign.Rounds:
 		return loop.NotFound("round", "campaign %q has only %d rounds", in.Name, campaign.Campaign.Rounds)
 	case in.Number > campaign.Round && campaign.State == state.Closed:
@@ -96,7 +89,7 @@ func checkRoundPossible(s *state.State, in *showRoundRequest) error {
 	return nil
 }
 
-func decidedRound(s *state.State, in *showRoundRequest) (api.Round, error) {
+func decidedRound(s *state.State, in *RoundPath) (api.Round, error) {
 	round, ok := s.Round(in.Name, in.Number)
 	if !ok {
 		if err := checkRoundPossible(s, in); err != nil {
@@ -149,9 +142,9 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 	out.Counts = accounting(counts.Quota, counts, 0)
 	for _, set := range leader.DatasetsOf(campaign) {
 		if _, ok := s.Dataset(set.Name, decided.Number); ok && set.Domain == loop.Train {
-			out.Dataset = fmt.Sprintf("%s@%d", set.Name, decided.Number)
+			out.Dataset = humanize.Versioned(set.Name, decided.Number)
 		} else if ok {
-			out.EvalDataset = fmt.Sprintf("%s@%d", set.Name, decided.Number)
+			out.EvalDataset = humanize.Versioned(set.Name, decided.Number)
 		}
 	}
 	return out
@@ -162,7 +155,7 @@ type canonical struct {
 	Body        []byte
 }
 
-func (c *routes) canonicalRound(ctx context.Context, in *roundPath) (*canonical, error) {
+func (c *routes) canonicalRound(ctx context.Context, in *RoundPath) (*canonical, error) {
 	var out *canonical
 	c.View(ctx, func(s *state.State) {
 		if round, ok := s.Round(in.Name, in.Number); ok {
@@ -170,7 +163,7 @@ func (c *routes) canonicalRound(ctx context.Context, in *roundPath) (*canonical,
 		}
 	})
 	if out == nil {
-		return nil, c.Problem(ctx, loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number))
+		return nil, c.Problem(ctx, route.MissingRound(in.Name, in.Number))
 	}
 	return out, nil
 }

@@ -19,18 +19,34 @@ type routes struct {
 	admitting chan struct{}
 }
 
+// CampaignPath is the part of a request that names a campaign. Huma reads only exported embedded types.
+type CampaignPath struct {
+	Name string `path:"name" doc:"The campaign" example:"loop"`
+}
+
+// RoundPath is the part of a request that names a round.
+type RoundPath struct {
+	Name   string `path:"name" doc:"The campaign"`
+	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
+}
+
+// PolicyPath is the part of a request that names a policy.
+type PolicyPath struct {
+	Name string `path:"name" doc:"The policy" example:"careful"`
+}
+
 // campaignRequest is a request with a body about the campaign that the path names.
 type campaignRequest[T any] struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
+	CampaignPath
 	Body T
 }
 
 // viewCampaign calls read with a campaign and its space, or returns an error if the caller sees no such campaign.
 func (c *routes) viewCampaign(ctx context.Context, name string, read func(*state.State, *state.Campaign, *loop.Space)) error {
-	err := loop.NotFound("campaign", "there is no campaign %q", name)
+	err := route.MissingCampaign(name)
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
-			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			space := s.CampaignSpace(&campaign)
 			read(s, &campaign, space.Space)
 			err = nil
 		}

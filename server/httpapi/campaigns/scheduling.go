@@ -3,7 +3,6 @@ package campaigns
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -11,16 +10,17 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
 // registerTerms adds the routes that set a campaign's priority and deadline.
 func (c *routes) registerTerms(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
+	o := route.Post("/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
 	o.Description = "Applies to leases from now on; units in flight finish. It does not change which samples the campaign " +
 		"generates."
-	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
+	route.Add(to, c, func(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
 		priority, err := loop.ParsePriority(in.Body.Priority)
 		if err == nil {
 			err = authoriseTerms(ctx, priority, false)
@@ -29,8 +29,8 @@ func (c *routes) registerTerms(to huma.API) {
 			return api.Campaign{}, err
 		}
 		return c.changeTerms(ctx, &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Priority: &priority, Author: in.Body.Author, Reason: in.Body.Reason})
-	}))
-	route.Add(to, c, c.setDeadline, route.Operation(http.MethodPost, "/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner),
+	}, o)
+	route.Add(to, c, c.setDeadline, route.Post("/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner),
 		"Unless forced, a deadline that cannot be met is rejected, and the error names the earliest feasible one. A",
 		"campaign that misses its deadline keeps running.")
 }
@@ -52,7 +52,8 @@ func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDea
 		deadline, err := loop.ParseDeadline(in.Body.Deadline)
 		if err == nil && deadline.At == 0 {
 			// A relative deadline is not idempotent: a retry would mean a later time.
-			err = &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%q is a duration, not a date and time", in.Body.Deadline), Remedy: "for example " + formatMinute(exampleDeadline())}
+			err = invalid.Errorf("deadline", "%q is a duration, not a date and time", in.Body.Deadline).
+				WithRemedy("for example %s", formatMinute(exampleDeadline()))
 		}
 		var campaign *loop.Campaign // nil for an unknown campaign, which the state machine reports
 		var currentDeadline int64
@@ -85,7 +86,9 @@ func exampleDeadline() time.Time { return time.Now().UTC().Add(24 * time.Hour).T
 func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bool) error {
 	due, now := time.UnixMicro(deadline), time.Now()
 	if !due.After(now) {
-		return &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%s has passed: the server's time is %s", formatMinute(due), formatMinute(now)), Remedy: "a later one, for example " + formatMinute(exampleDeadline())}
+		return invalid.Errorf("deadline", "%s has passed: the server's time is %s", formatMinute(due),
+			formatMinute(now)).
+			WithRemedy("a later one, for example %s", formatMinute(exampleDeadline()))
 	}
 	if force {
 		return nil
@@ -94,9 +97,10 @@ func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bo
 	if prognosis != leader.DeadlineMissed {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{Field: "deadline",
-		Problem: fmt.Sprintf("%s cannot be kept with the connected workers and their other work; %s can", formatMinute(due), formatMinute(possible.Add(time.Minute))),
-		Remedy:  "use that deadline, add workers, raise the priority, or override with --force (HTTP: force=true)"})
+	return fmt.Errorf("%w: %w", loop.ErrConflict, invalid.Errorf("deadline",
+		"%s cannot be kept with the connected workers and their other work; %s can", formatMinute(due),
+		formatMinute(possible.Add(time.Minute))).
+		WithRemedy("use that deadline, add workers, raise the priority, or override with --force (HTTP: force=true)"))
 }
 
 // formatMinute formats a time to the minute.

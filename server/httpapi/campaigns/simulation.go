@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
@@ -30,11 +30,11 @@ const (
 )
 
 func (c *routes) registerSimulations(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/simulate", "simulate-policy", "Simulate what another policy would decide", "Campaigns", api.RoleViewer)
-	o.Description = "Decides future or past rounds with a candidate policy, which need not be stored, and compares them with the " +
-		"campaign's own policy. No state is changed. Only one simulation runs at a time."
+	o := route.Post("/v1/campaigns/{name}/simulate", "simulate-policy", "Simulate what another policy would decide", "Campaigns", api.RoleViewer)
 	o.Metadata = map[string]any{route.EmbedsYAML: true}
-	huma.Register(to, o, route.Handler(c, c.simulate))
+	route.Add(to, c, c.simulate, o,
+		"Decides future or past rounds with a candidate policy, which need not be stored, and compares them with the "+
+			"campaign's own policy. No state is changed. Only one simulation runs at a time.")
 }
 
 // simulationInputs holds the inputs of a simulation.
@@ -92,14 +92,14 @@ func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) 
 	c.View(ctx, func(s *state.State) {
 		var ok bool
 		if sim.campaign, ok = s.Campaign(in.Name); !ok {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
+			err = route.MissingCampaign(in.Name)
 			return
 		}
 		if len(sim.campaign.Campaign.Make) > 0 || sim.campaign.Campaign.Samples == 0 {
 			err = loop.Conflict("campaign", "%q lists its samples explicitly, so it has no policy", in.Name)
 			return
 		}
-		space, _ := s.Space(sim.campaign.Campaign.Space, sim.campaign.SpaceVersion)
+		space := s.CampaignSpace(&sim.campaign)
 		policy, _ := s.Policy(sim.campaign.Campaign.Policy, sim.campaign.PolicyVersion)
 		sim.space, sim.current, sim.rounds = space.Space, policy.Policy, s.Rounds(in.Name)
 		sim.query = leader.EvidenceQuery(s, &sim.campaign, leader.CoveringPolicy(policy.Policy, &candidate), &models)
@@ -294,7 +294,7 @@ func learnedEntries(sim *simulationInputs, e *loop.Evidence) []loop.Learned {
 // withNames adds the names of the campaign, the policies and the models to a response.
 func (sim *simulationInputs) withNames(out api.Simulation, models []loop.EvidenceModel) api.Simulation {
 	out.Campaign, out.Candidate = sim.campaign.Campaign.Name, sim.candidate.Name
-	out.Current = fmt.Sprintf("%s@%d", sim.current.Name, sim.current.Version)
+	out.Current = humanize.Versioned(sim.current.Name, sim.current.Version)
 	out.Models = []string{}
 	for _, m := range models {
 		if name := m.ModelLine + "@" + m.Version; len(out.Models) == 0 || out.Models[len(out.Models)-1] != name {

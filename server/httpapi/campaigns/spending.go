@@ -1,16 +1,16 @@
 package campaigns
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -47,8 +47,8 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	sliceByComponent := map[[2]int64]loop.Slice{}
 	for i := range p.rounds {
 		round := &p.rounds[i].Decided.Round
-		for j := range round.Components {
-			if k := &round.Components[j]; k.Domain == loop.Train && len(k.Slice) > 0 {
+		for _, k := range round.Components {
+			if k.Domain == loop.Train && len(k.Slice) > 0 {
 				sliceByComponent[[2]int64{int64(round.Number), int64(k.Number)}] = k.Slice
 			}
 		}
@@ -62,12 +62,12 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	for i := range evidence.Made {
 		evidence.Made[i].Millis = (evidence.Made[i].Millis + 500) / 1000 // the tallies have microseconds
 	}
-	for _, generator := range slices.Sorted(maps.Keys(byGenerator)) {
+	for _, generator := range lists.SortedKeys(byGenerator) {
 		if n := byGenerator[generator]; n > 0 {
 			p.generators = append(p.generators, api.MadeCount{MadeBy: api.MadeBy{Generator: generator}, Samples: n})
 		}
 	}
-	slices.SortStableFunc(p.generators, func(a, b api.MadeCount) int { return cmp.Compare(b.Samples, a.Samples) })
+	lists.SortByDescending(p.generators, func(c api.MadeCount) int64 { return c.Samples })
 	p.generationTimes, p.progress = evidence.Made, leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
 	leader.SetSpending(&p.progress, p.campaign.Campaign, p.generationTimes, p.campaign.Spent)
 	return p, nil
@@ -108,8 +108,8 @@ func (p *spending) estimateCost(samples uint64) *api.Cost {
 func (p *spending) samplesFor(money float64) (uint64, error) {
 	switch {
 	case !p.campaign.Campaign.Price.Known():
-		return 0, &loop.Error{Field: "money", Problem: fmt.Sprintf("campaign %q has no price", p.campaign.Campaign.Name),
-			Remedy: "forecast by samples instead; a new campaign can set price: {gpu_hour: 2.50}"}
+		return 0, invalid.Errorf("money", "campaign %q has no price", p.campaign.Campaign.Name).
+			WithRemedy("forecast by samples instead; a new campaign can set price: {gpu_hour: 2.50}")
 	case p.progress.Samples == 0 || !(p.progress.Money > 0):
 		return 0, loop.Conflict("money", "the cost per sample of campaign %q is unknown until it has generated some", p.campaign.Campaign.Name)
 	}
@@ -159,8 +159,8 @@ func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, 
 		}
 		for i := range p.rounds {
 			round, quota := &p.rounds[i].Decided.Round, uint64(0)
-			for j := range round.Components {
-				if k := &round.Components[j]; k.Domain == loop.Train && k.Slice.Equal(slice) {
+			for _, k := range round.Components {
+				if k.Domain == loop.Train && k.Slice.Equal(slice) {
 					quota += k.Quota
 				}
 			}
@@ -193,7 +193,7 @@ func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, 
 
 // usageOf lists a campaign's usage by name, with the cost of what has a price.
 func usageOf(campaign *state.Campaign) (all []api.Usage) {
-	for _, name := range slices.Sorted(maps.Keys(campaign.Usage)) {
+	for _, name := range lists.SortedKeys(campaign.Usage) {
 		u, price := api.Usage{Name: name, Amount: campaign.Usage[name]}, &campaign.Campaign.Price
 		if money, ok := price.OfAmount(name, u.Amount); ok {
 			u.Money, u.Currency = &money, price.Currency

@@ -21,7 +21,7 @@ import (
 )
 
 type extendRequest struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
+	CampaignPath
 	Body api.Extend
 }
 
@@ -37,9 +37,8 @@ func (c *routes) registerSteering(to huma.API) {
 		{"close", "Close a campaign permanently", "No further round is decided and no unit is leased. Units in flight may still be committed; " +
 			"the remaining samples are cancelled. The last round is published with its committed samples, and published versions are kept.", state.Closed},
 	} {
-		o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/"+r.verb, r.verb+"-campaign", r.summary, "Campaigns", api.RoleTuner)
-		o.Description = r.description
-		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
+		o := route.Post("/v1/campaigns/{name}/"+r.verb, r.verb+"-campaign", r.summary, "Campaigns", api.RoleTuner)
+		route.Add(to, c, func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
 			command := state.SteerCampaign{Campaign: in.Name, To: r.to}
 			if in.Body != nil {
 				command.Author, command.Reason = in.Body.Author, in.Body.Reason
@@ -57,15 +56,15 @@ func (c *routes) registerSteering(to huma.API) {
 				return c.steered(ctx, in.Name, c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckResume(in.Name) }, steer))
 			}
 			return c.steered(ctx, in.Name, steer())
-		}))
+		}, o, r.description)
 	}
-	route.Add(to, c, c.extendCampaign, route.Operation(http.MethodPost, "/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.extendCampaign, route.Post("/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
 		"The values are totals: later rounds share the remaining samples. A finished campaign starts running again.")
 
 	c.registerGates(to)
 	c.registerTerms(to)
 
-	watch := route.Operation(http.MethodGet, "/v1/campaigns/{name}/watch", "watch-campaign", "Watch a campaign until it ends", "Campaigns", api.RoleViewer)
+	watch := route.Get("/v1/campaigns/{name}/watch", "watch-campaign", "Watch a campaign until it ends", "Campaigns", api.RoleViewer)
 	watch.Description = "Sends the current status as a line of JSON, and another line on every change; at most one per second if " +
 		"only counts change. The stream ends when the campaign is done, done_short, or closed with nothing in flight. " +
 		"It also ends when the server stops, and the client should then reconnect."
@@ -107,9 +106,9 @@ func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Cam
 func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	campaign, ok := s.Campaign(in.Name)
 	if !ok {
-		return state.Command{}, loop.NotFound("campaign", "there is no campaign %q", in.Name)
+		return state.Command{}, route.MissingCampaign(in.Name)
 	}
-	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+	space := s.CampaignSpace(&campaign)
 	next := *campaign.Campaign
 	if campaign.Round < next.Rounds {
 		// Restore the samples and rounds that the spending limit cut. The leader cuts them again if the money is
@@ -221,7 +220,7 @@ func (c *routes) amend(ctx context.Context, name string, expected int, build com
 	for {
 		var command state.Command
 		var check func() error
-		err := loop.NotFound("campaign", "there is no campaign %q", name)
+		err := route.MissingCampaign(name)
 		c.View(ctx, func(s *state.State) {
 			if campaign, ok := s.Campaign(name); ok {
 				command, check, err = build(s, &campaign, cmp.Or(expected, campaign.Version))

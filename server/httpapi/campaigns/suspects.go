@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -21,14 +20,13 @@ import (
 const suspectSlices = 24
 
 type suspectsRequest struct {
-	Name   string `path:"name" doc:"The campaign"`
-	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
-	Top    int    `query:"top" minimum:"1" maximum:"1000" default:"20" doc:"The maximum number of failures listed per slice"`
-	Where  string `query:"where" maxLength:"1024" example:"light=low & glove=yes" doc:"List this slice instead of the damped ones"`
+	RoundPath
+	Top   int    `query:"top" minimum:"1" maximum:"1000" default:"20" doc:"The maximum number of failures listed per slice"`
+	Where string `query:"where" maxLength:"1024" example:"light=low & glove=yes" doc:"List this slice instead of the damped ones"`
 }
 
 func (c *routes) registerSuspects(to huma.API) {
-	route.Add(to, c, c.suspects, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
+	route.Add(to, c, c.suspects, route.Get("/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
 		"List failures that may be mislabelled", "Rounds", api.RoleViewer),
 		"Covers the slices that the round quarantines or damps because more samples have not helped, and those",
 		"forecast to be unlearnable. For each it lists failures of the newest sealed model version, one per group,",
@@ -46,7 +44,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
 		if !ok {
-			err = loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number)
+			err = route.MissingRound(in.Name, in.Number)
 			return
 		}
 		remembered = damped(round.Decided.Round.Memory.Slices)
@@ -144,7 +142,7 @@ func (inputs *forecastInputs) unlearnable(ctx context.Context, queries route.Que
 
 // damped returns the quarantined slices, and then the damped ones, most damped first.
 func damped(memory []loop.Remembered) []loop.Remembered {
-	filtered := slices.DeleteFunc(slices.Clone(memory), func(r loop.Remembered) bool { return !r.Quarantined && !(r.Damping < 1) })
+	filtered := lists.Filter(memory, func(r loop.Remembered) bool { return r.Quarantined || r.Damping < 1 })
 	slices.SortStableFunc(filtered, func(a, b loop.Remembered) int {
 		return cmp.Or(trueFirst(a.Quarantined, b.Quarantined), cmp.Compare(a.Damping, b.Damping))
 	})
@@ -183,7 +181,7 @@ SELECT eval_set, f.example, f.sample, uri, loss, coalesce(made, ''), object, tot
 		}
 		text := func(i int) string { s, _ := row[i].(string); return s }
 		f := api.Failure{EvalSet: text(0), Example: text(1), Object: text(6), Sample: text(2), URI: text(3), Made: text(5)}
-		if loss, err := strconv.ParseFloat(fmt.Sprint(row[4]), 64); err == nil { // NULL means no loss was posted
+		if loss, err := route.CellFloat(row[4]); err == nil { // NULL means no loss was posted
 			f.Loss = &loss
 		}
 		out, total = append(out, f), route.CellInt(row[7])

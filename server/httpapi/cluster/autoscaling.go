@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -12,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -24,17 +24,16 @@ type machinesRequest struct {
 }
 
 func (c *routes) registerAutoscaling(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer)
-	o.Description = "Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can " +
-		"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count " +
-		"as fixed capacity."
-	huma.Register(to, o, route.Handler(c, c.machines))
+	route.Add(to, c, c.machines, route.Get("/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer),
+		"Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can "+
+			"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count "+
+			"as fixed capacity.")
 }
 
 func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Machines, err error) {
 	timeLimit, err := loop.ParseDeadline(in.Within)
 	if err != nil || timeLimit.Within == 0 {
-		return out, &loop.Error{Field: "within", Problem: fmt.Sprintf("%q is not a duration", in.Within), Remedy: "for example 1h, 30m or 2d"}
+		return out, invalid.Errorf("within", "%q is not a duration", in.Within).WithRemedy("for example 1h, 30m or 2d")
 	}
 	pools := make([]schedule.Pool, len(in.Pools))
 	for i, text := range in.Pools {
@@ -53,8 +52,7 @@ func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Mac
 	}
 	wanted := rental.Solve()
 	out = api.Machines{Wanted: make(map[string]int), There: make(map[string]int)}
-	for i := range pools {
-		p := &pools[i]
+	for i, p := range pools {
 		out.Wanted[p.Name], out.There[p.Name] = wanted[i], p.Current
 		out.Cost += float64(wanted[i]) * p.Price
 	}

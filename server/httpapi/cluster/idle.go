@@ -11,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 )
 
 // idleReason is the reason why a campaign has no work for workers. why is empty if it has work or is about to.
@@ -65,8 +66,8 @@ func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 			explanations = append(explanations, fmt.Sprintf("it has too little memory for generator %s, which needs %d MiB", g.Name, w.Needs[g.Name].Memory))
 			continue
 		}
-		for i := range all {
-			if r := &all[i]; r.generator == g.Name {
+		for _, r := range all {
+			if r.generator == g.Name {
 				if r.why == "" {
 					return ""
 				}
@@ -75,7 +76,7 @@ func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 		}
 	}
 	if len(explanations) == 0 {
-		return "no campaign needs its generators: " + cmp.Or(strings.Join(names, ", "), "it has no generator")
+		return "no campaign needs its generators: " + cmp.Or(humanize.List(names), "it has no generator")
 	}
 	const maxListed = 3
 	if n := len(explanations); n > maxListed {

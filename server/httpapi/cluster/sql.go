@@ -17,7 +17,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"hone/api"
-	"hone/loop"
+	"hone/internal/invalid"
 	"hone/server/httpapi/route"
 )
 
@@ -39,10 +39,10 @@ type sqlRowsRequest struct {
 }
 
 func (c *routes) registerSQL(to huma.API) {
-	post := route.Operation(http.MethodPost, "/v1/sql", "sql", "Run a read-only SQL query", "Queries", api.RoleViewer)
+	post := route.Post("/v1/sql", "sql", "Run a read-only SQL query", "Queries", api.RoleViewer)
 	post.Middlewares = huma.Middlewares{c.streamIfAccepted}
-	huma.Register(to, post, route.Handler(c, c.query))
-	get := route.Operation(http.MethodGet, "/v1/sql", "sql-rows", "Run a read-only SQL query and stream all rows", "Queries", api.RoleViewer)
+	route.Add(to, c, c.query, post)
+	get := route.Get("/v1/sql", "sql-rows", "Run a read-only SQL query and stream all rows", "Queries", api.RoleViewer)
 	get.Responses = map[string]*huma.Response{"200": {Description: "All rows, streamed", Content: map[string]*huma.MediaType{}}}
 	huma.Register(to, get, func(_ context.Context, in *sqlRowsRequest) (*huma.StreamResponse, error) {
 		return &huma.StreamResponse{Body: func(response huma.Context) {
@@ -115,7 +115,8 @@ func (c *routes) streamIfAccepted(ctx huma.Context, next func(huma.Context)) {
 	}
 	if err != nil || q.Query == "" {
 		_, w := humago.Unwrap(ctx)
-		route.WriteProblem(w, api.ProblemFrom(&loop.Error{Field: "body", Problem: "expected a JSON object with a query", Remedy: `e.g. {"query": "select 1"}`}))
+		route.WriteProblem(w, api.ProblemFrom(invalid.Errorf("body", "expected a JSON object with a query").
+			WithRemedy(`e.g. {"query": "select 1"}`)))
 		return
 	}
 	c.stream(ctx, &q, format)
@@ -131,7 +132,7 @@ func (c *routes) stream(ctx huma.Context, q *api.Query, format string) {
 		if streams, ok := c.Queries.(Streams); ok {
 			err = streams.Stream(ctx.Context(), q.Query, atLeast, format, out)
 		} else {
-			err = &loop.Error{Field: "format", Problem: "this server supports only JSON results"}
+			err = invalid.Errorf("format", "this server supports only JSON results")
 		}
 	}
 	switch {

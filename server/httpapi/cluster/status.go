@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/campaigns"
 	"hone/server/httpapi/route"
@@ -22,10 +22,10 @@ type query struct {
 }
 
 func (c *routes) registerStatus(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer), route.Handler(c, c.showStatus))
-	disk := route.Operation(http.MethodGet, "/v1/disk", "show-disk", "Get the disk usage of the lake and the node", "Status", api.RoleViewer)
+	route.Add(to, c, c.showStatus, route.Get("/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer))
+	disk := route.Get("/v1/disk", "show-disk", "Get the disk usage of the lake and the node", "Status", api.RoleViewer)
 	disk.Errors = append(disk.Errors, http.StatusNotFound)
-	huma.Register(to, disk, route.Handler(c, c.showDisk))
+	route.Add(to, c, c.showDisk, disk)
 	c.registerSQL(to)
 }
 
@@ -45,8 +45,8 @@ func (c *routes) checkSequence(ctx context.Context, sequence uint64) error {
 			return ctx.Err()
 		}
 	}
-	return &loop.Error{Field: "at_least", Problem: fmt.Sprintf("there is no sequence %d yet; the newest is %d", sequence, c.Node.Sequence()),
-		Remedy: "give one that a post or a commit has returned"}
+	return invalid.Errorf("at_least", "there is no sequence %d yet; the newest is %d", sequence, c.Node.Sequence()).
+		WithRemedy("give one that a post or a commit has returned")
 }
 
 func (c *routes) query(ctx context.Context, in *query) (api.Table, error) {

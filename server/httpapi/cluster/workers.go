@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -34,17 +34,16 @@ func (c *routes) registerWorkers(to huma.API) {
 		{"drain", "Drain a worker before stopping it", "Like hold, but a restart releases the worker. The worker must be connected.", state.WorkerDraining},
 		{"release", "Release (uncordon) a worker", "Ends a hold, whether a user or Hone set it. Hone also discards its evidence against the worker.", state.WorkerFree},
 	} {
-		o := route.Operation(http.MethodPost, "/v1/workers/{name}/"+r.verb, r.verb+"-worker", r.summary, "Status", api.RoleOperator)
-		o.Description = r.description
-		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *workerRequest) (api.Worker, error) {
+		o := route.Post("/v1/workers/{name}/"+r.verb, r.verb+"-worker", r.summary, "Status", api.RoleOperator)
+		route.Add(to, c, func(ctx context.Context, in *workerRequest) (api.Worker, error) {
 			return c.steerWorker(ctx, in, r.to)
-		}))
+		}, o, r.description)
 	}
 }
 
 func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.WorkerState) (api.Worker, error) {
 	if !loop.ValidName(in.Name) {
-		return api.Worker{}, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a valid worker name", in.Name)}
+		return api.Worker{}, invalid.Errorf("name", "%q is not a valid worker name", in.Name)
 	}
 	current, connected := c.worker(ctx, in.Name)
 	command := state.SteerWorker{Worker: in.Name, To: to}

@@ -3,7 +3,6 @@ package datasets
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -12,39 +11,40 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
 
-type versionPath struct {
+// DatasetPath is the part of a request that names a dataset version. Huma reads only exported embedded types.
+type DatasetPath struct {
 	Name    string `path:"name" example:"loop"`
 	Version int    `path:"version" minimum:"1"`
 }
 
 func (c *routes) registerDatasets(to huma.API) {
-	huma.Register(to, withListDescription(route.Operation(http.MethodGet, "/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer)), route.Handler(c, c.listDatasets))
-	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets", "publish-dataset", "Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner), route.Handler(c, c.publishDataset))
-	o := route.Operation(http.MethodPost, "/v1/datasets/{name}/import", "import-dataset", "Import staged samples as a dataset's next version", "Datasets", api.RoleTuner)
-	o.Description = "Outcomes posted with this version as their evaluation set need only name its examples. All digests are " +
-		"verified. Errors are reported by example and column, and any error aborts the whole import."
-	huma.Register(to, o, route.Handler(c, c.importDataset))
-	huma.Register(to, withListDescription(route.Operation(http.MethodGet, "/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)), route.Handler(c, c.listVersions))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer), route.Handler(c, c.showDataset))
-	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets/{name}/{version}/retire", "retire-dataset", "Retire (deprecate) a dataset version", "Datasets", api.RoleTuner), route.Handler(c, c.retireDataset))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/diff", "diff-datasets", "Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer), route.Handler(c, c.difference))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/assets", "dataset-assets", "List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer), route.Handler(c, c.usedAssets))
-	impact := route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/impact", "dataset-impact", "Compare the models trained on two dataset versions", "Datasets", api.RoleViewer)
-	impact.Description = "Uses the sealed models that are known to be trained on exactly one of the two versions. If all were " +
-		"evaluated on the same examples, the comparison is paired. The notes list caveats, for example that only one " +
-		"model was trained on each version."
-	huma.Register(to, impact, route.Handler(c, c.impact))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/provenance", "dataset-provenance",
-		"Get a dataset version's provenance and its overlap with the other split", "Datasets", api.RoleViewer), route.Handler(c, c.provenance))
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
-		"Download a dataset version's manifest", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample; the bytes hash to the version's manifest_sha256"), c.manifest)
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/rows", "dataset-rows",
-		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample"), c.rows)
+	route.Add(to, c, c.listDatasets, withListDescription(route.Get("/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer)))
+	route.Add(to, c, c.publishDataset, route.Post("/v1/datasets", "publish-dataset", "Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner))
+	route.Add(to, c, c.importDataset, route.Post("/v1/datasets/{name}/import", "import-dataset", "Import staged samples as a dataset's next version", "Datasets", api.RoleTuner),
+		"Outcomes posted with this version as their evaluation set need only name its examples. All digests are "+
+			"verified. Errors are reported by example and column, and any error aborts the whole import.")
+	route.Add(to, c, c.listVersions, withListDescription(route.Get("/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)))
+	route.Add(to, c, c.showDataset, route.Get("/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer))
+	route.Add(to, c, c.retireDataset, route.Post("/v1/datasets/{name}/{version}/retire", "retire-dataset", "Retire (deprecate) a dataset version", "Datasets", api.RoleTuner))
+	route.Add(to, c, c.difference, route.Get("/v1/datasets/{name}/{version}/diff", "diff-datasets", "Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer))
+	route.Add(to, c, c.usedAssets, route.Get("/v1/datasets/{name}/{version}/assets", "dataset-assets", "List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer))
+	route.Add(to, c, c.impact, route.Get("/v1/datasets/{name}/{version}/impact", "dataset-impact", "Compare the models trained on two dataset versions", "Datasets", api.RoleViewer),
+		"Uses the sealed models that are known to be trained on exactly one of the two versions. If all were "+
+			"evaluated on the same examples, the comparison is paired. The notes list caveats, for example that only one "+
+			"model was trained on each version.")
+	route.Add(to, c, c.provenance, route.Get("/v1/datasets/{name}/{version}/provenance", "dataset-provenance",
+		"Get a dataset version's provenance and its overlap with the other split", "Datasets", api.RoleViewer))
+	route.AddStream(to, c, c.manifest, route.Get("/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
+		"Download a dataset version's manifest", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample; the bytes hash to the version's manifest_sha256")
+	route.AddStream(to, c, c.rows, route.Get("/v1/datasets/{name}/{version}/rows", "dataset-rows",
+		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample")
 }
 
 func datasetResponse(d *state.DatasetVersion) api.Dataset {
@@ -61,7 +61,7 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		for _, x := range source.Selection {
 			samples += x.Indices.Count()
 		}
-		out.Mixture.Sources = append(out.Mixture.Sources, api.Source{Dataset: fmt.Sprintf("%s@%d", source.Dataset, source.Version), Samples: int64(samples)})
+		out.Mixture.Sources = append(out.Mixture.Sources, api.Source{Dataset: humanize.Versioned(source.Dataset, source.Version), Samples: int64(samples)})
 	}
 	out.Owner, out.Reason, out.Retired = d.Owner, d.Reason, d.Retired != nil
 	if len(d.Erasures) > 0 {
@@ -75,7 +75,7 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		out.Erased.Erasures = append(out.Erased.Erasures, erasure)
 	}
 	if out.Advisory = advisory(d); d.Revised != 0 && !d.Revise {
-		out.Revised = fmt.Sprintf("%s@%d", state.RevisedSet(d.Name), d.Revised)
+		out.Revised = humanize.Versioned(state.RevisedSet(d.Name), d.Revised)
 		out.Advisory += "; " + out.Revised + " has their replacements"
 	}
 	return out
@@ -112,15 +112,14 @@ func advisory(d *state.DatasetVersion) string {
 	return strings.Join(all, "; ")
 }
 
-func (c *routes) showDataset(ctx context.Context, in *versionPath) (api.Dataset, error) {
+func (c *routes) showDataset(ctx context.Context, in *DatasetPath) (api.Dataset, error) {
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	return datasetResponse(&d), err
 }
 
 type retireRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	Body    api.Steer
+	DatasetPath
+	Body api.Steer
 }
 
 func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.Dataset, err error) {
@@ -128,7 +127,7 @@ func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.
 	if err != nil {
 		return out, err
 	}
-	return c.showDataset(ctx, &versionPath{in.Name, in.Version})
+	return c.showDataset(ctx, &DatasetPath{in.Name, in.Version})
 }
 
 type publishBody struct {
@@ -144,11 +143,13 @@ func (c *routes) publishDataset(ctx context.Context, in *publishBody) (api.Publi
 // committed in the same attempt.
 func (c *routes) publish(ctx context.Context, request *api.Publish, from *state.DatasetVersion, progress operations.ProgressFunc) (api.Published, error) {
 	if len(from.Sources) > 0 {
-		return api.Published{}, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is a mixture", from.Name, from.Version), Remedy: "publish a subset of one of its sources"}
+		return api.Published{}, invalid.Errorf("from", "%s@%d is a mixture", from.Name, from.Version).
+			WithRemedy("publish a subset of one of its sources")
 	}
 	if from.Import != nil {
-		return api.Published{}, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d was imported, and only generated samples can be republished", from.Name, from.Version),
-			Remedy: "import the subset under another name"}
+		return api.Published{}, invalid.Errorf("from",
+			"%s@%d was imported, and only generated samples can be republished", from.Name, from.Version).
+			WithRemedy("import the subset under another name")
 	}
 	x, err := c.newExpansion(ctx, from)
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -23,9 +25,8 @@ const (
 )
 
 type diffRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	With    string `query:"with" required:"true" example:"both@1" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
+	DatasetPath
+	With string `query:"with" required:"true" example:"both@1" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
 }
 
 // difference compares the scenario distributions and the provenance of two dataset versions.
@@ -36,7 +37,7 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 	}
 	var both [2]*tally
 	var setups []api.GateSetup
-	for i, path := range []*versionPath{{in.Name, in.Version}, {name, version}} {
+	for i, path := range []*DatasetPath{{in.Name, in.Version}, {name, version}} {
 		d, err := c.ReadableVersion(ctx, path.Name, path.Version)
 		if err != nil {
 			return out, err
@@ -44,7 +45,7 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 		if both[i], err = c.tallyVersion(ctx, &d); err != nil {
 			return out, err
 		}
-		for _, gates := range slices.Sorted(maps.Keys(both[i].gates.byValue)) {
+		for _, gates := range lists.SortedKeys(both[i].gates.byValue) {
 			setups = c.addVersionSetups(ctx, setups, &d, gates)
 		}
 	}
@@ -52,7 +53,7 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 	out = api.DatasetDiff{A: a.dataset, B: b.dataset, Samples: [2]int64{a.samples, b.samples}, GateSetups: setups}
 	out.Factors = differences(a.levels, b.levels, 0)
 	out.Slices = differences(a.slices, b.slices, minDifference)
-	out.Slices = out.Slices[:min(len(out.Slices), maxDiffSlices)]
+	out.Slices = lists.Head(out.Slices, maxDiffSlices)
 	out.Generators = differences(a.generators, b.generators, 0)
 	out.Versions, out.Settings, out.Gates = differences(a.versions, b.versions, 0), differences(a.settings, b.settings, 0), differences(a.gates, b.gates, 0)
 	out.Shared, out.Splits = b.sharedWith(a), [2]string{a.split, b.split}
@@ -149,7 +150,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 		return nil, fmt.Errorf("open manifest: %w", err)
 	}
 	defer manifest.Close()
-	t := &tally{dataset: fmt.Sprintf("%s@%d", d.Name, d.Version), levels: newCounts(), slices: newCounts(), generators: newCounts(), policies: newCounts(),
+	t := &tally{dataset: humanize.Versioned(d.Name, d.Version), levels: newCounts(), slices: newCounts(), generators: newCounts(), policies: newCounts(),
 		versions: newCounts(), settings: newCounts(), gates: newCounts(), split: d.Split}
 	made, err := c.madeCounts(ctx, d)
 	if err != nil {
@@ -254,7 +255,7 @@ func (t *tally) add(ctx context.Context, c *routes, source *expansion, counted *
 			if campaign, ok := s.Campaign(source.version.Campaign); ok && source.version.Import == nil {
 				generator, policy = campaign.Campaign.Generator, campaign.Campaign.Policy
 				if r, ok := s.Round(source.version.Campaign, round); ok {
-					policy = fmt.Sprintf("%s@%d", policy, r.Decided.Round.PolicyVersion)
+					policy = humanize.Versioned(policy, r.Decided.Round.PolicyVersion)
 				}
 			}
 		})

@@ -8,6 +8,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/comparison"
 	"hone/server/httpapi/route"
@@ -22,8 +24,7 @@ const (
 )
 
 type impactRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
+	DatasetPath
 	With    string `query:"with" required:"true" example:"loop@4" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
 	Line    string `query:"model" example:"detector" doc:"Only models of this line. Required if several lines were trained on both versions"`
 	EvalSet string `query:"eval_set" example:"test" doc:"The evaluation set, NAME or NAME@VERSION. Default: one that all models were evaluated on, held out if possible"`
@@ -36,7 +37,7 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 		return out, err
 	}
 	var both [2]state.DatasetVersion
-	for i, path := range []*versionPath{{in.Name, in.Version}, {name, version}} {
+	for i, path := range []*DatasetPath{{in.Name, in.Version}, {name, version}} {
 		if both[i], err = c.DatasetVersion(ctx, path.Name, path.Version); err != nil {
 			return out, err
 		}
@@ -109,7 +110,8 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 		spaces[side] = s.SpaceOf(d)
 	}
 	if spaces[0] != spaces[1] {
-		return &loop.Error{Field: "with", Problem: fmt.Sprintf("%s belongs to space %q, but %s to %q", x.datasets[0], spaces[0], x.datasets[1], spaces[1])}
+		return invalid.Errorf("with", "%s belongs to space %q, but %s to %q", x.datasets[0], spaces[0], x.datasets[1],
+			spaces[1])
 	}
 	space, ok := s.Space(spaces[0], 0)
 	if !ok {
@@ -138,8 +140,8 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 		return err
 	}
 	// Compare on every single level, and on the boosted slices. Those come last, so the limit drops them last.
-	for f := range x.space.Factors {
-		for level := range x.space.Factors[f].Levels {
+	for f, factor := range x.space.Factors {
+		for level := range factor.Levels {
 			x.slices = append(x.slices, loop.Slice{{Factor: f, Level: level}})
 		}
 	}
@@ -158,17 +160,18 @@ func (x *modelComparison) keepSharedLine() error {
 		}
 	}
 	if len(lines) > 1 {
-		return &loop.Error{Field: "model", Problem: "models of " + strings.Join(lines, ", ") + " were trained on both versions", Remedy: "choose a line: --model " + lines[0]}
+		return &loop.Error{Field: "model", Problem: "models of " + humanize.List(lines) + " were trained on both versions", Remedy: "choose a line: --model " + lines[0]}
 	}
-	for side := range x.models {
+	for side, models := range x.models {
 		if len(lines) == 1 {
-			x.models[side] = slices.DeleteFunc(x.models[side], func(m trainedModel) bool { return m.line != lines[0] })
+			models = slices.DeleteFunc(models, func(m trainedModel) bool { return m.line != lines[0] })
 		}
-		if len(x.models[side]) == 0 {
-			return &loop.Error{Field: "dataset", Problem: fmt.Sprintf("no sealed model is known to be trained on %s but not on the other version", x.datasets[side]),
-				Remedy: fmt.Sprintf("hone model trained-on LINE@VERSION %s records that", x.datasets[side])}
+		if len(models) == 0 {
+			return invalid.Errorf("dataset",
+				"no sealed model is known to be trained on %s but not on the other version", x.datasets[side]).
+				WithRemedy("hone model trained-on LINE@VERSION %s records that", x.datasets[side])
 		}
-		x.models[side] = x.models[side][max(0, len(x.models[side])-impactModels):]
+		x.models[side] = models[max(0, len(models)-impactModels):]
 	}
 	return nil
 }
@@ -211,8 +214,8 @@ func (x *modelComparison) addBoostedSlices(s *state.State, both *[2]state.Datase
 }
 
 func (x *modelComparison) names(side int) (all []string) {
-	for i := range x.models[side] {
-		all = append(all, x.models[side][i].String())
+	for _, model := range x.models[side] {
+		all = append(all, model.String())
 	}
 	return all
 }
@@ -241,22 +244,22 @@ func (x *modelComparison) notes(paired bool) []string {
 	}
 	var guessed []string
 	for side := range x.models {
-		for i := range x.models[side] {
-			if m := &x.models[side][i]; m.guessed {
+		for _, m := range x.models[side] {
+			if m.guessed {
 				guessed = append(guessed, m.String())
 			}
 		}
 	}
 	if len(guessed) > 0 {
-		notes = append(notes, "Only the names of "+strings.Join(guessed, ", ")+" say what they were trained on.")
+		notes = append(notes, "Only the names of "+humanize.List(guessed)+" say what they were trained on.")
 	}
 	return notes
 }
 
 // otherDatasets returns the other datasets that one side's models were trained on.
 func (x *modelComparison) otherDatasets(side int) (all []string) {
-	for i := range x.models[side] {
-		for _, d := range x.models[side][i].TrainedOn {
+	for _, model := range x.models[side] {
+		for _, d := range model.TrainedOn {
 			if d != x.datasets[side] && !slices.Contains(all, d.String()) {
 				all = append(all, d.String())
 			}
@@ -270,5 +273,5 @@ func orNothing(datasets []string) string {
 	if len(datasets) == 0 {
 		return "nothing else"
 	}
-	return strings.Join(datasets, ", ")
+	return humanize.List(datasets)
 }

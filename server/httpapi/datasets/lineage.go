@@ -4,18 +4,19 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
 // why returns a sample's lineage: the round that requested it, and the models trained on it. Only the location of
 // its row comes from the view; the rest comes from the decisions in the state.
-func (c *routes) why(ctx context.Context, in *digestPath) (out api.Why, err error) {
+func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, err error) {
 	digest, err := loop.ParseDigest(in.Digest)
 	if err != nil {
 		return out, err
@@ -73,7 +74,7 @@ func (c *routes) withReviewed(ctx context.Context, samples []loop.KeptSample, di
 			}
 		}
 	})
-	slices.SortStableFunc(samples[firstUncommitted:], func(a, b loop.KeptSample) int { return strings.Compare(a.Campaign, b.Campaign) })
+	lists.SortBy(samples[firstUncommitted:], func(s loop.KeptSample) string { return s.Campaign })
 	return samples, reviews
 }
 
@@ -111,7 +112,7 @@ WHERE _digest = '0x%x'::UBIGINT AND sample = '%s' GROUP BY ALL ORDER BY max(_seq
 		return nil, err
 	}
 	for _, row := range table.Rows {
-		score, err := strconv.ParseFloat(fmt.Sprint(row[1]), 64)
+		score, err := route.CellFloat(row[1])
 		if err != nil {
 			return nil, err
 		}
@@ -183,7 +184,7 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 		out.Generator, out.Settings = campaign.Campaign.Generator, decided.SettingsFor.Of(decided.Settings, k.Name.Domain, scenario.Codes).String()
 		_, out.GeneratorVersion, _ = strings.Cut(k.Generator, "@")
 		out.Gates, out.GateSetups = k.Gates, addSetups(nil, s, k.Campaign, k.Gates)
-		out.Policy = fmt.Sprintf("%s@%d", decided.Policy, decided.Round.PolicyVersion)
+		out.Policy = humanize.Versioned(decided.Policy, decided.Round.PolicyVersion)
 		out.AskedFor = fmt.Sprintf("round %d of %s", k.Name.Round, k.Campaign)
 		out.Rows = decided.Round.EvidenceRows
 		for _, m := range decided.Models {
@@ -225,12 +226,11 @@ func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 			// sample's campaign, or is an import into the sample's dataset, whose name is then in k.Campaign.
 			has := holds(v.Selection, v.Advisory) && (v.Campaign == k.Campaign || v.Import != nil && v.Name == k.Campaign)
 			// A mixed version may have the sample through a source. One without a campaign is matched by dataset name.
-			for i := range v.Sources {
-				source := &v.Sources[i]
+			for _, source := range v.Sources {
 				has = has || holds(source.Selection, source.Advisory) && (source.Campaign == k.Campaign || source.Campaign == "" && source.Dataset == k.Campaign)
 			}
 			if has {
-				all = append(all, fmt.Sprintf("%s@%d", v.Name, v.Version))
+				all = append(all, humanize.Versioned(v.Name, v.Version))
 			}
 		}
 	}

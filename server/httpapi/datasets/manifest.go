@@ -14,16 +14,15 @@ import (
 )
 
 type manifestRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	Base    string `query:"base" doc:"An earlier version's manifest_sha256. If this version only appends rows to it, the response lists only those, and its digest is in the header Hone-Appended"`
+	DatasetPath
+	Base string `query:"base" doc:"An earlier version's manifest_sha256. If this version only appends rows to it, the response lists only those, and its digest is in the header Hone-Appended"`
 }
 
 // manifest sends the bytes that hash to the version's digest, or only the rows that the version appends to a base.
 func (c *routes) manifest(ctx context.Context, in *manifestRequest) (*huma.StreamResponse, error) {
 	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	base := c.prefixOf(ctx, &d, func(v *state.DatasetVersion) bool { return v.Manifest.Digest.String() == in.Base })
 	first := int64(base.Samples)
@@ -40,7 +39,7 @@ func (c *routes) manifest(ctx context.Context, in *manifestRequest) (*huma.Strea
 		}
 	}
 	if err != nil {
-		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
+		return nil, fmt.Errorf("open manifest: %w", err)
 	}
 
 	return &huma.StreamResponse{Body: func(response huma.Context) {

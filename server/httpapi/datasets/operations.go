@@ -2,8 +2,6 @@ package datasets
 
 import (
 	"context"
-	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -12,6 +10,8 @@ import (
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -27,12 +27,11 @@ type operationRequest struct {
 }
 
 func (c *routes) registerOperations(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/operations", "operate", "Start a long-running publish, import or garbage collection", "Operations", api.RoleTuner)
-	o.Description = "An identical request joins the running operation. Operations are atomic: if the leader fails, the operation " +
-		"has either fully happened or not at all. Repeat the request to restart it on the new leader."
-	huma.Register(to, o, route.Handler(c, c.startOperation))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations", "list-operations", "List running and recently finished operations", "Operations", api.RoleViewer), route.Handler(c, c.listOperations))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations", api.RoleViewer), route.Handler(c, c.showOperation))
+	route.Add(to, c, c.startOperation, route.Post("/v1/operations", "operate", "Start a long-running publish, import or garbage collection", "Operations", api.RoleTuner),
+		"An identical request joins the running operation. Operations are atomic: if the leader fails, the operation "+
+			"has either fully happened or not at all. Repeat the request to restart it on the new leader.")
+	route.Add(to, c, c.listOperations, route.Get("/v1/operations", "list-operations", "List running and recently finished operations", "Operations", api.RoleViewer))
+	route.Add(to, c, c.showOperation, route.Get("/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations", api.RoleViewer))
 }
 
 func (c *routes) startOperation(ctx context.Context, in *operateRequest) (api.Operation, error) {
@@ -173,7 +172,8 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 	case publish != nil && imp == nil && collect == nil:
 		if len(publish.Sources) > 0 {
 			if publish.From != "" {
-				return description, nil, &loop.Error{Field: "from", Problem: "from and sources are mutually exclusive", Remedy: "leave one of them out"}
+				return description, nil, invalid.Errorf("from", "from and sources are mutually exclusive").
+					WithRemedy("leave one of them out")
 			}
 			return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 				published, err := c.mix(ctx, publish, progress)
@@ -181,7 +181,8 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 			}, nil
 		}
 		if publish.From == "" {
-			return description, nil, &loop.Error{Field: "from", Problem: "it is missing", Remedy: "name the version to take samples from"}
+			return description, nil, invalid.Errorf("from", "it is missing").
+				WithRemedy("name the version to take samples from")
 		}
 		name, version, err := route.SplitVersion("from", publish.From)
 		if err != nil {
@@ -191,7 +192,7 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 		if err != nil {
 			return description, nil, err
 		}
-		publish.From = fmt.Sprintf("%s@%d", from.Name, from.Version)
+		publish.From = humanize.Versioned(from.Name, from.Version)
 		return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 			published, err := c.publish(ctx, publish, &from, progress)
 			return api.OperationResult{Published: &published}, err

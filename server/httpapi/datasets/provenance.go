@@ -3,13 +3,13 @@ package datasets
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"sort"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -182,9 +182,8 @@ func (c *routes) addVersionSetups(ctx context.Context, all []api.GateSetup, d *s
 }
 
 type provenanceRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	Shared  bool   `query:"shared" doc:"Also count the samples whose content is in the other split of the space"`
+	DatasetPath
+	Shared bool `query:"shared" doc:"Also count the samples whose content is in the other split of the space"`
 }
 
 func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api.Provenance, err error) {
@@ -219,7 +218,7 @@ func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api
 			shared[with] += n
 		}
 	}
-	for _, with := range slices.Sorted(maps.Keys(shared)) {
+	for _, with := range lists.SortedKeys(shared) {
 		out.Shared = append(out.Shared, api.Source{Dataset: with, Samples: shared[with]})
 	}
 	return out, nil

@@ -15,14 +15,15 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
 type rowsRequest struct {
-	Name    string `path:"name" example:"loop"`
-	Version int    `path:"version" minimum:"1"`
-	From    int64  `query:"from" minimum:"0" doc:"The first row to return, counted from 0. Use it to resume a download"`
+	DatasetPath
+	From int64 `query:"from" minimum:"0" doc:"The first row to return, counted from 0. Use it to resume a download"`
 }
 
 // rows streams the samples of a version with their scenarios. Scenarios are not stored: a sample's name determines
@@ -31,10 +32,10 @@ type rowsRequest struct {
 func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamResponse, error) {
 	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	if uint64(in.From) > d.Samples {
-		return nil, c.Problem(ctx, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has only %d rows", in.Name, in.Version, d.Samples)})
+		return nil, invalid.Errorf("from", "%s@%d has only %d rows", in.Name, in.Version, d.Samples)
 	}
 
 	// Read neither the rows nor the provenance of the components before the first row. A mixed version has no selection.
@@ -46,16 +47,16 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 
 	x, err := c.newExpansion(ctx, &d)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	if err := c.addProvenance(ctx, x); err != nil {
 		x.close()
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	object, err := c.Objects.OpenManifest(ctx, d.Manifest.Key, skipped)
 	if err != nil {
 		x.close()
-		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
+		return nil, fmt.Errorf("open manifest: %w", err)
 	}
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		defer object.Close()
@@ -137,7 +138,7 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 	ok := false
 	c.View(ctx, func(s *state.State) {
 		if campaign, exists := s.Campaign(d.Campaign); exists {
-			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			space := s.CampaignSpace(&campaign)
 			x.space, x.seed, ok = space.Space, campaign.Campaign.Seed, space.Space != nil
 		}
 	})
@@ -204,8 +205,8 @@ func (x *expansion) imported(ctx context.Context, row *api.ManifestRow) (*loop.I
 
 func (x *expansion) header() api.RowsHeader {
 	d := x.version
-	h := api.RowsHeader{Hone: api.RowsFormat, Dataset: fmt.Sprintf("%s@%d", d.Name, d.Version), Manifest: d.Manifest.Digest,
-		Samples: int64(d.Samples), Campaign: d.Campaign, Space: fmt.Sprintf("%s@%d", x.space.Name, x.space.Version),
+	h := api.RowsHeader{Hone: api.RowsFormat, Dataset: humanize.Versioned(d.Name, d.Version), Manifest: d.Manifest.Digest,
+		Samples: int64(d.Samples), Campaign: d.Campaign, Space: humanize.Versioned(x.space.Name, x.space.Version),
 		Levels: make(map[string][]string, len(x.space.Factors))}
 	h.Assets = x.drawsAssets()
 	h.Provenance = x.provenanceIndex != nil || x.origins != nil && slices.ContainsFunc(x.origins.sources, func(source *expansion) bool { return source.provenanceIndex != nil })

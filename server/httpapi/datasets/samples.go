@@ -3,19 +3,15 @@ package datasets
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
-
-type digestPath struct {
-	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
-}
 
 type samplesRequest struct {
 	Body api.Wanted
@@ -24,25 +20,24 @@ type samplesRequest struct {
 const tarType = "application/x-tar"
 
 func (c *routes) registerSamples(to huma.API) {
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
-		"A tar of the sample's members, named KEY.EXT"), c.sample)
-	huma.Register(to, route.Streams(route.Operation(http.MethodPost, "/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
-		"A tar in WebDataset layout: samples in request order, with the members of each adjacent"), c.manySamples)
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer), route.Handler(c, c.why))
-	o := route.Operation(http.MethodPost, "/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner)
-	o.Description = "Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an " +
-		"advisory."
-	huma.Register(to, o, route.Handler(c, c.withdraw))
+	route.AddStream(to, c, c.sample, route.Get("/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
+		"A tar of the sample's members, named KEY.EXT")
+	route.AddStream(to, c, c.manySamples, route.Post("/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
+		"A tar in WebDataset layout: samples in request order, with the members of each adjacent")
+	route.Add(to, c, c.why, route.Get("/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer))
+	route.Add(to, c, c.withdraw, route.Post("/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner),
+		"Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an "+
+			"advisory.")
 }
 
-func (c *routes) sample(ctx context.Context, in *digestPath) (*huma.StreamResponse, error) {
+func (c *routes) sample(ctx context.Context, in *route.DigestPath) (*huma.StreamResponse, error) {
 	digest, err := loop.ParseDigest(in.Digest)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	addresses, err := c.locate(ctx, []loop.Digest{digest})
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return c.send(ctx, addresses), nil
 }
@@ -50,7 +45,7 @@ func (c *routes) sample(ctx context.Context, in *digestPath) (*huma.StreamRespon
 func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.StreamResponse, error) {
 	addresses, err := c.wantedAddresses(ctx, &in.Body)
 	if err != nil {
-		return nil, c.Problem(ctx, err)
+		return nil, err
 	}
 	return c.send(ctx, addresses), nil
 }
@@ -58,9 +53,11 @@ func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.Str
 func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Address, error) {
 	switch {
 	case len(w.Digests)+len(w.Rows) == 0: // minItems does not apply to null
-		return nil, &loop.Error{Field: "digests", Problem: "no samples were requested", Remedy: "give digests, or a dataset and rows"}
+		return nil, invalid.Errorf("digests", "no samples were requested").
+			WithRemedy("give digests, or a dataset and rows")
 	case len(w.Digests) > 0 && (len(w.Rows) > 0 || w.Dataset != ""):
-		return nil, &loop.Error{Field: "digests", Problem: "both digests and dataset rows are set", Remedy: "give digests, or a dataset and rows"}
+		return nil, invalid.Errorf("digests", "both digests and dataset rows are set").
+			WithRemedy("give digests, or a dataset and rows")
 	case len(w.Digests) > 0:
 		return c.locate(ctx, w.Digests)
 	}
@@ -69,7 +66,8 @@ func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Add
 		return nil, err
 	}
 	if version == 0 {
-		return nil, &loop.Error{Field: "dataset", Problem: fmt.Sprintf("%q has no version, which rows requires", w.Dataset), Remedy: "write NAME@VERSION"}
+		return nil, invalid.Errorf("dataset", "%q has no version, which rows requires", w.Dataset).
+			WithRemedy("write NAME@VERSION")
 	}
 	d, err := c.ReadableVersion(ctx, name, version)
 	if err != nil {

@@ -6,12 +6,14 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -23,7 +25,8 @@ type eraseRequest struct {
 func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, error) {
 	request := &in.Body
 	if byCondition := request.Where != "" || request.Space != ""; byCondition == (len(request.Digests) > 0) {
-		return api.Deletion{}, &loop.Error{Field: "digests", Problem: "samples are selected either by digest or by a condition", Remedy: "give digests, or space and where"}
+		return api.Deletion{}, invalid.Errorf("digests", "samples are selected either by digest or by a condition").
+			WithRemedy("give digests, or space and where")
 	}
 	unexamined := c.unexamined(request.Space) // before the search, so that a sample that is committed meanwhile is counted or examined
 	d, err := c.deleteTracked(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
@@ -50,7 +53,7 @@ func (c *routes) unexamined(space string) string {
 			return !slices.ContainsFunc(s.DatasetVersions(name), func(v state.DatasetVersion) bool { return v.Protected() && v.Import.Space == space })
 		})
 		if len(protected) > 0 {
-			notes = append(notes, fmt.Sprintf("Protected datasets were searched only for identical samples: %s; erase their other samples by digest.", strings.Join(protected, ", ")))
+			notes = append(notes, fmt.Sprintf("Protected datasets were searched only for identical samples: %s; erase their other samples by digest.", humanize.List(protected)))
 		}
 	})
 	if inFlight := c.Coordinator.InFlight(space); inFlight > 0 {
@@ -132,7 +135,7 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 			command.Withdraw.Imported = append(command.Withdraw.Imported, state.ImportedSample{Dataset: k.Campaign, Name: k.Name})
 		}
 	}
-	for _, reference := range slices.Sorted(maps.Keys(importedRows)) {
+	for _, reference := range lists.SortedKeys(importedRows) {
 		command.Rows = append(command.Rows, state.DeletedRows{Reference: reference, Rows: state.IndicesOf(importedRows[reference]...)})
 	}
 	for _, indices := range live {

@@ -6,14 +6,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/http"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -25,7 +24,7 @@ type routes struct{ *route.Server }
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s}
 	post := func(path, id, summary string, role api.Role, description string) huma.Operation {
-		o := route.Operation(http.MethodPost, path, id, summary, "Deletions", role)
+		o := route.Post(path, id, summary, "Deletions", role)
 		o.Description = description
 		return o
 	}
@@ -38,9 +37,9 @@ func Register(to huma.API, s *route.Server) {
 		"Also deletes the evidence of the rounds that learned from the affected model versions."), result, c.deleteRows)
 	route.RegisterLong(to, s, post("/v1/samples/erase", "erase-samples", "Erase samples", api.RoleOperator,
 		"Erases their bytes and rows, and the outcomes, scores and labels that name them. Dataset versions keep their manifests, and record which rows are erased."), result, c.erase)
-	huma.Register(to, post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
-		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."), route.Handler(c, c.unseal))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer), route.Handler(c, c.list))
+	route.Add(to, c, c.unseal, post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
+		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."))
+	route.Add(to, c, c.list, route.Get("/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer))
 }
 
 // deleteTracked is delete for personal data: the request is listed as unfinished until it has succeeded or is refused.
@@ -136,7 +135,7 @@ func Describe(d *state.Deletion, purged int) api.Deletion {
 	out := api.Deletion{Number: d.Number, Kind: string(d.Kind), Name: d.Name, Author: d.Author, Reason: d.Reason, At: time.UnixMicro(d.At).UTC(),
 		Samples: int64(d.Samples), Bytes: int64(d.Bytes), Rows: int64(d.Rows), Evidence: len(d.Evidence), Purged: d.Purged(purged)}
 	if len(d.SetAside) > 0 {
-		out.Unfinished = "garbage collection cannot rewrite " + strings.Join(d.SetAside, ", ") + "; hone lake gc says why"
+		out.Unfinished = "garbage collection cannot rewrite " + humanize.List(d.SetAside) + "; hone lake gc says why"
 	}
 	if d.Kind == state.DeleteAssets { // clients of earlier releases do not know this kind
 		out.Kind, out.Name = string(state.DeleteSamples), "assets"
@@ -279,9 +278,8 @@ func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion,
 }
 
 type unsealRequest struct {
-	Line    string `path:"line" doc:"The model line" example:"detector"`
-	Version string `path:"version" doc:"The model version" example:"7"`
-	Body    api.Delete
+	route.ModelPath
+	Body api.Delete
 }
 
 func (c *routes) unseal(ctx context.Context, in *unsealRequest) (api.Deletion, error) {

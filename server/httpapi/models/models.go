@@ -3,7 +3,6 @@ package models
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -11,27 +10,28 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/server/httpapi/route"
 )
 
 type versionRequest[T any] struct {
-	Line    string `path:"line" doc:"The model line" example:"detector"`
-	Version string `path:"version" doc:"The model version" example:"7"`
-	Body    T
+	route.ModelPath
+	Body T
 }
 
 func (c *routes) registerModels(to huma.API) {
-	route.Add(to, c, c.sealModel, route.Operation(http.MethodPost, "/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer),
+	route.Add(to, c, c.sealModel, route.Post("/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer),
 		"Closes the version to further outcomes and advances the campaigns that learn from its line. rows is the",
 		"total over all posts. If examples were posted again, for example by a restarted job, rows may be the number",
 		"of distinct examples; the last row of each then counts. In a distributed evaluation each process sends its",
 		"rank and the number of ranks, and the last one seals the version. A version with outcomes for only part of a",
 		"published evaluation set is still sealed, and is marked by the field partial.")
-	route.Add(to, c, c.noteTraining, route.Operation(http.MethodPost, "/v1/models/{line}/{version}/trained-on", "note-training", "Record a model version's training datasets", "Models", api.RoleTrainer),
+	route.Add(to, c, c.noteTraining, route.Post("/v1/models/{line}/{version}/trained-on", "note-training", "Record a model version's training datasets", "Models", api.RoleTrainer),
 		"Links samples to the models trained on them, and enables comparing the models of two dataset versions. It",
 		"can be called at any time, including after sealing, and by several processes.")
-	route.Add(to, c, c.listModels, route.Operation(http.MethodGet, "/v1/models", "list-models", "List model versions", "Models", api.RoleViewer))
+	route.Add(to, c, c.listModels, route.Get("/v1/models", "list-models", "List model versions", "Models", api.RoleViewer))
 }
 
 func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (api.Model, error) {
@@ -47,7 +47,7 @@ func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (a
 func (c *routes) noteTraining(ctx context.Context, in *versionRequest[api.Training]) (out api.Training, err error) {
 	command := state.NoteTraining{Line: in.Line, Version: in.Version}
 	for i, text := range in.Body.Datasets {
-		name, version, err := route.SplitVersion(fmt.Sprintf("datasets[%d]", i), text)
+		name, version, err := route.SplitVersion(invalid.Index("datasets", i), text)
 		if err != nil {
 			return out, err
 		}
@@ -88,7 +88,7 @@ func modelResponse(line string, v *state.ModelVersion) api.Model {
 	for i, p := range v.Partial {
 		parts[i] = fmt.Sprintf("%s: %d of %d examples", p.EvalSet, p.Examples, p.Of)
 	}
-	m.Partial = strings.Join(parts, ", ")
-	m.TrainedOn = strings.Join(lists.Map(v.TrainedOn, state.DatasetName.String), ", ")
+	m.Partial = humanize.List(parts)
+	m.TrainedOn = humanize.List(lists.Map(v.TrainedOn, state.DatasetName.String))
 	return m
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -18,15 +17,14 @@ import (
 
 // outcomesRequest selects outcomes of a model version.
 type outcomesRequest struct {
-	Line    string `path:"line" doc:"The model line" example:"detector"`
-	Version string `path:"version" doc:"The model version" example:"7"`
+	route.ModelPath
 	Space   string `query:"space" required:"true" doc:"The space that the outcomes belong to" example:"shapes"`
 	Task    string `query:"task" doc:"Only outcomes of this task"`
 	EvalSet string `query:"eval_set" doc:"Only outcomes on this evaluation set, NAME or NAME@VERSION"`
 }
 
 func (c *routes) registerOutcomes(to huma.API) {
-	route.Add(to, c, c.summariseOutcomes, route.Operation(http.MethodGet, "/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer))
+	route.Add(to, c, c.summariseOutcomes, route.Get("/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer))
 }
 
 func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (out api.OutcomeSummary, err error) {
@@ -151,8 +149,8 @@ func readSummary(space *loop.Space, table *api.Table) (api.OutcomeSummary, error
 	c := cells{remaining: table.Rows[0]}
 	out := api.OutcomeSummary{Rows: c.count(), Failures: c.count(), URIs: c.count(), Sequence: table.Sequence, Factors: []api.FactorSummary{}, Metrics: []api.MetricSummary{}, Sets: []api.SetSummary{}}
 	out.Rate = rate(out.Failures, c.count())
-	for i := range space.Factors {
-		f := api.FactorSummary{Factor: space.Factors[i].Name, Known: c.count(), Absent: c.count()}
+	for _, factor := range space.Factors {
+		f := api.FactorSummary{Factor: factor.Name, Known: c.count(), Absent: c.count()}
 		f.Unknown = out.Rows - f.Known
 		f.Known -= f.Absent
 		f.KnownRate = c.rate()

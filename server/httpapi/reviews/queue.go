@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -95,7 +94,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 	// of tilted rounds, then those of new slices that await sign-off, and those that have a verdict.
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
-			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			space := s.CampaignSpace(&campaign)
 			q.space, q.slices, reviews = space.Space, leader.NewSlices(s, &campaign), s.Reviews(name)
 			gates, gating, query.Space, query.AtLeast = campaign.Campaign.Gates, s.Gating(name), campaign.Campaign.Space, s.Sequence()
 			for _, place := range leader.TiltedSamples(s, &campaign) {
@@ -104,7 +103,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 		}
 	})
 	if q.space == nil {
-		return nil, noCampaign(name)
+		return nil, route.MissingCampaign(name)
 	}
 	if stage, ok := c.Gates.(Strata); ok {
 		q.strata = stage.Strata(q.space, gates, gating)
@@ -166,8 +165,6 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 	return q, nil
 }
 
-func noCampaign(name string) error { return loop.NotFound("campaign", "there is no campaign %q", name) }
-
 // rows reads the view.
 func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.ReviewRow, error) {
 	view, ok := c.Samples.(Rows)
@@ -228,7 +225,7 @@ func (q *queue) scenario(ctx context.Context, name loop.Name) (loop.Scenario, er
 		var d loop.Definition
 		var ok bool
 		if q.routes.View(ctx, func(s *state.State) { d, ok = s.Definition(q.campaign, name.Round) }); !ok {
-			return loop.Scenario{}, loop.NotFound("round", "campaign %q has no round %d", q.campaign, name.Round)
+			return loop.Scenario{}, route.MissingRound(q.campaign, name.Round)
 		}
 		sampler, err := loop.NewSampler(&d.Space, &d.Round)
 		if err != nil {
@@ -258,7 +255,7 @@ func (q *queue) levels(ctx context.Context, name loop.Name, factors []string) (m
 func (q *queue) calibration(ctx context.Context, e *entry) (*loop.Reviewed, error) {
 	out := &loop.Reviewed{Gates: e.row.Gates, RejectedBy: e.row.RejectedBy}
 	var factors []string
-	for _, gate := range slices.Sorted(maps.Keys(q.strata)) {
+	for _, gate := range lists.SortedKeys(q.strata) {
 		unjudged := slices.Contains(e.row.Scores, loop.Score{Name: gate + uncalibratedScore, Value: 1})
 		current := slices.Contains(strings.Split(e.row.Gates, ","), q.strata[gate].Label)
 		// The scores must be from the gate's current setup, and the gate must either have rejected the sample, or have

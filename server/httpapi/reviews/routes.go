@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"path"
 	"slices"
 
@@ -15,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -33,12 +33,12 @@ var memberTypes = map[string]string{".png": "image/png", ".jpg": "image/jpeg", "
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
 	const queue, tag = "/v1/campaigns/{name}/review", "Review"
-	route.Add(to, c, c.list, route.Operation(http.MethodGet, queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer))
-	route.Add(to, c, c.record, route.Operation(http.MethodPost, queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer),
+	route.Add(to, c, c.list, route.Get(queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer))
+	route.Add(to, c, c.record, route.Post(queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer),
 		"All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing.",
 		"If a sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample and the other reviewer.")
-	route.Add(to, c, c.show, route.Operation(http.MethodGet, queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer))
-	files := route.Streams(route.Operation(http.MethodGet, queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag, api.RoleViewer), tarType,
+	route.Add(to, c, c.show, route.Get(queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer))
+	files := route.Streams(route.Get(queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag, api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT; or, with member, that member's bytes")
 	content := files.Responses["200"].Content
 	for _, mediaType := range append(slices.Collect(maps.Values(memberTypes)), binaryType) {
@@ -192,7 +192,7 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, media
 		}
 	})
 	if query.Space == "" {
-		return nil, "", noCampaign(in.Name)
+		return nil, "", route.MissingCampaign(in.Name)
 	}
 	rows, err := c.rows(ctx, query)
 	if err != nil {
@@ -220,7 +220,7 @@ type recordRequest struct {
 func (c *routes) record(ctx context.Context, in *recordRequest) (out api.VerdictsRecorded, err error) {
 	var names []loop.Name
 	for i, key := range in.Body.Samples {
-		name, err := parseKey(fmt.Sprintf("samples[%d]", i), key)
+		name, err := parseKey(invalid.Index("samples", i), key)
 		if err != nil {
 			return out, err
 		}
@@ -266,7 +266,7 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 				return nil, err
 			}
 		case e == nil: // otherwise it is withdrawn and has a verdict, which the state machine compares
-			if err := c.explainMissing(ctx, fmt.Sprintf("samples[%d]", i), in.Name, name); err != nil {
+			if err := c.explainMissing(ctx, invalid.Index("samples", i), in.Name, name); err != nil {
 				return nil, err
 			}
 		}

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"reflect"
@@ -31,6 +32,16 @@ func Operation(method, path, id, summary, tag string, role api.Role, alternative
 	return o
 }
 
+// Get describes a GET route; see [Operation].
+func Get(path, id, summary, tag string, role api.Role, alternatives ...api.Role) huma.Operation {
+	return Operation(http.MethodGet, path, id, summary, tag, role, alternatives...)
+}
+
+// Post describes a POST route; see [Operation].
+func Post(path, id, summary, tag string, role api.Role, alternatives ...api.Role) huma.Operation {
+	return Operation(http.MethodPost, path, id, summary, tag, role, alternatives...)
+}
+
 // Roles returns the roles that an operation declares, any of which may use it.
 func Roles(o *huma.Operation) []api.Role {
 	roles, _ := o.Extensions[api.RolesExtension].([]api.Role)
@@ -42,6 +53,18 @@ func Streams(o huma.Operation, contentType, description string) huma.Operation {
 	o.Responses = map[string]*huma.Response{"200": {Description: description, Content: map[string]*huma.MediaType{
 		contentType: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}}}
 	return o
+}
+
+// AddStream registers a route whose response is not JSON; see [Streams]. The handler's errors become problems.
+func AddStream[I any](to huma.API, c problemConverter, f func(context.Context, *I) (*huma.StreamResponse, error),
+	o huma.Operation, contentType, description string) {
+	huma.Register(to, Streams(o, contentType, description), func(ctx context.Context, in *I) (*huma.StreamResponse, error) {
+		response, err := f(ctx, in)
+		if err != nil {
+			return nil, c.Problem(ctx, err)
+		}
+		return response, nil
+	})
 }
 
 // DescribeDocumentBody describes the body of a route that takes a YAML or JSON document, which huma treats as raw
@@ -92,8 +115,8 @@ func Handler[I, O any](c problemConverter, f func(context.Context, *I) (O, error
 }
 
 // Add registers a route whose handler returns a JSON body; see [Handler]. The parts of its description are joined by
-// spaces.
+// spaces; without any, the operation keeps its own.
 func Add[I, O any](to huma.API, c problemConverter, f func(context.Context, *I) (O, error), o huma.Operation, description ...string) {
-	o.Description = strings.Join(description, " ")
+	o.Description = cmp.Or(strings.Join(description, " "), o.Description)
 	huma.Register(to, o, Handler(c, f))
 }

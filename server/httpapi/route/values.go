@@ -8,7 +8,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // Document is a request body in YAML or JSON.
@@ -27,12 +27,23 @@ type NamedVersion struct {
 	Version int    `query:"version" minimum:"0" doc:"The version. Defaults to the latest"`
 }
 
+// DigestPath is the part of a request that names a sample or an asset.
+type DigestPath struct {
+	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
+}
+
+// ModelPath is the part of a request that names a model version.
+type ModelPath struct {
+	Line    string `path:"line" doc:"The model line" example:"detector"`
+	Version string `path:"version" doc:"The model version" example:"7"`
+}
+
 // SplitVersion reads NAME or NAME@VERSION from a field; version 0 means the latest.
 func SplitVersion(field, s string) (name string, version int, err error) {
 	name, text, ok := strings.Cut(s, "@")
 	if ok {
 		if version, err = strconv.Atoi(text); err != nil || version < 1 {
-			return "", 0, &loop.Error{Field: field, Problem: fmt.Sprintf("%q is not NAME or NAME@VERSION", s)}
+			return "", 0, invalid.Errorf(field, "%q is not NAME or NAME@VERSION", s)
 		}
 	}
 	return name, version, nil
@@ -48,7 +59,7 @@ func ParseWait(text string) (time.Duration, error) {
 	}
 	wait, err := time.ParseDuration(text)
 	if err != nil || wait < 0 {
-		return 0, &loop.Error{Field: "wait", Problem: fmt.Sprintf("%q is not a duration", text), Remedy: "for example 30s"}
+		return 0, invalid.Errorf("wait", "%q is not a duration", text).WithRemedy("for example 30s")
 	}
 	return min(wait, MaxWait), nil
 }
@@ -90,3 +101,6 @@ func CellInt(cell any) int64 {
 	n, _ := strconv.ParseInt(CellText(cell), 10, 64)
 	return n
 }
+
+// CellFloat returns a cell of a query's result as a number. NULL is an error.
+func CellFloat(cell any) (float64, error) { return strconv.ParseFloat(fmt.Sprint(cell), 64) }

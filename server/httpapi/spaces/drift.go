@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -15,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -28,7 +28,7 @@ type driftRequest struct {
 }
 
 func (c *routes) registerDrift(to huma.API) {
-	route.Add(to, c, c.drift, route.Operation(http.MethodGet, "/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer),
+	route.Add(to, c, c.drift, route.Get("/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer),
 		"A factor has drifted if its observed shares differ significantly from the target. The test is",
 		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however",
 		"often it is run. The rows of a group count as one item.")
@@ -88,7 +88,8 @@ func (in *driftRequest) condition(source string, now time.Time) (string, error) 
 		if span, err = loop.ParseSpan(in.Since); err == nil && span >= 0 {
 			since = now.Add(-span)
 		} else {
-			return "", &loop.Error{Field: "since", Problem: fmt.Sprintf("%q is not a date, timestamp or duration", in.Since), Remedy: "for example 2026-12-01, 30d or 12h"}
+			return "", invalid.Errorf("since", "%q is not a date, timestamp or duration", in.Since).
+				WithRemedy("for example 2026-12-01, 30d or 12h")
 		}
 	}
 	return where + " AND observed_until >= " + api.SQLText(since.UTC().Format(time.RFC3339Nano)) + "::TIMESTAMPTZ", nil
@@ -143,7 +144,7 @@ func factorDrift(ctx context.Context, queries route.Queries, space *loop.Space, 
 		earliest, latest = min(earliest, first), max(latest, last)
 		name, _ := row[0].(string)
 		value, _ := row[1].(string)
-		weight, err := strconv.ParseFloat(fmt.Sprint(row[2]), 64)
+		weight, err := route.CellFloat(row[2])
 		f := space.Factor(name)
 		if f < 0 || err != nil {
 			continue // a factor that this version does not have

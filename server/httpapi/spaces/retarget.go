@@ -3,21 +3,21 @@ package spaces
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
 
 func (c *routes) registerRetarget(to huma.API) {
-	route.Add(to, c, c.retarget, route.Operation(http.MethodPost, "/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner),
+	route.Add(to, c, c.retarget, route.Post("/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner),
 		"Creates the next version of the space, in which drifted factors have their observed shares, shrunk towards",
 		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is",
 		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use",
@@ -40,7 +40,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		return out, err
 	}
 	pairs, err := c.addJointDrift(ctx, space, selected, drift.schema, sequence, &drift.response)
-	if _, tooComplex := errors.AsType[*loop.Error](err); err != nil && !tooComplex {
+	if _, tooComplex := invalid.As(err); err != nil && !tooComplex {
 		return out, err
 	}
 	next, unfittedPairs, err := space.RetargetPairs(drift.drift, pairs)
@@ -61,7 +61,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		return out, err
 	}
 	out = api.Retargeted{Put: api.Put{Name: in.Name, Version: space.Version}, Document: string(document),
-		Diff: spec.Unified(fmt.Sprintf("%s@%d", in.Name, space.Version), fmt.Sprintf("%s@%d", in.Name, space.Version+1), old, string(document))}
+		Diff: spec.Unified(humanize.Versioned(in.Name, space.Version), humanize.Versioned(in.Name, space.Version+1), old, string(document))}
 	if len(space.Constraints) > 0 {
 		out.Note = "The document's shares apply before the constraints. They are fitted so that the shares after the constraints, which hone space drift shows, are the observed ones."
 	}
