@@ -113,6 +113,11 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 	if err != nil {
 		return out, failed(err)
 	}
+	// The copy of a pack is garbage at once if its other samples were deleted too. It is of the open epoch, so only
+	// another collection can delete it, and the purge is not complete before that.
+	if slices.ContainsFunc(purge.copies, func(key string) bool { return !kept[key] }) {
+		return t.collect(ctx, options, progress)
+	}
 	sweeper := &sweeper{t: t, kept: kept, pinned: pinned, lastEpoch: lastEpoch, verify: purging, aside: aside, progress: progress}
 	for _, kind := range objectKinds {
 		if err := sweeper.sweep(ctx, kind, &out); err != nil {

@@ -21,6 +21,8 @@ type purge struct {
 	// aside is the collection's. skipped holds the packs that could not be rewritten, by key.
 	aside   setAside
 	skipped map[string]skippedPack
+	// copies are the keys of the rewritten packs.
+	copies []string
 	// rewritten is the time of a state that references no more of the data.
 	rewritten int64
 }
@@ -135,8 +137,9 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 		ranges[pack] = append(ranges[pack], samples...)
 	}
 	for _, pack := range slices.Sorted(maps.Keys(ranges)) {
-		_, err := t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
-			rewritten, err := t.options.Collection.Erase(ctx, epoch, pack, ranges[pack])
+		var rewritten loop.Object
+		_, err := t.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
+			rewritten, err = t.options.Collection.Erase(ctx, epoch, pack, ranges[pack])
 			return state.Command{Purge: &state.Purge{Pack: pack, Rewritten: rewritten.Key, Erased: len(erasing[pack]), Unused: erasing[pack] == nil}}, err
 		})
 		if isObjectFault(ctx, err) {
@@ -144,6 +147,8 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 			p.skipped[pack] = skippedPack{err: err, erased: erased, unused: len(ranges[pack]) - erased}
 		} else if err != nil {
 			return err
+		} else if rewritten.Key != "" {
+			p.copies = append(p.copies, rewritten.Key)
 		}
 	}
 	return nil

@@ -120,6 +120,26 @@ func (s signals) expectPurged(want ...bool) {
 	}
 }
 
+// C35: one collection purges a pack that has an erased sample, although its other samples were deleted as well.
+func TestErasureInADeletedDatasetC35(t *testing.T) {
+	t.Parallel()
+	lake := t.TempDir()
+	s := startedOn(t, lake)
+	s.importTexts("one", "", "first", "other")
+	s.importTexts("two", "", "second", "another")
+	s.eraseText("first")
+	s.eraseText("second")
+	s.try("", 0, "", "dataset", "delete", "one", "--reason", "request", "--yes")
+
+	s.try("", 0, "", "lake", "gc")
+	s.expectPurged(true, true, true)
+	for name, want := range map[string]int{"first": 0, "other": 0, "second": 0, "another": 1} {
+		if packs := packsWith(t, lake, name); len(packs) != want {
+			t.Errorf("%s is in %v, want %d packs", name, packs, want)
+		}
+	}
+}
+
 // C35: a pack that cannot be rewritten is named, keeps its own erasure unfinished, and blocks no other.
 func TestDamagedPackIsSetAsideC35(t *testing.T) {
 	t.Parallel()

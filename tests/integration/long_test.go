@@ -8,7 +8,7 @@ func init() {
 		"CanaryByCommands", "ClusterSharesABucket", "CollectionCountsARewrittenPack", "ComparisonChoosesTheSet",
 		"ComparisonPairsExamples", "Contract", "DeleteAssetsAndReuseIDsC35", "DeleteDatasetsAndCampaignsC35",
 		"CopiedDataDirectoryC18", "DamagedPackIsSetAsideC35", "DamagedPartIsSetAsideC35", "ErasureBesideImportsC35",
-		"InterruptedErasureIsListedC35",
+		"InterruptedErasureIsListedC35", "ErasureInADeletedDatasetC35",
 		"ObjectivesSteerTheSecondRound",
 		"RunUnchangedScripts", "RunScriptFormats", "RunScriptFailures", "RunExternalTraining",
 		"DemoInterrupted", "DemoQuick", "DirectUploads", "EraseBehindASlowGateC35", "ErasedPersonIsInNoFileC35",
