@@ -73,7 +73,7 @@ func withServer(action cli.ActionFunc) cli.ActionFunc {
 		if cmdutil.NamesServer(c) || !runcmd.HasStoppedServer() {
 			return action(c)
 		}
-		return runcmd.Host(c, func(*loop.Campaign, string) error { return action(c) })
+		return runcmd.Serve(c, action)
 	}
 }
 

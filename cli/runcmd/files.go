@@ -23,7 +23,7 @@ var (
 	// Programs often find files of these kinds without naming them.
 	configExtensions = strings.Fields(`.yaml .yml .toml .ini .cfg .conf .env .gin`)
 	// Images, sound, arrays, checkpoints, archives, logs and editors' files are neither code nor configuration.
-	otherExtensions = strings.Fields(`.png .jpg .jpeg .gif .bmp .tif .tiff .webp .exr .hdr .dcm .wav .flac .mp3 .mp4 .pdf
+	otherExtensions = strings.Fields(`.png .jpg .jpeg .jfif .gif .bmp .tif .tiff .webp .exr .hdr .dcm .wav .flac .mp3 .mp4 .pdf
 		.npy .npz .h5 .parquet .arrow .tfrecord .pt .pth .ckpt .safetensors .onnx .zip .tar .gz .zst
 		.log .out .err .pyc .swp .swo .tmp .bak .orig`)
 	// otherNames are patterns for the same purpose.

@@ -17,12 +17,13 @@ func IsProject() bool {
 	return hasScripts || slices.ContainsFunc([]string{"hone.yaml", "hone.yml"}, exists)
 }
 
-// Host runs another command's action with the server and the worker of the project in the working directory, and
-// points c at that server. It creates no campaign, and ignores the training job.
-//
-// The action receives the project's campaign, and the name under which the worker offers the project's generator.
-// That name changes with each edit of the project, so no campaign mixes or reuses the samples of other sources.
-func Host(c *cli.Context, action func(project *loop.Campaign, generator string) error) error {
+// Serve runs another command's action with the server of the project in the working directory, and points c at it.
+// Unlike [Host], it runs none of the project's commands and leaves its history alone.
+func Serve(c *cli.Context, action cli.ActionFunc) error {
+	return serve(c, func(*run) error { return action(c) })
+}
+
+func serve(c *cli.Context, action func(*run) error) error {
 	r := &run{hosting: true, listen: "127.0.0.1:0", stderr: &syncWriter{out: c.App.ErrWriter}}
 	var err error
 	r.project, err = openProject(c, ".")
@@ -36,31 +37,39 @@ func Host(c *cli.Context, action func(project *loop.Campaign, generator string) 
 			return err
 		}
 		defer stopServer()
-		r.notef("Using the project in this folder. Web UI: %s", r.address)
 
-		if err := os.Setenv("HONE_SERVER", r.address); err != nil {
+		if err := cmp.Or(os.Setenv("HONE_SERVER", r.address), c.Set("server", r.address)); err != nil {
 			return err
 		}
-		if err := r.chooseEntry(ctx); err != nil {
+		c.Context = ctx
+		return action(r)
+	})
+}
+
+// Host runs another command's action with the server and the worker of the project in the working directory, and
+// points c at that server. It creates no campaign, and ignores the training job.
+//
+// The action receives the project's campaign, and the name under which the worker offers the project's generator.
+// That name changes with each edit of the project, so no campaign mixes or reuses the samples of other sources.
+func Host(c *cli.Context, action func(project *loop.Campaign, generator string) error) error {
+	return serve(c, func(r *run) error {
+		r.notef("Using the project in this folder. Web UI: %s", r.address)
+		if err := r.chooseEntry(c.Context); err != nil {
 			return err
 		}
-		if err := r.setUp(ctx); err != nil {
+		if err := r.setUp(c.Context); err != nil {
 			return err
 		}
-		stopWorker, err := r.startWorker(ctx)
+		stopWorker, err := r.startWorker(c.Context)
 		if err != nil {
 			return err
 		}
 		defer stopWorker()
+
 		if pinned := r.base.GeneratorVersion; pinned != "" && r.version != "" && pinned != r.version {
 			return loop.Conflict("", "%s pins version %s of the generator, but the project's has version %s: "+
 				"change one of them", r.campaign.name, pinned, r.version)
 		}
-
-		if err := c.Set("server", r.address); err != nil {
-			return err
-		}
-		c.Context = ctx
 		return action(&r.base, cmp.Or(r.generator, r.base.Generator))
 	})
 }
