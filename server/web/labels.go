@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"hone/api"
 	"hone/loop"
@@ -91,9 +93,10 @@ func (r *request) importedSample(space, dataset, example string) (*shownSample, 
 		return nil, err
 	}
 
+	stem := strings.TrimSuffix(example, path.Ext(example)) // an import drops a file's extension
 	query := fmt.Sprintf(
-		"SELECT digest FROM %s.samples WHERE campaign = %s AND example = %s ORDER BY round DESC LIMIT 1",
-		api.SQLName(s.Schema), api.SQLText(dataset), api.SQLText(example))
+		"SELECT digest FROM %s.samples WHERE campaign = %s AND example IN (%s, %s) ORDER BY round DESC, example DESC LIMIT 1",
+		api.SQLName(s.Schema), api.SQLText(dataset), api.SQLText(example), api.SQLText(stem))
 	found, err := cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) (api.Table, error) {
 		return s.Query(ctx, query, s.Sequence)
 	})

@@ -48,9 +48,9 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 	defer chat.Close()
 	g.wants(200, operator, "POST /v1/webhooks/vision", `{"url":"`+chat.URL+`","owner":"vision","secret":"whsec_hiddenhiddenhiddenhiddenhiddenAA"}`)
 
-	// subject-4 is not imported, and subject-2 gets no label.
+	// subject-4 is not imported. subject-2 gets no label, and is named with the extension that the import has dropped.
 	g.wants(200, job, "POST "+request, `{"name":"c@1","campaign":"c","round":1,"dataset":"pool","classes":["flu","cold"],
-		"examples":["subject-1","subject-2","subject-3","subject-4"]}`)
+		"examples":["subject-1","subject-2.txt","subject-3","subject-4"]}`)
 	select {
 	case got := <-messages:
 		if !strings.Contains(got, `"label_request":"c@1"`) || strings.Contains(got, "subject-") {

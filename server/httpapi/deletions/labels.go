@@ -37,7 +37,9 @@ func (c *routes) addExamples(ctx context.Context, command *state.Delete, space, 
 	return nil
 }
 
-// namedBy returns the condition that an example has the name of a sample that matches another condition.
+// namedBy returns the condition that an example has the name of a sample that matches another condition. An import
+// drops a file's extension, and a label request may not have.
 func namedBy(where string) string {
-	return "example IN (SELECT example FROM samples WHERE example IS NOT NULL AND (" + where + "))"
+	names := "(SELECT example FROM samples WHERE example IS NOT NULL AND (" + where + "))"
+	return "(example IN " + names + " OR regexp_replace(example, '[.][^./]*$', '') IN " + names + ")"
 }
