@@ -14,7 +14,7 @@
 //
 // # Views
 //
-// A [view] is a URL pattern, a function that loads a [page], and a file in templates/ that defines "main". The
+// A [view] is a URL pattern, a function that loads a [page], and a file in templates/ with its content. The
 // template's dot is the page: .Data is what the function loaded, and $.Can and $.With depend on the request. An
 // [action] handles a form. Both are listed in routes.go. Templates write URLs from the root, as in href="/fleet";
 // rendering makes them relative, for proxies with a path prefix. The content security policy forbids inline styles and

@@ -177,7 +177,9 @@ var templates = sync.OnceValue(func() map[string]*template.Template {
 	all := map[string]*template.Template{}
 	names, _ = fs.Glob(files, "templates/*.html")
 	for _, name := range names {
-		all[strings.TrimSuffix(path.Base(name), ".html")] = parse(template.Must(shared.Clone()), name)
+		set := parse(template.Must(shared.Clone()), name)
+		template.Must(set.AddParseTree("main", set.Lookup(name).Tree)) // the layout calls the file's body by this name
+		all[strings.TrimSuffix(path.Base(name), ".html")] = set
 	}
 	return all
 })

@@ -100,7 +100,7 @@ func expect(t *testing.T, w *httptest.ResponseRecorder, status int, texts ...str
 func TestEveryViewHasATemplate(t *testing.T) {
 	for _, v := range views {
 		if found := templates()[v.template]; found == nil || found.Lookup("main") == nil {
-			t.Errorf("%s: templates/%s.html does not define main", v.pattern, v.template)
+			t.Errorf("%s: templates/%s.html is missing", v.pattern, v.template)
 		}
 	}
 }

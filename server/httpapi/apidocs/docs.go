@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/server/htmltable"
 	"hone/server/httpapi/route"
 )
 
@@ -26,7 +27,7 @@ var (
 	//go:embed docs.css
 	docsCSS []byte
 
-	docsTemplate = template.Must(template.New("docs").Parse(docsHTML))
+	docsTemplate = template.Must(template.New("docs").Funcs(htmltable.Functions).Parse(docsHTML))
 )
 
 // docsPolicy lets the page load only what this server serves, and run no script.
