@@ -98,8 +98,8 @@ func sortIntoRows(dir string, samples []Sample) error {
 			continue // it is in the row's folder already
 		}
 		if !isRow || len(numbers) > 1 {
-			return fmt.Errorf("the file %s is of no row: name it after the row's seed or its number from 0, or write "+
-				"it into the folder in the row's column dir", quoted(path))
+			return fmt.Errorf("the file %s is of no row: its name must have one number, the row's seed or its position "+
+				"from 0; or write it into the folder in the row's column dir", quoted(path))
 		}
 
 		// Unlike Rename, Link replaces no file.

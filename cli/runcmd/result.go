@@ -197,6 +197,7 @@ func (r *run) warnOfEdits() error {
 			"run again with --fresh.", r.path(r.entry.Appeared))
 	}
 
+	r.sources.forgetUnreadEdits(r.entry.Files)
 	if name := r.sources.editedDuringJobs(); name != "" {
 		r.warnf("%s changed during the run, so the arms may not be comparable. If the job writes that file, list it "+
 			"under ignore in hone.yaml.", r.path(name))

@@ -60,7 +60,11 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 			return err
 		}
 	}
-	for _, path := range s.find("scores.*") {
+	scores := s.find("scores.*")
+	if scores == nil && s.base.TiltBy == "" && s.version == "1" {
+		s.notef("%s has neither scores.* nor %s, so no scores steer the campaign.", s.dir, embeddingsFile)
+	}
+	for _, path := range scores {
 		if err := s.postTable(ctx, path, ""); err != nil {
 			return err
 		}
@@ -106,18 +110,25 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 	defer os.Remove(rowsFile)
 	fields, err := table.WriteOutcomes(ctx, rowsFile, names)
 	if err != nil {
-		return fmt.Errorf("%w\nIn hone.yaml, the key rename does what those flags do, as in rename: {pred: prediction}", err)
+		return fmt.Errorf("%w\nIn place of a flag, use the key rename in hone.yaml, as in rename: {pred: prediction, file: sample}", err)
 	}
-	tableinput.PrintFieldNotes(s.stderr, table, fields)
 
 	posts := outcomes.OutcomeTable{Name: path, Rows: table.Rows, Position: table.Position}
 	post := posts.Post
+	check := s.countExamples
 	if names.Scored {
 		post = posts.PostScores
-		if err := s.replaceFileNames(table); err != nil {
-			return err
-		}
+		check = s.replaceFileNames
 	}
+	lines, err := os.ReadFile(rowsFile)
+	if err != nil {
+		return err
+	}
+	if err := check(json.NewDecoder(bytes.NewReader(lines)), table); err != nil {
+		return fmt.Errorf("%s, %w", path, err)
+	}
+	tableinput.PrintFieldNotes(s.stderr, table, fields)
+
 	posts.NDJSON, err = os.Open(rowsFile)
 	if err != nil {
 		return err
@@ -130,35 +141,41 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	s.printWarning(posted.Warning)
+	return nil
+}
 
-	switch {
-	case names.Scored:
-	case slices.ContainsFunc(fields, func(f tablefile.OutputField) bool { return f.Name == "example" || f.Name == "sample" }):
-		s.examples += table.Rows
-	default: // a figure of the whole set, perhaps for each epoch
-		s.examples++
+// countExamples counts the outcomes in a table. Rows without a name are figures of the whole set, perhaps one for each
+// epoch, and count once. Any other repetition is an error, because its rows may be of different examples.
+func (s *scriptResults) countExamples(rows *json.Decoder, table *tablefile.TableFile) error {
+	type key struct{ Example, Object, Sample string }
+	seen := map[key]bool{}
+	for number := range table.Rows {
+		var row key
+		if err := rows.Decode(&row); err != nil {
+			return err
+		}
+		if seen[row] && row != (key{}) {
+			return fmt.Errorf("%s: the example %q is repeated: give each its own name, such as its whole path",
+				table.Position(number+1), row.Example)
+		}
+		seen[row] = true
 	}
+	s.examples += int64(len(seen))
 	return nil
 }
 
 // replaceFileNames rewrites the rows of a table of scores, which name files of {data}, to have the samples' digests.
-func (s *scriptResults) replaceFileNames(table *tablefile.TableFile) error {
-	lines, err := os.ReadFile(rowsFile)
-	if err != nil {
-		return err
-	}
-
+func (s *scriptResults) replaceFileNames(rows *json.Decoder, table *tablefile.TableFile) error {
 	var rewritten bytes.Buffer
-	decoder := json.NewDecoder(bytes.NewReader(lines))
 	for number := range table.Rows {
 		var row map[string]any
-		if err := decoder.Decode(&row); err != nil {
+		if err := rows.Decode(&row); err != nil {
 			return err
 		}
 		name := fmt.Sprint(row["sample"])
 		digest, ok := s.folder.Digest(name)
 		if !ok {
-			return fmt.Errorf("%s, %s: the sample %q is no file of {data}", table.Name, table.Position(number+1), name)
+			return fmt.Errorf("%s: the sample %q is no file of {data}", table.Position(number+1), name)
 		}
 		row["sample"] = digest
 		_ = json.NewEncoder(&rewritten).Encode(row) // the row was decoded from JSON

@@ -215,6 +215,16 @@ func (s *sources) editedCode() string {
 	return name
 }
 
+// forgetUnreadEdits forgets the edits of files that were added since the given version and that nothing reads, such as
+// a table of labels that a person fills in.
+func (s *sources) forgetUnreadEdits(version map[string]string) {
+	for name, file := range s.files {
+		if _, existed := version[name]; !existed && filepath.Dir(name) == "." && !s.mayBeRead(name, nil) {
+			file.writes = 0
+		}
+	}
+}
+
 // editedDuringJobs names a source of any kind that changed during this run's training jobs, or returns "".
 func (s *sources) editedDuringJobs() string {
 	name, _ := lists.First(s.names(), func(name string) bool {

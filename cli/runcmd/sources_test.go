@@ -164,3 +164,17 @@ func TestEditsDuringARunAreNoticed(t *testing.T) {
 		}
 	}
 }
+
+func TestFillingInANewTableThatNothingReadsIsNoEdit(t *testing.T) {
+	for name, want := range map[string]string{"labels.csv": "", "local.json": "local.json"} {
+		f := newFolder(t)
+		version := f.run().digests()
+		f.write(name)
+
+		s := f.run([]string{name}, nil)
+		s.forgetUnreadEdits(version)
+		if got := s.editedDuringJobs(); got != want {
+			t.Errorf("after an edit of %s, the edited file is %q", name, got)
+		}
+	}
+}

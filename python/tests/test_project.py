@@ -109,3 +109,10 @@ def test_embeddings_steer_towards_the_real_examples(folder):
     result = json.loads(done.stdout)
     assert result["control_accuracy"] == pytest.approx(5, abs=0.5)
     assert result["gain"] > 0.5
+
+
+def test_a_training_command_with_placeholders_is_an_error(folder):
+    with (folder / "hone.yaml").open("a") as settings:
+        settings.write("train: python3 train.py {data} {results}\nformat: jsonl\n")
+    with pytest.raises(hone.HoneError, match="placeholders"), hone.Project(folder):
+        pass

@@ -141,6 +141,7 @@ func TestRunScriptFailures(t *testing.T) {
 		scriptGenerator + train + "true":                                                       "left 0 files that match outcomes.*",
 		scriptGenerator + train + `printf 'a,b\nx,y\n' > outcomes.csv`:                         "the key rename",
 		scriptGenerator + train + outcomes + `printf 'sample,score\ncat.png,1\n' > scores.csv`: `line 2: the sample "cat.png" is no file of {data}`,
+		scriptGenerator + train + outcomes + "echo a,false >> outcomes.csv":                    `line 3: the example "a" is repeated`,
 		"generator: echo {seed} > {dir}/a.txt\n" + train + outcomes:                            "has no image",
 		"generator: echo {size} > {dir}/a.txt\n" + train + outcomes:                            "unknown placeholder {size}",
 		"generator: ls {dir}\n" + train + outcomes:                                             "left no file",
@@ -182,7 +183,7 @@ func TestRunExternalTraining(t *testing.T) {
 		}
 
 		var result runResult
-		if err := json.Unmarshal([]byte(p.stdout.String()), &result); err != nil || result.Gain < .199 || result.Gain > .201 {
+		if err := json.Unmarshal(p.stdout.Bytes(), &result); err != nil || result.Gain < .199 || result.Gain > .201 {
 			t.Errorf("exit code %d, %v\n%s", p.code, err, p.stdout.String())
 		}
 	}

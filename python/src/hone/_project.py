@@ -44,6 +44,9 @@ class Project:
     def __enter__(self) -> Project:
         from .__main__ import program
 
+        if any(b"{results}" in path.read_bytes() for path in self._job_file.parents[1].glob("hone.y*ml")):
+            raise HoneError("hone.yaml has a training command with placeholders: remove it, or use hone run")
+
         self._job_file.unlink(missing_ok=True)  # a killed run may have left it
         with ExitStack() as resources:
             self._output = resources.enter_context(tempfile.TemporaryFile("w+"))

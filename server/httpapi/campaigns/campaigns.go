@@ -251,6 +251,17 @@ func countedDomain(c *loop.Campaign) loop.Domain {
 	return loop.Train
 }
 
+// describeInSpace fills in the fields of a campaign that name factors and levels of its space.
+func describeInSpace(out *api.Campaign, terms *loop.Campaign, space *loop.Space) {
+	out.SettingsFor = terms.SettingsFor.Describe(space)
+	if len(terms.Hold) > 0 {
+		out.Hold = space.Describe(terms.Hold)
+	}
+	if by := space.Factor(terms.QuotaBy); by >= 0 {
+		out.Classes = lists.Map(space.Factors[by].Levels, func(l loop.Level) string { return l.Name })
+	}
+}
+
 func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Campaign, err error) {
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		campaign, ok := s.Campaign(in.Name)
@@ -272,12 +283,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.ModelLines = append(out.ModelLines, entry.ModelLine)
 		}
 		if space, ok := s.Space(terms.Space, campaign.SpaceVersion); ok {
-			if out.SettingsFor = terms.SettingsFor.Describe(space.Space); len(terms.Hold) > 0 {
-				out.Hold = space.Space.Describe(terms.Hold)
-			}
-			if by := space.Space.Factor(campaign.Campaign.QuotaBy); by >= 0 {
-				out.Classes = lists.Map(space.Space.Factors[by].Levels, func(l loop.Level) string { return l.Name })
-			}
+			describeInSpace(&out, terms, space.Space)
 		}
 		// The effect on other campaigns' deadlines and, if its own is at risk, the earliest one that is feasible.
 		if names := l.Endangers(s, &campaign); len(names) > 0 {
