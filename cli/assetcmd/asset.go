@@ -139,7 +139,7 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 	}
 	where := "(\n" + c.String("where") + "\n)"
 	if len(literals) > 0 {
-		where = fmt.Sprintf("name IN (%s) OR digest IN (%[1]s)", strings.Join(literals, ", "))
+		where = fmt.Sprintf("name IN (%s) OR digest IN (%[1]s)", humanize.List(literals))
 	}
 	for a, err := range api.QueryRows[loop.Asset](c.Context, client, "SELECT name, digest FROM (SELECT *, digest IN (SELECT digest FROM main.asset_withdrawals) AS withdrawn FROM main.asset_versions) assets WHERE "+where+" ORDER BY digest", status.Sequence) {
 		if err != nil {

@@ -161,7 +161,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			return showDiff(c, diff, usage.Versioned(diff.Name, diff.From), usage.Versioned(diff.Name, diff.To))
+			return showDiff(c, diff, humanize.Versioned(diff.Name, diff.From), humanize.Versioned(diff.Name, diff.To))
 		},
 	}
 }

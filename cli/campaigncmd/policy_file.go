@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
@@ -45,7 +46,7 @@ func storedPolicy(c *cli.Context, versioned string) (policyDocument, error) {
 	}
 	policy, err := spec.ParsePolicy([]byte(stored.Document))
 	policy.Version = stored.Version
-	return policyDocument{policy, usage.Versioned(stored.Name, stored.Version), stored.Document}, err
+	return policyDocument{policy, humanize.Versioned(stored.Name, stored.Version), stored.Document}, err
 }
 
 // isPolicyFile reports whether an argument is a file rather than a name or version. A number is a version, and - or a

@@ -21,7 +21,6 @@ import (
 	"hone/cli/runcmd"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/report"
 )
@@ -288,7 +287,7 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 	if err != nil {
 		return err
 	}
-	m.out.Dataset = usage.Versioned(d.Name, d.Version)
+	m.out.Dataset = humanize.Versioned(d.Name, d.Version)
 	m.out.separateSearch(m.request.Campaign.SearchSamples, uint64(d.Samples))
 	resultsDir := results.Dir(m.out.Campaign)
 	if options.Dir != "" {

@@ -22,7 +22,6 @@ import (
 	"hone/internal/imagefile"
 	"hone/internal/invalid"
 	"hone/internal/quality/neighbours"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/report"
 )
@@ -57,7 +56,7 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 	}
 	if name, version, err := gate.SplitDataset(like); err == nil {
 		if d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version); !errors.Is(err, loop.ErrNotFound) {
-			return realImages{dataset: usage.Versioned(d.Name, d.Version)}, err
+			return realImages{dataset: humanize.Versioned(d.Name, d.Version)}, err
 		}
 	}
 	return realImages{}, invalid.Errorf("--like", "%q is neither a folder nor a dataset", like).

@@ -53,7 +53,7 @@ func pushOutcomes(c *cli.Context, path string) error {
 		if err := cmp.Or(parseErr, err); err != nil {
 			return err
 		}
-		trainedOn[i] = usage.Versioned(name, d.Version)
+		trainedOn[i] = humanize.Versioned(name, d.Version)
 	}
 	kind := loop.OutcomeParts
 	if c.String("score") != "" {

@@ -10,8 +10,8 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -127,7 +127,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 		fault("the manifest has %d rows, but should have %d", v.Rows, d.Samples)
 	}
 	// The client hashes every sample again and stops at the first that differs.
-	for s, err := range client.DatasetRows(c.Context, usage.Versioned(d.Name, d.Version), rows, digests) {
+	for s, err := range client.DatasetRows(c.Context, humanize.Versioned(d.Name, d.Version), rows, digests) {
 		if c.Context.Err() != nil {
 			return nil, c.Context.Err()
 		}
@@ -154,7 +154,7 @@ func writeVerified(w io.Writer, v *VerifyResult) {
 		erased = cmdutil.CountNoun(v.Erased, "sample") + "; hone dataset show says why"
 	}
 	cmdutil.WriteFields(w,
-		"dataset", usage.Versioned(v.Name, v.Version),
+		"dataset", humanize.Versioned(v.Name, v.Version),
 		"manifest", v.Manifest.String(),
 		"samples", fmt.Sprintf("%d of %d hashed again, %d bytes", v.Samples, v.Rows, v.Bytes),
 		"erased", erased,

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"strings"
 	"text/template"
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -68,7 +68,7 @@ func (d *demo) submit(ctx context.Context) error {
 		}
 	}
 	pinned := lists.Map(shapes.Learnable(), func(slice map[string]string) string {
-		return strings.Join(lists.Map(lists.SortedKeys(slice), func(factor string) string { return factor + ": " + slice[factor] }), ", ")
+		return humanize.List(lists.Map(lists.SortedKeys(slice), func(factor string) string { return factor + ": " + slice[factor] }))
 	})
 	err := d.create(ctx, examDocument, map[string]any{"Seed": d.seed + shapes.ExamSeed, "Target": d.size.ExamTarget, "Pinned": pinned, "Count": d.size.Pinned})
 	for _, arm := range []struct{ name, policy string }{{ArmLoop, "hone"}, {ArmUniform, "uniform"}} {

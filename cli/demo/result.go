@@ -9,8 +9,8 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -93,7 +93,7 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 	if err != nil {
 		return nil, err
 	}
-	r.Dataset = demoDataset{Version: usage.Versioned(version.Name, version.Version), Manifest: version.Manifest, Samples: version.Samples}
+	r.Dataset = demoDataset{Version: humanize.Versioned(version.Name, version.Version), Manifest: version.Manifest, Samples: version.Samples}
 	r.Elapsed = float64(time.Since(d.started).Round(100*time.Millisecond)) / float64(time.Second)
 	return r, nil
 }

@@ -106,17 +106,17 @@ func (w *writer) factor(f int) {
 		for _, l := range factor.Levels {
 			edges = append(edges, humanize.Edge(l.High))
 		}
-		w.line("    edges: [%s]", strings.Join(edges, ", "))
+		w.line("    edges: [%s]", humanize.List(edges))
 		if dependence != nil {
 			w.given(f)
 		} else if shares != nil {
-			w.line("    target: [%s]", strings.Join(shareTexts(shares), ", "))
+			w.line("    target: [%s]", humanize.List(shareTexts(shares)))
 		}
 		return
 	}
 	texts := shareTexts(shares)
 	if len(texts) == 0 || dependence != nil { // list the levels without shares
-		w.line("    levels: [%s]", strings.Join(lists.Map(w.levels[f], humanize.YAMLText), ", "))
+		w.line("    levels: [%s]", humanize.List(lists.Map(w.levels[f], humanize.YAMLText)))
 		if dependence != nil {
 			w.given(f)
 		}
@@ -129,7 +129,7 @@ func (w *writer) factor(f int) {
 		width += len(pairs[l]) + 2
 	}
 	if width <= 110 {
-		w.line("    levels: {%s}", strings.Join(pairs, ", "))
+		w.line("    levels: {%s}", humanize.List(pairs))
 		return
 	}
 	w.line("    levels:")
@@ -148,12 +148,12 @@ func (w *writer) given(f int) {
 			continue
 		}
 		texts := shareTexts(row)
-		text := "[" + strings.Join(texts, ", ") + "]"
+		text := "[" + humanize.List(texts) + "]"
 		if w.Rows.Space.Factors[f].Kind != loop.Numeric {
 			for y, name := range w.levels[f] {
 				texts[y] = humanize.YAMLText(name) + ": " + texts[y]
 			}
-			if named := "{" + strings.Join(texts, ", ") + "}"; len(named) <= 110 {
+			if named := "{" + humanize.List(texts) + "}"; len(named) <= 110 {
 				text = named
 			}
 		}
@@ -164,7 +164,7 @@ func (w *writer) given(f int) {
 // set formats a set of levels as a YAML list.
 func (w *writer) set(s loop.LevelSet) string {
 	names := lists.Map(s.Levels, func(l int) string { return w.level(s.Factor, l) })
-	return "[" + strings.Join(names, ", ") + "]"
+	return "[" + humanize.List(names) + "]"
 }
 
 // level formats a level's name. Package spec names a bin by its edges.

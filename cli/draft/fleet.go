@@ -88,7 +88,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 			}
 			perType = append(perType, fmt.Sprintf("%s: %s", strconv.Quote(kind), withoutExponent(seconds, 3)))
 		}
-		fmt.Fprintf(&b, "  - {name: %s, seconds: {%s}}%s\n", g, strings.Join(perType, ", "), note)
+		fmt.Fprintf(&b, "  - {name: %s, seconds: {%s}}%s\n", g, humanize.List(perType), note)
 	}
 	b.WriteString("\ncampaigns:\n")
 	unfinished := 0

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"hone/internal/humanize"
 	"hone/loop"
@@ -102,5 +101,5 @@ func orList(words []string) string {
 	if len(words) == 1 {
 		return words[0]
 	}
-	return strings.Join(words[:len(words)-1], ", ") + " or " + words[len(words)-1]
+	return humanize.List(words[:len(words)-1]) + " or " + words[len(words)-1]
 }

@@ -14,9 +14,9 @@ import (
 	"syscall"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -139,7 +139,7 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 		open = func(head Head) (*target, error) { return openRemote(ctx, o, head) }
 	}
 	erased := d.Erased.Rows()
-	target, err := open(Head{Hone: headFormat, Erased: int64(len(erased)), Dataset: usage.Versioned(d.Name, d.Version), Manifest: d.Manifest,
+	target, err := open(Head{Hone: headFormat, Erased: int64(len(erased)), Dataset: humanize.Versioned(d.Name, d.Version), Manifest: d.Manifest,
 		Format: o.Format, Order: o.Order, OrderSeed: o.OrderSeed, ShardSamples: o.ShardSamples, ShardBytes: o.ShardBytes, ShardBy: o.ShardBy})
 	if err != nil {
 		return nil, fmt.Errorf("export %s@%d: %w", d.Name, d.Version, err)

@@ -94,7 +94,7 @@ func (s *Source) readSidecar(x *labelledExample, file string, space *loop.Space,
 	}
 	record, err := readRecord(text)
 	if err != nil {
-		return invalid.Errorf(x.location, "its JSON is invalid: %s", err.Error())
+		return invalid.Errorf(x.location, "its JSON is invalid: %s", err)
 	}
 	for column, value := range record {
 		if space.Factor(column) >= 0 && value != nil && !slices.Contains(ignore, column) {
@@ -138,7 +138,7 @@ func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o 
 	defer f.Close()
 	coco, err := folder.ReadCOCO(f)
 	if err != nil {
-		return invalid.Errorf(f.Name(), "its annotations are invalid: %s", err.Error())
+		return invalid.Errorf(f.Name(), "its annotations are invalid: %s", err)
 	}
 	s.Notes, s.classes, s.classIDs, s.firstClassID = append(s.Notes, coco.Notes...), coco.Classes, coco.IDs, 1
 	files, err := folder.Index(s.root.FS())

@@ -211,7 +211,7 @@ func (i *Import) validate(ctx context.Context) error {
 	}
 	if len(i.errs) > 0 {
 		if i.omittedErrs > 0 {
-			i.errs = append(i.errs, fmt.Errorf("and %s more", humanize.Thousands(int64(i.omittedErrs))))
+			i.errs = append(i.errs, fmt.Errorf("and %s more", humanize.Thousands(i.omittedErrs)))
 		}
 		return fmt.Errorf("nothing was imported:\n%w", errors.Join(i.errs...))
 	}

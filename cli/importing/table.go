@@ -165,10 +165,7 @@ func (s *Source) noteUnmatchedFactors(columns []string, space *loop.Space, o *Op
 // abbreviate joins the first ten names and counts the rest.
 func abbreviate(names []string) string {
 	const limit = 10
-	if n := len(names) - limit; n > 0 {
-		return humanize.List(names[:limit]) + fmt.Sprintf(" and %d more", n)
-	}
-	return humanize.List(names)
+	return humanize.List(lists.Head(names, limit)) + humanize.Optional(" and %d more", max(0, len(names)-limit))
 }
 
 // readRecords yields the records of a table.
@@ -191,7 +188,7 @@ func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool
 			values, err = readRecord([]byte(raw))
 		}
 		if err != nil {
-			err = invalid.Errorf(location, "it is not a JSON object: %s", err.Error())
+			err = invalid.Errorf(location, "it is not a JSON object: %s", err)
 		}
 		if !yield(record{values, location}, err) {
 			return

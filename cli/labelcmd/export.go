@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/humanize"
 	"hone/internal/usage"
 )
 
@@ -38,9 +39,8 @@ func export(c *cli.Context, r *api.LabelRequest, file string) error {
 	}
 
 	if err == nil {
-		classes := cmp.Or(strings.Join(r.Classes, ", "), "any class")
-		fmt.Fprintf(c.App.ErrWriter, "Wrote %s. Label each with %s, or %q.\n",
-			cmdutil.CountNoun(r.Open, "example"), classes, noneOfThese)
+		classes := cmp.Or(humanize.List(r.Classes), "any class")
+		cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.", cmdutil.CountNoun(r.Open, "example"), classes, noneOfThese)
 	}
 	return err
 }

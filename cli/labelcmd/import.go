@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -72,11 +73,8 @@ func resolve(r *api.LabelRequest, answers []answer) error {
 	for i := range answers {
 		a := &answers[i]
 		unknown := func(kind, text string, known []string) error {
-			return &loop.Error{
-				Field:   a.position,
-				Problem: fmt.Sprintf("request %s has no %s %q", r.Name, kind, text),
-				Remedy:  spec.Suggest(text, known),
-			}
+			return invalid.Errorf(a.position, "request %s has no %s %q", r.Name, kind, text).
+				WithRemedy("%s", spec.Suggest(text, known))
 		}
 
 		name := examples.find(a.Example)

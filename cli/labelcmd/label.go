@@ -1,7 +1,6 @@
 package labelcmd
 
 import (
-	"fmt"
 	"io"
 	"path/filepath"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/runcmd"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -38,16 +38,8 @@ Examples:
    hone label export labels.csv
    hone label export tasks.json --tool rectangle`,
 				Flags: []cli.Flag{
-					&cli.StringFlag{
-						Name:  "tool",
-						Value: "choices",
-						Usage: "Label Studio's `TOOL`: choices, rectangle, polygon or brush",
-					},
-					&cli.StringFlag{
-						Name:  "url-prefix",
-						Value: "/data/local-files/?d=",
-						Usage: "the `TEXT` before a name in an image's URL",
-					},
+					flags.StringWithDefault("tool", "choices", "Label Studio's `TOOL`: choices, rectangle, polygon or brush"),
+					flags.StringWithDefault("url-prefix", "/data/local-files/?d=", "the `TEXT` before a name in an image's URL"),
 				},
 				Action: onRequest(export),
 			},
@@ -58,7 +50,7 @@ Examples:
 				Description: `A table has the columns example and label. A label is a class, "none of these", or blank.`,
 				Flags: []cli.Flag{
 					cmdutil.AuthorFlag(),
-					&cli.BoolFlag{Name: "overrule", Usage: "replace other authors' labels"},
+					flags.Bool("overrule", "replace other authors' labels"),
 				},
 				Action: onRequest(importFile),
 			},
@@ -118,7 +110,7 @@ func list(c *cli.Context) error {
 	return cmdutil.ShowList(c, requests, err, func(w io.Writer, requests []api.LabelRequest) {
 		header := []string{"REQUEST", "SPACE", "EXAMPLES", "OPEN"}
 		cmdutil.WriteList(w, header, requests, func(r api.LabelRequest) []string {
-			return []string{r.Name, r.Space, fmt.Sprint(r.Total), fmt.Sprint(r.Open)}
+			return cmdutil.Row(r.Name, r.Space, r.Total, r.Open)
 		})
 	})
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // task is a task in Label Studio's export.
@@ -55,11 +55,8 @@ func readTasks(_ *cli.Context, file string) (answers []answer, _ error) {
 	var tasks []task
 	err = json.Unmarshal(text, &tasks)
 	if err != nil || slices.ContainsFunc(tasks, func(t task) bool { return t.Data.Example == "" }) {
-		return nil, &loop.Error{
-			Field:   file,
-			Problem: "is not a list of Label Studio's tasks with data.example",
-			Remedy:  "import the tasks of hone label export, and export them as JSON, not JSON-MIN",
-		}
+		return nil, invalid.Errorf(file, "is not a list of Label Studio's tasks with data.example").
+			WithRemedy("import the tasks of hone label export, and export them as JSON, not JSON-MIN")
 	}
 
 	hasRegions := false

@@ -18,6 +18,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/internal/usage"
@@ -52,11 +53,11 @@ Examples:
    hone run --seeds 5 --output json`,
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "seeds", Value: 1, Usage: "compare `N` seeds, and reuse those that are finished", DefaultText: "as many as are finished, or 1"},
-			&cli.BoolFlag{Name: "fresh", Usage: "run again with the same seeds, although the project is unchanged"},
-			&cli.BoolFlag{Name: "keep", Usage: "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"},
-			&cli.BoolFlag{Name: "resume", Usage: "continue the last campaigns although the project was edited"},
-			&cli.BoolFlag{Name: "external-training", Usage: "print how to run each training job and wait for it, instead of running it"},
-			&cli.StringFlag{Name: "listen", Usage: "serve HTTP on `HOST:PORT`", DefaultText: defaultAddress + ", or a free port"},
+			flags.Bool("fresh", "run again with the same seeds, although the project is unchanged"),
+			flags.Bool("keep", "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"),
+			flags.Bool("resume", "continue the last campaigns although the project was edited"),
+			flags.Bool("external-training", "print how to run each training job and wait for it, instead of running it"),
+			flags.OptionalString("listen", "serve HTTP on `HOST:PORT`", defaultAddress+", or a free port"),
 			&cli.StringFlag{Name: "server", Usage: "use the server at `URL`", DefaultText: "start one", EnvVars: []string{"HONE_SERVER"}},
 			worker.PassEnvFlag(),
 		},

@@ -12,6 +12,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/request"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
@@ -35,10 +36,7 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 	var reported time.Time
 	announced := map[string]bool{}
 	for {
-		c, err := r.client.Campaign(ctx, name)
-		if err == nil {
-			err = campaignError(&c)
-		}
+		c, err := r.liveCampaign(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -82,15 +80,17 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 	return text + fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested)) + humanize.Optional("; waiting for %s", c.Waiting)
 }
 
-// campaignError returns the error for a campaign that cannot deliver its samples, or nil.
-func campaignError(c *api.Campaign) error {
+// liveCampaign returns a campaign, or an error if it has halted or was closed.
+func (r *run) liveCampaign(ctx context.Context, name string) (api.Campaign, error) {
+	c, err := r.client.Campaign(ctx, name)
 	switch {
-	case request.Halted(c):
-		return fmt.Errorf("campaign %s cannot go on: %s", c.Name, c.Steered.Reason)
+	case err != nil:
+	case request.Halted(&c):
+		err = fmt.Errorf("campaign %s cannot go on: %s", c.Name, c.Steered.Reason)
 	case c.State == api.CampaignClosed:
-		return loop.Conflict("", "campaign %s was closed: change the campaign's name or seed to start again", c.Name)
+		err = loop.Conflict("", "campaign %s was closed: change the campaign's name or seed to start again", c.Name)
 	}
-	return nil
+	return c, err
 }
 
 // warnOfShortfalls records a warning for each campaign that has ended with fewer samples than it requested.
@@ -102,8 +102,8 @@ func (r *run) warnOfShortfalls(ctx context.Context, name string) error {
 				return err
 			}
 			if c.Abandoned > 0 {
-				r.warnings = append(r.warnings, fmt.Sprintf("Campaign %s has only %s of %s samples: %s", c.Name, humanize.Thousands(c.Committed),
-					humanize.Thousands(c.Requested), strings.Join(c.Reasons, "; ")))
+				r.warnf("Campaign %s has only %s of %s samples: %s", c.Name, humanize.Thousands(c.Committed),
+					humanize.Thousands(c.Requested), strings.Join(c.Reasons, "; "))
 			}
 		}
 	}
@@ -162,16 +162,13 @@ func (r *run) requireOutcomes(ctx context.Context, campaign string) error {
 	if err != nil || slices.ContainsFunc(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Rows > 0 }) {
 		return err
 	}
-	return noVerdictError(&loop.Error{Problem: "the training job of " + campaign + " posted no outcomes"})
+	return noVerdictError(invalid.Errorf("", "the training job of %s posted no outcomes", campaign))
 }
 
 // missingRound returns the first round of a campaign that has no sealed model version, or 0 if the campaign has ended
 // and all have one.
 func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
-	c, err := r.client.Campaign(ctx, campaign)
-	if err == nil {
-		err = campaignError(&c)
-	}
+	c, err := r.liveCampaign(ctx, campaign)
 	if err != nil {
 		return 0, err
 	}

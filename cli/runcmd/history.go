@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,6 +19,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
 )
@@ -128,7 +128,7 @@ func (r *run) matchesEarlierRelease(e *historyEntry) bool {
 	}
 
 	digest := sha256.New()
-	for _, name := range slices.Sorted(maps.Keys(r.sources.files)) {
+	for _, name := range lists.SortedKeys(r.sources.files) {
 		file := r.sources.files[name]
 		isCovered := filepath.Ext(name) == ".py" || (filepath.Dir(name) == "." && isCode(name))
 		if isCovered {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hone/internal/child"
+	"hone/internal/humanize"
 )
 
 // supervisor runs the command line $1 beside a watchdog, which kills the process group when descriptor 3 closes: after
@@ -73,8 +74,5 @@ func (l *tailWriter) Write(p []byte) (int, error) {
 // lastLine returns ": " followed by the last line of the output, or "" if there was no output.
 func (l *tailWriter) lastLine() string {
 	text := bytes.TrimSpace(l.tail)
-	if len(text) == 0 {
-		return ""
-	}
-	return ": " + string(text[bytes.LastIndexAny(text, "\r\n")+1:])
+	return humanize.Optional(": %s", string(text[bytes.LastIndexAny(text, "\r\n")+1:]))
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -108,12 +108,12 @@ func (p *project) parse() error {
 	campaign := p.path(p.campaign.name)
 	lookup := func(name string) (*loop.Space, error) {
 		if name != space.Name {
-			return nil, &loop.Error{Problem: fmt.Sprintf("%s defines the space %q, not %q", p.space.name, space.Name, name)}
+			return nil, invalid.Errorf("", "%s defines the space %q, not %q", p.space.name, space.Name, name)
 		}
 		return &space, nil
 	}
 	p.base, err = spec.ParseCampaign(p.campaign.text, lookup)
-	if invalid, ok := errors.AsType[*loop.Error](err); ok && slices.Contains([]string{"learn_from", "search"}, invalid.Field) {
+	if problem, ok := invalid.As(err); ok && slices.Contains([]string{"learn_from", "search"}, problem.Field) {
 		// Several rounds and a search need a model line, which the run names itself.
 		if text, editErr := withKeys(p.campaign.text, false, yaml.MapItem{Key: "learn_from", Value: []map[string]string{{"model_line": "model"}}}); editErr == nil {
 			p.base, err = spec.ParseCampaign(text, lookup)
@@ -172,7 +172,7 @@ func withKeys(document []byte, replace bool, items ...yaml.MapItem) ([]byte, err
 
 // gateFlags returns the gate programs in the form of --gate-cmd.
 func (p *project) gateFlags() []string {
-	return lists.Map(slices.Sorted(maps.Keys(p.Gates)), func(name string) string { return name + "=" + p.Gates[name] })
+	return lists.Map(lists.SortedKeys(p.Gates), func(name string) string { return name + "=" + p.Gates[name] })
 }
 
 // withRemedy adds the remedy to an error whose output shows that a Python package is missing.

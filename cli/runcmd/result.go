@@ -3,19 +3,17 @@ package runcmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/results"
 	"hone/internal/humanize"
-	"hone/loop"
+	"hone/internal/invalid"
 	"hone/server/comparison"
 	"hone/server/report"
 )
@@ -79,7 +77,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	result.Dataset = fmt.Sprintf("%s@%d", d.Name, d.Version)
+	result.Dataset = humanize.Versioned(d.Name, d.Version)
 
 	numbers, err := report.Gather(ctx, r.client, report.Options{
 		Campaign:   result.Campaign,
@@ -138,7 +136,7 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 	r.warnings = append(r.warnings, verdict.Warnings...)
 	if len(separate) > 0 {
 		r.warnf("The arms of %s were trained by different invocations of hone run. If data, packages or environment "+
-			"variables changed in between, run again with --fresh.", strings.Join(separate, ", "))
+			"variables changed in between, run again with --fresh.", humanize.List(separate))
 	}
 	result := &Result{Result: &verdict, Reused: !r.trained, Campaign: pairs[0].Campaign, ControlCampaign: pairs[0].Control}
 	return result, r.warnOfUnequalStarts(ctx, pairs[0])
@@ -178,15 +176,15 @@ func (r *run) trainPair(ctx context.Context, pair comparison.Pair, seed int) err
 
 // noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
 func noVerdictError(err error) error {
-	invalid, ok := errors.AsType[*loop.Error](err)
+	problem, ok := invalid.As(err)
 	switch {
 	case !ok:
 		return fmt.Errorf("compare the models: %w", err)
-	case invalid.Field == "verdict":
-		return fmt.Errorf("there is no verdict: %s; %s", invalid.Problem, invalid.Remedy)
+	case problem.Field == "verdict":
+		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
 	}
 	return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: `+
-		`run.log(outcomes, eval_set="held-out")`, invalid.Problem)
+		`run.log(outcomes, eval_set="held-out")`, problem.Problem)
 }
 
 // warnOfEdits warns if the campaigns may stem from several versions of the sources.

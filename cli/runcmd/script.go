@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"hone/api"
 	"hone/cli/export"
 	"hone/cli/results"
+	"hone/internal/humanize"
 	"hone/internal/placeholder"
 	"hone/loop"
 )
@@ -37,7 +37,7 @@ func (p *project) trainsByScript() bool {
 // checkScript validates a training command with placeholders, and its keys.
 func (p *project) checkScript() error {
 	if !slices.Contains(export.FolderFormats, p.Script.Format) {
-		formats := strings.Join(export.FolderFormats, ", ")
+		formats := humanize.List(export.FolderFormats)
 		return fmt.Errorf("%s: format: name the layout of {data}: %s", p.path("hone.yaml"), formats)
 	}
 	if p.Script.Validation != "" && !exists(p.Script.Validation) && p.Setup == "" {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"hone/cli/outcomes"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
+	"hone/internal/lists"
 	"hone/internal/placeholder"
 )
 
@@ -43,7 +43,7 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 	if len(tables) == 0 {
 		tables = map[string]string{"held-out": "outcomes.*"}
 	}
-	for _, set := range slices.Sorted(maps.Keys(tables)) {
+	for _, set := range lists.SortedKeys(tables) {
 		paths := s.find(tables[set])
 		if len(paths) != 1 {
 			return fmt.Errorf("the training command left %d files that match %s in %s: name the table of its results "+
@@ -88,7 +88,7 @@ func (s *scriptResults) find(pattern string) (paths []string) {
 // postTable posts a table as the outcomes on an evaluation set, or as sample scores if the set is "".
 func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 	var read tablefile.ReadOptions
-	for _, column := range slices.Sorted(maps.Keys(s.Script.Rename)) {
+	for _, column := range lists.SortedKeys(s.Script.Rename) {
 		read.Rename = append(read.Rename, column+"="+s.Script.Rename[column])
 	}
 	table, err := tableinput.OpenRows(ctx, path, nil, "", &s.parsedSpace, read)

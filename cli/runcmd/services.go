@@ -16,12 +16,16 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/filelock"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server"
 )
 
 // defaultAddress is where other commands look for a server by default.
 const defaultAddress = "127.0.0.1:7070"
+
+// anyFreePort is a loopback address whose port the system chooses.
+const anyFreePort = "127.0.0.1:0"
 
 // DefaultAddressIsFree reports whether nothing listens where commands look for a server by default.
 func DefaultAddressIsFree(ctx context.Context) bool {
@@ -80,7 +84,7 @@ func (r *run) background(ctx context.Context, name string, f func(context.Contex
 func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 	listen := r.listen
 	if listen == "" {
-		listen = "127.0.0.1:0"
+		listen = anyFreePort
 		if DefaultAddressIsFree(ctx) {
 			listen = defaultAddress
 		}
@@ -93,8 +97,8 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 	stop = r.background(ctx, "server", func(ctx context.Context) error {
 		o := server.Options{Dir: data, Listen: listen, Logger: r.logger, Gates: r.gateFlags(), PassEnv: r.passEnv, Ready: func(url string) { ready <- url }}
 		err := server.Run(ctx, o)
-		if conflict, ok := errors.AsType[*loop.Error](err); ok && conflict.Field == "--listen" && r.listen == "" {
-			o.Listen = "127.0.0.1:0" // another process took the port after the probe
+		if conflict, ok := invalid.As(err); ok && conflict.Field == "--listen" && r.listen == "" {
+			o.Listen = anyFreePort // another process took the port after the probe
 			err = server.Run(ctx, o)
 		}
 		return err

@@ -81,7 +81,7 @@ func (p *project) openSources() (*sources, error) {
 	return s, writeState(outputsFile, s.outputs)
 }
 
-func (s *sources) names() []string { return slices.Sorted(maps.Keys(s.files)) }
+func (s *sources) names() []string { return lists.SortedKeys(s.files) }
 
 // digests returns the version of the sources with which the run started.
 func (s *sources) digests() map[string]string {
@@ -95,7 +95,7 @@ func (s *sources) digests() map[string]string {
 // difference names a file in which the sources differ from an earlier version, or returns "".
 func (s *sources) difference(earlier map[string]string) string {
 	folders := map[string]bool{}
-	for _, name := range slices.Sorted(maps.Keys(earlier)) {
+	for _, name := range lists.SortedKeys(earlier) {
 		folders[filepath.Dir(name)] = true
 		file, isSource := s.files[name]
 		recorded, isOutput := s.outputs.Stamps[name]
@@ -201,7 +201,7 @@ var swapArms = strings.NewReplacer(comparison.ArmControl, comparison.ArmHone, co
 
 // appearedDuringJobs names a new file that may be configuration, although it counts as an output, or returns "".
 func (s *sources) appearedDuringJobs() string {
-	name, _ := lists.First(slices.Sorted(maps.Keys(s.appeared)), func(name string) bool {
+	name, _ := lists.First(lists.SortedKeys(s.appeared), func(name string) bool {
 		return s.appeared[name].writes < s.jobs
 	})
 	return name

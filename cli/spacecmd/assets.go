@@ -30,7 +30,7 @@ func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loo
 	client := cmdutil.NewClient(c)
 	status, err := client.Status(c.Context)
 	if err != nil {
-		return nil, nil, invalid.Errorf(path, "the space draws assets, which are on a server: %s", err.Error())
+		return nil, nil, invalid.Errorf(path, "the space draws assets, which are on a server: %s", err)
 	}
 	frozen, err := spec.FreezeAssets(text, func(query string) ([]byte, error) {
 		rows, err := client.SQLRows(c.Context, query, status.Sequence, api.NDJSON)

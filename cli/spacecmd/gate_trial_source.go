@@ -90,7 +90,7 @@ func sampleSubset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool
 func findDataset(c *cli.Context, name string, version int) (loop.Reference, error) {
 	d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version)
 	if errors.Is(err, loop.ErrNotFound) {
-		missing := strings.TrimSuffix(usage.Versioned(name, version), "@0")
+		missing := strings.TrimSuffix(humanize.Versioned(name, version), "@0")
 		return loop.Reference{}, &loop.Error{Problem: "there is no dataset " + missing, Remedy: "hone dataset list shows them"}
 	}
 	if d.Retired {

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
@@ -44,7 +45,7 @@ Examples:
    hone generator check --space space.yaml "python3 generator.py --size 64"
    hone generator check --builtin shapes`,
 			Flags: append(checkFlags(),
-				&cli.StringFlag{Name: "builtin", Usage: "check the built-in generator `NAME`: " + shapes.GeneratorName}),
+				flags.String("builtin", "check the built-in generator `NAME`: "+shapes.GeneratorName)),
 			Action: func(c *cli.Context) error {
 				space, o, err := checkOptions(c, c.IsSet("builtin"))
 				if err != nil {
@@ -61,7 +62,7 @@ Examples:
 						return err
 					}
 					if o.Room, err = worker.TrialRoom(c.Context); err != nil {
-						fmt.Fprintf(c.App.ErrWriter, "Not all memory can be measured: %v\n", err)
+						cmdutil.Notef(c, "Not all memory can be measured: %v", err)
 					}
 					if findings, err = program.CheckGenerator(c.Context, o, space); err != nil {
 						return err
@@ -75,10 +76,10 @@ Examples:
 
 func checkFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "space", Usage: "draw scenarios from the space in `FILE`", DefaultText: "a small built-in space"},
+		flags.OptionalString("space", "draw scenarios from the space in `FILE`", "a small built-in space"),
 		worker.StartTimeoutFlag(), worker.PassEnvFlag(),
-		&cli.DurationFlag{Name: "unit-timeout", Value: time.Minute, Usage: "the `TIME` limit for a unit of 8 samples or for one verdict, such as 90s"},
-		&cli.BoolFlag{Name: "verbose", Usage: "show what the program writes to standard error"},
+		flags.Duration("unit-timeout", time.Minute, "the `TIME` limit for a unit of 8 samples or for one verdict, such as 90s"),
+		flags.Bool("verbose", "show what the program writes to standard error"),
 	}
 }
 
@@ -121,7 +122,7 @@ func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options,
 func commandLine(c *cli.Context) (string, error) {
 	words := c.Args().Slice()
 	if len(words) == 0 {
-		return "", usage.Errorf("%s needs CMD, a command to run (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+		return "", cmdutil.Misusef(c, "needs CMD, a command to run")
 	}
 	if len(words) == 1 {
 		return words[0], cmdutil.RejectNamePrefix("what "+c.Command.HelpName+" takes", words[0])

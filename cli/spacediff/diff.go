@@ -10,7 +10,6 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -40,7 +39,7 @@ type shareDiff struct {
 
 // Compare returns the differences between two versions of a space.
 func Compare(a, b *loop.Space) (*Diff, error) {
-	d := &Diff{A: usage.Versioned(a.Name, a.Version), B: usage.Versioned(b.Name, b.Version), Shares: []shareDiff{}, Removed: []string{}, Added: []string{}, Slices: []sliceDiff{}, Campaigns: []string{}}
+	d := &Diff{A: humanize.Versioned(a.Name, a.Version), B: humanize.Versioned(b.Name, b.Version), Shares: []shareDiff{}, Removed: []string{}, Added: []string{}, Slices: []sliceDiff{}, Campaigns: []string{}}
 	// List the levels of A (i == 0), then those of B. A level of A is keyed by the factor and level names that it has in
 	// B, so that a renamed level shares its entry with its successor. indexOf maps a key to its index in d.Shares.
 	indexOf := map[[2]string]int{}

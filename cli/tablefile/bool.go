@@ -8,7 +8,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"hone/internal/humanize"
 	"hone/spec"
 )
 
@@ -33,7 +32,7 @@ func verdictSQL(text string) string {
 
 // booleanCandidates returns the candidate that parses true and false, in any spelling, as booleans. A column with only
 // other words for yes and no keeps them as levels, which the user may refer to by another name.
-func booleanCandidates(rawSQL string, sample []valueCount, col *columnScan) []candidate {
+func booleanCandidates(sample []valueCount, col *columnScan) []candidate {
 	hasTrueFalse := col.declaration.kind == "yes-no"
 	for _, s := range sample {
 		word := strings.ToLower(s.text)
@@ -45,7 +44,7 @@ func booleanCandidates(rawSQL string, sample []valueCount, col *columnScan) []ca
 	if len(sample) == 0 || !hasTrueFalse {
 		return nil
 	}
-	return []candidate{{kind: KindYesNo, sql: verdictSQL(rawSQL)}}
+	return []candidate{{kind: KindYesNo, sql: verdictSQL(col.raw)}}
 }
 
 // maxSpellings is the most variant spellings that are normalised in a column.
@@ -101,7 +100,7 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	if spellings > 1 {
 		more = ", and likewise " + plural(spellings-1, "more spelling")
 	}
-	c.note = appendNote(c.note, fmt.Sprintf("%s%s (%s); --column %s=text keeps them apart", example, more, plural(int(rows), "row"), humanize.ShellQuote(col.Name)))
+	c.note = appendNote(c.note, fmt.Sprintf("%s%s (%s); --column %s=text keeps them apart", example, more, plural(int(rows), "row"), col.shellName()))
 	return c
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -132,8 +133,8 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 		}
 	}
 	c.noteClasses()
-	if i := slices.IndexFunc(profiles, func(p profile) bool { return p.looksLikeID() && p.distinct == int64(t.Rows) }); i >= 0 {
-		c.identifier = profiles[i].Name
+	if id, ok := lists.First(profiles, func(p profile) bool { return p.looksLikeID() && p.distinct == int64(t.Rows) }); ok {
+		c.identifier = id.Name
 	}
 	if s.Search {
 		if err := c.addMissingIndicators(ctx, profiles); err != nil {
@@ -288,7 +289,7 @@ func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded
 	}
 	groups := make(map[string]uint32)
 	ungrouped := uint32(0)
-	err := duck.ReadArrow(ctx, t.conn, "SELECT "+strings.Join(columns, ", ")+" FROM "+relation, nil, func(b arrow.RecordBatch) error {
+	err := duck.ReadArrow(ctx, t.conn, "SELECT "+humanize.List(columns)+" FROM "+relation, nil, func(b arrow.RecordBatch) error {
 		errors, ok := b.Column(0).(*array.Float64)
 		names, ok2 := b.Column(1).(*array.String)
 		if !ok || !ok2 {

@@ -7,11 +7,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"hone/internal/duck"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -61,12 +61,10 @@ func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
 
 // renderPredicates calls render for each predicate of a slice and its factor. The space may lack some of c's factors.
 func (c *Encoded) renderPredicates(space *loop.Space, slice loop.Slice, render func(*codedColumn, loop.Predicate) string) []string {
-	parts := make([]string, len(slice))
-	for i, p := range slice {
-		at := slices.IndexFunc(c.factors, func(f codedColumn) bool { return f.factor.Name == space.Factors[p.Factor].Name })
-		parts[i] = render(&c.factors[at], p)
-	}
-	return parts
+	return lists.Map(slice, func(p loop.Predicate) string {
+		name := space.Factors[p.Factor].Name
+		return render(lists.Find(c.factors, func(f *codedColumn) bool { return f.factor.Name == name }), p)
+	})
 }
 
 // Condition is the SQL that selects the rows of a slice, over the columns as they were read.
@@ -125,7 +123,7 @@ func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, 
 		name = ident(c.identifier) + "::VARCHAR"
 	}
 	rows, err := t.conn.QueryContext(ctx, fmt.Sprintf("SELECT %[1]s, _hone_at, json_object(%[3]s)::VARCHAR FROM (SELECT *, %[2]s::BIGINT AS _hone_at FROM evals WHERE (%[4]s) AND %[5]s ORDER BY %[6]s DESC, _hone_at LIMIT %[7]d)",
-		name, position, strings.Join(values, ", "), condition, failed, excess, n))
+		name, position, humanize.List(values), condition, failed, excess, n))
 	if err != nil {
 		return nil, fmt.Errorf("examples: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -106,7 +107,7 @@ func (t *LoadedTable) joinBaseline(ctx context.Context, source *LoadedTable, b B
 	}
 	file := literal(filepath.Join(t.store.dir, "baseline.parquet"))
 	copied = append(copied, errorSQL+" AS "+baselineColumn)
-	if _, err := source.conn.ExecContext(ctx, "COPY (SELECT "+strings.Join(copied, ", ")+" FROM evals WHERE "+baselineFilter+") TO "+file); err != nil {
+	if _, err := source.conn.ExecContext(ctx, "COPY (SELECT "+humanize.List(copied)+" FROM evals WHERE "+baselineFilter+") TO "+file); err != nil {
 		return "", cleanDuckError(err)
 	}
 	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW baseline AS FROM read_parquet("+file+")"); err != nil {
@@ -151,7 +152,7 @@ func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) 
 func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []string) ([]string, error) {
 	unique := func(columns ...string) (ok bool, err error) {
 		keys := lists.Map(columns, ident)
-		side := "(SELECT count(*) = count(DISTINCT row(" + strings.Join(keys, ", ") + ")) FROM "
+		side := "(SELECT count(*) = count(DISTINCT row(" + humanize.List(keys) + ")) FROM "
 		err = t.conn.QueryRowContext(ctx, "SELECT "+side+"evals) AND "+side+"baseline)").Scan(&ok)
 		return ok, err
 	}

@@ -117,11 +117,8 @@ type lastByte byte
 
 // Write implements io.Writer.
 func (l *lastByte) Write(p []byte) (int, error) {
-	for i := len(p) - 1; i >= 0; i-- {
-		if p[i] != '\n' && p[i] != ' ' {
-			*l = lastByte(p[i])
-			break
-		}
+	if text := bytes.TrimRight(p, "\n "); len(text) > 0 {
+		*l = lastByte(text[len(text)-1])
 	}
 	return len(p), nil
 }

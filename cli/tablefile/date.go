@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"hone/internal/humanize"
 )
 
 var (
@@ -102,9 +100,10 @@ func (d *dateFormats) observe(s string) {
 }
 
 // dateCandidates returns the candidates that parse the sample as dates.
-func dateCandidates(rawSQL string, sample []valueCount, col *columnScan) []candidate {
+func dateCandidates(sample []valueCount, col *columnScan) []candidate {
+	rawSQL := col.raw
 	if col.declaration.kind == "date" && col.numbers == col.nonNull {
-		return serialDateCandidates(rawSQL, col)
+		return serialDateCandidates(col)
 	}
 	d := dateFormats{orders: make(map[string][]string)}
 	for _, s := range sample {
@@ -123,8 +122,7 @@ func dateCandidates(rawSQL string, sample []valueCount, col *columnScan) []candi
 		if formats == nil || col.declaration.detail != "" && col.declaration.detail != order || d.hasZone {
 			continue
 		}
-		quoted := quotedWords(formats)
-		c := candidate{kind: KindDate, sql: "try_strptime(" + rawSQL + ", [" + quoted + "])"}
+		c := candidate{kind: KindDate, sql: "try_strptime(" + rawSQL + ", [" + quotedWords(formats) + "])"}
 		if !d.hasTime {
 			c.sql += "::DATE"
 		}
@@ -132,7 +130,7 @@ func dateCandidates(rawSQL string, sample []valueCount, col *columnScan) []candi
 			first := map[string]string{"dmy": "day", "mdy": "month"}[order]
 			c.note = fmt.Sprintf("its dates begin with the %s (%q)", first, truncate(sample[0].text))
 			if d.maybeVersion {
-				c.note += fmt.Sprintf("; if they are not dates, use --column %s=text", humanize.ShellQuote(col.Name))
+				c.note += fmt.Sprintf("; if they are not dates, use --column %s=text", col.shellName())
 			}
 		}
 		candidates = append(candidates, c)
@@ -159,8 +157,8 @@ func (d *dateFormats) isoCandidate(rawSQL string) candidate {
 
 // serialDateCandidates returns the candidate that reads numbers as dates: spreadsheet serial days, or Unix seconds or
 // milliseconds.
-func serialDateCandidates(rawSQL string, col *columnScan) []candidate {
-	number := "TRY_CAST(" + rawSQL + " AS DOUBLE)"
+func serialDateCandidates(col *columnScan) []candidate {
+	number := "TRY_CAST(" + col.raw + " AS DOUBLE)"
 	c := candidate{kind: KindDate}
 	switch {
 	case col.high < 1e5:

@@ -5,8 +5,8 @@ package tablefile
 import (
 	"context"
 	"slices"
-	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -28,7 +28,7 @@ func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOpt
 	}
 	var shared []string
 	for _, c := range columns {
-		if slices.ContainsFunc(t.Columns, func(evalColumn Column) bool { return strings.EqualFold(evalColumn.Name, c.Name) }) {
+		if _, ok := findFolded(t.names(), c.Name); ok {
 			shared = append(shared, ident(c.Name))
 			t.deploymentColumns = append(t.deploymentColumns, c.Name)
 		}
@@ -36,7 +36,7 @@ func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOpt
 	if len(shared) == 0 {
 		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "the columns of " + path + " are " + joinNames(columnNames(columns))}
 	}
-	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW pooled AS SELECT * FROM evals UNION ALL BY NAME SELECT "+strings.Join(shared, ", ")+" FROM field"); err != nil {
+	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW pooled AS SELECT * FROM evals UNION ALL BY NAME SELECT "+humanize.List(shared)+" FROM field"); err != nil {
 		return nil, cleanDuckError(err)
 	}
 	t.pooled, err = describe(ctx, t.conn, "pooled")
@@ -76,7 +76,7 @@ func (t *LoadedTable) alignDeployment(ctx context.Context, f *TableFile) error {
 func (t *LoadedTable) EncodeDeployment(ctx context.Context, c *Encoded) (*Encoded, error) {
 	factors := slices.Clone(c.factors)
 	for i := range factors {
-		if !slices.ContainsFunc(t.deploymentColumns, func(name string) bool { return strings.EqualFold(name, factors[i].column.Name) }) {
+		if _, ok := findFolded(t.deploymentColumns, factors[i].column.Name); !ok {
 			factors[i].code = "NULL"
 		}
 	}

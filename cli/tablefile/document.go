@@ -67,7 +67,7 @@ type nestedTable struct {
 // there were several. It returns nil for an object that is itself a single row.
 func findTable(raw json.RawMessage, file, path string) (d *document, note string, err error) {
 	tables := tablesIn(raw, "", 0)
-	slices.SortStableFunc(tables, func(a, b nestedTable) int { return b.rows - a.rows })
+	lists.SortByDescending(tables, func(t nestedTable) int { return t.rows })
 	described := make([]string, len(tables))
 	for i, t := range tables {
 		if t.path == path && path != "" {
@@ -165,10 +165,7 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 
 // shareKeys reports whether the first two objects have a member of the same name.
 func shareKeys(objects []jsonMember) bool {
-	names := make(map[string]bool)
-	for _, m := range membersOf(objects[0].value) {
-		names[m.name] = true
-	}
+	names := lists.Set(lists.Map(membersOf(objects[0].value), func(m jsonMember) string { return m.name }))
 	return slices.ContainsFunc(membersOf(objects[1].value), func(m jsonMember) bool { return names[m.name] })
 }
 

@@ -6,15 +6,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/xuri/excelize/v2"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 )
 
@@ -23,7 +22,7 @@ func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet st
 	// Formatted values are used only to detect dates, and this pattern is easy to detect.
 	book, err := excelize.OpenFile(path, excelize.Options{ShortDatePattern: "yyyy-mm-dd", TmpDir: f.store.dir, UnzipXMLSizeLimit: 64 << 20, UnzipSizeLimit: 64 << 30})
 	if err != nil {
-		return invalid.Errorf(name, "cannot be read as an Excel workbook: %s", err.Error()).
+		return invalid.Errorf(name, "cannot be read as an Excel workbook: %s", err).
 			WithRemedy("save the sheet as CSV UTF-8")
 	}
 	defer func() { err = errors.Join(err, book.Close()) }()
@@ -34,11 +33,11 @@ func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet st
 	if sheet == "" {
 		sheet = sheets[0]
 		if len(sheets) > 1 {
-			f.notes = append(f.notes, fmt.Sprintf("Reading the sheet %q of %s; --sheet selects another: %s.", sheet, name, strings.Join(sheets[1:], ", ")))
+			f.notef("Reading the sheet %q of %s; --sheet selects another: %s.", sheet, name, humanize.List(sheets[1:]))
 		}
 	} else if at, err := book.GetSheetIndex(sheet); err != nil || at < 0 {
 		return invalid.Errorf("--sheet", "there is no sheet %q", sheet).
-			WithRemedy("the sheets are %s", strings.Join(sheets, ", "))
+			WithRemedy("the sheets are %s", humanize.List(sheets))
 	}
 	b, err := newSheetLines(book, sheet)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/internal/duck"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -36,8 +37,8 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 		return e, e.evalError(ctx, err)
 	}
 	for _, ref := range refs {
-		if i := slices.IndexFunc(e.tableColumns, func(name string) bool { return strings.EqualFold(name, ref) }); i >= 0 && !slices.Contains(e.columns, e.tableColumns[i]) {
-			e.columns = append(e.columns, e.tableColumns[i])
+		if name, ok := findFolded(e.tableColumns, ref); ok && !slices.Contains(e.columns, name) {
+			e.columns = append(e.columns, name)
 		}
 	}
 	if len(e.columns) == 0 {
@@ -53,7 +54,7 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 		return e, nil
 	}
 	for _, ref := range refs {
-		if !slices.ContainsFunc(e.tableColumns, func(name string) bool { return strings.EqualFold(name, ref) }) {
+		if _, ok := findFolded(e.tableColumns, ref); !ok {
 			unknown := noColumnError("--"+e.flag, ref, e.tableColumns, QuoteNames(e.tableColumns))
 			unknown.Remedy += "; a string is written " + literal(ref)
 			return e, unknown
@@ -113,12 +114,11 @@ func QuoteNames(names []string) []string {
 }
 
 // joinNames joins names with commas, and abbreviates a long list.
-func joinNames(names []string) string {
-	const limit = 40
-	if len(names) > limit {
-		return strings.Join(names[:limit], ", ") + fmt.Sprintf(" and %d more", len(names)-limit)
-	}
-	return strings.Join(names, ", ")
+func joinNames(names []string) string { return joinFirst(names, 40) }
+
+// joinFirst lists at most limit names, and counts the rest.
+func joinFirst(names []string, limit int) string {
+	return humanize.List(lists.Head(names, limit)) + humanize.Optional(" and %d more", max(0, len(names)-limit))
 }
 
 // references returns the column names in an expression, as spelled there.

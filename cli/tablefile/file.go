@@ -137,14 +137,11 @@ func (f *TableFile) Close() error {
 
 // Column finds a column by name, ignoring case. It returns nil if there is none.
 func (f *TableFile) Column(name string) *FileColumn {
-	i := slices.IndexFunc(f.Columns, func(c FileColumn) bool { return c.Name == name })
-	if i < 0 {
-		i = slices.IndexFunc(f.Columns, func(c FileColumn) bool { return strings.EqualFold(c.Name, name) })
-	}
-	if i >= 0 {
-		return &f.Columns[i]
-	}
-	return lists.Find(f.tags, func(c *FileColumn) bool { return c.Name == name })
+	return cmp.Or(
+		lists.Find(f.Columns, func(c *FileColumn) bool { return c.Name == name }),
+		lists.Find(f.Columns, func(c *FileColumn) bool { return strings.EqualFold(c.Name, name) }),
+		lists.Find(f.tags, func(c *FileColumn) bool { return c.Name == name }),
+	)
 }
 
 // Notes returns sentences for the user about skipped parts of the file and about debatable inferences.
@@ -156,6 +153,11 @@ func (f *TableFile) Notes() []string {
 		}
 	}
 	return notes
+}
+
+// notef adds a note for the user.
+func (f *TableFile) notef(format string, args ...any) {
+	f.notef(format, args...)
 }
 
 // read loads a file into the named relation and infers the types of its columns.

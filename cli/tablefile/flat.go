@@ -5,9 +5,9 @@ package tablefile
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -21,10 +21,7 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 		if err != nil {
 			return err
 		}
-		taken := make(map[string]bool)
-		for _, c := range columns {
-			taken[strings.ToLower(c.Name)] = true
-		}
+		taken := lists.Set(lists.Map(columnNames(columns), strings.ToLower))
 		var selects []string
 		flat := true
 		for _, c := range columns {
@@ -58,7 +55,7 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 				}
 			}
 		}
-		if _, err := conn.ExecContext(ctx, "CREATE VIEW "+name+" AS SELECT "+strings.Join(selects, ", ")+" FROM "+from); err != nil {
+		if _, err := conn.ExecContext(ctx, "CREATE VIEW "+name+" AS SELECT "+humanize.List(selects)+" FROM "+from); err != nil {
 			return err
 		}
 		if flat {
@@ -70,6 +67,6 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 
 // cleanSQL returns SQL that trims a string column and turns missing-value markers into NULL.
 func (f *TableFile) cleanSQL(column string) string {
-	words := slices.DeleteFunc(lists.SortedKeys(f.missing), func(w string) bool { return !f.missing[w] })
+	words := lists.Filter(lists.SortedKeys(f.missing), func(w string) bool { return f.missing[w] })
 	return "CASE WHEN NOT list_contains([" + quotedWords(words) + "], trim(" + ident(column) + ")) THEN trim(" + ident(column) + ") END"
 }

@@ -88,12 +88,12 @@ func (g *grid) readHeader() error {
 	g.joinHeaders()
 	headerIndex := g.headerAt(width)
 	if headerIndex > 0 {
-		g.notes = append(g.notes, fmt.Sprintf("%s above the header (line %d) %s skipped.", plural(headerIndex, "line"), g.head[headerIndex].number, isOrAre(headerIndex)))
+		g.notef("%s above the header (line %d) %s skipped.", plural(headerIndex, "line"), g.head[headerIndex].number, isOrAre(headerIndex))
 	}
 	header := g.head[headerIndex]
 	g.head = g.head[headerIndex+1:]
 	if looksLikeData(header, g.head) {
-		return invalid.Errorf(g.path, "line %d holds values (%s), where the column names are expected", header.number, truncate(strings.Join(header.cells, ", "))).
+		return invalid.Errorf(g.path, "line %d holds values (%s), where the column names are expected", header.number, truncate(humanize.List(header.cells))).
 			WithRemedy("write a first line that names them")
 	}
 	for i, c := range header.cells {
@@ -110,7 +110,7 @@ func (g *grid) readHeader() error {
 	g.header = slices.Clone(header.cells)
 	g.names = g.uniqueNames(header.cells)
 	if len(g.head) > 1 && isUnitsLine(g.head[0], g.head[1:]) {
-		g.notes = append(g.notes, fmt.Sprintf("Line %d has the units of the columns, and is skipped.", g.head[0].number))
+		g.notef("Line %d has the units of the columns, and is skipped.", g.head[0].number)
 		g.head = g.head[1:]
 	}
 	return nil
@@ -218,7 +218,7 @@ func (g *grid) uniqueNames(cells []string) []string {
 			unique = fmt.Sprintf("%s_%d", name, n)
 		}
 		if unique != name {
-			g.notes = append(g.notes, fmt.Sprintf("Two columns are called %q; the second is called %q here.", name, unique))
+			g.notef("Two columns are called %q; the second is called %q here.", name, unique)
 		}
 		taken[strings.ToLower(unique)] = true
 		names[i] = unique
@@ -299,12 +299,17 @@ func (g *grid) maybeFooter(r line) bool {
 func (g *grid) noteSkipped() {
 	for _, r := range g.pendingFooter {
 		if !strings.HasPrefix(r.cells[0], "```") {
-			g.notes = append(g.notes, fmt.Sprintf("Line %d (%s) is a footer, and is skipped.", r.number, truncate(strings.Trim(strings.Join(r.cells, ", "), ", "))))
+			g.notef("Line %d (%s) is a footer, and is skipped.", r.number, truncate(strings.Trim(humanize.List(r.cells), ", ")))
 		}
 	}
 	if g.repeated > 0 {
-		g.notes = append(g.notes, fmt.Sprintf("%s the header, and %s skipped.", plural(g.repeated, "line")+map[bool]string{true: " repeats", false: " repeat"}[g.repeated == 1], isOrAre(g.repeated)))
+		g.notef("%s the header, and %s skipped.", plural(g.repeated, "line")+map[bool]string{true: " repeats", false: " repeat"}[g.repeated == 1], isOrAre(g.repeated))
 	}
+}
+
+// notef adds a note for the user.
+func (g *grid) notef(format string, args ...any) {
+	g.notef(format, args...)
 }
 
 func plural(n int, noun string) string { return strconv.Itoa(n) + " " + humanize.Plural(n, noun) }

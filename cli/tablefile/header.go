@@ -3,7 +3,6 @@
 package tablefile
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -45,7 +44,7 @@ func (g *grid) joinHeaders() {
 				names[i] = joinedName(lines, i)
 			}
 		}
-		g.notes = append(g.notes, fmt.Sprintf("Lines %d to %d together name the columns.", upper.number, g.head[last].number))
+		g.notef("Lines %d to %d together name the columns.", upper.number, g.head[last].number)
 		g.head = slices.Replace(g.head, start, last+1, line{names, lower.number})
 		return
 	}

@@ -103,13 +103,13 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		if col.integers < col.numbers { // 007.5 is a zero-padded number
 			return col.plainCandidate(), nil
 		}
-		asText.note = fmt.Sprintf("its numbers begin with zeros (%q), so they are read as text; --column %s=number reads them as numbers", firstZeroPadded(sample), humanize.ShellQuote(col.Name))
+		asText.note = fmt.Sprintf("its numbers begin with zeros (%q), so they are read as text; --column %s=number reads them as numbers", firstZeroPadded(sample), col.shellName())
 		return asText, nil
 	}
 	// Propose candidates from the sample, and count the rows that each parses. Placeholders are left out of the sample:
 	// they mark a missing value if the other values are not words.
 	col.placeholders = placeholders(col, sample)
-	rest := slices.DeleteFunc(slices.Clone(sample), func(t valueCount) bool { return slices.Contains(col.placeholders, strings.ToLower(t.text)) })
+	rest := lists.Filter(sample, func(t valueCount) bool { return !slices.Contains(col.placeholders, strings.ToLower(t.text)) })
 	candidates := f.candidates(col, rest)
 	if col.numbers > 0 {
 		c, err := f.plainNumberCandidate(ctx, col)
@@ -142,13 +142,13 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 	}
 	// Take the first match, unless two orders of day and month both match, or the user must opt in to it.
 	if len(matching) > 1 && matching[0].kind == KindDate && matching[1].kind == KindDate {
-		asText.note = fmt.Sprintf("%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy", commonestValue(sample), humanize.ShellQuote(col.Name))
+		asText.note = fmt.Sprintf("%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy", commonestValue(sample), col.shellName())
 		return asText, nil
 	}
 	if len(matching) > 0 && !matching[0].optIn {
 		if matching[0].matched < col.nonNull {
 			matching[0].note = appendNote(matching[0].note, fmt.Sprintf("%s such as %q are treated as missing, because the others are %ss; --column %s=text keeps all values as text",
-				plural(int(placeholderRows), "value"), firstPlaceholder(sample, col.placeholders), matching[0].kind, humanize.ShellQuote(col.Name)))
+				plural(int(placeholderRows), "value"), firstPlaceholder(sample, col.placeholders), matching[0].kind, col.shellName()))
 		}
 		return matching[0], nil
 	}
@@ -173,11 +173,11 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		// With so many distinct numbers the column is numeric, and the few other values are typos.
 		if typos := col.nonNull - runnerUp.matched; runnerUp.kind == KindNumber && typos*100 <= col.nonNull && col.distinct > 3*fewLevels {
 			runnerUp.note = fmt.Sprintf("%d of its %d values are numbers, and %s such as %q treated as missing; --column %s=text keeps all values as text",
-				runnerUp.matched, col.nonNull, plural(int(typos), "other"), truncate(example), humanize.ShellQuote(col.Name))
+				runnerUp.matched, col.nonNull, plural(int(typos), "other"), truncate(example), col.shellName())
 			return runnerUp, nil
 		}
 		asText.note = fmt.Sprintf("%d of its %d values are %ss, but %q is not, so all are read as text; --column %s=%s treats the others as missing",
-			runnerUp.matched, col.nonNull, runnerUp.kind, truncate(example), humanize.ShellQuote(col.Name), runnerUp.kind)
+			runnerUp.matched, col.nonNull, runnerUp.kind, truncate(example), col.shellName(), runnerUp.kind)
 	}
 	return asText, nil
 }
@@ -211,7 +211,7 @@ func (p *valueCount) fields() []any { return []any{&p.text, &p.rows} }
 // sample returns distinct strings of the column, most frequent first. If the column mixes numbers with other strings,
 // it returns only the other strings. complete reports whether the sample has all distinct values.
 func (f *TableFile) sample(ctx context.Context, col *columnScan) (sample []valueCount, complete bool, err error) {
-	from := "(SELECT " + col.raw + " AS k FROM " + f.relation + ")"
+	from := f.valuesSQL(col)
 	where := " WHERE k IS NOT NULL"
 	if col.numbers < col.nonNull && col.numbers > 0 {
 		where += " AND NOT coalesce(isfinite(TRY_CAST(k AS DOUBLE)), false)"
@@ -223,11 +223,20 @@ func (f *TableFile) sample(ctx context.Context, col *columnScan) (sample []value
 	return sample, col.distinct <= 2*manyLevels && len(sample) <= 2*manyLevels && (col.numbers == 0 || col.numbers == col.nonNull), err
 }
 
+// valuesSQL returns a subquery of a column's text, in a column k.
+func (f *TableFile) valuesSQL(col *columnScan) string {
+	return "(SELECT " + col.raw + " AS k FROM " + f.relation + ")"
+}
+
 // candidates returns the candidate interpretations of the sample, most likely first.
 func (f *TableFile) candidates(col *columnScan, sample []valueCount) []candidate {
 	capped := lists.Head(sample, sampleSize)
-	rawSQL := col.raw
-	return slices.Concat(booleanCandidates(rawSQL, capped, col), numberCandidates(rawSQL, capped, col, f.decimalComma), dateCandidates(rawSQL, capped, col), timeCandidates(rawSQL, capped))
+	return slices.Concat(
+		booleanCandidates(capped, col),
+		numberCandidates(capped, col, f.decimalComma),
+		dateCandidates(capped, col),
+		timeCandidates(col.raw, capped),
+	)
 }
 
 // countMatches sets each candidate's matched to the number of rows that it parses, and returns the number of rows with
@@ -242,12 +251,12 @@ func (f *TableFile) countMatches(ctx context.Context, col *columnScan, candidate
 		selects = append(selects, "count("+strings.ReplaceAll(candidates[i].sql, col.raw, "k")+")")
 		dest = append(dest, &candidates[i].matched)
 	}
-	return placeholderRows, f.store.conn.QueryRowContext(ctx, "SELECT "+strings.Join(selects, ", ")+" FROM (SELECT "+col.raw+" AS k FROM "+f.relation+")").Scan(dest...)
+	return placeholderRows, f.store.conn.QueryRowContext(ctx, "SELECT "+humanize.List(selects)+" FROM "+f.valuesSQL(col)).Scan(dest...)
 }
 
 // unparsedValue returns a string that the candidate cannot parse.
 func (f *TableFile) unparsedValue(ctx context.Context, col *columnScan, c candidate) (value string, err error) {
-	err = f.store.conn.QueryRowContext(ctx, "SELECT k FROM (SELECT "+col.raw+" AS k FROM "+f.relation+") WHERE k IS NOT NULL AND ("+strings.ReplaceAll(c.sql, col.raw, "k")+") IS NULL LIMIT 1").Scan(&value)
+	err = f.store.conn.QueryRowContext(ctx, "SELECT k FROM "+f.valuesSQL(col)+" WHERE k IS NOT NULL AND ("+strings.ReplaceAll(c.sql, col.raw, "k")+") IS NULL LIMIT 1").Scan(&value)
 	return value, err
 }
 
@@ -262,7 +271,7 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 			ties++
 		}
 	}
-	flag := "--column"
+	const flag = "--column"
 	switch {
 	case best.matched == 0:
 		return best, invalid.Errorf(flag, "no value of %s reads as %s", col.Name, col.declaration.kind).

@@ -93,8 +93,10 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 		}
 		scans = append(scans, col)
 	}
-	if err := f.scanColumns(ctx, scans); err != nil {
-		return err
+	for chunk := range slices.Chunk(scans, columnsPerScan) {
+		if err := f.scanColumns(ctx, chunk); err != nil {
+			return err
+		}
 	}
 	if err := f.readHead(ctx, scans); err != nil {
 		return err
@@ -188,20 +190,10 @@ type columnScan struct {
 // columnsPerScan is the number of columns scanned per pass. DuckDB's planning time is quadratic in it.
 const columnsPerScan = 10
 
-// scanColumns fills in the statistics of all columns, columnsPerScan at a time.
-func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
-	for chunk := range slices.Chunk(scans, columnsPerScan) {
-		if err := f.scanChunk(ctx, chunk); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // scanChunk computes the statistics of some columns in one query. For column i, the inner query yields the raw value as
 // ki and its finite number as ni, and the outer query aggregates them. Both lists start with a constant, so that they
 // are never empty.
-func (f *TableFile) scanChunk(ctx context.Context, scans []columnScan) error {
+func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
 	inner, outer := []string{"0 AS nothing"}, []string{"0"}
 	dest := []any{new(int)}
 	for i := range scans {
@@ -227,7 +219,7 @@ func (f *TableFile) scanChunk(ctx context.Context, scans []columnScan) error {
 		outer = append(outer, fmt.Sprintf("count(%[1]s), count(%[2]s), count(*) FILTER (%[2]s = trunc(%[2]s)), count(CASE WHEN %[3]s THEN 1 END), count(CASE WHEN %[4]s THEN 1 END), count(CASE WHEN %[5]s THEN 1 END), approx_count_distinct(%[1]s), min(%[2]s), max(%[2]s)", k, n, zeroPadded, withPoint, none))
 		dest = append(dest, &col.nonNull, &col.numbers, &col.integers, &col.zeroPadded, &col.withPoint, &col.nones, &col.distinct, orZero{&col.low}, orZero{&col.high})
 	}
-	return f.store.conn.QueryRowContext(ctx, "SELECT "+strings.Join(outer, ", ")+" FROM (SELECT "+strings.Join(inner, ", ")+" FROM "+f.relation+")").Scan(dest...)
+	return f.store.conn.QueryRowContext(ctx, "SELECT "+humanize.List(outer)+" FROM (SELECT "+humanize.List(inner)+" FROM "+f.relation+")").Scan(dest...)
 }
 
 // rowIndexReason returns the reason to drop a column that is a generated row index, or "" for any other column. In text
@@ -263,11 +255,11 @@ func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileCol
 	// The inference is debatable if the numbers would otherwise be binned. Note it only if they also repeat as
 	// categories do: more than 3 times each, on average.
 	if c.classIDs && col.distinct > fewLevels && col.distinct*3 < col.nonNull {
-		c.InferenceNote = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", humanize.ShellQuote(col.Name))
+		c.InferenceNote = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", col.shellName())
 	}
 	// Each range runs from 1 January 2000 to 1 January 2050: in spreadsheet days, Unix seconds and Unix milliseconds.
 	if c.Kind == KindNumber && col.declaration.kind == "" && dateColumnName.MatchString(col.Name) && (inRange(col, 36526, 54788) || inRange(col, 946684800, 2524608000) || inRange(col, 946684800e3, 2524608000e3)) {
-		c.InferenceNote = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", humanize.ShellQuote(col.Name))
+		c.InferenceNote = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", col.shellName())
 	}
 	return nil
 }
@@ -334,5 +326,8 @@ func missingMarkers(r ReadOptions) map[string]bool {
 }
 
 func quotedWords(words []string) string {
-	return strings.Join(lists.Map(words, literal), ", ")
+	return humanize.List(lists.Map(words, literal))
 }
+
+// shellName returns the name of the column as it is typed in a command.
+func (col *columnScan) shellName() string { return humanize.ShellQuote(col.Name) }

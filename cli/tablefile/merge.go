@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/xuri/excelize/v2"
+
+	"hone/internal/lists"
 )
 
 // mergedRange is a range of merged cells: rows from 1 and columns from 0, ends included. A
@@ -47,7 +49,7 @@ func mergesOf(book *excelize.File, path, sheet string) (m merges, err error) {
 		}
 		m.pending = append(m.pending, mergedRange{top: top, bottom: bottom, left: left - 1, right: right - 1})
 	}
-	slices.SortFunc(m.pending, func(a, b mergedRange) int { return a.top - b.top })
+	lists.SortBy(m.pending, func(r mergedRange) int { return r.top })
 	return m, nil
 }
 

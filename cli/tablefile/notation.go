@@ -46,7 +46,7 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 	if len(texts) == 0 {
 		return nil
 	}
-	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT %s FROM %s LIMIT %d", strings.Join(selects, ", "), f.relation, headRows))
+	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT %s FROM %s LIMIT %d", humanize.List(selects), f.relation, headRows))
 	if err != nil {
 		return err
 	}
@@ -72,9 +72,9 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 			continue
 		}
 		head := lists.Head(col.head, 200)
-		if countMatching(certainComma, head)*4 > len(head) {
+		if lists.Count(head, certainComma.MatchString)*4 > len(head) {
 			commas++
-		} else if countMatching(certainPoint, head)*4 > len(head) {
+		} else if lists.Count(head, certainPoint.MatchString)*4 > len(head) {
 			points++
 		}
 	}
@@ -83,8 +83,6 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 	}
 	return rows.Err()
 }
-
-func countMatching(r *regexp.Regexp, texts []string) int { return lists.Count(texts, r.MatchString) }
 
 // plainNumberCandidate returns the candidate for the values of a column that parse as plain numbers. The candidate is
 // text only if all values are numbers and they look like versions.
@@ -103,7 +101,7 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 	if err != nil {
 		return c, err
 	}
-	name := humanize.ShellQuote(col.Name)
+	name := col.shellName()
 	if version := versionAmong(col.Name, sample); version != "" {
 		return candidate{kind: KindText, sql: col.raw,
 			note: fmt.Sprintf("values such as %q look like versions and are kept as text; --column %s=number reads them as numbers", version, name)}, nil
@@ -123,8 +121,8 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 	}
 	var allGrouped, trailingZero bool
 	var example string
-	err = f.store.conn.QueryRowContext(ctx, "SELECT bool_and(regexp_full_match(k, "+literal(pointThousands)+")), bool_or(k LIKE '%.%0'), coalesce(min(k) FILTER (k LIKE '%.%'), '') FROM (SELECT "+
-		col.raw+" AS k FROM "+f.relation+") WHERE k < ':' AND TRY_CAST(k AS DOUBLE) IS NOT NULL").Scan(&allGrouped, &trailingZero, &example)
+	err = f.store.conn.QueryRowContext(ctx, "SELECT bool_and(regexp_full_match(k, "+literal(pointThousands)+")), bool_or(k LIKE '%.%0'), coalesce(min(k) FILTER (k LIKE '%.%'), '') FROM "+
+		f.valuesSQL(col)+" WHERE k < ':' AND TRY_CAST(k AS DOUBLE) IS NOT NULL").Scan(&allGrouped, &trailingZero, &example)
 	if err != nil || !allGrouped || example == "" {
 		return c, false, err
 	}
@@ -141,9 +139,9 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 		return c, true, nil
 	}
 	if col.declaration.detail == "" {
-		c.note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", example, readAs, humanize.ShellQuote(col.Name), alternative)
+		c.note = col.separatorNote(example, readAs, alternative)
 		if alternative == "comma" {
-			c.note = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, humanize.ShellQuote(col.Name))
+			c.note = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, col.shellName())
 		}
 	}
 	return c, true, nil

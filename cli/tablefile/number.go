@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -47,7 +46,7 @@ var (
 )
 
 // numberCandidates returns the candidates that parse the sample as formatted numbers.
-func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma bool) []candidate {
+func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candidate {
 	// Split each string into a prefix, a body and a suffix. The body is the number, with any minus moved to the front.
 	var bodies []string
 	needsNormalising := false
@@ -89,11 +88,11 @@ func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma
 	if style.comma && style.group == "" && col.withPoint > 0 { // if the column has both 2.000 and 1,5, the point separates thousands
 		style.group = "."
 	}
-	c := candidate{kind: KindNumber, sql: style.sql(rawSQL), unit: style.prefix + style.suffix}
+	c := candidate{kind: KindNumber, sql: style.sql(col.raw), unit: style.prefix + style.suffix}
 	candidates := []candidate{c}
 	// Convert between units if the sample has several, or the user named one.
 	if style.prefix == "" && style.suffix != "" {
-		if c, ok := unitConversionCandidate(rawSQL, style, suffixes, col); ok && (len(suffixes) > 1 || col.declaration.unit != "") {
+		if c, ok := unitConversionCandidate(col.raw, style, suffixes, col); ok && (len(suffixes) > 1 || col.declaration.unit != "") {
 			return []candidate{c}
 		} else if ok { // a fallback, in case other rows have a unit that the sample lacks
 			candidates = append(candidates, c)
@@ -108,7 +107,7 @@ func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma
 			joinNames(slices.DeleteFunc(units, func(unit string) bool { return unit == "" })))
 	case unknownUnit != "":
 		c.optIn = true
-		c.note = fmt.Sprintf("each value is a number followed by %q, and is read as text; --column %s=number reads the numbers", unknownUnit, humanize.ShellQuote(col.Name))
+		c.note = fmt.Sprintf("each value is a number followed by %q, and is read as text; --column %s=number reads the numbers", unknownUnit, col.shellName())
 	case note != "":
 		c.note = note
 	case c.unit != "":
@@ -143,7 +142,7 @@ func mostFrequent(counts map[string]int) string {
 // notation that matches the most bodies; best is that count so far. comma, which is set if the file or the user
 // suggests decimal commas, settles the ambiguous cases.
 func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnScan) (note string) {
-	count := func(r *regexp.Regexp) int { return countMatching(r, bodies) }
+	count := func(r *regexp.Regexp) int { return lists.Count(bodies, r.MatchString) }
 	best := count(plainNumber)
 	if n := count(commaNumber); n > best {
 		best, s.comma = n, true
@@ -154,10 +153,7 @@ func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnSc
 	case comma && dotted >= 0 && count(pointGrouped) == len(bodies) && col.declaration.detail != "point":
 		// 7.000 km in a file with decimal commas.
 		s.comma, s.group = true, "."
-		if col.declaration.detail == "" {
-			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:point", bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), humanize.ShellQuote(col.Name))
-		}
-		return note
+		return col.separatorNote(bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), "point")
 	case s.comma && thousands == best && col.declaration.detail != "comma":
 		// 7,000 may mean seven or seven thousand.
 		first := bodies[slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ",") })]
@@ -169,10 +165,7 @@ func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnSc
 		if comma {
 			readAs, alternative = strings.ReplaceAll(first, ",", "."), "point"
 		}
-		if col.declaration.detail == "" {
-			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", first, readAs, humanize.ShellQuote(col.Name), alternative)
-		}
-		return note
+		return col.separatorNote(first, readAs, alternative)
 	case thousands > best:
 		best, s.comma, s.group = thousands, false, ","
 	}
@@ -183,6 +176,15 @@ func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnSc
 		}
 	}
 	return ""
+}
+
+// separatorNote says how an ambiguous number is read, unless the user has declared the decimal sign.
+func (col *columnScan) separatorNote(text, readAs, alternative string) string {
+	if col.declaration.detail != "" {
+		return ""
+	}
+	return fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s",
+		text, readAs, col.shellName(), alternative)
 }
 
 // sql returns the expression that parses a string in this style, NULL if it does not parse.

@@ -161,13 +161,14 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		switch {
 		case !ok && c.Kind == KindOther && !named[c.Name]:
 			if !o.IgnoreUnmatched && !o.Scored {
-				f.notes = append(f.notes, fmt.Sprintf("%s: the column holds lists or objects and is left out.", c.Name))
+				f.notef("%s: the column holds lists or objects and is left out.", c.Name)
 			}
 		case o.Scored && (!ok || m.Parent != ""):
 		case ok && (m.Parent == "" || m.Name == labelField) && o.Named[m.Name] != "": // the user mapped this field
 		case ok:
-			if i := slices.IndexFunc(fields, func(other OutputField) bool { return other.Name == m.Name && other.Parent == m.Parent }); i >= 0 {
-				return nil, invalid.Errorf(f.Name, "columns %q and %q both map to %s", fields[i].Column, m.Column, m.Name).
+			isSame := func(other OutputField) bool { return other.Name == m.Name && other.Parent == m.Parent }
+			if other, found := lists.First(fields, isSame); found {
+				return nil, invalid.Errorf(f.Name, "columns %q and %q both map to %s", other.Column, m.Column, m.Name).
 					WithRemedy("leave one out with --ignore")
 			}
 			fields = append(fields, m)
@@ -380,14 +381,10 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 		flags = append(flags, "--ignore "+humanize.ShellQuote(strings.Join(rest, ",")))
 	}
 	const maxShown = 12
-	more := ""
-	if n := len(quoted) - maxShown; n > 0 {
-		quoted, more = quoted[:maxShown], fmt.Sprintf(" and %d more", n)
+	if len(rest) > maxShown {
+		flags[len(flags)-1] = "--ignore '*'"
 	}
 	remedy := "say what they are, or leave them out: " + strings.Join(flags, " ")
-	if len(rest) > maxShown {
-		remedy = strings.Join(append([]string{"say what they are, or leave them out:"}, append(flags[:len(flags)-1], "--ignore '*'")...), " ")
-	}
 	if len(rest) > 0 && slices.ContainsFunc(o.Space.Factors, func(x loop.Factor) bool { return spec.Alike(x.Name, f.names()) < 0 }) {
 		remedy += "; if one is a factor: --rename " + humanize.ShellQuote(rest[0]+"=FACTOR")
 	}
@@ -395,7 +392,7 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	if o.Observed {
 		subject = fmt.Sprintf("no factor of space %q, nor a column of observations,", o.Space.Name)
 	}
-	return invalid.Errorf(f.Name, "%s is called %s%s", subject, strings.Join(quoted, ", "), more).
+	return invalid.Errorf(f.Name, "%s is called %s", subject, joinFirst(quoted, maxShown)).
 		WithRemedy("%s", remedy)
 }
 
@@ -413,7 +410,7 @@ func (f *TableFile) WriteOutcomes(ctx context.Context, path string, o OutcomeNam
 		return fields, nil
 	}
 	if slices.ContainsFunc(fields, func(m OutputField) bool { return m.As == AsRow }) {
-		f.notes = append(f.notes, fmt.Sprintf("No column names the examples: they are called %s and so on; --example names one.", f.rowName(1)))
+		f.notef("No column names the examples: they are called %s and so on; --example names one.", f.rowName(1))
 		return fields, nil
 	}
 	return fields, f.noteRepeated(ctx, fields)
@@ -429,7 +426,7 @@ func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, fields []O
 	}
 	for _, column := range ignored {
 		if near := humanize.Nearest(column, unmapped); near != "" {
-			f.notes = append(f.notes, fmt.Sprintf("%s: the column is ignored, but resembles a factor (did you mean %q?); --rename %s uses it.", column, near, humanize.ShellQuote(column+"=FACTOR")))
+			f.notef("%s: the column is ignored, but resembles a factor (did you mean %q?); --rename %s uses it.", column, near, humanize.ShellQuote(column+"=FACTOR"))
 		}
 	}
 }
@@ -453,12 +450,12 @@ func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) erro
 	}
 
 	var repeats int64
-	if err := f.store.conn.QueryRowContext(ctx, "SELECT count(*) - count(DISTINCT k) FROM (SELECT row("+strings.Join(keys, ", ")+") AS k FROM "+f.relation+")").Scan(&repeats); err != nil {
+	if err := f.store.conn.QueryRowContext(ctx, "SELECT count(*) - count(DISTINCT k) FROM (SELECT row("+humanize.List(keys)+") AS k FROM "+f.relation+")").Scan(&repeats); err != nil {
 		return f.userError(ctx, f.Name, err)
 	}
 	if repeats > 0 {
-		f.notes = append(f.notes, fmt.Sprintf("%s: %d of %d rows repeat the example of an earlier row, and each example counts once in a sealed model version. To identify examples by several columns: --example %s,OTHER.",
-			strings.Join(columns, ", "), repeats, f.Rows, columns[0]))
+		f.notef("%s: %d of %d rows repeat the example of an earlier row, and each example counts once in a sealed model version. To identify examples by several columns: --example %s,OTHER.",
+			humanize.List(columns), repeats, f.Rows, columns[0])
 	}
 	return nil
 }

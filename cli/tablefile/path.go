@@ -52,15 +52,21 @@ const (
 	formatArrowStream = "Arrow stream"
 )
 
+// A pickle has one signature for each version of its protocol.
+const (
+	pickle       = "a Python pickle"
+	pickleRemedy = "write it as Parquet: df.to_parquet(...)"
+)
+
 // unsupportedFormats lists, by magic bytes, the formats that users often mistake for readable tables.
 var unsupportedFormats = []struct{ magic, description, remedy string }{
 	{"\xd0\xcf\x11\xe0", "an old Excel workbook (.xls)", "save it as .xlsx, or as CSV UTF-8"},
 	{"SQLite format 3", "an SQLite database", "write the table as CSV or Parquet"},
 	{"\x93NUMPY", "a NumPy array", "write it with pandas: DataFrame(array).to_parquet(...)"},
 	{"\x89HDF", "an HDF5 file", "write it with pandas: read_hdf(...).to_parquet(...)"},
-	{"\x80\x03", "a Python pickle", "write it as Parquet: df.to_parquet(...)"},
-	{"\x80\x04", "a Python pickle", "write it as Parquet: df.to_parquet(...)"},
-	{"\x80\x05", "a Python pickle", "write it as Parquet: df.to_parquet(...)"},
+	{"\x80\x03", pickle, pickleRemedy},
+	{"\x80\x04", pickle, pickleRemedy},
+	{"\x80\x05", pickle, pickleRemedy},
 	{"<!DOCTYPE", "a web page", "save the table itself, as CSV"},
 	{"<html", "a web page", "save the table itself, as CSV"},
 	{"%PDF", "a PDF", "save the table as CSV"},
@@ -70,16 +76,17 @@ var unsupportedFormats = []struct{ magic, description, remedy string }{
 
 // formatOf detects a file's format by its magic bytes, and falls back on its extension.
 func formatOf(name string, head []byte) (string, error) {
-	text := bytes.TrimLeft(bytes.TrimPrefix(head, []byte("\xef\xbb\xbf")), " \t\r\n")
+	start := string(head)
+	text := strings.TrimLeft(strings.TrimPrefix(start, "\ufeff"), " \t\r\n")
 	extension := filepath.Ext(uncompressedName(name))
 	switch {
-	case bytes.HasPrefix(head, []byte("PAR1")):
+	case strings.HasPrefix(start, "PAR1"):
 		return formatParquet, nil
-	case bytes.HasPrefix(head, []byte("ARROW1")):
+	case strings.HasPrefix(start, "ARROW1"):
 		return formatArrowFile, nil
-	case bytes.HasPrefix(head, []byte{0xff, 0xff, 0xff, 0xff}):
+	case strings.HasPrefix(start, "\xff\xff\xff\xff"):
 		return formatArrowStream, nil
-	case bytes.HasPrefix(head, []byte("PK\x03\x04")):
+	case strings.HasPrefix(start, "PK\x03\x04"):
 		if extension == ".ods" || extension == ".zip" || extension == ".npz" {
 			return "", invalid.Errorf(name, "the file is a %s archive, which cannot be read as a table", extension).
 				WithRemedy("save the table as CSV UTF-8, or unpack it first")
@@ -91,7 +98,7 @@ func formatOf(name string, head []byte) (string, error) {
 		return formatArrowFile, nil
 	}
 	for _, s := range unsupportedFormats {
-		if len(text) >= len(s.magic) && strings.EqualFold(string(text[:len(s.magic)]), s.magic) || bytes.HasPrefix(head, []byte(s.magic)) {
+		if len(text) >= len(s.magic) && strings.EqualFold(text[:len(s.magic)], s.magic) || strings.HasPrefix(start, s.magic) {
 			return "", &loop.Error{Field: name, Problem: "the file is " + s.description + ", which cannot be read as a table", Remedy: s.remedy}
 		}
 	}
@@ -99,7 +106,7 @@ func formatOf(name string, head []byte) (string, error) {
 	switch {
 	case extension == ".csv" || extension == ".tsv" || extension == ".tab":
 		return formatCSV, nil
-	case extension == ".json" || extension == ".ndjson" || extension == ".jsonl" || bytes.HasPrefix(text, []byte("{")) || bytes.HasPrefix(text, []byte("[")):
+	case extension == ".json" || extension == ".ndjson" || extension == ".jsonl" || strings.IndexAny(text, "{[") == 0:
 		return formatJSON, nil
 	case isUTF16 || !bytes.ContainsAny(head, "\x00\x01\x02\x03\x04\x05\x06"):
 		return formatCSV, nil
@@ -139,13 +146,13 @@ func openDecompressed(path string, onProgress func(read int64)) (u *decompressor
 	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
 		z, err := gzip.NewReader(u.Reader)
 		if err != nil {
-			return nil, errors.Join(invalid.Errorf(path, "the gzip data is corrupt: %s", err.Error()), u.file.Close())
+			return nil, errors.Join(invalid.Errorf(path, "the gzip data is corrupt: %s", err), u.file.Close())
 		}
 		u.Reader = z
 	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
 		z, err := zstd.NewReader(u.Reader, zstd.WithDecoderConcurrency(1))
 		if err != nil {
-			return nil, errors.Join(invalid.Errorf(path, "the Zstandard data is corrupt: %s", err.Error()), u.file.Close())
+			return nil, errors.Join(invalid.Errorf(path, "the Zstandard data is corrupt: %s", err), u.file.Close())
 		}
 		u.Reader, u.close = z, z.Close
 	}

@@ -124,8 +124,7 @@ func valueOf(c Column, s typeFamily) string {
 
 // profiles computes the profiles of all columns in one pass.
 func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []Column) ([]profile, error) {
-	var query strings.Builder
-	query.WriteString("SELECT 0")
+	query := "SELECT 0"
 	all := make([]profile, len(columns))
 	dest := []any{new(int)}
 	for i, c := range columns {
@@ -148,14 +147,13 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 		case timeOfDayFamily, unsupportedFamily:
 		}
 		if p.family == unsupportedFamily {
-			fmt.Fprintf(&query, ", 0, 0, %s", numbers)
+			query += ", 0, 0, " + numbers
 		} else {
-			fmt.Fprintf(&query, ", count(%s), approx_count_distinct(%[1]s), %s", p.value, numbers)
+			query += fmt.Sprintf(", count(%s), approx_count_distinct(%[1]s), %s", p.value, numbers)
 		}
 		dest = append(dest, &p.nonNull, &p.distinct, orZero{&p.low}, orZero{&p.high}, orZero{&p.length}, orZero{&p.spaces})
 	}
-	query.WriteString(" FROM " + relation)
-	if err := t.conn.QueryRowContext(ctx, query.String()).Scan(dest...); err != nil {
+	if err := t.conn.QueryRowContext(ctx, query+" FROM "+relation).Scan(dest...); err != nil {
 		return nil, fmt.Errorf("profile: %w", err)
 	}
 	for i := range all {
@@ -199,6 +197,8 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 	}
 	c := codedColumn{column: p.Column, factor: loop.Factor{Name: p.Name, Kind: loop.Categorical}}
 	ratio := float64(p.distinct) / float64(max(p.nonNull, 1))
+	isSerial := p.family == integerFamily && ratio > .9 && (idName.MatchString(p.Name) || p.high-p.low < 2*float64(p.nonNull))
+	isIdentifier := p.nonNull >= 20 && (isSerial || p.family == textFamily && ratio >= .5)
 	// Leave out what cannot be a useful factor: identifiers, free text and names of groups.
 	switch {
 	case p.family == unsupportedFamily:
@@ -209,12 +209,10 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 	case p.nonNull == 0:
 		return c, "no value of it is known", nil
 	case requested:
-	case p.family == textFamily && p.nonNull >= 20 && ratio >= .5:
+	case isIdentifier:
 		return c, fmt.Sprintf("nearly all of its values differ (%d of %d): an identifier", p.distinct, p.nonNull), nil
 	case p.family == textFamily && (p.length > 60 || p.spaces >= 5):
 		return c, fmt.Sprintf("free text (%.0f letters on average)", p.length), nil
-	case p.family == integerFamily && p.nonNull >= 20 && ratio > .9 && (idName.MatchString(p.Name) || p.high-p.low < 2*float64(p.nonNull)):
-		return c, fmt.Sprintf("nearly all of its values differ (%d of %d): an identifier", p.distinct, p.nonNull), nil
 	case p.family != floatFamily && p.distinct > 30 && groupName.MatchString(p.Name) && !isTopic:
 		return c, fmt.Sprintf("%d values in %d rows: what it names are groups; if rows of one are alike, add --group %s", p.distinct, p.nonNull, p.Name), nil
 	}
@@ -231,7 +229,7 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 				if c.factor.Kind = loop.Ordinal; p.isClassIDs(len(values)) {
 					c.factor.Kind = loop.Categorical
 				}
-				return t.levelsFromValues(c, p, values, func(v string) string { return strings.TrimSuffix(v, ".0") })
+				return levelsFromValues(c, p, values)
 			}
 		}
 		return t.levelsFromBins(ctx, relation, c, p)
@@ -244,7 +242,7 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 		if err != nil {
 			return c, "", err
 		}
-		return t.levelsFromValues(c, p, values, nil)
+		return levelsFromValues(c, p, values)
 	default:
 		if p.distinct > manyLevels+manyLevels/5 {
 			return c, fmt.Sprintf("about %d different values", p.distinct), nil
@@ -268,7 +266,7 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 				return c, fmt.Sprintf("%d different values, and most of them rare", len(values)), nil
 			}
 		}
-		return t.levelsFromValues(c, p, values, nil)
+		return levelsFromValues(c, p, values)
 	}
 }
 
@@ -293,9 +291,12 @@ func (t *LoadedTable) distinct(ctx context.Context, relation, value, order strin
 }
 
 // levelsFromValues makes each value a level.
-func (t *LoadedTable) levelsFromValues(c codedColumn, p *profile, values []valueCount, levelName func(string) string) (codedColumn, string, error) {
-	if levelName == nil {
-		levelName = func(value string) string { return value }
+func levelsFromValues(c codedColumn, p *profile, values []valueCount) (codedColumn, string, error) {
+	levelName := func(value string) string {
+		if p.family == integerFamily || p.family == floatFamily {
+			return strings.TrimSuffix(value, ".0")
+		}
+		return value
 	}
 	if len(values) == 1 {
 		return c, fmt.Sprintf("it is always %q", truncate(levelName(values[0].text))), nil
@@ -309,7 +310,7 @@ func (t *LoadedTable) levelsFromValues(c codedColumn, p *profile, values []value
 		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: levelName(v.text)})
 	}
 	c.condition = p.levelCondition(c.factor.Levels, values)
-	c.enum = "ENUM (" + strings.Join(quoted, ", ") + ")"
+	c.enum = "ENUM (" + humanize.List(quoted) + ")"
 	c.code = "enum_code(TRY_CAST((" + p.value + ")::VARCHAR AS %s))"
 	return c, "", nil
 }
@@ -346,14 +347,14 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 	const points = 32
 	probabilities := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
 	quantiles := func(where string) ([]float64, error) {
-		var list []any
+		var list sql.Null[[]any]
 		err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT quantile_disc(%s, [%s]) FROM %s WHERE %[1]s IS NOT NULL%[4]s",
-			p.value, strings.Join(probabilities, ", "), relation, where)).Scan(&anyList{&list})
+			p.value, humanize.List(probabilities), relation, where)).Scan(&list)
 		if err != nil {
 			return nil, fmt.Errorf("quantiles of %s: %w", p.Name, err)
 		}
-		q := make([]float64, len(list))
-		for i, v := range list {
+		q := make([]float64, len(list.V))
+		for i, v := range list.V {
 			q[i], _ = v.(float64)
 		}
 		return q, nil
@@ -427,22 +428,6 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 	}
 	c.code, c.condition = code.String()+" END", p.binCondition(edges)
 	return c, "", nil
-}
-
-// anyList scans a LIST.
-type anyList struct{ dest *[]any }
-
-// Scan implements sql.Scanner.
-func (l *anyList) Scan(v any) error {
-	switch v := v.(type) {
-	case []any:
-		*l.dest = v
-	case nil:
-		*l.dest = nil
-	default:
-		return fmt.Errorf("%T is not a list", v)
-	}
-	return nil
 }
 
 func positiveOrInf(x float64) float64 {

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -174,9 +175,8 @@ func (b *batches) widenFloat16() {
 			return nil, err
 		}
 		defer batch.Release()
-		columns := make([]arrow.Array, batch.NumCols())
+		columns := slices.Clone(batch.Columns())
 		for i := range columns {
-			columns[i] = batch.Column(i)
 			if half, ok := columns[i].(*array.Float16); ok {
 				columns[i] = toFloat32(half)
 				defer columns[i].Release()

@@ -3,12 +3,12 @@
 package tablefile
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -43,12 +43,18 @@ func (f *TableFile) rename(pairs []string, ignoreUnknown bool) error {
 
 // resolveColumn resolves the column name given to a flag to its spelling in the table.
 func resolveColumn(flag, name string, names []string) (string, error) {
-	for _, same := range []func(string) bool{func(n string) bool { return n == name }, func(n string) bool { return strings.EqualFold(n, name) }} {
-		if i := slices.IndexFunc(names, same); i >= 0 {
-			return names[i], nil
-		}
+	if slices.Contains(names, name) {
+		return name, nil
+	}
+	if found, ok := findFolded(names, name); ok {
+		return found, nil
 	}
 	return "", noColumnError(flag, name, names, names)
+}
+
+// findFolded returns the first of names that equals name, ignoring case.
+func findFolded(names []string, name string) (string, bool) {
+	return lists.First(names, func(other string) bool { return strings.EqualFold(other, name) })
 }
 
 // noColumnError returns the error for a name that is not among names. The remedy lists shown, which has the same names
@@ -56,7 +62,7 @@ func resolveColumn(flag, name string, names []string) (string, error) {
 func noColumnError(flag, name string, names, shown []string) *loop.Error {
 	err := invalid.Errorf(flag, "there is no column %q", name).WithRemedy("the columns are %s", joinNames(shown))
 	if near := humanize.Nearest(name, names); near != "" {
-		err.Remedy = fmt.Sprintf("did you mean %q? The columns are %s", near, joinNames(shown))
+		return err.WithRemedy("did you mean %q? The columns are %s", near, joinNames(shown))
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -71,7 +72,7 @@ func (f *TableFile) createTypedTable(ctx context.Context, table string) ([]Colum
 		}
 	}
 	conn := f.store.conn
-	if _, err := conn.ExecContext(ctx, "CREATE TABLE "+table+" AS SELECT "+strings.Join(selects, ", ")+" FROM "+f.relation); err != nil {
+	if _, err := conn.ExecContext(ctx, "CREATE TABLE "+table+" AS SELECT "+humanize.List(selects)+" FROM "+f.relation); err != nil {
 		return nil, f.userError(ctx, f.Name, err)
 	}
 	for _, part := range f.tables {

@@ -28,7 +28,7 @@ var listText = regexp.MustCompile(`^\[(\]$|['"])`)
 // tagListSQL returns SQL for a column's value as a list of strings, or "" if the column is not a list of tags.
 func tagListSQL(col *columnScan, c *FileColumn) string {
 	element, isList := strings.CutSuffix(col.Type, "[]")
-	isPrintedList := col.isString && len(col.head) > 0 && countMatching(listText, col.head) == len(col.head)
+	isPrintedList := col.isString && len(col.head) > 0 && lists.Count(col.head, listText.MatchString) == len(col.head)
 	switch s := familyOf(element); {
 	case isList && (s == textFamily && element != "BOOLEAN" || s == integerFamily && (col.declaration.kind == "tags" || tagName.MatchString(col.Name))):
 		return ident(col.Name) + "::VARCHAR[]"
@@ -69,8 +69,8 @@ func (f *TableFile) findTags(ctx context.Context, col *columnScan, c *FileColumn
 
 // addTag returns the column that says whether a list has a tag, and derives it if necessary.
 func (f *TableFile) addTag(list *FileColumn, tag string) *FileColumn {
-	if i := slices.IndexFunc(f.tags, func(c FileColumn) bool { return c.tagOf == list.Name && c.tag == tag }); i >= 0 {
-		return &f.tags[i]
+	if c := lists.Find(f.tags, func(c *FileColumn) bool { return c.tagOf == list.Name && c.tag == tag }); c != nil {
+		return c
 	}
 	name := list.Name + "." + tag
 	for slices.ContainsFunc(slices.Concat(f.Columns, f.tags), func(c FileColumn) bool { return strings.EqualFold(c.Name, name) }) {

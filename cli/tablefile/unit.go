@@ -61,6 +61,6 @@ func unitConversionCandidate(rawSQL string, style numberStyle, units map[string]
 		// Twelve digits drop the rounding error of the conversion, which could move a value across a bin edge.
 		sql: fmt.Sprintf("printf('%%.12g', %s * CASE regexp_extract(%s, %s, 1)%s END / %s)::DOUBLE", number, rawSQL, suffix, cases.String(), double(scales[target]))}
 	c.note = fmt.Sprintf("its values have different units (%s) and are converted to %s; --column %s=number:UNIT chooses another unit",
-		strings.Join(found, ", "), target, humanize.ShellQuote(col.Name))
+		humanize.List(found), target, col.shellName())
 	return c, true
 }

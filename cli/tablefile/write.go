@@ -10,7 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/spec"
 )
 
@@ -90,12 +92,12 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 		nested[m.Parent] = append(nested[m.Parent], literal(m.Name), text)
 	}
 	for parent, fields := range nested {
-		selects[slices.Index(selects, parent)] = "json_object(" + strings.Join(fields, ", ") + ") AS " + ident(parent)
+		selects[slices.Index(selects, parent)] = "json_object(" + humanize.List(fields) + ") AS " + ident(parent)
 	}
 	if len(selects) == 0 {
 		return 0, invalid.Errorf(f.Name, "the table has no usable column")
 	}
-	result, err := f.store.conn.ExecContext(ctx, fmt.Sprintf("COPY (SELECT %s FROM %s) TO %s (FORMAT json)", strings.Join(selects, ", "), f.relation, literal(path)))
+	result, err := f.store.conn.ExecContext(ctx, fmt.Sprintf("COPY (SELECT %s FROM %s) TO %s (FORMAT json)", humanize.List(selects), f.relation, literal(path)))
 	if err != nil {
 		return 0, f.userError(ctx, f.Name, err)
 	}
@@ -113,7 +115,7 @@ func (f *TableFile) Pairs(ctx context.Context, first, second string) ([][2]strin
 		texts = append(texts, "coalesce("+c.text+", '')")
 	}
 
-	query := "SELECT " + strings.Join(texts, ", ") + " FROM " + f.relation
+	query := "SELECT " + humanize.List(texts) + " FROM " + f.relation
 	return queryAll(ctx, f.store.conn, query, func(pair *[2]string) []any { return []any{&pair[0], &pair[1]} })
 }
 
@@ -213,8 +215,8 @@ func levelOf(text string, value *string, kind Kind, levels []string) (string, bo
 		parsed = strings.TrimSuffix(parsed, ".0")
 	default:
 	}
-	if i := slices.IndexFunc(levels, func(l string) bool { return l == parsed || kind == KindNumber && strings.TrimSuffix(l, ".0") == parsed }); i >= 0 {
-		return levels[i], true
+	if found, ok := lists.First(levels, func(l string) bool { return l == parsed || kind == KindNumber && strings.TrimSuffix(l, ".0") == parsed }); ok {
+		return found, true
 	}
 	return level, ok
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/internal/usage"
@@ -46,18 +47,18 @@ Examples:
    hone work --generator-cmd parts="python3 generator.py"
    hone work --generator-cmd parts="python3 generator.py" --gpus all --per-gpu 2`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "name", Value: host, Usage: "the worker's `NAME`: stable across restarts, unique among workers"},
-			&cli.IntFlag{Name: "slots", Value: 1, Usage: "generate `N` units at a time"},
-			&cli.StringFlag{Name: "type", Value: "cpu", Usage: "the hardware's `TYPE`; rates are learned per type"},
-			&cli.StringFlag{Name: "data", Usage: "spool uncommitted units in `DIR`", DefaultText: "./hone-worker-NAME"},
-			&cli.StringFlag{Name: "lake", Usage: "upload directly to the cluster's lake directory, mounted here at `DIR`", DefaultText: "the leader's path, if it is the same lake"},
+			flags.StringWithDefault("name", host, "the worker's `NAME`: stable across restarts, unique among workers"),
+			flags.Int("slots", 1, "generate `N` units at a time"),
+			flags.StringWithDefault("type", "cpu", "the hardware's `TYPE`; rates are learned per type"),
+			flags.OptionalString("data", "spool uncommitted units in `DIR`", "./hone-worker-NAME"),
+			flags.OptionalString("lake", "upload directly to the cluster's lake directory, mounted here at `DIR`", "the leader's path, if it is the same lake"),
 			&cli.Float64Flag{Name: "asset-cache", Value: gpuworker.DefaultAssetCache >> 30, Usage: "keep at most `GIB` of assets in --data, and less if the disk has no room"},
-			&cli.StringSliceFlag{Name: "generator-cmd", Usage: "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"},
+			flags.Strings("generator-cmd", "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"),
 			PassEnvFlag(),
 			StartTimeoutFlag(),
-			&cli.DurationFlag{Name: "unit-timeout", Value: 10 * time.Minute, Usage: "the `TIME` limit for generating one unit, such as 90s"},
-			&cli.DurationFlag{Name: "grace", Value: 90 * time.Second, Usage: "shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"},
-			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			flags.Duration("unit-timeout", 10*time.Minute, "the `TIME` limit for generating one unit, such as 90s"),
+			flags.Duration("grace", 90*time.Second, "shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"),
+			flags.Bool("verbose", "log progress as well as problems"),
 			LogFormatFlag(),
 		}, append(gpuFlags(), spotFlags()...)...),
 		Action: run,
@@ -69,7 +70,10 @@ func run(c *cli.Context) (err error) {
 	if c.NArg() > 0 {
 		return usage.Errorf("work takes no arguments, got %q", c.Args().First())
 	}
-	if c.Duration("start-timeout") <= 0 || c.Duration("unit-timeout") <= 0 || c.Duration("grace") <= 0 {
+	startTimeout := c.Duration("start-timeout")
+	unitTimeout := c.Duration("unit-timeout")
+	grace := c.Duration("grace")
+	if startTimeout <= 0 || unitTimeout <= 0 || grace <= 0 {
 		return usage.Errorf("--start-timeout, --unit-timeout and --grace must be more than 0s")
 	}
 	if size := c.Float64("asset-cache"); !(size >= 0.001 && size <= 1<<30) {
@@ -100,18 +104,19 @@ func run(c *cli.Context) (err error) {
 		return err
 	}
 	log := Logger(c)
-	for _, command := range c.StringSlice("generator-cmd") {
+	commands := c.StringSlice("generator-cmd")
+	for _, command := range commands {
 		fmt.Fprintf(c.App.ErrWriter, "starting %s\n", command) // it may load for minutes
 	}
 	start := time.Now()
 	var room *program.Room
-	if len(c.StringSlice("generator-cmd")) > 1 && len(machine.cards) > 0 {
+	if len(commands) > 1 && len(machine.cards) > 0 {
 		room = program.NewRoom(machine) // the programs may not fit on a GPU together
 	}
-	generators, stop, err := openGenerators(c.Context, c.StringSlice("generator-cmd"), program.Options{
+	generators, stop, err := openGenerators(c.Context, commands, program.Options{
 		Dir: filepath.Join(dir, "programs"), Processes: machine.slots, Places: machine, Room: room, Logger: log, Credentials: ProgramCredentials(client, c.StringSlice("pass-env")),
-		StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout"),
-		StopWithin: c.Duration("grace") - c.Duration("grace")/20, // the rest of the grace period is for cleaning up
+		StartTimeout: startTimeout, UnitTimeout: unitTimeout,
+		StopWithin: grace - grace/20, // the rest of the grace period is for cleaning up
 	}, c.App.ErrWriter)
 	if err != nil {
 		return err
@@ -128,18 +133,19 @@ func run(c *cli.Context) (err error) {
 	o := gpuworker.AgentOptions{
 		Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: machine.kind, Memory: machine.maxMemory(), Pool: pool, Slots: machine.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
 		AssetCache: int64(c.Float64("asset-cache") * (1 << 30)),
-		Generators: append(generators, shapes.Generator{}), UnitTimeout: c.Duration("unit-timeout"), Cards: machine.telemetryReader(), Grace: c.Duration("grace") - c.Duration("grace")/10, // the rest is for the programs
+		Generators: append(generators, shapes.Generator{}), UnitTimeout: unitTimeout, Cards: machine.telemetryReader(),
+		Grace: grace - grace/10, // the rest is for the programs
 	}
 	if len(generators) > 0 {
 		// Programs enforce the unit timeout themselves, and may have to start first.
-		o.UnitTimeout += c.Duration("start-timeout") + time.Minute
+		o.UnitTimeout += startTimeout + time.Minute
 	}
 	work := func(ctx context.Context) error {
 		agent, err := gpuworker.NewAgent(o)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", c.String("name"), client.Servers) // Servers omits any password
+		fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", o.Name, client.Servers) // Servers omits any password
 		return agent.Run(ctx)
 	}
 	if notice != nil {

@@ -10,16 +10,18 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/flags"
 	"hone/gpuworker/gpu"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/usage"
 	"hone/loop"
 )
 
 func gpuFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "gpus", Usage: "run each process on its own GPU: `WHICH` is all, or comma-separated indices or UUIDs; determines --slots and --type"},
-		&cli.IntFlag{Name: "per-gpu", Value: 1, Usage: "with --gpus, run `N` processes on each GPU"},
+		flags.String("gpus", "run each process on its own GPU: `WHICH` is all, or comma-separated indices or UUIDs; determines --slots and --type"),
+		flags.Int("per-gpu", 1, "with --gpus, run `N` processes on each GPU"),
 	}
 }
 
@@ -87,7 +89,8 @@ func (h *hardware) selectGPUs(ctx context.Context, selection string, warnings io
 		}
 	}
 	if len(h.cards) == 0 {
-		return &loop.Error{Field: "--gpus", Problem: "none of the chosen GPUs is usable: " + h.faulty[0].Fault, Remedy: "repair or reset them, or choose others"}
+		return invalid.Errorf("--gpus", "none of the chosen GPUs is usable: %s", h.faulty[0].Fault).
+			WithRemedy("repair or reset them, or choose others")
 	}
 	return nil
 }
@@ -140,20 +143,34 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 		defer h.mu.Unlock()
 		for i, c := range h.cards {
 			// -1 stands for a value that the GPU has not reported.
-			cards[i] = loop.Card{ID: c.ID, Name: c.Name, Memory: c.Memory, Others: h.externalUse[c.ID], Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
+			card := unmeasured(c)
+			card.Memory = c.Memory
+			card.Others = h.externalUse[c.ID]
 			for _, r := range readings {
 				if r.ID == c.ID {
-					cards[i].Busy, cards[i].Used, cards[i].Celsius, cards[i].Watts, cards[i].Slowed, cards[i].Errors, cards[i].Fault = r.Utilisation, r.Used, r.Celsius, r.Watts, r.Throttled, r.Errors, r.Fault
+					card.Busy = r.Utilisation
+					card.Used = r.Used
+					card.Celsius = r.Celsius
+					card.Watts = r.Watts
+					card.Slowed = r.Throttled
+					card.Errors = r.Errors
+					card.Fault = r.Fault
 				}
 			}
 			// If the GPU has no readings at all, show the error in the place of the reason for throttling.
-			if err != nil && cards[i].Celsius < 0 && cards[i].Busy < 0 && cards[i].Fault == "" {
-				cards[i].Slowed = err.Error()
+			if err != nil && card.Celsius < 0 && card.Busy < 0 && card.Fault == "" {
+				card.Slowed = err.Error()
 			}
+			cards[i] = card
 		}
 		for _, c := range h.faulty { // reported without memory, so that the leader plans nothing for the GPU
-			cards = append(cards, loop.Card{ID: c.ID, Name: c.Name, Fault: c.Fault, Memory: -1, Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1})
+			cards = append(cards, unmeasured(c))
 		}
 		return cards
 	}
+}
+
+// unmeasured describes a GPU of which no figure is known.
+func unmeasured(c gpu.Device) loop.Card {
+	return loop.Card{ID: c.ID, Name: c.Name, Fault: c.Fault, Memory: -1, Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
 }

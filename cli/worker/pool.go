@@ -1,20 +1,20 @@
 package worker
 
 import (
-	"errors"
-
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/flags"
+	"hone/internal/invalid"
 	"hone/internal/usage"
 	"hone/loop"
 )
 
 func spotFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "pool", Usage: "join the pool `NAME`: machines with the same price and preemption rate"},
-		&cli.Float64Flag{Name: "price", Usage: "with --pool: an hour of this worker costs `MONEY`, with all its slots, in the currency of campaigns", DefaultText: "nothing"},
-		&cli.Float64Flag{Name: "preemptions", Usage: "with --pool: its machines are preempted `N` times an hour, as in 0.05 for once in twenty hours", DefaultText: "never"},
-		&cli.StringFlag{Name: "preemption-notice", Usage: "poll `URL` every 5 seconds for a preemption notice, and stop work on one", DefaultText: "no polling"},
+		flags.String("pool", "join the pool `NAME`: machines with the same price and preemption rate"),
+		flags.OptionalFloat("price", "with --pool: an hour of this worker costs `MONEY`, with all its slots, in the currency of campaigns", "nothing"),
+		flags.OptionalFloat("preemptions", "with --pool: its machines are preempted `N` times an hour, as in 0.05 for once in twenty hours", "never"),
+		flags.OptionalString("preemption-notice", "poll `URL` every 5 seconds for a preemption notice, and stop work on one", "no polling"),
 	}
 }
 
@@ -23,8 +23,8 @@ func poolOf(c *cli.Context) (loop.Pool, error) {
 	if pool.Name == "" && (c.IsSet("price") || c.IsSet("preemptions")) {
 		return pool, usage.Errorf("--price and --preemptions apply to a pool: name it, as in --pool spot")
 	}
-	if invalid, ok := errors.AsType[*loop.Error](pool.Validate()); ok {
-		return pool, usage.Errorf("--%s", invalid)
+	if problem, ok := invalid.As(pool.Validate()); ok {
+		return pool, usage.Errorf("--%s", problem)
 	}
 	return pool, nil
 }

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/internal/usage"
@@ -41,7 +41,7 @@ func (prefetchingProgram) Ahead() {}
 
 // StartTimeoutFlag returns the flag that limits a program's load time.
 func StartTimeoutFlag() cli.Flag {
-	return &cli.DurationFlag{Name: "start-timeout", Value: 5 * time.Minute, Usage: "the `TIME` limit for a program to start and describe itself, such as 90s"}
+	return flags.Duration("start-timeout", 5*time.Minute, "the `TIME` limit for a program to start and describe itself, such as 90s")
 }
 
 // openGenerators starts the programs of --generator-cmd concurrently, as each may load for minutes. A single
@@ -99,7 +99,7 @@ func openGenerators(ctx context.Context, values []string, o program.Options, war
 			generators = append(generators, Program{g})
 		}
 		d := g.Describe()
-		o.Logger.Info("generator", slog.String("name", d.Name), slog.String("version", d.Version), slog.Bool("deterministic", d.Deterministic))
+		o.Logger.Info("generator", "name", d.Name, "version", d.Version, "deterministic", d.Deterministic)
 	}
 	return generators, stop, nil
 }

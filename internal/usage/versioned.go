@@ -17,6 +17,3 @@ func ParseVersioned(s string) (name string, version int, err error) {
 	}
 	return name, version, nil
 }
-
-// Versioned formats NAME@VERSION.
-func Versioned(name string, version int) string { return name + "@" + strconv.Itoa(version) }

@@ -49,7 +49,7 @@ func openWAV(f *file) error {
 	in := bufio.NewReader(f.in)
 	var riff [12]byte
 	if _, err := io.ReadFull(in, riff[:]); err != nil || !slices.Contains([]string{"RIFF", "RIFX", "RF64", "BW64"}, string(riff[:4])) || string(riff[8:]) != "WAVE" {
-		return errors.New("it lacks the format's signature")
+		return errNoSignature
 	}
 	var order binary.ByteOrder = binary.LittleEndian
 	if riff[3] == 'X' {

@@ -117,7 +117,7 @@ func openGLTF(f *file) error {
 // splitGLB returns the JSON chunk of a GLB file, and its binary chunk if it has one.
 func splitGLB(b []byte) (text, embedded []byte, err error) {
 	if len(b) < 20 || string(b[:4]) != "glTF" || string(b[16:20]) != "JSON" {
-		return nil, nil, errors.New("it lacks the format's signature")
+		return nil, nil, errNoSignature
 	}
 	for rest := b[12:]; len(rest) >= 8; {
 		size := int64(binary.LittleEndian.Uint32(rest))

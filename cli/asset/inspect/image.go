@@ -101,7 +101,7 @@ func openRadiance(f *file) error {
 	in := bufio.NewReader(f.in)
 	line, err := in.ReadSlice('\n')
 	if !bytes.HasPrefix(line, []byte("#?")) {
-		return errors.New("it lacks the format's signature")
+		return errNoSignature
 	}
 	// The header ends with an empty line. The next line gives the size, such as "-Y 512 +X 1024".
 	for err == nil && strings.TrimSpace(string(line)) != "" {

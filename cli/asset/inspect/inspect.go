@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/internal/quality/fingerprint"
@@ -53,19 +52,25 @@ type format struct {
 	open func(*file) error
 }
 
+// These formats have several extensions.
+var (
+	imageFormat = format{"image", openImage}
+	torchFormat = format{"checkpoint", signature("PK\x03\x04", "\x80")}
+)
+
 // formats are the known formats, by file extension.
 var formats = map[string]format{
 	"glb": {"model", openGLTF}, "gltf": {"model", openGLTF}, "obj": {"model", openOBJ},
 	"hdr": {"environment", openRadiance}, "exr": {"environment", signature("v/1\x01")},
-	"png": {"image", openImage}, "jpg": {"image", openImage}, "jpeg": {"image", openImage}, "webp": {"image", openImage},
-	"tif": {"image", openImage}, "tiff": {"image", openImage}, "bmp": {"image", openImage}, "gif": {"image", openImage},
-	"jpe": {"image", openImage}, "jfif": {"image", openImage},
+	"png": imageFormat, "jpg": imageFormat, "jpeg": imageFormat, "webp": imageFormat,
+	"tif": imageFormat, "tiff": imageFormat, "bmp": imageFormat, "gif": imageFormat,
+	"jpe": imageFormat, "jfif": imageFormat,
 	"ttf": {"font", openFont}, "otf": {"font", openFont}, "ttc": {"font", openFont},
 	"wav": {"audio", openWAV}, "flac": {"audio", openFLAC}, "ogg": {"audio", signature("OggS")},
 	"mp3": {"audio", signature("ID3", "\xff\xfb", "\xff\xfa", "\xff\xf3", "\xff\xf2", "\xff\xe3", "\xff\xe2")},
 	"txt": {"text", openText}, "md": {"text", openText}, "rst": {"text", openText}, "pdf": {"text", signature("%PDF-")},
 	"safetensors": {"checkpoint", openSafetensors}, "gguf": {"checkpoint", signature("GGUF")}, "onnx": {"checkpoint", signature("\x08")},
-	"pt": {"checkpoint", signature("PK\x03\x04", "\x80")}, "pth": {"checkpoint", signature("PK\x03\x04", "\x80")}, "ckpt": {"checkpoint", signature("PK\x03\x04", "\x80")},
+	"pt": torchFormat, "pth": torchFormat, "ckpt": torchFormat,
 }
 
 func extension(name string) string { return strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")) }
@@ -129,7 +134,9 @@ func readAll(r io.Reader) ([]byte, error) {
 	return b, err
 }
 
-func (f *file) setInt(attribute string, n int64) { f.Attributes[attribute] = strconv.FormatInt(n, 10) }
+var errNoSignature = errors.New("it lacks the format's signature")
+
+func (f *file) setInt(attribute string, n int64) { f.Attributes[attribute] = fmt.Sprint(n) }
 
 func (f *file) setFloat(attribute string, x float64) {
 	f.Attributes[attribute] = fmt.Sprintf("%.6g", x)
@@ -140,7 +147,7 @@ func signature(prefixes ...string) func(*file) error {
 	return func(f *file) error {
 		head, err := io.ReadAll(io.LimitReader(f.in, 16))
 		if err == nil && !slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(string(head), p) }) {
-			err = errors.New("it lacks the format's signature")
+			err = errNoSignature
 		}
 		return err
 	}

@@ -2,7 +2,6 @@ package folder
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -232,7 +231,7 @@ func (c *COCO) checkImages() error {
 
 func (c *COCO) listClasses() {
 	// Comparing lengths first sorts decimal IDs numerically.
-	for _, id := range slices.SortedFunc(maps.Keys(c.categories), func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }) {
+	for _, id := range sortedNumbers(c.categories) {
 		k := c.categories[id]
 		class := loop.ObjectClass{Keypoints: k.Keypoints}
 		if json.Unmarshal(k.Name, &class.Name) != nil {
@@ -251,6 +250,13 @@ func (c *COCO) listClasses() {
 			c.Classes, c.IDs = append(c.Classes, class), append(c.IDs, id)
 		}
 	}
+}
+
+// sortedNumbers returns the keys, which are usually decimal numbers, in numerical order.
+func sortedNumbers[V any](m map[string]V) []string {
+	numbers := lists.SortedKeys(m)
+	lists.SortBy(numbers, func(number string) int { return len(number) })
+	return numbers
 }
 
 // Len returns the number of images.

@@ -206,16 +206,18 @@ func mergeSiblingDirs(examples map[string][]File) {
 	}
 	for _, name := range lists.SortedKeys(examples) {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-			if slices.Contains(imageDirsIn[path.Dir(dir)], dir) {
+			// Look for an example with the same relative path in an image folder beside dir.
+			siblings := imageDirsIn[path.Dir(dir)]
+			if slices.Contains(siblings, dir) {
 				break // the example is itself in an image folder
 			}
-			slices.Sort(imageDirsIn[path.Dir(dir)])
-			// Look for an example with the same relative path in an image folder beside dir.
-			i := slices.IndexFunc(imageDirsIn[path.Dir(dir)], func(images string) bool { return examples[images+strings.TrimPrefix(name, dir)] != nil })
-			if i < 0 {
+			slices.Sort(siblings)
+			rest := strings.TrimPrefix(name, dir)
+			images, ok := lists.First(siblings, func(images string) bool { return examples[images+rest] != nil })
+			if !ok {
 				continue
 			}
-			target := imageDirsIn[path.Dir(dir)][i] + strings.TrimPrefix(name, dir)
+			target := images + rest
 			for _, f := range examples[name] {
 				// A metadata file such as labels/a.txt keeps its member name if that is free. Any other file is prefixed with
 				// its folder's name: masks/a.png becomes masks.png.

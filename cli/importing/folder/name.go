@@ -88,9 +88,6 @@ func Type(file string) string {
 // Extension returns the longest possible member name for a file: seg.png for x.seg.png, but png for frame_0.5.png,
 // since a number is not a word.
 func Extension(file string) string {
-	n, ok := parseName(file, isWord)
-	if !ok {
-		return ""
-	}
+	n, _ := parseName(file, isWord) // a file without an extension has an empty name
 	return n.ext()
 }

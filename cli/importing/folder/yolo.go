@@ -2,12 +2,9 @@ package folder
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -90,7 +87,7 @@ func parseYOLOData(file string, text []byte) (*annotation.YOLOLabel, error) {
 
 // YOLOClasses returns the classes in numeric order, and their numbers.
 func YOLOClasses(y *annotation.YOLOLabel) (classes []loop.ObjectClass, numbers []string) {
-	numbers = slices.SortedFunc(maps.Keys(y.Names), func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
+	numbers = sortedNumbers(y.Names)
 	for _, number := range numbers {
 		classes = append(classes, y.Class(number))
 	}
