@@ -201,7 +201,7 @@ func (t *queryLimiter) preempt(waiting []*ticket, now time.Time) {
 	}
 	// Pair the longest running query with the shortest waiting one, and so on.
 	lists.SortByDescending(running, func(t *ticket) time.Duration { return t.runTime(now) })
-	for i, k := range running[:min(len(running), len(waiting))] {
+	for i, k := range lists.Head(running, len(waiting)) {
 		if k.runTime(now) >= waiting[i].preemptThreshold() {
 			k.preempted = true
 			k.stop(errPreempted)

@@ -30,10 +30,10 @@ var (
 	holdsTable = sqlTable{name: "holds", comment: "Past and current holds (cordons) of workers: the latest 4,096 automatic holds, and the latest manual decisions. A held worker gets no work.", columns: []sqlColumn{
 		varcharColumn("worker", "The worker. It need not be connected."),
 		varcharColumn("generator", "The generator that the hold applies to; NULL for a manual hold, which applies to all, and for a gate machine.").
-			from("nullif(p.generator, '')"),
+			nullIfEmpty(),
 		varcharColumn("gate", "The gate that gave a wrong verdict, if the worker is a gate machine; otherwise NULL.").
-			from("nullif(p.gate, '')"),
-		varcharColumn("author", "The author of a manual hold, if given.").from("nullif(p.author, '')"),
+			nullIfEmpty(),
+		varcharColumn("author", "The author of a manual hold, if given.").nullIfEmpty(),
 		varcharColumn("reason", "The reason for the hold."),
 		timestampColumn("clean_at", "When the worker was last known to be healthy: its later samples may be bad. NULL for a manual hold."),
 		timestampColumn("held_at", "When the hold began."),
@@ -53,10 +53,10 @@ var (
 		integerColumn("celsius", "The temperature.").from("nullif(p.celsius, -1)"),
 		integerColumn("watts", "The power draw.").from("nullif(p.watts, -1)"),
 		varcharColumn("slowed", "The cause of throttling: heat or power. NULL if the GPU was not throttled.").
-			from("nullif(p.slowed, '')"),
+			nullIfEmpty(),
 		bigintColumn("errors", "Uncorrected memory errors since the driver was loaded.").from("nullif(p.errors, -1)"),
 		varcharColumn("fault", "The fault that the driver reports: the GPU is lost or needs a reset, or the last Xid error.").
-			from("nullif(p.fault, '')"),
+			nullIfEmpty(),
 	}}
 	cardsView     = sqlTable{name: "cards", view: true, comment: "The former name of gpus.", columns: gpusTable.columns}
 	promisesTable = sqlTable{name: "promises", comment: "The deadlines and ETAs of campaigns. Only the leader knows the ETAs.", columns: []sqlColumn{
@@ -66,7 +66,7 @@ var (
 		timestampColumn("ends", "The ETA of all samples, excluding training time; NULL if the campaign has ended or there is no estimate yet."),
 		timestampColumn("earliest", "The start of the 90% interval of the ETA."),
 		timestampColumn("latest", "The end of that interval."),
-		varcharColumn("keeps", "Whether the deadline is kept, at risk or missed.").from("nullif(p.keeps, '')"),
+		varcharColumn("keeps", "Whether the deadline is kept, at risk or missed.").nullIfEmpty(),
 	}}
 	doubtfulView = sqlTable{name: "doubtful", view: true, comment: "Suspect samples: those that a worker made, and gates passed, between the time it was last known to be healthy and its automatic hold.", columns: []sqlColumn{
 		viewColumn("worker", "The worker."),

@@ -39,6 +39,13 @@ var (
 	viewColumn = columnOfType("")
 )
 
+// Comments of the columns that say how failure is defined.
+const (
+	metricComment    = "The metric that defines failure; empty if the column correct does."
+	betterComment    = "Whether lower or higher values of the metric are better; empty if it has no threshold."
+	thresholdComment = "The value beyond which an outcome has failed; NULL if the column correct decides."
+)
+
 // Columns that several tables or views define alike.
 var (
 	versionColumn       = integerColumn("version", "The version, from 1.")
@@ -325,7 +332,7 @@ var sharedTables = append([]sqlTable{
 		{name: "age", kind: "UTINYINT", comment: "The number of later versions; 0 is the newest."},
 		varcharColumn("eval_set", "Only outcomes on this evaluation set count, in any of its versions; empty for all sets."),
 		varcharColumn("task", "Only outcomes of this task count; empty for all tasks."),
-		varcharColumn("metric", "The metric that defines failure; empty if the column correct does."),
+		varcharColumn("metric", metricComment),
 	}},
 	{name: "learned_from", comment: "What each campaign learns from, as of its latest round: the entries of learn_from.", columns: []sqlColumn{
 		campaignColumn,
@@ -334,9 +341,9 @@ var sharedTables = append([]sqlTable{
 		varcharColumn("model_line", "The model line whose outcomes count."),
 		varcharColumn("eval_set", "The evaluation set that the entry names; empty if none."),
 		varcharColumn("task", "The task that the entry names; empty if none."),
-		varcharColumn("metric", "The metric that defines failure; empty if the column correct does."),
-		varcharColumn("better", "Whether lower or higher values of the metric are better; empty if it has no threshold."),
-		doubleColumn("threshold", "The value beyond which an outcome has failed; NULL if the column correct decides."),
+		varcharColumn("metric", metricComment),
+		varcharColumn("better", betterComment),
+		doubleColumn("threshold", thresholdComment),
 	}},
 	{name: "evaluated_on", comment: "The evaluation sets of each model version.", constraint: "PRIMARY KEY (space, model_line, model_version, eval_set)", columns: []sqlColumn{
 		varcharColumn("space", "The space of the outcomes."),
@@ -367,9 +374,9 @@ var campaignModelsView = sqlTable{name: "campaign_models", view: true, comment: 
 	viewColumn("model_version", "Its version."),
 	viewColumn("eval_set", "A set that the version was evaluated on, as NAME or NAME@VERSION; empty for outcomes without a set."),
 	viewColumn("task", "The task that the entry names; empty if none."),
-	viewColumn("metric", "The metric that defines failure; empty if the column correct does."),
-	viewColumn("better", "Whether lower or higher values of the metric are better; empty if it has no threshold."),
-	viewColumn("threshold", "The value beyond which an outcome has failed; NULL if the column correct decides."),
+	viewColumn("metric", metricComment),
+	viewColumn("better", betterComment),
+	viewColumn("threshold", thresholdComment),
 	viewColumn("counts", "Whether outcomes on this set affect the campaign's decisions."),
 	viewColumn("made", "The campaign that made the set's evaluation samples, or else this campaign."),
 	viewColumn("first_post", "When the first outcome on the set was posted."),
@@ -393,3 +400,6 @@ var (
 	lineageView = sqlTable{name: "lineage", view: true, comment: "The causes of each sample: its round, the round's policy and evidence, and the outcomes in that evidence, one row per outcome. " +
 		"For a component that fixes no factor, these are all outcomes of the round's evidence. lineage_of(DIGEST) returns the rows of one sample, and is faster."}
 )
+
+// nullIfEmpty returns the column with NULL in place of an empty text.
+func (c sqlColumn) nullIfEmpty() sqlColumn { return c.from("nullif(p." + c.name + ", '')") }

@@ -28,10 +28,10 @@ var reviewsTable = sqlTable{name: "reviews", comment: "Reviewers' verdicts on sa
 	integerColumn("attempt", "The attempt that was reviewed, from 0."),
 	varcharColumn("verdict", "accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."),
 	varcharColumn("author", "The reviewer."),
-	varcharColumn("reason", "The reviewer's reason.").from("nullif(p.reason, '')"),
+	varcharColumn("reason", "The reviewer's reason.").nullIfEmpty(),
 	{name: "queues", kind: "VARCHAR[]", source: "coalesce(p.queues, [])", comment: "Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it."},
 	varcharColumn("rejected_by", "The gate that had rejected it; NULL for a committed sample.").
-		from("nullif(p.rejected_by, '')"),
+		nullIfEmpty(),
 	booleanColumn("calibrates", "Whether its scores are passed to the gates for calibration."),
 	booleanColumn("overruled", "Whether a later verdict replaced this one."),
 	timestampColumn("reviewed_at", "When the verdict was recorded."),

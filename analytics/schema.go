@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -191,4 +192,4 @@ func ident(name string) string   { return api.SQLName(name) }
 func literal(text string) string { return api.SQLText(text) }
 
 // sqlList separates items with commas.
-func sqlList(items []string) string { return strings.Join(items, ", ") }
+func sqlList(items []string) string { return humanize.List(items) }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"image"
 	"math"
 	"slices"
 
@@ -61,14 +62,10 @@ func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan,
 	checks := len(plan.Checks)
 	plan.Fit = func(ctx context.Context, data *Data) (Scorer, error) {
 		references, err := classReferences(ctx, data, class)
-		return func(_ context.Context, s *Sample) (Scored, error) {
-			img, err := s.mainImage()
-			if err != nil {
-				return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
-			}
+		return scoringImages(func(s *Sample, img image.Image) Scored {
 			distance, ratio := references.Score(classOf(s, class), neighbours.Normalised(img))
-			return Scored{Values: []float64{distance, ratio}[:checks], Review: math.IsNaN(distance)}, nil
-		}, err
+			return Scored{Values: []float64{distance, ratio}[:checks], Review: math.IsNaN(distance)}
+		}), err
 	}
 	return plan, nil
 }

@@ -3,6 +3,7 @@ package gate
 import (
 	"context"
 	"encoding/json"
+	"image"
 	"slices"
 
 	"hone/internal/invalid"
@@ -74,14 +75,10 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 	if err != nil {
 		return Plan{}, err
 	}
-	score := func(_ context.Context, s *Sample) (Scored, error) {
-		decoded, err := s.mainImage()
-		if err != nil {
-			return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
-		}
-		picture := artifacts.New(decoded, bits)
-		return Scored{Values: lists.Map(checks, func(c artifactCheck) float64 { return c.score(picture) })}, nil
-	}
+	score := scoringImages(func(_ *Sample, img image.Image) Scored {
+		picture := artifacts.New(img, bits)
+		return Scored{Values: lists.Map(checks, func(c artifactCheck) float64 { return c.score(picture) })}
+	})
 	return Plan{
 		Checks: lists.Map(checks, func(c artifactCheck) Check { return c.Check }),
 		Fit:    func(context.Context, *Data) (Scorer, error) { return score, nil },

@@ -166,18 +166,14 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 	var mu sync.Mutex
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(max(1, cap(a.stage.workerSlots)/2)) // the other half is left to the gates
-	for b, err := range samples {
+	for sample, err := range parsedSamples(samples) {
 		if err != nil || groupCtx.Err() != nil {
 			group.Go(func() error { return err })
 			break
 		}
 		a.samples++
 		group.Go(func() error {
-			_, files, _, err := loop.ReadSample(b, loop.MaxSampleBytes)
-			if err != nil {
-				return err
-			}
-			r, err := a.stage.recordOf(groupCtx, &Sample{Members: files}, a.recordSide)
+			r, err := a.stage.recordOf(groupCtx, sample, a.recordSide)
 			if r == nil {
 				return err
 			}

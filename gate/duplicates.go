@@ -13,6 +13,7 @@ import (
 
 	"hone/internal/imagefile"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
@@ -84,9 +85,7 @@ func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan
 	slices.Sort(g.within)
 	// Consecutive samples share a sticky factor, such as a scene, and are meant to look alike.
 	if p.Within == nil && slices.ContainsFunc(space.Factors, func(f loop.Factor) bool { return f.Sticky > 1 }) {
-		for f := range space.Factors {
-			g.within = append(g.within, f)
-		}
+		g.within = lists.Indices(len(space.Factors))
 	}
 	return Plan{Load: func(context.Context, *Data) (Gate, error) { return g, nil }}, nil
 }

@@ -3,7 +3,6 @@ package gate
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"strings"
 
 	"hone/internal/quality/fastpng"
@@ -48,7 +47,7 @@ func (Format) Judge(ctx context.Context, s *Sample) (bool, string, []loop.Score,
 			}
 		case strings.HasSuffix(m.Ext, ".json"):
 			if !json.Valid(m.Bytes) {
-				return false, fmt.Sprintf("%s is not JSON", m.Ext), nil, nil
+				return false, m.Ext + " is not JSON", nil, nil
 			}
 		}
 	}

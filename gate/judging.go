@@ -10,13 +10,13 @@ import (
 	"io"
 	"io/fs"
 	"math"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"hone/internal/fault"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -70,7 +70,7 @@ func (t *deliveryJudge) run(ctx context.Context) ([]result, error) {
 	defer bundle.Close()
 	in := bufio.NewReaderSize(bundle, int(min(size, 32<<10))) // saves a system call per small sample
 	if last := d.Samples[len(d.Samples)-1]; last.Offset+last.Length > size {
-		return nil, t.classifyReadError(invalid.Errorf(fmt.Sprintf("samples[%d]", len(d.Samples)-1), "bytes %d+%d of a bundle of %d", last.Offset, last.Length, size).
+		return nil, t.classifyReadError(invalid.Errorf(invalid.Index("samples", len(d.Samples)-1), "bytes %d+%d of a bundle of %d", last.Offset, last.Length, size).
 			WithRemedy("stage the whole bundle before it is delivered"))
 	}
 
@@ -150,7 +150,7 @@ func (t *deliveryJudge) classifyReadError(err error) error {
 
 // judgeSample verifies sample i, whose staged bytes are b, and runs the gates on it.
 func (t *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int, b []byte) result {
-	r, err := t.expand(i, b)
+	r, err := t.expand(i)
 	if err != nil {
 		return result{err: err}
 	}
@@ -175,7 +175,7 @@ func (t *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int, 
 }
 
 // expand derives from the sample's name all fields that the worker must not influence.
-func (t *deliveryJudge) expand(i int, b []byte) (result, error) {
+func (t *deliveryJudge) expand(i int) (result, error) {
 	d := t.delivery
 	name := d.Unit.Name(i)
 	scenario, err := t.sampler.Scenario(name.Domain, name.Component, name.Index)
@@ -197,8 +197,8 @@ func (t *deliveryJudge) expand(i int, b []byte) (result, error) {
 func (t *deliveryJudge) read(i int, b []byte) ([]loop.Member, loop.Digest, error) {
 	field := invalid.Index("samples", i)
 	key, members, digest, err := loop.ReadSample(b, loop.MaxSampleBytes)
-	if invalid := (*loop.Error)(nil); errors.As(err, &invalid) {
-		return nil, digest, &loop.Error{Field: field, Problem: invalid.Problem, Remedy: invalid.Remedy}
+	if problem, ok := invalid.As(err); ok {
+		return nil, digest, &loop.Error{Field: field, Problem: problem.Problem, Remedy: problem.Remedy}
 	} else if err != nil {
 		return nil, digest, err
 	}
@@ -235,7 +235,7 @@ func (t *deliveryJudge) runGates(ctx context.Context, res *resources, s *Sample)
 			break
 		}
 	}
-	slices.SortStableFunc(v.Scores, func(a, b loop.Score) int { return strings.Compare(a.Name, b.Name) })
+	lists.SortBy(v.Scores, func(score loop.Score) string { return score.Name })
 	for i, score := range v.Scores {
 		if math.IsNaN(score.Value) || math.IsInf(score.Value, 0) || i > 0 && score.Name == v.Scores[i-1].Name {
 			return v, fmt.Errorf("score %s of %s: %v, or given twice", score.Name, s.Name.Key(), score.Value)

@@ -78,11 +78,7 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 	if failed := s.loads.byKey[key]; failed != nil {
 		l.previousErr = errors.New(failed.err.Error())
 	}
-	for key, l := range s.loads.byKey {
-		if l.finished() && now.Sub(l.lastUsed) > loadIdle {
-			delete(s.loads.byKey, key)
-		}
-	}
+	maps.DeleteFunc(s.loads.byKey, func(_ string, l *load) bool { return l.finished() && now.Sub(l.lastUsed) > loadIdle })
 	s.loads.byKey[key] = l
 	s.loads.active.Go(func() {
 		defer close(l.done)

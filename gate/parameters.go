@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -192,7 +193,7 @@ func strataFactors(space *loop.Space, values map[string]any, private bool) (fact
 // namedFactors resolves a parameter that lists factors.
 func namedFactors(space *loop.Space, parameter string, list []any) (factors []int, err error) {
 	for i, item := range list {
-		field := fmt.Sprintf("%s[%d]", parameter, i)
+		field := invalid.Index(parameter, i)
 		f, err := namedFactor(space, field, item)
 		if err != nil {
 			return nil, err
@@ -245,9 +246,5 @@ func (c *configuredGate) budgetedChecks() (n int) {
 
 // label is the gate as lineage records it: NAME@VERSION, followed by +ID if it has parameters.
 func (c *configuredGate) label() string {
-	label := versionsOf([]Gate{c.gate})
-	if id := c.setup.ID(); id != "" {
-		label += "+" + id
-	}
-	return label
+	return versionsOf([]Gate{c.gate}) + humanize.Optional("+%s", c.setup.ID())
 }

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"image"
@@ -32,6 +33,17 @@ func (s *Sample) mainImage() (image.Image, error) {
 		return nil, errNoImage
 	}
 	return s.Picture(m.Ext)
+}
+
+// scoringImages returns a Scorer of a sample's main image. It rejects a sample whose image is missing or broken.
+func scoringImages(score func(*Sample, image.Image) Scored) Scorer {
+	return func(_ context.Context, s *Sample) (Scored, error) {
+		img, err := s.mainImage()
+		if err != nil {
+			return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
+		}
+		return score(s, img), nil
+	}
 }
 
 // Picture decodes a member that holds a PNG, JPEG, WebP, TIFF, GIF or BMP image, whatever its name. It applies the EXIF

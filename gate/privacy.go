@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"image"
 	"math"
 
 	"hone/internal/invalid"
@@ -139,19 +140,15 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 		return nil, fmt.Errorf("%s has %d distinct images that are not flat, but the copy ratio needs %d", protected, records.Len(), neighbours.K+1)
 	}
 	data.auditor = &auditor{parameters: p, data: data, protected: records, recordSide: side}
-	return func(_ context.Context, s *Sample) (Scored, error) {
-		img, err := s.mainImage()
-		if err != nil {
-			return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
-		}
+	return scoringImages(func(_ *Sample, img image.Image) Scored {
 		r := neighbours.NewRecord(img, side)
 		if r == nil { // a flat image reveals nothing
-			return Scored{Values: []float64{math.NaN()}}, nil
+			return Scored{Values: []float64{math.NaN()}}
 		}
 		ratio := records.CopyRatio(r)
 		if ratio < certainCopy {
-			return Scored{Reject: copyReason}, nil
+			return Scored{Reject: copyReason}
 		}
-		return Scored{Values: []float64{1 - ratio}}, nil
-	}, nil
+		return Scored{Values: []float64{1 - ratio}}
+	}), nil
 }

@@ -146,7 +146,7 @@ func (t *deliveryJudge) verifyIdentity(i int, row *loop.SampleRow, accepted bool
 	if t.definition == nil {
 		return nil
 	}
-	want, err := t.expand(i, nil)
+	want, err := t.expand(i)
 	if err != nil {
 		return err
 	}

@@ -199,11 +199,12 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	retrying.Patience = time.Minute
 	a.assets.client = &retrying
 	for _, g := range o.Generators {
-		if name := g.Describe().Name; a.generators[name] != nil {
+		name := g.Describe().Name
+		if a.generators[name] != nil {
 			return nil, invalid.Errorf("generators", "generator %q is there twice", name)
 		}
-		a.generators[g.Describe().Name] = g
-		a.cooldowns[g.Describe().Name] = &cooldown{backoff: wait.Backoff{Min: o.MinBackoff, Max: o.MaxBackoff}}
+		a.generators[name] = g
+		a.cooldowns[name] = &cooldown{backoff: wait.Backoff{Min: o.MinBackoff, Max: o.MaxBackoff}}
 	}
 	// Fail early on a hello that the hub would reject.
 	if _, err := a.hello(strings.Repeat("0", 16)).Parse(); err != nil {
@@ -217,8 +218,7 @@ func (a *Agent) hello(instance string) *wire.Hello {
 	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true,
 		Tilts: true, Shapes: true, Assets: true, Usage: true, Metered: true}
 	if a.o.Pool != (loop.Pool{}) {
-		pool := wire.Pool(a.o.Pool)
-		h.Pool = &pool
+		h.Pool = new(wire.Pool(a.o.Pool))
 	}
 	for _, g := range a.o.Generators {
 		d := g.Describe()
@@ -318,6 +318,13 @@ func (a *Agent) broadcast() {
 	a.changes = make(chan struct{})
 }
 
+// post sends a frame if the agent is connected. The caller holds a.mu.
+func (a *Agent) post(f wire.Frame) {
+	if a.link != nil {
+		a.link.socket.post(f)
+	}
+}
+
 // sendCredits sends the hub credits for capacity that it does not know of yet. The caller holds the lock.
 func (a *Agent) sendCredits() { a.sendCreditsWith((*socket).post) }
 
@@ -342,9 +349,8 @@ func (a *Agent) reportFailed(u loop.Unit, problem error) {
 	used := a.usageOf(u)
 	delete(a.busy, u)
 	delete(a.spooled, u)
-	if a.link != nil {
-		a.link.socket.post(wire.Frame{Failed: &wire.UnitStatus{Unit: u.ID(), Problem: cmp.Or(wire.Clip(problem.Error()), "it does not say why"), Usage: used}})
-	}
+	reason := cmp.Or(wire.Clip(problem.Error()), "it does not say why")
+	a.post(wire.Frame{Failed: &wire.UnitStatus{Unit: u.ID(), Problem: reason, Usage: used}})
 	a.broadcast()
 	a.sendCredits()
 }

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/gpuworker/assetcache"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -83,8 +84,8 @@ func (a *Agent) drawAssets(ctx context.Context, t task, w *Work, skip func(index
 
 // list returns the list of assets of a space. The caller holds the lock.
 func (s *assetProvider) list(ctx context.Context, space *loop.Space) (assetcache.List, error) {
-	if i := slices.IndexFunc(s.lists, func(l assetList) bool { return l.digest == space.Assets.Digest }); i >= 0 {
-		return s.lists[i].List, nil
+	if l, ok := lists.First(s.lists, func(l assetList) bool { return l.digest == space.Assets.Digest }); ok {
+		return l.List, nil
 	}
 	var lines bytes.Buffer
 	if err := s.client.SpaceAssets(ctx, space, &lines); err != nil {

@@ -57,8 +57,7 @@ func (a *Agent) deliver(su *spooledUnit) {
 	backoff := wait.Backoff{Min: a.o.MinBackoff, Max: a.o.MaxBackoff}
 	rows, err := wire.EncodeRows(su.delivery.Samples)
 	if err != nil {
-		a.unspool(su)
-		a.reportFailed(u, err)
+		a.dropFailed(su, err)
 		return
 	}
 	finished := wire.FinishedUnit{Unit: u.ID(), Millis: su.delivery.Millis, Loading: su.delivery.Loading, Usage: su.delivery.Usage, Meter: su.delivery.Meter, Errors: wire.SampleErrors(su.delivery.Samples)}
@@ -71,14 +70,12 @@ func (a *Agent) deliver(su *spooledUnit) {
 		// Give up a unit that this hub cannot take: it is of another cluster, or has failed samples that an old hub
 		// rejects.
 		if from := su.delivery.Cluster; from != "" && l.cluster != "" && from != l.cluster {
-			a.unspool(su)
-			a.reportFailed(u, fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", from, l.server, l.cluster))
+			a.dropFailed(su, fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", from, l.server, l.cluster))
 			return
 		}
 		if len(finished.Errors) > 0 && !l.acceptsErrors {
 			first := finished.Errors[0]
-			a.unspool(su)
-			a.reportFailed(u, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)", first.Index, first.Error))
+			a.dropFailed(su, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)", first.Index, first.Error))
 			return
 		}
 		// Stage the bundle once per connection. A direct upload (uploadStart is set) is in the lake and not on a
@@ -96,8 +93,7 @@ func (a *Agent) deliver(su *spooledUnit) {
 			case l.socket.ctx.Err() != nil:
 				continue // stage it with the next leader
 			case isRefusal(err):
-				a.unspool(su)
-				a.reportFailed(u, fmt.Errorf("stage: %w", err))
+				a.dropFailed(su, fmt.Errorf("stage: %w", err))
 				return
 			}
 			log.Warn("staging failed; retrying", "error", err)
@@ -272,8 +268,14 @@ func (a *Agent) finishDelivery(su *spooledUnit, open bool) {
 func (a *Agent) unspool(su *spooledUnit) {
 	a.setUploading(su, false)
 	if err := a.spool.remove(su); err != nil {
-		a.o.Logger.Warn("a unit's files were not removed", "unit", su.delivery.Unit.ID(), "error", err)
+		a.o.Logger.Warn("a unit's files were not removed", "unit", su.delivery.Unit.ID(), "error", fmt.Errorf("remove: %w", err))
 	}
+}
+
+// dropFailed removes a unit that cannot be delivered from the spool, and reports it as failed.
+func (a *Agent) dropFailed(su *spooledUnit, problem error) {
+	a.unspool(su)
+	a.reportFailed(su.delivery.Unit, problem)
 }
 
 // backOff waits before a delivery is retried, at most a second while the agent is stopping. It reports false if

@@ -155,15 +155,14 @@ func (d *draft) finish() (rows []loop.Staged, size int64, err error) {
 		return nil, 0, d.err
 	}
 	end := loop.AppendEnd(nil)
-	if _, err := d.file.Write(end); err != nil {
-		return nil, 0, fmt.Errorf("bundle: %w", err)
+	_, err = d.file.Write(end)
+	if f, ok := d.file.(*os.File); ok && err == nil {
+		err = f.Sync()
 	}
-	if f, ok := d.file.(*os.File); ok {
-		if err := f.Sync(); err != nil {
-			return nil, 0, fmt.Errorf("bundle: %w", err)
-		}
+	if err == nil {
+		err = d.file.Close()
 	}
-	if err := d.file.Close(); err != nil {
+	if err != nil {
 		return nil, 0, fmt.Errorf("bundle: %w", err)
 	}
 	return d.rows, d.size + int64(len(end)), nil

@@ -44,9 +44,7 @@ func (a *Agent) cancelLateUnits(timeLeft time.Duration) {
 func (a *Agent) drain() {
 	a.mu.Lock()
 	a.draining = true
-	if a.link != nil {
-		a.link.socket.post(wire.Frame{Drain: new(struct{})})
-	}
+	a.post(wire.Frame{Drain: new(struct{})})
 	// Return the units that wait for a slot.
 	for more := true; more; {
 		select {
@@ -95,8 +93,6 @@ func (a *Agent) returnUnit(u loop.Unit) {
 	begun := a.busy[u] != nil && a.busy[u].phase == making
 	used := a.usageOf(u)
 	delete(a.busy, u)
-	if a.link != nil {
-		a.link.socket.post(wire.Frame{Failed: &wire.UnitStatus{Unit: u.ID(), Begun: begun, Usage: used}})
-	}
+	a.post(wire.Frame{Failed: &wire.UnitStatus{Unit: u.ID(), Begun: begun, Usage: used}})
 	a.broadcast()
 }

@@ -195,8 +195,7 @@ func (h *Hub) bindToTerm(s *session, term context.Context) {
 		delete(h.terms, term)
 		for s := range h.open {
 			if s.term == term {
-				s.socket.post(wire.Frame{Error: wire.FaultOf(err, false)})
-				s.socket.end(err)
+				s.socket.endWithFault(err, false)
 			}
 		}
 	})

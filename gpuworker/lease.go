@@ -64,10 +64,10 @@ func (h *Hub) definitionFrames(key roundKey) ([][]byte, error) {
 		return frames, nil
 	}
 	d, err := h.o.Dispatcher.Definition(context.Background(), key.campaign, key.round)
-	if err != nil {
-		return nil, fmt.Errorf("definition of %s round %d: %w", key.campaign, key.round, err)
+	var b []byte
+	if err == nil {
+		b, err = json.Marshal(d)
 	}
-	b, err := json.Marshal(d)
 	if err != nil {
 		return nil, fmt.Errorf("definition of %s round %d: %w", key.campaign, key.round, err)
 	}

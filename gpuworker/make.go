@@ -56,14 +56,15 @@ func (a *Agent) serve(t task) {
 		return
 	}
 	elapsed, loading := timer.end()
+	generator := t.generator.Describe()
 	a.mu.Lock()
 	a.busy[t.unit].phase, a.lastUnitTime = spooling, elapsed
-	a.paces.Add(t.generator.Describe().Name, t.expander.paceSettings(t.unit), t.unit.Count, elapsed.Milliseconds(), loading.Milliseconds())
-	a.cooldowns[t.generator.Describe().Name].backoff.Reset()
+	a.paces.Add(generator.Name, t.expander.paceSettings(t.unit), t.unit.Count, elapsed.Milliseconds(), loading.Milliseconds())
+	a.cooldowns[generator.Name].backoff.Reset()
 	used := a.usageOf(t.unit)
 	reading := a.addToMeter(t)
 	a.mu.Unlock()
-	delivery := loop.Delivery{Worker: a.o.Name, Unit: t.unit, Generator: t.generator.Describe(), Cluster: t.cluster,
+	delivery := loop.Delivery{Worker: a.o.Name, Unit: t.unit, Generator: generator, Cluster: t.cluster,
 		Millis: elapsed.Milliseconds(), Loading: loading.Milliseconds(), Usage: used, Meter: reading}
 	a.wg.Go(func() { a.spoolAndDeliver(d, delivery) })
 }
@@ -72,7 +73,7 @@ func (a *Agent) serve(t task) {
 func (a *Agent) makeUnit(t task, timer *unitTimer) (*draft, error) {
 	d, err := a.spool.draft(t.unit)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("draft: %w", err)
 	}
 	if err := a.generate(t, d, timer); err != nil {
 		d.discard()
@@ -86,7 +87,7 @@ func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
 	spooled, err := a.spool.put(d, delivery)
 	d.discard()
 	if err != nil {
-		a.failUnit(d.unit, a.generators[delivery.Generator.Name], err)
+		a.failUnit(d.unit, a.generators[delivery.Generator.Name], fmt.Errorf("keep: %w", err))
 		return
 	}
 	a.mu.Lock()

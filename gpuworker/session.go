@@ -54,10 +54,8 @@ func (s *session) open(request context.Context) {
 		return
 	}
 	if err := s.handshake(request); err != nil {
-		final := isRefusal(err)
 		s.log().Warn("refused a worker", "error", err)
-		s.socket.post(wire.Frame{Error: wire.FaultOf(err, final)})
-		s.socket.end(err)
+		s.socket.endWithFault(err, isRefusal(err))
 		s.close()
 		return
 	}
@@ -269,9 +267,7 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 	s.mu.Unlock()
 	if full || !s.hub.beginDelivery(bytes) {
 		if !full {
-			s.mu.Lock()
-			s.judging -= len(deliveries)
-			s.mu.Unlock()
+			s.endJudging(len(deliveries))
 		}
 		later := lists.Map(delivery.Units, func(m wire.FinishedUnit) wire.UnitStatus { return wire.UnitStatus{Unit: m.Unit, Problem: "not now"} })
 		s.socket.post(wire.Frame{Later: later})
@@ -279,21 +275,23 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 	}
 	s.hub.o.Receiver.Deliver(s.id, deliveries, func() { s.sendStaged(deliveries) }, func(answers []loop.Answer) {
 		s.sendFinal(deliveries, answers)
-		s.mu.Lock()
-		s.judging -= len(deliveries)
-		s.mu.Unlock()
+		s.endJudging(len(deliveries))
 		s.hub.endDelivery(bytes)
 	})
 	return nil
 }
 
+// endJudging counts n deliveries as no longer being judged.
+func (s *session) endJudging(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.judging -= n
+}
+
 // sendStaged sends the first response to deliveries (C9). It is not urgent: a bundle staged over HTTP was durable
 // when that request returned, and an inline bundle is small.
 func (s *session) sendStaged(deliveries []loop.Delivery) {
-	all := make([]wire.UnitStatus, len(deliveries))
-	for i := range deliveries {
-		all[i].Unit = deliveries[i].Unit.ID()
-	}
+	all := lists.Map(deliveries, func(d loop.Delivery) wire.UnitStatus { return wire.UnitStatus{Unit: d.Unit.ID()} })
 	s.socket.postLazily(wire.Frame{Staged: all})
 }
 

@@ -34,6 +34,7 @@ func bySettings(w *Work, rules loop.SettingsRules) (parts []Work) {
 // charged the sum of their working times, without the waits between them. acquire, unless nil, provides the assets of
 // each part.
 func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i int) (release func(), err error), timer *unitTimer, emit func(index uint64, members []loop.Member) error) error {
+	_, pipelined := g.(Ahead)
 	var worked time.Duration
 	for i, part := range parts {
 		var began atomic.Pointer[time.Time]
@@ -41,7 +42,7 @@ func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i in
 		began.Store(new(time.Now()))
 		part.onBegin = func(loading time.Duration) { began.Store(new(time.Now())); timer.begin(loading) }
 		part.onTook = func(elapsed time.Duration) { reported.Store(int64(max(1, elapsed))) }
-		if _, pipelined := g.(Ahead); pipelined && i > 0 {
+		if pipelined && i > 0 {
 			part.onTake = nil
 			timer.suspend() // it may wait behind the next unit
 		}
@@ -53,7 +54,7 @@ func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i in
 					return err
 				}
 				defer release()
-				if _, pipelined := g.(Ahead); !pipelined { // the wait for assets counts as loading; a pipelined generator has not waited
+				if !pipelined { // the wait for assets counts as loading; a pipelined generator has not waited
 					part.Begin(time.Since(*began.Load()))
 				}
 			}

@@ -118,6 +118,12 @@ func (s *socket) end(cause error) {
 	s.wake()
 }
 
+// endWithFault tells the peer the cause, and ends the connection. A final fault tells a worker not to reconnect.
+func (s *socket) endWithFault(cause error, final bool) {
+	s.post(wire.Frame{Error: wire.FaultOf(cause, final)})
+	s.end(cause)
+}
+
 // wake starts a writer unless one is running. The caller holds the lock.
 func (s *socket) wake() {
 	if !s.writing {

@@ -127,7 +127,7 @@ func (s *spool) load(worker string, log *slog.Logger) ([]*spooledUnit, error) {
 	var units []*spooledUnit
 	for _, e := range entries {
 		h, err := readSpooled(filepath.Join(s.dir, heldDir, e.Name()), worker)
-		if failed := (*fs.PathError)(nil); errors.As(err, &failed) && !errors.Is(err, fs.ErrNotExist) {
+		if _, isIO := errors.AsType[*fs.PathError](err); isIO && !errors.Is(err, fs.ErrNotExist) {
 			log.Warn("a unit on disk cannot be read; the next start tries again", "unit", e.Name(), "error", err)
 			continue
 		}
@@ -192,14 +192,14 @@ func (h *spooledUnit) open() (*os.File, error) { return os.Open(filepath.Join(h.
 func (s *spool) draft(u loop.Unit) (*draft, error) {
 	dir := filepath.Join(s.dir, makingDir, u.ID())
 	if err := os.RemoveAll(dir); err != nil {
-		return nil, fmt.Errorf("draft: %w", err)
+		return nil, err
 	}
 	if err := os.Mkdir(dir, 0o750); err != nil {
-		return nil, fmt.Errorf("draft: %w", err)
+		return nil, err
 	}
 	f, err := os.OpenFile(filepath.Join(dir, loop.Bundle), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o640)
 	if err != nil {
-		return nil, fmt.Errorf("draft: %w", err)
+		return nil, err
 	}
 	return newDraft(u, dir, f), nil
 }
@@ -208,26 +208,26 @@ func (s *spool) draft(u loop.Unit) (*draft, error) {
 func (s *spool) put(d *draft, delivery loop.Delivery) (*spooledUnit, error) {
 	rows, size, err := d.finish()
 	if err != nil {
-		return nil, fmt.Errorf("keep: %w", err)
+		return nil, err
 	}
 	delivery.Samples = rows
 	b, err := json.Marshal(delivery)
 	if err != nil {
-		return nil, fmt.Errorf("keep: %w", err)
+		return nil, err
 	}
 	if err := writeDurably(filepath.Join(d.dir, deliveryFile), b); err != nil {
-		return nil, fmt.Errorf("keep: %w", err)
+		return nil, err
 	}
 	dir := filepath.Join(s.dir, heldDir, delivery.Unit.ID())
 	// Remove any leftover of a failed removal; nothing refers to it.
 	if err := os.RemoveAll(dir); err != nil {
-		return nil, fmt.Errorf("keep: %w", err)
+		return nil, err
 	}
 	if err := os.Rename(d.dir, dir); err != nil {
-		return nil, fmt.Errorf("keep: %w", err)
+		return nil, err
 	}
 	if err := fsync.Dir(filepath.Dir(dir)); err != nil {
-		return nil, fmt.Errorf("keep: %w", err)
+		return nil, err
 	}
 	return newSpooled(delivery, dir, size), nil
 }
@@ -237,15 +237,12 @@ func (s *spool) put(d *draft, delivery loop.Delivery) (*spooledUnit, error) {
 func (s *spool) remove(h *spooledUnit) error {
 	trash := filepath.Join(s.dir, makingDir, h.delivery.Unit.ID()+".gone")
 	if err := os.RemoveAll(trash); err != nil {
-		return fmt.Errorf("remove: %w", err)
+		return err
 	}
 	if err := os.Rename(h.dir, trash); err != nil {
-		return fmt.Errorf("remove: %w", err)
+		return err
 	}
-	if err := os.RemoveAll(trash); err != nil {
-		return fmt.Errorf("remove: %w", err)
-	}
-	return nil
+	return os.RemoveAll(trash)
 }
 
 // writeDurably writes and syncs a small file. After a crash the file is complete, missing, or rejected by its

@@ -222,8 +222,9 @@ func fillDraft(dir, worker string, u loop.Unit, draft string, body io.Reader) (e
 		f, err = root.OpenFile(draft, os.O_WRONLY, 0)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s: %w", dir, errNotShared)
-	} else if err != nil {
+		err = errNotShared
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	}
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() != 0 {

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"hone/internal/annotation"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -89,6 +92,16 @@ func (x *checker) pass(check, expected, got string) {
 	x.add(Finding{Check: check, OK: true, Expected: expected, Got: got})
 }
 
+// fail records a check that failed.
+func (x *checker) fail(check, expected, got, remedy string) {
+	x.add(Finding{Check: check, Expected: expected, Got: got, Remedy: remedy})
+}
+
+// warn records a check that passed with a warning.
+func (x *checker) warn(check, expected, got, remedy string) {
+	x.add(Finding{Check: check, OK: true, Warning: true, Expected: expected, Got: got, Remedy: remedy})
+}
+
 // recordError records err, and reports whether it is non-nil.
 func (x *checker) recordError(err error) bool {
 	if err == nil {
@@ -110,22 +123,18 @@ func (x *checker) reportRules(rules []Rule, units int) {
 	if violation := x.idleViolation(); violation != nil {
 		x.recordError(violation)
 	}
-	for _, rule := range slices.Sorted(maps.Keys(x.violations)) {
+	for _, rule := range lists.SortedKeys(x.violations) {
 		violation := x.violations[rule]
-		got := violation.Got
-		if violation.Last != "" {
-			got += "; standard error ends with:\n" + violation.Last
-		}
-		x.add(Finding{Check: x.names[rule], Expected: violation.Expected, Got: got, Remedy: x.hint(rule, violation.Remedy)})
+		x.add(Finding{Check: x.names[rule], Expected: violation.Expected, Got: violation.gotWithStderr(), Remedy: x.hint(rule, violation.Remedy)})
 	}
 	if x.otherErr != nil {
-		x.add(Finding{Check: x.names[RuleMade], Expected: "no error", Got: x.otherErr.Error(), Remedy: x.hint(RuleMade, "")})
+		x.fail(x.names[RuleMade], "no error", x.otherErr.Error(), x.hint(RuleMade, ""))
 	}
 	if len(x.violations) == 0 && x.otherErr == nil {
 		for _, rule := range rules {
 			if printed := x.firstPrint(); rule == RuleMessages && printed != "" {
-				x.add(Finding{Check: x.names[rule], OK: true, Warning: true, Expected: "nothing else on standard output", Got: quoted(printed),
-					Remedy: "Hone logs it, which is harmless; print to standard error instead, so that it cannot corrupt a message"})
+				x.warn(x.names[rule], "nothing else on standard output", quoted(printed),
+					"Hone logs it, which is harmless; print to standard error instead, so that it cannot corrupt a message")
 				continue
 			}
 			x.pass(x.names[rule], "true of every unit", fmt.Sprintf("true of all %d units", units))
@@ -138,9 +147,7 @@ func (x *checker) hint(rule Rule, remedy string) string {
 	if rule != RuleMade && rule != RuleAlive {
 		return remedy
 	}
-	if remedy != "" {
-		remedy += "; "
-	}
+	remedy = humanize.Optional("%s; ", remedy)
 	if x.space != CheckSpace().Name { // the user has chosen the space
 		return remedy + fmt.Sprintf("the program must work for every scenario of space %q", x.space)
 	}
@@ -186,7 +193,7 @@ func CheckMaker(ctx context.Context, m Maker, space *loop.Space) ([]Finding, err
 	if loop.ValidName(d.Name) && d.Version != "" {
 		x.pass(checkDescribes, "a name and a version", fmt.Sprintf("%s@%s, deterministic %v", d.Name, d.Version, d.Deterministic))
 	} else {
-		x.add(Finding{Check: checkDescribes, Expected: "a name and a version", Got: fmt.Sprintf("%q and %q", d.Name, d.Version)})
+		x.fail(checkDescribes, "a name and a version", fmt.Sprintf("%q and %q", d.Name, d.Version), "")
 	}
 	x.checkGeneration(indexCheckingMaker{m}, space, func() (Maker, func() error, error) { return indexCheckingMaker{m}, func() error { return nil }, nil },
 		[]Rule{RuleMade, RuleIndices})
@@ -197,10 +204,7 @@ func CheckMaker(ctx context.Context, m Maker, space *loop.Space) ([]Finding, err
 type indexCheckingMaker struct{ Maker }
 
 func (c indexCheckingMaker) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
-	pending := map[uint64]bool{}
-	for i := range u.Samples {
-		pending[u.Samples[i].Index] = true
-	}
+	pending := u.pending()
 	var mu sync.Mutex // the generator may emit from any goroutine
 	err := c.Maker.Make(ctx, u, func(index uint64, members []loop.Member) error {
 		mu.Lock()
@@ -221,12 +225,16 @@ func (c indexCheckingMaker) Make(ctx context.Context, u Unit, emit func(index ui
 func notStarted(err error) []Finding {
 	f := Finding{Check: checkDescribes, Expected: "that it starts", Got: err.Error()}
 	if violation, ok := errors.AsType[*ProtocolViolation](err); ok {
-		f.Expected, f.Got, f.Remedy = violation.Expected, violation.Got, violation.Remedy
-		if violation.Last != "" {
-			f.Got += "; standard error ends with:\n" + violation.Last
-		}
+		f.Expected = violation.Expected
+		f.Got = violation.gotWithStderr()
+		f.Remedy = violation.Remedy
 	}
 	return []Finding{f}
+}
+
+// gotWithStderr returns what the program did, followed by the end of its standard error.
+func (v *ProtocolViolation) gotWithStderr() string {
+	return v.Got + humanize.Optional("; standard error ends with:\n%s", v.Last)
 }
 
 // Parameters of the test unit.
@@ -250,7 +258,7 @@ func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 	err := m.Make(x.ctx, u, func(index uint64, members []loop.Member) error {
 		digest, err := loop.SampleDigest(members)
 		if err != nil {
-			return &ProtocolViolation{Rule: RuleFiles, Expected: "members with names", Got: err.Error()}
+			return RuleFiles.violated("members with names", err.Error())
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -272,9 +280,9 @@ func (x *checker) checkLabels() {
 	if x.labelled == 0 {
 		return
 	}
-	if invalid, ok := errors.AsType[*loop.Error](x.labelErr); ok {
-		x.add(Finding{Check: check, OK: true, Warning: true, Expected: expected, Got: invalid.Field + ": " + invalid.Problem,
-			Remedy: invalid.Remedy + "; or give the file another name, and exports with labels do without it"})
+	if problem, ok := invalid.As(x.labelErr); ok {
+		x.warn(check, expected, problem.Field+": "+problem.Problem,
+			problem.Remedy+"; or give the file another name, and exports with labels do without it")
 		return
 	}
 	x.pass(check, expected, fmt.Sprintf("true of all %d samples", x.labelled))
@@ -286,7 +294,7 @@ func (x *checker) checkGeneration(m Maker, space *loop.Space, openFresh func() (
 	x.space = space.Name
 	u, absent, err := checkUnit(space)
 	if err != nil {
-		x.add(Finding{Check: x.names[RuleMade], Expected: "scenarios of the space", Got: err.Error()})
+		x.fail(x.names[RuleMade], "scenarios of the space", err.Error(), "")
 		return false
 	}
 	// Make the unit five times, up to the first failure: once, again, in reverse order, with other seeds, and in a
@@ -349,7 +357,8 @@ type rerun struct {
 // checkDeterminism checks determinism: the same seeds must give the same bytes.
 func (x *checker) checkDeterminism(deterministic bool, u Unit, first digests, reruns []rerun) {
 	const check = "same seed, same bytes"
-	expected := "the same bytes whenever a unit is made again"
+	const expected = "the same bytes whenever a unit is made again"
+	const notPromised = "for information: deterministic is not promised"
 	for _, run := range reruns {
 		for i := range u.Samples {
 			index := u.Samples[i].Index
@@ -357,19 +366,18 @@ func (x *checker) checkDeterminism(deterministic bool, u Unit, first digests, re
 				continue
 			}
 			got := fmt.Sprintf("sample %d with other bytes %s", index, run.where)
-			f := Finding{Check: check, Expected: expected, Got: got,
-				Remedy: "take everything random from the sample's own seed, not from the clock, a global generator or earlier samples; or leave deterministic out of the description"}
-			if !deterministic {
-				f.OK, f.Remedy = true, ""
-				f.Expected, f.Got = "for information: deterministic is not promised", got
+			if deterministic {
+				x.fail(check, expected, got, "take everything random from the sample's own seed, not from the clock, "+
+					"a global generator or earlier samples; or leave deterministic out of the description")
+			} else {
+				x.pass(check, notPromised, got)
 			}
-			x.add(f)
 			return
 		}
 	}
 	got := "the same in the same process, in another order, and in a fresh process"
 	if !deterministic {
-		x.pass(check, "for information: deterministic is not promised", got+`; if that holds on every machine, say "deterministic":true`)
+		x.pass(check, notPromised, got+`; if that holds on every machine, say "deterministic":true`)
 		return
 	}
 	x.pass(check, expected, got)
@@ -380,8 +388,8 @@ func (x *checker) checkSeeds(u Unit, first, reseededRun digests) {
 	const check, expected = "another seed, other bytes", "another sample of the same scenario"
 	for i := range u.Samples {
 		if index := u.Samples[i].Index; first[index] == reseededRun[index] {
-			x.add(Finding{Check: check, OK: true, Warning: true, Expected: expected, Got: fmt.Sprintf("sample %d with the same bytes", index),
-				Remedy: "seed all randomness with the sample's seed; otherwise all samples of a scenario are duplicates"})
+			x.warn(check, expected, fmt.Sprintf("sample %d with the same bytes", index),
+				"seed all randomness with the sample's seed; otherwise all samples of a scenario are duplicates")
 			return
 		}
 	}
@@ -392,7 +400,7 @@ func (x *checker) checkSeeds(u Unit, first, reseededRun digests) {
 func (x *checker) checkShutdown(p *pool) {
 	process, err := p.acquire(x.ctx)
 	if err != nil {
-		x.add(Finding{Check: checkEnds, Expected: "a process", Got: err.Error()})
+		x.fail(checkEnds, "a process", err.Error(), "")
 		return
 	}
 	result := process.stop()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -24,9 +23,9 @@ func CheckGate(ctx context.Context, o Options, samples []TestSample) ([]Finding,
 	g.verifyFiles = true
 	x.idleViolation, x.firstPrint = g.pool.idleViolation, g.pool.firstPrinted
 	x.pass(checkDescribes, "a description with a version", fmt.Sprintf("version %s, scores %v", g.Version(), g.pool.description.Scores))
-	if i := slices.IndexFunc(g.Parameters(), func(p loop.GateParameter) bool { return p.Required }); i >= 0 {
-		x.add(Finding{Check: "judges samples", OK: true, Warning: true, Expected: "a gate that runs without parameters",
-			Got: "not tried: it requires the parameter " + g.Parameters()[i].Name, Remedy: "hone gate test runs it with parameters"})
+	if required, ok := lists.First(g.Parameters(), func(p loop.GateParameter) bool { return p.Required }); ok {
+		x.warn("judges samples", "a gate that runs without parameters",
+			"not tried: it requires the parameter "+required.Name, "hone gate test runs it with parameters")
 		x.checkShutdown(g.pool)
 	} else if x.checkJudging(g, o, samples) {
 		x.checkShutdown(g.pool)
@@ -50,8 +49,9 @@ func (x *checker) judgeEach(g *Gate, samples []TestSample) (map[uint64]comparabl
 		}
 		for _, score := range scores {
 			if declared := g.pool.description.Scores; !slices.Contains(declared, score.Name) {
-				return nil, !x.recordError(&ProtocolViolation{Rule: RuleOutputs, Expected: fmt.Sprintf("scores of the description, %v", declared), Got: score.Name,
-					Remedy: "name every score in the description's scores"})
+				return nil, !x.recordError(RuleOutputs.violated(fmt.Sprintf("scores of the description, %v", declared),
+					score.Name).
+					withRemedy("name every score in the description's scores"))
 			}
 		}
 		out[s.Index] = comparableVerdict{accepted, reason, fmt.Sprint(scores)}
@@ -130,11 +130,11 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 
 func (x *checker) checkRepeatable(samples []TestSample, first map[uint64]comparableVerdict, reruns map[string]map[uint64]comparableVerdict) {
 	const check, expected = "same sample, same verdict", "the same verdict and scores whenever a sample is judged again"
-	for _, where := range slices.Sorted(maps.Keys(reruns)) {
+	for _, where := range lists.SortedKeys(reruns) {
 		for _, s := range samples {
 			if a, b := first[s.Index], reruns[where][s.Index]; a != b {
-				x.add(Finding{Check: check, Expected: expected, Got: fmt.Sprintf("sample %d: %+v, and %+v %s", s.Index, a, b, where),
-					Remedy: "judge each sample independently, without randomness or state from earlier samples"})
+				x.fail(check, expected, fmt.Sprintf("sample %d: %+v, and %+v %s", s.Index, a, b, where),
+					"judge each sample independently, without randomness or state from earlier samples")
 				return
 			}
 		}

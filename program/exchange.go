@@ -97,7 +97,7 @@ func (n *notice) parse(line []byte) (kind string, err error) {
 		}
 	}
 	if err != nil {
-		return kind, &ProtocolViolation{Rule: RuleMessages, Expected: "usage as whole numbers by name", Got: err.Error()}
+		return kind, RuleMessages.violated("usage as whole numbers by name", err.Error())
 	}
 	return kind, nil
 }
@@ -174,8 +174,8 @@ func (x *exchange) nextRouted(ctx context.Context, awaited map[string]any) (kind
 		if _, err := parse(l, awaited); err != nil {
 			return "", err
 		}
-		return "", &ProtocolViolation{Rule: RuleMessages, Expected: "a response to a request in progress", Got: quoted(l),
-			Remedy: `a program that declares concurrency repeats the request's "id" in each response`}
+		return "", RuleMessages.violated("a response to a request in progress", quoted(l)).
+			withRemedy(`a program that declares concurrency repeats the request's "id" in each response`)
 	case <-ctx.Done():
 		return "", context.Cause(ctx)
 	}
@@ -192,5 +192,5 @@ func misplacedNotice(line []byte) error {
 	if _, err := new(notice).parse(line); err != nil {
 		return err
 	}
-	return &ProtocolViolation{Rule: RuleMessages, Expected: fmt.Sprintf(`%q with the "id" of its request`, head.Type), Got: quoted(line)}
+	return RuleMessages.violated(fmt.Sprintf(`%q with the "id" of its request`, head.Type), quoted(line))
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -94,7 +93,7 @@ func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts [
 	if len(samples) == 0 || len(samples) > g.Batch() || len(positions) < len(samples) {
 		return nil, fmt.Errorf("a batch of %d samples with %d indices; the gate takes 1 to %d distinct ones", len(samples), len(positions), g.Batch())
 	}
-	id := strconv.FormatInt(g.lastID.Add(1), 10)
+	id := fmt.Sprint(g.lastID.Add(1))
 	err = g.pool.do(ctx, request{id: id, onUsage: samples[0].Used, samples: len(samples), isGate: true, warmUp: g.warmUp,
 		encode: func(dir string) ([]byte, error) { return g.encode(id, dir, samples) },
 		receive: func(ctx context.Context, x *exchange, dir string) (err error) {
@@ -115,7 +114,7 @@ func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts [
 
 // fileOf names the file of a sample's member in a request's directory.
 func fileOf(s *TestSample, m loop.Member) string {
-	return strconv.FormatUint(s.Index, 10) + "." + m.Ext
+	return fmt.Sprint(s.Index, ".", m.Ext)
 }
 
 // encode writes the samples' files and returns the "judge" message.
@@ -180,8 +179,8 @@ func checkUnchanged(dir string, s *TestSample) error {
 	for _, m := range s.Members {
 		b, err := os.ReadFile(filepath.Join(dir, fileOf(s, m)))
 		if err != nil || !bytes.Equal(b, m.Bytes) {
-			return &ProtocolViolation{Rule: RuleFiles, Expected: "the sample's files as they were", Got: "another " + fileOf(s, m),
-				Remedy: "write elsewhere, for example beside them in dir"}
+			return RuleFiles.violated("the sample's files as they were", "another "+fileOf(s, m)).
+				withRemedy("write elsewhere, for example beside them in dir")
 		}
 	}
 	return nil

@@ -25,8 +25,8 @@ func (g *Gate) Checks() (checks []Check, fitShare float64) {
 // validateChecks validates the checks of a description.
 func (d *description) validateChecks() error {
 	violation := func(expected, got string) error {
-		return &ProtocolViolation{Rule: RuleDescription, Expected: expected, Got: got,
-			Remedy: `write "scores":["far"],"checks":[{"name":"far"}],"parameters":[{"name":"reference","type":"dataset"}]`}
+		return RuleDescription.violated(expected, got).
+			withRemedy(`write "scores":["far"],"checks":[{"name":"far"}],"parameters":[{"name":"reference","type":"dataset"}]`)
 	}
 	if !(d.FitShare >= 0 && d.FitShare < 1) || d.FitShare > 0 && len(d.Checks) == 0 {
 		return violation("a fit_share from 0 to below 1, and only with checks", fmt.Sprint(d.FitShare))

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -44,7 +44,7 @@ func (g *Gate) Parameters() []loop.GateParameter { return g.pool.description.Par
 func (g *Gate) With(space *loop.Space, setup loop.GateSetup, samples func(parameter string) iter.Seq2[TestSample, error]) (*Gate, error) {
 	configured := &Gate{pool: g.pool, verifyFiles: g.verifyFiles, lastID: g.lastID, references: g.references,
 		setup: &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}}}
-	for _, parameter := range slices.Sorted(maps.Keys(setup.References)) {
+	for _, parameter := range lists.SortedKeys(setup.References) {
 		r := setup.References[parameter]
 		// Setups share a directory if they would write the same content: the same dataset version, in the same version
 		// of a space, and either all of it or only the fit share.
@@ -145,7 +145,8 @@ var parameterTypes = []loop.ParameterType{loop.ParameterNumber, loop.ParameterIn
 // validateParameters validates the parameters of a description.
 func validateParameters(declared []loop.GateParameter) error {
 	violation := func(expected, got string) error {
-		return &ProtocolViolation{Rule: RuleDescription, Expected: expected, Got: got, Remedy: `write "parameters":[{"name":"least","type":"number"}]`}
+		return RuleDescription.violated(expected, got).
+			withRemedy(`write "parameters":[{"name":"least","type":"number"}]`)
 	}
 	if len(declared) > maxParameters {
 		return violation(fmt.Sprintf("at most %d parameters", maxParameters), strconv.Itoa(len(declared)))

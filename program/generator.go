@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -161,12 +161,14 @@ func encodeUnit(dir string, u *Unit) ([]byte, error) {
 	return encodeLine(message)
 }
 
+// pending returns the indices of the unit's samples, each marked as not answered yet.
+func (u *Unit) pending() map[uint64]bool {
+	return lists.Set(lists.Map(u.Samples, func(s Sample) uint64 { return s.Index }))
+}
+
 // receive reads a process's responses for a unit and emits the samples.
 func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error) error {
-	pending := make(map[uint64]bool, len(u.Samples))
-	for i := range u.Samples {
-		pending[u.Samples[i].Index] = true
-	}
+	pending := u.pending()
 	files, err := newCollector(dir)
 	if err != nil {
 		return err
@@ -209,8 +211,9 @@ func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Uni
 		}
 		for _, name := range g.pool.description.Outputs {
 			if _, ok := response.Files[name]; !ok {
-				return &ProtocolViolation{Rule: RuleOutputs, Expected: fmt.Sprintf("%s in every sample, as the description says", name),
-					Got: fmt.Sprintf("sample %d without it", *response.Index), Remedy: "name every member in files, or leave it out of outputs"}
+				return RuleOutputs.violated(fmt.Sprintf("%s in every sample, as the description says", name),
+					fmt.Sprintf("sample %d without it", *response.Index)).
+					withRemedy("name every member in files, or leave it out of outputs")
 			}
 		}
 		members, err := files.members(response.Files)
@@ -239,8 +242,7 @@ func (g *Generator) sampleFailed(u *Unit, index uint64, reason string) error {
 // markAnswered marks an index as answered. An unknown or repeated index is a violation.
 func markAnswered(index *uint64, requested int, pending map[uint64]bool) error {
 	violation := func(got string) error {
-		return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", requested), Got: got,
-			Remedy: "answer with the index of the sample in the unit"}
+		return RuleIndices.violated(eachOnce(requested), got).withRemedy("answer with the index of the sample in the unit")
 	}
 	if index == nil {
 		return violation("one without an index")
@@ -256,12 +258,17 @@ func markAnswered(index *uint64, requested int, pending map[uint64]bool) error {
 	return nil
 }
 
+// eachOnce words what RuleIndices expects.
+func eachOnce(requested int) string {
+	return fmt.Sprintf("each of the %d samples that were asked for, once", requested)
+}
+
 // validateDone validates a "done" message.
 func validateDone(end done, requested int, pending map[uint64]bool) error {
-	for _, index := range slices.Sorted(maps.Keys(pending)) {
+	for _, index := range lists.SortedKeys(pending) {
 		if pending[index] {
-			return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", requested),
-				Got: fmt.Sprintf("\"done\" before index %d", index), Remedy: `if a sample cannot be made, answer {"type":"sample","index":N,"error":"why"}; if the unit cannot, {"type":"failed","error":"why"}`}
+			return RuleIndices.violated(eachOnce(requested), fmt.Sprintf("\"done\" before index %d", index)).
+				withRemedy(`if a sample cannot be made, answer {"type":"sample","index":N,"error":"why"}; if the unit cannot, {"type":"failed","error":"why"}`)
 		}
 	}
 	if end.Samples == nil || *end.Samples != requested {
@@ -269,11 +276,12 @@ func validateDone(end done, requested int, pending map[uint64]bool) error {
 		if end.Samples != nil {
 			got = fmt.Sprint(*end.Samples)
 		}
-		return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("\"done\" with samples %d", requested), Got: got, Remedy: "count the lines that were answered"}
+		return RuleIndices.violated(fmt.Sprintf("\"done\" with samples %d", requested), got).
+			withRemedy("count the lines that were answered")
 	}
 	return nil
 }
 
 func failedError(f failed) error {
-	return &ProtocolViolation{Rule: RuleMade, Expected: "an answer", Got: "the program says that it failed: " + cmp.Or(f.Error, "without a reason")}
+	return RuleMade.violated("an answer", "the program says that it failed: "+cmp.Or(f.Error, "without a reason"))
 }

@@ -64,9 +64,7 @@ func (w *outputLog) consume(r io.Reader) {
 	in := bufio.NewReader(r)
 	for {
 		line, err := readLine(in, maxLogLine)
-		if errors.Is(err, errLongLine) {
-			// The remainder arrives as further lines.
-		} else if err != nil {
+		if err != nil && !errors.Is(err, errLongLine) { // the remainder of a long line arrives as further lines
 			break
 		}
 		w.logLine(line)

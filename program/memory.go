@@ -35,5 +35,6 @@ func (v *ProtocolViolation) condenseOutOfMemory() *ProtocolViolation {
 	if line == "" {
 		return v
 	}
-	return &ProtocolViolation{Rule: v.Rule, Expected: "that it loads", Got: outOfMemoryMarker + ": " + line, Remedy: "end what else has memory there, or run it where there is more"}
+	return v.Rule.violated("that it loads", outOfMemoryMarker+": "+line).
+		withRemedy("end what else has memory there, or run it where there is more")
 }

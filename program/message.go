@@ -6,14 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -214,7 +213,7 @@ func typeDescription(t reflect.Type) string {
 // returns the type. The error is a *ProtocolViolation of RuleMessages.
 func parse(line []byte, awaited map[string]any) (kind string, err error) {
 	violation := func(got, remedy string) (string, error) {
-		return "", &ProtocolViolation{Rule: RuleMessages, Expected: "a line with " + oneOf(awaited), Got: got, Remedy: remedy}
+		return "", RuleMessages.violated("a line with "+oneOf(awaited), got).withRemedy(remedy)
 	}
 	if !utf8.Valid(line) {
 		return violation("a line that is not UTF-8: "+quoted(line), "write text as UTF-8, and bytes into files")
@@ -229,13 +228,15 @@ func parse(line []byte, awaited map[string]any) (kind string, err error) {
 	if !ok {
 		return violation(fmt.Sprintf("type %s in %s", quoted(envelope.Type), quoted(line)), "docs/generators.md has the order of the messages")
 	}
+	const seeSchema = "`hone schema generator` and `hone schema gate` print what messages look like"
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(target); err != nil {
 		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {
-			return violation(fmt.Sprintf("%s, where %q is a %s", quoted(line), typeErr.Field, typeErr.Value), "write a "+typeDescription(typeErr.Type)+" there; `hone schema generator` and `hone schema gate` print what messages look like")
+			return violation(fmt.Sprintf("%s, where %q is a %s", quoted(line), typeErr.Field, typeErr.Value),
+				"write a "+typeDescription(typeErr.Type)+" there; "+seeSchema)
 		}
-		return violation(quoted(line)+", which does not read: "+err.Error(), "`hone schema generator` and `hone schema gate` print what messages look like")
+		return violation(quoted(line)+", which does not read: "+err.Error(), seeSchema)
 	}
 	return envelope.Type, nil // Unmarshal has already rejected trailing data
 }
@@ -248,22 +249,23 @@ func oneOf(awaited map[string]any) string {
 
 // validate validates a description.
 func (d *description) validate() error {
-	violation := func(expected, got, remedy string) error {
-		return &ProtocolViolation{Rule: RuleDescription, Expected: expected, Got: got, Remedy: remedy}
-	}
 	switch {
 	case d.Protocol != Protocol:
-		return violation(fmt.Sprintf("protocol %d", Protocol), fmt.Sprintf("protocol %d", d.Protocol), `answer {"type":"description","protocol":1,...}`)
+		return RuleDescription.violated(fmt.Sprintf("protocol %d", Protocol), fmt.Sprintf("protocol %d", d.Protocol)).
+			withRemedy(`answer {"type":"description","protocol":1,...}`)
 	case d.Version == "" || len(d.Version) > maxVersion:
-		return violation(fmt.Sprintf("a version of 1 to %d bytes", maxVersion), quoted(d.Version), "name the code and whatever it loads, e.g. \"2.1\"")
+		return RuleDescription.violated(fmt.Sprintf("a version of 1 to %d bytes", maxVersion), quoted(d.Version)).
+			withRemedy(`name the code and whatever it loads, e.g. "2.1"`)
 	case len(d.Outputs) > loop.MaxMembers:
-		return violation(fmt.Sprintf("at most %d outputs", loop.MaxMembers), strconv.Itoa(len(d.Outputs)), "")
+		return RuleDescription.tooMany("outputs", len(d.Outputs), loop.MaxMembers)
 	case d.Concurrency < 0 || d.Concurrency > maxConcurrency:
-		return violation(fmt.Sprintf("a concurrency of at most %d", maxConcurrency), strconv.Itoa(d.Concurrency), "run more processes instead")
+		return RuleDescription.violated(fmt.Sprintf("a concurrency of at most %d", maxConcurrency), strconv.Itoa(d.Concurrency)).
+			withRemedy("run more processes instead")
 	case d.Concurrency > 0 && d.Batch > 0:
-		return violation("batch or concurrency", "both", "a batch ends with its slowest sample, and concurrent samples do not; leave one out")
+		return RuleDescription.violated("batch or concurrency", "both").
+			withRemedy("a batch ends with its slowest sample, and concurrent samples do not; leave one out")
 	case len(d.Scores) > maxScores:
-		return violation(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(d.Scores)), "")
+		return RuleDescription.tooMany("scores", len(d.Scores), maxScores)
 	}
 	if err := validateParameters(d.Parameters); err != nil {
 		return err
@@ -272,19 +274,19 @@ func (d *description) validate() error {
 		return err
 	}
 	if err := d.need().Validate(); err != nil {
-		return violation("a valid batch size and memory requirement", err.Error(), "")
+		return RuleDescription.violated("a valid batch size and memory requirement", err.Error())
 	}
 	if err := d.Settings.Validate(); err != nil {
-		return violation("valid settings", err.Error(), "")
+		return RuleDescription.violated("valid settings", err.Error())
 	}
 	for _, name := range d.Outputs {
 		if err := checkMember(name); err != nil {
-			return violation("names of members in outputs", err.Error(), "")
+			return RuleDescription.violated("names of members in outputs", err.Error())
 		}
 	}
 	for _, name := range d.Scores {
 		if !loop.ValidName(name) {
-			return violation("names in scores", quoted(name), "a letter, then up to 62 letters, digits, '_', '.' or '-'")
+			return RuleDescription.violated("names in scores", quoted(name)).withRemedy(invalid.NameRule)
 		}
 	}
 	return nil
@@ -299,7 +301,8 @@ func (d *description) need() loop.Need {
 // validate rejects a sample that has both files and an error.
 func (s *sample) validate() error {
 	if s.Error != nil && s.Files != nil {
-		return &ProtocolViolation{Rule: RuleMessages, Expected: "a sample with files or with an error", Got: "both", Remedy: "leave files out where the sample has failed"}
+		return RuleMessages.violated("a sample with files or with an error", "both").
+			withRemedy("leave files out where the sample has failed")
 	}
 	return nil
 }
@@ -313,7 +316,7 @@ func checkMember(name string) error {
 // decode validates a verdict and returns its fields, with scores sorted by name.
 func (v *verdict) decode() (accepted bool, reason string, scores []loop.Score, err error) {
 	violation := func(expected, got, remedy string) (bool, string, []loop.Score, error) {
-		return false, "", nil, &ProtocolViolation{Rule: RuleMessages, Expected: expected, Got: got, Remedy: remedy}
+		return false, "", nil, RuleMessages.violated(expected, got).withRemedy(remedy)
 	}
 	switch {
 	case v.Accepted == nil:
@@ -325,10 +328,10 @@ func (v *verdict) decode() (accepted bool, reason string, scores []loop.Score, e
 	case len(v.Scores) > maxScores:
 		return violation(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(v.Scores)), "")
 	}
-	for _, name := range slices.Sorted(maps.Keys(v.Scores)) {
+	for _, name := range lists.SortedKeys(v.Scores) {
 		value := v.Scores[name]
 		if !loop.ValidName(name) || math.IsNaN(value) || math.IsInf(value, 0) {
-			return violation("finite scores with names", fmt.Sprintf("%s = %v", quoted(name), value), "a letter, then up to 62 letters, digits, '_', '.' or '-'")
+			return violation("finite scores with names", fmt.Sprintf("%s = %v", quoted(name), value), invalid.NameRule)
 		}
 		scores = append(scores, loop.Score{Name: name, Value: value})
 	}

@@ -114,15 +114,16 @@ func (p *placement) decide(now time.Time) (out []decision) {
 		if target, ok := p.findVacancy(t.tenant, gpus, spare, overdue); ok {
 			// Plan to load a new process: release the victims' memory, and charge its own.
 			res := &resident{tenant: t.tenant, slot: target.slot}
+			gpu := &gpus[p.card(res.slot)]
 			if len(target.victims) > 0 {
 				p.lastEviction = now
 			}
 			for _, victim := range target.victims {
 				spare[victim.tenant]--
-				gpus[p.card(res.slot)].usedMemory -= p.need(victim.tenant, res.slot)
+				gpu.usedMemory -= p.need(victim.tenant, res.slot)
 			}
-			gpus[p.card(res.slot)].usedMemory += p.need(t.tenant, res.slot)
-			gpus[p.card(res.slot)].unknownNeed = gpus[p.card(res.slot)].unknownNeed || t.tenant.memory == 0
+			gpu.usedMemory += p.need(t.tenant, res.slot)
+			gpu.unknownNeed = gpu.unknownNeed || t.tenant.memory == 0
 			p.residents = append(slices.DeleteFunc(p.residents, func(other *resident) bool { return slices.Contains(target.victims, other) }), res)
 			out = append(out, decision{resident: res, victims: target.victims})
 		} else if overdue {

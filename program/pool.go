@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -132,11 +133,11 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler)).With("program", o.Name)
 	switch {
 	case !loop.ValidName(o.Name):
-		return nil, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a name", o.Name), Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+		return nil, invalid.NotAName("name", o.Name).WithRemedy(invalid.NameRule)
 	case o.Command == "":
-		return nil, &loop.Error{Field: "command", Problem: "there is no command to run"}
+		return nil, invalid.Errorf("command", "there is no command to run")
 	case o.Processes < 1 || o.StartTimeout < 0 || o.UnitTimeout < 0 || o.StopWithin < 0:
-		return nil, &loop.Error{Field: "options", Problem: "a number is negative"}
+		return nil, invalid.Errorf("options", "a number is negative")
 	}
 	scratch, err := openScratch(o.Dir)
 	if err != nil {
@@ -265,13 +266,19 @@ func claim(process *process) bool {
 
 // claimIfIdle claims a specific process, unless it is no longer idle because it has exited or close has claimed it.
 func (p *pool) claimIfIdle(process *process) bool {
+	return p.removeIdle(process) && claim(process)
+}
+
+// removeIdle takes a process off the idle stack, and reports whether it was there.
+func (p *pool) removeIdle(process *process) bool {
 	p.mu.Lock()
+	defer p.mu.Unlock()
+
 	i := slices.Index(p.idle, process)
 	if i >= 0 {
 		p.idle = slices.Delete(p.idle, i, i+1)
 	}
-	p.mu.Unlock()
-	return i >= 0 && claim(process)
+	return i >= 0
 }
 
 // evict stops an idle process and waits until it is gone.
@@ -347,17 +354,13 @@ func (p *pool) watch(process *process) {
 		return
 	case l, ok := <-process.lines:
 		if ok {
-			violation = &ProtocolViolation{Rule: RuleMessages, Expected: "no line before the next unit", Got: quoted(l),
-				Remedy: "standard output is for the protocol alone; print everything else to standard error"}
+			violation = RuleMessages.violated("no line before the next unit", quoted(l)).
+				withRemedy("standard output is for the protocol alone; print everything else to standard error")
 		} else if violation, ok = errors.AsType[*ProtocolViolation](process.eofError("that it waits for the next unit")); !ok {
 			violation = &ProtocolViolation{Rule: RuleAlive}
 		}
 	}
-	p.mu.Lock()
-	if i := slices.Index(p.idle, process); i >= 0 {
-		p.idle = slices.Delete(p.idle, i, i+1)
-	}
-	p.mu.Unlock()
+	p.removeIdle(process)
 	close(process.lost)
 	p.discard(process, violation)
 	p.mu.Lock()
@@ -436,9 +439,9 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 		p.o.Logger.Warn("the program is still starting", "command", p.o.Command, "timeout", p.o.StartTimeout)
 	})
 	defer slow.Stop()
-	ctx, cancel := context.WithTimeoutCause(ctx, p.o.StartTimeout, &ProtocolViolation{Rule: RuleTime,
-		Expected: fmt.Sprintf("a description within %v", p.o.StartTimeout), Got: "none",
-		Remedy: "answer \"describe\" when everything is loaded, or allow more by --start-timeout"})
+	ctx, cancel := context.WithTimeoutCause(ctx, p.o.StartTimeout, RuleTime.violated(fmt.Sprintf("a description within %v", p.o.StartTimeout),
+		"none").
+		withRemedy("answer \"describe\" when everything is loaded, or allow more by --start-timeout"))
 	defer cancel()
 	l, err := encodeLine(describe{Type: "describe", Protocol: Protocol})
 	if err != nil {
@@ -451,7 +454,7 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 		return nil, err
 	}
 	if kind == "failed" {
-		return nil, &ProtocolViolation{Rule: RuleDescription, Expected: "a description", Got: fmt.Sprintf("the answer that it failed: %s", failure.Error)}
+		return nil, RuleDescription.violated("a description", "the answer that it failed: "+failure.Error)
 	}
 	if err := d.validate(); err != nil {
 		return nil, err
@@ -462,8 +465,9 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 		p.description = d
 	}
 	if !reflect.DeepEqual(d, p.description) {
-		return nil, &ProtocolViolation{Rule: RuleDescription, Expected: fmt.Sprintf("the description it began with, %+v", *p.description),
-			Got: fmt.Sprintf("%+v", *d), Remedy: "start Hone's process again to run the new version"}
+		return nil, RuleDescription.violated(fmt.Sprintf("the description it began with, %+v", *p.description),
+			fmt.Sprintf("%+v", *d)).
+			withRemedy("start Hone's process again to run the new version")
 	}
 	return d, nil
 }

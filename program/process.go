@@ -82,9 +82,7 @@ func startProcess(commandLine string, environment []string, grace time.Duration,
 	var parentEnds, childEnds [3]*os.File
 	closeAll := func(files [3]*os.File) {
 		for _, f := range files {
-			if f != nil {
-				_ = f.Close()
-			}
+			_ = f.Close() // a nil file only returns an error
 		}
 	}
 	for i := range parentEnds {
@@ -148,8 +146,9 @@ func (p *process) read(stdout *os.File) {
 			p.outputLog.logStdout(rest)
 		}
 		if errors.Is(err, errLongLine) && message != nil {
-			p.readErr = &ProtocolViolation{Rule: RuleMessages, Expected: fmt.Sprintf("lines of at most %d bytes", maxLine),
-				Got: "a longer one, which begins " + quoted(line), Remedy: "bytes go into files, never through the pipes"}
+			p.readErr = RuleMessages.violated(fmt.Sprintf("lines of at most %d bytes", maxLine),
+				"a longer one, which begins "+quoted(line)).
+				withRemedy("bytes go into files, never through the pipes")
 			return // the violation kills the process
 		}
 		if err != nil && !errors.Is(err, errLongLine) {
@@ -216,7 +215,7 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 			}
 			if kind == "more" {
 				if request.Samples < 1 {
-					return "", &ProtocolViolation{Rule: RuleMessages, Expected: `"more" with samples, 1 at least`, Got: quoted(l)}
+					return "", RuleMessages.violated(`"more" with samples, 1 at least`, quoted(l))
 				}
 				p.onMore(request.Samples)
 				continue

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"strconv"
 	"syscall"
 
 	"hone/internal/child"
@@ -57,7 +56,7 @@ const registration = `(echo "start $$" >&3); exec 3>&-; `
 // unregister unregisters a process group. The write fails if the reaper was killed, which is harmless while this
 // process lives.
 func (r *reaper) unregister(group int) {
-	_, _ = r.input.WriteString("end " + strconv.Itoa(group) + "\n")
+	_, _ = fmt.Fprintln(r.input, "end", group)
 }
 
 func (r *reaper) close() {

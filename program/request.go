@@ -122,8 +122,8 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 		return true, nil
 	}
 	// Read the responses, within the timeout.
-	timeoutErr := &ProtocolViolation{Rule: RuleTime, Expected: fmt.Sprintf("the unit within %v", timeout), Got: "no end of it",
-		Remedy: "ask for smaller units, or allow more by --unit-timeout"}
+	timeoutErr := RuleTime.violated(fmt.Sprintf("the unit within %v", timeout), "no end of it").
+		withRemedy("ask for smaller units, or allow more by --unit-timeout")
 	if req.isGate {
 		timeoutErr.Expected, timeoutErr.Got, timeoutErr.Remedy = fmt.Sprintf(`all verdicts and "done" within %v`, timeout), "a timeout", "raise --gate-timeout, or declare a smaller batch"
 	}

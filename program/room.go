@@ -148,11 +148,13 @@ func (r *Room) evictAndLoad(d decision) {
 		return
 	}
 	process.resident = d.resident
+	t := d.resident.tenant
 	r.mu.Lock()
 	d.resident.process = process
-	d.resident.tenant.loadTime, d.resident.tenant.memory = process.loadTime, max(d.resident.tenant.memory, p.description.need().Memory)
+	t.loadTime = process.loadTime
+	t.memory = max(t.memory, p.description.need().Memory)
 	// If the program has not declared its memory, or has needed a GPU to itself, measure it before it gets a unit.
-	known := d.resident.tenant.memory > 0 && !d.resident.tenant.exclusive
+	known := t.memory > 0 && !t.exclusive
 	r.mu.Unlock()
 	if !known {
 		r.measure(p.ctx, nil)

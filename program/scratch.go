@@ -6,16 +6,15 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
 
 	"hone/internal/filelock"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -85,7 +84,7 @@ func lockDir(dir string, lock func(*os.File) error) (*os.File, error) {
 
 // newDir makes an empty directory.
 func (s *scratch) newDir() (string, error) {
-	dir := filepath.Join(s.dir, "u"+strconv.FormatInt(s.lastID.Add(1), 10))
+	dir := filepath.Join(s.dir, fmt.Sprint("u", s.lastID.Add(1)))
 	return dir, os.Mkdir(dir, 0o750)
 }
 
@@ -128,18 +127,16 @@ func (c *collector) close() { _ = c.root.Close() }
 
 // members reads a sample's files, given by member name. Its errors are violations of RuleFiles.
 func (c *collector) members(files map[string]string) ([]loop.Member, error) {
-	violation := func(expected, got, remedy string) ([]loop.Member, error) {
-		return nil, &ProtocolViolation{Rule: RuleFiles, Expected: expected, Got: got, Remedy: remedy}
-	}
 	if len(files) == 0 || len(files) > loop.MaxMembers {
-		return violation(fmt.Sprintf("1 to %d files for a sample", loop.MaxMembers), strconv.Itoa(len(files)), `"files":{"image.png":"the file's path below dir"}`)
+		return nil, RuleFiles.violated(fmt.Sprintf("1 to %d files for a sample", loop.MaxMembers), strconv.Itoa(len(files))).
+			withRemedy(`"files":{"image.png":"the file's path below dir"}`)
 	}
 	var members []loop.Member
 	remaining := int64(loop.MaxSampleBytes)
-	for _, name := range slices.Sorted(maps.Keys(files)) {
+	for _, name := range lists.SortedKeys(files) {
 		path := files[name]
 		if err := checkMember(name); err != nil {
-			return violation("a member's name", err.Error(), "")
+			return nil, RuleFiles.violated("a member's name", err.Error())
 		}
 
 		// The extension inline: a data URL in place of a path.
@@ -147,21 +144,22 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 			content, err := base64.StdEncoding.DecodeString(encoded)
 			remaining -= int64(len(content))
 			if err != nil || remaining < 0 {
-				return violation("padded base64, within the size limit of a sample", quoted(path), "")
+				return nil, RuleFiles.violated("padded base64, within the size limit of a sample", quoted(path))
 			}
 			members = append(members, loop.Member{Ext: name, Bytes: content})
 			continue
 		}
 
 		if !filepath.IsLocal(path) {
-			return violation(fmt.Sprintf("a path below dir for %s", name), quoted(path), "paths are relative to the unit's dir and stay in it")
+			return nil, RuleFiles.violated("a path below dir for "+name, quoted(path)).
+				withRemedy("paths are relative to the unit's dir and stay in it")
 		}
-		if clean := filepath.Clean(path); c.seen[clean] {
-			return violation("a file of its own for every member of every sample", fmt.Sprintf("%s a second time", quoted(path)),
-				"Hone may still be reading it; put the index into its name")
-		} else {
-			c.seen[clean] = true
+		clean := filepath.Clean(path)
+		if c.seen[clean] {
+			return nil, RuleFiles.violated("a file of its own for every member of every sample", quoted(path)+" a second time").
+				withRemedy("Hone may still be reading it; put the index into its name")
 		}
+		c.seen[clean] = true
 		b, err := c.read(path, remaining)
 		if err != nil {
 			return nil, err
@@ -174,11 +172,12 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 
 // read reads a regular file of at most limit bytes. Larger files and other file types are rejected unread.
 func (c *collector) read(path string, limit int64) ([]byte, error) {
+	const closeFirst = "write and close the file before its sample's line"
 	violation := func(expected, got, remedy string) ([]byte, error) {
-		return nil, &ProtocolViolation{Rule: RuleFiles, Expected: expected, Got: got, Remedy: remedy}
+		return nil, RuleFiles.violated(expected, got).withRemedy(remedy)
 	}
 	cause := func(err error) string {
-		if e := (*fs.PathError)(nil); errors.As(err, &e) {
+		if e, ok := errors.AsType[*fs.PathError](err); ok {
 			err = e.Err
 		}
 		return fmt.Sprintf("%s: %v", quoted(path), err)
@@ -186,10 +185,10 @@ func (c *collector) read(path string, limit int64) ([]byte, error) {
 	// Opening a device can have side effects and opening a pipe blocks, so stat first.
 	info, err := c.root.Lstat(path)
 	if err != nil {
-		return violation("a file below dir that can be read", cause(err), "write and close the file before its sample's line; paths are relative to the unit's dir")
+		return violation("a file below dir that can be read", cause(err), closeFirst+"; paths are relative to the unit's dir")
 	}
 	if !info.Mode().IsRegular() {
-		return violation("a plain file", fmt.Sprintf("%s, which is %s", quoted(path), kindOf(info.Mode())), "links, pipes, devices and directories are not read")
+		return violation("a plain file", quoted(path)+", which is "+kindOf(info.Mode()), "links, pipes, devices and directories are not read")
 	}
 	f, err := c.root.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
 	if err != nil {
@@ -198,7 +197,7 @@ func (c *collector) read(path string, limit int64) ([]byte, error) {
 	defer f.Close()
 	opened, err := f.Stat()
 	if err != nil || !opened.Mode().IsRegular() || !os.SameFile(info, opened) {
-		return violation("a plain file", fmt.Sprintf("%s, which became another", quoted(path)), "write and close the file before its sample's line")
+		return violation("a plain file", quoted(path)+", which became another", closeFirst)
 	}
 	if opened.Size() > limit {
 		return violation(fmt.Sprintf("at most %d bytes in a sample", loop.MaxSampleBytes),
@@ -206,10 +205,10 @@ func (c *collector) read(path string, limit int64) ([]byte, error) {
 	}
 	b := make([]byte, opened.Size())
 	if _, err := io.ReadFull(f, b); err != nil {
-		return violation("a file that stays as it is", cause(err), "write and close the file before its sample's line")
+		return violation("a file that stays as it is", cause(err), closeFirst)
 	}
 	if n, _ := f.Read(make([]byte, 1)); n > 0 {
-		return violation("a file that stays as it is", quoted(path)+", which grows", "write and close the file before its sample's line")
+		return violation("a file that stays as it is", quoted(path)+", which grows", closeFirst)
 	}
 	return b, nil
 }

@@ -8,14 +8,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/placeholder"
 )
@@ -160,7 +158,7 @@ func asText(row map[string]any) map[string]string {
 		case nil:
 			texts[name] = ""
 		case float64:
-			texts[name] = strconv.FormatFloat(value, 'f', -1, 64)
+			texts[name] = humanize.Decimal(value)
 		default:
 			texts[name] = fmt.Sprint(value)
 		}
@@ -170,7 +168,7 @@ func asText(row map[string]any) map[string]string {
 
 // writeScenarios writes a unit's rows as CSV and as JSON, and returns the placeholders of the call that reads them.
 func writeScenarios(dir string, rows []map[string]any) (map[string]string, error) {
-	header := slices.Sorted(maps.Keys(rows[0]))
+	header := lists.SortedKeys(rows[0])
 	records := [][]string{header}
 	for _, row := range rows {
 		texts := asText(row)

@@ -1,6 +1,11 @@
 package program
 
-import "fmt"
+import (
+	"fmt"
+	"strconv"
+
+	"hone/internal/humanize"
+)
 
 // Rule names a requirement that docs/generators.md places on a program.
 type Rule string
@@ -37,13 +42,7 @@ func (v *ProtocolViolation) Error() string {
 	if v.Rule == RuleMade {
 		s = v.Got
 	}
-	if v.Remedy != "" {
-		s += " (" + v.Remedy + ")"
-	}
-	if v.Last != "" {
-		s += "; the program's last words:\n" + v.Last
-	}
-	return s
+	return s + humanize.Optional(" (%s)", v.Remedy) + humanize.Optional("; the program's last words:\n%s", v.Last)
 }
 
 // quoted quotes a line or a name for an error message, truncating it if it is long.
@@ -53,4 +52,20 @@ func quoted[T string | []byte](s T) string {
 		return fmt.Sprintf("%q… (%d bytes)", s[:maxLength], len(s))
 	}
 	return fmt.Sprintf("%q", s)
+}
+
+// violated returns a violation of the rule.
+func (r Rule) violated(expected, got string) *ProtocolViolation {
+	return &ProtocolViolation{Rule: r, Expected: expected, Got: got}
+}
+
+// tooMany returns the violation of a limit on the number of things, which is a plural noun.
+func (r Rule) tooMany(things string, n, limit int) *ProtocolViolation {
+	return r.violated(fmt.Sprintf("at most %d %s", limit, things), strconv.Itoa(n))
+}
+
+// withRemedy sets the remedy and returns v.
+func (v *ProtocolViolation) withRemedy(remedy string) *ProtocolViolation {
+	v.Remedy = remedy
+	return v
 }

@@ -35,9 +35,10 @@ func (p *Pool) Members() map[string][]string {
 func (p *Pool) CheckGates(names []string) error {
 	known := slices.AppendSeq(p.o.Leader.UsedGates(), maps.Keys(p.knownGates()))
 	slices.Sort(known)
+	known = slices.Compact(known)
+	remedy := "the gates are " + humanize.List(known) + "; hone serve --gate-cmd adds one, as does hone gate work --gate-cmd"
 	for i, name := range names {
 		field := invalid.Index("gates", i)
-		remedy := "the gates are " + humanize.List(slices.Compact(slices.Clone(known))) + "; hone serve --gate-cmd adds one, as does hone gate work --gate-cmd"
 		if slices.Contains(names[:i], name) {
 			return invalid.Errorf(field, "gate %q is named twice", name).WithRemedy("%s", remedy)
 		}

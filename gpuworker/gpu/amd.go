@@ -123,7 +123,7 @@ func findAMD(ctx context.Context) ([]Device, error) {
 		g.Name, g.Memory, g.Driver = cmp.Or(s.at("asic", "market_name"), "AMD GPU"), parseNumber[int64](s.at("vram", "size")), s.at("driver", "version")
 		cards[i] = g.Device
 	}
-	slices.SortFunc(cards, func(a, b Device) int { return a.Index - b.Index })
+	lists.SortBy(cards, func(c Device) int { return c.Index })
 	return cards, err
 }
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // Device is a GPU or a MIG instance of one.
@@ -102,11 +102,9 @@ func busAddress(text string) string {
 // Choose selects GPUs by the value of --gpus: "all", or a comma-separated list of indexes and IDs. An ID may be
 // abbreviated to a unique prefix.
 func Choose(cards []Device, selection string) ([]Device, error) {
-	reject := func(problem, remedy string) ([]Device, error) {
-		return nil, &loop.Error{Field: "--gpus", Problem: problem, Remedy: remedy}
-	}
 	if len(cards) == 0 {
-		return reject("found no GPU: "+explainNoGPUs(), "without --gpus a worker runs on the CPU")
+		return nil, invalid.Errorf("--gpus", "found no GPU: %s", explainNoGPUs()).
+			WithRemedy("without --gpus a worker runs on the CPU")
 	}
 	if selection == "all" {
 		return cards, nil
@@ -116,9 +114,11 @@ func Choose(cards []Device, selection string) ([]Device, error) {
 		word = strings.TrimSpace(word)
 		// A number selects by index, and any other word by a prefix of the ID. The MIG instances of a GPU share its
 		// index.
-		found := slices.DeleteFunc(slices.Clone(cards), func(c Device) bool {
-			number, err := strconv.Atoi(word)
-			return (err != nil || c.Index != number) && (err == nil || word == "" || !strings.HasPrefix(strings.ToLower(c.ID), strings.ToLower(word)))
+		found := lists.Filter(cards, func(c Device) bool {
+			if number, err := strconv.Atoi(word); err == nil {
+				return c.Index == number
+			}
+			return word != "" && strings.HasPrefix(strings.ToLower(c.ID), strings.ToLower(word))
 		})
 		if len(found) == 0 && isUUID(word) { // the driver no longer reports the UUID of a lost GPU
 			if i := slices.IndexFunc(cards, func(c Device) bool { return c.Fault != "" && !isUUID(c.ID) && !slices.Contains(chosen, c) }); i >= 0 {
@@ -126,14 +126,17 @@ func Choose(cards []Device, selection string) ([]Device, error) {
 			}
 		}
 		if len(found) == 0 {
-			return reject(fmt.Sprintf("there is no GPU %q", word), "all, or some of "+describeCards(cards))
+			return nil, invalid.Errorf("--gpus", "there is no GPU %q", word).
+				WithRemedy("all, or some of %s", describeCards(cards))
 		}
 		if len(found) > 1 && found[0].Index != found[len(found)-1].Index {
-			return reject(fmt.Sprintf("%d GPUs have IDs that begin with %q", len(found), word), "give a longer prefix")
+			return nil, invalid.Errorf("--gpus", "%d GPUs have IDs that begin with %q", len(found), word).
+				WithRemedy("give a longer prefix")
 		}
 		for _, c := range found {
 			if slices.ContainsFunc(chosen, func(other Device) bool { return other.ID == c.ID }) {
-				return reject(fmt.Sprintf("GPU %q is named twice", word), "name it once; --per-gpu 2 runs two processes on each")
+				return nil, invalid.Errorf("--gpus", "GPU %q is named twice", word).
+					WithRemedy("name it once; --per-gpu 2 runs two processes on each")
 			}
 			chosen = append(chosen, c)
 		}
@@ -143,9 +146,9 @@ func Choose(cards []Device, selection string) ([]Device, error) {
 
 // explainNoGPUs explains an empty result of [Find].
 func explainNoGPUs() string {
-	tools := slices.DeleteFunc([]string{"nvidia-smi", "amd-smi"}, func(tool string) bool {
+	tools := lists.Filter([]string{"nvidia-smi", "amd-smi"}, func(tool string) bool {
 		_, err := exec.LookPath(tool)
-		return err != nil
+		return err == nil
 	})
 	if len(tools) == 0 {
 		return "neither nvidia-smi nor amd-smi is in PATH=" + os.Getenv("PATH")

@@ -143,7 +143,7 @@ func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
 			gpus = append(gpus, c)
 		}
 	}
-	slices.SortFunc(gpus, func(a, b Device) int { return a.Index - b.Index })
+	lists.SortBy(gpus, func(c Device) int { return c.Index })
 	return gpus, instances, nil
 }
 
@@ -152,13 +152,13 @@ func findNVIDIA(ctx context.Context) ([]Device, error) {
 	if len(gpus) == 0 {
 		return nil, err
 	}
-	responsive := slices.DeleteFunc(slices.Clone(gpus), func(c Device) bool { return c.Fault != "" })
+	responsive := lists.Filter(gpus, func(c Device) bool { return c.Fault == "" })
 	readings, readErr := readNVIDIA(ctx, responsive)
 	details, reportErr := queryReport(ctx, responsive)
 	var cards []Device
 	for _, c := range gpus {
-		if i := slices.IndexFunc(readings, func(r Reading) bool { return r.ID == c.ID }); i >= 0 {
-			c.Fault = readings[i].Fault
+		if r, ok := lists.First(readings, func(r Reading) bool { return r.ID == c.ID }); ok {
+			c.Fault = r.Fault
 		}
 		// A GPU with MIG instances is replaced by them.
 		detail := details[c.ID]

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // Reading is a sample of a GPU's telemetry. Unreported values are -1. The reading of a MIG instance describes the whole
@@ -44,9 +46,9 @@ func Read(ctx context.Context, cards []Device) ([]Reading, error) {
 	var out []Reading
 	for _, c := range cards {
 		r := emptyReading(c.ID)
-		i := slices.IndexFunc(physical, func(r Reading) bool { return r.ID == c.PhysicalID })
-		if i >= 0 {
-			r = physical[i]
+		reading, isRead := lists.First(physical, func(r Reading) bool { return r.ID == c.PhysicalID })
+		if isRead {
+			r = reading
 			r.ID = c.ID
 		}
 		if c.ID != c.PhysicalID {
@@ -55,7 +57,7 @@ func Read(ctx context.Context, cards []Device) ([]Reading, error) {
 		if xid := xids[busAddress(c.Bus)]; xid != "" {
 			r.Fault = strings.TrimSuffix(xid+"; "+r.Fault, "; ")
 		}
-		if i >= 0 || r.Fault != "" {
+		if isRead || r.Fault != "" {
 			out = append(out, r)
 		}
 	}
@@ -63,7 +65,7 @@ func Read(ctx context.Context, cards []Device) ([]Reading, error) {
 }
 
 func filterByVendor(maker Vendor, cards []Device) []Device {
-	return slices.DeleteFunc(slices.Clone(cards), func(c Device) bool { return c.Vendor != maker })
+	return lists.Filter(cards, func(c Device) bool { return c.Vendor == maker })
 }
 
 // CheckUsable says why no new process can use a GPU: it is lost, or needs a reset. It returns nil if the

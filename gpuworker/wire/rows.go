@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -49,10 +50,7 @@ func writeRows(samples []loop.Staged) ([]byte, error) {
 	defer batch.Release()
 	var out bytes.Buffer
 	w := ipc.NewWriter(&out, ipc.WithSchema(rowSchema))
-	if err := w.Write(batch); err != nil {
-		return nil, fmt.Errorf("encode rows: %w", err)
-	}
-	if err := w.Close(); err != nil {
+	if err := cmp.Or(w.Write(batch), w.Close()); err != nil {
 		return nil, fmt.Errorf("encode rows: %w", err)
 	}
 	return out.Bytes(), nil
@@ -102,9 +100,9 @@ func readRows(b []byte, count int) (samples []loop.Staged, err error) {
 		if int64(len(samples))+batch.NumRows() > int64(count) {
 			return nil, bad("more than %d rows", count)
 		}
-		for i := range batch.NumCols() {
-			if batch.Column(int(i)).NullN() != 0 {
-				return nil, bad("column %q has nulls", batch.ColumnName(int(i)))
+		for i, column := range batch.Columns() {
+			if column.NullN() != 0 {
+				return nil, bad("column %q has nulls", batch.ColumnName(i))
 			}
 		}
 		index, digest := batch.Column(0).(*array.Uint64), batch.Column(1).(*array.FixedSizeBinary)

@@ -2,9 +2,8 @@ package annotation
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -81,7 +80,7 @@ func (p *Picture) requireInside(files map[Kind]loop.Member) error {
 		if clipped.Clip(p.Width, p.Height); !o.Box.within(w, h) || o.HasArea() && !clipped.HasArea() {
 			return outside(Boxes, "the box", "clip a box that crosses the border")
 		}
-		for _, name := range slices.Sorted(maps.Keys(o.Points)) {
+		for _, name := range lists.SortedKeys(o.Points) {
 			if point := o.Points[name]; point != nil && !point.within(w, h) {
 				return outside(Keypoints, "the point "+name, "write null for a point beyond the border")
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/internal/imagefile"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -50,12 +51,12 @@ func KindOf(name string) Kind {
 // MainImage returns a sample's file of the kind Image or, as an import names it, the one called png, jpg or the like.
 // Of several, it prefers image.png.
 func MainImage(members []loop.Member) (loop.Member, bool) {
-	if i := slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == "image.png" }); i >= 0 {
-		return members[i], true
+	if m, ok := lists.First(members, func(m loop.Member) bool { return m.Ext == "image.png" }); ok {
+		return m, true
 	}
 	for _, prefix := range []string{"", "image."} {
-		if i := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(prefix+m.Ext) == Image || prefix+m.Ext == "image.bmp" }); i >= 0 {
-			return members[i], true
+		if m, ok := lists.First(members, func(m loop.Member) bool { return KindOf(prefix+m.Ext) == Image || prefix+m.Ext == "image.bmp" }); ok {
+			return m, true
 		}
 	}
 	return loop.Member{}, false

@@ -96,8 +96,7 @@ func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
 // addMask assigns the mask's pixels to the objects. If no file lists objects, each distinct value becomes an object of
 // the image's class.
 func (p *Picture) addMask(mask *instanceMask) error {
-	class := p.Class
-	class = cmp.Or(class, "object")
+	class := cmp.Or(p.Class, "object")
 	for i := range p.Width * p.Height {
 		// Runs index pixels in column-major order.
 		value := mask.at(i/p.Height, i%p.Height)

@@ -196,7 +196,7 @@ func readKeypoints(name string, content []byte) ([]Object, error) {
 
 // readList decodes a JSON list of objects. It rejects null.
 func readList(content []byte, into any) error {
-	if bytes.Equal(bytes.TrimSpace(content), []byte("null")) {
+	if string(bytes.TrimSpace(content)) == "null" {
 		return errors.New("it is null")
 	}
 	err := json.Unmarshal(content, into)
@@ -212,10 +212,8 @@ func readList(content []byte, into any) error {
 
 func readClass(name string, content []byte) (string, error) {
 	class := strings.TrimSpace(string(content))
-	if strings.HasSuffix(name, ".json") {
-		if json.Unmarshal(content, &class) != nil {
-			return "", fileError(name, "it is not a JSON string", classForm)
-		}
+	if strings.HasSuffix(name, ".json") && json.Unmarshal(content, &class) != nil {
+		return "", fileError(name, "it is not a JSON string", classForm)
 	}
 	if class == "" || strings.ContainsAny(class, "\n\r") {
 		return "", fileError(name, "it is not the name of a class", classForm)

@@ -104,12 +104,13 @@ func (p *Picture) addKeypoints(m loop.Member, boxesName string) error {
 		p.Objects = list
 		return nil
 	}
+	const remedy = "list the same objects in both, in the same order"
 	if len(list) != len(p.Objects) {
-		return fileError(m.Ext, fmt.Sprintf("it has %d objects, and %s has %d", len(list), boxesName, len(p.Objects)), "list the same objects in both, in the same order")
+		return fileError(m.Ext, fmt.Sprintf("it has %d objects, and %s has %d", len(list), boxesName, len(p.Objects)), remedy)
 	}
 	for i := range list {
 		if list[i].Class != p.Objects[i].Class {
-			return fileError(m.Ext, fmt.Sprintf("object %d is %s, and %s in %s", i+1, list[i].Class, p.Objects[i].Class, boxesName), "list the same objects in both, in the same order")
+			return fileError(m.Ext, fmt.Sprintf("object %d is %s, and %s in %s", i+1, list[i].Class, p.Objects[i].Class, boxesName), remedy)
 		}
 		p.Objects[i].Points, p.Objects[i].Order, p.Objects[i].Skeleton = list[i].Points, list[i].Order, list[i].Skeleton
 	}

@@ -2,12 +2,12 @@ package placeholder
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
-	"hone/loop"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 )
 
 // Command is a shell command with placeholders.
@@ -81,12 +81,9 @@ func (c *Command) Fill(values map[string]string) (string, error) {
 	for i, name := range c.names {
 		value, ok := values[name]
 		if !ok {
-			known := strings.Join(slices.Sorted(maps.Keys(values)), "}, {")
-			return "", &loop.Error{
-				Field:   "command",
-				Problem: fmt.Sprintf("unknown placeholder {%s}", name),
-				Remedy:  fmt.Sprintf("use {%s}, or write {{%s}} to pass the braces on", known, name),
-			}
+			known := strings.Join(lists.SortedKeys(values), "}, {")
+			return "", invalid.Errorf("command", "unknown placeholder {%s}", name).
+				WithRemedy("use {%s}, or write {{%s}} to pass the braces on", known, name)
 		}
 		fmt.Fprintf(&script, "hone_%d=%s; ", i, Quote(value))
 	}

@@ -125,8 +125,8 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 		}
 		skipped = append(skipped, describe(set.Name))
 	}
-	return Result{}, &loop.Error{Field: "eval_set", Remedy: sameSetRemedy,
-		Problem: fmt.Sprintf("%s and %s share fewer than %d independent examples of %s", r.Sides[1][0], r.Sides[0][0], r.minGroups(), strings.Join(skipped, " or "))}
+	return Result{}, invalid.Errorf("eval_set", "%s and %s share fewer than %d independent examples of %s", r.Sides[1][0], r.Sides[0][0], r.minGroups(), strings.Join(skipped, " or ")).
+		WithRemedy("%s", sameSetRemedy)
 }
 
 // check rejects a request with an empty side, a repeated model, or models that define a failure differently.

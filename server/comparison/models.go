@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -181,4 +182,4 @@ func number(cell any) float64 {
 func integer(cell any) int { return int(number(cell)) }
 
 // sqlList separates items with commas.
-func sqlList(items []string) string { return strings.Join(items, ", ") }
+func sqlList(items []string) string { return humanize.List(items) }

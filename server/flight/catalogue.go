@@ -15,6 +15,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
 )
@@ -128,7 +129,7 @@ func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (
 	query := "SELECT catalog, schema, name, kind FROM " + s.tables() + catalogFilter(request.GetCatalog()) +
 		like("schema", request.GetDBSchemaFilterPattern()) + like("name", request.GetTableNameFilterPattern())
 	if kinds := request.GetTableTypes(); len(kinds) > 0 {
-		query += " AND kind IN (" + strings.Join(lists.Map(kinds, api.SQLText), ", ") + ")"
+		query += " AND kind IN (" + humanize.List(lists.Map(kinds, api.SQLText)) + ")"
 	}
 	columns, err := s.queryStrings(ctx, query+" ORDER BY ALL", 4)
 	if err != nil {

@@ -18,7 +18,6 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/wait"
-	"hone/loop"
 )
 
 // flightInfo returns a FlightInfo that tells the client to fetch the result from this server with the ticket.
@@ -197,7 +196,8 @@ func (s *server) forward(ctx context.Context, from *ipc.Reader, to chan<- flight
 				return ctx.Err()
 			case <-idle.C:
 				batch.Release()
-				return &loop.Error{Field: "query", Problem: "the client read no results for " + s.o.Patience.String(), Remedy: "run the query again, and keep reading its results"}
+				return invalid.Errorf("query", "the client read no results for %s", s.o.Patience.String()).
+					WithRemedy("run the query again, and keep reading its results")
 			}
 		}
 	}

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
-	"strings"
 	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/server/httpapi/apidocs"
 	"hone/server/httpapi/assets"
 	"hone/server/httpapi/attention"
@@ -115,7 +115,7 @@ func unmatchedHandler(mux *http.ServeMux) http.Handler {
 			route.WriteProblem(w, api.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no %s (GET /docs lists the routes)", r.URL.Path)))
 			return
 		}
-		allow := strings.Join(allowed, ", ")
+		allow := humanize.List(allowed)
 		w.Header().Set("Allow", allow)
 		route.WriteProblem(w, api.NewProblem(http.StatusMethodNotAllowed, fmt.Sprintf("%s does not allow %s, only %s", r.URL.Path, r.Method, allow)))
 	})

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -176,7 +177,7 @@ func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) le
 		}
 		page.pages = (len(order) + size - 1) / size
 		order = order[size*min(q.Page, page.pages-1):]
-		order = order[:min(size, len(order))]
+		order = lists.Head(order, size)
 	}
 	for _, l := range slices.Sorted(slices.Values(order)) {
 		page.names = append(page.names, f.Levels[l].Name)
@@ -218,7 +219,7 @@ func levelSQL(f *loop.Factor, shown []string) string {
 	if !slices.Contains(shown, OtherLevels) {
 		return column
 	}
-	return fmt.Sprintf("CASE WHEN %s IN (%s) THEN %s ELSE %s END", column, strings.Join(lists.Map(shown, api.SQLText), ", "), column, api.SQLText(OtherLevels))
+	return fmt.Sprintf("CASE WHEN %s IN (%s) THEN %s ELSE %s END", column, humanize.List(lists.Map(shown, api.SQLText)), column, api.SQLText(OtherLevels))
 }
 
 // levelIndex returns a level's index in shown, or else that of OtherLevels, or -1.

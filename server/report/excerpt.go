@@ -20,7 +20,7 @@ func turnsOf(m loop.Member, maxBytes int) (turns []api.PreviewTurn, clipped bool
 		return nil, false
 	}
 	messages := chat.Parse(m.Bytes)
-	for _, message := range messages[:min(len(messages), maxTurns)] {
+	for _, message := range lists.Head(messages, maxTurns) {
 		role, _ := clipText(message.Role, 32)
 		turns = append(turns, api.PreviewTurn{Role: role, Text: message.Text})
 	}

@@ -140,7 +140,7 @@ func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source
 		}
 	}
 	// A manifest still lists samples that were removed later. Mark those that the table no longer has.
-	stored, err := s.Query(ctx, fmt.Sprintf("SELECT DISTINCT digest FROM %s.samples WHERE _digest IN (%s)", api.SQLName(s.Schema), strings.Join(prefixes, ", ")), s.Sequence)
+	stored, err := s.Query(ctx, fmt.Sprintf("SELECT DISTINCT digest FROM %s.samples WHERE _digest IN (%s)", api.SQLName(s.Schema), humanize.List(prefixes)), s.Sequence)
 	for i := range out.Examples {
 		if e := &out.Examples[i]; !slices.ContainsFunc(stored.Rows, func(row []any) bool { return row[0] == e.Digest }) {
 			e.Digest, e.URI = "", "This sample was withdrawn or erased."

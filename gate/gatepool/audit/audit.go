@@ -130,7 +130,7 @@ func (a *Auditor) Audit(b *Batch, ask JudgeFunc, now time.Time) (o Outcome) {
 	answers := ask(questions)
 	if first := questions[0]; answers[0] == nil && len(b.Peers) > 1 {
 		// The judge that checks the rejections may just have died.
-		peers := slices.DeleteFunc(slices.Clone(b.Peers), func(p string) bool { return p == first.Judge })
+		peers := lists.Filter(b.Peers, func(p string) bool { return p != first.Judge })
 		questions[0].Judge = peers[0]
 		answers[0] = ask(questions[:1])[0]
 	}

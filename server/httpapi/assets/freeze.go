@@ -108,8 +108,8 @@ func CheckLicenses(ctx context.Context, s *route.Server, space *loop.Space, forb
 			return err
 		}
 		if license.Forbidden(row.License, forbidden) {
-			return &loop.Error{Field: "forbid_licenses", Problem: fmt.Sprintf("the licence %s is forbidden, but space %s@%d has it in %d of its assets, such as %q", row.License, space.Name, space.Version, row.Assets, row.Name),
-				Remedy: "add AND license <> " + api.SQLText(row.License) + " to the space's query, and put it again"}
+			return invalid.Errorf("forbid_licenses", "the licence %s is forbidden, but space %s@%d has it in %d of its assets, such as %q", row.License, space.Name, space.Version, row.Assets, row.Name).
+				WithRemedy("add AND license <> %s to the space's query, and put it again", api.SQLText(row.License))
 		}
 	}
 	return nil

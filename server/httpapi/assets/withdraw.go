@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -48,7 +49,7 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 	// Name the samples that contain the assets. They are withdrawn too only if the request asks for it.
 	out.Named, out.Versions = []api.AssetSample{}, []string{}
 	addNamed := func(kept []loop.KeptSample) {
-		for _, k := range kept[:min(len(kept), maxNamed-len(out.Named))] {
+		for _, k := range lists.Head(kept, maxNamed-len(out.Named)) {
 			out.Named = append(out.Named, api.AssetSample{Name: k.Campaign + "/" + k.Name.Key(), Digest: k.Digest})
 		}
 	}

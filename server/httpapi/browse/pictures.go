@@ -183,7 +183,7 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 	found, err := c.renderCached(ctx, in.Digest, in.Campaign, drawing, func(members []loop.Member) (*picture, error) {
 		drawn, err := report.Draw(members, drawing)
 		if err != nil {
-			return nil, &loop.Error{Field: "digest", Problem: "its image cannot be shown: " + err.Error()}
+			return nil, invalid.Errorf("digest", "its image cannot be shown: %s", err)
 		}
 		if drawn == nil {
 			return nil, loop.NotFound("digest", "sample %s has no image; its preview has its text", in.Digest)

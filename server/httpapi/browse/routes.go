@@ -119,7 +119,8 @@ func (k *campaign) factor(field, name string) (int, error) {
 		return f, nil
 	}
 	names := lists.Map(k.Space.Factors, func(f loop.Factor) string { return f.Name })
-	return 0, &loop.Error{Field: field, Problem: fmt.Sprintf("space %q has no factor %q", k.Space.Name, name), Remedy: spec.Suggest(name, names)}
+	return 0, invalid.Errorf(field, "space %q has no factor %q", k.Space.Name, name).
+		WithRemedy("%s", spec.Suggest(name, names))
 }
 
 // from is the SQL for the campaign's rows of a table that are in a slice.

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/coordinator/budget"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 )
@@ -134,7 +135,7 @@ func (c *routes) readWork(ctx context.Context, work map[string][]budget.Work, sp
 		UNION ALL SELECT campaign, round, split, component, 'rejected', millis FROM %[1]s.verdicts WHERE %[3]s
 	) WHERE campaign IN (%[4]s) GROUP BY ALL
 ) LEFT JOIN main.components USING (campaign, round, split, component) GROUP BY ALL ORDER BY ALL`,
-		api.SQLName(schema), months.contains("committed_at"), months.contains("judged_at"), strings.Join(campaigns, ", ")), sequence)
+		api.SQLName(schema), months.contains("committed_at"), months.contains("judged_at"), humanize.List(campaigns)), sequence)
 	switch half := len(campaigns) / 2; {
 	case err != nil:
 		return err

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -218,7 +218,7 @@ func (c *routes) queryByComponent(ctx context.Context, query string, sequence ui
 // splitCondition returns the SQL condition for the campaign's samples of a split in the compared rounds.
 func (k *canaryTrial) splitCondition(split string) string {
 	numbers := lists.Map(k.rounds, func(r state.Round) string { return strconv.Itoa(r.Decided.Round.Number) })
-	return fmt.Sprintf("campaign = %s AND split = '%s' AND round IN (%s)", api.SQLText(k.campaign.Name), split, strings.Join(numbers, ", "))
+	return fmt.Sprintf("campaign = %s AND split = '%s' AND round IN (%s)", api.SQLText(k.campaign.Name), split, humanize.List(numbers))
 }
 
 // timesQuery returns a query for the number of accepted samples with a known generation time, and their total time.
@@ -246,5 +246,5 @@ o AS (SELECT k.round, k.component, o.sample || k.place AS sample, o.model_line, 
 	WHERE o.campaign = %[4]s
 	QUALIFY v.sealed = max(v.sealed) OVER (PARTITION BY o.model_line, k.round))
 SELECT round, component, count(*), sum(failed)::DOUBLE FROM (SELECT round, component, sample, avg(failed) AS failed FROM o GROUP BY ALL) GROUP BY ALL ORDER BY ALL`,
-		strings.Join(versions, ", "), api.SQLName(schema), api.SamplesByPlace(schema, k.splitCondition("evaluation")), api.SQLText(k.campaign.Name), api.OfSample("o", "k"))
+		humanize.List(versions), api.SQLName(schema), api.SamplesByPlace(schema, k.splitCondition("evaluation")), api.SQLText(k.campaign.Name), api.OfSample("o", "k"))
 }

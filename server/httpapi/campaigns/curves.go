@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -110,7 +111,7 @@ func (c *learningCurves) loadSampleCounts(ctx context.Context, queries route.Que
 // outcomeSelection selects the outcomes of the model line's sealed versions that the campaign learns from.
 func (c *learningCurves) outcomeSelection(schema string) *api.JudgedBy {
 	versions := lists.Map(c.sealed[c.modelLine], api.SQLText)
-	return &api.JudgedBy{Schema: schema, Campaign: c.campaign, Entry: c.entry, Where: "model_version IN (" + strings.Join(versions, ", ") + ")"}
+	return &api.JudgedBy{Schema: schema, Campaign: c.campaign, Entry: c.entry, Where: "model_version IN (" + humanize.List(versions) + ")"}
 }
 
 // forecast extrapolates the curve of the i-th slice to the additional samples. A slice gets the same share of those as

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -207,7 +206,7 @@ func (g *gapQueries) deploymentShares(ctx context.Context, candidates []loop.Sli
 		return shares, nil
 	}
 	columns := lists.Map(candidates, func(slice loop.Slice) string { return spaces.CountsOf(g.space, slice, "_things") })
-	table, err := g.queries.Query(ctx, "SELECT "+strings.Join(columns, ", ")+" FROM "+g.schema+"._things", g.atLeast)
+	table, err := g.queries.Query(ctx, "SELECT "+humanize.List(columns)+" FROM "+g.schema+"._things", g.atLeast)
 	if err != nil {
 		return nil, err
 	}

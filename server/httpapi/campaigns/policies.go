@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -201,7 +201,7 @@ func (c *routes) diffPolicy(ctx context.Context, in *diffRequest) (out api.Polic
 func policyDiff(a, b *state.PolicyVersion) api.PolicyDiff {
 	name := b.Policy.Name
 	out := api.PolicyDiff{Name: name, From: a.Policy.Version, To: b.Policy.Version, Changes: changes(a, b),
-		Text: spec.Unified(name+"@"+strconv.Itoa(a.Policy.Version), name+"@"+strconv.Itoa(b.Policy.Version), a.Document, b.Document)}
+		Text: spec.Unified(humanize.Versioned(name, a.Policy.Version), humanize.Versioned(name, b.Policy.Version), a.Document, b.Document)}
 	if out.Changes == nil {
 		out.Changes = []loop.PolicyChange{}
 	}

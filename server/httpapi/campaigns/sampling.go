@@ -2,9 +2,9 @@ package campaigns
 
 import (
 	"fmt"
-	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -65,6 +65,6 @@ func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.Judg
 SELECT slice, model_version, round(sum(n))::BIGINT, round(sum(if(round = (SELECT max(round) FROM counted), n, 0)))::BIGINT FROM (
 	SELECT round, model_version, slice, n FROM t WHERE slice >= 0
 	UNION ALL SELECT round, model_version, coalesce(shares.slice, 0), n * coalesce(share, 1) FROM t LEFT JOIN shares USING (round, component) WHERE t.slice = -1
-) GROUP BY slice, model_version`, strings.Join(sliceCases, ", "), api.SQLName(judged.Schema), api.SQLText(judged.Campaign.Name), s.indexLimit, judged.Versions(), minSelected, s.fraction,
+) GROUP BY slice, model_version`, humanize.List(sliceCases), api.SQLName(judged.Schema), api.SQLText(judged.Campaign.Name), s.indexLimit, judged.Versions(), minSelected, s.fraction,
 		judged.Campaign.SearchRounds)
 }

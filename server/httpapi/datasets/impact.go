@@ -160,7 +160,8 @@ func (x *modelComparison) keepSharedLine() error {
 		}
 	}
 	if len(lines) > 1 {
-		return &loop.Error{Field: "model", Problem: "models of " + humanize.List(lines) + " were trained on both versions", Remedy: "choose a line: --model " + lines[0]}
+		return invalid.Errorf("model", "models of %s were trained on both versions", humanize.List(lines)).
+			WithRemedy("choose a line: --model %s", lines[0])
 	}
 	for side, models := range x.models {
 		if len(lines) == 1 {

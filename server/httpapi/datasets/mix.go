@@ -143,7 +143,8 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		matches := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
 		matched := lists.Filter(rest, matches)
 		if len(matched) == 0 {
-			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("no source has the name or origin %q", key), Remedy: "say " + humanize.List(sourceNames(all)) + ", real or synthetic"}
+			return invalid.Errorf("mix."+key, "no source has the name or origin %q", key).
+				WithRemedy("say %s, real or synthetic", humanize.List(sourceNames(all)))
 		}
 		rest = slices.DeleteFunc(rest, matches)
 		add(share, matched)

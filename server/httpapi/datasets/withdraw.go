@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -43,7 +44,7 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 			for _, x := range revoked.Imported {
 				out.Names = append(out.Names, sampleName(x.Dataset, x.Name))
 			}
-			out.Names = out.Names[:min(len(out.Names), 20)]
+			out.Names = lists.Head(out.Names, 20)
 			for _, v := range revoked.Advisories {
 				out.Versions = append(out.Versions, humanize.Versioned(v.Name, v.Version))
 			}

@@ -209,9 +209,9 @@ func (s *traceSearch) namesSampleCondition(table loop.PartKind) string {
 	if table == loop.OutcomeParts || table == loop.ScoreParts {
 		column = "sample"
 	}
-	condition := fmt.Sprintf("%s IN (%s)", column, strings.Join(texts, ", "))
+	condition := fmt.Sprintf("%s IN (%s)", column, humanize.List(texts))
 	if table == loop.SampleParts || table == loop.ScoreParts {
-		return fmt.Sprintf("_digest IN (%s) AND %s", strings.Join(prefixes, ", "), condition)
+		return fmt.Sprintf("_digest IN (%s) AND %s", humanize.List(prefixes), condition)
 	}
 	return condition
 }

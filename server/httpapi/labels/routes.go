@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -25,18 +25,18 @@ const maxAnnotationBytes = 1 << 20
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
 	const requests, tag = "/v1/spaces/{name}/label-requests", "Labels"
-	route.Add(to, c, c.create, route.Operation(http.MethodPost, requests,
+	route.Add(to, c, c.create, route.Post(requests,
 		"request-labels", "Ask for labels", tag, api.RoleTrainer))
 	// Without its last segment, the path would conflict with /v1/spaces/{name}/{version}/assets.
-	route.Add(to, c, c.show, route.Operation(http.MethodGet, requests+"/{request}/examples",
+	route.Add(to, c, c.show, route.Get(requests+"/{request}/examples",
 		"label-request", "Get a label request", tag, api.RoleViewer))
 
-	list := route.Operation(http.MethodGet, "/v1/label-requests",
+	list := route.Get("/v1/label-requests",
 		"list-label-requests", "List label requests", tag, api.RoleViewer)
 	list.Errors = append(list.Errors, http.StatusNotFound)
 	route.Add(to, c, c.list, list)
 
-	route.Add(to, c, c.record, route.Operation(http.MethodPost, "/v1/spaces/{name}/labels",
+	route.Add(to, c, c.record, route.Post("/v1/spaces/{name}/labels",
 		"record-labels", "Record labels atomically", tag, api.RoleReviewer))
 }
 
@@ -67,11 +67,8 @@ func (c *routes) create(ctx context.Context, in *createRequest) (api.LabelReques
 func checkNames(field string, names ...string) error {
 	for _, name := range names {
 		if !api.ValidExample(name) {
-			return &loop.Error{
-				Field:   field,
-				Problem: fmt.Sprintf("%.80q is not a name", name),
-				Remedy:  "use 1 to 1024 bytes of UTF-8 without control characters",
-			}
+			return invalid.Errorf(field, "%.80q is not a name", name).
+				WithRemedy("use 1 to 1024 bytes of UTF-8 without control characters")
 		}
 	}
 	return nil
@@ -162,7 +159,7 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsR
 		ID:       in.Body.ID,
 	}
 	for i, label := range in.Body.Labels {
-		answer, err := answerOf(fmt.Sprintf("labels[%d]", i), &label)
+		answer, err := answerOf(invalid.Index("labels", i), &label)
 		if err != nil {
 			return out, err
 		}
@@ -190,7 +187,7 @@ func answerOf(field string, label *api.Label) (state.Answer, error) {
 	default:
 		return answer, checkNames(field, label.Example, cmp.Or(label.Class, label.Example))
 	}
-	return answer, &loop.Error{Field: field, Problem: fmt.Sprintf("example %.80q %s", label.Example, problem)}
+	return answer, invalid.Errorf(field, "example %.80q %s", label.Example, problem)
 }
 
 // canonical returns JSON with sorted keys and without spaces, so that equal annotations compare equal. Numbers keep

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -82,7 +83,7 @@ func summarise(ctx context.Context, queries route.Queries, space *loop.Space, s 
 		return api.OutcomeSummary{}, err
 	}
 	from := " FROM " + api.SQLName(schema) + ".outcomes WHERE " + s.condition()
-	table, err := queries.Query(ctx, "SELECT "+strings.Join(countColumns(space), ", ")+from, atLeast)
+	table, err := queries.Query(ctx, "SELECT "+humanize.List(countColumns(space))+from, atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 )
@@ -38,7 +39,7 @@ func NewPage[T any](q api.ListQuery, defaultSort string, orders SortKeys[T]) (*P
 	order, tie := orders[key], orders["name"]
 	if order == nil {
 		return nil, invalid.Errorf("sort", "%q is not a sort key", key).
-			WithRemedy("use one of %s", strings.Join(lists.SortedKeys(orders), ", "))
+			WithRemedy("use one of %s", humanize.List(lists.SortedKeys(orders)))
 	}
 	p := &Page[T]{search: strings.ToLower(q.Search), offset: q.Offset, end: q.Offset + cmp.Or(q.Limit, math.MaxInt32/2)}
 	p.compare = func(a, b T) int {

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/replica"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -72,7 +73,7 @@ func MissingName[T any](kind, name string, known []T, nameOf func(T) string) err
 	if suggestion := spec.Suggest(name, names); suggestion != "" {
 		remedy = suggestion + "; " + remedy
 	}
-	return &loop.Error{Field: kind, Problem: fmt.Sprintf("there is no %s %q", kind, name), Remedy: remedy}
+	return invalid.Errorf(kind, "there is no %s %q", kind, name).WithRemedy("%s", remedy)
 }
 
 // StaleAsConflict marks the error of a command that lost a race with another change as a conflict. It returns any other

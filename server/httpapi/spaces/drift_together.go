@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -67,7 +68,7 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 	columns := lists.Map(notableSlices, func(slice loop.Slice) string { return CountsOf(space, slice, "n") })
 	var sliceSightings []loop.SliceSighting
 	if len(columns) > 0 {
-		table, err := c.Queries.Query(ctx, withWeights+"SELECT "+strings.Join(columns, ", ")+" FROM t", atLeast)
+		table, err := c.Queries.Query(ctx, withWeights+"SELECT "+humanize.List(columns)+" FROM t", atLeast)
 		if err != nil {
 			return nil, err
 		}

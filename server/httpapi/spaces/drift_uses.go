@@ -3,10 +3,10 @@ package spaces
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -52,7 +52,7 @@ func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string
 	// The result's first row counts the training samples, and its second the outcomes. The leading column,
 	// 1 or 2, only puts them in that order.
 	const query = "SELECT 1, %[1]s FROM %[2]s.samples WHERE split = 'train' UNION ALL SELECT 2, %[1]s FROM %[2]s.outcomes ORDER BY 1"
-	result, err := c.Queries.Query(ctx, fmt.Sprintf(query, strings.Join(columns, ", "), api.SQLName(schema)), atLeast)
+	result, err := c.Queries.Query(ctx, fmt.Sprintf(query, humanize.List(columns), api.SQLName(schema)), atLeast)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -30,7 +31,7 @@ func CountsOf(space *loop.Space, slice loop.Slice, n string) string {
 		expected = append(expected, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)", column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
 	}
 	sum := func(where ...string) string { return "sum(" + n + ") FILTER (" + strings.Join(where, " AND ") + ")" }
-	return strings.Join([]string{sum(api.InSlice(space, slice)), sum(append(known, present...)...), sum(expected...), sum(known...)}, ", ")
+	return humanize.List([]string{sum(api.InSlice(space, slice)), sum(append(known, present...)...), sum(expected...), sum(known...)})
 }
 
 // PresenceOf parses the columns of [CountsOf].
