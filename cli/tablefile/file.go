@@ -157,7 +157,7 @@ func (f *TableFile) Notes() []string {
 
 // notef adds a note for the user.
 func (f *TableFile) notef(format string, args ...any) {
-	f.notef(format, args...)
+	f.notes = append(f.notes, fmt.Sprintf(format, args...))
 }
 
 // read loads a file into the named relation and infers the types of its columns.

@@ -309,7 +309,7 @@ func (g *grid) noteSkipped() {
 
 // notef adds a note for the user.
 func (g *grid) notef(format string, args ...any) {
-	g.notef(format, args...)
+	g.notes = append(g.notes, fmt.Sprintf(format, args...))
 }
 
 func plural(n int, noun string) string { return strconv.Itoa(n) + " " + humanize.Plural(n, noun) }
