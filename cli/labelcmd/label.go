@@ -23,9 +23,10 @@ func Command() *cli.Command {
 		Usage: "label the real examples that a training job asks for",
 		Subcommands: []*cli.Command{
 			{
-				Name:   "list",
-				Usage:  "list the label requests",
-				Action: withServer(cmdutil.NoArgs(list)),
+				Name:        "list",
+				Usage:       "list the label requests",
+				Description: "Example:\n   hone label list",
+				Action:      withServer(cmdutil.NoArgs(list)),
 			},
 			{
 				Name:      "export",
@@ -44,10 +45,13 @@ Examples:
 				Action: onRequest(export),
 			},
 			{
-				Name:        "import",
-				Usage:       "record the labels in a table, or in Label Studio's JSON export",
-				ArgsUsage:   "[REQUEST] FILE",
-				Description: `A table has the columns example and label. A label is a class, "none of these", or blank.`,
+				Name:      "import",
+				Usage:     "record the labels in a table, or in Label Studio's JSON export",
+				ArgsUsage: "[REQUEST] FILE",
+				Description: `A table has the columns example and label. A label is a class, "none of these", or blank.
+
+Example:
+   hone label import labels.csv`,
 				Flags: []cli.Flag{
 					cmdutil.AuthorFlag(),
 					flags.Bool("overrule", "replace other authors' labels"),
