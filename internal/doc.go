@@ -17,6 +17,7 @@
 //   - [hone/internal/leadersocket]: opening a WebSocket to the leader, for workers and gate machines
 //   - [hone/internal/license]: SPDX licence expressions
 //   - [hone/internal/lists]: operations on slices that the standard library lacks
+//   - [hone/internal/placeholder]: placeholders in shell commands
 //   - [hone/internal/quality/artifacts]: scores of noise, checkerboard patterns, banding and repeated patches
 //   - [hone/internal/quality/fastpng]: PNG decoding with limits
 //   - [hone/internal/quality/fingerprint]: similarity hashes of images and text, and the index of duplicates

@@ -28,6 +28,10 @@ def folder(binary, tmp_path, monkeypatch):
     return folder
 
 
+def project_in(folder, **options):
+    return hone.Project(folder, listen="127.0.0.1:0", **options)
+
+
 def train(arm):
     right = 80 if arm == "hone" else 60
     for round in hone.Client().rounds():
@@ -37,7 +41,7 @@ def train(arm):
 
 def test_a_block_trains_every_arm_and_gets_the_verdict(folder):
     jobs = []
-    with hone.Project(folder, seeds=2) as project:
+    with project_in(folder, seeds=2) as project:
         for arm in project.arms():
             jobs.append((arm, os.environ["HONE_SEED"]))
             (folder / "notebook.ipynb").write_text(json.dumps(jobs))
@@ -50,7 +54,7 @@ def test_a_block_trains_every_arm_and_gets_the_verdict(folder):
 
 def test_an_error_ends_the_run_and_resume_continues_it(folder):
     def fail_in_the_second_arm():
-        with hone.Project(folder) as project:
+        with project_in(folder) as project:
             for arm in project.arms():
                 if arm == "hone":
                     raise KeyboardInterrupt
@@ -61,7 +65,7 @@ def test_an_error_ends_the_run_and_resume_continues_it(folder):
     assert "HONE_CAMPAIGN" not in os.environ
 
     arms = []
-    with hone.Project(folder, resume=True) as project:
+    with project_in(folder, resume=True) as project:
         for arm in project.arms():
             arms.append(arm)
             train(arm)
@@ -71,13 +75,13 @@ def test_an_error_ends_the_run_and_resume_continues_it(folder):
 
 def test_a_loop_that_trains_nothing_is_an_error(folder, monkeypatch):
     monkeypatch.setattr(_project, "GRACE", 0)
-    with hone.Project(folder) as project, pytest.raises(hone.HoneError, match="every round"):
+    with project_in(folder) as project, pytest.raises(hone.HoneError, match="every round"):
         list(project.arms())
 
 
 def test_a_failed_run_raises_its_message(folder):
     (folder / "space.yaml").unlink()
-    with hone.Project(folder) as project, pytest.raises(hone.HoneError, match=r"needs campaign\.yaml and space\.yaml"):
+    with project_in(folder) as project, pytest.raises(hone.HoneError, match=r"needs campaign\.yaml and space\.yaml"):
         list(project.arms())
 
 
@@ -114,5 +118,5 @@ def test_embeddings_steer_towards_the_real_examples(folder):
 def test_a_training_command_with_placeholders_is_an_error(folder):
     with (folder / "hone.yaml").open("a") as settings:
         settings.write("train: python3 train.py {data} {results}\nformat: jsonl\n")
-    with pytest.raises(hone.HoneError, match="placeholders"), hone.Project(folder):
+    with pytest.raises(hone.HoneError, match="placeholders"), project_in(folder):
         pass

@@ -31,15 +31,19 @@ class Project:
     'better'
 
     The block runs ``hone run --external-training``, and needs the ``hone`` binary. Hone cannot see edits of a notebook,
-    so each block starts new campaigns, unless ``resume`` is set.
+    so each block starts new campaigns, unless ``resume`` is set. ``listen`` is the address of the server and its web
+    UI; the default is 127.0.0.1:7070, or a free port.
     """
 
-    def __init__(self, folder: str | os.PathLike[str] = ".", *, seeds: int = 1, resume: bool = False) -> None:
+    def __init__(
+        self, folder: str | os.PathLike[str] = ".", *, seeds: int = 1, resume: bool = False, listen: str = ""
+    ) -> None:
         self.result: dict[str, Any] = {}
         """What ``hone run --output json`` prints, once :meth:`arms` is exhausted."""
         self._job_file = Path(folder).absolute() / ".hone" / "job.json"
         start = "--resume" if resume else "--fresh"
-        self._arguments = ["run", "--external-training", start, f"--seeds={seeds}", "--output=json", os.fspath(folder)]
+        flags = ["--external-training", start, f"--seeds={seeds}", f"--listen={listen}", "--output=json"]
+        self._arguments = ["run", *flags, os.fspath(folder)]
 
     def __enter__(self) -> Project:
         from .__main__ import program
