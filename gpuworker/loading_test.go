@@ -21,7 +21,11 @@ func TestLoadingIsToldApart(t *testing.T) {
 	d := newDesk(units(2, 1)...)
 	var loading, millis []int64
 	d.verdict = func(_ int, v loop.Delivery) (loop.Standing, error, bool) {
-		loading, millis = append(loading, v.Loading), append(millis, v.Millis)
+		// The two deliveries may arrive at the same time.
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		loading = append(loading, v.Loading)
+		millis = append(millis, v.Millis)
 		return loop.Standing{}, nil, false
 	}
 	var outputs []string
