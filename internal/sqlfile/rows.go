@@ -1,0 +1,93 @@
+package sqlfile
+
+import (
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+)
+
+// Decode converts the rows of a result of the HTTP API to values of type T.
+//
+// If T is a struct, each column sets the exported field of the same name, ignoring case and underscores: model_line sets
+// ModelLine. A column without a field is an error. If T is any other type, the result must have one column.
+// NULL leaves the zero value; use a pointer to tell the two apart.
+func Decode[T any](columns []string, rows [][]any) ([]T, error) {
+	out := make([]T, len(rows))
+	paths, err := fieldPaths[T](columns)
+	if err != nil {
+		return nil, err
+	}
+
+	for i, row := range rows {
+		for column, target := range targets(&out[i], paths) {
+			// A cell has the same JSON form whether it came over HTTP or from the store in this process.
+			cell, err := json.Marshal(row[column])
+			if err == nil {
+				err = json.Unmarshal(cell, target)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("reading column %s: %w", columns[column], err)
+			}
+		}
+	}
+	return out, nil
+}
+
+// Scan reads the rows of a query on a database connection, and closes them. It takes both results of QueryContext, and
+// matches columns with fields as [Decode] does. A column that can be NULL needs a pointer or an [sql.Null].
+func Scan[T any](rows *sql.Rows, err error) ([]T, error) {
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+
+	columns, _ := rows.Columns() // fails only if the rows are closed, and Err then says why
+	paths, err := fieldPaths[T](columns)
+	if err != nil {
+		return nil, err
+	}
+
+	var out []T
+	for rows.Next() {
+		var row T
+		if err := rows.Scan(targets(&row, paths)...); err != nil {
+			return nil, err
+		}
+		out = append(out, row)
+	}
+	return out, rows.Err()
+}
+
+// fieldPaths returns the index path of each column's field in T. The path is empty if the column is the whole value.
+func fieldPaths[T any](columns []string) ([][]int, error) {
+	rowType := reflect.TypeFor[T]()
+	paths := make([][]int, len(columns))
+	if rowType.Kind() != reflect.Struct && len(columns) == 1 {
+		return paths, nil
+	}
+
+	for i, column := range columns {
+		name := strings.ReplaceAll(column, "_", "")
+		field, found := rowType.FieldByNameFunc(func(field string) bool { return strings.EqualFold(field, name) })
+		if !found {
+			return nil, fmt.Errorf("%v has no field for column %s", rowType, column)
+		}
+		paths[i] = field.Index
+	}
+	return paths, nil
+}
+
+// targets returns a pointer into row for each path.
+func targets(row any, paths [][]int) []any {
+	pointers := make([]any, len(paths))
+	for i, path := range paths {
+		value := reflect.ValueOf(row).Elem()
+		for _, index := range path {
+			value = value.Field(index)
+		}
+		pointers[i] = value.Addr().Interface()
+	}
+	return pointers
+}
