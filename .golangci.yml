@@ -26,7 +26,7 @@ linters:
     - unused
   # Disabled:
   #   contextcheck  in-flight work has its own context by design, because draining must not cancel it
-  #   funlen, gocyclo, gocognit, lll, mnd   matters of style; files stay near 300 lines
+  #   funlen, gocyclo, gocognit, lll, mnd   matters of style; sizes_test.go limits functions
   #   gosec         flags every file mode and conversion; fuzzed decoders bound the input
   #   wrapcheck     `op: ...: %w` belongs where an operation has a name, not at every return
   #   testpackage   some tests compare an unexported function with a reference implementation
