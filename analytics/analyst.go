@@ -91,6 +91,7 @@ type replicaRef struct {
 func (v *View) analyst(scope *Scope) *analyst {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	suffix := scope.suffix()
 	if v.analysts[suffix] == nil {
 		a := &analyst{v: v, refreshLock: make(chan struct{}, 1)}
@@ -98,6 +99,7 @@ func (v *View) analyst(scope *Scope) *analyst {
 		if scope != nil {
 			names = []string{suffix}
 		}
+
 		for i, name := range names {
 			a.followers[i] = v.newFollower("_copy"+name+".duckdb", v.o.Memory/2, v.o.Threads)
 		}
@@ -106,6 +108,7 @@ func (v *View) analyst(scope *Scope) *analyst {
 		}
 		v.analysts[suffix] = a
 	}
+
 	return v.analysts[suffix]
 }
 
@@ -125,7 +128,9 @@ func (v *View) Query(ctx context.Context, query string, atLeast uint64, limit in
 }
 
 // withStatement parses a query and passes it to run once the view has applied atLeast.
-func (v *View) withStatement(ctx context.Context, query string, atLeast uint64, run func(context.Context, statement) error) error {
+func (v *View) withStatement(
+	ctx context.Context, query string, atLeast uint64, run func(context.Context, statement) error,
+) error {
 	s, err := parseStatement(query)
 	if err != nil {
 		return err
@@ -141,11 +146,13 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 	if err := v.WaitPurged(ctx, 0); err != nil { // copying the new file is cheaper than building another
 		return fmt.Errorf("query: %w", err)
 	}
+
 	ctx, leave, err := v.beginRead(ctx)
 	if err != nil {
 		return err
 	}
 	defer leave()
+
 	if err := do(ctx); err != nil && errors.Is(context.Cause(ctx), ErrClosed) {
 		return ErrClosed
 	} else if err != nil {
@@ -155,12 +162,13 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 }
 
 func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int) (answer Result, err error) {
-	err = v.runAdmitted(ctx, s, atLeast, v.o.Queries.Time, func(ctx context.Context, _ *ticket, q request, sequence uint64) error {
-		q.Limit = limit
-		answer, err = queryChild(ctx, q)
-		answer.Sequence = sequence
-		return err
-	})
+	err = v.runAdmitted(ctx, s, atLeast, v.o.Queries.Time,
+		func(ctx context.Context, _ *ticket, q request, sequence uint64) error {
+			q.Limit = limit
+			answer, err = queryChild(ctx, q)
+			answer.Sequence = sequence
+			return err
+		})
 	if err != nil {
 		return Result{}, err
 	}
@@ -172,13 +180,17 @@ type attemptFunc func(ctx context.Context, ticket *ticket, q request, sequence u
 
 // runAdmitted runs a query once the limiter admits it. It retries after every preemption, and once if
 // the replica is damaged.
-func (v *View) runAdmitted(ctx context.Context, s statement, atLeast uint64, timeout time.Duration, run attemptFunc) error {
+func (v *View) runAdmitted(
+	ctx context.Context, s statement, atLeast uint64, timeout time.Duration, run attemptFunc,
+) error {
 	ticket := v.queries.enqueue()
 	defer ticket.release()
+
 	for retried := false; ; {
 		if err := ticket.wait(ctx); err != nil {
 			return fmt.Errorf("query: waiting for other queries to end: %w", err)
 		}
+
 		switch err := v.runOnce(ctx, ticket, s, atLeast, timeout, run); {
 		case err == nil:
 			return nil
@@ -192,16 +204,21 @@ func (v *View) runAdmitted(ctx context.Context, s statement, atLeast uint64, tim
 }
 
 // runOnce makes one attempt: it acquires a replica, calls run, and turns a timeout or a crash into a *loop.Error.
-func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast uint64, timeout time.Duration, run attemptFunc) error {
+func (v *View) runOnce(
+	ctx context.Context, ticket *ticket, s statement, atLeast uint64, timeout time.Duration, run attemptFunc,
+) error {
 	scope := v.scope(ctx)
 	var files queryFiles
 	defer files.release()
+
 	err := files.acquire(ctx, v, scope, atLeast, s.wantsComments())
 	if ctx.Err() == nil {
 		v.mu.Lock()
-		v.copyErr, v.copyFailedAt = err, time.Now()
+		v.copyErr = err
+		v.copyFailedAt = time.Now()
 		v.mu.Unlock()
 	}
+
 	if err != nil {
 		return &StalledError{err}
 	}
@@ -209,15 +226,19 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 	if err != nil {
 		return err
 	}
+
 	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	q := files.request
 	q.Text = s.text
 	q.First = s.first
 	q.Live = live
 	q.Comments = s.wantsComments()
 	q.Limits = v.o.Queries
-	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.AtOnce)) // an equal share for each slot of the limiter
+
+	// An equal share for each slot of the limiter.
+	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.AtOnce))
 	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, q, files.sequence) })
 	crash, crashed := errors.AsType[*crashError](err)
 	switch {
@@ -233,6 +254,7 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 	case errors.Is(err, errDamaged):
 		files.markDamaged()
 	}
+
 	return err
 }
 
@@ -245,7 +267,14 @@ func (a *analyst) newRef(r *replica) (*replicaRef, error) {
 	if err != nil {
 		return nil, err
 	}
-	ref := &replicaRef{replica: r, analyst: a, path: filepath.Join(dir, Catalog+".duckdb"), linked: true, cleanup: func() { _ = os.RemoveAll(dir) }} // or else at the next start
+
+	ref := &replicaRef{
+		replica: r,
+		analyst: a,
+		path:    filepath.Join(dir, Catalog+".duckdb"),
+		linked:  true,
+		cleanup: func() { _ = os.RemoveAll(dir) },
+	} // or else at the next start
 	if os.Link(path, ref.path) != nil {
 		ref.cleanup()
 		if _, err := os.Stat(path); err != nil {
@@ -253,8 +282,14 @@ func (a *analyst) newRef(r *replica) (*replicaRef, error) {
 			r.drain()
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
 		}
-		ref.path, ref.linked, ref.cleanup, r.shared = path, false, func() {}, true // no hard links here: two queries that spill at once may fail
+
+		// No hard links here: two queries that spill at once may fail.
+		ref.path = path
+		ref.linked = false
+		ref.cleanup = func() {}
+		r.shared = true
 	}
+
 	r.users++
 	return ref, nil
 }
@@ -270,12 +305,14 @@ func (a *analyst) acquire(ctx context.Context, scope *Scope, atLeast uint64, com
 	if ref, err := a.refCurrent(scope, atLeast, comments); ref != nil || err != nil {
 		return ref, err
 	}
+
 	select {
 	case a.refreshLock <- struct{}{}:
 		defer func() { <-a.refreshLock }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+
 	for _, current := range a.v.scope(ctx).parts() {
 		if current.suffix() == scope.suffix() { // an outdated scope would rebuild the file
 			scope = current
@@ -294,6 +331,7 @@ func (a *analyst) refCurrent(scope *Scope, atLeast uint64, comments bool) (*repl
 	atLeast = max(atLeast, min(latest, a.v.follower.lastDeletion.Load()))
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	// The replica is unusable if it was built for another scope, lacks requested comments, has not applied atLeast, or
 	// is both behind the view and older than the allowed lag.
 	r := a.current
@@ -301,7 +339,8 @@ func (a *analyst) refCurrent(scope *Scope, atLeast uint64, comments bool) (*repl
 	if scope != nil {
 		lag = max(lag, scope.lag)
 	}
-	if r == nil || !scope.equal(r.scope) || comments && !r.commented || r.sequence < atLeast || r.sequence < latest && time.Since(r.createdAt) > lag {
+	if r == nil || !scope.equal(r.scope) || (comments && !r.commented) || r.sequence < atLeast ||
+		(r.sequence < latest && time.Since(r.createdAt) > lag) {
 		return nil, nil
 	}
 	return a.newRef(r)
@@ -325,7 +364,9 @@ func (a *analyst) markDamaged(r *replica) {
 // markDamagedLocked is markDamaged for a caller that holds a.mu.
 func (a *analyst) markDamagedLocked(r *replica) {
 	if a.current == r {
-		a.current, r.retired, r.damaged = nil, true, true
+		a.current = nil
+		r.retired = true
+		r.damaged = true
 	}
 }
 
@@ -347,6 +388,7 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	} else if a.current != nil {
 		file = 1 - a.current.file
 	}
+
 	old := a.replicas[file]
 	f := a.followers[file]
 	growth := fileSize(a.v.follower.path)
@@ -354,9 +396,13 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 		growth -= fileSize(f.path)
 	}
 	a.mu.Unlock()
+
 	if spare := a.v.spareDisk(); growth > spare {
-		return nil, fmt.Errorf("the view's copy needs %d MiB more, and may take only half of the %d MiB that are free on the disk of --data", growth>>20+1, spare>>19)
+		return nil, fmt.Errorf(
+			"the view's copy needs %d MiB more, and may take only half of the %d MiB that are free on the disk of --data",
+			growth>>20+1, spare>>19)
 	}
+
 	// Take the file back from the retired replica.
 	if old != nil {
 		if err := a.reclaim(ctx, old, f); err != nil {
@@ -366,12 +412,16 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 		a.replicas[file] = nil
 		a.mu.Unlock()
 	}
+
 	// Only a copy of all spaces can start from a clone of the view's file. A scoped copy must apply the changes.
-	if f.scope = scope; scope != nil {
+	f.scope = scope
+	if scope != nil {
 		sequence = max(sequence, scope.Sequence)
 	} else if err := a.v.cloneIfCheaper(ctx, f); err != nil && ctx.Err() == nil {
-		a.v.o.Logger.Warn("cannot copy the view's file; applying its changes instead", "file", filepath.Base(f.path), "reason", err)
+		a.v.o.Logger.Warn("cannot copy the view's file; applying its changes instead",
+			"file", filepath.Base(f.path), "reason", err)
 	}
+
 	// Catch up, and close the file so that query processes can open it. A file that was built for another scope is
 	// rebuilt from the first change.
 	var reached uint64
@@ -380,10 +430,12 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	atLowPriority(func() { // posts and decisions have priority
 		reached, err = a.v.follow(ctx, f, sequence)
 		if err == nil && !scope.matches(f.store) {
-			if err = f.rebuild(ctx, errScope); err == nil {
+			err = f.rebuild(ctx, errScope)
+			if err == nil {
 				reached, err = a.v.follow(ctx, f, sequence)
 			}
 		}
+
 		if err == nil && comments {
 			err = f.store.writeComments(ctx)
 		}
@@ -392,15 +444,28 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 		}
 		err = errors.Join(err, f.close())
 	})
+
 	if err != nil {
 		return nil, fmt.Errorf("update the view's copy: %w", err)
 	}
+
 	// Make the file current, and retire the previous replica.
-	next := &replica{file: file, sequence: reached, createdAt: time.Now(), scope: scope, spaces: spaces, drained: make(chan struct{}), commented: comments}
+	next := &replica{
+		file:      file,
+		sequence:  reached,
+		createdAt: time.Now(),
+		scope:     scope,
+		spaces:    spaces,
+		drained:   make(chan struct{}),
+		commented: comments,
+	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	a.retireCurrent()
-	a.replicas[file], a.current = next, next
+	a.replicas[file] = next
+	a.current = next
 	return a.newRef(next)
 }
 
@@ -426,6 +491,7 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 	if err := f.open(ctx); err != nil {
 		return 0, err
 	}
+
 	for failures := 0; f.store == nil || f.store.sequence < max(sequence, f.store.completeAt); {
 		err := f.advance(ctx)
 		if ctx.Err() != nil {
@@ -435,13 +501,16 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 			failures = 0
 			continue
 		}
-		if failures++; failures > maxAttempts {
+
+		failures++
+		if failures > maxAttempts {
 			return 0, err
 		}
 		if !wait.Sleep(ctx, v.o.Backoff) {
 			return 0, ctx.Err()
 		}
 	}
+
 	return f.store.sequence, nil
 }
 
@@ -456,6 +525,7 @@ func (v *View) TrustedQuery(ctx context.Context, query string, atLeast uint64) (
 	case <-ctx.Done():
 		return Result{}, ctx.Err()
 	}
+
 	answer.Sequence, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
 		ctx, cancel := context.WithTimeout(ctx, v.o.Queries.Time)
 		defer cancel()

@@ -36,12 +36,14 @@ func (r *rows) accessors(b arrow.RecordBatch) []func(row int) any {
 // jsonEncoders returns an encoder per column of the batch, which appends a row's value as JSON. Common types take a
 // fast path.
 func (r *rows) jsonEncoders(b arrow.RecordBatch) []func(to []byte, row int) ([]byte, error) {
-	columns, getters := make([]func([]byte, int) ([]byte, error), b.NumCols()), r.accessors(b)
+	columns := make([]func([]byte, int) ([]byte, error), b.NumCols())
+	getters := r.accessors(b)
 	for i, column := range b.Columns() {
 		fast := fastEncoder(column)
 		if r.isJSON[i] {
 			fast = nil
 		}
+
 		columns[i] = func(to []byte, row int) ([]byte, error) {
 			switch {
 			case column.IsNull(row):
@@ -53,6 +55,7 @@ func (r *rows) jsonEncoders(b arrow.RecordBatch) []func(to []byte, row int) ([]b
 			return append(to, text...), err
 		}
 	}
+
 	return columns
 }
 
@@ -70,7 +73,8 @@ func fastEncoder(column arrow.Array) func(to []byte, row int) []byte {
 	case *array.Float64:
 		return func(to []byte, row int) []byte {
 			x := c.Value(row)
-			if size := math.Abs(x); size == 0 || size >= 1e-6 && size < 1e21 { // the range in which encoding/json uses no exponent
+			size := math.Abs(x)
+			if size == 0 || (size >= 1e-6 && size < 1e21) { // the range in which encoding/json uses no exponent
 				return strconv.AppendFloat(to, x, 'f', -1, 64)
 			}
 			text, _ := json.Marshal(jsonFloat(x))
@@ -86,13 +90,15 @@ func fastEncoder(column arrow.Array) func(to []byte, row int) []byte {
 		}
 		return func(to []byte, row int) []byte { return append(to, levels[c.GetValueIndex(row)]...) }
 	}
+
 	return nil
 }
 
 // appendJSONString appends a JSON string. Only text that may need escaping goes through json.Marshal.
 func appendJSONString(to []byte, text string) []byte {
 	for i := range len(text) {
-		if c := text[i]; c < ' ' || c >= utf8.RuneSelf || strings.IndexByte(`"\<>&`, c) >= 0 {
+		c := text[i]
+		if c < ' ' || c >= utf8.RuneSelf || strings.IndexByte(`"\<>&`, c) >= 0 {
 			escaped, _ := json.Marshal(text)
 			return append(to, escaped...)
 		}
@@ -106,6 +112,7 @@ func decodeJSON(text any) any {
 	if !ok {
 		return text
 	}
+
 	var value any
 	d := json.NewDecoder(strings.NewReader(s))
 	d.UseNumber()
@@ -164,7 +171,8 @@ func nonNullAccessor(column arrow.Array) func(row int) any {
 		unit := c.DataType().(*arrow.Time64Type).Unit
 		return func(row int) any { return jsonTime(c.Value(row).ToTime(unit), duckdb.TYPE_TIME) }
 	case *array.Timestamp:
-		of, kind := c.DataType().(*arrow.TimestampType), duckdb.TYPE_TIMESTAMP
+		of := c.DataType().(*arrow.TimestampType)
+		kind := duckdb.TYPE_TIMESTAMP
 		if of.TimeZone != "" {
 			kind = duckdb.TYPE_TIMESTAMP_TZ
 		}
@@ -172,7 +180,11 @@ func nonNullAccessor(column arrow.Array) func(row int) any {
 	case *array.MonthDayNanoInterval:
 		return func(row int) any {
 			v := c.Value(row)
-			return iso8601(duckdb.Interval{Months: v.Months, Days: v.Days, Micros: v.Nanoseconds / int64(time.Microsecond)})
+			return iso8601(duckdb.Interval{
+				Months: v.Months,
+				Days:   v.Days,
+				Micros: v.Nanoseconds / int64(time.Microsecond),
+			})
 		}
 	case *array.Dictionary:
 		of := columnAccessor(c.Dictionary())
@@ -195,6 +207,7 @@ func nonNullAccessor(column arrow.Array) func(row int) any {
 		for i := range fields {
 			of[i] = columnAccessor(c.Field(i))
 		}
+
 		return func(row int) any {
 			object := make(map[string]any, len(fields))
 			for i, f := range fields {
@@ -209,6 +222,7 @@ func nonNullAccessor(column arrow.Array) func(row int) any {
 		}
 		return func(row int) any { return of[c.ChildID(row)](row) }
 	}
+
 	return func(row int) any { return column.ValueStr(row) }
 }
 
@@ -218,16 +232,22 @@ func exactDecimal(x *big.Int, kind arrow.DataType) any {
 	if decimalType.GetScale() == 0 {
 		return jsonValue(x, nil)
 	}
-	return jsonValue(duckdb.Decimal{Width: uint8(decimalType.GetPrecision()), Scale: uint8(decimalType.GetScale()), Value: x}, nil)
+	return jsonValue(duckdb.Decimal{
+		Width: uint8(decimalType.GetPrecision()),
+		Scale: uint8(decimalType.GetScale()),
+		Value: x,
+	}, nil)
 }
 
 // mapAccessor returns an accessor that yields a map as an object if its keys are strings, else as a list of pairs.
 func mapAccessor(c *array.Map) func(row int) any {
-	keys, values := columnAccessor(c.Keys()), columnAccessor(c.Items())
+	keys := columnAccessor(c.Keys())
+	values := columnAccessor(c.Items())
 	stringKeys := arrow.IsBaseBinary(c.Keys().DataType().ID())
 	return func(row int) any {
 		from, to := c.ValueOffsets(row)
-		object, list := map[string]any{}, []any{}
+		object := map[string]any{}
+		list := []any{}
 		for i := int(from); i < int(to); i++ {
 			if stringKeys {
 				object[keys(i).(string)] = values(i)
@@ -235,6 +255,7 @@ func mapAccessor(c *array.Map) func(row int) any {
 				list = append(list, map[string]any{"key": keys(i), "value": values(i)})
 			}
 		}
+
 		if stringKeys || len(list) == 0 {
 			return object
 		}

@@ -28,9 +28,11 @@ type cursor struct {
 func openCursor(path string, limits QueryLimits) (*cursor, error) {
 	var config bindings.Config
 	defer bindings.DestroyConfig(&config)
+
 	if bindings.CreateConfig(&config) == bindings.StateError {
 		return nil, errors.New("no configuration")
 	}
+
 	settings := sandboxSettings(limits)
 	settings.Set("duckdb_api", "go") // must match the driver's setting
 	for name := range settings {
@@ -38,6 +40,7 @@ func openCursor(path string, limits QueryLimits) (*cursor, error) {
 			return nil, fmt.Errorf("setting %s", name)
 		}
 	}
+
 	c := new(cursor)
 	var problem string
 	if bindings.GetOrCreateFromCache(duckdb.GetInstanceCache(), path, &c.db, config, &problem) == bindings.StateError {
@@ -60,17 +63,20 @@ func (c *cursor) close() {
 func (c *cursor) ExecContext(_ context.Context, text string, args ...any) (sql.Result, error) {
 	var r bindings.Result
 	defer bindings.DestroyResult(&r)
+
 	if len(args) == 0 {
 		if bindings.Query(c.conn, text, &r) == bindings.StateError {
 			return nil, duckError(bindings.ResultError(&r))
 		}
 		return nil, nil
 	}
+
 	q, err := c.prepare(text)
 	if err != nil {
 		return nil, err
 	}
 	defer q.close()
+
 	for i, a := range args {
 		s := fmt.Sprint(a)
 		bindings.BindVarcharLength(q.statement, bindings.IdxT(i+1), s, bindings.IdxT(len(s)))
@@ -96,12 +102,14 @@ func (c *cursor) prepare(text string) (*prepared, error) {
 	var statements bindings.ExtractedStatements
 	n := bindings.ExtractStatements(c.conn, text, &statements)
 	defer bindings.DestroyExtracted(&statements)
+
 	if n == 0 {
 		return nil, duckError(bindings.ExtractStatementsError(statements))
 	}
 	if n > 1 && strings.Contains(text, ";") {
 		return nil, errMultipleStatements
 	}
+
 	for i := range n {
 		q := &prepared{conn: c.conn}
 		if bindings.PrepareExtractedStatement(c.conn, statements, i, &q.statement) == bindings.StateError {
@@ -109,9 +117,11 @@ func (c *cursor) prepare(text string) (*prepared, error) {
 			q.close()
 			return nil, err
 		}
+
 		if i == n-1 {
 			return q, nil
 		}
+
 		var r bindings.Result
 		state := bindings.ExecutePrepared(q.statement, &r)
 		err := duckError(bindings.ResultError(&r))
@@ -131,17 +141,20 @@ func (q *prepared) close() { bindings.DestroyPrepare(&q.statement) }
 func (q *prepared) castExpressions(casts map[bindings.Type]string) []string {
 	var columns []string
 	for i := range bindings.PreparedStatementColumnCount(q.statement) {
-		name, kind := ident(bindings.PreparedStatementColumnName(q.statement, i)), bindings.PreparedStatementColumnType(q.statement, i)
+		name := ident(bindings.PreparedStatementColumnName(q.statement, i))
+		kind := bindings.PreparedStatementColumnType(q.statement, i)
 		cast := cmp.Or(casts[kind], unsupportedTypes[kind])
 		if cast == "" && casts[bindings.TypeEnum] != "" {
 			columnType := bindings.PreparedStatementColumnLogicalType(q.statement, i)
 			cast = nestedEnumCast(columnType)
 			bindings.DestroyLogicalType(&columnType)
 		}
+
 		if cast != "" {
 			columns = append(columns, fmt.Sprintf(cast, name)+" AS "+name)
 		}
 	}
+
 	return columns
 }
 
@@ -161,11 +174,13 @@ func nestedEnumCast(logicalType bindings.LogicalType) string {
 			children = append(children, bindings.StructTypeChildType(logicalType, i))
 		}
 	}
+
 	cast := ""
 	for i := range children {
 		if childCast := nestedEnumCast(children[i]); childCast != "" {
 			// A list stays a list, of its cast elements. A map or a struct becomes text as a whole.
-			if cast = textCast; bindings.GetTypeId(logicalType) == bindings.TypeList {
+			cast = textCast
+			if bindings.GetTypeId(logicalType) == bindings.TypeList {
 				cast = childCast + "[]"
 			}
 		}
@@ -179,12 +194,20 @@ const textCast = "%s::VARCHAR"
 var (
 	// unsupportedTypes has the casts for types that Arrow lacks or that its readers misinterpret.
 	unsupportedTypes = map[bindings.Type]string{
-		bindings.TypeVariant: textCast, bindings.TypeBit: textCast, bindings.TypeBigNum: textCast,
-		bindings.TypeTimeTZ: textCast, bindings.TypeUHugeInt: textCast, bindings.TypeGeometry: textCast,
+		bindings.TypeVariant:  textCast,
+		bindings.TypeBit:      textCast,
+		bindings.TypeBigNum:   textCast,
+		bindings.TypeTimeTZ:   textCast,
+		bindings.TypeUHugeInt: textCast,
+		bindings.TypeGeometry: textCast,
 	}
 	// driverCasts has the casts for the JDBC driver, which shows an ENUM as its index and cannot read
 	// timestamps with a time zone.
-	driverCasts = map[bindings.Type]string{bindings.TypeEnum: textCast, bindings.TypeTimestampTZ: "timezone('UTC', %s)", bindings.TypeInterval: textCast}
+	driverCasts = map[bindings.Type]string{
+		bindings.TypeEnum:        textCast,
+		bindings.TypeTimestampTZ: "timezone('UTC', %s)",
+		bindings.TypeInterval:    textCast,
+	}
 	// arrowCasts has the casts for types that crash Polars.
 	arrowCasts = map[bindings.Type]string{bindings.TypeInterval: textCast}
 	// parquetCasts has the casts for types that Parquet cannot store.
@@ -194,7 +217,8 @@ var (
 // parameters returns the schema of the statement's placeholders. Untyped and ENUM parameters become strings.
 func (q *prepared) parameters() (*arrow.Schema, error) {
 	n := bindings.NParams(q.statement)
-	types, names := make([]bindings.LogicalType, n), make([]string, n)
+	types := make([]bindings.LogicalType, n)
+	names := make([]string, n)
 	for i := range n {
 		names[i] = bindings.ParameterName(q.statement, i+1)
 		types[i] = bindings.ParamLogicalType(q.statement, i+1)
@@ -210,7 +234,8 @@ func (q *prepared) parameters() (*arrow.Schema, error) {
 // columns returns the schema of the result.
 func (q *prepared) columns() (*arrow.Schema, error) {
 	n := bindings.PreparedStatementColumnCount(q.statement)
-	types, names := make([]bindings.LogicalType, n), make([]string, n)
+	types := make([]bindings.LogicalType, n)
+	names := make([]string, n)
 	for i := range n {
 		names[i] = bindings.PreparedStatementColumnName(q.statement, i)
 		types[i] = bindings.PreparedStatementColumnLogicalType(q.statement, i)
@@ -253,13 +278,16 @@ func (q *prepared) run() (*rows, error) {
 		bindings.DestroyResult(&r.result)
 		return nil, err
 	}
+
 	r.options = bindings.ResultGetArrowOptions(&r.result)
 	n := bindings.ColumnCount(&r.result)
-	types, names := make([]bindings.LogicalType, n), make([]string, n)
+	types := make([]bindings.LogicalType, n)
+	names := make([]string, n)
 	for i := range n {
 		types[i], names[i] = bindings.ColumnLogicalType(&r.result, i), bindings.ColumnName(&r.result, i)
 		r.isJSON = append(r.isJSON, bindings.LogicalTypeGetAlias(types[i]) == "JSON")
 	}
+
 	var err error
 	r.schema, err = q.schema(types, names)
 	if err != nil {
@@ -292,11 +320,14 @@ func (r *rows) next() (arrow.RecordBatch, error) {
 		return nil, nil
 	}
 	defer bindings.DestroyDataChunk(&chunk)
+
 	if bindings.DataChunkGetSize(chunk) == 0 {
 		return nil, nil
 	}
+
 	batch, data := bindings.DataChunkToArrowArray(r.options, r.schema, chunk)
 	defer bindings.DestroyErrorData(&data)
+
 	if bindings.ErrorDataHasError(data) {
 		return nil, duckError(bindings.ErrorDataMessage(data))
 	}

@@ -49,8 +49,17 @@ var (
 
 // newEntry returns the entry for from, with its metric resolved. The caller adds the models and the statistics.
 func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
-	x := evidenceEntry{value: "loss", learned: loop.Learned{ModelLine: from.ModelLine, EvalSet: from.EvalSet, Task: from.Task, Metric: from.Metric,
-		Importance: cmp.Or(from.Importance, 1)}}
+	x := evidenceEntry{
+		value: "loss",
+		learned: loop.Learned{
+			ModelLine:  from.ModelLine,
+			EvalSet:    from.EvalSet,
+			Task:       from.Task,
+			Metric:     from.Metric,
+			Importance: cmp.Or(from.Importance, 1),
+		},
+	}
+
 	switch from.Metric {
 	case "":
 		return x, nil
@@ -60,11 +69,15 @@ func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
 		metrics := r.space.Metrics()
 		i := slices.IndexFunc(metrics, func(m loop.Metric) bool { return m.Name == from.Metric })
 		if i < 0 {
-			return x, loop.NotFound("metric", "version %d of space %q has no metric %q", r.space.Version, r.space.Name, from.Metric)
+			return x, loop.NotFound("metric", "version %d of space %q has no metric %q",
+				r.space.Version, r.space.Name, from.Metric)
 		}
-		x.metric, x.value = &metrics[i], ident(r.layout.metric(from.Metric).base)
+		x.metric = &metrics[i]
+		x.value = ident(r.layout.metric(from.Metric).base)
 	}
-	x.learned.Unit, x.learned.Better = x.metric.Unit, x.metric.Better
+
+	x.learned.Unit = x.metric.Unit
+	x.learned.Better = x.metric.Better
 	return x, nil
 }
 
@@ -94,14 +107,23 @@ func (x *evidenceEntry) addSubquery(r *evidenceReader, s *sqlBuilder, columns st
 	if x.metric != nil {
 		// Values are clamped so that their sums cannot overflow. Failures use _measured, because a threshold may lie
 		// outside the clamped range.
-		s.add(", "+x.value+" AS _measured, greatest(least(_measured, ?), ?) AS _value", loop.MaxMeasured, -loop.MaxMeasured)
+		s.add(", "+x.value+" AS _measured, greatest(least(_measured, ?), ?) AS _value",
+			loop.MaxMeasured, -loop.MaxMeasured)
 	}
-	s.add(", " + x.ageSQL() + " AS _age, map_extract_value(MAP {" + indexMapSQL(evidenceSources) + "}, _source) AS _drawn FROM " + r.layout.table("outcomes") +
-		" WHERE model_line IN (" + literals(x.distinctValues(func(m *loop.EvidenceModel) string { return m.ModelLine })) + ")")
+
+	s.add(", " + x.ageSQL() + " AS _age, map_extract_value(MAP {" + indexMapSQL(evidenceSources) +
+		"}, _source) AS _drawn FROM " + r.layout.table("outcomes") +
+		" WHERE model_line IN (" + literals(x.distinctValues(func(m *loop.EvidenceModel) string {
+		return m.ModelLine
+	})) + ")")
+
 	if !x.isMajority {
 		// DuckDB does not infer this filter from _age. It lets the scan skip rows of other versions.
-		s.add(" AND model_version IN (" + literals(x.distinctValues(func(m *loop.EvidenceModel) string { return m.Version })) + ")")
+		s.add(" AND model_version IN (" + literals(x.distinctValues(func(m *loop.EvidenceModel) string {
+			return m.Version
+		})) + ")")
 	}
+
 	if x.metric != nil {
 		s.add(" AND " + x.value + " IS NOT NULL")
 	} else {
@@ -128,17 +150,21 @@ func (x *evidenceEntry) ageSQL() string {
 		// Take the next run of models that differ only in version and age: they share a map. A repeated version also
 		// ends the run, because a map's keys must be unique.
 		// Models that differ only in version share a map.
-		first, versions := rest[0], []string(nil)
-		first.Version, first.Age = "", 0
+		first := rest[0]
+		versions := []string(nil)
+		first.Version = ""
+		first.Age = 0
 		for seen := map[string]bool{}; len(rest) > 0 && !seen[rest[0].Version]; rest = rest[1:] {
 			m := rest[0]
-			m.Version, m.Age = "", 0
+			m.Version = ""
+			m.Age = 0
 			if m != first {
 				break
 			}
 			seen[rest[0].Version] = true
 			versions = append(versions, fmt.Sprintf("%s: %d::UTINYINT", literal(rest[0].Version), rest[0].Age))
 		}
+
 		where := "model_line = " + literal(first.ModelLine)
 		if first.EvalSet != "" {
 			where += " AND " + api.OnEvalSet("eval_set", literal(first.EvalSet))
@@ -146,12 +172,16 @@ func (x *evidenceEntry) ageSQL() string {
 		if first.Task != "" {
 			where += " AND _task = " + literal(first.Task)
 		}
+
 		age := "map_extract_value(MAP {" + sqlList(versions) + "}, model_version)"
-		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" { // a sole, unfiltered run needs no CASE: addSubquery selects its model line
+
+		// A sole, unfiltered run needs no CASE: addSubquery selects its model line.
+		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" {
 			age = "CASE WHEN " + where + " THEN " + age + " END"
 		}
 		all = append(all, age)
 	}
+
 	return "coalesce(" + sqlList(all) + ")"
 }
 
@@ -169,13 +199,19 @@ func (x *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) 
 	if x.metric == nil || x.metric.Fail != nil || len(x.models) == 0 {
 		return nil
 	}
+
 	// Among the newest model's outcomes, the best value is the percentile at the good end (at most 0 if lower is
 	// better). The cap is the percentile at the bad end of the values that are worse than that. Percentiles ignore
 	// outliers.
-	best, worse, quantile := "least(0, quantile_disc(_value, 0.01))", ">", "0.99"
+	best := "least(0, quantile_disc(_value, 0.01))"
+	worse := ">"
+	quantile := "0.99"
 	if x.metric.Better == loop.Higher {
-		best, worse, quantile = "quantile_disc(_value, 0.99)", "<", "0.01"
+		best = "quantile_disc(_value, 0.99)"
+		worse = "<"
+		quantile = "0.01"
 	}
+
 	s := x.withOutcomes(r, "1")
 	s.add(`, n AS (SELECT _value FROM o WHERE _age = (SELECT min(_age) FROM o)),
 	b AS (SELECT ` + best + ` AS _best FROM n)
@@ -185,7 +221,8 @@ SELECT any_value(_best), quantile_disc(_value, ` + quantile + `) FILTER (_value 
 		return err
 	}
 	if bestValue.Valid {
-		x.learned.Best, x.learned.Cap = bestValue.Float64, bestValue.Float64
+		x.learned.Best = bestValue.Float64
+		x.learned.Cap = bestValue.Float64
 	}
 	if capValue.Valid {
 		x.learned.Cap = capValue.Float64
@@ -195,16 +232,22 @@ SELECT any_value(_best), quantile_disc(_value, ` + quantile + `) FILTER (_value 
 
 // loadStats counts the entry's outcomes and fills in entryStats.
 func (x *evidenceEntry) loadStats(ctx context.Context, r *evidenceReader) error {
-	s, losses, total, scenarios := x.withOutcomes(r, "loss"), 0, 0, 1.
+	s := x.withOutcomes(r, "loss")
+	losses := 0
+	total := 0
+	scenarios := 1.
 	s.add("SELECT count(*), count(loss), (SELECT count(*) FROM " + r.layout.table("outcomes") + ") FROM o")
 	err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&x.rows, &losses, &total)
 	if err != nil || x.rows == 0 {
 		return err
 	}
+
 	for _, factor := range r.space.Factors {
 		scenarios *= float64(len(factor.Levels))
 	}
-	x.isMajority, x.noLoss, x.preaggregate = x.rows > total/2, losses == 0 && x.metric == nil, float64(x.rows) > r.preaggregateRatio*scenarios
+	x.isMajority = x.rows > total/2
+	x.noLoss = losses == 0 && x.metric == nil
+	x.preaggregate = float64(x.rows) > r.preaggregateRatio*scenarios
 	return nil
 }
 
@@ -217,50 +260,66 @@ func (x *evidenceEntry) rowsQuery(r *evidenceReader) *sqlBuilder {
 	for f := range r.space.Factors {
 		levels.WriteString(r.layout.levelSQL(&r.space.Factors[f]) + " AS " + r.levelColumn(f) + ", ")
 	}
+
 	s := x.withOutcomes(r, levels.String()+fmt.Sprintf(`"group" AS _name, _group, loss, NOT correct AS _wrong,
 	coalesce(map_extract_value(MAP {%[2]s}, origin), 0::UTINYINT) AS _origin,
 	CASE WHEN map_extract_value(MAP {'target': true}, _source) OR importance_weight IS NULL THEN %[1]d
-		ELSE greatest(least(round(importance_weight * %[1]d), 1e12), 1)::BIGINT END AS _weight`, loop.MicroUnits, indexMapSQL(evidenceOrigins)))
+		ELSE greatest(least(round(importance_weight * %[1]d), 1e12), 1)::BIGINT END AS _weight`,
+		loop.MicroUnits, indexMapSQL(evidenceOrigins)))
+
 	// Normally the query returns the hash of the group's name, and groupNumbers numbers the groups. If DuckDB merges
 	// rows, it must number them first: the CTE g does, and a row that is alone in its group gets 0.
-	group, join := "_group, ", ""
+	group := "_group, "
+	join := ""
 	if x.preaggregate {
 		// Group names are long and most occur once, so compare only names whose hash occurs more than once.
 		s.add(", n AS ")
 		x.addSubquery(r, s, `"group" AS _name, _group`)
 		s.add(`, g AS (SELECT _name, row_number() OVER (ORDER BY _name) AS _number FROM n
 	WHERE _group IN (SELECT _group FROM n GROUP BY ALL HAVING count(*) > 1) GROUP BY _name HAVING count(*) > 1)`)
-		group, join = "coalesce(_number, 0)::UINTEGER, ", " LEFT JOIN g USING (_name)"
+		group = "coalesce(_number, 0)::UINTEGER, "
+		join = " LEFT JOIN g USING (_name)"
 	}
+
 	// The CTE l adds whether each outcome failed and, for graded evidence, how severely.
-	failed, loss := "_wrong", "loss"
+	failed := "_wrong"
+	loss := "loss"
 	if x.metric != nil {
-		if loss = "_value"; x.metric.Fail != nil {
+		loss = "_value"
+		if x.metric.Fail != nil {
 			failed = api.Fails(x.metric, "_measured")
 		}
 	}
+
 	s.add(", l AS (SELECT *, (" + failed + ") AS _failed")
 	sums := []string{"coalesce(_failed, false)"}
 	if !x.noLoss {
 		sums = append(sums, fmt.Sprintf("coalesce(round(%s * %d), 0)", loss, loop.MicroUnits))
 	}
+
 	if r.graded {
 		s.add(", ")
 		x.addSeverity(s)
 		sums = append(sums, "_severity", fmt.Sprintf("round(_severity * _severity / %d)", loop.MicroUnits))
 	}
+
 	if x.preaggregate {
 		sums = append(sums, "1")
 	}
+
 	// Without preaggregation, each "sum" is the value of a single outcome.
 	groupBy := ""
 	for i, sum := range sums {
-		if sums[i] = sum + "::BIGINT"; x.preaggregate {
+		sums[i] = sum + "::BIGINT"
+		if x.preaggregate {
 			// A sum of BIGINT is a HUGEINT, which Arrow has only as a decimal. Cast it back, saturating on overflow.
-			sums[i], groupBy = "greatest(least(sum("+sums[i]+"), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT", " GROUP BY ALL"
+			sums[i] = "greatest(least(sum(" + sums[i] + "), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT"
+			groupBy = " GROUP BY ALL"
 		}
 	}
-	s.add(" FROM o)\nSELECT " + r.codes.selectWords(r.levelColumn) + group + sqlList(sums) + ", _age, _drawn, _origin, _weight" +
+
+	s.add(" FROM o)\nSELECT " + r.codes.selectWords(r.levelColumn) + group + sqlList(sums) +
+		", _age, _drawn, _origin, _weight" +
 		"\nFROM l" + join + groupBy)
 	return s
 }

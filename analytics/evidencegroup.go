@@ -28,15 +28,19 @@ func (x *evidenceEntry) groupNumbers(ctx context.Context, r *evidenceReader, has
 	if !rows.hasDuplicate(r.executor) {
 		return nil, nil
 	}
+
 	var first, last string
 	s := x.withOutcomes(r, `"group" AS _name`)
 	s.add("SELECT coalesce(min(_name), ''), coalesce(max(_name), '') FROM o")
 	if err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&first, &last); err != nil {
 		return nil, err
 	}
+
 	// DuckDB sorts names faster without their common prefix, such as sha256.
 	s = x.withOutcomes(r, `"group" AS _name, _group`)
-	s.add(fmt.Sprintf("SELECT _group FROM (SELECT _name, _group FROM o WHERE _name IS NOT NULL GROUP BY ALL HAVING count(*) > 1) ORDER BY substr(_name, %d)", commonPrefixLen(first, last)+1))
+	s.add(fmt.Sprintf(
+		"SELECT _group FROM (SELECT _name, _group FROM o WHERE _name IS NOT NULL GROUP BY ALL HAVING count(*) > 1) ORDER BY substr(_name, %d)",
+		commonPrefixLen(first, last)+1))
 	var repeated []uint64
 	appendHashes := columnAppender(&repeated, 0, (*array.Uint64).Uint64Values)
 	err := duck.ReadArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
@@ -87,6 +91,7 @@ func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 			offsets[chunk][h>>partitionShift]++
 		}
 	})
+
 	offset := uint32(0)
 	for partition := range numPartitions {
 		for chunk := range offsets {
@@ -94,12 +99,14 @@ func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 		}
 		d.ends[partition+1] = offset
 	}
+
 	executor(len(offsets), func(chunk int) {
 		next := &offsets[chunk]
 		for i := n * chunk / len(offsets); i < n*(chunk+1)/len(offsets); i++ {
 			h := hashes[i]
 			to := next[h>>partitionShift]
-			d.hashes[to], d.indices[to] = h, uint32(i)
+			d.hashes[to] = h
+			d.indices[to] = uint32(i)
 			next[h>>partitionShift] = to + 1
 		}
 	})
@@ -107,7 +114,8 @@ func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 }
 
 func (d *hashPartitions) partition(partition int) (hashes []uint64, indices []uint32) {
-	from, to := d.ends[partition], d.ends[partition+1]
+	from := d.ends[partition]
+	to := d.ends[partition+1]
 	return d.hashes[from:to], d.indices[from:to]
 }
 
@@ -119,7 +127,8 @@ func (d *hashPartitions) hasDuplicate(executor loop.Executor) bool {
 		table := newHashTable(len(hashes))
 		for i := 0; i < len(hashes) && !found.Load(); i++ {
 			if slot := table.find(hashes[i]); table.numbers[slot] == 0 {
-				table.hashes[slot], table.numbers[slot] = hashes[i], 1
+				table.hashes[slot] = hashes[i]
+				table.numbers[slot] = 1
 			} else {
 				found.Store(true)
 			}
@@ -136,13 +145,16 @@ func (d *hashPartitions) numbers(list []uint64, executor loop.Executor) []uint32
 		table := newHashTable(len(hashes))
 		for i, h := range hashes {
 			slot := table.find(h)
-			table.hashes[slot], table.numbers[slot] = h, indices[i]+1
+			table.hashes[slot] = h
+			table.numbers[slot] = indices[i] + 1
 		}
+
 		hashes, indices = d.partition(partition)
 		for i, h := range hashes {
 			numbers[indices[i]] = table.numbers[table.find(h)]
 		}
 	})
+
 	return numbers
 }
 

@@ -30,11 +30,13 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 		// read calls f on a new snapshot, with the FROM and WHERE clauses that select the query's samples.
 		read := func(f func(ctx context.Context, conn *sql.Conn, from string) error) error {
 			_, err := v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-				return f(ctx, conn, fmt.Sprintf(` FROM %s WHERE campaign = %s AND _sequence > %d AND _sequence <= %d AND _fingerprint IS NOT NULL`,
+				return f(ctx, conn, fmt.Sprintf(
+					` FROM %s WHERE campaign = %s AND _sequence > %d AND _sequence <= %d AND _fingerprint IS NOT NULL`,
 					l.table("samples"), literal(q.Campaign), q.After, q.Through))
 			})
 			return err
 		}
+
 		var pages []string
 		err := read(func(ctx context.Context, conn *sql.Conn, from string) (err error) {
 			pages, err = fingerprintPages(ctx, conn, from, v.pageSize)
@@ -44,18 +46,22 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 		for ; err == nil && len(pages) > 0; pages = pages[1:] {
 			err = read(func(ctx context.Context, conn *sql.Conn, from string) error {
 				samples = samples[:0]
-				return duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, split, attempt::BIGINT, component::BIGINT, "index"::BIGINT, _fingerprint, digest`+
-					from+` AND `+pages[0]+` ORDER BY `+fingerprintOrder, nil, func(b arrow.RecordBatch) (err error) {
-					samples, err = appendFingerprints(samples, b)
-					return err
-				})
+				return duck.ReadArrow(ctx, conn,
+					`SELECT round::BIGINT, split, attempt::BIGINT, component::BIGINT, "index"::BIGINT, _fingerprint, digest`+
+						from+` AND `+pages[0]+` ORDER BY `+fingerprintOrder,
+					nil, func(b arrow.RecordBatch) (err error) {
+						samples, err = appendFingerprints(samples, b)
+						return err
+					})
 			})
+
 			for i := 0; err == nil && i < len(samples); i++ {
 				if !yield(samples[i], nil) {
 					return
 				}
 			}
 		}
+
 		if err != nil {
 			yield(loop.Fingerprinted{}, fmt.Errorf("fingerprints: %w", err))
 		}
@@ -67,26 +73,39 @@ func fingerprintPages(ctx context.Context, conn *sql.Conn, from string, size int
 	// Samples are counted by block: a range of fingerprintOrder, whose width is the largest power of two that fits a
 	// page, because dividing 128 bits is slow. A page is a run of consecutive blocks.
 	block := fmt.Sprintf(`((%s) >> %d)`, fingerprintOrder, bits.Len(uint(size))-1)
-	rows, err := conn.QueryContext(ctx, `SELECT min(round), max(round), block::VARCHAR, count(*) FROM (SELECT round, `+block+` AS block`+from+`) GROUP BY block ORDER BY block`)
+	rows, err := conn.QueryContext(ctx, `SELECT min(round), max(round), block::VARCHAR, count(*) FROM (SELECT round, `+
+		block+` AS block`+from+`) GROUP BY block ORDER BY block`)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
+
 	var first string
-	firstRound, count := 0, size // as if a page were full, so that the first block opens one
+
+	// As if a page were full, so that the first block opens one.
+	firstRound := 0
+	count := size
 	for rows.Next() {
 		var low, high, n int
 		var last string
 		if err := rows.Scan(&low, &high, &last, &n); err != nil {
 			return nil, err
 		}
+
 		// Open a new page if this block does not fit. Then extend the last page's condition to cover the block.
-		if count += n; count > size {
-			pages, first, firstRound, count = append(pages, ""), last, low, n
+		count += n
+		if count > size {
+			pages = append(pages, "")
+			first = last
+			firstRound = low
+			count = n
 		}
+
 		// The condition on round lets DuckDB skip other row groups.
-		pages[len(pages)-1] = fmt.Sprintf(`round BETWEEN %d AND %d AND %s BETWEEN %s AND %s`, firstRound, high, block, first, last)
+		pages[len(pages)-1] = fmt.Sprintf(`round BETWEEN %d AND %d AND %s BETWEEN %s AND %s`,
+			firstRound, high, block, first, last)
 	}
+
 	return pages, errors.Join(rows.Err(), rows.Close())
 }
 
@@ -101,41 +120,73 @@ func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]lo
 	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5 && ok6) {
 		return nil, unexpectedTypes(b)
 	}
+
 	for i := range int(b.NumRows()) {
 		domain, ok := loop.ParseDomain(split.Value(i))
 		if !ok {
 			return nil, fmt.Errorf("%q is not a split", split.Value(i))
 		}
+
 		digest, err := loop.ParseDigest(digests.Value(i))
 		if err != nil {
 			return nil, err
 		}
+
 		// Clone the bytes: the next batch reuses Arrow's memory.
-		samples = append(samples, loop.Fingerprinted{Digest: digest, Fingerprint: slices.Clone(fingerprints.Value(i)), Name: loop.Name{
-			Domain: domain, Round: int(round.Value(i)), Component: int(component.Value(i)), Index: uint64(index.Value(i)), Attempt: int(attempt.Value(i))}})
+		samples = append(samples, loop.Fingerprinted{
+			Digest:      digest,
+			Fingerprint: slices.Clone(fingerprints.Value(i)),
+			Name: loop.Name{
+				Domain:    domain,
+				Round:     int(round.Value(i)),
+				Component: int(component.Value(i)),
+				Index:     uint64(index.Value(i)),
+				Attempt:   int(attempt.Value(i)),
+			},
+		})
 	}
+
 	return samples, nil
 }
 
 // SamplesByName returns the rows of a campaign's committed samples by name, at sequence atLeast or later. Names that
 // are not committed are omitted.
-func (v *View) SamplesByName(ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error) {
+func (v *View) SamplesByName(
+	ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64,
+) (map[loop.Name]loop.KeptSample, error) {
 	n := len(names)
-	rounds, splits, components, indices, attempts := make([]int64, n), make([]string, n), make([]int64, n), make([]uint64, n), make([]int64, n)
-	first, last := math.MaxInt32, 0
+	rounds := make([]int64, n)
+	splits := make([]string, n)
+	components := make([]int64, n)
+
+	indices := make([]uint64, n)
+	attempts := make([]int64, n)
+	first := math.MaxInt32
+	last := 0
 	for i, name := range names {
-		rounds[i], splits[i], components[i], indices[i], attempts[i] = int64(name.Round), name.Domain.String(), int64(name.Component), name.Index, int64(name.Attempt)
-		first, last = min(first, name.Round), max(last, name.Round)
+		rounds[i] = int64(name.Round)
+		splits[i] = name.Domain.String()
+		components[i] = int64(name.Component)
+		indices[i] = name.Index
+		attempts[i] = int64(name.Attempt)
+		first = min(first, name.Round)
+		last = max(last, name.Round)
 	}
+
 	var samples []loop.KeptSample
 	_, err := v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		return eachRow(ctx, conn, selectKept(l)+` SEMI JOIN (SELECT unnest(?::BIGINT[]) AS round, unnest(?::VARCHAR[]) AS split, unnest(?::BIGINT[]) AS component,
+		return eachRow(ctx, conn,
+			selectKept(l)+
+				` SEMI JOIN (SELECT unnest(?::BIGINT[]) AS round, unnest(?::VARCHAR[]) AS split, unnest(?::BIGINT[]) AS component,
 			unnest(?::UBIGINT[]) AS "index", unnest(?::BIGINT[]) AS attempt) USING (round, split, component, "index", attempt)
-			WHERE campaign = ? AND round BETWEEN ? AND ?`, []any{rounds, splits, components, indices, attempts, campaign, first, last}, appendKept(&samples))
+			WHERE campaign = ? AND round BETWEEN ? AND ?`, []any{
+				rounds, splits, components, indices, attempts, campaign, first, last,
+			}, appendKept(&samples))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find samples by name: %w", err)
 	}
+
 	byName := make(map[loop.Name]loop.KeptSample, len(samples))
 	for _, k := range samples {
 		byName[k.Name] = k

@@ -75,6 +75,7 @@ func (f *follower) open(ctx context.Context) error {
 	if f.store != nil {
 		return nil
 	}
+
 	s, rebuildReason, err := openStore(ctx, f.path, f.settings, f.cluster)
 	if rebuildReason != nil {
 		f.logger.Warn("rebuilding the view", "file", filepath.Base(f.path), "reason", rebuildReason)
@@ -82,6 +83,7 @@ func (f *follower) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	f.mu.Lock()
 	f.store = s
 	f.mu.Unlock()
@@ -117,26 +119,31 @@ func (f *follower) advance(ctx context.Context) error {
 	if err := f.open(ctx); err != nil {
 		return err
 	}
+
 	// After a failed batch, fetch only up to the last good change, and then one change at a time, to isolate the bad
 	// one.
-	after, limit := f.store.sequence, f.batchSize
+	after := f.store.sequence
+	limit := f.batchSize
 	switch {
 	case after < f.good:
 		limit = int(min(uint64(limit), f.good-after))
 	case after < f.suspect:
 		limit = 1
 	}
+
 	changes, err := f.next(ctx, after, limit)
 	// A gap is acceptable only if the change after it says when the file will be complete again.
 	if err == nil && len(changes) > 0 && changes[0].Sequence != after+1 && changes[0].Whole == 0 {
 		err = fmt.Errorf("%w: change %d follows %d", ErrBehind, changes[0].Sequence, after)
 	}
+
 	if err != nil {
 		if errors.Is(err, ErrBehind) && after > 0 {
 			return f.rebuild(ctx, err)
 		}
 		return fmt.Errorf("changes after %d: %w", after, err)
 	}
+
 	// A new purge taints the file, unless the file is empty.
 	if len(changes) > 0 && changes[0].Purged != f.store.purged {
 		f.store.tainted.Store(after > 0)
@@ -146,11 +153,13 @@ func (f *follower) advance(ctx context.Context) error {
 			}
 		}
 	}
+
 	// A purge takes the notices of deleted rows out of the catalogue, so a file that has missed one cannot continue.
 	missed := func(c loop.Change) bool { return c.Whole != 0 && c.Sequence <= c.Purged }
 	if f.store.tainted.Load() && (f.beforePurge == nil || slices.ContainsFunc(changes, missed)) {
 		return f.rebuild(ctx, errPurged)
 	}
+
 	// Apply a bounded batch. Record its deletions first: queries must not use a copy that is older than a deletion.
 	changes = limitRows(changes)
 	f.lastBatchRows = rowsIn(changes)
@@ -159,14 +168,17 @@ func (f *follower) advance(ctx context.Context) error {
 			f.lastDeletion.Store(max(f.lastDeletion.Load(), changes[i].Sequence))
 		}
 	}
+
 	if err := f.apply(ctx, changes); err != nil {
 		if ctx.Err() != nil {
 			return err
 		}
 		return f.handleFailure(ctx, err, changes)
 	}
+
 	// The batch succeeded. Once past the change that caused a rebuild, a later failure may cause another.
-	f.good, f.failures = max(f.good, f.store.sequence), 0
+	f.good = max(f.good, f.store.sequence)
+	f.failures = 0
 	if f.rebuilt && f.store.sequence > f.failedAt {
 		f.rebuilt = false
 	}
@@ -188,15 +200,18 @@ func (f *follower) next(ctx context.Context, after uint64, limit int) ([]loop.Ch
 	if f.store.walSize() < f.idleWALBytes {
 		return f.catalogue.Changes(ctx, after, limit)
 	}
+
 	idleCtx, cancel := context.WithTimeout(ctx, f.idleTime)
 	changes, err := f.catalogue.Changes(idleCtx, after, limit)
 	cancel()
 	if err == nil || ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 		return changes, err
 	}
+
 	if f.store.checkpointing.TryLock() { // or else the file is being copied
 		if err := f.store.checkpoint(ctx); err != nil && ctx.Err() == nil {
-			f.logger.Warn("checkpoint of the view failed; a later change will retry it", "file", filepath.Base(f.path), "error", err)
+			f.logger.Warn("checkpoint of the view failed; a later change will retry it",
+				"file", filepath.Base(f.path), "error", err)
 		}
 		f.store.checkpointing.Unlock()
 	}
@@ -208,7 +223,8 @@ func (f *follower) next(ctx context.Context, after uint64, limit int) ([]loop.Ch
 func limitRows(changes []loop.Change) []loop.Change {
 	rows := int64(0)
 	for i := range changes {
-		if rows += rowsOf(&changes[i]); rows > 1_000_000 {
+		rows += rowsOf(&changes[i])
+		if rows > 1_000_000 {
 			return changes[:max(1, i)]
 		}
 	}
@@ -221,11 +237,13 @@ func (f *follower) apply(ctx context.Context, changes []loop.Change) error {
 	if hasLargeChange(changes) {
 		defer f.threads.useAll(ctx, f.store.db)()
 	}
+
 	for len(changes) > 0 {
 		n := 0
 		for n < len(changes) && changes[n].Space == nil {
 			n++
 		}
+
 		if n > 0 {
 			if err := f.store.apply(ctx, f.parts, f.scope, changes[:n]); err != nil {
 				return err
@@ -233,25 +251,30 @@ func (f *follower) apply(ctx context.Context, changes []loop.Change) error {
 			changes = changes[n:]
 			continue
 		}
+
 		done := f.threads.useAll(ctx, f.store.db) // all rows may be rewritten
 		f.lockExclusive(ctx)
 		err := f.store.apply(ctx, f.parts, f.scope, changes[:1])
 		f.mu.Unlock()
+
 		done()
 		if err != nil {
 			return err
 		}
 		changes = changes[1:]
 	}
+
 	return nil
 }
 
 // lockExclusive locks mu for writing. A blocked writer keeps new readers out, and a reader that writes a manifest may
 // hold the lock for minutes. So it polls with TryLock, and blocks only after lockPollTimeout.
 func (f *follower) lockExclusive(ctx context.Context) {
-	tick, timeout := time.NewTicker(5*time.Millisecond), time.NewTimer(lockPollTimeout)
+	tick := time.NewTicker(5 * time.Millisecond)
+	timeout := time.NewTimer(lockPollTimeout)
 	defer tick.Stop()
 	defer timeout.Stop()
+
 	for !f.mu.TryLock() {
 		select {
 		case <-tick.C:
@@ -270,14 +293,18 @@ const lockPollTimeout = time.Minute
 // rebuild has not helped.
 func (f *follower) handleFailure(ctx context.Context, err error, changes []loop.Change) error {
 	position := f.store.sequence
+
 	// Any change of the batch may be the cause. advance retries them one at a time.
 	if len(changes) > 1 && !isFatal(err) {
-		f.good, f.suspect = position, changes[len(changes)-1].Sequence
+		f.good = position
+		f.suspect = changes[len(changes)-1].Sequence
 		return err
 	}
+
 	if errors.Is(err, loop.ErrUnavailable) {
 		return err // a rebuild would need the object too
 	}
+
 	f.failures++
 	if f.rebuilt && position <= f.failedAt {
 		// The rebuild did not help. An instance with a fatal error must still be replaced, but return the error so that
@@ -287,10 +314,13 @@ func (f *follower) handleFailure(ctx context.Context, err error, changes []loop.
 		}
 		return err
 	}
+
 	if !isFatal(err) && f.failures < maxAttempts {
 		return err
 	}
-	f.rebuilt, f.failedAt, f.failures = true, position, 0
+	f.rebuilt = true
+	f.failedAt = position
+	f.failures = 0
 	return f.rebuild(ctx, err)
 }
 
@@ -313,6 +343,7 @@ func (f *follower) reopen(ctx context.Context, install func() error) error {
 	if err := install(); err != nil {
 		return err
 	}
+
 	s, _, err := openStore(ctx, f.path, f.settings, f.cluster)
 	if err != nil {
 		return err

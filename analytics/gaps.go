@@ -10,18 +10,24 @@ import (
 )
 
 // gapsView is in the schema of each space. It compares each slice's share of deployment, of training and of evaluation.
-var gapsView = sqlTable{name: "gaps", view: true, comment: "Coverage gaps of each campaign: one row per level, and per pair of levels of two factors. " +
-	"Sort by deployment - made to find under-represented scenarios, by failing to find combinations that break the model, and by cost to find the rare ones that matter. " +
-	"hone gaps reports which differences are statistically significant. The view covers the first 12 factors that have at most 50 levels.",
+var gapsView = sqlTable{
+	name: "gaps",
+	view: true,
+	comment: "Coverage gaps of each campaign: one row per level, and per pair of levels of two factors. " +
+		"Sort by deployment - made to find under-represented scenarios, by failing to find combinations that break the model, and by cost to find the rare ones that matter. " +
+		"hone gaps reports which differences are statistically significant. The view covers the first 12 factors that have at most 50 levels.",
 	columns: []sqlColumn{
 		campaignViewColumn,
 		viewColumn("slice", "The levels, as text."),
 		viewColumn("fixed", "The levels by factor: fixed['light']."),
-		viewColumn("deployment", "The slice's share of deployment, as observed. With few observations it tends to the target, which is estimated from the importance weights of the training samples."),
+		viewColumn("deployment",
+			"The slice's share of deployment, as observed. With few observations it tends to the target, which is estimated from the importance weights of the training samples."),
 		viewColumn("made", "The slice's share of the campaign's training samples."),
-		viewColumn("evaluated", "The slice's share of the newest model's evaluation examples, among those drawn from the target."),
+		viewColumn("evaluated",
+			"The slice's share of the newest model's evaluation examples, among those drawn from the target."),
 		viewColumn("failing", "The model's failure rate on these examples."),
-		viewColumn("cost", "Expected failures in the slice per 1,000 items in deployment, weighted by the space's risks."),
+		viewColumn("cost",
+			"Expected failures in the slice per 1,000 items in deployment, weighted by the space's risks."),
 		viewColumn("things", "The number of observed items in the slice."),
 		viewColumn("samples", "The number of training samples in the slice."),
 		viewColumn("examples", "The number of evaluation examples in the slice."),
@@ -29,11 +35,14 @@ var gapsView = sqlTable{name: "gaps", view: true, comment: "Coverage gaps of eac
 		viewColumn("_things", "Internal: the denominator of the share of observed items."),
 		viewColumn("_samples", "Internal: the denominator of the share of training samples."),
 		viewColumn("_examples", "Internal: the denominator of the share of examples."),
-	}}
+	},
+}
 
 const (
 	// The number of level pairs is limited so that the view fits in one query result.
-	maxGapFactors, maxGapLevels, maxGapPairs = 12, 50, 8000
+	maxGapFactors = 12
+	maxGapLevels  = 50
+	maxGapPairs   = 8000
 	// targetPriorWeight is the weight of the target as a prior, in observed items (a pseudo-count).
 	targetPriorWeight = 10
 )
@@ -48,38 +57,50 @@ func (l *layout) gapsDDL() string {
 	// For each eligible factor n, build a column fn with the row's encoded level. keys lists the slices that a row
 	// counts for: each fn alone, and each pair, with the earlier factor in the upper 32 bits.
 	// A list needs at least one element, and the space may have no eligible factor.
-	columns, keys := []string{"NULL::BIGINT AS f0"}, []string{"f0"}
+	columns := []string{"NULL::BIGINT AS f0"}
+	keys := []string{"f0"}
 	var factors, levels []string
-	totalLevels, pairs := 0, 0
+	totalLevels := 0
+	pairs := 0
 	for i := range l.current.Factors {
 		f := &l.current.Factors[i]
 		of := l.column(f.Name).levels
 		if len(of) > maxGapLevels || len(factors) == maxGapFactors || pairs+totalLevels*len(of) > maxGapPairs {
 			continue
 		}
-		totalLevels, pairs = totalLevels+len(of), pairs+totalLevels*len(of)
-		factors, levels = append(factors, f.Name), append(levels, "["+literals(of)+"]")
+
+		pairs = pairs + totalLevels*len(of)
+		totalLevels = totalLevels + len(of)
+		factors = append(factors, f.Name)
+		levels = append(levels, "["+literals(of)+"]")
 		code := fmt.Sprintf("f%d", len(factors))
 		level := l.levelSQL(f)
-		coded := fmt.Sprintf("CASE WHEN %s = %s THEN %d ELSE enum_code(%[1]s) END", level, literal(loop.AbsentName), gapAbsent)
+		coded := fmt.Sprintf("CASE WHEN %s = %s THEN %d ELSE enum_code(%[1]s) END",
+			level, literal(loop.AbsentName), gapAbsent)
 		if f.When != nil { // a conditional factor is present if its parent is known and it is not marked absent
-			coded = fmt.Sprintf("coalesce(%s, CASE WHEN %s IS NOT NULL THEN %d END)", coded, l.levelSQL(&l.current.Factors[f.When.Factor]), gapUnreported)
+			coded = fmt.Sprintf("coalesce(%s, CASE WHEN %s IS NOT NULL THEN %d END)",
+				coded, l.levelSQL(&l.current.Factors[f.When.Factor]), gapUnreported)
 		}
+
 		columns = append(columns, fmt.Sprintf("(%d + %s)::BIGINT AS %s", len(factors)<<16, coded, code))
 		for before := 1; before < len(factors); before++ {
 			keys = append(keys, fmt.Sprintf("(f%d << 32) | %s", before, code))
 		}
 		keys = append(keys, code)
 	}
+
 	of := sqlList(columns)
+
 	// decodeLevel returns SQL that turns an encoded level back into the names of its factor (k) and its level (v).
 	decodeLevel := func(key string) string {
-		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}", literals(append(factors, "")), key, sqlList(append(levels, "['']")))
+		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}",
+			literals(append(factors, "")), key, sqlList(append(levels, "['']")))
 	}
 	var judged []string // the columns of judged, renamed to their names in outcomes
 	for _, c := range l.outcomeColumnsAfter(examinedView.columns) {
 		judged = append(judged, ident(c.name)+" AS "+ident(c.source))
 	}
+
 	// denominator returns SQL for the total of a column over the slices of one factor or pair of factors. Rows with an
 	// unreported level count in proportion to the reported rows that have the factor. In the SQL, lacks means absent,
 	// and hides means unreported.
@@ -87,9 +108,12 @@ func (l *layout) gapsDDL() string {
 		sum := func(where string) string {
 			return fmt.Sprintf("coalesce(sum(%s) FILTER (WHERE %s) OVER f, 0)", column, where)
 		}
-		reported, unreported := sum("NOT lacks AND NOT hides"), sum("NOT lacks AND hides")
-		return fmt.Sprintf("%[1]s + %[3]s * coalesce(%[1]s / nullif(%[1]s + %[2]s, 0), 1)", reported, unreported, sum("lacks AND NOT hides"))
+		reported := sum("NOT lacks AND NOT hides")
+		unreported := sum("NOT lacks AND hides")
+		return fmt.Sprintf("%[1]s + %[3]s * coalesce(%[1]s / nullif(%[1]s + %[2]s, 0), 1)",
+			reported, unreported, sum("lacks AND NOT hides"))
 	}
+
 	// The CTEs are:
 	//   - r: a row for each training sample, evaluation example and observation. Observations belong to no campaign.
 	//   - c: their totals by campaign and slice (key). The column "of" identifies the slice's factor or pair of
@@ -121,8 +145,10 @@ SELECT campaign, array_to_string(list_transform(named, lambda x: x.k || '=' || x
 	failures / nullif(examples, 0) AS failing, 1000 * deployment * cost AS cost, things, samples::BIGINT AS samples, examples::BIGINT AS examples, failures::BIGINT AS failures,
 	_things, _samples::BIGINT AS _samples, _examples::BIGINT AS _examples
 FROM n`,
-		l.table(gapsView.name), of, l.table("samples"), l.riskSQL(), sqlList(judged), l.table("judged"), l.table(thingsView.name),
-		sqlList(keys), targetPriorWeight, decodeLevel("(key >> 32)"), decodeLevel("(key & 4294967295)"), gapAbsent, denominator("c.samples"), denominator("c.examples"), denominator("o.things"), gapUnreported)
+		l.table(gapsView.name), of, l.table("samples"), l.riskSQL(),
+		sqlList(judged), l.table("judged"), l.table(thingsView.name),
+		sqlList(keys), targetPriorWeight, decodeLevel("(key >> 32)"), decodeLevel("(key & 4294967295)"), gapAbsent,
+		denominator("c.samples"), denominator("c.examples"), denominator("o.things"), gapUnreported)
 }
 
 // riskSQL returns SQL for the risk weight of a row.

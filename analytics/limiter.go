@@ -77,9 +77,11 @@ func (k *ticket) await(ctx context.Context, state *bool) error {
 		k.limiter.mu.Lock()
 		reached := *state
 		k.limiter.mu.Unlock()
+
 		if reached {
 			return nil
 		}
+
 		select {
 		case <-k.changed:
 		case <-ctx.Done():
@@ -92,14 +94,24 @@ func (k *ticket) await(ctx context.Context, state *bool) error {
 func (k *ticket) run(ctx context.Context, process func(context.Context) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	k.limiter.update(func() { k.startedAt, k.stop = time.Now(), stop })
+
+	k.limiter.update(func() {
+		k.startedAt = time.Now()
+		k.stop = stop
+	})
 	err := process(ctx)
 	k.limiter.update(func() {
 		if k.preempted && err != nil {
-			err, k.admitted, k.preempted = errPreempted, false, false
+			err = errPreempted
+			k.admitted = false
+			k.preempted = false
 		}
-		k.longestRun, k.startedAt, k.stop, k.sending = k.runTime(time.Now()), time.Time{}, nil, false
+		k.longestRun = k.runTime(time.Now())
+		k.startedAt = time.Time{}
+		k.stop = nil
+		k.sending = false
 	})
+
 	return err
 }
 
@@ -117,7 +129,8 @@ func (k *ticket) preemptThreshold() time.Duration { return max(slowAfter, 4*k.lo
 
 // grant gives the query a slot, with or without protection, and wakes it.
 func (k *ticket) grant(protected bool) {
-	k.admitted, k.protected = true, protected
+	k.admitted = true
+	k.protected = protected
 	select {
 	case k.changed <- struct{}{}:
 	default:
@@ -128,10 +141,12 @@ func (k *ticket) grant(protected bool) {
 func (t *queryLimiter) update(change func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	change()
 	if t.timer != nil {
 		t.timer.Stop()
 	}
+
 	now := time.Now()
 	t.protectSlow(now)
 	if waiting := t.admit(); len(waiting) > 0 {
@@ -159,12 +174,14 @@ func (t *queryLimiter) protectSlow(now time.Time) {
 	admitted, protected := t.count()
 	for _, k := range t.tickets {
 		// Skip a query that is protected already, is giving up its slot, or needs a slot when none is free.
-		if k.protected || k.preempted || !k.admitted && admitted == 2*t.concurrency {
+		if k.protected || k.preempted || (!k.admitted && admitted == 2*t.concurrency) {
 			continue
 		}
+
 		// Queries with rows to send may take all slots but one; merely slow ones only half of them.
-		if k.sending && protected < 2*t.concurrency-1 || k.runTime(now) >= slowAfter && protected < t.concurrency {
-			if protected++; !k.admitted {
+		if (k.sending && protected < 2*t.concurrency-1) || (k.runTime(now) >= slowAfter && protected < t.concurrency) {
+			protected++
+			if !k.admitted {
 				admitted++
 			}
 			k.grant(true)
@@ -179,8 +196,10 @@ func (t *queryLimiter) admit() (waiting []*ticket) {
 			waiting = append(waiting, k)
 		}
 	}
+
 	lists.SortBy(waiting, (*ticket).preemptThreshold)
 	admitted, protected := t.count()
+
 	// Two limits apply: the total number of slots, and the number of unprotected queries.
 	free := max(0, min(len(waiting), 2*t.concurrency-admitted, t.concurrency-(admitted-protected)))
 	for _, k := range waiting[:free] {
@@ -199,6 +218,7 @@ func (t *queryLimiter) preempt(waiting []*ticket, now time.Time) {
 			running = append(running, k)
 		}
 	}
+
 	// Pair the longest running query with the shortest waiting one, and so on.
 	lists.SortByDescending(running, func(t *ticket) time.Duration { return t.runTime(now) })
 	for i, k := range lists.Head(running, len(waiting)) {

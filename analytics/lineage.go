@@ -23,16 +23,22 @@ func (l *layout) lineageColumns() []sqlColumn {
 			columns = append(columns, c)
 		}
 	}
+
 	sharedColumns := func(name string) []sqlColumn {
 		return sharedTables[slices.IndexFunc(sharedTables, func(t sqlTable) bool { return t.name == name })].columns
 	}
-	addColumns("s", samplesTable.columns, "digest", "campaign", "round", "split", "component", "index", "attempt", "committed_at")
-	addColumns("r", sharedColumns("rounds"), "space_version", "policy", "policy_version", "strategy", "settings", "evidence", "evidence_key", "evidence_sequence", "decided_at")
+	addColumns("s", samplesTable.columns, "digest", "campaign", "round",
+		"split", "component", "index", "attempt", "committed_at")
+	addColumns("r", sharedColumns("rounds"), "space_version", "policy", "policy_version",
+		"strategy", "settings", "evidence", "evidence_key", "evidence_sequence", "decided_at")
 	settings := &columns[slices.IndexFunc(columns, func(c sqlColumn) bool { return c.name == "settings" })]
-	settings.source, settings.comment = l.sampleSettingsSQL(), "The sample's generator settings: settings['fidelity']."
+	settings.source = l.sampleSettingsSQL()
+	settings.comment = "The sample's generator settings: settings['fidelity']."
 	addColumns("c", sharedColumns("components"), "slice", "share", "sentence")
+
 	for _, c := range outcomesTable.columns {
-		if c.name == "sample" || c.name == "importance_weight" || strings.HasPrefix(c.name, "_") { // the first two would be mistaken for the sample's own columns
+		// The first two would be mistaken for the sample's own columns.
+		if c.name == "sample" || c.name == "importance_weight" || strings.HasPrefix(c.name, "_") {
 			continue
 		}
 		c.source = "o." + ident(l.builtinName(c.name))
@@ -53,8 +59,10 @@ func (l *layout) lineageDDL() string {
 // lineage. If the digest comes from a subquery, DuckDB filters the view only after joining all samples with all
 // outcomes. The macro finds the sample first, by its digest prefix.
 func (l *layout) lineageMacroDDL() string {
-	return "CREATE MACRO " + l.table("lineage_of") + "(_wanted) AS TABLE WITH _one AS MATERIALIZED (SELECT _wanted::VARCHAR AS digest), " +
-		"_found AS MATERIALIZED (SELECT s.* FROM " + l.table("samples") + " s JOIN _one ON s._digest = TRY_CAST('0x' || _one.digest[8:23] AS UBIGINT) AND s.digest = _one.digest) " +
+	return "CREATE MACRO " + l.table("lineage_of") +
+		"(_wanted) AS TABLE WITH _one AS MATERIALIZED (SELECT _wanted::VARCHAR AS digest), " +
+		"_found AS MATERIALIZED (SELECT s.* FROM " + l.table("samples") +
+		" s JOIN _one ON s._digest = TRY_CAST('0x' || _one.digest[8:23] AS UBIGINT) AND s.digest = _one.digest) " +
 		l.lineageFrom("_found")
 }
 
@@ -65,12 +73,15 @@ func (l *layout) lineageMacroDDL() string {
 func (l *layout) lineageFrom(samples string) string {
 	var inSlice strings.Builder
 	for _, c := range l.columns {
-		fmt.Fprintf(&inSlice, "\n\tAND (c.levels[%s] IS NULL OR list_contains(c.levels[%s], o.%s::VARCHAR))", literal(c.name), literal(c.name), ident(c.levelColumn()))
+		fmt.Fprintf(&inSlice, "\n\tAND (c.levels[%s] IS NULL OR list_contains(c.levels[%s], o.%s::VARCHAR))",
+			literal(c.name), literal(c.name), ident(c.levelColumn()))
 	}
+
 	scored := "w.m = '' OR w.m = " + literal(loop.MetricLoss) + " AND o.loss IS NOT NULL"
 	for _, m := range l.metrics {
 		scored += " OR w.m = " + literal(m.name) + " AND o." + ident(m.base) + " IS NOT NULL"
 	}
+
 	columns := l.lineageColumns()
 	selectList := lists.Map(columns, func(c sqlColumn) string { return c.source + " AS " + ident(c.name) })
 	return fmt.Sprintf(`SELECT %s
@@ -87,5 +98,6 @@ LEFT JOIN (
 	WHERE o._source IN %s AND len(list_filter(m.wanted, lambda w:
 		(w.e = '' OR %s) AND (w.t = '' OR o._task = w.t) AND (%s))) > 0
 ) o ON o._campaign = r.campaign AND o._round = r.round AND o._sequence <= r.evidence_sequence%s`,
-		sqlList(selectList), samples, literal(l.space), l.table("outcomes"), countedSources, api.OnEvalSet("o.eval_set", "w.e"), scored, inSlice.String())
+		sqlList(selectList), samples, literal(l.space), l.table("outcomes"), countedSources,
+		api.OnEvalSet("o.eval_set", "w.e"), scored, inSlice.String())
 }

@@ -18,19 +18,26 @@ import (
 func (q *prepared) bind(stream []byte) error {
 	wanted := int(bindings.NParams(q.statement))
 	invalid := func(format string, args ...any) error {
-		return &loop.Error{Field: "parameters", Problem: fmt.Sprintf(format, args...), Remedy: "send one row, with a value for each ? of the query"}
+		return &loop.Error{
+			Field:   "parameters",
+			Problem: fmt.Sprintf(format, args...),
+			Remedy:  "send one row, with a value for each ? of the query",
+		}
 	}
+
 	if len(stream) == 0 {
 		if wanted > 0 {
 			return invalid("the query has %d, and none was sent", wanted)
 		}
 		return nil
 	}
+
 	reader, err := ipc.NewReader(bytes.NewReader(stream))
 	if err != nil {
 		return invalid("not an Arrow stream: %v", err)
 	}
 	defer reader.Release()
+
 	bound := false
 	for reader.Next() {
 		row := reader.RecordBatch()
@@ -42,6 +49,7 @@ func (q *prepared) bind(stream []byte) error {
 		case int(row.NumCols()) != wanted:
 			return invalid("the query has %d, and %d were sent", wanted, row.NumCols())
 		}
+
 		bound = true
 		for i, column := range row.Columns() {
 			if q.bindValue(bindings.IdxT(i+1), column, 0) == bindings.StateError {
@@ -49,6 +57,7 @@ func (q *prepared) bind(stream []byte) error {
 			}
 		}
 	}
+
 	if !bound && wanted > 0 && reader.Err() == nil {
 		return invalid("the query has %d, and none was sent", wanted)
 	}
@@ -63,6 +72,7 @@ func (q *prepared) bindValue(i bindings.IdxT, column arrow.Array, row int) bindi
 	if _, untyped := column.(*array.Null); untyped || column.IsNull(row) { // IsNull is false for an array of type Null
 		return bindings.BindNull(q.statement, i)
 	}
+
 	bindText := func(s string) bindings.State {
 		return bindings.BindVarcharLength(q.statement, i, s, bindings.IdxT(len(s)))
 	}
@@ -100,7 +110,8 @@ func (q *prepared) bindValue(i bindings.IdxT, column arrow.Array, row int) bindi
 	case *array.Date32:
 		return bindings.BindDate(q.statement, i, bindings.NewDate(int32(c.Value(row))))
 	case *array.Time64:
-		return bindings.BindTime(q.statement, i, bindings.NewTime(c.Value(row).ToTime(c.DataType().(*arrow.Time64Type).Unit).UnixMicro()))
+		return bindings.BindTime(q.statement, i,
+			bindings.NewTime(c.Value(row).ToTime(c.DataType().(*arrow.Time64Type).Unit).UnixMicro()))
 	case *array.Timestamp:
 		dataType := c.DataType().(*arrow.TimestampType)
 		at := bindings.NewTimestamp(c.Value(row).ToTime(dataType.Unit).UnixMicro())
@@ -109,10 +120,13 @@ func (q *prepared) bindValue(i bindings.IdxT, column arrow.Array, row int) bindi
 		}
 		return bindings.BindTimestampTZ(q.statement, i, at)
 	case *array.Decimal128:
-		dataType, v := c.DataType().(*arrow.Decimal128Type), c.Value(row)
-		return bindings.BindDecimal(q.statement, i, bindings.NewDecimal(uint8(dataType.Precision), uint8(dataType.Scale), bindings.NewHugeInt(v.LowBits(), v.HighBits())))
+		dataType := c.DataType().(*arrow.Decimal128Type)
+		v := c.Value(row)
+		return bindings.BindDecimal(q.statement, i, bindings.NewDecimal(uint8(dataType.Precision),
+			uint8(dataType.Scale), bindings.NewHugeInt(v.LowBits(), v.HighBits())))
 	case *array.Dictionary:
 		return q.bindValue(i, c.Dictionary(), c.GetValueIndex(row))
 	}
+
 	return bindings.StateError
 }

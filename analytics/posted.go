@@ -21,17 +21,21 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 	var posted loop.Posted
 	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		posted = loop.Posted{}
-		voids, scoreVoids := map[uint64]*loop.Void{}, map[uint64]*loop.Void{}
+		voids := map[uint64]*loop.Void{}
+		scoreVoids := map[uint64]*loop.Void{}
 		for _, l := range sortedLayouts(spaces) {
 			if err := l.postedScores(ctx, conn, line, version, &posted, scoreVoids); err != nil {
 				return err
 			}
+
 			sets, err := l.postedSets(ctx, conn, line, version)
 			if err != nil {
 				return err
 			}
+
 			for i := range sets {
 				set := &sets[i]
+
 				// Normally each distinct outcome is one example. Otherwise the examples need a query of their own.
 				set.Examples = set.distinct
 				if set.usesOtherKeys {
@@ -39,6 +43,7 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 						return err
 					}
 				}
+
 				posted.Sets = append(posted.Sets, set.PostedSet)
 				if set.Rows == set.distinct {
 					continue
@@ -48,7 +53,9 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 				}
 			}
 		}
-		posted.Repeated, posted.RepeatedScores = byReference(voids), byReference(scoreVoids)
+
+		posted.Repeated = byReference(voids)
+		posted.RepeatedScores = byReference(scoreVoids)
 		return nil
 	})
 	if err != nil {
@@ -86,6 +93,7 @@ func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version s
 	for _, column := range l.keyColumns()[1:] {
 		usesOtherKeys += " OR " + ident(column) + " IS NOT NULL"
 	}
+
 	// known is true for a row that has a level or a value of any factor.
 	known := "false"
 	for i := range l.columns {
@@ -95,6 +103,7 @@ func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version s
 			known += " OR " + ident(c.valueColumn()) + " IS NOT NULL"
 		}
 	}
+
 	query := `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*),
 			count(DISTINCT hash(` + l.keySQL(ident) + `)) AS _distinct,
 			coalesce(bool_or(example = sample), false) AS _named_by_digest,
@@ -104,16 +113,19 @@ func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version s
 		FROM ` + l.table("outcomes") + ` WHERE ` + whereVersion + ` GROUP BY ALL ORDER BY ALL`
 	err = eachRow(ctx, conn, query, []any{line, version}, func(rows *sql.Rows) error {
 		set := postedSet{PostedSet: loop.PostedSet{Space: l.space}}
-		err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.usesOtherKeys, &set.Factorless)
+		err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct,
+			&set.Unnamed, &set.Mixture, &set.usesOtherKeys, &set.Factorless)
 		sets = append(sets, set)
 		return err
 	})
+
 	return sets, err
 }
 
 // countExamples counts the distinct examples of a set, and the maximum number of outcomes per example.
 func (l *layout) countExamples(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet) error {
-	return conn.QueryRowContext(ctx, `SELECT count(*), max(n) FROM (SELECT count(DISTINCT hash(`+l.keySQL(ident)+`)) AS n FROM `+l.table("outcomes")+` WHERE `+whereSet+` GROUP BY hash(example))`,
+	return conn.QueryRowContext(ctx, `SELECT count(*), max(n) FROM (SELECT count(DISTINCT hash(`+l.keySQL(ident)+
+		`)) AS n FROM `+l.table("outcomes")+` WHERE `+whereSet+` GROUP BY hash(example))`,
 		line, version, set.Task, set.EvalSet).Scan(&set.Examples, &set.Objects)
 }
 
@@ -140,13 +152,18 @@ func (l *layout) keySQL(render func(column string) string) string {
 
 // voidDuplicates adds to voids the rows of a set that a later duplicate supersedes. It partitions by MD5 digests,
 // because a window over ten million long names would not fit in memory.
-func (l *layout) voidDuplicates(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet, voids map[uint64]*loop.Void) error {
+func (l *layout) voidDuplicates(
+	ctx context.Context, conn *sql.Conn, line, version string, set *postedSet, voids map[uint64]*loop.Void,
+) error {
 	key := l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
-	return voidSuperseded(ctx, conn, " FROM "+l.table("outcomes")+" WHERE "+whereSet, key, []any{line, version, set.Task, set.EvalSet}, voids)
+	return voidSuperseded(ctx, conn,
+		" FROM "+l.table("outcomes")+" WHERE "+whereSet, key, []any{line, version, set.Task, set.EvalSet}, voids)
 }
 
 // voidSuperseded adds to voids the rows of a FROM clause that a later row with the same key supersedes.
-func voidSuperseded(ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void) error {
+func voidSuperseded(
+	ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void,
+) error {
 	return duck.ReadArrow(ctx, conn, `SELECT _reference::UBIGINT, _row::UINTEGER`+from+`
 		QUALIFY row_number() OVER (PARTITION BY `+key+` ORDER BY `+sequenceColumn+` DESC, _row DESC) > 1 ORDER BY ALL`,
 		args, func(b arrow.RecordBatch) error {
@@ -155,6 +172,7 @@ func voidSuperseded(ctx context.Context, conn *sql.Conn, from, key string, args 
 			if !ok0 || !ok1 {
 				return unexpectedTypes(b)
 			}
+
 			for i, reference := range references.Uint64Values() {
 				void := voids[reference]
 				if void == nil {
@@ -176,6 +194,7 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 			n, err = l.countUnscored(ctx, conn, post)
 			return err
 		}
+
 		var postedColumns, storedColumns, joinColumns []string
 		var args []any
 		for i := range loop.OutcomeColumns {
@@ -183,18 +202,23 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 			if !c.Key {
 				continue
 			}
+
 			texts := make([]string, len(post.Rows))
 			for r := range post.Rows {
 				texts[r] = c.Get(p, &post.Rows[r]).Text
 			}
+
 			name := ident(c.Name)
 			postedColumns = append(postedColumns, "unnest(?::VARCHAR[]) AS "+name)
 			storedColumns = append(storedColumns, "coalesce("+ident(l.builtinName(c.Name))+", '') AS "+name)
-			joinColumns, args = append(joinColumns, name), append(args, texts)
+			joinColumns = append(joinColumns, name)
+			args = append(args, texts)
 		}
+
 		args = append(args, p.ModelLine, p.Version, p.Task, p.EvalSet)
 		return conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT `+sqlList(postedColumns)+`) q
-			ANTI JOIN (SELECT `+sqlList(storedColumns)+` FROM `+l.table("outcomes")+` WHERE `+whereSet+`) o USING (`+sqlList(joinColumns)+`)`, args...).Scan(&n)
+			ANTI JOIN (SELECT `+sqlList(storedColumns)+` FROM `+l.table("outcomes")+
+			` WHERE `+whereSet+`) o USING (`+sqlList(joinColumns)+`)`, args...).Scan(&n)
 	})
 	if err != nil {
 		return 0, fmt.Errorf("unposted: %w", err)

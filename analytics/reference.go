@@ -109,98 +109,188 @@ const changeTime = "$at"
 
 // Columns that several tables have.
 var (
-	campaignColumn  = varcharColumn("campaign", "The campaign.")
-	roundColumn     = integerColumn("round", "The campaign's round, from 1.")
-	splitColumn     = sqlColumn{name: "split", kind: "VARCHAR", source: "p.domain", part: "domain", comment: "The split: train or evaluation."}
+	campaignColumn = varcharColumn("campaign", "The campaign.")
+	roundColumn    = integerColumn("round", "The campaign's round, from 1.")
+	splitColumn    = sqlColumn{
+		name:    "split",
+		kind:    "VARCHAR",
+		source:  "p.domain",
+		part:    "domain",
+		comment: "The split: train or evaluation.",
+	}
 	componentColumn = integerColumn("component", "The component of the round's mixture, from 0 in each split.")
 	indexColumn     = ubigintColumn("index", "The sample's index in its component, from 0. It determines the scenario.")
 	workerColumn    = varcharColumn("worker", "The worker that made it.")
 	generatorColumn = varcharColumn("generator", "The generator that made it, as NAME@VERSION.")
-	scoresColumn    = sqlColumn{name: "scores", kind: "JSON", source: "try_cast(p.scores AS JSON)", optional: true,
-		comment: "The gates' measurements, keyed by gate.score: scores->>'sharp.variance'. NULL if there are none."}
+	scoresColumn    = sqlColumn{
+		name:     "scores",
+		kind:     "JSON",
+		source:   "try_cast(p.scores AS JSON)",
+		optional: true,
+		comment:  "The gates' measurements, keyed by gate.score: scores->>'sharp.variance'. NULL if there are none.",
+	}
 )
 
 // groupHash replaces the group name when outcomes are counted. Names are long: reading ten million takes as long as
 // reading the codes of twenty factors.
-var groupHash = sqlColumn{name: "_group", kind: "UBIGINT", part: "group", source: `hash(p."group")`, comment: "Internal: a hash of the group's name."}
+var groupHash = sqlColumn{
+	name:    "_group",
+	kind:    "UBIGINT",
+	part:    "group",
+	source:  `hash(p."group")`,
+	comment: "Internal: a hash of the group's name.",
+}
 
 // digestPrefix returns the lookup column for samples, computed from the part's digest column.
 func digestPrefix(digest string) sqlColumn {
-	return sqlColumn{name: "_digest", kind: "UBIGINT", part: digest, source: "('0x' || p." + digest + "[8:23])::UBIGINT",
-		comment: "Internal: the first 64 bits of the digest, for lookups that are ten times faster."}
+	return sqlColumn{
+		name:    "_digest",
+		kind:    "UBIGINT",
+		part:    digest,
+		source:  "('0x' || p." + digest + "[8:23])::UBIGINT",
+		comment: "Internal: the first 64 bits of the digest, for lookups that are ten times faster.",
+	}
 }
 
 // outcomesTable, observationsTable, scoresTable, samplesTable and verdictsTable are in the schema of each space. The
 // space's own columns precede the columns listed here.
 var (
-	outcomesTable = sqlTable{name: string(loop.OutcomeParts), columns: append(toSQLColumns(loop.OutcomeColumns), groupHash),
-		comment: "Evaluation results: one row per evaluated example, as posted. Until a model version is sealed, an example that was posted again has several rows."}
-	observationsTable = sqlTable{name: string(loop.ObservationParts), columns: toSQLColumns(loop.ObservationColumns),
-		comment: "Observations of deployment: one row per observed item, or per combination with its count, as posted."}
-	scoresTable = sqlTable{name: string(loop.ScoreParts), columns: append(toSQLColumns(loop.ScoreColumns), digestPrefix("sample")),
-		comment: "How useful training samples are: one row per sample and model version, with the sample's factors. Until a model version is sealed, a sample that was scored again has several rows."}
-	samplesTable = sqlTable{name: string(loop.SampleParts), comment: "The committed samples, generated or imported.", columns: []sqlColumn{
-		{name: "digest", kind: "VARCHAR" + uncompressed, comment: "The digest of the sample's bytes: sha256: and 64 hexadecimal digits."},
-		varcharColumn("campaign", "The campaign that it was made for; for an imported sample, the dataset."),
-		integerColumn("round", "The campaign's round, from 1; for an imported sample, the dataset's version."),
-		componentColumn, indexColumn,
-		integerColumn("attempt", "The number of earlier attempts at this index that gates rejected."),
-		ubigintColumn("seed", "The generator's random seed."),
-		doubleColumn("importance_weight", "The scenario's density in the target divided by its density in the round's mixture. Weight samples by it for estimates about deployment."),
-		splitColumn, workerColumn, generatorColumn,
-		timestampColumn("committed_at", "When it was committed.").from(changeTime),
-		varcharColumn("pack", "The tar object in the lake that holds its bytes."),
-		bigintColumn("offset", "The sample's byte offset in the pack."),
-		{name: "length", kind: "BIGINT", renamable: true, comment: "The sample's length in bytes."},
-		doubleColumn("millis", "Generation time, in milliseconds.").orNull(),
-		scoresColumn,
-		varcharColumn("example", "The name of an imported sample; NULL for a generated one.").orNull(),
-		varcharColumn("origin", "Whether an imported sample is real or synthetic; NULL for a generated one.").orNull(),
-		{name: "gates", kind: "VARCHAR", part: "_gates", source: "p._gates", optional: true, renamable: true,
-			comment: "The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them."},
-		judgeColumn,
-		varcharColumn("_content", "Internal: the digest of an imported sample's input, without its labels.").orNull(),
-		{name: "_fingerprint", kind: "BLOB" + uncompressed, optional: true, comment: "Internal: what the gate duplicates compares; NULL without that gate."},
-		{name: "_assets", kind: "INTEGER[]", source: "string_split(p._assets, ',')::INTEGER[]", optional: true, comment: "Internal: the positions of its assets in its space's list."},
-		digestPrefix("digest"), lengthCopy,
-	}}
-	verdictsTable = sqlTable{name: string(loop.VerdictParts), comment: "Gate rejections: one row per rejected attempt. The index was retried with a new seed.", columns: []sqlColumn{
-		campaignColumn, roundColumn, componentColumn, indexColumn,
-		integerColumn("attempt", "The attempt that was rejected, from 0."),
-		splitColumn, workerColumn, generatorColumn,
-		varcharColumn("gate", "The gate that rejected it."),
-		varcharColumn("reason", "The reason that the gate gave."),
-		doubleColumn("millis", "Generation time, in milliseconds; NULL if unknown.").orNull(),
-		scoresColumn,
-		judgeColumn,
-		varcharColumn("digest", "The digest of the attempt's bytes if they are kept for review; otherwise NULL.").orNull(),
-		varcharColumn("pack", "The tar object in the lake that holds the kept bytes. It holds only rejected attempts.").orNull(),
-		bigintColumn("offset", "The byte offset of the kept bytes in the pack.").orNull(),
-		{name: "length", kind: "BIGINT", optional: true, renamable: true, comment: "The length of the kept bytes."},
-		varcharColumn("_gates", "Internal: the versions of the campaign's gates, for a kept attempt.").orNull(),
-		timestampColumn("judged_at", "When the rejection was recorded.").from(changeTime),
-		lengthCopy,
-	}}
+	outcomesTable = sqlTable{
+		name:    string(loop.OutcomeParts),
+		columns: append(toSQLColumns(loop.OutcomeColumns), groupHash),
+		comment: "Evaluation results: one row per evaluated example, as posted. Until a model version is sealed, an example that was posted again has several rows.",
+	}
+	observationsTable = sqlTable{
+		name:    string(loop.ObservationParts),
+		columns: toSQLColumns(loop.ObservationColumns),
+		comment: "Observations of deployment: one row per observed item, or per combination with its count, as posted.",
+	}
+	scoresTable = sqlTable{
+		name:    string(loop.ScoreParts),
+		columns: append(toSQLColumns(loop.ScoreColumns), digestPrefix("sample")),
+		comment: "How useful training samples are: one row per sample and model version, with the sample's factors. Until a model version is sealed, a sample that was scored again has several rows.",
+	}
+	samplesTable = sqlTable{
+		name:    string(loop.SampleParts),
+		comment: "The committed samples, generated or imported.",
+		columns: []sqlColumn{
+			{
+				name:    "digest",
+				kind:    "VARCHAR" + uncompressed,
+				comment: "The digest of the sample's bytes: sha256: and 64 hexadecimal digits.",
+			},
+			varcharColumn("campaign", "The campaign that it was made for; for an imported sample, the dataset."),
+			integerColumn("round", "The campaign's round, from 1; for an imported sample, the dataset's version."),
+			componentColumn, indexColumn,
+			integerColumn("attempt", "The number of earlier attempts at this index that gates rejected."),
+			ubigintColumn("seed", "The generator's random seed."),
+			doubleColumn("importance_weight",
+				"The scenario's density in the target divided by its density in the round's mixture. Weight samples by it for estimates about deployment."),
+			splitColumn, workerColumn, generatorColumn,
+			timestampColumn("committed_at", "When it was committed.").from(changeTime),
+			varcharColumn("pack", "The tar object in the lake that holds its bytes."),
+			bigintColumn("offset", "The sample's byte offset in the pack."),
+			{name: "length", kind: "BIGINT", renamable: true, comment: "The sample's length in bytes."},
+			doubleColumn("millis", "Generation time, in milliseconds.").orNull(),
+			scoresColumn,
+			varcharColumn("example", "The name of an imported sample; NULL for a generated one.").orNull(),
+			varcharColumn("origin", "Whether an imported sample is real or synthetic; NULL for a generated one.").
+				orNull(),
+			{
+				name:      "gates",
+				kind:      "VARCHAR",
+				part:      "_gates",
+				source:    "p._gates",
+				optional:  true,
+				renamable: true,
+				comment:   "The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them.",
+			},
+			judgeColumn,
+			varcharColumn("_content", "Internal: the digest of an imported sample's input, without its labels.").
+				orNull(),
+			{
+				name:     "_fingerprint",
+				kind:     "BLOB" + uncompressed,
+				optional: true,
+				comment:  "Internal: what the gate duplicates compares; NULL without that gate.",
+			},
+			{
+				name:     "_assets",
+				kind:     "INTEGER[]",
+				source:   "string_split(p._assets, ',')::INTEGER[]",
+				optional: true,
+				comment:  "Internal: the positions of its assets in its space's list.",
+			},
+			digestPrefix("digest"), lengthCopy,
+		},
+	}
+	verdictsTable = sqlTable{
+		name:    string(loop.VerdictParts),
+		comment: "Gate rejections: one row per rejected attempt. The index was retried with a new seed.",
+		columns: []sqlColumn{
+			campaignColumn, roundColumn, componentColumn, indexColumn,
+			integerColumn("attempt", "The attempt that was rejected, from 0."),
+			splitColumn, workerColumn, generatorColumn,
+			varcharColumn("gate", "The gate that rejected it."),
+			varcharColumn("reason", "The reason that the gate gave."),
+			doubleColumn("millis", "Generation time, in milliseconds; NULL if unknown.").orNull(),
+			scoresColumn,
+			judgeColumn,
+			varcharColumn("digest", "The digest of the attempt's bytes if they are kept for review; otherwise NULL.").
+				orNull(),
+			varcharColumn("pack",
+				"The tar object in the lake that holds the kept bytes. It holds only rejected attempts.").orNull(),
+			bigintColumn("offset", "The byte offset of the kept bytes in the pack.").orNull(),
+			{name: "length", kind: "BIGINT", optional: true, renamable: true, comment: "The length of the kept bytes."},
+			varcharColumn("_gates", "Internal: the versions of the campaign's gates, for a kept attempt.").orNull(),
+			timestampColumn("judged_at", "When the rejection was recorded.").from(changeTime),
+			lengthCopy,
+		},
+	}
 )
 
-// copyOf returns an internal copy of a column whose name a factor may take (see [loop.SharedColumn]). Hone's own queries
-// read the copy, whose name is the same in every space.
+// copyOf returns an internal copy of a column whose name a factor may take (see [loop.SharedColumn]). Hone's own
+// queries read the copy, whose name is the same in every space.
 func copyOf(c sqlColumn) sqlColumn {
-	return sqlColumn{name: "_" + c.name, kind: c.kind, part: c.name, source: c.source, optional: c.optional,
-		comment: "Internal: the built-in column " + c.name + ", even if a factor has its name."}
+	return sqlColumn{
+		name:     "_" + c.name,
+		kind:     c.kind,
+		part:     c.name,
+		source:   c.source,
+		optional: c.optional,
+		comment:  "Internal: the built-in column " + c.name + ", even if a factor has its name.",
+	}
 }
 
 var lengthCopy = copyOf(sqlColumn{name: "length", kind: "BIGINT", source: "p.length", optional: true})
 
-var judgeColumn = sqlColumn{name: "judge", kind: "VARCHAR", part: "_judge", source: "p._judge", optional: true, renamable: true,
-	comment: "The gate machine that judged it; NULL if the server did."}
+var judgeColumn = sqlColumn{
+	name:      "judge",
+	kind:      "VARCHAR",
+	part:      "_judge",
+	source:    "p._judge",
+	optional:  true,
+	renamable: true,
+	comment:   "The gate machine that judged it; NULL if the server did.",
+}
 
 // partTables are the tables that the rows of parts go into, by the kind of part.
-var partTables = map[loop.PartKind]*sqlTable{loop.OutcomeParts: &outcomesTable, loop.SampleParts: &samplesTable, loop.VerdictParts: &verdictsTable,
-	loop.ObservationParts: &observationsTable, loop.ScoreParts: &scoresTable}
+var partTables = map[loop.PartKind]*sqlTable{
+	loop.OutcomeParts:     &outcomesTable,
+	loop.SampleParts:      &samplesTable,
+	loop.VerdictParts:     &verdictsTable,
+	loop.ObservationParts: &observationsTable,
+	loop.ScoreParts:       &scoresTable,
+}
 
 // partKinds are the keys of partTables, in a fixed order.
-var partKinds = []loop.PartKind{loop.OutcomeParts, loop.SampleParts, loop.VerdictParts, loop.ObservationParts, loop.ScoreParts}
+var partKinds = []loop.PartKind{
+	loop.OutcomeParts,
+	loop.SampleParts,
+	loop.VerdictParts,
+	loop.ObservationParts,
+	loop.ScoreParts,
+}
 
 // internalColumns are the last columns of each table in partTables.
 var internalColumns = []sqlColumn{
@@ -217,11 +307,19 @@ func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 		if from.Said {
 			continue
 		}
-		c := sqlColumn{name: from.Name, comment: from.Doc, part: from.PartName(), optional: from.Optional, renamable: from.Yields()}
+
+		c := sqlColumn{
+			name:      from.Name,
+			comment:   from.Doc,
+			part:      from.PartName(),
+			optional:  from.Optional,
+			renamable: from.Yields(),
+		}
 		c.source = "p." + ident(c.part)
 		switch from.Type {
 		case loop.OutcomeText:
-			if c.kind = "VARCHAR"; from.Optional {
+			c.kind = "VARCHAR"
+			if from.Optional {
 				c.source = "nullif(" + c.source + ", '')"
 			}
 		case loop.OutcomeTruth:
@@ -231,174 +329,275 @@ func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 		case loop.OutcomeExact:
 			// Dividing here, then multiplying and rounding for evidence, restores the same integers: the columns'
 			// bounds are well within the precision of a DOUBLE.
-			c.kind, c.source = "DOUBLE", c.source+"::DOUBLE / 1000000"
+			c.kind = "DOUBLE"
+			c.source = c.source + "::DOUBLE / 1000000"
 		case loop.OutcomeWhole:
 			c.kind = "BIGINT"
 		case loop.OutcomeTime:
-			c.kind, c.source = "TIMESTAMPTZ", "make_timestamptz("+c.source+")"
+			c.kind = "TIMESTAMPTZ"
+			c.source = "make_timestamptz(" + c.source + ")"
 		case loop.OutcomeMoment:
-			c.kind, c.source = "TIMESTAMPTZ", changeTime
+			c.kind = "TIMESTAMPTZ"
+			c.source = changeTime
 		}
+
 		if loop.SharedColumn(c.name) {
-			c.renamable, copies = true, append(copies, copyOf(c))
+			copies = append(copies, copyOf(c))
+			c.renamable = true
 		}
 		columns = append(columns, c)
 	}
+
 	return append(columns, copies...)
 }
 
 // viewTable is the internal table that records the file's position in the catalogue.
-var viewTable = sqlTable{name: "_view", comment: "Internal: this file's position in the catalogue.", columns: []sqlColumn{
-	integerColumn("format", "Internal: a fingerprint of the file's table definitions."),
-	varcharColumn("cluster", "Internal: the cluster whose catalogue the file follows."),
-	ubigintColumn("sequence", "Internal: the last applied change."),
-	ubigintColumn("whole", "Internal: the sequence from which the file is complete."),
-	ubigintColumn("purged", "Internal: the last purge of deleted data that the file knows of."),
-	booleanColumn("tainted", "Internal: whether the file was begun before that purge."),
-}}
+var viewTable = sqlTable{
+	name:    "_view",
+	comment: "Internal: this file's position in the catalogue.",
+	columns: []sqlColumn{
+		integerColumn("format", "Internal: a fingerprint of the file's table definitions."),
+		varcharColumn("cluster", "Internal: the cluster whose catalogue the file follows."),
+		ubigintColumn("sequence", "Internal: the last applied change."),
+		ubigintColumn("whole", "Internal: the sequence from which the file is complete."),
+		ubigintColumn("purged", "Internal: the last purge of deleted data that the file knows of."),
+		booleanColumn("tainted", "Internal: whether the file was begun before that purge."),
+	},
+}
 
 // sharedTables belong to no space.
 var sharedTables = append([]sqlTable{
-	{name: "spaces", comment: "Every version of every space, and the schema that has its tables.", columns: []sqlColumn{
-		spaceNameColumn,
-		versionColumn,
-		varcharColumn("schema", "The schema of the space's tables: the space's name, unless that name is already taken in SQL."),
-		{name: "document", kind: "JSON", comment: "The version's definition: factors, levels, constraints, tasks."},
-		ubigintColumn("sequence", "The change that added the version."),
-	}},
-	{name: "targets", comment: "The target distribution of each version of a space, with constraints applied.", columns: []sqlColumn{
-		spaceNameColumn,
-		versionColumn,
-		factorColumn,
-		levelNameColumn,
-		doubleColumn("share", "The level's share of all scenarios. The shares of a factor that may be absent sum to less than 1."),
-		integerColumn("position", "The level's position in the space, counted across all factors."),
-	}},
-	{name: "rounds", comment: "Every decision of every campaign: what to make next, and on which evidence.", columns: []sqlColumn{
-		campaignColumn, roundColumn,
-		campaignSpaceColumn,
-		integerColumn("space_version", "The version of the space that the round was decided under."),
-		varcharColumn("policy", "The policy that turned evidence into the round's mixture."),
-		integerColumn("policy_version", "Its version."),
-		varcharColumn("strategy", "The strategy that the policy names."),
-		{name: "settings", kind: "MAP(VARCHAR, VARCHAR)", comment: "The campaign's generator settings: settings['fidelity']."},
-		{name: "settings_for", kind: settingsRulesType, comment: "The campaign's other settings for some splits and slices, in order. The view lineage applies them to each sample."},
-		varcharColumn("evidence", "The digest of the evidence, NULL for a round without any."),
-		varcharColumn("evidence_key", "The object of the lake that holds the evidence."),
-		ubigintColumn("evidence_sequence", "The catalogue sequence up to which outcomes were counted."),
-		bigintColumn("evidence_rows", "The number of outcomes counted."),
-		ubigintColumn("seed", "The campaign's seed."),
-		doubleColumn("step", "The step size, from the previous mixture (0) to the mixture that the evidence called for (1)."),
-		doubleColumn("kl", "The KL divergence of the mixture from the previous one, in nats. The tilt and the replay are exempt."),
-		doubleColumn("failure_rate", "The share of outcomes that failed; outcomes of older models are discounted. NULL without outcomes, or if the strategy reads none."),
-		timestampColumn("decided_at", "When the round was decided."),
-	}},
-	{name: "components", comment: "The components of each round's mixture: the base, and the slices with samples of their own, with the reason.", columns: []sqlColumn{
-		campaignColumn, roundColumn,
-		varcharColumn("split", splitColumn.comment), componentColumn,
-		varcharColumn("slice", "The slice of its samples, as text; everything for the base."),
-		doubleColumn("share", "Its share of the split's samples, from 0 to 1."),
-		ubigintColumn("quota", "The number of samples allotted to it."),
-		varcharColumn("source", "What an evaluation component is drawn from: target, mixture, probe or pinned; NULL for training."),
-		bigintColumn("rows", "The number of the newest model's outcomes in the slice. This and the next five columns are NULL if no evidence was needed."),
-		bigintColumn("failures", "The number of these outcomes that failed."),
-		doubleColumn("rate", "The failure rate that the decision used: smoothed, and including older models."),
-		doubleColumn("lift", "That rate as a multiple of the rate in deployment."),
-		doubleColumn("q", "The q-value: the false discovery rate at which the slice is significant (Benjamini-Hochberg)."),
-		varcharColumn("sentence", "The reason, in one sentence."),
-		{name: "fixed", kind: "MAP(VARCHAR, VARCHAR)", comment: "The level, or range of levels, by factor: fixed['light']."},
-		{name: "levels", kind: "MAP(VARCHAR, VARCHAR[])", comment: "The levels that the samples may have, by factor; a factor that is not listed may have any level."},
-	}},
-	{name: "requested", comment: "The number of training samples of each level that each round requested: the expected value over its components.", columns: []sqlColumn{
-		campaignColumn, roundColumn,
-		campaignSpaceColumn,
-		factorColumn,
-		levelNameColumn,
-		doubleColumn("samples", "The expected number of samples."),
-	}},
-	{name: "tilts", comment: "How sample scores moved the share of each level in the base of each tilted round.", columns: []sqlColumn{
-		campaignColumn, roundColumn,
-		{name: "models", kind: "VARCHAR[]", comment: "The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores. Also the campaign's tilt_by, if it has one."},
-		varcharColumn("stratum", "The stratum that the shares apply to: everything, or one level of the stratifying factor, such as digit=4."),
-		factorColumn,
-		levelNameColumn,
-		doubleColumn("untilted", "Its share without the tilt, before constraints."),
-		doubleColumn("tilted", "Its share with the tilt, before constraints."),
-	}},
-	{name: "evidence_models", comment: "The model versions whose outcomes are in each round's evidence.", columns: []sqlColumn{
-		campaignColumn, roundColumn,
-		modelLineColumn,
-		modelVersionColumn,
-		{name: "age", kind: "UTINYINT", comment: "The number of later versions; 0 is the newest."},
-		varcharColumn("eval_set", "Only outcomes on this evaluation set count, in any of its versions; empty for all sets."),
-		varcharColumn("task", "Only outcomes of this task count; empty for all tasks."),
-		varcharColumn("metric", metricComment),
-	}},
-	{name: "learned_from", comment: "What each campaign learns from, as of its latest round: the entries of learn_from.", columns: []sqlColumn{
-		campaignColumn,
-		integerColumn("entry", "The entry's position, from 0."),
-		campaignSpaceColumn,
-		varcharColumn("model_line", "The model line whose outcomes count."),
-		varcharColumn("eval_set", "The evaluation set that the entry names; empty if none."),
-		varcharColumn("task", "The task that the entry names; empty if none."),
-		varcharColumn("metric", metricComment),
-		varcharColumn("better", betterComment),
-		doubleColumn("threshold", thresholdComment),
-	}},
-	{name: "evaluated_on", comment: "The evaluation sets of each model version.", constraint: "PRIMARY KEY (space, model_line, model_version, eval_set)", columns: []sqlColumn{
-		varcharColumn("space", "The space of the outcomes."),
-		modelLineColumn,
-		modelVersionColumn,
-		varcharColumn("eval_set", "The evaluation set, as NAME or NAME@VERSION; empty for outcomes without a set."),
-		timestampColumn("first_post", "When the first of these outcomes was posted."),
-	}},
-	{name: "parts", comment: "The objects of the lake that the rows of all spaces were read from.", columns: []sqlColumn{
-		ubigintColumn("reference", "The sequence of the change that added the part."),
-		varcharColumn("kind", "The kind of its rows: outcomes, samples, verdicts, observations or scores."),
-		varcharColumn("space", "The space of the rows."),
-		varcharColumn("key", "The object's name in the lake."),
-		varcharColumn("digest", "The digest of its bytes."),
-		bigintColumn("rows", "The number of rows, including voided ones."),
-		timestampColumn("added_at", "When it was added."),
-		ubigintColumn("_first", "Internal: the sequence of the first change whose rows it contains."),
-	}},
+	{
+		name:    "spaces",
+		comment: "Every version of every space, and the schema that has its tables.",
+		columns: []sqlColumn{
+			spaceNameColumn,
+			versionColumn,
+			varcharColumn("schema",
+				"The schema of the space's tables: the space's name, unless that name is already taken in SQL."),
+			{name: "document", kind: "JSON", comment: "The version's definition: factors, levels, constraints, tasks."},
+			ubigintColumn("sequence", "The change that added the version."),
+		},
+	},
+	{
+		name:    "targets",
+		comment: "The target distribution of each version of a space, with constraints applied.",
+		columns: []sqlColumn{
+			spaceNameColumn,
+			versionColumn,
+			factorColumn,
+			levelNameColumn,
+			doubleColumn("share",
+				"The level's share of all scenarios. The shares of a factor that may be absent sum to less than 1."),
+			integerColumn("position", "The level's position in the space, counted across all factors."),
+		},
+	},
+	{
+		name:    "rounds",
+		comment: "Every decision of every campaign: what to make next, and on which evidence.",
+		columns: []sqlColumn{
+			campaignColumn, roundColumn,
+			campaignSpaceColumn,
+			integerColumn("space_version", "The version of the space that the round was decided under."),
+			varcharColumn("policy", "The policy that turned evidence into the round's mixture."),
+			integerColumn("policy_version", "Its version."),
+			varcharColumn("strategy", "The strategy that the policy names."),
+			{
+				name:    "settings",
+				kind:    "MAP(VARCHAR, VARCHAR)",
+				comment: "The campaign's generator settings: settings['fidelity'].",
+			},
+			{
+				name:    "settings_for",
+				kind:    settingsRulesType,
+				comment: "The campaign's other settings for some splits and slices, in order. The view lineage applies them to each sample.",
+			},
+			varcharColumn("evidence", "The digest of the evidence, NULL for a round without any."),
+			varcharColumn("evidence_key", "The object of the lake that holds the evidence."),
+			ubigintColumn("evidence_sequence", "The catalogue sequence up to which outcomes were counted."),
+			bigintColumn("evidence_rows", "The number of outcomes counted."),
+			ubigintColumn("seed", "The campaign's seed."),
+			doubleColumn("step",
+				"The step size, from the previous mixture (0) to the mixture that the evidence called for (1)."),
+			doubleColumn("kl",
+				"The KL divergence of the mixture from the previous one, in nats. The tilt and the replay are exempt."),
+			doubleColumn("failure_rate",
+				"The share of outcomes that failed; outcomes of older models are discounted. NULL without outcomes, or if the strategy reads none."),
+			timestampColumn("decided_at", "When the round was decided."),
+		},
+	},
+	{
+		name:    "components",
+		comment: "The components of each round's mixture: the base, and the slices with samples of their own, with the reason.",
+		columns: []sqlColumn{
+			campaignColumn, roundColumn,
+			varcharColumn("split", splitColumn.comment), componentColumn,
+			varcharColumn("slice", "The slice of its samples, as text; everything for the base."),
+			doubleColumn("share", "Its share of the split's samples, from 0 to 1."),
+			ubigintColumn("quota", "The number of samples allotted to it."),
+			varcharColumn("source",
+				"What an evaluation component is drawn from: target, mixture, probe or pinned; NULL for training."),
+			bigintColumn("rows",
+				"The number of the newest model's outcomes in the slice. This and the next five columns are NULL if no evidence was needed."),
+			bigintColumn("failures", "The number of these outcomes that failed."),
+			doubleColumn("rate", "The failure rate that the decision used: smoothed, and including older models."),
+			doubleColumn("lift", "That rate as a multiple of the rate in deployment."),
+			doubleColumn("q",
+				"The q-value: the false discovery rate at which the slice is significant (Benjamini-Hochberg)."),
+			varcharColumn("sentence", "The reason, in one sentence."),
+			{
+				name:    "fixed",
+				kind:    "MAP(VARCHAR, VARCHAR)",
+				comment: "The level, or range of levels, by factor: fixed['light'].",
+			},
+			{
+				name:    "levels",
+				kind:    "MAP(VARCHAR, VARCHAR[])",
+				comment: "The levels that the samples may have, by factor; a factor that is not listed may have any level.",
+			},
+		},
+	},
+	{
+		name:    "requested",
+		comment: "The number of training samples of each level that each round requested: the expected value over its components.",
+		columns: []sqlColumn{
+			campaignColumn, roundColumn,
+			campaignSpaceColumn,
+			factorColumn,
+			levelNameColumn,
+			doubleColumn("samples", "The expected number of samples."),
+		},
+	},
+	{
+		name:    "tilts",
+		comment: "How sample scores moved the share of each level in the base of each tilted round.",
+		columns: []sqlColumn{
+			campaignColumn, roundColumn,
+			{
+				name:    "models",
+				kind:    "VARCHAR[]",
+				comment: "The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores. Also the campaign's tilt_by, if it has one.",
+			},
+			varcharColumn("stratum",
+				"The stratum that the shares apply to: everything, or one level of the stratifying factor, such as digit=4."),
+			factorColumn,
+			levelNameColumn,
+			doubleColumn("untilted", "Its share without the tilt, before constraints."),
+			doubleColumn("tilted", "Its share with the tilt, before constraints."),
+		},
+	},
+	{
+		name:    "evidence_models",
+		comment: "The model versions whose outcomes are in each round's evidence.",
+		columns: []sqlColumn{
+			campaignColumn, roundColumn,
+			modelLineColumn,
+			modelVersionColumn,
+			{name: "age", kind: "UTINYINT", comment: "The number of later versions; 0 is the newest."},
+			varcharColumn("eval_set",
+				"Only outcomes on this evaluation set count, in any of its versions; empty for all sets."),
+			varcharColumn("task", "Only outcomes of this task count; empty for all tasks."),
+			varcharColumn("metric", metricComment),
+		},
+	},
+	{
+		name:    "learned_from",
+		comment: "What each campaign learns from, as of its latest round: the entries of learn_from.",
+		columns: []sqlColumn{
+			campaignColumn,
+			integerColumn("entry", "The entry's position, from 0."),
+			campaignSpaceColumn,
+			varcharColumn("model_line", "The model line whose outcomes count."),
+			varcharColumn("eval_set", "The evaluation set that the entry names; empty if none."),
+			varcharColumn("task", "The task that the entry names; empty if none."),
+			varcharColumn("metric", metricComment),
+			varcharColumn("better", betterComment),
+			doubleColumn("threshold", thresholdComment),
+		},
+	},
+	{
+		name:       "evaluated_on",
+		comment:    "The evaluation sets of each model version.",
+		constraint: "PRIMARY KEY (space, model_line, model_version, eval_set)",
+		columns: []sqlColumn{
+			varcharColumn("space", "The space of the outcomes."),
+			modelLineColumn,
+			modelVersionColumn,
+			varcharColumn("eval_set", "The evaluation set, as NAME or NAME@VERSION; empty for outcomes without a set."),
+			timestampColumn("first_post", "When the first of these outcomes was posted."),
+		},
+	},
+	{
+		name:    "parts",
+		comment: "The objects of the lake that the rows of all spaces were read from.",
+		columns: []sqlColumn{
+			ubigintColumn("reference", "The sequence of the change that added the part."),
+			varcharColumn("kind", "The kind of its rows: outcomes, samples, verdicts, observations or scores."),
+			varcharColumn("space", "The space of the rows."),
+			varcharColumn("key", "The object's name in the lake."),
+			varcharColumn("digest", "The digest of its bytes."),
+			bigintColumn("rows", "The number of rows, including voided ones."),
+			timestampColumn("added_at", "When it was added."),
+			ubigintColumn("_first", "Internal: the sequence of the first change whose rows it contains."),
+		},
+	},
 	talliesTable,
 }, assetTables...)
 
 // campaignModelsView documents the view campaign_models; see campaignModels.
-var campaignModelsView = sqlTable{name: "campaign_models", view: true, comment: "The model versions and evaluation sets that each campaign is judged by. The views judged and examined are built on it.", columns: []sqlColumn{
-	campaignColumn,
-	viewColumn("entry", "The position in learn_from that the version counts for, from 0."),
-	viewColumn("space", "The campaign's space."),
-	viewColumn("model_line", "The model's line."),
-	viewColumn("model_version", "Its version."),
-	viewColumn("eval_set", "A set that the version was evaluated on, as NAME or NAME@VERSION; empty for outcomes without a set."),
-	viewColumn("task", "The task that the entry names; empty if none."),
-	viewColumn("metric", metricComment),
-	viewColumn("better", betterComment),
-	viewColumn("threshold", thresholdComment),
-	viewColumn("counts", "Whether outcomes on this set affect the campaign's decisions."),
-	viewColumn("made", "The campaign that made the set's evaluation samples, or else this campaign."),
-	viewColumn("first_post", "When the first outcome on the set was posted."),
-	viewColumn("age", "The number of the campaign's later versions; 0 is the newest."),
-}}
+var campaignModelsView = sqlTable{
+	name:    "campaign_models",
+	view:    true,
+	comment: "The model versions and evaluation sets that each campaign is judged by. The views judged and examined are built on it.",
+	columns: []sqlColumn{
+		campaignColumn,
+		viewColumn("entry", "The position in learn_from that the version counts for, from 0."),
+		viewColumn("space", "The campaign's space."),
+		viewColumn("model_line", "The model's line."),
+		viewColumn("model_version", "Its version."),
+		viewColumn("eval_set",
+			"A set that the version was evaluated on, as NAME or NAME@VERSION; empty for outcomes without a set."),
+		viewColumn("task", "The task that the entry names; empty if none."),
+		viewColumn("metric", metricComment),
+		viewColumn("better", betterComment),
+		viewColumn("threshold", thresholdComment),
+		viewColumn("counts", "Whether outcomes on this set affect the campaign's decisions."),
+		viewColumn("made", "The campaign that made the set's evaluation samples, or else this campaign."),
+		viewColumn("first_post", "When the first outcome on the set was posted."),
+		viewColumn("age", "The number of the campaign's later versions; 0 is the newest."),
+	},
+}
 
 // examinedView, judgedView and lineageView are in the schema of each space. In the first two, all columns of outcomes
 // follow the columns listed here.
 var (
-	examinedView = sqlTable{name: "examined", view: true, comment: "The outcomes of each campaign's models on any evaluation set: those of judged, and those that affect no decision, such as outcomes on a held-out test set.",
+	examinedView = sqlTable{
+		name:    "examined",
+		view:    true,
+		comment: "The outcomes of each campaign's models on any evaluation set: those of judged, and those that affect no decision, such as outcomes on a held-out test set.",
 		columns: []sqlColumn{
 			viewColumn("campaign", "The campaign that is judged by the outcome."),
-			viewColumn("entry", "The position in learn_from that the outcome counts for, from 0. An outcome that matches several entries has a row for each."),
+			viewColumn("entry",
+				"The position in learn_from that the outcome counts for, from 0. An outcome that matches several entries has a row for each."),
 			viewColumn("age", "The number of the campaign's model versions after the evaluated one; 0 is the newest."),
 			viewColumn("made", "The campaign that made the evaluation sample, or else this campaign."),
-			viewColumn("failed", "Whether the model failed: by the entry's metric if that has a threshold, else by correct."),
+			viewColumn("failed",
+				"Whether the model failed: by the entry's metric if that has a threshold, else by correct."),
 			viewColumn("counts", "Whether the outcome affects the campaign's decisions."),
-		}}
-	judgedView = sqlTable{name: "judged", view: true, comment: "The outcomes by which each campaign is judged, as decisions, forecasts and reports count them.",
-		columns: examinedView.columns[:5]}
-	lineageView = sqlTable{name: "lineage", view: true, comment: "The causes of each sample: its round, the round's policy and evidence, and the outcomes in that evidence, one row per outcome. " +
-		"For a component that fixes no factor, these are all outcomes of the round's evidence. lineage_of(DIGEST) returns the rows of one sample, and is faster."}
+		},
+	}
+	judgedView = sqlTable{
+		name:    "judged",
+		view:    true,
+		comment: "The outcomes by which each campaign is judged, as decisions, forecasts and reports count them.",
+		columns: examinedView.columns[:5],
+	}
+	lineageView = sqlTable{
+		name: "lineage",
+		view: true,
+		comment: "The causes of each sample: its round, the round's policy and evidence, and the outcomes in that evidence, one row per outcome. " +
+			"For a component that fixes no factor, these are all outcomes of the round's evidence. lineage_of(DIGEST) returns the rows of one sample, and is faster.",
+	}
 )
 
 // nullIfEmpty returns the column with NULL in place of an empty text.

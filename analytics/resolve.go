@@ -25,43 +25,62 @@ import (
 // the bytes several times, the result is marked ambiguous, and [View.ResolvePlaced] distinguishes the samples.
 //
 // Resolve reads the view at its current sequence. To be sure of a digest, Wait for the catalogue's sequence first.
-func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
+func (v *View) Resolve(
+	ctx context.Context, space, evalSet string, digests []loop.Digest,
+) (map[loop.Digest]loop.Resolved, error) {
 	resolved := make(map[loop.Digest]loop.Resolved, len(digests))
 	set, version, _ := strings.Cut(evalSet, "@")
 	campaign := loop.EvaluatedCampaign(evalSet)
+
 	// lookup resolves the remaining digests among the samples that match filter, a WHERE clause or "". Samples arrive
 	// in order of preference, so the first with a digest wins. A later one makes it ambiguous only if it is of the same
 	// campaign, is on the same side of the train/evaluation divide and, if imported, is of the same version.
 	lookup := func(filter string, args ...any) error {
-		unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := resolved[d]; return ok })
+		unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool {
+			_, ok := resolved[d]
+			return ok
+		})
 		if len(unresolved) == 0 {
 			return nil
 		}
+
 		found := make(map[loop.Digest]loop.Resolved, len(unresolved))
 		var campaignOf map[loop.Digest]string
-		// _hits reads only integers, and its condition makes DuckDB push a Bloom filter into the scan. _found then reads
-		// the other columns only in the row groups between the first and the last sequence that has a hit.
+
+		// _hits reads only integers, and its condition makes DuckDB push a Bloom filter into the scan. _found then
+		// reads the other columns only in the row groups between the first and the last sequence that has a hit.
 		err := v.resolve(ctx, space, `FROM (WITH _samples AS NOT MATERIALIZED (SELECT * FROM %s`+filter+`),
 			_hits AS MATERIALIZED (SELECT _sequence, _digest FROM _samples s
 			JOIN (FROM (SELECT DISTINCT unnest(string_split(?, ', ')::UBIGINT[]) AS _prefix) WHERE _prefix IS NOT NULL) q ON s._digest = q._prefix),
 			_found AS MATERIALIZED (FROM _samples SEMI JOIN _hits USING (_sequence, _digest))
 			FROM _found WHERE digest IN (SELECT unnest(?::VARCHAR[]))) s`,
-			preferSet, slices.Concat(args, []any{digestPrefixes(unresolved), digestStrings(unresolved)}, preferSetArgs(evalSet)), func(sample *loop.Resolved, campaign string) {
+			preferSet, slices.Concat(args, []any{digestPrefixes(unresolved), digestStrings(unresolved)},
+				preferSetArgs(evalSet)), func(sample *loop.Resolved, campaign string) {
 				if first, ok := found[sample.Digest]; !ok {
-					found[sample.Digest], campaignOf[sample.Digest] = *sample, campaign
-				} else if campaign == campaignOf[sample.Digest] && (sample.Domain == loop.Train) == (first.Domain == loop.Train) && (sample.Example == "" || sample.Place.Round == first.Place.Round) {
+					found[sample.Digest] = *sample
+					campaignOf[sample.Digest] = campaign
+				} else if campaign == campaignOf[sample.Digest] &&
+					(sample.Domain == loop.Train) == (first.Domain == loop.Train) &&
+					(sample.Example == "" || sample.Place.Round == first.Place.Round) {
 					found[sample.Digest] = mergeAmbiguous(first, sample)
 				}
-			}, func() { clear(found); campaignOf = make(map[loop.Digest]string, len(unresolved)) })
+			}, func() {
+				clear(found)
+				campaignOf = make(map[loop.Digest]string, len(unresolved))
+			})
 		maps.Copy(resolved, found)
 		return err
 	}
+
 	// Try the set's round first: lookups within one round take the same time, regardless of the table's size.
 	if round, err := strconv.Atoi(version); err == nil {
-		if err := lookup(` WHERE round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train') OR campaign = ? AND split = 'evaluation')`, round, set, campaign); err != nil {
+		if err := lookup(
+			` WHERE round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train') OR campaign = ? AND split = 'evaluation')`,
+			round, set, campaign); err != nil {
 			return nil, fmt.Errorf("resolve: %w", err)
 		}
 	}
+
 	if err := lookup(""); err != nil {
 		return nil, fmt.Errorf("resolve: %w", err)
 	}
@@ -82,7 +101,8 @@ func mergeAmbiguous(first loop.Resolved, other *loop.Resolved) loop.Resolved {
 	first.Ambiguous = true
 	for f, code := range other.Scenario.Codes {
 		if code != first.Scenario.Codes[f] {
-			first.Scenario.Codes[f], first.Scenario.Fractions[f] = loop.Unknown, 0
+			first.Scenario.Codes[f] = loop.Unknown
+			first.Scenario.Fractions[f] = 0
 			if first.Values != nil {
 				first.Values[f] = math.NaN()
 			}
@@ -92,17 +112,26 @@ func mergeAmbiguous(first loop.Resolved, other *loop.Resolved) loop.Resolved {
 }
 
 // ResolvePlaced looks up committed samples by digest and place, like Resolve.
-func (v *View) ResolvePlaced(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
+func (v *View) ResolvePlaced(
+	ctx context.Context, space, evalSet string, samples []loop.PlacedSample,
+) (map[loop.PlacedSample]loop.Resolved, error) {
 	found := make(map[loop.PlacedSample]loop.Resolved, len(samples))
-	digests, places := make([]string, len(samples)), make([]string, len(samples))
-	first, last := math.MaxInt32, 0
+	digests := make([]string, len(samples))
+	places := make([]string, len(samples))
+	first := math.MaxInt32
+	last := 0
 	for i, s := range samples {
-		digests[i], places[i] = s.Digest.String(), s.Place.String()
-		first, last = min(first, s.Place.Round), max(last, s.Place.Round)
+		digests[i] = s.Digest.String()
+		places[i] = s.Place.String()
+		first = min(first, s.Place.Round)
+		last = max(last, s.Place.Round)
 	}
+
 	err := v.resolve(ctx, space, `FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest, unnest(?::VARCHAR[]) AS place) q
-		JOIN (SELECT * FROM %s WHERE round BETWEEN ? AND ?) s ON s.digest = q.digest AND `+api.PlaceOf("s")+` = q.place`,
-		preferSet, append([]any{digests, places, first, last}, preferSetArgs(evalSet)...), func(sample *loop.Resolved, _ string) {
+		JOIN (SELECT * FROM %s WHERE round BETWEEN ? AND ?) s ON s.digest = q.digest AND `+api.PlaceOf("s")+
+		` = q.place`,
+		preferSet, append([]any{digests, places, first, last}, preferSetArgs(evalSet)...),
+		func(sample *loop.Resolved, _ string) {
 			key := loop.PlacedSample{Digest: sample.Digest, Place: sample.Place}
 			if _, ok := found[key]; !ok {
 				found[key] = *sample
@@ -115,11 +144,14 @@ func (v *View) ResolvePlaced(ctx context.Context, space, evalSet string, samples
 }
 
 // ResolveExamples looks up samples of an imported version by example name, like Resolve.
-func (v *View) ResolveExamples(ctx context.Context, space, set string, version int, examples []string) (map[string]loop.Resolved, error) {
+func (v *View) ResolveExamples(
+	ctx context.Context, space, set string, version int, examples []string,
+) (map[string]loop.Resolved, error) {
 	resolved := make(map[string]loop.Resolved, len(examples))
 	if len(examples) == 0 {
 		return resolved, nil
 	}
+
 	err := v.resolve(ctx, space, `FROM %s s JOIN (SELECT DISTINCT unnest(?::VARCHAR[]) AS example) q
 		ON s.example = q.example AND s.campaign = ? AND s.round = ?`, "", []any{examples, set, version},
 		func(sample *loop.Resolved, _ string) { resolved[sample.Example] = *sample }, func() { clear(resolved) })
@@ -131,17 +163,24 @@ func (v *View) ResolveExamples(ctx context.Context, space, set string, version i
 
 // resolve calls onSample with the samples s that the clause from yields, sorted by order and then by name. It calls
 // begin first, and again if the read is retried.
-func (v *View) resolve(ctx context.Context, space, from, order string, args []any, onSample func(sample *loop.Resolved, campaign string), begin func()) error {
+func (v *View) resolve(
+	ctx context.Context,
+	space, from, order string,
+	args []any,
+	onSample func(sample *loop.Resolved, campaign string),
+	begin func(),
+) error {
 	_, err := v.readSpace(ctx, space, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		r := newResolver(l)
 		begin()
-		return eachRow(ctx, conn, r.query(fmt.Sprintf(from, l.table("samples")), order), args, func(rows *sql.Rows) error {
-			sample, err := r.scan(rows)
-			if err == nil {
-				onSample(&sample, r.campaign)
-			}
-			return err
-		})
+		return eachRow(ctx, conn, r.query(fmt.Sprintf(from, l.table("samples")), order),
+			args, func(rows *sql.Rows) error {
+				sample, err := r.scan(rows)
+				if err == nil {
+					onSample(&sample, r.campaign)
+				}
+				return err
+			})
 	})
 	return err
 }
@@ -161,7 +200,13 @@ type resolver struct {
 
 func newResolver(l *layout) *resolver {
 	n := len(l.current.Factors)
-	r := &resolver{l: l, codes: make([][]loop.Code, n), levels: make([]sql.NullInt64, n), values: make([]sql.NullFloat64, n)}
+	r := &resolver{
+		l:      l,
+		codes:  make([][]loop.Code, n),
+		levels: make([]sql.NullInt64, n),
+		values: make([]sql.NullFloat64, n),
+	}
+
 	for f := range n {
 		r.codes[f] = l.codes(l.current, f)
 	}
@@ -178,8 +223,10 @@ func (r *resolver) query(from, order string) string {
 			columns += ", s." + ident(c.valueColumn())
 		}
 	}
+
 	return `SELECT s.digest, s.split, s.campaign, s.round, s.component, s.index, coalesce(s._content, ''), coalesce(s.importance_weight, 0), coalesce(s.example, ''), coalesce(s.origin, 'synthetic'),
-		coalesce(c.source, CASE WHEN s.example IS NOT NULL AND s.split = 'evaluation' THEN 'target' END, '')` + columns + ` ` + from + `
+		coalesce(c.source, CASE WHEN s.example IS NOT NULL AND s.split = 'evaluation' THEN 'target' END, '')` +
+		columns + ` ` + from + `
 		LEFT JOIN main.components c ON c.campaign = s.campaign AND c.round = s.round AND c.split = s.split AND c.component = s.component
 		ORDER BY ` + order + `s.campaign, s.round, s.split, s.component, s.index`
 }
@@ -189,13 +236,16 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	var digest, split, example, origin, source string
 	var weight float64
 	var place loop.Place
-	dest := append(r.dest[:0], &digest, &split, &r.campaign, &place.Round, &place.Component, &place.Index, &r.content, &weight, &example, &origin, &source)
+
+	dest := append(r.dest[:0], &digest, &split, &r.campaign, &place.Round, &place.Component,
+		&place.Index, &r.content, &weight, &example, &origin, &source)
 	for f := range r.l.current.Factors {
 		dest = append(dest, &r.levels[f])
 		if r.l.column(r.l.current.Factors[f].Name).numeric {
 			dest = append(dest, &r.values[f])
 		}
 	}
+
 	r.dest = dest
 	if err := rows.Scan(dest...); err != nil {
 		return loop.Resolved{}, err
@@ -204,12 +254,27 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	if err != nil {
 		return loop.Resolved{}, err
 	}
+
 	domain, ok := loop.ParseDomain(split)
 	if !ok {
 		return loop.Resolved{}, fmt.Errorf("%q is not a domain", split)
 	}
-	sample := loop.Resolved{SpaceVersion: r.l.current.Version, Domain: domain, Source: loop.Source(source), Weight: weight, Digest: d, Place: place, Example: example, Origin: loop.Origin(origin), Scenario: loop.Scenario{
-		Codes: make([]loop.Code, len(r.codes)), Fractions: make([]uint32, len(r.codes))}}
+
+	sample := loop.Resolved{
+		SpaceVersion: r.l.current.Version,
+		Domain:       domain,
+		Source:       loop.Source(source),
+		Weight:       weight,
+		Digest:       d,
+		Place:        place,
+		Example:      example,
+		Origin:       loop.Origin(origin),
+		Scenario: loop.Scenario{
+			Codes:     make([]loop.Code, len(r.codes)),
+			Fractions: make([]uint32, len(r.codes)),
+		},
+	}
+
 	// A factor's code comes from its value if it has one, and otherwise from its stored level. Only an imported sample
 	// (one with an example name) also reports its exact values, with NaN for none.
 	for f := range r.codes {
@@ -217,13 +282,16 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 		if r.levels[f].Valid {
 			sample.Scenario.Codes[f] = r.codes[f][r.levels[f].Int64]
 		}
+
 		if factor := &r.l.current.Factors[f]; r.values[f].Valid {
 			if code, ok := factor.Code(r.values[f].Float64); ok { // the bin edges may have changed
-				sample.Scenario.Codes[f], sample.Scenario.Fractions[f] = code, factor.Fraction(code, factor.Wrap(r.values[f].Float64))
+				sample.Scenario.Fractions[f] = factor.Fraction(code, factor.Wrap(r.values[f].Float64))
+				sample.Scenario.Codes[f] = code
 			} else {
 				sample.Scenario.Codes[f] = loop.Unknown
 			}
 		}
+
 		if example != "" {
 			sample.Values = append(sample.Values, math.NaN())
 			if r.values[f].Valid {
@@ -231,5 +299,6 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 			}
 		}
 	}
+
 	return sample, nil
 }

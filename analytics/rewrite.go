@@ -10,8 +10,8 @@ import (
 )
 
 // DuckDB cannot remove a value from a file. It only marks a row as deleted. If the row group or the whole table is
-// rewritten, the value stays in free blocks, and as a column's minimum or maximum in metadata blocks that are in use. So
-// a purge needs a new file (C35). The view builds it in the background, and uses the tainted file until then.
+// rewritten, the value stays in free blocks, and as a column's minimum or maximum in metadata blocks that are in use.
+// So a purge needs a new file (C35). The view builds it in the background, and uses the tainted file until then.
 
 // nextFile is the file that replaces a tainted one.
 const nextFile = "_next.duckdb"
@@ -25,8 +25,10 @@ type rewriteJob struct {
 // replaceTainted starts a rewrite if the view's file is tainted, and switches to the result of one that has ended. Only
 // Run calls it.
 func (v *View) replaceTainted(ctx context.Context) error {
-	f, next := v.follower, filepath.Join(v.o.Dir, nextFile)
+	f := v.follower
+	next := filepath.Join(v.o.Dir, nextFile)
 	tainted := f.store != nil && f.store.tainted.Load()
+
 	// r is nil if no rewrite has begun, and r.ended.Err() is nil while one runs. The last three cases handle its end.
 	switch r := v.rewrite; {
 	case r == nil && tainted:
@@ -43,6 +45,7 @@ func (v *View) replaceTainted(ctx context.Context) error {
 		defer f.mu.Unlock()
 		return f.reopen(ctx, func() error { return os.Rename(next, f.path) })
 	}
+
 	v.rewrite = nil
 	return removeFile(next)
 }
@@ -53,8 +56,10 @@ func (v *View) beginRewrite(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	ended, end := context.WithCancel(context.Background())
-	r, f := &rewriteJob{ended: ended}, v.newFollower(nextFile, v.o.Memory/2, v.o.Threads)
+	r := &rewriteJob{ended: ended}
+	f := v.newFollower(nextFile, v.o.Memory/2, v.o.Threads)
 	v.rewrite = r
 	v.o.Logger.Info("rewriting the view in the background", "reason", errPurged)
 	go func() {
@@ -68,6 +73,7 @@ func (v *View) beginRewrite(ctx context.Context) error {
 			r.err = errors.Join(r.err, f.close())
 		})
 	}()
+
 	return nil
 }
 
@@ -77,12 +83,16 @@ func (v *View) WaitPurged(ctx context.Context, sequence uint64) error {
 		if err := v.Wait(ctx, sequence); err != nil {
 			return err
 		}
+
 		v.mu.Lock()
-		tainted, advanced := v.tainted, v.advanced
+		tainted := v.tainted
+		advanced := v.advanced
 		v.mu.Unlock()
+
 		if !tainted {
 			return nil
 		}
+
 		select {
 		case <-advanced:
 		case <-v.lifetime.Done():

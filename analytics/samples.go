@@ -26,33 +26,43 @@ import (
 // Committed yields the committed samples of a selection in manifest order (round, component, index), from one snapshot
 // that has applied s.AtLeast. A duplicate name ends the iteration with an error (I2). An error is always the last item.
 // The loop body must not read from the view. If indices are given, only the samples with those indices are read.
-func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint64) iter.Seq2[loop.CommittedSample, error] {
+func (v *View) Committed(
+	ctx context.Context, s loop.Selection, indices ...uint64,
+) iter.Seq2[loop.CommittedSample, error] {
 	return func(yield func(loop.CommittedSample, error) bool) {
 		_, err := v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 			pages, err := committedPages(ctx, conn, l, &s, indices, v.pageSize)
 			if err != nil {
 				return err
 			}
+
 			last := loop.Name{Round: -1}
 			for _, page := range pages {
-				err := duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, component::BIGINT, "index"::UBIGINT, attempt::BIGINT, digest, importance_weight, pack, "offset", _length
-				FROM `+l.table("samples")+` WHERE campaign = ? AND split = ? AND `+page+` ORDER BY round, component, "index"`, []any{s.Campaign, s.Domain.String()}, func(b arrow.RecordBatch) error {
-					return eachCommitted(b, s.Domain, func(c loop.CommittedSample) error {
-						name := c.Row.Name
-						if name.Round == last.Round && name.Component == last.Component && name.Index == last.Index {
-							return fmt.Errorf("%s of campaign %q is committed twice, as attempts %d and %d", name.Key(), s.Campaign, last.Attempt, name.Attempt)
-						}
-						last = name
-						if !yield(c, nil) {
-							return errStopRead
-						}
-						return nil
+				err := duck.ReadArrow(ctx, conn,
+					`SELECT round::BIGINT, component::BIGINT, "index"::UBIGINT, attempt::BIGINT, digest, importance_weight, pack, "offset", _length
+				FROM `+l.table("samples")+` WHERE campaign = ? AND split = ? AND `+page+
+						` ORDER BY round, component, "index"`,
+					[]any{s.Campaign, s.Domain.String()}, func(b arrow.RecordBatch) error {
+						return eachCommitted(b, s.Domain, func(c loop.CommittedSample) error {
+							name := c.Row.Name
+							if name.Round == last.Round && name.Component == last.Component &&
+								name.Index == last.Index {
+								return fmt.Errorf("%s of campaign %q is committed twice, as attempts %d and %d",
+									name.Key(), s.Campaign, last.Attempt, name.Attempt)
+							}
+
+							last = name
+							if !yield(c, nil) {
+								return errStopRead
+							}
+							return nil
+						})
 					})
-				})
 				if err != nil {
 					return err
 				}
 			}
+
 			return nil
 		})
 		if err != nil && !errors.Is(err, errStopRead) {
@@ -62,21 +72,31 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint6
 }
 
 // committedPages returns SQL conditions that split a selection, in order, into pages of at most size samples.
-func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, indices []uint64, size int) (pages []string, err error) {
+func committedPages(
+	ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, indices []uint64, size int,
+) (pages []string, err error) {
 	if len(indices) > 0 {
 		list := strings.ReplaceAll(strings.Trim(fmt.Sprint(indices), "[]"), " ", ", ")
-		return []string{fmt.Sprintf(`round BETWEEN %d AND %d AND "index" IN (%s)`, s.FirstRound, s.LastRound, list)}, nil
+		return []string{
+			fmt.Sprintf(`round BETWEEN %d AND %d AND "index" IN (%s)`, s.FirstRound, s.LastRound, list),
+		}, nil
 	}
+
 	// Count the samples by block: a range of size indices of one component. A page is a run of consecutive blocks.
-	rows, err := conn.QueryContext(ctx, `SELECT round::BIGINT, component::BIGINT, ("index" // ?)::BIGINT, count(*) FROM `+l.table("samples")+`
-		WHERE campaign = ? AND split = ? AND round BETWEEN ? AND ? GROUP BY ALL ORDER BY ALL`, size, s.Campaign, s.Domain.String(), s.FirstRound, s.LastRound)
+	rows, err := conn.QueryContext(ctx,
+		`SELECT round::BIGINT, component::BIGINT, ("index" // ?)::BIGINT, count(*) FROM `+l.table("samples")+`
+		WHERE campaign = ? AND split = ? AND round BETWEEN ? AND ? GROUP BY ALL ORDER BY ALL`,
+		size, s.Campaign, s.Domain.String(), s.FirstRound, s.LastRound)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
+
 	// A page's end is a condition that holds for all samples before the next page. The page is thus the samples that
 	// satisfy its own end, but not the previous page's. The first page has no previous end, and the last no end.
-	previousEnd, first, count := "", s.FirstRound, 0
+	previousEnd := ""
+	first := s.FirstRound
+	count := 0
 	endPage := func(last int, end string) {
 		page := fmt.Sprintf("round BETWEEN %d AND %d", first, last) // lets DuckDB skip other row groups
 		if previousEnd != "" {
@@ -87,18 +107,25 @@ func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Sele
 		}
 		pages = append(pages, page)
 	}
+
 	for rows.Next() {
 		var round, component, indices, n int
 		if err := rows.Scan(&round, &component, &indices, &n); err != nil {
 			return nil, err
 		}
+
 		if count > 0 && count+n > size {
-			end := fmt.Sprintf(`(round < %[1]d OR round = %[1]d AND (component < %[2]d OR component = %[2]d AND "index" < %[3]d))`, round, component, indices*size)
+			end := fmt.Sprintf(
+				`(round < %[1]d OR round = %[1]d AND (component < %[2]d OR component = %[2]d AND "index" < %[3]d))`,
+				round, component, indices*size)
 			endPage(round, end)
-			previousEnd, first, count = end, round, 0
+			previousEnd = end
+			first = round
+			count = 0
 		}
 		count += n
 	}
+
 	endPage(s.LastRound, "")
 	return pages, errors.Join(rows.Err(), rows.Close())
 }
@@ -120,37 +147,62 @@ func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.Commi
 	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5 && ok6 && ok7 && ok8) {
 		return unexpectedTypes(b)
 	}
+
 	for i := range int(b.NumRows()) {
 		d, err := loop.ParseDigest(digest.Value(i))
 		if err != nil {
 			return err
 		}
+
 		// Clone strings: the next batch reuses Arrow's memory.
 		if err := each(loop.CommittedSample{
-			Row: loop.ManifestRow{Digest: d, Weight: weight.Value(i), Split: domain.String(), Name: loop.Name{
-				Domain: domain, Round: int(round.Value(i)), Component: int(component.Value(i)), Index: index.Value(i), Attempt: int(attempt.Value(i))}},
+			Row: loop.ManifestRow{
+				Digest: d,
+				Weight: weight.Value(i),
+				Split:  domain.String(),
+				Name: loop.Name{
+					Domain:    domain,
+					Round:     int(round.Value(i)),
+					Component: int(component.Value(i)),
+					Index:     index.Value(i),
+					Attempt:   int(attempt.Value(i)),
+				},
+			},
 			Address: loop.Address{Key: strings.Clone(pack.Value(i)), Offset: offset.Value(i), Length: length.Value(i)},
 		}); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
 // ImportedSamples returns up to limit samples of an imported version in index order, starting at from, and the space
 // version whose codes they use. It waits until the view has applied atLeast.
-func (v *View) ImportedSamples(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (current *loop.Space, samples []loop.ImportedSample, err error) {
+func (v *View) ImportedSamples(
+	ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64,
+) (current *loop.Space, samples []loop.ImportedSample, err error) {
 	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		current, samples = l.current, nil
+		current = l.current
+		samples = nil
 		r := newResolver(l)
-		return eachRow(ctx, conn, r.query(`FROM (SELECT * FROM `+l.table("samples")+` WHERE campaign = ? AND round = ? AND "index" >= ?::UBIGINT
+		return eachRow(ctx, conn, r.query(
+			`FROM (SELECT * FROM `+l.table("samples")+` WHERE campaign = ? AND round = ? AND "index" >= ?::UBIGINT
 			ORDER BY "index" LIMIT ?) s`, ""), []any{set, version, from, limit}, func(rows *sql.Rows) error {
 			sample, err := r.scan(rows)
 			if err != nil {
 				return err
 			}
+
 			content, _ := loop.ParseDigest(r.content) // zero for NULL
-			samples = append(samples, loop.ImportedSample{Index: sample.Place.Index, Content: content, Digest: sample.Digest, Example: sample.Example, Scenario: sample.Scenario, Values: sample.Values})
+			samples = append(samples, loop.ImportedSample{
+				Index:    sample.Place.Index,
+				Content:  content,
+				Digest:   sample.Digest,
+				Example:  sample.Example,
+				Scenario: sample.Scenario,
+				Values:   sample.Values,
+			})
 			return nil
 		})
 	})
@@ -167,21 +219,30 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 	if len(digests) == 0 {
 		return located, nil
 	}
+
 	_, err := v.read(ctx, 0, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		clear(located)
 		for _, l := range sortedLayouts(spaces) {
-			query, args := `SELECT s.digest, s.pack, s."offset", s._length
-				FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN `+l.table("samples")+` s ON s.digest = q.digest
-				WHERE s._digest IN (`+digestPrefixes(digests)+`)
-				ORDER BY s._sequence, s._row`, []any{digestStrings(digests)}
-			if len(digests) == 1 { // as for each thumbnail of a page: planning the join would take longer than the lookup
-				query, args = `SELECT digest, pack, "offset", _length FROM `+l.table("samples")+` WHERE _digest = `+digestPrefixes(digests)+
-					`::UBIGINT AND digest || '' = `+literal(digests[0].String())+` ORDER BY _sequence, _row`, nil
+			query := `SELECT s.digest, s.pack, s."offset", s._length
+				FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN ` + l.table("samples") +
+				` s ON s.digest = q.digest
+				WHERE s._digest IN (` + digestPrefixes(digests) + `)
+				ORDER BY s._sequence, s._row`
+
+			args := []any{digestStrings(digests)}
+
+			// As for each thumbnail of a page: planning the join would take longer than the lookup.
+			if len(digests) == 1 {
+				query = `SELECT digest, pack, "offset", _length FROM ` + l.table("samples") +
+					` WHERE _digest = ` + digestPrefixes(digests) +
+					`::UBIGINT AND digest || '' = ` + literal(digests[0].String()) + ` ORDER BY _sequence, _row`
+				args = nil
 			}
 			if err := eachRow(ctx, conn, query, args, addAddress(located)); err != nil {
 				return err
 			}
 		}
+
 		return nil
 	})
 	if err != nil {
@@ -191,11 +252,14 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 }
 
 // SamplesByDigest returns the rows of committed samples, in any space, at sequence atLeast or later.
-func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLeast uint64) (samples []loop.KeptSample, err error) {
+func (v *View) SamplesByDigest(
+	ctx context.Context, digests []loop.Digest, atLeast uint64,
+) (samples []loop.KeptSample, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		samples = nil
 		for _, l := range sortedLayouts(spaces) {
-			if err := eachRow(ctx, conn, selectKept(l)+` WHERE _digest IN (`+digestPrefixes(digests)+`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`,
+			if err := eachRow(ctx, conn, selectKept(l)+` WHERE _digest IN (`+digestPrefixes(digests)+
+				`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`,
 				[]any{digestStrings(digests)}, appendKept(&samples)); err != nil {
 				return err
 			}
@@ -210,14 +274,17 @@ func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLea
 
 // digestPrefixes returns an SQL list of the digests' values in the column _digest.
 func digestPrefixes(digests []loop.Digest) string {
-	all := lists.Map(digests, func(d loop.Digest) string { return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10) })
+	all := lists.Map(digests, func(d loop.Digest) string {
+		return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10)
+	})
 	return sqlList(all)
 }
 
 // selectKept returns the SELECT and FROM clauses whose rows appendKept reads.
 func selectKept(l *layout) string {
 	return `SELECT digest, campaign, split, round, component, "index", attempt, _reference, _row, origin IS NOT NULL,
-		coalesce(generator, ''), coalesce(` + ident(l.builtinName("gates")) + `, ''), coalesce(worker, ''), coalesce(millis, 0) FROM ` + l.table("samples")
+		coalesce(generator, ''), coalesce(` + ident(l.builtinName("gates")) +
+		`, ''), coalesce(worker, ''), coalesce(millis, 0) FROM ` + l.table("samples")
 }
 
 // appendKept returns a scan function that appends each row of selectKept to samples.
@@ -225,10 +292,12 @@ func appendKept(samples *[]loop.KeptSample) func(*sql.Rows) error {
 	return func(rows *sql.Rows) error {
 		var k loop.KeptSample
 		var digest, split string
-		err := rows.Scan(&digest, &k.Campaign, &split, &k.Name.Round, &k.Name.Component, &k.Name.Index, &k.Name.Attempt, &k.Reference, &k.Row, &k.Imported, &k.Generator, &k.Gates, &k.Worker, &k.Millis)
+		err := rows.Scan(&digest, &k.Campaign, &split, &k.Name.Round, &k.Name.Component, &k.Name.Index,
+			&k.Name.Attempt, &k.Reference, &k.Row, &k.Imported, &k.Generator, &k.Gates, &k.Worker, &k.Millis)
 		if err != nil {
 			return err
 		}
+
 		k.Digest, err = loop.ParseDigest(digest)
 		k.Name.Domain, _ = loop.ParseDomain(split)
 		*samples = append(*samples, k)
@@ -263,13 +332,17 @@ func digestStrings(digests []loop.Digest) []string {
 // PassedBy returns up to limit committed samples, in any space, that a gate machine judged and that were committed from
 // since until before until (C29). It omits samples at the last possible attempt, which cannot be withdrawn. The rows
 // have only campaigns, names and positions.
-func (v *View) PassedBy(ctx context.Context, machine string, since, until time.Time, limit int, atLeast uint64) (passed []loop.KeptSample, err error) {
+func (v *View) PassedBy(
+	ctx context.Context, machine string, since, until time.Time, limit int, atLeast uint64,
+) (passed []loop.KeptSample, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		passed = nil
 		for _, l := range sortedLayouts(spaces) {
 			if err := eachRow(ctx, conn, selectKept(l)+`
-				WHERE `+ident(l.builtinName("judge"))+` = ? AND epoch_us(committed_at) >= ? AND epoch_us(committed_at) < ? AND attempt < ? LIMIT ?`,
-				[]any{machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit - len(passed)}, appendKept(&passed)); err != nil {
+				WHERE `+ident(l.builtinName("judge"))+
+				` = ? AND epoch_us(committed_at) >= ? AND epoch_us(committed_at) < ? AND attempt < ? LIMIT ?`,
+				[]any{machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit - len(passed)},
+				appendKept(&passed)); err != nil {
 				return err
 			}
 		}

@@ -29,13 +29,21 @@ func fingerprint(formatRevision int) int32 {
 	h := crc32.NewIEEE()
 	l := &layout{space: "space", schema: "space", builtinNames: map[string]string{}}
 	factor := loop.Factor{Name: "factor"}
-	withFactor := &layout{space: "space", schema: "space", builtinNames: map[string]string{}, current: &loop.Space{Factors: []loop.Factor{factor}}, columns: []column{{name: "factor", base: "factor"}}}
-	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), campaignModelsView.name, campaignModels("main.learned_from", "main.evaluated_on"),
+	withFactor := &layout{
+		space:        "space",
+		schema:       "space",
+		builtinNames: map[string]string{},
+		current:      &loop.Space{Factors: []loop.Factor{factor}},
+		columns:      []column{{name: "factor", base: "factor"}},
+	}
+	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), campaignModelsView.name,
+		campaignModels("main.learned_from", "main.evaluated_on"),
 		l.examinedDDL(), l.judgedDDL(), l.lineageDDL(), l.lineageMacroDDL(), l.sampleAssetsDDL(), createAssetsView,
 		withFactor.observedDDL(), withFactor.driftDDL(), l.thingsDDL(), withFactor.gapsDDL())
 	for i := range sharedTables {
 		fmt.Fprintln(h, sharedTables[i].createSQL())
 	}
+
 	for _, kind := range partKinds {
 		fmt.Fprintln(h, l.createSQL(kind, string(kind)))
 		for _, c := range partTables[kind].columns {
@@ -59,6 +67,7 @@ func schemaName(space string, taken map[string]*layout) string {
 		}
 		return !slices.Contains(reservedSchemas, strings.ToLower(name))
 	}
+
 	name := space
 	for n := 2; !isFree(name); n++ {
 		name = space + "_" + strconv.Itoa(n)
@@ -83,22 +92,42 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 		if c.numeric {
 			columns = append(columns,
 				doubleColumn(c.valueColumn(), "The factor "+c.name+": its value, NULL where it is not known."),
-				sqlColumn{name: c.levelColumn(), kind: levels, comment: "The bin that the value of " + c.name + " lies in; absent where the scenario has no such factor, NULL where it is not known."})
+				sqlColumn{
+					name: c.levelColumn(),
+					kind: levels,
+					comment: "The bin that the value of " + c.name +
+						" lies in; absent where the scenario has no such factor, NULL where it is not known.",
+				})
 			continue
 		}
-		columns = append(columns, sqlColumn{name: c.levelColumn(), kind: levels, comment: "The factor " + c.name + ": its level; absent where the scenario has no such factor, NULL where it is not known."})
+
+		columns = append(columns, sqlColumn{
+			name: c.levelColumn(),
+			kind: levels,
+			comment: "The factor " + c.name +
+				": its level; absent where the scenario has no such factor, NULL where it is not known.",
+		})
 		if c.hasValues {
-			columns = append(columns, doubleColumn(c.valueColumn(), "The values that "+c.name+" had while it was a number."))
+			columns = append(columns,
+				doubleColumn(c.valueColumn(), "The values that "+c.name+" had while it was a number."))
 		}
 	}
+
 	for _, d := range l.derived {
-		columns = append(columns, sqlColumn{name: d.base, kind: d.definition, comment: "The derived label " + d.name + ", by the rules of the space's newest version; NULL where it is not known."})
+		columns = append(columns, sqlColumn{
+			name: d.base,
+			kind: d.definition,
+			comment: "The derived label " + d.name +
+				", by the rules of the space's newest version; NULL where it is not known.",
+		})
 	}
+
 	if kind == loop.OutcomeParts {
 		for _, m := range l.metrics {
 			columns = append(columns, doubleColumn(m.base, "The metric "+m.name+"; NULL where it was not posted."))
 		}
 	}
+
 	for _, c := range partTables[kind].columns {
 		c.name = l.builtinName(c.name)
 		columns = append(columns, c)
@@ -130,7 +159,10 @@ func (l *layout) viewsDDL() []string {
 
 // sharedViewsDDL returns the statements that create the views that belong to no space.
 func sharedViewsDDL() []string {
-	return []string{"CREATE VIEW " + campaignModelsView.name + " AS " + campaignModels("main.learned_from", "main.evaluated_on"), createAssetsView}
+	return []string{
+		"CREATE VIEW " + campaignModelsView.name + " AS " + campaignModels("main.learned_from", "main.evaluated_on"),
+		createAssetsView,
+	}
 }
 
 func enum(levels []string) string { return "ENUM(" + literals(levels) + ")" }
@@ -150,6 +182,7 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 				old = l.column(was)
 			}
 		}
+
 		if old == nil {
 			continue
 		}
@@ -158,6 +191,7 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 			m.add(c.valueColumn(), ident(old.valueColumn()))
 		}
 	}
+
 	if kind == loop.OutcomeParts {
 		for _, n := range next.metrics {
 			if old := l.metric(n.name); old != nil {
@@ -165,20 +199,24 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 			}
 		}
 	}
+
 	for _, c := range partTables[kind].columns {
 		m.add(next.builtinName(c.name), ident(l.builtinName(c.name)))
 	}
+
 	m.add("_reference", "_reference")
 	m.add("_row", "_row")
 	m.add(sequenceColumn, sequenceColumn)
-	return fmt.Sprintf("INSERT INTO %s(%s) SELECT %s FROM %s", next.table(table), m.columns(), m.expressions(), l.table(string(kind)))
+	return fmt.Sprintf("INSERT INTO %s(%s) SELECT %s FROM %s",
+		next.table(table), m.columns(), m.expressions(), l.table(string(kind)))
 }
 
 // columnMapping pairs the target columns of an INSERT with their source expressions.
 type columnMapping struct{ into, from []string }
 
 func (m *columnMapping) add(column, expression string) {
-	m.into, m.from = append(m.into, ident(column)), append(m.from, expression)
+	m.into = append(m.into, ident(column))
+	m.from = append(m.from, expression)
 }
 
 func (m *columnMapping) columns() string     { return sqlList(m.into) }

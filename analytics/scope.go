@@ -47,7 +47,13 @@ func (s *Scope) parts() []*Scope {
 	}
 
 	public := &Scope{Spaces: s.Public, Sequence: s.Sequence, lag: s.lag}
-	private := &Scope{Audience: s.Audience, Spaces: difference(s.Public, s.Spaces), Sequence: s.Sequence, lag: s.lag, private: true}
+	private := &Scope{
+		Audience: s.Audience,
+		Spaces:   difference(s.Public, s.Spaces),
+		Sequence: s.Sequence,
+		lag:      s.lag,
+		private:  true,
+	}
 	if len(private.Spaces) == 0 {
 		return []*Scope{public}
 	}
@@ -125,7 +131,7 @@ func (b *batch) skips(c *loop.Change) bool {
 	case c.Assets != nil:
 		return b.scope.private // the public copy has them
 	case c.Space != nil:
-		return b.scope.excludes(c.Space.Name) || c.Space.Version > 1 && b.spaces[c.Space.Name] == nil
+		return b.scope.excludes(c.Space.Name) || (c.Space.Version > 1 && b.spaces[c.Space.Name] == nil)
 	case c.Round != nil:
 		space = c.Round.Space
 	case c.Part != nil:
@@ -135,5 +141,6 @@ func (b *batch) skips(c *loop.Change) bool {
 	default:
 		return false
 	}
+
 	return b.scope.excludes(space) || b.spaces[space] == nil
 }

@@ -27,30 +27,39 @@ import (
 func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQuery) error {
 	models := slices.Clone(q.Models)
 	slices.SortStableFunc(models, func(a, b loop.EvidenceModel) int { return int(a.Age) - int(b.Age) })
-	found, tried := map[string]bool{}, map[string]bool{}
+
+	found := map[string]bool{}
+	tried := map[string]bool{}
 	for _, m := range models {
 		s := loop.SampleScores{Model: m.ModelLine + "@" + m.Version, Age: m.Age}
 		if found[m.ModelLine] || tried[s.Model] {
 			continue
 		}
+
 		tried[s.Model] = true
+
 		// All queries below start with two CTEs: scored has the version's scores, and own the campaign's training
 		// samples.
-		with := fmt.Sprintf(`WITH scored AS NOT MATERIALIZED (SELECT * FROM %s WHERE model_line = %s AND model_version = %s),
+		with := fmt.Sprintf(
+			`WITH scored AS NOT MATERIALIZED (SELECT * FROM %s WHERE model_line = %s AND model_version = %s),
 own AS NOT MATERIALIZED (SELECT * FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d)`,
-			r.layout.table("scores"), literal(m.ModelLine), literal(m.Version), r.layout.table("samples"), literal(q.Campaign), q.LastRound)
-		if err := r.conn.QueryRowContext(ctx, with+" SELECT count(DISTINCT _digest) FROM scored").Scan(&s.Scored); err != nil {
+			r.layout.table("scores"), literal(m.ModelLine), literal(m.Version),
+			r.layout.table("samples"), literal(q.Campaign), q.LastRound)
+		err := r.conn.QueryRowContext(ctx, with+" SELECT count(DISTINCT _digest) FROM scored").Scan(&s.Scored)
+		if err != nil {
 			return err
 		}
 		if s.Scored == 0 {
 			continue
 		}
+
 		found[m.ModelLine] = true
 		if err := r.readScores(ctx, with, &s); err != nil {
 			return fmt.Errorf("scores of %s: %w", s.Model, err)
 		}
 		r.evidence.Scores = append(r.evidence.Scores, s)
 	}
+
 	slices.SortFunc(r.evidence.Scores, func(a, b loop.SampleScores) int { return strings.Compare(a.Model, b.Model) })
 	return nil
 }
@@ -67,6 +76,7 @@ func (r *evidenceReader) readScores(ctx context.Context, with string, s *loop.Sa
 	if err != nil {
 		return err
 	}
+
 	// Take the last score of each digest (latest). Pair it with each scenario from which the campaign made those bytes
 	// (made). A score of another campaign's sample keeps its own scenario, provided that the sample still exists.
 	limit, maxDigest := r.subsample(s.Scored)
@@ -82,24 +92,35 @@ SELECT * FROM (
 
 // readGateScores adds the scores that the gate of the query's TiltBy gave to the campaign's training samples.
 func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQuery) error {
-	s, sign, scores := loop.SampleScores{Model: q.TiltBy}, "", ident(r.layout.builtinName("scores"))
+	s := loop.SampleScores{Model: q.TiltBy}
+	sign := ""
+	scores := ident(r.layout.builtinName("scores"))
 	name, lowIsBetter := strings.CutPrefix(q.TiltBy, "-")
 	if lowIsBetter {
 		sign = "-"
 	}
+
 	value := fmt.Sprintf("%s(%s->>%s)::DOUBLE", sign, scores, literal(`$."`+name+`"`))
-	from := fmt.Sprintf(" FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d", r.layout.table("samples"), literal(q.Campaign), q.LastRound)
-	if err := r.conn.QueryRowContext(ctx, "SELECT count("+value+"), count(*) - count("+value+")"+from).Scan(&s.Scored, &s.Unscored); err != nil {
+	from := fmt.Sprintf(" FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d",
+		r.layout.table("samples"), literal(q.Campaign), q.LastRound)
+	if err := r.conn.QueryRowContext(ctx, "SELECT count("+value+"), count(*) - count("+value+")"+from).
+		Scan(&s.Scored, &s.Unscored); err != nil {
 		return err
 	}
+
 	if s.Scored == 0 && s.Unscored > 0 { // generating the remaining rounds untilted would hide a mistyped name
 		var known string
-		err := r.conn.QueryRowContext(ctx, "SELECT coalesce(string_agg(DISTINCT name, ', ' ORDER BY name), 'none') FROM (SELECT unnest(json_keys("+scores+")) AS name"+from+")").Scan(&known)
+		err := r.conn.QueryRowContext(ctx,
+			"SELECT coalesce(string_agg(DISTINCT name, ', ' ORDER BY name), 'none') FROM (SELECT unnest(json_keys("+
+				scores+")) AS name"+from+")").Scan(&known)
 		return cmp.Or(err, error(invalid.Errorf("tilt_by", "no sample has the score %s (their scores: %s)", name,
 			known).WithRemedy("close the campaign, and create one with another tilt_by")))
 	}
+
 	limit, maxDigest := r.subsample(s.Scored)
-	err := r.scanScores(ctx, &s, fmt.Sprintf("SELECT _digest, %s AS _value%s%s AND _value IS NOT NULL AND _digest <= %d::UBIGINT ORDER BY ALL LIMIT %d", value, r.levelCodes(), from, maxDigest, limit))
+	err := r.scanScores(ctx, &s, fmt.Sprintf(
+		"SELECT _digest, %s AS _value%s%s AND _value IS NOT NULL AND _digest <= %d::UBIGINT ORDER BY ALL LIMIT %d",
+		value, r.levelCodes(), from, maxDigest, limit))
 	r.evidence.Scores = append(r.evidence.Scores, s)
 	return err
 }
@@ -107,7 +128,8 @@ func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQue
 // subsample returns how many scores a decision may read, and the greatest _digest that selects about that many of the
 // scored samples.
 func (r *evidenceReader) subsample(scored int64) (limit int64, maxDigest uint64) {
-	limit, maxDigest = int64(loop.MaxScored(len(r.space.Factors))), math.MaxUint64
+	limit = int64(loop.MaxScored(len(r.space.Factors)))
+	maxDigest = math.MaxUint64
 	if scored > limit {
 		maxDigest = maxDigest / uint64(scored) * uint64(limit)
 	}
@@ -157,16 +179,19 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 		if !columnAppender(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
 			return unexpectedTypes(b)
 		}
+
 		for f := range s.Codes {
 			column, ok := b.Column(2 + f).(*array.Int32)
 			if !ok {
 				return unexpectedTypes(b)
 			}
-			codes := append([]loop.Code{loop.Unknown}, r.layout.codes(r.space, f)...) // shifted by one: -1 stands for NULL
+			// Shifted by one: -1 stands for NULL.
+			codes := append([]loop.Code{loop.Unknown}, r.layout.codes(r.space, f)...)
 			for _, number := range column.Int32Values() {
 				s.Codes[f] = append(s.Codes[f], codes[number+1])
 			}
 		}
+
 		for i, f := range positioned {
 			if !columnAppender(&values[f], 0, (*array.Float64).Float64Values)(b.Column(2 + len(s.Codes) + i)) {
 				return unexpectedTypes(b)
@@ -189,20 +214,31 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 
 // postedScores adds the counts of a model version's scores to posted, and to voids the rows that a later
 // score of the same sample replaces.
-func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void) error {
-	from, args := " FROM "+l.table("scores")+" WHERE "+whereVersion, []any{line, version}
+func (l *layout) postedScores(
+	ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void,
+) error {
+	from := " FROM " + l.table("scores") + " WHERE " + whereVersion
+	args := []any{line, version}
 	var rows, distinct, digests, rescored int64
+
 	// Count the rows, the distinct pairs of digest and example, and the distinct digests. Only if some digest has
 	// several rows can a sample have been rescored, and only if some pair has several is there anything to void.
-	err := conn.QueryRowContext(ctx, "SELECT count(*), count(DISTINCT hash(_digest, example)), count(DISTINCT _digest)"+from, args...).Scan(&rows, &distinct, &digests)
-	if posted.Scores += distinct; err != nil || rows == digests {
+	err := conn.QueryRowContext(ctx,
+		"SELECT count(*), count(DISTINCT hash(_digest, example)), count(DISTINCT _digest)"+from, args...).
+		Scan(&rows, &distinct, &digests)
+	posted.Scores += distinct
+	if err != nil || rows == digests {
 		return err
 	}
+
 	// Rows whose examples are distinct places (r1-c2-i3) belong to distinct samples with equal bytes, and are not
 	// rescored.
-	err = conn.QueryRowContext(ctx, fmt.Sprintf(`SELECT count(*) FROM (SELECT _digest%s GROUP BY _digest HAVING min(%[2]s) < max(%[2]s)
-	AND count(DISTINCT example) FILTER (regexp_full_match(example, 'r\d+-c\d+-i\d+')) < count(*))`, from, ident(l.builtinName("score"))), args...).Scan(&rescored)
-	if posted.Rescored += rescored; err != nil || rows == distinct {
+	err = conn.QueryRowContext(ctx,
+		fmt.Sprintf(`SELECT count(*) FROM (SELECT _digest%s GROUP BY _digest HAVING min(%[2]s) < max(%[2]s)
+	AND count(DISTINCT example) FILTER (regexp_full_match(example, 'r\d+-c\d+-i\d+')) < count(*))`,
+			from, ident(l.builtinName("score"))), args...).Scan(&rescored)
+	posted.Rescored += rescored
+	if err != nil || rows == distinct {
 		return err
 	}
 	return voidSuperseded(ctx, conn, from, "_digest, md5_number(example)", args, voids)
@@ -211,8 +247,11 @@ func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version
 // countUnscored is how many samples of a post have no score of its model version.
 func (l *layout) countUnscored(ctx context.Context, conn *sql.Conn, post *loop.PostRows) (n int, err error) {
 	digests := lists.Tabulate(len(post.Rows), func(i int) string { return post.Rows[i].Sample.String() })
-	err = conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS sample) ANTI JOIN (SELECT sample FROM `+
-		l.table("scores")+` WHERE `+whereVersion+`) USING (sample)`, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
+	err = conn.QueryRowContext(ctx,
+		`SELECT count(*) FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS sample) ANTI JOIN (SELECT sample FROM `+
+			l.table("scores")+` WHERE `+whereVersion+`) USING (sample)`,
+		digests, post.Post.ModelLine, post.Post.Version).
+		Scan(&n)
 	return n, err
 }
 
@@ -221,17 +260,24 @@ func (b *batch) insertTilts(ctx context.Context, r *loop.Round, space *loop.Spac
 	if r.Tilt == nil {
 		return nil
 	}
+
 	var factors, levels, strata []string
 	var from, to []float64
 	for _, l := range r.Tilt.Levels(space, r.Base) {
-		f, stratum := &space.Factors[l.Factor], loop.Slice(nil)
+		f := &space.Factors[l.Factor]
+		stratum := loop.Slice(nil)
 		if l.Stratum >= 0 {
 			stratum = loop.Slice{{Factor: *r.Tilt.By, Level: l.Stratum}}
 		}
-		factors, levels, strata = append(factors, f.Name), append(levels, f.Levels[l.Level].Name), append(strata, space.Describe(stratum))
-		from, to = append(from, l.From), append(to, l.To)
+		factors = append(factors, f.Name)
+		levels = append(levels, f.Levels[l.Level].Name)
+		strata = append(strata, space.Describe(stratum))
+		from = append(from, l.From)
+		to = append(to, l.To)
 	}
-	return b.exec(ctx, `INSERT INTO tilts SELECT ?, ?, ?::VARCHAR[], unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::DOUBLE[]), unnest(?::DOUBLE[])`,
+
+	return b.exec(ctx,
+		`INSERT INTO tilts SELECT ?, ?, ?::VARCHAR[], unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::DOUBLE[]), unnest(?::DOUBLE[])`,
 		r.Campaign, r.Number, r.Tilt.Models, strata, factors, levels, from, to)
 }
 
@@ -272,7 +318,8 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 	// As the entry's metric, the value selects the outcomes.
 	entry.value = value
 	entry.metric = &loop.Metric{}
-	with := entry.withOutcomes(r, "example AS _example, "+spread+"::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"+r.levelCodes())
+	with := entry.withOutcomes(r,
+		"example AS _example, "+spread+"::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"+r.levelCodes())
 	for _, column := range [evidence.MeasuredColumns]string{"_mean", "_deviation", "_weight", "_age"} {
 		s := loop.SampleScores{Model: objective, View: evidence.Measured}
 		err := r.scanScores(ctx, &s, with.String()+fmt.Sprintf(measuredQuery, column), with.args...)

@@ -39,7 +39,8 @@ var (
 
 // forbidden matches the functions that bypass the lockdown: they read the statistics of a table's storage or its file,
 // which include deleted rows (C35); change settings; or run SQL that this check cannot see.
-var forbidden = regexp.MustCompile(`(?i)(?:^|\W)(stats|pragma_storage_info|duckdb_table_sample|read_blob|read_text|(?:en|dis)able_(?:logging|profiling|peg_parser)|query|json_execute_serialized_sql)\W*$`)
+var forbidden = regexp.MustCompile(
+	`(?i)(?:^|\W)(stats|pragma_storage_info|duckdb_table_sample|read_blob|read_text|(?:en|dis)able_(?:logging|profiling|peg_parser)|query|json_execute_serialized_sql)\W*$`)
 
 // forbiddenCall returns the name of the first forbidden function that text calls, or "".
 func forbiddenCall(text string) string {
@@ -67,6 +68,7 @@ func parseStatement(text string) (statement, error) {
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return invalid("", "it is not valid UTF-8 text")
 	}
+
 	// Scan the tokens for the first word, the word after EXPLAIN and its option, and the first semicolon (end), which
 	// only more semicolons may follow.
 	s := statement{text: text}
@@ -88,6 +90,7 @@ func parseStatement(text string) (statement, error) {
 		}
 		i += n
 	}
+
 	if end >= 0 {
 		s.text = text[:end]
 	}
@@ -95,11 +98,14 @@ func parseStatement(text string) (statement, error) {
 		return invalid("", "there is no query")
 	}
 	if !slices.Contains(queryKeywords, s.first) {
-		return invalid("begin with SELECT, WITH, FROM, VALUES, TABLE, PIVOT, DESCRIBE, SHOW, SUMMARIZE or EXPLAIN", "only queries are answered here, not %.40q", strings.ToUpper(s.first))
+		return invalid("begin with SELECT, WITH, FROM, VALUES, TABLE, PIVOT, DESCRIBE, SHOW, SUMMARIZE or EXPLAIN",
+			"only queries are answered here, not %.40q", strings.ToUpper(s.first))
 	}
+
 	// The explained statement may run and write, even to the database file itself, which the lockdown does not protect.
 	if s.first == "explain" && (s.explained == "(" || !slices.Contains(subqueryKeywords, s.explained)) {
-		return invalid("follow it by SELECT, WITH, FROM, VALUES, TABLE or PIVOT", "only queries are explained here, not %.40q", strings.ToUpper(s.explained))
+		return invalid("follow it by SELECT, WITH, FROM, VALUES, TABLE or PIVOT",
+			"only queries are explained here, not %.40q", strings.ToUpper(s.explained))
 	}
 	if name := forbiddenCall(s.text); name != "" {
 		return invalid("if it is your own alias, rename it", "the function %s is not allowed here", name)
@@ -136,11 +142,13 @@ func checkSingleStatement(conn *sql.Conn, text string) (types []duckdb.TypeInfo,
 			multiple = !isSQLError
 			return err
 		}
+
 		if stmt, ok := prepared.(*duckdb.Stmt); ok {
 			types = columnTypes(stmt)
 		}
 		return prepared.Close()
 	})
+
 	switch {
 	case multiple && strings.Contains(text, ";"):
 		return nil, errMultipleStatements
@@ -155,6 +163,7 @@ func columnTypes(s *duckdb.Stmt) []duckdb.TypeInfo {
 	if err != nil {
 		return nil
 	}
+
 	types := make([]duckdb.TypeInfo, n)
 	for i := range types {
 		if t, err := s.ColumnTypeInfo(i); err == nil { // fails for some types that tables cannot have

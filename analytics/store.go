@@ -35,8 +35,8 @@ type store struct {
 	// completeAt is the sequence from which the file is complete. It is set if the file fell so far behind that the
 	// catalogue compacted changes that the file had not applied.
 	completeAt uint64
-	// purged is the last purge that the file knows of. tainted is set if the file was begun before it, and so may keep the
-	// bytes of purged rows (C35).
+	// purged is the last purge that the file knows of. tainted is set if the file was begun before it, and so may keep
+	// the bytes of purged rows (C35).
 	purged  uint64
 	tainted atomic.Bool
 	// writing is held during a transaction that applies changes, and checkpointing while no other goroutine may
@@ -72,9 +72,11 @@ func openStore(ctx context.Context, path, settings, cluster string) (s *store, r
 			return nil, rebuildReason, err
 		}
 	}
+
 	if err := os.WriteFile(marker, nil, 0o600); err != nil {
 		return nil, rebuildReason, fmt.Errorf("open: %w", err)
 	}
+
 	s, err = tryOpen(ctx, path, settings, cluster)
 	if err != nil && ctx.Err() == nil {
 		rebuildReason = err
@@ -83,6 +85,7 @@ func openStore(ctx context.Context, path, settings, cluster string) (s *store, r
 		}
 		s, err = tryOpen(ctx, path, settings, cluster)
 	}
+
 	// The process survived, so remove the marker even if the file did not open.
 	removeErr := os.Remove(marker)
 	if err != nil {
@@ -98,6 +101,7 @@ func tryOpen(ctx context.Context, path, settings, cluster string) (*store, error
 	if err != nil {
 		return nil, err
 	}
+
 	s := &store{path: path, db: db, spaces: map[string]*layout{}}
 	if exists {
 		err = s.load(ctx, cluster)
@@ -121,7 +125,10 @@ func removeFile(path string) error {
 }
 
 func (s *store) create(ctx context.Context, cluster string) error {
-	statements := []string{viewTable.createSQL(), fmt.Sprintf("INSERT INTO _view VALUES (%d, %s, 0, 0, 0, false)", format, literal(cluster))}
+	statements := []string{
+		viewTable.createSQL(),
+		fmt.Sprintf("INSERT INTO _view VALUES (%d, %s, 0, 0, 0, false)", format, literal(cluster)),
+	}
 	for i := range sharedTables {
 		statements = append(statements, sharedTables[i].createSQL())
 	}
@@ -149,16 +156,20 @@ func (s *store) load(ctx context.Context, cluster string) error {
 	if gotFormat != format || gotCluster != cluster {
 		return fmt.Errorf("%w: format %d of cluster %q", errDamaged, gotFormat, gotCluster)
 	}
+
 	var tainted bool
-	if err := s.db.QueryRowContext(ctx, `SELECT sequence, whole, purged, tainted FROM _view`).Scan(&s.sequence, &s.completeAt, &s.purged, &tainted); err != nil {
+	if err := s.db.QueryRowContext(ctx, `SELECT sequence, whole, purged, tainted FROM _view`).
+		Scan(&s.sequence, &s.completeAt, &s.purged, &tainted); err != nil {
 		return err
 	}
+
 	s.tainted.Store(tainted)
 	rows, err := s.db.QueryContext(ctx, `SELECT schema, document::VARCHAR FROM spaces ORDER BY sequence`)
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
+
 	for rows.Next() {
 		var schema, document string
 		var space loop.Space
@@ -168,12 +179,14 @@ func (s *store) load(ctx context.Context, cluster string) error {
 		if err := json.Unmarshal([]byte(document), &space); err != nil {
 			return fmt.Errorf("%w: %w", errDamaged, err)
 		}
+
 		l := s.spaces[space.Name]
 		if l == nil {
 			l = &layout{space: space.Name, schema: schema}
 		}
 		s.spaces[space.Name] = l.withVersion(&space)
 	}
+
 	return rows.Err()
 }
 
@@ -184,6 +197,7 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 		return err
 	}
 	defer conn.Close()
+
 	// Do not cancel BEGIN: the transaction might start anyway.
 	if _, err := conn.ExecContext(context.WithoutCancel(ctx), "BEGIN TRANSACTION"); err != nil {
 		return err
@@ -192,10 +206,12 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 	if err == nil {
 		err = ctx.Err()
 	}
+
 	// Do not cancel COMMIT either: its outcome would be unknown.
 	if err == nil {
 		_, err = conn.ExecContext(context.WithoutCancel(ctx), "COMMIT")
 	}
+
 	if err != nil {
 		// ROLLBACK fails after a failed commit, or if a late interrupt hits it. Then discard the connection, which also
 		// ends the transaction.
@@ -213,6 +229,7 @@ func eachRow(ctx context.Context, conn *sql.Conn, query string, args []any, scan
 		return err
 	}
 	defer rows.Close()
+
 	for rows.Next() {
 		if err := scan(rows); err != nil {
 			return err
@@ -292,6 +309,7 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock: %w", err)
 	}
+
 	if err := filelock.TryLock(f); err != nil {
 		_ = f.Close()
 		if errors.Is(err, filelock.ErrLocked) {

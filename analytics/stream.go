@@ -46,22 +46,33 @@ func (v *View) Stream(ctx context.Context, query string, atLeast uint64, format 
 // timestamps are in UTC without a time zone. parameters is an Arrow stream of one row, with one column per placeholder
 // in order, or nil if the query has none.
 func (v *View) Records(ctx context.Context, query string, parameters []byte, atLeast uint64, w io.Writer) error {
-	return v.stream(ctx, query, atLeast, func(q *request) { q.Format, q.Parameters, q.ForDrivers = api.Arrow, parameters, true }, w)
+	return v.stream(ctx, query, atLeast, func(q *request) {
+		q.Format = api.Arrow
+		q.Parameters = parameters
+		q.ForDrivers = true
+	}, w)
 }
 
 // Schemas returns the result and parameter schemas that queries have in Records, without running them.
-func (v *View) Schemas(ctx context.Context, queries []string, atLeast uint64) (columns, parameters []*arrow.Schema, err error) {
+func (v *View) Schemas(
+	ctx context.Context, queries []string, atLeast uint64,
+) (columns, parameters []*arrow.Schema, err error) {
 	for _, query := range queries {
 		if _, err := parseStatement(query); err != nil {
 			return nil, nil, err
 		}
 	}
+
 	// The concatenation is not valid SQL, but it names every table that the queries need.
 	combined := statement{text: strings.Join(queries, "\n")}
 	var streams bytes.Buffer
 	err = v.whenReached(ctx, atLeast, func(ctx context.Context) error {
-		return v.streamStatement(ctx, combined, atLeast, func(q *request) { q.Shapes, q.ForDrivers = queries, true }, &streams)
+		return v.streamStatement(ctx, combined, atLeast, func(q *request) {
+			q.Shapes = queries
+			q.ForDrivers = true
+		}, &streams)
 	})
+
 	for range queries {
 		for _, schemas := range []*[]*arrow.Schema{&columns, &parameters} {
 			if err == nil {
@@ -86,18 +97,23 @@ func readSchema(stream io.Reader) (*arrow.Schema, error) {
 }
 
 func (v *View) stream(ctx context.Context, query string, atLeast uint64, configure func(*request), w io.Writer) error {
-	return v.withStatement(ctx, query, atLeast, func(ctx context.Context, s statement) error { return v.streamStatement(ctx, s, atLeast, configure, w) })
+	return v.withStatement(ctx, query, atLeast, func(ctx context.Context, s statement) error {
+		return v.streamStatement(ctx, s, atLeast, configure, w)
+	})
 }
 
 // streamStatement runs the statement in a query process, with the request adjusted by configure, and copies its output
 // to w.
-func (v *View) streamStatement(ctx context.Context, s statement, atLeast uint64, configure func(*request), w io.Writer) error {
+func (v *View) streamStatement(
+	ctx context.Context, s statement, atLeast uint64, configure func(*request), w io.Writer,
+) error {
 	var out deferredWriter
-	err := v.runAdmitted(ctx, s, atLeast, streamTimeoutFactor*v.o.Queries.Time, func(ctx context.Context, ticket *ticket, q request, _ uint64) error {
-		configure(&q)
-		out = deferredWriter{w: w, protect: func() error { return ticket.protect(ctx) }}
-		return streamFromChild(ctx, q, &out)
-	})
+	err := v.runAdmitted(ctx, s, atLeast, streamTimeoutFactor*v.o.Queries.Time,
+		func(ctx context.Context, ticket *ticket, q request, _ uint64) error {
+			configure(&q)
+			out = deferredWriter{w: w, protect: func() error { return ticket.protect(ctx) }}
+			return streamFromChild(ctx, q, &out)
+		})
 	if err != nil {
 		return err
 	}
@@ -125,11 +141,13 @@ func (h *deferredWriter) Write(p []byte) (int, error) {
 		if err := h.protect(); err != nil {
 			return 0, err
 		}
+
 		h.protect = nil
 		if err := h.flush(); err != nil {
 			return 0, err
 		}
 	}
+
 	return h.w.Write(p)
 }
 
@@ -145,6 +163,7 @@ func (h *deferredWriter) flush() (err error) {
 func streamFromChild(ctx context.Context, q request, w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	encoded, err := json.Marshal(q)
 	if err != nil {
 		return err
@@ -153,6 +172,7 @@ func streamFromChild(ctx context.Context, q request, w io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	stderr := &cappedBuffer{limit: 4 << 10}
 	child.Stderr = stderr
 	stdout, err := child.StdoutPipe()
@@ -162,22 +182,27 @@ func streamFromChild(ctx context.Context, q request, w io.Writer) error {
 	if err := child.Start(); err != nil {
 		return err
 	}
+
 	_, writeErr := stdin.Write(append(encoded, '\n'))
 	growPipe(stdout)
 	reader := bufio.NewReaderSize(stdout, pipeBufferSize)
 	var r response
 	header, err := reader.ReadBytes('\n')
-	if err = errors.Join(writeErr, err); err == nil {
+	err = errors.Join(writeErr, err)
+	if err == nil {
 		err = json.Unmarshal(header, &r)
 	}
+
 	if err == nil && r.err() == nil {
 		// The wrappers hide ReadFrom and WriteTo, which would copy only 32 KiB at a time.
-		if _, copyErr := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{reader}, make([]byte, pipeBufferSize)); copyErr != nil {
+		_, copyErr := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{reader}, make([]byte, pipeBufferSize))
+		if copyErr != nil {
 			cancel() // the client is gone: kill the process
 			_ = child.Wait()
 			return copyErr
 		}
 	}
+
 	if waitErr := child.Wait(); err != nil || waitErr != nil {
 		return &crashError{cause: errors.Join(err, waitErr), stderr: string(stderr.kept)}
 	}
@@ -193,7 +218,9 @@ func growPipe(pipe io.Reader) {
 	const setPipeSize = 1031 // F_SETPIPE_SZ on Linux
 	if f, ok := pipe.(*os.File); ok && runtime.GOOS == "linux" {
 		if raw, err := f.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) { _, _, _ = syscall.Syscall(syscall.SYS_FCNTL, fd, setPipeSize, 4*pipeBufferSize) })
+			_ = raw.Control(func(fd uintptr) {
+				_, _, _ = syscall.Syscall(syscall.SYS_FCNTL, fd, setPipeSize, 4*pipeBufferSize)
+			})
 		}
 	}
 }
@@ -201,7 +228,8 @@ func growPipe(pipe io.Reader) {
 // serveStream runs in the child process. It writes an empty response followed by all rows or schemas, or else a
 // response with the error. It returns the exit status of the process: 1 if the output is incomplete.
 func (q *request) serveStream(out io.Writer) int {
-	w, headerSent := bufio.NewWriterSize(out, pipeBufferSize), false
+	w := bufio.NewWriterSize(out, pipeBufferSize)
+	headerSent := false
 	debug.SetGCPercent(1000) // little memory stays live between batches, so collect rarely
 	sendHeader := func() error {
 		headerSent = true
@@ -213,6 +241,7 @@ func (q *request) serveStream(out io.Writer) int {
 			return response{}, err
 		}
 		defer c.close()
+
 		if err := q.prepare(ctx, c, conn); err != nil {
 			return response{}, err
 		}
@@ -241,6 +270,7 @@ func (q *request) sendRows(ctx context.Context, c *cursor, conn *sql.Conn, sendH
 		return s.originalError(ctx, conn, err)
 	}
 	defer stmt.close()
+
 	if err := stmt.bind(q.Parameters); err != nil {
 		return err
 	}
@@ -249,6 +279,7 @@ func (q *request) sendRows(ctx context.Context, c *cursor, conn *sql.Conn, sendH
 		return s.originalError(ctx, conn, err)
 	}
 	defer result.close()
+
 	batch, err := result.next() // most errors occur before the first batch
 	if err == nil {
 		err = sendHeader()
@@ -256,6 +287,7 @@ func (q *request) sendRows(ctx context.Context, c *cursor, conn *sql.Conn, sendH
 	if err != nil {
 		return err
 	}
+
 	write, finish := rowWriters[q.Format](result, w)
 	for batch != nil && err == nil {
 		err = write(batch)
@@ -268,17 +300,21 @@ func (q *request) sendRows(ctx context.Context, c *cursor, conn *sql.Conn, sendH
 }
 
 // sendShapes sends two empty Arrow streams per query: one with its result schema, one with its parameter schema.
-func (q *request) sendShapes(ctx context.Context, c *cursor, conn *sql.Conn, sendHeader func() error, w io.Writer) error {
+func (q *request) sendShapes(
+	ctx context.Context, c *cursor, conn *sql.Conn, sendHeader func() error, w io.Writer,
+) error {
 	var schemas []*arrow.Schema
 	for _, text := range q.Shapes {
 		s, err := parseStatement(text)
 		if err != nil {
 			return err
 		}
+
 		stmt, err := s.prepareWithCasts(c, q.casts())
 		if err != nil {
 			return s.originalError(ctx, conn, err)
 		}
+
 		columns, err := stmt.columns()
 		parameters, parametersErr := stmt.parameters()
 		stmt.close()
@@ -287,6 +323,7 @@ func (q *request) sendShapes(ctx context.Context, c *cursor, conn *sql.Conn, sen
 		}
 		schemas = append(schemas, columns, parameters)
 	}
+
 	err := sendHeader()
 	for _, schema := range schemas {
 		err = errors.Join(err, ipc.NewWriter(w, ipc.WithSchema(schema)).Close())
@@ -314,6 +351,7 @@ func (s *statement) prepareWithCasts(c *cursor, casts map[bindings.Type]string) 
 	if err != nil || text == s.text {
 		return q, err
 	}
+
 	expressions := q.castExpressions(casts)
 	if len(expressions) == 0 {
 		return q, nil
@@ -336,8 +374,9 @@ var rowWriters = map[string]func(*rows, io.Writer) (write func(arrow.RecordBatch
 
 // writeParquet writes a Parquet file, buffering one row group in memory.
 func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
-	out, err := pqarrow.NewFileWriter(r.schema, w, parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Zstd),
-		parquet.WithMaxRowGroupLength(1<<17)), pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema()))
+	out, err := pqarrow.NewFileWriter(r.schema, w,
+		parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Zstd),
+			parquet.WithMaxRowGroupLength(1<<17)), pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema()))
 	if err != nil {
 		return func(arrow.RecordBatch) error { return err }, func() error { return err }
 	}
@@ -347,19 +386,25 @@ func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() e
 // writeCSV writes a header and one line per row. NULL is an empty field, lists and structs are JSON, and text that a
 // spreadsheet would run as a formula is prefixed with an apostrophe.
 func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
-	csvWriter, fields, line := csv.NewWriter(w), make([]string, r.schema.NumFields()), []byte{}
+	csvWriter := csv.NewWriter(w)
+	fields := make([]string, r.schema.NumFields())
+	line := []byte{}
 	for i, f := range r.schema.Fields() {
 		fields[i] = spreadsheet.Escape(f.Name)
 	}
+
 	err := csvWriter.Write(fields)
 	write := func(b arrow.RecordBatch) error {
-		encoders, values := r.jsonEncoders(b), r.accessors(b)
+		encoders := r.jsonEncoders(b)
+		values := r.accessors(b)
 		for row := range int(b.NumRows()) {
 			for i, column := range b.Columns() {
 				text, err := encoders[i](line[:0], row)
-				if line = text; err != nil {
+				line = text
+				if err != nil {
 					return err
 				}
+
 				switch {
 				case column.IsNull(row):
 					fields[i] = ""
@@ -370,6 +415,7 @@ func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error
 					fields[i] = spreadsheet.Escape(value)
 				}
 			}
+
 			if len(fields) == 1 && fields[0] == "" { // avoid a blank line, which readers skip
 				csvWriter.Flush()
 				if _, err := io.WriteString(w, "\"\"\n"); err != nil {
@@ -379,8 +425,10 @@ func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error
 				return err
 			}
 		}
+
 		return nil
 	}
+
 	return write, func() error {
 		csvWriter.Flush()
 		return errors.Join(err, csvWriter.Error())
@@ -398,13 +446,15 @@ func writeNDJSON(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() er
 		}
 		keys = append(keys, append(append([]byte{separator}, key...), ':'))
 	}
+
 	var line []byte
 	write := func(b arrow.RecordBatch) (err error) {
 		encoders := r.jsonEncoders(b)
 		for row := range int(b.NumRows()) {
 			line = line[:0]
 			for i, encode := range encoders {
-				if line, err = encode(append(line, keys[i]...), row); err != nil {
+				line, err = encode(append(line, keys[i]...), row)
+				if err != nil {
 					return err
 				}
 			}
@@ -414,5 +464,6 @@ func writeNDJSON(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() er
 		}
 		return nil
 	}
+
 	return write, func() error { return nil }
 }

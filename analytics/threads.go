@@ -29,7 +29,8 @@ func (t *threads) useAll(ctx context.Context, instance *sql.DB) (done func()) {
 	set := func(delta, ifUsers, n int) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.users += delta; t.users == ifUsers && t.limit > 1 {
+		t.users += delta
+		if t.users == ifUsers && t.limit > 1 {
 			_, _ = instance.ExecContext(context.WithoutCancel(ctx), fmt.Sprintf("SET threads = %d", n))
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"hone/internal/duck"
 )
 
-// A team's query reads two copies: that of the public spaces, which all teams share, and that of its private spaces. The
-// query's process attaches both as hidden databases, and opens a union file. That file has no rows, but a view in
+// A team's query reads two copies: that of the public spaces, which all teams share, and that of its private spaces.
+// The query's process attaches both as hidden databases, and opens a union file. That file has no rows, but a view in
 // place of each table.
 
 // attachedNames are the SQL names of the two copies.
@@ -28,7 +28,8 @@ const smallBlocks = "default_block_size=16384"
 // attachSQL returns the statements that attach the copies at paths.
 func attachSQL(paths []string) (statements []string) {
 	for i, path := range paths {
-		statements = append(statements, fmt.Sprintf("ATTACH %s AS %s (READ_ONLY, HIDDEN true)", literal(path), attachedNames[i]))
+		statements = append(statements,
+			fmt.Sprintf("ATTACH %s AS %s (READ_ONLY, HIDDEN true)", literal(path), attachedNames[i]))
 	}
 	return statements
 }
@@ -137,7 +138,8 @@ func (f *queryFiles) createUnion(ctx context.Context, comments bool) ([]byte, er
 		for _, l := range ref.spaces {
 			statements = append(statements, "CREATE SCHEMA "+ident(l.schema))
 			for _, kind := range partKinds {
-				statements = append(statements, fmt.Sprintf("CREATE VIEW %[1]s AS FROM %[2]s.%[1]s", l.table(string(kind)), attachedNames[i]))
+				statements = append(statements,
+					fmt.Sprintf("CREATE VIEW %[1]s AS FROM %[2]s.%[1]s", l.table(string(kind)), attachedNames[i]))
 			}
 			statements = append(statements, l.viewsDDL()...)
 		}
@@ -145,7 +147,8 @@ func (f *queryFiles) createUnion(ctx context.Context, comments bool) ([]byte, er
 
 	// Under its final name, the database would be confused with the schema of a space of that name.
 	path := filepath.Join(f.unionDir, "_union.duckdb")
-	db, err := duck.Open(path, "threads=1&storage_compatibility_version=latest&"+smallBlocks, attachSQL(f.request.Attach)...)
+	db, err := duck.Open(path,
+		"threads=1&storage_compatibility_version=latest&"+smallBlocks, attachSQL(f.request.Attach)...)
 	if err != nil {
 		return nil, err
 	}

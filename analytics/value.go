@@ -100,8 +100,14 @@ func typeOf(kind duckdb.TypeInfo) duckdb.Type {
 
 // plainTypes are the types whose name alone determines how a value is formatted.
 var plainTypes = map[string]duckdb.Type{
-	"DATE": duckdb.TYPE_DATE, "TIME": duckdb.TYPE_TIME, "TIMETZ": duckdb.TYPE_TIME_TZ, "UUID": duckdb.TYPE_UUID, "TIMESTAMP": duckdb.TYPE_TIMESTAMP,
-	"TIMESTAMP_S": duckdb.TYPE_TIMESTAMP_S, "TIMESTAMP_MS": duckdb.TYPE_TIMESTAMP_MS, "TIMESTAMP_NS": duckdb.TYPE_TIMESTAMP_NS,
+	"DATE":         duckdb.TYPE_DATE,
+	"TIME":         duckdb.TYPE_TIME,
+	"TIMETZ":       duckdb.TYPE_TIME_TZ,
+	"UUID":         duckdb.TYPE_UUID,
+	"TIMESTAMP":    duckdb.TYPE_TIMESTAMP,
+	"TIMESTAMP_S":  duckdb.TYPE_TIMESTAMP_S,
+	"TIMESTAMP_MS": duckdb.TYPE_TIMESTAMP_MS,
+	"TIMESTAMP_NS": duckdb.TYPE_TIMESTAMP_NS,
 }
 
 // plainType returns the type with that name, or nil if it is not one of plainTypes.
@@ -119,6 +125,7 @@ func childType(kind duckdb.TypeInfo, name string) duckdb.TypeInfo {
 	if kind == nil {
 		return nil
 	}
+
 	switch d := kind.Details().(type) {
 	case *duckdb.ListDetails:
 		return d.Child
@@ -137,6 +144,7 @@ func childType(kind duckdb.TypeInfo, name string) duckdb.TypeInfo {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -157,9 +165,11 @@ func jsonMap(m duckdb.OrderedMap, kind duckdb.TypeInfo) any {
 	var keyType, valueType duckdb.TypeInfo
 	if kind != nil {
 		if d, ok := kind.Details().(*duckdb.MapDetails); ok {
-			keyType, valueType = d.Key, d.Value
+			keyType = d.Key
+			valueType = d.Value
 		}
 	}
+
 	keys, values := m.Keys(), m.Values()
 	object := make(map[string]any, len(keys))
 	var list []any
@@ -170,6 +180,7 @@ func jsonMap(m duckdb.OrderedMap, kind duckdb.TypeInfo) any {
 		}
 		list = append(list, map[string]any{"key": jsonValue(key, keyType), "value": value})
 	}
+
 	if len(object) < len(keys) {
 		return list
 	}

@@ -36,9 +36,9 @@ type Options struct {
 	Threads int
 	// Batch is the largest number of changes in a transaction; default 256.
 	Batch int
-	// BatchDelay is the batching delay before a transaction, while no reader waits for changes: many changes cost little
-	// more than one. It doubles up to ten times this value while changes keep arriving, and grows to thirty times
-	// during bulk loads. Default 100 ms.
+	// BatchDelay is the batching delay before a transaction, while no reader waits for changes: many changes cost
+	// little more than one. It doubles up to ten times this value while changes keep arriving, and grows to thirty
+	// times during bulk loads. Default 100 ms.
 	BatchDelay time.Duration
 	// Backoff is the initial backoff after a failure; it doubles up to 64 times this value. Default 250 ms.
 	Backoff   time.Duration
@@ -140,6 +140,7 @@ func New(o Options) (*View, error) {
 	if o.Catalogue == nil || o.Parts == nil {
 		return nil, errors.New("analytics: a view needs a catalogue and parts")
 	}
+
 	o.Memory = cmp.Or(o.Memory, 512<<20)
 	o.Threads = cmp.Or(o.Threads, min(4, runtime.NumCPU()))
 	o.Batch = cmp.Or(o.Batch, 256)
@@ -148,6 +149,7 @@ func New(o Options) (*View, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
+
 	q := &o.Queries
 	q.Memory = cmp.Or(q.Memory, 200<<20)
 	q.Disk = cmp.Or(q.Disk, 1<<30)
@@ -157,11 +159,21 @@ func New(o Options) (*View, error) {
 	q.AtOnce = cmp.Or(q.AtOnce, 2)
 	q.Lag = cmp.Or(q.Lag, time.Second)
 	q.Hold = cmp.Or(q.Hold, 5*time.Second)
-	v := &View{o: o, opened: make(chan struct{}), advanced: make(chan struct{}), interrupt: func() {}, pageSize: 1 << 19, preaggregateRatio: 4, hungAfter: time.Minute}
-	v.waiterAdded, v.ownQueryLock = make(chan struct{}, 1), make(chan struct{}, 1)
+	v := &View{
+		o:                 o,
+		opened:            make(chan struct{}),
+		advanced:          make(chan struct{}),
+		interrupt:         func() {},
+		pageSize:          1 << 19,
+		preaggregateRatio: 4,
+		hungAfter:         time.Minute,
+	}
+	v.waiterAdded = make(chan struct{}, 1)
+	v.ownQueryLock = make(chan struct{}, 1)
 	v.lifetime, v.stop = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
-	v.queries.concurrency, v.analysts = q.AtOnce, map[string]*analyst{}
+	v.queries.concurrency = q.AtOnce
+	v.analysts = map[string]*analyst{}
 	v.follower.beforePurge = v.discardCopies
 	return v, nil
 }
@@ -172,8 +184,15 @@ const minFollowerMemory = 128 << 20
 
 func (v *View) newFollower(name string, memory int64, maxThreads int) *follower {
 	return &follower{
-		path: filepath.Join(v.o.Dir, name), cluster: v.o.Cluster, catalogue: v.o.Catalogue, parts: v.o.Parts,
-		batchSize: v.o.Batch, logger: v.o.Logger, threads: &threads{limit: maxThreads}, idleWALBytes: idleCheckpointBytes, idleTime: checkpointIdleTime,
+		path:         filepath.Join(v.o.Dir, name),
+		cluster:      v.o.Cluster,
+		catalogue:    v.o.Catalogue,
+		parts:        v.o.Parts,
+		batchSize:    v.o.Batch,
+		logger:       v.o.Logger,
+		threads:      &threads{limit: maxThreads},
+		idleWALBytes: idleCheckpointBytes,
+		idleTime:     checkpointIdleTime,
 		settings: url.Values{
 			"memory_limit":                 {kibibytes(max(memory, minFollowerMemory))},
 			"threads":                      {"1"},
@@ -202,9 +221,11 @@ func (v *View) Run(ctx context.Context) (err error) {
 		return fmt.Errorf("analytics: %w", err)
 	}
 	defer func() { err = errors.Join(err, v.close(), lock.Close()) }()
-	leftovers, _ := filepath.Glob(filepath.Join(v.o.Dir, queryDir+"*")) // left by queries that were killed with their server
+	// Left by queries that were killed with their server.
+	leftovers, _ := filepath.Glob(filepath.Join(v.o.Dir, queryDir+"*"))
 	next, _ := filepath.Glob(filepath.Join(v.o.Dir, nextFile+"*"))
-	unused, _ := filepath.Glob(filepath.Join(v.o.Dir, "_copy?-*")) // earlier releases kept two whole copies for each audience
+	// Earlier releases kept two whole copies for each audience.
+	unused, _ := filepath.Glob(filepath.Join(v.o.Dir, "_copy?-*"))
 	for _, dir := range slices.Concat(leftovers, next, unused) {
 		if err := os.RemoveAll(dir); err != nil {
 			return fmt.Errorf("analytics: %w", err)
@@ -221,26 +242,36 @@ func (v *View) Run(ctx context.Context) (err error) {
 
 	// Each iteration applies one batch and publishes the result. lastSequence and lastStart describe the start of the
 	// previous iteration, so they tell how fast changes arrive.
-	backoff, delay, lastSequence, lastStart := v.o.Backoff, time.Duration(0), uint64(0), time.Time{}
+	backoff := v.o.Backoff
+	delay := time.Duration(0)
+	lastSequence := uint64(0)
+	lastStart := time.Time{}
 	for ctx.Err() == nil {
-		before, now := v.Sequence(), time.Now()
-		if delay = v.o.batchDelay(delay, now.Sub(lastStart), before-lastSequence, v.follower.lastBatchRows); v.follower.behind() {
+		before := v.Sequence()
+		now := time.Now()
+		delay = v.o.batchDelay(delay, now.Sub(lastStart), before-lastSequence, v.follower.lastBatchRows)
+		if v.follower.behind() {
 			delay = 0
 		}
+
 		err := v.advance(ctx, delay)
-		lastSequence, lastStart = before, now
+		lastSequence = before
+		lastStart = now
 		if ctx.Err() != nil {
 			break
 		}
+
 		sequence := uint64(0)
 		if v.follower.store != nil {
 			sequence = v.follower.store.completeSequence()
 		}
+
 		v.publish(sequence, err)
 		if err == nil {
 			backoff = v.o.Backoff
 			continue
 		}
+
 		v.o.Logger.Error("the view cannot follow the catalogue", "at", sequence, "again_in", backoff, "error", err)
 		select {
 		case <-ctx.Done():
@@ -257,8 +288,10 @@ func (v *View) Run(ctx context.Context) (err error) {
 // rowGroup).
 func (o *Options) batchDelay(last, since time.Duration, n uint64, rows int64) time.Duration {
 	maxDelay := 10 * o.BatchDelay
+
 	// fillTime is how long a row group, plus a quarter, takes to arrive at the current rate.
-	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(since) // would overflow a Duration after a long idle time
+	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(
+		since) // would overflow a Duration after a long idle time
 	switch {
 	case n >= uint64(o.Batch):
 		return 0 // the view is far behind: a full batch is ready
@@ -282,17 +315,22 @@ func (v *View) advance(ctx context.Context, delay time.Duration) error {
 	if err := v.replaceTainted(ctx); err != nil || v.follower.store != before {
 		return err
 	}
+
 	step, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	if v.rewrite != nil {
 		defer context.AfterFunc(v.rewrite.ended, func() { cancel(errPurged) })()
 	}
+
 	v.mu.Lock()
 	v.interrupt = func() { cancel(errReadFatal) }
 	v.mu.Unlock()
+
 	if delay > 0 {
 		v.sleepForBatch(step, delay)
 	}
+
 	err := v.follower.advance(step)
 	if ctx.Err() == nil && errors.Is(context.Cause(step), errReadFatal) && v.follower.store != nil {
 		v.publish(0, errReadFatal)
@@ -307,13 +345,16 @@ func (v *View) advance(ctx context.Context, delay time.Duration) error {
 func (v *View) sleepForBatch(ctx context.Context, delay time.Duration) {
 	timer := time.NewTimer(delay)
 	defer timer.Stop()
+
 	for {
 		v.mu.Lock()
 		waiting := v.waiting
 		v.mu.Unlock()
+
 		if waiting > 0 {
 			return
 		}
+
 		select {
 		case <-v.waiterAdded:
 		case <-timer.C:
@@ -328,13 +369,18 @@ func (v *View) sleepForBatch(ctx context.Context, delay time.Duration) {
 func (v *View) publish(sequence uint64, lastErr error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if sequence > v.highest || sequence == v.highest && lastErr == nil { // a rebuild has not helped until it gets this far
+
+	// A rebuild has not helped until it gets this far.
+	if sequence > v.highest || (sequence == v.highest && lastErr == nil) {
 		v.failingSince = time.Time{}
 	}
-	if v.lastErr = lastErr; lastErr != nil {
+	v.lastErr = lastErr
+	if lastErr != nil {
 		v.failingSince = cmp.Or(v.failingSince, time.Now())
 	}
-	v.sequence, v.tainted = sequence, v.follower.store != nil && v.follower.store.tainted.Load()
+
+	v.sequence = sequence
+	v.tainted = v.follower.store != nil && v.follower.store.tainted.Load()
 	v.highest = max(v.highest, sequence)
 	close(v.advanced)
 	v.advanced = make(chan struct{})
@@ -384,12 +430,18 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 	case <-ctx.Done():
 		return 0, fmt.Errorf("analytics: the view is not open yet: %w", ctx.Err())
 	}
+
 	registered := false
 	for {
 		v.mu.Lock()
-		at, want, advanced, closed := v.sequence, max(sequence, v.highest), v.advanced, v.closed
-		lastErr, timeout := v.lastErr, v.o.Queries.Hold-time.Since(v.failingSince)
+		at := v.sequence
+		want := max(sequence, v.highest)
+		advanced := v.advanced
+		closed := v.closed
+		lastErr := v.lastErr
+		timeout := v.o.Queries.Hold - time.Since(v.failingSince)
 		v.mu.Unlock()
+
 		// A healthy view gets hungAfter to make progress. A failing one gets the rest of QueryLimits.Hold.
 		switch {
 		case closed:
@@ -401,10 +453,12 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 		case timeout <= 0:
 			return 0, &StalledError{lastErr}
 		}
+
 		if !registered {
 			registered = true
 			defer v.addWaiter()()
 		}
+
 		select {
 		case <-advanced:
 		case <-v.lifetime.Done():
@@ -413,7 +467,9 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 			// If nothing was published meanwhile, the view hangs: record that as its failure.
 			v.mu.Lock()
 			if v.advanced == advanced && v.lastErr == nil {
-				v.lastErr, v.failingSince = fmt.Errorf("the view has applied no change for %v: check the node's access to the lake", timeout), time.Now()
+				v.lastErr = fmt.Errorf("the view has applied no change for %v: check the node's access to the lake",
+					timeout)
+				v.failingSince = time.Now()
 			}
 			v.mu.Unlock()
 		case <-ctx.Done():
@@ -468,11 +524,13 @@ func (v *View) spareDisk() int64 {
 func (v *View) addWaiter() (end func()) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	v.waiting++
 	select {
 	case v.waiterAdded <- struct{}{}:
 	default: // already signalled
 	}
+
 	return func() {
 		v.mu.Lock()
 		defer v.mu.Unlock()
@@ -485,9 +543,11 @@ func (v *View) addWaiter() (end func()) {
 func (v *View) beginRead(ctx context.Context) (context.Context, func(), error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	if v.closed {
 		return nil, nil, ErrClosed
 	}
+
 	v.reads.Add(1)
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(v.lifetime, func() { cancel(ErrClosed) })
@@ -500,7 +560,9 @@ func (v *View) beginRead(ctx context.Context) (context.Context, func(), error) {
 
 // read runs f on one connection, in a snapshot that has applied atLeast, and returns the snapshot's sequence. f must
 // not call read: a writer waiting for the lock in between would cause a deadlock.
-func (v *View) read(ctx context.Context, atLeast uint64, f func(context.Context, *sql.Conn, map[string]*layout) error) (uint64, error) {
+func (v *View) read(
+	ctx context.Context, atLeast uint64, f func(context.Context, *sql.Conn, map[string]*layout) error,
+) (uint64, error) {
 	for {
 		want, err := v.wait(ctx, atLeast)
 		if err != nil {
@@ -514,7 +576,9 @@ func (v *View) read(ctx context.Context, atLeast uint64, f func(context.Context,
 }
 
 // readSpace is read for the tables of one space.
-func (v *View) readSpace(ctx context.Context, space string, atLeast uint64, f func(context.Context, *sql.Conn, *layout) error) (uint64, error) {
+func (v *View) readSpace(
+	ctx context.Context, space string, atLeast uint64, f func(context.Context, *sql.Conn, *layout) error,
+) (uint64, error) {
 	return v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		if spaces[space] == nil {
 			return loop.NotFound("space", "%q is not a space", space)
@@ -527,19 +591,24 @@ func (v *View) readSpace(ctx context.Context, space string, atLeast uint64, f fu
 var errStaleSnapshot = errors.New("the view is being rebuilt")
 
 // snapshot makes one attempt of read. It returns errStaleSnapshot if the file is missing, incomplete or behind want.
-func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context, *sql.Conn, map[string]*layout) error) (sequence uint64, err error) {
+func (v *View) snapshot(
+	ctx context.Context, want uint64, f func(context.Context, *sql.Conn, map[string]*layout) error,
+) (sequence uint64, err error) {
 	ctx, leave, err := v.beginRead(ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer leave()
+
 	scope := v.scope(ctx)
 	v.follower.mu.RLock()
 	defer v.follower.mu.RUnlock()
+
 	s := v.follower.store
 	if s == nil {
 		return 0, errStaleSnapshot
 	}
+
 	err = s.transact(ctx, func(conn *sql.Conn) error {
 		var whole uint64
 		if err := conn.QueryRowContext(ctx, `SELECT sequence, whole FROM _view`).Scan(&sequence, &whole); err != nil {
@@ -550,6 +619,7 @@ func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context
 		}
 		return f(ctx, conn, scope.layouts(s.spaces))
 	})
+
 	switch {
 	case err == nil:
 		return sequence, nil
@@ -558,6 +628,7 @@ func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context
 	case errors.Is(context.Cause(ctx), ErrClosed):
 		return 0, ErrClosed
 	}
+
 	if isFatal(err) {
 		v.mu.Lock()
 		v.interrupt()

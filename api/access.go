@@ -9,7 +9,8 @@ import (
 // Role is the set of routes that a token may use. docs/security.md has the table.
 type Role string
 
-// The roles. Each includes RoleViewer, RoleTuner also includes RoleReviewer and RoleTrainer, and RoleOperator includes all.
+// The roles. Each includes RoleViewer, RoleTuner also includes RoleReviewer and RoleTrainer, and RoleOperator includes
+// all.
 const (
 	RoleViewer   Role = "viewer"
 	RoleReviewer Role = "reviewer"

@@ -23,11 +23,15 @@ func reopen(body io.Reader) (open func() (io.ReadCloser, error), size int64, err
 			return func() (io.ReadCloser, error) { return r.open() }, end - start, nil
 		}
 	}
+
 	buffered, err := io.ReadAll(body)
 	if err != nil {
 		return nil, 0, fmt.Errorf("body: %w", err)
 	}
-	return func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(buffered)), nil }, int64(len(buffered)), nil
+	return func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(buffered)),
+			nil
+	}, int64(len(buffered)), nil
 }
 
 // rewindableBody rewinds a seeker for each attempt. The transport may still be reading for the previous attempt when

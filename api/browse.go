@@ -36,10 +36,12 @@ func (s Selection) query(pairs ...any) url.Values {
 	return withOptional(query, append(pairs, "at_least", s.AtLeast)...)
 }
 
-// withOptional adds pairs of a name and a value to query, and returns it. A string, int or uint64 that is zero is left out.
+// withOptional adds pairs of a name and a value to query, and returns it. A string, int or uint64 that is zero is left
+// out.
 func withOptional(query url.Values, pairs ...any) url.Values {
 	for pair := range slices.Chunk(pairs, 2) {
-		if value := pair[1]; value != "" && value != 0 && value != uint64(0) {
+		value := pair[1]
+		if value != "" && value != 0 && value != uint64(0) {
 			query.Set(fmt.Sprint(pair[0]), fmt.Sprint(pair[1]))
 		}
 	}
@@ -130,7 +132,8 @@ type Covered struct {
 
 // Coverage returns a campaign's coverage map.
 func (c *Client) Coverage(ctx context.Context, campaign string, o CoverageOptions) (Coverage, error) {
-	return get[Coverage](ctx, c, campaignPath(campaign, "coverage"), Selection{AtLeast: o.AtLeast}.query("rows", o.Rows, "columns", o.Columns, "find", o.Find, "page", o.Page))
+	return get[Coverage](ctx, c, campaignPath(campaign, "coverage"),
+		Selection{AtLeast: o.AtLeast}.query("rows", o.Rows, "columns", o.Columns, "find", o.Find, "page", o.Page))
 }
 
 // None is the value of [AccuracyOptions].Control or Exam that turns the default off.
@@ -237,7 +240,8 @@ type ListedSample struct {
 
 // ListSamples returns a page of a campaign's committed samples.
 func (c *Client) ListSamples(ctx context.Context, campaign string, f SampleFilter) (SampleList, error) {
-	return get[SampleList](ctx, c, campaignPath(campaign, "samples"), f.query("split", f.Split, "round", f.Round, "after", f.After, "limit", f.Limit))
+	return get[SampleList](ctx, c, campaignPath(campaign, "samples"),
+		f.query("split", f.Split, "round", f.Round, "after", f.After, "limit", f.Limit))
 }
 
 // SamplePreview describes a sample's contents for display.
@@ -284,7 +288,8 @@ type PreviewTurn struct {
 // PreviewSample describes a committed sample's image and text. If campaign is set, the sample may also be a rejected
 // attempt that this campaign kept for review.
 func (c *Client) PreviewSample(ctx context.Context, digest loop.Digest, campaign string) (SamplePreview, error) {
-	return get[SamplePreview](ctx, c, v1Path("samples", digest.String(), "preview"), Selection{}.query("campaign", campaign))
+	return get[SamplePreview](ctx, c, v1Path("samples", digest.String(), "preview"),
+		Selection{}.query("campaign", campaign))
 }
 
 // ThumbnailOptions says how to draw a thumbnail.
@@ -304,8 +309,14 @@ func (o ThumbnailOptions) Values() url.Values {
 }
 
 // Thumbnail returns a sample's image, scaled down and with its labels drawn, and its media type: PNG or JPEG.
-func (c *Client) Thumbnail(ctx context.Context, digest loop.Digest, o ThumbnailOptions) (image []byte, mediaType string, err error) {
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: v1Path("samples", digest.String(), "thumbnail"), query: o.Values()})
+func (c *Client) Thumbnail(
+	ctx context.Context, digest loop.Digest, o ThumbnailOptions,
+) (image []byte, mediaType string, err error) {
+	resp, err := c.send(ctx, request{
+		method: http.MethodGet,
+		path:   v1Path("samples", digest.String(), "thumbnail"),
+		query:  o.Values(),
+	})
 	if err != nil {
 		return nil, "", err
 	}

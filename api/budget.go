@@ -14,7 +14,8 @@ type Micros uint64
 // In formats the amount as "2,000,000.00 USD". An amount below 1 keeps all its digits; a larger one is cut to cents.
 func (m Micros) In(currency string) string {
 	// Adding 1e6 and dropping the leading 1 pads the fraction with zeros to six digits.
-	whole, fraction := strconv.FormatUint(uint64(m/1e6), 10), strconv.FormatUint(uint64(1e6+m%1e6), 10)[1:]
+	whole := strconv.FormatUint(uint64(m/1e6), 10)
+	fraction := strconv.FormatUint(uint64(1e6+m%1e6), 10)[1:]
 	for at := len(whole) - 3; at > 0; at -= 3 {
 		whole = whole[:at] + "," + whole[at:]
 	}
@@ -120,11 +121,20 @@ func (c *Client) SetBudget(ctx context.Context, b SetBudget) (BudgetList, error)
 
 // DeleteBudget removes an owner's budget, or the installation's if owner is empty, and returns the remaining budgets.
 func (c *Client) DeleteBudget(ctx context.Context, owner string) (out BudgetList, err error) {
-	err = c.call(ctx, request{method: http.MethodDelete, path: "/v1/budgets", query: url.Values{"owner": {owner}}}, &out)
+	err = c.call(ctx, request{
+		method: http.MethodDelete,
+		path:   "/v1/budgets",
+		query:  url.Values{"owner": {owner}},
+	}, &out)
 	return out, err
 }
 
 // Costs returns a cost report.
 func (c *Client) Costs(ctx context.Context, q CostQuery) (CostReport, error) {
-	return get[CostReport](ctx, c, "/v1/costs", url.Values{"period": {q.Period}, "by": {q.By}, "owner": {q.Owner}, "campaign": {q.Campaign}})
+	return get[CostReport](ctx, c, "/v1/costs", url.Values{
+		"period":   {q.Period},
+		"by":       {q.By},
+		"owner":    {q.Owner},
+		"campaign": {q.Campaign},
+	})
 }

@@ -105,6 +105,7 @@ func (c *Campaign) Ended() bool {
 	if c.Waiting != "" {
 		return false
 	}
+
 	switch c.State {
 	case CampaignDone, CampaignDoneShort:
 		return true

@@ -68,11 +68,18 @@ type Client struct {
 // server. If the list is invalid, every request returns that error.
 func New(servers string) *Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
+
 	// A server that has read the whole request and stays silent this long is considered dead: no long poll lasts
 	// longer than maxWait.
 	transport.ResponseHeaderTimeout = 2 * time.Minute
-	c := &Client{HTTP: &http.Client{Transport: transport}, Patience: 30 * time.Second, Pause: 100 * time.Millisecond, probes: new(atomic.Uint64)}
-	if c.Servers, c.parseErr = NewServers(servers); c.parseErr != nil {
+	c := &Client{
+		HTTP:     &http.Client{Transport: transport},
+		Patience: 30 * time.Second,
+		Pause:    100 * time.Millisecond,
+		probes:   new(atomic.Uint64),
+	}
+	c.Servers, c.parseErr = NewServers(servers)
+	if c.parseErr != nil {
 		redacted := redact(servers)
 		c.Servers = &Servers{configured: []string{redacted}, known: []string{redacted}}
 	}
@@ -86,8 +93,8 @@ const (
 	// maxElectionPause is the longest backoff while a node is reachable: if it has no leader, an election will end
 	// soon.
 	maxElectionPause = time.Second
-	// silenceTimeout is how long a server may stay silent during a request before the client probes the other nodes for a
-	// new leader. An election has usually ended by then.
+	// silenceTimeout is how long a server may stay silent during a request before the client probes the other nodes for
+	// a new leader. An election has usually ended by then.
 	silenceTimeout = 600 * time.Millisecond
 	// maxResponse bounds a JSON response, in bytes.
 	maxResponse = 1 << 30
@@ -141,10 +148,12 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 		if !ok || !(p.Unreached || retryable(p.Status)) || ctx.Err() != nil {
 			return err
 		}
+
 		// The budget is spent by backoffs and by short retries. The first attempt is free.
 		if elapsed := time.Since(began); !first && elapsed <= maxCountedAttempt {
 			spent += elapsed
 		}
+
 		// Wait between half of the backoff and all of it, or as long as the server asks if that is longer.
 		pause = min(pause, maxPause)
 		if !p.Unreached {
@@ -154,6 +163,7 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 		if p.RetryAfter > wait {
 			wait = p.RetryAfter + rand.N(p.RetryAfter/8+1)
 		}
+
 		budget := c.Patience
 		if !p.Unreached {
 			budget = max(budget, c.Election)
@@ -161,6 +171,7 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 		if spent+wait > budget {
 			return err
 		}
+
 		spent += wait
 		if c.Waiting != nil {
 			c.Waiting(err)
@@ -194,6 +205,7 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 	if c.parseErr != nil {
 		return nil, c.parseErr
 	}
+
 	if c.Stale && (r.method == http.MethodGet || r.path == sqlPath) {
 		r.query = maps.Clone(r.query)
 		if r.query == nil {
@@ -201,12 +213,14 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 		}
 		r.query.Set("consistency", "stale")
 	}
+
 	var failures []serverFailure
 	for _, server := range c.Servers.Turn() {
 		for hops := 0; server != ""; hops++ {
 			if slices.ContainsFunc(failures, func(failure serverFailure) bool { return failure.server == server }) {
 				break // already tried
 			}
+
 			// next is the leader, if this server redirects to it or another node reports it during the wait.
 			var next string
 			resp, err := c.sendWatched(ctx, r, server)
@@ -216,6 +230,7 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 			if changed, ok := errors.AsType[*leaderChangedError](err); ok {
 				next = changed.to
 			}
+
 			switch {
 			case ctx.Err() != nil:
 				return nil, ctx.Err()
@@ -227,6 +242,7 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 			case err == nil && !retryable(resp.StatusCode):
 				return c.finalResponse(resp, server)
 			}
+
 			// This server has not served the request. Record why, and go on to next, or else to the next in the list.
 			failure := serverFailure{server, err, resp != nil}
 			if resp != nil {
@@ -237,11 +253,13 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 			} else if !isNoResponse(err) {
 				return nil, err
 			}
+
 			c.Servers.Failed(server)
 			failures = append(failures, failure)
 			server = next
 		}
 	}
+
 	return nil, combineFailures(failures)
 }
 
@@ -251,11 +269,13 @@ func (c *Client) finalResponse(resp *http.Response, server string) (*http.Respon
 	if c.Labelled != nil && resp.Header.Get("Hone-Consistency") == "stale" {
 		c.Labelled(resp.Header.Get("Hone-Sequence"))
 	}
+
 	isHTML := strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") // the client never requests HTML
 	if resp.StatusCode/100 == 2 && !isHTML {
 		return resp, nil
 	}
 	defer resp.Body.Close()
+
 	p := ReadProblem(resp)
 	if resp.StatusCode/100 == 2 {
 		return nil, fmt.Errorf("%s: %s (check the server's URL and any proxy in front of it)", server, p.Detail)
@@ -265,28 +285,35 @@ func (c *Client) finalResponse(resp *http.Response, server string) (*http.Respon
 
 // combineFailures combines the failures of all servers into one Problem, or a TrustError if none is trusted.
 func combineFailures(failures []serverFailure) error {
-	responded, untrusted := false, true
+	responded := false
+	untrusted := true
 	for _, f := range failures {
 		_, rejected := errors.AsType[*TrustError](f.err)
-		responded, untrusted = responded || f.responded, untrusted && rejected
+		responded = responded || f.responded
+		untrusted = untrusted && rejected
 	}
+
 	if untrusted { // a retry would not help
 		return fmt.Errorf("%s: %w", failures[0].server, failures[0].err)
 	}
+
 	var p *Problem
 	if first := failures[0]; len(failures) > 1 {
 		messages := lists.Map(failures, func(f serverFailure) string { return f.server + ": " + f.err.Error() })
 		p = NewProblem(http.StatusServiceUnavailable, "no server is available: "+strings.Join(messages, "; "))
 		for _, f := range failures { // use the shortest Retry-After
-			if problem, ok := errors.AsType[*Problem](f.err); ok && problem.RetryAfter > 0 && (p.RetryAfter == 0 || problem.RetryAfter < p.RetryAfter) {
+			problem, ok := errors.AsType[*Problem](f.err)
+			if ok && problem.RetryAfter > 0 && (p.RetryAfter == 0 || problem.RetryAfter < p.RetryAfter) {
 				p.RetryAfter = problem.RetryAfter
 			}
 		}
 	} else if problem, ok := errors.AsType[*Problem](first.err); ok {
 		p = problem
 	} else {
-		p = NewProblem(http.StatusServiceUnavailable, fmt.Sprintf("no server answers at %s: %v", first.server, first.err))
+		p = NewProblem(http.StatusServiceUnavailable,
+			fmt.Sprintf("no server answers at %s: %v", first.server, first.err))
 	}
+
 	p.Unreached = !responded
 	return p
 }
@@ -312,12 +339,14 @@ func (c *Client) sendWatched(ctx context.Context, r request, server string) (*ht
 	if c.Stale {
 		return c.sendOnce(ctx, r, server) // any node may serve a stale read
 	}
+
 	watchedCtx, cancel := context.WithCancelCause(ctx)
 	watch := c.Vigil(server, silenceTimeout, func(leader string) {
 		c.Servers.Failed(server)
 		c.Servers.Answered(leader) // as reported by another node
 		cancel(&leaderChangedError{leader})
 	})
+
 	resp, err := c.sendOnce(watchedCtx, r, server)
 	if err != nil {
 		watch.End()
@@ -327,6 +356,7 @@ func (c *Client) sendWatched(ctx context.Context, r request, server string) (*ht
 		cancel(nil)
 		return nil, err
 	}
+
 	// From here on, only the time spent in a Read of the body counts as silence.
 	watch.Rest()
 	resp.Body = &watchedBody{resp.Body, watch, cancel}
@@ -359,20 +389,25 @@ func (c *Client) sendOnce(ctx context.Context, r request, server string) (*http.
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", r.method, target, err)
 	}
+
 	maps.Copy(req.Header, r.header)
 	req.Header.Set("User-Agent", "hone")
 	if credentials := c.Credentials(server); credentials != "" {
 		req.Header.Set("Authorization", credentials)
 	}
+
 	if r.body != nil {
-		req.GetBody, req.ContentLength = r.body, r.size
+		req.GetBody = r.body
+		req.ContentLength = r.size
 		if r.size < 0 || r.size > largeBody {
 			req.Header.Set("Expect", "100-continue")
 		}
-		if req.Body, err = r.body(); err != nil {
+		req.Body, err = r.body()
+		if err != nil {
 			return nil, fmt.Errorf("%s %s: body: %w", r.method, target, err)
 		}
 	}
+
 	noRedirects := *c.HTTP
 	noRedirects.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	resp, err := noRedirects.Do(req)
@@ -396,16 +431,20 @@ func (c *Client) call(ctx context.Context, r request, out any) error {
 			return false, err
 		}
 		defer resp.Body.Close()
+
 		source := &recordingReader{Reader: io.LimitReader(resp.Body, maxResponse)}
 		decoder := json.NewDecoder(source)
 		decoder.UseNumber()
+
 		switch err := decoder.Decode(out); {
 		case err == nil:
 			return true, nil
 		case ctx.Err() != nil:
 			return false, ctx.Err()
 		case source.err != nil:
-			return false, &truncatedError{fmt.Errorf("%s %s: the response was truncated: %w", r.method, r.path, source.err)}
+			return false, &truncatedError{
+				fmt.Errorf("%s %s: the response was truncated: %w", r.method, r.path, source.err),
+			}
 		default:
 			return false, fmt.Errorf("%s %s: malformed response: %w", r.method, r.path, err)
 		}
@@ -450,8 +489,11 @@ func postJSON[T any](ctx context.Context, c *Client, path string, body any) (T, 
 
 func postRequest(path, contentType string, body []byte) request {
 	return request{
-		method: http.MethodPost, path: path, header: http.Header{"Content-Type": {contentType}}, size: int64(len(body)),
-		body: func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil },
+		method: http.MethodPost,
+		path:   path,
+		header: http.Header{"Content-Type": {contentType}},
+		size:   int64(len(body)),
+		body:   func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil },
 	}
 }
 

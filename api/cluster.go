@@ -141,11 +141,13 @@ func (c *Client) RemoveMember(ctx context.Context, name string) (Cluster, error)
 	if err != nil {
 		return before, err
 	}
+
 	req := request{method: http.MethodDelete, path: "/v1/cluster/members" + segments(name)}
 	i := slices.IndexFunc(before.Members, func(m Member) bool { return m.Name == name })
 	if i >= 0 {
 		req.query = url.Values{"instance": {before.Members[i].Instance}}
 	}
+
 	out, err := do[Cluster](ctx, c, req)
 	if errors.Is(err, loop.ErrNotFound) && i >= 0 {
 		return c.Cluster(ctx) // it was removed, but the response was lost
@@ -159,11 +161,13 @@ func (c *Client) Transfer(ctx context.Context, to string) (Cluster, error) {
 	if err != nil {
 		return before, err
 	}
+
 	body, err := json.Marshal(Transfer{To: to})
 	if err != nil {
 		return before, err
 	}
 	req := postRequest("/v1/cluster/transfer", "application/json", body)
+
 	// The request names the current leader, so that the server can recognise a retry.
 	req.query = url.Values{"from": {before.Leader}}
 	return do[Cluster](ctx, c, req)

@@ -7,8 +7,8 @@ import (
 	"hone/loop"
 )
 
-// Experiment is the response to GET /v1/experiments/NAME. It compares campaigns that differ only in their policy, in the
-// generator settings of their training samples, or in the factors that these hold fixed.
+// Experiment is the response to GET /v1/experiments/NAME. It compares campaigns that differ only in their policy, in
+// the generator settings of their training samples, or in the factors that these hold fixed.
 type Experiment struct {
 	Experiment string          `json:"experiment" example:"shapes-first"`
 	Arms       []ExperimentArm `json:"arms" doc:"The arms, control first"`
@@ -88,12 +88,16 @@ type ImpactSlice struct {
 
 // DatasetImpact compares the models that were trained on two dataset versions. with is NAME or NAME@VERSION. A
 // non-empty line restricts the comparison to that model line.
-func (c *Client) DatasetImpact(ctx context.Context, name string, version int, with, line string) (DatasetImpact, error) {
+func (c *Client) DatasetImpact(
+	ctx context.Context, name string, version int, with, line string,
+) (DatasetImpact, error) {
 	return c.DatasetImpactOn(ctx, name, version, with, line, "")
 }
 
 // DatasetImpactOn is like DatasetImpact, on the given evaluation set. If that is "", the server chooses one.
-func (c *Client) DatasetImpactOn(ctx context.Context, name string, version int, with, line, evalSet string) (DatasetImpact, error) {
+func (c *Client) DatasetImpactOn(
+	ctx context.Context, name string, version int, with, line, evalSet string,
+) (DatasetImpact, error) {
 	query := Selection{}.query("with", with, "model", line, "eval_set", evalSet)
 	return get[DatasetImpact](ctx, c, v1Path("datasets", name, strconv.Itoa(version), "impact"), query)
 }

@@ -82,12 +82,19 @@ const (
 
 // ValidExample reports whether name is a valid example name: 1 to 1024 bytes of UTF-8 without control characters.
 func ValidExample(name string) bool {
-	return name != "" && len(name) <= 1024 && utf8.ValidString(name) && !strings.ContainsFunc(name, func(r rune) bool { return r < 0x20 || r == 0x7f })
+	return name != "" && len(name) <= 1024 && utf8.ValidString(name) &&
+		!strings.ContainsFunc(name, func(r rune) bool { return r < 0x20 || r == 0x7f })
 }
 
 // ImportedUnit returns the unit of an import that starts at sample index first.
 func ImportedUnit(name string, domain loop.Domain, first uint64, samples int) loop.Unit {
-	return loop.Unit{Campaign: name, Domain: domain, Round: 1, First: first, Count: samples}
+	return loop.Unit{
+		Campaign: name,
+		Domain:   domain,
+		Round:    1,
+		First:    first,
+		Count:    samples,
+	}
 }
 
 // Imported is the response to POST /v1/datasets/NAME/import.
@@ -199,6 +206,7 @@ func (c *Client) Dataset(ctx context.Context, name string, version int) (Dataset
 	if version > 0 {
 		return get[Dataset](ctx, c, v1Path("datasets", name, number(version)), nil)
 	}
+
 	versions, err := c.DatasetVersions(ctx, name)
 	if err != nil {
 		return Dataset{}, err

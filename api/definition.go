@@ -84,7 +84,10 @@ type Classes struct {
 
 // RegisterClasses assigns numbers to the classes that are new to the space, and returns all of its classes. Numbers
 // never change.
-func (c *Client) RegisterClasses(ctx context.Context, space string, classes []loop.ObjectClass) ([]loop.ObjectClass, error) {
-	all, err := postJSON[Classes](ctx, c, v1Path("spaces", space, "classes"), Classes{append([]loop.ObjectClass{}, classes...)})
+func (c *Client) RegisterClasses(
+	ctx context.Context, space string, classes []loop.ObjectClass,
+) ([]loop.ObjectClass, error) {
+	all, err := postJSON[Classes](ctx, c, v1Path("spaces", space, "classes"),
+		Classes{append([]loop.ObjectClass{}, classes...)})
 	return all.Classes, err
 }

@@ -69,21 +69,43 @@ func (d *Drift) AddTogether(space *loop.Space, pairs []loop.PairDrift, slices []
 		if !from.Drifted {
 			continue
 		}
-		p := PairDrift{Factors: []string{space.Factors[from.Factors[0]].Name, space.Factors[from.Factors[1]].Name}, Things: from.Things, Evidence: min(from.Evidence, math.MaxFloat64)}
+
+		p := PairDrift{
+			Factors:  []string{space.Factors[from.Factors[0]].Name, space.Factors[from.Factors[1]].Name},
+			Things:   from.Things,
+			Evidence: min(from.Evidence, math.MaxFloat64),
+		}
+
 		for _, cell := range lists.Head(from.Cells, maxPairLevels) {
-			slice := loop.Slice{{Factor: from.Factors[0], Level: cell.Levels[0]}, {Factor: from.Factors[1], Level: cell.Levels[1]}}
-			p.Levels = append(p.Levels, PairLevel{Name: space.Describe(slice), Target: cell.Target, Observed: cell.Observed})
+			slice := loop.Slice{
+				{Factor: from.Factors[0], Level: cell.Levels[0]},
+				{Factor: from.Factors[1], Level: cell.Levels[1]},
+			}
+			p.Levels = append(p.Levels, PairLevel{
+				Name:     space.Describe(slice),
+				Target:   cell.Target,
+				Observed: cell.Observed,
+			})
 		}
 		d.Pairs = append(d.Pairs, p)
 	}
+
 	for _, from := range slices {
-		d.Slices = append(d.Slices, SliceDrift{Name: space.Describe(from.Slice), Drifted: from.Drifted, Target: from.Target, Observed: from.Observed, Things: from.Things, Evidence: min(from.Evidence, math.MaxFloat64)})
+		d.Slices = append(d.Slices, SliceDrift{
+			Name:     space.Describe(from.Slice),
+			Drifted:  from.Drifted,
+			Target:   from.Target,
+			Observed: from.Observed,
+			Things:   from.Things,
+			Evidence: min(from.Evidence, math.MaxFloat64),
+		})
 	}
 }
 
 // Any reports whether anything has drifted.
 func (d Drift) Any() bool {
-	return len(d.Drifted)+len(d.Pairs) > 0 || slices.ContainsFunc(d.Slices, func(s SliceDrift) bool { return s.Drifted })
+	return len(d.Drifted)+len(d.Pairs) > 0 ||
+		slices.ContainsFunc(d.Slices, func(s SliceDrift) bool { return s.Drifted })
 }
 
 // FactorDrift compares a factor.
@@ -115,28 +137,53 @@ type NewValue struct {
 
 // DriftOf converts a loop.Drift to its API form. Infinite evidence is capped, because JSON cannot represent it.
 func DriftOf(space *loop.Space, d *loop.Drift) Drift {
-	out := Drift{Space: space.Name, Version: space.Version, Sources: []string{}, Drifted: []string{}, Factors: []FactorDrift{}}
+	out := Drift{
+		Space:   space.Name,
+		Version: space.Version,
+		Sources: []string{},
+		Drifted: []string{},
+		Factors: []FactorDrift{},
+	}
+
 	for _, from := range d.Factors {
 		factor := &space.Factors[from.Factor]
-		f := FactorDrift{Factor: factor.Name, Drifted: from.Drifted, OnlyNew: from.OnlyNew, Things: from.Things, Effect: from.Effect, Evidence: min(from.Evidence, math.MaxFloat64)}
+		f := FactorDrift{
+			Factor:   factor.Name,
+			Drifted:  from.Drifted,
+			OnlyNew:  from.OnlyNew,
+			Things:   from.Things,
+			Effect:   from.Effect,
+			Evidence: min(from.Evidence, math.MaxFloat64),
+		}
+
 		// The observed shares in d leave out values that the space lacks. Those of the API are shares of all items,
 		// so they are scaled by the fraction of items whose value is a known level.
 		knownShare := 1.0
 		for _, v := range from.New {
 			knownShare -= v.Things / from.Things
 		}
+
 		for l, level := range from.Levels {
-			f.Levels = append(f.Levels, LevelDrift{Level: factor.Levels[l].Name, Target: level.Target, Observed: level.Observed * max(0, knownShare), Next: level.Next})
+			f.Levels = append(f.Levels, LevelDrift{
+				Level:    factor.Levels[l].Name,
+				Target:   level.Target,
+				Observed: level.Observed * max(0, knownShare),
+				Next:     level.Next,
+			})
 		}
+
 		for _, v := range from.New {
 			f.New = append(f.New, NewValue(v))
 		}
-		if out.Factors = append(out.Factors, f); f.Drifted {
+		out.Factors = append(out.Factors, f)
+		if f.Drifted {
 			out.Drifted = append(out.Drifted, f.Factor)
 		}
 	}
+
 	for f := range space.Factors {
-		if len(d.Factors) > 0 && !slices.ContainsFunc(d.Factors, func(observed loop.FactorDrift) bool { return observed.Factor == f }) {
+		if len(d.Factors) > 0 &&
+			!slices.ContainsFunc(d.Factors, func(observed loop.FactorDrift) bool { return observed.Factor == f }) {
 			out.Unobserved = append(out.Unobserved, space.Factors[f].Name)
 		}
 	}

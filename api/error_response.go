@@ -25,10 +25,12 @@ func retryable(status int) bool {
 func ReadProblem(resp *http.Response) *Problem {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
 	p := &Problem{}
-	if !strings.Contains(resp.Header.Get("Content-Type"), "json") || json.Unmarshal(text, p) != nil || p.Detail == "" && p.Title == "" {
+	if !strings.Contains(resp.Header.Get("Content-Type"), "json") ||
+		json.Unmarshal(text, p) != nil || (p.Detail == "" && p.Title == "") {
 		p = NewProblem(resp.StatusCode, describeForeign(resp, string(text)))
 	}
-	p.Status, p.RetryAfter = resp.StatusCode, retryAfter(resp.Header.Get("Retry-After"))
+	p.Status = resp.StatusCode
+	p.RetryAfter = retryAfter(resp.Header.Get("Retry-After"))
 	return p
 }
 
@@ -42,6 +44,7 @@ func describeForeign(resp *http.Response, text string) string {
 	} else if detail == "" {
 		detail = resp.Status
 	}
+
 	if remedy := remedyOf(resp); remedy != "" {
 		detail += " (" + remedy + ")"
 	}
@@ -52,7 +55,9 @@ func describeForeign(resp *http.Response, text string) string {
 func remedyOf(resp *http.Response) string {
 	switch resp.StatusCode {
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther:
-		return fmt.Sprintf("redirected to %s; if that is the server, use that URL; if it is a login page, set HONE_TOKEN", redact(resp.Header.Get("Location")))
+		return fmt.Sprintf(
+			"redirected to %s; if that is the server, use that URL; if it is a login page, set HONE_TOKEN",
+			redact(resp.Header.Get("Location")))
 	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
 		return "set HONE_TOKEN, or put a user and password into the server's URL; credentials are sent only to the servers that you list"
 	case http.StatusRequestEntityTooLarge:
@@ -62,6 +67,7 @@ func remedyOf(resp *http.Response) string {
 	case http.StatusGatewayTimeout:
 		return "a proxy timed out; raise its timeout (nginx: proxy_read_timeout)"
 	}
+
 	return ""
 }
 

@@ -103,7 +103,8 @@ const machinesPath = "/v1/machines"
 func machinesQuery(pools []Rentable, within time.Duration) url.Values {
 	query := url.Values{"within": {within.String()}}
 	for _, p := range pools {
-		query.Add("pool", fmt.Sprintf("%s,type:%s,count:%d,price:%g,preemptions:%g", p.Name, p.Type, p.Count, p.Price, p.Preemptions))
+		query.Add("pool", fmt.Sprintf("%s,type:%s,count:%d,price:%g,preemptions:%g",
+			p.Name, p.Type, p.Count, p.Price, p.Preemptions))
 	}
 	return query
 }

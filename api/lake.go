@@ -78,8 +78,14 @@ func (c *Client) Stage(ctx context.Context, worker string, unit loop.Unit, name 
 	if err != nil {
 		return err
 	}
-	r := request{method: http.MethodPut, path: v1Path("staging", worker, unit.ID(), name),
-		header: http.Header{"Content-Type": {"application/octet-stream"}}, body: open, size: size}
+
+	r := request{
+		method: http.MethodPut,
+		path:   v1Path("staging", worker, unit.ID(), name),
+		header: http.Header{"Content-Type": {"application/octet-stream"}},
+		body:   open,
+		size:   size,
+	}
 	var staged struct{ Bytes int64 }
 	return c.call(ctx, r, &staged)
 }
@@ -92,8 +98,11 @@ func (c *Client) Staged(ctx context.Context, worker string, unit loop.Unit, name
 // OpenStaged downloads a staged file from the leader and returns its size, or loop.ErrNotFound. The size is
 // math.MaxInt64 if a proxy hides it. The caller closes the file.
 func (c *Client) OpenStaged(ctx context.Context, worker, unitID, name string) (io.ReadCloser, int64, error) {
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: v1Path("staging", worker, unitID, name, "content"),
-		header: http.Header{"Accept-Encoding": {"identity"}}}) // so that a proxy keeps the length
+	resp, err := c.send(ctx, request{
+		method: http.MethodGet,
+		path:   v1Path("staging", worker, unitID, name, "content"),
+		header: http.Header{"Accept-Encoding": {"identity"}},
+	}) // so that a proxy keeps the length
 	if err != nil {
 		return nil, 0, err
 	}

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// LeaderWatch is a leader watchdog: it detects a leader change while a request waits on a silent server. A killed server
-// closes its connections, but a suspended or partitioned one only goes silent, and a busy one can be silent for any
-// length of time. So LeaderWatch polls the other nodes while the server is silent, and ends the wait only when another
-// node leads. Requests to a slow leader keep waiting, and the polling costs that leader nothing.
+// LeaderWatch is a leader watchdog: it detects a leader change while a request waits on a silent server. A killed
+// server closes its connections, but a suspended or partitioned one only goes silent, and a busy one can be silent for
+// any length of time. So LeaderWatch polls the other nodes while the server is silent, and ends the wait only when
+// another node leads. Requests to a slow leader keep waiting, and the polling costs that leader nothing.
 //
 // A nil LeaderWatch does nothing.
 type LeaderWatch struct {
@@ -95,6 +95,7 @@ func (v *LeaderWatch) probe() {
 	v.mu.Lock()
 	activity := v.activity
 	v.mu.Unlock()
+
 	leader := v.client.otherLeader(v.ctx, v.server)
 	v.mu.Lock()
 	stillSilent := v.activity == activity && v.ctx.Err() == nil
@@ -107,6 +108,7 @@ func (v *LeaderWatch) probe() {
 		v.timer.Reset(v.backoff/2 + rand.N(v.backoff/2+1))
 	}
 	v.mu.Unlock()
+
 	if leaderChanged {
 		v.onNewLeader(leader)
 	}
@@ -131,11 +133,13 @@ func (c *Client) otherLeader(ctx context.Context, watched string) string {
 func (c *Client) leaderOf(ctx context.Context, server string, timeout time.Duration) string {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	resp, err := c.sendOnce(ctx, request{method: http.MethodHead, path: statusPath}, server)
 	if err != nil {
 		return ""
 	}
 	defer resp.Body.Close()
+
 	if resp.StatusCode == http.StatusOK {
 		return server
 	}

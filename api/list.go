@@ -21,7 +21,8 @@ func (q ListQuery) values(pairs ...string) url.Values {
 	values := url.Values{}
 	pairs = append(pairs, "q", q.Search, "sort", q.Sort, "offset", number(q.Offset), "limit", number(q.Limit))
 	for i := 0; i < len(pairs); i += 2 {
-		if value := pairs[i+1]; value != "" && (value != "0" || pairs[i] == "q") {
+		value := pairs[i+1]
+		if value != "" && (value != "0" || pairs[i] == "q") {
 			values.Set(pairs[i], value)
 		}
 	}

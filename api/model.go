@@ -109,7 +109,9 @@ func (c *Client) Models(ctx context.Context) ([]Model, error) {
 }
 
 // OutcomeSummary counts the outcomes of a model version in a space. A non-empty task or evalSet filters them.
-func (c *Client) OutcomeSummary(ctx context.Context, line, version, space, task, evalSet string) (OutcomeSummary, error) {
+func (c *Client) OutcomeSummary(
+	ctx context.Context, line, version, space, task, evalSet string,
+) (OutcomeSummary, error) {
 	query := withOptional(url.Values{"space": {space}}, "task", task, "eval_set", evalSet)
 	return get[OutcomeSummary](ctx, c, v1Path("models", line, version, "outcomes"), query)
 }

@@ -82,7 +82,9 @@ func (c *Client) Operate(ctx context.Context, o Operate) (OperationResult, error
 
 // postLong is postJSON for a route that runs as an operation. The server either responds with the result at once, or
 // with an operation to poll, from whose result field then selects the value.
-func postLong[T any](ctx context.Context, c *Client, path string, body any, field func(OperationResult) *T) (out T, err error) {
+func postLong[T any](
+	ctx context.Context, c *Client, path string, body any, field func(OperationResult) *T,
+) (out T, err error) {
 	result, err := c.operate(ctx, path, body, &out)
 	if polled := field(result); polled != nil {
 		out = *polled
@@ -97,12 +99,14 @@ func (c *Client) operate(ctx context.Context, path string, body, syncResult any)
 	if err != nil {
 		return OperationResult{}, fmt.Errorf("POST %s: %w", path, err)
 	}
+
 	start := postRequest(path, "application/json", encoded)
 	if syncResult == nil {
 		start.query = url.Values{"wait": {pollInterval.String()}}
 	} else {
 		start.header.Set("Prefer", "respond-async")
 	}
+
 	// If the operation itself fails with a retryable problem, start it again.
 	var op Operation
 	var requestErr error // a request error; follow has already retried it
@@ -125,6 +129,7 @@ func (c *Client) follow(ctx context.Context, start request, syncResult any) (Ope
 		if err == nil {
 			err = json.Unmarshal(response, &op)
 		}
+
 		// A response without a state is not an operation, but the result itself.
 		if err == nil && op.State == "" && syncResult != nil {
 			err = json.Unmarshal(response, syncResult)
@@ -132,10 +137,12 @@ func (c *Client) follow(ctx context.Context, start request, syncResult any) (Ope
 		if err != nil {
 			return op, err
 		}
+
 		for op.State == OperationRunning {
 			if c.Working != nil {
 				c.Working(op)
 			}
+
 			next, err := get[Operation](ctx, c, v1Path("operations", op.ID), wait)
 			if errors.Is(err, loop.ErrNotFound) {
 				break // a new leader does not know the operation: start it again
@@ -145,6 +152,7 @@ func (c *Client) follow(ctx context.Context, start request, syncResult any) (Ope
 			}
 			op = next
 		}
+
 		if op.State != OperationRunning {
 			return op, nil
 		}

@@ -65,10 +65,12 @@ func (r OutcomeRow) MarshalJSON() ([]byte, error) {
 	if err != nil || len(r.Metrics) == 0 {
 		return line, err
 	}
+
 	metrics, err := json.Marshal(r.Metrics)
 	if err != nil || len(line) == len("{}") {
 		return metrics, err
 	}
+
 	// Merge the two objects: replace the row's closing brace and the metrics' opening brace with a comma.
 	return slices.Concat(line[:len(line)-1], []byte{','}, metrics[1:]), nil
 }
@@ -116,7 +118,8 @@ type OutcomesOptions struct {
 // PostOutcomes posts outcome rows and returns once they are durable. A body that is an io.Seeker is rewound for
 // each attempt; any other body is buffered in memory.
 func (c *Client) PostOutcomes(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
-	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "task", o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy)
+	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "task",
+		o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy)
 	return c.postRows(ctx, "/v1/outcomes", query, o.Key, o.Run != "", o.ContentType, body)
 }
 
@@ -153,7 +156,9 @@ func (c *Client) PostObservations(ctx context.Context, o ObservationsOptions, bo
 }
 
 // postRows posts rows. If key is empty it generates one, unless selfKeyed says that the server derives the key.
-func (c *Client) postRows(ctx context.Context, path string, query url.Values, key string, selfKeyed bool, contentType string, body io.Reader) (Posted, error) {
+func (c *Client) postRows(
+	ctx context.Context, path string, query url.Values, key string, selfKeyed bool, contentType string, body io.Reader,
+) (Posted, error) {
 	open, size, err := reopen(body)
 	if err != nil {
 		return Posted{}, err
@@ -161,9 +166,18 @@ func (c *Client) postRows(ctx context.Context, path string, query url.Values, ke
 	if key == "" && !selfKeyed {
 		key = newIdempotencyKey()
 	}
+
 	header := http.Header{"Content-Type": {cmp.Or(contentType, NDJSON)}}
 	if key != "" {
 		header.Set("Idempotency-Key", key)
 	}
-	return do[Posted](ctx, c, request{method: http.MethodPost, path: path, query: query, header: header, body: open, size: size})
+
+	return do[Posted](ctx, c, request{
+		method: http.MethodPost,
+		path:   path,
+		query:  query,
+		header: header,
+		body:   open,
+		size:   size,
+	})
 }

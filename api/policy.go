@@ -206,7 +206,9 @@ const CanaryCaveat = "One model is trained on the samples of both arms, so that 
 
 // PolicyCanary compares a policy's canary with its stable version. An empty campaign means all campaigns, and
 // version 0 means the latest canary that each campaign ran.
-func (c *Client) PolicyCanary(ctx context.Context, name string, version int, campaign string) (CanaryComparison, error) {
+func (c *Client) PolicyCanary(
+	ctx context.Context, name string, version int, campaign string,
+) (CanaryComparison, error) {
 	query := withOptional(url.Values{}, "version", max(0, version), "campaign", campaign)
 	return get[CanaryComparison](ctx, c, v1Path("policies", name, "canary"), query)
 }

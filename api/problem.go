@@ -44,6 +44,7 @@ func (p *Problem) Error() string {
 	if p.Detail == "" {
 		b.WriteString(p.Title)
 	}
+
 	for _, m := range p.Errors {
 		line := m.Message
 		if m.Location != "" {
@@ -89,11 +90,13 @@ func ProblemFrom(err error) *Problem {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return p
 	}
+
 	status := http.StatusInternalServerError
 	loopErr, isLoopErr := invalid.As(err)
 	switch {
 	case errors.Is(err, context.Canceled): // if the client cancelled, it never sees this response
-		return NewProblem(http.StatusServiceUnavailable, "this node is stopping or is no longer the leader; retry the request")
+		return NewProblem(http.StatusServiceUnavailable,
+			"this node is stopping or is no longer the leader; retry the request")
 	case errors.Is(err, loop.ErrNotFound):
 		status = http.StatusNotFound
 	case errors.Is(err, loop.ErrConflict):
@@ -109,6 +112,7 @@ func ProblemFrom(err error) *Problem {
 	default:
 		return NewProblem(status, "the server failed; its log says why")
 	}
+
 	if !isLoopErr {
 		return NewProblem(status, err.Error())
 	}

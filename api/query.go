@@ -34,8 +34,10 @@ func (c *Client) SQL(ctx context.Context, query string, atLeast uint64) (Table, 
 // server is older than the client, and the error suggests an upgrade.
 func (c *Client) OwnSQL(ctx context.Context, query string, atLeast uint64) (Table, error) {
 	table, err := c.SQL(ctx, query, atLeast)
-	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusUnprocessableEntity && unknownIdentifier.MatchString(p.Detail) {
-		return table, fmt.Errorf("the server is older than this client and lacks a required table or column: upgrade the server, or use the same hone version as the server (%w)", err)
+	p, ok := errors.AsType[*Problem](err)
+	if ok && p.Status == http.StatusUnprocessableEntity && unknownIdentifier.MatchString(p.Detail) {
+		return table, fmt.Errorf(
+			"the server is older than this client and lacks a required table or column: upgrade the server, or use the same hone version as the server (%w)", err)
 	}
 	return table, err
 }
@@ -50,6 +52,7 @@ func (c *Client) SQLRows(ctx context.Context, query string, atLeast uint64, form
 	if err != nil {
 		return nil, fmt.Errorf("POST %s: %w", sqlPath, err)
 	}
+
 	r := postRequest(sqlPath, "application/json", body)
 	r.header.Set("Accept", format)
 	resp, err := c.send(ctx, r)

@@ -16,8 +16,8 @@ const (
 	// QueueSlice holds a stratified sample of each slice, from the first round that boosted it.
 	QueueSlice = "slice"
 	// QueueTilt holds a stratified sample of each of the latest tilted rounds. Its samples are in no other queue,
-	// and are listed only if the filter names it. Neither [ReviewQueue].Pending nor [ReviewItem].Queues has them, because
-	// released clients know only the other four queues.
+	// and are listed only if the filter names it. Neither [ReviewQueue].Pending nor [ReviewItem].Queues has them,
+	// because released clients know only the other four queues.
 	QueueTilt = "tilt"
 	// QueueUncalibrated holds samples that a gate accepted because it had no threshold for their stratum.
 	QueueUncalibrated = "uncalibrated"
@@ -131,16 +131,21 @@ func (c *Client) ReviewItem(ctx context.Context, campaign, sample string) (Revie
 
 // ReviewFiles downloads an item's members, and verifies them against its digest.
 func (c *Client) ReviewFiles(ctx context.Context, campaign string, item *ReviewItem) ([]loop.Member, error) {
-	resp, err := c.tryServers(ctx, request{method: http.MethodGet, path: campaignPath(campaign, "review", item.Sample, "files")})
+	resp, err := c.tryServers(ctx, request{
+		method: http.MethodGet,
+		path:   campaignPath(campaign, "review", item.Sample, "files"),
+	})
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
+
 	end := len(loop.AppendEnd(nil))
 	tar, err := io.ReadAll(io.LimitReader(resp.Body, int64(loop.MaxSampleBytes+end)))
 	if err != nil {
 		return nil, fmt.Errorf("download %s: %w", item.Sample, err)
 	}
+
 	_, members, digest, err := loop.ReadSample(tar[:max(0, len(tar)-end)], loop.MaxSampleBytes)
 	if err != nil {
 		return nil, fmt.Errorf("download %s: %w", item.Sample, err)

@@ -121,20 +121,39 @@ const shareScale = 1 << 32
 // NewDecision converts a round to its API form. space must be the version that the round was decided for.
 func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 	d := &Decision{
-		Strategy: round.Strategy, SpaceVersion: round.SpaceVersion, PolicyVersion: round.PolicyVersion,
-		Evidence: round.Evidence, EvidenceRows: round.EvidenceRows, FailureRate: round.FailureRate,
-		Step: round.Step, KL: round.KL, Effective: round.Effective, Components: []Component{}, Notes: round.Notes,
+		Strategy:      round.Strategy,
+		SpaceVersion:  round.SpaceVersion,
+		PolicyVersion: round.PolicyVersion,
+		Evidence:      round.Evidence,
+		EvidenceRows:  round.EvidenceRows,
+		FailureRate:   round.FailureRate,
+		Step:          round.Step,
+		KL:            round.KL,
+		Effective:     round.Effective,
+		Components:    []Component{},
+		Notes:         round.Notes,
 	}
+
 	var sampler *loop.Sampler
 	if len(space.Constraints) > 0 {
 		sampler, _ = loop.NewSampler(space, round) // a decided round has a valid sampler; otherwise Accepted is omitted
 	}
+
 	for _, c := range round.Components {
 		out := Component{
-			Domain: c.Domain.String(), Number: c.Number, Name: space.Describe(c.Fixed()), Over: string(c.Over),
-			Slice: space.Names(c.Slice), Share: float64(c.Share) / shareScale, Quota: c.Quota,
-			Source: string(c.Source), Reason: c.Reason, Canary: c.Canary, Replay: c.Replay,
+			Domain: c.Domain.String(),
+			Number: c.Number,
+			Name:   space.Describe(c.Fixed()),
+			Over:   string(c.Over),
+			Slice:  space.Names(c.Slice),
+			Share:  float64(c.Share) / shareScale,
+			Quota:  c.Quota,
+			Source: string(c.Source),
+			Reason: c.Reason,
+			Canary: c.Canary,
+			Replay: c.Replay,
 		}
+
 		if c.Replay {
 			out.Name = ReplayName
 		} else if c.Over == loop.OverCurriculum && c.Reason != nil {
@@ -142,6 +161,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		} else if out.Rows = len(c.Cover); out.Rows > 0 {
 			out.Name = "coverage"
 		}
+
 		if sampler != nil {
 			out.Accepted = sampler.Accepted(c.Domain, c.Number)
 		}
@@ -150,8 +170,10 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		}
 		d.Components = append(d.Components, out)
 	}
+
 	// Both are indexed by factor, then by level.
-	base, target := space.Shares(round.Base), space.Shares(round.Target)
+	base := space.Shares(round.Base)
+	target := space.Shares(round.Target)
 	for f := range base {
 		m := Marginal{Factor: space.Factors[f].Name}
 		for l, share := range base[f] {
@@ -163,13 +185,24 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		}
 		d.Base = append(d.Base, m)
 	}
+
 	d.Memory = newMemory(space, round.Memory.Slices)
-	d.Tilt, d.Twins = newTilt(space, round), newTwins(space, round.Twins)
+	d.Tilt = newTilt(space, round)
+	d.Twins = newTwins(space, round.Twins)
 	d.Advice = newAdvice(space, round)
+
 	if canary := round.Canary; canary != nil {
-		d.Canary = &CanaryArm{PolicyVersion: canary.PolicyVersion, Strategy: canary.Strategy, Share: float64(canary.Share) / loop.MicroUnits,
-			Quota: round.Arm(true).Quota(loop.Train), Step: canary.Step, KL: canary.KL, Memory: newMemory(space, canary.Memory.Slices), Notes: canary.Notes,
-			Tilt: newTilt(space, round.Arm(true))}
+		d.Canary = &CanaryArm{
+			PolicyVersion: canary.PolicyVersion,
+			Strategy:      canary.Strategy,
+			Share:         float64(canary.Share) / loop.MicroUnits,
+			Quota:         round.Arm(true).Quota(loop.Train),
+			Step:          canary.Step,
+			KL:            canary.KL,
+			Memory:        newMemory(space, canary.Memory.Slices),
+			Notes:         canary.Notes,
+			Tilt:          newTilt(space, round.Arm(true)),
+		}
 	}
 	return d
 }
@@ -177,8 +210,13 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 func newMemory(space *loop.Space, remembered []loop.Remembered) (out []Memory) {
 	for _, r := range remembered {
 		out = append(out, Memory{
-			Name: space.Describe(r.Slice), Slice: space.Names(r.Slice), Since: r.Round, Samples: r.Samples,
-			Damping: r.Damping, Quarantined: r.Quarantined, Sentence: r.Sentence,
+			Name:        space.Describe(r.Slice),
+			Slice:       space.Names(r.Slice),
+			Since:       r.Round,
+			Samples:     r.Samples,
+			Damping:     r.Damping,
+			Quarantined: r.Quarantined,
+			Sentence:    r.Sentence,
 		})
 	}
 	return out
@@ -194,6 +232,7 @@ func (c *Client) Rounds(ctx context.Context, campaign string) ([]Round, error) {
 // caller must check State. It fails with a 404 if the round is still undecided when the wait ends.
 func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Duration) (Round, error) {
 	path := roundPath(campaign, n)
+
 	// One long poll lasts at most maxWait, so a longer wait takes several.
 	for {
 		part := min(wait, maxWait)
@@ -202,12 +241,15 @@ func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Du
 		if part > 0 {
 			query = url.Values{"wait": {part.String()}}
 		}
+
 		round, err := get[Round](ctx, c, path, query)
 		if wait <= 0 || (err == nil && round.State == RoundPublished) {
 			return round, err
 		}
+
 		// A 404 means that the round is not decided yet, so keep waiting. Any other error is final.
-		if p, ok := errors.AsType[*Problem](err); err != nil && !(ok && p.Status == http.StatusNotFound) {
+		p, ok := errors.AsType[*Problem](err)
+		if err != nil && !(ok && p.Status == http.StatusNotFound) {
 			return round, err
 		}
 	}

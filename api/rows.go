@@ -84,18 +84,22 @@ func Describe(space *loop.Space, scenario loop.Scenario) Described {
 		if !code.IsLevel() {
 			continue
 		}
-		name, level := space.Factors[f].Name, space.Text(f, code)
+
+		name := space.Factors[f].Name
+		level := space.Text(f, code)
 		value, numeric := space.Value(f, scenario)
 		if !numeric {
 			d.Scenario[name] = level
 			continue
 		}
+
 		d.Scenario[name] = value
 		if d.Levels == nil {
 			d.Levels = make(map[string]string)
 		}
 		d.Levels[name] = level
 	}
+
 	for i, level := range space.Derive(scenario.Codes) {
 		if !level.IsLevel() {
 			continue
@@ -111,8 +115,11 @@ func Describe(space *loop.Space, scenario loop.Scenario) Described {
 // Rows streams the rows of a dataset version in order, starting at row from (counted from 0). The sequence ends at
 // the first error. Rows never change, so an interrupted download resumes where it stopped. The caller must iterate
 // over the sequence exactly once: a connection stays open until then.
-func (c *Client) Rows(ctx context.Context, name string, version int, from int64) (RowsHeader, iter.Seq2[Row, error], error) {
+func (c *Client) Rows(
+	ctx context.Context, name string, version int, from int64,
+) (RowsHeader, iter.Seq2[Row, error], error) {
 	fail := func(err error) error { return fmt.Errorf("rows of %s@%d: %w", name, version, err) }
+
 	// Open the download now, to return its header.
 	var body *rowStream
 	var header RowsHeader
@@ -123,29 +130,36 @@ func (c *Client) Rows(ctx context.Context, name string, version int, from int64)
 	if err != nil {
 		return RowsHeader{}, nil, fail(err)
 	}
+
 	return header, func(yield func(Row, error) bool) {
 		next := from
 		err := c.readResuming(ctx, func() (progressed bool, err error) {
 			// The first attempt uses the download that is already open. Each later one opens another, from row next.
 			if body == nil {
 				var resumed RowsHeader
-				if body, resumed, err = c.openRows(ctx, name, version, next); err != nil {
+				body, resumed, err = c.openRows(ctx, name, version, next)
+				if err != nil {
 					return false, err
 				}
 				if resumed.Space != header.Space {
-					err = fmt.Errorf("the space is now %s, but was %s when the download started: restart the download", resumed.Space, header.Space)
+					err = fmt.Errorf("the space is now %s, but was %s when the download started: restart the download",
+						resumed.Space, header.Space)
 				}
 			}
+
 			defer func() {
 				_ = body.close()
 				body = nil
 			}()
+
 			for err == nil && next < header.Samples {
 				var row Row
-				if row, err = body.next(); err != nil {
+				row, err = body.next()
+				if err != nil {
 					break
 				}
-				next, progressed = next+1, true
+				next = next + 1
+				progressed = true
 				if !yield(row, nil) {
 					err = errStopped
 				}
@@ -166,11 +180,16 @@ type rowStream struct {
 
 func (c *Client) openRows(ctx context.Context, name string, version int, from int64) (*rowStream, RowsHeader, error) {
 	var header RowsHeader
-	req := request{method: http.MethodGet, path: v1Path("datasets", name, number(version), "rows"), query: url.Values{"from": {strconv.FormatInt(from, 10)}}}
+	req := request{
+		method: http.MethodGet,
+		path:   v1Path("datasets", name, number(version), "rows"),
+		query:  url.Values{"from": {strconv.FormatInt(from, 10)}},
+	}
 	resp, err := c.tryServers(ctx, req) //nolint:bodyclose // the stream closes it
 	if err != nil {
 		return nil, header, err
 	}
+
 	s := &rowStream{bufio.NewReaderSize(resp.Body, maxRow), resp.Body.Close}
 	if err := s.decode(&header); err != nil {
 		_ = s.close()

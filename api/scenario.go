@@ -19,8 +19,13 @@ import (
 func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario, errs []*loop.Error) {
 	s = loop.Scenario{Codes: make([]loop.Code, len(space.Factors)), Fractions: make([]uint32, len(space.Factors))}
 	reject := func(f int, remedy, problem string, args ...any) {
-		errs = append(errs, &loop.Error{Field: space.Factors[f].Name, Problem: fmt.Sprintf(problem, args...), Remedy: remedy})
+		errs = append(errs, &loop.Error{
+			Field:   space.Factors[f].Name,
+			Problem: fmt.Sprintf(problem, args...),
+			Remedy:  remedy,
+		})
 	}
+
 	// Read the value of each factor by itself.
 	namedFactors := 0
 	for f := range space.Factors {
@@ -33,16 +38,21 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 		if value == nil {
 			continue
 		}
+
 		if code, fraction, ok := ReadLevel(factor, value); ok {
-			s.Codes[f], s.Fractions[f] = code, fraction
-		} else if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); err == nil && !isString(value) && factor.Beyond(x) != "" {
+			s.Codes[f] = code
+			s.Fractions[f] = fraction
+		} else if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); err == nil &&
+			!isString(value) && factor.Beyond(x) != "" {
 			continue // its bin is unknown, and its value is kept
 		} else if factor.Kind == loop.Numeric {
-			reject(f, fmt.Sprintf("a number from %v to %v, or null", factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High), "%v lies in no bin", value)
+			reject(f, fmt.Sprintf("a number from %v to %v, or null",
+				factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High), "%v lies in no bin", value)
 		} else {
 			reject(f, "a level's name, or null", "%v is not a level", quoted(value))
 		}
 	}
+
 	// Any other keys are not factors. The errors are then sorted, because the order of a map varies.
 	if namedFactors < len(described) {
 		for name := range described {
@@ -52,6 +62,7 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 		}
 		slices.SortFunc(errs, func(a, b *loop.Error) int { return strings.Compare(a.Field, b.Field) })
 	}
+
 	// Check the values against the conditions under which factors are present, and mark as absent those that their
 	// parent rules out. A parent factor precedes its children, so its code is final when they are checked.
 	for f, code := range s.Codes {
@@ -62,10 +73,12 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 			}
 			continue
 		}
+
 		parent := s.Codes[when.Factor]
 		if parent == loop.Unknown {
 			continue
 		}
+
 		present := parent.IsLevel() && when.Contains(int(parent))
 		where := space.Factors[when.Factor].Name + "=" + space.Text(when.Factor, parent)
 		switch {
@@ -74,9 +87,11 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 		case !present && code.IsLevel():
 			reject(f, "leave it out", "it is absent where %s, but is said to be %s", where, space.Text(f, code))
 		case !present:
-			s.Codes[f], s.Fractions[f] = loop.Absent, 0
+			s.Codes[f] = loop.Absent
+			s.Fractions[f] = 0
 		}
 	}
+
 	return s, errs
 }
 
@@ -105,6 +120,7 @@ func ReadLevel(factor *loop.Factor, value any) (code loop.Code, fraction uint32,
 			return code, factor.Fraction(code, factor.Wrap(v)), true
 		}
 	}
+
 	return loop.Unknown, 0, false
 }
 

@@ -39,32 +39,47 @@ type Servers struct {
 func NewServers(list string) (*Servers, error) {
 	s := &Servers{basicAuth: make(map[string]string)}
 	for entry := range strings.SplitSeq(list, ",") {
-		if entry = strings.TrimSpace(entry); entry == "" {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
 			continue
 		}
+
 		server := entry
 		if !strings.Contains(server, "://") {
 			server = "http://" + server
 		}
+
 		u, err := url.Parse(server)
-		if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery+u.Fragment != "" {
+		if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") ||
+			u.RawQuery+u.Fragment != "" {
 			remedy := "e.g. " + DefaultServer + ", or a comma-separated list"
 			if strings.Contains(list, "@") { // the invalid entry may be part of a password
-				entry, remedy = redact(list), remedy+"; in a password write %2C for a comma, and percent-encode other reserved characters as %XX"
+				entry = redact(list)
+				remedy = remedy +
+					"; in a password write %2C for a comma, and percent-encode other reserved characters as %XX"
 			}
-			return nil, &loop.Error{Field: "server", Problem: fmt.Sprintf("%q is not a server's URL", entry), Remedy: remedy}
+
+			return nil, &loop.Error{
+				Field:   "server",
+				Problem: fmt.Sprintf("%q is not a server's URL", entry),
+				Remedy:  remedy,
+			}
 		}
+
 		user := u.User
 		u.User = nil
-		if server = strings.TrimRight(u.String(), "/"); slices.Contains(s.configured, server) {
+		server = strings.TrimRight(u.String(), "/")
+		if slices.Contains(s.configured, server) {
 			continue
 		}
+
 		s.configured = append(s.configured, server)
 		if user != nil {
 			password, _ := user.Password()
 			s.basicAuth[server] = "Basic " + base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password))
 		}
 	}
+
 	if len(s.configured) == 0 {
 		s.configured = []string{DefaultServer}
 	}
@@ -88,7 +103,8 @@ func (c *Client) Credentials(server string) string {
 		return user
 	}
 	checked := c.pinned != nil && c.HTTP.Transport == c.pinned && strings.HasPrefix(server, "https://")
-	if token := strings.TrimSpace(c.Token); token != "" && (checked || slices.Contains(c.Servers.configured, server)) {
+	token := strings.TrimSpace(c.Token)
+	if token != "" && (checked || slices.Contains(c.Servers.configured, server)) {
 		return "Bearer " + token
 	}
 	return ""
@@ -109,10 +125,12 @@ func (s *Servers) Turn() []string {
 func (s *Servers) Answered(server string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if i := slices.Index(s.known, server); i >= 0 {
 		s.first = i
 		return
 	}
+
 	// If the list is full, evict the oldest discovered server.
 	if len(s.known) == len(s.configured)+maxDiscovered {
 		s.known = slices.Delete(s.known, len(s.configured), len(s.configured)+1)
@@ -126,10 +144,12 @@ func (s *Servers) Answered(server string) {
 func (s *Servers) Failed(server string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	i := slices.Index(s.known, server)
 	if i < 0 {
 		return
 	}
+
 	if i >= len(s.configured) {
 		s.known = slices.Delete(s.known, i, i+1)
 		if i < s.first {
@@ -148,18 +168,24 @@ func Redirected(resp *http.Response, server, target string) (to string, err erro
 	if resp.StatusCode != http.StatusTemporaryRedirect && resp.StatusCode != http.StatusPermanentRedirect {
 		return "", nil
 	}
+
 	location := resp.Header.Get("Location")
 	from, err := url.Parse(server + target)
 	if err != nil {
 		return "", fmt.Errorf("redirect from %s: %w", server, err)
 	}
+
 	u, err := from.Parse(location)
 	if err != nil || location == "" || u.Hostname() == "" || u.User != nil {
 		return "", fmt.Errorf("redirected to %q, which is not a valid URL", redact(location))
 	}
+
 	if u.Scheme != from.Scheme {
-		return "", fmt.Errorf("redirected to %s, which uses %s instead of %s: if that is intended, use that server's URL", location, u.Scheme, from.Scheme)
+		return "", fmt.Errorf(
+			"redirected to %s, which uses %s instead of %s: if that is intended, use that server's URL",
+			location, u.Scheme, from.Scheme)
 	}
+
 	to, same := strings.CutSuffix(u.String(), target)
 	if !same {
 		return "", fmt.Errorf("redirected to %s, which has a different path or query", location)

@@ -138,11 +138,20 @@ func (c *Client) Simulate(ctx context.Context, campaign string, what Simulate) (
 
 // NewSimulation converts a simulation to its API form. price is the campaign's price, learned lists what the
 // evidence is about, and last is the candidate's last round.
-func NewSimulation(space *loop.Space, price loop.Price, simulation *loop.Simulation, learned []loop.Learned, last *loop.Round) (Simulation, error) {
-	out := Simulation{Currency: price.Currency, Rounds: []SimulatedRound{}, Boosts: []SimulatedReason{}, Decision: last.Notes}
+func NewSimulation(
+	space *loop.Space, price loop.Price, simulation *loop.Simulation, learned []loop.Learned, last *loop.Round,
+) (Simulation, error) {
+	out := Simulation{
+		Currency: price.Currency,
+		Rounds:   []SimulatedRound{},
+		Boosts:   []SimulatedReason{},
+		Decision: last.Notes,
+	}
+
 	for i := range simulation.Rounds {
 		out.Rounds = append(out.Rounds, newSimulatedRound(space, price, &simulation.Rounds[i], learned))
 	}
+
 	out.Total = newSimulatedTotal(space, price,
 		simulation.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Current }),
 		simulation.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Candidate }))
@@ -150,9 +159,15 @@ func NewSimulation(space *loop.Space, price loop.Price, simulation *loop.Simulat
 	if err != nil {
 		return Simulation{}, err
 	}
+
 	if ok {
-		out.Total.Coverage = &SimulatedPairs{Possible: to.Possible, Covered: newMove(from.Covered, to.Covered), Never: newMove(from.Never, to.Never)}
+		out.Total.Coverage = &SimulatedPairs{
+			Possible: to.Possible,
+			Covered:  newMove(from.Covered, to.Covered),
+			Never:    newMove(from.Never, to.Never),
+		}
 	}
+
 	for _, k := range last.Components {
 		if k.Domain == loop.Train && k.Reason != nil && k.Reason.Sentence != "" {
 			out.Boosts = append(out.Boosts, SimulatedReason{Name: space.Describe(k.Slice), Sentence: k.Reason.Sentence})
@@ -163,25 +178,43 @@ func NewSimulation(space *loop.Space, price loop.Price, simulation *loop.Simulat
 
 func newMove[T int | uint64 | float64](from, to T) Move { return Move{float64(from), float64(to)} }
 
-func newSimulatedRound(space *loop.Space, price loop.Price, r *loop.SimulatedRound, learned []loop.Learned) SimulatedRound {
-	out := SimulatedRound{Round: r.Number, Step: r.Step, Beyond: r.Beyond, Yields: []SimulatedYield{},
-		SimulatedTotal: newSimulatedTotal(space, price, r.Current, r.Candidate)}
+func newSimulatedRound(
+	space *loop.Space, price loop.Price, r *loop.SimulatedRound, learned []loop.Learned,
+) SimulatedRound {
+	out := SimulatedRound{
+		Round:          r.Number,
+		Step:           r.Step,
+		Beyond:         r.Beyond,
+		Yields:         []SimulatedYield{},
+		SimulatedTotal: newSimulatedTotal(space, price, r.Current, r.Candidate),
+	}
+
 	// If the candidate generates samples that the current policy never does, the KL divergence is infinite.
 	if r.Beyond == 0 {
 		out.KL = &r.KL
 	}
+
 	for _, y := range r.Yields {
-		yield := SimulatedYield{Rows: y.Rows, To: newYield(space, y.Candidate), From: newYield(space, y.Current), Difference: y.Above}
+		yield := SimulatedYield{
+			Rows:       y.Rows,
+			To:         newYield(space, y.Candidate),
+			From:       newYield(space, y.Current),
+			Difference: y.Above,
+		}
+
 		// y.From is the index of a learn_from entry.
 		if y.From < len(learned) {
 			l := &learned[y.From]
-			yield.ModelLine, yield.Task, yield.Metric = l.ModelLine, l.Task, l.Metric
+			yield.ModelLine = l.ModelLine
+			yield.Task = l.Task
+			yield.Metric = l.Metric
 		}
 		if y.Refused != nil {
 			yield.Refused = y.Refused.Error()
 		}
 		out.Yields = append(out.Yields, yield)
 	}
+
 	return out
 }
 
@@ -189,7 +222,15 @@ func newYield(space *loop.Space, y *loop.Yield) *Yield {
 	if y == nil {
 		return nil
 	}
-	out := &Yield{Interval: y.Rate, Effective: y.Effective, Largest: y.Largest, Optimism: y.Optimism, Slices: []SliceYield{}}
+
+	out := &Yield{
+		Interval:  y.Rate,
+		Effective: y.Effective,
+		Largest:   y.Largest,
+		Optimism:  y.Optimism,
+		Slices:    []SliceYield{},
+	}
+
 	for _, s := range y.Slices {
 		name := space.Describe(s.Slice)
 		switch {
@@ -207,8 +248,14 @@ func newYield(space *loop.Space, y *loop.Yield) *Yield {
 
 // newSimulatedTotal compares what the current policy (from) and the candidate (to) generate, and what it costs.
 func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profile) SimulatedTotal {
-	out := SimulatedTotal{Samples: newMove(from.Samples, to.Samples), Base: newMove(from.Base, to.Base),
-		Effective: newMove(from.Effective, to.Effective), Slices: []SimulatedSlice{}, Levels: []SimulatedLevel{}}
+	out := SimulatedTotal{
+		Samples:   newMove(from.Samples, to.Samples),
+		Base:      newMove(from.Base, to.Base),
+		Effective: newMove(from.Effective, to.Effective),
+		Slices:    []SimulatedSlice{},
+		Levels:    []SimulatedLevel{},
+	}
+
 	// Generator time is known either for all entries or for none.
 	known := from.Seconds > 0 || to.Seconds > 0
 	cost := func(from, to float64) (seconds, money *Move) {
@@ -223,20 +270,32 @@ func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profil
 		return seconds, money
 	}
 	out.Seconds, out.Money = cost(from.Seconds, to.Seconds)
+
 	// Both list the same slices in the same order.
 	for i, s := range to.Slices {
 		f := from.Slices[i]
-		slice := SimulatedSlice{Name: space.Describe(s.Slice), Slice: space.Names(s.Slice),
-			Share: newMove(f.Share, s.Share), Quota: newMove(f.Quota, s.Quota), Samples: newMove(f.Samples, s.Samples)}
+		slice := SimulatedSlice{
+			Name:    space.Describe(s.Slice),
+			Slice:   space.Names(s.Slice),
+			Share:   newMove(f.Share, s.Share),
+			Quota:   newMove(f.Quota, s.Quota),
+			Samples: newMove(f.Samples, s.Samples),
+		}
 		slice.Seconds, slice.Money = cost(f.Seconds, s.Seconds)
 		out.Slices = append(out.Slices, slice)
 	}
+
 	slices.SortStableFunc(out.Slices, func(a, b SimulatedSlice) int {
 		return cmp.Compare(math.Abs(b.Quota.To-b.Quota.From), math.Abs(a.Quota.To-a.Quota.From))
 	})
+
 	for f := range min(len(to.Levels), len(space.Factors)) {
 		for l, n := range to.Levels[f] {
-			level := SimulatedLevel{Factor: space.Factors[f].Name, Level: space.Factors[f].Levels[l].Name, Samples: newMove(from.Levels[f][l], n)}
+			level := SimulatedLevel{
+				Factor:  space.Factors[f].Name,
+				Level:   space.Factors[f].Levels[l].Name,
+				Samples: newMove(from.Levels[f][l], n),
+			}
 			level.Seconds, level.Money = cost(from.Spent[f][l], to.Spent[f][l])
 			out.Levels = append(out.Levels, level)
 		}

@@ -18,7 +18,12 @@ func SQLText(text string) string { return "'" + strings.ReplaceAll(text, "'", "'
 
 // Schema returns the SQL schema that holds a space's tables, whose name can differ from the space's. runQuery runs a
 // query, as [Client.SQL] does.
-func Schema(ctx context.Context, runQuery func(ctx context.Context, query string, atLeast uint64) (Table, error), space string, atLeast uint64) (string, error) {
+func Schema(
+	ctx context.Context,
+	runQuery func(ctx context.Context, query string, atLeast uint64) (Table, error),
+	space string,
+	atLeast uint64,
+) (string, error) {
 	table, err := runQuery(ctx, "SELECT min(schema) FROM main.spaces WHERE space = "+SQLText(space), atLeast)
 	if err != nil {
 		return "", err
@@ -34,7 +39,9 @@ func Schema(ctx context.Context, runQuery func(ctx context.Context, query string
 // OnEvalSet returns a condition that is true if column names any version of the evaluation set, or names no set if
 // set is [loop.NoEvalSet]. Both arguments are SQL expressions.
 func OnEvalSet(column, set string) string {
-	return fmt.Sprintf("(%[1]s = %[2]s OR starts_with(%[1]s, %[2]s || '@') OR %[2]s = '%[3]s' AND coalesce(%[1]s, '') = '')", column, set, loop.NoEvalSet)
+	return fmt.Sprintf(
+		"(%[1]s = %[2]s OR starts_with(%[1]s, %[2]s || '@') OR %[2]s = '%[3]s' AND coalesce(%[1]s, '') = '')",
+		column, set, loop.NoEvalSet)
 }
 
 // Fails returns a condition that is true if the metric value in column is a failure. It is always false for a
@@ -72,7 +79,8 @@ func InSlice(space *loop.Space, slice loop.Slice) string {
 func levelNames(f *loop.Factor, p loop.Predicate) string {
 	var names []string
 	for _, l := range f.Levels[p.Level : p.Last()+1] {
-		if names = append(names, SQLText(l.Name)); l.Was != "" {
+		names = append(names, SQLText(l.Name))
+		if l.Was != "" {
 			names = append(names, SQLText(l.Was))
 		}
 	}
@@ -98,15 +106,19 @@ type JudgedBy struct {
 // _fixed, which maps factors to the levels fixed by the component that generated the evaluated sample.
 func (j *JudgedBy) Query() string {
 	// generatedBy is the campaign whose evaluation samples the outcomes refer to. An exam may be another campaign's.
-	view, generatedBy, where := "judged", j.Campaign.Name, j.Where
+	view := "judged"
+	generatedBy := j.Campaign.Name
+	where := j.Where
 	if j.Exam != "" {
-		view, where = "examined", OnEvalSet("eval_set", SQLText(j.Exam))+" AND "+where
+		view = "examined"
+		where = OnEvalSet("eval_set", SQLText(j.Exam)) + " AND " + where
 		if by := loop.EvaluatedCampaign(j.Exam); by != "" {
 			generatedBy = by
 		}
 	} else if j.AnySet {
 		view = "examined"
 	}
+
 	// o is the outcomes, and k is the evaluation samples with the levels that their components fix.
 	return fmt.Sprintf(`SELECT o.*, coalesce(k.fixed, MAP {}) AS _fixed FROM (
 	SELECT * FROM %[1]s.%[2]s WHERE campaign = %[4]s AND entry = %[5]d AND %[6]s
@@ -128,20 +140,23 @@ func PlaceOf(samples string) string {
 // has a row with its place; the first sample of each digest has another with an empty one.
 func SamplesByPlace(schema, where string) string {
 	return fmt.Sprintf(`SELECT digest, round, component, %[3]s AS place FROM %[1]s.samples s WHERE %[2]s
-	UNION ALL SELECT digest, min((round, component))[1], min((round, component))[2], '' FROM %[1]s.samples WHERE %[2]s GROUP BY digest`, SQLName(schema), where, PlaceOf("s"))
+	UNION ALL SELECT digest, min((round, component))[1], min((round, component))[2], '' FROM %[1]s.samples WHERE %[2]s GROUP BY digest`,
+		SQLName(schema), where, PlaceOf("s"))
 }
 
 // OfSample returns the condition that joins outcomes with [SamplesByPlace]: by digest and place if the example
 // belongs to a campaign's evaluation set, and otherwise by digest alone.
 func OfSample(outcomes, samples string) string {
-	return fmt.Sprintf(`%[2]s.digest = %[1]s.sample AND %[2]s.place = CASE WHEN contains(%[1]s.eval_set || '@', '%[3]s@') AND regexp_full_match(%[1]s.example, 'r\d+-c\d+-i\d+') THEN %[1]s.example ELSE '' END`,
+	return fmt.Sprintf(
+		`%[2]s.digest = %[1]s.sample AND %[2]s.place = CASE WHEN contains(%[1]s.eval_set || '@', '%[3]s@') AND regexp_full_match(%[1]s.example, 'r\d+-c\d+-i\d+') THEN %[1]s.example ELSE '' END`,
 		outcomes, samples, loop.EvaluationSet(""))
 }
 
 // Versions returns a query for the model versions that match Where and that the campaign learns from, or that took
 // its exam, with the time of their first_post.
 func (j *JudgedBy) Versions() string {
-	return fmt.Sprintf("SELECT model_version, min(first_post) AS first_post FROM main.campaign_models WHERE campaign = %s AND entry = %d AND %s GROUP BY ALL",
+	return fmt.Sprintf(
+		"SELECT model_version, min(first_post) AS first_post FROM main.campaign_models WHERE campaign = %s AND entry = %d AND %s GROUP BY ALL",
 		SQLText(j.Campaign.Name), j.Entry, j.Where)
 }
 
@@ -150,7 +165,8 @@ func (j *JudgedBy) Versions() string {
 // If the campaign waits for its model, that version was the first to train on the sample; otherwise it is the first
 // that could have.
 func (j *JudgedBy) Learned() string {
-	return fmt.Sprintf("SELECT s.*, v.model_version AS learned_by FROM %s.samples s ASOF LEFT JOIN (%s) v ON s.committed_at <= v.first_post WHERE s.campaign = %s AND s.split = 'train'",
+	return fmt.Sprintf(
+		"SELECT s.*, v.model_version AS learned_by FROM %s.samples s ASOF LEFT JOIN (%s) v ON s.committed_at <= v.first_post WHERE s.campaign = %s AND s.split = 'train'",
 		SQLName(j.Schema), j.Versions(), SQLText(j.Campaign.Name))
 }
 
@@ -162,14 +178,17 @@ func StandsFor(space *loop.Space, slice loop.Slice, quotaBy string) string {
 	if quotaBy != "" {
 		factors = append(factors, SQLText(quotaBy)) // every component fixes one level of this factor
 	}
+
 	for _, p := range slice {
 		f := &space.Factors[p.Factor]
 		factors = append(factors, SQLText(f.Name))
 		// The predicate is a range of levels. If the component fixes this factor, it must allow the whole range.
 		if p.Run > 0 {
-			rangeConditions = append(rangeConditions, fmt.Sprintf(" AND coalesce(list_has_all(_fixed[%s], list_value%s), true)", SQLText(f.Name), levelNames(f, p)))
+			rangeConditions = append(rangeConditions, fmt.Sprintf(
+				" AND coalesce(list_has_all(_fixed[%s], list_value%s), true)", SQLText(f.Name), levelNames(f, p)))
 		}
 	}
+
 	// Every factor that the component fixes must be one of factors.
 	return "list_has_all([" + strings.Join(factors, ", ") + "], map_keys(_fixed))" + strings.Join(rangeConditions, "")
 }

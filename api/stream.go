@@ -58,20 +58,26 @@ func (c *Client) Manifest(ctx context.Context, name string, version int) iter.Se
 				return false, err
 			}
 			defer resp.Body.Close()
+
 			// Every attempt downloads the manifest from its start, so skip the rows that were yielded already.
 			row := 0
 			for r, err := range DecodeManifest(resp.Body) {
 				if err != nil {
 					return progressed, err
 				}
-				if row++; row <= yielded {
+
+				row++
+				if row <= yielded {
 					continue
 				}
-				yielded, progressed = yielded+1, true
+
+				yielded = yielded + 1
+				progressed = true
 				if !yield(r, nil) {
 					return true, errStopped
 				}
 			}
+
 			return true, nil
 		})
 		if err != nil && !errors.Is(err, errStopped) {
@@ -125,16 +131,20 @@ func DecodeManifest(r io.Reader) iter.Seq2[ManifestRow, error] {
 				yield(ManifestRow{}, fmt.Errorf("line %d: %w", n, err))
 				return
 			}
+
 			if n > 1 && len(line) == 0 {
 				return
 			}
+
 			var row ManifestRow
 			if decodeErr := decodeLine(n, line, &row); decodeErr != nil {
 				yield(ManifestRow{}, fmt.Errorf("line %d: %w", n, decodeErr))
 				return
 			}
-			// Line 1 is the header, which is not yielded. err can only be io.EOF here, after a last line without a newline.
-			if n > 1 && !yield(row, nil) || err != nil {
+
+			// Line 1 is the header, which is not yielded. err can only be io.EOF here, after a last line without a
+			// newline.
+			if (n > 1 && !yield(row, nil)) || err != nil {
 				return
 			}
 		}
@@ -161,17 +171,24 @@ func (c *Client) Samples(ctx context.Context, digests []loop.Digest) iter.Seq2[S
 
 // DatasetSamples is like Samples for consecutive rows of a dataset version (NAME@VERSION), starting at row. digests
 // are those rows' digests. It saves the server a lookup by digest.
-func (c *Client) DatasetSamples(ctx context.Context, dataset string, row int64, digests []loop.Digest) iter.Seq2[Sample, error] {
-	return c.DatasetRows(ctx, dataset, lists.Tabulate(len(digests), func(i int) int64 { return row + int64(i) }), digests)
+func (c *Client) DatasetSamples(
+	ctx context.Context, dataset string, row int64, digests []loop.Digest,
+) iter.Seq2[Sample, error] {
+	return c.DatasetRows(ctx, dataset, lists.Tabulate(len(digests), func(i int) int64 { return row + int64(i) }),
+		digests)
 }
 
 // DatasetRows is like DatasetSamples for arbitrary rows of the manifest, in any order.
-func (c *Client) DatasetRows(ctx context.Context, dataset string, rows []int64, digests []loop.Digest) iter.Seq2[Sample, error] {
+func (c *Client) DatasetRows(
+	ctx context.Context, dataset string, rows []int64, digests []loop.Digest,
+) iter.Seq2[Sample, error] {
 	return c.samples(ctx, digests, func(from, to int) Wanted { return Wanted{Dataset: dataset, Rows: rows[from:to]} })
 }
 
 // samples yields the samples with the given digests. buildRequest builds the request for digests[from:to].
-func (c *Client) samples(ctx context.Context, digests []loop.Digest, buildRequest func(from, to int) Wanted) iter.Seq2[Sample, error] {
+func (c *Client) samples(
+	ctx context.Context, digests []loop.Digest, buildRequest func(from, to int) Wanted,
+) iter.Seq2[Sample, error] {
 	return func(yield func(Sample, error) bool) {
 		for done := 0; done < len(digests); {
 			err := c.readResuming(ctx, func() (bool, error) {
@@ -191,16 +208,20 @@ func (c *Client) samples(ctx context.Context, digests []loop.Digest, buildReques
 }
 
 // fetch requests one batch of samples and returns how many it yielded.
-func (c *Client) fetch(ctx context.Context, selection Wanted, digests []loop.Digest, yield func(Sample, error) bool) (n int, err error) {
+func (c *Client) fetch(
+	ctx context.Context, selection Wanted, digests []loop.Digest, yield func(Sample, error) bool,
+) (n int, err error) {
 	body, err := json.Marshal(selection)
 	if err != nil {
 		return 0, err
 	}
+
 	resp, err := c.tryServers(ctx, postRequest("/v1/samples", "application/json", body))
 	if err != nil {
 		return 0, err
 	}
 	defer resp.Body.Close()
+
 	for s, err := range DecodeSamples(resp.Body) {
 		switch {
 		case err != nil:
@@ -210,11 +231,13 @@ func (c *Client) fetch(ctx context.Context, selection Wanted, digests []loop.Dig
 		case s.Digest != digests[n]:
 			return n, fmt.Errorf("samples: asked for %s, but received %s", digests[n], s.Digest)
 		}
+
 		n++
 		if !yield(s, nil) {
 			return n, errStopped
 		}
 	}
+
 	if n < len(digests) {
 		return n, fmt.Errorf("samples: the server sent %d of the %d asked for", n, len(digests))
 	}
@@ -228,11 +251,13 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 		entries := bufio.NewReaderSize(r, 1<<16)
 		var key string
 		var members []loop.Member
+
 		// flush yields the members read so far as one sample, and reports whether to continue.
 		flush := func() bool {
 			if len(members) == 0 {
 				return true
 			}
+
 			digest, err := loop.SampleDigest(members)
 			if err != nil {
 				yield(Sample{}, fmt.Errorf("samples: %s: %w", key, err))
@@ -242,12 +267,14 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 			members = nil
 			return yield(s, nil)
 		}
+
 		for {
 			header, err := nextHeader(entries)
 			if errors.Is(err, io.EOF) {
 				flush()
 				return
 			}
+
 			if err != nil {
 				if !errors.Is(err, tar.ErrHeader) {
 					err = &truncatedError{err}
@@ -255,13 +282,15 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 				yield(Sample{}, fmt.Errorf("samples: %w", err))
 				return
 			}
+
 			entryKey, ext, ok := strings.Cut(header.Name, ".")
 			if !ok || header.Typeflag != tar.TypeReg || header.Size > loop.MaxSampleBytes {
 				yield(Sample{}, fmt.Errorf("samples: %q is not a member of a sample", header.Name))
 				return
 			}
-			// A new sample begins when the key changes. It also begins when the extensions stop ascending, because samples
-			// from two campaigns may have the same key and be adjacent.
+
+			// A new sample begins when the key changes. It also begins when the extensions stop ascending, because
+			// samples from two campaigns may have the same key and be adjacent.
 			if len(members) > 0 && (entryKey != key || ext <= members[len(members)-1].Ext) && !flush() {
 				return
 			}
@@ -270,7 +299,9 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 				yield(Sample{}, &truncatedError{fmt.Errorf("samples: %q: %w", header.Name, err)})
 				return
 			}
-			key, members = entryKey, append(members, loop.Member{Ext: ext, Bytes: content})
+
+			key = entryKey
+			members = append(members, loop.Member{Ext: ext, Bytes: content})
 		}
 	}
 }
@@ -280,9 +311,11 @@ const tarBlock = 512
 // nextHeader reads the header of a tar's next entry. It parses the plain USTAR headers that Hone writes, for which
 // archive/tar takes ten times as long, and leaves all others to that package.
 func nextHeader(r *bufio.Reader) (*tar.Header, error) {
-	// The fields of a USTAR header: name 0-99, size 124-135 (octal, then NUL), checksum 148-155 (octal), type 156, magic
-	// 257-262, and from 345 a prefix of long names. The checksum sums all bytes, counting its own eight as spaces.
-	if b, err := r.Peek(tarBlock); err == nil && b[156] == tar.TypeReg && string(b[257:263]) == "ustar\x00" && b[345] == 0 {
+	// The fields of a USTAR header: name 0-99, size 124-135 (octal, then NUL), checksum 148-155 (octal), type 156,
+	// magic 257-262, and from 345 a prefix of long names. The checksum sums all bytes, counting its own eight as
+	// spaces.
+	b, err := r.Peek(tarBlock)
+	if err == nil && b[156] == tar.TypeReg && string(b[257:263]) == "ustar\x00" && b[345] == 0 {
 		size, sizeErr := strconv.ParseUint(string(b[124:135]), 8, 63)
 		checksum, checksumErr := strconv.ParseUint(string(b[148:154]), 8, 63)
 		sum := func(b []byte) uint64 { return lists.SumOf(b, func(c byte) uint64 { return uint64(c) }) }

@@ -69,12 +69,14 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	if t == nil {
 		return nil
 	}
-	out, within := &Tilt{Models: t.Models, Scores: t.Scores, Explained: t.Explained, Levels: []TiltedLevel{}}, ""
+	out := &Tilt{Models: t.Models, Scores: t.Scores, Explained: t.Explained, Levels: []TiltedLevel{}}
+	within := ""
 	if t.By != nil {
 		out.By = space.Factors[*t.By].Name
 		within = " within each level of " + out.By
 	}
-	out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
+	out.Sentence = fmt.Sprintf(
+		"%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
 		t.Scores, humanize.List(t.Models), within, 100*t.Explained)
 	if t.Steps > 0 {
 		out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The tilt accumulates over the rounds, "+
@@ -82,7 +84,8 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	}
 
 	// By factor and level: the mean rank of the scores, and the tilted share in the whole base.
-	ranks, overall := make([][]float64, len(space.Factors)), make([][]float64, len(space.Factors))
+	ranks := make([][]float64, len(space.Factors))
+	overall := make([][]float64, len(space.Factors))
 	for _, f := range t.Factors {
 		ranks[f.Factor] = f.Ranks
 	}
@@ -91,18 +94,29 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	// The entries for the whole base have a negative Stratum, and go to Levels. Of each stratum's entries, Within keeps
 	// the one whose share exceeds that in the whole base by most.
 	for _, l := range t.Levels(space, round.Base) {
-		level := TiltedLevel{Factor: space.Factors[l.Factor].Name, Level: space.Factors[l.Factor].Levels[l.Level].Name, From: l.From, To: l.To}
+		level := TiltedLevel{
+			Factor: space.Factors[l.Factor].Name,
+			Level:  space.Factors[l.Factor].Levels[l.Level].Name,
+			From:   l.From,
+			To:     l.To,
+		}
+
 		if l.Stratum < 0 {
 			level.Rank = ranks[l.Factor][l.Level]
-			out.Levels, overall[l.Factor] = append(out.Levels, level), append(overall[l.Factor], l.To)
+			out.Levels = append(out.Levels, level)
+			overall[l.Factor] = append(overall[l.Factor], l.To)
 			continue
 		}
+
 		level.Stratum = space.Describe(loop.Slice{{Factor: *t.By, Level: l.Stratum}})
 		distance := l.To - overall[l.Factor][l.Level]
 		if i, known := entryOf[l.Stratum]; !known {
-			entryOf[l.Stratum], out.Within, distances = len(distances), append(out.Within, level), append(distances, distance)
+			entryOf[l.Stratum] = len(distances)
+			out.Within = append(out.Within, level)
+			distances = append(distances, distance)
 		} else if distance > distances[i] {
-			out.Within[i], distances[i] = level, distance
+			out.Within[i] = level
+			distances[i] = distance
 		}
 	}
 	out.Within = lists.Head(out.Within, maxTiltedLevels)
@@ -148,7 +162,8 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 	advice.Apply = fmt.Sprintf("Edit the document of space %s@%d, store it with hone space put FILE, and create a new "+
 		"campaign: a campaign keeps the levels that it started with.", space.Name, round.SpaceVersion)
 	if len(advice.Wide) > 0 {
-		advice.Apply += " For a document with the latest tilt's ranges and shares: hone space show --fitted " + round.Campaign
+		advice.Apply += " For a document with the latest tilt's ranges and shares: hone space show --fitted " +
+			round.Campaign
 	}
 	return advice
 }
@@ -184,8 +199,15 @@ func wideRanges(space *loop.Space, round *loop.Round) (out []WideRange) {
 
 func newTwins(space *loop.Space, twins []loop.Twin) (out []Twin) {
 	for _, t := range twins {
-		out = append(out, Twin{Name: space.Describe(t.Slice), Of: t.Of, RealRows: t.RealRows, RealRate: t.RealRate,
-			SyntheticRows: t.SyntheticRows, SyntheticRate: t.SyntheticRate, Verdict: string(t.Verdict)})
+		out = append(out, Twin{
+			Name:          space.Describe(t.Slice),
+			Of:            t.Of,
+			RealRows:      t.RealRows,
+			RealRate:      t.RealRate,
+			SyntheticRows: t.SyntheticRows,
+			SyntheticRate: t.SyntheticRate,
+			Verdict:       string(t.Verdict),
+		})
 	}
 	return out
 }

@@ -55,7 +55,8 @@ func (t Token) ReadOnly() Token {
 	if !t.readOnly {
 		mac := hmac.New(sha256.New, t.Secret[:])
 		mac.Write([]byte("hone/read-only/1"))
-		t.Secret, t.readOnly = [32]byte(mac.Sum(nil)), true
+		t.Secret = [32]byte(mac.Sum(nil))
+		t.readOnly = true
 	}
 	return t
 }
@@ -70,6 +71,7 @@ func (t Token) Encode() string {
 	if t.readOnly {
 		b[0] = 1
 	}
+
 	b = append(b, t.Secret[:]...)
 	b = append(append(b, byte(len(t.ID))), t.ID...)
 	b = append(b, byte(len(t.Pins)))
@@ -90,6 +92,7 @@ func ParseToken(text string) (Token, error) {
 		return Token{}, invalid.Errorf("token", "not a Hone token, which begins with %s", TokenPrefix).
 			WithRemedy("hone token create prints one")
 	}
+
 	if b, err := base64.RawURLEncoding.DecodeString(encoded); err == nil {
 		if t, ok := decodeToken(b); ok {
 			return t, nil
@@ -102,19 +105,24 @@ func ParseToken(text string) (Token, error) {
 // decodeToken parses the binary form that [Token.Encode] describes.
 func decodeToken(b []byte) (t Token, ok bool) {
 	end := len(b) - crc32.Size
+
 	// The flags byte and the secret must fit, the checksum must match, and read-only is the only flag.
 	if end < 1+len(t.Secret) || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) || b[0] > 1 {
 		return t, false
 	}
-	t.readOnly, t.Secret = b[0] == 1, [32]byte(b[1:])
+
+	t.readOnly = b[0] == 1
+	t.Secret = [32]byte(b[1:])
 	rest := b[1+len(t.Secret) : end]
+
 	// cutPrefixed cuts a one-byte count, and that many elements of the given size, off rest.
 	cutPrefixed := func(size int) (field []byte, ok bool) {
 		if len(rest) == 0 || len(rest) < 1+size*int(rest[0]) {
 			return nil, false
 		}
 		n := 1 + size*int(rest[0])
-		field, rest = rest[1:n], rest[n:]
+		field = rest[1:n]
+		rest = rest[n:]
 		return field, true
 	}
 	id, hasID := cutPrefixed(1)
@@ -123,6 +131,7 @@ func decodeToken(b []byte) (t Token, ok bool) {
 	for ; len(pins) > 0; pins = pins[len(CAPin{}):] {
 		t.Pins = append(t.Pins, CAPin(pins))
 	}
+
 	if len(rest) > 0 {
 		t.Servers = strings.Split(string(rest), ",")
 	}
@@ -132,7 +141,8 @@ func decodeToken(b []byte) (t Token, ok bool) {
 // EnvToken returns HONE_TOKEN or, if that is empty, the contents of the file that HONE_TOKEN_FILE names. It returns
 // "" if neither is set.
 func EnvToken() (string, error) {
-	token, path := strings.TrimSpace(os.Getenv("HONE_TOKEN")), os.Getenv("HONE_TOKEN_FILE")
+	token := strings.TrimSpace(os.Getenv("HONE_TOKEN"))
+	path := os.Getenv("HONE_TOKEN_FILE")
 	if token != "" || path == "" {
 		return token, nil
 	}
@@ -140,11 +150,13 @@ func EnvToken() (string, error) {
 		return "", invalid.Errorf("HONE_TOKEN_FILE", "it is a token, not the name of a file").
 			WithRemedy("set HONE_TOKEN instead")
 	}
+
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return "", &loop.Error{Field: "HONE_TOKEN_FILE", Problem: err.Error()}
 	}
-	if token = strings.TrimSpace(string(text)); token == "" || strings.ContainsAny(token, "\r\n") {
+	token = strings.TrimSpace(string(text))
+	if token == "" || strings.ContainsAny(token, "\r\n") {
 		return "", invalid.Errorf("HONE_TOKEN_FILE", "%s must contain a token on one line, and nothing else", path)
 	}
 	return token, nil
@@ -153,7 +165,8 @@ func EnvToken() (string, error) {
 // LoginPath returns the file in which hone login saves its token: hone/token in XDG_CONFIG_HOME or else in ~/.config.
 func LoginPath() string {
 	home, _ := os.UserHomeDir()
-	return filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(cmp.Or(home, "/"), ".config")), "hone", "token")
+	return filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(cmp.Or(home, "/"), ".config")),
+		"hone", "token")
 }
 
 // LoginToken returns the token that hone login saved, or "" if there is none or it is not for all of the
@@ -162,18 +175,20 @@ func LoginToken(servers string) string {
 	text, _ := os.ReadFile(LoginPath()) // most users have none
 	t, _ := ParseToken(string(text))    // NewWithToken reports a damaged one
 	for _, server := range strings.Fields(strings.ReplaceAll(servers, ",", " ")) {
-		if server = strings.TrimRight(server, "/"); !slices.Contains(t.Servers, server) && !slices.Contains(t.Servers, "https://"+server) {
+		server = strings.TrimRight(server, "/")
+		if !slices.Contains(t.Servers, server) && !slices.Contains(t.Servers, "https://"+server) {
 			return ""
 		}
 	}
 	return strings.TrimSpace(string(text))
 }
 
-// FromEnv returns a client with the token of [EnvToken], or else of [LoginToken]. If servers is "", it uses HONE_SERVER,
-// or else the token's servers. As with [New], every request returns the error of an invalid setting.
+// FromEnv returns a client with the token of [EnvToken], or else of [LoginToken]. If servers is "", it uses
+// HONE_SERVER, or else the token's servers. As with [New], every request returns the error of an invalid setting.
 func FromEnv(servers string) *Client {
 	token, err := EnvToken()
-	if servers = cmp.Or(servers, os.Getenv("HONE_SERVER")); token == "" {
+	servers = cmp.Or(servers, os.Getenv("HONE_SERVER"))
+	if token == "" {
 		token = LoginToken(servers)
 	}
 	c := NewWithToken(servers, token)

@@ -46,9 +46,13 @@ func (e *TrustError) Error() string { return e.Reason }
 // host names: a cluster's CA certifies only its nodes, so they may be reached by any address (C34).
 func VerifyPinned(chain []*x509.Certificate, pins []CAPin, now time.Time) error {
 	i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return slices.Contains(pins, PinOf(c)) })
+
 	// chain[0] is the server's own certificate, so the CA must come after it.
 	if i < 1 {
-		return &TrustError{fmt.Sprintf("the server's certificate is not from the CA that the token pins (%s): the token is for another cluster, the cluster has a new CA, or a proxy terminates TLS", pins[0])}
+		return &TrustError{
+			fmt.Sprintf("the server's certificate is not from the CA that the token pins (%s): the token is for another cluster, the cluster has a new CA, or a proxy terminates TLS",
+				pins[0]),
+		}
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(chain[i])
@@ -64,12 +68,18 @@ func explainCertificate(err error) error {
 	_, wrongHost := errors.AsType[x509.HostnameError](err)
 	switch {
 	case isInvalid && invalid.Reason == x509.Expired:
-		return &TrustError{fmt.Sprintf("the server's certificate has expired or is not valid yet (%s): check the clocks of both machines, or renew the certificate if it is your own", invalid.Detail)}
+		return &TrustError{
+			fmt.Sprintf("the server's certificate has expired or is not valid yet (%s): check the clocks of both machines, or renew the certificate if it is your own",
+				invalid.Detail),
+		}
 	case unknownCA:
-		return &TrustError{"the server's certificate is from an unknown CA: for a secure cluster, set HONE_TOKEN or HONE_TOKEN_FILE to one of its tokens, or pass --pin to hone login; for a proxy, name its CA in SSL_CERT_FILE"}
+		return &TrustError{
+			"the server's certificate is from an unknown CA: for a secure cluster, set HONE_TOKEN or HONE_TOKEN_FILE to one of its tokens, or pass --pin to hone login; for a proxy, name its CA in SSL_CERT_FILE",
+		}
 	case isInvalid, wrongHost:
 		return &TrustError{"the server's certificate is rejected: " + err.Error()}
 	}
+
 	return err
 }
 
@@ -81,19 +91,24 @@ func NewWithToken(servers, token string) *Client {
 	// A token that is not Hone's is meant for a proxy, and is sent as it is. A damaged Hone token is an error.
 	if err != nil {
 		c := New(servers)
-		if c.Token = token; IsToken(token) {
+		c.Token = token
+		if IsToken(token) {
 			c.parseErr = err
 		}
 		return c
 	}
+
 	list := strings.Split(cmp.Or(strings.TrimSpace(servers), strings.Join(t.Servers, ",")), ",")
 	for i, server := range list {
-		if server = strings.TrimSpace(server); server != "" && !strings.Contains(server, "://") {
+		server = strings.TrimSpace(server)
+		if server != "" && !strings.Contains(server, "://") {
 			list[i] = "https://" + server
 		}
 	}
+
 	c := New(strings.Join(list, ","))
 	c.Token = token
+
 	// Of the servers that the token does not list, those with https may have a public certificate. Plain http is
 	// allowed only on loopback.
 	var public []string
@@ -104,12 +119,17 @@ func NewWithToken(servers, token string) *Client {
 		case u.Scheme == "https":
 			public = append(public, u.Hostname())
 		case u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
-			c.parseErr = cmp.Or(c.parseErr, error(&loop.Error{Field: "server", Problem: server + " would receive the token unencrypted",
-				Remedy: "write https://, or omit --server and HONE_SERVER to use the token's addresses"}))
+			c.parseErr = cmp.Or(c.parseErr, error(&loop.Error{
+				Field:   "server",
+				Problem: server + " would receive the token unencrypted",
+				Remedy:  "write https://, or omit --server and HONE_SERVER to use the token's addresses",
+			}))
 		}
 	}
+
 	if len(t.Pins) > 0 {
-		c.pins, c.public = t.Pins, public
+		c.pins = t.Pins
+		c.public = public
 		c.SetTransport(c.HTTP.Transport.(*http.Transport))
 	}
 	return c
@@ -137,10 +157,13 @@ func (c *Client) verify(s tls.ConnectionState) error {
 	if err == nil {
 		return nil
 	}
+
 	for _, host := range c.public {
-		if s.ServerName != "" && !strings.EqualFold(s.ServerName, strings.TrimSuffix(host, ".")) { // it is "" for an IP address
+		// It is "" for an IP address.
+		if s.ServerName != "" && !strings.EqualFold(s.ServerName, strings.TrimSuffix(host, ".")) {
 			continue
 		}
+
 		intermediates := x509.NewCertPool()
 		for _, certificate := range s.PeerCertificates[1:] {
 			intermediates.AddCert(certificate)
@@ -153,6 +176,7 @@ func (c *Client) verify(s tls.ConnectionState) error {
 			err = explainCertificate(verifyErr)
 		}
 	}
+
 	return err
 }
 
@@ -160,8 +184,11 @@ func (c *Client) verify(s tls.ConnectionState) error {
 func (c *Client) SetTransport(t *http.Transport) {
 	if config := c.TLSConfig(); config != nil {
 		t = t.Clone()
-		t.TLSClientConfig, t.ForceAttemptHTTP2, t.TLSNextProto = config, false, nil
-		t.MaxIdleConnsPerHost = cmp.Or(t.MaxIdleConnsPerHost, 64) // with the default of 2, concurrent requests would repeat handshakes
+		t.TLSClientConfig = config
+		t.ForceAttemptHTTP2 = false
+		t.TLSNextProto = nil
+		// With the default of 2, concurrent requests would repeat handshakes.
+		t.MaxIdleConnsPerHost = cmp.Or(t.MaxIdleConnsPerHost, 64)
 		c.pinned = t
 	}
 	c.HTTP = &http.Client{Transport: t}
@@ -183,11 +210,12 @@ func (c *Client) fetchCA(ctx context.Context) (text []byte, direct bool, err err
 	}
 	defer resp.Body.Close()
 	text, err = io.ReadAll(io.LimitReader(resp.Body, 64<<10))
-	return text, len(c.pins) > 0 && resp.TLS != nil && VerifyPinned(resp.TLS.PeerCertificates, c.pins, time.Now()) == nil, err
+	return text, len(c.pins) > 0 && resp.TLS != nil &&
+		VerifyPinned(resp.TLS.PeerCertificates, c.pins, time.Now()) == nil, err
 }
 
-// GenerateToken returns a random token, which the cluster does not know yet, with the addresses of all nodes and the pins of
-// their CA. If the client reaches the cluster through a proxy, the token has the proxy's address instead.
+// GenerateToken returns a random token, which the cluster does not know yet, with the addresses of all nodes and the
+// pins of their CA. If the client reaches the cluster through a proxy, the token has the proxy's address instead.
 func (c *Client) GenerateToken(ctx context.Context) (Token, error) {
 	t := GenerateToken()
 	text, direct, err := c.fetchCA(ctx)
@@ -195,6 +223,7 @@ func (c *Client) GenerateToken(ctx context.Context) (Token, error) {
 		t.Servers = slices.Clone(c.Servers.configured)
 		return t, err
 	}
+
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		certificate, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
@@ -202,6 +231,7 @@ func (c *Client) GenerateToken(ctx context.Context) (Token, error) {
 		}
 		t.Pins = append(t.Pins, PinOf(certificate))
 	}
+
 	cluster, err := c.Cluster(ctx)
 	for _, m := range cluster.Members {
 		if _, address, ok := strings.Cut(m.URL, "://"); ok {

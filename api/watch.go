@@ -23,6 +23,7 @@ func (c *Client) WatchCampaign(ctx context.Context, name string) iter.Seq2[Campa
 				yield(Campaign{}, err)
 				return
 			}
+
 			for campaign, err := range decodeCampaigns(resp.Body) {
 				if err != nil {
 					if _, truncated := errors.AsType[*truncatedError](err); truncated && ctx.Err() == nil {
@@ -32,14 +33,16 @@ func (c *Client) WatchCampaign(ctx context.Context, name string) iter.Seq2[Campa
 					yield(Campaign{}, fmt.Errorf("watch %s: %w", name, err))
 					return
 				}
-				// A new stream starts with the current status, which may have been yielded already, so yield only changes.
-				// Stop if the consumer does, or the campaign has ended.
-				if !reflect.DeepEqual(campaign, last) && !yield(campaign, nil) || campaign.Ended() {
+
+				// A new stream starts with the current status, which may have been yielded already, so yield only
+				// changes. Stop if the consumer does, or the campaign has ended.
+				if (!reflect.DeepEqual(campaign, last) && !yield(campaign, nil)) || campaign.Ended() {
 					resp.Body.Close()
 					return
 				}
 				last = campaign
 			}
+
 			resp.Body.Close()
 			if err := sleep(ctx, c.Pause); err != nil {
 				yield(Campaign{}, err)
@@ -63,6 +66,7 @@ func decodeCampaigns(r io.Reader) iter.Seq2[Campaign, error] {
 				yield(Campaign{}, &truncatedError{err})
 				return
 			}
+
 			var campaign Campaign
 			if err := json.Unmarshal(line, &campaign); err != nil {
 				yield(Campaign{}, err)

@@ -29,7 +29,11 @@ func acceptCommand() *cli.Command {
 			&cli.Uint64Flag{Name: "first", Usage: "the first seed", Value: 10},
 			&cli.IntFlag{Name: "seeds", Usage: "number of seeds per world", Value: 10},
 			&cli.StringFlag{Name: "to", Usage: "`FILE` of results, a JSON line each", Value: "bench/accept.jsonl"},
-			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
+			&cli.StringFlag{
+				Name:        "hone",
+				Usage:       "the `FILE` of the product's binary",
+				DefaultText: "built from this tree",
+			},
 		},
 		Action: func(c *cli.Context) error {
 			if c.Int("seeds") < measure.OrQuick(2, 1) {
@@ -38,7 +42,13 @@ func acceptCommand() *cli.Command {
 			if measure.Quick && !c.IsSet("to") {
 				return errors.New("--quick needs a file of its own in --to: a full run would resume from its results")
 			}
-			a := &acceptance{first: c.Uint64("first"), seeds: c.Int("seeds"), resultsPath: c.String("to"), hone: c.String("hone")}
+
+			a := &acceptance{
+				first:       c.Uint64("first"),
+				seeds:       c.Int("seeds"),
+				resultsPath: c.String("to"),
+				hone:        c.String("hone"),
+			}
 			return a.run(c.Context)
 		},
 	}
@@ -86,20 +96,24 @@ func (a *acceptance) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	dir, err := os.MkdirTemp("", "hone-accept-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	binary, err := buildIfNeeded(ctx, a.hone, dir)
 	if err != nil {
 		return err
 	}
+
 	for seed := a.first; seed < a.first+uint64(a.seeds); seed++ {
 		for _, world := range []string{planted, null} {
 			if findResult(results, world, seed) != nil {
 				continue
 			}
+
 			line, err := runDemo(ctx, binary, filepath.Join(dir, "data"), world, seed)
 			if err != nil {
 				return fmt.Errorf("seed %d, world %s: %w", seed, world, err)
@@ -107,11 +121,15 @@ func (a *acceptance) run(ctx context.Context) error {
 			if err := a.append(line); err != nil {
 				return err
 			}
-			fmt.Fprintf(os.Stderr, "seed %d, world %s: worst %.3f against %.3f, mean %.3f against %.3f, %.0f s, %.0f MiB\n",
-				seed, world, line.Loop.Worst, line.Uniform.Worst, line.Loop.Mean, line.Uniform.Mean, line.Elapsed, line.PeakMiB)
+
+			fmt.Fprintf(os.Stderr,
+				"seed %d, world %s: worst %.3f against %.3f, mean %.3f against %.3f, %.0f s, %.0f MiB\n",
+				seed, world, line.Loop.Worst, line.Uniform.Worst, line.Loop.Mean,
+				line.Uniform.Mean, line.Elapsed, line.PeakMiB)
 			results = append(results, line)
 		}
 	}
+
 	return a.checkCriteria(os.Stdout, results)
 }
 
@@ -119,7 +137,9 @@ func (a *acceptance) run(ctx context.Context) error {
 func runDemo(ctx context.Context, binary, data, world string, seed uint64) (demoResult, error) {
 	line := demoResult{World: world, Seed: seed}
 	defer os.RemoveAll(data)
-	command := exec.CommandContext(ctx, binary, "demo", "--output", "json", "--world", world, "--seed", fmt.Sprint(seed), "--data", data, fmt.Sprint("--quick=", measure.Quick))
+
+	command := exec.CommandContext(ctx, binary, "demo", "--output", "json", "--world", world,
+		"--seed", fmt.Sprint(seed), "--data", data, fmt.Sprint("--quick=", measure.Quick))
 	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) }
 	out, err := command.Output()
 	if err != nil {
@@ -128,6 +148,7 @@ func runDemo(ctx context.Context, binary, data, world string, seed uint64) (demo
 		}
 		return line, fmt.Errorf("hone demo: %w", err)
 	}
+
 	if err := json.Unmarshal(out, &line); err != nil {
 		return line, fmt.Errorf("hone demo printed no result: %w", err)
 	}
@@ -153,6 +174,7 @@ func (a *acceptance) read() ([]demoResult, error) {
 		return nil, err
 	}
 	defer file.Close()
+
 	var lines []demoResult
 	for scanner := bufio.NewScanner(file); scanner.Scan(); {
 		var line demoResult
@@ -175,9 +197,13 @@ func (a *acceptance) append(line demoResult) error {
 // checkCriteria prints each acceptance criterion with its figure, and returns an error if any fails.
 func (a *acceptance) checkCriteria(w io.Writer, results []demoResult) error {
 	var ratios, losses, nullLosses []float64
-	noise, exact, seconds, memory := 0.0, true, 0.0, 0.0
+	noise := 0.0
+	exact := true
+	seconds := 0.0
+	memory := 0.0
 	for seed := a.first; seed < a.first+uint64(a.seeds); seed++ {
-		plantedRun, nullRun := findResult(results, planted, seed), findResult(results, null, seed)
+		plantedRun := findResult(results, planted, seed)
+		nullRun := findResult(results, null, seed)
 		ratios = append(ratios, plantedRun.Loop.Worst/math.Max(plantedRun.Uniform.Worst, 1e-3))
 		losses = append(losses, 100*(plantedRun.Uniform.Mean-plantedRun.Loop.Mean))
 		nullLosses = append(nullLosses, 100*(nullRun.Uniform.Mean-nullRun.Loop.Mean))
@@ -186,6 +212,7 @@ func (a *acceptance) checkCriteria(w io.Writer, results []demoResult) error {
 		seconds = max(seconds, plantedRun.Elapsed, nullRun.Elapsed)
 		memory = max(memory, plantedRun.PeakMiB, nullRun.PeakMiB)
 	}
+
 	mean, lower, upper := measure.Interval(ratios)
 	loss, _, _ := measure.Interval(losses)
 	nullLoss, _, _ := measure.Interval(nullLosses)
@@ -193,13 +220,17 @@ func (a *acceptance) checkCriteria(w io.Writer, results []demoResult) error {
 	report := func(ok bool, format string, args ...any) {
 		verdict := "ok  "
 		if !ok {
-			verdict, allPassed = "MISS", false
+			verdict = "MISS"
+			allPassed = false
 		}
 		fmt.Fprintf(w, "%s  %s\n", verdict, fmt.Sprintf(format, args...))
 	}
-	report(mean >= 2 && lower >= 1.5, "worst slice, loop over uniform, paired over %d seeds: %.2f [%.2f, %.2f] (mean >= 2, lower >= 1.5)", a.seeds, mean, lower, upper)
+	report(mean >= 2 && lower >= 1.5,
+		"worst slice, loop over uniform, paired over %d seeds: %.2f [%.2f, %.2f] (mean >= 2, lower >= 1.5)",
+		a.seeds, mean, lower, upper)
 	report(loss <= 2, "mean accuracy lost: %.2f points (<= 2)", loss)
-	report(noise <= 4*noiseTarget, "most spent on the unlearnable slice: %.1f %% (<= 4 x %.2f %%)", 100*noise, 100*noiseTarget)
+	report(noise <= 4*noiseTarget, "most spent on the unlearnable slice: %.1f %% (<= 4 x %.2f %%)",
+		100*noise, 100*noiseTarget)
 	report(nullLoss <= 1, "mean accuracy lost where nothing is planted: %.2f points (<= 1)", nullLoss)
 	report(exact, "every quota exact in every run")
 	report(seconds <= 180, "longest run: %.0f s (<= 180)", seconds)

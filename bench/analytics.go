@@ -35,9 +35,16 @@ func analyticsCommand() *cli.Command {
 			"same rows in this process, a transaction for each batch, on the same disk.",
 		Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "each", Value: 3 * time.Second, Usage: "measure each figure for `TIME`"},
-			&cli.IntFlag{Name: "held", Value: 10_000_000, Usage: "store `ROWS` rows before the measurements that depend on table size"},
+			&cli.IntFlag{
+				Name:  "held",
+				Value: 10_000_000,
+				Usage: "store `ROWS` rows before the measurements that depend on table size",
+			},
 			&cli.StringFlag{Name: "hone", Usage: "measure this `BINARY`", DefaultText: "one built from this checkout"},
-			&cli.BoolFlag{Name: "secure", Usage: "instead compare a server with TLS and tokens with a plain one, in alternating runs"},
+			&cli.BoolFlag{
+				Name:  "secure",
+				Usage: "instead compare a server with TLS and tokens with a plain one, in alternating runs",
+			},
 			&cli.StringFlag{Name: "to", Usage: "write the results into this Markdown `FILE`, too"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"},
 		},
@@ -53,6 +60,7 @@ func analyticsCommand() *cli.Command {
 			default:
 				measures, err = measureAnalytics(c.Context, c.String("hone"), c.Duration("each"), c.Int("held"))
 			}
+
 			if to := c.String("to"); to != "" && err == nil {
 				err = measure.WriteInto(to, "analytics", measures)
 			}
@@ -77,20 +85,28 @@ func benchSpaceDocument() []byte {
 	var s strings.Builder
 	fmt.Fprintf(&s, "name: %s\nfactors:\n", benchSpace)
 	for f := range benchFactors {
-		fmt.Fprintf(&s, "  - {name: f%d, levels: [{name: a, target: 0.2}, {name: b, target: 0.2}, {name: c, target: 0.2}, {name: d, target: 0.2}, {name: e, target: 0.2}]}\n", f)
+		fmt.Fprintf(&s,
+			"  - {name: f%d, levels: [{name: a, target: 0.2}, {name: b, target: 0.2}, {name: c, target: 0.2}, {name: d, target: 0.2}, {name: e, target: 0.2}]}\n", f)
 	}
 	return []byte(s.String())
 }
 
 // outcomeBatch returns consecutive rows, starting at first, as an Arrow stream.
 func outcomeBatch(first, rows int) ([]byte, error) {
-	fields := []arrow.Field{{Name: "example", Type: arrow.BinaryTypes.String}, {Name: "correct", Type: arrow.FixedWidthTypes.Boolean}, {Name: "loss", Type: arrow.PrimitiveTypes.Float64}}
+	fields := []arrow.Field{
+		{Name: "example", Type: arrow.BinaryTypes.String},
+		{Name: "correct", Type: arrow.FixedWidthTypes.Boolean},
+		{Name: "loss", Type: arrow.PrimitiveTypes.Float64},
+	}
+
 	for f := range benchFactors {
 		fields = append(fields, arrow.Field{Name: fmt.Sprint("f", f), Type: arrow.BinaryTypes.String})
 	}
+
 	schema := arrow.NewSchema(fields, nil)
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
+
 	for i := first; i < first+rows; i++ {
 		example, correct, loss := outcomeRow(i)
 		b.Field(0).(*array.StringBuilder).Append(example)
@@ -100,8 +116,10 @@ func outcomeBatch(first, rows int) ([]byte, error) {
 			b.Field(3 + f).(*array.StringBuilder).Append(benchLevel(i, f))
 		}
 	}
+
 	batch := b.NewRecordBatch()
 	defer batch.Release()
+
 	var out bytes.Buffer
 	w := ipc.NewWriter(&out, ipc.WithSchema(schema))
 	err := errors.Join(w.Write(batch), w.Close())
@@ -132,43 +150,53 @@ func buildIfNeeded(ctx context.Context, binary, dir string) (string, error) {
 		return binary, nil
 	}
 	binary = filepath.Join(dir, "hone")
-	if out, err := goCommand(ctx, "build", "-tags", "duckdb_arrow", "-o", binary, "hone/cmd/hone").CombinedOutput(); err != nil {
+	out, err := goCommand(ctx, "build", "-tags", "duckdb_arrow", "-o", binary, "hone/cmd/hone").CombinedOutput()
+	if err != nil {
 		return "", fmt.Errorf("build hone: %w\n%s", err, out)
 	}
 	return binary, nil
 }
 
 // startAnalyticsBench starts a server that has the benchmark's space.
-func startAnalyticsBench(ctx context.Context, binary, data string, duration time.Duration, secure bool) (_ *analyticsBench, err error) {
+func startAnalyticsBench(
+	ctx context.Context, binary, data string, duration time.Duration, secure bool,
+) (_ *analyticsBench, err error) {
 	address, _, err := freePorts()
 	if err != nil {
 		return nil, err
 	}
+
 	server := exec.CommandContext(ctx, binary, "serve", "--data", data, "--listen", address)
 	if secure {
 		server.Args = append(server.Args, "--secure")
 	}
+
 	server.Stderr = os.Stderr
 	server.Cancel = func() error { return server.Process.Signal(os.Interrupt) }
 	if err := server.Start(); err != nil {
 		return nil, err
 	}
+
 	b := &analyticsBench{duration: duration, server: &node{name: "the server", process: server, log: os.Stderr}}
 	defer func() {
 		if err != nil {
 			b.stop()
 		}
 	}()
+
 	var token string
 	if secure {
-		if token, err = operatorToken(ctx, data); err != nil {
+		token, err = operatorToken(ctx, data)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	b.client = api.NewWithToken(address, token)
 	b.url = b.client.Servers.String()
 	if t, ok := b.client.HTTP.Transport.(*http.Transport); ok { // real training jobs reuse their connections
-		t.MaxIdleConns, t.MaxIdleConnsPerHost = 1000, 1000
+		t.MaxIdleConns = 1000
+		t.MaxIdleConnsPerHost = 1000
 	}
 	_, err = b.client.PutSpace(ctx, benchSpaceDocument())
 	return b, err
@@ -180,29 +208,37 @@ func (b *analyticsBench) stop() {
 }
 
 // measureAnalytics runs all measurements on one server. plain is the baseline: DuckDB without Hone.
-func measureAnalytics(ctx context.Context, binary string, duration time.Duration, storedRows int) (all []measure.Measure, err error) {
+func measureAnalytics(
+	ctx context.Context, binary string, duration time.Duration, storedRows int,
+) (all []measure.Measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-analytics-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if binary, err = buildIfNeeded(ctx, binary, dir); err != nil {
+
+	binary, err = buildIfNeeded(ctx, binary, dir)
+	if err != nil {
 		return nil, err
 	}
 	b, err := startAnalyticsBench(ctx, binary, filepath.Join(dir, "server"), duration, false)
 	if err != nil {
 		return nil, err
 	}
+
 	defer func() {
 		b.stop()
 		peak := measure.PeakMiB(b.server.process.ProcessState)
-		all = append(all, measure.Measure{Name: "memory/server", Value: peak, Unit: "MiB"}.WithGoal(peak < 2048, "below 2048"))
+		all = append(all,
+			measure.Measure{Name: "memory/server", Value: peak, Unit: "MiB"}.WithGoal(peak < 2048, "below 2048"))
 	}()
+
 	plain, err := openPlain(ctx, filepath.Join(dir, "plain.duckdb"))
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, plain.close()) }()
+
 	// Ingest throughput, by batch size. The size that has a goal comes first, because after small batches the server
 	// merges their parts for a while, which would disturb that measure.
 	for _, rows := range []int{10_000, 100, measure.OrQuick(100_000, 1000)} {
@@ -212,19 +248,39 @@ func measureAnalytics(ctx context.Context, binary string, duration time.Duration
 		}
 		all = append(all, measures...)
 	}
+
 	// Latency of single-row posts.
 	alone, withQueries, err := b.compareSmall(ctx)
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "small/p99", Value: alone, Unit: "ms", Note: "1,000 single-row posts a second; median of five runs"}.WithGoal(alone < 50, "below 50"),
-		measure.Measure{Name: "small/p99/analysts", Value: withQueries, Unit: "ms", Note: "the same during two long-running queries"}.Against(alone).WithGoal(withQueries < 1.2*alone, "below 1.2 times that without"))
+
+	all = append(all, measure.Measure{
+		Name:  "small/p99",
+		Value: alone,
+		Unit:  "ms",
+		Note:  "1,000 single-row posts a second; median of five runs",
+	}.WithGoal(alone < 50, "below 50"),
+		measure.Measure{
+			Name:  "small/p99/analysts",
+			Value: withQueries,
+			Unit:  "ms",
+			Note:  "the same during two long-running queries",
+		}.Against(alone).WithGoal(withQueries < 1.2*alone, "below 1.2 times that without"))
+
 	// Whether ingest gets more expensive as the tables grow.
 	costWhenEmpty, costWhenFull, err := b.fillTo(ctx, storedRows)
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "held/processors", Value: costWhenFull, Unit: "µs/row", Note: fmt.Sprintf("CPU time per row with %d rows stored; the baseline is the first rows", storedRows)}.Against(costWhenEmpty).WithGoal(costWhenFull < 1.2*costWhenEmpty, "below 1.2 times that"))
+
+	all = append(all, measure.Measure{
+		Name:  "held/processors",
+		Value: costWhenFull,
+		Unit:  "µs/row",
+		Note:  fmt.Sprintf("CPU time per row with %d rows stored; the baseline is the first rows", storedRows),
+	}.Against(costWhenEmpty).WithGoal(costWhenFull < 1.2*costWhenEmpty, "below 1.2 times that"))
+
 	// Throughput of reading all rows back.
 	honeRate, err := b.stream(ctx)
 	if err != nil {
@@ -234,7 +290,10 @@ func measureAnalytics(ctx context.Context, binary string, duration time.Duration
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "stream/arrow", Value: honeRate, Unit: "rows/s"}.Against(plainRate).WithGoal(honeRate >= 2.5e6, "at least 2.5 million"))
+
+	all = append(all, measure.Measure{Name: "stream/arrow", Value: honeRate, Unit: "rows/s"}.Against(plainRate).
+		WithGoal(honeRate >= 2.5e6, "at least 2.5 million"))
+
 	// Time and CPU from new outcomes to the next round.
 	before, err := b.server.usage()
 	if err != nil {
@@ -244,14 +303,31 @@ func measureAnalytics(ctx context.Context, binary string, duration time.Duration
 	if err != nil {
 		return all, err
 	}
+
 	after, err := b.server.usage()
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "round/processors", Value: float64((after.cpu - before.cpu).Milliseconds()) / float64(len(latencies)), Unit: "ms", Note: "server CPU time per round, from its outcomes to its samples"},
-		measure.Measure{Name: "round/median", Value: float64(latencies[len(latencies)/2].Microseconds()) / 1000, Unit: "ms"})
+
+	all = append(all, measure.Measure{
+		Name:  "round/processors",
+		Value: float64((after.cpu - before.cpu).Milliseconds()) / float64(len(latencies)),
+		Unit:  "ms",
+		Note:  "server CPU time per round, from its outcomes to its samples",
+	},
+		measure.Measure{
+			Name:  "round/median",
+			Value: float64(latencies[len(latencies)/2].Microseconds()) / 1000,
+			Unit:  "ms",
+		})
+
 	p99 := float64(latencies[len(latencies)*99/100].Microseconds()) / 1000
-	return append(all, measure.Measure{Name: "round/p99", Value: p99, Unit: "ms", Note: "from 10,000 outcomes of a new model version until a worker has a unit of the round decided from them"}.WithGoal(p99 < 500, "below 500")), nil
+	return append(all, measure.Measure{
+		Name:  "round/p99",
+		Value: p99,
+		Unit:  "ms",
+		Note:  "from 10,000 outcomes of a new model version until a worker has a unit of the round decided from them",
+	}.WithGoal(p99 < 500, "below 500")), nil
 }
 
 // fillTo posts until the server stores the given number of rows. It returns the CPU time per row for the first and the
@@ -259,11 +335,14 @@ func measureAnalytics(ctx context.Context, binary string, duration time.Duration
 func (b *analyticsBench) fillTo(ctx context.Context, rows int) (first, last float64, err error) {
 	large := measure.OrQuick(100_000, 1000)
 	tenth := max(rows/10, large)
-	if _, first, err = b.ingest(ctx, large, tenth); err != nil {
+	_, first, err = b.ingest(ctx, large, tenth)
+	if err != nil {
 		return 0, 0, err
 	}
+
 	if between := rows - tenth - b.nextRow; between > 0 {
-		if _, _, err = b.ingest(ctx, large, between); err != nil {
+		_, _, err = b.ingest(ctx, large, between)
+		if err != nil {
 			return 0, 0, err
 		}
 	}
@@ -281,19 +360,32 @@ func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, 
 		if err != nil {
 			return nil, err
 		}
-		honeRate, honeCost = honeRate+speed/runs, honeCost+cpuPerRow/runs
-		cpuBefore, first := measure.ProcessorTime(), plain.nextRow
-		if speed, err = plain.ingest(rows, b.duration); err != nil {
+
+		honeRate = honeRate + speed/runs
+		honeCost = honeCost + cpuPerRow/runs
+		cpuBefore := measure.ProcessorTime()
+		first := plain.nextRow
+		speed, err = plain.ingest(rows, b.duration)
+		if err != nil {
 			return nil, err
 		}
-		plainRate, plainCost = plainRate+speed/runs, plainCost+float64((measure.ProcessorTime()-cpuBefore).Microseconds())/float64(plain.nextRow-first)/runs
+
+		plainRate = plainRate + speed/runs
+		plainCost = plainCost +
+			float64((measure.ProcessorTime()-cpuBefore).Microseconds())/float64(plain.nextRow-first)/runs
 	}
+
 	m := measure.Measure{Name: fmt.Sprintf("ingest/%d", rows), Value: honeRate, Unit: "rows/s"}.Against(plainRate)
 	if rows == 10_000 {
 		m = m.WithGoal(honeRate >= .8*plainRate, "at least 0.8 of DuckDB's appender")
 	}
-	return []measure.Measure{m, measure.Measure{Name: fmt.Sprintf("ingest/%d/processors", rows), Value: honeCost, Unit: "µs/row",
-		Note: "server CPU time until queries see the rows; the baseline is DuckDB's appender, in process"}.Against(plainCost)}, nil
+
+	return []measure.Measure{m, measure.Measure{
+		Name:  fmt.Sprintf("ingest/%d/processors", rows),
+		Value: honeCost,
+		Unit:  "µs/row",
+		Note:  "server CPU time until queries see the rows; the baseline is DuckDB's appender, in process",
+	}.Against(plainCost)}, nil
 }
 
 // compareSmall returns the p99 latency of small posts in milliseconds, alternately alone and during two expensive
@@ -303,22 +395,29 @@ func (b *analyticsBench) compareSmall(ctx context.Context) (alone, withQueries f
 	for i := range measure.OrQuick(10, 2) {
 		queryCtx, stop := context.WithCancel(ctx)
 		var analysts sync.WaitGroup
+
 		// Odd runs have two analysts, and even runs none.
 		for range 2 * (i % 2) {
 			analysts.Go(func() {
 				for queryCtx.Err() == nil { // the query fails with a time or resource limit
-					_, _ = b.client.SQL(queryCtx, "SELECT sum(a.loss * b.loss) FROM bench.outcomes a, bench.outcomes b WHERE a.f0 = b.f0", 0)
+					_, _ = b.client.SQL(queryCtx,
+						"SELECT sum(a.loss * b.loss) FROM bench.outcomes a, bench.outcomes b WHERE a.f0 = b.f0", 0)
 				}
 			})
 		}
+
 		var err error
 		if i%2 > 0 { // a new query counts as interactive and yields less CPU, so wait until both are older
-			err = waitUntil(ctx, startTimeout, "both queries are under way", func() bool { return b.server.busyChildren(measure.OrQuick(time.Second, 0)) >= 2 })
+			err = waitUntil(ctx, startTimeout, "both queries are under way", func() bool {
+				return b.server.busyChildren(measure.OrQuick(time.Second, 0)) >= 2
+			})
 		}
+
 		var posts []time.Duration
 		if err == nil {
 			posts, err = b.postSingleRows(ctx)
 		}
+
 		stop()
 		analysts.Wait()
 		if err != nil {
@@ -327,6 +426,7 @@ func (b *analyticsBench) compareSmall(ctx context.Context) (alone, withQueries f
 		slices.Sort(posts)
 		p99s[i%2] = append(p99s[i%2], float64(posts[len(posts)*99/100].Microseconds())/1000)
 	}
+
 	slices.Sort(p99s[0])
 	slices.Sort(p99s[1])
 	return p99s[0][len(p99s[0])/2], p99s[1][len(p99s[1])/2], nil
@@ -341,28 +441,43 @@ func (b *analyticsBench) ingest(ctx context.Context, rows, totalRows int) (speed
 	if err != nil {
 		return 0, 0, err
 	}
+
 	var posted, seconds float64
 	var mu sync.Mutex
 	var postErr error
 	var posting sync.WaitGroup
-	began, first := time.Now(), b.nextRow
+	began := time.Now()
+	first := b.nextRow
+
 	for range clients {
 		posting.Go(func() {
 			for body := range bodies {
-				p, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{Space: benchSpace, Model: "net@1", EvalSet: "set", ContentType: api.Arrow}, bytes.NewReader(body))
+				p, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{
+					Space:       benchSpace,
+					Model:       "net@1",
+					EvalSet:     "set",
+					ContentType: api.Arrow,
+				}, bytes.NewReader(body))
+
 				mu.Lock()
-				posted, seconds, postErr = posted+float64(p.Accepted), time.Since(began).Seconds(), errors.Join(postErr, err)
+				posted = posted + float64(p.Accepted)
+				seconds = time.Since(began).Seconds()
+				postErr = errors.Join(postErr, err)
 				mu.Unlock()
 			}
 		})
 	}
-	for err == nil && ctx.Err() == nil && (totalRows == 0 && time.Since(began) < b.duration || b.nextRow-first < totalRows) {
+
+	for err == nil && ctx.Err() == nil &&
+		((totalRows == 0 && time.Since(began) < b.duration) || b.nextRow-first < totalRows) {
 		var body []byte
-		if body, err = outcomeBatch(b.nextRow, rows); err == nil {
+		body, err = outcomeBatch(b.nextRow, rows)
+		if err == nil {
 			b.nextRow += rows
 			bodies <- body
 		}
 	}
+
 	close(bodies)
 	posting.Wait()
 	err = errors.Join(err, postErr, b.waitForView(ctx))
@@ -388,12 +503,15 @@ func (b *analyticsBench) postSingleRows(ctx context.Context) (latencies []time.D
 		time.Sleep(time.Until(due))
 		body := fmt.Sprintf(`{"example":"small-%d-%d","correct":true,"scenario":{"f0":"a"}}`, b.nextRow, i)
 		posting.Go(func() {
-			_, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{Space: benchSpace, Model: "net@2"}, strings.NewReader(body))
+			_, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{Space: benchSpace, Model: "net@2"},
+				strings.NewReader(body))
 			mu.Lock()
 			defer mu.Unlock()
-			latencies, postErr = append(latencies, time.Since(due)), errors.Join(postErr, err)
+			latencies = append(latencies, time.Since(due))
+			postErr = errors.Join(postErr, err)
 		})
 	}
+
 	posting.Wait()
 	b.nextRow++
 	return latencies, postErr
@@ -401,11 +519,14 @@ func (b *analyticsBench) postSingleRows(ctx context.Context) (latencies []time.D
 
 // stream reads all rows as Arrow.
 func (b *analyticsBench) stream(ctx context.Context) (float64, error) {
-	if _, err := b.client.SQL(ctx, "SELECT count(*) FROM bench.outcomes", 0); err != nil { // warm up the query copy of the view
+	// Warm up the query copy of the view.
+	if _, err := b.client.SQL(ctx, "SELECT count(*) FROM bench.outcomes", 0); err != nil {
 		return 0, err
 	}
+
 	began := time.Now()
-	body, err := b.client.SQLRows(ctx, "SELECT example, correct, loss, f0, f1, f2, f3, f4, f5, f6, f7 FROM bench.outcomes", 0, api.Arrow)
+	body, err := b.client.SQLRows(ctx,
+		"SELECT example, correct, loss, f0, f1, f2, f3, f4, f5, f6, f7 FROM bench.outcomes", 0, api.Arrow)
 	if err != nil {
 		return 0, err
 	}
@@ -442,10 +563,12 @@ func openPlain(ctx context.Context, path string) (*plainDuckDB, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	conn, err := connector.Connect(ctx)
 	if err != nil {
 		return nil, errors.Join(err, connector.Close())
 	}
+
 	columns := "example VARCHAR, correct BOOLEAN, loss DOUBLE"
 	for f := range benchFactors {
 		columns += fmt.Sprintf(", f%d ENUM ('%s')", f, strings.Join(benchLevels, "', '"))
@@ -457,12 +580,14 @@ func openPlain(ctx context.Context, path string) (*plainDuckDB, error) {
 func (p *plainDuckDB) close() error { return errors.Join(p.conn.Close(), p.connector.Close()) }
 
 func (p *plainDuckDB) ingest(rows int, duration time.Duration) (float64, error) {
-	began, first := time.Now(), p.nextRow
+	began := time.Now()
+	first := p.nextRow
 	for time.Since(began) < duration {
 		a, err := duckdb.NewAppenderFromConn(p.conn, "", "outcomes")
 		if err != nil {
 			return 0, err
 		}
+
 		values := make([]driver.Value, 3+benchFactors)
 		for range rows {
 			values[0], values[1], values[2] = outcomeRow(p.nextRow)
@@ -474,10 +599,12 @@ func (p *plainDuckDB) ingest(rows int, duration time.Duration) (float64, error) 
 			}
 			p.nextRow++
 		}
+
 		if err := a.Close(); err != nil {
 			return 0, err
 		}
 	}
+
 	return float64(p.nextRow-first) / time.Since(began).Seconds(), nil
 }
 
@@ -486,6 +613,7 @@ func (p *plainDuckDB) stream(ctx context.Context) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	began := time.Now()
 	r, err := handle.QueryContext(ctx, "FROM outcomes")
 	if err != nil {

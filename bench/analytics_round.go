@@ -26,27 +26,40 @@ unit_size: 8
 
 // measureRoundLatency posts and seals one model version after another. It returns the latencies from the start of each
 // post until a worker has a lease of the round decided from it.
-func (b *analyticsBench) measureRoundLatency(ctx context.Context, rounds, rows int) (latencies []time.Duration, err error) {
+func (b *analyticsBench) measureRoundLatency(
+	ctx context.Context, rounds, rows int,
+) (latencies []time.Duration, err error) {
 	if _, err := b.client.PutPolicy(ctx, []byte("name: learner\nstrategy: hone\n"), api.Because{}); err != nil {
 		return nil, err
 	}
 	if _, err := b.client.CreateCampaign(ctx, fmt.Appendf(nil, analyticsCampaign, 8*(rounds+1), rounds+1)); err != nil {
 		return nil, err
 	}
+
 	leased := make(chan int, 64)
-	load := &loadGenerator{server: b.url, client: http.DefaultClient, sendBytes: true, closedLoop: true, payload: 64, onLease: func(u loop.Unit) { leased <- u.Round }}
+	load := &loadGenerator{
+		server:     b.url,
+		client:     http.DefaultClient,
+		sendBytes:  true,
+		closedLoop: true,
+		payload:    64,
+		onLease:    func(u loop.Unit) { leased <- u.Round },
+	}
 	load.ctx, load.fail = context.WithCancelCause(ctx)
 	w := &worker{name: "learner", load: load, deliveredAt: make(map[string]time.Time)}
 	load.workers = []*worker{w}
 	defer load.close()
+
 	if err := w.connect(load.ctx, load.server, 1); err != nil {
 		return nil, err
 	}
+
 	load.running.Go(func() {
 		if err := w.work(load.ctx); err != nil {
 			load.fail(err)
 		}
 	})
+
 	w.requestUnits(1)
 	waitForLease := func(round int) error {
 		for {
@@ -65,19 +78,29 @@ func (b *analyticsBench) measureRoundLatency(ctx context.Context, rounds, rows i
 	if err := waitForLease(1); err != nil {
 		return nil, err
 	}
+
 	for round := 1; round <= rounds; round++ {
 		if err := b.waitForDataset(ctx, round); err != nil {
 			return latencies, err
 		}
+
 		body, err := outcomeBatch(b.nextRow, rows)
 		if err != nil {
 			return latencies, err
 		}
+
 		b.nextRow += rows
-		began, version := time.Now(), fmt.Sprint(round)
-		if _, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{Space: benchSpace, Model: "learner@" + version, ContentType: api.Arrow}, bytes.NewReader(body)); err != nil {
+		began := time.Now()
+
+		version := fmt.Sprint(round)
+		if _, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{
+			Space:       benchSpace,
+			Model:       "learner@" + version,
+			ContentType: api.Arrow,
+		}, bytes.NewReader(body)); err != nil {
 			return latencies, err
 		}
+
 		if _, err := b.client.SealModel(ctx, "learner", version, int64(rows)); err != nil {
 			return latencies, err
 		}
@@ -86,6 +109,7 @@ func (b *analyticsBench) measureRoundLatency(ctx context.Context, rounds, rows i
 		}
 		latencies = append(latencies, time.Since(began))
 	}
+
 	slices.Sort(latencies)
 	return latencies, nil
 }

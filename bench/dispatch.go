@@ -77,25 +77,64 @@ The disk's fsync rate is measured before and after each part.`,
 			"bench dispatch --part peak --connections 8,1000 --repeat 5 --output json\n" +
 			"bench dispatch --part failover --nodes 3,5 --times 100",
 		Flags: []cli.Flag{
-			&cli.StringSliceFlag{Name: "part", Usage: "a `PART` to run, repeatable: " + strings.Join(dispatchNames(), ", ") + " (default: all)"},
-			&cli.StringSliceFlag{Name: "cycle", Usage: "a `CYCLE` to measure, repeatable: product, core, secure (default: the first two)"},
+			&cli.StringSliceFlag{
+				Name:  "part",
+				Usage: "a `PART` to run, repeatable: " + strings.Join(dispatchNames(), ", ") + " (default: all)",
+			},
+			&cli.StringSliceFlag{
+				Name:  "cycle",
+				Usage: "a `CYCLE` to measure, repeatable: product, core, secure (default: the first two)",
+			},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
-			&cli.StringFlag{Name: "dir", Usage: "keep the data of nodes and peers in `DIR`, on the disk to be measured", DefaultText: "a temporary directory"},
-			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
+			&cli.StringFlag{
+				Name:        "dir",
+				Usage:       "keep the data of nodes and peers in `DIR`, on the disk to be measured",
+				DefaultText: "a temporary directory",
+			},
+			&cli.StringFlag{
+				Name:        "hone",
+				Usage:       "the `FILE` of the product's binary",
+				DefaultText: "built from this tree",
+			},
 			&cli.IntFlag{Name: "unit-size", Usage: "samples per unit", Value: 1},
 			&cli.IntFlag{Name: "payload", Usage: "bytes per sample", Value: 300},
-			&cli.DurationFlag{Name: "seconds", Usage: "the `TIME` of one run of the parts gate and peak, such as 30s", Value: 30 * time.Second},
+			&cli.DurationFlag{
+				Name:  "seconds",
+				Usage: "the `TIME` of one run of the parts gate and peak, such as 30s",
+				Value: 30 * time.Second,
+			},
 			&cli.IntFlag{Name: "rate", Usage: "units per second in the part gate", Value: 1000},
-			&cli.IntSliceFlag{Name: "connections", Usage: "workers in the part peak, repeatable", Value: cli.NewIntSlice(8, 1000)},
+			&cli.IntSliceFlag{
+				Name:  "connections",
+				Usage: "workers in the part peak, repeatable",
+				Value: cli.NewIntSlice(8, 1000),
+			},
 			&cli.IntFlag{Name: "window", Usage: "units in flight across all workers in the part peak", Value: 4000},
 			&cli.IntFlag{Name: "repeat", Usage: "interleaved runs of each configuration in the part peak", Value: 3},
 			&cli.IntFlag{Name: "times", Usage: "how often the leader is killed", Value: 100},
-			&cli.IntSliceFlag{Name: "nodes", Usage: "nodes of the cluster in the part failover, repeatable", Value: cli.NewIntSlice(3, 5)},
+			&cli.IntSliceFlag{
+				Name:  "nodes",
+				Usage: "nodes of the cluster in the part failover, repeatable",
+				Value: cli.NewIntSlice(3, 5),
+			},
 			&cli.IntFlag{Name: "idle", Usage: "how many workers are idle", Value: 10_000},
-			&cli.DurationFlag{Name: "idle-for", Usage: "idle `TIME` before memory is read; stacks shrink at garbage collection, which runs at least every 2 minutes", Value: 10 * time.Second},
-			&cli.StringFlag{Name: "peers", Usage: "also run the program of bench/peers, built to `FILE`: its runs are interleaved with Hone's"},
-			&cli.StringSliceFlag{Name: "peer", Usage: "a `PEER` to run, repeatable (default: all that can be started here)"},
-			&cli.StringFlag{Name: "profile", Usage: "write a CPU profile of each core node, and of the workers, into `DIR`"},
+			&cli.DurationFlag{
+				Name:  "idle-for",
+				Usage: "idle `TIME` before memory is read; stacks shrink at garbage collection, which runs at least every 2 minutes",
+				Value: 10 * time.Second,
+			},
+			&cli.StringFlag{
+				Name:  "peers",
+				Usage: "also run the program of bench/peers, built to `FILE`: its runs are interleaved with Hone's",
+			},
+			&cli.StringSliceFlag{
+				Name:  "peer",
+				Usage: "a `PEER` to run, repeatable (default: all that can be started here)",
+			},
+			&cli.StringFlag{
+				Name:  "profile",
+				Usage: "write a CPU profile of each core node, and of the workers, into `DIR`",
+			},
 		},
 		Action: func(c *cli.Context) error {
 			o, chosen, err := readDispatch(c)
@@ -122,41 +161,65 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 	if out := c.String("output"); out != "table" && out != "json" {
 		return nil, nil, fmt.Errorf("--output %q: table or json", out)
 	}
+
 	for _, name := range []string{"unit-size", "payload", "rate", "window", "repeat", "times", "idle"} {
 		if c.Int(name) < 1 {
 			return nil, nil, fmt.Errorf("--%s must be at least 1", name)
 		}
 	}
+
 	if c.Duration("seconds") < time.Second {
 		return nil, nil, errors.New("--seconds must be at least 1s")
 	}
+
 	for _, n := range c.IntSlice("connections") {
 		if n < 1 || n > 10_000 {
 			return nil, nil, fmt.Errorf("--connections %d: 1 to 10000", n)
 		}
 	}
+
 	if n := slices.Min(c.IntSlice("nodes")); n < 3 {
 		return nil, nil, fmt.Errorf("--nodes %d: a failover needs at least 3", n)
 	}
+
 	o := &dispatchOptions{
-		log: os.Stderr, dir: c.String("dir"), hone: c.String("hone"), unitSize: c.Int("unit-size"), payload: c.Int("payload"),
-		duration: c.Duration("seconds"), rate: c.Int("rate"), connections: c.IntSlice("connections"), window: c.Int("window"),
-		repeat: c.Int("repeat"), failovers: c.Int("times"), idle: c.Int("idle"), idleFor: c.Duration("idle-for"), profile: c.String("profile"),
-		peers: c.String("peers"), peerKinds: c.StringSlice("peer"), clusterSizes: c.IntSlice("nodes"),
+		log:          os.Stderr,
+		dir:          c.String("dir"),
+		hone:         c.String("hone"),
+		unitSize:     c.Int("unit-size"),
+		payload:      c.Int("payload"),
+		duration:     c.Duration("seconds"),
+		rate:         c.Int("rate"),
+		connections:  c.IntSlice("connections"),
+		window:       c.Int("window"),
+		repeat:       c.Int("repeat"),
+		failovers:    c.Int("times"),
+		idle:         c.Int("idle"),
+		idleFor:      c.Duration("idle-for"),
+		profile:      c.String("profile"),
+		peers:        c.String("peers"),
+		peerKinds:    c.StringSlice("peer"),
+		clusterSizes: c.IntSlice("nodes"),
 	}
-	names, err := measure.ChosenOf("cycle", c.StringSlice("cycle"), []string{string(product), string(core), string(secure)})
+
+	names, err := measure.ChosenOf("cycle", c.StringSlice("cycle"), []string{
+		string(product), string(core), string(secure),
+	})
 	if err != nil {
 		return nil, nil, err
 	}
 	if !c.IsSet("cycle") {
 		names = names[:2]
 	}
+
 	for _, name := range names {
 		o.cycles = append(o.cycles, cycle(name))
 	}
-	if names, err = measure.ChosenOf("part", c.StringSlice("part"), dispatchNames()); err != nil {
+	names, err = measure.ChosenOf("part", c.StringSlice("part"), dispatchNames())
+	if err != nil {
 		return nil, nil, err
 	}
+
 	var chosen []dispatchPart
 	for _, p := range dispatchParts {
 		if slices.Contains(names, p.name()) {
@@ -169,7 +232,8 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 // dispatch runs the parts and prints their measures, even if a part fails.
 func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err error) {
 	if o.dir == "" {
-		if o.dir, err = os.MkdirTemp("", "hone-dispatch-"); err != nil {
+		o.dir, err = os.MkdirTemp("", "hone-dispatch-")
+		if err != nil {
 			return err
 		}
 		defer os.RemoveAll(o.dir)
@@ -178,12 +242,15 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 			return err
 		}
 	}
+
 	// The product's binary is not built if only the parts peak and gate run, and only in the cycle core.
-	if slices.Contains(o.cycles, product) || slices.Contains(o.cycles, secure) || slices.ContainsFunc(chosen, func(p dispatchPart) bool { return p != peakPart{} && p != pacedPart{} }) {
+	if slices.Contains(o.cycles, product) || slices.Contains(o.cycles, secure) ||
+		slices.ContainsFunc(chosen, func(p dispatchPart) bool { return p != peakPart{} && p != pacedPart{} }) {
 		if err := o.build(c.Context); err != nil {
 			return err
 		}
 	}
+
 	if o.profile != "" {
 		stopProfile, err := startProfile(filepath.Join(o.profile, "workers.pprof"))
 		if err != nil {
@@ -191,6 +258,7 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 		}
 		defer stopProfile()
 	}
+
 	var measures []measure.Measure
 	var partErrs error
 	for _, p := range chosen {
@@ -205,10 +273,12 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 				partErrs = errors.Join(partErrs, fmt.Errorf("%s: %w", p.name(), err))
 			}
 		}
+
 		if c.Context.Err() != nil {
 			break
 		}
 	}
+
 	if c.String("output") == "json" {
 		return errors.Join(partErrs, measure.WriteLines(os.Stdout, measures))
 	}

@@ -58,6 +58,7 @@ func (o *dispatchOptions) start(ctx context.Context, mode cycle) (_ *cluster, er
 	if err != nil {
 		return nil, err
 	}
+
 	var urls []string
 	c := &cluster{cycle: mode}
 	defer func() {
@@ -65,7 +66,10 @@ func (o *dispatchOptions) start(ctx context.Context, mode cycle) (_ *cluster, er
 			err = errors.Join(err, c.stop())
 		}
 	}()
-	scheme, token, caFile := "http://", "", filepath.Join(dir, "ca.key")
+
+	scheme := "http://"
+	token := ""
+	caFile := filepath.Join(dir, "ca.key")
 	if mode == secure {
 		authority, err := ca.New()
 		if err != nil {
@@ -74,42 +78,55 @@ func (o *dispatchOptions) start(ctx context.Context, mode cycle) (_ *cluster, er
 		if err := authority.Save(caFile); err != nil {
 			return nil, err
 		}
-		scheme, token = "https://", authority.Token(ca.NodeToken).Encode()
+		scheme = "https://"
+		token = authority.Token(ca.NodeToken).Encode()
 	}
+
 	for i := range cmp.Or(o.nodes, 3) {
 		http, peer, err := freePorts()
 		if err != nil {
 			return nil, err
 		}
+
 		n := &node{name: fmt.Sprintf("n%d", i+1), url: scheme + http, token: token}
 		n.command = []string{o.hone, "serve"}
 		if mode == secure {
 			n.command = append(n.command, "--ca", caFile)
 		}
+
 		if mode == core {
 			self, err := os.Executable()
 			if err != nil {
 				return nil, err
 			}
-			if n.command = []string{self, "core-node"}; o.profile != "" {
+			n.command = []string{self, "core-node"}
+			if o.profile != "" {
 				n.command = append(n.command, "--profile", o.profile)
 			}
 		}
-		n.command = append(n.command, "--node", n.name, "--data", filepath.Join(dir, n.name), "--lake", filepath.Join(dir, "lake"),
+
+		n.command = append(n.command, "--node", n.name, "--data",
+			filepath.Join(dir, n.name), "--lake", filepath.Join(dir, "lake"),
 			"--listen", http, "--peer-listen", peer)
 		if i > 0 {
 			n.command = append(n.command, "--join", urls[0])
 		}
-		if n.log, err = os.Create(filepath.Join(dir, n.name+".log")); err != nil {
+
+		n.log, err = os.Create(filepath.Join(dir, n.name+".log"))
+		if err != nil {
 			return nil, err
 		}
-		c.nodes, urls = append(c.nodes, n), append(urls, n.url)
+
+		c.nodes = append(c.nodes, n)
+		urls = append(urls, n.url)
 		if err := n.start(ctx); err != nil {
 			return nil, err
 		}
 	}
+
 	if mode == secure {
-		if token, err = operatorToken(ctx, filepath.Join(dir, "n1")); err != nil {
+		token, err = operatorToken(ctx, filepath.Join(dir, "n1"))
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -124,6 +141,7 @@ func freePorts() (http, peer string, err error) {
 		return "", "", err
 	}
 	defer first.Close()
+
 	second, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", "", err
@@ -135,11 +153,13 @@ func freePorts() (http, peer string, err error) {
 // start starts or restarts the process and waits until it responds.
 func (n *node) start(ctx context.Context) error {
 	n.process = exec.Command(n.command[0], n.command[1:]...)
-	n.process.Stdout, n.process.Stderr = n.log, n.log
+	n.process.Stdout = n.log
+	n.process.Stderr = n.log
 	n.exited = make(chan struct{})
 	if err := n.process.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", n.name, err)
 	}
+
 	go func(process *exec.Cmd, exited chan struct{}) {
 		_ = process.Wait() // the log says why
 		close(exited)
@@ -164,6 +184,7 @@ func (c *cluster) waitHealthy(ctx context.Context) error {
 		if err != nil {
 			return false
 		}
+
 		voting := 0
 		for _, m := range cluster.Members {
 			switch {
@@ -198,6 +219,7 @@ func (c *cluster) stop() error {
 			_ = n.process.Process.Signal(syscall.SIGINT) // it may have exited already
 		}
 	}
+
 	for _, n := range c.nodes {
 		if n.exited == nil {
 			continue
@@ -233,7 +255,8 @@ func (n *node) busyChildren(minCPU time.Duration) (busyChildren int) {
 	all, _ := filepath.Glob("/proc/[0-9]*")
 	for _, path := range all {
 		pid, _ := strconv.Atoi(filepath.Base(path))
-		if u, err := usageOf(&os.Process{Pid: pid}); err == nil && u.parent == n.process.Process.Pid && u.cpu >= minCPU {
+		u, err := usageOf(&os.Process{Pid: pid})
+		if err == nil && u.parent == n.process.Process.Pid && u.cpu >= minCPU {
 			busyChildren++
 		}
 	}
@@ -246,20 +269,35 @@ func usageOf(process *os.Process) (u usage, err error) {
 	if err != nil {
 		return u, err
 	}
+
 	// The name of the program, in parentheses, may hold spaces.
 	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
+
 	// Positions of the fields after the name; see proc(5). Times are in ticks of 10 ms.
-	const parent, user, system, childrenUser, childrenSystem, pages = 1, 11, 12, 13, 14, 21
-	if u.parent, err = strconv.Atoi(fields[parent]); err != nil {
+	const parent = 1
+	const user = 11
+	const system = 12
+	const childrenUser = 13
+	const childrenSystem = 14
+	const pages = 21
+	u.parent, err = strconv.Atoi(fields[parent])
+	if err != nil {
 		return u, err
 	}
-	for field, sum := range map[int]*time.Duration{user: &u.cpu, system: &u.cpu, childrenUser: &u.children, childrenSystem: &u.children} {
+
+	for field, sum := range map[int]*time.Duration{
+		user:           &u.cpu,
+		system:         &u.cpu,
+		childrenUser:   &u.children,
+		childrenSystem: &u.children,
+	} {
 		ticks, err := strconv.ParseInt(fields[field], 10, 64)
 		if err != nil {
 			return u, err
 		}
 		*sum += time.Duration(ticks) * (time.Second / 100)
 	}
+
 	resident, err := strconv.ParseInt(fields[pages], 10, 64)
 	u.resident = resident * int64(os.Getpagesize())
 	return u, err

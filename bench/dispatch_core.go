@@ -57,6 +57,7 @@ func startProfile(path string) (stop func(), err error) {
 	if err := pprof.StartCPUProfile(file); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
+
 	return func() {
 		pprof.StopCPUProfile()
 		_ = file.Close()
@@ -78,26 +79,48 @@ func coreNode(c *cli.Context) error {
 		return err
 	}
 	defer store.Close()
-	o := replica.Options{Dir: filepath.Join(c.String("data"), "raft"), Name: c.String("node"),
-		Peers: &replica.Peers{Listener: peers}, URL: "http://" + c.String("listen")}
+	o := replica.Options{
+		Dir:   filepath.Join(c.String("data"), "raft"),
+		Name:  c.String("node"),
+		Peers: &replica.Peers{Listener: peers},
+		URL:   "http://" + c.String("listen"),
+	}
 	o.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if join := c.String("join"); join != "" {
 		joined, err := api.New(join).Node(c.Context)
 		if err != nil {
 			return err
 		}
-		o.Cluster, o.Join = joined.Cluster, []string{join}
+		o.Cluster = joined.Cluster
+		o.Join = []string{join}
 	}
 	node, err := replica.New(o)
 	if err != nil {
 		return err
 	}
-	coord := coordinator.New(coordinator.Options{Node: node, Gates: acceptAll{}, Parts: store, Staging: noStaging{store}, Collection: store,
-		View: noView{}, Logger: o.Logger, Build: "bench"})
+	coord := coordinator.New(coordinator.Options{
+		Node:       node,
+		Gates:      acceptAll{},
+		Parts:      store,
+		Staging:    noStaging{store},
+		Collection: store,
+		View:       noView{},
+		Logger:     o.Logger,
+		Build:      "bench",
+	})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: o.Logger})
 	mux := http.NewServeMux()
-	httpapi.Register(httpapi.NewAPI(mux, "bench"), httpapi.Options{Coordinator: coord, Gates: acceptAll{}, Staging: noStaging{store},
-		Objects: store, Samples: noView{}, Queries: noView{}, Logger: o.Logger, Version: "bench", Started: time.Now()})
+	httpapi.Register(httpapi.NewAPI(mux, "bench"), httpapi.Options{
+		Coordinator: coord,
+		Gates:       acceptAll{},
+		Staging:     noStaging{store},
+		Objects:     store,
+		Samples:     noView{},
+		Queries:     noView{},
+		Logger:      o.Logger,
+		Version:     "bench",
+		Started:     time.Now(),
+	})
 	mux.Handle("GET /v1/workers", hub)
 
 	group, ctx := errgroup.WithContext(c.Context)
@@ -130,7 +153,12 @@ type acceptAll struct{}
 // placeholderPack is a placeholder for the key of a pack.
 const placeholderPack = "packs/0/00/0000000000000000000000000000000000000000000000000000000000000000.tar"
 
-func (acceptAll) Judge(_ context.Context, lookup func(string, int) (*loop.Definition, []string, error), _ uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
+func (acceptAll) Judge(
+	_ context.Context,
+	lookup func(string, int) (*loop.Definition, []string, error),
+	_ uint64,
+	deliveries []loop.Delivery,
+) ([]loop.Judged, error) {
 	out := make([]loop.Judged, len(deliveries))
 	for i := range deliveries {
 		d := &deliveries[i]
@@ -140,15 +168,27 @@ func (acceptAll) Judge(_ context.Context, lookup func(string, int) (*loop.Defini
 			out[i].Err = err
 			continue
 		}
+
 		for k, s := range d.Samples {
 			name := d.Unit.Name(k)
 			out[i].Verdicts = append(out[i].Verdicts, loop.Verdict{Index: s.Index, Accepted: true})
-			out[i].Samples = append(out[i].Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: name, Seed: loop.SampleSeed(definition.Seed, name),
-				Scenario: loop.Scenario{Codes: make([]loop.Code, len(definition.Space.Factors)), Fractions: make([]uint32, len(definition.Space.Factors))},
-				Weight:   1, Digest: s.Digest, Address: loop.Address{Key: placeholderPack, Offset: s.Offset, Length: s.Length},
-				Worker: d.Worker, Generator: d.Generator.Name + "@" + d.Generator.Version})
+			out[i].Samples = append(out[i].Samples, loop.SampleRow{
+				Campaign: d.Unit.Campaign,
+				Name:     name,
+				Seed:     loop.SampleSeed(definition.Seed, name),
+				Scenario: loop.Scenario{
+					Codes:     make([]loop.Code, len(definition.Space.Factors)),
+					Fractions: make([]uint32, len(definition.Space.Factors)),
+				},
+				Weight:    1,
+				Digest:    s.Digest,
+				Address:   loop.Address{Key: placeholderPack, Offset: s.Offset, Length: s.Length},
+				Worker:    d.Worker,
+				Generator: d.Generator.Name + "@" + d.Generator.Version,
+			})
 		}
 	}
+
 	return out, nil
 }
 
@@ -181,7 +221,9 @@ func (noView) SamplesByDigest(context.Context, []loop.Digest, uint64) ([]loop.Ke
 	return nil, nil
 }
 
-func (noView) ImportedSamples(context.Context, string, string, int, uint64, int, uint64) (*loop.Space, []loop.ImportedSample, error) {
+func (noView) ImportedSamples(
+	context.Context, string, string, int, uint64, int, uint64,
+) (*loop.Space, []loop.ImportedSample, error) {
 	return nil, nil, errNoView
 }
 

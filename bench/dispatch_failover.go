@@ -37,7 +37,8 @@ const (
 func (p failoverPart) run(ctx context.Context, o *dispatchOptions) (all []measure.Measure, err error) {
 	for _, size := range o.clusterSizes {
 		found, err := p.runOn(ctx, o, size)
-		if all = append(all, found...); err != nil {
+		all = append(all, found...)
+		if err != nil {
 			return all, fmt.Errorf("%d nodes: %w", size, err)
 		}
 	}
@@ -52,30 +53,43 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
+
 	if err := cluster.startCampaign(ctx, o.unitSize); err != nil {
 		return nil, err
 	}
+
 	// Start real workers. Their logs tell when they connect and when a unit is acknowledged.
 	acks := &acknowledgements{units: make(map[string]bool), startedAt: make(map[string]time.Time)}
 	workCtx, stopWorkers := context.WithCancel(ctx)
 	defer stopWorkers()
+
 	var agents errgroup.Group
 	var servers []string
 	for _, n := range cluster.nodes {
 		servers = append(servers, n.url)
 	}
+
 	for i := range failoverWorkers {
 		name := fmt.Sprintf("w%d", i)
-		agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{Server: strings.Join(servers, ","), Name: name, Slots: failoverSlots, Type: "bench",
-			Dir: filepath.Join(o.dir, fmt.Sprintf("failover-%d-%s", size, name)), Generators: []gpuworker.Generator{slowGenerator{o.payload, acks}}, Logger: slog.New(ackLogHandler{acks: acks})})
+		agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{
+			Server:     strings.Join(servers, ","),
+			Name:       name,
+			Slots:      failoverSlots,
+			Type:       "bench",
+			Dir:        filepath.Join(o.dir, fmt.Sprintf("failover-%d-%s", size, name)),
+			Generators: []gpuworker.Generator{slowGenerator{o.payload, acks}},
+			Logger:     slog.New(ackLogHandler{acks: acks}),
+		})
 		if err != nil {
 			return nil, err
 		}
 		agents.Go(func() error { return agent.Run(workCtx) })
 	}
+
 	if _, _, err := acks.await(ctx); err != nil {
 		return nil, err
 	}
+
 	// Kill the leader, time the recovery, and restart the killed node, over and over.
 	var gaps, leased []time.Duration
 	for i, resumed := 0, time.Now(); i < o.failovers; i++ {
@@ -84,19 +98,25 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 		if err != nil {
 			return nil, err
 		}
+
 		killed := acks.reset()
 		leader.kill()
 		var first time.Time
-		if first, resumed, err = acks.await(ctx); err != nil {
+		first, resumed, err = acks.await(ctx)
+		if err != nil {
 			return nil, fmt.Errorf("after %s was killed: %w", leader.name, err)
 		}
-		gaps, leased = append(gaps, first.Sub(killed)), append(leased, resumed.Sub(killed))
-		fmt.Fprintf(o.log, "%d nodes, failover %d of %d: a unit is acknowledged after %v, a newly leased one after %v\n",
+
+		gaps = append(gaps, first.Sub(killed))
+		leased = append(leased, resumed.Sub(killed))
+		fmt.Fprintf(o.log,
+			"%d nodes, failover %d of %d: a unit is acknowledged after %v, a newly leased one after %v\n",
 			size, i+1, o.failovers, gaps[i].Round(time.Millisecond), leased[i].Round(time.Millisecond))
 		if err := cluster.restart(ctx, leader); err != nil {
 			return nil, err
 		}
 	}
+
 	// Check that the cluster counts every sample that was acknowledged.
 	stopWorkers()
 	if err := agents.Wait(); err != nil {
@@ -106,22 +126,50 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 	if err != nil {
 		return nil, err
 	}
+
 	deliveries, units := acks.count()
 	lost := max(0, units*o.unitSize-int(committed))
 	name := fmt.Sprintf("failover/%d nodes/", size)
-	measures := []measure.Measure{{Name: name + "times", Value: float64(len(gaps)), Unit: "leaders",
-		Note: fmt.Sprintf("kill -9 of the leader; %d workers of %d slots, units of %v; defaults as shipped", failoverWorkers, failoverSlots, failoverUnit)},
-		measure.Measure{Name: name + "lost", Value: float64(lost), Unit: "samples", Note: "acknowledged, and not counted by the cluster"}.WithGoal(lost == 0, "0"),
-		{Name: name + "again", Value: float64(deliveries-units) / float64(len(gaps)), Unit: "units per leader", Note: "made twice, and counted once"}}
+	measures := []measure.Measure{{
+		Name:  name + "times",
+		Value: float64(len(gaps)),
+		Unit:  "leaders",
+		Note: fmt.Sprintf("kill -9 of the leader; %d workers of %d slots, units of %v; defaults as shipped",
+			failoverWorkers, failoverSlots, failoverUnit),
+	},
+		measure.Measure{
+			Name:  name + "lost",
+			Value: float64(lost),
+			Unit:  "samples",
+			Note:  "acknowledged, and not counted by the cluster",
+		}.WithGoal(lost == 0, "0"),
+		{
+			Name:  name + "again",
+			Value: float64(deliveries-units) / float64(len(gaps)),
+			Unit:  "units per leader",
+			Note:  "made twice, and counted once",
+		}}
+
 	return slices.Concat(measures, failoverTimes(name+"gap", gaps, "until a unit is acknowledged"),
 		failoverTimes(name+"leased", leased, "until a unit of the new leader is leased, made and acknowledged")), nil
 }
 
 // failoverTimes summarises the times from the kills until an event.
 func failoverTimes(name string, durations []time.Duration, note string) []measure.Measure {
-	underOneSecond := len(slices.DeleteFunc(slices.Clone(durations), func(d time.Duration) bool { return d >= time.Second }))
-	return []measure.Measure{quantile(name+"/p50", durations, .5), quantile(name+"/p95", durations, .95), quantile(name+"/max", durations, 1),
-		measure.Measure{Name: name + "/under 1 s", Value: float64(underOneSecond), Unit: "leaders", Note: note}.WithGoal(100*underOneSecond >= 95*len(durations), ">= 95 %%")}
+	underOneSecond := len(slices.DeleteFunc(slices.Clone(durations), func(d time.Duration) bool {
+		return d >= time.Second
+	}))
+	return []measure.Measure{
+		quantile(name+"/p50", durations, .5),
+		quantile(name+"/p95", durations, .95),
+		quantile(name+"/max", durations, 1),
+		measure.Measure{
+			Name:  name + "/under 1 s",
+			Value: float64(underOneSecond),
+			Unit:  "leaders",
+			Note:  note,
+		}.WithGoal(100*underOneSecond >= 95*len(durations), ">= 95 %%"),
+	}
 }
 
 // restart starts a killed node, and waits until the cluster is healthy and the node has replayed its log.
@@ -129,6 +177,7 @@ func (c *cluster) restart(ctx context.Context, n *node) error {
 	if err := errors.Join(n.start(ctx), c.waitHealthy(ctx)); err != nil {
 		return err
 	}
+
 	leader, err := c.client.Cluster(ctx)
 	if err != nil {
 		return err
@@ -174,6 +223,7 @@ func (l ackLogHandler) Handle(_ context.Context, r slog.Record) error {
 	a := l.acks
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	switch r.Message {
 	case "connected":
 		a.connected = cmp.Or(a.connected, r.Time)
@@ -188,6 +238,7 @@ func (l ackLogHandler) Handle(_ context.Context, r slog.Record) error {
 		}
 		delete(a.startedAt, l.unit)
 	}
+
 	return nil
 }
 
@@ -203,7 +254,9 @@ func (a *acknowledgements) count() (deliveries, units int) {
 func (a *acknowledgements) reset() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.connected, a.first, a.leased = time.Time{}, time.Time{}, time.Time{}
+	a.connected = time.Time{}
+	a.first = time.Time{}
+	a.leased = time.Time{}
 	return time.Now()
 }
 
@@ -212,7 +265,8 @@ func (a *acknowledgements) await(ctx context.Context) (first, leased time.Time, 
 	err = waitUntil(ctx, startTimeout, "units are leased and acknowledged", func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		first, leased = a.first, a.leased
+		first = a.first
+		leased = a.leased
 		return !leased.IsZero()
 	})
 	return first, leased, err
@@ -230,11 +284,13 @@ func (g slowGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(
 	g.acks.mu.Lock()
 	g.acks.startedAt[work.Unit.ID()] = time.Now()
 	g.acks.mu.Unlock()
+
 	select {
 	case <-time.After(failoverUnit):
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+
 	for _, s := range work.Samples {
 		content := make([]byte, g.payload)
 		copy(content, s.Name.Key())

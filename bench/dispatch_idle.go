@@ -31,6 +31,7 @@ func (o *dispatchOptions) measureIdle(ctx context.Context, mode cycle) (_ []meas
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
+
 	leader, err := cluster.leader(ctx)
 	if err != nil {
 		return nil, err
@@ -39,15 +40,18 @@ func (o *dispatchOptions) measureIdle(ctx context.Context, mode cycle) (_ []meas
 	if err != nil {
 		return nil, err
 	}
+
 	began := time.Now()
 	load, err := o.connectWorkers(ctx, cluster, o.idle, 1, false)
 	if err != nil {
 		return nil, err
 	}
 	defer load.close()
+
 	for _, w := range load.workers {
 		w.requestUnits(1)
 	}
+
 	connectTime := time.Since(began)
 	if err := load.sleep(o.idleFor); err != nil {
 		return nil, err
@@ -59,18 +63,38 @@ func (o *dispatchOptions) measureIdle(ctx context.Context, mode cycle) (_ []meas
 	if err := load.sleep(o.idleFor); err != nil {
 		return nil, err
 	}
+
 	after, err := leader.usage()
 	if err != nil {
 		return nil, err
 	}
+
 	const mebi = 1 << 20
 	name := "idle/" + string(mode)
 	resident := float64(after.resident) / mebi
 	return []measure.Measure{
-		{Name: name + "/workers", Value: float64(o.idle), Unit: "workers", Note: fmt.Sprintf("connected within %v; each has asked for a unit", connectTime.Round(time.Second/10))},
-		measure.Measure{Name: name + "/memory", Value: resident, Unit: "MiB", Note: "resident memory of the leader; the workers run in another process"}.
+		{
+			Name:  name + "/workers",
+			Value: float64(o.idle),
+			Unit:  "workers",
+			Note:  fmt.Sprintf("connected within %v; each has asked for a unit", connectTime.Round(time.Second/10)),
+		},
+		measure.Measure{
+			Name:  name + "/memory",
+			Value: resident,
+			Unit:  "MiB",
+			Note:  "resident memory of the leader; the workers run in another process",
+		}.
 			Against(float64(baseline.resident)/mebi).WithGoal(resident <= 200, "<= 200"),
-		{Name: name + "/each", Value: float64(after.resident-baseline.resident) / 1024 / float64(o.idle), Unit: "KiB per worker"},
-		{Name: name + "/cpu", Value: (after.cpu - before.cpu).Seconds() / o.idleFor.Seconds() * 100, Unit: "% of a core"},
+		{
+			Name:  name + "/each",
+			Value: float64(after.resident-baseline.resident) / 1024 / float64(o.idle),
+			Unit:  "KiB per worker",
+		},
+		{
+			Name:  name + "/cpu",
+			Value: (after.cpu - before.cpu).Seconds() / o.idleFor.Seconds() * 100,
+			Unit:  "% of a core",
+		},
 	}, nil
 }

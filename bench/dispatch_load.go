@@ -20,8 +20,8 @@ type loadGenerator struct {
 	// tls and header connect to a secure server; both are nil for a plain one.
 	tls    *tls.Config
 	header http.Header
-	// sendBytes makes the workers send real sample bytes. In a closed loop, a worker requests a unit whenever one of its
-	// units is committed.
+	// sendBytes makes the workers send real sample bytes. In a closed loop, a worker requests a unit whenever one of
+	// its units is committed.
 	sendBytes, closedLoop bool
 	payload               int
 	workers               []*worker
@@ -65,7 +65,12 @@ func (t *loadStats) recordResponse(count *uint64, now time.Time, latency time.Du
 func (t *loadStats) begin() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.since, t.committed, t.lost, t.later, t.leaseLatencies, t.commitLatencies = time.Now(), 0, 0, 0, nil, nil
+	t.since = time.Now()
+	t.committed = 0
+	t.lost = 0
+	t.later = 0
+	t.leaseLatencies = nil
+	t.commitLatencies = nil
 }
 
 // loadResult is a snapshot of [loadStats] at the end of a measurement.
@@ -78,27 +83,50 @@ type loadResult struct {
 func (t *loadStats) end() loadResult {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c := loadResult{time.Since(t.since).Seconds(), t.committed, t.lost, t.later, t.leaseLatencies, t.commitLatencies}
+
+	c := loadResult{
+		seconds:         time.Since(t.since).Seconds(),
+		committed:       t.committed,
+		lost:            t.lost,
+		later:           t.later,
+		leaseLatencies:  t.leaseLatencies,
+		commitLatencies: t.commitLatencies,
+	}
 	t.since = time.Time{}
 	return c
 }
 
 // connectWorkers connects simulated workers to the leader.
-func (o *dispatchOptions) connectWorkers(ctx context.Context, c *cluster, connections, slots int, closedLoop bool) (*loadGenerator, error) {
+func (o *dispatchOptions) connectWorkers(
+	ctx context.Context, c *cluster, connections, slots int, closedLoop bool,
+) (*loadGenerator, error) {
 	leader, err := c.leader(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConns, transport.MaxIdleConnsPerHost, transport.MaxConnsPerHost = 64, 64, 64
-	load := &loadGenerator{server: leader.url, client: &http.Client{Transport: transport}, sendBytes: c.cycle != core, closedLoop: closedLoop, payload: o.payload}
+	transport.MaxIdleConns = 64
+	transport.MaxIdleConnsPerHost = 64
+	transport.MaxConnsPerHost = 64
+	load := &loadGenerator{
+		server:     leader.url,
+		client:     &http.Client{Transport: transport},
+		sendBytes:  c.cycle != core,
+		closedLoop: closedLoop,
+		payload:    o.payload,
+	}
+
 	if c.cycle == secure {
-		load.tls, load.header = c.client.TLSConfig(), http.Header{"Authorization": {c.client.Credentials(leader.url)}}
+		load.tls = c.client.TLSConfig()
+		load.header = http.Header{"Authorization": {c.client.Credentials(leader.url)}}
 		transport.TLSClientConfig = c.client.TLSConfig()
 	}
+
 	load.ctx, load.fail = context.WithCancelCause(ctx)
 	var group errgroup.Group
 	group.SetLimit(16)
+
 	for i := range connections {
 		w := &worker{name: fmt.Sprintf("w%d", i), load: load, deliveredAt: make(map[string]time.Time)}
 		load.workers = append(load.workers, w)
@@ -114,6 +142,7 @@ func (o *dispatchOptions) connectWorkers(ctx context.Context, c *cluster, connec
 			return nil
 		})
 	}
+
 	if err := group.Wait(); err != nil {
 		load.close()
 		return nil, err

@@ -16,12 +16,20 @@ func quantiles(name string, durations []time.Duration) []measure.Measure {
 	if len(durations) == 0 {
 		return nil
 	}
-	return []measure.Measure{quantile(name+"/p50", durations, .5), quantile(name+"/p99", durations, .99), quantile(name+"/max", durations, 1)}
+	return []measure.Measure{
+		quantile(name+"/p50", durations, .5),
+		quantile(name+"/p99", durations, .99),
+		quantile(name+"/max", durations, 1),
+	}
 }
 
 func quantile(name string, durations []time.Duration, q float64) measure.Measure {
 	sorted := slices.Sorted(slices.Values(durations))
-	return measure.Measure{Name: name, Value: sorted[int(math.Ceil(q*float64(len(sorted))))-1].Seconds() * 1000, Unit: "ms"}
+	return measure.Measure{
+		Name:  name,
+		Value: sorted[int(math.Ceil(q*float64(len(sorted))))-1].Seconds() * 1000,
+		Unit:  "ms",
+	}
 }
 
 // measureFsync repeatedly appends 4 KiB to a file and syncs it, which bounds the rate of sequential durable writes. The
@@ -34,6 +42,7 @@ func (o *dispatchOptions) measureFsync(name string) (_ []measure.Measure, err er
 	defer func() {
 		err = errors.Join(err, file.Close(), os.Remove(filepath.Join(o.dir, filepath.Base(file.Name()))))
 	}()
+
 	syncFor := measure.OrQuick(2*time.Second, 50*time.Millisecond)
 	var page [4096]byte
 	var durations []time.Duration
@@ -47,6 +56,11 @@ func (o *dispatchOptions) measureFsync(name string) (_ []measure.Measure, err er
 		}
 		durations = append(durations, time.Since(start))
 	}
-	return append(quantiles(name, durations), measure.Measure{Name: name, Value: float64(len(durations)) / syncFor.Seconds(), Unit: "/s",
-		Note: "4 KiB appended and synced, one after another"}), nil
+
+	return append(quantiles(name, durations), measure.Measure{
+		Name:  name,
+		Value: float64(len(durations)) / syncFor.Seconds(),
+		Unit:  "/s",
+		Note:  "4 KiB appended and synced, one after another",
+	}), nil
 }

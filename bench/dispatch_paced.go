@@ -35,6 +35,7 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
+
 	if err := cluster.startCampaign(ctx, o.unitSize); err != nil {
 		return nil, err
 	}
@@ -43,13 +44,16 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_
 		return nil, err
 	}
 	defer load.close()
-	if err := errors.Join(load.requestAtRate(o.rate, measure.OrQuick(pacedWarmUp, pacedWarmUp/30)), load.sleep(drainTime)); err != nil {
+
+	if err := errors.Join(load.requestAtRate(o.rate, measure.OrQuick(pacedWarmUp, pacedWarmUp/30)),
+		load.sleep(drainTime)); err != nil {
 		return nil, err
 	}
 	before, err := cluster.usage()
 	if err != nil {
 		return nil, err
 	}
+
 	load.loadStats.begin()
 	if err := load.requestAtRate(o.rate, o.duration); err != nil {
 		return nil, err
@@ -61,13 +65,18 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_
 	if err := load.sleep(drainTime); err != nil {
 		return nil, err
 	}
-	result, seconds := load.loadStats.end(), o.duration.Seconds()
+
+	result := load.loadStats.end()
+	seconds := o.duration.Seconds()
 	name := "gate/" + string(mode)
 	throughput := float64(result.committed) / seconds
-	measures := []measure.Measure{measure.Measure{Name: name + "/units", Value: throughput, Unit: "units/s", Note: o.unitNote(mode)}.
-		WithGoal(throughput >= .99*float64(o.rate), "%d, sustained for %v", o.rate, o.duration),
+	measures := []measure.Measure{
+		measure.Measure{Name: name + "/units", Value: throughput, Unit: "units/s", Note: o.unitNote(mode)}.
+			WithGoal(throughput >= .99*float64(o.rate), "%d, sustained for %v", o.rate, o.duration),
 		{Name: name + "/samples", Value: throughput * float64(o.unitSize), Unit: "samples/s"},
-		{Name: name + "/lost", Value: float64(result.lost + result.later), Unit: "units"}}
+		{Name: name + "/lost", Value: float64(result.lost + result.later), Unit: "units"},
+	}
+
 	for _, m := range quantiles(name+"/start", result.leaseLatencies) {
 		if m.Name == name+"/start/p99" {
 			m = m.WithGoal(m.Value <= 5, "<= 5 ms")
@@ -75,6 +84,7 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_
 		}
 		measures = append(measures, m)
 	}
+
 	measures = append(measures, quantiles(name+"/commit", result.commitLatencies)...)
 	return append(measures, cluster.cpuMeasures(name, before, after, seconds, true)...), nil
 }
@@ -89,21 +99,25 @@ const drainTime = time.Second
 func (c *loadGenerator) requestAtRate(rate int, d time.Duration) error {
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	requested, began := 0, time.Now()
+
+	requested := 0
+	began := time.Now()
 	for {
 		since := time.Since(began)
 		for due := int(min(since, d).Seconds() * float64(rate)); requested < due; requested++ {
 			c.workers[requested%len(c.workers)].requestUnits(1)
 		}
+
 		if since >= d {
-			// A delivery is sent with the worker's next request, and none will follow. So wait for the last leases, and then
-			// send their deliveries with a request for no units.
+			// A delivery is sent with the worker's next request, and none will follow. So wait for the last leases, and
+			// then send their deliveries with a request for no units.
 			err := c.sleep(10 * time.Millisecond)
 			for _, w := range c.workers {
 				w.requestUnits(0)
 			}
 			return err
 		}
+
 		select {
 		case <-tick.C:
 		case <-c.ctx.Done():
@@ -117,7 +131,9 @@ func (o *dispatchOptions) unitNote(mode cycle) string {
 	if mode == core {
 		dataPath = "samples' bytes are not moved; their rows are written to a part, and the part's reference is committed"
 	}
-	return fmt.Sprintf("a unit is %d samples of %d bytes; %s; packs, parts and the logs of three nodes are synced before a unit is acknowledged", o.unitSize, o.payload, dataPath)
+	return fmt.Sprintf(
+		"a unit is %d samples of %d bytes; %s; packs, parts and the logs of three nodes are synced before a unit is acknowledged",
+		o.unitSize, o.payload, dataPath)
 }
 
 // usage returns the resource usage of each node.
@@ -135,14 +151,20 @@ func (c *cluster) usage() ([]usage, error) {
 
 // cpuMeasures returns the CPU use, in percent of one core, of the busiest node (the leader) and of all nodes together.
 func (c *cluster) cpuMeasures(name string, before, after []usage, seconds float64, withGoal bool) []measure.Measure {
-	busiest, sum := 0.0, 0.0
+	busiest := 0.0
+	sum := 0.0
 	for i := range before {
 		share := (after[i].cpu - before[i].cpu).Seconds() / seconds * 100
-		busiest, sum = max(busiest, share), sum+share
+		busiest = max(busiest, share)
+		sum = sum + share
 	}
+
 	leader := measure.Measure{Name: name + "/cpu/leader", Value: busiest, Unit: "% of a core"}
 	if withGoal {
 		leader = leader.WithGoal(busiest < 20, "< 20")
 	}
-	return []measure.Measure{leader, {Name: name + "/cpu/nodes", Value: sum, Unit: "% of a core", Note: "of all three nodes"}}
+	return []measure.Measure{
+		leader,
+		{Name: name + "/cpu/nodes", Value: sum, Unit: "% of a core", Note: "of all three nodes"},
+	}
 }

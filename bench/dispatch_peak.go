@@ -41,6 +41,7 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 			err = errors.Join(err, c.close())
 		}
 	}()
+
 	for _, mode := range o.cycles {
 		c, err := o.startHone(ctx, mode)
 		if err != nil {
@@ -48,13 +49,17 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 		}
 		all = append(all, c)
 	}
+
 	others, err := o.peerContenders(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	all = append(all, others...)
+
 	// Run each configuration, which is a contender with a number of connections, once per repetition.
-	rates, costs := make(map[string][]float64), make(map[string][]float64)
+	rates := make(map[string][]float64)
+	costs := make(map[string][]float64)
 	last := make(map[string]runResult)
 	var order []string
 	for i := range o.repeat {
@@ -68,24 +73,37 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 					fmt.Fprintf(o.log, "%s: reading %d of %d failed: %v\n", configuration, i+1, o.repeat, runErr)
 					continue
 				}
+
 				fmt.Fprintf(o.log, "%s: reading %d of %d, %.0f units/s\n", configuration, i+1, o.repeat, r.rate)
 				if rates[configuration] == nil {
 					order = append(order, configuration)
 				}
-				rates[configuration], costs[configuration], last[configuration] = append(rates[configuration], r.rate), append(costs[configuration], r.cost), r
+				rates[configuration], costs[configuration], last[configuration] = append(rates[configuration],
+					r.rate), append(costs[configuration], r.cost), r
 			}
 		}
 	}
+
 	// The rate is the mean over the runs. The other measures are those of the last run.
 	for _, configuration := range order {
 		mean, lower, upper := measure.Interval(rates[configuration])
-		measures = append(measures, measure.Measure{Name: configuration + "/units", Value: mean, Unit: "units/s", Note: last[configuration].note}.Within(lower, upper))
+		measures = append(measures, measure.Measure{
+			Name:  configuration + "/units",
+			Value: mean,
+			Unit:  "units/s",
+			Note:  last[configuration].note,
+		}.Within(lower, upper))
 		measures = append(measures, last[configuration].measures...)
 	}
+
 	for _, n := range o.connections {
-		if secureName, plainName := fmt.Sprint("peak/hone-secure/", n), fmt.Sprint("peak/hone-product/", n); rates[secureName] != nil && rates[plainName] != nil {
-			measures = append(measures, compareWithPlain(fmt.Sprintf("secure/%d/units", n), "units/s", rates[secureName], rates[plainName]),
-				compareWithPlain(fmt.Sprintf("secure/%d/processors", n), "µs/unit", costs[secureName], costs[plainName]))
+		secureName := fmt.Sprint("peak/hone-secure/", n)
+		plainName := fmt.Sprint("peak/hone-product/", n)
+		if rates[secureName] != nil && rates[plainName] != nil {
+			measures = append(measures,
+				compareWithPlain(fmt.Sprintf("secure/%d/units", n), "units/s", rates[secureName], rates[plainName]),
+				compareWithPlain(fmt.Sprintf("secure/%d/processors", n),
+					"µs/unit", costs[secureName], costs[plainName]))
 		}
 	}
 	return measures, err
@@ -120,9 +138,11 @@ func (u *honeContender) runOnce(ctx context.Context, connections int) (r runResu
 		return r, err
 	}
 	defer load.close()
+
 	for _, w := range load.workers {
 		w.requestUnits(window)
 	}
+
 	if err := load.sleep(measure.OrQuick(peakWarmUp, peakWarmUp/20)); err != nil {
 		return r, err
 	}
@@ -130,31 +150,42 @@ func (u *honeContender) runOnce(ctx context.Context, connections int) (r runResu
 	if err != nil {
 		return r, err
 	}
+
 	entries, err := u.entries(ctx)
 	if err != nil {
 		return r, err
 	}
+
 	load.loadStats.begin()
 	if err := load.sleep(u.o.duration); err != nil {
 		return r, err
 	}
+
 	result := load.loadStats.end()
 	after, err := u.cluster.usage()
 	if err != nil {
 		return r, err
 	}
+
 	entriesAfter, err := u.entries(ctx)
 	if err != nil {
 		return r, err
 	}
-	r.rate, r.note = float64(result.committed)/result.seconds, u.o.unitNote(u.cluster.cycle)
+
+	r.rate = float64(result.committed) / result.seconds
+	r.note = u.o.unitNote(u.cluster.cycle)
 	for i := range after {
 		r.cost += float64((after[i].cpu - before[i].cpu).Microseconds()) / float64(max(1, result.committed))
 	}
+
 	name := fmt.Sprintf("peak/%s/%d", u.name(), connections)
 	r.measures = append(r.measures,
 		measure.Measure{Name: name + "/samples", Value: r.rate * float64(u.o.unitSize), Unit: "samples/s"},
-		measure.Measure{Name: name + "/batch", Value: float64(result.committed) / float64(max(1, entriesAfter-entries)), Unit: "units per entry"},
+		measure.Measure{
+			Name:  name + "/batch",
+			Value: float64(result.committed) / float64(max(1, entriesAfter-entries)),
+			Unit:  "units per entry",
+		},
 		measure.Measure{Name: name + "/window", Value: float64(window * connections), Unit: "units out"},
 		measure.Measure{Name: name + "/lost", Value: float64(result.lost + result.later), Unit: "units"})
 	r.measures = append(r.measures, quantiles(name+"/start", result.leaseLatencies)...)

@@ -25,6 +25,7 @@ func (o *dispatchOptions) peerContenders(ctx context.Context) ([]contender, erro
 	if o.peers == "" {
 		return nil, nil
 	}
+
 	out, err := exec.CommandContext(ctx, o.peers, "--peer", "list").Output()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", o.peers, err)
@@ -33,6 +34,7 @@ func (o *dispatchOptions) peerContenders(ctx context.Context) ([]contender, erro
 	if err != nil {
 		return nil, err
 	}
+
 	var all []contender
 	for _, kind := range slices.Compact(kinds) {
 		all = append(all, &peer{o, kind})
@@ -46,7 +48,8 @@ func (p *peer) close() error { return nil }
 
 func (p *peer) runOnce(ctx context.Context, connections int) (r runResult, err error) {
 	window := max(connections, p.o.window)
-	command := exec.CommandContext(ctx, p.o.peers, "--peer", p.kind, "--connections", strconv.Itoa(connections), "--window", strconv.Itoa(window),
+	command := exec.CommandContext(ctx, p.o.peers, "--peer", p.kind, "--connections",
+		strconv.Itoa(connections), "--window", strconv.Itoa(window),
 		"--payload", strconv.Itoa(p.o.payload), "--seconds", p.o.duration.String(), "--dir", p.o.dir)
 	var stderr bytes.Buffer
 	command.Stderr = &stderr
@@ -54,6 +57,7 @@ func (p *peer) runOnce(ctx context.Context, connections int) (r runResult, err e
 	if err != nil {
 		return r, fmt.Errorf("%s: %w\n%s", p.o.peers, err, stderr.String())
 	}
+
 	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
 		var m measure.Measure
 		if err := decoder.Decode(&m); err != nil {
@@ -61,10 +65,12 @@ func (p *peer) runOnce(ctx context.Context, connections int) (r runResult, err e
 		}
 		r.measures = append(r.measures, m)
 	}
+
 	if len(r.measures) == 0 || !strings.HasSuffix(r.measures[0].Name, "/units") {
 		return r, errors.New("the peer reported no throughput")
 	}
-	r.rate, r.note = r.measures[0].Value, r.measures[0].Note
+	r.rate = r.measures[0].Value
+	r.note = r.measures[0].Note
 	r.measures = r.measures[1:]
 	return r, nil
 }

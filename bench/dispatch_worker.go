@@ -82,7 +82,11 @@ func (c *bufferedConn) flush() error {
 
 // connect opens the WebSocket, sends Hello and waits for Welcome.
 func (w *worker) connect(ctx context.Context, server string, slots int) error {
-	dialer := websocket.Dialer{Subprotocols: []string{gpuworker.Subprotocol}, HandshakeTimeout: startTimeout, ReadBufferSize: 4 << 10, WriteBufferSize: 1 << 10,
+	dialer := websocket.Dialer{
+		Subprotocols:     []string{gpuworker.Subprotocol},
+		HandshakeTimeout: startTimeout,
+		ReadBufferSize:   4 << 10,
+		WriteBufferSize:  1 << 10,
 		NetDialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			if err != nil {
@@ -94,23 +98,33 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 			w.tcp = &bufferedConn{Conn: conn}
 			w.tcp.beforeRead = func() { _ = w.tcp.flush() } // on error the read fails too
 			return w.tcp, nil
-		}}
+		},
+	}
 	dialer.NetDialTLSContext = dialer.NetDialContext
 	conn, resp, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(server, "http")+"/v1/workers", w.load.header)
 	if resp != nil {
 		defer resp.Body.Close()
 	}
+
 	if err != nil {
 		if resp != nil {
 			err = fmt.Errorf("%w: %s", err, resp.Status)
 		}
 		return fmt.Errorf("worker %s: %w", w.name, err)
 	}
+
 	w.conn = conn
-	hello := &wire.Hello{Name: w.name, Instance: strings.Repeat("0", 16) + w.name, Slots: slots, Type: "bench", Generators: []wire.Generator{{Name: benchGenerator.Name, Version: benchGenerator.Version}}}
+	hello := &wire.Hello{
+		Name:       w.name,
+		Instance:   strings.Repeat("0", 16) + w.name,
+		Slots:      slots,
+		Type:       "bench",
+		Generators: []wire.Generator{{Name: benchGenerator.Name, Version: benchGenerator.Version}},
+	}
 	if err := w.send(wire.Frame{Hello: hello}); err != nil {
 		return err
 	}
+
 	f, err := w.read()
 	if err == nil && f.Welcome == nil {
 		err = errors.New("the server sent no welcome frame")
@@ -118,7 +132,9 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", w.name, err)
 	}
-	w.maxInline, w.tcp.beforeRead = f.Welcome.MaxInline, w.flush
+
+	w.maxInline = f.Welcome.MaxInline
+	w.tcp.beforeRead = w.flush
 	return nil
 }
 
@@ -131,11 +147,13 @@ func (w *worker) read() (f wire.Frame, err error) {
 	if err != nil {
 		return f, err
 	}
+
 	b, err := io.ReadAll(r)
 	if err != nil {
 		return f, err
 	}
-	if f, err = wire.Decode(b); err != nil {
+	f, err = wire.Decode(b)
+	if err != nil {
 		return f, err
 	}
 	if f.Error != nil {
@@ -180,6 +198,7 @@ func (w *worker) sendCredits() {
 // work reads until the connection ends.
 func (w *worker) work(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { w.conn.Close() })()
+
 	for {
 		f, err := w.read()
 		switch {
@@ -211,6 +230,7 @@ func (w *worker) handleLeases(ctx context.Context, leases []wire.Lease) {
 		w.creditTimes = w.creditTimes[1:]
 	}
 	w.mu.Unlock()
+
 	// A bundle is the archive of a unit's samples. Small ones travel inside one shared delivery. A large one is first
 	// uploaded (staged) over HTTP, and then delivered alone.
 	batch := w.delivery()
@@ -223,6 +243,7 @@ func (w *worker) handleLeases(ctx context.Context, leases []wire.Lease) {
 		if w.load.onLease != nil {
 			w.load.onLease(unit)
 		}
+
 		samples, bundle := w.load.generate(unit)
 		if len(bundle) <= w.maxInline {
 			if len(batch.samples)+len(samples) > loop.MaxUnit {
@@ -231,6 +252,7 @@ func (w *worker) handleLeases(ctx context.Context, leases []wire.Lease) {
 			batch.add(l.Unit, samples, bundle)
 			continue
 		}
+
 		w.load.running.Go(func() {
 			if err := w.load.stage(ctx, w.name, unit, bundle); err != nil {
 				if ctx.Err() == nil {
@@ -267,26 +289,36 @@ func (p *deliveryBatch) send() {
 	if len(p.units) == 0 {
 		return
 	}
+
 	w := p.worker
 	rows, err := wire.EncodeRows(p.samples)
 	if err != nil {
 		w.load.fail(err)
 		return
 	}
-	b := wire.Encode(wire.Frame{Delivery: &wire.Delivery{Worker: w.name, Generator: wire.Generator{Name: benchGenerator.Name, Version: benchGenerator.Version},
-		Rows: rows, Units: p.units}})
+
+	b := wire.Encode(wire.Frame{Delivery: &wire.Delivery{
+		Worker:    w.name,
+		Generator: wire.Generator{Name: benchGenerator.Name, Version: benchGenerator.Version},
+		Rows:      rows,
+		Units:     p.units,
+	}})
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	now := time.Now()
 	for i := range p.units {
 		w.deliveredAt[p.units[i].Unit] = now
 	}
+
 	if w.load.closedLoop {
 		_ = w.conn.WriteMessage(websocket.BinaryMessage, b) // the reader reports connection errors
 	} else {
 		w.pendingDeliveries = append(w.pendingDeliveries, b)
 	}
-	p.units, p.samples = nil, nil
+	p.units = nil
+	p.samples = nil
 }
 
 // handleResponses counts responses and, in a closed loop, requests as many new units.
@@ -294,6 +326,7 @@ func (w *worker) handleResponses(responses []wire.UnitStatus, count *uint64) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	for i := range responses {
 		deliveredAt, ok := w.deliveredAt[responses[i].Unit]
 		if !ok {
@@ -316,15 +349,19 @@ func (c *loadGenerator) generate(u loop.Unit) (samples []loop.Staged, bundle []b
 		if c.sendBytes {
 			copy(content, u.Name(i).Key())
 			var err error
-			if bundle, s.Digest, err = loop.AppendSample(bundle, u.Name(i).Key(), []loop.Member{{Ext: "bin", Bytes: content}}); err != nil {
+			bundle, s.Digest, err = loop.AppendSample(bundle, u.Name(i).Key(),
+				[]loop.Member{{Ext: "bin", Bytes: content}})
+			if err != nil {
 				panic(err) // the key and the member are always valid
 			}
 			s.Length = int64(len(bundle)) - s.Offset
 		} else {
-			s.Offset, s.Length = int64(i*c.payload), int64(c.payload)
+			s.Offset = int64(i * c.payload)
+			s.Length = int64(c.payload)
 		}
 		samples = append(samples, s)
 	}
+
 	if c.sendBytes {
 		bundle = loop.AppendEnd(bundle)
 	}
@@ -333,16 +370,19 @@ func (c *loadGenerator) generate(u loop.Unit) (samples []loop.Staged, bundle []b
 
 // stage stages a bundle.
 func (c *loadGenerator) stage(ctx context.Context, worker string, u loop.Unit, bundle []byte) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPut, c.server+"/v1/staging/"+worker+"/"+u.ID()+"/"+loop.Bundle, bytes.NewReader(bundle))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPut,
+		c.server+"/v1/staging/"+worker+"/"+u.ID()+"/"+loop.Bundle, bytes.NewReader(bundle))
 	if err != nil {
 		return err
 	}
+
 	maps.Copy(r.Header, c.header)
 	resp, err := c.client.Do(r)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
+
 	text, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode != http.StatusOK {
 		err = fmt.Errorf("stage: %s: %s", resp.Status, text)

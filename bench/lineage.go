@@ -32,7 +32,11 @@ func lineageCommand() *cli.Command {
 			"and the restarted server is asked for the lineage of some samples.",
 		Flags: []cli.Flag{
 			&cli.Uint64Flag{Name: "samples", Value: 10_000_000, Usage: "how many `SAMPLES` there are"},
-			&cli.StringFlag{Name: "data", Usage: "keep the server's data in `DIR`, and reuse existing data", DefaultText: "a new one, removed at the end"},
+			&cli.StringFlag{
+				Name:        "data",
+				Usage:       "keep the server's data in `DIR`, and reuse existing data",
+				DefaultText: "a new one, removed at the end",
+			},
 			&cli.StringFlag{Name: "hone", Usage: "measure this `BINARY`", DefaultText: "one built from this checkout"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"},
 		},
@@ -52,18 +56,24 @@ const tracedCampaign = "traced"
 
 func measureLineage(ctx context.Context, binary, dir string, samples uint64) (all []measure.Measure, err error) {
 	if dir == "" {
-		if dir, err = os.MkdirTemp("", "hone-lineage-"); err != nil {
+		dir, err = os.MkdirTemp("", "hone-lineage-")
+		if err != nil {
 			return nil, err
 		}
 		defer os.RemoveAll(dir)
 	}
-	if binary, err = buildIfNeeded(ctx, binary, dir); err != nil {
+
+	binary, err = buildIfNeeded(ctx, binary, dir)
+	if err != nil {
 		return nil, err
 	}
+
 	data := filepath.Join(dir, "server")
+
 	// Fill the lake, unless an earlier run has. The samples are committed directly, while the server is stopped.
 	if _, err := os.Stat(filepath.Join(dir, "complete")); err != nil {
-		if err := withServer(ctx, binary, data, func(client *api.Client, _ *os.Process) error { return openRound(ctx, client, samples) }); err != nil {
+		if err := withServer(ctx, binary, data,
+			func(client *api.Client, _ *os.Process) error { return openRound(ctx, client, samples) }); err != nil {
 			return nil, err
 		}
 		if err := commitSamples(ctx, data, samples); err != nil {
@@ -73,6 +83,7 @@ func measureLineage(ctx context.Context, binary, dir string, samples uint64) (al
 			return nil, err
 		}
 	}
+
 	err = withServer(ctx, binary, data, func(client *api.Client, server *os.Process) error {
 		all, err = traceSamples(ctx, binary, client, server, samples)
 		return err
@@ -86,6 +97,7 @@ func withServer(ctx context.Context, binary, data string, f func(*api.Client, *o
 	if err != nil {
 		return err
 	}
+
 	address := listener.Addr().String()
 	listener.Close()
 	server := exec.CommandContext(ctx, binary, "serve", "--data", data, "--listen", address)
@@ -93,10 +105,12 @@ func withServer(ctx context.Context, binary, data string, f func(*api.Client, *o
 	if err := server.Start(); err != nil {
 		return err
 	}
+
 	defer func() {
 		_ = server.Process.Signal(os.Interrupt)
 		_ = server.Wait() // it was interrupted above
 	}()
+
 	client := api.New("http://" + address)
 	client.Patience = 10 * time.Minute
 	return f(client, server.Process)
@@ -110,11 +124,13 @@ func openRound(ctx context.Context, client *api.Client, samples uint64) error {
 	if _, err := client.PutPolicy(ctx, []byte("name: follows\nstrategy: hone\n"), api.Because{}); err != nil {
 		return err
 	}
+
 	var rows strings.Builder
 	const outcomes = 50_000
 	for i := range outcomes {
 		// The model fails one row in 20, and also one in three in the slice f0=a, f1=b.
-		fmt.Fprintf(&rows, `{"example":"e%d","correct":%v,"scenario":{`, i, i%20 != 0 && (benchLevel(i, 0) != "a" || benchLevel(i, 1) != "b" || i%3 != 0))
+		fmt.Fprintf(&rows, `{"example":"e%d","correct":%v,"scenario":{`,
+			i, i%20 != 0 && (benchLevel(i, 0) != "a" || benchLevel(i, 1) != "b" || i%3 != 0))
 		for f := range benchFactors {
 			if f > 0 {
 				rows.WriteByte(',')
@@ -123,16 +139,23 @@ func openRound(ctx context.Context, client *api.Client, samples uint64) error {
 		}
 		rows.WriteString("}}\n")
 	}
-	if _, err := client.PostOutcomes(ctx, api.OutcomesOptions{Space: benchSpace, Model: "net@1", Key: "all"}, strings.NewReader(rows.String())); err != nil {
+
+	_, err := client.PostOutcomes(ctx, api.OutcomesOptions{Space: benchSpace, Model: "net@1", Key: "all"},
+		strings.NewReader(rows.String()))
+	if err != nil {
 		return err
 	}
 	if _, err := client.SealModel(ctx, "net", "1", outcomes); err != nil {
 		return err
 	}
-	campaign := fmt.Sprintf("name: %s\nspace: %s\npolicy: follows\ngenerator: none\nsamples: %d\nrounds: 1\nlearn_from: [{model_line: net}]\n", tracedCampaign, benchSpace, samples)
+
+	campaign := fmt.Sprintf(
+		"name: %s\nspace: %s\npolicy: follows\ngenerator: none\nsamples: %d\nrounds: 1\nlearn_from: [{model_line: net}]\n",
+		tracedCampaign, benchSpace, samples)
 	if _, err := client.CreateCampaign(ctx, []byte(campaign)); err != nil {
 		return err
 	}
+
 	for {
 		c, err := client.Campaign(ctx, tracedCampaign)
 		if err != nil || c.Round == 1 {
@@ -148,14 +171,18 @@ func commitSamples(ctx context.Context, data string, samples uint64) (err error)
 	if err != nil {
 		return err
 	}
+
 	store, err := lake.Open(lake.Options{Dir: filepath.Join(data, "lake")})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
+
 	runCtx, stop := context.WithCancel(ctx)
 	defer stop()
-	isLeader, runErr := make(chan struct{}), make(chan error, 1)
+
+	isLeader := make(chan struct{})
+	runErr := make(chan error, 1)
 	go func() {
 		runErr <- node.Run(runCtx, func(ctx context.Context) error {
 			close(isLeader)
@@ -163,6 +190,7 @@ func commitSamples(ctx context.Context, data string, samples uint64) (err error)
 			return nil
 		})
 	}()
+
 	select {
 	case <-isLeader:
 	case err := <-runErr:
@@ -189,6 +217,7 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 		v, _ := s.Space(benchSpace, 0)
 		space = v.Space
 	})
+
 	if round.Decided == nil {
 		return errors.New("the campaign has no round")
 	}
@@ -196,15 +225,24 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	// Reserve the indices of every component, and then commit rows for those of the training components.
 	var reserve state.Commit
 	for i := range round.Decided.Round.Components {
 		component := &round.Decided.Round.Components[i]
-		reserve.Extensions = append(reserve.Extensions, state.Extension{Campaign: tracedCampaign, Round: 1, Domain: component.Domain, Component: component.Number, Reserved: component.Quota})
+		reserve.Extensions = append(reserve.Extensions, state.Extension{
+			Campaign:  tracedCampaign,
+			Round:     1,
+			Domain:    component.Domain,
+			Component: component.Number,
+			Reserved:  component.Quota,
+		})
 	}
+
 	if _, err := c.node.Propose(ctx, state.Command{Commit: &reserve}); err != nil {
 		return err
 	}
+
 	for i := range round.Decided.Round.Components {
 		component := &round.Decided.Round.Components[i]
 		for first := uint64(0); component.Domain == loop.Train && first < component.Quota && c.remaining > 0; {
@@ -219,7 +257,9 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 	return c.publish(ctx)
 }
 
-func (c *sampleCommitter) commit(ctx context.Context, space *loop.Space, sampler *loop.Sampler, component int, first, n uint64) error {
+func (c *sampleCommitter) commit(
+	ctx context.Context, space *loop.Space, sampler *loop.Sampler, component int, first, n uint64,
+) error {
 	const unit = 512
 	rows := make([]loop.SampleRow, n)
 	for i := range rows {
@@ -228,19 +268,44 @@ func (c *sampleCommitter) commit(ctx context.Context, space *loop.Space, sampler
 		if err != nil {
 			return err
 		}
-		rows[i] = loop.SampleRow{Campaign: tracedCampaign, Name: name, Seed: loop.SampleSeed(1, name), Scenario: scenario, Weight: 1, Digest: tracedDigest(component, name.Index),
-			Address: loop.Address{Key: placeholderPack, Offset: int64(i%unit) << 14, Length: 1 << 14}, Worker: fmt.Sprint("gpu-", i/unit%100), Generator: "none@1", Millis: 250}
+
+		rows[i] = loop.SampleRow{
+			Campaign:  tracedCampaign,
+			Name:      name,
+			Seed:      loop.SampleSeed(1, name),
+			Scenario:  scenario,
+			Weight:    1,
+			Digest:    tracedDigest(component, name.Index),
+			Address:   loop.Address{Key: placeholderPack, Offset: int64(i%unit) << 14, Length: 1 << 14},
+			Worker:    fmt.Sprint("gpu-", i/unit%100),
+			Generator: "none@1",
+			Millis:    250,
+		}
 	}
+
 	_, err := c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		part, err := c.store.WriteSamples(ctx, epoch, space, rows)
 		command := state.Commit{Samples: &part}
 		for at := uint64(0); at < n; at += unit {
 			count := int(min(unit, n-at))
-			command.Deliveries = append(command.Deliveries, state.Delivered{Worker: "gpu", FirstRow: uint32(at), Accepted: state.FirstOffsets(count),
-				Unit: loop.Unit{Campaign: tracedCampaign, Domain: loop.Train, Round: 1, Component: component, First: first + at, Count: count}})
+			command.Deliveries = append(command.Deliveries, state.Delivered{
+				Worker:   "gpu",
+				FirstRow: uint32(at),
+				Accepted: state.FirstOffsets(count),
+				Unit: loop.Unit{
+					Campaign:  tracedCampaign,
+					Domain:    loop.Train,
+					Round:     1,
+					Component: component,
+					First:     first + at,
+					Count:     count,
+				},
+			})
 		}
+
 		return state.Command{Commit: &command}, err
 	})
+
 	return err
 }
 
@@ -258,32 +323,46 @@ func (c *sampleCommitter) publish(ctx context.Context) error {
 	_, err := c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		p := state.Publish{Name: "half", Version: 1, Campaign: tracedCampaign}
 		c.node.View(func(s *state.State) {
-			p.Selection, p.Sequence = s.Select(tracedCampaign, loop.Train, 1, 1), s.Sequence()
+			p.Selection = s.Select(tracedCampaign, loop.Train, 1, 1)
+			p.Sequence = s.Sequence()
 		})
 		rows := int64(0)
 		for _, x := range p.Selection {
 			rows += int64(x.Indices.Count())
 		}
+
 		var err error
-		if p.Manifest, err = c.store.PutEvidence(ctx, epoch, rows, []byte("none\n")); err == nil {
+		p.Manifest, err = c.store.PutEvidence(ctx, epoch, rows, []byte("none\n"))
+		if err == nil {
 			p.Addresses, err = c.store.PutEvidence(ctx, epoch, rows, []byte("nowhere\n"))
 		}
 		return state.Command{Publish: &p}, err
 	})
+
 	return err
 }
 
 // traceSamples times lineage queries through the API, the command line and SQL.
-func traceSamples(ctx context.Context, binary string, client *api.Client, server *os.Process, samples uint64) ([]measure.Measure, error) {
+func traceSamples(
+	ctx context.Context, binary string, client *api.Client, server *os.Process, samples uint64,
+) ([]measure.Measure, error) {
 	began := time.Now()
 	digest := tracedDigest(0, 0)
 	if _, err := client.Why(ctx, digest); err != nil { // waits for the view
 		return nil, err
 	}
-	all := []measure.Measure{{Name: "lineage/view", Value: time.Since(began).Seconds(), Unit: "s", Note: "from server start until the view is ready"}}
+
+	all := []measure.Measure{{
+		Name:  "lineage/view",
+		Value: time.Since(began).Seconds(),
+		Unit:  "s",
+		Note:  "from server start until the view is ready",
+	}}
+
 	if _, err := client.SQL(ctx, "SELECT 1", 0); err != nil { // waits for the query copy of the view
 		return nil, err
 	}
+
 	// timeQuery adds the median latency of a query over different samples. A goal of 0 means none.
 	timeQuery := func(name string, times int, goal float64, query func(loop.Digest) error) error {
 		var latencies []float64
@@ -295,20 +374,29 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 			}
 			latencies = append(latencies, float64(time.Since(began).Microseconds())/1000)
 		}
+
 		slices.Sort(latencies)
-		m := measure.Measure{Name: "lineage/" + name, Value: latencies[len(latencies)/2], Unit: "ms", Note: fmt.Sprintf("the median of %d; %.0f to %.0f", times, latencies[0], latencies[len(latencies)-1])}
+		m := measure.Measure{
+			Name:  "lineage/" + name,
+			Value: latencies[len(latencies)/2],
+			Unit:  "ms",
+			Note:  fmt.Sprintf("the median of %d; %.0f to %.0f", times, latencies[0], latencies[len(latencies)-1]),
+		}
 		if goal > 0 {
 			m = m.WithGoal(m.Value < goal, "below %.0f", goal)
 		}
+
 		all = append(all, m)
 		return nil
 	}
+
 	command := func(args ...string) error {
 		if out, err := exec.CommandContext(ctx, binary, args...).CombinedOutput(); err != nil {
 			return fmt.Errorf("%w: %s", err, out)
 		}
 		return nil
 	}
+
 	sql := func(format string) func(loop.Digest) error {
 		return func(d loop.Digest) error {
 			table, err := client.SQL(ctx, fmt.Sprintf(format, benchSpace, d), 0)
@@ -318,11 +406,13 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 			return err
 		}
 	}
+
 	queryCount := measure.OrQuick(50, 1)
 	before, err := usageOf(server)
 	if err != nil {
 		return nil, err
 	}
+
 	err = timeQuery("why", queryCount, 100, func(d loop.Digest) error {
 		_, err := client.Why(ctx, d)
 		return err
@@ -331,13 +421,20 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 	if err = errors.Join(err, usageErr); err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "lineage/why/cpu", Value: 1000 * (after.cpu - before.cpu).Seconds() / float64(queryCount), Unit: "ms", Note: "server CPU time per query: the latency on an idle machine"})
+
+	all = append(all, measure.Measure{
+		Name:  "lineage/why/cpu",
+		Value: 1000 * (after.cpu - before.cpu).Seconds() / float64(queryCount),
+		Unit:  "ms",
+		Note:  "server CPU time per query: the latency on an idle machine",
+	})
 	return all, errors.Join(
 		timeQuery("command", measure.OrQuick(20, 1), 0, func(d loop.Digest) error {
 			return command("sample", "why", d.String(), "--server", client.Servers.Turn()[0])
 		}),
 		timeQuery("command/version", measure.OrQuick(20, 1), 0, func(loop.Digest) error { return command("version") }),
 		timeQuery("sql/literal", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
-		timeQuery("sql/subselect", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
+		timeQuery("sql/subselect", measure.OrQuick(5, 1), 0,
+			sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
 	)
 }

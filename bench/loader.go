@@ -38,12 +38,25 @@ delays each download by 30 ms. One process reads the bytes: by iterating (bucket
 64, as a DataLoader's worker does (bucket-batches). The server's cache is emptied before each epoch.`,
 		UsageText: "bench loader --python ./venv/bin/python --turns 10 --output json",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python that has PyTorch, webdataset and Pillow", Value: "python3"},
+			&cli.StringFlag{
+				Name:  "python",
+				Usage: "the `FILE` of a Python that has PyTorch, webdataset and Pillow",
+				Value: "python3",
+			},
 			&cli.BoolFlag{Name: "bucket", Usage: "read large samples from a bucket; needs curl"},
 			&cli.IntFlag{Name: "turns", Usage: "number of alternating runs", Value: 5},
-			&cli.IntFlag{Name: "samples", Usage: "number of samples", Value: 20_000, DefaultText: "20000, or 2000 with --bucket"},
+			&cli.IntFlag{
+				Name:        "samples",
+				Usage:       "number of samples",
+				Value:       20_000,
+				DefaultText: "20000, or 2000 with --bucket",
+			},
 			&cli.IntFlag{Name: "workers", Usage: "processes of a DataLoader", Value: 2},
-			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
+			&cli.StringFlag{
+				Name:        "hone",
+				Usage:       "the `FILE` of the product's binary",
+				DefaultText: "built from this tree",
+			},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
 		},
 		Action: func(c *cli.Context) error {
@@ -51,33 +64,43 @@ delays each download by 30 ms. One process reads the bytes: by iterating (bucket
 				return fmt.Errorf("--output %q: table or json", out)
 			}
 			if c.Int("turns") < measure.OrQuick(2, 1) || c.Int("samples") < 1 || c.Int("workers") < 0 {
-				return errors.New("--turns must be at least 2 for a confidence interval, --samples at least 1 and --workers at least 0")
+				return errors.New(
+					"--turns must be at least 2 for a confidence interval, --samples at least 1 and --workers at least 0")
 			}
+
 			packages := "webdataset, PIL"
 			if !c.Bool("bucket") {
 				packages = measure.OrQuick("torch, "+packages, packages)
 			}
-			if out, err := exec.CommandContext(c.Context, c.String("python"), "-c", "import "+packages).CombinedOutput(); err != nil {
-				return fmt.Errorf("bench loader needs %s; name a Python that has them by --python: %w\n%s", packages, err, out)
+
+			if out, err := exec.CommandContext(c.Context, c.String("python"), "-c", "import "+packages).
+				CombinedOutput(); err != nil {
+				return fmt.Errorf("bench loader needs %s; name a Python that has them by --python: %w\n%s",
+					packages, err, out)
 			}
+
 			dir, err := os.MkdirTemp("", "hone-loader-")
 			if err != nil {
 				return err
 			}
 			defer os.RemoveAll(dir)
+
 			binary := dispatchOptions{log: os.Stderr, dir: dir, hone: c.String("hone")}
 			if err := binary.build(c.Context); err != nil {
 				return err
 			}
+
 			l := &loaderBench{dir: dir, python: c.String("python"), hone: binary.hone, bucket: c.Bool("bucket")}
 			samples := c.Int("samples")
 			if l.bucket && !c.IsSet("samples") {
 				samples = 2000
 			}
+
 			runs, err := l.read(c.Context, samples, c.Int("turns"), c.Int("workers"))
 			if err != nil {
 				return err
 			}
+
 			measures := compareLoaders(runs)
 			if c.String("output") == "json" {
 				return measure.WriteLines(os.Stdout, measures)
@@ -115,8 +138,12 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 		return nil, err
 	}
 	defer log.Close()
-	server := &node{name: "the server", url: "http://" + address, log: log,
-		command: []string{l.hone, "serve", "--data", filepath.Join(l.dir, "data"), "--listen", address}}
+	server := &node{
+		name:    "the server",
+		url:     "http://" + address,
+		log:     log,
+		command: []string{l.hone, "serve", "--data", filepath.Join(l.dir, "data"), "--listen", address},
+	}
 	script := filepath.Join(l.dir, "loader.py")
 	if err := os.WriteFile(script, loader, 0o600); err != nil {
 		return nil, err
@@ -163,11 +190,13 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 	}
 	worker := exec.CommandContext(ctx, l.hone, work...)
 	worker.Env = append(os.Environ(), pythonPath)
-	worker.Stdout, worker.Stderr = log, log
+	worker.Stdout = log
+	worker.Stderr = log
 	if err := worker.Start(); err != nil {
 		return nil, err
 	}
-	_, err = run(l.hone, "make", "--space", "shapes", "--generator", generator, "--name", "made", "-n", strconv.Itoa(samples), "--yes", "--to", shards)
+	_, err = run(l.hone, "make", "--space", "shapes", "--generator", generator,
+		"--name", "made", "-n", strconv.Itoa(samples), "--yes", "--to", shards)
 	_ = worker.Process.Signal(os.Interrupt) // free the CPUs for the readers
 	_ = worker.Wait()
 	if err != nil {
@@ -213,21 +242,31 @@ func compareLoaders(runs []loaderRun) (out []measure.Measure) {
 		var honeRate, baselineRate, ratios []float64
 		for _, t := range runs {
 			if t.name == name {
-				honeRate, baselineRate, ratios = append(honeRate, t.honeRate), append(baselineRate, t.baselineRate), append(ratios, t.honeRate/t.baselineRate)
+				honeRate = append(honeRate, t.honeRate)
+				baselineRate = append(baselineRate, t.baselineRate)
+				ratios = append(ratios, t.honeRate/t.baselineRate)
 			}
 		}
+
 		if ratios == nil { // batches need PyTorch, which --quick does not require
 			continue
 		}
+
 		ratio, lower, upper := measure.Interval(ratios)
-		m := measure.Measure{Name: "loader/" + name, Value: stat.Mean(honeRate, nil), Unit: "samples a second",
-			Note: "the baseline is webdataset, which reads the same samples from tars"}.Against(stat.Mean(baselineRate, nil)).Within(lower, upper)
+		m := measure.Measure{
+			Name:  "loader/" + name,
+			Value: stat.Mean(honeRate, nil),
+			Unit:  "samples a second",
+			Note:  "the baseline is webdataset, which reads the same samples from tars",
+		}.Against(stat.Mean(baselineRate, nil)).Within(lower, upper)
 		m.Ratio = &ratio
+
 		if strings.HasPrefix(name, "bucket") {
 			out = append(out, m.WithGoal(m.Value >= 500, "at least 500"))
 		} else {
 			out = append(out, m.WithGoal(ratio >= 1, "at least as fast"))
 		}
 	}
+
 	return out
 }

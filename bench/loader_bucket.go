@@ -19,8 +19,9 @@ import (
 // bucketLatency is the time to the first byte of each download.
 const bucketLatency = 30 * time.Millisecond
 
-// startBucket starts an S3 server with the bucket "hone" in dir, and points this process's children at it. Downloads are
-// delayed, and then sent straight from the server's files, so that the bucket takes little CPU time from the readers.
+// startBucket starts an S3 server with the bucket "hone" in dir, and points this process's children at it. Downloads
+// are delayed, and then sent straight from the server's files, so that the bucket takes little CPU time from the
+// readers.
 func startBucket(ctx context.Context, dir string, log io.Writer) (bucketURL string, stop func(), err error) {
 	address, _, err := freePorts()
 	if err != nil {
@@ -80,6 +81,7 @@ func useEndpoint(endpoint string) {
 			_ = os.Unsetenv(name) // the name is valid
 		}
 	}
+
 	for name, value := range map[string]string{
 		"AWS_ENDPOINT_URL":            endpoint,
 		"AWS_ACCESS_KEY_ID":           "bench",

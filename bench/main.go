@@ -18,19 +18,29 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
+
 	app := &cli.App{
 		Name:  "bench",
 		Usage: "run Hone's benchmarks",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "quick", EnvVars: []string{"BENCH_QUICK"}, Destination: &measure.Quick,
-			Usage: "shrink the sizes and warm-ups that have no flag, to check that a benchmark runs; its figures mean nothing"}},
+		Flags: []cli.Flag{&cli.BoolFlag{
+			Name:        "quick",
+			EnvVars:     []string{"BENCH_QUICK"},
+			Destination: &measure.Quick,
+			Usage:       "shrink the sizes and warm-ups that have no flag, to check that a benchmark runs; its figures mean nothing",
+		}},
 		Before: func(*cli.Context) error {
 			if measure.Quick {
 				fmt.Fprintln(os.Stderr, "bench: --quick is set, so the figures are not measurements")
 			}
 			return nil
 		},
-		Commands: []*cli.Command{decision.Command(), acceptCommand(), scheduling.Command(), dispatchCommand(), workerCommand(), loaderCommand(), analyticsCommand(), lineageCommand(), scaleCommand(), realCommand(), gates.Command(writeGates), webCommand(), coreNodeCommand()},
+		Commands: []*cli.Command{
+			decision.Command(), acceptCommand(), scheduling.Command(), dispatchCommand(), workerCommand(),
+			loaderCommand(), analyticsCommand(), lineageCommand(), scaleCommand(),
+			realCommand(), gates.Command(writeGates), webCommand(), coreNodeCommand(),
+		},
 	}
+
 	if err := app.RunContext(ctx, os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
@@ -41,11 +51,19 @@ func main() {
 func writeGates(w io.Writer, output string, measured []gates.Measure) error {
 	measures := make([]measure.Measure, len(measured))
 	for i, m := range measured {
-		measures[i] = measure.Measure{Name: m.Name, Value: m.Value, Unit: m.Unit, Lower: m.Lower, Upper: m.Upper, Note: m.Note}
+		measures[i] = measure.Measure{
+			Name:  m.Name,
+			Value: m.Value,
+			Unit:  m.Unit,
+			Lower: m.Lower,
+			Upper: m.Upper,
+			Note:  m.Note,
+		}
 		if m.Baseline != nil {
 			measures[i] = measures[i].Against(*m.Baseline)
 		}
 	}
+
 	if output == "json" {
 		return measure.WriteLines(w, measures)
 	}

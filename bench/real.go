@@ -30,8 +30,15 @@ bench/REAL.md describes tasks and arms. Each result is appended to --store, and 
 skipped: delete the lines that a change of code outdates. Run it in the repository's root.`,
 		UsageText: "bench real --data DIR --python ./venv/bin/python\nbench real --task digits --seeds 2",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "data", Usage: "the `DIR` with gtsrb/, mnist/, banking77/ and bccd/; digits needs none"},
-			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python with bench/real/requirements.txt", Value: "python3"},
+			&cli.StringFlag{
+				Name:  "data",
+				Usage: "the `DIR` with gtsrb/, mnist/, banking77/ and bccd/; digits needs none",
+			},
+			&cli.StringFlag{
+				Name:  "python",
+				Usage: "the `FILE` of a Python with bench/real/requirements.txt",
+				Value: "python3",
+			},
 			&cli.StringSliceFlag{Name: "task", Usage: "a `TASK`, repeatable: " + strings.Join(realTaskNames(), ", ")},
 			&cli.StringSliceFlag{Name: "arm", Usage: "run only this `ARM`, repeatable; also tilted, untilted or none"},
 			&cli.IntSliceFlag{Name: "labels", Usage: "run only the cells with this `NUMBER` of labels, repeatable"},
@@ -41,8 +48,16 @@ skipped: delete the lines that a change of code outdates. Run it in the reposito
 			&cli.IntFlag{Name: "first", Usage: "the first `SEED`"},
 			&cli.IntFlag{Name: "seeds", Usage: "how many seeds", Value: 5},
 			&cli.IntFlag{Name: "jobs", Usage: "how many servers run at once", Value: 2},
-			&cli.StringFlag{Name: "store", Usage: "`FILE` of results; encodings are cached beside it", Value: "bench/real.jsonl"},
-			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
+			&cli.StringFlag{
+				Name:  "store",
+				Usage: "`FILE` of results; encodings are cached beside it",
+				Value: "bench/real.jsonl",
+			},
+			&cli.StringFlag{
+				Name:        "hone",
+				Usage:       "the `FILE` of the product's binary",
+				DefaultText: "built from this tree",
+			},
 		},
 		Action: runReal,
 	}
@@ -247,6 +262,7 @@ func (b *realBench) read() (results []realResult, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+
 	decoder := json.NewDecoder(bytes.NewReader(lines))
 	decoder.DisallowUnknownFields()
 	for {

@@ -12,10 +12,13 @@ import (
 
 // The plot area of a panel of the label-efficiency curves.
 const (
-	curvePanel              = 196.0
-	curveLeft, curveRight   = 34.0, 176.0
-	curveTop, curveBottom   = 142.0, 348.0
-	curveMargin, curveTotal = 14.0, 402.0
+	curvePanel  = 196.0
+	curveLeft   = 34.0
+	curveRight  = 176.0
+	curveTop    = 142.0
+	curveBottom = 348.0
+	curveMargin = 14.0
+	curveTotal  = 402.0
 )
 
 // curveLabels is the most labels that the figure shows.

@@ -21,7 +21,9 @@ func curvesOf(results []realResult, task string) realCurves {
 }
 
 func measuredTasks(results []realResult) []realTask {
-	return slices.DeleteFunc(slices.Clone(realTasks), func(t realTask) bool { return len(curvesOf(results, t.name)) == 0 })
+	return slices.DeleteFunc(slices.Clone(realTasks), func(t realTask) bool {
+		return len(curvesOf(results, t.name)) == 0
+	})
 }
 
 // seedsSentence says how many seeds the cells have. In an unfinished run, their numbers differ.
@@ -59,10 +61,12 @@ func (c realCurves) values(arm, reference string, labels int) (values []float64)
 		}
 		if reference == "" {
 			values = append(values, r.Accuracy)
-		} else if at := slices.IndexFunc(c, func(b realResult) bool { return b.Arm == reference && b.Labels == labels && b.Seed == r.Seed }); at >= 0 {
+		} else if at := slices.IndexFunc(c,
+			func(b realResult) bool { return b.Arm == reference && b.Labels == labels && b.Seed == r.Seed }); at >= 0 {
 			values = append(values, r.Accuracy-c[at].Accuracy)
 		}
 	}
+
 	if len(values) < 2 {
 		return nil
 	}
@@ -92,9 +96,11 @@ func (c realCurves) labelsFor(baseline string, accuracy float64) string {
 		case mean >= accuracy && previousLabels == 0:
 			return fmt.Sprintf("≤ %d", labels)
 		case mean >= accuracy:
-			return fmt.Sprintf("%.0f", previousLabels*math.Pow(float64(labels)/previousLabels, (accuracy-previousMean)/(mean-previousMean)))
+			return fmt.Sprintf("%.0f",
+				previousLabels*math.Pow(float64(labels)/previousLabels, (accuracy-previousMean)/(mean-previousMean)))
 		}
-		previousMean, previousLabels = mean, float64(labels)
+		previousMean = mean
+		previousLabels = float64(labels)
 	}
 	return fmt.Sprintf("> %.0f", previousLabels)
 }
@@ -198,8 +204,10 @@ func (c realCurves) weightRows(task realTask) (rows [][]string) {
 				pairs = append(pairs, r)
 			}
 		}
+
 		gain := pairs.cell("weights", "hone", 0)
 		rows = append(rows, []string{task.title, strconv.Itoa(labels), pairs.cell("hone", "", 0), gain})
 	}
+
 	return rows
 }

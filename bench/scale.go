@@ -33,6 +33,7 @@ func scaleCommand() *cli.Command {
 	for _, s := range scaleSteps[1:] {
 		names = append(names, s.name)
 	}
+
 	return &cli.Command{
 		Name:  "scale",
 		Usage: "measure CPU time, memory and disk of each operation on a large campaign, at several sizes",
@@ -43,37 +44,72 @@ It needs Linux. bench/SCALE.md describes the method.`,
 		UsageText: "bench scale --samples 500000,5000000\n" +
 			"bench scale --samples 50000 --nodes 3 --skip export,log_scores",
 		Flags: []cli.Flag{
-			&cli.IntSliceFlag{Name: "samples", Usage: "the campaign's size, repeatable", Value: cli.NewIntSlice(500_000, 5_000_000)},
+			&cli.IntSliceFlag{
+				Name:  "samples",
+				Usage: "the campaign's size, repeatable",
+				Value: cli.NewIntSlice(500_000, 5_000_000),
+			},
 			&cli.IntFlag{Name: "nodes", Usage: "servers in the cluster", Value: 1},
-			&cli.StringSliceFlag{Name: "skip", Usage: "a `STEP` to leave out, with those that need it, repeatable: " + strings.Join(names, ", ")},
-			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
+			&cli.StringSliceFlag{
+				Name:  "skip",
+				Usage: "a `STEP` to leave out, with those that need it, repeatable: " + strings.Join(names, ", "),
+			},
+			&cli.StringFlag{
+				Name:        "hone",
+				Usage:       "the `FILE` of the product's binary",
+				DefaultText: "built from this tree",
+			},
 			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python interpreter", Value: "python3"},
-			&cli.StringFlag{Name: "python-path", Usage: "the `DIR` that holds the Python package hone", Value: "python/src"},
+			&cli.StringFlag{
+				Name:  "python-path",
+				Usage: "the `DIR` that holds the Python package hone",
+				Value: "python/src",
+			},
 			&cli.StringFlag{Name: "format", Usage: "the export's `LAYOUT`", Value: "webdataset"},
-			&cli.StringFlag{Name: "dir", Usage: "write the data under `DIR`; it is deleted after each size", DefaultText: "the temporary directory"},
-			&cli.DurationFlag{Name: "timeout", Usage: "the `TIME` after which a step counts as failed", Value: time.Hour},
+			&cli.StringFlag{
+				Name:        "dir",
+				Usage:       "write the data under `DIR`; it is deleted after each size",
+				DefaultText: "the temporary directory",
+			},
+			&cli.DurationFlag{
+				Name:  "timeout",
+				Usage: "the `TIME` after which a step counts as failed",
+				Value: time.Hour,
+			},
 		},
 		Action: func(c *cli.Context) (err error) {
-			o := &scaleOptions{dispatchOptions: dispatchOptions{log: os.Stderr, hone: c.String("hone"), nodes: c.Int("nodes")},
-				sizes: c.IntSlice("samples"), python: c.String("python"), format: c.String("format"), timeout: c.Duration("timeout")}
+			o := &scaleOptions{
+				dispatchOptions: dispatchOptions{log: os.Stderr, hone: c.String("hone"), nodes: c.Int("nodes")},
+				sizes:           c.IntSlice("samples"),
+				python:          c.String("python"),
+				format:          c.String("format"),
+				timeout:         c.Duration("timeout"),
+			}
+
 			if c.NArg() > 0 {
 				return fmt.Errorf("scale takes no argument, got %q", c.Args().First())
 			}
 			if o.nodes < 1 || slices.Min(o.sizes) < 100 {
 				return errors.New("--nodes must be at least 1, and --samples at least 100")
 			}
+
 			if c.IsSet("skip") {
-				if o.skip, err = measure.ChosenOf("skip", c.StringSlice("skip"), names); err != nil {
+				o.skip, err = measure.ChosenOf("skip", c.StringSlice("skip"), names)
+				if err != nil {
 					return err
 				}
 			}
-			if o.source, err = filepath.Abs(c.String("python-path")); err != nil {
+
+			o.source, err = filepath.Abs(c.String("python-path"))
+			if err != nil {
 				return err
 			}
-			if o.dir, err = os.MkdirTemp(c.String("dir"), "hone-scale-"); err != nil {
+			o.dir, err = os.MkdirTemp(c.String("dir"), "hone-scale-")
+			if err != nil {
 				return err
 			}
 			defer os.RemoveAll(o.dir)
+
 			if err := o.build(c.Context); err != nil {
 				return err
 			}
@@ -90,10 +126,12 @@ func (o *scaleOptions) run(ctx context.Context, w io.Writer) (runErrs error) {
 		if err := r.run(ctx); err != nil {
 			runErrs = errors.Join(runErrs, fmt.Errorf("%d samples: %w", size, err))
 		}
-		if columns[i] = r.rows; ctx.Err() != nil {
+		columns[i] = r.rows
+		if ctx.Err() != nil {
 			break
 		}
 	}
+
 	_, err := fmt.Fprintf(w, "%s · --nodes %d\n\n%s", measure.MachineAndDate(), o.nodes, scaleTable(o.sizes, columns))
 	return errors.Join(runErrs, err)
 }
@@ -118,21 +156,26 @@ func scaleTable(sizes []int, columns [][]scaleRow) string {
 			header = append(header, "ratio")
 		}
 	}
+
 	var rows [][]string
 	for _, first := range slices.Concat(columns...) {
 		if slices.ContainsFunc(rows, func(row []string) bool { return row[0] == first.operation }) {
 			continue
 		}
+
 		row := []string{first.operation}
 		for f := range scaleFigures {
-			values, cells := make([]float64, len(sizes)), make([]string, len(sizes))
+			values := make([]float64, len(sizes))
+			cells := make([]string, len(sizes))
 			for i, column := range columns {
 				for _, r := range column {
 					if r.operation == first.operation && f < len(r.figures) {
-						values[i], cells[i] = r.figures[f], measure.Figure(r.figures[f])
+						cells[i] = measure.Figure(r.figures[f])
+						values[i] = r.figures[f]
 					}
 				}
 			}
+
 			row = append(row, cells...)
 			switch last := len(sizes) - 1; {
 			case last == 0:
@@ -144,6 +187,7 @@ func scaleTable(sizes []int, columns [][]scaleRow) string {
 		}
 		rows = append(rows, row)
 	}
+
 	var b strings.Builder
 	measure.WriteMarkdown(&b, header, rows)
 	return b.String()

@@ -38,6 +38,7 @@ func (m *processMeter) add(pid int) {
 func (m *processMeter) read() (cpu time.Duration, peak float64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	for root := range m.cpu {
 		var treeCPU time.Duration
 		var resident int64
@@ -47,7 +48,9 @@ func (m *processMeter) read() (cpu time.Duration, peak float64) {
 				resident += highWaterMark(pid)
 			}
 		}
-		m.cpu[root], m.peak = max(m.cpu[root], treeCPU), max(m.peak, resident)
+
+		m.cpu[root] = max(m.cpu[root], treeCPU)
+		m.peak = max(m.peak, resident)
 		cpu += m.cpu[root]
 	}
 	return cpu, float64(m.peak) / (1 << 10)

@@ -56,9 +56,17 @@ func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 		urls = append(urls, n.url)
 		r.servers.add(n.process.Process.Pid)
 	}
-	r.cluster, r.client, r.urls = c, c.client, strings.Join(urls, ",")
-	agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{Server: r.urls, Name: "w", Slots: 2, Dir: filepath.Join(r.data, "worker"),
-		Generators: []gpuworker.Generator{hexGenerator{}}, MaxBackoff: time.Second})
+	r.cluster = c
+	r.client = c.client
+	r.urls = strings.Join(urls, ",")
+	agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{
+		Server:     r.urls,
+		Name:       "w",
+		Slots:      2,
+		Dir:        filepath.Join(r.data, "worker"),
+		Generators: []gpuworker.Generator{hexGenerator{}},
+		MaxBackoff: time.Second,
+	})
 	if err != nil {
 		return err
 	}
@@ -71,9 +79,10 @@ func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 
 	var done []string
 	for _, s := range scaleSteps {
-		if slices.Contains(r.skip, s.name) || s.needs != "" && !slices.Contains(done, s.needs) {
+		if slices.Contains(r.skip, s.name) || (s.needs != "" && !slices.Contains(done, s.needs)) {
 			continue
 		}
+
 		if err := r.measure(ctx, s); err != nil {
 			fmt.Fprintf(r.log, "%d samples, %s: failed: %v\n", r.size, s.operation, err)
 			stepErrs = errors.Join(stepErrs, fmt.Errorf("%s: %w", s.name, err))
@@ -91,6 +100,7 @@ func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
+
 	runUnmeasured := func(do func(*scaleRun, context.Context) error) error {
 		if do == nil {
 			return nil
@@ -103,9 +113,11 @@ func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 	if err := runUnmeasured(s.prepare); err != nil {
 		return err
 	}
+
 	r.servers.reset()
 	before, _ := r.servers.read()
 	began := time.Now()
+
 	var client []float64
 	var err error
 	if s.client != nil {
@@ -113,13 +125,16 @@ func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 	} else {
 		err = s.do(r, ctx)
 	}
+
 	elapsed := time.Since(began)
 	if err := errors.Join(err, r.servers.waitIdle(ctx, r.nodes)); err != nil {
 		return err
 	}
+
 	after, peak := r.servers.read()
 	cpu := (after - before).Seconds()
 	r.record(s.operation, elapsed, cpu, peak, diskMiB(r.data))
+
 	// Only the first step, generating, needs no other. Its cost is also reported per sample.
 	if s.needs == "" {
 		r.record(s.operation+": a million samples (µs per sample)", elapsed, cpu*1e6/float64(r.size))
@@ -142,9 +157,11 @@ func (r *scaleRun) record(operation string, elapsed time.Duration, figures ...fl
 // measureClient runs a command, and returns its CPU seconds, its peak memory and the size of what it has exported.
 func (r *scaleRun) measureClient(ctx context.Context, args []string) ([]float64, error) {
 	defer os.RemoveAll(r.exportDir())
+
 	var meter processMeter
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+
 	state, err := r.command(ctx, args, func(pid int) {
 		meter.add(pid)
 		go meter.poll(ctx, 20*time.Millisecond)
@@ -152,6 +169,7 @@ func (r *scaleRun) measureClient(ctx context.Context, args []string) ([]float64,
 	if err != nil {
 		return nil, err
 	}
+
 	_, peak := meter.read()
 	return []float64{(state.UserTime() + state.SystemTime()).Seconds(), peak, diskMiB(r.exportDir())}, nil
 }
@@ -168,6 +186,7 @@ func (r *scaleRun) command(ctx context.Context, args []string, started func(pid 
 	if err := c.Start(); err != nil {
 		return nil, err
 	}
+
 	started(c.Process.Pid)
 	if err := c.Wait(); err != nil {
 		return nil, fmt.Errorf("%s: %w\n%s", filepath.Base(args[0]), err, stderr.String())
@@ -194,7 +213,8 @@ func (hexGenerator) Make(_ context.Context, work gpuworker.Work, emit func(uint6
 			seed = 0
 		}
 		sum := sha256.Sum256(binary.BigEndian.AppendUint64(nil, seed))
-		if err := emit(s.Name.Index, []loop.Member{{Ext: "text.txt", Bytes: hex.AppendEncode(nil, sum[:])}}); err != nil {
+		err := emit(s.Name.Index, []loop.Member{{Ext: "text.txt", Bytes: hex.AppendEncode(nil, sum[:])}})
+		if err != nil {
 			return err
 		}
 	}

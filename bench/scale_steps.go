@@ -22,7 +22,8 @@ var scaleScript string
 
 // scaleStep is one operation of bench scale.
 type scaleStep struct {
-	// name selects the step in --skip, and operation is its row in the table. needs names a step that must have succeeded.
+	// name selects the step in --skip, and operation is its row in the table. needs names a step that must have
+	// succeeded.
 	name, operation, needs string
 	// Either do or the command that client returns is measured. prepare and check are optional, and not measured.
 	prepare, do, check func(*scaleRun, context.Context) error
@@ -32,38 +33,96 @@ type scaleStep struct {
 // scaleSteps are run in this order.
 var scaleSteps = []scaleStep{
 	{name: "generate", operation: "generating", do: (*scaleRun).generate},
-	{name: "sql", operation: "the first SQL query, which copies the view", needs: "generate", do: (*scaleRun).query, check: (*scaleRun).checkCounts},
+	{
+		name:      "sql",
+		operation: "the first SQL query, which copies the view",
+		needs:     "generate",
+		do:        (*scaleRun).query,
+		check:     (*scaleRun).checkCounts,
+	},
 	{name: "restart", operation: "restart and first query", needs: "generate", do: (*scaleRun).restart},
 	// The first round after a restart also loads the duplicates index.
-	{name: "first-round", operation: "a round of 100, after the restart", needs: "restart", do: (*scaleRun).runExtraRound},
-	{name: "round", operation: "a further round of 100", needs: "generate", do: (*scaleRun).runExtraRound, check: (*scaleRun).checkCounts},
-	{name: "show", operation: "`campaign show`", needs: "generate",
-		do: func(r *scaleRun, ctx context.Context) error { return r.cli(ctx, "campaign", "show", "c") }},
-	{name: "status", operation: "`status`", needs: "generate",
-		do: func(r *scaleRun, ctx context.Context) error { return r.cli(ctx, "status") }},
-	{name: "scores", operation: "posting scores for all samples", needs: "generate", prepare: (*scaleRun).listSamples, do: (*scaleRun).postScores},
+	{
+		name:      "first-round",
+		operation: "a round of 100, after the restart",
+		needs:     "restart",
+		do:        (*scaleRun).runExtraRound,
+	},
+	{
+		name:      "round",
+		operation: "a further round of 100",
+		needs:     "generate",
+		do:        (*scaleRun).runExtraRound,
+		check:     (*scaleRun).checkCounts,
+	},
+	{
+		name:      "show",
+		operation: "`campaign show`",
+		needs:     "generate",
+		do:        func(r *scaleRun, ctx context.Context) error { return r.cli(ctx, "campaign", "show", "c") },
+	},
+	{
+		name:      "status",
+		operation: "`status`",
+		needs:     "generate",
+		do:        func(r *scaleRun, ctx context.Context) error { return r.cli(ctx, "status") },
+	},
+	{
+		name:      "scores",
+		operation: "posting scores for all samples",
+		needs:     "generate",
+		prepare:   (*scaleRun).listSamples,
+		do:        (*scaleRun).postScores,
+	},
 	{name: "open", operation: "Python, opening", needs: "generate", client: pythonStep("open")},
 	{name: "scenario", operation: "Python, opening and `.scenario`", needs: "generate", client: pythonStep("scenario")},
-	{name: "log_scores", operation: "Python, opening and `log_scores`", needs: "generate", client: pythonStep("log_scores")},
-	{name: "export", operation: "export", needs: "generate", client: func(r *scaleRun) []string {
-		return []string{r.hone, "dataset", "export", "c", "--format", r.format, "--to", filepath.Join(r.exportDir(), "c")}
-	}},
-	{name: "reject", operation: "rejecting a sample, with the revised version", needs: "generate", prepare: lookUpSample(rejectedSample),
+	{
+		name:      "log_scores",
+		operation: "Python, opening and `log_scores`",
+		needs:     "generate",
+		client:    pythonStep("log_scores"),
+	},
+	{
+		name:      "export",
+		operation: "export",
+		needs:     "generate",
+		client: func(r *scaleRun) []string {
+			return []string{
+				r.hone, "dataset", "export", "c", "--format", r.format, "--to", filepath.Join(r.exportDir(), "c"),
+			}
+		},
+	},
+	{
+		name:      "reject",
+		operation: "rejecting a sample, with the revised version",
+		needs:     "generate",
+		prepare:   lookUpSample(rejectedSample),
 		do: func(r *scaleRun, ctx context.Context) error {
 			return r.revise(ctx, "review", "c", rejectedSample, "--verdict", "reject", "--reason", "benchmark")
-		}},
+		},
+	},
 	{name: "withdrawn", operation: "a score for a withdrawn sample", needs: "reject", do: (*scaleRun).postScores},
-	{name: "erase", operation: "erasing a sample, with the revised version", needs: "generate", prepare: lookUpSample(erasedSample),
+	{
+		name:      "erase",
+		operation: "erasing a sample, with the revised version",
+		needs:     "generate",
+		prepare:   lookUpSample(erasedSample),
 		do: func(r *scaleRun, ctx context.Context) error {
 			return r.revise(ctx, "sample", "erase", r.digests[0].String(), "--reason", "benchmark", "--yes")
-		}},
-	{name: "purge", operation: "the purge after it", needs: "erase", check: (*scaleRun).checkCounts,
+		},
+	},
+	{
+		name:      "purge",
+		operation: "the purge after it",
+		needs:     "erase",
+		check:     (*scaleRun).checkCounts,
 		do: func(r *scaleRun, ctx context.Context) error {
 			if err := r.cli(ctx, "lake", "gc"); err != nil {
 				return err
 			}
 			return r.waitForView(ctx)
-		}},
+		},
+	},
 }
 
 const (
@@ -85,8 +144,9 @@ learn_from: [{model_line: m}]
 `
 	scaleRounds = 10
 	// Samples of the first round are in every version.
-	rejectedSample, erasedSample = "r1-t0-i0-a0", "r1-t0-i1-a0"
-	jsonLines                    = "application/x-ndjson"
+	rejectedSample = "r1-t0-i0-a0"
+	erasedSample   = "r1-t0-i1-a0"
+	jsonLines      = "application/x-ndjson"
 )
 
 // generate runs the campaign, and kills the leader when half of the sixth round is committed.
@@ -97,21 +157,25 @@ func (r *scaleRun) generate(ctx context.Context) error {
 	if _, err := r.client.CreateCampaign(ctx, fmt.Appendf(nil, scaleCampaign, r.size, scaleRounds)); err != nil {
 		return err
 	}
+
 	for r.rounds < scaleRounds {
 		if err := r.evaluate(ctx); err != nil {
 			return err
 		}
+
 		if r.rounds == scaleRounds/2 {
 			if err := r.killLeader(ctx, uint64(r.size)*11/20); err != nil {
 				return err
 			}
 		}
+
 		r.rounds++
 		if err := r.waitForVersion(ctx, "c", r.rounds); err != nil {
 			return err
 		}
 		fmt.Fprintf(r.log, "%d samples: round %d is published\n", r.size, r.rounds)
 	}
+
 	if r.samples != r.size {
 		return fmt.Errorf("the last version has %d samples", r.samples)
 	}
@@ -123,11 +187,17 @@ func (r *scaleRun) evaluate(ctx context.Context) error {
 	if r.rounds == 0 {
 		return nil
 	}
+
 	version := "c." + strconv.Itoa(r.rounds)
-	if _, err := r.client.PostOutcomes(ctx, api.OutcomesOptions{Space: "s", Model: "m@" + version, ContentType: jsonLines},
+	if _, err := r.client.PostOutcomes(ctx, api.OutcomesOptions{
+		Space:       "s",
+		Model:       "m@" + version,
+		ContentType: jsonLines,
+	},
 		strings.NewReader(`{"example":"a","scenario":{"light":"low"},"correct":true}`)); err != nil {
 		return err
 	}
+
 	_, err := r.client.SealModel(ctx, "m", version, 1)
 	return err
 }
@@ -140,10 +210,12 @@ func (r *scaleRun) killLeader(ctx context.Context, committed uint64) error {
 	}); err != nil {
 		return err
 	}
+
 	leader, err := r.cluster.leader(ctx)
 	if err != nil {
 		return err
 	}
+
 	// Take a last reading of the leader's CPU time, which /proc forgets when it exits.
 	r.servers.read()
 	leader.kill()
@@ -167,6 +239,7 @@ func (r *scaleRun) restart(ctx context.Context) error {
 	if err := leader.process.Process.Signal(syscall.SIGINT); err != nil {
 		return err
 	}
+
 	for stopped := false; !stopped; {
 		// Keep reading, so that the CPU time of the shutdown is counted.
 		r.servers.read()
@@ -178,6 +251,7 @@ func (r *scaleRun) restart(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+
 	r.servers.reset()
 	if err := r.startAgain(ctx, leader); err != nil {
 		return err
@@ -234,6 +308,7 @@ func (r *scaleRun) sql(ctx context.Context, query string) ([]any, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		table, err := r.client.SQL(ctx, query, status.Sequence)
 		if err == nil {
 			return table.Rows[0], nil
@@ -252,12 +327,20 @@ func (r *scaleRun) checkCounts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	// Millions of whole digests exceed the memory of a query; distinct prefixes imply distinct digests.
 	row, err := r.sql(ctx, "SELECT count(*)::VARCHAR, count(DISTINCT _digest)::VARCHAR FROM s.samples")
 	if err != nil {
 		return err
 	}
-	for what, got := range map[string]any{"requested": all[0].Requested, "committed": all[0].Committed, "published": r.samples, "in the view": row[0], "distinct": row[1]} {
+
+	for what, got := range map[string]any{
+		"requested":   all[0].Requested,
+		"committed":   all[0].Committed,
+		"published":   r.samples,
+		"in the view": row[0],
+		"distinct":    row[1],
+	} {
 		if fmt.Sprint(got) != strconv.Itoa(want) {
 			err = errors.Join(err, fmt.Errorf("%v samples are %s, not %d", got, what, want))
 		}
@@ -313,10 +396,17 @@ func (r *scaleRun) postScores(ctx context.Context) error {
 		for i, d := range digests {
 			body = fmt.Appendf(body, "{\"sample\":\"%s\",\"score\":%d}\n", d, i)
 		}
-		if _, err := r.client.PostScores(ctx, api.OutcomesOptions{Space: "s", Model: model, ContentType: jsonLines}, bytes.NewReader(body)); err != nil {
+
+		_, err := r.client.PostScores(ctx, api.OutcomesOptions{
+			Space:       "s",
+			Model:       model,
+			ContentType: jsonLines,
+		}, bytes.NewReader(body))
+		if err != nil {
 			return err
 		}
 	}
+
 	return r.waitForView(ctx)
 }
 

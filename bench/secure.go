@@ -35,10 +35,18 @@ func compareWithPlain(name, unit string, secure, plain []float64) measure.Measur
 	for i := range ratios {
 		ratios[i] = secure[i] / plain[i]
 	}
+
 	value, _, _ := measure.Interval(secure)
 	baseline, _, _ := measure.Interval(plain)
 	ratio, lower, upper := measure.Interval(ratios)
-	m := measure.Measure{Name: name, Value: value, Unit: unit, Baseline: &baseline, Ratio: &ratio, Note: "with TLS and tokens; the baseline has neither"}.Within(lower, upper)
+	m := measure.Measure{
+		Name:     name,
+		Value:    value,
+		Unit:     unit,
+		Baseline: &baseline,
+		Ratio:    &ratio,
+		Note:     "with TLS and tokens; the baseline has neither",
+	}.Within(lower, upper)
 	if strings.HasSuffix(unit, "/s") {
 		m = m.WithGoal(ratio > 1-maxSecureCost, "above %.2f of the baseline", 1-maxSecureCost)
 	}
@@ -46,22 +54,30 @@ func compareWithPlain(name, unit string, secure, plain []float64) measure.Measur
 }
 
 // measureSecureAnalytics runs the same posts and queries on a plain and a secure server, alternately.
-func measureSecureAnalytics(ctx context.Context, binary string, duration time.Duration) (all []measure.Measure, err error) {
+func measureSecureAnalytics(
+	ctx context.Context, binary string, duration time.Duration,
+) (all []measure.Measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-analytics-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if binary, err = buildIfNeeded(ctx, binary, dir); err != nil {
+
+	binary, err = buildIfNeeded(ctx, binary, dir)
+	if err != nil {
 		return nil, err
 	}
+
 	var servers [2]*analyticsBench // plain, secure
 	for i := range servers {
-		if servers[i], err = startAnalyticsBench(ctx, binary, filepath.Join(dir, fmt.Sprint("server", i)), duration, i == 1); err != nil {
+		servers[i], err = startAnalyticsBench(ctx, binary,
+			filepath.Join(dir, fmt.Sprint("server", i)), duration, i == 1)
+		if err != nil {
 			return nil, err
 		}
 		defer servers[i].stop()
 	}
+
 	// compare alternates the servers, and which of them goes first. run returns one figure for each of names.
 	compare := func(names, units []string, run func(b *analyticsBench) ([]float64, error)) error {
 		figures := make([][2][]float64, len(names))
@@ -76,27 +92,33 @@ func measureSecureAnalytics(ctx context.Context, binary string, duration time.Du
 				}
 			}
 		}
+
 		for n, name := range names {
 			all = append(all, compareWithPlain("secure/"+name, units[n], figures[n][1], figures[n][0]))
 		}
 		return nil
 	}
+
 	for _, rows := range []int{10_000, 100} {
 		name := fmt.Sprint("ingest/", rows)
-		err = errors.Join(err, compare([]string{name, name + "/processors"}, []string{"rows/s", "µs/row"}, func(b *analyticsBench) ([]float64, error) {
-			speed, cost, err := b.ingest(ctx, rows, 0)
-			return []float64{speed, cost}, err
-		}))
+		err = errors.Join(err, compare([]string{name, name + "/processors"},
+			[]string{"rows/s", "µs/row"}, func(b *analyticsBench) ([]float64, error) {
+				speed, cost, err := b.ingest(ctx, rows, 0)
+				return []float64{speed, cost}, err
+			}))
 	}
-	err = errors.Join(err, compare([]string{"stream/arrow"}, []string{"rows/s"}, func(b *analyticsBench) ([]float64, error) {
-		speed, err := b.stream(ctx)
-		return []float64{speed}, err
-	}))
-	err = errors.Join(err, compare([]string{"small/median"}, []string{"ms"}, func(b *analyticsBench) ([]float64, error) {
-		latencies, err := b.postSingleRows(ctx)
-		slices.Sort(latencies)
-		return []float64{float64(latencies[len(latencies)/2].Microseconds()) / 1000}, err
-	}))
+
+	err = errors.Join(err,
+		compare([]string{"stream/arrow"}, []string{"rows/s"}, func(b *analyticsBench) ([]float64, error) {
+			speed, err := b.stream(ctx)
+			return []float64{speed}, err
+		}))
+	err = errors.Join(err,
+		compare([]string{"small/median"}, []string{"ms"}, func(b *analyticsBench) ([]float64, error) {
+			latencies, err := b.postSingleRows(ctx)
+			slices.Sort(latencies)
+			return []float64{float64(latencies[len(latencies)/2].Microseconds()) / 1000}, err
+		}))
 	return all, err
 }
 

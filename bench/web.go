@@ -46,15 +46,28 @@ The part examples imports images into one server, and posts the outcomes of ten 
 on all of them. It loads pages of 60 examples with their images, which no cache has yet.`,
 		UsageText: "bench web\nbench web --part fleet --workers 100 --campaigns 10\nbench web --part examples",
 		Flags: []cli.Flag{
-			&cli.StringSliceFlag{Name: "part", Usage: "fleet or examples", Value: cli.NewStringSlice("fleet", "examples")},
+			&cli.StringSliceFlag{
+				Name:  "part",
+				Usage: "fleet or examples",
+				Value: cli.NewStringSlice("fleet", "examples"),
+			},
 			&cli.IntFlag{Name: "samples", Usage: "imported images; there are ten outcomes for each", Value: 500_000},
 			&cli.IntFlag{Name: "workers", Usage: "connected workers", Value: 10_000},
 			&cli.IntFlag{Name: "campaigns", Usage: "running campaigns", Value: 1000},
 			&cli.IntFlag{Name: "pages", Usage: "open pages, spread over the views", Value: 20},
 			&cli.IntFlag{Name: "repeat", Usage: "loads of each view, and pairs of periods", Value: 5},
 			&cli.DurationFlag{Name: "seconds", Usage: "the `TIME` of one period", Value: 30 * time.Second},
-			&cli.StringFlag{Name: "chromium", Usage: "the browser's `COMMAND`", Value: "chromium", EnvVars: []string{"CHROMIUM"}},
-			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
+			&cli.StringFlag{
+				Name:    "chromium",
+				Usage:   "the browser's `COMMAND`",
+				Value:   "chromium",
+				EnvVars: []string{"CHROMIUM"},
+			},
+			&cli.StringFlag{
+				Name:        "hone",
+				Usage:       "the `FILE` of the product's binary",
+				DefaultText: "built from this tree",
+			},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
 		},
 		Action: func(c *cli.Context) error {
@@ -63,16 +76,22 @@ on all of them. It loads pages of 60 examples with their images, which no cache 
 					return fmt.Errorf("--%s must be at least 1", name)
 				}
 			}
+
 			var measures []measure.Measure
 			var err error
 			for _, name := range c.StringSlice("part") {
-				part, ok := map[string]func(*cli.Context) ([]measure.Measure, error){"fleet": measureWeb, "examples": measureExamples}[name]
+				part, ok := map[string]func(*cli.Context) ([]measure.Measure, error){
+					"fleet":    measureWeb,
+					"examples": measureExamples,
+				}[name]
 				if !ok {
 					return fmt.Errorf("--part: %q is neither fleet nor examples", name)
 				}
 				found, partErr := part(c)
-				measures, err = append(measures, found...), errors.Join(err, partErr)
+				measures = append(measures, found...)
+				err = errors.Join(err, partErr)
 			}
+
 			if c.String("output") == "json" {
 				return errors.Join(err, measure.WriteLines(os.Stdout, measures))
 			}
@@ -85,11 +104,20 @@ on all of them. It loads pages of 60 examples with their images, which no cache 
 }
 
 func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
-	ctx, o := c.Context, &dispatchOptions{log: os.Stderr, hone: c.String("hone"), payload: 300, repeat: c.Int("repeat"), duration: c.Duration("seconds")}
-	if o.dir, err = os.MkdirTemp("", "hone-web-"); err != nil {
+	ctx := c.Context
+	o := &dispatchOptions{
+		log:      os.Stderr,
+		hone:     c.String("hone"),
+		payload:  300,
+		repeat:   c.Int("repeat"),
+		duration: c.Duration("seconds"),
+	}
+	o.dir, err = os.MkdirTemp("", "hone-web-")
+	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(o.dir)
+
 	if err := o.build(ctx); err != nil {
 		return nil, err
 	}
@@ -98,6 +126,7 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
+
 	if err := cluster.createCampaigns(ctx, c.Int("campaigns")); err != nil {
 		return nil, err
 	}
@@ -106,6 +135,7 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 		return nil, err
 	}
 	defer load.close()
+
 	// Keep the pages changing: every worker reports its GPUs, and the first 20 take turns to lease units.
 	load.reportGPUs()
 	load.running.Go(func() {
@@ -113,10 +143,12 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 			load.workers[i%min(len(load.workers), 20)].requestUnits(1)
 		}
 	})
+
 	leader, err := cluster.leader(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	// A server's first query makes its view catch up with the new campaigns, which takes seconds of CPU time, once.
 	status, err := cluster.client.Status(ctx)
 	if err != nil {
@@ -128,7 +160,9 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 	if err := load.sleep(measure.OrQuick(webWarmUp, time.Second/2)); err != nil {
 		return nil, err
 	}
-	if measures, err = o.paints(ctx, c.String("chromium"), leader.url); err != nil {
+
+	measures, err = o.paints(ctx, c.String("chromium"), leader.url)
+	if err != nil {
 		return measures, err
 	}
 	open, err := o.measureOpenPages(load, leader, c.Int("pages"))
@@ -140,6 +174,7 @@ func (c *cluster) createCampaigns(ctx context.Context, n int) error {
 	if err := c.startCampaign(ctx, 1); err != nil {
 		return err
 	}
+
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(8)
 	for i := 1; i < n; i++ {
@@ -157,8 +192,17 @@ func (c *loadGenerator) reportGPUs() {
 	for _, w := range c.workers {
 		cards := make([]loop.Card, 8)
 		for i := range cards {
-			cards[i] = loop.Card{ID: fmt.Sprintf("GPU-%s-%d", w.name, i), Name: "H100", Memory: 81_559, Used: 60_000, Busy: 90 + i, Celsius: 70, Watts: 600}
+			cards[i] = loop.Card{
+				ID:      fmt.Sprintf("GPU-%s-%d", w.name, i),
+				Name:    "H100",
+				Memory:  81_559,
+				Used:    60_000,
+				Busy:    90 + i,
+				Celsius: 70,
+				Watts:   600,
+			}
 		}
+
 		w.mu.Lock()
 		_ = w.send(wire.Frame{GPUs: cards}) // the reader reports connection errors
 		w.mu.Unlock()
@@ -173,25 +217,41 @@ func (o *dispatchOptions) paints(ctx context.Context, chromium, server string) (
 		return nil, err
 	}
 	defer b.stop()
+
 	if _, err := b.load(server + "/login"); err != nil { // a new browser first starts its renderer and loads its fonts
 		return nil, err
 	}
+
 	for _, view := range webViews {
 		var paints []float64
 		var last pageLoad
 		for range o.repeat {
-			if last, err = b.load(server + view[1]); err != nil {
+			last, err = b.load(server + view[1])
+			if err != nil {
 				return measures, err
 			}
 			paints = append(paints, last.Paint)
 		}
+
 		slices.Sort(paints)
-		median, name := paints[len(paints)/2], "web/"+view[0]
+		median := paints[len(paints)/2]
+		name := "web/" + view[0]
 		measures = append(measures,
-			measure.Measure{Name: name + "/first paint", Value: median, Unit: "ms", Note: "the median first contentful paint, with an empty cache"}.WithGoal(median < 300, "< 300"),
-			measure.Measure{Name: name + "/transferred", Value: last.Transferred / 1000, Unit: "kB", Note: "the page with its styles, scripts and icons, compressed"}.WithGoal(last.Transferred < 100_000, "< 100"),
+			measure.Measure{
+				Name:  name + "/first paint",
+				Value: median,
+				Unit:  "ms",
+				Note:  "the median first contentful paint, with an empty cache",
+			}.WithGoal(median < 300, "< 300"),
+			measure.Measure{
+				Name:  name + "/transferred",
+				Value: last.Transferred / 1000,
+				Unit:  "kB",
+				Note:  "the page with its styles, scripts and icons, compressed",
+			}.WithGoal(last.Transferred < 100_000, "< 100"),
 			measure.Measure{Name: name + "/uncompressed", Value: last.Decoded / 1000, Unit: "kB"})
 	}
+
 	return measures, nil
 }
 
@@ -205,13 +265,15 @@ func (o *dispatchOptions) measurePeriod(load *loadGenerator, leader *node, pages
 	var events atomic.Int64
 	var streams errgroup.Group
 	for i := range pages {
-		page, err := openPage(ctx, leader.url+webViews[i%len(webViews)][1], i) //nolint:bodyclose // readUpdates closes it
+		page, err := openPage(ctx, leader.url+webViews[i%len(webViews)][1],
+			i) //nolint:bodyclose // readUpdates closes it
 		if err != nil {
 			closePages()
 			return webPeriod{}, errors.Join(err, streams.Wait())
 		}
 		streams.Go(func() error { return readUpdates(ctx, page, &events) })
 	}
+
 	warmUpErr := load.sleep(measure.OrQuick(webWarmUp, time.Second/2))
 	before, beforeErr := leader.usage()
 	events.Store(0)
@@ -219,7 +281,11 @@ func (o *dispatchOptions) measurePeriod(load *loadGenerator, leader *node, pages
 	after, afterErr := leader.usage()
 	closePages()
 	percent := func(d time.Duration) float64 { return 100 * d.Seconds() / o.duration.Seconds() }
-	return webPeriod{percent(after.cpu - before.cpu), percent(after.children - before.children), float64(events.Load())},
+	return webPeriod{
+			percent(after.cpu - before.cpu),
+			percent(after.children - before.children),
+			float64(events.Load()),
+		},
 		errors.Join(warmUpErr, beforeErr, sleepErr, afterErr, streams.Wait())
 }
 
@@ -232,23 +298,36 @@ func (o *dispatchOptions) measureOpenPages(load *loadGenerator, leader *node, pa
 		if err != nil {
 			return nil, err
 		}
+
 		open, err := o.measurePeriod(load, leader, pages)
 		if err != nil {
 			return nil, err
 		}
-		without, added, queries = append(without, closed.leader), append(added, open.leader-closed.leader), append(queries, open.queries-closed.queries)
+		without = append(without, closed.leader)
+		added = append(added, open.leader-closed.leader)
+		queries = append(queries, open.queries-closed.queries)
 		updates += open.updates
 	}
+
 	cpu := func(name string, values []float64, note string) measure.Measure {
 		mean, lower, upper := measure.Interval(values)
-		return measure.Measure{Name: "web/leader/" + name, Value: mean, Unit: "% of a core", Note: note}.Within(lower, upper)
+		return measure.Measure{
+			Name:  "web/leader/" + name,
+			Value: mean,
+			Unit:  "% of a core",
+			Note:  note,
+		}.Within(lower, upper)
 	}
 	byPages := cpu("added by pages", added, fmt.Sprintf("%d open pages", pages))
 	return []measure.Measure{
 		cpu("without pages", without, ""),
 		byPages.WithGoal(byPages.Value < 2, "< 2"),
 		cpu("added by queries", queries, "the SQL processes of the one open campaign, which keeps changing"),
-		{Name: "web/leader/update interval", Value: o.duration.Seconds() * float64(o.repeat*pages) / max(updates, 1), Unit: "s"},
+		{
+			Name:  "web/leader/update interval",
+			Value: o.duration.Seconds() * float64(o.repeat*pages) / max(updates, 1),
+			Unit:  "s",
+		},
 	}, nil
 }
 
@@ -266,15 +345,18 @@ func openPage(ctx context.Context, url string, visitor int) (*http.Response, err
 // readUpdates counts a page's updates until ctx ends. An event that reports a problem is an error.
 func readUpdates(ctx context.Context, resp *http.Response, events *atomic.Int64) error {
 	defer resp.Body.Close()
+
 	url := resp.Request.URL
 	lines := bufio.NewScanner(resp.Body)
 	for lines.Buffer(nil, 1<<20); lines.Scan(); {
-		if kind, ok := strings.CutPrefix(lines.Text(), "event: "); ok && kind == "problem" && lines.Scan() {
+		kind, ok := strings.CutPrefix(lines.Text(), "event: ")
+		if ok && kind == "problem" && lines.Scan() {
 			return fmt.Errorf("%s: %s", url, lines.Text())
 		} else if ok {
 			events.Add(1)
 		}
 	}
+
 	if ctx.Err() == nil {
 		return errors.Join(fmt.Errorf("%s: the stream ended (%s)", url, resp.Status), lines.Err())
 	}

@@ -23,32 +23,51 @@ type browser struct {
 }
 
 func startBrowser(ctx context.Context, command, dir string) (*browser, error) {
-	args := []string{"--headless", "--remote-debugging-pipe", "--user-data-dir=" + filepath.Join(dir, "chromium"), "--window-size=1360,900", "--no-first-run",
-		"--disable-gpu", "--disable-quic", "--disable-background-networking", "--disable-component-update", "--disable-sync"}
+	args := []string{
+		"--headless",
+		"--remote-debugging-pipe",
+		"--user-data-dir=" + filepath.Join(dir, "chromium"),
+		"--window-size=1360,900",
+		"--no-first-run",
+		"--disable-gpu",
+		"--disable-quic",
+		"--disable-background-networking",
+		"--disable-component-update",
+		"--disable-sync",
+	}
 	if os.Geteuid() == 0 { // Chromium refuses to run as root otherwise
 		args = append(args, "--no-sandbox")
 	}
+
 	b := &browser{process: exec.CommandContext(ctx, command, args...)}
 	commands, commandPipe, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer commands.Close()
+
 	responsePipe, responses, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer responses.Close()
-	b.commandPipe, b.responsePipe, b.lines, b.process.ExtraFiles = commandPipe, responsePipe, bufio.NewReader(responsePipe), []*os.File{commands, responses}
+
+	b.commandPipe = commandPipe
+	b.responsePipe = responsePipe
+	b.lines = bufio.NewReader(responsePipe)
+	b.process.ExtraFiles = []*os.File{commands, responses}
 	if err := b.process.Start(); err != nil {
 		return nil, fmt.Errorf("start the browser: %w (install Chromium, or name it with --chromium)", err)
 	}
+
 	var ids struct{ TargetID, SessionID string }
 	err = b.call("Target.createTarget", map[string]any{"url": "about:blank"}, &ids)
 	if err == nil {
 		err = b.call("Target.attachToTarget", map[string]any{"targetId": ids.TargetID, "flatten": true}, &ids)
 	}
-	if b.session = ids.SessionID; err == nil {
+
+	b.session = ids.SessionID
+	if err == nil {
 		err = b.call("Network.enable", nil, nil)
 	}
 	if err != nil {
@@ -75,6 +94,7 @@ func (b *browser) call(method string, parameters map[string]any, out any) error 
 	if err == nil {
 		_, err = b.commandPipe.Write(append(message, 0))
 	}
+
 	err = errors.Join(err, b.responsePipe.SetReadDeadline(time.Now().Add(startTimeout)))
 	for err == nil {
 		var response struct {
@@ -82,10 +102,14 @@ func (b *browser) call(method string, parameters map[string]any, out any) error 
 			Result json.RawMessage
 			Error  *struct{ Message string }
 		}
-		if message, err = b.lines.ReadBytes(0); err != nil {
+
+		message, err = b.lines.ReadBytes(0)
+		if err != nil {
 			break
 		}
-		switch err = json.Unmarshal(message[:len(message)-1], &response); {
+
+		err = json.Unmarshal(message[:len(message)-1], &response)
+		switch {
 		case err != nil || response.ID != b.lastID: // an event
 		case response.Error != nil:
 			err = errors.New(response.Error.Message)
@@ -95,6 +119,7 @@ func (b *browser) call(method string, parameters map[string]any, out any) error 
 			return json.Unmarshal(response.Result, out)
 		}
 	}
+
 	return fmt.Errorf("browser: %s: %w", method, err)
 }
 
@@ -120,8 +145,14 @@ func (b *browser) load(url string) (pageLoad, error) {
 		b.call("Page.navigate", map[string]any{"url": "about:blank"}, nil),
 		b.call("Network.clearBrowserCache", nil, nil),
 		b.call("Page.navigate", map[string]any{"url": url}, nil),
-		b.call("Runtime.evaluate", map[string]any{"expression": measurePage, "awaitPromise": true, "returnByValue": true}, &evaluated))
-	if load := evaluated.Result.Value; err == nil && (load.Failed || load.Paint == 0) {
+		b.call("Runtime.evaluate", map[string]any{
+			"expression":    measurePage,
+			"awaitPromise":  true,
+			"returnByValue": true,
+		}, &evaluated))
+
+	load := evaluated.Result.Value
+	if err == nil && (load.Failed || load.Paint == 0) {
 		err = fmt.Errorf("%s did not load", url)
 	}
 	return evaluated.Result.Value, err

@@ -27,10 +27,12 @@ import (
 )
 
 const (
-	examplesPerPage, evaluatedModels = 60, 10
+	examplesPerPage = 60
+	evaluatedModels = 10
 	// browserConnections is the number of connections that a browser opens to one server.
 	browserConnections = 6
-	// failuresQuery is the baseline: what an analyst runs for the names of a page of failures, without counts or images.
+	// failuresQuery is the baseline: what an analyst runs for the names of a page of failures, without counts or
+	// images.
 	failuresQuery = "SELECT example FROM bench.outcomes WHERE model_line = 'net' AND model_version = '9' AND NOT correct ORDER BY loss DESC LIMIT 60 OFFSET %d"
 )
 
@@ -48,6 +50,7 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+
 	binary, err := buildIfNeeded(ctx, c.String("hone"), dir)
 	if err != nil {
 		return nil, err
@@ -57,37 +60,62 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 		return nil, err
 	}
 	defer b.stop()
+
 	if err := b.importImages(ctx, c.Int("samples")); err != nil {
 		return nil, err
 	}
 	if err := b.evaluateImages(ctx, c.Int("samples")); err != nil {
 		return nil, err
 	}
+
 	for _, page := range examplePages {
-		url, name := b.url+page[1], "web/examples/"+page[0]
+		url := b.url + page[1]
+		name := "web/examples/" + page[0]
 		first, _, err := loadExamples(ctx, b.url, url)
 		if err == nil { // waits for the panels beside the grid, which later pages share
 			_, _, err = loadExamples(ctx, b.url, url+"wait=1")
 		}
+
 		// Load successive pages of the list, so that no cache has them, each beside the baseline query.
 		var whole, documents, baselines []float64
 		for i := 1; i <= c.Int("repeat") && err == nil; i++ {
 			var total, document float64
-			if total, document, err = loadExamples(ctx, b.url, fmt.Sprint(url, "offset=", i*examplesPerPage)); err == nil {
+			total, document, err = loadExamples(ctx, b.url, fmt.Sprint(url, "offset=", i*examplesPerPage))
+			if err == nil {
 				began := time.Now()
 				_, err = b.client.SQL(ctx, fmt.Sprintf(failuresQuery, i*examplesPerPage), 0)
-				whole, documents, baselines = append(whole, total), append(documents, document), append(baselines, time.Since(began).Seconds()*1000)
+				whole = append(whole, total)
+				documents = append(documents, document)
+				baselines = append(baselines, time.Since(began).Seconds()*1000)
 			}
 		}
+
 		if err != nil {
 			return measures, err
 		}
+
 		median := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 		measures = append(measures,
-			measure.Measure{Name: name + "/page", Value: median(documents), Unit: "ms", Note: "the median; the baseline is SQL for the names of 60 failures"}.Against(median(baselines)).WithGoal(median(documents) < 300, "< 300"),
-			measure.Measure{Name: name + "/with images", Value: median(whole), Unit: "ms", Note: "the page, and then its 60 images over six connections"}.WithGoal(median(whole) < 300, "< 300"),
-			measure.Measure{Name: name + "/first visit", Value: first, Unit: "ms", Note: "with images; it also finds the evaluation set, and starts counting the whole set"})
+			measure.Measure{
+				Name:  name + "/page",
+				Value: median(documents),
+				Unit:  "ms",
+				Note:  "the median; the baseline is SQL for the names of 60 failures",
+			}.Against(median(baselines)).WithGoal(median(documents) < 300, "< 300"),
+			measure.Measure{
+				Name:  name + "/with images",
+				Value: median(whole),
+				Unit:  "ms",
+				Note:  "the page, and then its 60 images over six connections",
+			}.WithGoal(median(whole) < 300, "< 300"),
+			measure.Measure{
+				Name:  name + "/first visit",
+				Value: first,
+				Unit:  "ms",
+				Note:  "with images; it also finds the evaluation set, and starts counting the whole set",
+			})
 	}
+
 	return measures, nil
 }
 
@@ -100,26 +128,31 @@ func loadExamples(ctx context.Context, server, url string) (whole, document floa
 		if err != nil {
 			return nil, err
 		}
+
 		resp, err := browserClient.Do(r)
 		if err != nil {
 			return nil, err
 		}
 		defer resp.Body.Close()
+
 		if resp.StatusCode != http.StatusOK {
 			return nil, fmt.Errorf("%s: %s", url, resp.Status)
 		}
 		return io.ReadAll(resp.Body)
 	}
+
 	began := time.Now()
 	page, err := get(url)
 	if err != nil {
 		return 0, 0, err
 	}
+
 	document = time.Since(began).Seconds() * 1000
 	images := thumbnails.FindAllSubmatch(page, -1)
 	if len(images) != examplesPerPage {
 		return 0, 0, fmt.Errorf("%s has %d images, not %d: raise --samples", url, len(images), examplesPerPage)
 	}
+
 	var loading errgroup.Group
 	loading.SetLimit(browserConnections)
 	for _, image := range images {
@@ -128,6 +161,7 @@ func loadExamples(ctx context.Context, server, url string) (whole, document floa
 			return err
 		})
 	}
+
 	err = loading.Wait()
 	return time.Since(began).Seconds() * 1000, document, err
 }
@@ -138,7 +172,8 @@ var browserClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost:
 func (b *analyticsBench) importImages(ctx context.Context, n int) error {
 	const unitSize = 512
 	request := api.Import{Space: benchSpace, Split: "evaluation", Origin: "real"}
-	encoder, img := png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}, image.NewGray(image.Rect(0, 0, 28, 28))
+	encoder := png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}
+	img := image.NewGray(image.Rect(0, 0, 28, 28))
 	pixels := rand.NewChaCha8([32]byte{})
 	for first := 0; first < n; first += unitSize {
 		size := min(unitSize, n-first)
@@ -150,18 +185,23 @@ func (b *analyticsBench) importImages(ctx context.Context, n int) error {
 			if err := encoder.Encode(&encoded, img); err != nil {
 				return err
 			}
-			extended, digest, err := loop.AppendSample(bundle, unit.Name(i).Key(), []loop.Member{{Ext: "image.png", Bytes: encoded.Bytes()}})
+
+			extended, digest, err := loop.AppendSample(bundle, unit.Name(i).Key(),
+				[]loop.Member{{Ext: "image.png", Bytes: encoded.Bytes()}})
 			if err != nil {
 				return err
 			}
+
 			levels := make([]string, benchFactors)
 			for f := range levels {
 				levels[f] = fmt.Sprintf(`"f%d":%q`, f, benchLevel(first+i, f))
 			}
 			example, _, _ := outcomeRow(first + i)
-			rows = fmt.Appendf(rows, `{"example":%q,"scenario":{%s},"digest":%q,"bytes":%d}`+"\n", example, strings.Join(levels, ","), digest, len(extended)-len(bundle))
+			rows = fmt.Appendf(rows, `{"example":%q,"scenario":{%s},"digest":%q,"bytes":%d}`+"\n",
+				example, strings.Join(levels, ","), digest, len(extended)-len(bundle))
 			bundle = extended
 		}
+
 		for name, content := range map[string][]byte{loop.Bundle: bundle, api.ImportRows: rows} {
 			if err := b.client.Stage(ctx, api.ImportWorker, unit, name, bytes.NewReader(content)); err != nil {
 				return err
@@ -169,6 +209,7 @@ func (b *analyticsBench) importImages(ctx context.Context, n int) error {
 		}
 		request.Units = append(request.Units, api.ImportUnit{Samples: size, Rows: sha256.Sum256(rows)})
 	}
+
 	_, err := b.client.ImportDataset(ctx, "photos", request)
 	return err
 }
@@ -192,16 +233,25 @@ func (b *analyticsBench) evaluateImages(ctx context.Context, n int) error {
 				loss := random.Float64()
 				rows = fmt.Appendf(rows, `{"example":%q,"correct":%t,"loss":%.6f}`+"\n", example, loss < 0.8, loss)
 			}
-			o := api.OutcomesOptions{Space: benchSpace, Model: fmt.Sprint("net@", version), EvalSet: "photos@1", ContentType: api.NDJSON}
+
+			o := api.OutcomesOptions{
+				Space:       benchSpace,
+				Model:       fmt.Sprint("net@", version),
+				EvalSet:     "photos@1",
+				ContentType: api.NDJSON,
+			}
 			if _, err := b.client.PostOutcomes(ctx, o, bytes.NewReader(rows)); err != nil {
 				return err
 			}
 		}
+
 		var err error
-		if sealed, err = b.client.SealModel(ctx, "net", fmt.Sprint(version), int64(n)); err != nil {
+		sealed, err = b.client.SealModel(ctx, "net", fmt.Sprint(version), int64(n))
+		if err != nil {
 			return err
 		}
 	}
+
 	_, err := b.client.SQL(ctx, "SELECT 1", sealed.Sequence) // waits until the view has all rows
 	return err
 }

@@ -43,13 +43,29 @@ They use the package openai against a mock on this machine, which answers after 
 3 % of the requests with 429.`,
 		UsageText: "bench worker --python ./venv/bin/python --turns 10 --output json",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python that has PyTorch and openai", Value: "python3"},
-			&cli.StringSliceFlag{Name: "part", Usage: "pictures or api; repeatable", Value: cli.NewStringSlice("pictures", "api")},
+			&cli.StringFlag{
+				Name:  "python",
+				Usage: "the `FILE` of a Python that has PyTorch and openai",
+				Value: "python3",
+			},
+			&cli.StringSliceFlag{
+				Name:  "part",
+				Usage: "pictures or api; repeatable",
+				Value: cli.NewStringSlice("pictures", "api"),
+			},
 			&cli.IntFlag{Name: "samples", Usage: "samples per run of the part api", Value: 2000},
 			&cli.IntFlag{Name: "turns", Usage: "number of alternating runs", Value: 5},
 			&cli.IntFlag{Name: "batches", Usage: "batches of 32 images per run", Value: 20},
-			&cli.DurationFlag{Name: "step", Usage: "the `TIME` per batch without a GPU, such as 500ms", Value: 500 * time.Millisecond},
-			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
+			&cli.DurationFlag{
+				Name:  "step",
+				Usage: "the `TIME` per batch without a GPU, such as 500ms",
+				Value: 500 * time.Millisecond,
+			},
+			&cli.StringFlag{
+				Name:        "hone",
+				Usage:       "the `FILE` of the product's binary",
+				DefaultText: "built from this tree",
+			},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
 		},
 		Action: func(c *cli.Context) error {
@@ -57,27 +73,40 @@ They use the package openai against a mock on this machine, which answers after 
 				return fmt.Errorf("--output %q: table or json", out)
 			}
 			if c.Int("turns") < measure.OrQuick(2, 1) || c.Int("batches") < 2 {
-				return errors.New("--turns and --batches must be at least 2, for a confidence interval and a gap between calls")
+				return errors.New(
+					"--turns and --batches must be at least 2, for a confidence interval and a gap between calls")
 			}
+
 			dir, err := os.MkdirTemp("", "hone-worker-")
 			if err != nil {
 				return err
 			}
 			defer os.RemoveAll(dir)
+
 			binary := dispatchOptions{log: os.Stderr, dir: dir, hone: c.String("hone")}
 			if err := binary.build(c.Context); err != nil {
 				return err
 			}
+
 			var measures []measure.Measure
 			for i, part := range c.StringSlice("part") {
-				s := &workerBench{dir: filepath.Join(dir, fmt.Sprint(i)), python: c.String("python"), hone: binary.hone,
-					batches: c.Int("batches"), step: c.Duration("step"), samples: c.Int("samples")}
-				run, packages := s.measureImages, measure.OrQuick("torch, numpy", "numpy")
+				s := &workerBench{
+					dir:     filepath.Join(dir, fmt.Sprint(i)),
+					python:  c.String("python"),
+					hone:    binary.hone,
+					batches: c.Int("batches"),
+					step:    c.Duration("step"),
+					samples: c.Int("samples"),
+				}
+				run := s.measureImages
+				packages := measure.OrQuick("torch, numpy", "numpy")
 				if part == "api" {
-					run, packages = s.measureAPI, "openai"
+					run = s.measureAPI
+					packages = "openai"
 				} else if part != "pictures" {
 					return fmt.Errorf("--part %q: pictures or api", part)
 				}
+
 				if err := s.prepare(c.Context, packages); err != nil {
 					return err
 				}
@@ -87,6 +116,7 @@ They use the package openai against a mock on this machine, which answers after 
 				}
 				measures = append(measures, rows...)
 			}
+
 			if c.String("output") == "json" {
 				return measure.WriteLines(os.Stdout, measures)
 			}
@@ -110,14 +140,17 @@ type workerBench struct {
 
 // prepare checks the Python dependencies and writes the programs and their space.
 func (s *workerBench) prepare(ctx context.Context, packages string) (err error) {
-	if s.source, err = filepath.Abs("python/src"); err != nil {
+	s.source, err = filepath.Abs("python/src")
+	if err != nil {
 		return err
 	}
 	if out, err := exec.CommandContext(ctx, s.python, "-c", "import "+packages).CombinedOutput(); err != nil {
 		return fmt.Errorf("bench worker needs %s; name a Python that has them by --python: %w\n%s", packages, err, out)
 	}
+
 	space := "name: noise\nfactors:\n  - name: light\n    levels: {low: 0.5, day: 0.5}\ntasks:\n  - name: detect\n"
-	return errors.Join(os.Mkdir(s.dir, 0o700), os.WriteFile(filepath.Join(s.dir, "painter.py"), painter, 0o600), os.WriteFile(filepath.Join(s.dir, "caller.py"), caller, 0o600),
+	return errors.Join(os.Mkdir(s.dir, 0o700), os.WriteFile(filepath.Join(s.dir, "painter.py"), painter, 0o600),
+		os.WriteFile(filepath.Join(s.dir, "caller.py"), caller, 0o600),
 		os.WriteFile(filepath.Join(s.dir, "space.yaml"), []byte(space), 0o600))
 }
 
@@ -125,28 +158,41 @@ func (s *workerBench) prepare(ctx context.Context, packages string) (err error) 
 type runHone func(args ...string) error
 
 // withServerAndWorker calls body while a server with these flags, and a worker with this --generator-cmd, are running.
-func (s *workerBench) withServerAndWorker(ctx context.Context, generator string, flags []string, body func(context.Context, runHone) error) (err error) {
+func (s *workerBench) withServerAndWorker(
+	ctx context.Context, generator string, flags []string, body func(context.Context, runHone) error,
+) (err error) {
 	address, _, err := freePorts()
 	if err != nil {
 		return err
 	}
+
 	log, err := os.Create(filepath.Join(s.dir, "log"))
 	if err != nil {
 		return err
 	}
 	defer log.Close()
+
 	defer func() {
 		if err != nil {
 			text, _ := os.ReadFile(log.Name())
 			err = fmt.Errorf("%w\n%s", err, text[max(0, len(text)-2000):])
 		}
 	}()
-	server := &node{name: "the server", url: "http://" + address, log: log,
-		command: slices.Concat([]string{"env", "PYTHONPATH=" + s.source}, s.environment, []string{s.hone, "serve", "--data", filepath.Join(s.dir, "data"), "--listen", address}, flags)}
+
+	server := &node{
+		name: "the server",
+		url:  "http://" + address,
+		log:  log,
+		command: slices.Concat([]string{"env", "PYTHONPATH=" + s.source}, s.environment, []string{
+			s.hone, "serve", "--data", filepath.Join(s.dir, "data"), "--listen", address,
+		}, flags),
+	}
 	defer (&cluster{nodes: []*node{server}}).stop()
+
 	if err := server.start(ctx); err != nil {
 		return err
 	}
+
 	run := func(args ...string) error {
 		out, err := s.command(ctx, "hone", s.hone, append(args, "--server", server.url)...).CombinedOutput()
 		if err != nil {
@@ -157,12 +203,16 @@ func (s *workerBench) withServerAndWorker(ctx context.Context, generator string,
 	if err := run("space", "put", filepath.Join(s.dir, "space.yaml")); err != nil {
 		return err
 	}
-	worker := s.command(ctx, "hone", s.hone, "work", "--server", server.url, "--name", "studio", "--data", filepath.Join(s.dir, "shelf"),
+
+	worker := s.command(ctx, "hone", s.hone, "work", "--server", server.url,
+		"--name", "studio", "--data", filepath.Join(s.dir, "shelf"),
 		"--generator-cmd", generator)
-	worker.Stdout, worker.Stderr = log, log
+	worker.Stdout = log
+	worker.Stderr = log
 	if err := worker.Start(); err != nil {
 		return err
 	}
+
 	ctx, fail := context.WithCancelCause(ctx) // stop waiting for samples if the worker exits
 	exited := make(chan struct{})
 	go func() {
@@ -178,10 +228,11 @@ func (s *workerBench) withServerAndWorker(ctx context.Context, generator string,
 
 // measureImages alternates between the painter under Hone and the bare function.
 func (s *workerBench) measureImages(ctx context.Context, turns int) (all []measure.Measure, err error) {
-	err = s.withServerAndWorker(ctx, "painter="+s.python+" "+filepath.Join(s.dir, "painter.py"), nil, func(ctx context.Context, run runHone) (err error) {
-		all, err = s.alternatePainters(ctx, run, turns)
-		return err
-	})
+	err = s.withServerAndWorker(ctx, "painter="+s.python+" "+filepath.Join(s.dir, "painter.py"),
+		nil, func(ctx context.Context, run runHone) (err error) {
+			all, err = s.alternatePainters(ctx, run, turns)
+			return err
+		})
 	return all, err
 }
 
@@ -209,16 +260,19 @@ func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns 
 
 	var ratios, honeRates, baselineRates, gaps []float64
 	for turn := range turns + 1 {
-		if err := run("make", "--space", "noise", "--generator", "painter", "--yes", "--to", filepath.Join(s.dir, fmt.Sprint("made", turn)),
+		if err := run("make", "--space", "noise", "--generator", "painter",
+			"--yes", "--to", filepath.Join(s.dir, fmt.Sprint("made", turn)),
 			"--seed", fmt.Sprint(turn), "-n", fmt.Sprint(s.batches*painterBatch)); err != nil {
 			return nil, err
 		}
+
 		if _, err := fmt.Fprintln(stdin, s.batches); err != nil {
 			return nil, err
 		}
 		if _, err := output.ReadString('\n'); err != nil {
 			return nil, fmt.Errorf("the painter has ended: %w", err)
 		}
+
 		honeRate, gap, err := s.calls("hone")
 		if err != nil {
 			return nil, err
@@ -230,15 +284,28 @@ func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns 
 		if turn == 0 {
 			continue // warm-up
 		}
-		ratios, honeRates, baselineRates, gaps = append(ratios, honeRate/baselineRate), append(honeRates, honeRate), append(baselineRates, baselineRate), append(gaps, gap.Seconds()*1000)
+
+		ratios = append(ratios, honeRate/baselineRate)
+		honeRates = append(honeRates, honeRate)
+		baselineRates = append(baselineRates, baselineRate)
+		gaps = append(gaps, gap.Seconds()*1000)
 	}
 	ratio, lower, upper := measure.Interval(ratios)
-	images := measure.Measure{Name: "worker/pictures", Value: stat.Mean(honeRates, nil), Unit: "a second",
-		Note: "the baseline is the same function, called without Hone in turn"}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
+	images := measure.Measure{
+		Name:  "worker/pictures",
+		Value: stat.Mean(honeRates, nil),
+		Unit:  "a second",
+		Note:  "the baseline is the same function, called without Hone in turn",
+	}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
 	images.Ratio = &ratio
 	return []measure.Measure{
 		images.WithGoal(ratio >= .98, "at least 98 %%"),
-		{Name: "worker/between", Value: stat.Mean(gaps, nil), Unit: "ms", Note: "mean time between two calls of the function, in which the GPU is idle"},
+		{
+			Name:  "worker/between",
+			Value: stat.Mean(gaps, nil),
+			Unit:  "ms",
+			Note:  "mean time between two calls of the function, in which the GPU is idle",
+		},
 	}, nil
 }
 
@@ -246,7 +313,8 @@ func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns 
 func (s *workerBench) command(ctx context.Context, calls, program string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, program, args...)
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) }
-	c.Env = append(os.Environ(), "PAINTER_CALLS="+filepath.Join(s.dir, calls+".calls"), fmt.Sprintf("PAINTER_STEP=%g", s.step.Seconds()), "PYTHONPATH="+s.source)
+	c.Env = append(os.Environ(), "PAINTER_CALLS="+filepath.Join(s.dir, calls+".calls"),
+		fmt.Sprintf("PAINTER_STEP=%g", s.step.Seconds()), "PYTHONPATH="+s.source)
 	c.Env = append(c.Env, s.environment...)
 	return c
 }
@@ -259,8 +327,10 @@ func (s *workerBench) calls(mode string) (rate float64, between time.Duration, e
 		return 0, 0, err
 	}
 	defer file.Close()
+
 	var first, last, busy float64
-	images, calls := 0, 0
+	images := 0
+	calls := 0
 	for {
 		var began, ended float64
 		var count int
@@ -269,12 +339,16 @@ func (s *workerBench) calls(mode string) (rate float64, between time.Duration, e
 		} else if err != nil {
 			return 0, 0, fmt.Errorf("%s: %w", name, err)
 		}
+
 		if calls == 0 {
 			first = began
 		}
-		last, busy = ended, busy+ended-began
-		images, calls = images+count, calls+1
+		last = ended
+		busy = busy + ended - began
+		images = images + count
+		calls = calls + 1
 	}
+
 	if want := s.batches * painterBatch; images != want || calls < 2 {
 		return 0, 0, fmt.Errorf("%s: %d images were generated in %d calls, not %d", mode, images, calls, want)
 	}

@@ -44,6 +44,7 @@ func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+
 	w.Header().Set("Content-Type", "application/json")
 	if rand.Float64() < .03 {
 		w.Header().Set("Retry-After", "1")
@@ -51,20 +52,26 @@ func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, `{"error":{"message":"Rate limit reached"}}`)
 		return
 	}
+
 	m.mu.Lock()
 	if m.first.IsZero() {
 		m.traffic = traffic{first: time.Now(), inFlight: map[string]int{}, maxInFlight: map[string]int{}}
 	}
+
 	inFlight := m.inFlight
 	inFlight[request.Model]++
 	m.maxInFlight[request.Model] = max(m.maxInFlight[request.Model], inFlight[request.Model])
 	m.mu.Unlock()
+
 	time.Sleep(measure.OrQuick(500*time.Millisecond+rand.N(1500*time.Millisecond), 10*time.Millisecond))
 	m.mu.Lock()
 	inFlight[request.Model]--
-	m.succeeded, m.last = m.succeeded+1, time.Now()
+	m.succeeded = m.succeeded + 1
+	m.last = time.Now()
 	m.mu.Unlock()
-	fmt.Fprintf(w, `{"choices":[{"finish_reason":"stop","message":{"role":"assistant","content":"%d%s"}}],"usage":{"completion_tokens":200}}`,
+
+	fmt.Fprintf(w,
+		`{"choices":[{"finish_reason":"stop","message":{"role":"assistant","content":"%d%s"}}],"usage":{"completion_tokens":200}}`,
 		rand.Uint64(), strings.Repeat(" word", 200))
 }
 
@@ -82,54 +89,75 @@ func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure.
 	mock := new(mockAPI)
 	endpoint := httptest.NewServer(mock)
 	defer endpoint.Close()
+
 	s.environment = []string{"OPENAI_BASE_URL=" + endpoint.URL, "OPENAI_API_KEY=none"}
 	script := filepath.Join(s.dir, "caller.py")
 	program := s.python + " " + script
-	err = s.withServerAndWorker(ctx, "caller="+program+" write", []string{"--gate-cmd", "judge=" + program + " judge"}, func(ctx context.Context, run runHone) error {
-		// flags are for hone make, and bare are the matching arguments of the script without Hone.
-		for _, part := range []struct {
-			name        string
-			calls       int // for each sample
-			flags, bare []string
-		}{{"worker/api", 1, nil, nil}, {"worker/api+judge", 2, []string{"--gates", "judge"}, []string{"judge"}}} {
-			var ratios, honeRates, baselineRates []float64
-			maxInFlight := 0
-			// rate returns the samples a second of the last run, which must not have paid for any call twice.
-			rate := func(mode string) (float64, error) {
-				observed := mock.take()
-				if mode == "hone" {
-					maxInFlight = max(maxInFlight, observed.maxInFlight["writer"], observed.maxInFlight["judge"])
+	err = s.withServerAndWorker(ctx, "caller="+program+" write", []string{"--gate-cmd", "judge=" + program + " judge"},
+		func(ctx context.Context, run runHone) error {
+			// flags are for hone make, and bare are the matching arguments of the script without Hone.
+			for _, part := range []struct {
+				name        string
+				calls       int // for each sample
+				flags, bare []string
+			}{{"worker/api", 1, nil, nil}, {"worker/api+judge", 2, []string{"--gates", "judge"}, []string{"judge"}}} {
+				var ratios, honeRates, baselineRates []float64
+				maxInFlight := 0
+
+				// rate returns the samples a second of the last run, which must not have paid for any call twice.
+				rate := func(mode string) (float64, error) {
+					observed := mock.take()
+					if mode == "hone" {
+						maxInFlight = max(maxInFlight, observed.maxInFlight["writer"], observed.maxInFlight["judge"])
+					}
+					if want := part.calls * s.samples; observed.succeeded != want {
+						return 0, fmt.Errorf("%s: %d calls were answered, not %d", mode, observed.succeeded, want)
+					}
+					return float64(s.samples) / observed.last.Sub(observed.first).Seconds(), nil
 				}
-				if want := part.calls * s.samples; observed.succeeded != want {
-					return 0, fmt.Errorf("%s: %d calls were answered, not %d", mode, observed.succeeded, want)
+
+				for turn := range turns {
+					name := fmt.Sprint("calls", part.calls, "-", turn)
+					if err := run(append([]string{"make", "--space", "noise", "--generator", "caller",
+						"--yes", "--name", name, "-n", fmt.Sprint(s.samples)}, part.flags...)...); err != nil {
+						return err
+					}
+
+					honeRate, err := rate("hone")
+					if err != nil {
+						return err
+					}
+
+					if out, err := s.command(ctx, "alone", s.python, append(
+						[]string{script, "alone", fmt.Sprint(s.samples)}, part.bare...)...).
+						CombinedOutput(); err != nil {
+						return fmt.Errorf("the client alone: %w\n%s", err, out)
+					}
+
+					baselineRate, err := rate("alone")
+					if err != nil {
+						return err
+					}
+					ratios = append(ratios, honeRate/baselineRate)
+					honeRates = append(honeRates, honeRate)
+					baselineRates = append(baselineRates, baselineRate)
 				}
-				return float64(s.samples) / observed.last.Sub(observed.first).Seconds(), nil
+
+				ratio, lower, upper := measure.Interval(ratios)
+				row := measure.Measure{
+					Name:  part.name,
+					Value: stat.Mean(honeRates, nil),
+					Unit:  "a second",
+					Note: fmt.Sprintf(
+						"the baseline is the same client without Hone; up to %d requests in flight from one process",
+						maxInFlight),
+				}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
+				row.Ratio = &ratio
+				all = append(all, row.WithGoal(ratio >= .9, "at least 90 %%"))
 			}
-			for turn := range turns {
-				name := fmt.Sprint("calls", part.calls, "-", turn)
-				if err := run(append([]string{"make", "--space", "noise", "--generator", "caller", "--yes", "--name", name, "-n", fmt.Sprint(s.samples)}, part.flags...)...); err != nil {
-					return err
-				}
-				honeRate, err := rate("hone")
-				if err != nil {
-					return err
-				}
-				if out, err := s.command(ctx, "alone", s.python, append([]string{script, "alone", fmt.Sprint(s.samples)}, part.bare...)...).CombinedOutput(); err != nil {
-					return fmt.Errorf("the client alone: %w\n%s", err, out)
-				}
-				baselineRate, err := rate("alone")
-				if err != nil {
-					return err
-				}
-				ratios, honeRates, baselineRates = append(ratios, honeRate/baselineRate), append(honeRates, honeRate), append(baselineRates, baselineRate)
-			}
-			ratio, lower, upper := measure.Interval(ratios)
-			row := measure.Measure{Name: part.name, Value: stat.Mean(honeRates, nil), Unit: "a second",
-				Note: fmt.Sprintf("the baseline is the same client without Hone; up to %d requests in flight from one process", maxInFlight)}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
-			row.Ratio = &ratio
-			all = append(all, row.WithGoal(ratio >= .9, "at least 90 %%"))
-		}
-		return nil
-	})
+
+			return nil
+		})
+
 	return all, err
 }

@@ -116,7 +116,8 @@ func groupedHelpTemplate(groups []CommandGroup) string {
 		}
 		sections = append(sections, section)
 	}
-	return strings.Replace(cli.AppHelpTemplate, `{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(append(sections, aliases), "\n"), 1)
+	return strings.Replace(cli.AppHelpTemplate,
+		`{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(append(sections, aliases), "\n"), 1)
 }
 
 // Run executes a command line and returns the exit code.
@@ -141,12 +142,16 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			"Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict,\n" +
 			"6 server unavailable, 130 interrupted.",
 		CustomAppHelpTemplate: groupedHelpTemplate(groups),
-		Flags:                 append(CommonFlags(), &cli.BoolFlag{Name: "version", Usage: "print the version, like hone version", DisableDefaultText: true}),
-		Reader:                stdin,
-		Writer:                stdout,
-		ErrWriter:             stderr,
-		HideVersion:           true,
-		HideHelpCommand:       true,
+		Flags: append(CommonFlags(), &cli.BoolFlag{
+			Name:               "version",
+			Usage:              "print the version, like hone version",
+			DisableDefaultText: true,
+		}),
+		Reader:          stdin,
+		Writer:          stdout,
+		ErrWriter:       stderr,
+		HideVersion:     true,
+		HideHelpCommand: true,
 		// Flag values such as commands and conditions may contain commas.
 		DisableSliceFlagSeparator: true,
 		// ExitCode handles errors, so the library must not exit.
@@ -159,6 +164,7 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			return cli.ShowAppHelp(c)
 		},
 	}
+
 	for _, g := range groups {
 		app.Commands = append(app.Commands, g.Commands...)
 	}
@@ -171,7 +177,8 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 // offlineCommands do not contact a server. They accept --server and --stale like all commands, because those flags
 // may appear anywhere, but hide them from their help.
 var offlineCommands = []string{
-	"init", "slices", "schema", "space init", "space check", "space preview", "fleet simulate", "generator check", "gate check",
+	"init", "slices", "schema", "space init", "space check", "space preview",
+	"fleet simulate", "generator check", "gate check",
 	"tag check", "tag apply", "completion bash", "completion zsh", "completion fish", "cluster restore", "version",
 }
 
@@ -183,10 +190,12 @@ func prepare(c *cli.Command, path string) {
 	for _, sub := range c.Subcommands {
 		prepare(sub, path)
 	}
+
 	if len(c.Subcommands) > 0 {
 		c.Action = func(c *cli.Context) error { return cli.ShowSubcommandHelp(c) }
 		return
 	}
+
 	// The rest applies to commands that have no subcommands. Each gets the common flags that it does not declare
 	// itself, except that a command that is the server gets only --output.
 	for _, f := range CommonFlags() {
@@ -197,16 +206,19 @@ func prepare(c *cli.Command, path string) {
 			case *cli.StringFlag:
 				f.Hidden = f.Name == "server" && slices.Contains(offlineCommands, path)
 			case *cli.BoolFlag: // --stale
-				f.Hidden = path == "work" || path == "gate work" || path == "worker run" || slices.Contains(offlineCommands, path)
+				f.Hidden = path == "work" || path == "gate work" || path == "worker run" ||
+					slices.Contains(offlineCommands, path)
 			}
 			c.Flags = append(c.Flags, f)
 		}
 	}
+
 	for _, f := range c.Flags {
 		if b, ok := f.(*cli.BoolFlag); ok {
 			b.DisableDefaultText = true // boolean flags are always off by default
 		}
 	}
+
 	// Validate --output before the command runs. Only hone sql has further formats.
 	action := c.Action
 	c.Action = func(c *cli.Context) error {
@@ -214,11 +226,13 @@ func prepare(c *cli.Command, path string) {
 		case cmdutil.OutputTable, cmdutil.OutputJSON, cmdutil.OutputYAML:
 			return action(c)
 		}
+
 		if path != "sql" {
 			return usage.Errorf("--output is table, json or yaml, not %q", c.String("output"))
 		}
 		if sqlcmd.StreamFormats[c.String("output")] == "" {
-			return usage.Errorf("--output is table, json, yaml, csv, ndjson, parquet or arrow, not %q", c.String("output"))
+			return usage.Errorf("--output is table, json, yaml, csv, ndjson, parquet or arrow, not %q",
+				c.String("output"))
 		}
 		return action(c)
 	}
@@ -227,7 +241,12 @@ func prepare(c *cli.Command, path string) {
 // CommonFlags returns the flags that every command accepts, at any position.
 func CommonFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "server", Usage: "the server's `URL`; for a cluster, the nodes' URLs, comma-separated", Value: api.DefaultServer, EnvVars: []string{"HONE_SERVER"}},
+		&cli.StringFlag{
+			Name:    "server",
+			Usage:   "the server's `URL`; for a cluster, the nodes' URLs, comma-separated",
+			Value:   api.DefaultServer,
+			EnvVars: []string{"HONE_SERVER"},
+		},
 		flags.Bool("stale", "allow stale reads: any node may respond, even if it lags behind the leader"),
 		cmdutil.OutputFlag(),
 	}

@@ -49,12 +49,14 @@ func completionCommand() *cli.Command {
 			}),
 		}
 	}
+
 	return &cli.Command{
 		Name:  "completion",
 		Usage: "print a shell completion script for bash, zsh or fish",
 		Subcommands: []*cli.Command{
 			script("bash", "hone completion bash > ~/.local/share/bash-completion/completions/hone"),
-			script("zsh", "hone completion zsh > ~/.zfunc/_hone      # with fpath+=~/.zfunc before compinit in ~/.zshrc"),
+			script("zsh",
+				"hone completion zsh > ~/.zfunc/_hone      # with fpath+=~/.zfunc before compinit in ~/.zshrc"),
 			script("fish", "hone completion fish > ~/.config/fish/completions/hone.fish"),
 			{
 				Name:        "words",
@@ -77,9 +79,11 @@ func Complete(level []*cli.Command, words []string) []string {
 	if len(words) == 0 {
 		words = []string{""}
 	}
+
 	last := words[len(words)-1]
 	var flags []cli.Flag
 	pendingFlag := "" // the flag whose value comes next
+
 	// Follow the complete words down the tree of commands, skipping flags and their values.
 	for _, word := range words[:len(words)-1] {
 		switch {
@@ -92,10 +96,12 @@ func Complete(level []*cli.Command, words []string) []string {
 			}
 		default:
 			if command := FindCommand(level, word); command != nil {
-				level, flags = command.Subcommands, command.Flags
+				level = command.Subcommands
+				flags = command.Flags
 			}
 		}
 	}
+
 	var offers []string
 	switch {
 	case pendingFlag == "output" || pendingFlag == "o":
@@ -107,6 +113,7 @@ func Complete(level []*cli.Command, words []string) []string {
 	default:
 		offers = names(level)
 	}
+
 	offers = slices.DeleteFunc(offers, func(word string) bool { return !strings.HasPrefix(word, last) })
 	slices.Sort(offers)
 	return offers

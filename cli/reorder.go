@@ -23,11 +23,17 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 	if len(args) > 1 && args[1] == "help" { // hone help COMMAND is hone COMMAND --help
 		args = append(append(args[:1:1], args[2:]...), "--help")
 	}
+
 	// level holds the commands that the next word may name, and flags the flags of the last command that was named.
-	level, flags := app.Commands, app.Flags
+	level := app.Commands
+	flags := app.Flags
+
 	// The words are sorted into three lists: the program and its commands, the flags with their values, and the rest.
-	path, options, arguments := args[:1:1], []string(nil), []string(nil)
+	path := args[:1:1]
+	options := []string(nil)
+	arguments := []string(nil)
 	rest := args[1:]
+
 	// A flag may precede the command that declares it, so fall back to all commands' flags to decide whether it
 	// takes a value.
 	takesValue := func(name string) bool {
@@ -37,6 +43,7 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 		}
 		return takes
 	}
+
 	for len(rest) > 0 {
 		arg := rest[0]
 		rest = rest[1:]
@@ -54,14 +61,17 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 		case len(level) > 0:
 			command := FindCommand(level, arg)
 			if command == nil {
-				return nil, usage.Errorf("there is no command %q%s", strings.Join(append(path[1:], arg), " "), nearest(level, arg))
+				return nil, usage.Errorf("there is no command %q%s",
+					strings.Join(append(path[1:], arg), " "), nearest(level, arg))
 			}
 			path = append(path, command.Name)
-			level, flags = command.Subcommands, command.Flags
+			level = command.Subcommands
+			flags = command.Flags
 		default:
 			arguments = append(arguments, arg)
 		}
 	}
+
 	if len(level) > 0 && len(path) > 1 && !slices.ContainsFunc(options, isHelp) {
 		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], humanize.List(names(level)))
 	}
@@ -69,6 +79,7 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 		app.Commands = separateAliases(app.Commands)
 		return append(path, "--help"), nil // the library would treat an argument as a help topic
 	}
+
 	out := append(path, options...)
 	if len(arguments) > 0 {
 		out = append(append(out, "--"), arguments...)

@@ -15,8 +15,8 @@ import (
 
 // AssetSamples finds the samples of assets. Package analytics implements it.
 type AssetSamples interface {
-	// SamplesContaining returns the first limit committed samples that contain any of the assets, and their total number.
-	// An empty campaign stands for all campaigns.
+	// SamplesContaining returns the first limit committed samples that contain any of the assets, and their total
+	// number. An empty campaign stands for all campaigns.
 	SamplesContaining(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) ([]loop.KeptSample, int64, error)
 }
 
@@ -26,17 +26,22 @@ const maxRevokedPerCommand = 4096
 // RevokeContaining revokes the committed samples that contain a withdrawal's assets, of one campaign or, if that is
 // empty, of all (C37). It calls onRevoked with the samples of every command and its result. It revokes in batches until
 // the view lists no more, and fails after four attempts in a row that revoke nothing.
-func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdrawal, campaign string, onRevoked func([]loop.KeptSample, state.Revoked)) error {
+func (c *Coordinator) RevokeContaining(
+	ctx context.Context, w *loop.AssetWithdrawal, campaign string, onRevoked func([]loop.KeptSample, state.Revoked),
+) error {
 	for staleRetries := 0; ; {
-		samples, _, err := c.options.Assets.SamplesContaining(ctx, w.Digests, campaign, maxRevokedPerCommand, c.node.Sequence())
+		samples, _, err := c.options.Assets.SamplesContaining(ctx,
+			w.Digests, campaign, maxRevokedPerCommand, c.node.Sequence())
 		if err != nil || len(samples) == 0 {
 			return err
 		}
+
 		command := state.Revoke{Author: w.Author, Reason: w.Reason, Revise: true}
 		command.Reason = cmp.Or(command.Reason, "it contains a withdrawn asset")
 		for _, k := range samples {
 			command.Samples = append(command.Samples, state.NewRevokedSample(&k, c.node.EncodingVersion()))
 		}
+
 		event, err := c.node.Propose(ctx, state.Command{Revoke: &command})
 		revoked, _ := event.(state.Revoked)
 		switch {
@@ -88,16 +93,20 @@ func (c *Coordinator) revokeRemaining(ctx context.Context, campaign string) (fou
 	c.node.View(func(s *state.State) {
 		for _, w := range s.AssetWithdrawals() {
 			if w.Samples {
-				withdrawals, digests = append(withdrawals, w), append(digests, w.Digests...)
+				withdrawals = append(withdrawals, w)
+				digests = append(digests, w.Digests...)
 			}
 		}
 	})
+
 	if len(digests) == 0 {
 		return false, nil
 	}
-	if _, n, err := c.options.Assets.SamplesContaining(ctx, digests, campaign, 0, c.node.Sequence()); err != nil || n == 0 {
+	if _, n, err := c.options.Assets.SamplesContaining(ctx, digests, campaign, 0, c.node.Sequence()); err != nil ||
+		n == 0 {
 		return false, err
 	}
+
 	for _, w := range withdrawals {
 		err := c.RevokeContaining(ctx, w, campaign, func(samples []loop.KeptSample, _ state.Revoked) {
 			c.log.Info("withdrew samples that contain a withdrawn asset", "campaign", campaign, "samples", len(samples))

@@ -49,54 +49,69 @@ type auditResult struct {
 // audit audits the selected version, or returns nil if the campaign has no audit. It runs in the campaign's own
 // goroutine and holds no lock, so it does not delay other campaigns.
 func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*auditResult, error) {
-	o, began := c.t.options, time.Now()
+	o := c.t.options
+	began := time.Now()
 	if o.Auditor == nil {
 		return nil, nil //nolint:nilnil // there is nothing to audit
 	}
+
 	var campaign state.Campaign
 	var space state.SpaceVersion
 	var gates []string
 	var gating *loop.Gating
 	o.Node.View(func(s *state.State) {
-		if campaign, _ = s.Campaign(c.name); campaign.Campaign == nil {
+		campaign, _ = s.Campaign(c.name)
+		if campaign.Campaign == nil {
 			return
 		}
 		space = s.CampaignSpace(&campaign)
 		gates, _ = s.Gates(c.name)
-		gating, selection.AtLeast = s.Gating(c.name), s.Sequence()
+		gating = s.Gating(c.name)
+		selection.AtLeast = s.Sequence()
 	})
+
 	if campaign.Campaign == nil {
 		return nil, loop.NotFound("campaign", "campaign %q was deleted", c.name)
 	}
+
 	// Continue the split's previous audit if it has the same inputs and covers a prefix of the selected rounds.
-	progress, inputs := c.audits[selection.Domain], auditInputsOf(&campaign)
+	progress := c.audits[selection.Domain]
+	inputs := auditInputsOf(&campaign)
 	delete(c.audits, selection.Domain) // it is invalid after an error
-	if progress == nil || progress.inputs != inputs || progress.first != selection.FirstRound || progress.last > selection.LastRound {
+	if progress == nil || progress.inputs != inputs || progress.first != selection.FirstRound ||
+		progress.last > selection.LastRound {
 		progress = &auditProgress{inputs: inputs, first: selection.FirstRound, last: selection.FirstRound - 1}
 	}
+
 	restart := func() (err error) {
 		progress.Auditing, err = o.Auditor.NewAudit(ctx, space.Space, gates, gating)
 		progress.last = progress.first - 1
 		return err
 	}
+
 	if progress.Auditing == nil {
 		if err := restart(); err != nil || progress.Auditing == nil {
 			return nil, err
 		}
 	}
+
 	snapshot, err := o.Node.Snapshot()
 	if err != nil {
 		return nil, err
 	}
+
 	samples := state.Count(snapshot.Select(c.name, selection.Domain, selection.FirstRound, selection.LastRound))
+
 	// An audit reads a limited number of samples. Beyond that limit it takes them at equal intervals. The interval
 	// changes with each version, so the samples that the previous audit took cannot be reused.
-	limit, accumulator := min(samples, progress.Limit()), uint64(0)
+	limit := min(samples, progress.Limit())
+	accumulator := uint64(0)
 	if limit < samples && progress.last >= progress.first {
 		if err := restart(); err != nil {
 			return nil, err
 		}
 	}
+
 	// take accepts limit out of every samples calls, evenly spaced: it accepts each time that the accumulator
 	// overflows.
 	take := func(loop.Name) bool {
@@ -105,22 +120,27 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 		accumulator %= max(1, samples)
 		return taken
 	}
+
 	for ; progress.last < selection.LastRound; progress.last++ {
 		round := selection
-		round.FirstRound, round.LastRound = progress.last+1, progress.last+1
+		round.FirstRound = progress.last + 1
+		round.LastRound = progress.last + 1
 		if err := progress.Add(ctx, c.t.c.readSamples(ctx, round, take)); err != nil {
 			return nil, err
 		}
 	}
+
 	result := &auditResult{progress.Result(), inputs, samples}
 	if result.Samples != limit {
 		return nil, fmt.Errorf("read %d samples instead of %d: %w", result.Samples, limit, errAuditStale)
 	}
+
 	// Only an audit that has read every sample can be continued by the next version's.
 	if limit == samples {
 		c.audits[selection.Domain] = progress
 	}
-	c.t.log.Info("audited", "campaign", c.name, "split", selection.Domain.String(), "round", selection.LastRound, "result", result.Describe(samples),
+	c.t.log.Info("audited", "campaign", c.name, "split", selection.Domain.String(),
+		"round", selection.LastRound, "result", result.Describe(samples),
 		"took", time.Since(began).Round(time.Millisecond))
 	return result, nil
 }
@@ -129,7 +149,9 @@ var errAuditStale = errors.New("the samples or gates changed during the audit")
 
 // readSamples yields the bytes of the selected samples that take accepts. It lists their addresses first, at 32 bytes
 // each, because a long read of the view would delay its writer.
-func (c *Coordinator) readSamples(ctx context.Context, selection loop.Selection, take func(loop.Name) bool) iter.Seq2[[]byte, error] {
+func (c *Coordinator) readSamples(
+	ctx context.Context, selection loop.Selection, take func(loop.Name) bool,
+) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		var addresses []loop.Address
 		for sample, err := range c.options.View.Committed(ctx, selection) {
@@ -144,8 +166,10 @@ func (c *Coordinator) readSamples(ctx context.Context, selection loop.Selection,
 				addresses = append(addresses, address)
 			}
 		}
+
 		for _, address := range addresses {
-			if b, err := c.options.Packs.ReadRange(ctx, address.Key, address.Offset, address.Length); !yield(b, err) || err != nil {
+			b, err := c.options.Packs.ReadRange(ctx, address.Key, address.Offset, address.Length)
+			if !yield(b, err) || err != nil {
 				return
 			}
 		}
@@ -167,6 +191,7 @@ func (c *campaignRunner) withhold(ctx context.Context, version string, a *auditR
 	if err := a.checkCurrent(&campaign, a.samples); err != nil {
 		return err
 	}
+
 	remedy := "The generator reproduces its training records: retrain it, and start a new campaign"
 	switch {
 	case a.Lower <= membership.FalsePositives:
@@ -174,11 +199,22 @@ func (c *campaignRunner) withhold(ctx context.Context, version string, a *auditR
 	case a.Attack == membership.Hole:
 		remedy = "The rejected copies leave gaps that reveal the records: start a new campaign with a lower false_rejections or fewer samples"
 	}
-	reason := fmt.Sprintf("%s is not published, because its membership audit exceeds the bound: %s. %s; or raise max_tpr of gate privacy", version, a.Describe(a.samples), remedy)
-	command := state.SteerCampaign{Campaign: c.name, To: state.Paused, Author: state.SystemAuthor, Reason: reason, Version: campaign.Steered.Version(), Withhold: true}
+
+	reason := fmt.Sprintf(
+		"%s is not published, because its membership audit exceeds the bound: %s. %s; or raise max_tpr of gate privacy",
+		version, a.Describe(a.samples), remedy)
+	command := state.SteerCampaign{
+		Campaign: c.name,
+		To:       state.Paused,
+		Author:   state.SystemAuthor,
+		Reason:   reason,
+		Version:  campaign.Steered.Version(),
+		Withhold: true,
+	}
 	if _, err := c.t.node.Propose(ctx, state.Command{SteerCampaign: &command}); err != nil {
 		return fmt.Errorf("withhold %s: %w", version, err)
 	}
+
 	c.t.log.Warn("campaign paused", "campaign", c.name, "why", reason)
 	return nil
 }

@@ -23,34 +23,46 @@ import (
 func (t *term) runCampaigns(ctx context.Context) error {
 	watch, stopWatch := startWatch(t.node)
 	defer stopWatch()
+
 	group, ctx := errgroup.WithContext(ctx)
 	runners := make(map[string]*campaignRunner)
 	notify := func(name string) {
 		c := runners[name]
 		if c == nil {
-			c = &campaignRunner{t: t, name: name, reconciler: t.leader.NewReconciler(name), changed: make(chan struct{}, 1), audits: map[loop.Domain]*auditProgress{}}
+			c = &campaignRunner{
+				t:          t,
+				name:       name,
+				reconciler: t.leader.NewReconciler(name),
+				changed:    make(chan struct{}, 1),
+				audits:     map[loop.Domain]*auditProgress{},
+			}
 			runners[name] = c
 			group.Go(func() error { return c.run(ctx) })
 		}
 		signal(c.changed)
 	}
+
 	var names []string
 	t.node.View(func(s *state.State) {
 		for _, c := range s.Campaigns() {
 			names = append(names, c.Campaign.Name)
 		}
 	})
+
 	for _, name := range names {
 		notify(name)
 	}
+
 	for {
 		if !wait.For(ctx, watch.wake) {
 			return errors.Join(context.Cause(ctx), group.Wait())
 		}
+
 		touched := watch.take()
 		for name := range touched.Campaigns {
 			notify(name)
 		}
+
 		if touched.All {
 			for _, c := range runners {
 				signal(c.changed)
@@ -91,12 +103,14 @@ func (c *campaignRunner) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+
 		var timer, indexExpiry <-chan time.Time
 		changed := c.changed
 		switch {
 		case err != nil:
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.StepFailed(c.name, err, now) })
-			timer, changed = time.After(backoff), nil
+			timer = time.After(backoff)
+			changed = nil
 			backoff = min(2*backoff, maxRetryAfter)
 		default:
 			backoff = retryAfter
@@ -112,6 +126,7 @@ func (c *campaignRunner) run(ctx context.Context) error {
 				continue
 			}
 		}
+
 		select {
 		case <-changed:
 		case <-timer:
@@ -140,6 +155,7 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 		})
 	}
 	computeStep(nil)
+
 	if step.Action == leader.FindModels {
 		models, err := c.t.c.Models(ctx, c.name)
 		if err != nil {
@@ -147,6 +163,7 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 		}
 		computeStep(&models)
 	}
+
 	switch step.Action {
 	case leader.CheckStop:
 		return step.Action, c.checkStopping(ctx, step.StopCheck)
@@ -172,13 +189,16 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 		if err != nil {
 			return step.Action, fmt.Errorf("give up the open indices of %s: %w", c.name, err)
 		}
-		c.t.log.Info("campaign ended", "campaign", c.name, "why", cmp.Or(step.GiveUp.Reason, "closed"), "given_up", event.(state.GivenUp).Indices)
+		c.t.log.Info("campaign ended", "campaign", c.name, "why", cmp.Or(step.GiveUp.Reason, "closed"),
+			"given_up", event.(state.GivenUp).Indices)
 	default: // there is nothing to do
 		current := step.Campaign.State
-		if c.ended = current == state.Done || current == state.DoneShort || current == state.Closed; c.ended {
+		c.ended = current == state.Done || current == state.DoneShort || current == state.Closed
+		if c.ended {
 			clear(c.audits) // release the protected records
 		}
 	}
+
 	return step.Action, nil
 }
 
@@ -188,6 +208,7 @@ func (c *campaignRunner) checkStopping(ctx context.Context, check *leader.StopCh
 	if err != nil {
 		return fmt.Errorf("read the evidence for the stopping conditions of %s: %w", c.name, err)
 	}
+
 	extend := check.Evaluate(&evidence)
 	if extend == nil {
 		return nil
@@ -195,16 +216,20 @@ func (c *campaignRunner) checkStopping(ctx context.Context, check *leader.StopCh
 	if _, err := c.t.node.Propose(ctx, state.Command{ExtendCampaign: extend}); err != nil {
 		return fmt.Errorf("resize %s (%s): %w", c.name, extend.Reason, err)
 	}
-	c.t.log.Info("campaign resized", "campaign", c.name, "samples", extend.Samples, "rounds", extend.Rounds, "why", extend.Reason)
+
+	c.t.log.Info("campaign resized", "campaign", c.name, "samples",
+		extend.Samples, "rounds", extend.Rounds, "why", extend.Reason)
 	return nil
 }
 
 // openRound decides the next round and opens it.
 func (t *term) openRound(ctx context.Context, campaign *state.Campaign, previous *state.Round) error {
-	c, number := campaign.Campaign, campaign.Round+1
+	c := campaign.Campaign
+	number := campaign.Round + 1
 	var command *state.OpenRound
 	_, err := t.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
-		if command, err = t.decide(ctx, campaign, previous, decisionOptions{epoch: epoch}); err != nil {
+		command, err = t.decide(ctx, campaign, previous, decisionOptions{epoch: epoch})
+		if err != nil {
 			err = fmt.Errorf("decide: %w", err)
 		}
 		fault.Point("open-decided")
@@ -213,7 +238,9 @@ func (t *term) openRound(ctx context.Context, campaign *state.Campaign, previous
 	if err != nil {
 		return fmt.Errorf("open round %d of %s: %w", number, c.Name, err)
 	}
-	t.log.Info("round opened", "campaign", c.Name, "round", number, "boosts", countBoosts(&command.Round), "evidence_rows", command.Round.EvidenceRows)
+
+	t.log.Info("round opened", "campaign", c.Name, "round", number, "boosts",
+		countBoosts(&command.Round), "evidence_rows", command.Round.EvidenceRows)
 	return nil
 }
 
@@ -226,18 +253,23 @@ type decisionOptions struct {
 }
 
 // decide reads the evidence and decides the round after previous, which is nil for the first round.
-func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *state.Round, options decisionOptions) (*state.OpenRound, error) {
+func (t *term) decide(
+	ctx context.Context, campaign *state.Campaign, previous *state.Round, options decisionOptions,
+) (*state.OpenRound, error) {
 	models, err := t.c.Models(ctx, campaign.Campaign.Name)
 	if err != nil {
 		return nil, err
 	}
+
 	var d *leader.Decision
 	t.node.View(func(s *state.State) { d = leader.Decide(s, campaign, previous, &models, time.Now()) })
 	d.Override(options.pins, options.bans)
-	d.Open.Build, d.Open.Architecture = t.options.Build, runtime.GOARCH
+	d.Open.Build = t.options.Build
+	d.Open.Architecture = runtime.GOARCH
 	var evidence *loop.Evidence
 	var digest loop.Digest
 	var upload errgroup.Group
+
 	// Read the evidence, if the campaign learns from models or is tilted by a gate's scores. Unless this is a dry run,
 	// also store it in the lake, so that the decision can be replayed.
 	if len(d.Query.Models) > 0 || d.Query.TiltBy != "" {
@@ -254,6 +286,7 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 		if !read.Empty() {
 			evidence = &read
 		}
+
 		if !read.Empty() && options.epoch > 0 {
 			encoded := read.Encode()
 			digest = sha256.Sum256(encoded)
@@ -264,14 +297,17 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 			})
 		}
 	}
+
 	if d.Budget.Accumulate || d.Query.Objective != "" {
 		scored := evidence != nil && len(evidence.Scores) > 0
 		d.Budget.WholeBins = t.wholeBins(ctx, campaign, scored && options.epoch > 0)
 	}
-	round, err := d.Arms.DecideEncoded(lists.ParallelFor(max(1, runtime.GOMAXPROCS(0)/2)), d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
+	round, err := d.Arms.DecideEncoded(lists.ParallelFor(max(1, runtime.GOMAXPROCS(0)/2)),
+		d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
 	if err := cmp.Or(upload.Wait(), err); err != nil {
 		return nil, err
 	}
+
 	d.SetRound(round)
 	return d.Open, nil
 }

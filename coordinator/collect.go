@@ -45,7 +45,9 @@ var objectKinds = [...]string{"parts", "manifests", "evidence", "packs"}
 
 // CollectGarbage deletes the lake's garbage. Progress is reported without a total, since the number of objects is
 // unknown.
-func (c *Coordinator) CollectGarbage(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (api.Collected, error) {
+func (c *Coordinator) CollectGarbage(
+	ctx context.Context, options api.Collect, progress operations.ProgressFunc,
+) (api.Collected, error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return api.Collected{}, err
@@ -56,12 +58,18 @@ func (c *Coordinator) CollectGarbage(ctx context.Context, options api.Collect, p
 // collect deletes the keys of closed epochs that are unreferenced at one sequence after the epoch was closed (C18).
 // Such a key is garbage for ever, since Apply rejects any later command that names it. So collection needs no
 // coordination and no lock, and a deletion that is late, repeated or made by a deposed leader is harmless.
-func (t *term) collect(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (out api.Collected, err error) {
+func (t *term) collect(
+	ctx context.Context, options api.Collect, progress operations.ProgressFunc,
+) (out api.Collected, err error) {
 	dryRun := options.DryRun
 	failed := func(err error) error { return fmt.Errorf("collect: %w", err) }
 	defer t.options.OnMaintenance()
-	out.DryRun, out.Epoch, out.Versioned = dryRun, t.node.Epoch(), t.options.Collection.Versioned(ctx)
+
+	out.DryRun = dryRun
+	out.Epoch = t.node.Epoch()
+	out.Versioned = t.options.Collection.Versioned(ctx)
 	lastEpoch := out.Epoch
+
 	// Read the deletions before the epoch closes, so that all objects with their data are of closed epochs.
 	var deletions []state.Deletion
 	t.node.View(func(s *state.State) {
@@ -72,10 +80,12 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 	if err := t.checkMarks(ctx); err != nil {
 		return out, err
 	}
+
 	staged, err := t.listStaged(ctx)
 	if err != nil {
 		return out, failed(err)
 	}
+
 	// Close the epoch. A dry run closes nothing, and scans the open epoch as well.
 	if !dryRun {
 		event, err := t.node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
@@ -84,12 +94,14 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 		if err != nil {
 			return out, fmt.Errorf("collect: close the lake epoch: %w", err)
 		}
+
 		out.Epoch = event.(state.EpochRaised).Epoch
 		lastEpoch = out.Epoch - 1
 		if fault.Planted("delete a key of the open epoch") {
 			lastEpoch = out.Epoch
 		}
 	}
+
 	// Rewrite the objects that hold deleted data, so that the originals become garbage in this collection.
 	aside := setAside{}
 	purge := &purge{t: t, deletions: deletions, lastEpoch: out.Epoch - 1, aside: aside}
@@ -99,31 +111,47 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 			return out, failed(err)
 		}
 	}
+
 	// Remove the staged data that nothing will commit: that of settled units, and of abandoned imports.
-	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, false, dryRun); err != nil {
+	out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, false, dryRun)
+	if err != nil {
 		return out, failed(err)
 	}
 	abandoned, err := t.sweepAbandonedImports(ctx, importTimeout, dryRun)
 	if err != nil {
 		return out, failed(err)
 	}
+
 	out.Staged.Units += abandoned
+
 	// Mark the keys that are in use, and then sweep the objects that have any other key.
 	kept, pinned, err := t.liveKeys(ctx, options, &out.Sequence, aside)
 	if err != nil {
 		return out, failed(err)
 	}
+
 	// The copy of a pack is garbage at once if its other samples were deleted too. It is of the open epoch, so only
 	// another collection can delete it, and the purge is not complete before that.
 	if slices.ContainsFunc(purge.copies, func(key string) bool { return !kept[key] }) {
 		return t.collect(ctx, options, progress)
 	}
-	sweeper := &sweeper{t: t, kept: kept, pinned: pinned, lastEpoch: lastEpoch, verify: purging, aside: aside, progress: progress}
+
+	sweeper := &sweeper{
+		t:         t,
+		kept:      kept,
+		pinned:    pinned,
+		lastEpoch: lastEpoch,
+		verify:    purging,
+		aside:     aside,
+		progress:  progress,
+	}
+
 	for _, kind := range objectKinds {
 		if err := sweeper.sweep(ctx, kind, &out); err != nil {
 			return out, failed(err)
 		}
 	}
+
 	// Only now is the deleted data gone from the lake, so only now may the state record the purge.
 	if purging {
 		if err := purge.record(ctx, kept); err != nil {
@@ -153,7 +181,8 @@ func (t *term) awaitView(ctx context.Context) {
 // by the import request, which in this case never came.
 const importTimeout = 24 * time.Hour
 
-// sweepAbandonedImports deletes the staged data of imports that have been idle for that long, and returns the number of units.
+// sweepAbandonedImports deletes the staged data of imports that have been idle for that long, and returns the number of
+// units.
 func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dryRun bool) (units int64, err error) {
 	select {
 	case t.c.importSlot <- struct{}{}:
@@ -161,10 +190,12 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 	default:
 		return 0, nil // an import is running
 	}
+
 	staged, err := t.options.Staging.StagedUnits(ctx, api.ImportWorker)
 	if err != nil {
 		return 0, err
 	}
+
 	latest := make(map[string]time.Time) // by dataset
 	for _, u := range staged {
 		stagedAt, err := t.options.Collection.StagedAt(ctx, api.ImportWorker, u.ID())
@@ -175,6 +206,7 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 			latest[u.Campaign] = stagedAt
 		}
 	}
+
 	for _, u := range staged {
 		if time.Since(latest[u.Campaign]) < idle {
 			continue
@@ -191,7 +223,9 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 
 // liveKeys returns the keys that must not be deleted: kept are those that the state references, and pinned those that
 // the snapshots in the lake reference. It sets sequence to that at which it read the state.
-func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint64, aside setAside) (kept, pinned map[string]bool, err error) {
+func (t *term) liveKeys(
+	ctx context.Context, options api.Collect, sequence *uint64, aside setAside,
+) (kept, pinned map[string]bool, err error) {
 	if options.ReplaceSnapshots && !options.DryRun {
 		stored, err := t.storedSnapshots(ctx)
 		if len(stored) > 0 {
@@ -201,9 +235,12 @@ func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint
 			return nil, nil, err
 		}
 	}
+
 	cache := packLists{}
+
 	// A dry run that would replace the snapshots ignores what the present ones pin.
-	if kept, *sequence, err = t.referencedKeys(ctx, t.node.View, cache, aside); err != nil || options.ReplaceSnapshots && options.DryRun {
+	kept, *sequence, err = t.referencedKeys(ctx, t.node.View, cache, aside)
+	if err != nil || (options.ReplaceSnapshots && options.DryRun) {
 		return kept, nil, err
 	}
 	pinned, err = t.pinnedKeys(ctx, cache, aside)
@@ -244,16 +281,22 @@ var errObjectLost = errors.New("lost object")
 
 // referencedKeys returns the keys that are live at one sequence: those referenced by state, and the packs that
 // referenced objects list. Voided rows count too: their packs stay until a compaction drops the rows.
-func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State)), cache packLists, aside setAside) (kept map[string]bool, sequence uint64, err error) {
+func (t *term) referencedKeys(
+	ctx context.Context, view func(func(*state.State)), cache packLists, aside setAside,
+) (kept map[string]bool, sequence uint64, err error) {
 	for {
 		var objects []string
 		view(func(s *state.State) {
-			sequence, objects, kept = s.Sequence(), s.PackLists(), make(map[string]bool)
+			sequence = s.Sequence()
+			objects = s.PackLists()
+			kept = make(map[string]bool)
 			for key := range s.Referenced() {
 				kept[key] = true
 			}
 		})
-		missing, listed := "", lists.Set(objects)
+
+		missing := ""
+		listed := lists.Set(objects)
 		for _, list := range objects {
 			packs, err := cache.packs(ctx, t.options.Collection, list, listed)
 			if errors.Is(err, fs.ErrNotExist) {
@@ -267,21 +310,25 @@ func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State))
 			if err != nil {
 				return nil, 0, err
 			}
+
 			view(func(s *state.State) { // a replaced pack is garbage for ever, so a later state will do
 				for _, pack := range packs {
 					kept[s.Forwarded(pack)] = true
 				}
 			})
 		}
+
 		if missing == "" {
 			return kept, sequence, nil
 		}
+
 		// The object was either compacted and collected meanwhile, or is lost.
 		lost := false
 		view(func(s *state.State) { lost = s.References(missing) })
 		if lost {
 			return nil, 0, fmt.Errorf("%w: %w", errObjectLost, loop.Conflict("lake",
-				"the lake lacks %s, which is referenced; nothing is deleted until you restore it, or delete its dataset or campaign", missing))
+				"the lake lacks %s, which is referenced; nothing is deleted until you restore it, or delete its dataset or campaign",
+				missing))
 		}
 	}
 }

@@ -40,7 +40,9 @@ func (t *term) commitLoop(ctx context.Context) error {
 	for {
 		var batch []*delivery
 		var deferred [][]*delivery
-		space, rows := "", 0
+		space := ""
+		rows := 0
+
 		// take adds deliveries to the batch or, if they do not fit, defers them to the next. It asks for more until
 		// the batch is full or something was deferred.
 		take := func(judged []*delivery) (more bool) {
@@ -49,6 +51,7 @@ func (t *term) commitLoop(ctx context.Context) error {
 				deferred = append(deferred, judged)
 				return false
 			}
+
 			space = judgedSpace
 			batch = append(batch, judged...)
 			for _, d := range judged {
@@ -56,11 +59,13 @@ func (t *term) commitLoop(ctx context.Context) error {
 			}
 			return len(deferred) == 0 && rows < enoughRows
 		}
+
 		// Start with the deliveries that the previous batch deferred, and linger for more.
 		more := true
 		for _, judged := range carriedOver {
 			more = take(judged)
 		}
+
 		switch {
 		case len(batch) == 0:
 			if !gather(ctx, t.judged, func() time.Duration { return t.options.Linger }, take) {
@@ -69,21 +74,30 @@ func (t *term) commitLoop(ctx context.Context) error {
 		case more:
 			gatherMore(ctx, t.judged, t.options.Linger, take)
 		}
+
 		// Deliveries that are not urgent wait for a larger batch, until bulkInterval has passed since the last commit.
 		targetRows := enoughRows
 		if batch[0].Unit.Count >= leader.LargeUnit {
 			targetRows = bulkRows
 		}
-		for len(deferred) == 0 && rows < targetRows && time.Since(lastCommit) < bulkInterval && ctx.Err() == nil && t.canWait(batch) {
-			gatherMore(ctx, t.judged, bulkInterval/8, func(judged []*delivery) bool { take(judged); return false })
+
+		for len(deferred) == 0 && rows < targetRows && time.Since(lastCommit) < bulkInterval &&
+			ctx.Err() == nil && t.canWait(batch) {
+			gatherMore(ctx, t.judged, bulkInterval/8, func(judged []*delivery) bool {
+				take(judged)
+				return false
+			})
 		}
+
 		lastCommit = time.Now()
+
 		// Keep growing the batch while earlier batches occupy all commit slots.
 		for acquired := false; !acquired; {
 			more := t.judged
 			if len(deferred) > 0 || rows >= maxPartRows {
 				more = nil
 			}
+
 			select {
 			case judged := <-more:
 				take(judged)
@@ -93,6 +107,7 @@ func (t *term) commitLoop(ctx context.Context) error {
 				return errors.Join(context.Cause(ctx), group.Wait())
 			}
 		}
+
 		carriedOver = deferred
 		group.Go(func() error {
 			t.commitBatch(ctx, batch)
@@ -127,6 +142,7 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 			d.respond(loop.Answer{Standing: loop.Standing{Fresh: d.Unit.Count}})
 		}
 	}
+
 	var readings []state.Meter
 	prepare := func(epoch uint64) (state.Command, error) {
 		batch = t.dropErased(batch)
@@ -134,18 +150,23 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		if err != nil {
 			return state.Command{}, err
 		}
+
 		batch = packed
 		commit, err := t.buildCommit(ctx, epoch, batch)
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.FillCommit(s, &commit, unwrapAll(batch), now) })
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+			l.FillCommit(s, &commit, unwrapAll(batch), now)
+		})
 		readings = commit.Meters
 		return state.Command{Commit: &commit}, err
 	}
 	event, err := t.node.ProposePut(ctx, prepare)
+
 	// The state rejects verdicts of gates that have changed since. On the retry, prepare sends those deliveries back to
 	// the gates, and commits the rest.
 	for errors.Is(err, replica.ErrStale) && slices.ContainsFunc(batch, t.gatesChangedSince) && ctx.Err() == nil {
 		event, err = t.node.ProposePut(ctx, prepare)
 	}
+
 	if err != nil {
 		if ctx.Err() == nil {
 			t.log.Error("cannot commit deliveries", "deliveries", len(batch), "error", err)
@@ -155,11 +176,13 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		}
 		return
 	}
+
 	fault.Point("commit-answered")
 	committed := event.(state.Committed)
 	if slices.ContainsFunc(batch, t.gateMachineHeld) { // the hold entered the log first
 		signal(t.withdrawalNeeded)
 	}
+
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		l.Accounted(s, readings)
 		for i, d := range batch {
@@ -205,6 +228,7 @@ func (t *term) ensurePacked(ctx context.Context, epoch uint64, batch []*delivery
 			ready = append(ready, d)
 		}
 	}
+
 	repacked, err := t.repack(ctx, epoch, stale)
 	if err != nil {
 		return nil, err
@@ -220,16 +244,22 @@ func (t *term) repack(ctx context.Context, epoch uint64, stale []*delivery) (rep
 	if len(stale) == 0 {
 		return nil, nil
 	}
+
 	stage, ok := t.options.Gates.(Repacker)
 	if !ok {
 		return t.runGates(ctx, epoch, stale)
 	}
+
 	judged := lists.Map(stale, func(d *delivery) loop.Judged { return d.Judged })
-	if judged, err = stage.Repack(ctx, epoch, judged); err != nil {
+	judged, err = stage.Repack(ctx, epoch, judged)
+	if err != nil {
 		return nil, err
 	}
+
 	for i, d := range stale {
-		if d.Judged, d.Epoch = judged[i], epoch; d.Judged.Err != nil {
+		d.Judged = judged[i]
+		d.Epoch = epoch
+		if d.Judged.Err != nil {
 			t.respondUnjudged(d, d.Judged.Err)
 		} else {
 			repacked = append(repacked, d)
@@ -243,6 +273,7 @@ func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery)
 	if len(batch) == 0 { // all were handled elsewhere
 		return command, nil
 	}
+
 	fault.Point("commit-judged")
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		l.RecordVerdicts(s, unwrapAll(batch), now)
@@ -254,6 +285,7 @@ func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery)
 	if err != nil {
 		return command, err
 	}
+
 	if len(b.Samples) > 0 {
 		part, err := t.options.Parts.WriteSamples(ctx, epoch, &definition.Space, b.Samples)
 		if err != nil {
@@ -261,6 +293,7 @@ func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery)
 		}
 		command.Samples = &part
 	}
+
 	if len(b.Verdicts) > 0 {
 		part, err := t.options.Parts.WriteVerdicts(ctx, epoch, &definition.Space, b.Verdicts)
 		if err != nil {
@@ -268,6 +301,7 @@ func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery)
 		}
 		command.Verdicts = &part
 	}
+
 	fault.Point("commit-written")
 	return command, nil
 }

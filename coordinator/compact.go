@@ -44,11 +44,13 @@ const compactEvery = 2 * time.Second
 func (t *term) compact(ctx context.Context) error {
 	ticker := time.NewTicker(compactEvery)
 	defer ticker.Stop()
+
 	c := &compaction{t: t, unmergeable: make(map[uint64]bool), damaged: make(map[uint64]bool)}
 	for {
 		if !wait.For(ctx, ticker.C) {
 			return context.Cause(ctx)
 		}
+
 		for {
 			began := time.Now()
 			merged, err := c.step(ctx)
@@ -58,6 +60,7 @@ func (t *term) compact(ctx context.Context) error {
 			if err != nil || !merged {
 				break
 			}
+
 			select { // leave CPU time for posts and deliveries
 			case <-time.After(time.Since(began)):
 			case <-ctx.Done():
@@ -85,12 +88,15 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 		return false, err
 	}
 	defer unlock()
+
 	var run []loop.Added
 	c.t.node.View(func(s *state.State) {
 		if s.Version() < 2 || s.Sequence() == c.idleSequence {
 			return
 		}
+
 		partLists := s.PartLists()
+
 		// Make each damaged part look too large to merge, so that no run includes it.
 		for _, partList := range partLists {
 			for i := range partList.Parts {
@@ -99,15 +105,18 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 				}
 			}
 		}
+
 		if list, first, n := pickCompaction(partLists, c.t.options.MergeParts, c.unmergeable); n > 0 {
 			run = s.Parts(list.Kind, list.Space)[first : first+n]
 			return
 		}
 		c.idleSequence = s.Sequence()
 	})
+
 	if len(run) == 0 {
 		return false, nil
 	}
+
 	event, taken, err := c.t.merge(ctx, run, false)
 	if errors.Is(err, errIncompatible) {
 		for i := range run[:max(1, taken)] { // incompatible, or without live rows
@@ -115,13 +124,15 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 		}
 		return true, nil
 	}
+
 	if damage, ok := errors.AsType[*loop.Damage](err); ok {
 		return true, c.skipDamaged(run, damage)
 	}
 	if err != nil {
 		return false, err
 	}
-	c.t.log.Info("parts compacted", "kind", run[0].Part.Kind, "space", run[0].Part.Space, "parts", taken, "sequence", event.(state.Compacted).Sequence)
+	c.t.log.Info("parts compacted", "kind", run[0].Part.Kind, "space", run[0].Part.Space,
+		"parts", taken, "sequence", event.(state.Compacted).Sequence)
 	return true, nil
 }
 
@@ -130,21 +141,27 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (event state.Event, taken int, err error) {
 	event, err = t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		command := state.Compact{Forwards: forwards}
-		if command.Part, taken, err = t.options.Merger.Merge(ctx, epoch, run); err != nil {
+		command.Part, taken, err = t.options.Merger.Merge(ctx, epoch, run)
+		if err != nil {
 			return state.Command{}, err
 		}
 		if command.Part.Key == "" {
 			return state.Command{}, errIncompatible
 		}
+
 		for i := range run[:taken] {
 			void := make([]uint64, len(run[i].Part.Void))
 			for j, row := range run[i].Part.Void {
 				void[j] = uint64(row)
 			}
-			command.Inputs = append(command.Inputs, state.Compacting{Reference: run[i].Reference, Void: state.IndicesOf(void...)})
+			command.Inputs = append(command.Inputs, state.Compacting{
+				Reference: run[i].Reference,
+				Void:      state.IndicesOf(void...),
+			})
 		}
 		return state.Command{Compact: &command}, nil
 	})
+
 	return event, taken, err
 }
 
@@ -164,6 +181,7 @@ func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 	if err := c.t.node.Barrier(); err != nil {
 		return err
 	}
+
 	rows := int64(0)
 	for i := range run {
 		if run[i].Part.Object.Key == damage.Key {
@@ -171,8 +189,11 @@ func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 			rows = run[i].Part.Object.Rows
 		}
 	}
-	c.t.log.Error("a part is missing or damaged in the lake: existing views still have its rows, but rebuilding a view will stop at it; "+
-		"restore the file from a backup of the lake", "key", damage.Key, "kind", run[0].Part.Kind, "space", run[0].Part.Space, "rows", rows, "error", damage.Err)
+
+	c.t.log.Error(
+		"a part is missing or damaged in the lake: existing views still have its rows, but rebuilding a view will stop at it; "+
+			"restore the file from a backup of the lake", "key", damage.Key, "kind", run[0].Part.Kind,
+		"space", run[0].Part.Space, "rows", rows, "error", damage.Err)
 	return nil
 }
 
@@ -180,11 +201,14 @@ func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 var errIncompatible = errors.New("the parts cannot be merged")
 
 // pickCompaction selects the list and the parts to merge next; n is 0 if there are none.
-func pickCompaction(partLists []state.PartList, fanIn int, unmergeable map[uint64]bool) (list *state.PartList, first, n int) {
+func pickCompaction(
+	partLists []state.PartList, fanIn int, unmergeable map[uint64]bool,
+) (list *state.PartList, first, n int) {
 	parts := 0
 	for i := range partLists {
 		parts += len(partLists[i].Parts)
 	}
+
 	// Try the three smallest tiers first. The larger tiers are merged only if there are many parts: see someParts.
 	for _, stage := range []struct{ aboveParts, tiers int }{{0, 3}, {someParts, 4}, {manyParts, 5}} {
 		if parts <= stage.aboveParts {
@@ -208,27 +232,38 @@ func pickRun(parts []state.PartSummary, limits []int64, fanIn int, unmergeable m
 			return i, 1
 		}
 	}
+
 	// For each tier, grow a run from first. A part of a larger tier ends the run, and so does an incompatible
 	// neighbour.
 	lowerLimit := int64(0)
 	for _, upperLimit := range limits {
-		first, inTier, rows := 0, 0, int64(0)
+		first := 0
+		inTier := 0
+		rows := int64(0)
 		for i := range parts {
 			if parts[i].Rows >= upperLimit {
-				first, inTier, rows = i+1, 0, 0
+				first = i + 1
+				inTier = 0
+				rows = 0
 				continue
 			}
+
 			if i > first && unmergeable[parts[i-1].Reference] {
-				first, inTier, rows = i, 0, 0
+				first = i
+				inTier = 0
+				rows = 0
 			}
+
 			if parts[i].Rows >= lowerLimit {
 				inTier++
 			}
-			if rows += parts[i].Rows; inTier == fanIn || rows >= maxMergedRows {
+			rows += parts[i].Rows
+			if inTier == fanIn || rows >= maxMergedRows {
 				return first, i + 1 - first
 			}
 		}
 		lowerLimit = upperLimit
 	}
+
 	return 0, 0
 }

@@ -41,8 +41,8 @@ type PartWriter interface {
 
 // DeltaWriter is an optional extension of [PartWriter]. Package lake implements it.
 type DeltaWriter interface {
-	// WriteDelta is like WriteManifest, but copies rows from the two objects with the given keys; samples yields only the
-	// other rows. It stores nothing if those objects are damaged.
+	// WriteDelta is like WriteManifest, but copies rows from the two objects with the given keys; samples yields only
+	// the other rows. It stores nothing if those objects are damaged.
 	WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, copies []state.Copied, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, stored bool, err error)
 }
 
@@ -166,8 +166,16 @@ func New(o Options) *Coordinator {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Coordinator{options: o, node: o.Node, log: o.Logger, ready: make(chan struct{}), leaderChanged: make(chan struct{}), importSlot: make(chan struct{}, 1),
-		finishRankSlot: make(chan struct{}, 1)}
+
+	return &Coordinator{
+		options:        o,
+		node:           o.Node,
+		log:            o.Logger,
+		ready:          make(chan struct{}),
+		leaderChanged:  make(chan struct{}),
+		importSlot:     make(chan struct{}, 1),
+		finishRankSlot: make(chan struct{}, 1),
+	}
 }
 
 // Run runs the node, and a term whenever it leads, until ctx ends.
@@ -186,11 +194,14 @@ func (c *Coordinator) runTerm(ctx context.Context) error {
 	c.mu.Lock()
 	c.term = t
 	c.mu.Unlock()
+
 	c.readyOnce.Do(func() { close(c.ready) })
 	c.notifyLeaderChanged()
+
 	// A gate may hang, so fail the pending deliveries as soon as the term ends.
 	failPending := func() { t.inbox.failAll(fmt.Errorf("deliver: %w: %w", context.Cause(ctx), loop.ErrUnavailable)) }
 	defer context.AfterFunc(ctx, failPending)()
+
 	defer func() {
 		c.mu.Lock()
 		c.term = nil

@@ -20,7 +20,13 @@ func (c *Coordinator) Promises() (all []loop.Promise) {
 		for _, campaign := range s.Campaigns() {
 			name := campaign.Campaign.Name
 			completion := l.Completion(s, &campaign)
-			p := loop.Promise{Campaign: name, Priority: campaign.Campaign.Priority.String(), Expected: timeOrNil(completion.Expected), Earliest: timeOrNil(completion.Earliest), Latest: timeOrNil(completion.Latest)}
+			p := loop.Promise{
+				Campaign: name,
+				Priority: campaign.Campaign.Priority.String(),
+				Expected: timeOrNil(completion.Expected),
+				Earliest: timeOrNil(completion.Earliest),
+				Latest:   timeOrNil(completion.Latest),
+			}
 			if campaign.Deadline > 0 {
 				p.Deadline = timeOrNil(time.UnixMicro(campaign.Deadline))
 			}
@@ -30,5 +36,6 @@ func (c *Coordinator) Promises() (all []loop.Promise) {
 			all = append(all, p)
 		}
 	})
+
 	return all
 }

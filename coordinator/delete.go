@@ -18,7 +18,9 @@ const deleteAttempts = 8
 
 // Delete applies the command that find returns, or only validates it in a dry run (C35). Compaction pauses meanwhile,
 // so that the rows stay where find has seen them. If the command is stale for another reason, find is called again.
-func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*state.Delete, error)) (d state.Deletion, err error) {
+func (c *Coordinator) Delete(
+	ctx context.Context, dryRun bool, find func() (*state.Delete, error),
+) (d state.Deletion, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return d, err
@@ -38,7 +40,8 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 		}
 
 		var command *state.Delete
-		if command, err = find(); err != nil {
+		command, err = find()
+		if err != nil {
 			return d, err
 		}
 		var rejection *state.Refused
@@ -53,7 +56,8 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 			return d, err
 		}
 		var event state.Event
-		if event, err = c.node.Propose(ctx, state.Command{Delete: command}); errors.Is(err, replica.ErrStale) {
+		event, err = c.node.Propose(ctx, state.Command{Delete: command})
+		if errors.Is(err, replica.ErrStale) {
 			continue
 		} else if err != nil {
 			return d, err
@@ -66,10 +70,12 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 		}
 		if d.Kind == state.DeleteSamples {
 			if err := t.sweepCopies(ctx, time.Minute); err != nil {
-				c.log.WarnContext(ctx, "cannot sweep staging after an erasure; garbage collection will retry", "error", err)
+				c.log.WarnContext(ctx,
+					"cannot sweep staging after an erasure; garbage collection will retry", "error", err)
 			}
 		}
-		c.log.InfoContext(ctx, "deleted", "deletion", d.Number, "kind", d.Kind, "name", d.Name, "samples", d.Samples, "rows", d.Rows, "author", d.Author)
+		c.log.InfoContext(ctx, "deleted", "deletion", d.Number, "kind", d.Kind,
+			"name", d.Name, "samples", d.Samples, "rows", d.Rows, "author", d.Author)
 		return d, nil
 	}
 	return d, fmt.Errorf("%w: %w", loop.ErrConflict, err)
@@ -89,7 +95,7 @@ func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(er
 		// A refusal ends a first request. It does not end an interrupted one, whose condition may have been another.
 		_, refused := invalid.As(cause)
 		refused = refused && !errors.Is(cause, loop.ErrUnavailable)
-		if cause == nil || refused && !event.(state.DeletionTracked).Repeated {
+		if cause == nil || (refused && !event.(state.DeletionTracked).Repeated) {
 			end := request
 			end.Ended = true
 			_, _ = c.node.Propose(t.ctx, state.Command{TrackDeletion: &end}) // otherwise it stays listed

@@ -48,10 +48,13 @@ func (p *deliveryRequest) respond(index int, a loop.Answer) {
 		p.mu.Unlock()
 		return
 	}
-	p.responses[index], p.responded[index] = a, true
+
+	p.responses[index] = a
+	p.responded[index] = true
 	p.pending--
 	complete := p.pending == 0
 	p.mu.Unlock()
+
 	if complete {
 		p.inbox.unregister(p)
 		p.onResponses(p.responses)
@@ -79,16 +82,29 @@ type inbox struct {
 }
 
 func newInbox() *inbox {
-	return &inbox{arrived: make(chan struct{}, 1), open: make(map[*deliveryRequest]bool), perCampaign: make(map[string]int)}
+	return &inbox{
+		arrived:     make(chan struct{}, 1),
+		open:        make(map[*deliveryRequest]bool),
+		perCampaign: make(map[string]int),
+	}
 }
 
 // newRequest registers a request.
 func (b *inbox) newRequest(deliveries []loop.Delivery, onResponses func([]loop.Answer)) *deliveryRequest {
-	request := &deliveryRequest{inbox: b, onResponses: onResponses, deliveries: deliveries, responses: make([]loop.Answer, len(deliveries)), responded: make([]bool, len(deliveries)), pending: len(deliveries)}
+	request := &deliveryRequest{
+		inbox:       b,
+		onResponses: onResponses,
+		deliveries:  deliveries,
+		responses:   make([]loop.Answer, len(deliveries)),
+		responded:   make([]bool, len(deliveries)),
+		pending:     len(deliveries),
+	}
+
 	b.mu.Lock()
 	closeErr := b.closeErr
 	b.open[request] = true
 	b.mu.Unlock()
+
 	if closeErr != nil {
 		request.failAll(closeErr)
 	}
@@ -115,12 +131,14 @@ func (b *inbox) deliveries() (all []loop.Delivery) {
 func (b *inbox) put(deliveries []*delivery) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	first := len(b.waiting) == 0
 	b.waiting = append(b.waiting, deliveries...)
 	for _, d := range deliveries {
 		b.samples += d.Unit.Count
 		b.perCampaign[d.Unit.Campaign]++
 	}
+
 	// Wake the consumer only for the first delivery and for a full pack: a thousand wakeups a second would cost more
 	// than the work itself.
 	if first || b.samples >= loop.MaxUnit {
@@ -142,31 +160,41 @@ func (b *inbox) take(rank func(campaigns []string)) []*delivery {
 	if len(b.perCampaign) > 1 && b.samples > loop.MaxUnit {
 		campaigns := slices.Collect(maps.Keys(b.perCampaign))
 		b.mu.Unlock()
+
 		rank(campaigns)
 		b.mu.Lock()
+
 		// Campaigns that arrived during ranking sort last: they have position 0, and the ranked ones are negative.
 		position := make(map[string]int, len(campaigns))
 		for i, name := range campaigns {
 			position[name] = i - len(campaigns)
 		}
-		slices.SortStableFunc(b.waiting, func(c, d *delivery) int { return position[c.Unit.Campaign] - position[d.Unit.Campaign] })
+		slices.SortStableFunc(b.waiting, func(c, d *delivery) int {
+			return position[c.Unit.Campaign] - position[d.Unit.Campaign]
+		})
 	}
 	defer b.mu.Unlock()
-	n, samples := 0, 0
+
+	n := 0
+	samples := 0
 	for n < len(b.waiting) && samples < loop.MaxUnit {
 		d := b.waiting[n]
 		samples += d.Unit.Count
-		if b.perCampaign[d.Unit.Campaign]--; b.perCampaign[d.Unit.Campaign] == 0 {
+		b.perCampaign[d.Unit.Campaign]--
+		if b.perCampaign[d.Unit.Campaign] == 0 {
 			delete(b.perCampaign, d.Unit.Campaign)
 		}
 		n++
 	}
+
 	taken := slices.Clone(b.waiting[:n])
-	if b.waiting = b.waiting[n:]; len(b.waiting) == 0 {
+	b.waiting = b.waiting[n:]
+	if len(b.waiting) == 0 {
 		b.waiting = nil
 	} else {
 		signal(b.arrived)
 	}
+
 	b.samples -= samples
 	return taken
 }
@@ -185,7 +213,9 @@ func (b *inbox) failAll(err error) {
 // Deliver runs finished units through the gates and commits them (C9). It does not block: onResponses is called once,
 // when every delivery has a response. The session may have ended, and a unit may be leased to another worker, because
 // samples are identified by name alone (I5).
-func (c *Coordinator) Deliver(session string, deliveries []loop.Delivery, onStaged func(), onResponses func([]loop.Answer)) {
+func (c *Coordinator) Deliver(
+	session string, deliveries []loop.Delivery, onStaged func(), onResponses func([]loop.Answer),
+) {
 	t, err := c.currentTerm()
 	if err != nil {
 		responses := make([]loop.Answer, len(deliveries))
@@ -195,6 +225,7 @@ func (c *Coordinator) Deliver(session string, deliveries []loop.Delivery, onStag
 		onResponses(responses)
 		return
 	}
+
 	request := t.inbox.newRequest(slices.Clone(deliveries), onResponses)
 	received := make([]delivery, len(deliveries))
 	valid := make([]*delivery, 0, len(deliveries))
@@ -203,13 +234,19 @@ func (c *Coordinator) Deliver(session string, deliveries []loop.Delivery, onStag
 			request.respond(i, loop.Answer{Err: err})
 			continue
 		}
-		received[i] = delivery{Delivery: leader.Delivery{Delivery: deliveries[i], Session: session}, request: request, index: i}
+		received[i] = delivery{
+			Delivery: leader.Delivery{Delivery: deliveries[i], Session: session},
+			request:  request,
+			index:    i,
+		}
 		valid = append(valid, &received[i])
 	}
+
 	open, settled := t.partition(valid)
 	if len(settled) > 0 {
 		go t.respondSettled(settled)
 	}
+
 	if len(open) > 0 {
 		t.enqueue(open)
 		fault.Point("deliver-staged")
@@ -234,7 +271,8 @@ func (t *term) partition(deliveries []*delivery) (open, settled []*delivery) {
 		deletions, _ := s.Deletions()
 		for _, d := range deliveries {
 			if _, known := s.Round(d.Unit.Campaign, d.Unit.Round); known && s.ClassifyUnit(d.Unit).Fresh > 0 {
-				open, d.deletionsSeen = append(open, d), len(deletions)
+				open = append(open, d)
+				d.deletionsSeen = len(deletions)
 			} else {
 				settled = append(settled, d)
 			}
@@ -254,10 +292,12 @@ func (t *term) respondSettled(deliveries []*delivery) {
 			return
 		}
 	}
+
 	open, settled := t.partition(deliveries)
 	if len(open) > 0 {
 		t.enqueue(open)
 	}
+
 	for _, d := range settled {
 		known, standing := t.unitStatus(d.Unit)
 		if !known {
@@ -275,7 +315,8 @@ func (t *term) respondSettled(deliveries []*delivery) {
 // unitStatus returns the result that committing a unit now would have; known is false if its round does not exist.
 func (t *term) unitStatus(u loop.Unit) (known bool, standing loop.Standing) {
 	t.node.View(func(s *state.State) {
-		if _, known = s.Round(u.Campaign, u.Round); known {
+		_, known = s.Round(u.Campaign, u.Round)
+		if known {
 			standing = s.ClassifyUnit(u)
 		}
 	})

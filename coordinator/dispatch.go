@@ -17,7 +17,9 @@ import (
 
 // Join admits a worker and registers its generators' versions. The session ends with the term. The worker's leases are
 // passed to sendLeases, which must not block.
-func (c *Coordinator) Join(ctx context.Context, w loop.Worker, sendLeases func([]loop.Lease)) (session string, term context.Context, err error) {
+func (c *Coordinator) Join(
+	ctx context.Context, w loop.Worker, sendLeases func([]loop.Lease),
+) (session string, term context.Context, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return "", nil, err
@@ -26,16 +28,19 @@ func (c *Coordinator) Join(ctx context.Context, w loop.Worker, sendLeases func([
 		return "", nil, invalid.Errorf("name", "%q is not a worker's name", w.Name).
 			WithRemedy(invalid.NameRule)
 	}
+
 	for _, g := range w.Generators {
 		var known bool
 		c.node.View(func(s *state.State) { known = slices.Contains(s.Generators(), g) })
 		if known {
 			continue
 		}
-		if _, err := c.node.Propose(ctx, state.Command{RegisterGenerator: &state.RegisterGenerator{Generator: g}}); err != nil {
+		if _, err := c.node.Propose(ctx,
+			state.Command{RegisterGenerator: &state.RegisterGenerator{Generator: g}}); err != nil {
 			return "", nil, fmt.Errorf("register generator %s: %w", g.Name, err)
 		}
 	}
+
 	t.sweepLeftovers(ctx, &w)
 	id := strconv.FormatUint(c.sessionCounter.Add(1), 36)
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
@@ -55,6 +60,7 @@ func (c *Coordinator) Ask(id string, free int) error {
 	if err != nil {
 		return err
 	}
+
 	t.mu.Lock()
 	handout, ok := t.leader.RequestUnits(id, free, time.Now())
 	send := t.senders[handout.Worker]
@@ -74,6 +80,7 @@ func (t *term) dispatch(ctx context.Context) error {
 		if !wait.For(ctx, t.workAvailable) {
 			return context.Cause(ctx)
 		}
+
 		t.mu.Lock()
 		handouts := t.leader.Dispatch(time.Now())
 		senders := make([]func([]loop.Lease), len(handouts))
@@ -95,7 +102,8 @@ func (c *Coordinator) Definition(_ context.Context, campaign string, round int) 
 func (c *Coordinator) definition(campaign string, round int) (d loop.Definition, err error) {
 	c.node.View(func(s *state.State) {
 		var ok bool
-		if d, ok = s.Definition(campaign, round); !ok {
+		d, ok = s.Definition(campaign, round)
+		if !ok {
 			err = loop.NotFound("round", "campaign %q has no round %d", campaign, round)
 		}
 	})
@@ -125,6 +133,7 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 		}
 		g.last = &d
 	}
+
 	gates, known := g.byCampaign[campaign]
 	if !known {
 		g.t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
@@ -137,6 +146,7 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 		})
 		g.byCampaign[campaign] = gates
 	}
+
 	if g.last.Gating != gates.setup { // only a new definition, which no gate has seen yet
 		g.last.Gating = gates.setup
 	}
@@ -184,6 +194,7 @@ func (c *Coordinator) Fail(_ context.Context, id string, unit loop.Unit, problem
 	if err != nil {
 		return err
 	}
+
 	var rejection *leader.Delivery
 	var ok bool
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
@@ -192,8 +203,12 @@ func (c *Coordinator) Fail(_ context.Context, id string, unit loop.Unit, problem
 	if !ok {
 		return errSessionEnded
 	}
+
 	if rejection != nil { // it bypasses the gates, and the response is discarded
-		d := &delivery{Delivery: *rejection, request: t.inbox.newRequest([]loop.Delivery{rejection.Delivery}, func([]loop.Answer) {})}
+		d := &delivery{
+			Delivery: *rejection,
+			request:  t.inbox.newRequest([]loop.Delivery{rejection.Delivery}, func([]loop.Answer) {}),
+		}
 		go func() {
 			select {
 			case t.judged <- []*delivery{d}:

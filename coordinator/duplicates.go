@@ -18,7 +18,8 @@ import (
 // deduplicate performs one pass over a campaign's unchecked samples, and records its result (C28). It runs in the
 // campaign's own goroutine and holds no lock, so it does not delay other campaigns.
 func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
-	began, d := time.Now(), &c.duplicates
+	began := time.Now()
+	d := &c.duplicates
 	rebuild := d.Begin(pass, func(name loop.Name) (withdrawn bool) {
 		c.t.node.View(func(s *state.State) { withdrawn = s.Classify(c.name, name) != state.JudgedDuplicate })
 		return withdrawn
@@ -28,9 +29,11 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 			return err
 		}
 	}
+
 	if err := c.eachFingerprint(ctx, pass.Unchecked, d.Check); err != nil {
 		return err
 	}
+
 	for more := true; more; {
 		fault.Point("duplicates-found")
 		command, duplicates := d.Next(maxPartRows)
@@ -38,23 +41,30 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 		if err != nil {
 			return fmt.Errorf("reject the duplicates of %s: %w", c.name, err)
 		}
-		if d.Recorded(&command, event); event.Halted {
+
+		d.Recorded(&command, event)
+		if event.Halted {
 			c.t.log.Warn("campaign paused: most of its samples are duplicates", "campaign", c.name, "why", command.Halt,
 				"remedy", "fix the generator or change the gates, then run hone campaign resume "+c.name)
 		}
 		more = command.More
 	}
+
 	stats := d.Stats()
 	if stats.OlderTexts > 0 {
 		c.t.log.Warn("near duplicates of texts that duplicates@1 accepted may be missed, because this release hashes long texts and several files differently",
-			"campaign", c.name, "older_samples", stats.OlderTexts, "remedy", "start a new campaign, or check an export with hone gate test --gates duplicates")
+			"campaign", c.name, "older_samples", stats.OlderTexts, "remedy",
+			"start a new campaign, or check an export with hone gate test --gates duplicates")
 	}
 	c.t.log.Info("checked for duplicates", "campaign", c.name, "samples", stats.Checked, "duplicates", stats.Duplicates,
-		"truncated_searches", stats.Truncated, "index_rebuilt", rebuild, "took", time.Since(began).Round(time.Millisecond))
+		"truncated_searches", stats.Truncated, "index_rebuilt",
+		rebuild, "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
-func (c *campaignRunner) eachFingerprint(ctx context.Context, q loop.FingerprintQuery, visit func(loop.Fingerprinted) error) error {
+func (c *campaignRunner) eachFingerprint(
+	ctx context.Context, q loop.FingerprintQuery, visit func(loop.Fingerprinted) error,
+) error {
 	for sample, err := range c.t.options.View.Fingerprints(ctx, q) {
 		if err == nil {
 			err = errors.Join(ctx.Err(), visit(sample))
@@ -69,15 +79,21 @@ func (c *campaignRunner) eachFingerprint(ctx context.Context, q loop.Fingerprint
 // rejectDuplicates completes a command with the duplicates' rows and verdicts, and proposes it. A compaction or
 // a revoke makes the command stale; the rows are then looked up again, without repeating the pass. So a sample that is
 // withdrawn during the pass may still have matched another, as if it had been withdrawn just afterwards.
-func (c *campaignRunner) rejectDuplicates(ctx context.Context, space string, command *state.Deduplicate, duplicates []leader.Duplicate) (state.Deduplicated, error) {
+func (c *campaignRunner) rejectDuplicates(
+	ctx context.Context, space string, command *state.Deduplicate, duplicates []leader.Duplicate,
+) (state.Deduplicated, error) {
 	node := c.t.node
 	for {
 		var sequence uint64
 		node.View(func(s *state.State) {
 			campaign, _ := s.Campaign(c.name)
-			sequence, command.LastRevoke = s.Sequence(), campaign.LastRevoke
-			duplicates = slices.DeleteFunc(duplicates, func(d leader.Duplicate) bool { return s.Classify(c.name, d.Name) != state.JudgedDuplicate })
+			sequence = s.Sequence()
+			command.LastRevoke = campaign.LastRevoke
+			duplicates = slices.DeleteFunc(duplicates, func(d leader.Duplicate) bool {
+				return s.Classify(c.name, d.Name) != state.JudgedDuplicate
+			})
 		})
+
 		event, err := node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 			attempt := *command
 			err := c.locateRows(ctx, epoch, space, &attempt, duplicates)
@@ -86,26 +102,31 @@ func (c *campaignRunner) rejectDuplicates(ctx context.Context, space string, com
 		if err == nil {
 			return event.(state.Deduplicated), nil
 		}
+
 		// Retry only if rows may have moved, or samples were revoked since the command was made.
 		var campaign state.Campaign
 		node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
 		rowsMoved := errors.Is(err, replica.ErrStale) && len(duplicates) > 0 && node.Sequence() != sequence
-		if ctx.Err() != nil || !rowsMoved && campaign.LastRevoke == command.LastRevoke {
+		if ctx.Err() != nil || (!rowsMoved && campaign.LastRevoke == command.LastRevoke) {
 			return state.Deduplicated{}, err
 		}
 	}
 }
 
 // locateRows sets the command's rows, and writes its verdicts.
-func (c *campaignRunner) locateRows(ctx context.Context, epoch uint64, space string, command *state.Deduplicate, duplicates []leader.Duplicate) error {
+func (c *campaignRunner) locateRows(
+	ctx context.Context, epoch uint64, space string, command *state.Deduplicate, duplicates []leader.Duplicate,
+) error {
 	if len(duplicates) == 0 {
 		return nil
 	}
+
 	names := lists.Map(duplicates, func(d leader.Duplicate) loop.Name { return d.Name })
 	rows, err := c.t.options.View.SamplesByName(ctx, space, c.name, names, c.t.node.Sequence())
 	if err != nil {
 		return err
 	}
+
 	var definition loop.Definition
 	var sampler *loop.Sampler
 	command.Samples = make([]state.RevokedSample, len(names))
@@ -115,23 +136,37 @@ func (c *campaignRunner) locateRows(ctx context.Context, epoch uint64, space str
 		if !ok {
 			return fmt.Errorf("sample %s is no longer committed", name.Key())
 		}
+
 		if i == 0 || name.Round != names[i-1].Round {
-			if definition, err = c.t.c.definition(c.name, name.Round); err != nil {
+			definition, err = c.t.c.definition(c.name, name.Round)
+			if err != nil {
 				return err
 			}
-			if sampler, err = loop.NewSampler(&definition.Space, &definition.Round); err != nil {
+			sampler, err = loop.NewSampler(&definition.Space, &definition.Round)
+			if err != nil {
 				return err
 			}
 		}
+
 		scenario, err := sampler.Scenario(name.Domain, name.Component, name.Index)
 		if err != nil {
 			return err
 		}
+
 		command.Samples[i] = state.RevokedSample{Campaign: c.name, Name: name, Reference: row.Reference, Row: row.Row}
-		verdicts[i] = loop.VerdictRow{Campaign: c.name, Name: name, Worker: row.Worker, Generator: row.Generator, Millis: row.Millis,
-			Gate: loop.DuplicatesGate, Reason: duplicates[i].Reason(), Scenario: scenario,
-			Scores: []loop.Score{{Name: loop.DuplicatesGate + ".distance", Value: float64(duplicates[i].Distance)}}}
+		verdicts[i] = loop.VerdictRow{
+			Campaign:  c.name,
+			Name:      name,
+			Worker:    row.Worker,
+			Generator: row.Generator,
+			Millis:    row.Millis,
+			Gate:      loop.DuplicatesGate,
+			Reason:    duplicates[i].Reason(),
+			Scenario:  scenario,
+			Scores:    []loop.Score{{Name: loop.DuplicatesGate + ".distance", Value: float64(duplicates[i].Distance)}},
+		}
 	}
+
 	part, err := c.t.options.Parts.WriteVerdicts(ctx, epoch, &definition.Space, verdicts)
 	command.Verdicts = &part
 	return err

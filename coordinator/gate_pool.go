@@ -34,7 +34,8 @@ func (c *Coordinator) AdmitGateMachine() (context.Context, error) {
 		return nil, err
 	}
 	if c.node.EncodingVersion() < state.GatePool {
-		return nil, fmt.Errorf("gate machines need encoding version %d: upgrade all nodes of the cluster: %w", state.GatePool, loop.ErrUnavailable)
+		return nil, fmt.Errorf("gate machines need encoding version %d: upgrade all nodes of the cluster: %w",
+			state.GatePool, loop.ErrUnavailable)
 	}
 	return t.ctx, nil
 }
@@ -43,9 +44,11 @@ func (c *Coordinator) AdmitGateMachine() (context.Context, error) {
 func (c *Coordinator) GateMachineStatus(name, process string) (standing, reason string) {
 	c.node.View(func(s *state.State) {
 		if h, held := s.GateHold(name); held {
-			standing, reason = state.WorkerHeld.String(), h.Reason
+			standing = state.WorkerHeld.String()
+			reason = h.Reason
 		} else if w := s.SteeredWorker(name); w.Blocks(process) {
-			standing, reason = w.To.String(), "by a user"
+			standing = w.To.String()
+			reason = "by a user"
 			if w.Reason != "" {
 				reason += ": " + w.Reason
 			}
@@ -63,6 +66,7 @@ func (c *Coordinator) HoldGateMachine(name, gate, reason string, since time.Time
 		return err
 	}
 	defer signal(t.withdrawalNeeded)
+
 	for {
 		_, err := c.node.Propose(t.ctx, state.Command{HoldWorker: leader.HoldGateMachine(name, gate, reason, since)})
 		if err == nil {
@@ -72,6 +76,7 @@ func (c *Coordinator) HoldGateMachine(name, gate, reason string, since time.Time
 		if _, rejected := invalid.As(err); rejected && !errors.Is(err, loop.ErrUnavailable) {
 			return err
 		}
+
 		select {
 		case <-time.After(retryAfter):
 		case <-t.ctx.Done():
@@ -137,8 +142,10 @@ func (t *term) withdrawAll(ctx context.Context) (done bool) {
 	case <-ctx.Done():
 		return false
 	}
+
 	var holds []state.Hold
 	t.node.View(func(s *state.State) { holds = leader.GateHolds(s) })
+
 	done = true
 	for _, h := range holds {
 		if err := t.withdrawPassed(ctx, h); err != nil && ctx.Err() == nil {
@@ -151,21 +158,26 @@ func (t *term) withdrawAll(ctx context.Context) (done bool) {
 
 func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 	for {
-		rows, err := t.options.GateRows.PassedBy(ctx, h.Worker, time.UnixMicro(h.Since), time.UnixMicro(h.Until), maxWithdrawn, t.node.Sequence())
+		rows, err := t.options.GateRows.PassedBy(ctx, h.Worker, time.UnixMicro(h.Since),
+			time.UnixMicro(h.Until), maxWithdrawn, t.node.Sequence())
 		if err != nil || len(rows) == 0 {
 			return err
 		}
-		event, err := t.node.Propose(ctx, state.Command{Revoke: leader.WithdrawPassed(h, rows, t.node.EncodingVersion())})
+
+		event, err := t.node.Propose(ctx,
+			state.Command{Revoke: leader.WithdrawPassed(h, rows, t.node.EncodingVersion())})
 		if errors.Is(err, replica.ErrStale) { // parts were merged, or a user withdrew some
 			continue
 		} else if err != nil {
 			return err
 		}
+
 		revoked, _ := event.(state.Revoked)
 		if len(revoked.Reopened) == 0 {
 			return errors.New("the view lists samples that are not committed")
 		}
-		t.log.Warn("withdrew samples that a held gate machine passed; they are regenerated", "machine", h.Worker, "samples", len(revoked.Reopened))
+		t.log.Warn("withdrew samples that a held gate machine passed; they are regenerated",
+			"machine", h.Worker, "samples", len(revoked.Reopened))
 	}
 }
 
@@ -182,6 +194,7 @@ func (t *term) reroute() {
 		if steered.To != state.Closed {
 			return false
 		}
+
 		missing := t.lanes.capacity(gates, d.Generator.Name).Missing
 		if missing != "" {
 			t.reject(d, invalid.Errorf("unit", "its campaign is closed, and %s", missing))

@@ -26,20 +26,26 @@ func TuneGC(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
+
 	const defaultPercent = 100
 	defer debug.SetGCPercent(defaultPercent)
+
 	heapMetrics := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(heapMetrics)
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
+
 	for percent := uint64(defaultPercent); ; {
 		before := heapMetrics[1].Value.Uint64()
 		if !wait.For(ctx, ticker.C) {
 			return nil
 		}
+
 		metrics.Read(heapMetrics)
+
 		// Convert the garbage that may accumulate into a GOGC percentage, and apply it only if it has changed markedly.
-		live, allocated := max(1, heapMetrics[0].Value.Uint64()), heapMetrics[1].Value.Uint64()-before
+		live := max(1, heapMetrics[0].Value.Uint64())
+		allocated := heapMetrics[1].Value.Uint64() - before
 		garbage := min(allocated*uint64(garbageWindow/time.Second), max(maxGarbageBytes, live))
 		next := min(1000, max(25, 100*garbage/live))
 		if next < percent*3/4 || next > percent*4/3 {

@@ -30,7 +30,9 @@ const (
 
 // Import atomically creates a dataset version from staged samples. It is idempotent: packs are content-addressed, and
 // one log entry commits everything. It returns the version, and whether this request created it.
-func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import, progress operations.ProgressFunc) (out state.DatasetVersion, created bool, err error) {
+func (c *Coordinator) Import(
+	ctx context.Context, name string, body *api.Import, progress operations.ProgressFunc,
+) (out state.DatasetVersion, created bool, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return out, false, err
@@ -38,17 +40,27 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 	if err := t.checkDatasetName(name); err != nil {
 		return out, false, err
 	}
+
 	domain, ok := loop.ParseDomain(body.Split)
 	if !ok || domain == loop.Probe {
 		return out, false, invalid.Errorf("split", "%q; train and evaluation are allowed", body.Split)
 	}
+
 	select {
 	case c.importSlot <- struct{}{}:
 		defer func() { <-c.importSlot }()
 	case <-ctx.Done():
 		return out, false, ctx.Err()
 	}
-	i := &importJob{t: t, name: name, domain: domain, body: body, progress: progress}
+
+	i := &importJob{
+		t:        t,
+		name:     name,
+		domain:   domain,
+		body:     body,
+		progress: progress,
+	}
+
 	for tries := 0; ; tries++ {
 		out, created, err = i.run(ctx)
 		// ErrStale means a concurrent import or a new lake epoch.
@@ -56,13 +68,16 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 			break
 		}
 	}
+
 	err = staleAsConflict(err)
+
 	// Sweep the staged data once the result is final: the import has succeeded, or the request is invalid or conflicts.
 	// Keep it after other failures, such as a full disk or a missing unit: the client retries with it, and uploads only
 	// the missing units.
 	_, rejected := invalid.As(err)
 	_, invalidRows := errors.AsType[*api.Problem](err)
-	if ctx.Err() == nil && !i.unitMissing && !errors.Is(err, loop.ErrUnavailable) && (err == nil || rejected || invalidRows || errors.Is(err, loop.ErrConflict)) {
+	if ctx.Err() == nil && !i.unitMissing && !errors.Is(err, loop.ErrUnavailable) &&
+		(err == nil || rejected || invalidRows || errors.Is(err, loop.ErrConflict)) {
 		i.sweep(ctx)
 	}
 	return out, created, err
@@ -78,6 +93,7 @@ func Imported(n *replica.Node, space, evalSet string) (set string, version int, 
 		latest, _ = s.Dataset(set, 0)
 		d, _ = s.Dataset(set, max(version, 0))
 	})
+
 	switch {
 	case latest.Import == nil:
 		return "", 0, nil
@@ -117,20 +133,26 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 		i.space = space.Space
 		latest, _ = s.Dataset(i.name, 0)
 	})
+
 	switch {
 	case i.space == nil:
 		return out, false, loop.NotFound("space", "there is no space %q", i.body.Space)
 	case latest.Version > 0 && latest.Import == nil:
-		return out, false, loop.Conflict("name", "dataset %q belongs to campaign %q; choose another name", i.name, latest.Campaign)
+		return out, false, loop.Conflict("name", "dataset %q belongs to campaign %q; choose another name",
+			i.name, latest.Campaign)
 	case latest.Import != nil && latest.Import.Space != i.body.Space:
-		return out, false, loop.Conflict("space", "dataset %q belongs to space %q; choose another name", i.name, latest.Import.Space)
+		return out, false, loop.Conflict("space", "dataset %q belongs to space %q; choose another name",
+			i.name, latest.Import.Space)
 	case latest.Import != nil && latest.Protected() != i.body.Protected:
-		return out, false, loop.Conflict("protected", "either all versions of dataset %q are protected, or none; choose another name", i.name)
+		return out, false, loop.Conflict("protected",
+			"either all versions of dataset %q are protected, or none; choose another name", i.name)
 	}
+
 	content, err := i.contentDigest()
 	if err != nil {
 		return out, false, err
 	}
+
 	// A retry after a lost response finds its own version; the staged data is gone by then.
 	if latest.Import != nil && latest.Import.Content == content {
 		return latest, false, nil
@@ -139,15 +161,25 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 	if err != nil {
 		return out, false, err
 	}
-	command := state.Import{Name: i.name, ExpectedLatest: last, Space: i.space.Name, Domain: i.domain, Origin: loop.Origin(i.body.Origin), Content: content,
-		Protected: i.body.Protected}
+
+	command := state.Import{
+		Name:           i.name,
+		ExpectedLatest: last,
+		Space:          i.space.Name,
+		Domain:         i.domain,
+		Origin:         loop.Origin(i.body.Origin),
+		Content:        content,
+		Protected:      i.body.Protected,
+	}
 	if err := i.pack(ctx, int64(samples), &command); err != nil {
 		return out, false, err
 	}
+
 	event, err := i.t.node.Propose(ctx, state.Command{Import: &command})
 	if err != nil {
 		return out, false, fmt.Errorf("import %s: %w", i.name, err)
 	}
+
 	published := event.(state.Published)
 	var version state.DatasetVersion
 	i.t.node.View(func(s *state.State) { version, _ = s.Dataset(i.name, published.Version) })
@@ -172,13 +204,16 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 			rows = nil
 			return nil
 		}
+
 		object, err := i.t.options.Parts.WriteSamples(ctx, epoch, i.space, rows)
 		if err != nil {
 			return err
 		}
-		command.Samples, rows = append(command.Samples, object), nil
+		command.Samples = append(command.Samples, object)
+		rows = nil
 		return nil
 	}
+
 	// WriteManifest drives the work: as it pulls rows, each unit is packed, and full parts are written. An iterator
 	// cannot return an error, so iterErr carries it.
 	manifestRows := func(yield func(loop.ManifestRow, loop.Address) bool) {
@@ -189,24 +224,31 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 				iterErr = err
 				return
 			}
+
 			first += uint64(len(unit))
 			i.progress(int64(first), samples)
 			for j := range unit {
 				row := &unit[j]
-				if !yield(loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: i.domain.String()}, row.Address) {
+				if !yield(loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: i.domain.String()},
+					row.Address) {
 					return
 				}
 			}
-			if rows = append(rows, unit...); len(rows) >= importPartRows {
-				if iterErr = flush(); iterErr != nil {
+
+			rows = append(rows, unit...)
+			if len(rows) >= importPartRows {
+				iterErr = flush()
+				if iterErr != nil {
 					return
 				}
 			}
 		}
 		iterErr = flush()
 	}
+
 	var err error
-	command.Manifest, command.Addresses, err = i.t.options.Parts.WriteManifest(ctx, epoch, i.name, samples, manifestRows)
+	command.Manifest, command.Addresses, err = i.t.options.Parts.WriteManifest(ctx,
+		epoch, i.name, samples, manifestRows)
 	if iterErr != nil {
 		err = iterErr
 	}
@@ -217,17 +259,31 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 }
 
 // packUnit packs one unit and returns its rows.
-func (i *importJob) packUnit(ctx context.Context, epoch uint64, n int, first uint64, command *state.Import) ([]loop.SampleRow, error) {
+func (i *importJob) packUnit(
+	ctx context.Context, epoch uint64, n int, first uint64, command *state.Import,
+) ([]loop.SampleRow, error) {
 	importRows, err := i.readRows(ctx, n, first)
 	if err != nil {
 		return nil, err
 	}
-	d := loop.Delivery{Worker: api.ImportWorker, Unit: api.ImportedUnit(i.name, i.domain, first, len(importRows)), Samples: make([]loop.Staged, len(importRows))}
+
+	d := loop.Delivery{
+		Worker:  api.ImportWorker,
+		Unit:    api.ImportedUnit(i.name, i.domain, first, len(importRows)),
+		Samples: make([]loop.Staged, len(importRows)),
+	}
+
 	offset := int64(0)
 	for j := range importRows {
-		d.Samples[j] = loop.Staged{Index: first + uint64(j), Digest: importRows[j].Digest, Offset: offset, Length: importRows[j].Bytes}
+		d.Samples[j] = loop.Staged{
+			Index:  first + uint64(j),
+			Digest: importRows[j].Digest,
+			Offset: offset,
+			Length: importRows[j].Bytes,
+		}
 		offset += importRows[j].Bytes
 	}
+
 	judged, err := i.t.options.Gates.Import(ctx, epoch, d)
 	if errors.Is(err, loop.ErrStagingGone) {
 		return nil, i.unitMissingError(d.Unit.ID())
@@ -235,13 +291,16 @@ func (i *importJob) packUnit(ctx context.Context, epoch uint64, n int, first uin
 	if err != nil {
 		return nil, err
 	}
+
 	for _, p := range judged.Packs {
 		command.Packs = append(command.Packs, p.Key)
 	}
+
 	for j := range judged.Samples {
 		row := &judged.Samples[j]
 		row.Name.Round = command.ExpectedLatest + 1
-		row.Example, row.Origin = importRows[j].Example, command.Origin
+		row.Example = importRows[j].Example
+		row.Origin = command.Origin
 		row.Scenario, _ = api.ReadScenario(i.space, importRows[j].Scenario) // already validated
 		row.Values = i.values(importRows[j].Scenario)
 	}

@@ -21,13 +21,16 @@ import (
 
 // validateRows validates and counts all rows.
 func (i *importJob) validateRows(ctx context.Context) (samples uint64, err error) {
-	i.fieldErrors, i.unlistedErrors = nil, 0
+	i.fieldErrors = nil
+	i.unlistedErrors = 0
+
 	seen := map[[16]byte]bool{}
 	for n := range i.body.Units {
 		rows, err := i.readRows(ctx, n, samples)
 		if err != nil {
 			return samples, err
 		}
+
 		for _, row := range rows {
 			i.checkRow(&row)
 			sum := sha256.Sum256([]byte(row.Example))
@@ -39,9 +42,11 @@ func (i *importJob) validateRows(ctx context.Context) (samples uint64, err error
 		}
 		samples += uint64(len(rows))
 	}
+
 	if len(i.fieldErrors) == 0 {
 		return samples, nil
 	}
+
 	detail := fmt.Sprintf("%d mistakes in the rows; nothing was imported", len(i.fieldErrors)+i.unlistedErrors)
 	if i.unlistedErrors > 0 {
 		detail += fmt.Sprintf(" (the first %d are listed)", len(i.fieldErrors))
@@ -64,6 +69,7 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 		return nil, err
 	}
 	defer in.Close()
+
 	if size > maxImportRows {
 		return reject("%s of %s has %d bytes; at most %d are allowed", api.ImportRows, id, size, maxImportRows)
 	}
@@ -74,9 +80,11 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 	if loop.Digest(sha256.Sum256(text)) != u.Rows {
 		return nil, i.unitMissingError(id)
 	}
+
 	rows := make([]api.ImportRow, 0, u.Samples)
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	lines.Buffer(nil, maxImportRows)
+
 	for lines.Scan() {
 		var row api.ImportRow
 		decoder := json.NewDecoder(bytes.NewReader(lines.Bytes()))
@@ -86,6 +94,7 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 		}
 		rows = append(rows, row)
 	}
+
 	if err := lines.Err(); err != nil {
 		return reject("%s of %s: %v", api.ImportRows, id, err)
 	}
@@ -107,7 +116,10 @@ func (i *importJob) addFieldError(example, column, format string, args ...any) {
 		i.unlistedErrors++
 		return
 	}
-	i.fieldErrors = append(i.fieldErrors, api.Mistake{Location: fmt.Sprintf("example %q, column %s", example, column), Message: fmt.Sprintf(format, args...)})
+	i.fieldErrors = append(i.fieldErrors, api.Mistake{
+		Location: fmt.Sprintf("example %q, column %s", example, column),
+		Message:  fmt.Sprintf(format, args...),
+	})
 }
 
 // checkRow validates one row.
@@ -130,7 +142,8 @@ func (i *importJob) values(scenario map[string]any) []float64 {
 	for f := range values {
 		factor := &i.space.Factors[f]
 		value, ok := scenario[factor.Name].(float64)
-		if values[f] = math.NaN(); ok && factor.Kind == loop.Numeric {
+		values[f] = math.NaN()
+		if ok && factor.Kind == loop.Numeric {
 			values[f] = factor.Wrap(value)
 		}
 	}

@@ -104,6 +104,7 @@ func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) 
 	if err != nil {
 		return nil, err
 	}
+
 	scenarios, err := x.scenarios(names)
 	if err != nil {
 		return nil, err
@@ -175,7 +176,9 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 }
 
 // read yields about limit samples of a range of rounds, or all if they are fewer, and appends their names to names.
-func (x *inspection) read(ctx context.Context, first, last int, limit uint64, names *[]loop.Name) iter.Seq2[[]byte, error] {
+func (x *inspection) read(
+	ctx context.Context, first, last int, limit uint64, names *[]loop.Name,
+) iter.Seq2[[]byte, error] {
 	selection := loop.Selection{
 		Space:      x.query.Space,
 		Campaign:   x.query.Campaign,
@@ -226,14 +229,17 @@ func (x *inspection) scenarios(names []loop.Name) (_ []loop.Scenario, err error)
 	var sampler *loop.Sampler
 	for i, name := range names {
 		if i == 0 || name.Round != names[i-1].Round {
-			if sampler, err = x.c.samplerOf(x.query, name.Round); err != nil {
+			sampler, err = x.c.samplerOf(x.query, name.Round)
+			if err != nil {
 				return nil, err
 			}
 		}
-		if scenarios[i], err = sampler.Scenario(name.Domain, name.Component, name.Index); err != nil {
+		scenarios[i], err = sampler.Scenario(name.Domain, name.Component, name.Index)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	return scenarios, nil
 }
 
@@ -249,6 +255,7 @@ func (x *inspection) pair(model string, scenarios []loop.Scenario, values []floa
 			out.Unscored++
 			continue
 		}
+
 		out.Scored++
 		out.Values = append(out.Values, values[i])
 		for f, code := range scenario.Codes {
@@ -262,15 +269,18 @@ func (x *inspection) pair(model string, scenarios []loop.Scenario, values []floa
 	return out
 }
 
-// samplerOf returns the sampler of a round of the query's campaign. A campaign's space versions all have the same levels.
+// samplerOf returns the sampler of a round of the query's campaign. A campaign's space versions all have the same
+// levels.
 func (c *Coordinator) samplerOf(q *loop.EvidenceQuery, number int) (*loop.Sampler, error) {
 	var round state.Round
 	var space state.SpaceVersion
 	c.node.View(func(s *state.State) {
-		if round, _ = s.Round(q.Campaign, number); round.Decided != nil {
+		round, _ = s.Round(q.Campaign, number)
+		if round.Decided != nil {
 			space, _ = s.Space(q.Space, round.Decided.Round.SpaceVersion)
 		}
 	})
+
 	if space.Space == nil {
 		return nil, loop.NotFound("campaign", "campaign %q was deleted", q.Campaign)
 	}

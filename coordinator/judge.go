@@ -44,6 +44,7 @@ func (t *term) judgeLoop(ctx context.Context) error {
 		if !wait.For(ctx, t.inbox.arrived) {
 			return errors.Join(context.Cause(ctx), group.Wait())
 		}
+
 		timer := time.NewTimer(max(t.options.Linger, time.Until(nextBatchAt)))
 		for lingering := true; lingering && !t.inbox.fillsPack(); {
 			select {
@@ -54,16 +55,19 @@ func (t *term) judgeLoop(ctx context.Context) error {
 				lingering = false
 			}
 		}
+
 		timer.Stop()
 		select { // acquire first: urgent deliveries may arrive while all slots are busy
 		case semaphore <- struct{}{}:
 		case <-ctx.Done():
 			continue
 		}
+
 		batch := t.inbox.take(t.rank)
 		if len(batch) > 0 {
 			nextBatchAt = time.Now().Add(t.batchSpacing())
 		}
+
 		group.Go(func() error {
 			t.judgeBatch(ctx, batch)
 			<-semaphore
@@ -96,6 +100,7 @@ func gather[T any](ctx context.Context, from <-chan T, linger func() time.Durati
 func gatherMore[T any](ctx context.Context, from <-chan T, linger time.Duration, take func(T) (more bool)) {
 	timer := time.NewTimer(linger)
 	defer timer.Stop()
+
 	for {
 		select {
 		case next := <-from:
@@ -115,13 +120,21 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 	// Register the batch before dropErased reads the state: an erasure is then seen either there or by interruptErased.
 	gateCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	original, done := batch, make(chan struct{})
-	t.batchesAtGates.Store(&original, func() { cancel(loop.ErrRerouted); <-done })
+
+	original := batch
+	done := make(chan struct{})
+	t.batchesAtGates.Store(&original, func() {
+		cancel(loop.ErrRerouted)
+		<-done
+	})
 	defer t.batchesAtGates.Delete(&original)
 	defer close(done)
-	if batch = t.applyBreaker(t.dropErased(batch)); len(batch) == 0 {
+
+	batch = t.applyBreaker(t.dropErased(batch))
+	if len(batch) == 0 {
 		return
 	}
+
 	judged, err := t.runGates(gateCtx, t.node.Epoch(), batch)
 	if err != nil {
 		if ctx.Err() == nil {
@@ -132,19 +145,23 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 		}
 		return
 	}
+
 	// A part has the columns of one version of a space.
 	var order []string
 	bySpace := make(map[string][]*delivery)
-	campaign, space := "", ""
+	campaign := ""
+	space := ""
 	for _, d := range judged {
 		if d.Unit.Campaign != campaign {
-			campaign, space = d.Unit.Campaign, t.spaceOf(d.Unit.Campaign)
+			campaign = d.Unit.Campaign
+			space = t.spaceOf(d.Unit.Campaign)
 		}
 		if bySpace[space] == nil {
 			order = append(order, space)
 		}
 		bySpace[space] = append(bySpace[space], d)
 	}
+
 	for _, space := range order {
 		select {
 		case t.judged <- bySpace[space]:
@@ -161,7 +178,8 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 	lookup := &gateLookup{t: t, byCampaign: make(map[string]campaignGates)}
 	results, err := t.options.Gates.Judge(ctx, lookup.lookup, epoch, deliveries)
 	if err != nil && errors.Is(context.Cause(ctx), loop.ErrRerouted) { // see interruptErased
-		results, err = slices.Repeat([]loop.Judged{{Err: loop.ErrRerouted}}, len(batch)), nil
+		results = slices.Repeat([]loop.Judged{{Err: loop.ErrRerouted}}, len(batch))
+		err = nil
 	}
 	if err == nil && len(results) != len(batch) {
 		err = fmt.Errorf("%d answers for %d deliveries", len(results), len(batch))
@@ -169,17 +187,24 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 	if err != nil {
 		return nil, err
 	}
+
 	for i, d := range batch {
 		if used := results[i].Usage; len(used) > 0 {
-			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordUsage(s, d.Unit.Campaign, used) })
+			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
+				l.RecordUsage(s, d.Unit.Campaign, used)
+			})
 		}
+
 		d.GateChanges = lookup.byCampaign[d.Unit.Campaign].changes
-		if d.Judged, d.Epoch = results[i], epoch; d.Judged.Err != nil {
+		d.Judged = results[i]
+		d.Epoch = epoch
+		if d.Judged.Err != nil {
 			t.respondUnjudged(d, d.Judged.Err)
 			continue
 		}
 		judged = append(judged, d)
 	}
+
 	return judged, nil
 }
 
@@ -193,14 +218,16 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 		t.route([]*delivery{d})
 	case errors.Is(err, loop.ErrStagingGone):
 		if d.Direct {
-			t.log.Warn("cannot read a direct upload; the worker will send it through the leader", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
+			t.log.Warn("cannot read a direct upload; the worker will send it through the leader",
+				"worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 			t.sweep(t.ctx, d) // a damaged copy must not hide the next one
 		}
 		t.respondStagingGone(d)
 	case errors.Is(err, loop.ErrGateLoading):
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.GateLoading(s, &d.Delivery, err, now) })
 		t.retryLater(d, false, err)
-	case isRejection && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) && !errors.Is(err, loop.ErrUnavailable):
+	case isRejection && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) &&
+		!errors.Is(err, loop.ErrUnavailable):
 		t.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.withLeader(inconclusive)
 		t.reject(d, rejection)
@@ -228,7 +255,9 @@ func (t *term) reject(d *delivery, err *loop.Error) {
 // respondUnknown responds that the result of a delivery is unknown (C10).
 func (t *term) respondUnknown(d *delivery, err error) {
 	exhausted := false
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { exhausted = l.InDoubt(s, &d.Delivery, err, now) })
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+		exhausted = l.InDoubt(s, &d.Delivery, err, now)
+	})
 	t.retryLater(d, exhausted, err)
 }
 
@@ -251,6 +280,7 @@ func (t *term) applyBreaker(batch []*delivery) (rest []*delivery) {
 			blocked = append(blocked, blockedDelivery{d, exhausted, cause})
 		}
 	})
+
 	for _, o := range blocked {
 		t.retryLater(o.d, o.exhausted, o.cause)
 	}
@@ -261,7 +291,8 @@ func (t *term) applyBreaker(batch []*delivery) (rest []*delivery) {
 // the delivery.
 func (t *term) retryLater(d *delivery, exhausted bool, cause error) {
 	if exhausted {
-		t.log.Error("unit could not be judged and will be regenerated", "worker", d.Worker, "unit", d.Unit.ID(), "error", cause)
+		t.log.Error("unit could not be judged and will be regenerated",
+			"worker", d.Worker, "unit", d.Unit.ID(), "error", cause)
 		t.reject(d, invalid.Errorf("unit", "%s cannot be judged: %v", d.Unit.ID(), cause))
 		return
 	}

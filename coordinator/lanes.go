@@ -69,7 +69,8 @@ const rerouteEvery = time.Second
 func newLanes(gates Gates) *lanes {
 	l := &lanes{wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), byKey: make(map[laneKey]*lane)}
 	if slotted, ok := gates.(SlottedGates); ok {
-		l.gates, l.slots = slotted, slotted.Slots()
+		l.gates = slotted
+		l.slots = slotted.Slots()
 	}
 	l.pool, _ = gates.(PooledGates)
 	return l
@@ -86,7 +87,8 @@ func (l *lanes) capacity(gates []string, generator string) loop.GateCapacity {
 func (t *term) route(deliveries []*delivery) {
 	var unlaned []*delivery
 	var gates []string
-	campaign, pooled := "", false
+	campaign := ""
+	pooled := false
 	for _, d := range deliveries {
 		if d.Unit.Campaign != campaign {
 			campaign = d.Unit.Campaign
@@ -97,6 +99,7 @@ func (t *term) route(deliveries []*delivery) {
 			unlaned = append(unlaned, d)
 		}
 	}
+
 	if len(unlaned) > 0 {
 		t.inbox.put(unlaned)
 	}
@@ -108,10 +111,14 @@ func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
 		if !slices.ContainsFunc(gates, func(name string) bool { return l.slots[name] > 0 }) {
 			return false
 		}
-		gates = slices.DeleteFunc(slices.Sorted(slices.Values(gates)), func(name string) bool { return l.slots[name] == 0 })
+		gates = slices.DeleteFunc(slices.Sorted(slices.Values(gates)), func(name string) bool {
+			return l.slots[name] == 0
+		})
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	key := laneKey{strings.Join(gates, ","), pooled}
 	target := l.byKey[key]
 	if target == nil {
@@ -121,6 +128,7 @@ func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
 		}
 		l.byKey[key] = target
 	}
+
 	target.waiting[d.Unit.Campaign] = append(target.waiting[d.Unit.Campaign], d)
 	signal(l.wake)
 	return true
@@ -143,6 +151,7 @@ func (l *lanes) takeAll() (all []*delivery) {
 func (t *term) judgeLanes(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
+
 	var spacingTimer, rerouteTimer <-chan time.Time
 	for {
 		select {
@@ -159,9 +168,11 @@ func (t *term) judgeLanes(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
+
 		t.lanes.mu.Lock()
 		all := slices.Collect(maps.Values(t.lanes.byKey))
 		t.lanes.mu.Unlock()
+
 		for _, lane := range all {
 			batch, reason := t.nextBatch(lane)
 			if reason == tooSmall && spacingTimer == nil {
@@ -169,9 +180,11 @@ func (t *term) judgeLanes(ctx context.Context) error {
 			} else if reason == noMachine && rerouteTimer == nil {
 				rerouteTimer = time.After(rerouteEvery)
 			}
+
 			if batch == nil {
 				continue
 			}
+
 			signal(t.lanes.wake) // there may be capacity for another batch
 			running.Go(func() {
 				t.judgeBatch(ctx, batch.deliveries)
@@ -216,10 +229,12 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	if capacity.Machines == 0 {
 		return nil, noMachine
 	}
-	batches, samples := 0, 0
+	batches := 0
+	samples := 0
 	for _, b := range lane.running {
 		if b.priority >= batch.priority {
-			batches, samples = batches+1, samples+b.samples
+			batches = batches + 1
+			samples = samples + b.samples
 		}
 	}
 	// The lane is busy enough with two batches per machine and four samples per slot. It needs that surplus because a
@@ -227,7 +242,8 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	if batches >= 2*capacity.Machines && samples >= 4*capacity.Slots {
 		return nil, noDelay
 	}
-	size, n := batchSize(capacity), 0
+	size := batchSize(capacity)
+	n := 0
 	for ; n < len(waiting) && batch.samples < size && batch.samples+waiting[n].Unit.Count <= loop.MaxUnit; n++ {
 		batch.samples += waiting[n].Unit.Count
 	}
@@ -240,10 +256,12 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	for _, d := range batch.deliveries {
 		d.Priority = batch.priority
 	}
-	if lane.waiting[campaigns[0]] = waiting[n:]; n == len(waiting) {
+	lane.waiting[campaigns[0]] = waiting[n:]
+	if n == len(waiting) {
 		delete(lane.waiting, campaigns[0])
 	}
-	lane.running, lane.nextBatchAt = append(lane.running, batch), now.Add(t.batchSpacing()/time.Duration(capacity.Machines))
+	lane.running = append(lane.running, batch)
+	lane.nextBatchAt = now.Add(t.batchSpacing() / time.Duration(capacity.Machines))
 	return batch, noDelay
 }
 

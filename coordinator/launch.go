@@ -19,9 +19,16 @@ func (c *Coordinator) finishRank(ctx context.Context, in *SealRequest, version f
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
 	v := version()
-	_, err := c.node.Propose(ctx, state.Command{FinishRank: &state.FinishRank{Line: in.Line, Version: in.Version,
-		Job: launchName(&v, &in.Seal), Rank: in.Rank, Ranks: in.Ranks, Rows: uint64(in.Rows)}})
+	_, err := c.node.Propose(ctx, state.Command{FinishRank: &state.FinishRank{
+		Line:    in.Line,
+		Version: in.Version,
+		Job:     launchName(&v, &in.Seal),
+		Rank:    in.Rank,
+		Ranks:   in.Ranks,
+		Rows:    uint64(in.Rows),
+	}})
 	return err
 }
 
@@ -36,7 +43,7 @@ func launchName(v *state.ModelVersion, rank *api.Seal) string {
 			return v.Job
 		}
 	}
-	if rank.FinishedMillis == 0 || len(v.Finished) > 0 && v.Job == rank.Job {
+	if rank.FinishedMillis == 0 || (len(v.Finished) > 0 && v.Job == rank.Job) {
 		return rank.Job // without times on both sides, the name alone decides
 	}
 	return prefix + strconv.FormatInt(rank.FinishedMillis, 10)

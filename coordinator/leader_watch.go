@@ -43,10 +43,12 @@ func (c *Coordinator) watchLeader(ctx context.Context) {
 			c.readyOnce.Do(func() { close(c.ready) })
 			c.notifyLeaderChanged()
 		}
+
 		// Wake on changes of the state only while the leader's URL is unknown.
 		if ok || c.node.Leading() {
 			changed = nil
 		}
+
 		select {
 		case <-c.node.LeaderChanged():
 		case <-changed:
@@ -65,7 +67,10 @@ func (c *Coordinator) WhileLeading(ctx context.Context) (bounded context.Context
 	}
 	bounded, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(t.ctx, cancel)
-	return bounded, func() { stop(); cancel() }, true
+	return bounded, func() {
+		stop()
+		cancel()
+	}, true
 }
 
 // LeadsSince returns the state's sequence when this node became leader; leads is false if it is not the leader.

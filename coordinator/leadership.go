@@ -30,6 +30,7 @@ func (c *Coordinator) View(read func(s *state.State, l *Leadership)) {
 		defer t.unlock()
 		l = &Leadership{l: t.leader}
 	}
+
 	c.node.View(func(s *state.State) {
 		if l != nil {
 			l.whole = s

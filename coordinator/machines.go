@@ -14,16 +14,30 @@ import (
 func (c *Coordinator) Holds() (holds []loop.Hold) {
 	c.node.View(func(s *state.State) {
 		for _, h := range s.Holds() {
-			lastClean, until := time.UnixMicro(h.Since).UTC(), time.UnixMicro(h.Until).UTC()
-			hold := loop.Hold{Worker: h.Worker, Generator: h.Generator, Gate: h.Gate, Reason: h.Reason, Clean: &lastClean, At: time.UnixMicro(h.At).UTC()}
+			lastClean := time.UnixMicro(h.Since).UTC()
+			until := time.UnixMicro(h.Until).UTC()
+			hold := loop.Hold{
+				Worker:    h.Worker,
+				Generator: h.Generator,
+				Gate:      h.Gate,
+				Reason:    h.Reason,
+				Clean:     &lastClean,
+				At:        time.UnixMicro(h.At).UTC(),
+			}
 			if h.Until != state.Indefinitely {
 				hold.Until = &until
 			}
 			holds = append(holds, hold)
 		}
+
 		for _, w := range s.SteeredWorkers() {
 			if w.To != state.WorkerFree {
-				holds = append(holds, loop.Hold{Worker: w.Name, Author: w.Author, Reason: w.Reason, At: time.UnixMicro(w.At).UTC()})
+				holds = append(holds, loop.Hold{
+					Worker: w.Name,
+					Author: w.Author,
+					Reason: w.Reason,
+					At:     time.UnixMicro(w.At).UTC(),
+				})
 			}
 		}
 	})

@@ -58,7 +58,9 @@ func (c *Coordinator) FailingJobs() map[string]bool {
 //
 // The schedule follows the clock, and not the start of the term, because a cluster that restarts every day would
 // otherwise never run a daily job.
-func (t *term) runEvery(ctx context.Context, name string, interval time.Duration, atStart bool, job func(context.Context) error) error {
+func (t *term) runEvery(
+	ctx context.Context, name string, interval time.Duration, atStart bool, job func(context.Context) error,
+) error {
 	var err error
 	for ; ; atStart = false {
 		t.jobFailed.Store(name, err != nil)
@@ -68,12 +70,14 @@ func (t *term) runEvery(ctx context.Context, name string, interval time.Duration
 		} else if err != nil {
 			wait = min(wait, retryJobAfter)
 		}
+
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-		if err = job(ctx); err != nil && ctx.Err() == nil {
+		err = job(ctx)
+		if err != nil && ctx.Err() == nil {
 			t.log.Warn("a scheduled job failed; retrying", "job", name, "error", err)
 		}
 	}
@@ -84,11 +88,13 @@ func (t *term) collectPeriodically(ctx context.Context) error {
 	return t.runEvery(ctx, collectJob, t.options.Maintenance.CollectEvery, false, func(ctx context.Context) error {
 		// cause is the collection's own error, for the log. The operation's error is for clients, and may replace it.
 		var cause error
-		_, err := t.operations.Start(api.Operation{ID: "scheduled-gc", Kind: "collect"}, operations.Audience{}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-			var out api.Collected
-			out, cause = t.collect(ctx, api.Collect{}, progress)
-			return api.OperationResult{Collected: &out}, cause
-		}).Wait(ctx)
+		_, err := t.operations.Start(api.Operation{ID: "scheduled-gc", Kind: "collect"}, operations.Audience{},
+			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
+				var out api.Collected
+				out, cause = t.collect(ctx, api.Collect{}, progress)
+				return api.OperationResult{Collected: &out}, cause
+			}).Wait(ctx)
+
 		if ctx.Err() == nil && cause != nil {
 			return cause
 		}
@@ -101,7 +107,9 @@ func (t *term) snapshotPeriodically(ctx context.Context) error {
 	m := t.options.Maintenance
 	stored, err := t.options.Snapshots.Snapshots(ctx)
 	overdue := err != nil || len(stored) == 0 || time.Since(stored[0]) > m.SnapshotEvery
-	return t.runEvery(ctx, snapshotJob, m.SnapshotEvery, overdue, func(ctx context.Context) error { return t.snapshot(ctx, m.SnapshotsKept) })
+	return t.runEvery(ctx, snapshotJob, m.SnapshotEvery, overdue, func(ctx context.Context) error {
+		return t.snapshot(ctx, m.SnapshotsKept)
+	})
 }
 
 // snapshot stores the state in the lake, and then deletes all but the newest keep snapshots (C38).
@@ -109,6 +117,7 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 	t.c.snapshotMu.Lock()
 	defer t.c.snapshotMu.Unlock()
 	defer t.options.OnMaintenance()
+
 	if err := t.checkMarks(ctx); err != nil { // a restore would take the snapshot of an outdated copy for the latest
 		return err
 	}
@@ -116,10 +125,12 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 	if err != nil {
 		return err
 	}
+
 	store := t.options.Snapshots
 	if err := store.PutSnapshot(ctx, time.UnixMicro(snapshot.Time()), snapshot.Encode); err != nil {
 		return err
 	}
+
 	// Confirm that this node still leads before deleting older snapshots. If it was deposed, the new leader may have
 	// collected garbage without seeing the snapshot that was just stored. That snapshot may then lack objects, and the
 	// older ones are still needed.
@@ -130,6 +141,7 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 	if err != nil {
 		return err
 	}
+
 	for _, at := range stored[min(len(stored), max(keep, 1)):] {
 		if err := store.DeleteSnapshot(ctx, at); err != nil {
 			return err
@@ -159,6 +171,7 @@ func (t *term) pinnedKeys(ctx context.Context, lists packLists, aside setAside) 
 	if err != nil {
 		return nil, err
 	}
+
 	pinned := map[string]bool{}
 	for _, at := range stored {
 		s, err := t.readSnapshot(ctx, at)
@@ -167,6 +180,7 @@ func (t *term) pinnedKeys(ctx context.Context, lists packLists, aside setAside) 
 		} else if err != nil {
 			return nil, unreadableSnapshot(at, err)
 		}
+
 		keys, _, err := t.referencedKeys(ctx, func(read func(*state.State)) { read(s) }, lists, aside)
 		if errors.Is(err, errObjectLost) {
 			t.log.Warn("a snapshot in the lake cannot be restored, and keeps no objects", "snapshot", at, "error", err)
@@ -174,10 +188,12 @@ func (t *term) pinnedKeys(ctx context.Context, lists packLists, aside setAside) 
 		} else if err != nil {
 			return nil, err
 		}
+
 		for key := range keys {
 			pinned[key] = true
 		}
 	}
+
 	return pinned, nil
 }
 
@@ -191,6 +207,7 @@ func (t *term) readSnapshot(ctx context.Context, at time.Time) (*state.State, er
 }
 
 func unreadableSnapshot(at time.Time, cause error) error {
-	return loop.Conflict("snapshots", "the lake's snapshot of %s is unreadable (%v), so nothing was deleted: retry, or run hone lake gc --replace-snapshots",
+	return loop.Conflict("snapshots",
+		"the lake's snapshot of %s is unreadable (%v), so nothing was deleted: retry, or run hone lake gc --replace-snapshots",
 		at.Format(time.RFC3339), cause)
 }

@@ -13,25 +13,43 @@ import (
 
 // writeManifest writes the manifest and the addresses of the samples that the command selects. It reads from the view
 // only the samples that an earlier version lacks (C26). space is the campaign's.
-func (t *term) writeManifest(ctx context.Context, snapshot *state.Snapshot, epoch uint64, space string, command *state.Publish, progress operations.ProgressFunc) (err error) {
+func (t *term) writeManifest(
+	ctx context.Context,
+	snapshot *state.Snapshot,
+	epoch uint64,
+	space string,
+	command *state.Publish,
+	progress operations.ProgressFunc,
+) (err error) {
 	rows := int64(state.Count(command.Selection))
-	r := &selectionReader{t: t, ctx: ctx, space: space, command: command, progress: progress}
+	r := &selectionReader{
+		t:        t,
+		ctx:      ctx,
+		space:    space,
+		command:  command,
+		progress: progress,
+	}
+
 	base, baseVersion := snapshot.DeltaBase(command)
+
 	// If an earlier version shares samples with this one, copy their rows from its manifest, and read only the fresh
 	// ones. The versions of an evaluation set share no samples, so they are always written in full.
 	if copies, fresh := base.Difference(command.Selection); len(copies) > 0 {
 		if deltas, ok := t.options.Parts.(DeltaWriter); ok {
 			var stored bool
 			r.selection = fresh
-			command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch, base.Manifest.Key, base.Addresses.Key, command.Name, rows, copies, r.samples)
+			command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch,
+				base.Manifest.Key, base.Addresses.Key, command.Name, rows, copies, r.samples)
 			if stored || err != nil {
 				command.Base = baseVersion
 				return cmp.Or(r.err, err)
 			}
 		}
 	}
+
 	// Write the whole manifest. Before encoding version PacksInLake, the command must also list the packs.
-	if r.selection = command.Selection; t.node.EncodingVersion() < state.PacksInLake {
+	r.selection = command.Selection
+	if t.node.EncodingVersion() < state.PacksInLake {
 		r.packs = map[string]bool{}
 	}
 	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(ctx, epoch, command.Name, rows, r.samples)
@@ -57,37 +75,58 @@ const maxIndexLookups = 1024
 
 // samples yields the selected samples in order, a round at a time. If the view lacks one, nothing is published.
 func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) bool) {
-	done, total := int64(0), int64(state.Count(r.selection))
+	done := int64(0)
+	total := int64(state.Count(r.selection))
 	for rest := r.selection; len(rest) > 0; {
-		first, n := rest[0], 1
+		first := rest[0]
+		n := 1
 		for n < len(rest) && rest[n].Round == first.Round {
 			n++
 		}
+
 		// rest[:n] is one round's selection. missing counts its samples that the view has yet to yield.
-		isSelected, missing := selector(rest[:n]), state.Count(rest[:n])
+		isSelected := selector(rest[:n])
+		missing := state.Count(rest[:n])
 		var indices []uint64
 		for i := 0; i < n && missing <= maxIndexLookups; i++ {
 			indices = slices.AppendSeq(indices, rest[i].Indices.All())
 		}
-		round := loop.Selection{Space: r.space, Campaign: r.command.Campaign, Domain: first.Domain, FirstRound: first.Round, LastRound: first.Round, AtLeast: r.command.Sequence}
+
+		round := loop.Selection{
+			Space:      r.space,
+			Campaign:   r.command.Campaign,
+			Domain:     first.Domain,
+			FirstRound: first.Round,
+			LastRound:  first.Round,
+			AtLeast:    r.command.Sequence,
+		}
+
 		for sample, err := range r.t.options.View.Committed(r.ctx, round, indices...) {
-			if r.err = err; err != nil {
+			r.err = err
+			if err != nil {
 				return
 			}
-			if name := sample.Row.Name; !isSelected(&state.Selected{Round: name.Round, Component: name.Component}, name.Index) {
+
+			name := sample.Row.Name
+			if !isSelected(&state.Selected{Round: name.Round, Component: name.Component}, name.Index) {
 				continue
 			}
 			if pack := sample.Address.Key; r.packs != nil && !r.packs[pack] {
-				r.packs[pack], r.command.Packs = true, append(r.command.Packs, pack)
+				r.packs[pack] = true
+				r.command.Packs = append(r.command.Packs, pack)
 			}
 			if !yield(sample.Row, sample.Address) {
 				return
 			}
-			done, missing = done+1, missing-1
+
+			done = done + 1
+			missing = missing - 1
 			r.progress(done, total)
 		}
+
 		if missing > 0 {
-			r.err = fmt.Errorf("the view lacks %d %s samples of round %d, which state has committed", missing, first.Domain, first.Round)
+			r.err = fmt.Errorf("the view lacks %d %s samples of round %d, which state has committed",
+				missing, first.Domain, first.Round)
 			return
 		}
 		rest = rest[n:]

@@ -170,7 +170,8 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	}
 
 	// One sign is an unknown dataset version from after this history's last change. A bucket's times are whole seconds.
-	recent, err := t.options.Marks.ManifestsBetween(ctx, time.UnixMicro(last[0].At).Truncate(time.Second).Add(-1), t.startTime)
+	recent, err := t.options.Marks.ManifestsBetween(ctx,
+		time.UnixMicro(last[0].At).Truncate(time.Second).Add(-1), t.startTime)
 	if err != nil {
 		return err
 	}
@@ -188,7 +189,8 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	if len(stored) > 0 {
 		if latest, err := t.readSnapshot(ctx, stored[0]); err == nil {
 			t.node.View(func(s *state.State) {
-				behind = behind || latest.Cluster() == s.Cluster() && !latest.HasTenures() && latest.Position() > s.Position()
+				behind = behind ||
+					(latest.Cluster() == s.Cluster() && !latest.HasTenures() && latest.Position() > s.Position())
 			})
 		}
 	}

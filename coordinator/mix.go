@@ -19,7 +19,12 @@ type MixtureSample struct {
 // PublishMixture publishes samples of several versions as one version. The command selects the samples as of a
 // sequence, and samples yields them in the order of its sources. It returns the new version, or the latest one if that
 // is identical. If the command has become stale the error is loop.ErrConflict, and a new command may succeed.
-func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish, samples iter.Seq2[MixtureSample, error], progress operations.ProgressFunc) (v state.DatasetVersion, created bool, err error) {
+func (c *Coordinator) PublishMixture(
+	ctx context.Context,
+	command state.Publish,
+	samples iter.Seq2[MixtureSample, error],
+	progress operations.ProgressFunc,
+) (v state.DatasetVersion, created bool, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return v, false, err
@@ -27,11 +32,14 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 	if err := t.checkDatasetName(command.Name); err != nil {
 		return v, false, err
 	}
+
 	var epoch uint64
 	t.node.View(func(s *state.State) {
 		v, _ = s.Dataset(command.Name, 0)
-		epoch, command.ExpectedLatest = s.Epoch(), s.LastVersion(command.Name)
+		epoch = s.Epoch()
+		command.ExpectedLatest = s.LastVersion(command.Name)
 	})
+
 	command.Version = command.ExpectedLatest + 1
 	rows := uint64(0)
 	for _, source := range command.Sources {
@@ -39,25 +47,30 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 			rows += x.Indices.Count()
 		}
 	}
+
 	var iterErr error
 	done := int64(0)
-	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(ctx, epoch, command.Name, int64(rows), func(yield func(loop.ManifestRow, loop.Address) bool) {
-		for sample, err := range samples {
-			if err != nil {
-				iterErr = err
-				return
+	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(ctx, epoch,
+		command.Name, int64(rows), func(yield func(loop.ManifestRow, loop.Address) bool) {
+			for sample, err := range samples {
+				if err != nil {
+					iterErr = err
+					return
+				}
+
+				done++
+				if done%1024 == 0 {
+					progress(done, int64(rows))
+				}
+				if !yield(sample.Row, sample.Address) {
+					return
+				}
 			}
-			if done++; done%1024 == 0 {
-				progress(done, int64(rows))
-			}
-			if !yield(sample.Row, sample.Address) {
-				return
-			}
-		}
-	})
+		})
 	if iterErr != nil {
 		err = iterErr
 	}
+
 	// v is still the latest version. If it has the same manifest, there is nothing new to publish.
 	if err == nil && v.Version > 0 && v.Manifest.Digest == command.Manifest.Digest {
 		return v, false, nil
@@ -68,6 +81,7 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 	if err = staleAsConflict(err); err != nil {
 		return v, false, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
+
 	t.node.View(func(s *state.State) { v, _ = s.Dataset(command.Name, command.Version) })
 	return v, true, nil
 }

@@ -11,8 +11,8 @@ import (
 
 // ModelFinder knows on which evaluation sets model versions were evaluated. Package analytics implements it.
 type ModelFinder interface {
-	// JudgedModels selects, from the sealed versions of a campaign's model lines, those that count for it. It waits until
-	// the view has reached atLeast.
+	// JudgedModels selects, from the sealed versions of a campaign's model lines, those that count for it. It waits
+	// until the view has reached atLeast.
 	JudgedModels(ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64) ([]loop.JudgedModel, error)
 }
 
@@ -22,12 +22,16 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 	var campaign *loop.Campaign
 	var atLeast uint64
 	var deletions []state.Deletion
+
 	// Collect the sealed versions of each line. The view must have reached the latest seal and the latest deletion.
-	sealed, count := map[string][]string{}, map[string]int{}
+	sealed := map[string][]string{}
+	count := map[string]int{}
 	c.node.View(func(s *state.State) {
-		if deletions, _ = s.Deletions(); len(deletions) > 0 {
+		deletions, _ = s.Deletions()
+		if len(deletions) > 0 {
 			atLeast = deletions[len(deletions)-1].Sequence
 		}
+
 		for _, from := range s.LearnFrom(name) {
 			line, _ := s.ModelLine(from.ModelLine)
 			if count[line.Line] > 0 || len(line.Sealed) == 0 {
@@ -39,22 +43,33 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 				sealed[line.Line] = append(sealed[line.Line], v.Version)
 			}
 		}
+
 		if len(sealed) > 0 {
 			view, _ := s.Campaign(name)
 			campaign = view.Campaign
 		}
 	})
+
 	if c.options.ModelFinder == nil || len(sealed) == 0 {
 		return leader.Models{}, nil
 	}
-	if models := c.KnownModels(name); models.Known && maps.Equal(models.SealedCounts, count) && models.Deletions == len(deletions) {
+	if models := c.KnownModels(name); models.Known && maps.Equal(models.SealedCounts, count) &&
+		models.Deletions == len(deletions) {
 		return models, nil
 	}
+
 	judged, err := c.options.ModelFinder.JudgedModels(ctx, campaign, sealed, atLeast)
 	if err != nil {
 		return leader.Models{}, err
 	}
-	models := leader.Models{Known: true, EvalSets: make(map[string][]string, len(judged)), SealedCounts: count, Deletions: len(deletions)}
+
+	models := leader.Models{
+		Known:        true,
+		EvalSets:     make(map[string][]string, len(judged)),
+		SealedCounts: count,
+		Deletions:    len(deletions),
+	}
+
 	for _, j := range judged {
 		models.EvalSets[j.ModelLine+"@"+j.Version] = j.EvalSets
 	}

@@ -17,7 +17,12 @@ import (
 //
 // A mixed version numbers its samples anew, so their places are translated. A sample that
 // was withdrawn has an unknown scenario, even if another one has the same bytes.
-func ResolvePlaces(n *replica.Node, space, evalSet string, samples []loop.PlacedSample, lookup func(set string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error)) (map[loop.PlacedSample]loop.Resolved, error) {
+func ResolvePlaces(
+	n *replica.Node,
+	space, evalSet string,
+	samples []loop.PlacedSample,
+	lookup func(set string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error),
+) (map[loop.PlacedSample]loop.Resolved, error) {
 	var set state.DatasetVersion
 	var latest state.SpaceVersion
 	n.View(func(s *state.State) {
@@ -26,25 +31,30 @@ func ResolvePlaces(n *replica.Node, space, evalSet string, samples []loop.Placed
 		set, _ = s.Dataset(name, max(version, 0))
 		latest, _ = s.Space(space, 0)
 	})
+
 	found := make(map[loop.PlacedSample]loop.Resolved, len(samples))
+
 	// resolve looks samples up in the dataset from. places maps each sample, as the outcomes name it, to its place in
 	// that dataset. advisory lists the dataset's withdrawn samples, which lookup does not find.
 	resolve := func(from string, advisory []state.Selected, places map[loop.PlacedSample]loop.PlacedSample) error {
 		if len(places) == 0 {
 			return nil
 		}
+
 		resolved, err := lookup(from, slices.Collect(maps.Values(places)))
 		for named, sample := range places {
 			if r, ok := resolved[sample]; ok {
 				found[named] = r
 			} else if i := slices.IndexFunc(advisory, func(x state.Selected) bool {
-				return x.Round == sample.Place.Round && x.Component == sample.Place.Component && x.Indices.Contains(sample.Place.Index)
+				return x.Round == sample.Place.Round && x.Component == sample.Place.Component &&
+					x.Indices.Contains(sample.Place.Index)
 			}); i >= 0 && latest.Space != nil {
 				found[named] = withdrawnSample(latest.Space, sample.Digest, advisory[i].Domain, 0)
 			}
 		}
 		return err
 	}
+
 	if len(set.Sources) == 0 {
 		identity := make(map[loop.PlacedSample]loop.PlacedSample, len(samples))
 		for _, s := range samples {
@@ -52,6 +62,7 @@ func ResolvePlaces(n *replica.Node, space, evalSet string, samples []loop.Placed
 		}
 		return found, resolve(evalSet, set.Advisory, identity)
 	}
+
 	for i, source := range set.Sources {
 		if err := resolve(source.Dataset, source.Advisory, sourcePlaces(samples, i+1, source.Selection)); err != nil {
 			return nil, err
@@ -62,16 +73,21 @@ func ResolvePlaces(n *replica.Node, space, evalSet string, samples []loop.Placed
 
 // sourcePlaces maps the samples of a mixed version's source, which its manifest lists as one
 // round, to their places in that source.
-func sourcePlaces(samples []loop.PlacedSample, round int, selection []state.Selected) map[loop.PlacedSample]loop.PlacedSample {
+func sourcePlaces(
+	samples []loop.PlacedSample, round int, selection []state.Selected,
+) map[loop.PlacedSample]loop.PlacedSample {
 	wanted := make(map[uint64]loop.PlacedSample)
 	for _, s := range samples {
 		if s.Place.Round == round && s.Place.Component == 0 {
 			wanted[s.Place.Index] = s
 		}
 	}
+
 	// A sample's index in the mixed version is its position in the source's selection. Walk the selection once, and
 	// pick the wanted positions in ascending order; end is the position after the current entry.
-	places, remaining, end := make(map[loop.PlacedSample]loop.PlacedSample, len(wanted)), lists.SortedKeys(wanted), uint64(0)
+	places := make(map[loop.PlacedSample]loop.PlacedSample, len(wanted))
+	remaining := lists.SortedKeys(wanted)
+	end := uint64(0)
 	for _, selected := range selection {
 		position := end
 		end += selected.Indices.Count()
@@ -79,12 +95,18 @@ func sourcePlaces(samples []loop.PlacedSample, round int, selection []state.Sele
 			if len(remaining) == 0 || remaining[0] >= end {
 				break
 			}
+
 			if position == remaining[0] {
 				s := wanted[position]
-				places[s], remaining = loop.PlacedSample{Digest: s.Digest, Place: loop.Place{Round: selected.Round, Component: selected.Component, Index: index}}, remaining[1:]
+				places[s] = loop.PlacedSample{
+					Digest: s.Digest,
+					Place:  loop.Place{Round: selected.Round, Component: selected.Component, Index: index},
+				}
+				remaining = remaining[1:]
 			}
 			position++
 		}
 	}
+
 	return places
 }

@@ -15,13 +15,16 @@ import (
 func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object loop.Object) ([]loop.Receipt, error) {
 	command := state.Append{Part: object}
 	if len(posts) > 0 {
-		command.Observed, command.Scored = posts[0].Kind() == loop.ObservationParts, posts[0].Kind() == loop.ScoreParts
+		command.Observed = posts[0].Kind() == loop.ObservationParts
+		command.Scored = posts[0].Kind() == loop.ScoreParts
 	}
+
 	first := uint32(0)
 	for _, p := range posts {
 		command.Posts = append(command.Posts, state.Posted{Post: p.Post, FirstRow: first, Rows: uint32(len(p.Rows))})
 		first += uint32(len(p.Rows))
 	}
+
 	event, err := c.node.Propose(ctx, state.Command{Append: &command})
 	if leader, ok := c.RemoteLeader(); ok && errors.Is(err, loop.ErrUnavailable) {
 		return nil, fmt.Errorf("ask node %s: %w: %w", leader.Name, loop.ErrNotLeader, err)
@@ -29,6 +32,7 @@ func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object 
 	if err != nil {
 		return nil, err
 	}
+
 	fault.Point("append-proposed")
 	receipts := make([]loop.Receipt, len(posts))
 	for i, a := range event.(state.Appended).Posts {

@@ -17,6 +17,7 @@ import (
 // publishStep executes a step that publishes, and returns the action that decides when the next step begins.
 func (c *campaignRunner) publishStep(ctx context.Context, step *leader.Step) (leader.Action, error) {
 	began := time.Now()
+
 	// A round's own version is announced to AwaitPublishing. A revision instead waits for the pause after the last one.
 	if step.Revises == 0 {
 		done := make(chan struct{})
@@ -25,10 +26,12 @@ func (c *campaignRunner) publishStep(ctx context.Context, step *leader.Step) (le
 	} else if began.Before(c.reviseAfter) {
 		return leader.WaitBriefly, nil
 	}
+
 	err := c.publish(ctx, &step.Campaign, step.Domain, step.Revises)
 	if step.Revises != 0 {
 		c.reviseAfter = time.Now().Add(revisionPause * time.Since(began))
 	}
+
 	var superseded bool
 	c.t.node.View(func(s *state.State) {
 		current, _ := s.Campaign(c.name)
@@ -47,13 +50,14 @@ const revisionPause = 4
 // maxVerdictDelay bounds the wait of AwaitPublishing, well below the timeouts of clients.
 const maxVerdictDelay = time.Minute
 
-// AwaitPublishing waits while a version of the campaign's latest round is being written. A reviewer's rejection waits for
-// that, because it would make the version stale (C32).
+// AwaitPublishing waits while a version of the campaign's latest round is being written. A reviewer's rejection waits
+// for that, because it would make the version stale (C32).
 func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return
 	}
+
 	if done, ok := t.publishing.Load(campaign); ok {
 		select {
 		case <-done.(chan struct{}):
@@ -68,13 +72,23 @@ func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
 // that round's version again, with the replacements of its withdrawn samples (C13). A version whose audit exceeds
 // its bound is withheld instead (C31).
 func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
-	t, name, round := c.t, campaign.Campaign.Name, cmp.Or(revises, campaign.Round)
-	selection := loop.Selection{Space: campaign.Campaign.Space, Campaign: name, Domain: domain,
-		FirstRound: campaign.Campaign.DatasetStart(round), LastRound: round}
+	t := c.t
+	name := campaign.Campaign.Name
+	round := cmp.Or(revises, campaign.Round)
+	selection := loop.Selection{
+		Space:      campaign.Campaign.Space,
+		Campaign:   name,
+		Domain:     domain,
+		FirstRound: campaign.Campaign.DatasetStart(round),
+		LastRound:  round,
+	}
+
 	set := name
 	if domain == loop.Evaluation {
-		set, selection.FirstRound = loop.EvaluationSet(name), round
+		set = loop.EvaluationSet(name)
+		selection.FirstRound = round
 	}
+
 	version := humanize.Versioned(set, round)
 	if revises != 0 {
 		version = "the revision of " + version
@@ -86,21 +100,26 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 	if audit != nil && audit.Exceeded() {
 		return c.withhold(ctx, version, audit)
 	}
+
 	var command state.Publish
 	_, err = t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		command = state.Publish{Name: set, Version: round, Campaign: name}
 		if revises != 0 {
-			command.Name, command.Revises = state.RevisedSet(set), revises
+			command.Name = state.RevisedSet(set)
+			command.Revises = revises
 			command.Reason = fmt.Sprintf("%s@%d with replacements for its withdrawn samples", set, revises)
 		}
+
 		snapshot, err := t.node.Snapshot()
 		if err != nil {
 			return state.Command{}, err
 		}
+
 		command.ExpectedLatest = snapshot.LastVersion(command.Name)
 		if revises != 0 {
 			command.Version = command.ExpectedLatest + 1
 		}
+
 		command.Sequence = snapshot.Sequence()
 		command.Selection = snapshot.Select(name, domain, selection.FirstRound, selection.LastRound)
 		var current state.Campaign // no older than the snapshot
@@ -109,10 +128,12 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 			current, _ = s.Campaign(name)
 			unchecked = s.Deduplication(name).Due()
 		})
+
 		// Publish nothing if samples now await the check for duplicates, or were revoked since the step was decided.
 		if unchecked || current.LastRevoke != campaign.LastRevoke {
 			return state.Command{}, errSuperseded
 		}
+
 		command.Checked = campaign.Total.Pending > 0 && t.node.EncodingVersion() >= state.PublishingUnderReview
 		if audit != nil {
 			if err := audit.checkCurrent(&current, state.Count(command.Selection)); err != nil {
@@ -120,6 +141,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 			}
 			command.Audit = &audit.Audit
 		}
+
 		err = t.writeManifest(ctx, snapshot, epoch, selection.Space, &command, func(int64, int64) {})
 		fault.Point("publish-written")
 		return state.Command{Publish: &command}, err
@@ -127,7 +149,9 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 	if err != nil {
 		return fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
-	t.log.Info("published", "dataset", humanize.Versioned(command.Name, command.Version), "samples", command.Manifest.Rows)
+
+	t.log.Info("published", "dataset", humanize.Versioned(command.Name, command.Version),
+		"samples", command.Manifest.Rows)
 	return nil
 }
 
@@ -137,7 +161,8 @@ var errSuperseded = errors.New("samples were withdrawn or replaced meanwhile")
 func selector(selection []state.Selected) func(part *state.Selected, index uint64) bool {
 	return func(part *state.Selected, index uint64) bool {
 		for len(selection) > 0 && (selection[0].Round != part.Round || selection[0].Component != part.Component) {
-			if selection[0].Round > part.Round || selection[0].Round == part.Round && selection[0].Component > part.Component {
+			if selection[0].Round > part.Round ||
+				(selection[0].Round == part.Round && selection[0].Component > part.Component) {
 				return false
 			}
 			selection = selection[1:]

@@ -84,7 +84,7 @@ func (p *purge) record(ctx context.Context, kept map[string]bool) error {
 			return err
 		}
 	}
-	if !verified || len(command.SetAside) > 0 && node.EncodingVersion() < state.UnfinishedDeletions {
+	if !verified || (len(command.SetAside) > 0 && node.EncodingVersion() < state.UnfinishedDeletions) {
 		return nil
 	}
 
@@ -110,7 +110,9 @@ func (t *term) sweepCopies(ctx context.Context, idle time.Duration) error {
 // UnusedRanges returns, by campaign, where the lake holds samples that no row and no dataset version refers to: those
 // that were withdrawn before they were published, and second copies. whole includes the packs that have no other
 // sample. Once a pack's epoch is closed, nothing can refer to such a sample again (C18).
-func (c *Coordinator) UnusedRanges(ctx context.Context, lastEpoch uint64, whole bool) (map[string][]loop.Address, error) {
+func (c *Coordinator) UnusedRanges(
+	ctx context.Context, lastEpoch uint64, whole bool,
+) (map[string][]loop.Address, error) {
 	var lists []loop.Part
 	c.node.View(func(s *state.State) { lists = s.SampleLists() })
 	return c.options.Collection.UnusedRanges(ctx, lists, lastEpoch, whole)
@@ -121,6 +123,7 @@ func (c *Coordinator) UnusedRanges(ctx context.Context, lastEpoch uint64, whole 
 func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 	t := p.t
 	p.skipped = map[string]skippedPack{}
+
 	ranges := map[string][]loop.Address{}
 	if includeUnused {
 		found, err := t.c.UnusedRanges(ctx, p.lastEpoch, false)
@@ -131,16 +134,23 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 			ranges[a.Key] = append(ranges[a.Key], a)
 		}
 	}
+
 	var erasing map[string][]loop.Address
 	t.node.View(func(s *state.State) { erasing = s.PendingErasures() })
 	for pack, samples := range erasing {
 		ranges[pack] = append(ranges[pack], samples...)
 	}
+
 	for _, pack := range slices.Sorted(maps.Keys(ranges)) {
 		var rewritten loop.Object
 		_, err := t.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
 			rewritten, err = t.options.Collection.Erase(ctx, epoch, pack, ranges[pack])
-			return state.Command{Purge: &state.Purge{Pack: pack, Rewritten: rewritten.Key, Erased: len(erasing[pack]), Unused: erasing[pack] == nil}}, err
+			return state.Command{Purge: &state.Purge{
+				Pack:      pack,
+				Rewritten: rewritten.Key,
+				Erased:    len(erasing[pack]),
+				Unused:    erasing[pack] == nil,
+			}}, err
 		})
 		if isObjectFault(ctx, err) {
 			erased := len(erasing[pack])
@@ -151,6 +161,7 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 			p.copies = append(p.copies, rewritten.Key)
 		}
 	}
+
 	return nil
 }
 
@@ -192,9 +203,11 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, forwards bool
 	var part loop.Added
 	var exists bool
 	read := func(s *state.State) { part, exists = s.Added(reference) }
+
 	// Check once without the lock, to skip most parts cheaply, and again with it: a compaction may have replaced the
 	// part.
-	if t.node.View(read); !exists || len(part.Part.Void) == 0 && !forwards {
+	t.node.View(read)
+	if !exists || (len(part.Part.Void) == 0 && !forwards) {
 		return nil
 	}
 	unlock, err := t.lockParts(ctx)
@@ -202,9 +215,12 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, forwards bool
 		return err
 	}
 	defer unlock()
-	if t.node.View(read); !exists {
+
+	t.node.View(read)
+	if !exists {
 		return nil
 	}
+
 	rewrite := len(part.Part.Void) > 0
 	if !rewrite {
 		packs, err := t.options.Collection.Packs(ctx, part.Part.Object.Key, nil)
@@ -215,6 +231,7 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, forwards bool
 			rewrite = slices.ContainsFunc(packs, func(pack string) bool { return s.Forwarded(pack) != pack })
 		})
 	}
+
 	if rewrite {
 		_, _, err = t.merge(ctx, []loop.Added{part}, true)
 	}

@@ -31,8 +31,15 @@ func RecordsOf(s *state.State) (r loop.Records) {
 			record := datasetRecord(&d)
 			r.Datasets = append(r.Datasets, record)
 			for _, part := range d.Selection {
-				r.Contents = append(r.Contents, loop.ContentRecord{Dataset: name, Version: d.Version, Campaign: record.Campaign, Round: part.Round,
-					Split: part.Domain.String(), Component: part.Component, Samples: part.Indices.Count()})
+				r.Contents = append(r.Contents, loop.ContentRecord{
+					Dataset:   name,
+					Version:   d.Version,
+					Campaign:  record.Campaign,
+					Round:     part.Round,
+					Split:     part.Domain.String(),
+					Component: part.Component,
+					Samples:   part.Indices.Count(),
+				})
 			}
 		}
 	}
@@ -41,7 +48,8 @@ func RecordsOf(s *state.State) (r loop.Records) {
 			for _, v := range versions {
 				m := loop.ModelRecord{Line: line.Line, Version: v.Version, Outcomes: v.Rows, Sealed: v.Sealed}
 				if v.Sealed {
-					m.At, m.Sequence = new(timeFromMicros(v.At)), new(v.Sequence)
+					m.At = new(timeFromMicros(v.At))
+					m.Sequence = new(v.Sequence)
 				}
 				for _, d := range v.TrainedOn {
 					m.TrainedOn = append(m.TrainedOn, d.String())
@@ -52,8 +60,16 @@ func RecordsOf(s *state.State) (r loop.Records) {
 	}
 	for _, latest := range s.Policies() {
 		for _, p := range s.PolicyVersions(latest.Policy.Name) {
-			r.Policies = append(r.Policies, loop.PolicyRecord{Policy: p.Policy.Name, Version: p.Policy.Version, Strategy: p.Policy.Strategy,
-				Canary: float64(p.Canary) / 1e6, Author: p.Author, Reason: p.Reason, Document: p.Document, At: timeFromMicros(p.At)})
+			r.Policies = append(r.Policies, loop.PolicyRecord{
+				Policy:   p.Policy.Name,
+				Version:  p.Policy.Version,
+				Strategy: p.Policy.Strategy,
+				Canary:   float64(p.Canary) / 1e6,
+				Author:   p.Author,
+				Reason:   p.Reason,
+				Document: p.Document,
+				At:       timeFromMicros(p.At),
+			})
 		}
 	}
 	return r
@@ -66,9 +82,20 @@ func auditLogRecords(s *state.State) func() []loop.AuditLogRecord {
 	return func() (records []loop.AuditLogRecord) {
 		for _, e := range frozen.AuditLog() {
 			request := &e.Request
-			records = append(records, loop.AuditLogRecord{At: timeFromMicros(e.At), Author: request.Author, TokenID: request.TokenID, Role: request.Role,
-				Operation: request.Operation, Kind: request.Kind, Name: request.Name, Reason: request.Reason, Path: request.Path, Command: request.Command})
+			records = append(records, loop.AuditLogRecord{
+				At:        timeFromMicros(e.At),
+				Author:    request.Author,
+				TokenID:   request.TokenID,
+				Role:      request.Role,
+				Operation: request.Operation,
+				Kind:      request.Kind,
+				Name:      request.Name,
+				Reason:    request.Reason,
+				Path:      request.Path,
+				Command:   request.Command,
+			})
 		}
+
 		return records
 	}
 }
@@ -78,13 +105,27 @@ func timeFromMicros(micros int64) time.Time { return time.UnixMicro(micros).UTC(
 func campaignRecord(s *state.State, c *state.Campaign) loop.CampaignRecord {
 	spec := c.Campaign
 	r := loop.CampaignRecord{
-		Campaign: spec.Name, State: StateOf(s, c), Owner: spec.Owner, Space: humanize.Versioned(spec.Space, c.SpaceVersion), Generator: spec.Generator, Gates: spec.Gates,
-		Samples: spec.Samples, Committed: c.Domains[loop.Train].Committed, Rejected: c.Total.Rejected, Abandoned: c.Total.Abandoned, Round: c.Round, Rounds: spec.Rounds,
-		Currency: spec.Price.Currency, Seconds: float64(c.Spent.Millis) / 1000, Document: c.Document, At: timeFromMicros(c.At),
+		Campaign:  spec.Name,
+		State:     StateOf(s, c),
+		Owner:     spec.Owner,
+		Space:     humanize.Versioned(spec.Space, c.SpaceVersion),
+		Generator: spec.Generator,
+		Gates:     spec.Gates,
+		Samples:   spec.Samples,
+		Committed: c.Domains[loop.Train].Committed,
+		Rejected:  c.Total.Rejected,
+		Abandoned: c.Total.Abandoned,
+		Round:     c.Round,
+		Rounds:    spec.Rounds,
+		Currency:  spec.Price.Currency,
+		Seconds:   float64(c.Spent.Millis) / 1000,
+		Document:  c.Document,
+		At:        timeFromMicros(c.At),
 	}
 	if c.PolicyVersion > 0 {
 		r.Policy = humanize.Versioned(spec.Policy, c.PolicyVersion)
 	}
+
 	if spec.Money > 0 {
 		r.Budget = new(spec.Money)
 	}
@@ -97,12 +138,29 @@ func campaignRecord(s *state.State, c *state.Campaign) loop.CampaignRecord {
 func appendReviews(records []loop.ReviewRecord, campaign string, reviews []state.Review) []loop.ReviewRecord {
 	latest := state.LatestReviews(reviews)
 	for i := range reviews {
-		v, x := &reviews[i], &reviews[i].Sample
+		v := &reviews[i]
+		x := &reviews[i].Sample
 		overruled := latest[x.Name] != v
-		records = append(records, loop.ReviewRecord{Campaign: campaign, Sample: x.Name.Key(), Digest: x.Digest.String(), Round: x.Name.Round,
-			Split: x.Name.Domain.String(), Component: x.Name.Component, Index: x.Name.Index, Attempt: x.Name.Attempt, Verdict: string(v.Verdict), Author: v.Author,
-			Reason: v.Reason, Queues: x.Queues, RejectedBy: x.RejectedBy, Calibrates: x.Calibration != nil && !overruled, Overruled: overruled, At: timeFromMicros(v.At)})
+		records = append(records, loop.ReviewRecord{
+			Campaign:   campaign,
+			Sample:     x.Name.Key(),
+			Digest:     x.Digest.String(),
+			Round:      x.Name.Round,
+			Split:      x.Name.Domain.String(),
+			Component:  x.Name.Component,
+			Index:      x.Name.Index,
+			Attempt:    x.Name.Attempt,
+			Verdict:    string(v.Verdict),
+			Author:     v.Author,
+			Reason:     v.Reason,
+			Queues:     x.Queues,
+			RejectedBy: x.RejectedBy,
+			Calibrates: x.Calibration != nil && !overruled,
+			Overruled:  overruled,
+			At:         timeFromMicros(v.At),
+		})
 	}
+
 	return records
 }
 
@@ -114,6 +172,7 @@ func labelRequestRecords(all []state.Labelling) (rows []map[string]any) {
 				if l.Examples[position].Name == "" {
 					continue
 				}
+
 				rows = append(rows, map[string]any{
 					"space":        l.Space,
 					"request":      r.Name,
@@ -127,6 +186,7 @@ func labelRequestRecords(all []state.Labelling) (rows []map[string]any) {
 			}
 		}
 	}
+
 	return rows
 }
 
@@ -148,14 +208,25 @@ func labelRecords(all []state.Labelling) (rows []map[string]any) {
 			}
 		}
 	}
+
 	return rows
 }
 
 func datasetRecord(d *state.DatasetVersion) loop.DatasetRecord {
-	r := loop.DatasetRecord{Dataset: d.Name, Version: d.Version, Campaign: d.Campaign, Split: d.Split, Samples: d.Samples, Manifest: d.Manifest.Digest.String(), Sequence: d.Sequence, At: timeFromMicros(d.At)}
+	r := loop.DatasetRecord{
+		Dataset:  d.Name,
+		Version:  d.Version,
+		Campaign: d.Campaign,
+		Split:    d.Split,
+		Samples:  d.Samples,
+		Manifest: d.Manifest.Digest.String(),
+		Sequence: d.Sequence,
+		At:       timeFromMicros(d.At),
+	}
 	if d.Import != nil {
 		r.Origin = string(d.Import.Origin)
 	}
+
 	r.Revoked = d.Revoked()
 	return r
 }
@@ -163,7 +234,8 @@ func datasetRecord(d *state.DatasetVersion) loop.DatasetRecord {
 // StateOf returns a campaign's user-visible state: it is done only when its last dataset version is published.
 func StateOf(s *state.State, campaign *state.Campaign) string {
 	if campaign.State == state.Done || campaign.State == state.DoneShort {
-		if round, ok := s.Round(campaign.Campaign.Name, campaign.Round); ok && len(leader.Unpublished(s, campaign.Campaign.Name, &round)) > 0 {
+		round, ok := s.Round(campaign.Campaign.Name, campaign.Round)
+		if ok && len(leader.Unpublished(s, campaign.Campaign.Name, &round)) > 0 {
 			return string(state.Running)
 		}
 	}

@@ -26,7 +26,9 @@ type Subset struct {
 
 // PublishSubset publishes the subset's samples that are still committed and not revoked. It returns the new version,
 // or the latest one if that is identical, and the number of revoked samples in the slice.
-func (c *Coordinator) PublishSubset(ctx context.Context, subset Subset, progress operations.ProgressFunc) (v state.DatasetVersion, created bool, revoked int64, err error) {
+func (c *Coordinator) PublishSubset(
+	ctx context.Context, subset Subset, progress operations.ProgressFunc,
+) (v state.DatasetVersion, created bool, revoked int64, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return v, false, 0, err
@@ -34,6 +36,7 @@ func (c *Coordinator) PublishSubset(ctx context.Context, subset Subset, progress
 	if err := t.checkDatasetName(subset.Name); err != nil {
 		return v, false, 0, err
 	}
+
 	p := &republication{Subset: subset, t: t, progress: progress}
 	for tries := 0; ; tries++ {
 		v, created, revoked, err = p.publish(ctx)
@@ -71,35 +74,46 @@ func (t *term) checkDatasetName(name string) (err error) {
 		return invalid.NotAName("name", name).
 			WithRemedy(invalid.NameRule)
 	}
+
 	t.node.View(func(s *state.State) {
 		if campaign := s.CampaignPublishing(name); campaign != "" {
-			err = loop.Conflict("name", "%q is reserved for the rounds of campaign %q; choose another name", name, campaign)
+			err = loop.Conflict("name", "%q is reserved for the rounds of campaign %q; choose another name",
+				name, campaign)
 		}
 	})
 	return err
 }
 
-func (p *republication) publish(ctx context.Context) (latest state.DatasetVersion, created bool, revoked int64, err error) {
+func (p *republication) publish(
+	ctx context.Context,
+) (latest state.DatasetVersion, created bool, revoked int64, err error) {
 	if len(p.From.Selection) == 0 {
 		return latest, false, 0, invalid.Errorf("from", "%s@%d holds no sample", p.From.Name, p.From.Version)
 	}
+
 	command := state.Publish{Name: p.Name, Campaign: p.From.Campaign, Owner: p.Owner, Reason: p.Reason}
 	snapshot, err := p.t.node.Snapshot()
 	if err != nil {
 		return latest, false, 0, err
 	}
+
 	latest, _ = snapshot.Dataset(p.Name, 0)
 	from, _ := snapshot.Dataset(p.From.Name, p.From.Version) // its advisory may have grown
-	command.Sequence, p.epoch = snapshot.Sequence(), snapshot.Epoch()
-	p.sequence, p.latest = command.Sequence, latest.Version
+	command.Sequence = snapshot.Sequence()
+	p.epoch = snapshot.Epoch()
+	p.sequence = command.Sequence
+	p.latest = latest.Version
 	command.ExpectedLatest = snapshot.LastVersion(p.Name)
 	command.Version = command.ExpectedLatest + 1
-	if command.Selection, revoked, err = p.selection(&from); err != nil {
+	command.Selection, revoked, err = p.selection(&from)
+	if err != nil {
 		return latest, false, 0, err
 	}
+
 	if err := p.t.writeManifest(ctx, snapshot, p.epoch, p.Space, &command, p.progress); err != nil {
 		return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
+
 	if latest.Version == 0 || latest.Manifest.Digest != command.Manifest.Digest {
 		if _, err := p.t.node.Propose(ctx, state.Command{Publish: &command}); err != nil {
 			return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
@@ -118,7 +132,12 @@ func (p *republication) selection(from *state.DatasetVersion) (out []state.Selec
 		var indices []uint64
 		for index := range selected.Indices.All() {
 			if p.Contains != nil {
-				matches, err := p.Contains(loop.Name{Domain: selected.Domain, Round: selected.Round, Component: selected.Component, Index: index})
+				matches, err := p.Contains(loop.Name{
+					Domain:    selected.Domain,
+					Round:     selected.Round,
+					Component: selected.Component,
+					Index:     index,
+				})
 				if err != nil {
 					return nil, 0, err
 				}
@@ -126,16 +145,24 @@ func (p *republication) selection(from *state.DatasetVersion) (out []state.Selec
 					continue
 				}
 			}
+
 			if isRevoked(selected, index) {
 				revoked++
 				continue
 			}
 			indices = append(indices, index)
 		}
+
 		if len(indices) > 0 {
-			out = append(out, state.Selected{Round: selected.Round, Domain: selected.Domain, Component: selected.Component, Indices: state.IndicesOf(indices...)})
+			out = append(out, state.Selected{
+				Round:     selected.Round,
+				Domain:    selected.Domain,
+				Component: selected.Component,
+				Indices:   state.IndicesOf(indices...),
+			})
 		}
 	}
+
 	if len(out) == 0 {
 		return nil, 0, invalid.Errorf("where", "%s@%d has no committed sample of %s", from.Name, from.Version,
 			p.Slice)

@@ -10,7 +10,9 @@ import (
 )
 
 // Decide returns the round that a campaign would open now. It is a dry run and stores nothing.
-func (c *Coordinator) Decide(ctx context.Context, campaign *state.Campaign, previous *state.Round) (*state.OpenRound, error) {
+func (c *Coordinator) Decide(
+	ctx context.Context, campaign *state.Campaign, previous *state.Round,
+) (*state.OpenRound, error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return nil, err
@@ -19,7 +21,9 @@ func (c *Coordinator) Decide(ctx context.Context, campaign *state.Campaign, prev
 }
 
 // ProposeRound decides a campaign's next round and submits it for approval (C8).
-func (c *Coordinator) ProposeRound(ctx context.Context, campaign *state.Campaign, previous *state.Round, p leader.Proposal) error {
+func (c *Coordinator) ProposeRound(
+	ctx context.Context, campaign *state.Campaign, previous *state.Round, p leader.Proposal,
+) error {
 	t, err := c.currentTerm()
 	if err != nil {
 		return err
@@ -76,7 +80,9 @@ func (c *Coordinator) Incompatibility(campaign *loop.Campaign) error {
 
 // AdmitDeadline reports whether a campaign can meet a deadline, and the earliest deadline that it can meet. The result
 // is unknown on a follower.
-func (c *Coordinator) AdmitDeadline(campaign *loop.Campaign, deadline time.Time) (keeps leader.DeadlineState, possible time.Time) {
+func (c *Coordinator) AdmitDeadline(
+	campaign *loop.Campaign, deadline time.Time,
+) (keeps leader.DeadlineState, possible time.Time) {
 	c.ifLeading(func(l *leader.Leader, s *state.State, now time.Time) {
 		keeps, possible = l.AdmitDeadline(s, campaign, deadline, now)
 	})

@@ -41,10 +41,12 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 	if v := version(); v.Sealed && distributed {
 		return SealResult{ModelVersion: v}, nil // by another rank
 	}
+
 	sealed, err := c.trySeal(ctx, in, version)
 	for tries := 1; errors.Is(err, replica.ErrStale) && tries < 5 && ctx.Err() == nil; tries++ {
 		sealed, err = c.trySeal(ctx, in, version) // the inspected parts were compacted meanwhile
 	}
+
 	if errors.Is(err, loop.ErrConflict) && distributed {
 		if v := version(); v.Sealed { // two ranks finished concurrently
 			return SealResult{ModelVersion: v}, nil
@@ -55,31 +57,42 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 
 // trySeal makes one attempt to seal a version. In a distributed job every rank (process) calls it, and it returns the
 // version unsealed while it waits for other ranks.
-func (c *Coordinator) trySeal(ctx context.Context, in *SealRequest, version func() state.ModelVersion) (SealResult, error) {
+func (c *Coordinator) trySeal(
+	ctx context.Context, in *SealRequest, version func() state.ModelVersion,
+) (SealResult, error) {
 	if in.Ranks > 1 {
 		if err := c.finishRank(ctx, in, version); err != nil {
 			return SealResult{}, err
 		}
 	}
+
 	// Find out how many rows count: the number that the request states or, with several ranks, that rowsOfRanks
 	// derives.
-	v, rows := version(), uint64(in.Rows)
+	v := version()
+	rows := uint64(in.Rows)
+
 	var posted loop.Posted
 	if c.options.Outcomes != nil && !v.Sealed {
 		var err error
-		if posted, err = c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, c.node.Sequence()); err != nil {
+		posted, err = c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, c.node.Sequence())
+		if err != nil {
 			return SealResult{}, fmt.Errorf("seal %s@%s: %w", in.Line, in.Version, err)
 		}
 	}
+
 	sizes := c.evalSetSizes(posted.Sets)
 	repeated := countRepeated(&posted)
 	if in.Ranks > 1 {
 		var err error
-		if rows, err = rowsOfRanks(&v, v.Rows-repeated, maxObjects(posted.Sets), allPosted(&posted, sizes) && c.allScored(&v, posted.Scores)); err != nil || rows == ranksPending {
+		rows, err = rowsOfRanks(&v, v.Rows-repeated, maxObjects(posted.Sets), allPosted(&posted, sizes) &&
+			c.allScored(&v, posted.Scores))
+		if err != nil || rows == ranksPending {
 			return SealResult{ModelVersion: v}, err
 		}
 	}
+
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
+
 	// Void the repeated outcomes if that number leaves them out. Repeated scores are always voided.
 	dropRepeats := repeated > 0 && rows != v.Rows && rows == v.Rows-repeated
 	if dropRepeats {
@@ -87,22 +100,28 @@ func (c *Coordinator) trySeal(ctx context.Context, in *SealRequest, version func
 			return SealResult{}, err
 		}
 	}
+
 	if len(posted.RepeatedScores) > 0 {
 		if err := c.voidRows(ctx, in, posted.RepeatedScores, true); err != nil {
 			return SealResult{}, err
 		}
 	}
+
 	c.node.View(func(s *state.State) {
 		if s.Version() >= state.RepeatedOutcomes {
 			seal.Partial = partialSets(posted.Sets, sizes, dropRepeats)
 		}
 	})
+
 	event, err := c.node.Propose(ctx, state.Command{SealModel: seal})
-	if rejection, ok := invalid.As(err); ok && repeated > 0 && rejection.Field == "rows" {
-		return SealResult{}, loop.Conflict("rows", "%d rows, but %d were posted for %s@%s, of which %d are of examples that were posted again: "+
-			"seal with %d to count each example once, as it was posted last, or with %d to count all",
+	rejection, ok := invalid.As(err)
+	if ok && repeated > 0 && rejection.Field == "rows" {
+		return SealResult{}, loop.Conflict("rows",
+			"%d rows, but %d were posted for %s@%s, of which %d are of examples that were posted again: "+
+				"seal with %d to count each example once, as it was posted last, or with %d to count all",
 			rows, v.Rows, in.Line, in.Version, repeated, v.Rows-repeated, v.Rows)
 	}
+
 	if err != nil {
 		return SealResult{}, err
 	}
@@ -114,24 +133,33 @@ func (c *Coordinator) trySeal(ctx context.Context, in *SealRequest, version func
 // without factors are normal next to scores, which they verify, and for a model that no campaign adapts to.
 func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loop.Posted) (warnings []string) {
 	if posted.Rescored > 0 {
-		warnings = append(warnings, fmt.Sprintf("%d samples were scored differently in several posts, and only the last post counts. "+
-			"That is expected of a restarted job. Scores of a sample's objects or crops are averaged only within one post.", posted.Rescored))
+		warnings = append(warnings,
+			fmt.Sprintf("%d samples were scored differently in several posts, and only the last post counts. "+
+				"That is expected of a restarted job. Scores of a sample's objects or crops are averaged only within one post.",
+				posted.Rescored))
 	}
-	if posted.Scores > 0 || len(posted.Sets) == 0 || slices.ContainsFunc(posted.Sets, func(s loop.PostedSet) bool { return !s.Factorless }) {
+
+	if posted.Scores > 0 || len(posted.Sets) == 0 ||
+		slices.ContainsFunc(posted.Sets, func(s loop.PostedSet) bool { return !s.Factorless }) {
 		return warnings
 	}
+
 	c.node.ViewAs(ctx, func(s *state.State) {
 		for _, k := range s.Campaigns() {
 			policy, ok := s.Policy(k.Campaign.Policy, k.PolicyVersion)
-			isSteered := ok && policy.Policy.Strategy != loop.StrategyUniform && policy.Policy.Strategy != loop.StrategyTarget
+			isSteered := ok && policy.Policy.Strategy != loop.StrategyUniform &&
+				policy.Policy.Strategy != loop.StrategyTarget
 			if isSteered && k.Campaign.TiltBy == "" && k.State != state.Closed && k.Round < k.Campaign.Rounds &&
 				slices.ContainsFunc(k.Campaign.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line }) {
-				warnings = append(warnings, fmt.Sprintf("The version has no sample scores, and no outcome has a value for any factor of space %q, so campaign %q learns nothing from it. "+
-					"Post scores, or give each row a scenario or a sample; in a table, name the columns after the factors.", k.Campaign.Space, k.Campaign.Name))
+				warnings = append(warnings,
+					fmt.Sprintf("The version has no sample scores, and no outcome has a value for any factor of space %q, so campaign %q learns nothing from it. "+
+						"Post scores, or give each row a scenario or a sample; in a table, name the columns after the factors.",
+						k.Campaign.Space, k.Campaign.Name))
 				return
 			}
 		}
 	})
+
 	return warnings
 }
 
@@ -151,8 +179,12 @@ func (c *Coordinator) voidRows(ctx context.Context, in *SealRequest, rows []loop
 		for k, row := range rows[i].Rows {
 			indices[k] = uint64(row)
 		}
-		command.Parts = append(command.Parts, state.RepeatedRows{Reference: rows[i].Reference, Rows: state.IndicesOf(indices...)})
+		command.Parts = append(command.Parts, state.RepeatedRows{
+			Reference: rows[i].Reference,
+			Rows:      state.IndicesOf(indices...),
+		})
 	}
+
 	_, err := c.node.Propose(ctx, state.Command{VoidOutcomes: command})
 	return err
 }
@@ -175,10 +207,13 @@ func maxObjects(sets []loop.PostedSet) uint64 {
 // rank does, which is detectable if the set's size is known. Anything else is rejected, because ranks that each number
 // their examples from 0 give different examples the same names.
 func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool) (uint64, error) {
-	sum, largest := uint64(0), uint64(0)
+	sum := uint64(0)
+	largest := uint64(0)
 	for _, r := range v.Finished {
-		sum, largest = sum+r.Rows, max(largest, r.Rows)
+		sum = sum + r.Rows
+		largest = max(largest, r.Rows)
 	}
+
 	switch {
 	case complete && sum >= distinct: // every example is posted, so no other rank is awaited
 		return distinct, nil
@@ -188,8 +223,10 @@ func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool)
 	case distinct == largest, distinct <= sum && sum-distinct < uint64(v.Ranks)*objects:
 		return distinct, nil
 	}
-	return 0, loop.Conflict("rows", "%d ranks posted %d rows, but there are %d examples: where ranks give different examples the same name, "+
-		"make the names unique and post another version; else seal with rows=%d, which counts each example once, or with rows=%d, which counts all",
+
+	return 0, loop.Conflict("rows",
+		"%d ranks posted %d rows, but there are %d examples: where ranks give different examples the same name, "+
+			"make the names unique and post another version; else seal with rows=%d, which counts each example once, or with rows=%d, which counts all",
 		v.Ranks, sum, distinct, distinct, v.Rows)
 }
 
@@ -230,7 +267,7 @@ func (c *Coordinator) allScored(v *state.ModelVersion, scores int64) bool {
 			trained = max(trained, d.Samples-d.Erased())
 		}
 	})
-	return scores == 0 || trained > 0 && uint64(scores) >= trained
+	return scores == 0 || (trained > 0 && uint64(scores) >= trained)
 }
 
 // partialSets returns the sets of which examples are missing. With dropRepeats, each example counts once.

@@ -26,7 +26,9 @@ type Uploads interface {
 }
 
 // UploadTarget authorises a worker to upload a unit's bundle directly into the lake.
-func (c *Coordinator) UploadTarget(ctx context.Context, worker string, u loop.Unit, size int64) (loop.UploadTarget, error) {
+func (c *Coordinator) UploadTarget(
+	ctx context.Context, worker string, u loop.Unit, size int64,
+) (loop.UploadTarget, error) {
 	if c.options.Uploads == nil {
 		return loop.UploadTarget{}, errors.New("the lake accepts no direct uploads")
 	}
@@ -103,12 +105,14 @@ func (t *term) sweepLeftovers(ctx context.Context, w *loop.Worker) {
 		t.log.Warn("cannot list staged units", "worker", w.Name, "error", err)
 		return
 	}
+
 	t.node.View(func(s *state.State) {
 		staged = slices.DeleteFunc(staged, func(u loop.Unit) bool {
 			_, known := s.Round(u.Campaign, u.Round)
 			return !known || slices.Contains(w.Holds, u) || s.ClassifyUnit(u).Fresh > 0
 		})
 	})
+
 	for _, u := range staged {
 		t.sweepUnit(ctx, stagedUnit{worker: w.Name, unit: u})
 	}
@@ -125,16 +129,20 @@ const (
 func (t *term) sweepPeriodically(ctx context.Context) error {
 	timer := time.NewTimer(firstSweep)
 	defer timer.Stop()
+
 	for {
 		if !wait.For(ctx, timer.C) {
 			return context.Cause(ctx)
 		}
+
 		staged, err := t.listStaged(ctx)
 		if err == nil && len(staged) > 0 {
-			if err = t.node.Barrier(); err == nil {
+			err = t.node.Barrier()
+			if err == nil {
 				_, _, err = t.sweepSettled(ctx, staged, false, false)
 			}
 		}
+
 		if err != nil && ctx.Err() == nil {
 			t.log.Warn("cannot sweep staging", "error", err)
 		}
@@ -152,6 +160,7 @@ func (t *term) listStaged(ctx context.Context) (staged []stagedUnit, err error) 
 	if err != nil {
 		return nil, err
 	}
+
 	for _, worker := range workers {
 		if worker == api.ImportWorker {
 			continue
@@ -164,9 +173,11 @@ func (t *term) listStaged(ctx context.Context) (staged []stagedUnit, err error) 
 			staged = append(staged, stagedUnit{worker: worker, unit: u})
 		}
 	}
+
 	if t.options.Uploads == nil {
 		return staged, nil
 	}
+
 	uploaded, err := t.options.Uploads.Uploaded(ctx)
 	for worker, units := range uploaded {
 		for _, u := range units {
@@ -178,12 +189,18 @@ func (t *term) listStaged(ctx context.Context) (staged []stagedUnit, err error) 
 
 // sweepSettled removes the staged units that have no open index or, if partly is set, at least one settled index. It
 // returns the numbers of removed and kept units.
-func (t *term) sweepSettled(ctx context.Context, staged []stagedUnit, partly, dryRun bool) (swept, kept int64, err error) {
+func (t *term) sweepSettled(
+	ctx context.Context, staged []stagedUnit, partly, dryRun bool,
+) (swept, kept int64, err error) {
 	for _, s := range staged {
-		if _, status := t.unitStatus(s.unit); status.Fresh == s.unit.Count || status.Fresh > 0 && !partly { // a unit of an unknown round is never accepted
+		_, status := t.unitStatus(s.unit)
+
+		// A unit of an unknown round is never accepted.
+		if status.Fresh == s.unit.Count || (status.Fresh > 0 && !partly) {
 			kept++
 			continue
 		}
+
 		if !dryRun {
 			if err := t.removeStaged(ctx, s); err != nil {
 				return swept, kept, err
@@ -191,5 +208,6 @@ func (t *term) sweepSettled(ctx context.Context, staged []stagedUnit, partly, dr
 		}
 		swept++
 	}
+
 	return swept, kept, nil
 }

@@ -44,8 +44,9 @@ func (s setAside) err() error {
 		return nil
 	}
 	keys := lists.SortedKeys(s)
-	return loop.Conflict("lake", "the collection is complete except for %s (%d in all; the first: %v): remove the cause, "+
-		"restore the objects from a backup, or delete their dataset or campaign; then collect again",
+	return loop.Conflict("lake",
+		"the collection is complete except for %s (%d in all; the first: %v): remove the cause, "+
+			"restore the objects from a backup, or delete their dataset or campaign; then collect again",
 		humanize.List(lists.Head(keys, 10)), len(keys), s[keys[0]])
 }
 
@@ -98,7 +99,8 @@ func (s *sweeper) sweep(ctx context.Context, kind string, out *api.Collected) er
 	if err := s.delete(ctx, kind, garbage); err != nil {
 		return err
 	}
-	s.t.log.Info("collected garbage", "kind", kind, "objects", stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
+	s.t.log.Info("collected garbage", "kind", kind, "objects",
+		stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
 	return nil
 }
 

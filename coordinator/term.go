@@ -72,25 +72,44 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 	if c.options.Gates != nil {
 		members = c.options.Gates.Members()
 	}
-	lanes, load := newLanes(c.options.Gates), leader.GateLoad{}
+
+	lanes := newLanes(c.options.Gates)
+	load := leader.GateLoad{}
 	if lanes.gates != nil {
 		load = leader.GateLoad{Slots: lanes.slots, Interval: lanes.gates.Interval}
 	}
 	if lanes.pool != nil {
 		load.Capacity = lanes.pool.Capacity
 	}
+
 	return &term{
 		node:    c.node,
 		log:     c.log,
 		options: &c.options,
 
-		c: c, ctx: ctx, startTime: time.Now(),
-		inbox: newInbox(), lanes: lanes, judged: make(chan []*delivery),
-		reserveNeeded: make(chan struct{}, 1), timerChanged: make(chan struct{}, 1), workAvailable: make(chan struct{}, 1), holdsChanged: make(chan struct{}, 1),
-		plans: make(chan *schedule.Problem, 1), operations: operations.New(ctx),
-		withdrawalNeeded: make(chan struct{}, 1), withdrawalSlot: make(chan struct{}, 1), partsLock: make(chan struct{}, 1),
-		leader: leader.New(leader.Options{Schedule: c.options.Schedule, ReconnectWindow: c.options.ReconnectWindow, StagingLimit: c.options.StagingLimit,
-			Run: rand.Text()[:13], Members: members, Gates: load}),
+		c:                c,
+		ctx:              ctx,
+		startTime:        time.Now(),
+		inbox:            newInbox(),
+		lanes:            lanes,
+		judged:           make(chan []*delivery),
+		reserveNeeded:    make(chan struct{}, 1),
+		timerChanged:     make(chan struct{}, 1),
+		workAvailable:    make(chan struct{}, 1),
+		holdsChanged:     make(chan struct{}, 1),
+		plans:            make(chan *schedule.Problem, 1),
+		operations:       operations.New(ctx),
+		withdrawalNeeded: make(chan struct{}, 1),
+		withdrawalSlot:   make(chan struct{}, 1),
+		partsLock:        make(chan struct{}, 1),
+		leader: leader.New(leader.Options{
+			Schedule:        c.options.Schedule,
+			ReconnectWindow: c.options.ReconnectWindow,
+			StagingLimit:    c.options.StagingLimit,
+			Run:             rand.Text()[:13],
+			Members:         members,
+			Gates:           load,
+		}),
 		senders: make(map[string]func([]loop.Lease)),
 	}
 }
@@ -153,11 +172,13 @@ func (c *Coordinator) ifLeading(do func(*leader.Leader, *state.State, time.Time)
 // unlock releases mu and triggers the actions that the leader wants.
 func (t *term) unlock() {
 	wants := t.leader.TakeActions()
-	if due, pending := t.leader.NextTick(); pending && (t.nextTick.IsZero() || due.Before(t.nextTick)) {
+	due, pending := t.leader.NextTick()
+	if pending && (t.nextTick.IsZero() || due.Before(t.nextTick)) {
 		t.nextTick = due
 		signal(t.timerChanged)
 	}
 	t.mu.Unlock()
+
 	if wants.Dispatch {
 		signal(t.workAvailable)
 	}
@@ -167,6 +188,7 @@ func (t *term) unlock() {
 	if wants.ReplicateHolds {
 		signal(t.holdsChanged)
 	}
+
 	if wants.Plan != nil {
 		select {
 		case <-t.plans: // drop an older problem
@@ -177,6 +199,7 @@ func (t *term) unlock() {
 		default: // a newer one got there first
 		}
 	}
+
 	for _, n := range wants.LogLines {
 		t.log.Warn(n.Text, n.Attributes...)
 	}
@@ -186,6 +209,7 @@ func (t *term) unlock() {
 func (t *term) tick(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	for {
 		select {
 		case <-timer.C:
@@ -193,17 +217,22 @@ func (t *term) tick(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
+
 		t.mu.Lock()
 		now := time.Now()
-		// Check t.nextTick rather than Leader.NextTick: another call may already have fired a timer that waiting workers
-		// still depend on.
+
+		// Check t.nextTick rather than Leader.NextTick: another call may already have fired a timer that waiting
+		// workers still depend on.
 		if !t.nextTick.IsZero() && !t.nextTick.After(now) {
 			t.node.View(func(s *state.State) { t.leader.Tick(s, now) })
 		}
+
 		due, pending := t.leader.NextTick()
-		if t.nextTick = due; !pending {
+		t.nextTick = due
+		if !pending {
 			t.nextTick = time.Time{}
 		}
+
 		t.unlock()
 		timer.Stop()
 		if pending {
@@ -217,21 +246,26 @@ func (t *term) tick(ctx context.Context) error {
 func (t *term) feedLeader(ctx context.Context) error {
 	watch, stopWatch := startWatch(t.node)
 	defer stopWatch()
+
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Begin(s, now) })
 	for {
 		for name, reopened := range watch.take().Campaigns {
 			t.rescan(name, reopened)
 		}
+
 		t.mu.Lock()
 		extensions := t.leader.Extensions()
 		t.unlock()
+
 		var retry <-chan time.Time
 		if len(extensions) > 0 {
-			if _, err := t.node.Propose(ctx, state.Command{Commit: &state.Commit{Extensions: extensions}}); err != nil && ctx.Err() == nil {
+			_, err := t.node.Propose(ctx, state.Command{Commit: &state.Commit{Extensions: extensions}})
+			if err != nil && ctx.Err() == nil {
 				t.log.Warn("cannot reserve more indices", "error", err)
 				retry = time.After(retryAfter)
 			}
 		}
+
 		select {
 		case <-watch.wake:
 		case <-t.reserveNeeded:
@@ -253,12 +287,14 @@ func (t *term) replicateHolds(ctx context.Context) error {
 		var retry <-chan time.Time
 		var holds []*state.HoldWorker
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { holds = l.HoldCommands(s, now) })
+
 		for _, h := range holds {
 			if _, err := t.node.Propose(ctx, state.Command{HoldWorker: h}); err != nil && ctx.Err() == nil {
 				t.log.Warn("cannot replicate a worker hold; retrying", "worker", h.Worker, "error", err)
 				retry = time.After(retryAfter)
 			}
 		}
+
 		select {
 		case <-t.holdsChanged:
 		case <-retry:
@@ -291,28 +327,36 @@ const reportEvery = 5 * time.Second
 func (t *term) reportMeters(ctx context.Context) error {
 	ticker := time.NewTicker(reportEvery)
 	defer ticker.Stop()
+
 	for {
 		if !wait.For(ctx, ticker.C) {
 			return context.Cause(ctx)
 		}
+
 		var readings []state.Meter
 		var pauses, overBudget []*state.SteerCampaign
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-			readings, pauses = l.PendingMeters(s, now), l.PauseCommands(s, now)
+			readings = l.PendingMeters(s, now)
+			pauses = l.PauseCommands(s, now)
 			overBudget = l.OverBudget(s, now)
 		})
+
 		for _, pause := range overBudget {
 			_, err := t.node.Propose(ctx, state.Command{SteerCampaign: pause})
-			t.log.Warn("pausing a campaign that would exceed a budget", "campaign", pause.Campaign, "why", pause.Reason, "error", err)
+			t.log.Warn("pausing a campaign that would exceed a budget",
+				"campaign", pause.Campaign, "why", pause.Reason, "error", err)
 		}
+
 		for _, pause := range pauses {
 			_, err := t.node.Propose(ctx, state.Command{SteerCampaign: pause})
 			t.log.Warn("pausing a campaign that keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
 				"remedy", "remove the cause, then: hone campaign resume "+pause.Campaign, "error", err)
 		}
+
 		if len(readings) == 0 {
 			continue
 		}
+
 		if _, err := t.node.Propose(ctx, state.Command{Account: &state.Account{Meters: readings}}); err != nil {
 			if ctx.Err() == nil {
 				t.log.Warn("cannot replicate meter readings; retrying", "error", err)

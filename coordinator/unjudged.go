@@ -15,19 +15,24 @@ import (
 // UnjudgedUnits returns the units with open indices that contain wanted samples, and adds those samples to found (C35).
 // It searches the deliveries that await a response, and reads the bundles that are staged without a delivery, as after
 // a failover.
-func (c *Coordinator) UnjudgedUnits(ctx context.Context, wanted, found map[loop.Digest]bool) (units []state.UnjudgedUnit, _ error) {
+func (c *Coordinator) UnjudgedUnits(
+	ctx context.Context, wanted, found map[loop.Digest]bool,
+) (units []state.UnjudgedUnit, _ error) {
 	t, err := c.currentTerm()
 	if err != nil || len(wanted) == 0 {
 		return nil, err
 	}
+
 	recordMatch := func(u loop.Unit, digest loop.Digest) {
 		if !wanted[digest] {
 			return
 		}
 		if _, status := t.unitStatus(u); status.Fresh > 0 {
-			units, found[digest] = append(units, state.UnjudgedUnit{Unit: u, Open: status.Fresh}), true
+			units = append(units, state.UnjudgedUnit{Unit: u, Open: status.Fresh})
+			found[digest] = true
 		}
 	}
+
 	// Search the deliveries in the inbox, whose digests are in memory.
 	inInbox := map[stagedUnit]bool{}
 	for _, d := range t.inbox.deliveries() {
@@ -36,18 +41,21 @@ func (c *Coordinator) UnjudgedUnits(ctx context.Context, wanted, found map[loop.
 			recordMatch(d.Unit, sample.Digest)
 		}
 	}
+
 	// Search the other staged units that have an open index, by reading their bundles.
 	staged, err := t.listStaged(ctx)
 	for _, s := range staged {
 		if _, status := t.unitStatus(s.unit); status.Fresh == 0 || inInbox[stagedUnit{worker: s.worker, unit: s.unit}] {
 			continue
 		}
+
 		bundle, _, err := c.options.Staging.OpenStaged(ctx, s.worker, s.unit.ID(), loop.Bundle)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err != nil {
 			return nil, err
 		}
+
 		// The gates refuse a malformed bundle, so only a failure to read it is an error.
 		for sample := range api.DecodeSamples(bundle) {
 			recordMatch(s.unit, sample.Digest)
@@ -57,6 +65,7 @@ func (c *Coordinator) UnjudgedUnits(ctx context.Context, wanted, found map[loop.
 			return nil, err
 		}
 	}
+
 	return slices.Compact(units), err
 }
 

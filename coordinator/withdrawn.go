@@ -19,10 +19,13 @@ type Manifests interface {
 }
 
 // WithdrawnRows returns the numbers and the contents of the rows that were withdrawn after a version was published.
-func WithdrawnRows(ctx context.Context, manifests Manifests, v *state.DatasetVersion) (numbers []uint64, _ []loop.ManifestRow, _ error) {
+func WithdrawnRows(
+	ctx context.Context, manifests Manifests, v *state.DatasetVersion,
+) (numbers []uint64, _ []loop.ManifestRow, _ error) {
 	var names []loop.Name
 	for number, name := range v.RevokedRows() {
-		numbers, names = append(numbers, number), append(names, name)
+		numbers = append(numbers, number)
+		names = append(names, name)
 	}
 	if len(names) == 0 {
 		return nil, nil, nil
@@ -35,7 +38,9 @@ func WithdrawnRows(ctx context.Context, manifests Manifests, v *state.DatasetVer
 // loop.AnyTrainingSet stands for every dataset version. The set still contains them (C13), so a job that reads it
 // posts their outcomes or scores too. These are stored as usual but add no evidence, because a withdrawn sample's
 // scenario is unknown.
-func Withdrawn(ctx context.Context, n *replica.Node, manifests Manifests, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
+func Withdrawn(
+	ctx context.Context, n *replica.Node, manifests Manifests, space, evalSet string, digests []loop.Digest,
+) (map[loop.Digest]loop.Resolved, error) {
 	var sets []state.DatasetVersion
 	var latest state.SpaceVersion
 	n.ViewAs(ctx, func(s *state.State) {
@@ -46,15 +51,19 @@ func Withdrawn(ctx context.Context, n *replica.Node, manifests Manifests, space,
 			}
 			return
 		}
+
 		name, versionText, _ := strings.Cut(evalSet, "@")
 		version, _ := strconv.Atoi(versionText) // 0 is the latest
 		set, _ := s.Dataset(name, max(version, 0))
 		sets = append(sets, set)
 	})
+
 	if latest.Space == nil {
 		return nil, nil
 	}
-	wanted, found := lists.Set(digests), make(map[loop.Digest]loop.Resolved)
+
+	wanted := lists.Set(digests)
+	found := make(map[loop.Digest]loop.Resolved)
 	for i := len(sets) - 1; i >= 0 && len(found) < len(wanted); i-- {
 		_, rows, err := WithdrawnRows(ctx, manifests, &sets[i])
 		if err != nil {
@@ -71,6 +80,12 @@ func Withdrawn(ctx context.Context, n *replica.Node, manifests Manifests, space,
 
 func withdrawnSample(space *loop.Space, digest loop.Digest, domain loop.Domain, weight float64) loop.Resolved {
 	n := len(space.Factors)
-	return loop.Resolved{SpaceVersion: space.Version, Digest: digest, Domain: domain, Weight: weight, Withdrawn: true,
-		Scenario: loop.Scenario{Codes: slices.Repeat([]loop.Code{loop.Unknown}, n), Fractions: make([]uint32, n)}}
+	return loop.Resolved{
+		SpaceVersion: space.Version,
+		Digest:       digest,
+		Domain:       domain,
+		Weight:       weight,
+		Withdrawn:    true,
+		Scenario:     loop.Scenario{Codes: slices.Repeat([]loop.Code{loop.Unknown}, n), Fractions: make([]uint32, n)},
+	}
 }

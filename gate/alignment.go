@@ -39,8 +39,17 @@ func (Alignment) Members() []string { return []string{anyImage} }
 // Parameters declares reference and class, and those of every calibrated gate.
 func (Alignment) Parameters() []loop.GateParameter {
 	return append([]loop.GateParameter{
-		{Name: "reference", Type: loop.ParameterDataset, Required: true, Doc: "A dataset of real images with their classes"},
-		{Name: "class", Type: loop.ParameterString, Doc: "The factor that holds the class. Default: the factor named class or label, if there is one"},
+		{
+			Name:     "reference",
+			Type:     loop.ParameterDataset,
+			Required: true,
+			Doc:      "A dataset of real images with their classes",
+		},
+		{
+			Name: "class",
+			Type: loop.ParameterString,
+			Doc:  "The factor that holds the class. Default: the factor named class or label, if there is one",
+		},
 	}, CalibrationParameters()...)
 }
 
@@ -50,15 +59,21 @@ func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan,
 	if err := json.Unmarshal(parameters, &values); err != nil {
 		return Plan{}, err
 	}
+
 	class, err := classParameter(space, values)
 	if err != nil {
 		return Plan{}, err
 	}
-	plan := Plan{FitShare: alignmentFitShare, Checks: []Check{{Name: "distance", Problem: "the image is unlike the reference"}}}
+
+	plan := Plan{
+		FitShare: alignmentFitShare,
+		Checks:   []Check{{Name: "distance", Problem: "the image is unlike the reference"}},
+	}
 	if class >= 0 {
 		plan.Checks[0].Problem += " images of its class"
 		plan.Checks = append(plan.Checks, Check{Name: "label_ratio", Floor: new(1.0), Flag: ScoreSuspectedLabel})
 	}
+
 	checks := len(plan.Checks)
 	plan.Fit = func(ctx context.Context, data *Data) (Scorer, error) {
 		references, err := classReferences(ctx, data, class)
@@ -85,21 +100,28 @@ func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Cl
 		digest loop.Digest
 		vector []float32
 	}
-	limit, byClass, problem := maxPerClass, map[int][]reference{}, "none has a class"
+	limit := maxPerClass
+	byClass := map[int][]reference{}
+	problem := "none has a class"
 	if class >= 0 {
 		limit = min(maxPerClass, max(minPerClass, maxNeighbours/len(data.Space.Factors[class].Levels)))
 	}
+
 	for s, err := range data.Samples(ctx, "reference") {
 		if err != nil {
 			return nil, err
 		}
+
 		// Each class's references stay sorted by digest and cut to limit. Skip a sample that would be cut at once,
 		// before decoding it, and one without a class.
 		label := classOf(s, class)
-		at, _ := slices.BinarySearchFunc(byClass[label], s.Digest, func(r reference, d loop.Digest) int { return bytes.Compare(r.digest[:], d[:]) })
-		if at == limit || class >= 0 && s.Scenario.Codes[class] == loop.Unknown {
+		at, _ := slices.BinarySearchFunc(byClass[label], s.Digest, func(r reference, d loop.Digest) int {
+			return bytes.Compare(r.digest[:], d[:])
+		})
+		if at == limit || (class >= 0 && s.Scenario.Codes[class] == loop.Unknown) {
 			continue
 		}
+
 		img, err := s.mainImage()
 		if err != nil {
 			problem = err.Error()
@@ -108,9 +130,12 @@ func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Cl
 		references := slices.Insert(byClass[label], at, reference{s.Digest, neighbours.Normalised(img)})
 		byClass[label] = lists.Head(references, limit)
 	}
+
 	if len(byClass) == 0 {
-		return nil, fmt.Errorf("%s has too few usable samples to compare with: %s", data.Setup.References["reference"], problem)
+		return nil, fmt.Errorf("%s has too few usable samples to compare with: %s",
+			data.Setup.References["reference"], problem)
 	}
+
 	classes := new(neighbours.Classes)
 	for _, label := range lists.SortedKeys(byClass) {
 		for _, r := range byClass[label] {

@@ -28,9 +28,19 @@ type artifactCheck struct {
 // artifactChecks lists the checks. Below its floor a score does not indicate the fault, however uniform the references
 // are. No check has a default threshold: valid renderings have flat colours, dithering and tiled textures.
 var artifactChecks = []artifactCheck{
-	{Check: Check{Name: "checkerboard", Problem: "the image has a checkerboard pattern", Floor: new(8.0)}, score: (*artifacts.Image).Checkerboard},
-	{Check: Check{Name: "banding", Problem: "the image has banding", Floor: new(0.75)}, score: (*artifacts.Image).Banding},
-	{Check: Check{Name: "repeats", Problem: "the image has a repeated patch", Floor: new(12.0)}, score: (*artifacts.Image).Repeats, optIn: true},
+	{
+		Check: Check{Name: "checkerboard", Problem: "the image has a checkerboard pattern", Floor: new(8.0)},
+		score: (*artifacts.Image).Checkerboard,
+	},
+	{
+		Check: Check{Name: "banding", Problem: "the image has banding", Floor: new(0.75)},
+		score: (*artifacts.Image).Banding,
+	},
+	{
+		Check: Check{Name: "repeats", Problem: "the image has a repeated patch", Floor: new(12.0)},
+		score: (*artifacts.Image).Repeats,
+		optIn: true,
+	},
 	// Noise is last, because the first check that fails gives the reason, and a checkerboard raises this score, too. It
 	// has no floor: valid 16-bit images may have a small fraction of a level.
 	{Check: Check{Name: "noise", Problem: "the image is noisy"}, score: (*artifacts.Image).Noise},
@@ -48,9 +58,21 @@ func (Artifacts) Members() []string { return []string{anyImage} }
 // Parameters declares reference, checks and bits, and those of every calibrated gate.
 func (Artifacts) Parameters() []loop.GateParameter {
 	return append([]loop.GateParameter{
-		{Name: "reference", Type: loop.ParameterDataset, Doc: "A dataset of valid images, whose scores set the thresholds"},
-		{Name: "checks", Type: loop.ParameterList, Doc: "Any of noise, checkerboard, banding and repeats. Default: all but repeats"},
-		{Name: "bits", Type: loop.ParameterInteger, Doc: "The low bits that 16-bit images use, such as 12 for values up to 4095. Default: 16"},
+		{
+			Name: "reference",
+			Type: loop.ParameterDataset,
+			Doc:  "A dataset of valid images, whose scores set the thresholds",
+		},
+		{
+			Name: "checks",
+			Type: loop.ParameterList,
+			Doc:  "Any of noise, checkerboard, banding and repeats. Default: all but repeats",
+		},
+		{
+			Name: "bits",
+			Type: loop.ParameterInteger,
+			Doc:  "The low bits that 16-bit images use, such as 12 for values up to 4095. Default: 16",
+		},
 	}, CalibrationParameters()...)
 }
 
@@ -63,6 +85,7 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 	if err := json.Unmarshal(parameters, &params); err != nil {
 		return Plan{}, err
 	}
+
 	bits := 0
 	if params.Bits != nil {
 		if *params.Bits < 8 || *params.Bits > 16 {
@@ -71,10 +94,12 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 		}
 		bits = int(*params.Bits)
 	}
+
 	checks, err := chosenArtifactChecks(params.Checks)
 	if err != nil {
 		return Plan{}, err
 	}
+
 	score := scoringImages(func(_ *Sample, img image.Image) Scored {
 		picture := artifacts.New(img, bits)
 		return Scored{Values: lists.Map(checks, func(c artifactCheck) float64 { return c.score(picture) })}
@@ -89,15 +114,22 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 func chosenArtifactChecks(requested []any) (checks []artifactCheck, err error) {
 	var names []string
 	for _, check := range artifactChecks {
-		if names = append(names, check.Name); slices.Contains(requested, any(check.Name)) || requested == nil && !check.optIn {
+		names = append(names, check.Name)
+		if slices.Contains(requested, any(check.Name)) || (requested == nil && !check.optIn) {
 			checks = append(checks, check)
 		}
 	}
+
 	for i, item := range requested {
 		if name, _ := item.(string); !slices.Contains(names, name) {
-			return nil, &loop.Error{Field: invalid.Index("checks", i), Problem: "there is no check " + jsonText(item), Remedy: spec.Suggest(name, names)}
+			return nil, &loop.Error{
+				Field:   invalid.Index("checks", i),
+				Problem: "there is no check " + jsonText(item),
+				Remedy:  spec.Suggest(name, names),
+			}
 		}
 	}
+
 	if len(checks) == 0 {
 		return nil, invalid.Errorf("checks", "the list is empty").WithRemedy("name a check, or remove the parameter")
 	}

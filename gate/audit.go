@@ -45,7 +45,8 @@ type targets struct {
 	neighbours.Records
 	// members counts the protected records, which come first.
 	members int
-	// spacings holds each record's distance to the nearest other protected record, which the attacker is assumed to know.
+	// spacings holds each record's distance to the nearest other protected record, which the attacker is assumed to
+	// know.
 	spacings []float64
 }
 
@@ -53,14 +54,17 @@ type targets struct {
 func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	if a.targets != nil {
 		return a.targets, nil
 	}
+
 	// Take members at even intervals from the protected records.
 	attacked := &targets{members: min(a.protected.Len(), maxAttacked)}
 	for i := range attacked.members {
 		attacked.Add(a.protected.At(i * a.protected.Len() / attacked.members))
 	}
+
 	// Take about maxAttacked holdout records. Four bytes of a digest serve as a uniform number in [0, 1), so each
 	// record is chosen with probability maxAttacked/holdout.Samples, and every audit chooses the same.
 	holdout := a.data.Setup.References["holdout"]
@@ -77,9 +81,11 @@ func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
 			attacked.Add(r)
 		}
 	}
+
 	if attacked.Len() == attacked.members {
 		return nil, fmt.Errorf("%s has no usable record that is not also protected", holdout)
 	}
+
 	for i := range attacked.Len() {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -107,22 +113,27 @@ func (s *Stage) recordOf(ctx context.Context, sample *Sample, recordSide int) (*
 
 // NewAudit starts a membership-inference audit without samples. It returns nil if none of the named gates has one, and
 // otherwise waits until that gate is loaded.
-func (s *Stage) NewAudit(ctx context.Context, space *loop.Space, names []string, gating *loop.Gating) (loop.Auditing, error) {
+func (s *Stage) NewAudit(
+	ctx context.Context, space *loop.Space, names []string, gating *loop.Gating,
+) (loop.Auditing, error) {
 	if _, builtIn := s.gates[Privacy{}.Name()].(Privacy); !builtIn || !slices.Contains(names, Privacy{}.Name()) {
 		return nil, nil //nolint:nilnil // there is nothing to audit
 	}
+
 	// Gates that only gate machines have do not matter, except for their share of the budget.
 	names = s.ownGates(names)
 	all, err := s.configure(space, names, gating)
 	if err != nil {
 		return nil, err
 	}
+
 	// Load and calibrate the gate privacy, because the attacks need to know its threshold.
 	c := &all[slices.Index(names, Privacy{}.Name())]
 	loaded := s.findLoad(space, c, true)
 	if err := loaded.wait(ctx, 0); err != nil {
 		return nil, err
 	}
+
 	calibrated, err := loaded.result(space, c, gating, shareOfBudget(all, gating))
 	if err != nil {
 		return nil, err
@@ -131,10 +142,16 @@ func (s *Stage) NewAudit(ctx context.Context, space *loop.Space, names []string,
 	if err != nil {
 		return nil, err
 	}
+
 	// No target has a sample near it yet. The gate's only check scores 1 minus the copy ratio, and has one stratum
 	// (""), so 1 minus its threshold is a copy ratio.
-	return &audit{auditor: loaded.auditor, stage: s, attacked: attacked, evidence: slices.Repeat([]membership.Record{{Ratio: math.Inf(1)}}, attacked.Len()),
-		radius: max(certainCopy, 1-calibrated.(*Calibrated).Thresholds("")[0].Value)}, nil
+	return &audit{
+		auditor:  loaded.auditor,
+		stage:    s,
+		attacked: attacked,
+		evidence: slices.Repeat([]membership.Record{{Ratio: math.Inf(1)}}, attacked.Len()),
+		radius:   max(certainCopy, 1-calibrated.(*Calibrated).Thresholds("")[0].Value),
+	}, nil
 }
 
 // audit implements loop.Auditing. It retains two numbers per target, however many samples it reads.
@@ -166,11 +183,13 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 	var mu sync.Mutex
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(max(1, cap(a.stage.workerSlots)/2)) // the other half is left to the gates
+
 	for sample, err := range parsedSamples(samples) {
 		if err != nil || groupCtx.Err() != nil {
 			group.Go(func() error { return err })
 			break
 		}
+
 		a.samples++
 		group.Go(func() error {
 			r, err := a.stage.recordOf(groupCtx, sample, a.recordSide)
@@ -184,6 +203,7 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 			return nil
 		})
 	}
+
 	return cmp.Or(group.Wait(), ctx.Err())
 }
 
@@ -192,8 +212,10 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 // sample is to it than to the second nearest, as a difference of squared distances in units of its spacing.
 func (a *audit) recordMatches(matches []neighbours.Match) {
 	for i, m := range matches {
-		r, spacing := &a.evidence[m.Position], a.attacked.spacings[m.Position]
-		if r.Ratio = min(r.Ratio, m.Distance/spacing); i == 0 {
+		r := &a.evidence[m.Position]
+		spacing := a.attacked.spacings[m.Position]
+		r.Ratio = min(r.Ratio, m.Distance/spacing)
+		if i == 0 {
 			next := matches[1].Distance
 			r.Margin = max(r.Margin, (next*next-m.Distance*m.Distance)/(spacing*spacing))
 		}
@@ -203,9 +225,19 @@ func (a *audit) recordMatches(matches []neighbours.Match) {
 // Result runs the attacks on the evidence so far, and reports the strongest.
 func (a *audit) Result() loop.Audit {
 	attacked := a.attacked
-	result, references := membership.Audit(a.evidence[:attacked.members], a.evidence[attacked.members:], a.radius), a.data.Setup.References
-	out := loop.Audit{Protected: references["protected"].String(), Holdout: references["holdout"].String(), Members: attacked.members, NonMembers: attacked.Len() - attacked.members,
-		Samples: a.samples, Attack: result.Attack, TPR: result.Rate, Lower: result.Lower, Upper: result.Upper}
+	result := membership.Audit(a.evidence[:attacked.members], a.evidence[attacked.members:], a.radius)
+	references := a.data.Setup.References
+	out := loop.Audit{
+		Protected:  references["protected"].String(),
+		Holdout:    references["holdout"].String(),
+		Members:    attacked.members,
+		NonMembers: attacked.Len() - attacked.members,
+		Samples:    a.samples,
+		Attack:     result.Attack,
+		TPR:        result.Rate,
+		Lower:      result.Lower,
+		Upper:      result.Upper,
+	}
 	if a.parameters.MaxTPR != nil {
 		out.Bound = *a.parameters.MaxTPR
 	}

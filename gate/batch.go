@@ -44,20 +44,25 @@ type batchable struct {
 	verdict *loop.Verdict
 }
 
-// callBatched judges a sample in a batch. The sample that is granted a slot takes waiting samples along, so a slot never
-// idles to fill a batch. If a batch fails, its samples are retried alone: only a sample's own failure fails its delivery.
-func (t *deliveryJudge) callBatched(ctx context.Context, slots *slots, g Batched, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
+// callBatched judges a sample in a batch. The sample that is granted a slot takes waiting samples along, so a slot
+// never idles to fill a batch. If a batch fails, its samples are retried alone: only a sample's own failure fails its
+// delivery.
+func (t *deliveryJudge) callBatched(
+	ctx context.Context, slots *slots, g Batched, s *Sample,
+) (ok bool, reason string, scores []loop.Score, err error) {
 	self := &batchable{judge: t, gate: g, sample: s, alone: slots.isSuspect(s.Digest)}
 	for {
 		self.taken = false
 		if err := slots.wait(ctx, &waiter{rank: t.rank, batchable: self}); err != nil {
 			return false, "", nil, err
 		}
+
 		if !self.taken {
 			if err := t.runBatch(ctx, slots, self); err != nil {
 				return false, "", nil, err
 			}
 		}
+
 		if v := self.verdict; v != nil {
 			return v.Accepted, v.Reason, v.Scores, nil
 		}
@@ -71,20 +76,25 @@ func (t *deliveryJudge) callBatched(ctx context.Context, slots *slots, g Batched
 // alone in the batch and failed.
 func (t *deliveryJudge) runBatch(ctx context.Context, slots *slots, self *batchable) error {
 	companions := slots.dequeueBatch(self)
-	members, samples := []*batchable{self}, []*Sample{self.sample}
+	members := []*batchable{self}
+	samples := []*Sample{self.sample}
 	for _, w := range companions {
-		members, samples = append(members, w.batchable), append(samples, w.sample)
+		members = append(members, w.batchable)
+		samples = append(samples, w.sample)
 	}
+
 	start := time.Now()
 	verdicts, err := safeJudgeBatch(ctx, self.gate, samples)
 	perSample := time.Since(start) / time.Duration(len(samples))
 	failed := err != nil && ctx.Err() == nil
 	for i, m := range members {
-		if m.alone = m.alone || failed; err == nil {
+		m.alone = m.alone || failed
+		if err == nil {
 			m.verdict = &verdicts[i]
 			t.stage.latencies.observe(self.gate.Name(), t.definition.Generator, slots.size, perSample)
 		}
 	}
+
 	slots.finish(samples, failed)
 	for _, w := range companions {
 		close(w.ready)
@@ -98,7 +108,8 @@ func (t *deliveryJudge) runBatch(ctx context.Context, slots *slots, self *batcha
 // safeJudgeBatch is safeJudge for a batch.
 func safeJudgeBatch(ctx context.Context, g Batched, samples []*Sample) (verdicts []loop.Verdict, err error) {
 	defer recoverAs(&err)
-	if verdicts, err = g.JudgeBatch(ctx, samples); err == nil && len(verdicts) != len(samples) {
+	verdicts, err = g.JudgeBatch(ctx, samples)
+	if err == nil && len(verdicts) != len(samples) {
 		err = fmt.Errorf("%d verdicts for %d samples", len(verdicts), len(samples))
 	}
 	return verdicts, err
@@ -109,6 +120,7 @@ func safeJudgeBatch(ctx context.Context, g Batched, samples []*Sample) (verdicts
 func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	// The even share, rounded up, of the samples that are in batches, waiting, or self.
 	size := min(s.batch, (s.inBatches+len(s.waiting)+s.size)/s.size)
 	if !self.alone && size > 1 {
@@ -116,13 +128,17 @@ func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 		s.waiting = slices.DeleteFunc(s.waiting, func(w *waiter) bool {
 			// A waiter stays if the batch is full, it must be judged alone, its index is in the batch, or it needs
 			// another call.
-			if len(indices) == size || w.batchable == nil || w.alone || indices[w.sample.Name.Index] || !self.sameCall(w.batchable) {
+			if len(indices) == size || w.batchable == nil || w.alone ||
+				indices[w.sample.Name.Index] || !self.sameCall(w.batchable) {
 				return false
 			}
-			w.taken, indices[w.sample.Name.Index], companions = true, true, append(companions, w)
+			indices[w.sample.Name.Index] = true
+			companions = append(companions, w)
+			w.taken = true
 			return true
 		})
 	}
+
 	s.inBatches += 1 + len(companions)
 	return companions
 }
@@ -130,7 +146,8 @@ func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 // sameCall reports whether two samples are of one campaign and for the same configured gate.
 func (a *batchable) sameCall(b *batchable) bool {
 	return a.judge == b.judge ||
-		a.judge.delivery.Unit.Campaign == b.judge.delivery.Unit.Campaign && reflect.ValueOf(a.gate).Comparable() && a.gate == b.gate
+		(a.judge.delivery.Unit.Campaign == b.judge.delivery.Unit.Campaign &&
+			reflect.ValueOf(a.gate).Comparable() && a.gate == b.gate)
 }
 
 // finish releases a batch's slot. It remembers a sample that failed alone, whose redeliveries would otherwise fail

@@ -40,17 +40,21 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 	if err != nil {
 		return false, err.Error(), nil, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 	}
+
 	span := rangeOf(decoded)
+
 	// Compare 16-bit values, in which one 8-bit level is 257, or less if the image uses only the low bits.
 	level := uint32(257)
 	if _, high, is16Bit := imagefile.ValueRange(decoded); is16Bit {
 		level = uint32(imagefile.WhiteFor(high) / 255)
 	}
+
 	scores := []loop.Score{{Name: "range", Value: min(1, float64(span)/float64(255*level))}}
 	if span <= 2*level {
 		m, _ := annotation.MainImage(s.Members)
 		levels := (span + level - 1) / level
-		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels", m.Ext, levels), scores, nil
+		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels",
+			m.Ext, levels), scores, nil
 	}
 	return true, "", scores, nil
 }
@@ -81,6 +85,7 @@ func rangeOf(img image.Image) uint32 {
 			}
 		}
 	}
+
 	return e.widest()
 }
 
@@ -99,10 +104,12 @@ func (e *extremes) addPixel(red, green, blue, alpha uint32) {
 }
 
 func (e *extremes) addGray16(row []byte) {
-	low, high := uint32(0xffff), uint32(0)
+	low := uint32(0xffff)
+	high := uint32(0)
 	for ; len(row) >= 2; row = row[2:] {
 		v := uint32(binary.BigEndian.Uint16(row))
-		low, high = min(low, v), max(high, v)
+		low = min(low, v)
+		high = max(high, v)
 	}
 	e.add(0, low, high)
 }
@@ -128,7 +135,8 @@ func (e *extremes) addNRGBA(row []byte) {
 func byteRange(row []byte) (low, high uint32) {
 	low = 0xff
 	for i := 0; i < len(row); i += 4 {
-		low, high = min(low, uint32(row[i])), max(high, uint32(row[i]))
+		low = min(low, uint32(row[i]))
+		high = max(high, uint32(row[i]))
 	}
 	return low, high
 }

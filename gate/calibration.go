@@ -62,7 +62,8 @@ func (t strataScores) add(stratum string, values []float64) {
 func (c *configuredGate) score(ctx context.Context, scorer Scorer, s *Sample) (scored Scored, err error) {
 	defer recoverAs(&err)
 	scored, err = scorer(ctx, s)
-	if err == nil && scored.Reject == "" && (len(scored.Values) != len(c.plan.Checks) || slices.ContainsFunc(scored.Values, func(x float64) bool { return math.IsInf(x, 0) })) {
+	if err == nil && scored.Reject == "" && (len(scored.Values) != len(c.plan.Checks) ||
+		slices.ContainsFunc(scored.Values, func(x float64) bool { return math.IsInf(x, 0) })) {
 		err = fmt.Errorf("expected %d finite scores, got %v", len(c.plan.Checks), scored.Values)
 	}
 	return scored, err
@@ -79,19 +80,23 @@ func (s *Stage) scoreEach(
 	if slots != nil {
 		group.SetLimit(slots.size)
 	}
+
 	for sample, err := range samples {
 		if err != nil || ctx.Err() != nil {
 			group.Go(func() error { return cmp.Or(err, ctx.Err()) })
 			break
 		}
+
 		group.Go(func() error {
 			res := &resources{stage: s}
 			defer res.release()
+
 			if slots == nil { // a slow gate program must not hold the slots of the built-in gates
 				if err := res.acquire(ctx, sample); err != nil {
 					return err
 				}
 			}
+
 			scored, err := c.score(ctx, scorer, sample)
 			if err != nil {
 				return fmt.Errorf("score %s: %w", sample.Name.Key(), err)
@@ -102,11 +107,14 @@ func (s *Stage) scoreEach(
 			return nil
 		})
 	}
+
 	return group.Wait()
 }
 
 // scoreReference scores the calibration part of the reference. It retains only scores.
-func (s *Stage) scoreReference(ctx context.Context, c *configuredGate, data *Data, scorer Scorer) (strataScores, error) {
+func (s *Stage) scoreReference(
+	ctx context.Context, c *configuredGate, data *Data, scorer Scorer,
+) (strataScores, error) {
 	scores := strataScores{}
 	reason := ""
 	samples := data.samples(ctx, c.plan.CalibrateOn, data.forCalibration)
@@ -121,7 +129,8 @@ func (s *Stage) scoreReference(ctx context.Context, c *configuredGate, data *Dat
 	}
 
 	if len(scores) == 0 && reason != "" {
-		return nil, fmt.Errorf("none of the samples of %s can be scored: %s", c.setup.References[c.plan.CalibrateOn], reason)
+		return nil, fmt.Errorf("none of the samples of %s can be scored: %s",
+			c.setup.References[c.plan.CalibrateOn], reason)
 	}
 	for _, checks := range scores {
 		for _, values := range checks {
@@ -136,12 +145,14 @@ func (s *Stage) scoreReference(ctx context.Context, c *configuredGate, data *Dat
 func (c *configuredGate) reviewedScores(
 	space *loop.Space, rescored map[loop.Digest][]float64,
 ) (unjudged, appealed strataScores) {
-	unjudged, appealed = strataScores{}, strataScores{}
+	unjudged = strataScores{}
+	appealed = strataScores{}
 	for _, r := range c.accepted {
 		values := rescored[r.digest]
 		if !r.outdated {
 			values = c.storedScores(r.Reviewed)
 		}
+
 		scores := unjudged
 		if r.RejectedBy == c.gate.Name() {
 			scores = appealed
@@ -150,6 +161,7 @@ func (c *configuredGate) reviewedScores(
 			scores.add(c.reviewedStratum(space, r.Reviewed), values)
 		}
 	}
+
 	return unjudged, appealed
 }
 
@@ -157,7 +169,8 @@ func (c *configuredGate) reviewedScores(
 func (c *configuredGate) storedScores(r *loop.Reviewed) []float64 {
 	return lists.Map(c.plan.Checks, func(check Check) float64 {
 		name := c.gate.Name() + "." + check.Name
-		if score, ok := lists.First(r.Scores, func(s loop.Score) bool { return s.Name == name }); ok {
+		score, ok := lists.First(r.Scores, func(s loop.Score) bool { return s.Name == name })
+		if ok {
 			return score.Value
 		}
 		return math.NaN()
@@ -209,12 +222,14 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 	if cached, ok := c.thresholds.Load(stratum); ok {
 		return cached.([]Threshold)
 	}
+
 	all := make([]Threshold, len(c.plan.Checks))
 	for i, check := range c.plan.Checks {
 		if x, ok := c.explicit[check.Name]; ok {
 			all[i] = Threshold{Value: x, Set: true, Explicit: true}
 			continue
 		}
+
 		alpha := c.alpha
 		if check.Flag != "" {
 			alpha = FlagRate
@@ -224,6 +239,7 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 			all[i].Value = max(all[i].Value, *check.Floor)
 		}
 	}
+
 	if c.reference[stratum] != nil || c.reviewed[stratum] != nil { // other strata are unbounded in number
 		c.thresholds.Store(stratum, all)
 	}
@@ -236,21 +252,27 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 // it by selection. Appealed scores were selected for being high, so they cannot establish a threshold, and count only
 // if they are above it. They can then only raise it, which keeps the bound on false rejections.
 func calibrate(alpha float64, reference, reviewed, appealed []float64) Threshold {
-	t, scores := Threshold{Needed: referencesNeeded(alpha)}, reference
+	t := Threshold{Needed: referencesNeeded(alpha)}
+	scores := reference
 	if shortfall := min(t.Needed-len(reference), len(reviewed)); shortfall > 0 {
 		scores = slices.Concat(reference, reviewed[:shortfall])
 		slices.Sort(scores)
 	}
+
 	t.References = len(scores)
 	rank := conformalRank(len(scores), alpha)
 	if rank > len(scores) {
 		return t
 	}
-	t.Value, t.Set = scores[rank-1], true
-	if above := slices.DeleteFunc(slices.Clone(appealed), func(x float64) bool { return x <= t.Value }); len(above) > 0 {
+
+	t.Value = scores[rank-1]
+	t.Set = true
+	above := slices.DeleteFunc(slices.Clone(appealed), func(x float64) bool { return x <= t.Value })
+	if len(above) > 0 {
 		scores = slices.Concat(scores, above)
 		slices.Sort(scores)
-		t.Value, t.References = scores[conformalRank(len(scores), alpha)-1], len(scores)
+		t.Value = scores[conformalRank(len(scores), alpha)-1]
+		t.References = len(scores)
 	}
 	return t
 }
@@ -262,16 +284,20 @@ func (c *Calibrated) Judge(ctx context.Context, s *Sample) (ok bool, reason stri
 	if err != nil || scored.Reject != "" {
 		return false, scored.Reject, nil, err
 	}
+
 	stratum := c.stratum(s)
 	var flags []string
 	if scored.Review {
 		flags = append(flags, ScoreReview)
 	}
+
 	for i, t := range c.Thresholds(stratum) {
-		check, x := c.plan.Checks[i], scored.Values[i]
+		check := c.plan.Checks[i]
+		x := scored.Values[i]
 		if math.IsNaN(x) {
 			continue
 		}
+
 		scores = append(scores, loop.Score{Name: check.Name, Value: x})
 		switch {
 		case !t.Set:
@@ -283,9 +309,11 @@ func (c *Calibrated) Judge(ctx context.Context, s *Sample) (ok bool, reason stri
 			reason = c.reason(check, t, stratum)
 		}
 	}
+
 	if c.plan.Private {
 		return reason == "", reason, nil, nil
 	}
+
 	if reason == "" {
 		slices.Sort(flags)
 		for _, flag := range slices.Compact(flags) {

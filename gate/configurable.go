@@ -101,8 +101,16 @@ type Scored struct {
 // CalibrationParameters declares by and thresholds, which the stage interprets for every calibrated gate.
 func CalibrationParameters() []loop.GateParameter {
 	return []loop.GateParameter{
-		{Name: "by", Type: loop.ParameterList, Doc: "The factors whose levels form the strata. Default: the class factor, if there is one"},
-		{Name: "thresholds", Type: loop.ParameterObject, Doc: "Explicit thresholds by check name. These checks are not calibrated"},
+		{
+			Name: "by",
+			Type: loop.ParameterList,
+			Doc:  "The factors whose levels form the strata. Default: the class factor, if there is one",
+		},
+		{
+			Name: "thresholds",
+			Type: loop.ParameterObject,
+			Doc:  "Explicit thresholds by check name. These checks are not calibrated",
+		},
 	}
 }
 
@@ -116,9 +124,9 @@ func ClassFactor(space *loop.Space) int {
 
 // References reads the datasets that gates' parameters name.
 type References interface {
-	// Samples yields, in manifest order, the samples of a dataset version whose digest keep accepts. Their scenarios are
-	// coded in space; factors and levels that the dataset lacks are loop.Unknown. It fails if the version's manifest is
-	// not the pinned one, and ends at the first error.
+	// Samples yields, in manifest order, the samples of a dataset version whose digest keep accepts. Their scenarios
+	// are coded in space; factors and levels that the dataset lacks are loop.Unknown. It fails if the version's
+	// manifest is not the pinned one, and ends at the first error.
 	Samples(ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool) iter.Seq2[*Sample, error]
 }
 
@@ -180,14 +188,23 @@ func (d *Data) samples(ctx context.Context, parameter string, keep func(loop.Dig
 type MemoryReferences map[string][]*Sample
 
 // Samples yields copies of the dataset's samples.
-func (m MemoryReferences) Samples(_ context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool) iter.Seq2[*Sample, error] {
+func (m MemoryReferences) Samples(
+	_ context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool,
+) iter.Seq2[*Sample, error] {
 	return func(yield func(*Sample, error) bool) {
 		samples, ok := m[r.Dataset]
 		if !ok {
 			yield(nil, loop.NotFound("dataset", "there is no dataset %q", r.Dataset))
 		}
+
 		for i, s := range samples {
-			c := &Sample{Space: space, Name: s.Name, Scenario: s.Scenario, Members: s.Members, Digest: s.Digest}
+			c := &Sample{
+				Space:    space,
+				Name:     s.Name,
+				Scenario: s.Scenario,
+				Members:  s.Members,
+				Digest:   s.Digest,
+			}
 			if c.Digest.IsZero() {
 				c.Digest = sha256.Sum256(binary.BigEndian.AppendUint64(nil, uint64(i)))
 			}

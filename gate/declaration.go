@@ -23,7 +23,9 @@ type Declaration struct {
 
 // Declarations describes the stage's gates, by name.
 func (s *Stage) Declarations() map[string]Declaration {
-	all, members, parameters := make(map[string]Declaration, len(s.gates)), s.Members(), s.Parameters()
+	all := make(map[string]Declaration, len(s.gates))
+	members := s.Members()
+	parameters := s.Parameters()
 	for name, g := range s.gates {
 		_, version, _ := strings.Cut(versionsOf([]Gate{g}), "@")
 		d := Declaration{Version: version, Members: members[name], Parameters: parameters[name]}
@@ -59,5 +61,7 @@ func (g remoteGate) Members() []string                { return g.declared.Member
 func (g remoteGate) Parameters() []loop.GateParameter { return g.declared.Parameters }
 
 func (g remoteGate) Configure(*loop.Space, json.RawMessage) (Plan, error) {
-	return Plan{Load: func(context.Context, *Data) (Gate, error) { return nil, errors.New("it runs on gate machines") }}, nil
+	return Plan{Load: func(context.Context, *Data) (Gate, error) {
+		return nil, errors.New("it runs on gate machines")
+	}}, nil
 }

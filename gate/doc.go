@@ -41,7 +41,7 @@
 //
 // I7: no generated sample reaches a pack unless it passed every gate of its campaign. C16: final keys name only bytes
 // that were rehashed here. C17: packs are durable before a delivery is returned. C5 and C4: seed and scenario are
-// derived from the name, never taken from the worker. C27: gates of scope sample, in parallel. C31: nothing that is stored
-// describes a protected record; [Stage.NewAudit] returns aggregates only. C28: [Duplicates]
-// stores a fingerprint in the sample's row.
+// derived from the name, never taken from the worker. C27: gates of scope sample, in parallel. C31: nothing that is
+// stored describes a protected record; [Stage.NewAudit] returns aggregates only. C28: [Duplicates] stores a fingerprint
+// in the sample's row.
 package gate

@@ -37,10 +37,28 @@ func (Duplicates) Version() string { return "2" }
 // Parameters declares near, distance, members and within.
 func (Duplicates) Parameters() []loop.GateParameter {
 	return []loop.GateParameter{
-		{Name: "near", Type: loop.ParameterBoolean, Doc: "Whether near duplicates are rejected, besides exact copies. Default: true"},
-		{Name: "distance", Type: loop.ParameterInteger, Doc: fmt.Sprintf("The largest number of bits, of 256, in which near duplicates differ: 0 to %d. Default: %d", maxDistance, defaultDistance)},
-		{Name: "members", Type: loop.ParameterList, Doc: "The files to compare, such as [image.png, question.txt]. Default: the model's input, without labels"},
-		{Name: "within", Type: loop.ParameterList, Doc: "The factors in whose levels near duplicates must agree. Default: none, or all if the space has a sticky factor"},
+		{
+			Name: "near",
+			Type: loop.ParameterBoolean,
+			Doc:  "Whether near duplicates are rejected, besides exact copies. Default: true",
+		},
+		{
+			Name: "distance",
+			Type: loop.ParameterInteger,
+			Doc: fmt.Sprintf(
+				"The largest number of bits, of 256, in which near duplicates differ: 0 to %d. Default: %d",
+				maxDistance, defaultDistance),
+		},
+		{
+			Name: "members",
+			Type: loop.ParameterList,
+			Doc:  "The files to compare, such as [image.png, question.txt]. Default: the model's input, without labels",
+		},
+		{
+			Name: "within",
+			Type: loop.ParameterList,
+			Doc:  "The factors in whose levels near duplicates must agree. Default: none, or all if the space has a sticky factor",
+		},
 	}
 }
 
@@ -55,6 +73,7 @@ func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan
 	if err := json.Unmarshal(parameters, &p); err != nil {
 		return Plan{}, err
 	}
+
 	g := &fingerprinter{near: p.Near, distance: defaultDistance}
 	switch {
 	case !p.Near && (p.Distance != nil || p.Within != nil):
@@ -69,20 +88,26 @@ func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan
 	case p.Distance != nil:
 		g.distance = uint8(*p.Distance)
 	}
+
 	for i, item := range p.Members {
 		ext, _ := item.(string)
 		if ext == "" || strings.ContainsAny(ext, "/, ") || slices.Contains(g.members, ext) {
-			return Plan{}, invalid.Errorf(invalid.Index("members", i), "%s is not the name of a sample's file, or is named twice", jsonText(item)).
+			return Plan{}, invalid.Errorf(invalid.Index("members", i),
+				"%s is not the name of a sample's file, or is named twice", jsonText(item)).
 				WithRemedy("name a file, such as image.png")
 		}
 		g.members = append(g.members, ext)
 	}
+
 	slices.Sort(g.members)
 	var err error
-	if g.within, err = namedFactors(space, "within", p.Within); err != nil {
+	g.within, err = namedFactors(space, "within", p.Within)
+	if err != nil {
 		return Plan{}, err
 	}
+
 	slices.Sort(g.within)
+
 	// Consecutive samples share a sticky factor, such as a scene, and are meant to look alike.
 	if p.Within == nil && slices.ContainsFunc(space.Factors, func(f loop.Factor) bool { return f.Sticky > 1 }) {
 		g.within = lists.Indices(len(space.Factors))
@@ -126,10 +151,12 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 	if err != nil {
 		return f, err
 	}
+
 	main := slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == imageMember })
 	if main < 0 {
 		main = slices.IndexFunc(members, isImage)
 	}
+
 	// all collects the digests of all members, to find exact copies. group collects what near duplicates must share
 	// exactly: the members that are not hashed for similarity, and the levels of the factors in within.
 	var all, group []byte
@@ -151,6 +178,7 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 				f.Hash, f.Tone, f.Near = spectrum.Hash()
 			}
 		}
+
 		all = digest.Sum(all)
 		if main < 0 && g.isText(m) {
 			texts, group = appendText(texts, group, m)
@@ -158,15 +186,19 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 			group = digest.Sum(group)
 		}
 	}
+
 	if len(texts) > 0 && g.near {
 		f.Hash, f.Near = fingerprint.HashParts(texts)
 		f.Tone = fingerprint.TextTone
 	}
+
 	sum := sha256.Sum256(all)
 	for _, factor := range g.within {
 		group = binary.BigEndian.AppendUint32(group, uint32(s.Scenario.Codes[factor]))
 	}
-	f.Digest, f.Hash, f.Distance = fingerprint.Digest(sum[:]), f.Hash.Within(group), g.distance
+	f.Digest = fingerprint.Digest(sum[:])
+	f.Hash = f.Hash.Within(group)
+	f.Distance = g.distance
 	return f, nil
 }
 
@@ -180,6 +212,7 @@ func (g *fingerprinter) comparedMembers(s *Sample) ([]loop.Member, error) {
 		}
 		members = append(members, loop.Member{Ext: ext, Bytes: b})
 	}
+
 	if members == nil {
 		members = defaultMembers(s.Members)
 	}
@@ -199,7 +232,8 @@ func isImage(m loop.Member) bool {
 // verifyFingerprint checks the row of a sample that another process judged. Without a valid fingerprint the sample
 // would be published unchecked, or would make every pass fail.
 func (s *Stage) verifyFingerprint(gates []string, row *loop.SampleRow) error {
-	if _, builtIn := s.gates[loop.DuplicatesGate].(Duplicates); len(row.Fingerprint) == 0 && !(builtIn && slices.Contains(gates, loop.DuplicatesGate)) {
+	_, builtIn := s.gates[loop.DuplicatesGate].(Duplicates)
+	if len(row.Fingerprint) == 0 && !(builtIn && slices.Contains(gates, loop.DuplicatesGate)) {
 		return nil
 	}
 	_, err := fingerprint.Decode(row.Fingerprint)

@@ -43,21 +43,25 @@ func hasRoles(m loop.Member) bool { return isDialogue(m) && bytes.Contains(m.Byt
 func defaultMembers(all []loop.Member) (members []loop.Member) {
 	inputs := loop.InputMembers(all)
 	onlyText := !slices.ContainsFunc(inputs, func(m loop.Member) bool { return !isUTF8(m) })
-	onlyTags := onlyText && !slices.ContainsFunc(inputs, func(m loop.Member) bool { return len(m.Bytes) >= maxTag }) && !slices.ContainsFunc(all, isDialogue)
+	onlyTags := onlyText && !slices.ContainsFunc(inputs, func(m loop.Member) bool { return len(m.Bytes) >= maxTag }) &&
+		!slices.ContainsFunc(all, isDialogue)
 	for _, m := range all {
 		compared := slices.ContainsFunc(inputs, func(input loop.Member) bool { return input.Ext == m.Ext })
 		switch {
 		case isDialogue(m):
 			compared = onlyText || hasRoles(m)
 		case onlyText && suffix(m) == ".txt":
-			compared = loop.InputMembers([]loop.Member{m}) != nil && (len(m.Bytes) >= maxTag || !slices.ContainsFunc(all, hasRoles))
+			compared = loop.InputMembers([]loop.Member{m}) != nil &&
+				(len(m.Bytes) >= maxTag || !slices.ContainsFunc(all, hasRoles))
 		case onlyTags && inputs != nil && suffix(m) == ".json":
 			compared = !strings.HasPrefix(m.Ext, "label")
 		}
+
 		if compared {
 			members = append(members, m)
 		}
 	}
+
 	return members
 }
 
@@ -78,6 +82,7 @@ func appendText(parts []fingerprint.Part, exact []byte, m loop.Member) ([]finger
 	if suffix(m) != ".json" || !json.Valid(m.Bytes) || values.Decode(&document) != nil {
 		return append(parts, fingerprint.Part{Text: string(m.Bytes)}), exact
 	}
+
 	// answer is true within an assistant's message, and argument within the arguments of a tool call, where an ID is
 	// data.
 	var walk func(value any, answer, argument bool)
@@ -86,8 +91,10 @@ func appendText(parts []fingerprint.Part, exact []byte, m loop.Member) ([]finger
 		case nil:
 		case map[string]any:
 			for _, key := range lists.SortedKeys(value) {
-				if argument || !slices.Contains([]string{"id", "tool_call_id", "created", "created_at"}, key) { // APIs set these anew for each call
-					walk(value[key], answer || value["role"] == "assistant" || value["from"] == "gpt", argument || key == "arguments" || key == "input")
+				// APIs set these anew for each call.
+				if argument || !slices.Contains([]string{"id", "tool_call_id", "created", "created_at"}, key) {
+					walk(value[key], answer || value["role"] == "assistant" ||
+						value["from"] == "gpt", argument || key == "arguments" || key == "input")
 				}
 			}
 		case []any:

@@ -34,10 +34,12 @@ func (Format) Judge(ctx context.Context, s *Sample) (bool, string, []loop.Score,
 	if _, ok := s.Member(labelMember); !ok {
 		return false, "there is no " + labelMember, nil, nil
 	}
+
 	for _, m := range s.Members {
 		if err := ctx.Err(); err != nil {
 			return false, "", nil, err
 		}
+
 		switch {
 		case strings.HasSuffix(m.Ext, ".png") && !fastpng.HasSignature(m.Bytes):
 			return false, m.Ext + " is not a PNG", nil, nil
@@ -51,6 +53,7 @@ func (Format) Judge(ctx context.Context, s *Sample) (bool, string, []loop.Score,
 			}
 		}
 	}
+
 	size := decoded.Bounds().Size()
 	return true, "", []loop.Score{{Name: "pixels", Value: float64(size.X) * float64(size.Y)}}, nil
 }

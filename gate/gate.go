@@ -52,8 +52,8 @@ type Sample struct {
 	Members  []loop.Member
 	Digest   loop.Digest
 
-	// decoded caches the main image and mask.png, which several gates read. It needs no lock, because a sample's gates run
-	// sequentially. Other images are not cached: a sample may have 64.
+	// decoded caches the main image and mask.png, which several gates read. It needs no lock, because a sample's gates
+	// run sequentially. Other images are not cached: a sample may have 64.
 	decoded map[string]decodedImage
 	// fingerprint is set by the gate duplicates, and stored in the sample's row.
 	fingerprint []byte
@@ -68,6 +68,7 @@ func (s *Sample) Use(gate string, used loop.Usage) {
 	if judge == nil {
 		return
 	}
+
 	named := make(loop.Usage, len(used))
 	for name, amount := range used {
 		named[gate+"."+name] = amount

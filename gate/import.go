@@ -36,6 +36,7 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 		return nil, ctx.Err()
 	}
 	defer func() { <-s.workerSlots }()
+
 	in, size, err := s.lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %w", loop.ErrStagingGone, err)
@@ -44,23 +45,36 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 		return nil, err
 	}
 	defer in.Close()
+
 	t := &deliveryJudge{stage: s, delivery: d}
-	samples, offset := make([][]byte, len(d.Samples)), int64(0)
+	samples := make([][]byte, len(d.Samples))
+	offset := int64(0)
 	for i, staged := range d.Samples {
 		if staged.Offset != offset || offset+staged.Length > size {
-			return nil, invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d of a bundle of %d", staged.Offset, staged.Length, size)
+			return nil, invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d of a bundle of %d",
+				staged.Offset, staged.Length, size)
 		}
+
 		offset += staged.Length
 		samples[i] = make([]byte, staged.Length)
 		if _, err := io.ReadFull(in, samples[i]); err != nil {
 			return nil, fmt.Errorf("read the bundle: %w", err)
 		}
+
 		members, digest, err := t.read(i, samples[i])
 		if err != nil {
 			return nil, err
 		}
-		j.Samples = append(j.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: d.Unit.Name(i), Digest: digest, Content: loop.ContentDigest(members), Weight: 1})
+
+		j.Samples = append(j.Samples, loop.SampleRow{
+			Campaign: d.Unit.Campaign,
+			Name:     d.Unit.Name(i),
+			Digest:   digest,
+			Content:  loop.ContentDigest(members),
+			Weight:   1,
+		})
 	}
+
 	if offset != size {
 		return nil, invalid.Errorf("samples", "the bundle has %d bytes, its samples %d", size, offset)
 	}

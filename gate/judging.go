@@ -70,7 +70,8 @@ func (t *deliveryJudge) run(ctx context.Context) ([]result, error) {
 	defer bundle.Close()
 	in := bufio.NewReaderSize(bundle, int(min(size, 32<<10))) // saves a system call per small sample
 	if last := d.Samples[len(d.Samples)-1]; last.Offset+last.Length > size {
-		return nil, t.classifyReadError(invalid.Errorf(invalid.Index("samples", len(d.Samples)-1), "bytes %d+%d of a bundle of %d", last.Offset, last.Length, size).
+		return nil, t.classifyReadError(invalid.Errorf(invalid.Index("samples", len(d.Samples)-1),
+			"bytes %d+%d of a bundle of %d", last.Offset, last.Length, size).
 			WithRemedy("stage the whole bundle before it is delivered"))
 	}
 
@@ -80,7 +81,8 @@ func (t *deliveryJudge) run(ctx context.Context) ([]result, error) {
 	results := make([]result, len(d.Samples))
 	// nextIndex is a token that lets one goroutine at a time wait for a worker slot and read its sample. So the bundle
 	// is read in order, and a delivery has one place in the queue for slots.
-	nextIndex, offset := make(chan int, 1), int64(0)
+	nextIndex := make(chan int, 1)
+	offset := int64(0)
 	nextIndex <- 0
 	// step judges the next sample, and reports whether there was one.
 	step := func() bool {
@@ -89,12 +91,15 @@ func (t *deliveryJudge) run(ctx context.Context) ([]result, error) {
 			nextIndex <- i
 			return false
 		}
+
 		res := &resources{stage: t.stage, hasSlot: true}
 		defer res.release()
+
 		b, err := readStaged(in, offset, d.Samples[i])
 		offset = d.Samples[i].Offset + d.Samples[i].Length
 		nextIndex <- i + 1
-		if results[i].err = t.classifyReadError(err); err == nil {
+		results[i].err = t.classifyReadError(err)
+		if err == nil {
 			results[i] = t.judgeSample(ctx, res, i, b)
 		}
 		if results[i].err != nil {
@@ -158,16 +163,29 @@ func (t *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int, 
 		r.verdict = loop.Verdict{Index: r.row.Name.Index, Reason: cleanReason("the generator failed: " + failure)}
 		return r
 	}
+
 	members, digest, err := t.read(i, b)
 	if err != nil {
 		return result{err: t.classifyReadError(err)}
 	}
-	r.row.Digest, r.row.Gates = digest, t.versions
-	s := &Sample{Space: &t.definition.Space, Name: r.row.Name, Scenario: r.row.Scenario, Members: members, Digest: digest, judge: t}
-	if r.verdict, err = t.runGates(ctx, res, s); err != nil {
+
+	r.row.Digest = digest
+	r.row.Gates = t.versions
+	s := &Sample{
+		Space:    &t.definition.Space,
+		Name:     r.row.Name,
+		Scenario: r.row.Scenario,
+		Members:  members,
+		Digest:   digest,
+		judge:    t,
+	}
+	r.verdict, err = t.runGates(ctx, res, s)
+	if err != nil {
 		return result{err: err}
 	}
-	r.row.Scores, r.row.Fingerprint = r.verdict.Scores, s.fingerprint
+
+	r.row.Scores = r.verdict.Scores
+	r.row.Fingerprint = s.fingerprint
 	if r.verdict.Accepted || t.reviewable(r.verdict.Gate) {
 		r.bytes = b
 	}
@@ -182,13 +200,21 @@ func (t *deliveryJudge) expand(i int) (result, error) {
 	if err != nil {
 		return result{}, fmt.Errorf("expand %s: %s", name.Key(), err.Error())
 	}
+
 	weight := t.sampler.ScenarioWeight(name.Domain, name.Component, scenario)
 	if !(weight > 0) || math.IsInf(weight, 0) {
 		return result{}, fmt.Errorf("expand %s: its importance weight is %v", name.Key(), weight)
 	}
+
 	return result{row: loop.SampleRow{
-		Campaign: d.Unit.Campaign, Name: name, Seed: loop.SampleSeed(t.definition.Seed, name), Scenario: scenario, Weight: weight,
-		Worker: d.Worker, Generator: d.Generator.Name + "@" + d.Generator.Version, Millis: float64(d.Millis) / float64(len(d.Samples)),
+		Campaign:  d.Unit.Campaign,
+		Name:      name,
+		Seed:      loop.SampleSeed(t.definition.Seed, name),
+		Scenario:  scenario,
+		Weight:    weight,
+		Worker:    d.Worker,
+		Generator: d.Generator.Name + "@" + d.Generator.Version,
+		Millis:    float64(d.Millis) / float64(len(d.Samples)),
 	}}, nil
 }
 
@@ -202,6 +228,7 @@ func (t *deliveryJudge) read(i int, b []byte) ([]loop.Member, loop.Digest, error
 	} else if err != nil {
 		return nil, digest, err
 	}
+
 	if want := t.delivery.Unit.Name(i).Key(); key != want {
 		return nil, digest, invalid.Errorf(field, "the bytes are those of %s, not of %s", key, want)
 	}
@@ -218,6 +245,7 @@ func (t *deliveryJudge) runGates(ctx context.Context, res *resources, s *Sample)
 		if err := ctx.Err(); err != nil {
 			return v, errAbandoned
 		}
+
 		ok, reason, scores, err := t.callGate(ctx, res, g, s)
 		if err != nil {
 			if ctx.Err() != nil {
@@ -226,18 +254,23 @@ func (t *deliveryJudge) runGates(ctx context.Context, res *resources, s *Sample)
 			// Do not wrap err: a gate's error must not be mistaken for an invalid delivery or for missing bytes.
 			return v, fmt.Errorf("gate %s on %s: %s", g.Name(), s.Name.Key(), err.Error())
 		}
+
 		for _, score := range scores {
 			score.Name = g.Name() + "." + score.Name
 			v.Scores = append(v.Scores, score)
 		}
+
 		if !ok {
-			v.Accepted, v.Gate, v.Reason = false, g.Name(), cleanReason(reason)
+			v.Accepted = false
+			v.Gate = g.Name()
+			v.Reason = cleanReason(reason)
 			break
 		}
 	}
+
 	lists.SortBy(v.Scores, func(score loop.Score) string { return score.Name })
 	for i, score := range v.Scores {
-		if math.IsNaN(score.Value) || math.IsInf(score.Value, 0) || i > 0 && score.Name == v.Scores[i-1].Name {
+		if math.IsNaN(score.Value) || math.IsInf(score.Value, 0) || (i > 0 && score.Name == v.Scores[i-1].Name) {
 			return v, fmt.Errorf("score %s of %s: %v, or given twice", score.Name, s.Name.Key(), score.Value)
 		}
 	}
@@ -257,10 +290,12 @@ func (l *resources) acquire(ctx context.Context, s *Sample) error {
 	if !l.hasSlot && !wait.Send(ctx, l.stage.workerSlots, struct{}{}) {
 		return ctx.Err()
 	}
+
 	l.hasSlot = true
 	if l.memory > 0 {
 		return nil
 	}
+
 	size := min(s.decodedSize(), maxImageBytes)
 	err := l.stage.imageMemory.Acquire(ctx, size)
 	if err == nil {
@@ -277,12 +312,15 @@ func (l *resources) release() {
 	if l.hasSlot {
 		<-l.stage.workerSlots
 	}
-	l.hasSlot, l.memory = false, 0
+	l.hasSlot = false
+	l.memory = 0
 	l.unpark()
 }
 
 // callGate acquires capacity and runs a gate. A sample releases its resources while it waits for a slotted gate.
-func (t *deliveryJudge) callGate(ctx context.Context, res *resources, g Gate, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
+func (t *deliveryJudge) callGate(
+	ctx context.Context, res *resources, g Gate, s *Sample,
+) (ok bool, reason string, scores []loop.Score, err error) {
 	if slots := t.stage.slots[g.Name()]; slots != nil {
 		res.park(s, t.decodesAfter(g))
 		if batched, ok := g.(Batched); ok && slots.batch > 1 {
@@ -292,14 +330,17 @@ func (t *deliveryJudge) callGate(ctx context.Context, res *resources, g Gate, s 
 			return false, "", nil, err
 		}
 		defer slots.release()
+
 		if g, ok := g.(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
 			ctx = t.deliveryCtx // a call to a paid service is not abandoned before it has reported its usage
 		}
 	} else if err := res.acquire(ctx, s); err != nil {
 		return false, "", nil, err
 	}
+
 	start := time.Now()
-	if ok, reason, scores, err = safeJudge(ctx, g, s); err == nil {
+	ok, reason, scores, err = safeJudge(ctx, g, s)
+	if err == nil {
 		t.stage.latencies.observe(g.Name(), t.definition.Generator, t.stage.concurrency(g.Name()), time.Since(start))
 	}
 	return ok, reason, scores, err

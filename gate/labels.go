@@ -28,8 +28,16 @@ func (Labels) Version() string { return "3" }
 // Parameters declares geometry and tolerance.
 func (Labels) Parameters() []loop.GateParameter {
 	return []loop.GateParameter{
-		{Name: "geometry", Type: loop.ParameterString, Doc: "Require that boxes, masks and keypoints agree: modal if a box encloses the visible part of its object, amodal if it includes occluded parts"},
-		{Name: "tolerance", Type: loop.ParameterNumber, Doc: "The distance that counts as agreement, as a share of the object's longer side; at least 2 pixels. Default: 0.1"},
+		{
+			Name: "geometry",
+			Type: loop.ParameterString,
+			Doc:  "Require that boxes, masks and keypoints agree: modal if a box encloses the visible part of its object, amodal if it includes occluded parts",
+		},
+		{
+			Name: "tolerance",
+			Type: loop.ParameterNumber,
+			Doc:  "The distance that counts as agreement, as a share of the object's longer side; at least 2 pixels. Default: 0.1",
+		},
 	}
 }
 
@@ -42,6 +50,7 @@ func (Labels) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error)
 	if err := json.Unmarshal(parameters, &params); err != nil {
 		return Plan{}, err
 	}
+
 	var g labelGeometry
 	if params.Geometry != nil {
 		if *params.Geometry != "modal" && *params.Geometry != "amodal" {
@@ -50,6 +59,7 @@ func (Labels) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error)
 		}
 		g.geometry = &annotation.Geometry{Amodal: *params.Geometry == "amodal", Tolerance: defaultTolerance}
 	}
+
 	switch tolerance := params.Tolerance; {
 	case tolerance == nil:
 	case g.geometry == nil:

@@ -37,21 +37,30 @@ func (likeness) Version() string { return "1" }
 func (likeness) Members() []string { return []string{anyImage} }
 
 func (likeness) Parameters() []loop.GateParameter {
-	return []loop.GateParameter{{Name: "reference", Type: loop.ParameterDataset, Required: true, Doc: "A dataset of real images. It needs no labels or factors"}}
+	return []loop.GateParameter{{
+		Name:     "reference",
+		Type:     loop.ParameterDataset,
+		Required: true,
+		Doc:      "A dataset of real images. It needs no labels or factors",
+	}}
 }
 
 func (likeness) Configure(*loop.Space, json.RawMessage) (Plan, error) {
-	return Plan{Load: loadLikeness, CheckReferences: func(references map[string]loop.Reference) error {
-		switch r := references["reference"]; {
-		case r.Protected:
-			return invalid.Errorf("reference", "%s is protected, and the tilt would describe its records", r).
-				WithRemedy("name a dataset that is not protected")
-		case r.Samples < neighbours.MinReal:
-			return invalid.Errorf("reference", "%s has %d images, but at least %d are needed", r, r.Samples, neighbours.MinReal).
-				WithRemedy("add more real images")
-		}
-		return nil
-	}}, nil
+	return Plan{
+		Load: loadLikeness,
+		CheckReferences: func(references map[string]loop.Reference) error {
+			switch r := references["reference"]; {
+			case r.Protected:
+				return invalid.Errorf("reference", "%s is protected, and the tilt would describe its records", r).
+					WithRemedy("name a dataset that is not protected")
+			case r.Samples < neighbours.MinReal:
+				return invalid.Errorf("reference", "%s has %d images, but at least %d are needed",
+					r, r.Samples, neighbours.MinReal).
+					WithRemedy("add more real images")
+			}
+			return nil
+		},
+	}, nil
 }
 
 func (likeness) Judge(_ context.Context, s *Sample) (ok bool, reason string, _ []loop.Score, _ error) {
@@ -88,6 +97,7 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for s, err := range real {
 		if err != nil {
 			return nil, err
@@ -99,6 +109,7 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 			appearances = append(appearances, neighbours.Appearance(img))
 		}
 	}
+
 	if len(appearances) < neighbours.K {
 		return nil, invalid.Errorf("tilt_by", "%s has only %d usable images: %v", r, len(appearances), problem).
 			WithRemedy("give the gate likeness another reference")
@@ -108,9 +119,11 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 }
 
 // Likeness scores a set of samples, as packs store them, by how much more of the reference of the gate likeness than of
-// the set itself resembles each. A score thus depends on the whole set, which is why the gate stores none with a sample.
-// A sample without a readable image scores NaN, and so does one that is alone.
-func (s *Stage) Likeness(ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error]) ([]float64, error) {
+// the set itself resembles each. A score thus depends on the whole set, which is why the gate stores none with a
+// sample. A sample without a readable image scores NaN, and so does one that is alone.
+func (s *Stage) Likeness(
+	ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error],
+) ([]float64, error) {
 	gate, err := s.loadedLikeness(ctx, space, gating)
 	if err != nil {
 		return nil, err
@@ -178,8 +191,10 @@ func mapSamples[T any](
 		results = append(results, result)
 		group.Go(func() (err error) {
 			defer recoverAs(&err)
+
 			res := &resources{stage: s}
 			defer res.release()
+
 			if err := res.acquire(groupCtx, sample); err != nil {
 				return err
 			}
@@ -187,6 +202,7 @@ func mapSamples[T any](
 			if unreadable != nil {
 				img = nil
 			}
+
 			imagefile.Stretch(img, 0, white)
 			*result = describe(sample, img)
 			return nil

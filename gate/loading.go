@@ -66,7 +66,9 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 	key := fmt.Sprintf("%s\n%s@%d\n%s\n%x", c.label(), space.Name, space.Version, c.setup.Key(), c.outdatedKey())
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
+
 	now := time.Now()
+
 	// An existing load is reused, unless it failed more than loadRetry ago.
 	if l := s.loads.byKey[key]; !start {
 		return l
@@ -74,16 +76,21 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 		l.lastUsed = now
 		return l
 	}
+
 	l := &load{done: make(chan struct{}), startedAt: now, setup: c.setup, lastUsed: now}
 	if failed := s.loads.byKey[key]; failed != nil {
 		l.previousErr = errors.New(failed.err.Error())
 	}
-	maps.DeleteFunc(s.loads.byKey, func(_ string, l *load) bool { return l.finished() && now.Sub(l.lastUsed) > loadIdle })
+
+	maps.DeleteFunc(s.loads.byKey, func(_ string, l *load) bool {
+		return l.finished() && now.Sub(l.lastUsed) > loadIdle
+	})
 	s.loads.byKey[key] = l
 	s.loads.active.Go(func() {
 		defer close(l.done)
 		defer func() { l.endedAt = time.Now() }()
 		defer recoverAs(&l.err)
+
 		// A plan either loads a finished gate, or fits a scorer and then scores the reference, for calibration.
 		data := &Data{Space: space, Setup: c.setup, references: s.references, plan: c.plan}
 		if c.plan.Load != nil {
@@ -96,6 +103,7 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 		}
 		l.auditor = data.auditor
 	})
+
 	return l
 }
 
@@ -109,10 +117,14 @@ func (s *Stage) Forget(dataset string) (err error) {
 			err = errors.Join(err, forgetter.Forget(dataset))
 		}
 	}
+
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
+
 	maps.DeleteFunc(s.loads.byKey, func(_ string, l *load) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(l.setup.References)), func(r loop.Reference) bool { return r.String() == dataset })
+		return slices.ContainsFunc(slices.Collect(maps.Values(l.setup.References)), func(r loop.Reference) bool {
+			return r.String() == dataset
+		})
 	})
 	return err
 }
@@ -137,31 +149,42 @@ func (s *Stage) Load(ctx context.Context, space *loop.Space, names []string, gat
 	return s.load(ctx, space, names, gating, 0)
 }
 
-// load is like Load, but if timeout is not 0, it returns loop.ErrGateLoading for a gate that has been loading for longer.
-func (s *Stage) load(ctx context.Context, space *loop.Space, names []string, gating *loop.Gating, timeout time.Duration) (*Loaded, error) {
+// load is like Load, but if timeout is not 0, it returns loop.ErrGateLoading for a gate that has been loading for
+// longer.
+func (s *Stage) load(
+	ctx context.Context, space *loop.Space, names []string, gating *loop.Gating, timeout time.Duration,
+) (*Loaded, error) {
 	all, err := s.configure(space, names, gating)
 	if err != nil {
 		return nil, err
 	}
-	started, labels := make([]*load, len(all)), make([]string, len(all))
+
+	started := make([]*load, len(all))
+	labels := make([]string, len(all))
 	for i := range all {
-		if labels[i] = all[i].label(); all[i].plan != nil {
+		labels[i] = all[i].label()
+		if all[i].plan != nil {
 			started[i] = s.findLoad(space, &all[i], true)
 		}
 	}
+
 	alpha := shareOfBudget(all, gating)
 	loaded := &Loaded{Gates: make([]Gate, len(all)), Versions: strings.Join(labels, ",")}
 	for i, l := range started {
-		if loaded.Gates[i] = all[i].gate; l == nil {
+		loaded.Gates[i] = all[i].gate
+		if l == nil {
 			continue
 		}
-		if err = l.wait(ctx, timeout); err == nil {
+
+		err = l.wait(ctx, timeout)
+		if err == nil {
 			loaded.Gates[i], err = l.result(space, &all[i], gating, alpha)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("gate %s: %w", names[i], err)
 		}
 	}
+
 	return loaded, nil
 }
 
@@ -169,10 +192,12 @@ func (l *load) wait(ctx context.Context, timeout time.Duration) error {
 	if l.finished() {
 		return nil
 	}
+
 	var expired <-chan time.Time
 	if timeout > 0 {
 		expired = time.After(timeout - time.Since(l.startedAt))
 	}
+
 	select {
 	case <-l.done:
 		return nil
@@ -191,23 +216,34 @@ func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating,
 	} else if l.err != nil {
 		return nil, errors.New(l.err.Error())
 	}
+
 	if c.plan.Load != nil {
 		return l.gate, nil
 	}
 	if g := l.last.Load(); g != nil && g.gating == gating && g.alpha == alpha {
 		return g, nil
 	}
-	g := &Calibrated{configuredGate: c, scorer: l.scorer, reference: l.reference, gating: gating, alpha: alpha}
+
+	g := &Calibrated{
+		configuredGate: c,
+		scorer:         l.scorer,
+		reference:      l.reference,
+		gating:         gating,
+		alpha:          alpha,
+	}
 	g.reviewed, g.appealed = c.reviewedScores(space, l.rescored)
 	if err := g.checkRecalibrated(space, l.rescored); err != nil {
 		return nil, err
 	}
+
 	for _, t := range g.Thresholds("") {
 		if c.plan.Private && !t.Set {
-			return nil, fmt.Errorf("%s has %d usable samples, but calibration needs %d: use a larger dataset, raise false_rejections or set thresholds",
+			return nil, fmt.Errorf(
+				"%s has %d usable samples, but calibration needs %d: use a larger dataset, raise false_rejections or set thresholds",
 				c.plan.CalibrateOn, t.References, t.Needed)
 		}
 	}
+
 	l.last.Store(g)
 	return g, nil
 }

@@ -49,15 +49,18 @@ func (p *packer) add(ctx context.Context, delivery int, samples [][]byte) {
 		p.open[g] = open
 		p.order = append(p.order, g)
 	}
+
 	rows := p.judged[delivery].Samples // saved here: a failing put clears the field
 	for i, b := range samples {
 		name := rows[i].Name
-		if open.names[name] || len(open.entries) == loop.MaxUnit || len(open.entries) > 0 && open.bytes+int64(len(b)) > p.limit {
+		if open.names[name] || len(open.entries) == loop.MaxUnit ||
+			(len(open.entries) > 0 && open.bytes+int64(len(b)) > p.limit) {
 			p.put(ctx, open)
 		}
 		if open.names == nil {
 			open.names = make(map[loop.Name]bool)
 		}
+
 		open.names[name] = true
 		open.entries = append(open.entries, entry{delivery, i, b})
 		open.bytes += int64(len(b))
@@ -80,6 +83,7 @@ func (p *packer) put(ctx context.Context, open *pack) {
 	if len(entries) == 0 {
 		return
 	}
+
 	object, err := p.lake.PutPack(ctx, p.epoch, int64(len(entries)), func(w io.Writer) error {
 		for _, e := range entries {
 			if _, err := w.Write(e.bytes); err != nil {
@@ -89,6 +93,7 @@ func (p *packer) put(ctx context.Context, open *pack) {
 		_, err := w.Write(loop.AppendEnd(nil))
 		return err
 	})
+
 	offset := int64(0)
 	for _, e := range entries {
 		j := &p.judged[e.delivery]
@@ -98,6 +103,7 @@ func (p *packer) put(ctx context.Context, open *pack) {
 			}
 			continue
 		}
+
 		j.Samples[e.sample].Address = loop.Address{Key: object.Key, Offset: offset, Length: int64(len(e.bytes))}
 		offset += int64(len(e.bytes))
 		if len(j.Packs) == 0 || j.Packs[len(j.Packs)-1].Key != object.Key {
@@ -108,5 +114,11 @@ func (p *packer) put(ctx context.Context, open *pack) {
 
 // newPacker returns a packer that writes the samples of the judged deliveries under the lake's epoch.
 func (s *Stage) newPacker(epoch uint64, judged []loop.Judged) *packer {
-	return &packer{lake: s.lake, epoch: epoch, limit: s.packBytes, judged: judged, open: map[group]*pack{}}
+	return &packer{
+		lake:   s.lake,
+		epoch:  epoch,
+		limit:  s.packBytes,
+		judged: judged,
+		open:   map[group]*pack{},
+	}
 }

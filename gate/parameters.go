@@ -38,10 +38,12 @@ func (s *Stage) configure(space *loop.Space, names []string, gating *loop.Gating
 	if err != nil {
 		return nil, err
 	}
+
 	all := make([]configuredGate, len(gates))
 	for i, g := range gates {
 		c := &all[i]
-		if c.gate = g; gating != nil {
+		c.gate = g
+		if gating != nil {
 			c.setup = gating.Setups[names[i]]
 		}
 		if err := c.validate(space); err != nil {
@@ -70,6 +72,7 @@ func (c *configuredGate) validate(space *loop.Space) error {
 		}
 		return nil
 	}
+
 	parameters := json.RawMessage(cmp.Or(string(c.setup.Parameters), "{}"))
 	var values map[string]any
 	if err := json.Unmarshal(parameters, &values); err != nil {
@@ -78,20 +81,25 @@ func (c *configuredGate) validate(space *loop.Space) error {
 	if err := checkDeclared(g.Name(), g.Parameters(), values); err != nil {
 		return err
 	}
+
 	plan, err := g.Configure(space, parameters)
 	if _, fieldErr := invalid.As(err); fieldErr {
 		return err
 	} else if err != nil { // Configure does no I/O, so the parameters are at fault
 		return &loop.Error{Problem: err.Error()}
 	}
-	if c.plan = &plan; (plan.Load == nil) == (plan.Fit == nil) {
+
+	c.plan = &plan
+	if (plan.Load == nil) == (plan.Fit == nil) {
 		return errors.New("the gate's plan must have either Load or Fit")
 	}
 	if plan.Fit == nil {
 		return nil
 	}
+
 	plan.CalibrateOn = cmp.Or(plan.CalibrateOn, "reference")
-	if c.strata, err = strataFactors(space, values, plan.Private); err != nil {
+	c.strata, err = strataFactors(space, values, plan.Private)
+	if err != nil {
 		return err
 	}
 	_, hasReference := values[plan.CalibrateOn]
@@ -107,6 +115,7 @@ func checkDeclared(gate string, declared []loop.GateParameter, values map[string
 			return invalid.Errorf(name, "gate %q has no parameter %q", gate, name).
 				WithRemedy("%s", cmp.Or(spec.Suggest(name, names), "it has no parameters; write only its name"))
 		}
+
 		if ok, want := hasType(values[name], declared[i].Type); !ok {
 			fieldErr := invalid.Errorf(name, "%s is not %s", jsonText(values[name]), want)
 			if _, isText := values[name].(string); isText && declared[i].Type == loop.ParameterList {
@@ -115,6 +124,7 @@ func checkDeclared(gate string, declared []loop.GateParameter, values map[string
 			return fieldErr
 		}
 	}
+
 	for _, p := range declared {
 		if _, given := values[p.Name]; p.Required && !given {
 			return invalid.Errorf("", "gate %q needs the parameter %q", gate, p.Name).
@@ -180,6 +190,7 @@ func strataFactors(space *loop.Space, values map[string]any, private bool) (fact
 	if err != nil {
 		return nil, err
 	}
+
 	list, given := values["by"].([]any)
 	if private && len(list) > 0 {
 		return nil, invalid.Errorf("by", "this gate has one threshold for all samples").WithRemedy("remove by")
@@ -211,10 +222,12 @@ func (c *configuredGate) readThresholds(value any, hasReference bool) error {
 	c.explicit = map[string]float64{}
 	names := make([]string, len(c.plan.Checks))
 	for i, check := range c.plan.Checks {
-		if names[i] = check.Name; check.Default != nil && !hasReference {
+		names[i] = check.Name
+		if check.Default != nil && !hasReference {
 			c.explicit[check.Name] = *check.Default
 		}
 	}
+
 	given, _ := value.(map[string]any)
 	for _, name := range lists.SortedKeys(given) {
 		x, ok := given[name].(float64)

@@ -54,8 +54,10 @@ func (s *Sample) Picture(ext string) (image.Image, error) {
 	if ok {
 		return d.image, d.err
 	}
+
 	main, _ := annotation.MainImage(s.Members)
-	if d.image, d.err = s.decode(ext); ext == main.Ext || ext == maskMember {
+	d.image, d.err = s.decode(ext)
+	if ext == main.Ext || ext == maskMember {
 		if s.decoded == nil {
 			s.decoded = map[string]decodedImage{}
 		}
@@ -69,11 +71,14 @@ func (s *Sample) decode(ext string) (image.Image, error) {
 	if !ok {
 		return nil, fmt.Errorf("there is no %s", ext)
 	}
+
 	decoded, err := imagefile.Decode(b, loop.MaxPixels)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", ext, err)
 	}
-	if !fastpng.HasSignature(b) { // the stored scores and fingerprints of a PNG, and a mask's labels, refer to its stored pixels
+
+	// The stored scores and fingerprints of a PNG, and a mask's labels, refer to its stored pixels.
+	if !fastpng.HasSignature(b) {
 		decoded = imagefile.Upright(decoded, b)
 	}
 	return decoded, nil
@@ -91,6 +96,7 @@ func (s *Sample) decodedSize() int64 {
 		if !isImage(m) && !fastpng.HasSignature(m.Bytes) {
 			continue
 		}
+
 		file, err := imagefile.Open(m.Bytes, loop.MaxPixels)
 		switch {
 		case err != nil || file.Problem != nil: // never decoded
@@ -102,6 +108,7 @@ func (s *Sample) decodedSize() int64 {
 			other = max(other, file.Memory())
 		}
 	}
+
 	return cached + other
 }
 

@@ -26,6 +26,7 @@ func (s *Stage) Recheck(ctx context.Context, lookup Lookup, excerpts []Excerpt) 
 		if err != nil {
 			return nil, fmt.Errorf("gate: recheck %s: %w", excerpts[i].Delivery.Unit.ID(), err)
 		}
+
 		for j := range singles {
 			judge, err := s.prepare(ctx, lookup, &singles[j])
 			if err != nil {
@@ -34,6 +35,7 @@ func (s *Stage) Recheck(ctx context.Context, lookup Lookup, excerpts []Excerpt) 
 			samples = append(samples, judge)
 		}
 	}
+
 	verdicts := make([]loop.Verdict, len(samples))
 	group, ctx := errgroup.WithContext(ctx)
 	for i, judge := range samples {
@@ -57,30 +59,43 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 	if err := e.Delivery.Validate(); err != nil {
 		return nil, err
 	}
+
 	in, _, err := (&deliveryJudge{stage: s, delivery: &e.Delivery}).openBundle(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	singles, position := make([]loop.Delivery, len(e.Offsets)), int64(0)
+
+	singles := make([]loop.Delivery, len(e.Offsets))
+	position := int64(0)
 	for i, offset := range e.Offsets {
-		if offset < 0 || offset >= len(e.Delivery.Samples) || i > 0 && offset <= e.Offsets[i-1] {
+		if offset < 0 || offset >= len(e.Delivery.Samples) || (i > 0 && offset <= e.Offsets[i-1]) {
 			return nil, fmt.Errorf("offset %d is out of order or beyond the unit", offset)
 		}
+
 		staged := e.Delivery.Samples[offset]
-		if seeker, ok := in.(io.Seeker); ok && staged.Length > 0 && staged.Offset-position > seekAbove {
-			if position, err = seeker.Seek(staged.Offset, io.SeekStart); err != nil {
+		seeker, ok := in.(io.Seeker)
+		if ok && staged.Length > 0 && staged.Offset-position > seekAbove {
+			position, err = seeker.Seek(staged.Offset, io.SeekStart)
+			if err != nil {
 				return nil, err
 			}
 		}
+
 		single := e.Delivery
-		if single.Bytes, err = readStaged(in, position, staged); err != nil {
+		single.Bytes, err = readStaged(in, position, staged)
+		if err != nil {
 			return nil, err
 		}
-		position, staged.Offset = staged.Offset+staged.Length, 0
-		single.Unit.First, single.Unit.Count, single.Samples = staged.Index, 1, []loop.Staged{staged}
+
+		position = staged.Offset + staged.Length
+		staged.Offset = 0
+		single.Unit.First = staged.Index
+		single.Unit.Count = 1
+		single.Samples = []loop.Staged{staged}
 		singles[i] = single
 	}
+
 	return singles, nil
 }
 
@@ -90,20 +105,26 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judged) error {
 	d := &j.Delivery
 	if len(j.Verdicts) != len(d.Samples) || len(j.Samples)+len(j.Rejected) != len(d.Samples) {
-		return fmt.Errorf("%d verdicts and %d rows for the %d samples of %s", len(j.Verdicts), len(j.Samples)+len(j.Rejected), len(d.Samples), d.Unit.ID())
+		return fmt.Errorf("%d verdicts and %d rows for the %d samples of %s",
+			len(j.Verdicts), len(j.Samples)+len(j.Rejected), len(d.Samples), d.Unit.ID())
 	}
+
 	t := &deliveryJudge{stage: s, delivery: d, definition: definition}
 	if definition != nil {
 		var err error
-		if t.sampler, err = s.samplers.get(definition); err != nil {
+		t.sampler, err = s.samplers.get(definition)
+		if err != nil {
 			return err
 		}
 	}
+
 	// The accepted and the rejected rows are each in the order of the verdicts, so each verdict consumes the next row
 	// of its kind.
-	accepted, rejected := j.Samples, j.Rejected
+	accepted := j.Samples
+	rejected := j.Rejected
 	for i, v := range j.Verdicts {
-		name, staged := d.Unit.Name(i), d.Samples[i]
+		name := d.Unit.Name(i)
+		staged := d.Samples[i]
 		var err error
 		switch {
 		case v.Index != name.Index:
@@ -111,21 +132,32 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 		case v.Accepted && (len(accepted) == 0 || staged.Error != ""), !v.Accepted && len(rejected) == 0:
 			err = errors.New("the verdict contradicts the rows or the delivery")
 		case v.Accepted:
-			if err = t.verifyRow(i, &accepted[0]); err == nil {
-				err = errors.Join(verifyAddress(&accepted[0], staged, j.Packs), s.verifyFingerprint(gates, &accepted[0]))
+			err = t.verifyRow(i, &accepted[0])
+			if err == nil {
+				err = errors.Join(verifyAddress(&accepted[0], staged, j.Packs),
+					s.verifyFingerprint(gates, &accepted[0]))
 			}
 			accepted = accepted[1:]
-		case len(v.Reason) > maxReason || rejected[0].Gate != v.Gate || definition != nil && staged.Error == "" && !slices.Contains(gates, v.Gate):
-			err = fmt.Errorf("it was rejected by %q, which is not a gate of the campaign, or with an invalid reason", v.Gate)
+		case len(v.Reason) > maxReason || rejected[0].Gate != v.Gate ||
+			(definition != nil && staged.Error == "" && !slices.Contains(gates, v.Gate)):
+			err = fmt.Errorf("it was rejected by %q, which is not a gate of the campaign, or with an invalid reason",
+				v.Gate)
 		default:
 			r := &rejected[0]
-			err = t.verifyIdentity(i, &loop.SampleRow{Campaign: r.Campaign, Name: r.Name, Worker: r.Worker, Scenario: r.Scenario}, false)
+			err = t.verifyIdentity(i, &loop.SampleRow{
+				Campaign: r.Campaign,
+				Name:     r.Name,
+				Worker:   r.Worker,
+				Scenario: r.Scenario,
+			}, false)
 			rejected = rejected[1:]
 		}
+
 		if err != nil {
 			return fmt.Errorf("sample %s: %w", name.Key(), err)
 		}
 	}
+
 	return nil
 }
 
@@ -146,13 +178,17 @@ func (t *deliveryJudge) verifyIdentity(i int, row *loop.SampleRow, accepted bool
 	if t.definition == nil {
 		return nil
 	}
+
 	want, err := t.expand(i)
 	if err != nil {
 		return err
 	}
+
 	// Weights are floating point, and may differ in the last bits between architectures.
-	if ratio := row.Weight / want.row.Weight; !slices.Equal(row.Scenario.Codes, want.row.Scenario.Codes) || !slices.Equal(row.Scenario.Fractions, want.row.Scenario.Fractions) ||
-		accepted && (row.Seed != want.row.Seed || !(ratio > 1-1e-9 && ratio < 1+1e-9)) {
+	ratio := row.Weight / want.row.Weight
+	if !slices.Equal(row.Scenario.Codes, want.row.Scenario.Codes) ||
+		!slices.Equal(row.Scenario.Fractions, want.row.Scenario.Fractions) ||
+		(accepted && (row.Seed != want.row.Seed || !(ratio > 1-1e-9 && ratio < 1+1e-9))) {
 		return errors.New("its row has another scenario, seed or weight than its name implies")
 	}
 	return nil
@@ -160,8 +196,11 @@ func (t *deliveryJudge) verifyIdentity(i int, row *loop.SampleRow, accepted bool
 
 func verifyAddress(row *loop.SampleRow, staged loop.Staged, packs []loop.Object) error {
 	a := row.Address
-	if a.Length != staged.Length || a.Offset < 0 || !slices.ContainsFunc(packs, func(p loop.Object) bool { return p.Key == a.Key && a.Offset <= p.Bytes-a.Length }) {
-		return fmt.Errorf("its address %s %d+%d is not within the packs, or has the wrong length", a.Key, a.Offset, a.Length)
+	if a.Length != staged.Length || a.Offset < 0 || !slices.ContainsFunc(packs, func(p loop.Object) bool {
+		return p.Key == a.Key && a.Offset <= p.Bytes-a.Length
+	}) {
+		return fmt.Errorf("its address %s %d+%d is not within the packs, or has the wrong length",
+			a.Key, a.Offset, a.Length)
 	}
 	return nil
 }

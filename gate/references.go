@@ -26,7 +26,9 @@ type ServerReferences struct{ Client *api.Client }
 
 // Samples streams a dataset version. Retiring the version or withdrawing samples does not change the result (I8);
 // erased samples are skipped (C35).
-func (s ServerReferences) Samples(ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool) iter.Seq2[*Sample, error] {
+func (s ServerReferences) Samples(
+	ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool,
+) iter.Seq2[*Sample, error] {
 	return func(yield func(*Sample, error) bool) {
 		if err := s.stream(ctx, r, space, keep, yield); err != nil && !errors.Is(err, errStopped) {
 			yield(nil, fmt.Errorf("read %s: %w", r, err))
@@ -36,9 +38,16 @@ func (s ServerReferences) Samples(ctx context.Context, r loop.Reference, space *
 
 var errStopped = errors.New("the caller stopped iterating")
 
-func (s ServerReferences) stream(ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool, yield func(*Sample, error) bool) error {
+func (s ServerReferences) stream(
+	ctx context.Context,
+	r loop.Reference,
+	space *loop.Space,
+	keep func(loop.Digest) bool,
+	yield func(*Sample, error) bool,
+) error {
 	ctx, cancel := context.WithCancel(ctx) // closes the rows' connection on an early return
 	defer cancel()
+
 	header, rows, err := s.Client.Rows(ctx, r.Dataset, r.Version, 0)
 	if err != nil {
 		return err
@@ -46,10 +55,12 @@ func (s ServerReferences) stream(ctx context.Context, r loop.Reference, space *l
 	if header.Manifest != r.Manifest {
 		return fmt.Errorf("its manifest is %s, but %s is pinned", header.Manifest, r.Manifest)
 	}
+
 	decode, err := s.scenarioDecoder(ctx, &header, space)
 	if err != nil {
 		return err
 	}
+
 	var batch []*Sample
 	var positions []int64
 	flush := func() error {
@@ -60,37 +71,56 @@ func (s ServerReferences) stream(ctx context.Context, r loop.Reference, space *l
 				return err
 			}
 			sample := batch[i]
-			sample.Members, batch[i], i = fetched.Members, nil, i+1
+			sample.Members = fetched.Members
+			batch[i] = nil
+			i = i + 1
 			if !yield(sample, nil) {
 				return errStopped
 			}
 		}
-		batch, positions = batch[:0], positions[:0]
+
+		batch = batch[:0]
+		positions = positions[:0]
 		return nil
 	}
+
 	position := int64(-1)
 	for row, err := range rows {
 		if err != nil {
 			return err
 		}
-		if position++; row.Erased || !keep(row.Digest) {
+
+		position++
+		if row.Erased || !keep(row.Digest) {
 			continue
 		}
+
 		domain, _ := loop.ParseDomain(row.Split)
-		name := loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index, Attempt: row.Attempt}
-		batch, positions = append(batch, &Sample{Space: space, Name: name, Scenario: decode(row.Scenario), Digest: row.Digest}), append(positions, position)
+		name := loop.Name{
+			Domain:    domain,
+			Round:     row.Round,
+			Component: row.Component,
+			Index:     row.Index,
+			Attempt:   row.Attempt,
+		}
+		batch = append(batch, &Sample{Space: space, Name: name, Scenario: decode(row.Scenario), Digest: row.Digest})
+		positions = append(positions, position)
+
 		if len(batch) == api.MaxWanted {
 			if err := flush(); err != nil {
 				return err
 			}
 		}
 	}
+
 	return flush()
 }
 
 // scenarioDecoder returns a function that codes the rows' scenarios in space. The rows may use an older or newer
 // version of the space, so it follows renamed factors and levels in both directions.
-func (s ServerReferences) scenarioDecoder(ctx context.Context, header *api.RowsHeader, space *loop.Space) (func(map[string]any) loop.Scenario, error) {
+func (s ServerReferences) scenarioDecoder(
+	ctx context.Context, header *api.RowsHeader, space *loop.Space,
+) (func(map[string]any) loop.Scenario, error) {
 	rowSpace := space
 	if name, version, _ := SplitDataset(header.Space); name != space.Name || version != space.Version {
 		definition, err := s.Client.ShowSpace(ctx, name, version)
@@ -111,21 +141,28 @@ func decoderBetween(rowSpace, space *loop.Space) func(map[string]any) loop.Scena
 	// For each factor of space, find its name in the rows (columns; "" if they lack it), and map the rows' level names
 	// to those of space (levels). Later entries win: a rename in the rows' version, a rename in space, an unchanged
 	// name.
-	columns, levels := make([]string, len(space.Factors)), make([]map[string]string, len(space.Factors))
+	columns := make([]string, len(space.Factors))
+	levels := make([]map[string]string, len(space.Factors))
 	for f, factor := range space.Factors {
 		i := rowSpace.Factor(factor.Name)
 		if i < 0 {
-			i = slices.IndexFunc(rowSpace.Factors, func(t loop.Factor) bool { return t.Name == factor.Was || t.Was == factor.Name })
+			i = slices.IndexFunc(rowSpace.Factors, func(t loop.Factor) bool {
+				return t.Name == factor.Was || t.Was == factor.Name
+			})
 		}
+
 		if i < 0 {
 			continue
 		}
-		columns[f], levels[f] = rowSpace.Factors[i].Name, map[string]string{}
+
+		columns[f] = rowSpace.Factors[i].Name
+		levels[f] = map[string]string{}
 		for _, l := range rowSpace.Factors[i].Levels {
 			if l.Was != "" {
 				levels[f][l.Name] = l.Was
 			}
 		}
+
 		for _, l := range factor.Levels {
 			if l.Was != "" {
 				levels[f][l.Was] = l.Name
@@ -135,6 +172,7 @@ func decoderBetween(rowSpace, space *loop.Space) func(map[string]any) loop.Scena
 			levels[f][l.Name] = l.Name
 		}
 	}
+
 	return func(described map[string]any) loop.Scenario {
 		scenario := loop.Scenario{Codes: make([]loop.Code, len(columns)), Fractions: make([]uint32, len(columns))}
 		for f, column := range columns {
@@ -142,7 +180,8 @@ func decoderBetween(rowSpace, space *loop.Space) func(map[string]any) loop.Scena
 			if name, ok := value.(string); ok {
 				value = cmp.Or(levels[f][name], name)
 			}
-			if scenario.Codes[f], scenario.Fractions[f], _ = api.ReadLevel(&space.Factors[f], value); column != "" && !present {
+			scenario.Codes[f], scenario.Fractions[f], _ = api.ReadLevel(&space.Factors[f], value)
+			if column != "" && !present {
 				scenario.Codes[f] = loop.Absent
 			}
 		}
@@ -156,7 +195,7 @@ func SplitDataset(text string) (name string, version int, err error) {
 	if versioned {
 		version, err = strconv.Atoi(number)
 	}
-	if err != nil || versioned && version < 1 || !loop.ValidName(name) {
+	if err != nil || (versioned && version < 1) || !loop.ValidName(name) {
 		return "", 0, invalid.Errorf("", "%.80q is not a dataset", text).WithRemedy("write NAME or NAME@VERSION")
 	}
 	return name, version, nil
@@ -173,53 +212,67 @@ func (s *Stage) Pin(ctx context.Context, space *loop.Space, names []string, setu
 		if s.gates[name] == nil {
 			continue
 		}
+
 		c := &configuredGate{gate: s.gates[name], setup: loop.GateSetup{Parameters: setups[name].Parameters}}
 		err := c.validate(space)
 		if err == nil && len(c.setup.Parameters) > 0 {
 			err = s.pin(ctx, space, c, resolve)
 			pinned[name] = c.setup
 		}
+
 		if fieldErr, ok := invalid.As(err); ok {
 			return nil, gateFieldError(i, name, fieldErr)
 		} else if err != nil {
 			return nil, fmt.Errorf("gate %s: %w", name, err)
 		}
 	}
+
 	return pinned, nil
 }
 
-func (s *Stage) pin(ctx context.Context, space *loop.Space, c *configuredGate, resolve func(string, int) (loop.Reference, error)) (err error) {
+func (s *Stage) pin(
+	ctx context.Context, space *loop.Space, c *configuredGate, resolve func(string, int) (loop.Reference, error),
+) (err error) {
 	var values map[string]any
 	if err := json.Unmarshal(c.setup.Parameters, &values); err != nil {
 		return err
 	}
+
 	for _, p := range c.gate.(Configurable).Parameters() {
 		text, given := values[p.Name].(string)
 		if p.Type != loop.ParameterDataset || !given {
 			continue
 		}
+
 		var r loop.Reference
 		name, version, err := SplitDataset(text)
 		if err == nil {
 			r, err = resolve(name, version)
 		}
+
 		if err == nil && r.Protected && c.plan.Fit != nil && !c.plan.Private {
-			err = invalid.Errorf("", "%s is protected, and this gate's scores and thresholds, which are visible in SQL, would describe its records", r).
+			err = invalid.Errorf("",
+				"%s is protected, and this gate's scores and thresholds, which are visible in SQL, would describe its records", r).
 				WithRemedy("name a dataset that is not protected")
 		}
+
 		if err == nil {
 			err = s.probe(ctx, space, c, p.Name, r)
 		}
+
 		if fieldErr, ok := invalid.As(err); ok {
 			return &loop.Error{Field: p.Name, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
 		} else if err != nil {
 			return err
 		}
+
 		if c.setup.References == nil {
 			c.setup.References = map[string]loop.Reference{}
 		}
-		values[p.Name], c.setup.References[p.Name] = r.String(), r
+		values[p.Name] = r.String()
+		c.setup.References[p.Name] = r
 	}
+
 	if c.plan.CheckReferences != nil {
 		if err := c.plan.CheckReferences(c.setup.References); err != nil {
 			return err
@@ -234,43 +287,58 @@ const probeSamples = 2000
 
 // probe reads a reference until it has seen every file that the gate needs, and a level of every factor of its strata.
 // That is usually the first sample.
-func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configuredGate, parameter string, r loop.Reference) error {
+func (s *Stage) probe(
+	ctx context.Context, space *loop.Space, c *configuredGate, parameter string, r loop.Reference,
+) error {
 	if s.references == nil {
 		return errors.New("this stage cannot read datasets")
 	}
+
 	var members, lastMembers []string
 	if needs, ok := c.gate.(interface{ Members() []string }); ok {
 		members = slices.Clone(needs.Members())
 	}
+
 	var factors []int
 	if c.plan.Fit != nil && parameter == c.plan.CalibrateOn {
 		factors = slices.Clone(c.strata)
 	}
+
 	count := 0
 	for sample, err := range s.references.Samples(ctx, r, space, func(loop.Digest) bool { return true }) {
 		if err != nil {
 			return err
 		}
+
 		_, hasImage := annotation.MainImage(sample.Members)
-		members = slices.DeleteFunc(members, func(ext string) bool { _, ok := sample.Member(ext); return ok || ext == anyImage && hasImage })
+		members = slices.DeleteFunc(members, func(ext string) bool {
+			_, ok := sample.Member(ext)
+			return ok || (ext == anyImage && hasImage)
+		})
 		factors = slices.DeleteFunc(factors, func(f int) bool { return sample.Scenario.Codes[f] != loop.Unknown })
 		lastMembers = lists.Map(sample.Members, func(m loop.Member) string { return m.Ext })
-		if count++; len(members)+len(factors) == 0 || count == probeSamples {
+		count++
+		if len(members)+len(factors) == 0 || count == probeSamples {
 			break
 		}
 	}
+
 	none := "no sample of " + r.String()
 	if count == probeSamples {
 		none = fmt.Sprintf("none of the first %d samples of %s", count, r)
 	}
+
 	switch {
 	case count == 0:
 		return &loop.Error{Problem: r.String() + " has no samples", Remedy: "name another dataset"}
 	case len(members) > 0:
-		return invalid.Errorf("", "%s has %s, which the gate reads; the last has %s", none, members[0], humanize.List(lastMembers)).
-			WithRemedy("import the dataset again with --as MEMBER=%s", strings.Replace(members[0], anyImage, imageMember, 1))
+		return invalid.Errorf("", "%s has %s, which the gate reads; the last has %s",
+			none, members[0], humanize.List(lastMembers)).
+			WithRemedy("import the dataset again with --as MEMBER=%s",
+				strings.Replace(members[0], anyImage, imageMember, 1))
 	case len(factors) > 0:
-		return invalid.Errorf("", "%s has a value for factor %q, by which the gate is calibrated", none, space.Factors[factors[0]].Name).
+		return invalid.Errorf("", "%s has a value for factor %q, by which the gate is calibrated",
+			none, space.Factors[factors[0]].Name).
 			WithRemedy("import the dataset with that column, or set by to other factors; by: [] gives one stratum")
 	}
 	return nil

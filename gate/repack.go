@@ -17,13 +17,15 @@ func (s *Stage) Repack(ctx context.Context, epoch uint64, before []loop.Judged) 
 	packer := s.newPacker(epoch, judged)
 	for i := range judged {
 		j := &judged[i]
-		j.Samples, j.Packs = slices.Clone(j.Samples), nil
+		j.Samples = slices.Clone(j.Samples)
+		j.Packs = nil
 		if accepted, err := (&deliveryJudge{stage: s, delivery: &j.Delivery}).reread(ctx, j.Verdicts); err != nil {
 			fail(j, err)
 		} else {
 			packer.add(ctx, i, accepted)
 		}
 	}
+
 	packer.flush(ctx)
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("gate: repack: %w", err)
@@ -38,11 +40,13 @@ func (t *deliveryJudge) reread(ctx context.Context, verdicts []loop.Verdict) (ac
 		return nil, err
 	}
 	defer in.Close()
+
 	position := int64(0)
 	for i, staged := range t.delivery.Samples {
 		if !verdicts[i].Accepted {
 			continue
 		}
+
 		b, err := readStaged(in, position, staged)
 		if err == nil {
 			_, _, err = t.read(i, b)
@@ -50,8 +54,11 @@ func (t *deliveryJudge) reread(ctx context.Context, verdicts []loop.Verdict) (ac
 		if err != nil {
 			return nil, t.classifyReadError(err)
 		}
-		accepted, position = append(accepted, b), staged.Offset+staged.Length
+
+		accepted = append(accepted, b)
+		position = staged.Offset + staged.Length
 	}
+
 	return accepted, nil
 }
 

@@ -135,6 +135,7 @@ func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Dige
 		if !r.outdated || r.RejectedBy == c.Name() {
 			continue
 		}
+
 		values := c.storedScores(r.Reviewed)
 		current := rescored[r.digest]
 		added := 0
@@ -147,6 +148,7 @@ func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Dige
 				values[i] = 0
 			}
 		}
+
 		addedChecks = max(addedChecks, added)
 		former.add(c.reviewedStratum(space, r.Reviewed), values)
 	}
@@ -154,12 +156,18 @@ func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Dige
 	// With fewer checks, each had a larger share of the budget, and needed fewer scores.
 	budget := shareOfBudget(nil, c.gating)
 	formerAlpha := budget / max(1, budget/c.alpha-float64(addedChecks))
-	before := &Calibrated{configuredGate: c.configuredGate, reference: c.reference, reviewed: former, alpha: formerAlpha}
+	before := &Calibrated{
+		configuredGate: c.configuredGate,
+		reference:      c.reference,
+		reviewed:       former,
+		alpha:          formerAlpha,
+	}
 	for _, stratum := range lists.SortedKeys(former) {
 		for i, t := range c.Thresholds(stratum) {
 			if !t.Set && before.Thresholds(stratum)[i].Set {
-				return fmt.Errorf("its version changed, and %s needs %d valid samples, but only %d can be scored again: "+
-					"use hone campaign gates to raise --false-rejections, or to set a reference or thresholds",
+				return fmt.Errorf(
+					"its version changed, and %s needs %d valid samples, but only %d can be scored again: "+
+						"use hone campaign gates to raise --false-rejections, or to set a reference or thresholds",
 					strings.TrimSuffix(c.plan.Checks[i].Name+" for "+stratum, " for "), t.Needed, t.References)
 			}
 		}

@@ -15,10 +15,11 @@ const privacyGate = "privacy"
 // private gate: otherwise it may be a copy of a protected record (C32).
 func (t *deliveryJudge) reviewable(rejectedBy string) bool {
 	at := slices.IndexFunc(t.gates, func(g Gate) bool { return g.Name() == rejectedBy })
-	return at >= 0 && t.definition.Gating != nil && t.definition.Gating.KeepBytes > 0 && !slices.ContainsFunc(t.gates[at:], func(g Gate) bool {
-		private, ok := g.(interface{ Private() bool })
-		return g.Name() == privacyGate || ok && private.Private()
-	})
+	return at >= 0 && t.definition.Gating != nil && t.definition.Gating.KeepBytes > 0 &&
+		!slices.ContainsFunc(t.gates[at:], func(g Gate) bool {
+			private, ok := g.(interface{ Private() bool })
+			return g.Name() == privacyGate || (ok && private.Private())
+		})
 }
 
 // keepRejected writes the first sample that each gate rejected in a delivery into a pack of their own, which no
@@ -32,18 +33,26 @@ func (t *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop.
 		if r.verdict.Accepted {
 			continue
 		}
+
 		row := &j.Rejected[next]
 		next++
 		sameGate := func(kept *loop.VerdictRow) bool { return kept.Gate == row.Gate }
-		if r.bytes == nil || slices.ContainsFunc(rows, sameGate) || int64(len(pack)+len(r.bytes)+len(loop.AppendEnd(nil))) > t.definition.Gating.KeepBytes {
+		if r.bytes == nil || slices.ContainsFunc(rows, sameGate) ||
+			int64(len(pack)+len(r.bytes)+len(loop.AppendEnd(nil))) > t.definition.Gating.KeepBytes {
 			continue
 		}
-		row.Digest, row.Gates, row.Address = r.row.Digest, t.versions, loop.Address{Offset: int64(len(pack)), Length: int64(len(r.bytes))}
-		rows, pack = append(rows, row), append(pack, r.bytes...)
+
+		row.Digest = r.row.Digest
+		row.Gates = t.versions
+		row.Address = loop.Address{Offset: int64(len(pack)), Length: int64(len(r.bytes))}
+		rows = append(rows, row)
+		pack = append(pack, r.bytes...)
 	}
+
 	if len(rows) == 0 {
 		return nil
 	}
+
 	object, err := t.stage.lake.PutPack(ctx, epoch, int64(len(rows)), func(w io.Writer) error {
 		_, err := w.Write(loop.AppendEnd(pack))
 		return err
@@ -51,6 +60,7 @@ func (t *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop.
 	for _, row := range rows {
 		row.Address.Key = object.Key
 	}
+
 	j.Packs = append(j.Packs, object)
 	return err
 }
@@ -63,12 +73,15 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 	if err != nil {
 		return nil // the campaign's deliveries fail with this error, which its status shows
 	}
-	alpha, strata := shareOfBudget(all, gating), map[string]loop.GateStrata{}
+
+	alpha := shareOfBudget(all, gating)
+	strata := map[string]loop.GateStrata{}
 	for i := range all {
 		c := &all[i]
 		if c.plan == nil || c.plan.Fit == nil || c.plan.Private {
 			continue
 		}
+
 		g := &Calibrated{configuredGate: c, alpha: alpha}
 		needed := missingScores(g.Thresholds(""))
 		var rescored map[loop.Digest][]float64
@@ -76,15 +89,24 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 			g.reference = l.reference
 			rescored = l.rescored
 		}
+
 		g.reviewed, g.appealed = c.reviewedScores(space, rescored)
-		entry := loop.GateStrata{Label: c.label(), Needed: needed, Missing: func(levels map[string]string) int {
-			return missingScores(g.Thresholds(stratumOf(space, c.strata, func(f int) string { return levels[space.Factors[f].Name] })))
-		}}
+		entry := loop.GateStrata{
+			Label:  c.label(),
+			Needed: needed,
+			Missing: func(levels map[string]string) int {
+				return missingScores(g.Thresholds(stratumOf(space, c.strata, func(f int) string {
+					return levels[space.Factors[f].Name]
+				})))
+			},
+		}
+
 		for _, f := range c.strata {
 			entry.By = append(entry.By, space.Factors[f].Name)
 		}
 		strata[names[i]] = entry
 	}
+
 	return strata
 }
 

@@ -27,6 +27,7 @@ func (s *samplerCache) get(d *loop.Definition) (*loop.Sampler, error) {
 	key := samplerKey{d.Campaign, d.Round.Number, d.Round.Seed, d.Round.SpaceVersion}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if sampler := s.byKey[key]; sampler != nil {
 		return sampler, nil
 	}
@@ -37,6 +38,7 @@ func (s *samplerCache) get(d *loop.Definition) (*loop.Sampler, error) {
 	if s.byKey == nil || len(s.byKey) == maxSamplers {
 		s.byKey = map[samplerKey]*loop.Sampler{}
 	}
+
 	s.byKey[key] = sampler
 	return sampler, nil
 }

@@ -56,21 +56,27 @@ func (s *slots) wait(ctx context.Context, w *waiter) error {
 		s.mu.Unlock()
 		return nil
 	}
+
 	w.ready = make(chan struct{})
+
 	// The final -1 places the waiter after those of equal rank.
 	at, _ := slices.BinarySearchFunc(s.waiting, w, func(a, b *waiter) int {
 		return cmp.Or(b.priority-a.priority, cmp.Compare(a.arrival, b.arrival), -1)
 	})
 	s.waiting = slices.Insert(s.waiting, at, w)
 	s.mu.Unlock()
+
 	if wait.For(ctx, w.ready) {
 		return nil
 	}
+
 	s.mu.Lock()
-	if at = slices.Index(s.waiting, w); at >= 0 {
+	at = slices.Index(s.waiting, w)
+	if at >= 0 {
 		s.waiting = slices.Delete(s.waiting, at, at+1)
 	}
 	s.mu.Unlock()
+
 	// The context has ended. A waiter that was still queued holds nothing; any other got a slot or a batch meanwhile.
 	switch {
 	case at >= 0:
@@ -107,16 +113,19 @@ type latency struct {
 func (l *latencies) observe(gate, generator string, slots int, elapsed time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	m := l.byGate[[2]string{gate, generator}]
 	if m == nil {
 		m = new(latency)
 		l.byGate[[2]string{gate, generator}] = m
 	}
+
 	m.calls++
 	n := m.calls
 	if n > slots { // the first call of each slot includes the start of its process
 		n -= slots
 	}
+
 	// A plain mean of the first calls, and then a moving average.
 	m.mean += (float64(elapsed) - m.mean) / float64(min(n, 128+4*slots))
 }

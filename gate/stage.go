@@ -80,13 +80,24 @@ func New(o Options) *Stage {
 	if o.Gates == nil {
 		o.Gates = BuiltIn()
 	}
+
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
 	o.PackBytes = cmp.Or(o.PackBytes, DefaultPackBytes)
-	s := &Stage{lake: o.Lake, gates: map[string]Gate{}, workerSlots: make(chan struct{}, o.Workers), imageMemory: semaphore.NewWeighted(maxImageBytes), packBytes: o.PackBytes}
+	s := &Stage{
+		lake:        o.Lake,
+		gates:       map[string]Gate{},
+		workerSlots: make(chan struct{}, o.Workers),
+		imageMemory: semaphore.NewWeighted(maxImageBytes),
+		packBytes:   o.PackBytes,
+	}
 	s.parkedMemory = semaphore.NewWeighted(maxParkedBytes)
-	s.slots, s.latencies.byGate = map[string]*slots{}, map[[2]string]*latency{}
-	s.references, s.loadWait, s.loads.byKey = o.References, o.LoadWait, map[string]*load{}
+	s.slots = map[string]*slots{}
+	s.latencies.byGate = map[[2]string]*latency{}
+	s.references = o.References
+	s.loadWait = o.LoadWait
+	s.loads.byKey = map[string]*load{}
 	s.loads.ctx, s.loads.cancel = context.WithCancel(context.Background())
+
 	for _, g := range o.Gates {
 		s.gates[g.Name()] = g
 		if slotted, ok := g.(Slotted); ok {
@@ -125,10 +136,15 @@ func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 			if ok {
 				problem = fmt.Sprintf("gate %q is named twice", name)
 			}
-			return nil, &loop.Error{Field: invalid.Index("gates", i), Problem: problem, Remedy: "the gates are " + humanize.List(known) + "; hone serve --gate-cmd adds one"}
+			return nil, &loop.Error{
+				Field:   invalid.Index("gates", i),
+				Problem: problem,
+				Remedy:  "the gates are " + humanize.List(known) + "; hone serve --gate-cmd adds one",
+			}
 		}
 		gates[i] = g
 	}
+
 	return gates, nil
 }
 
@@ -136,9 +152,12 @@ func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 // each pack has one campaign and domain, so a training job that streams whole packs never sees an evaluation sample. A
 // delivery that cannot be judged has Err set and no verdicts, and does not affect the others. Judge itself fails only
 // when ctx ends, and then no result is valid.
-func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
+func (s *Stage) Judge(
+	ctx context.Context, lookup Lookup, epoch uint64, deliveries []loop.Delivery,
+) ([]loop.Judged, error) {
 	judged := make([]loop.Judged, len(deliveries))
 	packer := s.newPacker(epoch, judged)
+
 	// Judge just enough deliveries concurrently to fill their gates' slots, and pack them in order. finishers has a
 	// function for each started delivery, which waits for it and packs it. finishOldest calls them until fewer than
 	// limit samples are in flight.
@@ -149,6 +168,7 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 			finishers[0]()
 		}
 	}
+
 	for i := 0; i < len(deliveries) && ctx.Err() == nil; i++ {
 		j := &judged[i]
 		j.Delivery = deliveries[i]
@@ -157,6 +177,7 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 			fail(j, err)
 			continue
 		}
+
 		var results []result
 		var done sync.WaitGroup
 		if run := func() { results, err = judge.run(ctx) }; judge.slots == 0 {
@@ -164,14 +185,17 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 		} else {
 			done.Go(run)
 		}
+
 		inFlight += deliveries[i].Unit.Count
 		finishers = append(finishers, func() {
 			done.Wait()
 			j.Usage = judge.totalUsage()
-			if inFlight -= deliveries[i].Unit.Count; err != nil {
+			inFlight -= deliveries[i].Unit.Count
+			if err != nil {
 				fail(j, err)
 				return
 			}
+
 			accepted := recordResults(j, results)
 			if err := judge.keepRejected(ctx, epoch, j, results); err != nil {
 				fail(j, err)
@@ -179,9 +203,11 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 			}
 			packer.add(ctx, i, accepted)
 		})
+
 		// Without slotted gates the limit is 0, so each delivery is packed before the next starts.
 		finishOldest(2 * judge.slots)
 	}
+
 	finishOldest(0)
 	packer.flush(ctx)
 	if err := ctx.Err(); err != nil {
@@ -192,7 +218,11 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 
 // fail replaces a delivery's result with an error.
 func fail(j *loop.Judged, err error) {
-	*j = loop.Judged{Delivery: j.Delivery, Usage: j.Usage, Err: fmt.Errorf("gate: judge %s of %s: %w", j.Delivery.Unit.ID(), j.Delivery.Worker, err)}
+	*j = loop.Judged{
+		Delivery: j.Delivery,
+		Usage:    j.Usage,
+		Err:      fmt.Errorf("gate: judge %s of %s: %w", j.Delivery.Unit.ID(), j.Delivery.Worker, err),
+	}
 }
 
 // prepare checks a delivery against its round.
@@ -200,13 +230,16 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 	if err := d.Validate(); err != nil {
 		return nil, err
 	}
+
 	definition, names, err := lookup(d.Unit.Campaign, d.Unit.Round)
 	if err != nil {
 		return nil, fmt.Errorf("look up: %w", err)
 	}
 	if d.Generator.Name != definition.Generator {
-		return nil, invalid.Errorf("generator", "%q; the campaign is of generator %q", d.Generator.Name, definition.Generator)
+		return nil, invalid.Errorf("generator", "%q; the campaign is of generator %q",
+			d.Generator.Name, definition.Generator)
 	}
+
 	loaded, err := s.load(ctx, &definition.Space, names, definition.Gating, s.loadWait)
 	if errors.Is(err, loop.ErrGateLoading) {
 		return nil, err
@@ -214,15 +247,26 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 		// This is not the worker's fault, so do not wrap the *loop.Error.
 		return nil, fmt.Errorf("the campaign's gates: %s", err.Error())
 	}
+
 	sampler, err := s.samplers.get(definition)
 	if err != nil {
 		return nil, fmt.Errorf("the campaign's round: %s", err.Error())
 	}
 	if definition.Round.Find(d.Unit.Domain, d.Unit.Component) == nil {
-		return nil, invalid.Errorf("unit.component", "round %d has no %s component %d", d.Unit.Round, d.Unit.Domain, d.Unit.Component)
+		return nil, invalid.Errorf("unit.component", "round %d has no %s component %d",
+			d.Unit.Round, d.Unit.Domain, d.Unit.Component)
 	}
-	judge := &deliveryJudge{stage: s, delivery: d, definition: definition, sampler: sampler, gates: loaded.Gates, versions: loaded.Versions,
-		rank: rank{d.Priority, s.arrivals.Add(1)}}
+
+	judge := &deliveryJudge{
+		stage:      s,
+		delivery:   d,
+		definition: definition,
+		sampler:    sampler,
+		gates:      loaded.Gates,
+		versions:   loaded.Versions,
+		rank:       rank{d.Priority, s.arrivals.Add(1)},
+	}
+
 	for _, name := range names {
 		if slots := s.slots[name]; slots != nil {
 			judge.slots += slots.size * slots.batch
@@ -234,7 +278,8 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 // recordResults fills in everything but addresses and packs, and returns the bytes of the accepted
 // samples, parallel to Samples.
 func recordResults(j *loop.Judged, results []result) (accepted [][]byte) {
-	j.Verdicts, j.Samples = slices.Grow(j.Verdicts, len(results)), slices.Grow(j.Samples, len(results))
+	j.Verdicts = slices.Grow(j.Verdicts, len(results))
+	j.Samples = slices.Grow(j.Samples, len(results))
 	for i := range results {
 		r := &results[i]
 		j.Verdicts = append(j.Verdicts, r.verdict)
@@ -242,10 +287,20 @@ func recordResults(j *loop.Judged, results []result) (accepted [][]byte) {
 			j.Samples = append(j.Samples, r.row)
 			accepted = append(accepted, r.bytes)
 		} else {
-			j.Rejected = append(j.Rejected, loop.VerdictRow{Campaign: r.row.Campaign, Name: r.row.Name, Worker: r.row.Worker,
-				Generator: r.row.Generator, Gate: r.verdict.Gate, Reason: r.verdict.Reason, Scenario: r.row.Scenario, Scores: r.verdict.Scores, Millis: r.row.Millis})
+			j.Rejected = append(j.Rejected, loop.VerdictRow{
+				Campaign:  r.row.Campaign,
+				Name:      r.row.Name,
+				Worker:    r.row.Worker,
+				Generator: r.row.Generator,
+				Gate:      r.verdict.Gate,
+				Reason:    r.verdict.Reason,
+				Scenario:  r.row.Scenario,
+				Scores:    r.verdict.Scores,
+				Millis:    r.row.Millis,
+			})
 		}
 	}
+
 	return accepted
 }
 

@@ -29,33 +29,40 @@ func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, s
 	if err != nil {
 		return nil // the campaign's deliveries fail with this error, which its status shows
 	}
+
 	alpha := shareOfBudget(all, gating)
 	for i := range all {
 		c := &all[i]
-		if c.plan == nil || c.plan.Fit == nil && len(c.setup.References) == 0 {
+		if c.plan == nil || (c.plan.Fit == nil && len(c.setup.References) == 0) {
 			continue
 		}
+
 		status := api.GateStatus{Gate: names[i], State: api.GateUnloaded}
 		if l := s.findLoad(space, c, start); l != nil && !l.finished() {
-			if status.State = api.GateLoading; l.previousErr != nil {
-				status.State, status.Problem = api.GateFailed, l.previousErr.Error()
+			status.State = api.GateLoading
+			if l.previousErr != nil {
+				status.State = api.GateFailed
+				status.Problem = l.previousErr.Error()
 			}
 		} else if l != nil {
 			status.State = api.GateReady
 			if g, err := l.result(space, c, gating, alpha); err != nil {
-				status.State, status.Problem = api.GateFailed, err.Error()
+				status.State = api.GateFailed
+				status.Problem = err.Error()
 			} else if g, ok := g.(*Calibrated); ok {
 				g.coverage(space, &status)
 			}
 		}
 		report = append(report, status)
 	}
+
 	return report
 }
 
 // shareOfBudget divides the campaign's false-rejection budget equally among its calibrated checks.
 func shareOfBudget(all []configuredGate, gating *loop.Gating) float64 {
-	checks, budget := 0, 0.0
+	checks := 0
+	budget := 0.0
 	for i := range all {
 		checks += all[i].budgetedChecks()
 	}
@@ -73,33 +80,42 @@ const (
 
 // coverage counts the gate's strata, and lists those that lack a threshold.
 func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
-	levels, total := make([][]string, len(c.strata)), 1.0
+	levels := make([][]string, len(c.strata))
+	total := 1.0
 	for i, f := range c.strata {
 		levels[i] = drawnLevels(&space.Factors[f])
 		total *= float64(len(levels[i]))
 	}
+
 	status.Strata = int64(math.Min(total, 1<<53))
 	if !c.needsReference() {
 		status.Calibrated = status.Strata
 		return
 	}
+
 	examined := 0
 	for combination := range product(levels) {
-		u := api.Uncalibrated{Stratum: stratumOf(space, c.strata, func(f int) string { return combination[slices.Index(c.strata, f)] })}
+		u := api.Uncalibrated{Stratum: stratumOf(space, c.strata, func(f int) string {
+			return combination[slices.Index(c.strata, f)]
+		})}
 		for i, t := range c.Thresholds(u.Stratum) {
 			if t.Set {
 				continue
 			}
-			if u.Checks = append(u.Checks, c.plan.Checks[i].Name); t.Needed-t.References > u.Needed-u.References {
-				u.References, u.Needed = t.References, t.Needed
+			u.Checks = append(u.Checks, c.plan.Checks[i].Name)
+			if t.Needed-t.References > u.Needed-u.References {
+				u.References = t.References
+				u.Needed = t.Needed
 			}
 		}
+
 		if u.Checks == nil {
 			status.Calibrated++
 		} else if len(status.Uncalibrated) < maxUncalibrated {
 			status.Uncalibrated = append(status.Uncalibrated, u)
 		}
-		if examined++; examined == maxStrata {
+		examined++
+		if examined == maxStrata {
 			return
 		}
 	}
@@ -108,7 +124,7 @@ func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
 // drawnLevels lists the values that a factor takes in generated samples.
 func drawnLevels(f *loop.Factor) (names []string) {
 	for l, level := range f.Levels {
-		if f.Pin != nil && *f.Pin == l || f.Pin == nil && (level.Target > 0 || f.Given != nil) {
+		if (f.Pin != nil && *f.Pin == l) || (f.Pin == nil && (level.Target > 0 || f.Given != nil)) {
 			names = append(names, level.Name)
 		}
 	}

@@ -158,6 +158,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	o.CardsEvery = cmp.Or(o.CardsEvery, 10*time.Second)
 	o.Silence = cmp.Or(o.Silence, 1200*time.Millisecond)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+
 	client := api.NewWithToken(o.Server, o.Token)
 	switch {
 	case client.Err() != nil:
@@ -169,18 +170,21 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	case o.MinBackoff < 0 || o.MaxBackoff < o.MinBackoff || o.UnitTimeout < 0 || o.Grace < 0 || o.Silence < 0:
 		return nil, invalid.Errorf("backoff", "a duration is negative, or the maximum backoff is less than the minimum")
 	}
+
 	if o.Transport == nil {
 		o.Transport = http.DefaultTransport.(*http.Transport).Clone()
 		o.Transport.ResponseHeaderTimeout = time.Minute
 		// Other nodes are contacted only during failover.
 		o.Transport.IdleConnTimeout = 10 * time.Second
 	}
+
 	client.SetTransport(o.Transport)
 	client.Patience = 0
 	customStage := o.Stage != nil
 	if !customStage {
 		o.Stage = stageOverHTTP(client, o.Name)
 	}
+
 	a := &Agent{
 		o:           o,
 		client:      client,
@@ -195,9 +199,11 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		meters:      make(map[meterKey]meter),
 		changes:     make(chan struct{}),
 	}
+
 	retrying := *client
 	retrying.Patience = time.Minute
 	a.assets.client = &retrying
+
 	for _, g := range o.Generators {
 		name := g.Describe().Name
 		if a.generators[name] != nil {
@@ -206,6 +212,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		a.generators[name] = g
 		a.cooldowns[name] = &cooldown{backoff: wait.Backoff{Min: o.MinBackoff, Max: o.MaxBackoff}}
 	}
+
 	// Fail early on a hello that the hub would reject.
 	if _, err := a.hello(strings.Repeat("0", 16)).Parse(); err != nil {
 		return nil, err
@@ -215,21 +222,37 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 
 // hello builds the agent's hello frame. The caller holds the lock, or has exclusive access to the agent.
 func (a *Agent) hello(instance string) *wire.Hello {
-	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true,
-		Tilts: true, Shapes: true, Assets: true, Usage: true, Metered: true}
+	h := &wire.Hello{
+		Name:        a.o.Name,
+		Instance:    instance,
+		Slots:       a.o.Slots,
+		Type:        a.o.Type,
+		Process:     a.process,
+		Memory:      a.o.Memory,
+		SettingsFor: true,
+		Tilts:       true,
+		Shapes:      true,
+		Assets:      true,
+		Usage:       true,
+		Metered:     true,
+	}
 	if a.o.Pool != (loop.Pool{}) {
 		h.Pool = new(wire.Pool(a.o.Pool))
 	}
+
 	for _, g := range a.o.Generators {
 		d := g.Describe()
 		entry := wire.GeneratorOf(d)
 		if declarer, ok := g.(interface{ Need() loop.Need }); ok {
 			need := declarer.Need()
-			entry.Batch, entry.Memory = need.Batch, need.Memory
+			entry.Batch = need.Batch
+			entry.Memory = need.Memory
 		}
+
 		if declarer, ok := g.(interface{ Settings() loop.Choices }); ok {
 			entry.Settings = declarer.Settings()
 		}
+
 		h.Generators = append(h.Generators, entry)
 		if declarer, ok := g.(interface{ Outputs() []string }); ok && len(declarer.Outputs()) > 0 {
 			if h.Outputs == nil {
@@ -238,12 +261,15 @@ func (a *Agent) hello(instance string) *wire.Hello {
 			h.Outputs[d.Name] = declarer.Outputs()
 		}
 	}
+
 	for u := range a.spooled {
 		h.Announced = append(h.Announced, u.ID())
 	}
+
 	for u := range a.busy {
 		h.Announced = append(h.Announced, u.ID())
 	}
+
 	h.Announced = lists.Head(h.Announced, wire.MaxAnnounced)
 	for _, p := range a.paces {
 		if a.generators[p.Generator] != nil {

@@ -50,16 +50,21 @@ type drawnSamples struct {
 }
 
 // drawAssets determines the assets of a unit's samples. It calls skip for each sample with a withdrawn asset.
-func (a *Agent) drawAssets(ctx context.Context, t task, w *Work, skip func(index uint64, cause error) error) (out drawnSamples, err error) {
+func (a *Agent) drawAssets(
+	ctx context.Context, t task, w *Work, skip func(index uint64, cause error) error,
+) (out drawnSamples, err error) {
 	s := &a.assets
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.cache == nil {
-		if s.cache, err = assetcache.Open(filepath.Join(a.o.Dir, "assets"), a.o.AssetCache, s.client.AssetContent); err != nil {
+		s.cache, err = assetcache.Open(filepath.Join(a.o.Dir, "assets"), a.o.AssetCache, s.client.AssetContent)
+		if err != nil {
 			s.cache = nil
 			return out, err
 		}
 	}
+
 	list, err := s.list(ctx, w.Space)
 	if err != nil {
 		return out, err
@@ -67,14 +72,17 @@ func (a *Agent) drawAssets(ctx context.Context, t task, w *Work, skip func(index
 	if err := s.refresh(ctx, t.cluster); err != nil {
 		a.o.Logger.Info("cannot learn of withdrawn assets; using the last known", "error", err)
 	}
+
 	for _, sample := range w.Samples {
 		assets, err := list.Drawn(w.Space, sample.Scenario, sample.Name.Attempt)
 		if err != nil {
 			return out, err
 		}
+
 		i := slices.IndexFunc(assets, func(a loop.ListedAsset) bool { return s.withdrawn[a.Digest] })
 		if i < 0 {
-			out.samples, out.assets = append(out.samples, sample), append(out.assets, assets)
+			out.samples = append(out.samples, sample)
+			out.assets = append(out.assets, assets)
 		} else if err := skip(sample.Name.Index, fmt.Errorf("asset %s is withdrawn", assets[i].Name)); err != nil {
 			return out, err
 		}
@@ -84,35 +92,45 @@ func (a *Agent) drawAssets(ctx context.Context, t task, w *Work, skip func(index
 
 // list returns the list of assets of a space. The caller holds the lock.
 func (s *assetProvider) list(ctx context.Context, space *loop.Space) (assetcache.List, error) {
-	if l, ok := lists.First(s.lists, func(l assetList) bool { return l.digest == space.Assets.Digest }); ok {
+	l, ok := lists.First(s.lists, func(l assetList) bool { return l.digest == space.Assets.Digest })
+	if ok {
 		return l.List, nil
 	}
+
 	var lines bytes.Buffer
 	if err := s.client.SpaceAssets(ctx, space, &lines); err != nil {
 		return nil, fmt.Errorf("fetch the list of assets: %w", err)
 	}
 	list := assetcache.ParseList(lines.Bytes())
-	s.lists = append(slices.Delete(s.lists, 0, max(0, len(s.lists)+1-maxCachedLists)), assetList{space.Assets.Digest, list})
+	s.lists = append(slices.Delete(s.lists, 0, max(0, len(s.lists)+1-maxCachedLists)),
+		assetList{space.Assets.Digest, list})
 	return list, nil
 }
 
 // refresh fetches new withdrawals, and removes withdrawn assets from the cache (C35). The caller holds the lock.
 func (s *assetProvider) refresh(ctx context.Context, cluster string) error {
 	if s.withdrawn == nil || s.cluster != cluster {
-		s.withdrawn, s.withdrawals, s.cluster = map[loop.Digest]bool{}, 0, cluster
+		s.withdrawn = map[loop.Digest]bool{}
+		s.withdrawals = 0
+		s.cluster = cluster
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, withdrawalsTimeout)
 	defer cancel()
+
 	update, err := s.client.AssetWithdrawals(ctx, s.withdrawals)
 	if err != nil {
 		return err
 	}
+
 	for _, w := range update.Withdrawals {
 		for _, digest := range w.Digests {
 			s.withdrawn[digest] = true
 		}
 	}
-	if s.withdrawals += len(update.Withdrawals); s.withdrawals == 0 {
+
+	s.withdrawals += len(update.Withdrawals)
+	if s.withdrawals == 0 {
 		return nil
 	}
 	return s.cache.Drop(s.withdrawn) // each time, because another unit may have been using them
@@ -120,25 +138,37 @@ func (s *assetProvider) refresh(ctx context.Context, cluster string) error {
 
 // makeWithAssets has the generator make the parts of a unit whose samples contain assets. It splits the parts further,
 // so that the assets of each fit in the cache.
-func (a *Agent) makeWithAssets(ctx context.Context, t task, parts []Work, d *draft, timer *unitTimer, emit func(index uint64, members []loop.Member) error) error {
+func (a *Agent) makeWithAssets(
+	ctx context.Context,
+	t task,
+	parts []Work,
+	d *draft,
+	timer *unitTimer,
+	emit func(index uint64, members []loop.Member) error,
+) error {
 	var fitting []Work
 	var assets [][][]loop.ListedAsset // by part and sample
 	for _, part := range parts {
 		// The true tells the draft that the generator works: a withdrawn asset is not its fault.
-		rest, err := a.drawAssets(ctx, t, &part, func(index uint64, cause error) error { return d.fail(index, cause, true) })
+		rest, err := a.drawAssets(ctx, t, &part, func(index uint64, cause error) error {
+			return d.fail(index, cause, true)
+		})
 		if err != nil {
 			return err
 		}
+
 		for len(rest.samples) > 0 {
 			n, err := a.assets.cache.Fit(rest.assets)
 			if err != nil {
 				return err
 			}
 			part.Samples = rest.samples[:n:n]
-			fitting, assets = append(fitting, part), append(assets, rest.assets[:n])
+			fitting = append(fitting, part)
+			assets = append(assets, rest.assets[:n])
 			rest = drawnSamples{rest.samples[n:], rest.assets[n:]}
 		}
 	}
+
 	return makeParts(ctx, t.generator, fitting, func(i int) (func(), error) {
 		local, release, err := a.assets.cache.Acquire(ctx, assets[i])
 		for k := range local {

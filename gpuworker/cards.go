@@ -11,6 +11,7 @@ import (
 func (a *Agent) watchGPUs() {
 	tick := time.NewTicker(a.o.CardsEvery)
 	defer tick.Stop()
+
 	for {
 		gpus := a.o.Cards(a.runCtx)
 		a.mu.Lock()

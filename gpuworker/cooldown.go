@@ -25,21 +25,25 @@ func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
 	if a.runCtx.Err() != nil {
 		return
 	}
+
 	var downUntil time.Time
 	if restarter, ok := g.(interface{ DownUntil() time.Time }); ok {
 		downUntil = restarter.DownUntil()
 	}
+
 	a.mu.Lock()
 	if errors.Is(err, errUnitReturned) {
 		a.returnUnit(u)
 		a.mu.Unlock()
 		return
 	}
+
 	state := a.cooldowns[g.Describe().Name]
 	if now := time.Now(); now.After(state.until) { // units that fail together count once
 		state.until = now.Add(state.backoff.Next())
 	}
-	if state.downUntil = downUntil; downUntil.After(state.until) {
+	state.downUntil = downUntil
+	if downUntil.After(state.until) {
 		state.until = downUntil
 	}
 	a.mu.Unlock()
@@ -63,6 +67,7 @@ func (a *Agent) postpone(t task) bool {
 	if delay <= 0 {
 		return false
 	}
+
 	if state.parked < a.o.Slots {
 		state.parked++
 		j.phase = postponed
@@ -70,14 +75,17 @@ func (a *Agent) postpone(t task) bool {
 	} else {
 		delay = min(delay, a.o.MinBackoff)
 	}
+
 	a.wg.Go(func() {
 		wait.Sleep(a.stopCtx, delay)
 		a.mu.Lock()
 		defer a.mu.Unlock()
+
 		if j.phase == postponed {
 			state.parked--
 			j.phase = waiting
 		}
+
 		// After the wait, return the unit if the worker is stopping, or if the backoff continues and there is no room
 		// to park it. Otherwise try again.
 		switch {
@@ -90,5 +98,6 @@ func (a *Agent) postpone(t task) bool {
 			a.start(t)
 		}
 	})
+
 	return true
 }

@@ -60,24 +60,39 @@ func (a *Agent) deliver(su *spooledUnit) {
 		a.dropFailed(su, err)
 		return
 	}
-	finished := wire.FinishedUnit{Unit: u.ID(), Millis: su.delivery.Millis, Loading: su.delivery.Loading, Usage: su.delivery.Usage, Meter: su.delivery.Meter, Errors: wire.SampleErrors(su.delivery.Samples)}
+
+	finished := wire.FinishedUnit{
+		Unit:    u.ID(),
+		Millis:  su.delivery.Millis,
+		Loading: su.delivery.Loading,
+		Usage:   su.delivery.Usage,
+		Meter:   su.delivery.Meter,
+		Errors:  wire.SampleErrors(su.delivery.Samples),
+	}
+
 	var stagedOver *link // the connection over which the bundle was staged
 	for {
 		l := a.awaitLink()
 		if l == nil {
 			return
 		}
+
 		// Give up a unit that this hub cannot take: it is of another cluster, or has failed samples that an old hub
 		// rejects.
-		if from := su.delivery.Cluster; from != "" && l.cluster != "" && from != l.cluster {
-			a.dropFailed(su, fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", from, l.server, l.cluster))
+		from := su.delivery.Cluster
+		if from != "" && l.cluster != "" && from != l.cluster {
+			a.dropFailed(su,
+				fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", from, l.server, l.cluster))
 			return
 		}
+
 		if len(finished.Errors) > 0 && !l.acceptsErrors {
 			first := finished.Errors[0]
-			a.dropFailed(su, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)", first.Index, first.Error))
+			a.dropFailed(su, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)",
+				first.Index, first.Error))
 			return
 		}
+
 		// Stage the bundle once per connection. A direct upload (uploadStart is set) is in the lake and not on a
 		// leader's disk, so it still serves a new connection that allows direct uploads.
 		needsStaging := l != stagedOver && (su.uploadStart.IsZero() || !l.direct)
@@ -86,6 +101,7 @@ func (a *Agent) deliver(su *spooledUnit) {
 			finished.Bundle, err = a.upload(l, su)
 			finished.Direct = !su.uploadStart.IsZero()
 		}
+
 		if err != nil {
 			switch {
 			case a.runCtx.Err() != nil:
@@ -96,20 +112,29 @@ func (a *Agent) deliver(su *spooledUnit) {
 				a.dropFailed(su, fmt.Errorf("stage: %w", err))
 				return
 			}
+
 			log.Warn("staging failed; retrying", "error", err)
 			if !a.backOff(&backoff) {
 				return
 			}
 			continue
 		}
+
 		stagedOver = l
-		if l.socket.send(a.runCtx, wire.Frame{Delivery: &wire.Delivery{Worker: a.o.Name, Generator: wire.GeneratorOf(su.delivery.Generator), Rows: rows, Units: []wire.FinishedUnit{finished}}}) != nil {
+		if l.socket.send(a.runCtx, wire.Frame{Delivery: &wire.Delivery{
+			Worker:    a.o.Name,
+			Generator: wire.GeneratorOf(su.delivery.Generator),
+			Rows:      rows,
+			Units:     []wire.FinishedUnit{finished},
+		}}) != nil {
 			continue
 		}
+
 		r, ok := a.awaitReply(l, su)
 		if !ok {
 			continue
 		}
+
 		switch r.kind {
 		case replyCommitted:
 			log.Debug("committed", "standing", r.standing)
@@ -122,14 +147,20 @@ func (a *Agent) deliver(su *spooledUnit) {
 			return
 		case replyAgain:
 			if finished.Direct {
-				a.directFailed(su.uploadStart, errors.New("the gates could not read an uploaded bundle; the server's log has the cause"))
+				a.directFailed(su.uploadStart,
+					errors.New("the gates could not read an uploaded bundle; the server's log has the cause"))
 			}
+
 			// If the bytes were uploaded directly, or staged before this attempt, staging through the leader may still
 			// help.
 			if !needsStaging || finished.Direct {
-				stagedOver, su.uploadStart, su.lost = nil, time.Time{}, true // stage the bytes again
+				// Stage the bytes again.
+				stagedOver = nil
+				su.uploadStart = time.Time{}
+				su.lost = true
 				continue
 			}
+
 			log.Info("the server lost the staged bytes; dropping the unit")
 			a.finishDelivery(su, true)
 			return
@@ -162,8 +193,9 @@ func (a *Agent) awaitReply(l *link, su *spooledUnit) (r reply, ok bool) {
 		case <-a.runCtx.Done():
 			return reply{}, false
 		}
+
 		// A "later" from an earlier link does not apply to this delivery; a verdict is valid from any link.
-		if r.kind == replyStaged || r.kind == replyLater && r.link != l {
+		if r.kind == replyStaged || (r.kind == replyLater && r.link != l) {
 			continue
 		}
 		return r, true
@@ -174,9 +206,11 @@ func (a *Agent) awaitReply(l *link, su *spooledUnit) (r reply, ok bool) {
 func (a *Agent) awaitLink() *link {
 	for {
 		a.mu.Lock()
-		l, changes := a.link, a.changes
+		l := a.link
+		changes := a.changes
 		ready := l != nil && l.welcomed && l.socket.ctx.Err() == nil
 		a.mu.Unlock()
+
 		if a.runCtx.Err() != nil {
 			return nil
 		}
@@ -201,6 +235,7 @@ func (a *Agent) upload(l *link, su *spooledUnit) (bundle []byte, err error) {
 		return nil, fmt.Errorf("open: %w", err) // too many open files, or an unavailable disk
 	}
 	defer f.Close()
+
 	if su.size <= int64(l.maxInline) {
 		bundle = make([]byte, su.size)
 		if _, err := io.ReadFull(f, bundle); err != nil {
@@ -208,15 +243,19 @@ func (a *Agent) upload(l *link, su *spooledUnit) (bundle []byte, err error) {
 		}
 		return bundle, nil
 	}
+
 	ctx, cancel := context.WithCancel(a.runCtx)
 	defer cancel()
 	defer context.AfterFunc(l.socket.ctx, cancel)()
+
 	a.setUploading(su, true)
 	defer a.setUploading(su, false)
+
 	if !wait.Send(ctx, a.uploads, struct{}{}) {
 		return nil, fmt.Errorf("stage: %w", ctx.Err())
 	}
 	defer func() { <-a.uploads }()
+
 	if a.tryDirect(ctx, l, su, f) {
 		return nil, nil
 	}
@@ -230,9 +269,11 @@ func (a *Agent) upload(l *link, su *spooledUnit) (bundle []byte, err error) {
 func (a *Agent) setUploading(su *spooledUnit, queued bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	if su.queued == queued {
 		return
 	}
+
 	su.queued = queued
 	if queued {
 		a.uploading++
@@ -250,12 +291,14 @@ func (a *Agent) finishDelivery(su *spooledUnit, open bool) {
 	a.mu.Lock()
 	delete(a.spooled, su.delivery.Unit)
 	nextLease := su.nextLease
+
 	// A lease of an earlier connection was not announced over this one: the hub may have
 	// given it to another worker.
 	leaseValid := nextLease != nil && nextLease.link == a.link
 	a.broadcast()
 	a.sendCredits()
 	a.mu.Unlock()
+
 	if open && leaseValid {
 		if err := a.accept(*nextLease); err != nil {
 			a.reportFailed(su.delivery.Unit, err)
@@ -268,7 +311,8 @@ func (a *Agent) finishDelivery(su *spooledUnit, open bool) {
 func (a *Agent) unspool(su *spooledUnit) {
 	a.setUploading(su, false)
 	if err := a.spool.remove(su); err != nil {
-		a.o.Logger.Warn("a unit's files were not removed", "unit", su.delivery.Unit.ID(), "error", fmt.Errorf("remove: %w", err))
+		a.o.Logger.Warn("a unit's files were not removed", "unit",
+			su.delivery.Unit.ID(), "error", fmt.Errorf("remove: %w", err))
 	}
 }
 

@@ -67,13 +67,17 @@ func (d *draft) fail(index uint64, cause error, generatorWorks bool) error {
 	if len(failure) > loop.MaxSampleError {
 		failure = strings.ToValidUTF8(failure[:loop.MaxSampleError], "")
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.err == nil {
 		d.err = d.add(index, nil, cmp.Or(failure, noReason))
 		d.lastEmit = time.Now()
 	}
-	if d.failed++; d.err == nil && d.failed == d.unit.Count && !generatorWorks {
+
+	d.failed++
+	if d.err == nil && d.failed == d.unit.Count && !generatorWorks {
 		d.err = fmt.Errorf("sample %d: %w", index, cause)
 	}
 	return d.err
@@ -84,38 +88,55 @@ func (d *draft) add(index uint64, members []loop.Member, failure string) (err er
 		return errors.New("emitted after Make had returned")
 	}
 	if index < d.unit.First || index >= d.unit.First+uint64(d.unit.Count) {
-		return fmt.Errorf("emitted index %d; the unit has %d to %d", index, d.unit.First, d.unit.First+uint64(d.unit.Count)-1)
+		return fmt.Errorf("emitted index %d; the unit has %d to %d",
+			index, d.unit.First, d.unit.First+uint64(d.unit.Count)-1)
 	}
+
 	next := d.unit.First + uint64(len(d.rows))
 	if _, twice := d.outOfOrder[index]; twice || index < next {
 		return fmt.Errorf("emitted index %d twice", index)
 	}
+
 	e := pendingSample{failure: failure}
 	if failure == "" {
 		name := d.unit.Name(int(index - d.unit.First))
-		if e.bytes, e.digest, err = loop.AppendSample(nil, name.Key(), members); err != nil {
+		e.bytes, e.digest, err = loop.AppendSample(nil, name.Key(), members)
+		if err != nil {
 			return fmt.Errorf("sample %s: %w", name.Key(), err)
 		}
 	}
+
 	if index > next {
-		if d.outOfOrderBytes += int64(len(e.bytes)); d.outOfOrderBytes > maxReorderBytes {
+		d.outOfOrderBytes += int64(len(e.bytes))
+		if d.outOfOrderBytes > maxReorderBytes {
 			return fmt.Errorf("more than %d bytes were emitted before index %d", maxReorderBytes, next)
 		}
 		d.outOfOrder[index] = e
 		return nil
 	}
+
 	// Write this sample, and then the buffered samples that follow it without a gap.
 	for {
 		if _, err := d.file.Write(e.bytes); err != nil {
 			return fmt.Errorf("bundle: %w", err)
 		}
-		d.rows = append(d.rows, loop.Staged{Index: index, Digest: e.digest, Offset: d.size, Length: int64(len(e.bytes)), Error: e.failure})
+
+		d.rows = append(d.rows, loop.Staged{
+			Index:  index,
+			Digest: e.digest,
+			Offset: d.size,
+			Length: int64(len(e.bytes)),
+			Error:  e.failure,
+		})
+
 		d.size += int64(len(e.bytes))
 		index++
 		var ok bool
-		if e, ok = d.outOfOrder[index]; !ok {
+		e, ok = d.outOfOrder[index]
+		if !ok {
 			return nil
 		}
+
 		delete(d.outOfOrder, index)
 		d.outOfOrderBytes -= int64(len(e.bytes))
 	}
@@ -151,9 +172,11 @@ func (d *draft) complete() error {
 func (d *draft) finish() (rows []loop.Staged, size int64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.err != nil {
 		return nil, 0, d.err
 	}
+
 	end := loop.AppendEnd(nil)
 	_, err = d.file.Write(end)
 	if f, ok := d.file.(*os.File); ok && err == nil {

@@ -33,7 +33,8 @@ func (a *Agent) cancelLateUnits(timeLeft time.Duration) {
 			j.cancel(errUnitReturned)
 		default:
 			if needed := j.remaining(u.Count, a.paces.Latest(j.generator)); timeLeft <= 0 || needed > timeLeft {
-				a.o.Logger.Info("returning a unit that would not finish in time", "unit", u.ID(), "left", timeLeft, "needs", needed)
+				a.o.Logger.Info("returning a unit that would not finish in time",
+					"unit", u.ID(), "left", timeLeft, "needs", needed)
 				j.cancel(errUnitReturned)
 			}
 		}
@@ -45,6 +46,7 @@ func (a *Agent) drain() {
 	a.mu.Lock()
 	a.draining = true
 	a.post(wire.Frame{Drain: new(struct{})})
+
 	// Return the units that wait for a slot.
 	for more := true; more; {
 		select {
@@ -54,20 +56,28 @@ func (a *Agent) drain() {
 			more = false
 		}
 	}
-	making, waiting := len(a.busy), len(a.spooled)
+
+	making := len(a.busy)
+	waiting := len(a.spooled)
 	a.mu.Unlock()
+
 	a.o.Logger.Info("draining", "making", making, "waiting", waiting)
 	deadline := time.Now().Add(a.o.Grace)
-	grace, ticker := time.NewTimer(a.o.Grace), time.NewTicker(time.Second)
+	grace := time.NewTimer(a.o.Grace)
+	ticker := time.NewTicker(time.Second)
 	defer grace.Stop()
 	defer ticker.Stop()
+
 	// Wait for the rest, and return units as they turn out to be too late. Once everything is made and uploaded, only
 	// verdicts are outstanding, and the wait is cut to deliverGrace.
 	for awaitingUploads := true; ; {
 		a.mu.Lock()
 		a.cancelLateUnits(time.Until(deadline) - min(a.o.Grace/5, deliverGrace))
-		uploaded, done, changes := len(a.busy)+a.uploading == 0, len(a.busy)+len(a.spooled) == 0, a.changes
+		uploaded := len(a.busy)+a.uploading == 0
+		done := len(a.busy)+len(a.spooled) == 0
+		changes := a.changes
 		a.mu.Unlock()
+
 		if done {
 			return
 		}
@@ -75,6 +85,7 @@ func (a *Agent) drain() {
 			awaitingUploads = false
 			grace.Reset(min(time.Until(deadline), deliverGrace))
 		}
+
 		select {
 		case <-changes:
 		case <-ticker.C:

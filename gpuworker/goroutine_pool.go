@@ -33,6 +33,7 @@ func (c *goroutinePool) work(job func()) {
 			c.idle.Add(-1)
 			return
 		}
+
 		select {
 		case job = <-c.jobs:
 			c.idle.Add(-1)

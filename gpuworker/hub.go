@@ -115,7 +115,8 @@ func (h *Hub) Run(ctx context.Context) error {
 	defer close(h.goroutinePool.done)
 	h.mu.Lock()
 	h.leasing = leasing
-	h.idle, h.empty = make(chan struct{}), make(chan struct{})
+	h.idle = make(chan struct{})
+	h.empty = make(chan struct{})
 	h.mu.Unlock()
 
 	<-ctx.Done()
@@ -173,7 +174,8 @@ func (h *Hub) register(s *session) bool {
 func (h *Hub) unregister(s *session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if delete(h.open, s); len(h.open) == 0 && h.leasing.Err() != nil {
+	delete(h.open, s)
+	if len(h.open) == 0 && h.leasing.Err() != nil {
 		closeOnce(h.empty)
 	}
 }
@@ -183,10 +185,12 @@ func (h *Hub) unregister(s *session) {
 func (h *Hub) bindToTerm(s *session, term context.Context) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	s.term = term
 	if h.terms[term] {
 		return
 	}
+
 	h.terms[term] = true
 	context.AfterFunc(term, func() {
 		err := context.Cause(term)
@@ -224,7 +228,8 @@ func (h *Hub) endDelivery(inlineBytes int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.inlineBytes -= inlineBytes
-	if h.judging--; h.judging == 0 && h.leasing.Err() != nil {
+	h.judging--
+	if h.judging == 0 && h.leasing.Err() != nil {
 		closeOnce(h.idle)
 	}
 }
@@ -250,14 +255,18 @@ func (h *Hub) claimName(ctx context.Context, s *session) error {
 			return nil
 		}
 		h.mu.Unlock()
+
 		if old.instance != s.instance {
-			return errors.New("another worker of that name is connected; give each worker a name and a directory of its own")
+			return errors.New(
+				"another worker of that name is connected; give each worker a name and a directory of its own")
 		}
+
 		old.socket.end(errReplaced)
 		if !wait.For(ctx, old.done) {
 			return context.Cause(ctx)
 		}
-		if s.inheritedID = ""; errors.Is(context.Cause(old.socket.ctx), errReplaced) {
+		s.inheritedID = ""
+		if errors.Is(context.Cause(old.socket.ctx), errReplaced) {
 			s.inheritedID = old.id
 		}
 	}
@@ -279,21 +288,25 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this is a socket for workers that speak "+Subprotocol, http.StatusBadRequest)
 		return
 	}
+
 	if !h.hasCapacity() {
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, "no room for a worker now", http.StatusServiceUnavailable)
 		return
 	}
+
 	conn, err := h.upgrader.Upgrade(hijacked{w}, r, nil)
 	if err != nil {
 		h.o.Logger.Debug("refused a handshake", "remote", r.RemoteAddr, "error", err)
 		return // the upgrader has answered
 	}
+
 	s := &session{
 		hub:    h,
 		remote: r.RemoteAddr,
-		socket: newSocket(conn, timingOf(cmp.Or(h.o.BeatEvery, defaultHeartbeat), h.o.PingEvery, h.o.PongWithin, h.o.WriteWithin), h.goroutinePool.do),
-		done:   make(chan struct{}),
+		socket: newSocket(conn, timingOf(cmp.Or(h.o.BeatEvery, defaultHeartbeat),
+			h.o.PingEvery, h.o.PongWithin, h.o.WriteWithin), h.goroutinePool.do),
+		done: make(chan struct{}),
 	}
 	s.open(r.Context())
 }

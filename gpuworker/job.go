@@ -49,6 +49,7 @@ func (a *Agent) start(t task) {
 func (a *Agent) acquireSlot(t task) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	if a.draining {
 		a.returnUnit(t.unit)
 		return false
@@ -56,6 +57,7 @@ func (a *Agent) acquireSlot(t task) bool {
 	if a.postpone(t) {
 		return false
 	}
+
 	a.busy[t.unit].phase = making
 	return true
 }
@@ -75,7 +77,9 @@ func (a *Agent) trackAttempt(t task, d *draft, timer *unitTimer, cancel context.
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	j := a.busy[t.unit]
-	j.cancel, j.draft, j.timer = cancel, d, timer
+	j.cancel = cancel
+	j.draft = d
+	j.timer = timer
 	if a.draining && j.phase == waiting {
 		cancel(errUnitReturned)
 	}
@@ -90,7 +94,8 @@ const prefetchLead = 2 * time.Second
 // prefetchCount returns how many units to prefetch beyond the slots: one if a running unit is about to finish or its
 // remaining time is unknown, otherwise none. The caller holds the lock.
 func (a *Agent) prefetchCount() int {
-	soonestEnd, running := a.lastUnitTime, false
+	soonestEnd := a.lastUnitTime
+	running := false
 	for u, j := range a.busy {
 		if j.phase == making && j.draft != nil && !a.isDown(j) {
 			if g, ok := a.generators[j.generator].(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
@@ -98,10 +103,12 @@ func (a *Agent) prefetchCount() int {
 			}
 			needed := j.remaining(u.Count, a.paces.Latest(j.generator))
 			if !running || needed < soonestEnd {
-				soonestEnd, running = needed, true
+				soonestEnd = needed
+				running = true
 			}
 		}
 	}
+
 	// If it is too early to prefetch, set a timer that asks again prefetchLead before the first unit ends.
 	switch {
 	case soonestEnd <= prefetchLead:
@@ -128,10 +135,12 @@ func (a *Agent) freeCapacity() int {
 			count[j.phase]++
 		}
 	}
+
 	if count[spooling]+a.uploading >= maxUploads+a.o.Slots || count[spooling]+len(a.spooled) >= a.o.MaxHeld {
 		return 0 // backpressure: the disk or the server is slower than the generators
 	}
-	// There is room for one unit per slot, plus the prefetch. Units that a program has pipelined beyond the slots do not
-	// use any. The capacity of tasks is the limit at which accept rejects a lease.
+
+	// There is room for one unit per slot, plus the prefetch. Units that a program has pipelined beyond the slots do
+	// not use any. The capacity of tasks is the limit at which accept rejects a lease.
 	return min(a.o.Slots+a.prefetchCount()-count[waiting]-min(count[making], a.o.Slots), cap(a.tasks)-len(a.busy))
 }

@@ -15,14 +15,17 @@ func (s *session) sendLeases(leases []loop.Lease) {
 	if s.socket.ctx.Err() != nil {
 		return // the dispatcher will learn that the session has ended
 	}
+
 	s.mu.Lock()
 	s.credits = max(0, s.credits-len(leases))
 	for _, l := range leases {
 		s.addLease(l.Unit)
 	}
 	s.mu.Unlock()
+
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
+
 	batch := make([]wire.Lease, 0, len(leases))
 	flush := func() {
 		if len(batch) > 0 {
@@ -30,6 +33,7 @@ func (s *session) sendLeases(leases []loop.Lease) {
 			batch = batch[:0]
 		}
 	}
+
 	for _, l := range leases {
 		key := roundKey{l.Unit.Campaign, l.Unit.Round}
 		if _, ok := s.sentRounds.get(key); !ok {
@@ -41,6 +45,7 @@ func (s *session) sendLeases(leases []loop.Lease) {
 				s.socket.end(fmt.Errorf("lease: %w", err))
 				return
 			}
+
 			for _, chunk := range definition {
 				s.socket.postEncoded(chunk)
 			}
@@ -60,9 +65,11 @@ func (h *Hub) definitionFrames(key roundKey) ([][]byte, error) {
 	h.mu.Lock()
 	frames, ok := h.definitions[key]
 	h.mu.Unlock()
+
 	if ok {
 		return frames, nil
 	}
+
 	d, err := h.o.Dispatcher.Definition(context.Background(), key.campaign, key.round)
 	var b []byte
 	if err == nil {
@@ -71,14 +78,22 @@ func (h *Hub) definitionFrames(key roundKey) ([][]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("definition of %s round %d: %w", key.campaign, key.round, err)
 	}
+
 	for last := false; !last; {
 		chunk := lists.Head(b, wire.MaxChunk)
 		b = b[len(chunk):]
 		last = len(b) == 0
-		frames = append(frames, wire.Encode(wire.Frame{Definition: &wire.Definition{Campaign: key.campaign, Round: key.round, JSON: chunk, Last: last}}))
+		frames = append(frames, wire.Encode(wire.Frame{Definition: &wire.Definition{
+			Campaign: key.campaign,
+			Round:    key.round,
+			JSON:     chunk,
+			Last:     last,
+		}}))
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	if len(h.definitions) >= maxCachedDefinitions {
 		clear(h.definitions)
 	}

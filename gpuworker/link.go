@@ -65,7 +65,15 @@ func (e *expander) work(u loop.Unit) (Work, error) {
 	if e.err != nil {
 		return Work{}, fmt.Errorf("round %d of %s: %w", u.Round, u.Campaign, e.err)
 	}
-	w := Work{Unit: u, Space: &e.definition.Space, Seed: e.definition.Seed, Settings: e.definition.Settings, Samples: make([]Sample, u.Count)}
+
+	w := Work{
+		Unit:     u,
+		Space:    &e.definition.Space,
+		Seed:     e.definition.Seed,
+		Settings: e.definition.Settings,
+		Samples:  make([]Sample, u.Count),
+	}
+
 	for i := range w.Samples {
 		name := u.Name(i)
 		scenario, err := e.sampler.Scenario(name.Domain, name.Component, name.Index)
@@ -96,6 +104,7 @@ func (a *Agent) stayConnected() {
 				&loop.Error{Field: f.Field, Problem: f.Problem, Remedy: f.Remedy}))
 			return
 		}
+
 		if errors.Is(err, leadersocket.ErrRejected) {
 			a.fail(err)
 		}
@@ -106,11 +115,15 @@ func (a *Agent) stayConnected() {
 			backoff.Reset() // the connection was healthy, or the new leader is known
 			lastWarning = time.Time{}
 		}
+
 		level := slog.LevelInfo
 		if time.Since(lastWarning) >= warnInterval {
-			level, lastWarning = slog.LevelWarn, time.Now()
+			level = slog.LevelWarn
+			lastWarning = time.Now()
 		}
-		a.o.Logger.Log(a.runCtx, level, "not connected; trying again", "server", a.client.Servers.String(), "error", err)
+
+		a.o.Logger.Log(a.runCtx, level,
+			"not connected; trying again", "server", a.client.Servers.String(), "error", err)
 		if !backoff.Wait(a.runCtx) {
 			return
 		}
@@ -119,14 +132,26 @@ func (a *Agent) stayConnected() {
 
 // connect runs one connection until it closes, and returns the cause.
 func (a *Agent) connect() error {
-	dialer := leadersocket.Dialer{Client: a.client, Transport: a.o.Transport, Path: "/v1/workers", Subprotocol: Subprotocol, SilenceTimeout: a.o.Silence,
-		Wrap: func(conn net.Conn) net.Conn { return &stream{Conn: conn} }}
+	dialer := leadersocket.Dialer{
+		Client:         a.client,
+		Transport:      a.o.Transport,
+		Path:           "/v1/workers",
+		Subprotocol:    Subprotocol,
+		SilenceTimeout: a.o.Silence,
+		Wrap:           func(conn net.Conn) net.Conn { return &stream{Conn: conn} },
+	}
 	o, err := dialer.Dial(a.runCtx)
 	if err != nil {
 		return fmt.Errorf("connect: %w", err)
 	}
 	defer o.Release()
-	l := &link{agent: a, server: o.Server, socket: newSocket(o.Conn, timingOf(0, a.o.PingEvery, a.o.PongWithin, a.o.WriteWithin), func(write func()) { go write() })}
+	l := &link{
+		agent:  a,
+		server: o.Server,
+		socket: newSocket(o.Conn, timingOf(0, a.o.PingEvery, a.o.PongWithin, a.o.WriteWithin), func(write func()) {
+			go write()
+		}),
+	}
 	l.socket.onRead = o.Watch.Heard
 	// A server that ignores the close handshake must not prolong shutdown beyond Grace.
 	defer context.AfterFunc(a.graceCtx, func() { _ = o.Conn.Close() })()
@@ -158,6 +183,7 @@ func (l *link) listen() error {
 		if err != nil {
 			return err
 		}
+
 		switch {
 		case f.Welcome != nil:
 			l.handleWelcome(f.Welcome)
@@ -184,6 +210,7 @@ func (l *link) listen() error {
 		default:
 			err = &loop.Error{Problem: "a frame that a hub does not send"}
 		}
+
 		if err != nil {
 			return err
 		}
@@ -194,14 +221,22 @@ func (l *link) handleWelcome(g *wire.Greeting) {
 	a := l.agent
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	l.welcomed, l.maxInline, l.cluster, l.wantsGPUs, l.acceptsErrors = true, g.MaxInline, g.Cluster, g.GPUs, g.Errors
-	l.direct, l.wantsRateLimits, l.metered = g.Direct && !a.customStage, g.Waiting, g.Metered
+
+	l.welcomed = true
+	l.maxInline = g.MaxInline
+	l.cluster = g.Cluster
+	l.wantsGPUs = g.GPUs
+	l.acceptsErrors = g.Errors
+	l.direct = g.Direct && !a.customStage
+	l.wantsRateLimits = g.Waiting
+	l.metered = g.Metered
 	a.sendMeters()
 	l.sendGPUs()
 	a.o.Logger.Info("connected", "server", l.server, "holds", len(a.spooled)+len(a.busy))
 	if a.draining {
 		l.socket.post(wire.Frame{Drain: new(struct{})})
 	}
+
 	a.broadcast()
 	a.sendCredits()
 }
@@ -211,17 +246,21 @@ func (l *link) handleDefinition(d *wire.Definition) error {
 	if len(l.chunks) > 0 && key != l.chunksRound {
 		return invalid.Errorf("definition", "pieces of two definitions are mixed")
 	}
+
 	l.chunksRound = key
-	if l.chunks = append(l.chunks, d.JSON...); len(l.chunks) > maxDefinition {
+	l.chunks = append(l.chunks, d.JSON...)
+	if len(l.chunks) > maxDefinition {
 		return invalid.Errorf("definition", "more than %d bytes", maxDefinition)
 	}
 	if !d.Last {
 		return nil
 	}
+
 	e := new(expander)
 	if err := json.Unmarshal(l.chunks, &e.definition); err != nil {
 		return fmt.Errorf("definition of %s round %d: %w", key.campaign, key.round, err)
 	}
+
 	l.chunks = nil
 	if e.definition.Campaign != key.campaign || e.definition.Round.Number != key.round {
 		return invalid.Errorf("definition", "round %d of %q came as round %d of %q",
@@ -239,16 +278,20 @@ func (l *link) handleLeases(leases []wire.Lease) error {
 		if err != nil {
 			return fmt.Errorf("lease: %w", err)
 		}
+
 		t := task{unit: u, link: l, cluster: l.cluster}
 		var problem error
-		if t.generator = a.generators[item.Generator]; t.generator == nil {
+		t.generator = a.generators[item.Generator]
+		if t.generator == nil {
 			problem = fmt.Errorf("this worker has no generator %q", wire.Clip(item.Generator))
 		} else if t.expander, _ = l.expanders.get(roundKey{u.Campaign, u.Round}); t.expander == nil {
 			problem = errors.New("the round has not been defined")
 		}
+
 		a.mu.Lock()
 		l.credit = max(0, l.credit-1)
 		a.mu.Unlock()
+
 		if problem == nil {
 			problem = a.accept(t)
 		}
@@ -256,6 +299,7 @@ func (l *link) handleLeases(leases []wire.Lease) error {
 			a.reportFailed(u, problem)
 		}
 	}
+
 	a.mu.Lock()
 	a.sendCredits()
 	a.mu.Unlock()
@@ -266,7 +310,8 @@ func (l *link) handleLeases(leases []wire.Lease) error {
 // halves.
 func within(u, outer loop.Unit) bool {
 	return u.First >= outer.First && u.First+uint64(u.Count) <= outer.First+uint64(outer.Count) &&
-		u.Campaign == outer.Campaign && u.Round == outer.Round && u.Domain == outer.Domain && u.Component == outer.Component && u.Attempt == outer.Attempt
+		u.Campaign == outer.Campaign && u.Round == outer.Round && u.Domain == outer.Domain &&
+		u.Component == outer.Component && u.Attempt == outer.Attempt
 }
 
 // accept queues a task. A unit that is in progress or finished is not made twice, since its delivery will
@@ -275,17 +320,20 @@ func within(u, outer loop.Unit) bool {
 func (a *Agent) accept(t task) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	for u := range a.busy {
 		if within(t.unit, u) {
 			return nil
 		}
 	}
+
 	for u, h := range a.spooled {
 		if within(t.unit, u) {
 			h.nextLease = &t
 			return nil
 		}
 	}
+
 	if a.draining {
 		a.returnUnit(t.unit) // the lease was already in flight
 		return nil
@@ -293,6 +341,7 @@ func (a *Agent) accept(t task) error {
 	if len(a.busy) >= cap(a.tasks) {
 		return fmt.Errorf("the worker already has %d unfinished units, which is its limit", len(a.busy))
 	}
+
 	a.busy[t.unit] = &job{generator: t.generator.Describe().Name}
 	a.start(t)
 	return nil
@@ -305,17 +354,21 @@ func (l *link) handleReplies(answers []wire.UnitStatus, k replyKind) error {
 		if err != nil {
 			return err
 		}
+
 		l.agent.mu.Lock()
 		h := l.agent.spooled[u]
 		l.agent.mu.Unlock()
+
 		if h == nil {
 			continue // answered before, on a connection that was lost
 		}
+
 		select {
 		case h.replies <- reply{link: l, kind: k, problem: item.Problem, standing: item.Counts}:
 		default:
 			return invalid.Errorf("unit", "more answers about %s than it was delivered for", u.ID())
 		}
 	}
+
 	return nil
 }

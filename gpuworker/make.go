@@ -55,17 +55,29 @@ func (a *Agent) serve(t task) {
 		a.failUnit(t.unit, t.generator, err)
 		return
 	}
+
 	elapsed, loading := timer.end()
 	generator := t.generator.Describe()
 	a.mu.Lock()
-	a.busy[t.unit].phase, a.lastUnitTime = spooling, elapsed
-	a.paces.Add(generator.Name, t.expander.paceSettings(t.unit), t.unit.Count, elapsed.Milliseconds(), loading.Milliseconds())
+	a.busy[t.unit].phase = spooling
+	a.lastUnitTime = elapsed
+	a.paces.Add(generator.Name, t.expander.paceSettings(t.unit),
+		t.unit.Count, elapsed.Milliseconds(), loading.Milliseconds())
 	a.cooldowns[generator.Name].backoff.Reset()
 	used := a.usageOf(t.unit)
 	reading := a.addToMeter(t)
 	a.mu.Unlock()
-	delivery := loop.Delivery{Worker: a.o.Name, Unit: t.unit, Generator: generator, Cluster: t.cluster,
-		Millis: elapsed.Milliseconds(), Loading: loading.Milliseconds(), Usage: used, Meter: reading}
+
+	delivery := loop.Delivery{
+		Worker:    a.o.Name,
+		Unit:      t.unit,
+		Generator: generator,
+		Cluster:   t.cluster,
+		Millis:    elapsed.Milliseconds(),
+		Loading:   loading.Milliseconds(),
+		Usage:     used,
+		Meter:     reading,
+	}
 	a.wg.Go(func() { a.spoolAndDeliver(d, delivery) })
 }
 
@@ -90,10 +102,12 @@ func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
 		a.failUnit(d.unit, a.generators[delivery.Generator.Name], fmt.Errorf("keep: %w", err))
 		return
 	}
+
 	a.mu.Lock()
 	delete(a.busy, d.unit)
 	a.spooled[d.unit] = spooled
 	a.broadcast()
+
 	switch {
 	case a.link == nil:
 	case spooled.size <= int64(a.link.maxInline):
@@ -111,14 +125,18 @@ func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
 func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
 	ctx, cancel := context.WithCancelCause(a.runCtx)
 	defer cancel(nil)
+
 	timer.setTimeout(a.o.UnitTimeout, func() { cancel(fmt.Errorf("the generator took more than %v", a.o.UnitTimeout)) })
 	defer timer.end()
+
 	if _, pipelined := t.generator.(Ahead); pipelined {
 		timer.suspend()
 	}
+
 	a.trackAttempt(t, d, timer, cancel)
 	done := make(chan error, 1)
 	go func() { done <- a.callGenerator(ctx, t, d, timer) }()
+
 	select {
 	case err := <-done:
 		switch {
@@ -130,6 +148,7 @@ func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
 		return err
 	case <-ctx.Done():
 	}
+
 	d.close(context.Cause(ctx)) // reject samples emitted from now on
 	select {
 	case <-done:
@@ -143,10 +162,12 @@ func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
 func (a *Agent) abandon(done chan error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	a.abandoned++
 	if a.abandoned > a.o.Slots+maxAbandoned {
 		a.fail(fmt.Errorf("%d calls of generators hang: restart the worker", a.abandoned))
 	}
+
 	go func() {
 		<-done
 		a.mu.Lock()
@@ -176,7 +197,8 @@ func (s *unitTimer) report(worked time.Duration) {
 
 // setTimeout sets the timeout, and the function to call when it expires.
 func (s *unitTimer) setTimeout(timeout time.Duration, onTimeout func()) {
-	s.timeout, s.timer = timeout, time.AfterFunc(timeout, onTimeout)
+	s.timeout = timeout
+	s.timer = time.AfterFunc(timeout, onTimeout)
 }
 
 // suspend stops the timeout while the unit is queued; begin restarts it.
@@ -229,15 +251,20 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 			err = fmt.Errorf("the generator panicked: %v\n%s", p, debug.Stack())
 		}
 	}()
+
 	w, err := t.expander.work(t.unit)
 	if err != nil {
 		return err
 	}
+
 	w.onBegin = timer.begin
 	w.onTook = timer.report
 	w.onTake = func() { a.markTaken(t.unit) }
 	w.onUse = func(used loop.Usage) { a.addUsage(t.unit, timer, used) }
-	w.onWait = func(reason string) { timer.renew(); a.reportRateLimited(t.unit, reason) }
+	w.onWait = func(reason string) {
+		timer.renew()
+		a.reportRateLimited(t.unit, reason)
+	}
 	h := &t.expander.health
 	w.onFail = func(index uint64, err error) error { return d.fail(index, err, h.sampleFailed(t.unit.Attempt > 0)) }
 	emit := func(index uint64, members []loop.Member) error {

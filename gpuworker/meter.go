@@ -30,20 +30,29 @@ const (
 // addToMeter adds the cost of a unit that has ended, finished or not, to its campaign's meter, and returns the new
 // reading. The caller holds the lock.
 func (a *Agent) addToMeter(t task) *loop.Meter {
-	j, key := a.busy[t.unit], meterKey{t.cluster, t.unit.Campaign}
+	j := a.busy[t.unit]
+	key := meterKey{t.cluster, t.unit.Campaign}
+
 	// There is nothing to add if the unit never reached its generator, or if it was leased by an older hub, which
 	// charges units itself.
 	if j == nil || j.timer == nil || !t.link.metered {
 		return nil
 	}
+
 	m := a.meters[key]
 	if j.phase != waiting { // a unit that is still waiting has cost no time: no program has taken it
 		elapsed, loading := j.timer.end()
 		m.Millis += min(elapsed, maxUnitTime).Milliseconds() + min(loading, maxUnitTime).Milliseconds()
 		m.Loading += min(loading, maxUnitTime).Milliseconds()
 	}
-	m.Process, m.Campaign, m.updatedAt = a.process, key.campaign, time.Now()
-	m.Usage, j.usage = m.Usage.Plus(j.usage), nil // so that a Failed frame does not report it again
+
+	m.Process = a.process
+	m.Campaign = key.campaign
+	m.updatedAt = time.Now()
+
+	// So that a Failed frame does not report it again.
+	m.Usage = m.Usage.Plus(j.usage)
+	j.usage = nil
 	a.meters[key] = m
 	return &m.Meter
 }
@@ -56,10 +65,13 @@ func (a *Agent) sendMeters() {
 	for key, m := range a.meters {
 		// The hub must accept readings and belong to the meter's cluster, and a frame holds at most MaxAnnounced
 		// readings.
-		if l := a.link; l != nil && l.metered && l.cluster == key.cluster && time.Since(m.updatedAt) < resendWindow && len(recent) < wire.MaxAnnounced {
+		l := a.link
+		if l != nil && l.metered && l.cluster == key.cluster && time.Since(m.updatedAt) < resendWindow &&
+			len(recent) < wire.MaxAnnounced {
 			recent = append(recent, m.Meter)
 		}
 	}
+
 	if recent != nil {
 		a.link.socket.post(wire.Frame{Meters: recent})
 	}

@@ -22,6 +22,7 @@ func (s *spool) loadPaces(log *slog.Logger) loop.Paces {
 	if err == nil {
 		err = json.Unmarshal(b, &paces)
 	}
+
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			log.Info("cannot read the saved throughput", "error", err)

@@ -25,6 +25,7 @@ func (r *roundCache[T]) put(k roundKey, v T) {
 	if r.values == nil {
 		r.values = make(map[roundKey]T)
 	}
+
 	if _, ok := r.values[k]; !ok {
 		if len(r.order) == maxCachedRounds {
 			delete(r.values, r.order[0])

@@ -53,6 +53,7 @@ func (s *session) open(request context.Context) {
 		s.socket.end(ErrStopping)
 		return
 	}
+
 	if err := s.handshake(request); err != nil {
 		s.log().Warn("refused a worker", "error", err)
 		s.socket.endWithFault(err, isRefusal(err))
@@ -73,6 +74,7 @@ func (s *session) leave(err error) {
 	if isRefusal(err) {
 		s.socket.post(wire.Frame{Error: wire.FaultOf(err, false)})
 	}
+
 	s.socket.end(err)
 	cause := context.Cause(s.socket.ctx) // the first reason, if there were two
 	if !errors.Is(cause, errReplaced) {
@@ -106,33 +108,49 @@ func (s *session) handshake(request context.Context) error {
 	if f.Hello == nil {
 		return &loop.Error{Problem: "the first frame is not a hello"}
 	}
-	if s.worker, err = f.Hello.Parse(); err != nil {
+
+	s.worker, err = f.Hello.Parse()
+	if err != nil {
 		return err
 	}
+
 	if names := s.hub.o.Names; names != nil {
 		if err := names.Authorise(request, s.worker.Name); err != nil {
 			return err
 		}
 	}
+
 	s.instance = f.Hello.Instance
 	if err := s.hub.claimName(s.hub.leasing, s); err != nil {
 		return err
 	}
+
 	var term context.Context
-	if s.id, term, err = s.hub.o.Dispatcher.Join(s.hub.leasing, s.worker, s.sendLeases); err != nil {
+	s.id, term, err = s.hub.o.Dispatcher.Join(s.hub.leasing, s.worker, s.sendLeases)
+	if err != nil {
 		if s.inheritedID != "" {
 			s.hub.o.Dispatcher.Leave(s.inheritedID, errReplaced)
 		}
 		s.hub.releaseName(s)
 		return fmt.Errorf("join: %w", err)
 	}
+
 	for _, u := range s.worker.Holds {
 		s.addLease(u)
 	}
+
 	s.hub.bindToTerm(s, term)
 	_, wantsGPUs := s.hub.o.Dispatcher.(CardWatcher)
 	_, metered := s.hub.o.Receiver.(meterReader)
-	s.socket.post(wire.Frame{Welcome: &wire.Greeting{MaxInline: s.hub.o.Small, Cluster: s.hub.o.Cluster, GPUs: wantsGPUs, Errors: true, Waiting: true, Metered: metered, Direct: s.hub.o.Uploads != nil}})
+	s.socket.post(wire.Frame{Welcome: &wire.Greeting{
+		MaxInline: s.hub.o.Small,
+		Cluster:   s.hub.o.Cluster,
+		GPUs:      wantsGPUs,
+		Errors:    true,
+		Waiting:   true,
+		Metered:   metered,
+		Direct:    s.hub.o.Uploads != nil,
+	}})
 	return nil
 }
 
@@ -168,7 +186,8 @@ func (s *session) handleNext() error {
 		return err
 	}
 	isWriter := s.socket.claimWriter()
-	if err = s.handle(&f); isWriter {
+	err = s.handle(&f)
+	if isWriter {
 		s.socket.write()
 	}
 	return err
@@ -193,6 +212,7 @@ func (s *session) handle(f *wire.Frame) error {
 	case f.Drain != nil:
 		return s.forwardCredits(0)
 	}
+
 	return &loop.Error{Problem: "a frame that a worker does not send, or not now"}
 }
 
@@ -200,6 +220,7 @@ func (s *session) handleGPUs(gpus []loop.Card) error {
 	if len(gpus) > wire.MaxGPUs {
 		return invalid.TooMany("cards", len(gpus), "cards", wire.MaxGPUs)
 	}
+
 	for i := range gpus {
 		for _, text := range []*string{&gpus[i].ID, &gpus[i].Name, &gpus[i].Slowed, &gpus[i].Fault} {
 			*text = wire.Clip(*text)
@@ -242,6 +263,7 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 		return invalid.Errorf("delivery.worker", "a delivery of %q from %q", wire.Clip(delivery.Worker), s.worker.Name).
 			WithRemedy("a worker delivers what lies in its own staging area")
 	}
+
 	bytes := 0
 	for i := range delivery.Units {
 		n := len(delivery.Units[i].Bundle)
@@ -251,28 +273,36 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 		}
 		bytes += n
 	}
+
 	deliveries, err := delivery.Parse()
 	if err != nil {
 		return err
 	}
+
 	if !slices.Contains(s.worker.Generators, deliveries[0].Generator) {
 		// Units made before a worker upgrade are accepted: state knows all versions that workers have registered.
-		s.log().Debug("a delivery by a generator that the hello did not name", "unit", deliveries[0].Unit.ID(), "generator", deliveries[0].Generator)
+		s.log().Debug("a delivery by a generator that the hello did not name",
+			"unit", deliveries[0].Unit.ID(), "generator", deliveries[0].Generator)
 	}
+
 	s.mu.Lock()
 	full := s.judging+len(deliveries) > maxJudging
 	if !full {
 		s.judging += len(deliveries)
 	}
 	s.mu.Unlock()
+
 	if full || !s.hub.beginDelivery(bytes) {
 		if !full {
 			s.endJudging(len(deliveries))
 		}
-		later := lists.Map(delivery.Units, func(m wire.FinishedUnit) wire.UnitStatus { return wire.UnitStatus{Unit: m.Unit, Problem: "not now"} })
+		later := lists.Map(delivery.Units, func(m wire.FinishedUnit) wire.UnitStatus {
+			return wire.UnitStatus{Unit: m.Unit, Problem: "not now"}
+		})
 		s.socket.post(wire.Frame{Later: later})
 		return nil
 	}
+
 	s.hub.o.Receiver.Deliver(s.id, deliveries, func() { s.sendStaged(deliveries) }, func(answers []loop.Answer) {
 		s.sendFinal(deliveries, answers)
 		s.endJudging(len(deliveries))
@@ -299,16 +329,24 @@ func (s *session) sendStaged(deliveries []loop.Delivery) {
 func (s *session) sendFinal(deliveries []loop.Delivery, answers []loop.Answer) {
 	var committed, again, refused, later []wire.UnitStatus
 	for i, result := range answers {
-		u, st := deliveries[i].Unit, result.Standing
+		u := deliveries[i].Unit
+		st := result.Standing
 		a := wire.UnitStatus{Unit: u.ID()}
 		if result.Err != nil {
 			a.Problem = wire.Clip(result.Err.Error())
 		}
+
 		switch {
 		case result.Err == nil && st.Again:
 			again = append(again, a)
 		case result.Err == nil:
-			a.Counts = &wire.SampleCounts{Fresh: st.Fresh, Duplicate: st.Duplicate, Stale: st.Stale, Closed: st.Closed, Rejected: st.Rejected}
+			a.Counts = &wire.SampleCounts{
+				Fresh:     st.Fresh,
+				Duplicate: st.Duplicate,
+				Stale:     st.Stale,
+				Closed:    st.Closed,
+				Rejected:  st.Rejected,
+			}
 			committed = append(committed, a)
 		case isRefusal(result.Err):
 			refused = append(refused, a)
@@ -318,10 +356,12 @@ func (s *session) sendFinal(deliveries []loop.Delivery, answers []loop.Answer) {
 			s.log().Debug("a delivery's outcome is unknown", "unit", u.ID(), "error", result.Err)
 			continue
 		}
+
 		s.mu.Lock()
 		s.removeLease(u)
 		s.mu.Unlock()
 	}
+
 	for _, f := range [...]wire.Frame{{Committed: committed}, {Again: again}, {Refused: refused}, {Later: later}} {
 		if len(f.Committed)+len(f.Again)+len(f.Refused)+len(f.Later) > 0 {
 			s.socket.post(f)
@@ -341,7 +381,8 @@ func (s *session) addLease(u loop.Unit) {
 func (s *session) removeLease(u loop.Unit) bool {
 	n := s.leases[u]
 	if n <= 1 {
-		if delete(s.leases, u); len(s.leases) == 0 {
+		delete(s.leases, u)
+		if len(s.leases) == 0 {
 			s.leases = nil
 		}
 	} else {
@@ -365,9 +406,11 @@ func (s *session) handleFailed(a *wire.UnitStatus) error {
 	if err != nil {
 		return err
 	}
+
 	s.mu.Lock()
 	owned := s.removeLease(u)
 	s.mu.Unlock()
+
 	if !owned {
 		return invalid.Errorf("failed.unit", "unit %s is not with this worker", u.ID())
 	}
@@ -381,7 +424,9 @@ func (s *session) handleFailed(a *wire.UnitStatus) error {
 	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && len(a.Usage) > 0 {
 		keeper.Used(s.id, u, a.Usage)
 	}
-	if keeper, ok := s.hub.o.Receiver.(Timekeeper); ok && a.Begun && problem == "" {
+
+	keeper, ok := s.hub.o.Receiver.(Timekeeper)
+	if ok && a.Begun && problem == "" {
 		keeper.Unfinished(s.id, u)
 	}
 	if err := s.hub.o.Receiver.Fail(s.hub.leasing, s.id, u, problem); err != nil {

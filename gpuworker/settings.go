@@ -22,8 +22,10 @@ func bySettings(w *Work, rules loop.SettingsRules) (parts []Work) {
 		settings := rules.Of(w.Settings, s.Name.Domain, s.Scenario.Codes)
 		at := slices.IndexFunc(parts, func(part Work) bool { return maps.Equal(part.Settings, settings) })
 		if at < 0 {
-			at, parts = len(parts), append(parts, *w)
-			parts[at].Settings, parts[at].Samples = settings, nil
+			at = len(parts)
+			parts = append(parts, *w)
+			parts[at].Settings = settings
+			parts[at].Samples = nil
 		}
 		parts[at].Samples = append(parts[at].Samples, s)
 	}
@@ -33,19 +35,30 @@ func bySettings(w *Work, rules loop.SettingsRules) (parts []Work) {
 // makeParts has the generator make the parts of a unit in turn, so that it never sees mixed settings. The unit is
 // charged the sum of their working times, without the waits between them. acquire, unless nil, provides the assets of
 // each part.
-func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i int) (release func(), err error), timer *unitTimer, emit func(index uint64, members []loop.Member) error) error {
+func makeParts(
+	ctx context.Context,
+	g Generator,
+	parts []Work,
+	acquire func(i int) (release func(), err error),
+	timer *unitTimer,
+	emit func(index uint64, members []loop.Member) error,
+) error {
 	_, pipelined := g.(Ahead)
 	var worked time.Duration
 	for i, part := range parts {
 		var began atomic.Pointer[time.Time]
 		var reported atomic.Int64
 		began.Store(new(time.Now()))
-		part.onBegin = func(loading time.Duration) { began.Store(new(time.Now())); timer.begin(loading) }
+		part.onBegin = func(loading time.Duration) {
+			began.Store(new(time.Now()))
+			timer.begin(loading)
+		}
 		part.onTook = func(elapsed time.Duration) { reported.Store(int64(max(1, elapsed))) }
 		if pipelined && i > 0 {
 			part.onTake = nil
 			timer.suspend() // it may wait behind the next unit
 		}
+
 		// The closure releases the part's assets before the next part acquires its own.
 		err := func() error {
 			if acquire != nil {
@@ -65,6 +78,7 @@ func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i in
 		}
 		worked += cmp.Or(time.Duration(reported.Load()), time.Since(*began.Load()))
 	}
+
 	timer.report(worked)
 	return nil
 }

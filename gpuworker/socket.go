@@ -70,21 +70,31 @@ type socket struct {
 }
 
 func newSocket(conn *websocket.Conn, p timing, spawn func(func())) *socket {
-	s := &socket{conn: conn, timing: p, spawn: spawn, dequeued: make(chan struct{}, 1), closed: make(chan struct{})}
-	if s.stream, _ = conn.NetConn().(*stream); s.stream != nil { // otherwise TLS through a proxy is in between
+	s := &socket{
+		conn:     conn,
+		timing:   p,
+		spawn:    spawn,
+		dequeued: make(chan struct{}, 1),
+		closed:   make(chan struct{}),
+	}
+	s.stream, _ = conn.NetConn().(*stream)
+	if s.stream != nil { // otherwise TLS through a proxy is in between
 		s.stream.coalesce = true
 	}
+
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	_ = s.extendDeadline()
 	conn.SetReadLimit(2 * wire.MaxFrame) // read enforces a lower limit, with a clear error
 	conn.SetPongHandler(func(string) error { return s.extendDeadline() })
 	conn.SetPingHandler(func(text string) error {
 		s.mu.Lock()
-		s.pong, s.pongPayload = true, []byte(text)
+		s.pong = true
+		s.pongPayload = []byte(text)
 		s.wake()
 		s.mu.Unlock()
 		return s.extendDeadline()
 	})
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.timer = time.AfterFunc(s.tickInterval(), s.tick)
@@ -149,6 +159,7 @@ func (s *socket) tick() {
 		s.mu.Unlock()
 		return
 	}
+
 	s.ticks++
 	s.ping = s.ping || s.ticks%max(1, int(s.timing.pingEvery/s.tickInterval())) == 0
 	s.heartbeat = s.timing.heartbeat > 0
@@ -157,6 +168,7 @@ func (s *socket) tick() {
 	isWriter := (s.ping || s.heartbeat) && !s.writing
 	s.writing = s.writing || isWriter
 	s.mu.Unlock()
+
 	if isWriter {
 		s.write()
 	}
@@ -178,11 +190,19 @@ func (s *socket) write() {
 			close(s.closed)
 			return
 		}
+
 		// Each pass writes the pending control frames if there are any, else one urgent frame, else flushes the stream.
 		// With none of these to do, the writer exits.
 		var b []byte
-		ping, heartbeat, pong, pongPayload := s.ping, s.heartbeat, s.pong, s.pongPayload
-		s.ping, s.heartbeat, s.pong, s.pongPayload = false, false, false, nil
+		ping := s.ping
+		heartbeat := s.heartbeat
+		pong := s.pong
+		pongPayload := s.pongPayload
+		s.ping = false
+		s.heartbeat = false
+		s.pong = false
+		s.pongPayload = nil
+
 		if !ping && !heartbeat && !pong {
 			if s.urgent {
 				b = s.dequeue()
@@ -194,6 +214,7 @@ func (s *socket) write() {
 			}
 		}
 		s.mu.Unlock()
+
 		var err error
 		switch {
 		case b != nil:
@@ -203,10 +224,12 @@ func (s *socket) write() {
 		case heartbeat:
 			// Bypass the library, which would allocate for each heartbeat. This goroutine is the only writer.
 			raw := s.conn.NetConn()
-			if err = raw.SetWriteDeadline(time.Now().Add(s.timing.writeWithin)); err == nil {
+			err = raw.SetWriteDeadline(time.Now().Add(s.timing.writeWithin))
+			if err == nil {
 				_, err = raw.Write(heartbeatFrame)
 			}
 		}
+
 		if err == nil && pong {
 			err = s.conn.WriteControl(websocket.PongMessage, pongPayload, time.Now().Add(s.timing.writeWithin))
 		}
@@ -225,12 +248,15 @@ func (s *socket) dequeue() []byte {
 		s.urgent = false
 		return nil
 	}
+
 	b := s.queue[0]
 	s.queue[0] = nil
 	s.queuedBytes -= len(b)
-	if s.queue = s.queue[1:]; len(s.queue) == 0 {
+	s.queue = s.queue[1:]
+	if len(s.queue) == 0 {
 		s.queue = nil
 	}
+
 	select {
 	case s.dequeued <- struct{}{}:
 	default:
@@ -243,9 +269,11 @@ func (s *socket) dequeue() []byte {
 func (s *socket) enqueue(b []byte, urgent bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if len(s.queue) >= maxQueued && s.queuedBytes+len(b) > maxQueuedBytes {
 		return false
 	}
+
 	s.queue = append(s.queue, b)
 	s.queuedBytes += len(b)
 	if urgent || len(s.queue) >= maxQueued/4 {
@@ -268,6 +296,7 @@ func (s *socket) closeGracefully() {
 	if cause := context.Cause(s.ctx); errors.Is(cause, errSlow) || errors.Is(cause, leadersocket.ErrLeaderChanged) {
 		return // the peer is not reading
 	}
+
 	s.timing.writeWithin = min(s.timing.writeWithin, linger)
 	for {
 		s.mu.Lock()
@@ -280,10 +309,13 @@ func (s *socket) closeGracefully() {
 			return
 		}
 	}
+
 	deadline := time.Now().Add(linger)
-	if s.conn.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), deadline) != nil || s.stream.flush() != nil {
+	if s.conn.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""),
+		deadline) != nil || s.stream.flush() != nil {
 		return
 	}
+
 	// Both ends may be closing at once, so each half-closes. Another goroutine may still read the stream, so use
 	// the underlying connection.
 	raw := s.conn.NetConn()
@@ -309,6 +341,7 @@ func (s *socket) send(ctx context.Context, f wire.Frame) error {
 		if s.enqueue(b, true) {
 			return nil
 		}
+
 		select {
 		case <-s.dequeued:
 		case <-ctx.Done():
@@ -363,6 +396,7 @@ func (s *socket) read(limit int64) (wire.Frame, error) {
 	if kind != websocket.BinaryMessage {
 		return wire.Frame{}, &loop.Error{Problem: "a text frame", Remedy: "frames are binary"}
 	}
+
 	b := readBuffers.Get().(*bytes.Buffer)
 	defer func() {
 		if b.Cap() <= len(buffer{}) {
@@ -370,6 +404,7 @@ func (s *socket) read(limit int64) (wire.Frame, error) {
 			readBuffers.Put(b)
 		}
 	}()
+
 	if _, err := b.ReadFrom(io.LimitReader(r, limit+1)); err != nil {
 		return wire.Frame{}, s.readError(err)
 	}

@@ -47,10 +47,12 @@ func openSpool(dir string) (*spool, error) {
 			return nil, fmt.Errorf("open: %w", err)
 		}
 	}
+
 	lock, err := lockDir(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	s := &spool{dir: dir, lock: lock}
 	if err := errors.Join(s.clear(), s.loadInstanceID()); err != nil {
 		return nil, errors.Join(err, lock.Close())
@@ -65,6 +67,7 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open: %w", err)
 	}
+
 	if err := filelock.TryLock(lock); err != nil {
 		reason := "the file system does not support locks, choose another directory"
 		if errors.Is(err, filelock.ErrLocked) {
@@ -111,6 +114,7 @@ func (s *spool) loadInstanceID() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("open: %w", err)
 	}
+
 	secret := make([]byte, 16)
 	rand.Read(secret) // never fails
 	s.instance = hex.EncodeToString(secret)
@@ -124,6 +128,7 @@ func (s *spool) load(worker string, log *slog.Logger) ([]*spooledUnit, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load: %w", err)
 	}
+
 	var units []*spooledUnit
 	for _, e := range entries {
 		h, err := readSpooled(filepath.Join(s.dir, heldDir, e.Name()), worker)
@@ -131,6 +136,7 @@ func (s *spool) load(worker string, log *slog.Logger) ([]*spooledUnit, error) {
 			log.Warn("a unit on disk cannot be read; the next start tries again", "unit", e.Name(), "error", err)
 			continue
 		}
+
 		if err != nil {
 			log.Warn("a unit on disk is damaged and dropped", "unit", e.Name(), "error", err)
 			if err := os.RemoveAll(filepath.Join(s.dir, heldDir, e.Name())); err != nil {
@@ -140,6 +146,7 @@ func (s *spool) load(worker string, log *slog.Logger) ([]*spooledUnit, error) {
 		}
 		units = append(units, h)
 	}
+
 	return units, nil
 }
 
@@ -148,6 +155,7 @@ func readSpooled(dir, worker string) (*spooledUnit, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	info, err := os.Stat(filepath.Join(dir, deliveryFile))
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
@@ -155,10 +163,12 @@ func readSpooled(dir, worker string) (*spooledUnit, error) {
 	if info.Size() > maxDeliveryBytes {
 		return nil, fmt.Errorf("a description of %d bytes", info.Size())
 	}
+
 	b, err := os.ReadFile(filepath.Join(dir, deliveryFile))
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}
+
 	var d loop.Delivery
 	decoder := json.NewDecoder(bytes.NewReader(b))
 	decoder.DisallowUnknownFields()
@@ -171,6 +181,7 @@ func readSpooled(dir, worker string) (*spooledUnit, error) {
 	if d.Unit != u {
 		return nil, fmt.Errorf("the description is of unit %s", d.Unit.ID())
 	}
+
 	d.Worker = worker // the worker may have been renamed
 	info, err = os.Stat(filepath.Join(dir, loop.Bundle))
 	if err != nil {
@@ -197,6 +208,7 @@ func (s *spool) draft(u loop.Unit) (*draft, error) {
 	if err := os.Mkdir(dir, 0o750); err != nil {
 		return nil, err
 	}
+
 	f, err := os.OpenFile(filepath.Join(dir, loop.Bundle), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o640)
 	if err != nil {
 		return nil, err
@@ -210,6 +222,7 @@ func (s *spool) put(d *draft, delivery loop.Delivery) (*spooledUnit, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	delivery.Samples = rows
 	b, err := json.Marshal(delivery)
 	if err != nil {
@@ -218,7 +231,9 @@ func (s *spool) put(d *draft, delivery loop.Delivery) (*spooledUnit, error) {
 	if err := writeDurably(filepath.Join(d.dir, deliveryFile), b); err != nil {
 		return nil, err
 	}
+
 	dir := filepath.Join(s.dir, heldDir, delivery.Unit.ID())
+
 	// Remove any leftover of a failed removal; nothing refers to it.
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, err

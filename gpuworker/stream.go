@@ -46,6 +46,7 @@ func (s *stream) skipPong() bool {
 	if s == nil || s.reader == nil {
 		return false
 	}
+
 	header, _ := s.reader.Peek(min(2, s.reader.Buffered()))
 	if len(header) < 2 || header[0] != heartbeatFrame[0] || header[1]&masked == 0 {
 		return false
@@ -54,6 +55,7 @@ func (s *stream) skipPong() bool {
 	if n > maxControl || n > s.reader.Buffered() {
 		return false
 	}
+
 	_, err := s.reader.Discard(n)
 	return err == nil
 }
@@ -68,8 +70,10 @@ func (s *stream) Write(p []byte) (int, error) {
 	if !s.coalesce {
 		return s.Conn.Write(p)
 	}
+
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
+
 	if len(s.out)+len(p) > len(buffer{}) {
 		if err := s.flushLocked(); err != nil {
 			return 0, err
@@ -78,6 +82,7 @@ func (s *stream) Write(p []byte) (int, error) {
 			return s.write(p)
 		}
 	}
+
 	if s.buf == nil {
 		s.buf = buffers.Get().(*buffer)
 		s.out = s.buf[:0]
@@ -124,7 +129,8 @@ func (s *stream) flushLocked() error {
 	}
 	_, err := s.write(s.out)
 	buffers.Put(s.buf)
-	s.out, s.buf = nil, nil
+	s.out = nil
+	s.buf = nil
 	return err
 }
 

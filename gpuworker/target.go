@@ -27,17 +27,21 @@ func (s *session) handleUpload(request *wire.Upload) error {
 	if uploads == nil {
 		return invalid.Errorf("upload", "this server did not offer direct uploads")
 	}
+
 	u, err := loop.ParseUnit(request.Unit)
 	if err != nil {
 		return err
 	}
+
 	// A request without a size is the heartbeat of an upload in progress.
 	if request.Size == 0 {
 		uploads.Brings(s.worker.Name)
 		return nil
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	response := &wire.Target{Unit: request.Unit}
 	switch {
 	case s.leases[u] == 0:
@@ -46,12 +50,17 @@ func (s *session) handleUpload(request *wire.Upload) error {
 		response.Problem = "earlier requests are still waiting for the lake"
 	default:
 		s.authorising++
+
 		// The lake may be slow, and the session must keep reading.
 		s.hub.goroutinePool.do(func() {
 			target, err := uploads.UploadTarget(s.socket.ctx, s.worker.Name, u, request.Size)
-			if response.URL, response.Dir, response.Draft = target.URL, target.Dir, target.Draft; err != nil {
+			response.URL = target.URL
+			response.Dir = target.Dir
+			response.Draft = target.Draft
+			if err != nil {
 				response.Problem = wire.Clip(err.Error())
 			}
+
 			s.mu.Lock()
 			s.authorising--
 			s.mu.Unlock()
@@ -59,6 +68,7 @@ func (s *session) handleUpload(request *wire.Upload) error {
 		})
 		return nil
 	}
+
 	s.socket.post(wire.Frame{Target: response})
 	return nil
 }

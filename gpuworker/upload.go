@@ -30,13 +30,15 @@ const (
 	uploadHeartbeat = 10 * time.Second
 	uploadStall     = 3 * uploadHeartbeat
 	// firstRetry and longestRetry bound the exponential backoff of direct uploads after a failure.
-	firstRetry, longestRetry = time.Minute, time.Hour
+	firstRetry   = time.Minute
+	longestRetry = time.Hour
 	// putAttempts is how often a PUT is tried before the direct upload counts as failed.
 	putAttempts = 3
 )
 
 // errNotShared means that the lake is a directory which this machine does not see. This is normal.
-var errNotShared = errors.New("the lake's directory is not mounted here; pass --lake if it has another path on this machine")
+var errNotShared = errors.New(
+	"the lake's directory is not mounted here; pass --lake if it has another path on this machine")
 
 // uploadBreaker is the circuit breaker of direct uploads. After a failure, bundles go through the leader, except for
 // one probe per backoff period. Only a verdict closes the breaker: a store may accept uploads and lose them.
@@ -67,7 +69,8 @@ func (b *uploadBreaker) trip(began, now time.Time) time.Duration {
 		return 0
 	}
 	b.backoff = min(max(2*b.backoff, firstRetry), longestRetry)
-	b.lastFailure, b.nextProbe = now, now.Add(b.backoff)
+	b.lastFailure = now
+	b.nextProbe = now.Add(b.backoff)
 	return b.backoff
 }
 
@@ -87,6 +90,7 @@ func (a *Agent) tryDirect(ctx context.Context, l *link, h *spooledUnit, bundle i
 	if !l.direct || h.lost || !a.breaker.allows(began) {
 		return false
 	}
+
 	if err := a.uploadDirectly(ctx, l, h, bundle); err != nil {
 		if ctx.Err() == nil {
 			a.directFailed(began, err)
@@ -103,7 +107,8 @@ func (a *Agent) directFailed(began time.Time, err error) {
 		level = slog.LevelInfo
 	}
 	if backoff := a.breaker.trip(began, time.Now()); backoff > 0 {
-		a.o.Logger.Log(a.runCtx, level, "cannot upload to the lake directly; uploading through the leader", "retry_in", backoff, "error", err)
+		a.o.Logger.Log(a.runCtx, level,
+			"cannot upload to the lake directly; uploading through the leader", "retry_in", backoff, "error", err)
 	}
 }
 
@@ -189,19 +194,23 @@ func (a *Agent) put(ctx context.Context, presigned string, body io.Reader, size 
 	} else if err != nil {
 		return false, err
 	}
+
 	request.ContentLength = size
 	response, err := a.o.Transport.RoundTrip(request)
 	if err != nil {
 		return true, fmt.Errorf("PUT to %s: %w", request.URL.Host, err)
 	}
 	defer response.Body.Close()
+
 	document, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // only for the message
 	if response.StatusCode/100 == 2 {
 		return false, nil
 	}
+
 	transient = slices.Contains(transientStatuses, response.StatusCode)
 	if code := errorCode.FindSubmatch(document); code != nil {
-		return transient || string(code[1]) == "RequestTimeout", fmt.Errorf("PUT to %s: %s: %s", request.URL.Host, response.Status, code[1])
+		return transient || string(code[1]) == "RequestTimeout", fmt.Errorf("PUT to %s: %s: %s",
+			request.URL.Host, response.Status, code[1])
 	}
 	return transient, fmt.Errorf("PUT to %s: %s", request.URL.Host, response.Status)
 }
@@ -213,6 +222,7 @@ func fillDraft(dir, worker string, u loop.Unit, draft string, body io.Reader) (e
 	if !strings.HasPrefix(draft, loop.UploadDraftPrefix) || path.Base(draft) != draft {
 		return fmt.Errorf("%q is not the name of a draft", wire.Clip(draft))
 	}
+
 	area := path.Join("staging", worker, u.ID())
 	draft = path.Join(area, draft)
 	root, err := os.OpenRoot(dir)
@@ -227,11 +237,14 @@ func fillDraft(dir, worker string, u loop.Unit, draft string, body io.Reader) (e
 	if err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	}
+
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() != 0 {
 		return errors.Join(fmt.Errorf("%s in %s is not an empty file", draft, dir), err, f.Close())
 	}
+
 	_, err = io.CopyBuffer(struct{ io.Writer }{f}, body, make([]byte, 256<<10))
-	if err = errors.Join(err, f.Close()); err == nil {
+	err = errors.Join(err, f.Close())
+	if err == nil {
 		err = root.Rename(draft, path.Join(area, loop.Bundle))
 	}
 	if err != nil {

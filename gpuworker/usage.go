@@ -11,7 +11,8 @@ import (
 func (a *Agent) addUsage(u loop.Unit, timer *unitTimer, used loop.Usage) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if j := a.busy[u]; j != nil && j.timer == timer && used.Validate() == nil {
+	j := a.busy[u]
+	if j != nil && j.timer == timer && used.Validate() == nil {
 		j.usage = j.usage.Plus(used)
 	}
 }
@@ -31,7 +32,8 @@ const rateLimitReportInterval = time.Second
 func (a *Agent) reportRateLimited(u loop.Unit, reason string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if l := a.link; l != nil && l.wantsRateLimits && time.Since(a.lastRateLimitReport) >= rateLimitReportInterval {
+	l := a.link
+	if l != nil && l.wantsRateLimits && time.Since(a.lastRateLimitReport) >= rateLimitReportInterval {
 		a.lastRateLimitReport = time.Now()
 		l.socket.post(wire.Frame{Waiting: &wire.UnitStatus{Unit: u.ID(), Problem: wire.Clip(reason)}})
 	}

@@ -16,15 +16,20 @@ type limitedAllocator struct {
 
 // account records an allocation of n bytes, and charges the post for any increase of the peak.
 func (p *limitedAllocator) account(n int) {
-	if p.budget -= int64(n); n < 0 || p.budget < 0 {
+	p.budget -= int64(n)
+	if n < 0 || p.budget < 0 {
 		p.err = errTooLarge
 		panic(p.err)
 	}
-	if p.allocated += int64(n); p.allocated <= p.peak {
+
+	p.allocated += int64(n)
+	if p.allocated <= p.peak {
 		return
 	}
+
 	if p.charge != nil {
-		if p.err = p.charge(p.allocated - p.peak); p.err != nil {
+		p.err = p.charge(p.allocated - p.peak)
+		if p.err != nil {
 			panic(p.err)
 		}
 	}

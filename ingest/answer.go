@@ -81,7 +81,8 @@ func (b *builder) completeAnswers() {
 
 		if label == "" {
 			b.draft.line = b.line(i)
-			b.addError(correctColumn, nil, "missing (true or false, or else a class as label, to compare with the prediction)")
+			b.addError(correctColumn, nil,
+				"missing (true or false, or else a class as label, to compare with the prediction)")
 		}
 		out.Correct = label == out.Prediction
 	}
@@ -127,7 +128,9 @@ func spellLike(label, prediction string) string {
 		}
 	}
 
-	isBoolean := func(class string) bool { return strings.EqualFold(class, "true") || strings.EqualFold(class, "false") }
+	isBoolean := func(class string) bool {
+		return strings.EqualFold(class, "true") || strings.EqualFold(class, "false")
+	}
 	if !isBoolean(label) && !isBoolean(prediction) {
 		return prediction
 	}

@@ -22,8 +22,13 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 	// The library recovers from some panics itself and wraps the reader's error, so check for both a panic and a
 	// wrapped error.
 	// A valid stream has at most one column per field, factor and metric. The 16 more leave room for extra columns.
-	messages := &messageReader{r: r, maxRows: int64(b.maxRows), maxColumns: len(b.fields) + len(b.factorNames) + len(b.metricSet.names) + 16,
-		allocator: &limitedAllocator{budget: b.maxDecompressed(), charge: b.charge}, scratch: scratch{charge: b.charge}}
+	messages := &messageReader{
+		r:          r,
+		maxRows:    int64(b.maxRows),
+		maxColumns: len(b.fields) + len(b.factorNames) + len(b.metricSet.names) + 16,
+		allocator:  &limitedAllocator{budget: b.maxDecompressed(), charge: b.charge},
+		scratch:    scratch{charge: b.charge},
+	}
 	defer func() {
 		recovered := recover()
 		switch {
@@ -33,26 +38,31 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 			err = messages.malformed("not a valid Arrow IPC stream: %v", recovered)
 		}
 	}()
+
 	reader, err := ipc.NewReaderFromMessageReader(messages, ipc.WithAllocator(messages.allocator))
 	if err != nil {
 		return messages.translateError(err)
 	}
 	defer reader.Release()
+
 	columns := bindSchema(reader.Schema(), b)
 	if columns == nil {
 		return nil // bindSchema has recorded the errors; every row would only repeat them
 	}
+
 	for reader.Next() {
 		if err := readBatch(reader.RecordBatch(), columns, b); err != nil {
 			return err
 		}
 	}
+
 	if err := reader.Err(); err != nil {
 		return messages.translateError(err)
 	}
 	if !messages.ended {
 		return messages.malformed("the stream has no end marker (close the writer)")
 	}
+
 	if n, err := io.Copy(io.Discard, r); err != nil {
 		return err
 	} else if n > 0 {
@@ -64,7 +74,9 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 // translateError returns err if it wraps one of this package's errors, and otherwise a *malformedError with the
 // library's message.
 func (e *messageReader) translateError(err error) error {
-	if _, ok := errors.AsType[*malformedError](err); ok || errors.Is(err, errTooManyRows) || errors.Is(err, errTooLarge) || errors.Is(err, errBusy) || errors.Is(err, errMemoryLimit) {
+	_, ok := errors.AsType[*malformedError](err)
+	if ok || errors.Is(err, errTooManyRows) || errors.Is(err, errTooLarge) ||
+		errors.Is(err, errBusy) || errors.Is(err, errMemoryLimit) {
 		return err
 	}
 	if errors.Is(err, io.EOF) {
@@ -110,13 +122,16 @@ func (t *columnBinder) resolve(name string) (c column, known bool) {
 	} else if index, ok := b.fields[name]; ok && index != b.scenarioIndex {
 		c.field = index
 	} else {
-		if t.invalid = true; b.errs.countIfFull() {
+		t.invalid = true
+		if b.errs.countIfFull() {
 			return c, false
 		}
 		fieldNames := slices.DeleteFunc(b.fieldNames(), func(s string) bool { return s == scenarioColumn })
-		t.addError(name, "%s", b.unknownColumn(name, slices.Concat(fieldNames, b.factorNames), "a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
+		t.addError(name, "%s", b.unknownColumn(name, slices.Concat(fieldNames, b.factorNames),
+			"a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
 		return c, false
 	}
+
 	if t.seen[name] {
 		t.addError(name, "duplicate column")
 	}
@@ -143,13 +158,16 @@ func (t *columnBinder) checkRequired(booleans string) bool {
 	case t.seen[correctColumn] || t.hasThresholdMetric:
 	case t.seen["reward"] || t.seen["unseen"]: // the row decides
 	case len(b.metricSet.thresholded) > 0:
-		t.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)", booleans, strings.Join(b.metricSet.thresholded, " or "))
+		t.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)",
+			booleans, strings.Join(b.metricSet.thresholded, " or "))
 	case t.seen[predictionColumn] && !b.space.HasColumn(predictionColumn):
 	default:
 		t.addError(correctColumn, "missing (a column of %s)", booleans)
 	}
+
 	if b.observed == nil && !t.seen[exampleColumn] && !t.seen[sampleColumn] {
-		t.addError(exampleColumn, "missing: rows name neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
+		t.addError(exampleColumn,
+			"missing: rows name neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
 	}
 	return !t.invalid
 }
@@ -164,6 +182,7 @@ func bindSchema(schema *arrow.Schema, b *builder) []column {
 			columns[i].isIndex = true
 			continue
 		}
+
 		c, known := binder.resolve(field.Name)
 		if !known {
 			continue
@@ -173,6 +192,7 @@ func bindSchema(schema *arrow.Schema, b *builder) []column {
 		}
 		columns[i] = c
 	}
+
 	if !binder.checkRequired("booleans") {
 		return nil
 	}
@@ -184,18 +204,25 @@ func (c *column) typeMismatch(kind arrow.DataType, b *builder) (allowed string) 
 	var fits bool
 	switch {
 	case c.factor >= 0 && b.space.Factors[c.factor].Kind == loop.Numeric:
-		fits, allowed = isText(kind) || isNumber(kind), "numbers, or text with levels' names"
+		fits = isText(kind) || isNumber(kind)
+		allowed = "numbers, or text with levels' names"
 	case c.factor >= 0, c.field >= 0 && b.isClass(c.field):
-		fits, allowed = isText(kind) || isNumber(kind) || kind.ID() == arrow.BOOL, "text, a dictionary of text, numbers or booleans"
+		fits = isText(kind) || isNumber(kind) || kind.ID() == arrow.BOOL
+		allowed = "text, a dictionary of text, numbers or booleans"
 	case c.metric >= 0 || b.isNumeric(c.field):
-		fits, allowed = isNumber(kind), "numbers"
+		fits = isNumber(kind)
+		allowed = "numbers"
 	case b.columns[c.field].Type == loop.OutcomeTruth:
-		fits, allowed = kind.ID() == arrow.BOOL, "booleans"
+		fits = kind.ID() == arrow.BOOL
+		allowed = "booleans"
 	case b.columns[c.field].Name == observedAtColumn:
-		fits, allowed = isText(kind) || kind.ID() == arrow.TIMESTAMP || kind.ID() == arrow.DATE32, "times, days or text"
+		fits = isText(kind) || kind.ID() == arrow.TIMESTAMP || kind.ID() == arrow.DATE32
+		allowed = "times, days or text"
 	default:
-		fits, allowed = isText(kind) || arrow.IsInteger(kind.ID()), "text, a dictionary of text or whole numbers"
+		fits = isText(kind) || arrow.IsInteger(kind.ID())
+		allowed = "text, a dictionary of text or whole numbers"
 	}
+
 	if fits {
 		return ""
 	}
@@ -210,7 +237,8 @@ func isText(t arrow.DataType) bool {
 }
 
 func isNumber(t arrow.DataType) bool {
-	return arrow.IsInteger(t.ID()) || arrow.IsFloating(t.ID()) || t.ID() == arrow.DECIMAL128 || t.ID() == arrow.DECIMAL256
+	return arrow.IsInteger(t.ID()) || arrow.IsFloating(t.ID()) ||
+		t.ID() == arrow.DECIMAL128 || t.ID() == arrow.DECIMAL256
 }
 
 // readBatch reads the rows of a batch.
@@ -227,9 +255,11 @@ func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 		}
 		readers[i] = newCellReader(a)
 	}
+
 	if err := b.preallocate(int(batch.NumRows())); err != nil {
 		return err
 	}
+
 	for i := range int(batch.NumRows()) {
 		if err := b.begin(b.rows + 1); err != nil {
 			return err
@@ -328,7 +358,10 @@ func newCellReader(a arrow.Array) cellReader {
 		}
 	case *array.Timestamp:
 		unit := a.DataType().(*arrow.TimestampType).Unit
-		return cellReader{null: a.IsNull, text: func(i int) string { return a.Value(i).ToTime(unit).UTC().Format(time.RFC3339Nano) }}
+		return cellReader{
+			null: a.IsNull,
+			text: func(i int) string { return a.Value(i).ToTime(unit).UTC().Format(time.RFC3339Nano) },
+		}
 	case *array.Date32:
 		return cellReader{null: a.IsNull, text: func(i int) string { return a.Value(i).ToTime().Format(time.DateOnly) }}
 	case array.StringLike:
@@ -365,7 +398,9 @@ func newCellReader(a arrow.Array) cellReader {
 	panic(fmt.Sprintf("a column of type %s", a.DataType())) // bindSchema rejects all other types
 }
 
-func numberReader[T int8 | int16 | int32 | int64 | uint8 | uint16 | uint32 | uint64 | float32 | float64](a arrow.Array, values []T) cellReader {
+func numberReader[T int8 | int16 | int32 | int64 | uint8 | uint16 | uint32 | uint64 | float32 | float64](
+	a arrow.Array, values []T,
+) cellReader {
 	return cellReader{
 		null:    a.IsNull,
 		number:  func(i int) float64 { return float64(values[i]) },

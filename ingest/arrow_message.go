@@ -59,8 +59,10 @@ func (e *messageReader) Message() (*ipc.Message, error) {
 		}
 		return nil, e.readError(err, "the stream has no end marker (close the writer)")
 	}
+
 	if binary.LittleEndian.Uint32(prefix[:4]) != 0xFFFFFFFF {
-		return nil, e.malformed("not an Arrow IPC stream (an Arrow or Feather file is not one: write it with a stream writer)")
+		return nil, e.malformed(
+			"not an Arrow IPC stream (an Arrow or Feather file is not one: write it with a stream writer)")
 	}
 	length := binary.LittleEndian.Uint32(prefix[4:])
 	if length == 0 {
@@ -70,6 +72,7 @@ func (e *messageReader) Message() (*ipc.Message, error) {
 	if length > maxMetadata {
 		return nil, e.malformed("%d bytes of metadata; at most %d are allowed", length, maxMetadata)
 	}
+
 	meta := make([]byte, length)
 	if _, err := io.ReadFull(e.r, meta); err != nil {
 		return nil, e.readError(err, "the stream is truncated")
@@ -78,6 +81,7 @@ func (e *messageReader) Message() (*ipc.Message, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Allocate as bytes arrive, not by the declared size.
 	content, err := e.scratch.readAll(io.LimitReader(e.r, size))
 	if err != nil {
@@ -149,15 +153,18 @@ func (e *messageReader) checkMessage(meta []byte) (int64, error) {
 	if size < 0 || size > 1<<40 {
 		return 0, e.malformed("a body of %d bytes", size)
 	}
+
 	kind := message.Byte(1)
 	header, ok := message.Table(2)
 	if !ok {
 		return 0, e.malformed("no header")
 	}
+
 	budget := len(meta)
 	if err := e.checkKeyValues(message, 4, &budget); err != nil {
 		return 0, err
 	}
+
 	switch {
 	case kind == schemaHeader && e.count == 1:
 		if size != 0 {
@@ -173,17 +180,21 @@ func (e *messageReader) checkMessage(meta []byte) (int64, error) {
 		if header.Byte(2) != 0 {
 			return 0, e.malformed("delta dictionaries are not accepted (send whole dictionaries, or plain text)")
 		}
+
 		values, ok := header.Table(1)
 		if !ok {
 			return 0, e.malformed("a dictionary without values")
 		}
+
 		want := batchLayout{nodes: 1, buffers: 3}
 		if e.viewDictionaries[header.Int64(0)] {
 			want = batchLayout{nodes: 1, buffers: 2, views: 1}
 		}
+
 		// Every dictionary value takes some bytes, so the byte budget bounds their number.
 		return size, e.checkBatch(values, size, e.allocator.budget, want)
 	}
+
 	return 0, e.malformed("messages of kind %d are not accepted", kind)
 }
 
@@ -198,27 +209,33 @@ func (e *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error 
 	if err := e.checkKeyValues(schema, 2, budget); err != nil {
 		return err
 	}
+
 	_, n := schema.Vector(1)
 	if n > e.maxColumns {
 		return e.malformed("%d columns; at most %d are allowed", n, e.maxColumns)
 	}
+
 	for i := range n {
 		field := schema.Element(1, i)
 		name := field.Text(0)
-		if *budget -= len(name); *budget < 0 {
+		*budget -= len(name)
+		if *budget < 0 {
 			return e.malformed("the metadata repeats itself")
 		}
 		if _, children := field.Vector(5); children > 0 {
-			return e.malformed("column %s is nested (only text, numbers, booleans and dictionaries of text are accepted)", quote(name))
+			return e.malformed(
+				"column %s is nested (only text, numbers, booleans and dictionaries of text are accepted)", quote(name))
 		}
 		if err := e.checkKeyValues(field, 6, budget); err != nil {
 			return err
 		}
+
 		kind := field.Byte(2)
 		encoding, dictionary := field.Table(4)
 		if dictionary && kind != utf8Type && kind != largeUTF8Type && kind != utf8ViewType {
 			return e.malformed("column %s is a dictionary of something other than text", quote(name))
 		}
+
 		if dictionary && kind == utf8ViewType {
 			if e.viewDictionaries == nil {
 				e.viewDictionaries = make(map[int64]bool)
@@ -227,6 +244,7 @@ func (e *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error 
 		}
 		e.schema.add(kind, dictionary)
 	}
+
 	return nil
 }
 
@@ -236,7 +254,8 @@ func (e *messageReader) checkKeyValues(t flatbuffer.Table, slot int, budget *int
 	_, n := t.Vector(slot)
 	for i := range n {
 		pair := t.Element(slot, i)
-		if *budget -= 8 + len(pair.Text(0)) + len(pair.Text(1)); *budget < 0 {
+		*budget -= 8 + len(pair.Text(0)) + len(pair.Text(1))
+		if *budget < 0 {
 			return e.malformed("the metadata repeats itself")
 		}
 	}
@@ -250,6 +269,7 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 	if compression, ok := batch.Table(3); ok && compression.Byte(0) > zstdCodec {
 		return e.malformed("buffers that are compressed by neither lz4 nor zstd")
 	}
+
 	rows := batch.Int64(0)
 	if rows < 0 {
 		return e.malformed("%d rows", rows)
@@ -257,23 +277,28 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 	if rows > maxRows {
 		return errTooManyRows
 	}
+
 	// Each column has a node of 16 bytes: its length and its number of nulls.
 	nodes, n := batch.Vector(1)
 	if n != want.nodes {
 		return e.malformed("a batch has %d columns, expected %d", n, want.nodes)
 	}
+
 	for i := range n {
 		node := batch.Bytes[nodes+16*i:]
-		length, nulls := int64(binary.LittleEndian.Uint64(node)), int64(binary.LittleEndian.Uint64(node[8:]))
+		length := int64(binary.LittleEndian.Uint64(node))
+		nulls := int64(binary.LittleEndian.Uint64(node[8:]))
 		if length != rows || nulls < 0 || nulls > length {
 			return e.malformed("column %d has %d values and %d nulls in a batch of %d rows", i+1, length, nulls, rows)
 		}
 	}
+
 	// Each buffer has an entry of 16 bytes: its offset and its length in the body.
 	buffers, n := batch.Vector(2)
 	for i := range n {
 		buffer := batch.Bytes[buffers+16*i:]
-		offset, length := int64(binary.LittleEndian.Uint64(buffer)), int64(binary.LittleEndian.Uint64(buffer[8:]))
+		offset := int64(binary.LittleEndian.Uint64(buffer))
+		length := int64(binary.LittleEndian.Uint64(buffer[8:]))
 		if offset < 0 || length < 0 || offset > size || length > size-offset {
 			return e.malformed("buffer %d lies outside of its body", i+1)
 		}
@@ -281,11 +306,13 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 			return e.malformed("buffer %d is not aligned to 8 bytes", i+1)
 		}
 	}
+
 	// Each column of string views declares how many more buffers it has.
 	variadic, count := batch.Vector(4)
 	if count != want.views {
 		return e.malformed("%d counts of buffers for %d columns of views", count, want.views)
 	}
+
 	buffersNeeded := int64(want.buffers)
 	for i := range count {
 		extra := int64(binary.LittleEndian.Uint64(batch.Bytes[variadic+8*i:]))
@@ -294,6 +321,7 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 		}
 		buffersNeeded += extra
 	}
+
 	if int64(n) < buffersNeeded {
 		return e.malformed("%d buffers, expected %d", n, buffersNeeded)
 	}

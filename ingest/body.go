@@ -31,18 +31,23 @@ func (b *body) Read(p []byte) (int, error) {
 	if b.err != nil {
 		return 0, b.err
 	}
+
 	if !b.admitted { // wait for admission first: a client using Expect: 100-continue has not sent the body yet
-		if b.err = b.charge(0); b.err != nil {
+		b.err = b.charge(0)
+		if b.err != nil {
 			return 0, b.err
 		}
 	}
+
 	n, err := b.r.Read(p)
 	b.hash.Write(p[:n])
-	if b.remaining -= int64(n); b.remaining < 0 {
+	b.remaining -= int64(n)
+	if b.remaining < 0 {
 		err = errTooLarge
 	} else if e := b.charge(int64(n)); e != nil {
 		err = e
 	}
+
 	b.err = err
 	return n, err
 }

@@ -68,7 +68,8 @@ type lane struct {
 // run accepts posts until ctx ends, and then waits until the queued ones are committed.
 func (c *committer) run(ctx context.Context) error {
 	c.mu.Lock()
-	c.open, c.commitCtx = true, context.WithoutCancel(ctx)
+	c.open = true
+	c.commitCtx = context.WithoutCancel(ctx)
 	c.mu.Unlock()
 	<-ctx.Done()
 	c.mu.Lock()
@@ -85,6 +86,7 @@ func (c *committer) submit(ctx context.Context, space *loop.Space, p *pendingPos
 		p.release()
 		return loop.Receipt{}, err
 	}
+
 	select {
 	case a := <-p.result:
 		return a.receipt, a.err
@@ -96,9 +98,11 @@ func (c *committer) submit(ctx context.Context, space *loop.Space, p *pendingPos
 func (c *committer) enqueue(space *loop.Space, p *pendingPost) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if !c.open {
 		return fmt.Errorf("the server is starting or stopping: %w", loop.ErrUnavailable)
 	}
+
 	key := laneKey{space.Name, space.Version, p.rows.Kind()}
 	l := c.lanes[key]
 	if l == nil {
@@ -106,6 +110,7 @@ func (c *committer) enqueue(space *loop.Space, p *pendingPost) error {
 		c.lanes[key] = l
 		c.drainers.Go(func() { c.drain(key, l) })
 	}
+
 	l.waiting = append(l.waiting, p)
 	l.rows += len(p.rows.Rows)
 	c.wakeIfFull(l)
@@ -127,12 +132,15 @@ func (c *committer) wakeIfFull(l *lane) {
 func (c *committer) drain(key laneKey, l *lane) {
 	timer := time.NewTimer(c.linger)
 	defer timer.Stop()
+
 	for {
 		select {
 		case <-timer.C:
 		case <-l.full:
 		}
-		start, group := time.Now(), c.nextGroup(key, l)
+
+		start := time.Now()
+		group := c.nextGroup(key, l)
 		if len(group) == 0 {
 			return
 		}
@@ -153,15 +161,19 @@ func groupSpacing(posts int) time.Duration {
 func (c *committer) nextGroup(key laneKey, l *lane) []*pendingPost {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if len(l.waiting) == 0 {
 		delete(c.lanes, key)
 		return nil
 	}
-	n, rows := 0, 0
+
+	n := 0
+	rows := 0
 	for n < len(l.waiting) && (n == 0 || rows+len(l.waiting[n].rows.Rows) <= c.maxGroup) {
 		rows += len(l.waiting[n].rows.Rows)
 		n++
 	}
+
 	group := l.waiting[:n:n]
 	l.waiting = l.waiting[n:]
 	l.rows -= rows
@@ -175,16 +187,22 @@ const timeoutPerRow = 80 * time.Microsecond
 
 // commit writes a group as one part, appends it to the log, and responds to every post.
 func (c *committer) commit(space *loop.Space, group []*pendingPost) {
-	posts, requests, rows := make([]loop.PostRows, len(group)), make([]context.Context, len(group)), 0
+	posts := make([]loop.PostRows, len(group))
+	requests := make([]context.Context, len(group))
+	rows := 0
 	for i, p := range group {
-		posts[i], requests[i] = p.rows, p.requestCtx
+		posts[i] = p.rows
+		requests[i] = p.requestCtx
 		rows += len(p.rows.Rows)
 	}
+
 	ctx, cancel := context.WithTimeout(c.commitCtx, c.timeout+time.Duration(rows)*timeoutPerRow)
 	defer cancel()
+
 	if c.join != nil {
 		ctx = c.join(ctx, requests)
 	}
+
 	receipts, resent, err := c.write(ctx, space, posts)
 	for i, p := range group {
 		p.release()
@@ -192,6 +210,7 @@ func (c *committer) commit(space *loop.Space, group []*pendingPost) {
 			p.result <- commitResult{err: err}
 			continue
 		}
+
 		r := receipts[i]
 		if r.DuplicateOf != 0 && resent && p.randomKey {
 			// No client knows this key, so the duplicate is our own earlier attempt, whose response was lost.
@@ -204,18 +223,23 @@ func (c *committer) commit(space *loop.Space, group []*pendingPost) {
 // write writes the part and appends it to the log, retrying with exponential backoff until ctx ends. resent reports
 // that the append was sent more than once. A rejection by the log is final; after any other error the result is
 // unknown, and the append is retried with the same keys (C10). The part is rewritten only if its lake epoch was closed.
-func (c *committer) write(ctx context.Context, space *loop.Space, posts []loop.PostRows) (receipts []loop.Receipt, resent bool, err error) {
+func (c *committer) write(
+	ctx context.Context, space *loop.Space, posts []loop.PostRows,
+) (receipts []loop.Receipt, resent bool, err error) {
 	var object loop.Object
 	written := false
 	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		if !written {
-			if object, err = c.parts.WriteOutcomes(ctx, space, posts); err == nil {
+			object, err = c.parts.WriteOutcomes(ctx, space, posts)
+			if err == nil {
 				written = true
 			}
 		}
+
 		if written && fault.Planted("answer a post before the log") {
 			return make([]loop.Receipt, len(posts)), resent, nil
 		}
+
 		if written {
 			receipts, err = c.log.Append(ctx, posts, object)
 			if err == nil && len(receipts) != len(posts) {
@@ -230,14 +254,17 @@ func (c *committer) write(ctx context.Context, space *loop.Space, posts []loop.P
 			}
 			resent = true
 		}
+
 		// A *loop.Error is a rejection, which a retry would only repeat. If it came from writing the part, nothing is
 		// in the log yet. If it came from the log, it is final unless it says that the log is unavailable.
-		if _, rejected := invalid.As(err); rejected && (!written || !errors.Is(err, loop.ErrUnavailable)) {
+		_, rejected := invalid.As(err)
+		if rejected && (!written || !errors.Is(err, loop.ErrUnavailable)) {
 			return nil, resent, err
 		}
 		if errors.Is(err, loop.ErrNotLeader) || errors.Is(err, loop.ErrStopped) {
 			return nil, resent, err // the clients retry with the new leader
 		}
+
 		c.logger.Warn("outcomes not committed yet", "space", space.Name, "posts", len(posts), "error", err)
 		if !wait.Sleep(ctx, backoff) {
 			return nil, resent, fmt.Errorf("commit outcomes: %w: %w", loop.ErrUnavailable, err)

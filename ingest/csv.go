@@ -36,6 +36,7 @@ func decodeCSV(r io.Reader, b *builder) error {
 	if len(names) > maxColumns {
 		return malformedf(location(1, ""), "%d columns; at most %d are allowed", len(names), maxColumns)
 	}
+
 	names = slices.Clone(names)
 	names[0] = strings.TrimPrefix(names[0], "\ufeff")
 	binder := columnBinder{b: b, seen: map[string]bool{}}
@@ -43,9 +44,11 @@ func decodeCSV(r io.Reader, b *builder) error {
 	for i, name := range names {
 		columns[i], _ = binder.resolve(name)
 	}
+
 	if !binder.checkRequired("true and false") {
 		return nil // checkRequired has recorded the errors; every row would only repeat them
 	}
+
 	for line := 1; ; {
 		limit.start = reader.InputOffset()
 		cells, err := reader.Read()
@@ -55,10 +58,12 @@ func decodeCSV(r io.Reader, b *builder) error {
 		if err != nil {
 			return csvError(err, line+1)
 		}
+
 		line, _ = reader.FieldPos(0)
 		if err := b.begin(line); err != nil {
 			return err
 		}
+
 		for i, text := range cells {
 			if text != "" {
 				b.setCSVCell(&columns[i], text)
@@ -84,6 +89,7 @@ func csvError(err error, line int) error {
 func (b *builder) setCSVCell(c *column, text string) {
 	number, err := strconv.ParseFloat(text, 64)
 	isNumber := err == nil || errors.Is(err, strconv.ErrRange)
+
 	// A case returns if the cell is valid. Otherwise it ends at the error below, which names the wanted type.
 	wanted := "a number"
 	switch {
@@ -98,7 +104,8 @@ func (b *builder) setCSVCell(c *column, text string) {
 	case c.metric >= 0:
 		b.draft.hasThresholdMetric = true // avoids a second error for this row
 	case b.isNumeric(c.field):
-		if b.draft.raw[c.field] = (loop.OutcomeValue{Number: number, Known: isNumber}); isNumber {
+		b.draft.raw[c.field] = (loop.OutcomeValue{Number: number, Known: isNumber})
+		if isNumber {
 			return
 		}
 	case b.columns[c.field].Type == loop.OutcomeTruth:

@@ -23,8 +23,8 @@ type Samples interface {
 	// ResolvePlaced looks up samples by digest and position in the eval set, which distinguishes samples with the same
 	// bytes. Samples that are not found are omitted.
 	ResolvePlaced(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error)
-	// ResolveExamples looks up samples of an imported eval set by example name. imported is false for any other eval set,
-	// whose examples only the client knows.
+	// ResolveExamples looks up samples of an imported eval set by example name. imported is false for any other eval
+	// set, whose examples only the client knows.
 	ResolveExamples(ctx context.Context, space, evalSet string, examples []string) (known map[string]loop.Resolved, imported bool, err error)
 }
 
@@ -70,8 +70,8 @@ type Options struct {
 	// group, which always takes at least one post. Default 250,000.
 	Linger   time.Duration
 	MaxGroup int
-	// CommitTimeout is how long a commit is retried before its posts are told that the result is unknown. Large groups get
-	// longer. Default 20 s.
+	// CommitTimeout is how long a commit is retried before its posts are told that the result is unknown. Large groups
+	// get longer. Default 20 s.
 	CommitTimeout time.Duration
 }
 
@@ -95,10 +95,16 @@ func New(o Options) *Ingest {
 	o.CommitTimeout = cmp.Or(o.CommitTimeout, 20*time.Second)
 	in := &Ingest{Options: o, limiter: newMemoryLimiter(&o)}
 	in.committer = committer{
-		parts: o.Parts, log: o.Log, logger: o.Logger, join: o.Join,
-		linger: o.Linger, timeout: o.CommitTimeout, maxGroup: o.MaxGroup,
-		lanes: map[laneKey]*lane{},
+		parts:    o.Parts,
+		log:      o.Log,
+		logger:   o.Logger,
+		join:     o.Join,
+		linger:   o.Linger,
+		timeout:  o.CommitTimeout,
+		maxGroup: o.MaxGroup,
+		lanes:    map[laneKey]*lane{},
 	}
+
 	return in
 }
 

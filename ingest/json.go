@@ -48,7 +48,8 @@ func (c *scanner) syntaxError(expected string) error {
 		got = strconv.QuoteRune(r)
 	}
 	if c.i < len(c.b) && (c.b[c.i] == 'N' || c.b[c.i] == 'I') {
-		return errors.New("NaN and Infinity are not JSON at byte " + strconv.Itoa(c.i+1) + " (write null where there is no number)")
+		return errors.New(
+			"NaN and Infinity are not JSON at byte " + strconv.Itoa(c.i+1) + " (write null where there is no number)")
 	}
 	return errors.New("not JSON: expected " + expected + " but got " + got + " at byte " + strconv.Itoa(c.i+1))
 }
@@ -92,9 +93,12 @@ func (c *scanner) str() ([]byte, error) {
 	if c.peek() != '"' {
 		return nil, c.syntaxError("a string")
 	}
+
 	start := c.i
 	c.i++
-	escaped, ascii := false, true
+
+	escaped := false
+	ascii := true
 	for c.i < len(c.b) {
 		switch b := c.b[c.i]; {
 		case b == '"':
@@ -117,6 +121,7 @@ func (c *scanner) str() ([]byte, error) {
 		}
 		c.i++
 	}
+
 	c.i = len(c.b)
 	return nil, c.syntaxError("the end of a string")
 }
@@ -127,6 +132,7 @@ func unescape(quoted []byte, offset int) ([]byte, error) {
 	if err := json.Unmarshal(quoted, &s); err != nil {
 		return nil, errors.New("not JSON: a bad escape in the string at byte " + strconv.Itoa(offset+1))
 	}
+
 	// encoding/json replaces a lone surrogate with U+FFFD. Reject that, but accept a literal U+FFFD.
 	for i, r := range s {
 		if r == utf8.RuneError && loneSurrogate(quoted) {
@@ -143,12 +149,15 @@ func loneSurrogate(quoted []byte) bool {
 		if quoted[i] != '\\' {
 			continue
 		}
+
 		i++
 		if quoted[i] != 'u' {
 			continue
 		}
+
 		unit, _ := strconv.ParseUint(string(quoted[i+1:i+5]), 16, 16)
 		i += 4
+
 		// Surrogates are 0xD800 to 0xDFFF. A high one, below 0xDC00, must be followed by the escape of a low one.
 		if unit>>11 != 0xD800>>11 {
 			continue
@@ -156,12 +165,14 @@ func loneSurrogate(quoted []byte) bool {
 		if unit >= 0xDC00 || i+6 >= len(quoted) || quoted[i+1] != '\\' || quoted[i+2] != 'u' {
 			return true
 		}
+
 		second, _ := strconv.ParseUint(string(quoted[i+3:i+7]), 16, 16)
 		if second>>10 != 0xDC00>>10 {
 			return true
 		}
 		i += 6
 	}
+
 	return false
 }
 
@@ -176,6 +187,7 @@ func (c *scanner) number() (float64, error) {
 		}
 		return c.i > from
 	}
+
 	accept := func(options string) bool {
 		if c.i == len(c.b) {
 			return false
@@ -192,15 +204,18 @@ func (c *scanner) number() (float64, error) {
 	if !accept("0") && !digits() {
 		return 0, c.syntaxError("a number")
 	}
+
 	if accept(".") && !digits() {
 		return 0, c.syntaxError("a digit")
 	}
+
 	if accept("eE") {
 		accept("+-")
 		if !digits() {
 			return 0, c.syntaxError("a digit")
 		}
 	}
+
 	v, err := strconv.ParseFloat(string(c.b[start:c.i]), 64)
 	if err != nil && !errors.Is(err, strconv.ErrRange) {
 		return 0, c.syntaxError("a number")
@@ -234,14 +249,17 @@ func (c *scanner) skip(depth int) error {
 		if depth >= maxDepth {
 			return errors.New("nested more than " + strconv.Itoa(maxDepth) + " deep at byte " + strconv.Itoa(c.i+1))
 		}
+
 		closing := b + 2 // in ASCII, '}' is '{' + 2 and ']' is '[' + 2
 		hasNext, err := c.open(b, closing)
 		for ; hasNext && err == nil; hasNext, err = c.more(closing) {
 			if b == '{' {
-				if _, err = c.str(); err == nil {
+				_, err = c.str()
+				if err == nil {
 					err = c.expect(':')
 				}
 			}
+
 			if err == nil {
 				err = c.skip(depth + 1)
 			}
@@ -249,6 +267,7 @@ func (c *scanner) skip(depth int) error {
 				return err
 			}
 		}
+
 		return err
 	default:
 		_, err := c.number()

@@ -14,6 +14,7 @@ func decodeList(r io.Reader, b *builder) error {
 	if first, err := decoder.Token(); err != nil || first != json.Delim('[') {
 		return listError(err, "expected a list of rows: [{...}, {...}]")
 	}
+
 	for row := 1; decoder.More(); row++ {
 		var text json.RawMessage
 		err := decoder.Decode(&text)
@@ -23,6 +24,7 @@ func decodeList(r io.Reader, b *builder) error {
 		if err != nil {
 			return listError(err, location(row, "")+": not JSON")
 		}
+
 		limit.start = decoder.InputOffset()
 		if err := b.begin(row); err != nil {
 			return err
@@ -35,6 +37,7 @@ func decodeList(r io.Reader, b *builder) error {
 			b.end()
 		}
 	}
+
 	if _, err := decoder.Token(); err != nil {
 		return listError(err, "the list does not end")
 	}
@@ -47,7 +50,8 @@ func decodeList(r io.Reader, b *builder) error {
 // listError returns a *malformedError with the given message, unless err is an I/O error.
 func listError(err error, message string) error {
 	_, syntax := errors.AsType[*json.SyntaxError](err)
-	if err == nil || syntax || errors.Is(err, errLongRow) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	if err == nil || syntax || errors.Is(err, errLongRow) || errors.Is(err, io.EOF) ||
+		errors.Is(err, io.ErrUnexpectedEOF) {
 		return malformedf("body", "%s", message)
 	}
 	return err

@@ -33,7 +33,12 @@ type memoryLimiter struct {
 }
 
 func newMemoryLimiter(o *Options) memoryLimiter {
-	return memoryLimiter{limit: o.MaxInFlight, perPost: o.MaxMemory, timeout: o.CommitTimeout, freed: make(chan struct{})}
+	return memoryLimiter{
+		limit:   o.MaxInFlight,
+		perPost: o.MaxMemory,
+		timeout: o.CommitTimeout,
+		freed:   make(chan struct{}),
+	}
 }
 
 // expansion is the typical ratio of the memory of decoded rows to their encoded size.
@@ -41,10 +46,18 @@ const expansion = 3
 
 // open registers a post. length is its declared size in bytes, or -1 if unknown.
 func (m *memoryLimiter) open(ctx context.Context, r io.Reader, limit, length int64) *body {
-	b := &body{r: r, hash: sha256.New(), remaining: limit, limiter: m, ctx: ctx, timeout: m.timeout}
+	b := &body{
+		r:         r,
+		hash:      sha256.New(),
+		remaining: limit,
+		limiter:   m,
+		ctx:       ctx,
+		timeout:   m.timeout,
+	}
 	if length > 1<<20 { // smaller posts finish too quickly to matter
 		b.expected = expansion * length
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.posts = append(m.posts, b)
@@ -57,11 +70,14 @@ func (b *body) charge(n int64) error {
 	if freed == nil {
 		return err
 	}
+
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(b.ctx, b.timeout)
 	defer cancel()
+
 	for wait.For(ctx, freed) {
-		if freed, err = b.limiter.tryCharge(b, n); freed == nil {
+		freed, err = b.limiter.tryCharge(b, n)
+		if freed == nil {
 			b.timeout -= time.Since(start)
 			return err
 		}
@@ -73,9 +89,11 @@ func (b *body) charge(n int64) error {
 func (m *memoryLimiter) tryCharge(b *body, n int64) (freed <-chan struct{}, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if b.charged+n > m.perPost {
 		return nil, errMemoryLimit
 	}
+
 	if oldest := m.posts[0]; oldest != b {
 		used := int64(0)
 		for _, other := range m.posts {
@@ -87,6 +105,7 @@ func (m *memoryLimiter) tryCharge(b *body, n int64) (freed <-chan struct{}, err 
 			return m.freed, nil
 		}
 	}
+
 	b.admitted = true
 	b.charged += n
 	return nil, nil

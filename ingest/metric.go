@@ -22,9 +22,11 @@ func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
 	case name == "" && len(space.Tasks) == 1:
 		return &space.Tasks[0], nil
 	}
+
 	if task := space.Task(name); task != nil {
 		return task, nil
 	}
+
 	names := lists.Map(space.Tasks, func(t loop.Task) string { return t.Name })
 	errs := &validationErrors{limit: 1}
 	if name == "" {
@@ -32,8 +34,10 @@ func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
 	} else {
 		errs.add("query.task", name, "%s is not a task of space %q%s", quote(name), space.Name, suggest(name, names))
 	}
+
 	p := errs.problem()
-	p.Status, p.Title = http.StatusUnprocessableEntity, http.StatusText(http.StatusUnprocessableEntity)
+	p.Status = http.StatusUnprocessableEntity
+	p.Title = http.StatusText(http.StatusUnprocessableEntity)
 	return nil, p
 }
 
@@ -63,14 +67,18 @@ func newMetricSet(space *loop.Space, task *loop.Task) metricSet {
 	if task == nil {
 		return s
 	}
+
 	s.task = task.Name
 	s.criterion = task.Verdict
+
 	index := 0
 	for t := range space.Tasks {
 		spaceTask := &space.Tasks[t]
 		if spaceTask.Name == task.Name {
-			s.start, s.end = index, index+len(spaceTask.Metrics)
+			s.start = index
+			s.end = index + len(spaceTask.Metrics)
 		}
+
 		for m := range spaceTask.Metrics {
 			name := spaceTask.Metrics[m].Name
 			if spaceTask.Name != task.Name {
@@ -85,6 +93,7 @@ func newMetricSet(space *loop.Space, task *loop.Task) metricSet {
 			index++
 		}
 	}
+
 	s.unset = slices.Repeat([]float64{math.NaN()}, index)
 	return s
 }
@@ -114,6 +123,7 @@ func (b *builder) unknownColumn(name string, known []string, kinds ...string) st
 	if s.task != "" {
 		kinds = append(kinds, fmt.Sprintf("a metric of task %q", s.task))
 	}
+
 	not := "not "
 	if len(kinds) > 1 {
 		not = "neither "
@@ -126,10 +136,12 @@ func (b *builder) setMetric(index int, v float64) {
 	d := &b.draft
 	d.hasThresholdMetric = d.hasThresholdMetric || b.metricSet.all[index].Fail != nil
 	if math.IsNaN(v) || math.IsInf(v, 0) {
-		b.addError(b.metricSet.all[index].Name, jsonSafe(v), "%v is not a finite number (null where it was not measured)", v)
+		b.addError(b.metricSet.all[index].Name, jsonSafe(v),
+			"%v is not a finite number (null where it was not measured)", v)
 		return
 	}
-	d.metrics[index], d.hasMetrics = v, true
+	d.metrics[index] = v
+	d.hasMetrics = true
 }
 
 // wholeSetExample names the row that has a metric of a whole evaluation set.
@@ -150,7 +162,8 @@ func (b *builder) isWholeSetRow(out *loop.Outcome) bool {
 // deriveCorrect determines whether the outcome is correct, from the correct column or from the metrics. It records a
 // validation error if neither is given or they contradict each other.
 func (b *builder) deriveCorrect() {
-	d, s := &b.draft, &b.metricSet
+	d := &b.draft
+	s := &b.metricSet
 	raw := &d.raw[correctIndex]
 	if !d.hasThresholdMetric {
 		// A prediction that a metric judges, as in regression, need not equal its label.
@@ -159,30 +172,37 @@ func (b *builder) deriveCorrect() {
 		case raw.Known:
 		case d.out.Prediction != "" && len(s.thresholded) == 0 && !isMeasured:
 			d.undecided = true // see completeAnswers
-		case d.raw[rewardIndex].Known, (s.criterion != nil || d.raw[unseenIndex].Truth) && (d.hasMetrics || d.raw[lossIndex].Known):
+		case d.raw[rewardIndex].Known,
+			(s.criterion != nil || d.raw[unseenIndex].Truth) && (d.hasMetrics || d.raw[lossIndex].Known):
 			d.out.Unjudged = true
 		case s.criterion != nil && s.criterion.Metric != correctColumn:
 			b.addError(s.criterion.Metric, nil, "missing, or not a finite number")
 		case len(s.thresholded) > 0:
-			b.addError(correctColumn, nil, "missing (true or false, or else a number for %s)", strings.Join(s.thresholded, " or "))
+			b.addError(correctColumn, nil, "missing (true or false, or else a number for %s)",
+				strings.Join(s.thresholded, " or "))
 		case d.raw[unseenIndex].Truth:
 			b.addError(correctColumn, nil, "missing (true or false, or else a finite loss or reward)")
 		case d.hasMetrics || d.raw[lossIndex].Known:
-			b.addError(correctColumn, nil, "missing (true or false); only a row with unseen: true, or a task with the key verdict, does without it")
+			b.addError(correctColumn, nil,
+				"missing (true or false); only a row with unseen: true, or a task with the key verdict, does without it")
 		default:
 			b.addError(correctColumn, nil, "missing (true or false)")
 		}
+
 		return
 	}
+
 	failing := -1
 	for i := s.start; i < s.end && failing < 0; i++ {
 		if s.all[i].Fails(d.metrics[i]) {
 			failing = i
 		}
 	}
+
 	correct := failing < 0
 	if raw.Known && raw.Truth != correct && !d.invalid {
-		b.addError(correctColumn, raw.Truth, "%v, but %s (omit correct: the metrics determine it)", raw.Truth, s.explainCorrect(failing, d.metrics))
+		b.addError(correctColumn, raw.Truth, "%v, but %s (omit correct: the metrics determine it)",
+			raw.Truth, s.explainCorrect(failing, d.metrics))
 	}
 	raw.Truth = correct
 }
@@ -191,12 +211,14 @@ func (b *builder) deriveCorrect() {
 // passing ones.
 func (s *metricSet) explainCorrect(failing int, metrics []float64) string {
 	if failing >= 0 {
-		m, side := &s.all[failing], "below"
+		m := &s.all[failing]
+		side := "below"
 		if m.Better == loop.Lower {
 			side = "above"
 		}
 		return fmt.Sprintf("%s=%v fails, being %s %v", m.Name, metrics[failing], side, *m.Fail)
 	}
+
 	var passing []string
 	for i := s.start; i < s.end; i++ {
 		if s.all[i].Fail != nil && !math.IsNaN(metrics[i]) {

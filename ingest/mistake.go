@@ -34,7 +34,11 @@ func (m *validationErrors) add(location string, value any, format string, args .
 	if m.countIfFull() {
 		return
 	}
-	m.list = append(m.list, api.Mistake{Location: location, Message: fmt.Sprintf(format, args...), Value: shorten(value)})
+	m.list = append(m.list, api.Mistake{
+		Location: location,
+		Message:  fmt.Sprintf(format, args...),
+		Value:    shorten(value),
+	})
 }
 
 // problem returns the error response, or nil if there are no errors.
@@ -42,10 +46,12 @@ func (m *validationErrors) problem() *api.Problem {
 	if len(m.list) == 0 {
 		return nil
 	}
+
 	status := http.StatusUnprocessableEntity
 	if m.malformed {
 		status = http.StatusBadRequest
 	}
+
 	detail := "nothing of the post was counted: 1 mistake"
 	switch n := len(m.list) + m.omitted; {
 	case m.omitted > 0:
@@ -53,6 +59,7 @@ func (m *validationErrors) problem() *api.Problem {
 	case n > 1:
 		detail = fmt.Sprintf("nothing of the post was counted: %d mistakes", n)
 	}
+
 	p := api.NewProblem(status, detail, m.list...)
 	p.Rows = m.rows
 	return p

@@ -28,6 +28,7 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 		lines.Reset(nil)
 		lineReaders.Put(lines)
 	}()
+
 	var long []byte
 	for line := 1; ; line++ {
 		text, err := lines.ReadSlice('\n')
@@ -43,10 +44,13 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 				return malformedf(location(line, ""), "the line has more than %d bytes", maxLine)
 			}
 		}
+
 		if err != nil && err != io.EOF {
 			return err
 		}
+
 		c := scanner{b: text}
+
 		// Skip a blank line. peek returns 0 for a NUL byte too, so check the position as well.
 		if c.peek() != 0 || c.i < len(c.b) {
 			if err := b.begin(line); err != nil {
@@ -60,6 +64,7 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 				b.end()
 			}
 		}
+
 		if err == io.EOF {
 			return nil
 		}
@@ -76,6 +81,7 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 		b.addError("", nil, "a row is an object")
 		return false, c.expectEnd()
 	}
+
 	// Each key names a row field, a metric or a factor. b.rows numbers the current row, so a ...SetAt entry that equals
 	// it means that the row has had the key before.
 	hasNext, err := c.open('{', '}')
@@ -84,10 +90,12 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 		if err != nil {
 			return false, err
 		}
+
 		if index, ok := b.fields[string(key)]; ok {
 			if b.fieldSetAt[index] == b.rows {
 				return false, fmt.Errorf("duplicate field %s", quote(string(key)))
 			}
+
 			b.fieldSetAt[index] = b.rows
 			if err := c.expect(':'); err != nil {
 				return false, err
@@ -97,10 +105,12 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 			}
 			continue
 		}
+
 		if index, ok := b.metricSet.indexOf[string(key)]; ok {
 			if b.metricSetAt[index] == b.rows {
 				return false, fmt.Errorf("duplicate metric %q", b.metricSet.all[index].Name)
 			}
+
 			b.metricSetAt[index] = b.rows
 			if err := c.expect(':'); err != nil {
 				return false, err
@@ -110,14 +120,18 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 			}
 			continue
 		}
+
 		f, isFactor := b.factors[string(key)]
 		if !isFactor && b.reject() {
 			name := string(key)
-			b.addError(shortName(name), nil, "%s", b.unknownColumn(name, slices.Concat(b.fieldNames(), b.factorNames), "a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
+			b.addError(shortName(name), nil, "%s", b.unknownColumn(name, slices.Concat(b.fieldNames(), b.factorNames),
+				"a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
 		}
+
 		if err := c.expect(':'); err != nil {
 			return false, err
 		}
+
 		if isFactor { // a flat row, with factors outside the scenario object
 			err = b.readFactor(c, f)
 		} else {
@@ -127,6 +141,7 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 			return false, err
 		}
 	}
+
 	if err != nil {
 		return false, err
 	}
@@ -135,7 +150,8 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 
 // expectEnd returns an error if data follows the row.
 func (c *scanner) expectEnd() error {
-	if c.peek(); c.i < len(c.b) {
+	c.peek()
+	if c.i < len(c.b) {
 		return c.syntaxError("the end of the line")
 	}
 	return nil
@@ -159,7 +175,9 @@ func readField(c *scanner, b *builder, index int) error {
 	if b.isClass(index) {
 		return readClass(c, b, index)
 	}
-	column, raw := &b.columns[index], &b.draft.raw[index]
+
+	column := &b.columns[index]
+	raw := &b.draft.raw[index]
 	switch column.Type {
 	case loop.OutcomeTruth:
 		raw.Known = true // avoids a second error for this row
@@ -191,6 +209,7 @@ func readMetric(c *scanner, b *builder, index int) error {
 		b.draft.hasThresholdMetric = true // avoids a second error for this row
 		return b.wrongType(c, b.metricSet.all[index].Name, "a number")
 	}
+
 	v, err := c.number()
 	if err == nil {
 		b.setMetric(index, v)
@@ -223,6 +242,7 @@ func readText(c *scanner, b *builder, index int) error {
 	if c.peek() != '"' {
 		return b.wrongType(c, column, "a string")
 	}
+
 	text, err := c.str()
 	if err != nil {
 		return err
@@ -230,6 +250,7 @@ func readText(c *scanner, b *builder, index int) error {
 	if len(text) == 0 {
 		b.addError(column, "", "empty (leave it out where there is none)")
 	}
+
 	if last := b.lastStrings[index]; last == string(text) { // does not allocate
 		b.setString(index, last)
 	} else {
@@ -244,20 +265,25 @@ func readScenario(c *scanner, b *builder) error {
 	if c.peek() != '{' {
 		return b.wrongType(c, scenarioColumn, `an object such as {"light":"low"}`)
 	}
+
 	hasNext, err := c.open('{', '}')
 	for ; hasNext && err == nil; hasNext, err = c.more('}') {
 		key, err := c.str()
 		if err != nil {
 			return err
 		}
+
 		f, ok := b.factors[string(key)]
 		if !ok && b.reject() {
 			name := string(key)
-			b.addError(shortName(name), nil, "%s is not a factor of space %q%s", quote(name), b.space.Name, suggest(name, b.factorNames))
+			b.addError(shortName(name), nil, "%s is not a factor of space %q%s",
+				quote(name), b.space.Name, suggest(name, b.factorNames))
 		}
+
 		if err := c.expect(':'); err != nil {
 			return err
 		}
+
 		if !ok {
 			if err := c.skip(1); err != nil {
 				return err
@@ -268,6 +294,7 @@ func readScenario(c *scanner, b *builder) error {
 			return err
 		}
 	}
+
 	return err
 }
 
@@ -307,6 +334,7 @@ func readFactorValue(c *scanner, b *builder, f int) error {
 		b.setLevel(f, string(name))
 		return nil
 	}
+
 	if c.atNumber() {
 		v, err := c.number()
 		if err == nil {

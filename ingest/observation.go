@@ -33,8 +33,13 @@ const (
 func (in *Ingest) registerObservations(server huma.API) {
 	schemas := server.OpenAPI().Components.Schemas
 	row := rowSchema[api.ObservationRow](schemas, loop.ObservationColumns)
-	weight := &huma.Param{Name: "weight", In: "query", Description: "The sampling weight of each observation: 10 if one frame in ten was kept", Example: 10,
-		Schema: &huma.Schema{Type: huma.TypeNumber}}
+	weight := &huma.Param{
+		Name:        "weight",
+		In:          "query",
+		Description: "The sampling weight of each observation: 10 if one frame in ten was kept",
+		Example:     10,
+		Schema:      &huma.Schema{Type: huma.TypeNumber},
+	}
 	in.addRoute(server, &huma.Operation{
 		OperationID: "post-observations",
 		Path:        ObservationsPath,
@@ -46,12 +51,14 @@ func (in *Ingest) registerObservations(server huma.API) {
 		Parameters: []*huma.Param{
 			parameter("space", "The space whose factors the rows name", "shapes", true),
 			parameter("source", "The source of the observations. Defaults to "+defaultSource, "camera-7", false),
-			parameter("from", "The start of the observation window: a day, or a time with its zone. Defaults to until", "2026-12-01", false),
+			parameter("from", "The start of the observation window: a day, or a time with its zone. Defaults to until",
+				"2026-12-01", false),
 			parameter("until", "The end of the window; a day is inclusive. Defaults to now", "2026-12-07", false),
 			weight,
 			keyParameter("space and source"),
 		},
-		RequestBody: in.requestBody(row, `{"scenario":{"light":"low","pose":null},"count":812}`, "light,pose,count\nlow,,812\n"),
+		RequestBody: in.requestBody(row, `{"scenario":{"light":"low","pose":null},"count":812}`,
+			"light,pose,count\nlow,,812\n"),
 	}, in.handleObservations)
 }
 
@@ -61,16 +68,22 @@ func (in *Ingest) handleObservations(c huma.Context) (*api.Posted, error) {
 	if problem != nil {
 		return nil, problem
 	}
+
 	posted, err := in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
 		b := newBuilderOf(loop.ObservationColumns, space, nil, &validationErrors{limit: in.MaxErrors}, in.MaxRows)
-		b.observed, b.marginalCounts = observed, make([]int64, len(space.Factors))
+		b.observed = observed
+		b.marginalCounts = make([]int64, len(space.Factors))
 		return b, nil
 	})
+
 	// The log rejects a key that is reused with another body. If ingest derived that key from the window, the client
 	// never sent it, so report the conflict in terms of the window.
-	if rejection := api.ProblemFrom(err); err != nil && rejection.Status == http.StatusUnprocessableEntity && strings.HasPrefix(post.Key, windowKeyPrefix) && len(rejection.Errors) == 1 && rejection.Errors[0].Location == "Idempotency-Key" {
-		return nil, api.NewProblem(http.StatusConflict, fmt.Sprintf("source %q has posted something else for this window; nothing was counted: "+
-			"post additional observations under another source, or with an Idempotency-Key", post.Run))
+	rejection := api.ProblemFrom(err)
+	if err != nil && rejection.Status == http.StatusUnprocessableEntity && strings.HasPrefix(post.Key,
+		windowKeyPrefix) && len(rejection.Errors) == 1 && rejection.Errors[0].Location == "Idempotency-Key" {
+		return nil, api.NewProblem(http.StatusConflict,
+			fmt.Sprintf("source %q has posted something else for this window; nothing was counted: "+
+				"post additional observations under another source, or with an Idempotency-Key", post.Run))
 	}
 	return posted, err
 }
@@ -85,14 +98,18 @@ func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation,
 	observed := &loop.Observation{Count: 1, Weight: 1}
 	checkCommonParameters(post, errs, "query.source")
 	post.Run = cmp.Or(post.Run, defaultSource)
+
 	if text := c.Query("weight"); text != "" {
 		w, err := strconv.ParseFloat(text, 64)
 		if err != nil || !(w > 0 && w <= loop.MaxObservedWeight) {
-			errs.add("query.weight", text, "%s is not a valid weight (more than 0, at most %v)", quote(text), float64(loop.MaxObservedWeight))
+			errs.add("query.weight", text, "%s is not a valid weight (more than 0, at most %v)",
+				quote(text), float64(loop.MaxObservedWeight))
 		}
 		observed.Weight = w
 	}
-	until, from := now, time.Time{}
+
+	until := now
+	from := time.Time{}
 	for _, bound := range []struct {
 		name  string
 		at    *time.Time
@@ -103,27 +120,36 @@ func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation,
 			continue
 		}
 		var ok bool
-		if *bound.at, ok = parseWindowBound(text, bound.isEnd); !ok {
-			errs.add("query."+bound.name, text, "%s is neither a day (2026-12-01) nor a time with its zone (2026-12-01T08:00:00Z)", quote(text))
+		*bound.at, ok = parseWindowBound(text, bound.isEnd)
+		if !ok {
+			errs.add("query."+bound.name, text,
+				"%s is neither a day (2026-12-01) nor a time with its zone (2026-12-01T08:00:00Z)", quote(text))
 		}
 	}
+
 	if from.IsZero() {
 		from = until
 	}
+
 	switch {
 	case len(errs.list) > 0:
 	case from.After(until):
 		errs.add("query.from", c.Query("from"), "the window begins after it ends")
 	case from.After(now.Add(maxClockSkew)):
-		errs.add("query.from", c.Query("from"), "the window lies in the future: by the server's clock it is %s", now.UTC().Format(time.RFC3339))
+		errs.add("query.from", c.Query("from"), "the window lies in the future: by the server's clock it is %s",
+			now.UTC().Format(time.RFC3339))
 	case until.After(now.Add(24 * time.Hour)): // allows today's date in any time zone
-		errs.add("query.until", c.Query("until"), "the window ends in the future: by the server's clock it is %s", now.UTC().Format(time.RFC3339))
+		errs.add("query.until", c.Query("until"), "the window ends in the future: by the server's clock it is %s",
+			now.UTC().Format(time.RFC3339))
 	}
+
 	rejectUnknownParameters(c, errs, "space", "source", "from", "until", "weight")
 	if p := errs.problem(); p != nil {
 		return nil, nil, p
 	}
-	observed.From, observed.Until = from.UnixMicro(), until.UnixMicro()
+
+	observed.From = from.UnixMicro()
+	observed.Until = until.UnixMicro()
 	if post.Key == "" && (c.Query("from") != "" || c.Query("until") != "") {
 		post.Key = windowKeyPrefix + c.Query("from") + "/" + c.Query("until")
 	}
@@ -147,7 +173,8 @@ func (b *builder) setObservedAt(text string) {
 	at, isDate, ok := parseRowTime(text)
 	switch {
 	case !ok:
-		b.addError(observedAtColumn, text, "%s is neither a day (2026-12-01) nor a time (2026-12-01T08:00:00Z)", quote(text))
+		b.addError(observedAtColumn, text, "%s is neither a day (2026-12-01) nor a time (2026-12-01T08:00:00Z)",
+			quote(text))
 	case at.After(time.Now().Add(maxClockSkew)):
 		b.addError(observedAtColumn, text, "%s lies in the future", quote(text))
 	default:
@@ -160,11 +187,21 @@ func (b *builder) setObservedAt(text string) {
 
 // parseRowTime parses a row's time in the formats that tables use; isDate reports that it has no time of day.
 func parseRowTime(text string) (at time.Time, isDate, ok bool) {
-	for _, layout := range []string{time.DateOnly, time.RFC3339, "2006-01-02 15:04:05Z07", "2006-01-02 15:04:05Z07:00", time.DateTime, "2006-01-02T15:04:05", "2006-01-02 15:04", "2006-01-02T15:04"} {
+	for _, layout := range []string{
+		time.DateOnly,
+		time.RFC3339,
+		"2006-01-02 15:04:05Z07",
+		"2006-01-02 15:04:05Z07:00",
+		time.DateTime,
+		"2006-01-02T15:04:05",
+		"2006-01-02 15:04",
+		"2006-01-02T15:04",
+	} {
 		if at, err := time.Parse(layout, text); err == nil && at.Year() >= 1970 {
 			return at, layout == time.DateOnly, true
 		}
 	}
+
 	return time.Time{}, false, false
 }
 
@@ -174,23 +211,53 @@ func (b *builder) observedExamples(now time.Time) (all []loop.Outcome, problem *
 	if b.observer == "" {
 		return nil, nil
 	}
+
 	for i := range b.outcomes {
 		if o := &b.outcomes[i]; o.Origin == loop.Real {
-			all = append(all, loop.Outcome{Example: o.Example, Group: o.Group, Scenario: o.Scenario, Values: o.Values,
-				Observed: &loop.Observation{Count: 1, Weight: 1, From: now.UnixMicro(), Until: now.UnixMicro()}})
+			all = append(all, loop.Outcome{
+				Example:  o.Example,
+				Group:    o.Group,
+				Scenario: o.Scenario,
+				Values:   o.Values,
+				Observed: &loop.Observation{Count: 1, Weight: 1, From: now.UnixMicro(), Until: now.UnixMicro()},
+			})
 		}
 	}
+
 	if len(all) == 0 {
 		const message = "no row is real: synthetic samples cannot be observations of deployment"
-		return nil, api.NewProblem(http.StatusUnprocessableEntity, message, api.Mistake{Location: "query.observed_by", Message: message})
+		return nil, api.NewProblem(http.StatusUnprocessableEntity, message, api.Mistake{
+			Location: "query.observed_by",
+			Message:  message,
+		})
 	}
 	return all, nil
 }
 
 // commitObservations commits the examples of an accepted post of outcomes as observations. The same body again is a
 // duplicate.
-func (in *Ingest) commitObservations(ctx context.Context, space *loop.Space, b *builder, rows []loop.Outcome, evalSet string, body loop.Digest, release func()) error {
-	p := &pendingPost{rows: loop.PostRows{Post: loop.Post{Space: space.Name, Run: b.observer, Key: reservedKeyPrefix + "seen:" + evalSet + ":" + body.String(), Body: body}, Rows: rows}, result: make(chan commitResult, 1), release: release}
+func (in *Ingest) commitObservations(
+	ctx context.Context,
+	space *loop.Space,
+	b *builder,
+	rows []loop.Outcome,
+	evalSet string,
+	body loop.Digest,
+	release func(),
+) error {
+	p := &pendingPost{
+		rows: loop.PostRows{
+			Post: loop.Post{
+				Space: space.Name,
+				Run:   b.observer,
+				Key:   reservedKeyPrefix + "seen:" + evalSet + ":" + body.String(),
+				Body:  body,
+			},
+			Rows: rows,
+		},
+		result:  make(chan commitResult, 1),
+		release: release,
+	}
 	receipt, err := in.committer.submit(ctx, space, p)
 	if err == nil {
 		err = receipt.Err
@@ -201,9 +268,11 @@ func (in *Ingest) commitObservations(ctx context.Context, space *loop.Space, b *
 // addNewValue records a value that matches no level of the space.
 func (b *builder) addNewValue(f int, value string) {
 	if len(value) > maxNewValue {
-		b.addError(b.factorNames[f], value, "a value of %d bytes is too long for a level of %q (at most %d)", len(value), b.factorNames[f], maxNewValue)
+		b.addError(b.factorNames[f], value, "a value of %d bytes is too long for a level of %q (at most %d)",
+			len(value), b.factorNames[f], maxNewValue)
 		return
 	}
+
 	b.checkText(b.factorNames[f], value, maxNewValue)
 	if b.draft.newValues == nil {
 		b.draft.newValues = map[string]string{}
@@ -220,9 +289,11 @@ func (b *builder) endObservation() {
 	b.copyNonNumeric()
 	b.checkTexts()
 	d.out.Group = cmp.Or(d.out.Group, d.out.Example)
+
 	if count := d.raw[countIndex]; count.Known {
 		if !(count.Number >= 0 && count.Number <= loop.MaxCount && count.Number == math.Trunc(count.Number)) {
-			b.addError(countColumn, jsonSafe(count.Number), "%v is not a count (a whole number from 0 to %d)", count.Number, int64(loop.MaxCount))
+			b.addError(countColumn, jsonSafe(count.Number), "%v is not a count (a whole number from 0 to %d)",
+				count.Number, int64(loop.MaxCount))
 			return
 		}
 		b.columns[countIndex].Set(&d.out, count)
@@ -230,18 +301,22 @@ func (b *builder) endObservation() {
 	} else if b.firstUncounted == 0 {
 		b.firstUncounted = d.line
 	}
+
 	if at := d.raw[observedAtIndex].Text; at != "" {
 		b.setObservedAt(at)
 	}
+
 	// A row may give one factor in the columns factor and level. Its count is then a marginal count of that factor.
-	factor, level := d.raw[factorIndex], d.raw[levelIndex]
+	factor := d.raw[factorIndex]
+	level := d.raw[levelIndex]
 	switch f, ok := b.factors[factor.Text]; {
 	case !factor.Known && level.Known:
 		b.addError(levelColumn, level.Text, "a level without its factor")
 	case !factor.Known:
 	case !ok:
 		if b.reject() {
-			b.addError(factorColumn, factor.Text, "%s is not a factor of space %q%s", quote(factor.Text), b.space.Name, suggest(factor.Text, b.factorNames))
+			b.addError(factorColumn, factor.Text, "%s is not a factor of space %q%s",
+				quote(factor.Text), b.space.Name, suggest(factor.Text, b.factorNames))
 		}
 	case d.codes[f] != loop.Unknown || d.newValues != nil:
 		b.addError(factorColumn, factor.Text, "the row sets %s twice", factor.Text)
@@ -251,13 +326,16 @@ func (b *builder) endObservation() {
 		}
 		b.marginalCounts[f] += d.out.Observed.Count
 	}
+
 	if d.out.Observed.Count == 0 { // tools list levels that never occurred; ignore the row's levels
 		for f := range d.codes {
 			d.codes[f] = loop.Unknown
 		}
 		copy(d.values, b.noValues)
-		d.hasValues, d.newValues = false, nil
+		d.hasValues = false
+		d.newValues = nil
 	}
+
 	b.inferAbsent()
 	if d.newValues != nil && !d.invalid {
 		text, err := json.Marshal(d.newValues) // sorts the keys
@@ -266,6 +344,7 @@ func (b *builder) endObservation() {
 		}
 		d.out.Observed.NewValues = string(text)
 	}
+
 	b.uncharged += observationBytes
 	b.appendRow()
 }
@@ -277,10 +356,13 @@ func (b *builder) checkCounts() {
 	if len(b.errs.list) > 0 {
 		return // an invalid count may be the cause
 	}
+
 	if b.hasCount && b.firstUncounted > 0 {
-		b.errs.add(location(b.firstUncounted, countColumn), nil, "missing, but other rows have a count (give a count, or omit the row)")
+		b.errs.add(location(b.firstUncounted, countColumn), nil,
+			"missing, but other rows have a count (give a count, or omit the row)")
 		return
 	}
+
 	// Compare each factor's sum with that of the first unconditional factor that has marginal counts.
 	first := -1
 	for f, n := range b.marginalCounts {
@@ -288,11 +370,14 @@ func (b *builder) checkCounts() {
 			first = f
 		}
 	}
+
 	for f, n := range b.marginalCounts {
-		if first < 0 || n == 0 || n == b.marginalCounts[first] || b.space.Factors[f].When != nil && n < b.marginalCounts[first] {
+		if first < 0 || n == 0 || n == b.marginalCounts[first] ||
+			(b.space.Factors[f].When != nil && n < b.marginalCounts[first]) {
 			continue
 		}
-		b.errs.add("column "+countColumn, nil, "the counts of %s sum to %d, and those of %s to %d (both must count the same things: add a row with the level unknown for the rest)",
+		b.errs.add("column "+countColumn, nil,
+			"the counts of %s sum to %d, and those of %s to %d (both must count the same things: add a row with the level unknown for the rest)",
 			b.factorNames[first], b.marginalCounts[first], b.factorNames[f], n)
 	}
 }

@@ -56,12 +56,14 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 			err = malformedf("body", "not a valid Parquet file: %v", recovered)
 		}
 	}()
+
 	// The footer is at the end of the file, so read all of it first.
 	buffers := scratch{charge: b.charge}
 	content, err := buffers.readAll(r)
 	if err != nil {
 		return err
 	}
+
 	// The file ends with the footer's length (4 bytes) and "PAR1". Charge for the decoded footer before it is parsed.
 	if n := len(content) - 8; n > 0 && string(content[n+4:]) == "PAR1" {
 		footer := min(int64(binary.LittleEndian.Uint32(content[n:])), int64(n))
@@ -69,19 +71,24 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 			return err
 		}
 	}
+
 	invalid := func(err error) error { return malformedf("body", "not a valid Parquet file: %v", err) }
-	f, err := file.NewParquetReader(bytes.NewReader(content), file.WithReadProps(parquet.NewReaderProperties(allocator)))
+	f, err := file.NewParquetReader(bytes.NewReader(content),
+		file.WithReadProps(parquet.NewReaderProperties(allocator)))
 	if err != nil {
 		return invalid(err)
 	}
 	defer f.Close()
+
 	if f.NumRows() > int64(b.maxRows) {
 		return errTooManyRows
 	}
+
 	size := int64(0)
 	for i := range f.NumRowGroups() {
 		size += f.MetaData().RowGroup(i).TotalByteSize()
 	}
+
 	if size > b.maxDecompressed() {
 		return errTooLarge
 	}
@@ -89,6 +96,7 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 	if err != nil {
 		return invalid(err)
 	}
+
 	schema, err := reader.Schema()
 	if err != nil {
 		return invalid(err)
@@ -97,11 +105,13 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 	if columns == nil {
 		return nil // bindSchema has recorded the errors; every row would only repeat them
 	}
+
 	batches, err := reader.GetRecordReader(context.Background(), nil, nil)
 	if err != nil {
 		return invalid(err)
 	}
 	defer batches.Release()
+
 	for {
 		batch, err := batches.Read()
 		if errors.Is(err, io.EOF) {

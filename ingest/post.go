@@ -29,27 +29,37 @@ func readPost(c huma.Context, known ...string) (*loop.Post, *api.Problem) {
 	errs := &validationErrors{limit: 20}
 	query := func(name string) string { return c.Query(name) }
 	post := &loop.Post{
-		Space: query("space"), Task: query("task"), EvalSet: query("eval_set"), Run: query("run"),
-		Key: c.Header("Idempotency-Key"),
+		Space:   query("space"),
+		Task:    query("task"),
+		EvalSet: query("eval_set"),
+		Run:     query("run"),
+		Key:     c.Header("Idempotency-Key"),
 	}
 	checkCommonParameters(post, errs, "query.run")
 	line, version, ok := strings.Cut(query("model"), "@")
 	if !ok || !loop.ValidName(line) || !validVersion(version) {
-		errs.add("query.model", query("model"), "%s is not a model version (LINE@VERSION, as in detector@7)", quote(query("model")))
+		errs.add("query.model", query("model"), "%s is not a model version (LINE@VERSION, as in detector@7)",
+			quote(query("model")))
 	}
-	post.ModelLine, post.Version = line, version
+
+	post.ModelLine = line
+	post.Version = version
 	if post.Task != "" && !loop.ValidName(post.Task) {
 		errs.add("query.task", post.Task, "%s is not a task's name", quote(post.Task))
 	}
+
 	if post.EvalSet != "" {
 		name, version, versioned := strings.Cut(post.EvalSet, "@")
-		if !loop.ValidName(name) || versioned && !validVersion(version) {
-			errs.add("query.eval_set", post.EvalSet, "%s is not an eval set (NAME or NAME@VERSION)", quote(post.EvalSet))
+		if !loop.ValidName(name) || (versioned && !validVersion(version)) {
+			errs.add("query.eval_set", post.EvalSet, "%s is not an eval set (NAME or NAME@VERSION)",
+				quote(post.EvalSet))
 		}
 	}
+
 	if observer := query("observed_by"); len(observer) > maxName || !printable(observer) {
 		errs.add("query.observed_by", observer, "an observer is named by at most %d bytes of printable text", maxName)
 	}
+
 	rejectUnknownParameters(c, errs, known...)
 	if p := errs.problem(); p != nil {
 		return nil, p
@@ -63,13 +73,16 @@ func checkCommonParameters(post *loop.Post, errs *validationErrors, runLocation 
 		errs.add("query.space", post.Space, "%s is not a space's name", quote(post.Space))
 	}
 	if len(post.Run) > maxName || !printable(post.Run) {
-		errs.add(runLocation, post.Run, "a %s is named by at most %d bytes of printable text", strings.TrimPrefix(runLocation, "query."), maxName)
+		errs.add(runLocation, post.Run, "a %s is named by at most %d bytes of printable text",
+			strings.TrimPrefix(runLocation, "query."), maxName)
 	}
+
 	switch {
 	case len(post.Key) > maxKey || !printable(post.Key):
 		errs.add("header.Idempotency-Key", post.Key, "a key has at most %d bytes of printable text", maxKey)
 	case strings.HasPrefix(post.Key, reservedKeyPrefix):
-		errs.add("header.Idempotency-Key", post.Key, "keys that start with %q are reserved for the server", reservedKeyPrefix)
+		errs.add("header.Idempotency-Key", post.Key, "keys that start with %q are reserved for the server",
+			reservedKeyPrefix)
 	}
 }
 
@@ -97,6 +110,7 @@ func assignKey(p *loop.Post, observed bool) (random bool) {
 	if p.Key != "" {
 		return false
 	}
+
 	if p.Run != "" && !observed {
 		h := sha256.New()
 		for _, s := range []string{p.Task, p.EvalSet, string(p.Body[:])} {
@@ -106,6 +120,7 @@ func assignKey(p *loop.Post, observed bool) (random bool) {
 		p.Key = reservedKeyPrefix + "body:" + hex.EncodeToString(h.Sum(nil))
 		return false
 	}
+
 	var b [16]byte
 	rand.Read(b[:]) // never fails
 	p.Key = reservedKeyPrefix + "post:" + hex.EncodeToString(b[:])

@@ -30,7 +30,12 @@ const Path = "/v1/outcomes"
 func (in *Ingest) Register(server huma.API) {
 	schemas := server.OpenAPI().Components.Schemas
 	row := rowSchema[api.OutcomeRow](schemas, loop.OutcomeColumns)
-	row.AdditionalProperties = &huma.Schema{Type: huma.TypeNumber, Nullable: true, Description: "A metric of the post's task"}
+	row.AdditionalProperties = &huma.Schema{
+		Type:        huma.TypeNumber,
+		Nullable:    true,
+		Description: "A metric of the post's task",
+	}
+
 	op := &huma.Operation{
 		OperationID: "post-outcomes",
 		Path:        Path,
@@ -51,11 +56,16 @@ func (in *Ingest) Register(server huma.API) {
 			parameter("model", "The model version, LINE@VERSION", "detector@7", true),
 			parameter("task", "The model's task; required if the space declares several tasks", "detect", false),
 			parameter("eval_set", "The evaluation set, NAME or NAME@VERSION", "field@3", false),
-			parameter("run", "The training or evaluation job. With it, and without a key, an equal body is a duplicate", "job-5512", false),
-			parameter("observed_by", "The source of the real examples, if they are a representative sample of deployment: they then also count as observations, once for all models", "field-test", false),
+			parameter("run",
+				"The training or evaluation job. With it, and without a key, an equal body is a duplicate",
+				"job-5512", false),
+			parameter("observed_by",
+				"The source of the real examples, if they are a representative sample of deployment: they then also count as observations, once for all models",
+				"field-test", false),
 			keyParameter("space, model and run"),
 		},
-		RequestBody: in.requestBody(row, `{"example":"a17","group":"clip3","scenario":{"light":"low","pose":null},"correct":false,"loss":1.2,"origin":"real","uri":"s3://field/3/a17.png"}`,
+		RequestBody: in.requestBody(row,
+			`{"example":"a17","group":"clip3","scenario":{"light":"low","pose":null},"correct":false,"loss":1.2,"origin":"real","uri":"s3://field/3/a17.png"}`,
 			"example,group,light,correct\na17,clip3,low,false\n"),
 	}
 	in.addRoute(server, op, in.handleOutcomes)
@@ -78,7 +88,8 @@ func rowSchema[T any](schemas huma.Registry, columns []loop.OutcomeColumn) *huma
 func (in *Ingest) requestBody(row *huma.Schema, line, table string) *huma.RequestBody {
 	return &huma.RequestBody{
 		Required: true,
-		Description: "A list of rows, one row per line, or a column per field. At most " + strconv.FormatInt(in.MaxBody, 10) + " bytes, decompressed, and " +
+		Description: "A list of rows, one row per line, or a column per field. At most " +
+			strconv.FormatInt(in.MaxBody, 10) + " bytes, decompressed, and " +
 			strconv.Itoa(in.MaxRows) + " rows.",
 		Content: map[string]*huma.MediaType{
 			api.JSON:    {Schema: &huma.Schema{Type: huma.TypeArray, Items: row}},
@@ -92,14 +103,25 @@ func (in *Ingest) requestBody(row *huma.Schema, line, table string) *huma.Reques
 
 // parameter describes a query parameter of a post.
 func parameter(name, description, example string, required bool) *huma.Param {
-	return &huma.Param{Name: name, In: "query", Description: description, Example: example, Required: required,
-		Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxName)}}
+	return &huma.Param{
+		Name:        name,
+		In:          "query",
+		Description: description,
+		Example:     example,
+		Required:    required,
+		Schema:      &huma.Schema{Type: huma.TypeString, MaxLength: new(maxName)},
+	}
 }
 
 // keyParameter describes the Idempotency-Key of a route whose keys have that scope.
 func keyParameter(scope string) *huma.Param {
-	return &huma.Param{Name: "Idempotency-Key", In: "header", Description: "The same key with the same body counts once, however often it is sent; with another body it is rejected. " +
-		"Keys are kept per " + scope, Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxKey)}}
+	return &huma.Param{
+		Name: "Idempotency-Key",
+		In:   "header",
+		Description: "The same key with the same body counts once, however often it is sent; with another body it is rejected. " +
+			"Keys are kept per " + scope,
+		Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxKey)},
+	}
 }
 
 // addRoute registers a POST operation for trainers. It adds what all of them share: compression and the responses.
@@ -114,9 +136,12 @@ func (in *Ingest) addRoute(server huma.API, op *huma.Operation, handle func(huma
 
 	schemas := server.OpenAPI().Components.Schemas
 	op.Responses = map[string]*huma.Response{
-		"200": {Description: "The rows were accepted, now or by an earlier post", Content: map[string]*huma.MediaType{
-			"application/json": {Schema: schemas.Schema(reflect.TypeFor[api.Posted](), true, "Posted")},
-		}},
+		"200": {
+			Description: "The rows were accepted, now or by an earlier post",
+			Content: map[string]*huma.MediaType{
+				"application/json": {Schema: schemas.Schema(reflect.TypeFor[api.Posted](), true, "Posted")},
+			},
+		},
 	}
 	problem := schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")
 	for _, status := range []int{400, 404, 409, 413, 415, 422, 503} {
@@ -137,13 +162,16 @@ func (in *Ingest) serve(c huma.Context, handle func(huma.Context) (*api.Posted, 
 		_ = json.NewEncoder(c.BodyWriter()).Encode(posted) // the client may have disconnected
 		return
 	}
+
 	problem := api.ProblemFrom(err)
 	if problem.Status >= 500 {
-		in.Logger.WarnContext(c.Context(), "post failed", "path", c.Operation().Path, "space", c.Query("space"), "model", c.Query("model"), "error", err)
+		in.Logger.WarnContext(c.Context(), "post failed", "path", c.Operation().Path,
+			"space", c.Query("space"), "model", c.Query("model"), "error", err)
 	}
 	if problem.Status == http.StatusServiceUnavailable {
 		c.SetHeader("Retry-After", "1")
 	}
+
 	c.SetHeader("Content-Type", api.ProblemType)
 	c.SetStatus(problem.Status)
 	_ = json.NewEncoder(c.BodyWriter()).Encode(problem) // the client may have disconnected
@@ -155,6 +183,7 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 	if problem != nil {
 		return nil, problem
 	}
+
 	return in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
 		task, problem := taskOf(space, post.Task)
 		if problem != nil {
@@ -170,8 +199,11 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 }
 
 // post processes one post from request to receipt. makeBuilder creates the row builder for the post's space.
-func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.Space) (*builder, *api.Problem)) (*api.Posted, error) {
+func (in *Ingest) post(
+	c huma.Context, post *loop.Post, makeBuilder func(*loop.Space) (*builder, *api.Problem),
+) (*api.Posted, error) {
 	ctx := c.Context()
+
 	// Reject what the headers alone show to be unacceptable, before reading the body.
 	decode, problem := decoderFor(c)
 	if problem != nil {
@@ -184,12 +216,15 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 	if length > in.MaxBody {
 		return nil, in.tooLarge()
 	}
+
 	encoding := c.Header("Content-Encoding")
 	decompressed := newDecompressor(c.BodyReader(), encoding)
 	if decompressed == nil {
-		return nil, api.NewProblem(http.StatusUnsupportedMediaType, "the body is encoded as "+quote(encoding)+"; send it as gzip, as zstd or uncompressed")
+		return nil, api.NewProblem(http.StatusUnsupportedMediaType,
+			"the body is encoded as "+quote(encoding)+"; send it as gzip, as zstd or uncompressed")
 	}
 	defer decompressed.Close()
+
 	if decompressed.encoding != "" {
 		length = -1 // the decompressed length is unknown
 	}
@@ -197,10 +232,12 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 	if err != nil {
 		return nil, err
 	}
+
 	b, problem := makeBuilder(space)
 	if problem != nil {
 		return nil, problem
 	}
+
 	// Decode and validate the rows. Their memory stays charged until this function fails or, once the post is queued,
 	// until the committer releases it.
 	body := in.limiter.open(ctx, decompressed, in.MaxBody, length)
@@ -210,6 +247,7 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 			body.close()
 		}
 	}()
+
 	if err := in.read(ctx, b, post.EvalSet, body, decode); err != nil {
 		return nil, err
 	}
@@ -217,7 +255,9 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 	if problem != nil {
 		return nil, problem
 	}
-	release, warning := body.close, b.warnings()
+
+	release := body.close
+	warning := b.warnings()
 	if len(observations) > 0 { // outcomes and observations share memory: release it after both
 		var released atomic.Int32
 		release = func() {
@@ -226,8 +266,13 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 			}
 		}
 	}
+
 	// Commit the rows and then, if the post names an observer, its real examples as observations.
-	p := &pendingPost{rows: loop.PostRows{Post: *post, Rows: b.outcomes}, result: make(chan commitResult, 1), release: release}
+	p := &pendingPost{
+		rows:    loop.PostRows{Post: *post, Rows: b.outcomes},
+		result:  make(chan commitResult, 1),
+		release: release,
+	}
 	p.rows.Post.Body = body.digest()
 	p.randomKey = assignKey(&p.rows.Post, b.observed != nil)
 	queued = true
@@ -235,11 +280,13 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 	if err == nil {
 		err = receipt.Err
 	}
+
 	if len(observations) > 0 && err != nil {
 		release()
 	} else if len(observations) > 0 {
 		err = in.commitObservations(ctx, space, b, observations, post.EvalSet, p.rows.Post.Body, release)
 	}
+
 	// If the result is unknown, tell the client how to retry. Observations without a window get a random key (see
 	// assignKey), so their source does not make a retry safe.
 	if _, hasDetail := invalid.As(err); errors.Is(err, loop.ErrUnavailable) && !hasDetail {
@@ -248,6 +295,7 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 		}
 		return nil, unknownResult(c.Header("Idempotency-Key"), post.Run)
 	}
+
 	if err != nil {
 		return nil, err
 	}
@@ -260,33 +308,40 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 // read decodes, validates and resolves a body. Rejections are *api.Problem.
 func (in *Ingest) read(ctx context.Context, b *builder, evalSet string, r *body, decode decodeFunc) error {
 	errs := b.errs
-	b.charge, b.maxBytes = r.charge, in.MaxBody
+	b.charge = r.charge
+	b.maxBytes = in.MaxBody
 	err := decode(r, b)
 	if r.err != nil && !errors.Is(r.err, io.EOF) {
 		err = r.err // takes precedence over the decoder's error
 	}
+
 	if m, ok := errors.AsType[*malformedError](err); ok {
 		errs.malformed = true
 		errs.limit = max(errs.limit, len(errs.list)+1) // always list this error: it determines the status
 		errs.add(m.location, nil, "%s", m.message)
 		return errs.problem()
 	}
+
 	switch {
 	case errors.Is(err, errTooLarge):
 		return in.tooLarge()
 	case errors.Is(err, errTooManyRows):
 		return api.NewProblem(http.StatusRequestEntityTooLarge,
-			"a post has at most "+strconv.Itoa(in.MaxRows)+" rows; nothing of it was counted: send it in parts, each with a key of its own")
+			"a post has at most "+strconv.Itoa(in.MaxRows)+
+				" rows; nothing of it was counted: send it in parts, each with a key of its own")
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return api.NewProblem(http.StatusServiceUnavailable, "the upload timed out; nothing was counted: send it again")
 	case errors.Is(err, errMemoryLimit):
-		return api.NewProblem(http.StatusRequestEntityTooLarge, "the post takes more than "+strconv.FormatInt(in.MaxMemory>>20, 10)+
-			" MiB of the server's memory; nothing of it was counted: send it in parts, each with a key of its own, or start the server with more --memory")
+		return api.NewProblem(http.StatusRequestEntityTooLarge,
+			"the post takes more than "+strconv.FormatInt(in.MaxMemory>>20, 10)+
+				" MiB of the server's memory; nothing of it was counted: send it in parts, each with a key of its own, or start the server with more --memory")
 	case errors.Is(err, errBusy):
-		return api.NewProblem(http.StatusServiceUnavailable, "the server is busy with other posts; nothing was counted: send the post again")
+		return api.NewProblem(http.StatusServiceUnavailable,
+			"the server is busy with other posts; nothing was counted: send the post again")
 	case err != nil:
 		return api.NewProblem(http.StatusBadRequest, "cannot read the body: "+err.Error())
 	}
+
 	b.checkCounts()
 	if p := errs.problem(); p != nil {
 		return p
@@ -303,7 +358,8 @@ func (in *Ingest) read(ctx context.Context, b *builder, evalSet string, r *body,
 
 func (in *Ingest) tooLarge() *api.Problem {
 	return api.NewProblem(http.StatusRequestEntityTooLarge,
-		"a post has at most "+strconv.FormatInt(in.MaxBody, 10)+" bytes, decompressed; nothing of it was counted: send it in parts, each with a key of its own")
+		"a post has at most "+strconv.FormatInt(in.MaxBody, 10)+
+			" bytes, decompressed; nothing of it was counted: send it in parts, each with a key of its own")
 }
 
 // unknownResult returns the response for a post that may or may not have been committed. It tells the client how to
@@ -326,6 +382,7 @@ func decoderFor(c huma.Context) (decodeFunc, *api.Problem) {
 	if err != nil {
 		kind = c.Header("Content-Type")
 	}
+
 	switch kind {
 	case api.NDJSON, "application/ndjson", "application/jsonl":
 		return decodeNDJSON, nil
@@ -338,5 +395,6 @@ func decoderFor(c huma.Context) (decodeFunc, *api.Problem) {
 	case api.JSON:
 		return decodeList, nil
 	}
-	return nil, api.NewProblem(http.StatusUnsupportedMediaType, strings.TrimPrefix(c.Operation().Path, "/v1/")+" are posted as "+api.NDJSON+", "+api.Arrow+", "+api.Parquet+" or "+api.CSV+", not as "+quote(kind))
+	return nil, api.NewProblem(http.StatusUnsupportedMediaType, strings.TrimPrefix(c.Operation().Path, "/v1/")+
+		" are posted as "+api.NDJSON+", "+api.Arrow+", "+api.Parquet+" or "+api.CSV+", not as "+quote(kind))
 }

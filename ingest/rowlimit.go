@@ -25,6 +25,7 @@ func (l *rowLimitReader) Read(p []byte) (int, error) {
 	if remaining <= 0 {
 		return 0, errLongRow
 	}
+
 	if l.onBuffered != nil {
 		if err := l.onBuffered(buffered); err != nil {
 			return 0, err

@@ -145,23 +145,42 @@ func newBuilder(space *loop.Space, task *loop.Task, m *validationErrors, maxRows
 	return newBuilderOf(loop.OutcomeColumns, space, task, m, maxRows)
 }
 
-func newBuilderOf(columns []loop.OutcomeColumn, space *loop.Space, task *loop.Task, m *validationErrors, maxRows int) *builder {
+func newBuilderOf(
+	columns []loop.OutcomeColumn, space *loop.Space, task *loop.Task, m *validationErrors, maxRows int,
+) *builder {
 	n := len(space.Factors)
 	b := &builder{
-		space: space, columns: columns, scenarioIndex: len(columns), metricSet: newMetricSet(space, task), factors: make(map[string]int, n), levels: make([]map[string]loop.Code, n),
-		errs: m, maxRows: maxRows, digests: map[loop.Digest]struct{}{},
-		noValues: make([]float64, n), factorSetAt: make([]int, n), lastStrings: make([]string, len(columns)), fields: map[string]int{},
+		space:         space,
+		columns:       columns,
+		scenarioIndex: len(columns),
+		metricSet:     newMetricSet(space, task),
+		factors:       make(map[string]int, n),
+		levels:        make([]map[string]loop.Code, n),
+		errs:          m,
+		maxRows:       maxRows,
+		digests:       map[loop.Digest]struct{}{},
+		noValues:      make([]float64, n),
+		factorSetAt:   make([]int, n),
+		lastStrings:   make([]string, len(columns)),
+		fields:        map[string]int{},
 	}
+
 	// A row may have each column that clients can set, unless the space uses that name for a column of its own.
 	for i := range columns {
-		if c := &columns[i]; (c.Set != nil || c.Said) && !space.HasColumn(c.Name) {
+		c := &columns[i]
+		if (c.Set != nil || c.Said) && !space.HasColumn(c.Name) {
 			b.fields[c.Name] = i
 		}
 	}
-	b.fields[scenarioColumn], b.fieldSetAt = b.scenarioIndex, make([]int, b.scenarioIndex+1)
+
+	b.fields[scenarioColumn] = b.scenarioIndex
+	b.fieldSetAt = make([]int, b.scenarioIndex+1)
 	b.draft.raw = make([]loop.OutcomeValue, len(columns))
-	b.draft.codes, b.draft.values = make([]loop.Code, n), make([]float64, n)
-	b.draft.metrics, b.metricSetAt = slices.Clone(b.metricSet.unset), make([]int, len(b.metricSet.unset))
+	b.draft.codes = make([]loop.Code, n)
+	b.draft.values = make([]float64, n)
+	b.draft.metrics = slices.Clone(b.metricSet.unset)
+	b.metricSetAt = make([]int, len(b.metricSet.unset))
+
 	for f, c := range space.Columns() {
 		b.factors[c.Name] = f
 		b.factorNames = append(b.factorNames, c.Name)
@@ -178,21 +197,28 @@ func newBuilderOf(columns []loop.OutcomeColumn, space *loop.Space, task *loop.Ta
 
 // begin clears the draft for the row of that line.
 func (b *builder) begin(line int) error {
-	if b.rows++; b.rows > b.maxRows {
+	b.rows++
+	if b.rows > b.maxRows {
 		return errTooManyRows
 	}
+
 	if b.charge != nil && b.uncharged >= 1<<20 {
 		if err := b.charge(b.uncharged); err != nil {
 			return err
 		}
 		b.uncharged = 0
 	}
+
 	d := &b.draft
-	raw, codes, values, metrics := d.raw, d.codes, d.values, d.metrics
+	raw := d.raw
+	codes := d.codes
+	values := d.values
+	metrics := d.metrics
 	clear(raw)
 	for f := range codes {
 		codes[f] = loop.Unknown
 	}
+
 	// Reset values only if the previous row changed them, or if this is the first row.
 	if d.hasValues || d.line == 0 {
 		copy(values, b.noValues)
@@ -200,15 +226,24 @@ func (b *builder) begin(line int) error {
 	if d.hasMetrics {
 		copy(metrics, b.metricSet.unset)
 	}
-	*d = draft{line: line, raw: raw, codes: codes, values: values, metrics: metrics}
+
+	*d = draft{
+		line:    line,
+		raw:     raw,
+		codes:   codes,
+		values:  values,
+		metrics: metrics,
+	}
 	return nil
 }
 
 // preallocate makes room for that many rows, to avoid repeated copying as the slice grows.
 func (b *builder) preallocate(rows int) error {
-	if rows = min(rows, b.maxRows-b.rows); rows <= 0 {
+	rows = min(rows, b.maxRows-b.rows)
+	if rows <= 0 {
 		return nil // begin rejects the next row
 	}
+
 	bytes := int64(rows) * rowBytes
 	if b.charge != nil {
 		if err := b.charge(bytes); err != nil {
@@ -216,6 +251,7 @@ func (b *builder) preallocate(rows int) error {
 		}
 		b.uncharged -= bytes
 	}
+
 	b.outcomes = slices.Grow(b.outcomes, rows)
 	return nil
 }
@@ -256,8 +292,10 @@ func (b *builder) setLevel(f int, name string) {
 	if !b.reject() {
 		return
 	}
+
 	if factor := &b.space.Factors[f]; factor.Kind == loop.Numeric {
-		b.addError(b.factorNames[f], name, "%s is neither a number nor a bin of %q (%v to %v, or null where it is not known)",
+		b.addError(b.factorNames[f], name,
+			"%s is neither a number nor a bin of %q (%v to %v, or null where it is not known)",
 			quote(name), b.factorNames[f], factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High)
 		return
 	}
@@ -297,23 +335,34 @@ func (b *builder) setNumber(f int, v float64) {
 			b.addNewValue(f, humanize.Decimal(v))
 			return
 		}
-		b.addError(b.factorNames[f], jsonSafe(v), "%v is a number, but %q is %s (write the level's name, as a string)", v, b.factorNames[f], factor.Kind)
+
+		b.addError(b.factorNames[f], jsonSafe(v), "%v is a number, but %q is %s (write the level's name, as a string)",
+			v, b.factorNames[f], factor.Kind)
 		return
 	}
+
 	if code, ok := factor.Code(v); ok {
-		b.draft.codes[f], b.draft.values[f], b.draft.hasValues = code, factor.Wrap(v), true
+		b.draft.values[f] = factor.Wrap(v)
+		b.draft.codes[f] = code
+		b.draft.hasValues = true
 		return
 	}
+
 	if b.observed != nil {
 		b.addNewValue(f, strconv.FormatFloat(v, 'g', -1, 64))
 		return
 	}
+
 	if math.IsNaN(v) || math.IsInf(v, 0) {
-		b.addError(b.factorNames[f], jsonSafe(v), "%v is not a value of %q (a finite number, or null where it is not known)", v, b.factorNames[f])
+		b.addError(b.factorNames[f], jsonSafe(v),
+			"%v is not a value of %q (a finite number, or null where it is not known)", v, b.factorNames[f])
 		return
 	}
+
 	// The value lies outside all bins. It is kept without a bin, and gets one if the factor's range is widened.
-	b.draft.codes[f], b.draft.values[f], b.draft.hasValues = loop.Unknown, v, true
+	b.draft.codes[f] = loop.Unknown
+	b.draft.values[f] = v
+	b.draft.hasValues = true
 }
 
 // booleanLevels lists the level names that mean true and false.
@@ -348,10 +397,12 @@ func (b *builder) end() {
 		b.endScore()
 		return
 	}
+
 	d := &b.draft
 	out := &d.out
 	out.Source = loop.SourceTarget
 	b.copyNonNumeric()
+
 	// A row names an example, a sample or both. The source of a sample is filled in later, by resolve.
 	sample := d.raw[sampleIndex].Text
 	if sample != "" {
@@ -361,32 +412,43 @@ func (b *builder) end() {
 		}
 		out.Example = cmp.Or(out.Example, sample)
 	}
+
 	if out.Example == "" && b.hasWholeSetMetric() {
 		out.Example = wholeSetExample
 	}
 	if out.Example == "" {
-		b.addError(exampleColumn, nil, "the row names neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
+		b.addError(exampleColumn, nil,
+			"the row names neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
 	}
+
 	out.Group = cmp.Or(out.Group, out.Example)
 	b.checkTexts()
 	b.deriveCorrect()
-	out.Correct, out.Unseen = d.raw[correctIndex].Truth, d.raw[unseenIndex].Truth
+	out.Correct = d.raw[correctIndex].Truth
+	out.Unseen = d.raw[unseenIndex].Truth
+
 	// Check the range of each number, and copy it. The negated comparison also rejects NaN.
 	for i := range d.raw {
 		if !d.raw[i].Known || !b.isNumeric(i) {
 			continue
 		}
-		c, v := &b.columns[i], &d.raw[i]
+
+		c := &b.columns[i]
+		v := &d.raw[i]
 		if !(math.Abs(v.Number) <= float64(c.Most)) {
-			b.addError(c.Name, jsonSafe(v.Number), "%v is not a %s (finite, at most %v either way; null where there is none)", v.Number, c.Name, float64(c.Most))
+			b.addError(c.Name, jsonSafe(v.Number),
+				"%v is not a %s (finite, at most %v either way; null where there is none)",
+				v.Number, c.Name, float64(c.Most))
 			continue
 		}
 		c.Set(out, *v)
 	}
+
 	switch out.Origin {
 	case "", loop.Synthetic, loop.Real:
 	default:
-		b.addError(originColumn, string(out.Origin), "%s is not an origin (real or synthetic)", quote(string(out.Origin)))
+		b.addError(originColumn, string(out.Origin), "%s is not an origin (real or synthetic)",
+			quote(string(out.Origin)))
 	}
 	if sample == "" {
 		b.inferAbsent()
@@ -418,16 +480,21 @@ func (b *builder) appendRow() {
 	if d.invalid {
 		return
 	}
-	out.Scenario, out.Values = b.copyCodes(), b.noValues
+
+	out.Scenario = b.copyCodes()
+	out.Values = b.noValues
 	if d.hasValues {
 		out.Values = slices.Clone(d.values)
 	}
-	if out.Metrics = b.metricSet.unset; d.hasMetrics {
+
+	out.Metrics = b.metricSet.unset
+	if d.hasMetrics {
 		out.Metrics = b.metricSet.copyToSlab(d.metrics)
 	}
 	if out.Sample != (loop.Digest{}) {
 		b.digests[out.Sample] = struct{}{}
 	}
+
 	// Start to record line numbers at the first row whose line is not its position.
 	if b.lines == nil && d.line != len(b.outcomes)+1 {
 		b.lines = make([]int, len(b.outcomes))
@@ -435,13 +502,16 @@ func (b *builder) appendRow() {
 			b.lines[i] = i + 1
 		}
 	}
+
 	if b.lines != nil {
 		b.lines = append(b.lines, d.line)
 	}
 	if d.undecided {
 		b.undecided = append(b.undecided, len(b.outcomes))
 	}
+
 	b.outcomes = append(b.outcomes, *out)
+
 	// Account for the row's memory: 2 bytes per code, and 8 per number.
 	b.uncharged += rowBytes + 2*int64(len(d.codes))
 	if b.observer != "" { // observedExamples makes another row of it
@@ -464,6 +534,7 @@ func (b *builder) checkText(column, s string, maxBytes int) {
 		b.addError(column, nil, "not valid UTF-8")
 		return
 	}
+
 	for _, c := range []byte(s) {
 		if c < 0x20 || c == 0x7f {
 			b.addError(column, s, "%s holds a control character", quote(s))
@@ -480,14 +551,17 @@ func (b *builder) inferAbsent() {
 		when := b.space.Factors[f].When
 		if when == nil {
 			if codes[f] == loop.Absent {
-				b.addError(b.factorNames[f], loop.AbsentName, "%q is always present (null where it is not known)", b.factorNames[f])
+				b.addError(b.factorNames[f], loop.AbsentName, "%q is always present (null where it is not known)",
+					b.factorNames[f])
 			}
 			continue
 		}
+
 		parent := codes[when.Factor]
 		if parent == loop.Unknown {
 			continue
 		}
+
 		present := parent.IsLevel() && when.Contains(int(parent))
 		switch {
 		case present && codes[f] == loop.Absent:

@@ -23,51 +23,69 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 	var byDigest map[loop.Digest]loop.Resolved
 	var byPlace map[loop.PlacedSample]loop.Resolved
 	if len(b.digests) > 0 {
-		digests := slices.SortedFunc(maps.Keys(b.digests), func(a, b loop.Digest) int { return slices.Compare(a[:], b[:]) })
+		digests := slices.SortedFunc(maps.Keys(b.digests), func(a, b loop.Digest) int {
+			return slices.Compare(a[:], b[:])
+		})
 		set := evalSet
 		if b.isScores {
 			set = loop.AnyTrainingSet
 		}
+
 		var err error
-		if byDigest, err = in.Samples.Resolve(ctx, b.space.Name, set, digests); err != nil {
+		byDigest, err = in.Samples.Resolve(ctx, b.space.Name, set, digests)
+		if err != nil {
 			return err
 		}
+
 		// A score belongs to the bytes, whichever scenarios they were made from.
 		if places := b.unresolvedPlaces(byDigest); len(places) > 0 && !b.isScores {
-			if byPlace, err = in.Samples.ResolvePlaced(ctx, b.space.Name, set, places); err != nil {
+			byPlace, err = in.Samples.ResolvePlaced(ctx, b.space.Name, set, places)
+			if err != nil {
 				return err
 			}
 		}
 	}
+
 	var examples map[string]loop.Resolved
 	imported := false
+
 	var exampleNames []string
 	for i := range b.outcomes {
 		if out := &b.outcomes[i]; evalSet != "" && !hasOnlyDigest(out) {
 			exampleNames = append(exampleNames, out.Example)
 		}
 	}
+
 	if len(exampleNames) > 0 {
 		var err error
-		if examples, imported, err = in.Samples.ResolveExamples(ctx, b.space.Name, evalSet, exampleNames); err != nil {
+		examples, imported, err = in.Samples.ResolveExamples(ctx, b.space.Name, evalSet, exampleNames)
+		if err != nil {
 			return err
 		}
 	}
-	for _, results := range [...]iter.Seq[loop.Resolved]{maps.Values(byDigest), maps.Values(byPlace), maps.Values(examples)} {
+
+	for _, results := range [...]iter.Seq[loop.Resolved]{
+		maps.Values(byDigest),
+		maps.Values(byPlace),
+		maps.Values(examples),
+	} {
 		for r := range results {
 			// The space was updated after the post read it. The new version may order its factors differently, so the
 			// codes are not comparable.
 			if r.SpaceVersion != b.space.Version {
 				return api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf(
-					"space %q became version %d while the post was read; nothing was counted: send the post again", b.space.Name, r.SpaceVersion))
+					"space %q became version %d while the post was read; nothing was counted: send the post again",
+					b.space.Name, r.SpaceVersion))
 			}
 		}
 	}
+
 	// Apply the best match to each row: the imported example if there is one, else the sample at the row's position,
 	// else the sample with its digest. A row that refers to no sample is real, unless it states an origin.
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		b.draft.line = b.line(i)
+
 		r, ok := byDigest[out.Sample]
 		if len(byPlace) > 0 {
 			if place, isPlace := loop.ParsePlace(out.Example); isPlace {
@@ -76,31 +94,37 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 				}
 			}
 		}
+
 		switch {
 		case imported && !hasOnlyDigest(out) && !b.isWholeSetRow(out):
-			if r, ok = examples[out.Example]; !ok {
+			r, ok = examples[out.Example]
+			if !ok {
 				b.addError(exampleColumn, out.Example, "eval set %s has no example %s", evalSet, quote(out.Example))
 				continue
 			}
 			if !out.Sample.IsZero() && out.Sample != r.Digest {
-				b.addError(sampleColumn, out.Sample.String(), "the sample of the example %s is %s (leave one of the two out)", quote(out.Example), r.Digest)
+				b.addError(sampleColumn, out.Sample.String(),
+					"the sample of the example %s is %s (leave one of the two out)", quote(out.Example), r.Digest)
 				continue
 			}
 		case out.Sample.IsZero():
 			out.Origin = cmp.Or(out.Origin, loop.Real)
 			continue
 		case !ok:
-			b.addError(sampleColumn, out.Sample.String(), "no committed sample of space %q has this digest", b.space.Name)
+			b.addError(sampleColumn, out.Sample.String(), "no committed sample of space %q has this digest",
+				b.space.Name)
 			continue
 		case b.isScores:
 			b.applyScoredSample(out, &r)
 			continue
 		}
+
 		if r.Ambiguous {
 			b.ambiguous++
 		}
 		b.applySample(out, &r)
 	}
+
 	if b.errs.problem() == nil { // a row whose sample was not found would also lack its label
 		b.completeAnswers()
 	}
@@ -119,7 +143,8 @@ func (b *builder) unresolvedPlaces(byDigest map[loop.Digest]loop.Resolved) (plac
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		if r, ok := byDigest[out.Sample]; ok && !r.Withdrawn {
-			if place, isPlace := loop.ParsePlace(out.Example); isPlace && (r.Ambiguous || place != r.Place) {
+			place, isPlace := loop.ParsePlace(out.Example)
+			if isPlace && (r.Ambiguous || place != r.Place) {
 				places = append(places, loop.PlacedSample{Digest: out.Sample, Place: place})
 			}
 		}
@@ -139,45 +164,59 @@ func (b *builder) applySample(out *loop.Outcome, r *loop.Resolved) {
 	if out.Origin != "" && out.Origin != origin {
 		b.addError(originColumn, string(out.Origin), "the sample is %s (leave origin out)", origin)
 	}
+
 	// Merge each factor. v is the sample's numeric value, if ok. A code that the row posted must match the sample's.
 	values := b.noValues
 	for f, code := range r.Scenario.Codes {
 		v, ok := b.space.Value(f, r.Scenario)
 		if f < len(r.Values) {
-			v, ok = r.Values[f], true
+			v = r.Values[f]
+			ok = true
 		}
+
 		switch posted := out.Scenario[f]; {
 		case code == loop.Unknown && (r.Example != "" || r.Ambiguous):
 			// The client may know a value that the importer did not, or which of the ambiguous samples it used.
 			if posted != loop.Unknown || !ok || math.IsNaN(v) {
-				v, ok = out.Values[f], true
+				v = out.Values[f]
+				ok = true
 			}
 		case posted != loop.Unknown && posted != code:
 			prefix := "the sample was made with"
 			if r.Example != "" {
 				prefix = "the example was imported with"
 			}
-			b.addError(b.factorNames[f], b.space.Text(f, posted), "%s %s=%s (omit the scenario: the sample determines it)", prefix, b.factorNames[f], b.space.Text(f, code))
+			b.addError(b.factorNames[f], b.space.Text(f, posted),
+				"%s %s=%s (omit the scenario: the sample determines it)",
+				prefix, b.factorNames[f], b.space.Text(f, code))
 		default:
 			out.Scenario[f] = code
 		}
+
 		if !ok || math.IsNaN(v) {
 			continue
 		}
+
 		// Copy on write: rows without numbers share noValues.
 		if &values[0] == &b.noValues[0] {
 			values = slices.Clone(b.noValues)
 		}
 		values[f] = v
 	}
+
 	if r.Example != "" {
 		// A row that refers to an imported sample by digest takes the example name given at import.
 		if out.Group == out.Example {
 			out.Group = r.Example
 		}
-		out.Example, out.Sample = r.Example, r.Digest
+		out.Example = r.Example
+		out.Sample = r.Digest
 	}
-	out.Values, out.Source, out.Origin, out.Weight = values, r.Source, origin, r.Weight
+
+	out.Values = values
+	out.Source = r.Source
+	out.Origin = origin
+	out.Weight = r.Weight
 	if out.Unseen && r.Domain == loop.Train && !r.Withdrawn {
 		out.Source = loop.SourceMixture
 	}

@@ -39,7 +39,8 @@ func (in *Ingest) registerScores(server huma.API) {
 		Parameters: []*huma.Param{
 			parameter("space", "The space of the samples", "shapes", true),
 			parameter("model", "The model version, LINE@VERSION", "detector@7", true),
-			parameter("run", "The training job. With it, and without a key, an equal body is a duplicate", "job-5512", false),
+			parameter("run",
+				"The training job. With it, and without a key, an equal body is a duplicate", "job-5512", false),
 			keyParameter("space, model and run"),
 		},
 		RequestBody: in.requestBody(row, `{"sample":"`+digest+`","score":0.83}`, "sample,score\n"+digest+",0.83\n"),
@@ -61,7 +62,8 @@ func (in *Ingest) handleScores(c huma.Context) (*api.Posted, error) {
 // called score does not hide the column.
 func newScoreBuilder(space *loop.Space, m *validationErrors, maxRows int) *builder {
 	b := newBuilderOf(loop.ScoreColumns, space, nil, m, maxRows)
-	b.isScores, b.fields[scoreColumn] = true, scoreIndex
+	b.isScores = true
+	b.fields[scoreColumn] = scoreIndex
 	clear(b.factors)
 	delete(b.fields, scenarioColumn)
 	return b
@@ -72,23 +74,28 @@ func (b *builder) endScore() {
 	d := &b.draft
 	b.copyNonNumeric()
 	b.checkTexts()
+
 	if sample := d.raw[scoreSampleIndex].Text; sample == "" {
 		b.addError(sampleColumn, nil, "missing (the digest of a training sample)")
 	} else if d.out.Sample.IsZero() {
 		b.addError(sampleColumn, sample, "%s is not a digest (sha256: and 64 lower-case hex digits)", quote(sample))
 	}
+
 	score := d.raw[scoreIndex]
 	if !d.invalid && (!score.Known || math.IsNaN(score.Number) || math.IsInf(score.Number, 0)) {
-		b.addError(scoreColumn, nil, "missing, NaN or infinite (a score is a finite number; leave out samples that have none)")
+		b.addError(scoreColumn, nil,
+			"missing, NaN or infinite (a score is a finite number; leave out samples that have none)")
 	}
-	d.out.Score, d.out.Scored = score.Number, true
+	d.out.Score = score.Number
+	d.out.Scored = true
 	b.appendRow()
 }
 
 // applyScoredSample gives a score the scenario of its sample.
 func (b *builder) applyScoredSample(out *loop.Outcome, r *loop.Resolved) {
 	if r.Domain != loop.Train {
-		b.addError(sampleColumn, out.Sample.String(), "this is an evaluation sample (only training samples have scores; post outcomes for it)")
+		b.addError(sampleColumn, out.Sample.String(),
+			"this is an evaluation sample (only training samples have scores; post outcomes for it)")
 		return
 	}
 	example := out.Example
@@ -102,27 +109,33 @@ func (b *builder) averageScores(byDigest map[loop.Digest]loop.Resolved) {
 	if len(b.digests) == len(b.outcomes) {
 		return
 	}
+
 	rows := make(map[loop.Digest][]*loop.Outcome, len(b.digests))
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		rows[out.Sample] = append(rows[out.Sample], out)
 	}
+
 	for digest, duplicates := range rows {
 		if !slices.ContainsFunc(duplicates, func(o *loop.Outcome) bool { return o.Score != duplicates[0].Score }) {
 			continue
 		}
-		mean, places := 0.0, map[loop.Place]bool{}
+
+		mean := 0.0
+		places := map[loop.Place]bool{}
 		for _, o := range duplicates {
 			mean += o.Score / float64(len(duplicates))
 			if place, ok := loop.ParsePlace(o.Example); ok {
 				places[place] = true
 			}
 		}
+
 		for _, o := range duplicates {
 			o.Score = max(-math.MaxFloat64, min(mean, math.MaxFloat64)) // rounding may overflow
 		}
+
 		// The rows are of distinct samples if each names its own position, or if none does and the digest is ambiguous.
-		if distinct := len(places) == len(duplicates) || len(places) == 0 && byDigest[digest].Ambiguous; !distinct {
+		if distinct := len(places) == len(duplicates) || (len(places) == 0 && byDigest[digest].Ambiguous); !distinct {
 			b.averaged++
 		}
 	}

@@ -12,9 +12,12 @@ import (
 // warnings returns, one per line, the caveats that limit the use of the accepted outcomes or scores.
 func (b *builder) warnings() string {
 	if b.averaged > 0 {
-		return fmt.Sprintf("%d of %d samples have several different scores, and get their mean. Hone uses one score for each sample: "+
-			"to combine the scores of its objects or crops in another way, do so before you post them.", b.averaged, len(b.digests))
+		return fmt.Sprintf(
+			"%d of %d samples have several different scores, and get their mean. Hone uses one score for each sample: "+
+				"to combine the scores of its objects or crops in another way, do so before you post them.",
+			b.averaged, len(b.digests))
 	}
+
 	if b.isScores && resembleLosses(b.outcomes) {
 		return "The scores are distributed like losses, which are harmful as scores. " +
 			"Post losses as outcomes, with the policy tail."
@@ -22,7 +25,9 @@ func (b *builder) warnings() string {
 	if b.observed != nil || b.isScores || len(b.outcomes) == 0 {
 		return ""
 	}
+
 	var lines []string
+
 	// Count the values outside all bins, by factor and by the edge that they exceed.
 	outOfRange := map[string]int{}
 	for i := range b.outcomes {
@@ -33,11 +38,17 @@ func (b *builder) warnings() string {
 			}
 		}
 	}
+
 	for _, excess := range lists.SortedKeys(outOfRange) {
-		lines = append(lines, fmt.Sprintf("%d of %d rows have %s, beyond the factor's edges. Their values are kept, and count in a bin once the edges are widened.", outOfRange[excess], len(b.outcomes), excess))
+		lines = append(lines,
+			fmt.Sprintf("%d of %d rows have %s, beyond the factor's edges. Their values are kept, and count in a bin once the edges are widened.",
+				outOfRange[excess], len(b.outcomes), excess))
 	}
+
 	if b.ambiguous > 0 {
-		lines = append(lines, fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).", b.ambiguous))
+		lines = append(lines,
+			fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).",
+				b.ambiguous))
 	}
 	if warning := b.disjointWarning(); warning != "" {
 		lines = append(lines, warning)
@@ -45,9 +56,9 @@ func (b *builder) warnings() string {
 	return strings.Join(lines, "\n")
 }
 
-// resembleLosses reports whether scores are non-negative with a long upper tail, as errors are. The test is a coefficient
-// of variation above 0.7: ranks have 0.58, and absolute Gaussian errors 0.76. A score of exactly zero suggests a count or
-// an indicator, and is left out. Fewer than 100 scores are too few to tell.
+// resembleLosses reports whether scores are non-negative with a long upper tail, as errors are. The test is a
+// coefficient of variation above 0.7: ranks have 0.58, and absolute Gaussian errors 0.76. A score of exactly zero
+// suggests a count or an indicator, and is left out. Fewer than 100 scores are too few to tell.
 func resembleLosses(rows []loop.Outcome) bool {
 	var count, sum, squares float64
 	for i := range rows {

@@ -51,6 +51,7 @@ func (w *addressWriter) write(a loop.Address) error {
 		w.packs[a.Key] = pack
 		w.line = appendPack(w.line, a.Key)
 	}
+
 	if err := checkAddress(a); err != nil {
 		return err
 	}
@@ -97,17 +98,22 @@ func (l *Lake) AddressesFrom(ctx context.Context, key string, first int64) iter.
 }
 
 // addressesExcept is like AddressesFrom, but omits the rows that a delta copies from a listed base, without reading it.
-func (l *Lake) addressesExcept(ctx context.Context, key string, first int64, listed map[string]bool) iter.Seq2[loop.Address, error] {
+func (l *Lake) addressesExcept(
+	ctx context.Context, key string, first int64, listed map[string]bool,
+) iter.Seq2[loop.Address, error] {
 	return func(yield func(loop.Address, error) bool) {
 		files := chain{ctx: ctx, lake: l, verify: true, listed: listed}
 		defer files.close()
+
 		rows, next, err := files.addresses(key, first)
 		for ; err == nil && rows > 0; rows-- {
 			var a loop.Address
-			if a, err = next(); err == nil && a.Key != "" && !yield(a, nil) {
+			a, err = next()
+			if err == nil && a.Key != "" && !yield(a, nil) {
 				return
 			}
 		}
+
 		if err != nil {
 			yield(loop.Address{}, fmt.Errorf("lake: addresses: %w", err))
 		}
@@ -130,10 +136,12 @@ func parseNumbers(line []byte) (numbers [3]int64, err error) {
 		if i < len(numbers)-1 {
 			text, inner, ok = bytes.Cut(inner, []byte(","))
 		}
-		if numbers[i], err = strconv.ParseInt(string(text), 10, 64); err != nil {
+		numbers[i], err = strconv.ParseInt(string(text), 10, 64)
+		if err != nil {
 			return numbers, err
 		}
 	}
+
 	if !ok {
 		err = errNotCanonical
 	}
@@ -145,6 +153,7 @@ func (d *addressReader) next() (loop.Address, error) {
 	if err != nil {
 		return loop.Address{}, err
 	}
+
 	newPack := false
 	if line[0] == '{' {
 		var p packLine
@@ -154,28 +163,39 @@ func (d *addressReader) next() (loop.Address, error) {
 		if err := checkPack(p.Pack); err != nil {
 			return loop.Address{}, err
 		}
-		if d.canonical = appendPack(d.canonical[:0], p.Pack); d.known[p.Pack] || string(d.canonical) != string(line) {
+
+		d.canonical = appendPack(d.canonical[:0], p.Pack)
+		if d.known[p.Pack] || string(d.canonical) != string(line) {
 			return loop.Address{}, errNotCanonical
 		}
-		d.packs, d.known[p.Pack], newPack = append(d.packs, p.Pack), true, true
-		if line, err = readLine(d.in); err != nil {
+
+		d.packs = append(d.packs, p.Pack)
+		d.known[p.Pack] = true
+		newPack = true
+		line, err = readLine(d.in)
+		if err != nil {
 			return loop.Address{}, err
 		}
 	}
+
 	numbers, err := parseNumbers(line)
 	if err != nil {
 		return loop.Address{}, &loop.Error{Field: "line", Problem: err.Error()}
 	}
-	pack, a := numbers[0], loop.Address{Offset: numbers[1], Length: numbers[2]}
-	if pack < 0 || pack >= int64(len(d.packs)) || newPack && pack != int64(len(d.packs)-1) {
+
+	pack := numbers[0]
+	a := loop.Address{Offset: numbers[1], Length: numbers[2]}
+	if pack < 0 || pack >= int64(len(d.packs)) || (newPack && pack != int64(len(d.packs)-1)) {
 		return loop.Address{}, invalid.Errorf("pack", "pack %d is not declared yet, or is not the pack just declared",
 			pack)
 	}
 	if err := checkAddress(a); err != nil {
 		return loop.Address{}, err
 	}
+
 	a.Key = d.packs[pack]
-	if d.canonical = appendAddress(d.canonical[:0], int(pack), a); string(d.canonical) != string(line) {
+	d.canonical = appendAddress(d.canonical[:0], int(pack), a)
+	if string(d.canonical) != string(line) {
 		return loop.Address{}, errNotCanonical
 	}
 	return a, nil

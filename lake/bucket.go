@@ -59,7 +59,7 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 	rest, ok := strings.CutPrefix(bucketURL, "s3://")
 	name, prefix, _ := strings.Cut(strings.TrimRight(rest, "/"), "/")
 	problem := s3utils.CheckValidBucketName(name)
-	if !ok || prefix != "" && !fs.ValidPath(prefix) || strings.ContainsAny(prefix, "?#") {
+	if !ok || (prefix != "" && !fs.ValidPath(prefix)) || strings.ContainsAny(prefix, "?#") {
 		problem = errors.New("the prefix must be a slash-separated path")
 	}
 	if problem != nil {
@@ -69,20 +69,26 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 	if prefix != "" {
 		prefix += "/"
 	}
+
 	settings, err := loadAWSSettings(context.Background())
 	if err != nil {
 		return nil, err
 	}
-	custom, region := settings.endpoint, settings.region
+
+	custom := settings.endpoint
+	region := settings.region
 	if custom != "" {
 		region = cmp.Or(region, "us-east-1") // the default of S3-compatible stores
 	}
+
 	b := &bucket{lake: l, endpoint: cmp.Or(custom, "https://s3.amazonaws.com"), name: name, prefix: prefix}
 	endpoint, err := url.Parse(b.endpoint)
-	if err != nil || endpoint.Host == "" || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
+	if err != nil || endpoint.Host == "" || (endpoint.Scheme != "http" && endpoint.Scheme != "https") ||
+		strings.Trim(endpoint.Path, "/") != "" {
 		return nil, invalid.Errorf("AWS_ENDPOINT_URL", "%q is not the URL of a server", b.endpoint).
 			WithRemedy("as in http://127.0.0.1:7071, without a path")
 	}
+
 	transport, err := minio.DefaultTransport(endpoint.Scheme == "https")
 	if err != nil {
 		return nil, err
@@ -90,8 +96,10 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 	if settings.rootCAs != nil && transport.TLSClientConfig != nil {
 		transport.TLSClientConfig.RootCAs = settings.rootCAs
 	}
+
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // concurrent range reads keep their connections
-	dial, limit := transport.DialContext, idleTimeout
+	dial := transport.DialContext
+	limit := idleTimeout
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
@@ -99,20 +107,32 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 		}
 		return idleTimeoutConn{conn, limit}, nil
 	}
-	options := minio.Options{Creds: settings.credentials, Secure: endpoint.Scheme == "https", Region: region,
-		BucketLookup: bucketLookup(settings.addressing, endpoint, name), Transport: transport}
-	if b.multipartClient, err = minio.New(endpoint.Host, &options); err != nil {
+
+	options := minio.Options{
+		Creds:        settings.credentials,
+		Secure:       endpoint.Scheme == "https",
+		Region:       region,
+		BucketLookup: bucketLookup(settings.addressing, endpoint, name),
+		Transport:    transport,
+	}
+	b.multipartClient, err = minio.New(endpoint.Host, &options)
+	if err != nil {
 		return nil, err
 	}
+
 	options.TrailingHeaders = true
-	if b.client, err = minio.New(endpoint.Host, &options); err != nil {
+	b.client, err = minio.New(endpoint.Host, &options)
+	if err != nil {
 		return nil, err
 	}
-	dualStack, _ := strconv.ParseBool(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT")) // dual-stack hosts may not resolve in private networks
+
+	// dual-stack hosts may not resolve in private networks.
+	dualStack, _ := strconv.ParseBool(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT"))
 	b.client.SetS3EnableDualstack(dualStack)
 	b.multipartClient.SetS3EnableDualstack(dualStack)
 	b.google = s3utils.IsGoogleEndpoint(*endpoint)
-	if b.cache, err = newCache(l, cacheLimit); err == nil {
+	b.cache, err = newCache(l, cacheLimit)
+	if err == nil {
 		l.disk = evictingDisk{l.disk, b.cache}
 	}
 	return b, err
@@ -126,15 +146,19 @@ func (b *bucket) put(ctx context.Context, draft string, key Key, size int64) err
 		return err
 	}
 	defer f.Close()
+
 	if err := b.upload(ctx, key.String(), f, size, key.Digest, map[string]string{}); err != nil {
 		return err
 	}
+
 	entry := b.cache.pin(key.String())
 	defer b.cache.unpin(entry)
+
 	done, err := entry.lock(ctx)
 	if err == nil {
 		defer done()
 	}
+
 	// Keep a valid cached copy: it must not change under its readers.
 	if err != nil || b.cache.isValid(ctx, entry) || b.cache.install(entry, draft, key, size) != nil {
 		_ = b.lake.disk.remove(draft)
@@ -144,14 +168,24 @@ func (b *bucket) put(ctx context.Context, draft string, key Key, size int64) err
 
 // upload stores a file. The store verifies a single-request upload against its digest, and each part of a multipart
 // upload against its MD5.
-func (b *bucket) upload(ctx context.Context, name string, f *os.File, size int64, digest loop.Digest, metadata map[string]string) error {
-	client, options := b.multipartClient, minio.PutObjectOptions{PartSize: uint64(min(maxSinglePut, multipartSize)), SendContentMd5: true, UserMetadata: metadata}
+func (b *bucket) upload(
+	ctx context.Context, name string, f *os.File, size int64, digest loop.Digest, metadata map[string]string,
+) error {
+	client := b.multipartClient
+	options := minio.PutObjectOptions{
+		PartSize:       uint64(min(maxSinglePut, multipartSize)),
+		SendContentMd5: true,
+		UserMetadata:   metadata,
+	}
+
 	if size <= maxSinglePut {
 		if !b.google {
 			metadata["x-amz-checksum-sha256"] = base64.StdEncoding.EncodeToString(digest[:])
 		}
-		client, options = b.client, minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: b.google, UserMetadata: metadata}
+		client = b.client
+		options = minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: b.google, UserMetadata: metadata}
 	}
+
 	_, err := client.PutObject(ctx, b.name, b.prefix+name, f, size, options)
 	return b.mapError(err)
 }
@@ -172,11 +206,14 @@ func (b *bucket) ensureCached(ctx context.Context, entry *cacheEntry) error {
 		return err
 	}
 	defer done()
+
 	if b.cache.isValid(ctx, entry) {
 		return nil
 	}
+
 	for range fetchAttempts {
-		if err = b.fetch(ctx, entry); err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = b.fetch(ctx, entry)
+		if err == nil || errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		if ctx.Err() != nil {
@@ -193,10 +230,12 @@ func (b *bucket) fetch(ctx context.Context, entry *cacheEntry) error {
 		return err
 	}
 	defer in.Close()
+
 	d, err := b.lake.draft(ctx)
 	if err != nil {
 		return cacheError(err)
 	}
+
 	key, _ := ParseKey(entry.key)
 	if _, err = io.Copy(d, in); err != nil {
 		d.discard()
@@ -206,7 +245,9 @@ func (b *bucket) fetch(ctx context.Context, entry *cacheEntry) error {
 		d.discard()
 		return ErrCorrupt
 	}
-	if err = d.finish(); err == nil {
+
+	err = d.finish()
+	if err == nil {
 		err = b.cache.install(entry, d.path, key, d.size)
 	}
 	if err != nil {
@@ -234,6 +275,7 @@ func (b *bucket) read(ctx context.Context, key string, offset, length int64) ([]
 		}
 		// On failure, fall back to a full download, which reports the precise error.
 	}
+
 	done, err := b.hold(ctx, key)
 	if err != nil {
 		return nil, err
@@ -253,7 +295,11 @@ func (b *bucket) invalidate(key string) { b.cache.evictIfUnused(key) }
 func (b *bucket) walk(ctx context.Context, folder string, visit func(path string, file fileInfo) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // stops the listing on an early return
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
+
+	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{
+		Prefix:    b.prefix + folder + "/",
+		Recursive: true,
+	}) {
 		if o.Err != nil || !visit(strings.TrimPrefix(o.Key, b.prefix), fileInfo{o.Size, o.LastModified}) {
 			return b.mapError(o.Err)
 		}
@@ -264,7 +310,8 @@ func (b *bucket) walk(ctx context.Context, folder string, visit func(path string
 // remove does not touch the caches of other processes; LRU eviction clears those eventually.
 func (b *bucket) remove(ctx context.Context, key string) error {
 	b.cache.evictIfUnused(key)
-	return ignoring(b.mapError(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})), fs.ErrNotExist)
+	return ignoring(b.mapError(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})),
+		fs.ErrNotExist)
 }
 
 func (b *bucket) open(ctx context.Context, key string, options minio.GetObjectOptions) (io.ReadCloser, error) {

@@ -63,7 +63,10 @@ func newCache(l *Lake, limit int64) (*cache, error) {
 			return nil, err
 		}
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(found), func(a, b string) int { return found[a].modTime.Compare(found[b].modTime) }) {
+
+	for _, key := range slices.SortedFunc(maps.Keys(found), func(a, b string) int {
+		return found[a].modTime.Compare(found[b].modTime)
+	}) {
 		entry := c.pin(key)
 		c.setSize(entry, found[key].bytes)
 		c.unpin(entry)
@@ -88,7 +91,8 @@ func (c *cache) pin(key string) *cacheEntry {
 func (c *cache) unpin(entry *cacheEntry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if entry.users--; entry.users == 0 && (entry.size == 0 || entry.evictWhenUnused) {
+	entry.users--
+	if entry.users == 0 && (entry.size == 0 || entry.evictWhenUnused) {
 		c.drop(entry)
 	}
 	c.shrink()
@@ -183,7 +187,8 @@ func (c *cache) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, entry := range c.entries {
-		if entry.evictWhenUnused = true; entry.users == 0 {
+		entry.evictWhenUnused = true
+		if entry.users == 0 {
 			c.drop(entry)
 		}
 	}
@@ -228,8 +233,10 @@ func (c *cache) isValid(ctx context.Context, entry *cacheEntry) bool {
 		return false // never cached, or deleted externally
 	}
 	defer f.Close()
+
 	if !entry.verified || size != entry.size {
-		if entry.verified = c.lake.verify(ctx, f, entry.key) == nil; entry.verified {
+		entry.verified = c.lake.verify(ctx, f, entry.key) == nil
+		if entry.verified {
 			c.setSize(entry, size)
 		}
 	}
@@ -245,6 +252,7 @@ const largeRange = 64 << 10
 func (c *cache) useRangeRequest(key string, offset, length int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	isRepeated := slices.ContainsFunc(c.recentRangeReads[:], func(r loop.Address) bool {
 		return r.Key == key && (length < largeRange || offset == r.Offset+r.Length)
 	})

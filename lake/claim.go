@@ -32,8 +32,10 @@ func (l *Lake) Claim(ctx context.Context, cluster string) error {
 	if err == nil && owner == "" {
 		err = l.checkEmpty(ctx, cluster)
 	}
+
 	for try := 0; err == nil && owner == "" && try < claimAttempts; try++ {
-		if err = l.store.claim(ctx, cluster); err == nil {
+		err = l.store.claim(ctx, cluster)
+		if err == nil {
 			owner, err = l.store.owner(ctx)
 		}
 	}
@@ -46,7 +48,9 @@ func (l *Lake) CheckOwner(ctx context.Context, cluster string) error {
 	owner, err := l.store.owner(ctx)
 	if err == nil && owner == "" {
 		err = cmp.Or(l.checkEmpty(ctx, cluster),
-			loop.Conflict("lake", "the lake is empty, but cluster %s already has one: check that the volume is mounted and that --lake matches the other nodes (default: DATA/lake)", cluster))
+			loop.Conflict("lake",
+				"the lake is empty, but cluster %s already has one: check that the volume is mounted and that --lake matches the other nodes (default: DATA/lake)",
+				cluster))
 	}
 	return l.checkOwner(cluster, owner, err)
 }
@@ -58,7 +62,9 @@ func (l *Lake) checkEmpty(ctx context.Context, cluster string) error {
 			if err != nil {
 				return err
 			}
-			return loop.Conflict("lake", "the lake has objects, such as %s, but its owner file %q is missing: if the lake belongs to cluster %s, write that ID into the file", object.Key, claimPath, cluster)
+			return loop.Conflict("lake",
+				"the lake has objects, such as %s, but its owner file %q is missing: if the lake belongs to cluster %s, write that ID into the file",
+				object.Key, claimPath, cluster)
 		}
 	}
 	return nil
@@ -66,7 +72,9 @@ func (l *Lake) checkEmpty(ctx context.Context, cluster string) error {
 
 func (l *Lake) checkOwner(cluster, owner string, err error) error {
 	if err == nil && owner != cluster {
-		err = loop.Conflict("lake", "it is the lake of cluster %q, not of %s: use another lake; or join that cluster with --join and an empty --data; or, if that cluster is gone, restore it from a snapshot: hone cluster restore", owner, cluster)
+		err = loop.Conflict("lake",
+			"it is the lake of cluster %q, not of %s: use another lake; or join that cluster with --join and an empty --data; or, if that cluster is gone, restore it from a snapshot: hone cluster restore",
+			owner, cluster)
 	}
 	if err != nil {
 		return fmt.Errorf("lake: %s: %w", l.location, err)
@@ -92,9 +100,11 @@ const ownerCheckInterval = 5 * time.Second
 // previous owner may still be running, partitioned from the operator who presumed it lost. It must stop using the lake,
 // because the new owner garbage-collects objects that it does not know (C18).
 func (l *Lake) WatchOwnership(ctx context.Context, cluster string) error {
-	ownerCheck, draftSweep := time.NewTicker(ownerCheckInterval), time.NewTicker(staleDraftAge/2)
+	ownerCheck := time.NewTicker(ownerCheckInterval)
+	draftSweep := time.NewTicker(staleDraftAge / 2)
 	defer ownerCheck.Stop()
 	defer draftSweep.Stop()
+
 	for {
 		select {
 		case <-draftSweep.C:
@@ -169,6 +179,7 @@ func (b *bucket) owner(ctx context.Context) (string, error) {
 		return "", invalid.Errorf("AWS_ACCESS_KEY_ID", "there are no credentials for %s: %v", b.endpoint, err).
 			WithRemedy("set it and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
 	}
+
 	in, err := b.open(ctx, claimPath, minio.GetObjectOptions{})
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
@@ -176,6 +187,7 @@ func (b *bucket) owner(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", b.explain(ctx, err)
 	}
+
 	text, err := io.ReadAll(io.LimitReader(in, 1<<10))
 	if err = errors.Join(err, in.Close()); err != nil {
 		return "", err
@@ -204,7 +216,8 @@ func (b *bucket) setOwner(ctx context.Context, cluster string) error {
 }
 
 func (b *bucket) write(ctx context.Context, cluster string, options minio.PutObjectOptions) error {
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+claimPath, strings.NewReader(cluster+"\n"), int64(len(cluster)+1), options)
+	_, err := b.client.PutObject(ctx, b.name, b.prefix+claimPath,
+		strings.NewReader(cluster+"\n"), int64(len(cluster)+1), options)
 	return err
 }
 
@@ -216,6 +229,7 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	if problem, ok := invalid.As(err); ok {
 		return problem
 	}
+
 	response, responded := errors.AsType[minio.ErrorResponse](err)
 	switch {
 	case !responded:

@@ -23,9 +23,11 @@ func (l *Lake) Objects(ctx context.Context, folder string, last uint64) iter.Seq
 			yield(loop.Object{}, invalid.Errorf("kind", "there are no objects of kind %q", folder))
 			return
 		}
+
 		err := l.walk(ctx, folder, func(path string, file fileInfo) bool {
 			k, err := ParseKey(path)
-			return err != nil || k.Epoch > last || yield(loop.Object{Key: path, Digest: k.Digest, Bytes: file.bytes}, nil)
+			return err != nil || k.Epoch > last ||
+				yield(loop.Object{Key: path, Digest: k.Digest, Bytes: file.bytes}, nil)
 		})
 		if err != nil {
 			yield(loop.Object{}, err)
@@ -74,17 +76,21 @@ func (l *Lake) Packs(ctx context.Context, key string, listed map[string]bool) (p
 			err = fmt.Errorf("lake: packs of %s: %w", key, err)
 		}
 	}()
+
 	k, _ := ParseKey(key)
 	if k.Kind == ManifestDelta || k.Kind == Addresses || k.Kind == AddressDelta {
-		if packs, err = l.bases(ctx, key); err != nil {
+		packs, err = l.bases(ctx, key)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	seen := map[string]bool{}
 	err = l.forEachAddress(ctx, key, listed, func(_ uint32, _ string, a loop.Address) {
 		if !seen[a.Key] {
 			a.Key = strings.Clone(a.Key)
-			seen[a.Key], packs = true, append(packs, a.Key)
+			seen[a.Key] = true
+			packs = append(packs, a.Key)
 		}
 	})
 	return packs, err
@@ -93,7 +99,9 @@ func (l *Lake) Packs(ctx context.Context, key string, listed map[string]bool) (p
 // forEachAddress calls visit for every row of a part of samples, or of an address object, whose rows have no campaign.
 // A manifest's delta has no such rows. The strings are valid only during the call, because the next batch reuses their
 // memory. listed is as for Packs.
-func (l *Lake) forEachAddress(ctx context.Context, key string, listed map[string]bool, visit func(row uint32, campaign string, a loop.Address)) error {
+func (l *Lake) forEachAddress(
+	ctx context.Context, key string, listed map[string]bool, visit func(row uint32, campaign string, a loop.Address),
+) error {
 	switch k, _ := ParseKey(key); k.Kind {
 	case ManifestDelta:
 		return nil
@@ -107,30 +115,41 @@ func (l *Lake) forEachAddress(ctx context.Context, key string, listed map[string
 		return nil
 	default: // a part
 	}
+
 	reader, err := l.openPart(ctx, key)
 	if err != nil {
 		return err
 	}
 	defer reader.ParquetReader().Close()
+
 	columnIndex := reader.ParquetReader().MetaData().Schema.ColumnIndexByName
 	columns := []int{columnIndex("campaign"), columnIndex("pack"), columnIndex("offset"), columnIndex("length")}
 	if slices.Contains(columns, -1) {
 		return invalid.Errorf("key", "it is not a part of samples")
 	}
+
 	batches, err := reader.GetRecordReader(ctx, columns, nil)
 	if err != nil {
 		return err
 	}
 	defer batches.Release()
+
 	for row := uint32(0); ; {
 		batch, err := batches.Read()
 		if err != nil {
 			return ignoring(err, io.EOF)
 		}
-		campaigns, packs := batch.Column(0).(*array.String), batch.Column(1).(*array.String)
-		offsets, lengths := batch.Column(2).(*array.Int64), batch.Column(3).(*array.Int64)
+
+		campaigns := batch.Column(0).(*array.String)
+		packs := batch.Column(1).(*array.String)
+		offsets := batch.Column(2).(*array.Int64)
+		lengths := batch.Column(3).(*array.Int64)
 		for i := range packs.Len() {
-			visit(row, campaigns.Value(i), loop.Address{Key: packs.Value(i), Offset: offsets.Value(i), Length: lengths.Value(i)})
+			visit(row, campaigns.Value(i), loop.Address{
+				Key:    packs.Value(i),
+				Offset: offsets.Value(i),
+				Length: lengths.Value(i),
+			})
 			row++
 		}
 	}

@@ -34,11 +34,19 @@ func loadAWSSettings(ctx context.Context) (awsSettings, error) {
 		return awsSettings{}, invalid.Errorf("lake", "cannot load the AWS configuration: %v", err).
 			WithRemedy("check AWS_PROFILE, AWS_CA_BUNDLE and ~/.aws/config")
 	}
-	settings := awsSettings{region: cfg.Region, endpoint: s3Endpoint(ctx, &cfg), credentials: credentials.New(awsProvider{cfg.Credentials})}
-	if settings.addressing, err = addressingStyle(&cfg); err != nil {
+
+	settings := awsSettings{
+		region:      cfg.Region,
+		endpoint:    s3Endpoint(ctx, &cfg),
+		credentials: credentials.New(awsProvider{cfg.Credentials}),
+	}
+	settings.addressing, err = addressingStyle(&cfg)
+	if err != nil {
 		return awsSettings{}, err
 	}
-	if client, ok := cfg.HTTPClient.(interface{ GetTransport() *http.Transport }); ok && client.GetTransport().TLSClientConfig != nil {
+
+	client, ok := cfg.HTTPClient.(interface{ GetTransport() *http.Transport })
+	if ok && client.GetTransport().TLSClientConfig != nil {
 		settings.rootCAs = client.GetTransport().TLSClientConfig.RootCAs // from AWS_CA_BUNDLE
 	}
 	return settings, nil
@@ -57,10 +65,17 @@ func (s awsProvider) Retrieve() (credentials.Value, error) { return s.RetrieveWi
 func (s awsProvider) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), credentialsTimeout)
 	defer cancel()
+
 	v, err := s.provider.Retrieve(ctx)
 	if err != nil {
 		return credentials.Value{}, err
 	}
-	return credentials.Value{AccessKeyID: v.AccessKeyID, SecretAccessKey: v.SecretAccessKey, SessionToken: v.SessionToken,
-		Expiration: v.Expires, SignerType: credentials.SignatureV4}, nil
+
+	return credentials.Value{
+		AccessKeyID:     v.AccessKeyID,
+		SecretAccessKey: v.SecretAccessKey,
+		SessionToken:    v.SessionToken,
+		Expiration:      v.Expires,
+		SignerType:      credentials.SignatureV4,
+	}, nil
 }

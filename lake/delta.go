@@ -43,44 +43,67 @@ type Copied = struct{ Row, From, Count int64 }
 // given keys: copies lists the rows that they have, in order, and samples yields the others. The returned manifest has
 // the key of its delta, and the digest and size of the full manifest, for which the copied rows are hashed but not
 // parsed. If a base is missing or damaged, WriteDelta stores nothing, and stored is false.
-func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, copies []Copied, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, stored bool, err error) {
+func (l *Lake) WriteDelta(
+	ctx context.Context,
+	epoch uint64,
+	baseManifest, baseAddresses, name string,
+	rows int64,
+	copies []Copied,
+	samples iter.Seq2[loop.ManifestRow, loop.Address],
+) (manifest, addresses loop.Object, stored bool, err error) {
 	files := chain{ctx: ctx, lake: l, verify: true}
 	defer files.close()
+
 	_, base, err := files.manifest(baseManifest, 0)
 	if err == nil {
 		_, _, err = files.addresses(baseAddresses, 0)
 	}
+
 	if errors.Is(err, ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
 		return manifest, addresses, false, nil
 	} else if err != nil {
 		return manifest, addresses, false, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
+
 	// Write the two deltas. Meanwhile the full manifest is streamed into sum, which gives its digest and size.
 	sum := &draft{ctx: ctx, sum: sha256.New(), out: bufio.NewWriter(io.Discard)} // only hashed and counted
-	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows, ManifestDelta, AddressDelta, func(lines, addressOut io.Writer) error {
-		w := &deltaWriter{lines: lines, addressOut: addressOut, full: bufio.NewWriterSize(sum, 1<<16), base: base, copies: copies}
-		err := errors.Join(writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}), writeHeader(addressOut, deltaHeader{DeltaFormat, "", rows, baseAddresses}),
-			writeHeader(w.full, ManifestHeader{ManifestFormat, name, rows}), w.copy())
-		if err != nil {
-			return err
-		}
-		addrWriter, newRows := &addressWriter{out: addressOut, packs: map[string]int{}}, rows
-		for _, run := range copies {
-			newRows -= run.Count
-		}
-		err = writeRows(io.MultiWriter(lines, w.full), newRows, samples, func(a loop.Address) error {
-			w.written++
-			return errors.Join(addrWriter.write(a), w.copy())
+	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows,
+		ManifestDelta, AddressDelta, func(lines, addressOut io.Writer) error {
+			w := &deltaWriter{
+				lines:      lines,
+				addressOut: addressOut,
+				full:       bufio.NewWriterSize(sum, 1<<16),
+				base:       base,
+				copies:     copies,
+			}
+			err := errors.Join(writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}),
+				writeHeader(addressOut, deltaHeader{DeltaFormat, "", rows, baseAddresses}),
+				writeHeader(w.full, ManifestHeader{ManifestFormat, name, rows}), w.copy())
+			if err != nil {
+				return err
+			}
+
+			addrWriter := &addressWriter{out: addressOut, packs: map[string]int{}}
+			newRows := rows
+			for _, run := range copies {
+				newRows -= run.Count
+			}
+
+			err = writeRows(io.MultiWriter(lines, w.full), newRows, samples, func(a loop.Address) error {
+				w.written++
+				return errors.Join(addrWriter.write(a), w.copy())
+			})
+			if err == nil && w.written != rows {
+				err = invalid.Errorf("copies", "only %d of %d rows are in order", w.written, rows)
+			}
+			return errors.Join(err, w.full.Flush())
 		})
-		if err == nil && w.written != rows {
-			err = invalid.Errorf("copies", "only %d of %d rows are in order", w.written, rows)
-		}
-		return errors.Join(err, w.full.Flush())
-	})
 	if err != nil {
 		return manifest, addresses, false, err
 	}
-	manifest.Digest, manifest.Bytes = loop.Digest(sum.sum.Sum(nil)), sum.size
+
+	manifest.Digest = loop.Digest(sum.sum.Sum(nil))
+	manifest.Bytes = sum.size
 	return manifest, addresses, true, nil
 }
 
@@ -102,6 +125,7 @@ func (w *deltaWriter) copy() error {
 		if _, err := fmt.Fprintf(io.MultiWriter(w.lines, w.addressOut), copyFormat, run.From, run.Count); err != nil {
 			return err
 		}
+
 		// Read the base up to the end of the run, skipping the rows before it.
 		for w.written += run.Count; w.read < run.From+run.Count; w.read++ {
 			line, err := w.base()
@@ -113,6 +137,7 @@ func (w *deltaWriter) copy() error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -126,7 +151,8 @@ func limited[T any](rows int64, next cursor[T]) cursor[T] {
 			return row, io.EOF
 		}
 		rows--
-		if row, err = next(); err == io.EOF { //nolint:errorlint // a cursor never wraps it
+		row, err = next()
+		if err == io.EOF { //nolint:errorlint // a cursor never wraps it
 			err = io.ErrUnexpectedEOF
 		}
 		return row, err
@@ -162,10 +188,12 @@ func (p *patch[T]) seek(first int64) (err error) {
 	if first == 0 {
 		p.base, err = p.openBase(0)
 	}
+
 	for first > 0 && err == nil {
 		if err := p.beginCopy(); err != nil {
 			return err
 		}
+
 		copied := min(first, p.toCopy)
 		p.from += copied
 		p.toCopy -= copied
@@ -239,20 +267,24 @@ func (c *chain) open(key string) (in *bufio.Reader, delta *deltaHeader, err erro
 	if len(c.files) > 2*maxChain {
 		return nil, nil, fmt.Errorf("%s: too many deltas depend on each other: %w", key, ErrCorrupt)
 	}
+
 	var f *os.File
 	if c.verify {
 		f, err = c.lake.openVerified(c.ctx, key)
 	} else {
 		f, _, err = c.lake.openFile(c.ctx, key)
 	}
+
 	if err != nil {
 		return nil, nil, err
 	}
+
 	c.files = append(c.files, f)
 	in = bufio.NewReaderSize(&contextReader{c.ctx, f}, 4*maxLine)
 	if !isDelta(key) {
 		return in, nil, nil
 	}
+
 	delta = new(deltaHeader)
 	if err := readHeader(in, delta); err != nil || delta.Hone != DeltaFormat {
 		return nil, nil, fmt.Errorf("%s has no valid header: %w", key, errors.Join(ErrCorrupt, err))
@@ -321,12 +353,14 @@ func isDelta(key string) bool {
 func (l *Lake) bases(ctx context.Context, key string) (keys []string, err error) {
 	files := chain{ctx: ctx, lake: l, verify: true}
 	defer files.close()
+
 	for isDelta(key) {
 		_, delta, err := files.open(key)
 		if err != nil {
 			return nil, err
 		}
-		key, keys = delta.Base, append(keys, delta.Base)
+		key = delta.Base
+		keys = append(keys, delta.Base)
 	}
 	return keys, nil
 }
@@ -348,13 +382,15 @@ func (l *Lake) expand(ctx context.Context, key string, first int64) (io.ReadClos
 		files.close()
 		return nil, err
 	}
+
 	r, w := io.Pipe()
 	go func() {
 		defer files.close()
 		out := bufio.NewWriterSize(w, 1<<16)
 		err := writeHeader(out, header)
 		for line := []byte(nil); err == nil; {
-			if line, err = lines(); err == nil {
+			line, err = lines()
+			if err == nil {
 				_, err = out.Write(line)
 			}
 		}

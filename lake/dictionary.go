@@ -30,10 +30,13 @@ func (w *dictBuilder) add(text string) (isNew bool) {
 		n, known := w.indexOf[text]
 		if !known {
 			n = int32(len(w.values))
-			w.indexOf[text], w.values = n, append(w.values, text)
+			w.indexOf[text] = n
+			w.values = append(w.values, text)
 		}
-		w.last, isNew = n, !known
+		w.last = n
+		isNew = !known
 	}
+
 	w.row(w.last)
 	return isNew
 }
@@ -51,7 +54,8 @@ func (w *dictBuilder) null() {
 	for len(w.valid) < len(w.rows) {
 		w.valid = append(w.valid, true)
 	}
-	w.rows, w.valid = append(w.rows, 0), append(w.valid, false)
+	w.rows = append(w.rows, 0)
+	w.valid = append(w.valid, false)
 }
 
 // level appends a row for a factor's level code. The string is looked up only once per code.
@@ -59,6 +63,7 @@ func (w *dictBuilder) level(code int, text string) (isNew bool) {
 	if code >= len(w.levels) {
 		w.levels = append(w.levels, make([]int32, code+1-len(w.levels))...)
 	}
+
 	if n := w.levels[code]; n > 0 {
 		w.last = n - 1
 		w.row(w.last)
@@ -81,11 +86,14 @@ const (
 func (w *dictBuilder) array() arrow.Array {
 	indices := array.NewInt32Builder(memory.DefaultAllocator)
 	defer indices.Release()
+
 	indices.AppendValues(w.rows, w.valid)
 	rows := indices.NewInt32Array()
 	defer rows.Release()
+
 	values := array.NewStringBuilder(memory.DefaultAllocator)
 	defer values.Release()
+
 	useDictionary := rows.Len() >= minDictRows && len(w.values) > 0 && len(w.values) <= maxDictSize
 	if useDictionary {
 		values.AppendValues(w.values, nil)
@@ -98,13 +106,21 @@ func (w *dictBuilder) array() arrow.Array {
 			}
 		}
 	}
+
 	clear(w.indexOf)
 	clear(w.levels)
-	w.values, w.last, w.rows, w.valid = w.values[:0], 0, w.rows[:0], nil
+	w.values = w.values[:0]
+	w.last = 0
+	w.rows = w.rows[:0]
+	w.valid = nil
 	all := values.NewArray()
 	if !useDictionary {
 		return all
 	}
 	defer all.Release()
-	return array.NewDictionaryArray(&arrow.DictionaryType{IndexType: rows.DataType(), ValueType: all.DataType()}, rows, all)
+
+	return array.NewDictionaryArray(&arrow.DictionaryType{
+		IndexType: rows.DataType(),
+		ValueType: all.DataType(),
+	}, rows, all)
 }

@@ -86,7 +86,8 @@ func (d *directories) sync(path string) error {
 		d.syncStates[path] = state
 	}
 	state.users++
-	batch, runsSync := state.next, state.next == nil
+	batch := state.next
+	runsSync := state.next == nil
 	if runsSync {
 		batch = &syncBatch{done: make(chan struct{})}
 		state.next = batch
@@ -106,7 +107,8 @@ func (d *directories) sync(path string) error {
 	<-batch.done
 
 	d.mu.Lock()
-	if state.users--; state.users == 0 {
+	state.users--
+	if state.users == 0 {
 		delete(d.syncStates, path)
 	}
 	d.mu.Unlock()
@@ -119,15 +121,18 @@ func (d *directories) ensure(path string) error {
 	d.mu.Lock()
 	durable := d.durable[path]
 	d.mu.Unlock()
+
 	if durable {
 		return nil
 	}
+
 	parent := filepath.Dir(path)
 	if parent != "." {
 		if err := d.ensure(parent); err != nil {
 			return err
 		}
 	}
+
 	if err := d.make(parent, path); err != nil {
 		return err
 	}

@@ -31,15 +31,18 @@ func (l *Lake) draft(ctx context.Context) (*draft, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+
 	d := &draft{lake: l, ctx: ctx, path: l.draftPath(), sum: sha256.New()}
 	var err error
 	d.file, err = l.disk.create(d.path)
-	if errors.Is(err, fs.ErrNotExist) && l.root.MkdirAll("tmp", 0o755) == nil { // a clean-up may remove the empty folder
+	// A clean-up may remove the empty folder.
+	if errors.Is(err, fs.ErrNotExist) && l.root.MkdirAll("tmp", 0o755) == nil {
 		d.file, err = l.disk.create(d.path)
 	}
 	if err != nil {
 		return nil, err
 	}
+
 	d.out = bufio.NewWriterSize(d.file, 1<<16)
 	return d, nil
 }
@@ -99,7 +102,9 @@ func (d *draft) store(key Key) error {
 
 // Put durably writes one content-addressed object. rows is recorded in the returned reference. The write callback may
 // write in chunks of any size; if it fails, nothing is stored.
-func (l *Lake) Put(ctx context.Context, kind Kind, epoch uint64, rows int64, write func(io.Writer) error) (loop.Object, error) {
+func (l *Lake) Put(
+	ctx context.Context, kind Kind, epoch uint64, rows int64, write func(io.Writer) error,
+) (loop.Object, error) {
 	d, err := l.draft(ctx)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: put: %w", err)
@@ -108,6 +113,7 @@ func (l *Lake) Put(ctx context.Context, kind Kind, epoch uint64, rows int64, wri
 		d.discard()
 		return loop.Object{}, fmt.Errorf("lake: put: %w", err)
 	}
+
 	object, err := d.commit(kind, epoch, rows)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: put: %w", err)
@@ -118,12 +124,16 @@ func (l *Lake) Put(ctx context.Context, kind Kind, epoch uint64, rows int64, wri
 // PutPack puts a pack: samples written one after another in the layout of
 // loop.AppendSample, ended by loop.AppendEnd. An address's offset counts from
 // the first byte written.
-func (l *Lake) PutPack(ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error) (loop.Object, error) {
+func (l *Lake) PutPack(
+	ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error,
+) (loop.Object, error) {
 	return l.Put(ctx, Pack, epoch, samples, write)
 }
 
 // PutList puts a list of assets, as lines of JSON.
-func (l *Lake) PutList(ctx context.Context, epoch uint64, lines int64, write func(io.Writer) error) (loop.Object, error) {
+func (l *Lake) PutList(
+	ctx context.Context, epoch uint64, lines int64, write func(io.Writer) error,
+) (loop.Object, error) {
 	return l.Put(ctx, Manifest, epoch, lines, write)
 }
 

@@ -22,7 +22,8 @@ func s3Endpoint(ctx context.Context, cfg *aws.Config) string {
 	if ignore, _, _ := config.GetIgnoreConfiguredEndpoints(ctx, cfg.ConfigSources); ignore {
 		return ""
 	}
-	env, profile := configSource[config.EnvConfig](cfg), configSource[config.SharedConfig](cfg)
+	env := configSource[config.EnvConfig](cfg)
+	profile := configSource[config.SharedConfig](cfg)
 	envS3, _, _ := env.GetServiceBaseEndpoint(ctx, "S3")
 	profileS3, _, _ := profile.GetServiceBaseEndpoint(ctx, "S3")
 	return cmp.Or(envS3, env.BaseEndpoint, profileS3, profile.BaseEndpoint)
@@ -43,10 +44,13 @@ const addressingVariable = "AWS_S3_ADDRESSING_STYLE"
 
 // addressingStyle returns "virtual", "path", or "" where the endpoint decides.
 func addressingStyle(cfg *aws.Config) (string, error) {
-	field, style := addressingVariable, os.Getenv(addressingVariable)
+	field := addressingVariable
+	style := os.Getenv(addressingVariable)
 	if style == "" {
-		field, style = "s3.addressing_style", profileAddressingStyle(configSource[config.EnvConfig](cfg))
+		field = "s3.addressing_style"
+		style = profileAddressingStyle(configSource[config.EnvConfig](cfg))
 	}
+
 	switch style {
 	case "", "auto":
 		return "", nil
@@ -63,6 +67,7 @@ func profileAddressingStyle(env config.EnvConfig) (style string) {
 	if err != nil {
 		return "" // the file is optional, and the SDK has reported what is wrong with it
 	}
+
 	profile := cmp.Or(env.SharedConfigProfile, config.DefaultSharedConfigProfile)
 	for _, section := range file.Sections() {
 		name := strings.Join(strings.Fields(section.Name()), " ")
@@ -85,7 +90,8 @@ func bucketLookup(style string, endpoint *url.URL, bucket string) minio.BucketLo
 	switch {
 	case style == "":
 		return minio.BucketLookupAuto
-	case style == "path", net.ParseIP(endpoint.Hostname()) != nil, endpoint.Scheme == "https" && strings.Contains(bucket, "."):
+	case style == "path", net.ParseIP(endpoint.Hostname()) != nil,
+		endpoint.Scheme == "https" && strings.Contains(bucket, "."):
 		return minio.BucketLookupPath
 	}
 	return minio.BucketLookupDNS

@@ -28,15 +28,21 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 		return loop.Object{}, fmt.Errorf("lake: erase from %s: %w", pack, err)
 	}
 	defer from.Close()
-	samples = slices.SortedFunc(slices.Values(samples), func(a, b loop.Address) int { return cmp.Compare(a.Offset, b.Offset) })
+
+	samples = slices.SortedFunc(slices.Values(samples), func(a, b loop.Address) int {
+		return cmp.Compare(a.Offset, b.Offset)
+	})
 	return l.Put(ctx, Pack, epoch, 0, func(to io.Writer) error {
 		position := int64(0)
 		for _, s := range samples {
 			if s.Length < tarBlock || s.Offset%tarBlock != 0 || s.Length%tarBlock != 0 {
 				return fmt.Errorf("bytes %d+%d of %s are not a sample", s.Offset, s.Length, pack)
 			}
+
 			overlap := max(0, position-s.Offset) // ranges may overlap: a deleted sample may also lie in an unused range
-			if s.Offset, s.Length = s.Offset+overlap, s.Length-overlap; s.Length <= 0 {
+			s.Offset = s.Offset + overlap
+			s.Length = s.Length - overlap
+			if s.Length <= 0 {
 				continue
 			}
 			if _, err := io.CopyN(to, from, s.Offset-position); err != nil {
@@ -45,15 +51,23 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 			if _, err := io.CopyN(io.Discard, from, s.Length); err != nil {
 				return err
 			}
+
 			entry := tar.NewWriter(to) // not closed, which would end the archive
-			if err := entry.WriteHeader(&tar.Header{Name: fmt.Sprintf("erased-%d.zeros", s.Offset), Size: s.Length - tarBlock, Mode: 0o644, Format: tar.FormatUSTAR | tar.FormatGNU}); err != nil {
+			if err := entry.WriteHeader(&tar.Header{
+				Name:   fmt.Sprintf("erased-%d.zeros", s.Offset),
+				Size:   s.Length - tarBlock,
+				Mode:   0o644,
+				Format: tar.FormatUSTAR | tar.FormatGNU,
+			}); err != nil {
 				return err
 			}
+
 			if _, err := io.CopyN(entry, zeros{}, s.Length-tarBlock); err != nil {
 				return err
 			}
 			position = s.Offset + s.Length
 		}
+
 		_, err := io.Copy(to, from)
 		return err
 	})
@@ -75,10 +89,12 @@ func (l *Lake) SetForwarding(current func(key string) string) { l.currentKey = c
 func forwardPacks(keys *array.String, currentKey func(string) string) arrow.Array {
 	b := array.NewStringBuilder(memory.DefaultAllocator)
 	defer b.Release()
+
 	var last, current string
 	for i := range keys.Len() {
 		if key := keys.Value(i); key != last {
-			last, current = key, currentKey(key)
+			last = key
+			current = currentKey(key)
 		}
 		b.Append(current)
 	}
@@ -88,15 +104,18 @@ func forwardPacks(keys *array.String, currentKey func(string) string) arrow.Arra
 // purgedPath is the file in which a bucket's cache records the last purge that it has followed.
 const purgedPath = "purged"
 
-// PurgeCache empties the local cache of a bucket, unless it has done so for this number, which grows with every purge (C35).
+// PurgeCache empties the local cache of a bucket, unless it has done so for this number, which grows with every purge
+// (C35).
 func (l *Lake) PurgeCache(purge uint64) error {
 	b, ok := l.store.(*bucket)
 	if !ok || purge == 0 {
 		return nil
 	}
+
 	text := "deletion " + strconv.FormatUint(purge, 10)
 	last, err := l.root.ReadFile(purgedPath)
-	if err = ignoring(err, fs.ErrNotExist); err != nil || string(last) == text {
+	err = ignoring(err, fs.ErrNotExist)
+	if err != nil || string(last) == text {
 		return err
 	}
 	b.cache.clear()

@@ -42,11 +42,13 @@ func (f *Files) Put(ctx context.Context, name, path string, digest loop.Digest) 
 		return err
 	}
 	defer file.Close()
+
 	info, err := file.Stat()
 	if err != nil {
 		return err
 	}
-	return f.bucket.upload(ctx, name, file, info.Size(), digest, map[string]string{digestKey: hex.EncodeToString(digest[:])})
+	return f.bucket.upload(ctx, name, file, info.Size(), digest,
+		map[string]string{digestKey: hex.EncodeToString(digest[:])})
 }
 
 // Digest returns the digest of a stored file, or fs.ErrNotExist if Put has stored no such file.
@@ -73,7 +75,8 @@ func (f *Files) Read(ctx context.Context, name string) ([]byte, error) {
 
 // Remove removes a file, if it is there.
 func (f *Files) Remove(ctx context.Context, name string) error {
-	return ignoring(f.bucket.mapError(f.bucket.client.RemoveObject(ctx, f.bucket.name, f.bucket.prefix+name, minio.RemoveObjectOptions{})), fs.ErrNotExist)
+	return ignoring(f.bucket.mapError(f.bucket.client.RemoveObject(ctx, f.bucket.name,
+		f.bucket.prefix+name, minio.RemoveObjectOptions{})), fs.ErrNotExist)
 }
 
 // Any returns the name of some file in or below a folder, or "" if there is none.

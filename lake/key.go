@@ -73,6 +73,7 @@ func ParseKey(key string) (Key, error) {
 			}
 		}
 	}
+
 	return Key{}, invalid.Errorf("key", "%q is not the key of an object", key).
 		WithRemedy("KIND/EPOCH/HH/DIGEST.EXT, as references hold it")
 }

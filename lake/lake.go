@@ -74,9 +74,11 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 			err = fmt.Errorf("lake: open %s: %w", cmp.Or(o.Bucket, o.Dir), err)
 		}
 	}()
+
 	if o.Dir == "" {
 		return nil, errors.New("no directory is given")
 	}
+
 	o.StageLimit = cmp.Or(o.StageLimit, DefaultStageLimit)
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
@@ -85,6 +87,7 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 	if err := mkdirAllSync(dir); err != nil {
 		return nil, err
 	}
+
 	resolved, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return nil, err
@@ -93,15 +96,26 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Lake{dir: dir, resolved: resolved, stageLimit: o.StageLimit, root: root, disk: newDisk(root), currentKey: func(key string) string { return key }}
-	l.location, l.store = dir, directory{l}
+
+	l := &Lake{
+		dir:        dir,
+		resolved:   resolved,
+		stageLimit: o.StageLimit,
+		root:       root,
+		disk:       newDisk(root),
+		currentKey: func(key string) string { return key },
+	}
+	l.store = directory{l}
+	l.location = dir
 	l.dirs = &directories{disk: l.disk, durable: map[string]bool{}, syncStates: map[string]*syncState{}}
 	l.session = strconv.FormatInt(int64(os.Getpid()), 36) + "-" + strconv.FormatInt(time.Now().UnixNano(), 36)
+
 	for _, path := range []string{"tmp", "staging"} {
 		if err := l.dirs.ensure(path); err != nil {
 			return nil, errors.Join(err, root.Close())
 		}
 	}
+
 	err = l.sweepDrafts()
 	if err == nil && o.Bucket != "" {
 		l.location = o.Bucket
@@ -127,6 +141,7 @@ func mkdirAllSync(dir string) error {
 	} else if err != nil {
 		return err
 	}
+
 	f, err := os.Open(parent)
 	if err != nil {
 		return err
@@ -142,6 +157,7 @@ func (l *Lake) sweepDrafts() error {
 	if err != nil {
 		return err
 	}
+
 	for _, d := range drafts {
 		info, err := d.Info()
 		if err != nil || time.Since(info.ModTime()) < staleDraftAge {

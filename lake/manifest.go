@@ -44,7 +44,9 @@ const maxLine = 1 << 12
 // WriteManifest stores a manifest and its address object. The samples must be sorted, have no duplicate (split, round,
 // component, index), and number exactly rows (I2), so a sequence cut short by a failing source stores nothing. Rows are
 // streamed, and nothing is stored unless all of them could be written.
-func (l *Lake) WriteManifest(ctx context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, err error) {
+func (l *Lake) WriteManifest(
+	ctx context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address],
+) (manifest, addresses loop.Object, err error) {
 	return l.putManifest(ctx, epoch, name, rows, Manifest, Addresses, func(lines, addressOut io.Writer) error {
 		addresses, err := newAddressWriter(addressOut, rows)
 		if err := errors.Join(err, writeHeader(lines, ManifestHeader{ManifestFormat, name, rows})); err != nil {
@@ -55,13 +57,21 @@ func (l *Lake) WriteManifest(ctx context.Context, epoch uint64, name string, row
 }
 
 // putManifest stores the two objects that write writes, as the given kinds.
-func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows int64, linesKind, addressKind Kind, write func(lines, addressOut io.Writer) error) (manifest, addresses loop.Object, err error) {
+func (l *Lake) putManifest(
+	ctx context.Context,
+	epoch uint64,
+	name string,
+	rows int64,
+	linesKind, addressKind Kind,
+	write func(lines, addressOut io.Writer) error,
+) (manifest, addresses loop.Object, err error) {
 	fail := func(err error) (loop.Object, loop.Object, error) {
 		return loop.Object{}, loop.Object{}, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
 	if !loop.ValidName(name) {
 		return fail(invalid.NotAName("name", name))
 	}
+
 	lines, err := l.draft(ctx)
 	if err != nil {
 		return fail(err)
@@ -71,25 +81,36 @@ func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows 
 		lines.discard()
 		return fail(err)
 	}
-	lines.crc, addressOut.crc = crc32.NewIEEE(), crc32.NewIEEE()
+
+	lines.crc = crc32.NewIEEE()
+	addressOut.crc = crc32.NewIEEE()
 	if err := write(lines, addressOut); err != nil {
 		lines.discard()
 		addressOut.discard()
 		return fail(err)
 	}
+
 	// Store the addresses first, so that any manifest that exists is usable.
-	if addresses, err = addressOut.commit(addressKind, epoch, rows); err != nil {
+	addresses, err = addressOut.commit(addressKind, epoch, rows)
+	if err != nil {
 		lines.discard()
 		return fail(err)
 	}
-	if manifest, err = lines.commit(linesKind, epoch, rows); err != nil {
+
+	manifest, err = lines.commit(linesKind, epoch, rows)
+	if err != nil {
 		return fail(err)
 	}
 	return manifest, addresses, nil
 }
 
 // writeRows validates the samples, writes their lines, and passes each sample's address to onAddress.
-func writeRows(manifest io.Writer, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address], onAddress func(loop.Address) error) error {
+func writeRows(
+	manifest io.Writer,
+	rows int64,
+	samples iter.Seq2[loop.ManifestRow, loop.Address],
+	onAddress func(loop.Address) error,
+) error {
 	var line []byte
 	var last loop.ManifestRow
 	n := int64(0)
@@ -97,7 +118,9 @@ func writeRows(manifest io.Writer, rows int64, samples iter.Seq2[loop.ManifestRo
 		if err := checkManifestRow(row, last, n == 0); err != nil {
 			return fmt.Errorf("row %d: %w", n, err)
 		}
-		last, line = row, appendManifestRow(line[:0], row)
+
+		last = row
+		line = appendManifestRow(line[:0], row)
 		if _, err := manifest.Write(line); err != nil {
 			return err
 		}
@@ -106,6 +129,7 @@ func writeRows(manifest io.Writer, rows int64, samples iter.Seq2[loop.ManifestRo
 		}
 		n++
 	}
+
 	if n != rows {
 		return invalid.Errorf("rows", "expected %d rows, got %d", rows, n)
 	}
@@ -125,6 +149,7 @@ func checkManifestRow(r, last loop.ManifestRow, first bool) error {
 	if err := checkName(r.Name); err != nil {
 		return err
 	}
+
 	switch {
 	case r.Split != r.Name.Domain.String():
 		return invalid.Errorf("split", "%q, but the sample is of domain %q", r.Split, r.Name.Domain)
@@ -155,6 +180,7 @@ func appendManifestRow(b []byte, r loop.ManifestRow) []byte {
 	b = append(b, `,"index":`...)
 	b = strconv.AppendUint(b, r.Name.Index, 10)
 	b = append(b, `,"attempt":`...)
+
 	b = strconv.AppendInt(b, int64(r.Name.Attempt), 10)
 	b = append(b, `,"digest":"sha256:`...)
 	b = hex.AppendEncode(b, r.Digest[:])
@@ -165,6 +191,7 @@ func appendManifestRow(b []byte, r loop.ManifestRow) []byte {
 		weight, _ := json.Marshal(r.Weight) // checkManifestRow has rejected what JSON cannot hold
 		b = append(b, weight...)
 	}
+
 	b = append(b, `,"split":"`...)
 	b = append(b, r.Split...)
 	return append(b, "\"}\n"...)
@@ -187,6 +214,7 @@ func parseManifestRow(line []byte) (r loop.ManifestRow, _ error) {
 	if errors.Join(errs[:]...) != nil {
 		return loop.ManifestRow{}, errNotCanonical
 	}
+
 	r.Name.Domain, _ = loop.ParseDomain(value(`"split":`))
 	r.Split = r.Name.Domain.String()
 	return r, nil
@@ -215,6 +243,7 @@ func readHeader(in *bufio.Reader, header any) error {
 	if err := json.Unmarshal(line, header); err != nil {
 		return &loop.Error{Field: "header", Problem: err.Error()}
 	}
+
 	canonical, err := json.Marshal(header)
 	if err != nil || string(canonical)+"\n" != string(line) {
 		return errNotCanonical

@@ -35,6 +35,7 @@ func (l *Lake) Merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, count int, err error) {
 	var fields []field
 	rows := int64(0)
+
 	// Keep the first readers open for the second pass: opening a small part takes as long as reading it.
 	opened := make([]*pqarrow.FileReader, 0, maxOpenParts)
 	defer func() {
@@ -42,18 +43,21 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 			err = errors.Join(err, reader.ParquetReader().Close())
 		}
 	}()
+
 	// First pass: find the longest prefix of compatible parts, the union of their columns, and their live rows.
 	for i := range parts {
 		reader, err := l.openPart(ctx, parts[i].Part.Object.Key)
 		if err != nil {
 			return object, 0, partError(&parts[i], err)
 		}
+
 		partFields, err := fieldsOf(reader)
 		if len(opened) < maxOpenParts {
 			opened = append(opened, reader)
 		} else {
 			err = errors.Join(err, reader.ParquetReader().Close())
 		}
+
 		if err != nil {
 			return object, 0, partError(&parts[i], err)
 		}
@@ -61,19 +65,25 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 		if !ok {
 			break
 		}
-		fields, count = union, count+1
+
+		fields = union
+		count = count + 1
 		rows += parts[i].Part.Object.Rows - int64(len(parts[i].Part.Void))
 	}
+
 	if count < min(2, len(parts)) || rows == 0 {
 		return object, count, nil
 	}
+
 	// Second pass: copy the rows into one part.
 	fields = append(fields, field{name: loop.SequenceColumn, kind: arrow.PrimitiveTypes.Uint64}, int64s(loop.AtColumn))
 	m := &mergeWriter{schema: schemaOf(fields), currentKey: l.currentKey}
 	object, err = l.Put(ctx, Part, epoch, rows, func(w io.Writer) error {
-		if m.out, err = newPartWriter(w, m.schema, fields); err != nil {
+		m.out, err = newPartWriter(w, m.schema, fields)
+		if err != nil {
 			return err
 		}
+
 		for i := range parts[:count] {
 			if i < len(opened) {
 				err = m.add(ctx, opened[i], &parts[i])
@@ -84,11 +94,13 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 				return partError(&parts[i], err)
 			}
 		}
+
 		if m.rows != rows {
 			return fmt.Errorf("got %d rows, expected %d", m.rows, rows)
 		}
 		return m.out.Close()
 	})
+
 	return object, count, err
 }
 
@@ -111,11 +123,13 @@ func fieldsOf(reader *pqarrow.FileReader) ([]field, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var fields []field
 	for i, f := range schema.Fields() {
 		if f.Name == loop.SequenceColumn || f.Name == loop.AtColumn {
 			continue
 		}
+
 		column, err := file.MetaData().RowGroup(0).ColumnChunk(i)
 		if err != nil {
 			return nil, err
@@ -124,8 +138,16 @@ func fieldsOf(reader *pqarrow.FileReader) ([]field, error) {
 		if err != nil {
 			return nil, err
 		}
-		fields = append(fields, field{name: f.Name, kind: f.Type, nullable: f.Nullable, plain: !column.HasDictionaryPage(), noStats: !hasStats})
+
+		fields = append(fields, field{
+			name:     f.Name,
+			kind:     f.Type,
+			nullable: f.Nullable,
+			plain:    !column.HasDictionaryPage(),
+			noStats:  !hasStats,
+		})
 	}
+
 	return fields, nil
 }
 
@@ -137,6 +159,7 @@ func unionFields(a, b []field) (union []field, ok bool) {
 	if namesConflict(a, b) || namesConflict(b, a) {
 		return nil, false
 	}
+
 	union = slices.Clone(a)
 	for _, f := range b {
 		i := slices.IndexFunc(a, func(g field) bool { return g.name == f.name })
@@ -149,6 +172,7 @@ func unionFields(a, b []field) (union []field, ok bool) {
 			union[i].nullable = a[i].nullable || f.nullable
 		}
 	}
+
 	for _, f := range a {
 		if !f.nullable && !slices.ContainsFunc(b, func(g field) bool { return g.name == f.name }) {
 			return nil, false
@@ -164,10 +188,13 @@ func namesConflict(a, b []field) bool {
 		return slices.ContainsFunc(fields, func(f field) bool { return f.name == name })
 	}
 	return slices.ContainsFunc(a, func(f field) bool {
-		if number, ok := strings.CutSuffix(f.name, LevelSuffix); ok && hasField(a, number) && hasField(b, number) && !hasField(b, f.name) {
+		number, ok := strings.CutSuffix(f.name, LevelSuffix)
+		if ok && hasField(a, number) && hasField(b, number) && !hasField(b, f.name) {
 			return true
 		}
-		return slices.ContainsFunc(b, func(g field) bool { return g.name != f.name && strings.EqualFold(g.name, f.name) })
+		return slices.ContainsFunc(b, func(g field) bool {
+			return g.name != f.name && strings.EqualFold(g.name, f.name)
+		})
 	})
 }
 
@@ -196,7 +223,10 @@ func (m *mergeWriter) add(ctx context.Context, reader *pqarrow.FileReader, part 
 		return err
 	}
 	defer batches.Release()
-	first, void := int64(0), part.Part.Void // ascending
+
+	// ascending.
+	first := int64(0)
+	void := part.Part.Void
 	for {
 		batch, err := batches.Read()
 		if errors.Is(err, io.EOF) {
@@ -205,14 +235,19 @@ func (m *mergeWriter) add(ctx context.Context, reader *pqarrow.FileReader, part 
 		if err != nil {
 			return err
 		}
+
 		n := batch.NumRows()
-		voidCount, _ := slices.BinarySearchFunc(void, first+n, func(row uint32, end int64) int { return cmp.Compare(int64(row), end) })
+		voidCount, _ := slices.BinarySearchFunc(void, first+n, func(row uint32, end int64) int {
+			return cmp.Compare(int64(row), end)
+		})
 		live, err := withoutRows(ctx, batch, first, void[:voidCount])
 		if err != nil {
 			return err
 		}
+
 		err = m.write(live, part)
-		if live.Release(); err != nil {
+		live.Release()
+		if err != nil {
 			return err
 		}
 		void = void[voidCount:]
@@ -227,12 +262,15 @@ func withoutRows(ctx context.Context, batch arrow.RecordBatch, first int64, void
 		batch.Retain()
 		return batch, nil
 	}
+
 	keep := slices.Repeat([]bool{true}, int(batch.NumRows()))
 	for _, row := range void {
 		keep[int64(row)-first] = false
 	}
+
 	b := array.NewBooleanBuilder(memory.DefaultAllocator)
 	defer b.Release()
+
 	b.AppendValues(keep, nil)
 	filter := b.NewArray()
 	defer filter.Release()
@@ -245,6 +283,7 @@ func (m *mergeWriter) write(batch arrow.RecordBatch, part *loop.Added) error {
 	if n == 0 {
 		return nil
 	}
+
 	columns := make([]arrow.Array, m.schema.NumFields())
 	for i, f := range m.schema.Fields() {
 		at := batch.Schema().FieldIndices(f.Name)
@@ -263,6 +302,7 @@ func (m *mergeWriter) write(batch arrow.RecordBatch, part *loop.Added) error {
 		}
 		defer columns[i].Release()
 	}
+
 	record := array.NewRecordBatch(m.schema, columns, int64(n))
 	defer record.Release()
 	m.rows += int64(n)

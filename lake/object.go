@@ -11,20 +11,24 @@ import (
 )
 
 // Path returns an object's local file path, valid until done is called, for callers that read the file directly
-// (DuckDB's read_parquet). For a lake in a directory, the file may not exist. If the lake's owner file is missing too, as
-// when a mount is gone, the error is loop.ErrUnavailable.
+// (DuckDB's read_parquet). For a lake in a directory, the file may not exist. If the lake's owner file is missing too,
+// as when a mount is gone, the error is loop.ErrUnavailable.
 func (l *Lake) Path(ctx context.Context, key string) (path string, done func(), err error) {
 	if _, err := ParseKey(key); err != nil {
 		return "", nil, err
 	}
-	if done, err = l.store.hold(ctx, key); err != nil {
+
+	done, err = l.store.hold(ctx, key)
+	if err != nil {
 		return "", nil, fmt.Errorf("lake: path: %w", err)
 	}
+
 	path = filepath.Join(l.dir, filepath.FromSlash(key))
 	if _, err := os.Stat(path); err != nil {
 		if _, err := os.Stat(filepath.Join(l.dir, claimPath)); err != nil {
 			done()
-			return "", nil, fmt.Errorf("the lake's directory %s is missing or not mounted: %w", l.dir, loop.ErrUnavailable)
+			return "", nil, fmt.Errorf("the lake's directory %s is missing or not mounted: %w",
+				l.dir, loop.ErrUnavailable)
 		}
 	}
 	return path, done, nil
@@ -40,6 +44,7 @@ func (l *Lake) OpenObject(ctx context.Context, key string) (io.ReadCloser, int64
 		}
 		return manifest, -1, nil
 	}
+
 	f, size, err := l.openFile(ctx, key)
 	if err != nil {
 		return nil, 0, fmt.Errorf("lake: open object: %w", err)
@@ -68,6 +73,7 @@ func (l *Lake) openRegular(path string) (*os.File, int64, error) {
 	if !checked.Mode().IsRegular() {
 		return nil, 0, fmt.Errorf("%s is not a plain file", path)
 	}
+
 	f, err := l.root.Open(path)
 	if err != nil {
 		return nil, 0, err

@@ -17,12 +17,15 @@ func (l *Lake) openPart(ctx context.Context, key string) (_ *pqarrow.FileReader,
 	if err != nil {
 		return nil, err
 	}
+
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, f.Close())
 		}
 	}()
-	file, err := parquetfile.NewParquetReader(f, parquetfile.WithReadProps(parquet.NewReaderProperties(memory.DefaultAllocator)))
+
+	file, err := parquetfile.NewParquetReader(f,
+		parquetfile.WithReadProps(parquet.NewReaderProperties(memory.DefaultAllocator)))
 	if err != nil {
 		return nil, err
 	}

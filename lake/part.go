@@ -46,7 +46,10 @@ func digest(name string) field  { return field{name: name, kind: arrow.BinaryTyp
 func int32s(name string) field  { return field{name: name, kind: arrow.PrimitiveTypes.Int32} }
 func int64s(name string) field  { return field{name: name, kind: arrow.PrimitiveTypes.Int64} }
 func doubles(name string) field { return field{name: name, kind: arrow.PrimitiveTypes.Float64} }
-func orNull(f field) field      { f.nullable = true; return f }
+func orNull(f field) field {
+	f.nullable = true
+	return f
+}
 
 // withFactors appends the space's columns, followed by last. A categorical or ordinal factor has one column, its
 // level's name; a numeric factor has its value and, in a second column, its level. A null level means unknown, and the
@@ -60,6 +63,7 @@ func withFactors(fields []field, space *loop.Space, last ...field) ([]field, err
 		}
 		fields = append(fields, field{name: name, kind: arrow.BinaryTypes.String, nullable: true, noStats: true})
 	}
+
 	fields = append(fields, last...)
 	seen := make(map[string]bool, len(fields))
 	for _, f := range fields {
@@ -91,7 +95,12 @@ type columns struct {
 }
 
 func newColumns(fields []field) *columns {
-	c := &columns{fields: fields, dicts: make([]*dictBuilder, len(fields)), builders: make([]array.Builder, len(fields))}
+	c := &columns{
+		fields:   fields,
+		dicts:    make([]*dictBuilder, len(fields)),
+		builders: make([]array.Builder, len(fields)),
+	}
+
 	for i := range fields {
 		if fields[i].usesDictionary() {
 			c.dicts[i] = newDictBuilder()
@@ -164,6 +173,7 @@ func (c *columns) write(out *pqarrow.FileWriter) error {
 	if err := out.NewRowGroupChecked(); err != nil {
 		return err
 	}
+
 	for i, w := range c.dicts {
 		var column arrow.Array
 		if w != nil {
@@ -171,6 +181,7 @@ func (c *columns) write(out *pqarrow.FileWriter) error {
 		} else {
 			column = c.builders[i].NewArray()
 		}
+
 		err := out.WriteColumnData(column)
 		column.Release()
 		if err != nil {
@@ -187,19 +198,23 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 		return invalid.Errorf("scenario", "%d codes for the %d factors of space %q", len(codes), len(space.Factors),
 			space.Name)
 	}
+
 	for f, code := range codes {
 		if code.IsLevel() && int(code) >= len(space.Factors[f].Levels) {
 			return invalid.Errorf(space.Factors[f].Name, "there is no level %d", code)
 		}
+
 		if space.Factors[f].Kind == loop.Numeric {
 			// A value is stored if it falls in a level, or if it has no level because it lies outside the factor's
 			// range.
-			if x, ok := value(f); ok && !math.IsNaN(x) && (code.IsLevel() || code == loop.Unknown && space.Factors[f].Beyond(x) != "") {
+			x, ok := value(f)
+			if ok && !math.IsNaN(x) && (code.IsLevel() || (code == loop.Unknown && space.Factors[f].Beyond(x) != "")) {
 				c.double(x)
 			} else {
 				c.null()
 			}
 		}
+
 		switch {
 		case code == loop.Unknown:
 			c.null()
@@ -209,6 +224,7 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 			c.text(space.Text(f, code))
 		}
 	}
+
 	return nil
 }
 
@@ -218,6 +234,7 @@ func (c *columns) metrics(declared []loop.Metric, values []float64) error {
 	if len(values) != 0 && len(values) != len(declared) {
 		return invalid.Errorf("metrics", "%d values for %d metrics", len(values), len(declared))
 	}
+
 	for m := range declared {
 		switch {
 		case len(values) == 0 || math.IsNaN(values[m]):
@@ -233,16 +250,20 @@ func (c *columns) metrics(declared []loop.Metric, values []float64) error {
 
 // writePart encodes rows as one Parquet object. Equal rows give equal bytes, because every encoder option is fixed and
 // no timestamp or library version is written.
-func (l *Lake) writePart(ctx context.Context, epoch uint64, fields []field, rows int, row func(i int, c *columns) error) (loop.Object, error) {
+func (l *Lake) writePart(
+	ctx context.Context, epoch uint64, fields []field, rows int, row func(i int, c *columns) error,
+) (loop.Object, error) {
 	if rows == 0 {
 		return loop.Object{}, invalid.Errorf("rows", "a part has at least one row")
 	}
+
 	schema := schemaOf(fields)
 	return l.Put(ctx, Part, epoch, int64(rows), func(w io.Writer) error {
 		out, err := newPartWriter(w, schema, fields)
 		if err != nil {
 			return err
 		}
+
 		c := newColumns(fields)
 		for first := 0; first < rows; first += rowGroupSize {
 			last := min(first+rowGroupSize, rows)
@@ -251,6 +272,7 @@ func (l *Lake) writePart(ctx context.Context, epoch uint64, fields []field, rows
 					b.Reserve(last - first)
 				}
 			}
+
 			for i := first; i < last; i++ {
 				c.next = 0
 				err := row(i, c)
@@ -264,10 +286,12 @@ func (l *Lake) writePart(ctx context.Context, epoch uint64, fields []field, rows
 					panic(fmt.Sprintf("lake: a row of %d values for %d columns", c.next, len(fields)))
 				}
 			}
+
 			if err := c.write(out); err != nil {
 				return err
 			}
 		}
+
 		return out.Close()
 	})
 }
@@ -283,6 +307,7 @@ func newPartWriter(w io.Writer, schema *arrow.Schema, fields []field) (*pqarrow.
 		parquet.WithDataPageVersion(parquet.DataPageV1),
 		parquet.WithCreatedBy("hone"),
 	}
+
 	for _, f := range fields {
 		if f.usesDictionary() {
 			options = append(options, parquet.WithDictionaryFor(f.name, true))
@@ -291,7 +316,8 @@ func newPartWriter(w io.Writer, schema *arrow.Schema, fields []field) (*pqarrow.
 			options = append(options, parquet.WithStatsFor(f.name, false))
 		}
 	}
-	return pqarrow.NewFileWriter(schema, noCloseWriter{w}, parquet.NewWriterProperties(options...), pqarrow.DefaultWriterProps())
+	return pqarrow.NewFileWriter(schema, noCloseWriter{w},
+		parquet.NewWriterProperties(options...), pqarrow.DefaultWriterProps())
 }
 
 // noCloseWriter prevents the encoder from closing the underlying writer.
@@ -299,8 +325,10 @@ type noCloseWriter struct{ io.Writer }
 
 // checkName rejects an invalid sample name, so that no part holds a row that cannot be read back.
 func checkName(n loop.Name) error {
-	if _, ok := loop.ParseDomain(n.Domain.String()); !ok || n.Round < 1 || n.Round > math.MaxInt32 ||
-		n.Component < 0 || n.Component > math.MaxInt32 || n.Index >= loop.MaxQuota || n.Attempt < 0 || n.Attempt > loop.MaxAttempt {
+	_, ok := loop.ParseDomain(n.Domain.String())
+	if !ok || n.Round < 1 || n.Round > math.MaxInt32 ||
+		n.Component < 0 || n.Component > math.MaxInt32 || n.Index >= loop.MaxQuota ||
+		n.Attempt < 0 || n.Attempt > loop.MaxAttempt {
 		return invalid.Errorf("name", "%+v is not the name of a sample", n)
 	}
 	return nil

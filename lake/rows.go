@@ -23,7 +23,8 @@ const gatesColumn, contentColumn, fingerprintColumn = "_gates", "_content", "_fi
 // generated samples, or the content digest of imported ones. A fingerprinted part has their fingerprints.
 func sampleFields(space *loop.Space, imported, extended, fingerprinted bool) ([]field, error) {
 	fields := []field{
-		digest("digest"), text("campaign"), int32s("round"), int32s("component"), text("domain"), int64s("index"), int32s("attempt"),
+		digest("digest"), text("campaign"), int32s("round"), int32s("component"),
+		text("domain"), int64s("index"), int32s("attempt"),
 		{name: "seed", kind: arrow.PrimitiveTypes.Uint64}, doubles("importance_weight"),
 		text("worker"), text("generator"), doubles("millis"),
 		text("pack"), int64s("offset"), int64s("length"), orNull(text("scores")),
@@ -31,14 +32,22 @@ func sampleFields(space *loop.Space, imported, extended, fingerprinted bool) ([]
 	if imported {
 		fields = append(fields, digest("example"), text("origin"))
 	}
+
 	if extended && imported {
 		fields = append(fields, orNull(digest(contentColumn)))
 	} else if extended {
 		fields = append(fields, orNull(text(gatesColumn)))
 	}
+
 	if fingerprinted {
-		fields = append(fields, field{name: fingerprintColumn, kind: arrow.BinaryTypes.Binary, nullable: true, noStats: true})
+		fields = append(fields, field{
+			name:     fingerprintColumn,
+			kind:     arrow.BinaryTypes.Binary,
+			nullable: true,
+			noStats:  true,
+		})
 	}
+
 	if !imported && space.Assets != nil {
 		fields = append(fields, orNull(digest(assetsColumn)))
 	}
@@ -56,7 +65,8 @@ func verdictFields(space *loop.Space, timed, kept bool) ([]field, error) {
 		fields = append(fields, orNull(doubles("millis")))
 	}
 	if kept {
-		fields = append(fields, orNull(digest("digest")), orNull(text("pack")), orNull(int64s("offset")), orNull(int64s("length")), orNull(text(gatesColumn)))
+		fields = append(fields, orNull(digest("digest")), orNull(text("pack")),
+			orNull(int64s("offset")), orNull(int64s("length")), orNull(text(gatesColumn)))
 	}
 	return withFactors(fields, space)
 }
@@ -69,6 +79,7 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 		if c.Said {
 			continue
 		}
+
 		f := field{name: c.PartName(), nullable: c.Optional, plain: c.Varied}
 		switch c.Type {
 		case loop.OutcomeText:
@@ -85,6 +96,7 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 		}
 		fields = append(fields, f)
 	}
+
 	if kind == loop.OutcomeParts {
 		for _, m := range space.Metrics() {
 			metrics = append(metrics, orNull(doubles(m.Name)))
@@ -100,6 +112,7 @@ func (c *columns) posted(list []loop.OutcomeColumn, p *loop.Post, o *loop.Outcom
 		if column.Get == nil {
 			continue
 		}
+
 		switch v := column.Get(p, o); {
 		case !v.Known && (column.Optional || column.Type == loop.OutcomeTruth):
 			c.null()
@@ -120,8 +133,11 @@ func (c *columns) posted(list []loop.OutcomeColumn, p *loop.Post, o *loop.Outcom
 // WriteSamples stores a part of committed samples, in the order given. Columns: digest (text), campaign, round,
 // component, domain, index, attempt, seed (unsigned), importance_weight, worker, generator, millis, pack, offset,
 // length, scores (a JSON object, or null), example and origin for imported samples, _gates or _content and _fingerprint
-// if any row has them, _assets if the space has any, then the factors. Either all samples of a part are imported or none is.
-func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space, rows []loop.SampleRow) (loop.Object, error) {
+// if any row has them, _assets if the space has any, then the factors. Either all samples of a part are imported or
+// none is.
+func (l *Lake) WriteSamples(
+	ctx context.Context, epoch uint64, space *loop.Space, rows []loop.SampleRow,
+) (loop.Object, error) {
 	imported := len(rows) > 0 && rows[0].Example != ""
 	extended := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return r.Gates != "" || !r.Content.IsZero() })
 	fingerprinted := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return len(r.Fingerprint) > 0 })
@@ -130,60 +146,67 @@ func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
 	}
-	object, err := l.writeJudged(ctx, epoch, fields, len(rows), func(i int) string { return rows[i].Judge }, func(i int, c *columns) error {
-		r := &rows[i]
-		if err := checkName(r.Name); err != nil {
-			return err
-		}
-		if !(r.Weight > 0) || math.IsInf(r.Weight, 0) {
-			return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
-		}
-		if len(r.Scenario.Fractions) != len(r.Scenario.Codes) {
-			return invalid.Errorf("scenario", "%d fractions for %d codes", len(r.Scenario.Fractions),
-				len(r.Scenario.Codes))
-		}
-		if (r.Example != "") != imported {
-			return invalid.Errorf("example", "imported samples and others in one part")
-		}
-		c.text(r.Digest.String())
-		c.text(r.Campaign)
-		c.name(r.Name)
-		c.uint64(r.Seed)
-		c.double(r.Weight)
-		c.text(r.Worker)
-		c.text(r.Generator)
-		c.double(r.Millis)
-		c.text(r.Address.Key)
-		c.int64(r.Address.Offset)
-		c.int64(r.Address.Length)
-		if err := c.scores(r.Scores); err != nil {
-			return err
-		}
-		if imported {
-			c.text(r.Example)
-			c.text(string(r.Origin))
-		}
-		switch {
-		case imported && !r.Content.IsZero():
-			c.text(r.Content.String())
-		case !imported && r.Gates != "":
-			c.text(r.Gates)
-		case extended:
-			c.null()
-		}
-		if fingerprinted {
-			c.bytesOrNull(r.Fingerprint)
-		}
-		if !imported && space.Assets != nil {
-			c.assets(space.AssetSlots(r.Scenario, r.Name.Attempt))
-		}
-		return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) {
-			if f < len(r.Values) {
-				return r.Values[f], true
+
+	object, err := l.writeJudged(ctx, epoch, fields, len(rows),
+		func(i int) string { return rows[i].Judge }, func(i int, c *columns) error {
+			r := &rows[i]
+			if err := checkName(r.Name); err != nil {
+				return err
 			}
-			return space.Value(f, r.Scenario)
+			if !(r.Weight > 0) || math.IsInf(r.Weight, 0) {
+				return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
+			}
+			if len(r.Scenario.Fractions) != len(r.Scenario.Codes) {
+				return invalid.Errorf("scenario", "%d fractions for %d codes", len(r.Scenario.Fractions),
+					len(r.Scenario.Codes))
+			}
+			if (r.Example != "") != imported {
+				return invalid.Errorf("example", "imported samples and others in one part")
+			}
+
+			c.text(r.Digest.String())
+			c.text(r.Campaign)
+			c.name(r.Name)
+			c.uint64(r.Seed)
+			c.double(r.Weight)
+			c.text(r.Worker)
+			c.text(r.Generator)
+			c.double(r.Millis)
+			c.text(r.Address.Key)
+			c.int64(r.Address.Offset)
+			c.int64(r.Address.Length)
+			if err := c.scores(r.Scores); err != nil {
+				return err
+			}
+
+			if imported {
+				c.text(r.Example)
+				c.text(string(r.Origin))
+			}
+
+			switch {
+			case imported && !r.Content.IsZero():
+				c.text(r.Content.String())
+			case !imported && r.Gates != "":
+				c.text(r.Gates)
+			case extended:
+				c.null()
+			}
+
+			if fingerprinted {
+				c.bytesOrNull(r.Fingerprint)
+			}
+			if !imported && space.Assets != nil {
+				c.assets(space.AssetSlots(r.Scenario, r.Name.Attempt))
+			}
+
+			return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) {
+				if f < len(r.Values) {
+					return r.Values[f], true
+				}
+				return space.Value(f, r.Scenario)
+			})
 		})
-	})
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
 	}
@@ -209,14 +232,18 @@ func (c *columns) assets(slots []loop.AssetSlot) {
 const judgeColumn = "_judge"
 
 // writeJudged is writePart for rows that may have a judge.
-func (l *Lake) writeJudged(ctx context.Context, epoch uint64, fields []field, rows int, judge func(int) string, row func(int, *columns) error) (loop.Object, error) {
+func (l *Lake) writeJudged(
+	ctx context.Context, epoch uint64, fields []field, rows int, judge func(int) string, row func(int, *columns) error,
+) (loop.Object, error) {
 	hasJudge := false
 	for i := range rows {
 		hasJudge = hasJudge || judge(i) != ""
 	}
+
 	if !hasJudge {
 		return l.writePart(ctx, epoch, fields, rows, row)
 	}
+
 	return l.writePart(ctx, epoch, append(fields, orNull(text(judgeColumn))), rows, func(i int, c *columns) error {
 		if err := row(i, c); err != nil {
 			return err
@@ -233,40 +260,46 @@ func (l *Lake) writeJudged(ctx context.Context, epoch uint64, fields []field, ro
 // WriteVerdicts stores a part of attempts that a gate rejected, in the order given. Columns: campaign, round,
 // component, domain, index, attempt, worker, generator, gate, reason, scores, millis (null if unknown), digest,
 // pack, offset, length and _gates if any attempt's bytes are kept, then the factors.
-func (l *Lake) WriteVerdicts(ctx context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow) (loop.Object, error) {
+func (l *Lake) WriteVerdicts(
+	ctx context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow,
+) (loop.Object, error) {
 	kept := slices.ContainsFunc(rows, func(r loop.VerdictRow) bool { return r.Address.Key != "" })
 	fields, err := verdictFields(space, true, kept)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write verdicts: %w", err)
 	}
-	object, err := l.writeJudged(ctx, epoch, fields, len(rows), func(i int) string { return rows[i].Judge }, func(i int, c *columns) error {
-		r := &rows[i]
-		if err := checkName(r.Name); err != nil {
-			return err
-		}
-		if len(r.Scenario.Fractions) != len(r.Scenario.Codes) {
-			return invalid.Errorf("scenario", "%d fractions for %d codes", len(r.Scenario.Fractions),
-				len(r.Scenario.Codes))
-		}
-		c.text(r.Campaign)
-		c.name(r.Name)
-		c.text(r.Worker)
-		c.text(r.Generator)
-		c.text(r.Gate)
-		c.text(r.Reason)
-		if err := c.scores(r.Scores); err != nil {
-			return err
-		}
-		if r.Millis > 0 {
-			c.double(r.Millis)
-		} else {
-			c.null()
-		}
-		if kept {
-			c.kept(r)
-		}
-		return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) { return space.Value(f, r.Scenario) })
-	})
+
+	object, err := l.writeJudged(ctx, epoch, fields, len(rows),
+		func(i int) string { return rows[i].Judge }, func(i int, c *columns) error {
+			r := &rows[i]
+			if err := checkName(r.Name); err != nil {
+				return err
+			}
+			if len(r.Scenario.Fractions) != len(r.Scenario.Codes) {
+				return invalid.Errorf("scenario", "%d fractions for %d codes", len(r.Scenario.Fractions),
+					len(r.Scenario.Codes))
+			}
+
+			c.text(r.Campaign)
+			c.name(r.Name)
+			c.text(r.Worker)
+			c.text(r.Generator)
+			c.text(r.Gate)
+			c.text(r.Reason)
+			if err := c.scores(r.Scores); err != nil {
+				return err
+			}
+
+			if r.Millis > 0 {
+				c.double(r.Millis)
+			} else {
+				c.null()
+			}
+			if kept {
+				c.kept(r)
+			}
+			return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) { return space.Value(f, r.Scenario) })
+		})
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write verdicts: %w", err)
 	}
@@ -277,23 +310,30 @@ func (l *Lake) WriteVerdicts(ctx context.Context, epoch uint64, space *loop.Spac
 // order, so a post's first row index is the number of rows before it. Outcomes have loop.OutcomeColumns, the factors,
 // and one column per metric of the space (null if not posted). Observations and scores have loop.ObservationColumns or
 // loop.ScoreColumns, then the factors.
-func (l *Lake) WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Space, posts []loop.PostRows) (loop.Object, error) {
+func (l *Lake) WriteOutcomes(
+	ctx context.Context, epoch uint64, space *loop.Space, posts []loop.PostRows,
+) (loop.Object, error) {
 	kind := loop.OutcomeParts
 	for i := range posts {
 		if len(posts[i].Rows) > 0 {
 			kind = posts[i].Kind()
 		}
 	}
+
 	list := loop.PostedColumns(kind)
 	fields, err := postedFields(space, kind)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write outcomes: %w", err)
 	}
+
 	metrics := space.Metrics()
-	total, post, first := 0, 0, 0
+	total := 0
+	post := 0
+	first := 0
 	for i := range posts {
 		total += len(posts[i].Rows)
 	}
+
 	object, err := l.writePart(ctx, epoch, fields, total, func(i int, c *columns) error {
 		// Rows are asked for in order. Advance to the post that has row i; first is the number of rows before that
 		// post.
@@ -301,10 +341,13 @@ func (l *Lake) WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Spac
 			first += len(posts[post].Rows)
 			post++
 		}
-		p, r := &posts[post].Post, &posts[post].Rows[i-first]
+
+		p := &posts[post].Post
+		r := &posts[post].Rows[i-first]
 		if r.Kind() != kind {
 			return invalid.Errorf("posts", "rows of different kinds in one part")
 		}
+
 		c.posted(list, p, r)
 		err := c.factors(space, r.Scenario, func(f int) (float64, bool) {
 			if f >= len(r.Values) {
@@ -334,6 +377,7 @@ func (c *columns) kept(r *loop.VerdictRow) {
 		}
 		return
 	}
+
 	c.text(r.Digest.String())
 	c.text(r.Address.Key)
 	c.int64(r.Address.Offset)
@@ -358,6 +402,7 @@ func (c *columns) scores(scores []loop.Score) error {
 		c.null()
 		return nil
 	}
+
 	b := []byte{'{'}
 	for i, s := range scores {
 		if i > 0 {
@@ -367,6 +412,7 @@ func (c *columns) scores(scores []loop.Score) error {
 			}
 			b = append(b, ',')
 		}
+
 		if math.IsNaN(s.Value) || math.IsInf(s.Value, 0) {
 			return invalid.Errorf("scores", "%q is %v, not a number", s.Name, s.Value)
 		}
@@ -374,9 +420,11 @@ func (c *columns) scores(scores []loop.Score) error {
 		if err != nil {
 			return err
 		}
+
 		b = append(append(b, name...), ':')
 		b = strconv.AppendFloat(b, s.Value, 'g', -1, 64)
 	}
+
 	c.text(string(append(b, '}')))
 	return nil
 }

@@ -21,13 +21,22 @@ import (
 func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) ([]loop.ManifestRow, error) {
 	files := chain{ctx: ctx, lake: l}
 	defer files.close()
-	s := search{ctx: ctx, names: names, rows: make([]loop.ManifestRow, len(names)), in: bufio.NewReaderSize(nil, maxLine)}
+
+	s := search{
+		ctx:   ctx,
+		names: names,
+		rows:  make([]loop.ManifestRow, len(names)),
+		in:    bufio.NewReaderSize(nil, maxLine),
+	}
+
 	missing := lists.Indices(len(names))
+
 	// A row that a delta lacks is a copy from its base.
 	for current := key; len(missing) > 0; {
 		if current == "" {
 			return nil, fmt.Errorf("lake: %s lacks sample %s: %w", key, names[missing[0]].Key(), ErrCorrupt)
 		}
+
 		_, delta, err := files.open(current)
 		if err == nil {
 			err = s.inFile(files.files[len(files.files)-1], missing)
@@ -35,11 +44,14 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) ([]loop.
 		if err != nil {
 			return nil, fmt.Errorf("lake: search %s: %w", current, err)
 		}
+
 		missing = slices.DeleteFunc(missing, func(i int) bool { return !s.rows[i].Digest.IsZero() })
-		if current = ""; delta != nil {
+		current = ""
+		if delta != nil {
 			current = delta.Base
 		}
 	}
+
 	return s.rows, nil
 }
 
@@ -66,6 +78,7 @@ func (s *search) between(low, high int64, wanted []int) error {
 	if len(wanted) == 0 || low >= high {
 		return s.ctx.Err()
 	}
+
 	compare := func(i int, name loop.Name) int { return compareNames(s.names[i], name) }
 	if high-low <= maxLine*int64(len(wanted)) && high-low <= 64*maxLine { // reading on is cheaper than seeking
 		return s.scan(low, high, func(row loop.ManifestRow, _ int64) bool {
@@ -75,9 +88,12 @@ func (s *search) between(low, high int64, wanted []int) error {
 			return true
 		})
 	}
+
 	// Read the first row after the middle. The wanted rows before its name (wanted[:split]) lie in the left half, and
 	// the others from that row on, which begins at the offset right.
-	middle, split, right := low+(high-low)/2, len(wanted), high
+	middle := low + (high-low)/2
+	split := len(wanted)
+	right := high
 	err := s.scan(middle, high, func(row loop.ManifestRow, offset int64) bool {
 		split, _ = slices.BinarySearchFunc(wanted, row.Name, compare)
 		right = offset
@@ -103,6 +119,7 @@ func (s *search) scan(low, high int64, visit func(row loop.ManifestRow, offset i
 		} else if err != nil {
 			return err
 		}
+
 		if offset > low && !bytes.HasPrefix(line, []byte(copyPrefix)) {
 			if row, err := parseManifestRow(line); err != nil || !visit(row, offset) {
 				return err
@@ -110,5 +127,6 @@ func (s *search) scan(low, high int64, visit func(row loop.ManifestRow, offset i
 		}
 		offset += int64(len(line))
 	}
+
 	return nil
 }

@@ -37,17 +37,20 @@ func (l *Lake) putNamed(ctx context.Context, name string, write func(io.Writer) 
 			err = fmt.Errorf("lake: write %s: %w", name, err)
 		}
 	}()
+
 	d, err := l.draft(ctx)
 	if err != nil {
 		return err
 	}
 	defer d.discard()
+
 	if err := write(d); err != nil {
 		return err
 	}
 	if err := d.finish(); err != nil {
 		return err
 	}
+
 	if b, ok := l.store.(*bucket); ok {
 		f, err := l.root.Open(d.path)
 		if err != nil {
@@ -56,6 +59,7 @@ func (l *Lake) putNamed(ctx context.Context, name string, write func(io.Writer) 
 		defer f.Close()
 		return b.upload(ctx, name, f, d.size, loop.Digest(d.sum.Sum(nil)), map[string]string{})
 	}
+
 	// An operator may have removed the folder with its files, so l.dirs, which remembers folders, is not enough.
 	if err := errors.Join(l.dirs.ensure(path.Dir(name)), l.root.MkdirAll(path.Dir(name), 0o755)); err != nil {
 		return err

@@ -27,7 +27,8 @@ func workerPath(worker string) (string, error) {
 }
 
 func unitPath(worker, unitID string) (parent, path string, err error) {
-	if parent, err = workerPath(worker); err != nil {
+	parent, err = workerPath(worker)
+	if err != nil {
 		return "", "", err
 	}
 	if _, err := loop.ParseUnit(unitID); err != nil {
@@ -37,7 +38,8 @@ func unitPath(worker, unitID string) (parent, path string, err error) {
 }
 
 func stagedPath(worker, unitID, name string) (parent, unit, path string, err error) {
-	if parent, unit, err = unitPath(worker, unitID); err != nil {
+	parent, unit, err = unitPath(worker, unitID)
+	if err != nil {
 		return "", "", "", err
 	}
 	if !stagedName.MatchString(name) {
@@ -70,11 +72,13 @@ func (l *Lake) stage(ctx context.Context, parent, unit, path string, r io.Reader
 		d.discard()
 		return 0, err
 	}
+
 	if d.size > l.stageLimit {
 		d.discard()
 		return 0, invalid.Errorf("body", "more than %d bytes", l.stageLimit).
 			WithRemedy("make smaller units, or raise the limit of staged files")
 	}
+
 	err = d.finish()
 	if err == nil {
 		err = l.renameStaged(parent, unit, d.path, path)
@@ -91,16 +95,19 @@ func (l *Lake) renameStaged(parent, unit, draft, path string) error {
 	if err != nil {
 		return err
 	}
+
 	// Sweep removes a unit's directory, so its existence is never cached. Retry if the sweep of an earlier delivery
 	// removes it concurrently.
 	for range stageTries {
 		if err = l.dirs.make(parent, unit); err != nil {
 			return err
 		}
-		if err = l.disk.rename(draft, path); !errors.Is(err, fs.ErrNotExist) {
+		err = l.disk.rename(draft, path)
+		if !errors.Is(err, fs.ErrNotExist) {
 			break
 		}
 	}
+
 	if err != nil {
 		return err
 	}
@@ -116,9 +123,11 @@ func (l *Lake) OpenStaged(ctx context.Context, worker, unitID, name string) (io.
 	if err != nil {
 		return nil, 0, err
 	}
+
 	var f io.ReadCloser
 	f, size, err := l.openRegular(path)
-	if b, ok := l.store.(*bucket); ok && errors.Is(err, fs.ErrNotExist) && name == loop.Bundle && worker != api.ImportWorker {
+	b, ok := l.store.(*bucket)
+	if ok && errors.Is(err, fs.ErrNotExist) && name == loop.Bundle && worker != api.ImportWorker {
 		f, size, err = b.openUploaded(ctx, path)
 	}
 	if err != nil {
@@ -159,6 +168,7 @@ func (l *Lake) StagedUnits(_ context.Context, worker string) ([]loop.Unit, error
 	if err != nil {
 		return nil, err
 	}
+
 	entries, err := fs.ReadDir(l.root.FS(), path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -166,6 +176,7 @@ func (l *Lake) StagedUnits(_ context.Context, worker string) ([]loop.Unit, error
 	if err != nil {
 		return nil, fmt.Errorf("lake: list %s: %w", path, err)
 	}
+
 	var units []loop.Unit
 	for _, e := range entries {
 		// Skip foreign entries.
@@ -173,6 +184,7 @@ func (l *Lake) StagedUnits(_ context.Context, worker string) ([]loop.Unit, error
 			units = append(units, u)
 		}
 	}
+
 	lists.SortBy(units, loop.Unit.ID)
 	return units, nil
 }
@@ -183,6 +195,7 @@ func (l *Lake) StagingWorkers(context.Context) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lake: list staging: %w", err)
 	}
+
 	var workers []string
 	for _, e := range entries {
 		if e.IsDir() && loop.ValidName(e.Name()) {

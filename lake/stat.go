@@ -13,6 +13,7 @@ func (l *Lake) Size(ctx context.Context, key string) (int64, error) {
 	if _, err := ParseKey(key); err != nil {
 		return 0, err
 	}
+
 	if b, ok := l.store.(*bucket); ok {
 		info, err := b.client.StatObject(ctx, b.name, b.prefix+key, minio.StatObjectOptions{})
 		if err != nil {
@@ -20,6 +21,7 @@ func (l *Lake) Size(ctx context.Context, key string) (int64, error) {
 		}
 		return info.Size, nil
 	}
+
 	info, err := l.root.Stat(key)
 	if err != nil {
 		return 0, fmt.Errorf("lake: stat %s: %w", key, err)

@@ -45,10 +45,12 @@ func (l directory) put(_ context.Context, draft string, key Key, size int64) err
 	if err := l.dirs.ensure(key.folder()); err != nil {
 		return err
 	}
+
 	info, err := l.root.Lstat(key.String())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	if err == nil && info.Mode().IsRegular() && info.Size() == size {
 		if err := l.disk.remove(draft); err != nil {
 			return err
@@ -56,6 +58,7 @@ func (l directory) put(_ context.Context, draft string, key Key, size int64) err
 	} else if err := l.disk.rename(draft, key.String()); err != nil {
 		return err
 	}
+
 	// Sync even if the object existed: its writer may not have synced the directory yet.
 	return l.dirs.sync(key.folder())
 }
@@ -66,11 +69,13 @@ func (l directory) read(ctx context.Context, key string, offset, length int64) (
 	if b := readDirect(l.resolved+"/"+key, offset, length); b != nil {
 		return b, ctx.Err()
 	}
+
 	f, size, err := l.openRegular(key)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
+
 	if offset < 0 || length < 0 || length > math.MaxInt64-offset || offset+length > size {
 		return nil, invalid.Errorf("address", "%d bytes from %d of %s, which has %d", length, offset, key, size)
 	}

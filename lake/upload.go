@@ -24,7 +24,9 @@ const presignExpiry = 5 * time.Minute
 
 // UploadTarget authorises a worker to upload a unit's bundle of the given size directly into the lake (C19). For a
 // bucket it sends no request to the store.
-func (l *Lake) UploadTarget(ctx context.Context, worker, unitID string, size int64) (target loop.UploadTarget, err error) {
+func (l *Lake) UploadTarget(
+	ctx context.Context, worker, unitID string, size int64,
+) (target loop.UploadTarget, err error) {
 	parent, unit, path, err := stagedPath(worker, unitID, loop.Bundle)
 	if err != nil {
 		return target, err
@@ -33,12 +35,15 @@ func (l *Lake) UploadTarget(ctx context.Context, worker, unitID string, size int
 		return target, invalid.Errorf("size", "%d bytes; 1 to %d are allowed", size, l.stageLimit).
 			WithRemedy("make smaller units")
 	}
+
 	if b, ok := l.store.(*bucket); ok {
 		target.URL, err = b.presign(ctx, path, size)
 	} else {
-		target.Dir, target.Draft = l.dir, loop.UploadDraftPrefix+rand.Text()
+		target.Dir = l.dir
+		target.Draft = loop.UploadDraftPrefix + rand.Text()
 		err = l.createDraft(parent, unit, target.Draft)
 	}
+
 	if err != nil {
 		return loop.UploadTarget{}, fmt.Errorf("lake: authorise the upload of %s: %w", path, err)
 	}
@@ -54,6 +59,7 @@ func (l *Lake) createDraft(parent, unit, name string) error {
 	if err := ignoring(l.disk.mkdir(unit), fs.ErrExist); err != nil {
 		return err
 	}
+
 	f, err := l.disk.create(unit + "/" + name)
 	if err != nil {
 		return err
@@ -77,10 +83,12 @@ func (l *Lake) Uploaded(ctx context.Context) (map[string][]loop.Unit, error) {
 	if _, ok := l.store.(*bucket); !ok {
 		return nil, nil
 	}
+
 	units := make(map[string][]loop.Unit)
 	return units, l.walk(ctx, "staging", func(path string, _ fileInfo) bool {
 		// Skip foreign objects.
-		if parts := strings.Split(path, "/"); len(parts) == 4 && loop.ValidName(parts[1]) && parts[3] == loop.Bundle {
+		parts := strings.Split(path, "/")
+		if len(parts) == 4 && loop.ValidName(parts[1]) && parts[3] == loop.Bundle {
 			if u, err := loop.ParseUnit(parts[2]); err == nil {
 				units[parts[1]] = append(units[parts[1]], u)
 			}
@@ -110,7 +118,14 @@ func (b *bucket) openUploaded(ctx context.Context, key string) (io.ReadCloser, i
 	if err != nil {
 		return nil, 0, b.mapError(err)
 	}
-	return &download{bucket: b, ctx: ctx, key: key, body: body, size: info.Size}, info.Size, nil
+
+	return &download{
+		bucket: b,
+		ctx:    ctx,
+		key:    key,
+		body:   body,
+		size:   info.Size,
+	}, info.Size, nil
 }
 
 // download reads an object, and resumes with a range request if the connection breaks, as it may while the reader waits
@@ -127,14 +142,17 @@ type download struct {
 func (d *download) Read(p []byte) (int, error) {
 	for {
 		n, err := d.body.Read(p)
-		if d.offset += int64(n); n > 0 {
+		d.offset += int64(n)
+		if n > 0 {
 			d.failures = 0
 			return n, nil
 		}
-		if err == nil || errors.Is(err, io.EOF) && d.offset >= d.size {
+		if err == nil || (errors.Is(err, io.EOF) && d.offset >= d.size) {
 			return 0, err
 		}
-		if d.failures++; d.failures >= fetchAttempts || d.ctx.Err() != nil {
+
+		d.failures++
+		if d.failures >= fetchAttempts || d.ctx.Err() != nil {
 			return 0, d.bucket.mapError(err)
 		}
 		if err := d.reopen(d.offset); err != nil {
@@ -147,7 +165,8 @@ func (d *download) Read(p []byte) (int, error) {
 // the whole bundle.
 func (d *download) Seek(offset int64, whence int) (int64, error) {
 	if whence != io.SeekStart || offset < 0 || offset >= d.size {
-		return d.offset, fmt.Errorf("seek %s: offset %d from %d is not a position within its %d bytes", d.key, offset, whence, d.size)
+		return d.offset, fmt.Errorf("seek %s: offset %d from %d is not a position within its %d bytes",
+			d.key, offset, whence, d.size)
 	}
 	return offset, d.reopen(offset)
 }
@@ -160,7 +179,8 @@ func (d *download) reopen(offset int64) error {
 		return err
 	}
 	_ = d.body.Close() // the rest of it is not needed
-	d.body, d.offset = body, offset
+	d.body = body
+	d.offset = offset
 	return nil
 }
 

@@ -27,18 +27,21 @@ func (l *Lake) cacheChecksum(key Key, size int64, checksum uint32) {
 // cached, verify compares that instead of the SHA-256: it detects accidental damage too, and is much faster.
 func (l *Lake) verify(ctx context.Context, r io.Reader, key string) error {
 	k, _ := ParseKey(key)
-	digest, checksum := sha256.New(), crc32.NewIEEE()
+	digest := sha256.New()
+	checksum := crc32.NewIEEE()
 	want, cached := l.checksums.Load(k)
 	if !cached {
 		r = io.TeeReader(r, digest)
 	}
+
 	size, err := io.Copy(checksum, &contextReader{ctx, r})
 	if err != nil {
 		return err
 	}
-	if cached && checksum.Sum32() != want || !cached && loop.Digest(digest.Sum(nil)) != k.Digest {
+	if (cached && checksum.Sum32() != want) || (!cached && loop.Digest(digest.Sum(nil)) != k.Digest) {
 		return ErrCorrupt
 	}
+
 	l.cacheChecksum(k, size, checksum.Sum32())
 	return nil
 }
@@ -49,7 +52,9 @@ func (l *Lake) openVerified(ctx context.Context, key string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = l.verify(ctx, f, key); errors.Is(err, ErrCorrupt) {
+
+	err = l.verify(ctx, f, key)
+	if errors.Is(err, ErrCorrupt) {
 		err = l.corrupt(key)
 	}
 	if err == nil {

@@ -94,7 +94,8 @@ func ValidateAssetName(name string) error {
 	switch {
 	case name == "" || len(name) > 128 || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return invalid.Errorf("name", "%q is not the name of an asset", name).WithRemedy("a line of 1 to 128 bytes")
-	case slices.Contains([]string{AbsentName, UnknownName, AnyAsset, OtherAssets}, name) || strings.HasPrefix(name, "sha256:"):
+	case slices.Contains([]string{AbsentName, UnknownName, AnyAsset, OtherAssets}, name) ||
+		strings.HasPrefix(name, "sha256:"):
 		return invalid.Errorf("name", "%q is reserved", name).WithRemedy("choose another name")
 	}
 	return nil
@@ -112,16 +113,20 @@ func (a *Asset) Validate() error {
 	if err := ValidateAssetName(a.Name); err != nil {
 		return err
 	}
+
 	size := len(a.Format) + len(a.Source) + len(a.License) + len(a.Attribution) + len(a.Fingerprint)
 	for _, tag := range a.Tags {
 		size += len(tag) + 1
 	}
+
 	for key, value := range a.Attributes {
 		size += len(key) + len(value) + 1
 	}
+
 	switch {
 	case !slices.Contains(AssetKinds, a.Kind):
-		return invalid.Errorf("kind", "%q is not a kind of asset", a.Kind).WithRemedy("%s", strings.Join(AssetKinds, ", "))
+		return invalid.Errorf("kind", "%q is not a kind of asset", a.Kind).
+			WithRemedy("%s", strings.Join(AssetKinds, ", "))
 	case a.Bytes < 1 || a.Bytes > MaxAssetBytes:
 		return invalid.Errorf("bytes", "an asset has 1 byte to 32 GiB, not %d bytes", a.Bytes)
 	case a.Files < 1 || a.Files > MaxAssetFiles:

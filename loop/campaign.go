@@ -136,7 +136,8 @@ func (c *Campaign) Validate(s *Space) error {
 	case !ValidName(c.Name):
 		return invalid.NotAName("name", c.Name).WithRemedy(invalid.NameRule)
 	case c.Evaluation.Samples() > 0 && !ValidName(EvaluationSet(c.Name)):
-		return invalid.Errorf("name", "%q is too long for the name of its evaluation set, %s", c.Name, EvaluationSet(c.Name)).
+		return invalid.Errorf("name", "%q is too long for the name of its evaluation set, %s",
+			c.Name, EvaluationSet(c.Name)).
 			WithRemedy("at most %d letters", 63-len(evaluationSuffix))
 	case c.Space != s.Name:
 		return invalid.Errorf("space", "the campaign uses space %q, not %q", c.Space, s.Name)
@@ -145,17 +146,21 @@ func (c *Campaign) Validate(s *Space) error {
 	case !ValidName(c.Generator):
 		return invalid.NotAName("generator", c.Generator)
 	case len(c.GeneratorVersion) > 128 || strings.ContainsFunc(c.GeneratorVersion, unicode.IsControl):
-		return invalid.Errorf("generator", "%.40q is not a version", c.GeneratorVersion).WithRemedy("write NAME@VERSION as hone worker list shows it")
+		return invalid.Errorf("generator", "%.40q is not a version", c.GeneratorVersion).
+			WithRemedy("write NAME@VERSION as hone worker list shows it")
 	case c.Rounds < 1 || c.Rounds > MaxRounds:
 		return invalid.Errorf("rounds", "%d rounds; 1 to %d are allowed", c.Rounds, MaxRounds)
 	case c.Samples >= MaxQuota:
 		return invalid.TooMany("samples", c.Samples, "samples", MaxQuota-1)
 	case rest.Samples > 0 && rest.Samples < uint64(rest.Rounds):
-		return invalid.Errorf("samples", "%d samples cannot be spread over %d rounds", rest.Samples, rest.Rounds).WithRemedy("use fewer rounds")
+		return invalid.Errorf("samples", "%d samples cannot be spread over %d rounds", rest.Samples, rest.Rounds).
+			WithRemedy("use fewer rounds")
 	case c.FirstSamples > 0 && rest.Rounds == 1:
-		return invalid.Errorf("first_samples", "a single round generates all samples").WithRemedy("use more rounds, or omit it")
+		return invalid.Errorf("first_samples", "a single round generates all samples").
+			WithRemedy("use more rounds, or omit it")
 	case c.FirstSamples > rest.Samples/uint64(rest.Rounds):
-		return invalid.Errorf("first_samples", "%d samples exceed the %d of equal rounds, but rounds can only grow", c.FirstSamples, rest.Samples/uint64(rest.Rounds)).
+		return invalid.Errorf("first_samples", "%d samples exceed the %d of equal rounds, but rounds can only grow",
+			c.FirstSamples, rest.Samples/uint64(rest.Rounds)).
 			WithRemedy("at most %d", rest.Samples/uint64(rest.Rounds))
 	case c.UnitSize < 1 || c.UnitSize > MaxUnit:
 		return invalid.Errorf("unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, MaxUnit)
@@ -168,7 +173,7 @@ func (c *Campaign) Validate(s *Space) error {
 	case c.Canaries != "" && c.Canaries != CanariesNone:
 		return invalid.Errorf("canaries", "%q is not a valid canary mode", c.Canaries).WithRemedy("try or none")
 	}
-	if err := cmp.Or(
+	err := cmp.Or(
 		c.Settings.validate(),
 		c.SettingsFor.validate(s, c.Settings),
 		space.ValidateHold(s, c.Hold),
@@ -179,14 +184,17 @@ func (c *Campaign) Validate(s *Space) error {
 		c.validateMoney(),
 		c.validateUntil(s),
 		space.ValidateEvaluationPlan(&c.Evaluation, s),
-	); err != nil {
+	)
+	if err != nil {
 		return err
 	}
 	if c.Samples+c.Evaluation.Samples() == 0 {
-		return invalid.Errorf("samples", "the campaign requests no samples").WithRemedy("set samples, or evaluation counts")
+		return invalid.Errorf("samples", "the campaign requests no samples").
+			WithRemedy("set samples, or evaluation counts")
 	}
 	if c.Evaluation.Mixture > 0 && c.Samples == 0 {
-		return invalid.Errorf("evaluation.mixture", "there is no mixture to draw from: the campaign requests no training samples").
+		return invalid.Errorf("evaluation.mixture",
+			"there is no mixture to draw from: the campaign requests no training samples").
 			WithRemedy("set evaluation.target instead")
 	}
 	if c.Rounds > 1 && len(c.LearnFrom) == 0 && c.TiltBy == "" {
@@ -194,7 +202,8 @@ func (c *Campaign) Validate(s *Space) error {
 			WithRemedy("name the model line whose sealed versions advance the campaign, set tilt_by, or use one round")
 	}
 	if c.Evaluation.Probe > 0 && len(c.LearnFrom) == 0 {
-		return invalid.Errorf("evaluation.probe", "probes need evidence, but the campaign has no learn_from").WithRemedy("set evaluation.target instead")
+		return invalid.Errorf("evaluation.probe", "probes need evidence, but the campaign has no learn_from").
+			WithRemedy("set evaluation.target instead")
 	}
 	if len(c.LearnFrom) > MaxLearned {
 		return invalid.TooMany("learn_from", len(c.LearnFrom), "entries", MaxLearned)
@@ -203,9 +212,13 @@ func (c *Campaign) Validate(s *Space) error {
 		if err := c.LearnFrom[i].validate(s, invalid.Index("learn_from", i)); err != nil {
 			return err
 		}
+
 		for j := range i {
-			if a, b := &c.LearnFrom[j], &c.LearnFrom[i]; a.ModelLine == b.ModelLine && a.EvalSet == b.EvalSet && a.Task == b.Task && a.Metric == b.Metric {
-				return invalid.Errorf(invalid.Index("learn_from", i), "duplicate of entry %d", j).WithRemedy("keep one entry, with the sum of their importances")
+			a := &c.LearnFrom[j]
+			b := &c.LearnFrom[i]
+			if a.ModelLine == b.ModelLine && a.EvalSet == b.EvalSet && a.Task == b.Task && a.Metric == b.Metric {
+				return invalid.Errorf(invalid.Index("learn_from", i), "duplicate of entry %d", j).
+					WithRemedy("keep one entry, with the sum of their importances")
 			}
 		}
 	}
@@ -230,10 +243,13 @@ func (l *LearnFrom) validate(s *Space, field string) error {
 			scope = "task " + strconv.Quote(l.Task)
 		}
 		return invalid.Errorf(field+".metric", "%s has no metric %q", scope, l.Metric).
-			WithRemedy("one of %s; omit it to use the correct column", strings.Join(append(space.MetricNames(s, l.Task), MetricLoss), ", "))
+			WithRemedy("one of %s; omit it to use the correct column",
+				strings.Join(append(space.MetricNames(s, l.Task), MetricLoss), ", "))
 	case !(l.Importance >= 0 && l.Importance <= maxImportance):
-		return invalid.Errorf(field+".importance", "%v is not an importance", l.Importance).WithRemedy("above 0, at most %g", maxImportance)
+		return invalid.Errorf(field+".importance", "%v is not an importance", l.Importance).
+			WithRemedy("above 0, at most %g", maxImportance)
 	}
+
 	return nil
 }
 
@@ -243,16 +259,22 @@ func (c *Campaign) validateMake(s *Space) error {
 	case len(c.Make) == 0:
 		return nil
 	case c.Policy != "":
-		return invalid.Errorf("policy", "a campaign with a make list cannot have a policy").WithRemedy("remove policy, or make")
+		return invalid.Errorf("policy", "a campaign with a make list cannot have a policy").
+			WithRemedy("remove policy, or make")
 	case len(c.Hold) > 0:
-		return invalid.Errorf("hold", "a campaign with a make list fixes levels in its entries").WithRemedy("move them to where")
+		return invalid.Errorf("hold", "a campaign with a make list fixes levels in its entries").
+			WithRemedy("move them to where")
 	case c.Rounds != 1:
-		return invalid.Errorf("rounds", "%d rounds, but a campaign with a make list has exactly one", c.Rounds).WithRemedy("remove rounds, or make")
+		return invalid.Errorf("rounds", "%d rounds, but a campaign with a make list has exactly one", c.Rounds).
+			WithRemedy("remove rounds, or make")
 	case len(c.LearnFrom) > 0:
-		return invalid.Errorf("learn_from", "a campaign with a make list cannot learn from outcomes").WithRemedy("remove learn_from, or make")
+		return invalid.Errorf("learn_from", "a campaign with a make list cannot learn from outcomes").
+			WithRemedy("remove learn_from, or make")
 	case Requested(c.Make) != c.Samples:
-		return invalid.Errorf("samples", "%d, but the requests sum to %d", c.Samples, Requested(c.Make)).WithRemedy("leave samples out")
+		return invalid.Errorf("samples", "%d, but the requests sum to %d", c.Samples, Requested(c.Make)).
+			WithRemedy("leave samples out")
 	}
+
 	return space.ValidateRequests(s, c.Make)
 }
 

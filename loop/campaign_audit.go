@@ -31,11 +31,15 @@ func (a *Audit) Describe(samples uint64) string {
 	if a == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%.1f%% true positives at 1%% false positives (95%% CI %.1f%% to %.1f%%", 100*a.TPR, 100*a.Lower, 100*a.Upper)
+
+	text := fmt.Sprintf("%.1f%% true positives at 1%% false positives (95%% CI %.1f%% to %.1f%%",
+		100*a.TPR, 100*a.Lower, 100*a.Upper)
 	if a.Bound > 0 {
 		text += fmt.Sprintf(", max_tpr %.4g%%", 100*a.Bound)
 	}
-	text += fmt.Sprintf("); attack %s on %d records of %s and %d of %s", a.Attack, a.Members, a.Protected, a.NonMembers, a.Holdout)
+
+	text += fmt.Sprintf("); attack %s on %d records of %s and %d of %s",
+		a.Attack, a.Members, a.Protected, a.NonMembers, a.Holdout)
 	if a.Samples < samples {
 		text += fmt.Sprintf("; an underestimate, from %d of %d samples", a.Samples, samples)
 	}

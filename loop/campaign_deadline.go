@@ -64,7 +64,12 @@ func (d Deadline) By(created int64) int64 {
 }
 
 // deadlineLayouts lists the accepted layouts of an absolute deadline. All include a time zone, to avoid ambiguity.
-var deadlineLayouts = []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04Z07:00"}
+var deadlineLayouts = []string{
+	time.RFC3339,
+	"2006-01-02T15:04Z07:00",
+	"2006-01-02 15:04:05Z07:00",
+	"2006-01-02 15:04Z07:00",
+}
 
 // ParseDeadline parses a timestamp such as 2027-01-31T18:00Z, or a duration such as 2h, 1h30m or 3d. Errors
 // refer to the field "deadline".
@@ -80,22 +85,34 @@ func ParseDeadline(text string) (Deadline, error) {
 		}
 		return Deadline{At: at.UnixMicro()}, nil
 	}
+
 	// Recognise a timestamp without a time zone, only to give a better error.
-	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", time.DateOnly} {
+	for _, layout := range []string{
+		"2006-01-02T15:04:05",
+		"2006-01-02T15:04",
+		"2006-01-02 15:04:05",
+		"2006-01-02 15:04",
+		time.DateOnly,
+	} {
 		if at, err := time.Parse(layout, text); err == nil {
 			problem := "%q has no time zone"
 			if layout == time.DateOnly {
 				problem = "%q has no time of day and no time zone"
 			}
-			return Deadline{}, invalid.Errorf("deadline", problem, text).WithRemedy("%sZ is in UTC, %s+01:00 an hour ahead of it", at.Format("2006-01-02T15:04"), at.Format("2006-01-02T15:04"))
+			return Deadline{}, invalid.Errorf("deadline", problem, text).
+				WithRemedy("%sZ is in UTC, %s+01:00 an hour ahead of it",
+					at.Format("2006-01-02T15:04"), at.Format("2006-01-02T15:04"))
 		}
 	}
+
 	within, err := ParseSpan(text)
 	switch {
 	case err != nil:
-		return Deadline{}, invalid.Errorf("deadline", "%q is neither a timestamp nor a duration", text).WithRemedy("for example 2027-01-31T18:00Z, or 2h, 1h30m, 3d")
+		return Deadline{}, invalid.Errorf("deadline", "%q is neither a timestamp nor a duration", text).
+			WithRemedy("for example 2027-01-31T18:00Z, or 2h, 1h30m, 3d")
 	case within < time.Second:
-		return Deadline{}, invalid.Errorf("deadline", "%q leaves no time", text).WithRemedy("a second or more, for example 2h")
+		return Deadline{}, invalid.Errorf("deadline", "%q leaves no time", text).
+			WithRemedy("a second or more, for example 2h")
 	case within > MaxWithin:
 		return Deadline{}, invalid.Errorf("deadline", "%q is more than ten years", text)
 	}
@@ -108,11 +125,13 @@ func ParseSpan(text string) (time.Duration, error) {
 	if !found {
 		return time.ParseDuration(text)
 	}
+
 	// Twelve bits allow 4,095 days, which is more than MaxWithin and cannot overflow a Duration.
 	n, err := strconv.ParseUint(days, 10, 12)
 	if err != nil {
 		return 0, fmt.Errorf("days: %w", err)
 	}
+
 	span := time.Duration(n) * 24 * time.Hour
 	if rest == "" {
 		return span, nil
@@ -128,9 +147,11 @@ func ParseSpan(text string) (time.Duration, error) {
 func (c *Campaign) validateScheduling() error {
 	switch d := c.Deadline; {
 	case !c.Priority.Valid():
-		return invalid.Errorf("priority", "%d is not a priority", c.Priority).WithRemedy("%s", strings.Join(Priorities, ", "))
-	case d.At < 0 || d.Within < 0 || d.At > 0 && d.Within > 0 || d.Within > MaxWithin.Microseconds():
-		return invalid.Errorf("deadline", "%+v is not a deadline", d).WithRemedy("a timestamp, or a duration of up to ten years")
+		return invalid.Errorf("priority", "%d is not a priority", c.Priority).
+			WithRemedy("%s", strings.Join(Priorities, ", "))
+	case d.At < 0 || d.Within < 0 || (d.At > 0 && d.Within > 0) || d.Within > MaxWithin.Microseconds():
+		return invalid.Errorf("deadline", "%+v is not a deadline", d).
+			WithRemedy("a timestamp, or a duration of up to ten years")
 	}
 	return nil
 }

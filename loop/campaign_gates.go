@@ -31,19 +31,21 @@ const LikenessGate = "likeness"
 func (c *Campaign) CanTilt(gates []string) bool {
 	return c.TiltBy == "" || slices.ContainsFunc(gates, func(gate string) bool {
 		score, ok := strings.CutPrefix(strings.TrimPrefix(c.TiltBy, "-"), gate+".")
-		return ok && ValidName(score) || c.TiltBy == LikenessGate && gate == LikenessGate
+		return (ok && ValidName(score)) || (c.TiltBy == LikenessGate && gate == LikenessGate)
 	})
 }
 
 func (c *Campaign) validateTiltBy() error {
 	switch {
 	case c.TiltBy == LikenessGate && !c.CanTilt(c.Gates):
-		return invalid.Errorf("tilt_by", "the campaign lacks the gate likeness").WithRemedy("add {likeness: {reference: DATASET}} to its gates")
+		return invalid.Errorf("tilt_by", "the campaign lacks the gate likeness").
+			WithRemedy("add {likeness: {reference: DATASET}} to its gates")
 	case !c.CanTilt(c.Gates):
 		return invalid.Errorf("tilt_by", "%.80q is not a score of one of the campaign's gates", c.TiltBy).
 			WithRemedy("write likeness, GATE.SCORE, or -GATE.SCORE if low scores are better, and list that gate in gates")
 	case c.TiltBy != "" && c.Rounds == 1:
-		return invalid.Errorf("tilt_by", "the campaign has one round, and the first round is never tilted").WithRemedy("use several rounds, such as 4, and no make list")
+		return invalid.Errorf("tilt_by", "the campaign has one round, and the first round is never tilted").
+			WithRemedy("use several rounds, such as 4, and no make list")
 	case c.TiltBy != "" && len(c.LearnFrom) == MaxLearned:
 		return invalid.Errorf("learn_from", "with tilt_by, at most %d entries are allowed", MaxLearned-1)
 	}
@@ -184,21 +186,28 @@ func (g *Gating) Validate(gates []string) error {
 	if g == nil {
 		return nil
 	}
-	if a := g.FalseRejections; a != 0 && !(a >= minFalseRejections && a <= maxFalseRejections) {
+
+	a := g.FalseRejections
+	if a != 0 && !(a >= minFalseRejections && a <= maxFalseRejections) {
 		return invalid.Errorf("false_rejections", "%v is not a false-rejection budget", a).
 			WithRemedy("a share from %g to %g, such as 0.001 for 0.1%%", minFalseRejections, maxFalseRejections)
 	}
+
 	for _, name := range lists.SortedKeys(g.Setups) {
-		i, p := slices.Index(gates, name), g.Setups[name].Parameters
+		i := slices.Index(gates, name)
+		p := g.Setups[name].Parameters
 		switch {
 		case i < 0:
-			return invalid.Errorf("gates", "there are parameters for gate %q, which is not in the list", name).WithRemedy("add the gate, or remove its parameters")
+			return invalid.Errorf("gates", "there are parameters for gate %q, which is not in the list", name).
+				WithRemedy("add the gate, or remove its parameters")
 		case len(p) > MaxGateParameters:
-			return invalid.TooMany(invalid.Index("gates", i)+"."+name, len(p), "bytes of parameters", MaxGateParameters).
+			return invalid.TooMany(invalid.Index("gates", i)+"."+name, len(p),
+				"bytes of parameters", MaxGateParameters).
 				WithRemedy("put large data in a dataset, or in a file that the gate program reads")
 		case len(p) > 0 && (p[0] != '{' || !json.Valid(p)):
 			return invalid.Errorf(invalid.Index("gates", i)+"."+name, "the parameters are not a JSON object")
 		}
 	}
+
 	return nil
 }

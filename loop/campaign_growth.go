@@ -13,7 +13,8 @@ func (c *Campaign) RoundSamples(n int) uint64 {
 		return search.RoundSamples(n)
 	}
 
-	growth, decided := c.growth(), uint64(0)
+	growth := c.growth()
+	decided := uint64(0)
 	for k := 1; ; k++ {
 		next := nextSamples(c.Samples-decided, c.Rounds-k+1, growth)
 		if k >= n {
@@ -40,9 +41,11 @@ func (c *Campaign) growth() float64 {
 	if c.FirstSamples == 0 {
 		return 1
 	}
+
 	// The rounds must sum to this multiple of the first.
 	multiple := float64(c.Samples) / float64(c.FirstSamples)
-	low, high := 1.0, max(1, multiple)
+	low := 1.0
+	high := max(1, multiple)
 	for range 64 {
 		middle := (low + high) / 2
 		if geometricSum(middle, c.Rounds, multiple) <= multiple {
@@ -74,7 +77,8 @@ func nextSamples(remaining uint64, rounds int, growth float64) uint64 {
 func geometricSum(growth float64, rounds int, limit float64) float64 {
 	sum := 0.0
 	for range rounds {
-		if sum = float64(sum*growth) + 1; sum > limit { // not fused, so that it is the same on any machine
+		sum = float64(sum*growth) + 1
+		if sum > limit { // not fused, so that it is the same on any machine
 			break
 		}
 	}

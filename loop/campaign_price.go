@@ -33,9 +33,11 @@ var currencyPattern = regexp.MustCompile(`^[A-Za-z$€£¥]{1,8}$`)
 func (p *Price) validate() error {
 	switch {
 	case !(p.GPUHour >= 0 && p.GPUHour <= maxPrice):
-		return invalid.Errorf("price.gpu_hour", "%v is not a price", p.GPUHour).WithRemedy("above 0, at most %g", maxPrice)
+		return invalid.Errorf("price.gpu_hour", "%v is not a price", p.GPUHour).
+			WithRemedy("above 0, at most %g", maxPrice)
 	case p.Currency != "" && !currencyPattern.MatchString(p.Currency):
-		return invalid.Errorf("price.currency", "%q is not a currency", p.Currency).WithRemedy("up to 8 letters, for example EUR")
+		return invalid.Errorf("price.currency", "%q is not a currency", p.Currency).
+			WithRemedy("up to 8 letters, for example EUR")
 	case p.PerMillion != nil:
 		return p.PerMillion.validate()
 	}
@@ -81,17 +83,22 @@ func (c *Campaign) validateMoney() error {
 	case !(c.Money >= 0 && c.Money <= MaxMoney):
 		return invalid.Errorf("money", "%v is not an amount", c.Money).WithRemedy("above 0, at most %g", MaxMoney)
 	case c.Money == 0 && c.ByMoney:
-		return invalid.Errorf("samples", "the campaign has no sample limit and no money limit").WithRemedy("set samples, money, or both")
+		return invalid.Errorf("samples", "the campaign has no sample limit and no money limit").
+			WithRemedy("set samples, money, or both")
 	case c.Money == 0:
 		return nil
 	case !c.Price.Known():
-		return invalid.Errorf("money", "a limit of %v is set, but the campaign has no price", c.Money).WithRemedy("set price, for example {gpu_hour: 2.50, currency: EUR}")
+		return invalid.Errorf("money", "a limit of %v is set, but the campaign has no price", c.Money).
+			WithRemedy("set price, for example {gpu_hour: 2.50, currency: EUR}")
 	case c.Samples == 0:
-		return invalid.Errorf("money", "money limits training samples, but the campaign requests none").WithRemedy("leave it out")
+		return invalid.Errorf("money", "money limits training samples, but the campaign requests none").
+			WithRemedy("leave it out")
 	case c.Rounds == 1:
-		return invalid.Errorf("money", "money cannot limit a single round: the cost of a sample is known only after the first round").
+		return invalid.Errorf("money",
+			"money cannot limit a single round: the cost of a sample is known only after the first round").
 			WithRemedy("use several rounds, or omit money")
 	}
+
 	return nil
 }
 
@@ -107,21 +114,26 @@ func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, ro
 	if c.ByMoney {
 		wanted.Samples = max(wanted.Samples, c.Samples)
 	}
-	decided, roundsLeft := progress.Decided, wanted.Rounds-progress.Round
+
+	decided := progress.Decided
+	roundsLeft := wanted.Rounds - progress.Round
 	requested := float64(wanted.Samples - min(wanted.Samples, decided))
 	if !c.ByMoney {
 		roundsLeft = int(min(float64(roundsLeft), requested)) // each round needs a sample
 	}
+
 	sampleCost := statistics.Ratio(progress.Money, float64(progress.Samples+progress.Evaluation))
 	if c.Money == 0 || roundsLeft < 1 || !(sampleCost > 0) {
 		return c.Samples, c.Rounds, ""
 	}
-	// affordable is how many more samples, of training and evaluation together, the remaining money buys. minPerRound is
-	// the fewest training samples that make a round worthwhile: as many as its evaluation samples, unless the user
+
+	// affordable is how many more samples, of training and evaluation together, the remaining money buys. minPerRound
+	// is the fewest training samples that make a round worthwhile: as many as its evaluation samples, unless the user
 	// requested smaller rounds.
 	affordable := max(0, (c.Money-progress.Money)/sampleCost)
 	minPerRound := max(1, min(float64(c.Evaluation.Samples()), requested/float64(roundsLeft)))
 	spent := c.Price.Amount(progress.Money) + " of " + c.Price.Amount(c.Money) + " are spent"
+
 	// Drop rounds until what their evaluation samples leave is enough for their training samples. A single round needs
 	// only one.
 	for ; roundsLeft > 0; roundsLeft-- {
@@ -132,18 +144,24 @@ func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, ro
 		case !c.ByMoney:
 			trainingSamples = min(trainingSamples, requested)
 		}
+
 		// The total must stay below MaxQuota.
-		samples, rounds = decided+uint64(min(trainingSamples, float64(MaxQuota-1-min(decided, MaxQuota-1)))), progress.Round+roundsLeft
+		samples = decided + uint64(min(trainingSamples, float64(MaxQuota-1-min(decided, MaxQuota-1))))
+		rounds = progress.Round + roundsLeft
+
 		// Costs vary from round to round. A change of less than 1% of the remaining samples is ignored, except for the
 		// last round.
 		change := math.Abs(float64(samples) - float64(c.Samples))
-		if rounds == c.Rounds && (change == 0 || roundsLeft > 1 && change <= .01*float64(samples-decided)) {
+		if rounds == c.Rounds && (change == 0 || (roundsLeft > 1 && change <= .01*float64(samples-decided))) {
 			return c.Samples, c.Rounds, ""
 		}
-		return samples, rounds, "money: " + spent + ", and a sample costs " + c.Price.Amount(sampleCost) + ": the rest pays for " +
+		return samples, rounds, "money: " + spent + ", and a sample costs " + c.Price.Amount(sampleCost) +
+			": the rest pays for " +
 			strconv.FormatUint(samples-decided, 10) + " training samples more, with what is made to evaluate them"
 	}
-	return decided, progress.Round, "money: " + spent + ", and the rest does not pay for another round, at " + c.Price.Amount(sampleCost) + " a sample"
+
+	return decided, progress.Round, "money: " + spent +
+		", and the rest does not pay for another round, at " + c.Price.Amount(sampleCost) + " a sample"
 }
 
 // Extent is the size of a campaign: its total training samples and its number of rounds.

@@ -26,7 +26,8 @@ func (c *Campaign) validateSearch() error {
 	case c.SearchSamples == 0 && c.SearchRounds == 0:
 		return nil
 	case len(c.Make) > 0:
-		return invalid.Errorf("search", "a campaign with a make list cannot search").WithRemedy("remove search, or make")
+		return invalid.Errorf("search", "a campaign with a make list cannot search").
+			WithRemedy("remove search, or make")
 	case len(c.LearnFrom) == 0 && c.TiltBy == "":
 		return invalid.Errorf("search", "nothing steers the search").WithRemedy("set learn_from or tilt_by")
 	case c.Money != 0:
@@ -44,5 +45,6 @@ func (c *Campaign) validateSearch() error {
 		return invalid.Errorf("rounds", "no round follows the %d of the search", c.SearchRounds).
 			WithRemedy("request more rounds")
 	}
+
 	return nil
 }

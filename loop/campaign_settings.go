@@ -46,7 +46,8 @@ func checkSetting(field, name, value string) error {
 	case !ValidName(name):
 		return invalid.NotAName(field, name).WithRemedy(invalid.NameRule)
 	case len(value) > maxSettingBytes || !utf8.ValidString(value):
-		return invalid.Errorf(field, "a value of %d bytes", len(value)).WithRemedy("text of at most %d bytes", maxSettingBytes)
+		return invalid.Errorf(field, "a value of %d bytes", len(value)).
+			WithRemedy("text of at most %d bytes", maxSettingBytes)
 	}
 	return nil
 }
@@ -56,6 +57,7 @@ func (c Choices) Validate() error {
 	if len(c) > maxSettings {
 		return invalid.TooMany("settings", len(c), "settings", maxSettings)
 	}
+
 	for _, name := range lists.SortedKeys(c) {
 		if len(c[name]) > maxChoices {
 			return invalid.TooMany("settings."+name, len(c[name]), "values to choose from", maxChoices)
@@ -73,7 +75,8 @@ func (c Choices) Validate() error {
 // Have reports whether the choices allow every setting and value in s.
 func (c Choices) Have(s Settings) bool {
 	for name, value := range s {
-		if values, ok := c[name]; !ok || len(values) > 0 && !slices.Contains(values, value) {
+		values, ok := c[name]
+		if !ok || (len(values) > 0 && !slices.Contains(values, value)) {
 			return false
 		}
 	}
@@ -85,17 +88,22 @@ func (c Choices) Allow(generator string, s Settings) *Error {
 	if c.Have(s) {
 		return nil
 	}
+
 	for _, name := range lists.SortedKeys(s) {
 		values, ok := c[name]
 		switch field := "settings." + name; {
 		case !ok && len(c) == 0:
-			return invalid.Errorf(field, "generator %q has no settings", generator).WithRemedy("remove it, or have the generator declare it")
+			return invalid.Errorf(field, "generator %q has no settings", generator).
+				WithRemedy("remove it, or have the generator declare it")
 		case !ok:
-			return invalid.Errorf(field, "generator %q has no such setting", generator).WithRemedy("it has %s", strings.Join(lists.SortedKeys(c), ", "))
+			return invalid.Errorf(field, "generator %q has no such setting", generator).
+				WithRemedy("it has %s", strings.Join(lists.SortedKeys(c), ", "))
 		case len(values) > 0 && !slices.Contains(values, s[name]):
-			return invalid.Errorf(field, "generator %q does not know the value %q", generator, s[name]).WithRemedy("%s", oneOf(values))
+			return invalid.Errorf(field, "generator %q does not know the value %q", generator, s[name]).
+				WithRemedy("%s", oneOf(values))
 		}
 	}
+
 	return nil
 }
 

@@ -19,8 +19,8 @@ type SettingsRule struct {
 	Settings Settings `json:"settings"`
 }
 
-// SettingsRules are applied in order to a campaign's settings, so that a later rule overrides an earlier one. A sample's
-// settings therefore follow from its name, like its scenario.
+// SettingsRules are applied in order to a campaign's settings, so that a later rule overrides an earlier one. A
+// sample's settings therefore follow from its name, like its scenario.
 type SettingsRules []SettingsRule
 
 const maxSettingsRules = 32
@@ -49,10 +49,11 @@ func (rules SettingsRules) Within(base Settings, c *Component) Settings {
 	if len(rules) == 0 || c == nil {
 		return base
 	}
+
 	fixed := c.Fixed()
 	return rules.summarise(base, func(r *SettingsRule) (some, all bool) {
-		// The rule covers none of the component's samples if, for some factor, their ranges of levels do not overlap. It
-		// covers all of them if the component's fixed levels lie within its slice.
+		// The rule covers none of the component's samples if, for some factor, their ranges of levels do not overlap.
+		// It covers all of them if the component's fixed levels lie within its slice.
 		disjoint := slices.ContainsFunc(r.Slice, func(p Predicate) bool {
 			q := fixed.Of(p.Factor)
 			return q != nil && (q.Last() < p.Level || p.Last() < q.Level)
@@ -106,14 +107,17 @@ func (rules SettingsRules) validate(s *Space, base Settings) error {
 	if len(rules) > maxSettingsRules {
 		return invalid.TooMany("settings_for", len(rules), "entries", maxSettingsRules)
 	}
+
 	for i, r := range rules {
 		switch field := invalid.Index("settings_for", i); {
 		case r.Split != "" && r.Split != Train.String() && r.Split != Evaluation.String():
 			return invalid.Errorf(field+".split", "%q is not a split", r.Split).WithRemedy("train or evaluation")
 		case r.Split == "" && len(r.Slice) == 0:
-			return invalid.Errorf(field, "it has neither a split nor a slice").WithRemedy("add one, or move these settings to the key settings")
+			return invalid.Errorf(field, "it has neither a split nor a slice").
+				WithRemedy("add one, or move these settings to the key settings")
 		case len(r.Settings) == 0:
-			return invalid.Errorf(field+".settings", "it changes no setting").WithRemedy("for example {fidelity: final}")
+			return invalid.Errorf(field+".settings", "it changes no setting").
+				WithRemedy("for example {fidelity: final}")
 		default:
 			if err := space.ValidatePredicates(s, field+".slice", r.Slice); err != nil {
 				return err
@@ -125,6 +129,7 @@ func (rules SettingsRules) validate(s *Space, base Settings) error {
 			}
 		}
 	}
+
 	if n := len(rules.Overall(base)); n > maxSettings {
 		return invalid.TooMany("settings_for", n, "settings in all", maxSettings)
 	}

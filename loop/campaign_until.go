@@ -63,8 +63,10 @@ const (
 func (u *Until) validate(field string, s *Space) error {
 	count := func(set ...bool) int { return lists.Count(set, func(is bool) bool { return is }) }
 	if set := count(u.Failure != nil, u.Gain != nil, u.Plateau != nil, u.Spend != nil, u.Date != ""); set != 1 {
-		return invalid.Errorf(field, "a condition must have exactly one key, got %d", set).WithRemedy("failure, gain, plateau, spend or date; list several conditions to stop at the first that holds")
+		return invalid.Errorf(field, "a condition must have exactly one key, got %d", set).
+			WithRemedy("failure, gain, plateau, spend or date; list several conditions to stop at the first that holds")
 	}
+
 	switch {
 	case u.Failure != nil:
 		f := u.Failure
@@ -73,36 +75,46 @@ func (u *Until) validate(field string, s *Space) error {
 				return err
 			}
 		}
+
 		if !(f.AtMost > 0 && f.AtMost < 1) {
-			return invalid.Errorf(field+".failure.at_most", "%v is not a failure rate", f.AtMost).WithRemedy("above 0, below 1")
+			return invalid.Errorf(field+".failure.at_most", "%v is not a failure rate", f.AtMost).
+				WithRemedy("above 0, below 1")
 		}
 		if !(f.Confidence >= .5 && f.Confidence < 1) {
-			return invalid.Errorf(field+".failure.confidence", "%v is not a confidence", f.Confidence).WithRemedy("0.5 to below 1")
+			return invalid.Errorf(field+".failure.confidence", "%v is not a confidence", f.Confidence).
+				WithRemedy("0.5 to below 1")
 		}
 	case u.Gain != nil:
 		g := u.Gain
-		if count(g.Samples > 0, g.GPUHours > 0, g.Money > 0) != 1 || !(g.GPUHours >= 0 && g.GPUHours <= 1e9) || !(g.Money >= 0 && g.Money <= MaxMoney) {
-			return invalid.Errorf(field+".gain", "invalid investment: samples %d, gpu_hours %v, money %v", g.Samples, g.GPUHours, g.Money).
+		if count(g.Samples > 0, g.GPUHours > 0, g.Money > 0) != 1 || !(g.GPUHours >= 0 && g.GPUHours <= 1e9) ||
+			!(g.Money >= 0 && g.Money <= MaxMoney) {
+			return invalid.Errorf(field+".gain", "invalid investment: samples %d, gpu_hours %v, money %v",
+				g.Samples, g.GPUHours, g.Money).
 				WithRemedy("set one of samples, gpu_hours and money, above 0")
 		}
+
 		if !(g.Below > 0 && g.Below < 1) {
-			return invalid.Errorf(field+".gain.below", "%v is not a valid decrease in the failure rate", g.Below).WithRemedy("above 0, below 1: 0.001 is a tenth of a point")
+			return invalid.Errorf(field+".gain.below", "%v is not a valid decrease in the failure rate", g.Below).
+				WithRemedy("above 0, below 1: 0.001 is a tenth of a point")
 		}
 	case u.Plateau != nil:
 		if n := u.Plateau.Versions; n < 1 || n > maxPlateau {
 			return invalid.Errorf(field+".plateau.versions", "%d versions", n).WithRemedy("1 to %d", maxPlateau)
 		}
 	case u.Spend != nil:
-		h, m := u.Spend.GPUHours, u.Spend.Money
+		h := u.Spend.GPUHours
+		m := u.Spend.Money
 		if (h > 0) == (m > 0) || !(h >= 0 && h <= 1e9) || !(m >= 0 && m <= MaxMoney) {
 			return invalid.Errorf(field+".spend", "invalid limit: gpu_hours %v, money %v", h, m).
 				WithRemedy("set one of gpu_hours, at most 1e9, and money, at most %g", MaxMoney)
 		}
 	default:
 		if _, ok := space.ParseDay(u.Date); !ok {
-			return invalid.Errorf(field+".date", "%q is not a day", u.Date).WithRemedy("YYYY-MM-DD, for example 2027-01-31")
+			return invalid.Errorf(field+".date", "%q is not a day", u.Date).
+				WithRemedy("YYYY-MM-DD, for example 2027-01-31")
 		}
 	}
+
 	return nil
 }
 
@@ -186,7 +198,8 @@ func (u *Until) stopReason(i int, s *Space, price *Price, progress *Progress) st
 		return u.Plateau.stopReason(progress)
 	case u.Spend != nil && u.Spend.Money > 0:
 		if progress.Money >= u.Spend.Money {
-			return fmt.Sprintf("%s are spent of the %s that may be", price.Amount(progress.Money), price.Amount(u.Spend.Money))
+			return fmt.Sprintf("%s are spent of the %s that may be",
+				price.Amount(progress.Money), price.Amount(u.Spend.Money))
 		}
 	case u.Spend != nil:
 		if hours := progress.Millis / millisPerHour; hours >= u.Spend.GPUHours {
@@ -195,6 +208,7 @@ func (u *Until) stopReason(i int, s *Space, price *Price, progress *Progress) st
 	case u.Over(progress.Day):
 		return "the last day, " + u.Date + ", is over"
 	}
+
 	return ""
 }
 
@@ -203,11 +217,15 @@ const (
 )
 
 func (f *UntilFailure) stopReason(i int, s *Space, progress *Progress) string {
-	rate, upper := 0.0, 0.0 // the highest failure rate and upper confidence bound of any model line
+	// The highest failure rate and upper confidence bound of any model line.
+	rate := 0.0
+	upper := 0.0
 	for _, line := range progress.Lines {
 		p := line.Slices[i]
-		rate, upper = max(rate, p.Rate), max(upper, statistics.AtMost(p.Rate, p.Effective, f.Confidence))
+		rate = max(rate, p.Rate)
+		upper = max(upper, statistics.AtMost(p.Rate, p.Effective, f.Confidence))
 	}
+
 	if upper > f.AtMost {
 		return ""
 	}
@@ -219,53 +237,73 @@ func (g *UntilGain) stopReason(price *Price, progress *Progress) string {
 	extraSamples := g.Samples
 	investment := fmt.Sprintf("%d samples more", extraSamples)
 	if g.Samples == 0 {
-		// The investment is generator time or money. Convert it to training samples at their cost so far, which includes
-		// the cost of evaluation.
-		planned, spent := g.GPUHours*millisPerHour, progress.Millis
+		// The investment is generator time or money. Convert it to training samples at their cost so far, which
+		// includes the cost of evaluation.
+		planned := g.GPUHours * millisPerHour
+		spent := progress.Millis
 		if g.Money > 0 {
-			planned, spent = g.Money, progress.Money
+			planned = g.Money
+			spent = progress.Money
 		}
 		if progress.Samples == 0 || !(spent > 0) {
 			return ""
 		}
+
 		extraSamples = uint64(min(planned/spent*float64(progress.Samples), float64(MaxQuota)))
-		if investment = fmt.Sprintf("%.3g GPU hours more (%d samples)", g.GPUHours, extraSamples); g.Money > 0 {
+		investment = fmt.Sprintf("%.3g GPU hours more (%d samples)", g.GPUHours, extraSamples)
+		if g.Money > 0 {
 			investment = fmt.Sprintf("%s more (%d samples)", price.Amount(g.Money), extraSamples)
 		}
 	}
+
 	// The condition holds only if every model line's learning curve can be fitted, and promises too small a gain.
 	maxGain := 0.0
 	for _, line := range progress.Lines {
 		points := make([]CurvePoint, len(line.Versions))
 		for i, v := range line.Versions {
 			rows := int64(v.Effective)
-			points[i] = CurvePoint{Samples: v.Samples, Rows: rows, Groups: rows, Failures: min(rows, int64(v.Rate*v.Effective+.5))}
+			points[i] = CurvePoint{
+				Samples:  v.Samples,
+				Rows:     rows,
+				Groups:   rows,
+				Failures: min(rows, int64(v.Rate*v.Effective+.5)),
+			}
 		}
+
 		forecast := Extrapolate(points, extraSamples)
 		if !forecast.Enough || forecast.Gain.Expected >= g.Below {
 			return ""
 		}
 		maxGain = max(maxGain, forecast.Gain.Expected)
 	}
-	return fmt.Sprintf("%s are expected to lower the failure rate by %s, less than %s", investment, display.Percent(maxGain), display.Percent(g.Below))
+
+	return fmt.Sprintf("%s are expected to lower the failure rate by %s, less than %s",
+		investment, display.Percent(maxGain), display.Percent(g.Below))
 }
 
 func (p *UntilPlateau) stopReason(progress *Progress) string {
 	for _, line := range progress.Lines {
 		// A version without evidence cannot be the best one.
-		versions := slices.DeleteFunc(slices.Clone(line.Versions), func(v VersionProgress) bool { return v.Effective <= 0 })
+		versions := slices.DeleteFunc(slices.Clone(line.Versions), func(v VersionProgress) bool {
+			return v.Effective <= 0
+		})
+
 		// Compare each of the newest p.Versions with the best of the versions before them, of which there must be one.
 		cut := len(versions) - p.Versions
 		if cut < 1 {
 			return ""
 		}
-		best := slices.MinFunc(versions[:cut], func(a, b VersionProgress) int { return cmp.Compare(a.Rate, b.Rate) }).Proportion
+
+		best := slices.MinFunc(versions[:cut], func(a, b VersionProgress) int {
+			return cmp.Compare(a.Rate, b.Rate)
+		}).Proportion
 		for _, v := range versions[cut:] {
 			if v.Rate < best.Rate-standardError(best, v.Proportion) {
 				return ""
 			}
 		}
 	}
+
 	return fmt.Sprintf("none of the %d newest versions is better than the best before them", p.Versions)
 }
 
@@ -287,17 +325,22 @@ func (c *Campaign) validateUntil(s *Space) error {
 		return invalid.TooMany("until", len(c.Until), "conditions", MaxUntil)
 	}
 	if len(c.Until) > 0 && len(c.Make) > 0 {
-		return invalid.Errorf("until", "a campaign with a make list has one round and cannot stop early").WithRemedy("leave until out")
+		return invalid.Errorf("until", "a campaign with a make list has one round and cannot stop early").
+			WithRemedy("leave until out")
 	}
 	if len(c.Until) > 0 && len(c.LearnFrom) == 0 {
-		return invalid.Errorf("until", "stopping conditions need a model line, but the campaign learns from none").WithRemedy("name one under learn_from")
+		return invalid.Errorf("until", "stopping conditions need a model line, but the campaign learns from none").
+			WithRemedy("name one under learn_from")
 	}
+
 	for i := range c.Until {
 		if err := c.Until[i].validate(invalid.Index("until", i), s); err != nil {
 			return err
 		}
 		if m := c.Until[i].money(); m > 0 && !c.Price.Known() {
-			return invalid.Errorf(invalid.Index("until", i), "the condition has a money amount of %v, but the campaign has no price", m).WithRemedy("set price, for example {gpu_hour: 2.50, currency: EUR}")
+			return invalid.Errorf(invalid.Index("until", i),
+				"the condition has a money amount of %v, but the campaign has no price", m).
+				WithRemedy("set price, for example {gpu_hour: 2.50, currency: EUR}")
 		}
 	}
 	return nil

@@ -135,8 +135,15 @@ func (d *DecidedRound) BudgetOf(c *Campaign) Budget {
 	if d.Budget != nil {
 		return *d.Budget
 	}
-	return Budget{Campaign: c.Name, Number: d.Round.Number, Train: d.Round.Quota(Train), Evaluation: c.Evaluation,
-		QuotaBy: c.QuotaBy, Make: c.Make}
+
+	return Budget{
+		Campaign:   c.Name,
+		Number:     d.Round.Number,
+		Train:      d.Round.Quota(Train),
+		Evaluation: c.Evaluation,
+		QuotaBy:    c.QuotaBy,
+		Make:       c.Make,
+	}
 }
 
 // EvidenceQuery asks a view for evidence.

@@ -195,21 +195,28 @@ func (d *Delivery) Validate() error {
 		return invalid.Errorf("samples", "%d rows for a unit of %d samples", len(d.Samples), d.Unit.Count).
 			WithRemedy("every sample of a unit needs a row, even a failed one")
 	}
+
 	end := int64(0)
 	for i, s := range d.Samples {
 		if want := d.Unit.First + uint64(i); s.Index != want {
-			return invalid.Errorf(invalid.Index("samples", i)+".index", "%d; the unit's next index is %d", s.Index, want)
+			return invalid.Errorf(invalid.Index("samples", i)+".index", "%d; the unit's next index is %d",
+				s.Index, want)
 		}
+
 		if s.Error != "" && (s.Length != 0 || len(s.Error) > MaxSampleError) {
-			return invalid.Errorf(invalid.Index("samples", i)+".error", "an error of %d bytes for a sample of %d bytes", len(s.Error), s.Length).
+			return invalid.Errorf(invalid.Index("samples", i)+".error",
+				"an error of %d bytes for a sample of %d bytes", len(s.Error), s.Length).
 				WithRemedy("a sample that failed has no bytes, and an error of at most %d", MaxSampleError)
 		}
-		if s.Offset < end || s.Length <= 0 && s.Error == "" || s.Length > MaxSampleBytes {
-			return invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d are out of order or out of bounds", s.Offset, s.Length).
+
+		if s.Offset < end || (s.Length <= 0 && s.Error == "") || s.Length > MaxSampleBytes {
+			return invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d are out of order or out of bounds",
+				s.Offset, s.Length).
 				WithRemedy("samples must be consecutive and have 1 to %d bytes", MaxSampleBytes)
 		}
 		end = s.Offset + s.Length
 	}
+
 	return nil
 }
 

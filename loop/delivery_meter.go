@@ -18,7 +18,9 @@ type Meter struct {
 // Validate rejects a reading that is out of bounds.
 func (m *Meter) Validate() error {
 	if m.Process == "" || len(m.Process) > 64 || m.Loading < 0 || m.Millis < m.Loading || m.Millis > 1<<48 {
-		return invalid.Errorf("meter", "%d milliseconds, %d of them for loading, of the process %.70q are out of bounds", m.Millis, m.Loading, m.Process)
+		return invalid.Errorf("meter",
+			"%d milliseconds, %d of them for loading, of the process %.70q are out of bounds",
+			m.Millis, m.Loading, m.Process)
 	}
 	return m.Usage.Validate()
 }

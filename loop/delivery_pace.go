@@ -34,7 +34,8 @@ func (p *Pace) Validate() error {
 	if !ValidName(p.Generator) {
 		return invalid.NotAName("generator", p.Generator)
 	}
-	if p.Samples < 1 || p.Samples > maxPaceSamples || p.Millis < 1 || p.Millis > maxPaceMillis || p.Loading < 0 || p.Loading > maxPaceMillis {
+	if p.Samples < 1 || p.Samples > maxPaceSamples || p.Millis < 1 || p.Millis > maxPaceMillis ||
+		p.Loading < 0 || p.Loading > maxPaceMillis {
 		return invalid.Errorf("pace", "%d samples in %d ms, and %d ms of loading", p.Samples, p.Millis, p.Loading)
 	}
 	return p.Settings.validate()
@@ -52,8 +53,18 @@ const paceWindow = 5
 // Add records a unit's duration in an exponential moving average. At MaxPaces, a new entry evicts the least recently
 // updated one.
 func (p *Paces) Add(generator string, settings Settings, samples int, millis, loading int64) {
-	updated := Pace{Generator: generator, Settings: settings, Samples: samples, Millis: max(millis, 1), Loading: loading}
-	if i := slices.IndexFunc(*p, func(old Pace) bool { return old.Generator == generator && maps.Equal(old.Settings, settings) }); i >= 0 {
+	updated := Pace{
+		Generator: generator,
+		Settings:  settings,
+		Samples:   samples,
+		Millis:    max(millis, 1),
+		Loading:   loading,
+	}
+
+	i := slices.IndexFunc(*p, func(old Pace) bool {
+		return old.Generator == generator && maps.Equal(old.Settings, settings)
+	})
+	if i >= 0 {
 		old := (*p)[i]
 		// Carry over all but 1/paceWindow of the old samples, rounded up, at their mean duration.
 		carriedSamples := (old.Samples*(paceWindow-1) + paceWindow - 1) / paceWindow

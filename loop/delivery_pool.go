@@ -25,7 +25,8 @@ func (p *Pool) Validate() error {
 	case !(p.Price >= 0 && p.Price <= maxPrice):
 		return invalid.Errorf("price", "%v is not a valid hourly price", p.Price).WithRemedy("0 to %g", maxPrice)
 	case !(p.Preemptions >= 0 && p.Preemptions <= maxPreemptions):
-		return invalid.Errorf("preemptions", "%v is not a valid number of preemptions per hour", p.Preemptions).WithRemedy("0 to %d, for example 0.05 for once in twenty hours", maxPreemptions)
+		return invalid.Errorf("preemptions", "%v is not a valid number of preemptions per hour", p.Preemptions).
+			WithRemedy("0 to %d, for example 0.05 for once in twenty hours", maxPreemptions)
 	}
 	return nil
 }

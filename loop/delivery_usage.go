@@ -27,12 +27,14 @@ func (u Usage) Validate() error {
 	if len(u) > MaxUsageNames {
 		return invalid.TooMany("usage", len(u), "names", MaxUsageNames)
 	}
+
 	for _, name := range lists.SortedKeys(u) {
 		if err := checkUsageName("usage", name); err != nil {
 			return err
 		}
 		if u[name] > MaxUsageAmount {
-			return invalid.Errorf("usage."+name, "%d is too large", u[name]).WithRemedy("at most %d", uint64(MaxUsageAmount))
+			return invalid.Errorf("usage."+name, "%d is too large", u[name]).
+				WithRemedy("at most %d", uint64(MaxUsageAmount))
 		}
 	}
 	return nil
@@ -40,7 +42,8 @@ func (u Usage) Validate() error {
 
 func checkUsageName(field, name string) error {
 	if !usageName.MatchString(name) {
-		return invalid.Errorf(field, "%.40q is not a name", name).WithRemedy("a letter, then letters, digits, '_', '.' or '-', as in input_tokens")
+		return invalid.Errorf(field, "%.40q is not a name", name).
+			WithRemedy("a letter, then letters, digits, '_', '.' or '-', as in input_tokens")
 	}
 	return nil
 }
@@ -51,10 +54,12 @@ func (u Usage) Plus(other Usage) Usage {
 	if len(other) == 0 {
 		return u
 	}
+
 	sum := make(Usage, len(u)+len(other))
 	maps.Copy(sum, u)
 	for _, name := range lists.SortedKeys(other) {
-		if _, known := sum[name]; other[name] > 0 && (known || len(sum) < MaxUsageNames) {
+		_, known := sum[name]
+		if other[name] > 0 && (known || len(sum) < MaxUsageNames) {
 			sum[name] = min(sum[name]+min(other[name], MaxUsageAmount), MaxUsageAmount)
 		}
 	}
@@ -69,14 +74,17 @@ const maxUsagePrice = 1e9
 
 func (p UsagePrices) validate() error {
 	if len(p) == 0 || len(p) > MaxUsageNames {
-		return invalid.Errorf("price.per_million", "%d prices", len(p)).WithRemedy("1 to %d, for example {input_tokens: 0.15}", MaxUsageNames)
+		return invalid.Errorf("price.per_million", "%d prices", len(p)).
+			WithRemedy("1 to %d, for example {input_tokens: 0.15}", MaxUsageNames)
 	}
+
 	for _, name := range lists.SortedKeys(p) {
 		if err := checkUsageName("price.per_million", name); err != nil {
 			return err
 		}
 		if !(p[name] >= 0 && p[name] <= maxUsagePrice) {
-			return invalid.Errorf("price.per_million."+name, "%v is not a price", p[name]).WithRemedy("0 to %g", maxUsagePrice)
+			return invalid.Errorf("price.per_million."+name, "%v is not a price", p[name]).
+				WithRemedy("0 to %g", maxUsagePrice)
 		}
 	}
 	return nil

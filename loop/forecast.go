@@ -121,12 +121,17 @@ func Extrapolate(points []CurvePoint, extraSamples uint64) Forecast {
 // Sentence describes the forecast in prose.
 func (f *Forecast) Sentence(name string) string {
 	if !f.Enough {
-		return fmt.Sprintf("%s: too little evidence for a curve, which takes %d sealed versions with ever more samples, and %d rows.",
+		return fmt.Sprintf(
+			"%s: too little evidence for a curve, which takes %d sealed versions with ever more samples, and %d rows.",
 			name, curveVersions, curveRows)
 	}
-	sentence := fmt.Sprintf("%s fails %s of the time now (90%% interval %s to %s). If it goes on so, %d more samples of it make that %s, and %d would make it %s (%s to %s).",
-		name, display.Percent(f.Now.Expected), display.Percent(f.Now.Lower), display.Percent(f.Now.Upper), f.More, display.Percent(f.Then.Expected),
+
+	sentence := fmt.Sprintf(
+		"%s fails %s of the time now (90%% interval %s to %s). If it goes on so, %d more samples of it make that %s, and %d would make it %s (%s to %s).",
+		name, display.Percent(f.Now.Expected), display.Percent(f.Now.Lower),
+		display.Percent(f.Now.Upper), f.More, display.Percent(f.Then.Expected),
 		BestSamples, display.Percent(f.Best.Expected), display.Percent(f.Best.Lower), display.Percent(f.Best.Upper))
+
 	switch f.Outlook {
 	case Pays:
 		sentence += " More of it pays."

@@ -51,17 +51,25 @@ func newCurve(points []CurvePoint) *curve {
 		c.successes = append(c.successes, effective*(1-rate))
 		rows += effective
 	}
+
 	if cut := len(samples) - curveWindow; cut > 0 {
-		samples, c.failures, c.successes = samples[cut:], c.failures[cut:], c.successes[cut:]
+		samples = samples[cut:]
+		c.failures = c.failures[cut:]
+		c.successes = c.successes[cut:]
 	}
+
 	if len(samples) < curveVersions || rows < curveRows {
 		return nil
 	}
-	c.first, c.last = slices.Min(samples), slices.Max(samples)
+
+	c.first = slices.Min(samples)
+	c.last = slices.Max(samples)
+
 	// Versions trained on nearly the same number of samples do not show the effect of more samples.
 	if c.last+1 < 1.5*(c.first+1) {
 		return nil
 	}
+
 	// Down-weight the older versions.
 	weight := 1.0
 	for j := range slices.Backward(samples) {
@@ -84,14 +92,17 @@ func (c *curve) rates() (rates [gridRates]float64) {
 
 // cells calls f with every cell of the grid, in order, and with its prior.
 func (c *curve) cells(f func(i int, r, floor, b, prior float64)) {
-	rates, i := c.rates(), 0
+	rates := c.rates()
+	i := 0
 	for e := range gridExponents {
 		// b is log-uniform from .05 to 2. The floors are evenly spaced below 1, and the last is 1: the flat curve.
 		b := .05 * math.Pow(40, (float64(e)+.5)/gridExponents)
 		for l := range gridFloors {
-			floor, prior := (float64(l)+.5)/(gridFloors-1), (1-flatPrior)/(gridFloors-1)
+			floor := (float64(l) + .5) / (gridFloors - 1)
+			prior := (1 - flatPrior) / (gridFloors - 1)
 			if l == gridFloors-1 {
-				floor, prior = 1, flatPrior
+				floor = 1
+				prior = flatPrior
 			}
 			for _, r := range rates {
 				f(i, r, floor, b, prior)
@@ -103,7 +114,8 @@ func (c *curve) cells(f func(i int, r, floor, b, prior float64)) {
 
 // fit computes the posterior, repeatedly narrowing the grid's rate axis to where the posterior has mass.
 func (c *curve) fit() {
-	c.low, c.high = 0, math.Pi/2
+	c.low = 0
+	c.high = math.Pi / 2
 	for range 4 {
 		c.computePosterior()
 		const negligible = 1e-6 // relative to the peak of the rate's marginal
@@ -113,19 +125,24 @@ func (c *curve) fit() {
 			marginal[i%gridRates] += w
 			peak = max(peak, marginal[i%gridRates])
 		}
+
 		// Find the range of rates with mass. If it and a margin of one step on each side span half of the axis, the
 		// resolution is good enough. Otherwise zoom in on it.
-		first, last := gridRates, 0
+		first := gridRates
+		last := 0
 		for t, w := range marginal {
 			if w > negligible*peak {
-				first, last = min(first, t), t
+				first = min(first, t)
+				last = t
 			}
 		}
+
 		if 2*(last-first+3) >= gridRates {
 			return
 		}
 		width := (c.high - c.low) / gridRates
-		c.low, c.high = max(0, c.low+width*float64(first-1)), min(math.Pi/2, c.low+width*float64(last+2))
+		c.high = min(math.Pi/2, c.low+width*float64(last+2))
+		c.low = max(0, c.low+width*float64(first-1))
 	}
 	c.computePosterior()
 }
@@ -133,10 +150,13 @@ func (c *curve) fit() {
 // computePosterior computes the posterior on the current grid.
 func (c *curve) computePosterior() {
 	c.weight = make([]float64, gridExponents*gridFloors*gridRates)
+
 	// First pass: store each cell's log-likelihood in weight, and take χ² at the best cell. powers holds exp(-b·x) of
 	// each version, and is recomputed only when b changes.
 	powers := make([]float64, len(c.x))
-	lastExponent, maxLogLikelihood, chi := math.NaN(), math.Inf(-1), 0.0
+	lastExponent := math.NaN()
+	maxLogLikelihood := math.Inf(-1)
+	chi := 0.0
 	c.cells(func(i int, r, floor, b, _ float64) {
 		if b != lastExponent {
 			for j, x := range c.x {
@@ -144,18 +164,24 @@ func (c *curve) computePosterior() {
 			}
 			lastExponent = b
 		}
+
 		logLikelihood := 0.0
 		for j, power := range powers {
 			p := min(r*(floor+(1-floor)*power), almostOne)
 			logLikelihood += c.failures[j]*math.Log(p) + c.successes[j]*math.Log1p(-p)
 		}
-		if c.weight[i] = logLikelihood; logLikelihood > maxLogLikelihood {
-			maxLogLikelihood, chi = logLikelihood, c.chiSquared(r, floor, powers)
+
+		c.weight[i] = logLikelihood
+		if logLikelihood > maxLogLikelihood {
+			maxLogLikelihood = logLikelihood
+			chi = c.chiSquared(r, floor, powers)
 		}
 	})
+
 	// Estimate the overdispersion. Three parameters were fitted. One extra degree of freedom at the binomial
 	// value stabilises the estimate when there are as few as four versions.
 	dispersion := max(1, (chi+1)/(max(0, float64(len(c.x)-3))+1))
+
 	// Second pass: turn the log-likelihoods, tempered by the dispersion, into the posterior.
 	total := 0.0
 	c.cells(func(i int, _, _, _, prior float64) {
@@ -200,30 +226,40 @@ const bins = 2000
 
 // credibleInterval returns the posterior mean of a function of the parameters, with its central 90 % interval.
 func (c *curve) credibleInterval(f func(r, floor, b float64) float64) Interval {
-	mean, lowest, highest := 0.0, math.Inf(1), math.Inf(-1)
+	mean := 0.0
+	lowest := math.Inf(1)
+	highest := math.Inf(-1)
 	c.cells(func(i int, r, floor, b, _ float64) {
 		v := f(r, floor, b)
 		mean += c.weight[i] * v
-		lowest, highest = min(lowest, v), max(highest, v)
+		lowest = min(lowest, v)
+		highest = max(highest, v)
 	})
+
 	width := max(highest-lowest, math.SmallestNonzeroFloat32) / bins
 	var histogram [bins + 1]float64
 	c.cells(func(i int, r, floor, b, _ float64) {
 		histogram[int((f(r, floor, b)-lowest)/width+.5)] += c.weight[i]
 	})
+
 	const tail = .05
-	out, sum, lowerFound := Interval{Expected: mean, Upper: highest}, 0.0, false
+	out := Interval{Expected: mean, Upper: highest}
+	sum := 0.0
+	lowerFound := false
 	for i, w := range histogram {
 		sum += w
 		if !lowerFound && sum > tail {
-			out.Lower, lowerFound = lowest+float64(i)*width, true
+			out.Lower = lowest + float64(i)*width
+			lowerFound = true
 		}
 		if sum >= 1-tail {
 			out.Upper = lowest + float64(i)*width
 			break
 		}
 	}
+
 	// A long tail may put the mean outside the interval.
-	out.Lower, out.Upper = min(out.Lower, mean), max(out.Upper, mean)
+	out.Lower = min(out.Lower, mean)
+	out.Upper = max(out.Upper, mean)
 	return out
 }

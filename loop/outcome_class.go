@@ -32,7 +32,8 @@ func (c *ObjectClass) Validate() error {
 	case invalidName(c.Name) || slices.ContainsFunc(c.Keypoints, invalidName):
 		return invalid.Errorf("classes", "class %.40q or one of its keypoints has no name of 1 to 1024 bytes", c.Name)
 	case len(c.Keypoints) > MaxKeypoints || len(c.Skeleton)+len(c.Mirror) > 8*MaxKeypoints:
-		return invalid.Errorf("classes", "class %q has more than %d keypoints, or too many pairs of them", c.Name, MaxKeypoints)
+		return invalid.Errorf("classes", "class %q has more than %d keypoints, or too many pairs of them",
+			c.Name, MaxKeypoints)
 	case slices.ContainsFunc(c.Skeleton, unknown) || slices.ContainsFunc(c.Mirror, unknown):
 		return invalid.Errorf("classes", "class %q pairs a keypoint that it does not have", c.Name)
 	}
@@ -47,22 +48,31 @@ func WithClasses(list, more []ObjectClass) (all []ObjectClass, changed bool) {
 	for i := range all {
 		indexOf[all[i].Name] = i
 	}
+
 	for _, c := range more {
 		if _, ok := indexOf[c.Name]; !ok {
-			indexOf[c.Name], all, changed = len(all), append(all, ObjectClass{Name: c.Name}), true
+			indexOf[c.Name] = len(all)
+			all = append(all, ObjectClass{Name: c.Name})
+			changed = true
 		}
+
 		merged := &all[indexOf[c.Name]]
 		for _, name := range c.Keypoints {
 			if !slices.Contains(merged.Keypoints, name) {
-				merged.Keypoints, changed = append(slices.Clip(merged.Keypoints), name), true
+				merged.Keypoints = append(slices.Clip(merged.Keypoints), name)
+				changed = true
 			}
 		}
+
 		if len(merged.Skeleton) == 0 && len(c.Skeleton) > 0 {
-			merged.Skeleton, changed = c.Skeleton, true
+			merged.Skeleton = c.Skeleton
+			changed = true
 		}
 		if len(merged.Mirror) == 0 && len(c.Mirror) > 0 {
-			merged.Mirror, changed = c.Mirror, true
+			merged.Mirror = c.Mirror
+			changed = true
 		}
 	}
+
 	return all, changed
 }

@@ -42,7 +42,8 @@ func InputMembers(members []Member) (inputs []Member) {
 	for _, m := range members {
 		switch rank := inputRank(m); {
 		case rank > best:
-			inputs, best = []Member{m}, rank
+			inputs = []Member{m}
+			best = rank
 		case rank == best:
 			inputs = append(inputs, m)
 		}
@@ -55,7 +56,9 @@ func inputRank(m Member) int {
 	words := strings.Split(m.Ext, ".")
 	switch last := words[len(words)-1]; {
 	case len(m.Bytes) == 0, slices.Contains([]string{"json", "xml", "yaml", "yml", "cls"}, last),
-		slices.ContainsFunc([]string{"label", "mask", "seg", "depth", "class", "annotation"}, func(label string) bool { return strings.HasPrefix(m.Ext, label) }):
+		slices.ContainsFunc([]string{"label", "mask", "seg", "depth", "class", "annotation"}, func(label string) bool {
+			return strings.HasPrefix(m.Ext, label)
+		}):
 		return 0
 	case last == "txt":
 		return 1

@@ -29,14 +29,16 @@ func (v ReviewVerdict) Validate() error {
 func ParseKey(key string) (Name, error) {
 	var n Name
 	var initial rune
-	if _, err := fmt.Sscanf(key, "r%d-%c%d-i%d-a%d", &n.Round, &initial, &n.Component, &n.Index, &n.Attempt); err == nil && min(n.Round-1, n.Component, n.Attempt) >= 0 {
+	_, err := fmt.Sscanf(key, "r%d-%c%d-i%d-a%d", &n.Round, &initial, &n.Component, &n.Index, &n.Attempt)
+	if err == nil && min(n.Round-1, n.Component, n.Attempt) >= 0 {
 		for _, n.Domain = range []Domain{Train, Probe, Evaluation} {
 			if n.Key() == key {
 				return n, nil
 			}
 		}
 	}
-	return Name{}, invalid.Errorf("sample", "%q is not the name of a sample", key).WithRemedy("a name such as r3-t2-i17-a0, as hone review lists it")
+	return Name{}, invalid.Errorf("sample", "%q is not the name of a sample", key).
+		WithRemedy("a name such as r3-t2-i17-a0, as hone review lists it")
 }
 
 // ReviewQuery asks a view for the rows from which a campaign's review queue is derived. The result is the union of

@@ -99,7 +99,14 @@ func (x *checker) fail(check, expected, got, remedy string) {
 
 // warn records a check that passed with a warning.
 func (x *checker) warn(check, expected, got, remedy string) {
-	x.add(Finding{Check: check, OK: true, Warning: true, Expected: expected, Got: got, Remedy: remedy})
+	x.add(Finding{
+		Check:    check,
+		OK:       true,
+		Warning:  true,
+		Expected: expected,
+		Got:      got,
+		Remedy:   remedy,
+	})
 }
 
 // recordError records err, and reports whether it is non-nil.
@@ -107,6 +114,7 @@ func (x *checker) recordError(err error) bool {
 	if err == nil {
 		return false
 	}
+
 	if violation, ok := errors.AsType[*ProtocolViolation](err); ok {
 		if x.violations[violation.Rule] == nil {
 			x.violations[violation.Rule] = violation
@@ -123,13 +131,21 @@ func (x *checker) reportRules(rules []Rule, units int) {
 	if violation := x.idleViolation(); violation != nil {
 		x.recordError(violation)
 	}
+
 	for _, rule := range lists.SortedKeys(x.violations) {
 		violation := x.violations[rule]
-		x.add(Finding{Check: x.names[rule], Expected: violation.Expected, Got: violation.gotWithStderr(), Remedy: x.hint(rule, violation.Remedy)})
+		x.add(Finding{
+			Check:    x.names[rule],
+			Expected: violation.Expected,
+			Got:      violation.gotWithStderr(),
+			Remedy:   x.hint(rule, violation.Remedy),
+		})
 	}
+
 	if x.otherErr != nil {
 		x.fail(x.names[RuleMade], "no error", x.otherErr.Error(), x.hint(RuleMade, ""))
 	}
+
 	if len(x.violations) == 0 && x.otherErr == nil {
 		for _, rule := range rules {
 			if printed := x.firstPrint(); rule == RuleMessages && printed != "" {
@@ -151,11 +167,18 @@ func (x *checker) hint(rule Rule, remedy string) string {
 	if x.space != CheckSpace().Name { // the user has chosen the space
 		return remedy + fmt.Sprintf("the program must work for every scenario of space %q", x.space)
 	}
-	return remedy + fmt.Sprintf("the scenarios were of space %q: if the program is written for another, give it by --space FILE", x.space)
+	return remedy + fmt.Sprintf(
+		"the scenarios were of space %q: if the program is written for another, give it by --space FILE", x.space)
 }
 
 func newChecker(ctx context.Context) *checker {
-	return &checker{ctx: ctx, violations: map[Rule]*ProtocolViolation{}, names: maps.Clone(checkOf), idleViolation: func() *ProtocolViolation { return nil }, firstPrint: func() string { return "" }}
+	return &checker{
+		ctx:           ctx,
+		violations:    map[Rule]*ProtocolViolation{},
+		names:         maps.Clone(checkOf),
+		idleViolation: func() *ProtocolViolation { return nil },
+		firstPrint:    func() string { return "" },
+	}
 }
 
 // CheckGenerator runs a program on scenarios of the space and reports how it conforms to docs/generators.md.
@@ -167,9 +190,12 @@ func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Findin
 	if err != nil {
 		return notStarted(err), ctx.Err()
 	}
-	x.idleViolation, x.firstPrint = generator.pool.idleViolation, generator.pool.firstPrinted
+
+	x.idleViolation = generator.pool.idleViolation
+	x.firstPrint = generator.pool.firstPrinted
 	d := generator.Describe()
-	x.pass(checkDescribes, "a description with a version", fmt.Sprintf("version %s, outputs %v, deterministic %v", d.Version, generator.Outputs(), d.Deterministic))
+	x.pass(checkDescribes, "a description with a version",
+		fmt.Sprintf("version %s, outputs %v, deterministic %v", d.Version, generator.Outputs(), d.Deterministic))
 	openFresh := func() (Maker, func() error, error) {
 		second, err := OpenGenerator(ctx, o)
 		if err != nil {
@@ -177,6 +203,7 @@ func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Findin
 		}
 		return second, second.Close, nil
 	}
+
 	// The remaining checks need a process that can make units.
 	x.reportLoadTime(generator.pool)
 	if x.checkGeneration(generator, space, openFresh, slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles})) {
@@ -191,11 +218,15 @@ func CheckMaker(ctx context.Context, m Maker, space *loop.Space) ([]Finding, err
 	x := newChecker(ctx)
 	d := m.Describe()
 	if loop.ValidName(d.Name) && d.Version != "" {
-		x.pass(checkDescribes, "a name and a version", fmt.Sprintf("%s@%s, deterministic %v", d.Name, d.Version, d.Deterministic))
+		x.pass(checkDescribes,
+			"a name and a version", fmt.Sprintf("%s@%s, deterministic %v", d.Name, d.Version, d.Deterministic))
 	} else {
 		x.fail(checkDescribes, "a name and a version", fmt.Sprintf("%q and %q", d.Name, d.Version), "")
 	}
-	x.checkGeneration(indexCheckingMaker{m}, space, func() (Maker, func() error, error) { return indexCheckingMaker{m}, func() error { return nil }, nil },
+
+	x.checkGeneration(indexCheckingMaker{m}, space, func() (Maker, func() error, error) {
+		return indexCheckingMaker{m}, func() error { return nil }, nil
+	},
 		[]Rule{RuleMade, RuleIndices})
 	return x.findings, ctx.Err()
 }
@@ -203,7 +234,9 @@ func CheckMaker(ctx context.Context, m Maker, space *loop.Space) ([]Finding, err
 // indexCheckingMaker enforces RuleIndices on a Go generator: it must emit each requested sample exactly once.
 type indexCheckingMaker struct{ Maker }
 
-func (c indexCheckingMaker) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
+func (c indexCheckingMaker) Make(
+	ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error,
+) error {
 	pending := u.pending()
 	var mu sync.Mutex // the generator may emit from any goroutine
 	err := c.Maker.Make(ctx, u, func(index uint64, members []loop.Member) error {
@@ -217,6 +250,7 @@ func (c indexCheckingMaker) Make(ctx context.Context, u Unit, emit func(index ui
 	if err != nil {
 		return err
 	}
+
 	n := len(u.Samples)
 	return validateDone(done{Samples: &n}, n, pending)
 }
@@ -260,26 +294,33 @@ func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 		if err != nil {
 			return RuleFiles.violated("members with names", err.Error())
 		}
+
 		mu.Lock()
 		defer mu.Unlock()
+
 		out[index] = digest
-		hasAnnotations := slices.ContainsFunc(members, func(m loop.Member) bool { return annotation.KindOf(m.Ext) != "" })
+		hasAnnotations := slices.ContainsFunc(members, func(m loop.Member) bool {
+			return annotation.KindOf(m.Ext) != ""
+		})
 		if hasAnnotations && x.labelled < checkSamples && x.labelErr == nil {
 			x.labelled++
 			x.labelErr = annotation.CheckAll(members)
 		}
 		return nil
 	})
+
 	return out, !x.recordError(err)
 }
 
 // checkLabels reports whether files have the format that their names declare. A mismatch is only a warning: the file
 // is still usable for training if its reader knows the format.
 func (x *checker) checkLabels() {
-	const check, expected = "files are what their names declare", "boxes in boxes.json, a mask in mask.png, and so on"
+	const check = "files are what their names declare"
+	const expected = "boxes in boxes.json, a mask in mask.png, and so on"
 	if x.labelled == 0 {
 		return
 	}
+
 	if problem, ok := invalid.As(x.labelErr); ok {
 		x.warn(check, expected, problem.Field+": "+problem.Problem,
 			problem.Remedy+"; or give the file another name, and exports with labels do without it")
@@ -290,55 +331,69 @@ func (x *checker) checkLabels() {
 
 // checkGeneration runs a generator on units drawn from a space, and reports whether it succeeded. openFresh starts a
 // second instance of the generator, and rules lists the rules to report as passed if nothing violates them.
-func (x *checker) checkGeneration(m Maker, space *loop.Space, openFresh func() (Maker, func() error, error), rules []Rule) bool {
+func (x *checker) checkGeneration(
+	m Maker, space *loop.Space, openFresh func() (Maker, func() error, error), rules []Rule,
+) bool {
 	x.space = space.Name
 	u, absent, err := checkUnit(space)
 	if err != nil {
 		x.fail(x.names[RuleMade], "scenarios of the space", err.Error(), "")
 		return false
 	}
+
 	// Make the unit five times, up to the first failure: once, again, in reverse order, with other seeds, and in a
 	// fresh process. The results are compared below.
 	start := time.Now()
 	first, ok := x.makeUnit(m, u)
 	firstElapsed := time.Since(start)
-	repeated, backward, reseededRun := digests{}, digests{}, digests{}
+	repeated := digests{}
+	backward := digests{}
+	reseededRun := digests{}
 	if ok {
 		repeated, ok = x.makeUnit(m, u)
 	}
 	if ok {
 		backward, ok = x.makeUnit(m, reversed(u))
 	}
+
 	if ok {
 		reseededRun, ok = x.makeUnit(m, reseeded(u))
 	}
+
 	freshRun := digests{}
 	if ok {
 		var second Maker
 		var closeFresh func() error
-		if second, closeFresh, err = openFresh(); !x.recordError(err) {
+		second, closeFresh, err = openFresh()
+		if !x.recordError(err) {
 			freshRun, ok = x.makeUnit(second, u)
 			ok = !x.recordError(closeFresh()) && ok
 		} else {
 			ok = false
 		}
 	}
+
 	// Measure the throughput. The count of units includes the five above.
-	units, samples := 5, 0
+	units := 5
+	samples := 0
 	start = time.Now()
 	for i := 0; ok && i < checkUnits && time.Since(start) < checkDuration; i++ {
 		_, ok = x.makeUnit(m, u)
-		units, samples = units+1, samples+len(u.Samples)
+		units = units + 1
+		samples = samples + len(u.Samples)
 	}
+
 	elapsed := time.Since(start)
 	x.reportRules(rules, units)
 	if !ok {
 		return false
 	}
+
 	x.checkLabels()
 	if absent {
 		x.pass("takes absent factors", "samples also where a conditional factor is absent", "samples with and without")
 	}
+
 	x.checkDeterminism(m.Describe().Deterministic, u, first, []rerun{
 		{"in the same process", repeated}, {"in another order", backward}, {"in a fresh process", freshRun},
 	})
@@ -365,6 +420,7 @@ func (x *checker) checkDeterminism(deterministic bool, u Unit, first digests, re
 			if first[index] == run.digests[index] {
 				continue
 			}
+
 			got := fmt.Sprintf("sample %d with other bytes %s", index, run.where)
 			if deterministic {
 				x.fail(check, expected, got, "take everything random from the sample's own seed, not from the clock, "+
@@ -375,6 +431,7 @@ func (x *checker) checkDeterminism(deterministic bool, u Unit, first digests, re
 			return
 		}
 	}
+
 	got := "the same in the same process, in another order, and in a fresh process"
 	if !deterministic {
 		x.pass(check, notPromised, got+`; if that holds on every machine, say "deterministic":true`)
@@ -385,7 +442,8 @@ func (x *checker) checkDeterminism(deterministic bool, u Unit, first digests, re
 
 // checkSeeds checks that a different seed gives different bytes.
 func (x *checker) checkSeeds(u Unit, first, reseededRun digests) {
-	const check, expected = "another seed, other bytes", "another sample of the same scenario"
+	const check = "another seed, other bytes"
+	const expected = "another sample of the same scenario"
 	for i := range u.Samples {
 		if index := u.Samples[i].Index; first[index] == reseededRun[index] {
 			x.warn(check, expected, fmt.Sprintf("sample %d with the same bytes", index),
@@ -403,15 +461,26 @@ func (x *checker) checkShutdown(p *pool) {
 		x.fail(checkEnds, "a process", err.Error(), "")
 		return
 	}
+
 	result := process.stop()
-	f := Finding{Check: checkEnds, OK: result.signalled == "", Expected: fmt.Sprintf("its end within %v after that of standard input", p.o.grace),
-		Got: "its end after " + result.elapsed.Round(100*time.Microsecond).String()}
+	f := Finding{
+		Check:    checkEnds,
+		OK:       result.signalled == "",
+		Expected: fmt.Sprintf("its end within %v after that of standard input", p.o.grace),
+		Got:      "its end after " + result.elapsed.Round(100*time.Microsecond).String(),
+	}
 	if !f.OK {
 		f.Got += " and " + result.signalled
 		f.Remedy = "read standard input until it ends, then exit; stop any threads that keep the process alive"
 	}
+
 	x.add(f)
-	f = Finding{Check: checkLeaves, OK: !process.survivors, Expected: "that all it has started ends with it", Got: "nothing is left"}
+	f = Finding{
+		Check:    checkLeaves,
+		OK:       !process.survivors,
+		Expected: "that all it has started ends with it",
+		Got:      "nothing is left",
+	}
 	if !f.OK {
 		f.Got = "processes in its group that live on (they were killed)"
 		f.Remedy = "stop child processes, and wait for them, before the program exits"
@@ -426,11 +495,13 @@ func checkUnit(space *loop.Space) (u Unit, absent bool, err error) {
 	if err != nil {
 		return u, false, err
 	}
+
 	// The unit takes the first scenarios. Make sure that they show one conditional factor both absent and present.
 	for f := range space.Factors {
 		if space.Factors[f].When == nil {
 			continue
 		}
+
 		isAbsent := func(s loop.Scenario) bool { return s.Codes[f] == loop.Absent }
 		absentAt := slices.IndexFunc(drawn, isAbsent)
 		presentAt := slices.IndexFunc(drawn, func(s loop.Scenario) bool { return !isAbsent(s) })
@@ -440,12 +511,24 @@ func checkUnit(space *loop.Space) (u Unit, absent bool, err error) {
 			break
 		}
 	}
-	unitID := loop.Unit{Campaign: "check", Domain: loop.Train, Round: 1, First: checkFirst, Count: checkSamples}
+
+	unitID := loop.Unit{
+		Campaign: "check",
+		Domain:   loop.Train,
+		Round:    1,
+		First:    checkFirst,
+		Count:    checkSamples,
+	}
 	u = Unit{ID: unitID.ID(), Campaign: unitID.Campaign, CampaignSeed: checkSeed, Space: space}
 	for i := range unitID.Count {
 		name := unitID.Name(i)
-		u.Samples = append(u.Samples, Sample{Index: name.Index, Scenario: drawn[i], Seed: loop.SampleSeed(checkSeed, name)})
+		u.Samples = append(u.Samples, Sample{
+			Index:    name.Index,
+			Scenario: drawn[i],
+			Seed:     loop.SampleSeed(checkSeed, name),
+		})
 	}
+
 	return u, absent, nil
 }
 
@@ -475,12 +558,40 @@ func perSecond(n int, elapsed time.Duration) string {
 // CheckSpace returns the space of the transcripts in docs/generators.md, for programs that have no space yet.
 // It has a categorical, a numeric and a conditional factor, and a derived label.
 func CheckSpace() *loop.Space {
-	return &loop.Space{Name: "check", Version: 1, Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Categorical, Levels: []loop.Level{{Name: "low", Target: 0.3}, {Name: "day", Target: 0.7}}},
-		{Name: "distance", Kind: loop.Numeric, Levels: []loop.Level{{Name: "[0,5)", Target: 0.5, High: 5}, {Name: "[5,10)", Target: 0.5, Low: 5, High: 10}}},
-		{Name: "glove", Kind: loop.Categorical, Levels: []loop.Level{{Name: "no", Target: 0.5}, {Name: "yes", Target: 0.5}}},
-		{Name: "glove_colour", Kind: loop.Categorical, When: &loop.LevelSet{Factor: 2, Levels: []int{1}},
-			Levels: []loop.Level{{Name: "blue", Target: 0.5}, {Name: "orange", Target: 0.5}}},
-	}, Derived: []loop.Derived{{Name: "visible", Levels: []string{"no", "yes"}, Otherwise: 1,
-		Rules: []loop.DerivedRule{{When: []loop.LevelSet{{Factor: 0, Levels: []int{0}}}, Level: 0}}}}}
+	return &loop.Space{
+		Name:    "check",
+		Version: 1,
+		Factors: []loop.Factor{
+			{
+				Name:   "light",
+				Kind:   loop.Categorical,
+				Levels: []loop.Level{{Name: "low", Target: 0.3}, {Name: "day", Target: 0.7}},
+			},
+			{
+				Name: "distance",
+				Kind: loop.Numeric,
+				Levels: []loop.Level{
+					{Name: "[0,5)", Target: 0.5, High: 5},
+					{Name: "[5,10)", Target: 0.5, Low: 5, High: 10},
+				},
+			},
+			{
+				Name:   "glove",
+				Kind:   loop.Categorical,
+				Levels: []loop.Level{{Name: "no", Target: 0.5}, {Name: "yes", Target: 0.5}},
+			},
+			{
+				Name:   "glove_colour",
+				Kind:   loop.Categorical,
+				When:   &loop.LevelSet{Factor: 2, Levels: []int{1}},
+				Levels: []loop.Level{{Name: "blue", Target: 0.5}, {Name: "orange", Target: 0.5}},
+			},
+		},
+		Derived: []loop.Derived{{
+			Name:      "visible",
+			Levels:    []string{"no", "yes"},
+			Otherwise: 1,
+			Rules:     []loop.DerivedRule{{When: []loop.LevelSet{{Factor: 0, Levels: []int{0}}}, Level: 0}},
+		}},
+	}
 }

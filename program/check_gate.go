@@ -15,15 +15,20 @@ import (
 // ctx.
 func CheckGate(ctx context.Context, o Options, samples []TestSample) ([]Finding, error) {
 	x := newChecker(ctx)
-	x.names[RuleOutputs], x.names[RuleFiles] = "has the scores it describes", "leaves the samples' files alone"
+	x.names[RuleOutputs] = "has the scores it describes"
+	x.names[RuleFiles] = "leaves the samples' files alone"
 	g, err := OpenGate(ctx, o)
 	if err != nil {
 		return notStarted(err), ctx.Err()
 	}
+
 	g.verifyFiles = true
-	x.idleViolation, x.firstPrint = g.pool.idleViolation, g.pool.firstPrinted
-	x.pass(checkDescribes, "a description with a version", fmt.Sprintf("version %s, scores %v", g.Version(), g.pool.description.Scores))
-	if required, ok := lists.First(g.Parameters(), func(p loop.GateParameter) bool { return p.Required }); ok {
+	x.idleViolation = g.pool.idleViolation
+	x.firstPrint = g.pool.firstPrinted
+	x.pass(checkDescribes,
+		"a description with a version", fmt.Sprintf("version %s, scores %v", g.Version(), g.pool.description.Scores))
+	required, ok := lists.First(g.Parameters(), func(p loop.GateParameter) bool { return p.Required })
+	if ok {
 		x.warn("judges samples", "a gate that runs without parameters",
 			"not tried: it requires the parameter "+required.Name, "hone gate test runs it with parameters")
 		x.checkShutdown(g.pool)
@@ -47,6 +52,7 @@ func (x *checker) judgeEach(g *Gate, samples []TestSample) (map[uint64]comparabl
 		if x.recordError(err) {
 			return nil, false
 		}
+
 		for _, score := range scores {
 			if declared := g.pool.description.Scores; !slices.Contains(declared, score.Name) {
 				return nil, !x.recordError(RuleOutputs.violated(fmt.Sprintf("scores of the description, %v", declared),
@@ -56,6 +62,7 @@ func (x *checker) judgeEach(g *Gate, samples []TestSample) (map[uint64]comparabl
 		}
 		out[s.Index] = comparableVerdict{accepted, reason, fmt.Sprint(scores)}
 	}
+
 	return out, true
 }
 
@@ -79,6 +86,7 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 	if len(samples) > 0 {
 		x.space = samples[0].Space.Name
 	}
+
 	// Judge the samples once, and then in several other ways that must give the same verdicts, up to the first failure.
 	start := time.Now()
 	first, ok := x.judgeEach(g, samples)
@@ -87,11 +95,13 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 	if ok {
 		reruns["in the same process"], ok = x.judgeEach(g, samples)
 	}
+
 	if ok {
 		backward := slices.Clone(samples)
 		slices.Reverse(backward)
 		reruns["in another order"], ok = x.judgeEach(g, backward)
 	}
+
 	if ok {
 		if second, err := OpenGate(x.ctx, o); !x.recordError(err) {
 			reruns["in a fresh process"], ok = x.judgeEach(second, samples)
@@ -100,16 +110,21 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 			ok = false
 		}
 	}
+
 	if ok && g.Batch() > 1 {
 		reruns["in a batch"], ok = x.judgeBatches(g, samples)
 	}
+
 	x.reportRules(slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles}), 3*len(samples))
 	if !ok {
 		return false
 	}
+
 	x.checkRepeatable(samples, first, reruns)
+
 	// A gate that rejects every sample is probably being tried on the wrong ones.
-	accepted, reason := 0, ""
+	accepted := 0
+	reason := ""
 	for _, s := range samples {
 		if first[s.Index].accepted {
 			accepted++
@@ -117,9 +132,17 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 			reason = first[s.Index].reason
 		}
 	}
-	f := Finding{Check: "accepts what is good", OK: true, Expected: "for information", Got: fmt.Sprintf("%d of %d samples accepted", accepted, len(samples))}
+
+	f := Finding{
+		Check:    "accepts what is good",
+		OK:       true,
+		Expected: "for information",
+		Got:      fmt.Sprintf("%d of %d samples accepted", accepted, len(samples)),
+	}
+
 	if accepted == 0 {
-		f.Warning, f.Expected = true, "that some samples pass"
+		f.Warning = true
+		f.Expected = "that some samples pass"
 		f.Got += "; the first for: " + reason
 		f.Remedy = "try it on samples that it is meant for: --generator-cmd and --space"
 	}
@@ -128,11 +151,16 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 	return true
 }
 
-func (x *checker) checkRepeatable(samples []TestSample, first map[uint64]comparableVerdict, reruns map[string]map[uint64]comparableVerdict) {
-	const check, expected = "same sample, same verdict", "the same verdict and scores whenever a sample is judged again"
+func (x *checker) checkRepeatable(
+	samples []TestSample, first map[uint64]comparableVerdict, reruns map[string]map[uint64]comparableVerdict,
+) {
+	const check = "same sample, same verdict"
+	const expected = "the same verdict and scores whenever a sample is judged again"
 	for _, where := range lists.SortedKeys(reruns) {
 		for _, s := range samples {
-			if a, b := first[s.Index], reruns[where][s.Index]; a != b {
+			a := first[s.Index]
+			b := reruns[where][s.Index]
+			if a != b {
 				x.fail(check, expected, fmt.Sprintf("sample %d: %+v, and %+v %s", s.Index, a, b, where),
 					"judge each sample independently, without randomness or state from earlier samples")
 				return
@@ -148,6 +176,7 @@ func Specimens(ctx context.Context, m Maker, space *loop.Space) ([]TestSample, e
 	if err != nil {
 		return nil, err
 	}
+
 	members := map[uint64][]loop.Member{}
 	err = indexCheckingMaker{m}.Make(ctx, u, func(index uint64, emitted []loop.Member) error {
 		for _, m := range emitted { // the bytes are valid only until this callback returns
@@ -158,6 +187,7 @@ func Specimens(ctx context.Context, m Maker, space *loop.Space) ([]TestSample, e
 	if err != nil {
 		return nil, err
 	}
+
 	return lists.Map(u.Samples, func(s Sample) TestSample {
 		return TestSample{Space: space, Index: s.Index, Scenario: s.Scenario, Members: members[s.Index]}
 	}), nil

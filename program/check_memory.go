@@ -20,7 +20,8 @@ const (
 func (x *checker) reportLoadTime(p *pool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	x.pass(checkLoads, "for information", fmt.Sprintf("ready %s after it was started", p.loadTime.Round(time.Millisecond)))
+	x.pass(checkLoads, "for information",
+		fmt.Sprintf("ready %s after it was started", p.loadTime.Round(time.Millisecond)))
 }
 
 // reportMemory reports the program's measured GPU memory and compares it with the declared amount.
@@ -28,7 +29,9 @@ func (x *checker) reportMemory(p *pool) {
 	if p.o.Room != nil {
 		p.o.Room.measure(x.ctx, nil)
 	}
-	declared, measured := p.description.Memory, p.o.Room.peakMemory(p.tenant)
+
+	declared := p.description.Memory
+	measured := p.o.Room.peakMemory(p.tenant)
 	f := Finding{Check: checkMemory, OK: true, Expected: "for information"}
 	switch remedy := fmt.Sprintf("declare memory: %d", withHeadroom(measured)); {
 	case measured == 0 && declared == 0:
@@ -38,14 +41,18 @@ func (x *checker) reportMemory(p *pool) {
 	case declared == 0:
 		f.Got = fmt.Sprintf("%d MiB of GPU memory; %s, so that Hone knows before loading it", measured, remedy)
 	case measured > declared:
-		f.Warning, f.Remedy = true, remedy+"; otherwise it may run out of memory next to other programs"
+		f.Warning = true
+		f.Remedy = remedy + "; otherwise it may run out of memory next to other programs"
 	case measured < declared/2:
-		f.Warning, f.Remedy = true, remedy+", unless larger units need more: other programs cannot use the declared memory"
+		f.Warning = true
+		f.Remedy = remedy + ", unless larger units need more: other programs cannot use the declared memory"
 	default:
 		f.Got = fmt.Sprintf("%d MiB of GPU memory, of %d declared", measured, declared)
 	}
+
 	if f.Warning {
-		f.Expected, f.Got = fmt.Sprintf("the %d MiB of GPU memory that it declares", declared), fmt.Sprintf("%d MiB", measured)
+		f.Expected = fmt.Sprintf("the %d MiB of GPU memory that it declares", declared)
+		f.Got = fmt.Sprintf("%d MiB", measured)
 	}
 	if peak := p.peakRSS(); peak > 0 && !f.Warning {
 		f.Got += fmt.Sprintf("; %d MiB of RAM", peak)
@@ -61,6 +68,7 @@ func withHeadroom(measured int64) int64 { return (measured + measured/20 + 99) /
 func (p *pool) peakRSS() (peak int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	for _, process := range p.idle {
 		sum := int64(0)
 		paths, _ := filepath.Glob("/proc/[0-9]*/status")
@@ -77,5 +85,6 @@ func (p *pool) peakRSS() (peak int64) {
 		}
 		peak = max(peak, sum>>10)
 	}
+
 	return peak
 }

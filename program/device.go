@@ -27,12 +27,15 @@ func (p *pool) retireSlot(failed *process) {
 	if !canFail {
 		return
 	}
+
 	p.mu.Lock()
 	slot := slices.IndexFunc(p.slots, func(processes []*process) bool { return slices.Contains(processes, failed) })
 	p.mu.Unlock()
+
 	if slot < 0 {
 		return
 	}
+
 	reason := places.Gone(slot)
 	p.mu.Lock()
 	retire := reason != nil && !p.lostSlots[slot] && len(p.lostSlots)+1 < len(p.slots)
@@ -40,10 +43,13 @@ func (p *pool) retireSlot(failed *process) {
 		p.lostSlots[slot] = true
 	}
 	p.mu.Unlock()
+
 	if !retire {
 		return
 	}
-	p.o.Logger.Warn("not restarting a process because its device is gone; the other slots continue", "slot", slot, "reason", reason)
+
+	p.o.Logger.Warn("not restarting a process because its device is gone; the other slots continue",
+		"slot", slot, "reason", reason)
 	if p.o.Room != nil {
 		p.o.Room.retireSlot(p.tenant, slot)
 		return

@@ -27,6 +27,7 @@ func (c *Credentials) environment() []string {
 	if c == nil {
 		return os.Environ()
 	}
+
 	inherited := child.Environment(c.Inherit...)
 	variables := []string{"HONE_SERVER=" + c.Server, "HONE_TOKEN=" + c.Token}
 	if slices.ContainsFunc(inherited, func(v string) bool { return strings.HasPrefix(v, "HONE_TOKEN_FILE=") }) {

@@ -57,6 +57,7 @@ func (r *exchangeRouter) route(line []byte) bool {
 	if !bytes.Contains(line, []byte(`"id"`)) || json.Unmarshal(line, &head) != nil || head.ID == nil {
 		return false
 	}
+
 	x := r.find(*head.ID)
 	if head.Type == "usage" || head.Type == "waiting" {
 		var n notice
@@ -68,9 +69,11 @@ func (r *exchangeRouter) route(line []byte) bool {
 		}
 		return true
 	}
+
 	if x == nil {
 		return false
 	}
+
 	select {
 	case x.responses <- line:
 		return true
@@ -87,9 +90,11 @@ type notice struct {
 }
 
 func (n *notice) parse(line []byte) (kind string, err error) {
-	if kind, err = parse(line, map[string]any{"usage": &n.usage, "waiting": &n.waiting}); err != nil {
+	kind, err = parse(line, map[string]any{"usage": &n.usage, "waiting": &n.waiting})
+	if err != nil {
 		return kind, err
 	}
+
 	err = n.usage.Amounts.Validate()
 	for name := range n.usage.Amounts {
 		if err == nil && !loop.ValidName(name) { // leave room for a gate's prefix
@@ -110,11 +115,13 @@ func (x *exchange) notify(n *notice) {
 		}
 		return
 	}
+
 	x.mu.Lock()
 	if x.resetTimeout != nil {
 		x.resetTimeout()
 	}
 	x.mu.Unlock()
+
 	x.process.outputLog.logWaiting(n.waiting.Reason)
 	if x.request.onWaiting != nil {
 		x.request.onWaiting(n.waiting.Reason)
@@ -122,11 +129,14 @@ func (x *exchange) notify(n *notice) {
 }
 
 // withTimeout returns a context that ends with cause after the timeout. A "waiting" message restarts the timeout.
-func (x *exchange) withTimeout(ctx context.Context, timeout time.Duration, cause error) (_ context.Context, stop func()) {
+func (x *exchange) withTimeout(
+	ctx context.Context, timeout time.Duration, cause error,
+) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(timeout, func() { cancel(cause) })
 	x.mu.Lock()
 	defer x.mu.Unlock()
+
 	x.resetTimeout = func() { timer.Reset(timeout) }
 	return ctx, func() {
 		x.mu.Lock()
@@ -144,6 +154,7 @@ func (x *exchange) next(ctx context.Context, awaited map[string]any) (kind strin
 	} else {
 		kind, err = x.nextRouted(ctx, awaited)
 	}
+
 	switch {
 	case kind == "done" || kind == "failed":
 		x.finished = true
@@ -168,6 +179,7 @@ func (x *exchange) nextRouted(ctx context.Context, awaited map[string]any) (kind
 		case !ok:
 			return "", x.process.eofError("a line with " + oneOf(awaited))
 		}
+
 		if err := misplacedNotice(l); err != nil {
 			return "", err
 		}
@@ -186,7 +198,7 @@ func misplacedNotice(line []byte) error {
 	var head struct {
 		Type string `json:"type"`
 	}
-	if json.Unmarshal(line, &head) != nil || head.Type != "usage" && head.Type != "waiting" {
+	if json.Unmarshal(line, &head) != nil || (head.Type != "usage" && head.Type != "waiting") {
 		return nil //nolint:nilerr // a line that is not JSON is no notice
 	}
 	if _, err := new(notice).parse(line); err != nil {

@@ -90,25 +90,35 @@ func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts [
 	for i := range samples {
 		positions[samples[i].Index] = i
 	}
+
 	if len(samples) == 0 || len(samples) > g.Batch() || len(positions) < len(samples) {
-		return nil, fmt.Errorf("a batch of %d samples with %d indices; the gate takes 1 to %d distinct ones", len(samples), len(positions), g.Batch())
+		return nil, fmt.Errorf("a batch of %d samples with %d indices; the gate takes 1 to %d distinct ones",
+			len(samples), len(positions), g.Batch())
 	}
+
 	id := fmt.Sprint(g.lastID.Add(1))
-	err = g.pool.do(ctx, request{id: id, onUsage: samples[0].Used, samples: len(samples), isGate: true, warmUp: g.warmUp,
-		encode: func(dir string) ([]byte, error) { return g.encode(id, dir, samples) },
+	err = g.pool.do(ctx, request{
+		id:      id,
+		onUsage: samples[0].Used,
+		samples: len(samples),
+		isGate:  true,
+		warmUp:  g.warmUp,
+		encode:  func(dir string) ([]byte, error) { return g.encode(id, dir, samples) },
 		receive: func(ctx context.Context, x *exchange, dir string) (err error) {
 			verdicts, err = receiveVerdicts(ctx, x, positions)
 			for i := 0; err == nil && g.verifyFiles && i < len(samples); i++ {
 				err = checkUnchanged(dir, &samples[i])
 			}
 			return err
-		}})
+		},
+	})
 	if err != nil {
 		if len(samples) > 1 && ctx.Err() == nil {
 			g.pool.o.Logger.Warn("a gate failed on a batch", "samples", len(samples), "error", err)
 		}
 		return nil, err
 	}
+
 	return verdicts, nil
 }
 
@@ -126,6 +136,7 @@ func (g *Gate) encode(id, dir string, samples []TestSample) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		files := make(map[string]string, len(s.Members))
 		for _, m := range s.Members {
 			if err := checkMember(m.Ext); err != nil {
@@ -138,16 +149,19 @@ func (g *Gate) encode(id, dir string, samples []TestSample) ([]byte, error) {
 		}
 		message.Samples = append(message.Samples, gateSample{Index: s.Index, conditions: c, Files: files})
 	}
+
 	return encodeLine(message)
 }
 
 // receiveVerdicts reads a process's verdicts, which may come in any order. positions maps indices to their places in
 // the result.
 func receiveVerdicts(ctx context.Context, x *exchange, positions map[uint64]int) ([]loop.Verdict, error) {
-	verdicts, pending := make([]loop.Verdict, len(positions)), make(map[uint64]bool, len(positions))
+	verdicts := make([]loop.Verdict, len(positions))
+	pending := make(map[uint64]bool, len(positions))
 	for index := range positions {
 		pending[index] = true
 	}
+
 	for {
 		var (
 			response verdict
@@ -163,12 +177,15 @@ func receiveVerdicts(ctx context.Context, x *exchange, positions map[uint64]int)
 		case kind == "done":
 			return verdicts, validateDone(end, len(verdicts), pending)
 		}
+
 		if err := markAnswered(response.Index, len(verdicts), pending); err != nil {
 			return nil, err
 		}
+
 		v := &verdicts[positions[*response.Index]]
 		v.Index = *response.Index
-		if v.Accepted, v.Reason, v.Scores, err = response.decode(); err != nil {
+		v.Accepted, v.Reason, v.Scores, err = response.decode()
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -28,27 +28,35 @@ func (d *description) validateChecks() error {
 		return RuleDescription.violated(expected, got).
 			withRemedy(`write "scores":["far"],"checks":[{"name":"far"}],"parameters":[{"name":"reference","type":"dataset"}]`)
 	}
-	if !(d.FitShare >= 0 && d.FitShare < 1) || d.FitShare > 0 && len(d.Checks) == 0 {
+	if !(d.FitShare >= 0 && d.FitShare < 1) || (d.FitShare > 0 && len(d.Checks) == 0) {
 		return violation("a fit_share from 0 to below 1, and only with checks", fmt.Sprint(d.FitShare))
 	}
 	if len(d.Checks) == 0 {
 		return nil
 	}
+
 	names := make([]string, len(d.Checks))
 	for i, c := range d.Checks {
-		if names[i] = c.Name; c.Name == "review" || slices.Contains(names[:i], c.Name) {
+		names[i] = c.Name
+		if c.Name == "review" || slices.Contains(names[:i], c.Name) {
 			return violation(`distinct names in checks, other than "review"`, quoted(c.Name))
 		}
 		if c.Flag != "" && (!loop.ValidName(c.Flag) || slices.Contains(d.Scores, c.Flag)) {
 			return violation("a flag that is a name, and not that of a score", quoted(c.Flag))
 		}
 	}
-	if slices.Sort(names); !slices.Equal(names, slices.Sorted(slices.Values(d.Scores))) {
+
+	slices.Sort(names)
+	if !slices.Equal(names, slices.Sorted(slices.Values(d.Scores))) {
 		return violation("one check for each score", fmt.Sprintf("checks %v for scores %v", names, d.Scores))
 	}
-	if !slices.ContainsFunc(d.Parameters, func(p loop.GateParameter) bool { return p.Name == "reference" && p.Type == loop.ParameterDataset }) {
+
+	if !slices.ContainsFunc(d.Parameters, func(p loop.GateParameter) bool {
+		return p.Name == "reference" && p.Type == loop.ParameterDataset
+	}) {
 		return violation("a dataset parameter named reference, which calibrates the checks", "none")
 	}
+
 	for _, p := range d.Parameters {
 		if p.Name == "by" || p.Name == "thresholds" {
 			return violation("no parameter by or thresholds, which Hone adds to a gate with checks", quoted(p.Name))

@@ -41,14 +41,24 @@ func (g *Gate) Parameters() []loop.GateParameter { return g.pool.description.Par
 // With returns a gate that shares g's processes, and sends a campaign's parameters with every sample; samples of
 // different setups must therefore not share a message. It first writes each reference to a directory, which lasts
 // until g is closed or forgets it. samples streams the dataset of a parameter, with scenarios in space.
-func (g *Gate) With(space *loop.Space, setup loop.GateSetup, samples func(parameter string) iter.Seq2[TestSample, error]) (*Gate, error) {
-	configured := &Gate{pool: g.pool, verifyFiles: g.verifyFiles, lastID: g.lastID, references: g.references,
-		setup: &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}}}
+func (g *Gate) With(
+	space *loop.Space, setup loop.GateSetup, samples func(parameter string) iter.Seq2[TestSample, error],
+) (*Gate, error) {
+	configured := &Gate{
+		pool:        g.pool,
+		verifyFiles: g.verifyFiles,
+		lastID:      g.lastID,
+		references:  g.references,
+		setup:       &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}},
+	}
+
 	for _, parameter := range lists.SortedKeys(setup.References) {
 		r := setup.References[parameter]
+
 		// Setups share a directory if they would write the same content: the same dataset version, in the same version
 		// of a space, and either all of it or only the fit share.
-		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.getsFitShare(parameter)), &referenceDir{dataset: r.String()})
+		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name,
+			space.Version, g.getsFitShare(parameter)), &referenceDir{dataset: r.String()})
 		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", parameter, err)
@@ -64,7 +74,8 @@ func (g *Gate) Forget(dataset string) (err error) {
 	for _, entry := range g.references.Range {
 		if r := entry.(*referenceDir); r.dataset == dataset {
 			r.mu.Lock()
-			err, r.path = errors.Join(err, removeAll(r.path)), ""
+			err = errors.Join(err, removeAll(r.path))
+			r.path = ""
 			r.mu.Unlock()
 		}
 	}
@@ -82,6 +93,7 @@ type referenceDir struct {
 func (r *referenceDir) get(scratch *scratch, samples iter.Seq2[TestSample, error]) (string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if r.path != "" {
 		return r.path, nil
 	}
@@ -92,6 +104,7 @@ func (r *referenceDir) get(scratch *scratch, samples iter.Seq2[TestSample, error
 	if err := writeReference(dir, samples); err != nil {
 		return "", errors.Join(err, removeAll(dir))
 	}
+
 	r.path = dir
 	return dir, nil
 }
@@ -103,21 +116,27 @@ func writeReference(dir string, samples iter.Seq2[TestSample, error]) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	index, row := bufio.NewWriter(file), uint64(0)
+
+	index := bufio.NewWriter(file)
+	row := uint64(0)
 	for s, err := range samples {
 		if err != nil {
 			return err
 		}
+
 		c, err := conditionsOf(s.Space, s.Scenario)
 		if err != nil {
 			return err
 		}
-		folder, files := strconv.FormatUint(row/1000, 10), map[string]string{}
+
+		folder := strconv.FormatUint(row/1000, 10)
+		files := map[string]string{}
 		if row%1000 == 0 {
 			if err := os.Mkdir(filepath.Join(dir, folder), 0o750); err != nil {
 				return err
 			}
 		}
+
 		for _, m := range s.Members {
 			if err := checkMember(m.Ext); err != nil {
 				return err
@@ -127,6 +146,7 @@ func writeReference(dir string, samples iter.Seq2[TestSample, error]) (err error
 				return err
 			}
 		}
+
 		text, err := encodeLine(gateSample{Index: row, conditions: c, Files: files})
 		if err != nil {
 			return err
@@ -136,11 +156,19 @@ func writeReference(dir string, samples iter.Seq2[TestSample, error]) (err error
 		}
 		row++
 	}
+
 	return index.Flush()
 }
 
-var parameterTypes = []loop.ParameterType{loop.ParameterNumber, loop.ParameterInteger, loop.ParameterBoolean, loop.ParameterString,
-	loop.ParameterList, loop.ParameterObject, loop.ParameterDataset}
+var parameterTypes = []loop.ParameterType{
+	loop.ParameterNumber,
+	loop.ParameterInteger,
+	loop.ParameterBoolean,
+	loop.ParameterString,
+	loop.ParameterList,
+	loop.ParameterObject,
+	loop.ParameterDataset,
+}
 
 // validateParameters validates the parameters of a description.
 func validateParameters(declared []loop.GateParameter) error {
@@ -151,12 +179,15 @@ func validateParameters(declared []loop.GateParameter) error {
 	if len(declared) > maxParameters {
 		return violation(fmt.Sprintf("at most %d parameters", maxParameters), strconv.Itoa(len(declared)))
 	}
+
 	for i, p := range declared {
-		if !loop.ValidName(p.Name) || slices.ContainsFunc(declared[:i], func(q loop.GateParameter) bool { return q.Name == p.Name }) {
+		if !loop.ValidName(p.Name) ||
+			slices.ContainsFunc(declared[:i], func(q loop.GateParameter) bool { return q.Name == p.Name }) {
 			return violation("distinct names in parameters", quoted(p.Name))
 		}
 		if !slices.Contains(parameterTypes, p.Type) {
-			return violation(fmt.Sprintf("one of the types %v for parameter %s", parameterTypes, p.Name), quoted(string(p.Type)))
+			return violation(fmt.Sprintf("one of the types %v for parameter %s", parameterTypes, p.Name),
+				quoted(string(p.Type)))
 		}
 	}
 	return nil

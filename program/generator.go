@@ -113,7 +113,9 @@ func (g *Generator) DownUntil() time.Time {
 	p := g.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if slices.ContainsFunc(slices.Concat(p.slots...), func(process *process) bool { return !process.broken && !process.isGone() }) {
+	if slices.ContainsFunc(slices.Concat(p.slots...), func(process *process) bool {
+		return !process.broken && !process.isGone()
+	}) {
 		return time.Time{}
 	}
 	return p.nextStart
@@ -127,20 +129,28 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 		u.Samples = slices.Clone(u.Samples)
 		for i := range u.Samples {
 			var err error
-			if u.Samples[i].Assets, err = source.Assets(ctx, u.Samples[i].Scenario); err != nil {
+			u.Samples[i].Assets, err = source.Assets(ctx, u.Samples[i].Scenario)
+			if err != nil {
 				return fmt.Errorf("generator %s: %w", g.pool.o.Name, err)
 			}
 		}
 	}
+
 	encode := encodeUnit
 	if g.script != nil {
 		encode = g.script.encode
 	}
-	err := g.pool.do(ctx, request{id: u.ID, samples: len(u.Samples), onSent: u.Taken, onUsage: u.Used, onWaiting: u.Waits,
-		encode: func(dir string) ([]byte, error) { return encode(dir, &u) },
+	err := g.pool.do(ctx, request{
+		id:        u.ID,
+		samples:   len(u.Samples),
+		onSent:    u.Taken,
+		onUsage:   u.Used,
+		onWaiting: u.Waits,
+		encode:    func(dir string) ([]byte, error) { return encode(dir, &u) },
 		receive: func(ctx context.Context, x *exchange, dir string) error {
 			return g.receive(ctx, x, dir, &u, emit)
-		}})
+		},
+	})
 	if err != nil {
 		return fmt.Errorf("generator %s: %w", g.pool.o.Name, err)
 	}
@@ -149,7 +159,15 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 
 // encodeUnit returns the "unit" message.
 func encodeUnit(dir string, u *Unit) ([]byte, error) {
-	message := unit{Type: "unit", ID: u.ID, Dir: dir, Campaign: u.Campaign, CampaignSeed: seedText(u.CampaignSeed), Settings: u.Settings}
+	message := unit{
+		Type:         "unit",
+		ID:           u.ID,
+		Dir:          dir,
+		Campaign:     u.Campaign,
+		CampaignSeed: seedText(u.CampaignSeed),
+		Settings:     u.Settings,
+	}
+
 	for i := range u.Samples {
 		s := &u.Samples[i]
 		c, err := conditionsOf(u.Space, s.Scenario)
@@ -167,16 +185,20 @@ func (u *Unit) pending() map[uint64]bool {
 }
 
 // receive reads a process's responses for a unit and emits the samples.
-func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error) error {
+func (g *Generator) receive(
+	ctx context.Context, x *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error,
+) error {
 	pending := u.pending()
 	files, err := newCollector(dir)
 	if err != nil {
 		return err
 	}
 	defer files.close()
+
 	if u.Begun != nil {
 		u.Begun(x.loadTime)
 	}
+
 	var unitErr error // why the unit fails; the process is kept, so its responses are read to the end
 	for {
 		var (
@@ -196,6 +218,7 @@ func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Uni
 			}
 			return cmp.Or(validateDone(end.done, len(u.Samples), pending), unitErr)
 		}
+
 		if err := cmp.Or(response.validate(), markAnswered(response.Index, len(u.Samples), pending)); err != nil {
 			return err
 		}
@@ -209,6 +232,7 @@ func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Uni
 			unitErr = g.sampleFailed(u, *response.Index, *response.Error)
 			continue
 		}
+
 		for _, name := range g.pool.description.Outputs {
 			if _, ok := response.Files[name]; !ok {
 				return RuleOutputs.violated(fmt.Sprintf("%s in every sample, as the description says", name),
@@ -216,6 +240,7 @@ func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Uni
 					withRemedy("name every member in files, or leave it out of outputs")
 			}
 		}
+
 		members, err := files.members(response.Files)
 		if err != nil {
 			return err
@@ -230,7 +255,7 @@ func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Uni
 func (g *Generator) sampleFailed(u *Unit, index uint64, reason string) error {
 	unitErr := failedError(failed{Error: fmt.Sprintf("sample %d: %s", index, reason)})
 	// Running out of memory that other programs in the Room use is not the sample's fault.
-	if u.Failed == nil || g.pool.o.Room != nil && LacksMemory(unitErr) {
+	if u.Failed == nil || (g.pool.o.Room != nil && LacksMemory(unitErr)) {
 		return unitErr
 	}
 	if err := u.Failed(index, errors.New(reason)); err != nil {
@@ -242,11 +267,13 @@ func (g *Generator) sampleFailed(u *Unit, index uint64, reason string) error {
 // markAnswered marks an index as answered. An unknown or repeated index is a violation.
 func markAnswered(index *uint64, requested int, pending map[uint64]bool) error {
 	violation := func(got string) error {
-		return RuleIndices.violated(eachOnce(requested), got).withRemedy("answer with the index of the sample in the unit")
+		return RuleIndices.violated(eachOnce(requested), got).
+			withRemedy("answer with the index of the sample in the unit")
 	}
 	if index == nil {
 		return violation("one without an index")
 	}
+
 	unanswered, known := pending[*index]
 	switch {
 	case !known:
@@ -254,6 +281,7 @@ func markAnswered(index *uint64, requested int, pending map[uint64]bool) error {
 	case !unanswered:
 		return violation(fmt.Sprintf("index %d a second time", *index))
 	}
+
 	pending[*index] = false
 	return nil
 }
@@ -271,6 +299,7 @@ func validateDone(end done, requested int, pending map[uint64]bool) error {
 				withRemedy(`if a sample cannot be made, answer {"type":"sample","index":N,"error":"why"}; if the unit cannot, {"type":"failed","error":"why"}`)
 		}
 	}
+
 	if end.Samples == nil || *end.Samples != requested {
 		got := "none"
 		if end.Samples != nil {

@@ -32,10 +32,12 @@ func groupAlive(group int) bool {
 	if syscall.Kill(-group, 0) != nil {
 		return false
 	}
+
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
 	if len(stats) == 0 {
 		return true
 	}
+
 	for _, path := range stats {
 		b, err := os.ReadFile(path)
 		if err != nil {

@@ -69,6 +69,7 @@ func (w *outputLog) consume(r io.Reader) {
 		}
 		w.logLine(line)
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.logDropped()
@@ -79,12 +80,16 @@ func (w *outputLog) logLine(line []byte) (text string) {
 	text = strings.TrimRight(strings.ToValidUTF8(string(line[:min(len(line), maxLogLine)]), "\uFFFD"), "\r")
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.addToTail(text)
 	if now := time.Now(); now.Sub(w.window) >= rateWindow {
 		w.logDropped()
-		w.window, w.logged = now, 0
+		w.window = now
+		w.logged = 0
 	}
-	if w.logged++; w.logged > linesPerWindow {
+
+	w.logged++
+	if w.logged > linesPerWindow {
 		w.dropped++
 	} else {
 		w.log.Log(context.Background(), slog.LevelInfo, "the program says", "text", text)
@@ -115,7 +120,8 @@ func (w *outputLog) logWaiting(reason string) {
 	defer w.mu.Unlock()
 	if now := time.Now(); now.Sub(w.lastWarning) >= time.Minute {
 		w.lastWarning = now
-		w.log.Warn("the program is rate limited, and waits", "reason", strings.ToValidUTF8(reason[:min(len(reason), maxLogLine)], ""))
+		w.log.Warn("the program is rate limited, and waits", "reason",
+			strings.ToValidUTF8(reason[:min(len(reason), maxLogLine)], ""))
 	}
 }
 

@@ -14,12 +14,15 @@ func LacksMemory(err error) bool {
 // outOfMemoryLine returns the last line in which the program reports running out of memory, or "".
 func (v *ProtocolViolation) outOfMemoryLine() (last string) {
 	for line := range strings.SplitSeq(v.Got+"\n"+v.Last, "\n") {
-		for _, phrase := range []string{"out of memory", "outofmemory", "cannot allocate memory", "memoryerror", outOfMemoryMarker} {
+		for _, phrase := range []string{
+			"out of memory", "outofmemory", "cannot allocate memory", "memoryerror", outOfMemoryMarker,
+		} {
 			if strings.Contains(strings.ToLower(line), phrase) {
 				last = strings.TrimSpace(line)
 			}
 		}
 	}
+
 	if last == "" && strings.Contains(v.Got, "signal: killed") {
 		return "it was killed, as the system does where memory is short"
 	}

@@ -154,8 +154,10 @@ func conditionsOf(s *loop.Space, scenario loop.Scenario) (conditions, error) {
 	if len(scenario.Codes) != len(s.Factors) || len(scenario.Fractions) != len(s.Factors) {
 		return c, fmt.Errorf("a scenario of %d values for a space of %d factors", len(scenario.Codes), len(s.Factors))
 	}
+
 	for f := range s.Factors {
-		code, name := scenario.Codes[f], s.Factors[f].Name
+		code := scenario.Codes[f]
+		name := s.Factors[f].Name
 		if code == loop.Absent {
 			continue
 		}
@@ -166,12 +168,15 @@ func conditionsOf(s *loop.Space, scenario loop.Scenario) (conditions, error) {
 		if int(code) >= len(s.Factors[f].Levels) {
 			return c, fmt.Errorf("factor %s has no level %d", name, code)
 		}
+
 		if value, numeric := s.Value(f, scenario); numeric {
-			c.Scenario[name], c.Levels[name] = value, s.Text(f, code)
+			c.Levels[name] = s.Text(f, code)
+			c.Scenario[name] = value
 		} else {
 			c.Scenario[name] = s.Text(f, code)
 		}
 	}
+
 	for i, level := range s.Derive(scenario.Codes) {
 		if int(level) < len(s.Derived[i].Levels) {
 			c.Labels[s.Derived[i].Name] = s.Derived[i].Levels[level]
@@ -218,19 +223,25 @@ func parse(line []byte, awaited map[string]any) (kind string, err error) {
 	if !utf8.Valid(line) {
 		return violation("a line that is not UTF-8: "+quoted(line), "write text as UTF-8, and bytes into files")
 	}
+
 	var envelope struct {
 		Type string `json:"type"`
 	}
 	if err := json.Unmarshal(line, &envelope); err != nil {
-		return violation(quoted(line), "standard output is for the protocol alone: one JSON object a line; print everything else to standard error")
+		return violation(quoted(line),
+			"standard output is for the protocol alone: one JSON object a line; print everything else to standard error")
 	}
+
 	target, ok := awaited[envelope.Type]
 	if !ok {
-		return violation(fmt.Sprintf("type %s in %s", quoted(envelope.Type), quoted(line)), "docs/generators.md has the order of the messages")
+		return violation(fmt.Sprintf("type %s in %s", quoted(envelope.Type), quoted(line)),
+			"docs/generators.md has the order of the messages")
 	}
+
 	const seeSchema = "`hone schema generator` and `hone schema gate` print what messages look like"
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
+
 	if err := decoder.Decode(target); err != nil {
 		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {
 			return violation(fmt.Sprintf("%s, where %q is a %s", quoted(line), typeErr.Field, typeErr.Value),
@@ -243,7 +254,8 @@ func parse(line []byte, awaited map[string]any) (kind string, err error) {
 
 // oneOf lists the awaited message types that signal progress, for error messages.
 func oneOf(awaited map[string]any) string {
-	kinds := lists.Filter([]string{"description", "sample", "verdict", "done", "usage", "waiting"}, func(kind string) bool { return awaited[kind] != nil })
+	kinds := lists.Filter([]string{"description", "sample", "verdict", "done", "usage", "waiting"},
+		func(kind string) bool { return awaited[kind] != nil })
 	return strings.Join(lists.Map(kinds, strconv.Quote), " or ")
 }
 
@@ -259,7 +271,8 @@ func (d *description) validate() error {
 	case len(d.Outputs) > loop.MaxMembers:
 		return RuleDescription.tooMany("outputs", len(d.Outputs), loop.MaxMembers)
 	case d.Concurrency < 0 || d.Concurrency > maxConcurrency:
-		return RuleDescription.violated(fmt.Sprintf("a concurrency of at most %d", maxConcurrency), strconv.Itoa(d.Concurrency)).
+		return RuleDescription.violated(fmt.Sprintf("a concurrency of at most %d", maxConcurrency),
+			strconv.Itoa(d.Concurrency)).
 			withRemedy("run more processes instead")
 	case d.Concurrency > 0 && d.Batch > 0:
 		return RuleDescription.violated("batch or concurrency", "both").
@@ -267,6 +280,7 @@ func (d *description) validate() error {
 	case len(d.Scores) > maxScores:
 		return RuleDescription.tooMany("scores", len(d.Scores), maxScores)
 	}
+
 	if err := validateParameters(d.Parameters); err != nil {
 		return err
 	}
@@ -279,11 +293,13 @@ func (d *description) validate() error {
 	if err := d.Settings.Validate(); err != nil {
 		return RuleDescription.violated("valid settings", err.Error())
 	}
+
 	for _, name := range d.Outputs {
 		if err := checkMember(name); err != nil {
 			return RuleDescription.violated("names of members in outputs", err.Error())
 		}
 	}
+
 	for _, name := range d.Scores {
 		if !loop.ValidName(name) {
 			return RuleDescription.violated("names in scores", quoted(name)).withRemedy(invalid.NameRule)
@@ -324,10 +340,12 @@ func (v *verdict) decode() (accepted bool, reason string, scores []loop.Score, e
 	case !*v.Accepted && v.Reason == "":
 		return violation("a reason for a rejected sample", "none", `"reason":"a phrase that a person can read"`)
 	case len(v.Reason) > maxReason:
-		return violation(fmt.Sprintf("a reason of at most %d bytes", maxReason), fmt.Sprintf("%d bytes", len(v.Reason)), "")
+		return violation(fmt.Sprintf("a reason of at most %d bytes", maxReason),
+			fmt.Sprintf("%d bytes", len(v.Reason)), "")
 	case len(v.Scores) > maxScores:
 		return violation(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(v.Scores)), "")
 	}
+
 	for _, name := range lists.SortedKeys(v.Scores) {
 		value := v.Scores[name]
 		if !loop.ValidName(name) || math.IsNaN(value) || math.IsInf(value, 0) {

@@ -92,6 +92,7 @@ func (t *tenant) maxWait() time.Duration {
 // and the unit is overdue, a GPU is reserved for it.
 func (p *placement) decide(now time.Time) (out []decision) {
 	gpus, loads, spare := p.utilisation()
+
 	// Deleting a ticket from the queue (true) means that its unit has got a process. gpus, loads and spare are kept up
 	// to date, so that each unit sees the decisions for the older ones.
 	p.queue = slices.DeleteFunc(p.queue, func(t *ticket) bool {
@@ -101,16 +102,19 @@ func (p *placement) decide(now time.Time) (out []decision) {
 			out = append(out, decision{ticket: t, resident: res})
 			return true
 		}
+
 		// Each loading process is set aside for one waiting unit.
 		if loads[t.tenant] > 0 {
 			loads[t.tenant]--
 			return false
 		}
+
 		// The wait counts from the last eviction too, which gives the program that was loaded then time to work.
 		overdue := now.Sub(laterOf(t.queuedAt, p.lastEviction)) > t.tenant.maxWait()
 		if now.Before(t.tenant.backoffUntil) {
 			return false
 		}
+
 		if target, ok := p.findVacancy(t.tenant, gpus, spare, overdue); ok {
 			// Plan to load a new process: release the victims' memory, and charge its own.
 			res := &resident{tenant: t.tenant, slot: target.slot}
@@ -118,19 +122,25 @@ func (p *placement) decide(now time.Time) (out []decision) {
 			if len(target.victims) > 0 {
 				p.lastEviction = now
 			}
+
 			for _, victim := range target.victims {
 				spare[victim.tenant]--
 				gpu.usedMemory -= p.need(victim.tenant, res.slot)
 			}
+
 			gpu.usedMemory += p.need(t.tenant, res.slot)
 			gpu.unknownNeed = gpu.unknownNeed || t.tenant.memory == 0
-			p.residents = append(slices.DeleteFunc(p.residents, func(other *resident) bool { return slices.Contains(target.victims, other) }), res)
+			p.residents = append(slices.DeleteFunc(p.residents, func(other *resident) bool {
+				return slices.Contains(target.victims, other)
+			}), res)
 			out = append(out, decision{resident: res, victims: target.victims})
 		} else if overdue {
 			p.reserveGPU(t.tenant, gpus)
 		}
+
 		return false
 	})
+
 	return out
 }
 
@@ -157,7 +167,9 @@ type gpuUsage struct {
 // utilisation returns the utilisation of each GPU and, for each program, the number of loading processes and the
 // number of idle processes minus queued units.
 func (p *placement) utilisation() (gpus []gpuUsage, loads, spare map[*tenant]int) {
-	gpus, loads, spare = make([]gpuUsage, len(p.sizes)), make(map[*tenant]int), make(map[*tenant]int)
+	gpus = make([]gpuUsage, len(p.sizes))
+	loads = make(map[*tenant]int)
+	spare = make(map[*tenant]int)
 	for _, res := range p.residents {
 		gpu := &gpus[p.card(res.slot)]
 		gpu.usedMemory += p.need(res.tenant, res.slot)
@@ -171,6 +183,7 @@ func (p *placement) utilisation() (gpus []gpuUsage, loads, spare map[*tenant]int
 			gpu.busy++
 		}
 	}
+
 	for _, t := range p.queue {
 		spare[t.tenant]--
 	}
@@ -219,28 +232,36 @@ type vacancy struct {
 
 // findVacancy returns the best slot for a new process. Processes with queued work are evicted only for an overdue
 // unit.
-func (p *placement) findVacancy(t *tenant, gpus []gpuUsage, spare map[*tenant]int, overdue bool) (best vacancy, ok bool) {
-	occupied, hasIdle := make(map[int]bool), false
+func (p *placement) findVacancy(
+	t *tenant, gpus []gpuUsage, spare map[*tenant]int, overdue bool,
+) (best vacancy, ok bool) {
+	occupied := make(map[int]bool)
+	hasIdle := false
 	for _, res := range p.residents {
 		if res.tenant == t {
 			occupied[res.slot] = true
 			hasIdle = hasIdle || res.state == stateIdle
 		}
 	}
+
 	var bestRank []int64
 	for slot := range t.slots {
 		card := p.card(slot)
 		gpu := gpus[card]
 		full := gpu.busy >= p.maxConcurrent(t, card)
-		// Skip a slot that is taken or lost, or whose GPU is reserved. On a full GPU, another process is pointless if the
-		// program has an idle one. Nor are two processes of unknown size loaded on a GPU of known size at the same time.
-		if occupied[slot] || slices.Contains(t.lostSlots, slot) || gpu.reserved || full && hasIdle || gpu.unknownNeed && t.memory == 0 && p.sizes[card] > 0 {
+
+		// Skip a slot that is taken or lost, or whose GPU is reserved. On a full GPU, another process is pointless if
+		// the program has an idle one. Nor are two processes of unknown size loaded on a GPU of known size at the same
+		// time.
+		if occupied[slot] || slices.Contains(t.lostSlots, slot) || gpu.reserved ||
+			(full && hasIdle) || (gpu.unknownNeed && t.memory == 0 && p.sizes[card] > 0) {
 			continue
 		}
 		victims, fits := p.victims(t, slot, gpu.usedMemory, spare, overdue)
 		if !fits {
 			continue
 		}
+
 		// Prefer a GPU that can run another unit now; then one that needs no eviction, or whose victims were least
 		// recently used; then the least loaded.
 		rank := []int64{0, 0, int64(gpu.busy), gpu.usedMemory}
@@ -250,23 +271,33 @@ func (p *placement) findVacancy(t *tenant, gpus []gpuUsage, spare map[*tenant]in
 		if len(victims) > 0 {
 			rank[1] = victims[len(victims)-1].lastUsed.UnixNano()
 		}
+
 		if !ok || slices.Compare(rank, bestRank) < 0 {
-			best, bestRank, ok = vacancy{slot, victims}, rank, true
+			best = vacancy{slot, victims}
+			bestRank = rank
+			ok = true
 		}
 	}
+
 	return best, ok
 }
 
 // victims returns the idle processes to evict, least recently used first, so that a new process fits on a GPU. spare
 // is each program's number of idle processes beyond its queued units.
-func (p *placement) victims(t *tenant, slot int, usedMemory int64, spare map[*tenant]int, overdue bool) (victims []*resident, fits bool) {
+func (p *placement) victims(
+	t *tenant, slot int, usedMemory int64, spare map[*tenant]int, overdue bool,
+) (victims []*resident, fits bool) {
 	size := p.sizes[p.card(slot)]
 	free := size - usedMemory - p.need(t, slot)
 	if size == 0 || free >= 0 {
 		return nil, true
 	}
-	idle := lists.Filter(p.residents, func(r *resident) bool { return r.state == stateIdle && r.tenant != t && p.card(r.slot) == p.card(slot) })
+
+	idle := lists.Filter(p.residents, func(r *resident) bool {
+		return r.state == stateIdle && r.tenant != t && p.card(r.slot) == p.card(slot)
+	})
 	slices.SortStableFunc(idle, func(a, b *resident) int { return a.lastUsed.Compare(b.lastUsed) })
+
 	evicted := make(map[*tenant]int)
 	for _, res := range idle {
 		// A process that its own program needs is evicted only for an overdue unit, and never before it has made one.
@@ -275,7 +306,8 @@ func (p *placement) victims(t *tenant, slot int, usedMemory int64, spare map[*te
 		}
 		evicted[res.tenant]++
 		victims = append(victims, res)
-		if free += p.need(res.tenant, slot); free >= 0 {
+		free += p.need(res.tenant, slot)
+		if free >= 0 {
 			return victims, true
 		}
 	}
@@ -288,10 +320,12 @@ func (p *placement) reserveGPU(t *tenant, gpus []gpuUsage) {
 	best := -1
 	for slot := range t.slots {
 		card := p.card(slot)
-		if !gpus[card].reserved && !slices.Contains(t.lostSlots, slot) && (best < 0 || gpus[card].busy < gpus[best].busy) {
+		if !gpus[card].reserved && !slices.Contains(t.lostSlots, slot) &&
+			(best < 0 || gpus[card].busy < gpus[best].busy) {
 			best = card
 		}
 	}
+
 	if best >= 0 {
 		gpus[best].reserved = true
 	}

@@ -131,6 +131,7 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 	o.grace = cmp.Or(o.grace, 5*time.Second)
 	o.linger = cmp.Or(o.linger, 5*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler)).With("program", o.Name)
+
 	switch {
 	case !loop.ValidName(o.Name):
 		return nil, invalid.NotAName("name", o.Name).WithRemedy(invalid.NameRule)
@@ -139,6 +140,7 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 	case o.Processes < 1 || o.StartTimeout < 0 || o.UnitTimeout < 0 || o.StopWithin < 0:
 		return nil, invalid.Errorf("options", "a number is negative")
 	}
+
 	scratch, err := openScratch(o.Dir)
 	if err != nil {
 		return nil, err
@@ -147,12 +149,22 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 	if err != nil {
 		return nil, errors.Join(err, scratch.close())
 	}
+
 	capacity := o.Processes
 	if o.Room != nil {
 		capacity += maxQueuedInRoom
 	}
-	p := &pool{o: o, reaper: reaper, scratch: scratch, semaphore: make(chan struct{}, capacity), slots: make([][]*process, o.Processes),
-		lostSlots: make(map[int]bool), creditAdded: make(chan struct{}), eager: o.eager}
+
+	p := &pool{
+		o:           o,
+		reaper:      reaper,
+		scratch:     scratch,
+		semaphore:   make(chan struct{}, capacity),
+		slots:       make([][]*process, o.Processes),
+		lostSlots:   make(map[int]bool),
+		creditAdded: make(chan struct{}),
+		eager:       o.eager,
+	}
 	p.tenant = o.Room.admit(p)
 	p.ctx, p.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	p.deadline = sync.OnceValue(func() time.Time { return time.Now().Add(o.StopWithin) })
@@ -169,20 +181,26 @@ func (p *pool) load(ctx context.Context) error {
 	if p.o.AtOnce {
 		n = p.o.Processes
 	}
-	errs, started := make([]error, n), make([]*process, n)
+
+	errs := make([]error, n)
+	started := make([]*process, n)
 	var starting sync.WaitGroup
 	for i := range n {
 		starting.Go(func() { started[i], errs[i] = p.acquire(ctx) })
 	}
+
 	starting.Wait()
 	for i, process := range started {
 		if errs[i] == nil {
 			p.release(process)
 		}
 	}
+
 	failed := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 	if len(failed) > 0 && n > 1 {
-		return fmt.Errorf("%d of %d processes did not start side by side (--slots, or --gpus and --per-gpu, set how many): %w", len(failed), n, failed[0])
+		return fmt.Errorf(
+			"%d of %d processes did not start side by side (--slots, or --gpus and --per-gpu, set how many): %w",
+			len(failed), n, failed[0])
 	}
 	return errors.Join(failed...)
 }
@@ -195,13 +213,16 @@ func (p *pool) close() error {
 	idle := p.idle
 	p.idle = nil
 	p.mu.Unlock()
+
 	p.cancel(errClosed)
 	p.unwatch()
+
 	// Stopping a process takes up to two grace periods. If StopWithin leaves less, send the signals earlier.
 	if remaining := time.Until(p.deadline()); p.o.StopWithin > 0 && remaining < 2*p.o.grace {
 		defer time.AfterFunc(remaining/2, func() { p.signal(syscall.SIGTERM) }).Stop()
 		defer time.AfterFunc(remaining, func() { p.signal(syscall.SIGKILL) }).Stop()
 	}
+
 	for _, process := range idle {
 		p.wg.Go(func() {
 			if claim(process) {
@@ -209,6 +230,7 @@ func (p *pool) close() error {
 			}
 		})
 	}
+
 	p.wg.Wait()
 	p.reaper.close()
 	return p.scratch.close()
@@ -234,16 +256,20 @@ func (p *pool) acquire(ctx context.Context) (*process, error) {
 	if p.o.Room != nil {
 		return p.o.Room.acquire(ctx, p)
 	}
+
 	for {
 		p.mu.Lock()
 		var idle *process
 		if n := len(p.idle); n > 0 {
-			idle, p.idle = p.idle[n-1], p.idle[:n-1]
+			idle = p.idle[n-1]
+			p.idle = p.idle[:n-1]
 		}
+
 		backoff := time.Until(p.nextStart)
 		p.mu.Unlock()
+
 		if idle == nil {
-			if ctx.Err() != nil || backoff > 0 && !wait.Sleep(ctx, backoff) {
+			if ctx.Err() != nil || (backoff > 0 && !wait.Sleep(ctx, backoff)) {
 				return nil, context.Cause(ctx)
 			}
 			return p.start(ctx, anySlot)
@@ -356,10 +382,12 @@ func (p *pool) watch(process *process) {
 		if ok {
 			violation = RuleMessages.violated("no line before the next unit", quoted(l)).
 				withRemedy("standard output is for the protocol alone; print everything else to standard error")
-		} else if violation, ok = errors.AsType[*ProtocolViolation](process.eofError("that it waits for the next unit")); !ok {
+		} else if violation, ok = errors.AsType[*ProtocolViolation](
+			process.eofError("that it waits for the next unit")); !ok {
 			violation = &ProtocolViolation{Rule: RuleAlive}
 		}
 	}
+
 	p.removeIdle(process)
 	close(process.lost)
 	p.discard(process, violation)
@@ -377,21 +405,26 @@ func (p *pool) start(ctx context.Context, slot int) (*process, error) {
 		p.noteFailure()
 		return nil, err
 	}
+
 	d, err := p.handshake(ctx, process)
 	if violation, ok := errors.AsType[*ProtocolViolation](err); ok {
 		p.discard(process, violation)
 		return nil, violation.condenseOutOfMemory()
 	}
+
 	if err != nil {
 		// The caller has given up, and loading might continue for minutes.
 		process.kill()
 		return nil, err
 	}
+
 	process.loadTime = time.Since(startedAt)
 	p.mu.Lock()
 	p.loadTime = cmp.Or(p.loadTime, process.loadTime)
 	p.mu.Unlock()
-	p.o.Logger.Info("the program has started", "pid", process.cmd.Process.Pid, "version", d.Version, "after", process.loadTime.Round(time.Millisecond))
+
+	p.o.Logger.Info("the program has started", "pid", process.cmd.Process.Pid,
+		"version", d.Version, "after", process.loadTime.Round(time.Millisecond))
 	return process, nil
 }
 
@@ -402,6 +435,7 @@ const anySlot = -1
 func (p *pool) startInSlot(slot int) (*process, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	fewest := -1
 	for i := range p.slots {
 		p.slots[i] = slices.DeleteFunc(p.slots[i], (*process).isGone)
@@ -409,9 +443,11 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 			fewest = i
 		}
 	}
+
 	if slot == anySlot {
 		slot = fewest
 	}
+
 	environment := []string{fmt.Sprint("HONE_SLOT=", slot), "HONE_EXTENSIONS=" + extensions}
 	if p.eager && !p.o.strict {
 		environment = append(environment, "HONE_SAMPLE_ERRORS=1")
@@ -419,13 +455,16 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	if p.o.Places != nil {
 		environment = append(environment, p.o.Places.Environment(slot)...)
 	}
-	process, err := startProcess(p.o.Command, append(p.o.Credentials.environment(), environment...), p.o.grace, p.reaper, p.o.Logger)
+
+	process, err := startProcess(p.o.Command, append(p.o.Credentials.environment(), environment...),
+		p.o.grace, p.reaper, p.o.Logger)
 	if err != nil {
 		return nil, err
 	}
 	if p.eager {
 		process.onMore = func(samples int) { p.addCredit(process, samples) }
 	}
+
 	p.slots[slot] = append(p.slots[slot], process)
 	return process, nil
 }
@@ -439,16 +478,21 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 		p.o.Logger.Warn("the program is still starting", "command", p.o.Command, "timeout", p.o.StartTimeout)
 	})
 	defer slow.Stop()
-	ctx, cancel := context.WithTimeoutCause(ctx, p.o.StartTimeout, RuleTime.violated(fmt.Sprintf("a description within %v", p.o.StartTimeout),
-		"none").
-		withRemedy("answer \"describe\" when everything is loaded, or allow more by --start-timeout"))
+
+	ctx, cancel := context.WithTimeoutCause(ctx, p.o.StartTimeout,
+		RuleTime.violated(fmt.Sprintf("a description within %v", p.o.StartTimeout),
+			"none").
+			withRemedy("answer \"describe\" when everything is loaded, or allow more by --start-timeout"))
 	defer cancel()
+
 	l, err := encodeLine(describe{Type: "describe", Protocol: Protocol})
 	if err != nil {
 		return nil, err
 	}
+
 	process.send(l)
-	d, failure := new(description), new(failed)
+	d := new(description)
+	failure := new(failed)
 	kind, err := process.next(ctx, map[string]any{"description": d, "failed": failure})
 	if err != nil {
 		return nil, err
@@ -459,11 +503,14 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 	if err := d.validate(); err != nil {
 		return nil, err
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.description == nil {
 		p.description = d
 	}
+
 	if !reflect.DeepEqual(d, p.description) {
 		return nil, RuleDescription.violated(fmt.Sprintf("the description it began with, %+v", *p.description),
 			fmt.Sprintf("%+v", *d)).

@@ -76,7 +76,9 @@ var closedChan = func() chan struct{} {
 }()
 
 // startProcess runs a shell command line in the given environment. The caller must stop or kill the process.
-func startProcess(commandLine string, environment []string, grace time.Duration, groupReaper *reaper, log *slog.Logger) (*process, error) {
+func startProcess(
+	commandLine string, environment []string, grace time.Duration, groupReaper *reaper, log *slog.Logger,
+) (*process, error) {
 	// Create the pipes for standard input, output and error, in that order. The child reads the first, and writes the
 	// other two.
 	var parentEnds, childEnds [3]*os.File
@@ -85,6 +87,7 @@ func startProcess(commandLine string, environment []string, grace time.Duration,
 			_ = f.Close() // a nil file only returns an error
 		}
 	}
+
 	for i := range parentEnds {
 		read, write, err := os.Pipe()
 		if err != nil {
@@ -92,14 +95,21 @@ func startProcess(commandLine string, environment []string, grace time.Duration,
 			closeAll(childEnds)
 			return nil, fmt.Errorf("start: %w", err)
 		}
-		if parentEnds[i], childEnds[i] = read, write; i == 0 {
-			parentEnds[i], childEnds[i] = write, read
+
+		parentEnds[i] = read
+		childEnds[i] = write
+		if i == 0 {
+			parentEnds[i] = write
+			childEnds[i] = read
 		}
 	}
+
 	cmd := child.Command(context.Background(), "/bin/sh", "-c", registration+shellCommand(commandLine))
 	cmd.Env = environment
 	cmd.ExtraFiles = []*os.File{groupReaper.input}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = childEnds[0], childEnds[1], childEnds[2]
+	cmd.Stdin = childEnds[0]
+	cmd.Stdout = childEnds[1]
+	cmd.Stderr = childEnds[2]
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	err := cmd.Start()
 	closeAll(childEnds)
@@ -107,20 +117,35 @@ func startProcess(commandLine string, environment []string, grace time.Duration,
 		closeAll(parentEnds)
 		return nil, fmt.Errorf("start: %w", err)
 	}
-	p := &process{cmd: cmd, grace: grace, stdin: parentEnds[0], lines: make(chan []byte),
+
+	p := &process{
+		cmd:       cmd,
+		grace:     grace,
+		stdin:     parentEnds[0],
+		lines:     make(chan []byte),
 		outputLog: &outputLog{log: log.With("pid", cmd.Process.Pid)},
-		stopping:  make(chan struct{}), exited: make(chan struct{}), gone: make(chan struct{}),
-		claimed: make(chan struct{}), lost: make(chan struct{}), lastDone: closedChan, written: closedChan}
+		stopping:  make(chan struct{}),
+		exited:    make(chan struct{}),
+		gone:      make(chan struct{}),
+		claimed:   make(chan struct{}),
+		lost:      make(chan struct{}),
+		lastDone:  closedChan,
+		written:   closedChan,
+	}
+
 	var readers sync.WaitGroup
 	readers.Go(func() { p.read(parentEnds[1]) })
 	readers.Go(func() { p.outputLog.consume(parentEnds[2]) })
+
 	// When the process exits, kill what is left of its group, let the readers drain the pipes, and close them.
 	go func() {
 		_ = cmd.Wait() // ProcessState has the result
 		close(p.exited)
-		if p.survivors = p.hasSurvivors(); p.survivors {
+		p.survivors = p.hasSurvivors()
+		if p.survivors {
 			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		}
+
 		groupReaper.unregister(cmd.Process.Pid)
 		_ = p.stdin.Close()
 		deadline := time.Now().Add(drainTimeout)
@@ -131,6 +156,7 @@ func startProcess(commandLine string, environment []string, grace time.Duration,
 		_ = parentEnds[2].Close()
 		close(p.gone)
 	}()
+
 	return p, nil
 }
 
@@ -138,6 +164,7 @@ func startProcess(commandLine string, environment []string, grace time.Duration,
 // has gone, so that a program blocked on a write can exit.
 func (p *process) read(stdout *os.File) {
 	defer close(p.lines)
+
 	in := bufio.NewReaderSize(stdout, 64<<10)
 	for {
 		line, err := readLine(in, maxLine)
@@ -145,12 +172,14 @@ func (p *process) read(stdout *os.File) {
 		if len(rest) > 0 {
 			p.outputLog.logStdout(rest)
 		}
+
 		if errors.Is(err, errLongLine) && message != nil {
 			p.readErr = RuleMessages.violated(fmt.Sprintf("lines of at most %d bytes", maxLine),
 				"a longer one, which begins "+quoted(line)).
 				withRemedy("bytes go into files, never through the pipes")
 			return // the violation kills the process
 		}
+
 		if err != nil && !errors.Is(err, errLongLine) {
 			return
 		}
@@ -189,7 +218,8 @@ func (p *process) signal(s syscall.Signal) {
 // send writes a line asynchronously and in order, since a program may respond before it has read everything.
 // The timeout catches a program that does not read.
 func (p *process) send(line []byte) {
-	previous, written := p.written, make(chan struct{})
+	previous := p.written
+	written := make(chan struct{})
 	p.written = written
 	go func() {
 		<-previous
@@ -204,15 +234,19 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 	if p.onMore != nil {
 		awaited["more"] = &request
 	}
+
 	for {
 		select {
 		case l, ok := <-p.lines:
 			if !ok {
 				return "", p.eofError("a line with " + oneOf(awaited))
 			}
-			if kind, err = parse(l, awaited); err != nil {
+
+			kind, err = parse(l, awaited)
+			if err != nil {
 				return "", cmp.Or(misplacedNotice(l), err)
 			}
+
 			if kind == "more" {
 				if request.Samples < 1 {
 					return "", RuleMessages.violated(`"more" with samples, 1 at least`, quoted(l))
@@ -232,11 +266,17 @@ func (p *process) eofError(expected string) error {
 	if p.readErr != nil {
 		return new(*p.readErr) // each concurrent request gets its own
 	}
-	violation := &ProtocolViolation{Rule: RuleAlive, Expected: expected, Remedy: "a program reads standard input until it ends, and ends then"}
+
+	violation := &ProtocolViolation{
+		Rule:     RuleAlive,
+		Expected: expected,
+		Remedy:   "a program reads standard input until it ends, and ends then",
+	}
 	if !wait.Within(drainTimeout, p.exited) {
 		violation.Got = "the end of standard output, although the program lives"
 		return violation
 	}
+
 	violation.Got = "the end of the program: " + p.cmd.ProcessState.String()
 	switch p.cmd.ProcessState.ExitCode() {
 	case 0:
@@ -262,7 +302,8 @@ const killTimeout = 10 * time.Second
 // awaitGone waits until the process is gone, and abandons it after killTimeout.
 func (p *process) awaitGone() {
 	if !wait.Within(killTimeout, p.gone) {
-		p.outputLog.log.Error("a killed process does not exit: it is blocked in the kernel; reboot this machine if this recurs")
+		p.outputLog.log.Error(
+			"a killed process does not exit: it is blocked in the kernel; reboot this machine if this recurs")
 	}
 }
 
@@ -271,6 +312,7 @@ func (p *process) stop() (e stopResult) {
 	startedAt := time.Now()
 	p.once.Do(func() { close(p.stopping) })
 	_ = p.stdin.Close()
+
 	if !wait.Within(p.grace, p.exited) {
 		e.signalled = "SIGTERM"
 		p.signal(syscall.SIGTERM)
@@ -279,6 +321,7 @@ func (p *process) stop() (e stopResult) {
 			p.signal(syscall.SIGKILL)
 		}
 	}
+
 	e.elapsed = time.Since(startedAt)
 	p.awaitGone()
 	return e

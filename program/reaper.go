@@ -37,6 +37,7 @@ func startReaper() (*reaper, error) {
 		return nil, fmt.Errorf("start the process reaper: %w", err)
 	}
 	defer read.Close()
+
 	r := &reaper{cmd: child.Command(context.Background(), "/bin/sh", "-c", reaperScript), input: write}
 	r.cmd.Stdin = read
 	r.cmd.Dir = "/"

@@ -74,8 +74,10 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 		p.mu.Unlock()
 		return false, errClosed
 	}
+
 	p.wg.Add(1)
 	p.mu.Unlock()
+
 	dir, err := p.scratch.newDir()
 	cleanUp := func() {
 		p.removeDir(dir)
@@ -87,6 +89,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 			cleanUp()
 		}
 	}()
+
 	if err != nil {
 		return false, fmt.Errorf("a unit's directory: %w", err)
 	}
@@ -94,6 +97,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	if err != nil {
 		return false, err
 	}
+
 	// Send the message, and wait for the request's turn. If the caller gives up, drain reads the responses instead.
 	t, err := p.dispatch(ctx, req, payload)
 	if err != nil {
@@ -102,6 +106,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	if req.onSent != nil {
 		req.onSent()
 	}
+
 	drain := func() {
 		draining = true
 		go func() {
@@ -109,35 +114,43 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 			p.drain(t)
 		}()
 	}
+
 	select {
 	case <-t.previousDone:
 	case <-ctx.Done():
 		drain()
 		return false, context.Cause(ctx)
 	}
+
 	process := t.process
 	timeout, ok := p.begin(t)
 	if !ok {
 		close(t.done)
 		return true, nil
 	}
+
 	// Read the responses, within the timeout.
 	timeoutErr := RuleTime.violated(fmt.Sprintf("the unit within %v", timeout), "no end of it").
 		withRemedy("ask for smaller units, or allow more by --unit-timeout")
 	if req.isGate {
-		timeoutErr.Expected, timeoutErr.Got, timeoutErr.Remedy = fmt.Sprintf(`all verdicts and "done" within %v`, timeout), "a timeout", "raise --gate-timeout, or declare a smaller batch"
+		timeoutErr.Expected = fmt.Sprintf(`all verdicts and "done" within %v`, timeout)
+		timeoutErr.Got = "a timeout"
+		timeoutErr.Remedy = "raise --gate-timeout, or declare a smaller batch"
 	}
+
 	timeoutCtx, stopTimer := t.withTimeout(ctx, timeout, timeoutErr)
 	err = req.receive(timeoutCtx, t.exchange, dir)
 	stopTimer()
 	violation, isViolation := errors.AsType[*ProtocolViolation](err)
+
 	// Decide what becomes of the process.
 	switch {
 	case err == nil:
 		p.succeeded(t)
 		p.finish(t)
 	// The program answered "failed". Keep the process, unless it needs a GPU to itself or has failed too often.
-	case isViolation && violation.Rule == RuleMade && !p.o.Room.noteOutOfMemory(process.resident, violation) && p.tolerateFailure(process):
+	case isViolation && violation.Rule == RuleMade && !p.o.Room.noteOutOfMemory(process.resident, violation) &&
+		p.tolerateFailure(process):
 		p.finish(t)
 	case isViolation:
 		p.abort(t, func() { p.discard(process, violation) })
@@ -148,6 +161,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	default:
 		drain()
 	}
+
 	return false, err
 }
 
@@ -155,12 +169,17 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 func (p *pool) begin(t *turn) (timeout time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	process, warmUp := t.process, t.request.warmUp
+
+	process := t.process
+	warmUp := t.request.warmUp
 	if process.broken && t.responses == nil {
 		return 0, false
 	}
+
 	// The startup time is reported with the process's first request only.
-	t.loadTime, process.loadTime, process.used = process.loadTime, 0, true
+	t.loadTime = process.loadTime
+	process.loadTime = 0
+	process.used = true
 	if warmUp == "" || slices.Contains(process.warmedUp, warmUp) {
 		return p.o.UnitTimeout, true
 	}
@@ -174,7 +193,8 @@ func (p *pool) begin(t *turn) (timeout time.Duration, ok bool) {
 func (p *pool) succeeded(t *turn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.backoff, t.process.failures = 0, 0
+	p.backoff = 0
+	t.process.failures = 0
 	if warmUp := t.request.warmUp; warmUp != "" && !slices.Contains(t.process.warmedUp, warmUp) {
 		t.process.warmedUp = append(t.process.warmedUp, warmUp)
 	}
@@ -184,7 +204,8 @@ func (p *pool) succeeded(t *turn) {
 func (p *pool) tolerateFailure(process *process) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if process.failures++; process.failures == 1 {
+	process.failures++
+	if process.failures == 1 {
 		process.firstFailure = time.Now()
 	}
 	return process.failures < maxFailed || time.Since(process.firstFailure) < p.failureGrace
@@ -205,9 +226,11 @@ func (p *pool) dispatch(ctx context.Context, req *request, payload []byte) (*tur
 		p.mu.Lock()
 		t, creditAdded := p.tryPipeline(req, payload), p.creditAdded
 		p.mu.Unlock()
+
 		if t != nil {
 			return t, nil
 		}
+
 		select {
 		case p.semaphore <- struct{}{}:
 		case <-creditAdded:
@@ -215,6 +238,7 @@ func (p *pool) dispatch(ctx context.Context, req *request, payload []byte) (*tur
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
+
 		process, err := p.acquireOrPipeline(ctx, req)
 		if err == nil {
 			p.mu.Lock()
@@ -234,16 +258,21 @@ func (p *pool) acquireOrPipeline(ctx context.Context, req *request) (*process, e
 	if p.o.Room == nil || !p.canPipeline(req) {
 		return p.acquire(ctx)
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	go func() {
 		for {
 			p.mu.Lock()
-			hasCredit, creditAdded := p.pipelineTarget(req) != nil, p.creditAdded
+			hasCredit := p.pipelineTarget(req) != nil
+			creditAdded := p.creditAdded
 			p.mu.Unlock()
+
 			if hasCredit {
 				cancel(errMore)
 			}
+
 			select {
 			case <-creditAdded:
 			case <-ctx.Done():
@@ -251,20 +280,23 @@ func (p *pool) acquireOrPipeline(ctx context.Context, req *request) (*process, e
 			}
 		}
 	}()
+
 	return p.acquire(ctx)
 }
 
 // pipelineTarget returns the busy process with the most credit that can take the request, or nil. The caller holds mu.
 func (p *pool) pipelineTarget(req *request) (best *process) {
-	if !p.canPipeline(req) || p.o.Room != nil && p.o.Room.contested(p.tenant) {
+	if !p.canPipeline(req) || (p.o.Room != nil && p.o.Room.contested(p.tenant)) {
 		return nil
 	}
+
 	for _, slot := range p.slots {
 		for _, process := range slot {
 			if p.description.Concurrency > 0 && process.exchanges.find(req.id) != nil {
 				continue // it is still working on an abandoned request with this ID
 			}
-			if process.credit > 0 && process.outstanding > 0 && !process.noPipelining && !process.broken && (best == nil || process.credit > best.credit) {
+			if process.credit > 0 && process.outstanding > 0 && !process.noPipelining &&
+				!process.broken && (best == nil || process.credit > best.credit) {
 				best = process
 			}
 		}
@@ -282,7 +314,12 @@ func (p *pool) tryPipeline(req *request, payload []byte) *turn {
 
 // send sends the request to a process and returns its turn. The caller holds mu.
 func (p *pool) send(process *process, req *request, payload []byte) *turn {
-	t := &turn{exchange: &exchange{request: req, process: process}, previousDone: process.lastDone, done: make(chan struct{})}
+	t := &turn{
+		exchange:     &exchange{request: req, process: process},
+		previousDone: process.lastDone,
+		done:         make(chan struct{}),
+	}
+
 	if concurrency := p.description.Concurrency; concurrency > 0 {
 		// The pool keeps count in place of "more" messages: credit is the concurrency less the unanswered samples.
 		if process.outstanding == 0 {
@@ -290,10 +327,14 @@ func (p *pool) send(process *process, req *request, payload []byte) *turn {
 			p.announceCredit()
 		}
 		process.credit -= req.samples
-		t.responses, t.unanswered, t.onAnswer = make(chan []byte, req.samples+1), req.samples, func() { p.addCredit(process, 1) }
+		t.responses = make(chan []byte, req.samples+1)
+		t.unanswered = req.samples
+		t.onAnswer = func() { p.addCredit(process, 1) }
 	} else {
-		process.lastDone, process.credit = t.done, max(0, process.credit-req.samples)
+		process.lastDone = t.done
+		process.credit = max(0, process.credit-req.samples)
 	}
+
 	process.outstanding++
 	process.noPipelining = req.noPipelining
 	process.exchanges.add(t.exchange)
@@ -319,14 +360,17 @@ func (p *pool) announceCredit() {
 func (p *pool) finish(t *turn) {
 	t.process.exchanges.remove(t.exchange)
 	p.mu.Lock()
+
 	// Return the credit of the samples that a concurrent program has left unanswered.
 	if t.responses != nil {
 		t.process.credit += t.unanswered
 		p.announceCredit()
 	}
+
 	t.process.outstanding--
 	idle := t.process.outstanding == 0
 	p.mu.Unlock()
+
 	if idle {
 		p.release(t.process)
 		<-p.semaphore
@@ -355,14 +399,22 @@ func (p *pool) drain(t *turn) {
 		close(t.done)
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(p.ctx, p.o.linger)
 	if t.responses != nil { // the request delays no other, and ending the process would fail them all
 		cancel()
 		ctx, cancel = t.withTimeout(p.ctx, p.o.UnitTimeout, context.DeadlineExceeded)
 	}
 	defer cancel()
+
 	for {
-		kind, err := t.next(ctx, map[string]any{"sample": new(sample), "verdict": new(verdict), "done": new(unitDone), "failed": new(failed)})
+		kind, err := t.next(ctx, map[string]any{
+			"sample":  new(sample),
+			"verdict": new(verdict),
+			"done":    new(unitDone),
+			"failed":  new(failed),
+		})
+
 		switch {
 		case p.ctx.Err() != nil:
 			p.abort(t, func() { process.stop() })

@@ -77,9 +77,12 @@ func (r *Room) acquire(ctx context.Context, p *pool) (*process, error) {
 	t := &ticket{tenant: p.tenant, queuedAt: time.Now(), result: make(chan grant, 1)}
 	for {
 		r.mu.Lock()
-		i, _ := slices.BinarySearchFunc(r.queue, t, func(a, b *ticket) int { return cmp.Or(a.queuedAt.Compare(b.queuedAt), -1) })
+		i, _ := slices.BinarySearchFunc(r.queue, t, func(a, b *ticket) int {
+			return cmp.Or(a.queuedAt.Compare(b.queuedAt), -1)
+		})
 		r.queue = slices.Insert(r.queue, i, t)
 		r.mu.Unlock()
+
 		r.schedule()
 		select {
 		case granted := <-t.result:
@@ -124,6 +127,7 @@ func (r *Room) schedule() {
 		}
 	}
 	r.mu.Unlock()
+
 	for _, d := range decisions {
 		if d.ticket == nil && !d.resident.tenant.pool.spawn(func() { r.evictAndLoad(d) }) {
 			r.failLoad(d.resident, errClosed) // otherwise its queued ticket would trigger the same decision forever
@@ -137,28 +141,34 @@ func (r *Room) evictAndLoad(d decision) {
 	for _, res := range d.victims {
 		evictions.Go(func() { res.tenant.pool.evict(res.process) })
 	}
+
 	evictions.Wait()
 	p := d.resident.tenant.pool
 	if r.aloneOnGPU(d.resident) {
 		r.measure(p.ctx, d.resident)
 	}
+
 	process, err := p.start(p.ctx, d.resident.slot)
 	if err != nil {
 		r.failLoad(d.resident, err)
 		return
 	}
+
 	process.resident = d.resident
 	t := d.resident.tenant
 	r.mu.Lock()
 	d.resident.process = process
 	t.loadTime = process.loadTime
 	t.memory = max(t.memory, p.description.need().Memory)
+
 	// If the program has not declared its memory, or has needed a GPU to itself, measure it before it gets a unit.
 	known := t.memory > 0 && !t.exclusive
 	r.mu.Unlock()
+
 	if !known {
 		r.measure(p.ctx, nil)
 	}
+
 	p.spawn(func() {
 		process.awaitEnd()
 		r.remove(d.resident)
@@ -180,6 +190,7 @@ func (r *Room) failLoad(res *resident, err error) {
 	backoffUntil := res.tenant.pool.backoffUntil()
 	r.mu.Lock()
 	res.tenant.backoffUntil = backoffUntil
+
 	if r.sharesGPU(res) && !res.tenant.exclusive && LacksMemory(err) {
 		res.tenant.exclusive = true
 	} else if i := slices.IndexFunc(r.queue, func(t *ticket) bool { return t.tenant == res.tenant }); i >= 0 {
@@ -208,7 +219,9 @@ func (r *Room) noteOutOfMemory(res *resident, violation *ProtocolViolation) bool
 
 // sharesGPU reports whether other programs are on a process's GPU. The caller holds mu.
 func (r *Room) sharesGPU(res *resident) bool {
-	return slices.ContainsFunc(r.residents, func(o *resident) bool { return o.tenant != res.tenant && r.card(o.slot) == r.card(res.slot) })
+	return slices.ContainsFunc(r.residents, func(o *resident) bool {
+		return o.tenant != res.tenant && r.card(o.slot) == r.card(res.slot)
+	})
 }
 
 // markIdle marks a process as idle.
@@ -217,10 +230,14 @@ func (r *Room) markIdle(res *resident) {
 	if res.process.used {
 		res.lastUsed = time.Now()
 	}
+
 	res.state = stateIdle
+
 	// Measure after a program's first unit, and periodically from then on, if the GPU's capacity is known.
-	measure := !res.lastUsed.IsZero() && r.sizes[r.card(res.slot)] > 0 && (!res.tenant.measured || time.Since(r.lastMeasured) > measureEvery)
+	measure := !res.lastUsed.IsZero() && r.sizes[r.card(res.slot)] > 0 &&
+		(!res.tenant.measured || time.Since(r.lastMeasured) > measureEvery)
 	r.mu.Unlock()
+
 	if measure {
 		p := res.tenant.pool
 		p.spawn(func() { r.measure(p.ctx, nil) })
@@ -234,11 +251,14 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 	r.mu.Lock()
 	r.lastMeasured = time.Now()
 	r.mu.Unlock()
+
 	taken, err := r.memory.Taken(ctx)
 	if err != nil {
 		return
 	}
+
 	sizes := r.memory.Sizes()
+
 	// Sum the use by process group, so that a program's children count as its own.
 	groups := make(map[int]int64)
 	for pid, mib := range taken.Processes {
@@ -246,9 +266,12 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 			groups[group] += mib
 		}
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	r.sizes = sizes
+
 	// The use of a GPU without any of the Room's processes is its baseline.
 	residentCount := make([]int, len(sizes))
 	for _, res := range r.residents {
@@ -256,24 +279,31 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 			residentCount[r.card(res.slot)]++
 		}
 	}
+
 	for card, mib := range taken.Cards {
 		if residentCount[card] == 0 {
 			r.baseline[card] = mib
 		}
 	}
+
 	for _, res := range r.residents {
 		if res.process == nil {
 			continue
 		}
+
 		res.tenant.measured = res.tenant.measured || !res.lastUsed.IsZero()
 		mib := groups[res.process.cmd.Process.Pid]
+
 		// If the driver does not list the process, but it is alone on its GPU, all use above the baseline is its own.
-		if card := r.card(res.slot); mib == 0 && residentCount[card] == 1 && r.baseline[card] >= 0 {
+		card := r.card(res.slot)
+		if mib == 0 && residentCount[card] == 1 && r.baseline[card] >= 0 {
 			mib = taken.Cards[card] - r.baseline[card]
 		}
+
 		if mib > 0 {
 			res.tenant.peakMemory = max(res.tenant.peakMemory, mib)
-			res.tenant.memory, res.tenant.exclusive = max(res.tenant.memory, mib), false
+			res.tenant.memory = max(res.tenant.memory, mib)
+			res.tenant.exclusive = false
 		}
 	}
 }
@@ -284,7 +314,9 @@ func (r *Room) aloneOnGPU(res *resident) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	card := r.card(res.slot)
-	return r.sizes[card] > 0 && !slices.ContainsFunc(r.residents, func(other *resident) bool { return other != res && r.card(other.slot) == card })
+	return r.sizes[card] > 0 && !slices.ContainsFunc(r.residents, func(other *resident) bool {
+		return other != res && r.card(other.slot) == card
+	})
 }
 
 // peakMemory returns the peak measured memory of a program's processes, in MiB, or 0 if unknown.

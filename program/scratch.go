@@ -36,20 +36,24 @@ func openScratch(base string) (*scratch, error) {
 	if err := os.MkdirAll(base, 0o750); err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
+
 	// Lock base, so that a new directory that is not yet locked is not mistaken for a leftover.
 	baseLock, err := lockDir(base, filelock.Lock)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
 	defer baseLock.Close()
+
 	entries, err := os.ReadDir(base)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
+
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), "units-") { // not a pool's directory
 			continue
 		}
+
 		dir := filepath.Join(base, e.Name())
 		if lock, err := lockDir(dir, filelock.TryLock); e.IsDir() && err == nil {
 			err = removeAll(dir)
@@ -59,6 +63,7 @@ func openScratch(base string) (*scratch, error) {
 			}
 		}
 	}
+
 	dir, err := os.MkdirTemp(base, "units-")
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
@@ -100,6 +105,7 @@ func removeAll(dir string) error {
 	if err == nil {
 		return nil
 	}
+
 	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, _ error) error {
 		if e != nil && e.IsDir() {
 			_ = os.Chmod(path, 0o700) // WalkDir reads it after this
@@ -128,9 +134,11 @@ func (c *collector) close() { _ = c.root.Close() }
 // members reads a sample's files, given by member name. Its errors are violations of RuleFiles.
 func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 	if len(files) == 0 || len(files) > loop.MaxMembers {
-		return nil, RuleFiles.violated(fmt.Sprintf("1 to %d files for a sample", loop.MaxMembers), strconv.Itoa(len(files))).
+		return nil, RuleFiles.violated(fmt.Sprintf("1 to %d files for a sample", loop.MaxMembers),
+			strconv.Itoa(len(files))).
 			withRemedy(`"files":{"image.png":"the file's path below dir"}`)
 	}
+
 	var members []loop.Member
 	remaining := int64(loop.MaxSampleBytes)
 	for _, name := range lists.SortedKeys(files) {
@@ -156,7 +164,8 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 		}
 		clean := filepath.Clean(path)
 		if c.seen[clean] {
-			return nil, RuleFiles.violated("a file of its own for every member of every sample", quoted(path)+" a second time").
+			return nil, RuleFiles.violated("a file of its own for every member of every sample",
+				quoted(path)+" a second time").
 				withRemedy("Hone may still be reading it; put the index into its name")
 		}
 		c.seen[clean] = true
@@ -167,6 +176,7 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 		remaining -= int64(len(b))
 		members = append(members, loop.Member{Ext: name, Bytes: b})
 	}
+
 	return members, nil
 }
 
@@ -182,27 +192,35 @@ func (c *collector) read(path string, limit int64) ([]byte, error) {
 		}
 		return fmt.Sprintf("%s: %v", quoted(path), err)
 	}
+
 	// Opening a device can have side effects and opening a pipe blocks, so stat first.
 	info, err := c.root.Lstat(path)
 	if err != nil {
-		return violation("a file below dir that can be read", cause(err), closeFirst+"; paths are relative to the unit's dir")
+		return violation("a file below dir that can be read", cause(err),
+			closeFirst+"; paths are relative to the unit's dir")
 	}
 	if !info.Mode().IsRegular() {
-		return violation("a plain file", quoted(path)+", which is "+kindOf(info.Mode()), "links, pipes, devices and directories are not read")
+		return violation("a plain file", quoted(path)+", which is "+kindOf(info.Mode()),
+			"links, pipes, devices and directories are not read")
 	}
+
 	f, err := c.root.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return violation("a file below dir that can be read", cause(err), "")
 	}
 	defer f.Close()
+
 	opened, err := f.Stat()
 	if err != nil || !opened.Mode().IsRegular() || !os.SameFile(info, opened) {
 		return violation("a plain file", quoted(path)+", which became another", closeFirst)
 	}
+
 	if opened.Size() > limit {
 		return violation(fmt.Sprintf("at most %d bytes in a sample", loop.MaxSampleBytes),
-			fmt.Sprintf("%s of %d bytes", quoted(path), opened.Size()), "make the sample smaller, or split it into several")
+			fmt.Sprintf("%s of %d bytes", quoted(path), opened.Size()),
+			"make the sample smaller, or split it into several")
 	}
+
 	b := make([]byte, opened.Size())
 	if _, err := io.ReadFull(f, b); err != nil {
 		return violation("a file that stays as it is", cause(err), closeFirst)

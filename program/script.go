@@ -116,7 +116,8 @@ func (s *script) encode(dir string, u *Unit) ([]byte, error) {
 				return nil, err
 			}
 			log := placeholder.Quote(filepath.Join(dir, s.logOf(i)))
-			fmt.Fprintf(&commands, "/bin/sh -ec %s </dev/null >%s 2>&1\nstatus=$?\ncat %[2]s >&2\n", placeholder.Quote(call), log)
+			fmt.Fprintf(&commands, "/bin/sh -ec %s </dev/null >%s 2>&1\nstatus=$?\ncat %[2]s >&2\n",
+				placeholder.Quote(call), log)
 		}
 		fmt.Fprintln(&commands, "report", u.Samples[i].Index)
 	}
@@ -187,5 +188,6 @@ func writeScenarios(dir string, rows []map[string]any) (map[string]string, error
 		"scenarios.csv":  path + ".csv",
 		"scenarios.json": path + ".json",
 	}
-	return values, errors.Join(err, os.WriteFile(path+".csv", table.Bytes(), 0o640), os.WriteFile(path+".json", list, 0o640))
+	return values, errors.Join(err, os.WriteFile(path+".csv", table.Bytes(), 0o640),
+		os.WriteFile(path+".json", list, 0o640))
 }

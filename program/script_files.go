@@ -98,12 +98,14 @@ func sortIntoRows(dir string, samples []Sample) error {
 			continue // it is in the row's folder already
 		}
 		if !isRow || len(numbers) > 1 {
-			return fmt.Errorf("the file %s is of no row: its name must have one number, the row's seed or its position "+
-				"from 0; or write it into the folder in the row's column dir", quoted(path))
+			return fmt.Errorf(
+				"the file %s is of no row: its name must have one number, the row's seed or its position "+
+					"from 0; or write it into the folder in the row's column dir", quoted(path))
 		}
 
 		// Unlike Rename, Link replaces no file.
-		if err := os.Link(filepath.Join(out, path), filepath.Join(dir, outputDir(row), memberName(path, number))); err != nil {
+		if err := os.Link(filepath.Join(out, path),
+			filepath.Join(dir, outputDir(row), memberName(path, number))); err != nil {
 			return err
 		}
 	}

@@ -29,9 +29,13 @@ func OperatorTokenPath(data string) string { return filepath.Join(data, "operato
 func newGuard(coord *coordinator.Coordinator, secure *nodeTLS, dir, auditLog string, log *slog.Logger) *access.Guard {
 	o := access.Options{Coordinator: coord, Logger: log}
 	if secure != nil {
-		o.Authority, o.LogOnly, o.SSO = secure.authority, secure.options.Migrating, secure.options.SSO
-		o.AuditLog, o.AuditPosition = cmp.Or(auditLog, filepath.Join(dir, "audit.jsonl")), filepath.Join(dir, "audit.position")
+		o.Authority = secure.authority
+		o.LogOnly = secure.options.Migrating
+		o.SSO = secure.options.SSO
+		o.AuditLog = cmp.Or(auditLog, filepath.Join(dir, "audit.jsonl"))
+		o.AuditPosition = filepath.Join(dir, "audit.position")
 	}
+
 	if o.LogOnly {
 		log.Warn("--log-only: any client that can connect still has full access; restart without the flag once the log reports no more refusals")
 	}
@@ -61,7 +65,14 @@ type firstToken struct {
 }
 
 func newFirstToken(secure *nodeTLS, coord *coordinator.Coordinator, dir, url string, log *slog.Logger) *firstToken {
-	return &firstToken{secure, coord, OperatorTokenPath(dir), url, log, make(chan struct{})}
+	return &firstToken{
+		secure: secure,
+		coord:  coord,
+		path:   OperatorTokenPath(dir),
+		url:    url,
+		log:    log,
+		ready:  make(chan struct{}),
+	}
 }
 
 // wait gives the first token time to be created, so that a server is announced only when it can be used.
@@ -86,13 +97,26 @@ func (f *firstToken) run(ctx context.Context) error {
 
 // create writes the file before it proposes the token, so that a crash cannot lose the cluster's only token.
 func (f *firstToken) create(ctx context.Context) error {
-	node, token := f.coord.Node(), api.GenerateToken()
-	token.Servers, token.Pins = []string{withTLS(f.url)}, f.secure.authority.Pins()
-	command := state.CreateTokens{First: true, Tokens: []state.Token{
-		{ID: token.ID, Name: "operator", Role: string(api.RoleOperator), Hash: token.Hash(), ReadOnlyHash: token.ReadOnly().Hash()}}}
+	node := f.coord.Node()
+	token := api.GenerateToken()
+	token.Servers = []string{withTLS(f.url)}
+	token.Pins = f.secure.authority.Pins()
+	command := state.CreateTokens{
+		First: true,
+		Tokens: []state.Token{
+			{
+				ID:           token.ID,
+				Name:         "operator",
+				Role:         string(api.RoleOperator),
+				Hash:         token.Hash(),
+				ReadOnlyHash: token.ReadOnly().Hash(),
+			}},
+	}
+
 	authoredCtx := replica.WithRequest(ctx, func() state.Request {
 		return state.Request{Author: state.SystemAuthor, Operation: "create-tokens", Kind: "token", Name: "operator"}
 	})
+
 	// Poll until the cluster has a token. Only while it leads does this node propose its own.
 	for written, warned := false, false; ; {
 		var hasTokens, hasOurToken bool
@@ -106,23 +130,28 @@ func (f *firstToken) create(ctx context.Context) error {
 		if hasTokens {
 			return nil
 		}
+
 		delay := 50 * time.Millisecond
 		if _, leads := f.coord.LeadsSince(); leads {
 			if err := ca.WriteSecret(f.path, []byte(token.Encode()+"\n")); err != nil {
 				return fmt.Errorf("write the operator's token: %w", err)
 			}
+
 			written = true
 			_, err := node.Propose(authoredCtx, state.Command{CreateTokens: &command})
 			if err == nil {
 				return nil
 			}
+
 			if errors.Is(err, loop.ErrConflict) {
-				if delay = time.Second; !warned {
+				delay = time.Second
+				if !warned {
 					f.log.Warn("cannot create the operator's token yet", "error", err)
 				}
 				warned = true
 			}
 		}
+
 		if !wait.Sleep(ctx, delay) {
 			return ctx.Err()
 		}

@@ -24,7 +24,9 @@ type outcomeParts struct {
 	coord *coordinator.Coordinator
 }
 
-func (p outcomeParts) WriteOutcomes(ctx context.Context, space *loop.Space, posts []loop.PostRows) (loop.Object, error) {
+func (p outcomeParts) WriteOutcomes(
+	ctx context.Context, space *loop.Space, posts []loop.PostRows,
+) (loop.Object, error) {
 	return p.lake.WriteOutcomes(ctx, p.coord.Epoch(), space, posts)
 }
 
@@ -37,29 +39,41 @@ type currentView struct {
 	lake *lake.Lake
 }
 
-func (v currentView) Resolve(ctx context.Context, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
+func (v currentView) Resolve(
+	ctx context.Context, space, evalSet string, digests []loop.Digest,
+) (map[loop.Digest]loop.Resolved, error) {
 	if err := v.Wait(ctx, v.node.Sequence()); err != nil {
 		return nil, err
 	}
+
 	known, err := v.View.Resolve(ctx, space, evalSet, digests)
 	if err != nil || len(known) == len(digests) {
 		return known, err
 	}
-	unknown := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := known[d]; return ok })
+
+	unknown := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool {
+		_, ok := known[d]
+		return ok
+	})
 	withdrawn, err := coordinator.Withdrawn(ctx, v.node, v.lake, space, evalSet, unknown)
 	maps.Copy(known, withdrawn)
 	return known, err
 }
 
 // ResolvePlaced need not wait for the view: ingest calls it only after Resolve.
-func (v currentView) ResolvePlaced(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
-	return coordinator.ResolvePlaces(v.node, space, evalSet, samples, func(set string, inSet []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
-		return v.View.ResolvePlaced(ctx, space, set, inSet)
-	})
+func (v currentView) ResolvePlaced(
+	ctx context.Context, space, evalSet string, samples []loop.PlacedSample,
+) (map[loop.PlacedSample]loop.Resolved, error) {
+	return coordinator.ResolvePlaces(v.node, space, evalSet, samples,
+		func(set string, inSet []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
+			return v.View.ResolvePlaced(ctx, space, set, inSet)
+		})
 }
 
 // ResolveExamples looks up the examples of an imported evaluation set. The boolean reports whether evalSet is one.
-func (v currentView) ResolveExamples(ctx context.Context, space, evalSet string, examples []string) (map[string]loop.Resolved, bool, error) {
+func (v currentView) ResolveExamples(
+	ctx context.Context, space, evalSet string, examples []string,
+) (map[string]loop.Resolved, bool, error) {
 	set, version, err := coordinator.Imported(v.node, space, evalSet)
 	if set == "" || err != nil {
 		return nil, set != "", err
@@ -122,13 +136,16 @@ func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.T
 			return q.View.Query(ctx, query, atLeast, 0)
 		}
 	}
+
 	answer, err := run(ctx, query, atLeast)
 	if stalled, ok := errors.AsType[*analytics.StalledError](err); ok && ctx.Err() == nil {
-		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, stalled.Error()) // not retryable: a retry would wait in vain
+		// Not retryable: a retry would wait in vain.
+		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, stalled.Error())
 	}
 	if err != nil {
 		return api.Table{}, err
 	}
+
 	table := api.Table{Columns: []string{}, Rows: answer.Rows, Sequence: answer.Sequence, Truncated: answer.Truncated}
 	for _, c := range answer.Columns {
 		table.Columns = append(table.Columns, c.Name)

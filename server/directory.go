@@ -20,17 +20,20 @@ func LockDir(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("open %s: %w", dir, err)
 	}
+
 	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", dir, err)
 	}
+
 	if err := filelock.TryLock(file); err != nil {
 		_ = file.Close()
 		if !errors.Is(err, filelock.ErrLocked) {
 			return nil, invalid.Errorf("data", "%s cannot be locked: %v", dir, err).
 				WithRemedy("choose a --data on a disk of this machine")
 		}
-		return nil, loop.Conflict("data", "%s is in use by another process: stop that one, or choose another --data", dir)
+		return nil, loop.Conflict("data",
+			"%s is in use by another process: stop that one, or choose another --data", dir)
 	}
 	return func() { _ = file.Close() }, nil
 }

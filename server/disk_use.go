@@ -39,6 +39,7 @@ const (
 func (m *diskUsageCache) Usage() *api.Disk {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.countDone == nil && time.Now().After(m.expires) {
 		countDone := make(chan struct{})
 		m.countDone = countDone
@@ -50,6 +51,7 @@ func (m *diskUsageCache) Usage() *api.Disk {
 		}
 		m.mu.Lock()
 	}
+
 	if m.last == nil {
 		return nil
 	}
@@ -68,14 +70,18 @@ func (m *diskUsageCache) Invalidate() {
 
 func (m *diskUsageCache) count(countDone chan struct{}) {
 	defer close(countDone)
+
 	start := time.Now()
 	disk, err := m.measure()
 	if err != nil && m.ctx.Err() == nil {
 		m.logger.Warn("cannot measure the lake's size", "error", err)
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.countDone, m.expires = nil, time.Now().Add(min(1000*time.Since(start), maxDiskAge))
+
+	m.countDone = nil
+	m.expires = time.Now().Add(min(1000*time.Since(start), maxDiskAge))
 	if err != nil {
 		m.expires = time.Now().Add(time.Minute)
 		return
@@ -85,15 +91,21 @@ func (m *diskUsageCache) count(countDone chan struct{}) {
 
 func (m *diskUsageCache) measure() (disk *api.Disk, err error) {
 	disk = &api.Disk{MeasuredAt: time.Now().UTC()}
-	if disk.Lake, err = m.lake.Usage(m.ctx); err != nil {
+	disk.Lake, err = m.lake.Usage(m.ctx)
+	if err != nil {
 		return nil, err
 	}
+
 	snapshots, err := m.lake.Snapshots(m.ctx)
 	if len(snapshots) > 0 {
 		disk.Snapshot = snapshots[0]
 	}
-	disk.Node = []api.DiskUse{folderUse("raft", RaftDir(m.dir)), folderUse("analytics", filepath.Join(m.dir, "analytics")),
-		folderUse("cache", filepath.Join(m.dir, "lake-copies"))}
+
+	disk.Node = []api.DiskUse{
+		folderUse("raft", RaftDir(m.dir)),
+		folderUse("analytics", filepath.Join(m.dir, "analytics")),
+		folderUse("cache", filepath.Join(m.dir, "lake-copies")),
+	}
 	return disk, err
 }
 
@@ -103,7 +115,8 @@ func folderUse(kind, folder string) api.DiskUse {
 	_ = filepath.WalkDir(folder, func(_ string, e fs.DirEntry, _ error) error { // the callback never fails
 		if e != nil && e.Type().IsRegular() {
 			if info, err := e.Info(); err == nil {
-				use.Files, use.Bytes = use.Files+1, use.Bytes+allocated(info)
+				use.Files = use.Files + 1
+				use.Bytes = use.Bytes + allocated(info)
 			}
 		}
 		return nil

@@ -45,27 +45,45 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 	if err := RequireLake(o.Lake); err != nil {
 		return err
 	}
+
 	unlock, err := LockDir(o.Dir)
 	if err != nil {
 		return err
 	}
 	defer unlock()
+
 	store, err := OpenLake(o.Lake, o.Dir, machineCache)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	o.Programs.Dir, o.Programs.Logger = filepath.Join(o.Dir, "programs"), o.Logger
+
+	o.Programs.Dir = filepath.Join(o.Dir, "programs")
+	o.Programs.Logger = o.Logger
 	gates, stopGates, err := OpenGates(ctx, o.Gates, o.Programs)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stopGates()) }()
-	stage := gate.New(gate.Options{Lake: gatepool.MachineLake{Lake: store, Leader: o.Client}, Gates: gates, Workers: o.Programs.Processes,
-		References: gate.ServerReferences{Client: o.Client}, LoadWait: machineLoadWait})
+
+	stage := gate.New(gate.Options{
+		Lake:       gatepool.MachineLake{Lake: store, Leader: o.Client},
+		Gates:      gates,
+		Workers:    o.Programs.Processes,
+		References: gate.ServerReferences{Client: o.Client},
+		LoadWait:   machineLoadWait,
+	})
 	defer stage.Close()
+
 	machine, err := gatepool.NewMachine(gatepool.MachineOptions{
-		Client: o.Client, Name: o.Name, Build: buildinfo.Version(), Slots: o.Programs.Processes, Stage: stage, Grace: o.Grace, Connected: o.Connected, Logger: o.Logger,
+		Client:    o.Client,
+		Name:      o.Name,
+		Build:     buildinfo.Version(),
+		Slots:     o.Programs.Processes,
+		Stage:     stage,
+		Grace:     o.Grace,
+		Connected: o.Connected,
+		Logger:    o.Logger,
 		CheckLake: func(ctx context.Context, cluster string) error {
 			owner, err := store.Owner(ctx)
 			switch {
@@ -73,16 +91,22 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 				// As text, because the store may recover.
 				return fmt.Errorf("read the lake %s: %s", o.Lake, err.Error())
 			case owner == "":
-				return loop.Conflict("--lake", "%s belongs to no cluster: pass the servers' --lake (default: lake in their --data), and check that it is mounted", o.Lake)
+				return loop.Conflict("--lake",
+					"%s belongs to no cluster: pass the servers' --lake (default: lake in their --data), and check that it is mounted",
+					o.Lake)
 			case owner != cluster:
-				return loop.Conflict("--lake", "%s belongs to cluster %s, but the server to cluster %s: pass the servers' --lake", o.Lake, owner, cluster)
+				return loop.Conflict("--lake",
+					"%s belongs to cluster %s, but the server to cluster %s: pass the servers' --lake",
+					o.Lake, owner, cluster)
 			}
+
 			return nil
 		},
 	})
 	if err != nil {
 		return err
 	}
+
 	return runInOrder(ctx, machine.Run, func(ctx context.Context) error {
 		return followDeletions(ctx, machineDeletionPoll, o.Client.Deletions, stage, store, o.Logger)
 	})

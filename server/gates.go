@@ -37,8 +37,13 @@ func (g gateProgram) JudgeBatch(ctx context.Context, samples []*gate.Sample) ([]
 var _ gate.Batched = gateProgram{}
 
 func (g gateProgram) testSample(s *gate.Sample) program.TestSample {
-	return program.TestSample{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members,
-		Used: func(used loop.Usage) { s.Use(g.Name(), used) }}
+	return program.TestSample{
+		Space:    s.Space,
+		Index:    s.Name.Index,
+		Scenario: s.Scenario,
+		Members:  s.Members,
+		Used:     func(used loop.Usage) { s.Use(g.Name(), used) },
+	}
 }
 
 // configurableProgram is a gate program that declares parameters.
@@ -46,7 +51,9 @@ type configurableProgram struct{ gateProgram }
 
 // Configure accepts all values: the stage has compared them with the program's declarations.
 func (g configurableProgram) Configure(*loop.Space, json.RawMessage) (gate.Plan, error) {
-	return gate.Plan{Load: func(ctx context.Context, data *gate.Data) (gate.Gate, error) { return g.load(ctx, data) }}, nil
+	return gate.Plan{Load: func(ctx context.Context, data *gate.Data) (gate.Gate, error) {
+		return g.load(ctx, data)
+	}}, nil
 }
 
 // load copies the references for the program.
@@ -84,6 +91,7 @@ func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Pl
 	for _, c := range checks {
 		plan.Checks = append(plan.Checks, gate.Check{Name: c.Name, Problem: c.Problem, Floor: c.Floor, Flag: c.Flag})
 	}
+
 	plan.FitShare, plan.Fit = fitShare, func(ctx context.Context, data *gate.Data) (gate.Scorer, error) {
 		loaded, err := g.load(ctx, data)
 		return func(ctx context.Context, s *gate.Sample) (gate.Scored, error) {
@@ -91,6 +99,7 @@ func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Pl
 			if err != nil || !accepted {
 				return gate.Scored{Reject: cmp.Or(reason, "no reason given")}, err
 			}
+
 			values := slices.Repeat([]float64{math.NaN()}, len(checks))
 			for _, score := range scores {
 				i := slices.IndexFunc(checks, func(c program.Check) bool { return c.Name == score.Name })
@@ -102,6 +111,7 @@ func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Pl
 			return gate.Scored{Values: values, Review: len(scores) == 0}, nil
 		}, err
 	}
+
 	return plan, nil
 }
 
@@ -118,7 +128,9 @@ func adapt(g *program.Gate) gate.Gate {
 
 // OpenGates starts the --gate-cmd programs and returns them with the built-in gates, and a function that stops
 // them.
-func OpenGates(ctx context.Context, values []string, o program.Options) (gates []gate.Gate, stop func() error, err error) {
+func OpenGates(
+	ctx context.Context, values []string, o program.Options,
+) (gates []gate.Gate, stop func() error, err error) {
 	var opened []*program.Gate
 	stop = func() (err error) {
 		for _, g := range opened {
@@ -126,13 +138,15 @@ func OpenGates(ctx context.Context, values []string, o program.Options) (gates [
 		}
 		return err
 	}
+
 	gates = gate.BuiltIn()
 	reservedNames := map[string]bool{}
 	for _, g := range gates {
-		// A program may override any built-in gate but these two, because users had programs with the names of the others
-		// before those were built in. The last gate of a name wins.
+		// A program may override any built-in gate but these two, because users had programs with the names of the
+		// others before those were built in. The last gate of a name wins.
 		reservedNames[g.Name()] = g.Name() == gate.Format{}.Name() || g.Name() == gate.Blank{}.Name()
 	}
+
 	for _, value := range values {
 		name, command, err := usage.NamedCommand("gate-cmd", value)
 		if err == nil && reservedNames[name] {
@@ -141,15 +155,20 @@ func OpenGates(ctx context.Context, values []string, o program.Options) (gates [
 		if err != nil {
 			return nil, nil, errors.Join(err, stop())
 		}
+
 		reservedNames[name] = true
-		o.Name, o.Command = name, command
+		o.Name = name
+		o.Command = command
 		g, err := program.OpenGate(ctx, o)
 		if err != nil {
 			return nil, nil, errors.Join(err, stop())
 		}
-		opened, gates = append(opened, g), append(gates, adapt(g))
+
+		opened = append(opened, g)
+		gates = append(gates, adapt(g))
 		o.Logger.Info("gate", slog.String("name", g.Name()), slog.String("version", g.Version()))
 	}
+
 	return gates, stop, nil
 }
 

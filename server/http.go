@@ -24,6 +24,7 @@ func RunHTTP(ctx context.Context, listener net.Listener, routes http.Handler, re
 	// Cancel long polls at shutdown, so that they do not delay it.
 	base, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
+
 	server := &http.Server{
 		Handler:           routes,
 		ReadHeaderTimeout: 10 * time.Second,
@@ -31,6 +32,7 @@ func RunHTTP(ctx context.Context, listener net.Listener, routes http.Handler, re
 		MaxHeaderBytes:    64 << 10,
 		BaseContext:       func(net.Listener) context.Context { return base },
 	}
+
 	unused := newUnusedConns()
 	server.ConnState = unused.onStateChange
 	group, ctx := errgroup.WithContext(ctx)
@@ -40,6 +42,7 @@ func RunHTTP(ctx context.Context, listener net.Listener, routes http.Handler, re
 		}
 		return nil
 	})
+
 	group.Go(func() error {
 		<-ctx.Done()
 		cancel()
@@ -51,7 +54,11 @@ func RunHTTP(ctx context.Context, listener net.Listener, routes http.Handler, re
 		}
 		return nil
 	})
-	group.Go(func() error { ready(); return nil })
+
+	group.Go(func() error {
+		ready()
+		return nil
+	})
 	return group.Wait()
 }
 
@@ -99,6 +106,7 @@ func listenAt(ctx context.Context, flag, address string) (net.Listener, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, usage.Errorf("%s %q is not HOST:PORT: %v", flag, address, err)
 	}
+
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, loop.Conflict(flag, "%s is in use, perhaps by another server; choose another address", address)

@@ -17,10 +17,14 @@ const tablesInterval = 10 * time.Second
 
 // maintainTablesSQL keeps the lake's tables.sql up to date on the leader, so that the lake can be queried without a
 // server.
-func maintainTablesSQL(ctx context.Context, coord *coordinator.Coordinator, store *lake.Lake, logger *slog.Logger) error {
+func maintainTablesSQL(
+	ctx context.Context, coord *coordinator.Coordinator, store *lake.Lake, logger *slog.Logger,
+) error {
 	ticker := time.NewTicker(tablesInterval)
 	defer ticker.Stop()
-	writtenSequence, failing := uint64(0), false
+
+	writtenSequence := uint64(0)
+	failing := false
 	for {
 		if !wait.For(ctx, ticker.C) {
 			return ctx.Err()
@@ -28,6 +32,7 @@ func maintainTablesSQL(ctx context.Context, coord *coordinator.Coordinator, stor
 		if _, leads := coord.LeadsSince(); !leads || coord.Node().Sequence() == writtenSequence {
 			continue
 		}
+
 		var sequence uint64
 		var parts []loop.Added
 		coord.Node().View(func(s *state.State) {
@@ -36,6 +41,7 @@ func maintainTablesSQL(ctx context.Context, coord *coordinator.Coordinator, stor
 				parts = append(parts, s.Parts(partList.Kind, partList.Space)...)
 			}
 		})
+
 		err := store.WriteTables(ctx, sequence, parts)
 		if err == nil {
 			writtenSequence = sequence

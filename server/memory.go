@@ -40,7 +40,8 @@ func budgetOf(limit int64) budget {
 // configureIngest sets the memory limits for ingestion. Rows stay in memory until they are written, and the writer
 // needs the same amount again.
 func (b budget) configureIngest(o *ingest.Options) {
-	o.MaxInFlight, o.MaxMemory = b.shared/8, b.total/3
+	o.MaxInFlight = b.shared / 8
+	o.MaxMemory = b.total / 3
 }
 
 // bodyMemory returns the memory limits for the bodies of all other requests.
@@ -51,7 +52,8 @@ func (b budget) bodyMemory() httpapi.BodyMemory {
 // configureView sets DuckDB's memory limits. They must cover the view's own instance, a copy that is catching up (half
 // as much), and up to four queries.
 func (b budget) configureView(o *analytics.Options) {
-	o.Memory, o.Queries.Memory = b.shared/8, b.shared/20
+	o.Memory = b.shared / 8
+	o.Queries.Memory = b.shared / 20
 }
 
 // limitHeap sets Go's soft memory limit, to leave memory for the other consumers, unless GOMEMLIMIT is set.
@@ -74,28 +76,35 @@ func allowedMemory(root fs.FS) int64 {
 			}
 		}
 	}
+
 	groups, err := root.Open("proc/self/cgroup")
 	if err != nil {
 		return allowed
 	}
 	defer groups.Close()
+
 	for lines := bufio.NewScanner(groups); lines.Scan(); {
 		// "0::/a/b" is cgroup v2; "7:memory:/a/b" is v1.
 		fields := strings.SplitN(lines.Text(), ":", 3)
 		if len(fields) != 3 {
 			continue
 		}
-		mount, file := "sys/fs/cgroup", "memory.max"
+
+		mount := "sys/fs/cgroup"
+		file := "memory.max"
 		switch {
 		case strings.Contains(","+fields[1]+",", ",memory,"):
-			mount, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
+			mount = "sys/fs/cgroup/memory"
+			file = "memory.limit_in_bytes"
 		case fields[1] != "":
 			continue
 		}
+
 		// In a container the cgroup's own path often does not exist, and its limit is at the root.
 		for group := path.Clean("/" + fields[2]); ; group = path.Dir(group) {
 			text, err := fs.ReadFile(root, path.Join(mount, group, file))
-			if limit, e := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && e == nil && limit > 0 { // "max" means no limit
+			limit, e := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+			if err == nil && e == nil && limit > 0 { // "max" means no limit
 				allowed = min(allowed, limit)
 			}
 			if group == "/" {
@@ -103,5 +112,6 @@ func allowedMemory(root fs.FS) int64 {
 			}
 		}
 	}
+
 	return allowed
 }

@@ -40,10 +40,12 @@ func (o *PeerOptions) open(ctx context.Context, http net.Addr) (*replica.Peers, 
 	if !o.Clustered {
 		return nil, nil
 	}
+
 	host, port, err := net.SplitHostPort(http.String())
 	if err != nil {
 		return nil, err
 	}
+
 	if o.Listen == "" {
 		n, err := strconv.Atoi(port)
 		if err != nil {
@@ -51,6 +53,7 @@ func (o *PeerOptions) open(ctx context.Context, http net.Addr) (*replica.Peers, 
 		}
 		o.Listen = net.JoinHostPort(host, strconv.Itoa(n+1))
 	}
+
 	listener, err := listenAt(ctx, "--peer-listen", o.Listen)
 	if err != nil {
 		return nil, err
@@ -64,7 +67,9 @@ func (o *PeerOptions) advertised(listenAddr net.Addr) string {
 	if err != nil {
 		return listenAddr.String()
 	}
-	if ip := net.ParseIP(host); o.Advertise == "" && ip != nil && ip.IsUnspecified() {
+
+	ip := net.ParseIP(host)
+	if o.Advertise == "" && ip != nil && ip.IsUnspecified() {
 		if name, err := os.Hostname(); err == nil {
 			host = name
 		}
@@ -103,6 +108,7 @@ func (o *PeerOptions) clusterToJoin(ctx context.Context, data string, secure *no
 	if _, err := os.Stat(filepath.Join(RaftDir(data), "cluster")); !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
+
 	client := secure.client(o.Join...)
 	client.Patience = joinTimeout
 	node, err := client.Node(ctx)
@@ -115,7 +121,8 @@ func (o *PeerOptions) clusterToJoin(ctx context.Context, data string, secure *no
 // joinError explains why a request to the --join nodes failed.
 func (o *PeerOptions) joinError(err error) error {
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Unreached {
-		return fmt.Errorf("%w: no node answered at %s for %v; --join takes a node's HTTP address (its --listen): %s", loop.ErrUnavailable, humanize.List(o.Join), joinTimeout, p.Detail)
+		return fmt.Errorf("%w: no node answered at %s for %v; --join takes a node's HTTP address (its --listen): %s",
+			loop.ErrUnavailable, humanize.List(o.Join), joinTimeout, p.Detail)
 	}
 	if _, untrusted := errors.AsType[*api.TrustError](err); untrusted {
 		return fmt.Errorf("--join: %w; the token, --ca or ca.key in --data must be from the cluster to join", err)
@@ -127,7 +134,8 @@ func (o *PeerOptions) joinError(err error) error {
 func urls(addresses []string) []string {
 	out := make([]string, len(addresses))
 	for i, a := range addresses {
-		if out[i] = strings.TrimRight(a, "/"); !strings.Contains(a, "://") {
+		out[i] = strings.TrimRight(a, "/")
+		if !strings.Contains(a, "://") {
 			out[i] = "http://" + out[i]
 		}
 	}

@@ -45,10 +45,17 @@ func localDeletions(node *replica.Node) func(context.Context) ([]api.Deletion, e
 	}
 }
 
-// followDeletions removes a process's copies of deleted data (C35): the references that its gates have loaded, and after
-// each purge its cache of a bucket, because only the collecting node knows which objects were deleted. That includes a
-// purge that happened while the process was down.
-func followDeletions(ctx context.Context, interval time.Duration, list func(context.Context) ([]api.Deletion, error), stage *gate.Stage, store *lake.Lake, logger *slog.Logger) error {
+// followDeletions removes a process's copies of deleted data (C35): the references that its gates have loaded, and
+// after each purge its cache of a bucket, because only the collecting node knows which objects were deleted. That
+// includes a purge that happened while the process was down.
+func followDeletions(
+	ctx context.Context,
+	interval time.Duration,
+	list func(context.Context) ([]api.Deletion, error),
+	stage *gate.Stage,
+	store *lake.Lake,
+	logger *slog.Logger,
+) error {
 	// handled counts the deletions whose datasets the gates have been told to forget.
 	for handled, failing := 0, false; ; {
 		all, err := list(ctx)
@@ -63,12 +70,15 @@ func followDeletions(ctx context.Context, interval time.Duration, list func(cont
 				}
 			}
 		}
+
 		if err == nil { // otherwise the next poll repeats them
 			handled = max(handled, len(all))
 		}
-		if err = errors.Join(err, store.PurgeCache(uint64(purges))); err != nil && !failing && ctx.Err() == nil {
+		err = errors.Join(err, store.PurgeCache(uint64(purges)))
+		if err != nil && !failing && ctx.Err() == nil {
 			logger.Warn("cannot drop the local copies of deleted data; retrying", "error", err)
 		}
+
 		failing = err != nil
 		if !wait.Sleep(ctx, interval) {
 			return ctx.Err()

@@ -77,5 +77,6 @@ func prepareScopes(ctx context.Context, node *replica.Node, view *analytics.View
 			}
 		}
 	}
+
 	return ctx.Err()
 }

@@ -89,19 +89,25 @@ func Run(ctx context.Context, o Options) (err error) {
 		return invalid.Errorf("--audit-log", "a server without tokens cannot tell who sends a request").
 			WithRemedy("add --secure")
 	}
+
 	// Take the addresses and the data directory.
 	p := new(process)
-	if p.listener, err = listenAt(ctx, "--listen", o.Listen); err != nil {
+	p.listener, err = listenAt(ctx, "--listen", o.Listen)
+	if err != nil {
 		return err
 	}
 	defer p.listener.Close()
+
 	if o.Flight != "" {
-		if p.flightListener, err = listenAt(ctx, "--flight", o.Flight); err != nil {
+		p.flightListener, err = listenAt(ctx, "--flight", o.Flight)
+		if err != nil {
 			return err
 		}
 		defer p.flightListener.Close()
 	}
-	if p.hostCheck, err = o.hostCheck(p.listener.Addr()); err != nil {
+
+	p.hostCheck, err = o.hostCheck(p.listener.Addr())
+	if err != nil {
 		return err
 	}
 	unlock, err := LockDir(o.Dir)
@@ -109,25 +115,32 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer unlock()
+
 	if err := restrictToOwner(o.Dir); err != nil {
 		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
 	}
+
 	if collects, err := collectsByDefault(o.Dir); err != nil {
 		return err
 	} else if collects && o.DefaultCollection {
 		o.Maintenance.CollectEvery = defaultCollectEvery
 	}
+
 	if wantsTLS {
-		if p.secure, err = o.openTLS(ctx, p.listener.Addr()); err != nil {
+		p.secure, err = o.openTLS(ctx, p.listener.Addr())
+		if err != nil {
 			return err
 		}
 	}
+
 	// Start the gates. That may take minutes, so a temporary server responds meanwhile.
 	p.stopStartingServer = serveStarting(p.listener, p.secure, 10*time.Second)
 	defer p.stopStartingServer()
+
 	p.self = selfClient(p.listener.Addr(), p.secure)
 	o.Programs.Credentials = (*program.Credentials)(child.ReadOnly(p.self, o.PassEnv))
-	o.Programs.Dir, o.Programs.Logger = filepath.Join(o.Dir, "programs"), o.Logger
+	o.Programs.Dir = filepath.Join(o.Dir, "programs")
+	o.Programs.Logger = o.Logger
 	allGates, stopGates, err := OpenGates(ctx, o.Gates, o.Programs)
 	if err != nil {
 		return err
@@ -158,30 +171,42 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 		p.secure.securePeers(peers)
 		defer peers.Listener.Close()
 	}
+
 	cluster, err := o.Peers.clusterToJoin(ctx, o.Dir, p.secure)
 	if err != nil {
 		return err
 	}
+
 	// The founding node has created the lake by now, even if it was only just started.
 	if len(o.Peers.Join) > 0 {
 		if err := RequireLake(o.Lake); err != nil {
 			return err
 		}
 	}
+
 	store, err := OpenLake(o.Lake, o.Dir, o.LakeCache)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
+
 	p.url = p.secure.url(o.Peers.advertised(p.listener.Addr()))
 	node, err := replica.New(replica.Options{
-		Dir: RaftDir(o.Dir), Name: o.Peers.Node, Cluster: cluster, Join: urls(o.Peers.Join), Peers: peers,
-		URL: p.url, Build: buildinfo.Version(), DeadAfter: o.Peers.DeadAfter, Logger: o.Logger,
-		Hooks: replica.Hooks{PeerAPI: p.secure.others()},
+		Dir:       RaftDir(o.Dir),
+		Name:      o.Peers.Node,
+		Cluster:   cluster,
+		Join:      urls(o.Peers.Join),
+		Peers:     peers,
+		URL:       p.url,
+		Build:     buildinfo.Version(),
+		DeadAfter: o.Peers.DeadAfter,
+		Logger:    o.Logger,
+		Hooks:     replica.Hooks{PeerAPI: p.secure.others()},
 	})
 	if err != nil {
 		return err
 	}
+
 	defer func() {
 		if errors.Is(err, loop.ErrConflict) && node.NeverJoined() {
 			// Remove Raft data created by a start with a missing flag; it would make the corrected command fail
@@ -189,7 +214,9 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 			err = errors.Join(err, os.RemoveAll(RaftDir(o.Dir)))
 		}
 	}()
+
 	forwardPacks(store, node)
+
 	// A new cluster claims the lake. Any other node checks that the lake is its cluster's.
 	checkOwner := store.CheckOwner
 	if node.Bootstrapping() {
@@ -202,12 +229,23 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 }
 
 // serve connects the components of a node, and runs them until ctx ends or one of them fails.
-func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, store *lake.Lake, gates []gate.Gate) error {
+func (p *process) serve(
+	ctx context.Context, o *Options, node *replica.Node, store *lake.Lake, gates []gate.Gate,
+) error {
 	// The analytics view comes first, because the coordinator reads it. workers gets its coordinator below.
 	memory := budgetOf(o.Memory)
 	memory.limitHeap()
 	workers := new(workerSource)
-	viewOptions := analytics.Options{Dir: filepath.Join(o.Dir, "analytics"), Cluster: node.Cluster(), Catalogue: node, Parts: store, Machines: workers, Records: workers, Scope: workers.scope, Logger: o.Logger}
+	viewOptions := analytics.Options{
+		Dir:       filepath.Join(o.Dir, "analytics"),
+		Cluster:   node.Cluster(),
+		Catalogue: node,
+		Parts:     store,
+		Machines:  workers,
+		Records:   workers,
+		Scope:     workers.scope,
+		Logger:    o.Logger,
+	}
 	viewOptions.DiskSpace = func() (int64, int64) { return freeSpace(o.Dir) }
 	memory.configureView(&viewOptions)
 	view, err := analytics.New(viewOptions)
@@ -216,35 +254,109 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	}
 	// The gates, the coordinator, and the two ways in which data arrives: the workers' hub and ingestion.
 	current := currentView{view, node, store}
-	stage := gate.New(gate.Options{Lake: store, Gates: gates, References: gate.ServerReferences{Client: p.self}, LoadWait: loadWait})
+	stage := gate.New(gate.Options{
+		Lake:       store,
+		Gates:      gates,
+		References: gate.ServerReferences{Client: p.self},
+		LoadWait:   loadWait,
+	})
 	defer stage.Close()
-	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Authorise: nameAuthoriser{}.Authorise, Cluster: node.Cluster(), Logger: o.Logger})
-	disk := &diskUsageCache{ctx: ctx, dir: o.Dir, lakeLocation: cmp.Or(o.Lake, filepath.Join(o.Dir, "lake")), lake: store, logger: o.Logger}
+	pool := gatepool.New(gatepool.Options{
+		Stage:     stage,
+		Lake:      store,
+		Leader:    workers,
+		Authorise: nameAuthoriser{}.Authorise,
+		Cluster:   node.Cluster(),
+		Logger:    o.Logger,
+	})
+	disk := &diskUsageCache{
+		ctx:          ctx,
+		dir:          o.Dir,
+		lakeLocation: cmp.Or(o.Lake, filepath.Join(o.Dir, "lake")),
+		lake:         store,
+		logger:       o.Logger,
+	}
 	coord := coordinator.New(coordinator.Options{
-		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, ModelFinder: view, Assets: view, Logger: o.Logger, Build: buildinfo.Version(),
-		Auditor: stage, Comparer: stage, Packs: store,
-		Marks: store, Snapshots: store, Maintenance: o.Maintenance, OnMaintenance: disk.Invalidate,
+		Node:          node,
+		Gates:         pool,
+		GateRows:      view,
+		Parts:         store,
+		Staging:       store,
+		Uploads:       store,
+		StagingLimit:  o.StagingLimit,
+		Collection:    store,
+		Merger:        store,
+		View:          current,
+		Outcomes:      view,
+		ModelFinder:   view,
+		Assets:        view,
+		Logger:        o.Logger,
+		Build:         buildinfo.Version(),
+		Auditor:       stage,
+		Comparer:      stage,
+		Packs:         store,
+		Marks:         store,
+		Snapshots:     store,
+		Maintenance:   o.Maintenance,
+		OnMaintenance: disk.Invalidate,
 	})
 	workers.Coordinator = coord
 	var uploads gpuworker.Uploads
 	if !o.NoDirectUploads {
 		uploads = coord
 	}
-	hub := gpuworker.NewHub(gpuworker.HubOptions{Uploads: uploads, Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Names: nameAuthoriser{}, Small: smallBundle, Logger: o.Logger})
-	ingestOptions := ingest.Options{Spaces: coord, Samples: current, Parts: outcomeParts{store, coord}, Log: coord, Join: replica.WithRequests, Logger: o.Logger}
+	hub := gpuworker.NewHub(gpuworker.HubOptions{
+		Uploads:    uploads,
+		Cluster:    node.Cluster(),
+		Dispatcher: coord,
+		Receiver:   coord,
+		Names:      nameAuthoriser{},
+		Small:      smallBundle,
+		Logger:     o.Logger,
+	})
+	ingestOptions := ingest.Options{
+		Spaces:  coord,
+		Samples: current,
+		Parts:   outcomeParts{store, coord},
+		Log:     coord,
+		Join:    replica.WithRequests,
+		Logger:  o.Logger,
+	}
 	memory.configureIngest(&ingestOptions)
 	intake := ingest.New(ingestOptions)
 
 	// The HTTP API, and the web UI in front of it.
-	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
-	guard, operatorToken := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
+	mux := http.NewServeMux()
+	requests := httpapi.NewRequestLog(o.Logger)
+	guard := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger)
+	operatorToken := newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
 	routes := httpapi.NewAPIWithBudget(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
-	attentionItems := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Problems: nodeProblems(view, disk, coord), Logger: o.Logger}))
+	attentionItems := attention.NewSource(route.NewServer(route.Options{
+		Coordinator: coord,
+		Gates:       pool,
+		Samples:     current,
+		Problems:    nodeProblems(view, disk, coord),
+		Logger:      o.Logger,
+	}))
 	webhooks := webhook.New(webhook.Options{Leader: coord, Log: node, Items: attentionItems.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
-		Webhooks:    webhooks,
-		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{View: view}, TrustedQueries: queries{View: view, internal: true}, Assets: assetStore{view, store},
-		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: p.secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk, coord),
+		Webhooks:       webhooks,
+		Coordinator:    coord,
+		Gates:          pool,
+		Staging:        store,
+		Objects:        store,
+		Samples:        current,
+		Queries:        queries{View: view},
+		TrustedQueries: queries{View: view, internal: true},
+		Assets:         assetStore{view, store},
+		Logger:         o.Logger,
+		Version:        buildinfo.Version(),
+		Started:        time.Now(),
+		CA:             p.secure.caFile(),
+		Responses:      requests.Responses,
+		Refusals:       guard.Refusals,
+		Disk:           disk.Usage,
+		Problems:       nodeProblems(view, disk, coord),
 	})
 	guard.Register(routes)
 	intake.Register(routes)
@@ -261,16 +373,24 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 			return nil
 		},
 		func(ctx context.Context) error {
-			return RunHTTP(ctx, p.secure.httpListener(p.listener), requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Wrap(guard.Filter(ui))))), func() {
-				p.reportReady(ctx, o, node, coord, operatorToken)
-			})
+			return RunHTTP(ctx, p.secure.httpListener(p.listener),
+				requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Wrap(guard.Filter(ui))))), func() {
+					p.reportReady(ctx, o, node, coord, operatorToken)
+				})
 		},
 		func(ctx context.Context) error {
 			if p.flightListener == nil {
 				<-ctx.Done()
 				return ctx.Err()
 			}
-			return flight.Serve(ctx, p.secure.flightListener(p.flightListener), flight.Options{Queries: flightQueries{view, coord}, Admit: guard.AdmitReader, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
+
+			return flight.Serve(ctx, p.secure.flightListener(p.flightListener), flight.Options{
+				Queries: flightQueries{view, coord},
+				Admit:   guard.AdmitReader,
+				Catalog: analytics.Catalog,
+				Version: buildinfo.Version(),
+				Logger:  o.Logger,
+			})
 		},
 		func(ctx context.Context) error { return store.WatchOwnership(ctx, node.Cluster()) },
 		func(ctx context.Context) error { return maintainTablesSQL(ctx, coord, store, o.Logger) },
@@ -291,7 +411,9 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 }
 
 // reportReady calls Options.Ready once the node can serve requests, and warns if it finds no leader meanwhile.
-func (p *process) reportReady(ctx context.Context, o *Options, node *replica.Node, coord *coordinator.Coordinator, operatorToken *firstToken) {
+func (p *process) reportReady(
+	ctx context.Context, o *Options, node *replica.Node, coord *coordinator.Coordinator, operatorToken *firstToken,
+) {
 	noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(noLeaderMessage(node)) })
 	defer noLeader.Stop()
 	select {
@@ -321,6 +443,7 @@ func transferLeadership(node *replica.Node) {
 	if !node.Leading() {
 		return
 	}
+
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -347,6 +470,7 @@ func runInOrder(ctx context.Context, parts ...func(context.Context) error) error
 		done chan error
 	}
 	started := make([]running, len(parts))
+
 	// Start dependencies first.
 	for i := len(parts) - 1; i >= 0; i-- {
 		partCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -356,10 +480,12 @@ func runInOrder(ctx context.Context, parts ...func(context.Context) error) error
 			anyDone <- struct{}{}
 		}()
 	}
+
 	select {
 	case <-ctx.Done():
 	case <-anyDone:
 	}
+
 	var err error
 	for _, p := range started {
 		p.stop()

@@ -22,27 +22,34 @@ func serveStarting(listener net.Listener, secure *nodeTLS, delay time.Duration) 
 	if !ok {
 		return func() {}
 	}
+
 	stopping := make(chan struct{})
-	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: secure.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.URL.Path == "/healthz": // a failed liveness probe would cause a restart loop
-			_, _ = io.WriteString(w, httpapi.Healthy)
-			return
-		case r.URL.Path == "/readyz": // readiness probes retry on their own
-		case r.Method != http.MethodHead && r.Header.Get("Upgrade") == "" && r.URL.Query().Get("consistency") == "":
-			timer := time.NewTimer(delay)
-			defer timer.Stop()
-			select {
-			case <-timer.C:
-			case <-stopping:
-			case <-r.Context().Done():
+	server := &http.Server{
+		ReadHeaderTimeout: 10 * time.Second,
+		Handler: secure.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == "/healthz": // a failed liveness probe would cause a restart loop
+				_, _ = io.WriteString(w, httpapi.Healthy)
+				return
+			case r.URL.Path == "/readyz": // readiness probes retry on their own
+			case r.Method != http.MethodHead && r.Header.Get("Upgrade") == "" && r.URL.Query().Get("consistency") == "":
+				timer := time.NewTimer(delay)
+				defer timer.Stop()
+				select {
+				case <-timer.C:
+				case <-stopping:
+				case <-r.Context().Done():
+				}
 			}
-		}
-		w.Header().Set("Content-Type", api.ProblemType)
-		w.Header().Set("Retry-After", "1")
-		w.WriteHeader(http.StatusServiceUnavailable)
-		_ = json.NewEncoder(w).Encode(api.NewProblem(http.StatusServiceUnavailable, "the server is still starting: it is loading its gates or its log"))
-	}))}
+
+			w.Header().Set("Content-Type", api.ProblemType)
+			w.Header().Set("Retry-After", "1")
+			w.WriteHeader(http.StatusServiceUnavailable)
+			_ = json.NewEncoder(w).Encode(api.NewProblem(http.StatusServiceUnavailable,
+				"the server is still starting: it is loading its gates or its log"))
+		})),
+	}
+
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

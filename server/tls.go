@@ -54,19 +54,24 @@ func (o *Options) wantsTLS() (bool, error) {
 	requested := t.Secure || t.CA != "" || t.Certificate != "" || t.AllowHTTP || t.Migrating || t.SSO != nil
 	switch hasCA := exists(ca.Path(o.Dir)); {
 	case o.InsecureListen && requested:
-		return false, usage.Errorf("--insecure-listen disables TLS and tokens, which the other flags ask for: remove it")
+		return false, usage.Errorf(
+			"--insecure-listen disables TLS and tokens, which the other flags ask for: remove it")
 	case o.InsecureListen && hasCA:
 		return false, usage.Errorf("%s makes this a secure server: remove --insecure-listen", ca.Path(o.Dir))
 	case o.InsecureListen || requested || hasCA:
 		return !o.InsecureListen, nil
 	}
-	if _, _, err := net.SplitHostPort(o.Peers.Listen); o.Peers.Listen != "" && err != nil { // it is opened only after the CA is created
+
+	// It is opened only after the CA is created.
+	if _, _, err := net.SplitHostPort(o.Peers.Listen); o.Peers.Listen != "" && err != nil {
 		return false, usage.Errorf("--peer-listen %q is not HOST:PORT: %v", o.Peers.Listen, err)
 	}
+
 	// No flag decides it. The server is secure if it listens beyond loopback (a peer address with certificates of its
 	// own does not count), or if it is a new node that joins with a Hone token.
-	exposed := !isLoopback(o.Listen) || o.Flight != "" && !isLoopback(o.Flight) || o.Peers.Listen != "" && o.Peers.Certificates == nil && !isLoopback(o.Peers.Listen)
-	return exposed || len(o.Peers.Join) > 0 && api.IsToken(t.JoinToken) && !exists(RaftDir(o.Dir)), nil
+	exposed := !isLoopback(o.Listen) || (o.Flight != "" && !isLoopback(o.Flight)) ||
+		(o.Peers.Listen != "" && o.Peers.Certificates == nil && !isLoopback(o.Peers.Listen))
+	return exposed || (len(o.Peers.Join) > 0 && api.IsToken(t.JoinToken) && !exists(RaftDir(o.Dir))), nil
 }
 
 func exists(path string) bool {
@@ -78,10 +83,12 @@ func exists(path string) bool {
 func (o *Options) openTLS(ctx context.Context, listenAddr net.Addr) (_ *nodeTLS, err error) {
 	s := &nodeTLS{options: o.TLS}
 	if s.options.Certificate != "" {
-		if s.public, err = ca.LoadKeyPair(s.options.Certificate, s.options.Key, o.Logger); err != nil {
+		s.public, err = ca.LoadKeyPair(s.options.Certificate, s.options.Key, o.Logger)
+		if err != nil {
 			return nil, &loop.Error{Field: "--tls-cert", Problem: err.Error()}
 		}
 	}
+
 	caPath := ca.Path(o.Dir)
 	switch {
 	case s.options.CA != "":
@@ -97,6 +104,7 @@ func (o *Options) openTLS(ctx context.Context, listenAddr net.Addr) (_ *nodeTLS,
 	default:
 		s.authority, err = ca.New()
 	}
+
 	if err == nil && !exists(caPath) {
 		err = s.authority.Save(caPath)
 	}
@@ -107,18 +115,21 @@ func (o *Options) openTLS(ctx context.Context, listenAddr net.Addr) (_ *nodeTLS,
 	return s, nil
 }
 
-// adoptCA copies the CA of --ca into the data directory. It keeps the file of a different CA, which may be the only one.
+// adoptCA copies the CA of --ca into the data directory. It keeps the file of a different CA, which may be the only
+// one.
 func (o *Options) adoptCA(caPath string) (*ca.Authority, error) {
 	given, err := ca.Load(o.TLS.CA)
 	if err != nil {
 		return nil, &loop.Error{Field: "--ca", Problem: err.Error()}
 	}
+
 	if previous, err := ca.Load(caPath); err == nil && previous.Pins()[0] != given.Pins()[0] {
 		backupPath := filepath.Join(o.Dir, "ca-"+previous.Pins()[0].String()+".key")
 		if err := previous.Save(backupPath); err != nil {
 			return nil, err
 		}
-		o.Logger.Warn("--ca replaces this node's CA: nodes and tokens that know only the previous one cannot connect", "previous", backupPath)
+		o.Logger.Warn("--ca replaces this node's CA: nodes and tokens that know only the previous one cannot connect",
+			"previous", backupPath)
 	}
 	return given, given.Save(caPath)
 }
@@ -126,19 +137,25 @@ func (o *Options) adoptCA(caPath string) (*ca.Authority, error) {
 // redeemJoinToken exchanges the one-time node token for the cluster's CA.
 func (o *Options) redeemJoinToken(ctx context.Context) (*ca.Authority, error) {
 	if !api.IsToken(o.TLS.JoinToken) {
-		return nil, usage.Errorf("--join needs a node token in HONE_TOKEN or HONE_TOKEN_FILE: run hone token create %s --role node; for a cluster without TLS pass --insecure-listen", o.Peers.Node)
+		return nil, usage.Errorf(
+			"--join needs a node token in HONE_TOKEN or HONE_TOKEN_FILE: run hone token create %s --role node; for a cluster without TLS pass --insecure-listen",
+			o.Peers.Node)
 	}
+
 	token, err := api.ParseToken(o.TLS.JoinToken)
 	if err != nil {
 		return nil, err
 	}
+
 	if len(token.Pins) == 0 {
 		return nil, invalid.Errorf("token",
 			"it was created through a proxy, so it does not identify the cluster's CA").
 			WithRemedy("create it with --server set to a node")
 	}
+
 	client := directClient(token, o.Peers.Join...)
 	defer client.HTTP.CloseIdleConnections()
+
 	client.Patience = joinTimeout
 	file, err := client.RedeemNodeToken(ctx, o.Peers.Node+"/"+rand.Text())
 	if err != nil {
@@ -158,7 +175,8 @@ func (o *Options) certifiedHosts(listenAddr net.Addr) []string {
 			hosts = append(hosts, address)
 		}
 	}
-	if !isLoopback(o.Listen) || o.Flight != "" && !isLoopback(o.Flight) {
+
+	if !isLoopback(o.Listen) || (o.Flight != "" && !isLoopback(o.Flight)) {
 		interfaceAddrs, _ := net.InterfaceAddrs() // without them, clients can still use a name
 		for _, address := range interfaceAddrs {
 			if network, ok := address.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
@@ -197,6 +215,7 @@ func (s *nodeTLS) guard(next http.Handler) http.Handler {
 	if s == nil {
 		return next
 	}
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch path := r.URL.Path; {
 		case path == api.CAPath && r.Method == http.MethodGet:

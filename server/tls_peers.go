@@ -24,12 +24,14 @@ func (s *nodeTLS) securePeers(p *replica.Peers) {
 	if s == nil || p.Certificates != nil {
 		return
 	}
+
 	config := s.identity.PeerConfig()
 	p.Listener = ca.NewListener(p.Listener, config, s.options.Migrating)
 	p.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
 		if _, untrusted := errors.AsType[*api.TrustError](err); untrusted {
-			return nil, errors.Join(errors.New("the node at "+address+" has another CA or a wrong clock; all nodes need the same ca.key"), err)
+			return nil, errors.Join(errors.New(
+				"the node at "+address+" has another CA or a wrong clock; all nodes need the same ca.key"), err)
 		}
 		if err != nil && s.options.Migrating {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
@@ -74,10 +76,12 @@ func (o *otherNodes) Join(ctx context.Context, url string, j api.Join) error {
 	})
 }
 
-// call sends a request over TLS. A migrating node then tries plaintext, without its token, for a node that has no TLS yet.
+// call sends a request over TLS. A migrating node then tries plaintext, without its token, for a node that has no TLS
+// yet.
 func (o *otherNodes) call(client *api.Client, url string, request func(*api.Client) error) error {
 	err := request(client)
-	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Status < 500 || !o.tls.options.Migrating || !strings.HasPrefix(url, "http://") {
+	p, ok := errors.AsType[*api.Problem](err)
+	if !ok || p.Status < 500 || !o.tls.options.Migrating || !strings.HasPrefix(url, "http://") {
 		return err
 	}
 	plain := withoutRetries(api.New(url))
@@ -98,13 +102,16 @@ func (s *nodeTLS) keepOperatorToken(ctx context.Context, dir string, node *repli
 		<-ctx.Done()
 		return ctx.Err()
 	}
+
 	path := OperatorTokenPath(dir)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+
 	for warned := false; ; {
 		if !wait.For(ctx, tick.C) {
 			return ctx.Err()
 		}
+
 		var servers []string
 		node.View(func(st *state.State) {
 			for _, member := range st.Nodes() {
@@ -113,12 +120,16 @@ func (s *nodeTLS) keepOperatorToken(ctx context.Context, dir string, node *repli
 				}
 			}
 		})
+
 		text, _ := os.ReadFile(path) // only one node has the file, and the operator may have moved it
 		token, err := api.ParseToken(string(text))
-		if err != nil || len(servers) == 0 || slices.Equal(token.Servers, servers) && slices.Equal(token.Pins, s.authority.Pins()) {
+		if err != nil || len(servers) == 0 ||
+			(slices.Equal(token.Servers, servers) && slices.Equal(token.Pins, s.authority.Pins())) {
 			continue
 		}
-		token.Servers, token.Pins = servers, s.authority.Pins()
+
+		token.Servers = servers
+		token.Pins = s.authority.Pins()
 		if err := ca.WriteSecret(path, []byte(token.Encode()+"\n")); err != nil && !warned {
 			warned = true
 			log.Warn("the operator's token does not list the current nodes", "error", err)

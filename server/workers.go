@@ -18,26 +18,41 @@ const workersPath = "/v1/workers"
 
 // RegisterWorkers adds the workers' WebSocket and documents it in OpenAPI. Its protocol is internal.
 func RegisterWorkers(routes huma.API, hub http.Handler) {
-	registerSocket(routes, hub, api.RoleWorker, huma.Operation{Path: workersPath, OperationID: "work", Summary: "Connect as a worker",
+	registerSocket(routes, hub, api.RoleWorker, huma.Operation{
+		Path:        workersPath,
+		OperationID: "work",
+		Summary:     "Connect as a worker",
 		Description: "A WebSocket over which \"hone work\" receives units and delivers them. Its frames are not part of this API and change between versions: " +
-			"to connect your own generator, implement the generator protocol instead."}, "workers connect by WebSocket: hone work --server URL")
+			"to connect your own generator, implement the generator protocol instead.",
+	}, "workers connect by WebSocket: hone work --server URL")
 }
 
 // RegisterGateMachines is like [RegisterWorkers], for gate machines.
 func RegisterGateMachines(routes huma.API, pool http.Handler) {
-	registerSocket(routes, pool, api.RoleGate, huma.Operation{Path: gatepool.Path, OperationID: "gate-work", Summary: "Connect as a gate machine",
+	registerSocket(routes, pool, api.RoleGate, huma.Operation{
+		Path:        gatepool.Path,
+		OperationID: "gate-work",
+		Summary:     "Connect as a gate machine",
 		Description: "A WebSocket over which \"hone gate work\" receives batches and returns verdicts. Its frames are not part of this API and change between versions: " +
-			"to connect your own gate, implement the gate protocol instead."}, "gate machines connect by WebSocket: hone gate work --server URL")
+			"to connect your own gate, implement the gate protocol instead.",
+	}, "gate machines connect by WebSocket: hone gate work --server URL")
 }
 
 // registerSocket adds a WebSocket route. hint is the response to a plain request.
 func registerSocket(routes huma.API, hub http.Handler, role api.Role, o huma.Operation, hint string) {
 	schemas := routes.OpenAPI().Components.Schemas
-	problem := map[string]*huma.MediaType{api.ProblemType: {Schema: schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")}}
+	problem := map[string]*huma.MediaType{
+		api.ProblemType: {Schema: schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")},
+	}
 	text := map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: huma.TypeString}}}
 	operation := &huma.Operation{
-		Method: http.MethodGet, Path: o.Path, OperationID: o.OperationID, Summary: o.Summary, Description: o.Description, Tags: []string{"Workers"},
-		Extensions: map[string]any{api.RolesExtension: []api.Role{role}},
+		Method:      http.MethodGet,
+		Path:        o.Path,
+		OperationID: o.OperationID,
+		Summary:     o.Summary,
+		Description: o.Description,
+		Tags:        []string{"Workers"},
+		Extensions:  map[string]any{api.RolesExtension: []api.Role{role}},
 		Responses: map[string]*huma.Response{
 			"101": {Description: "The socket is open"},
 			"426": {Description: "The request is not a WebSocket upgrade", Content: problem},

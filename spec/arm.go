@@ -16,8 +16,8 @@ type Arm struct {
 	Experiment, Name, Policy string
 }
 
-// Variation is how an arm's training samples differ from the base document's, besides the policy. Its evaluation samples
-// do not differ, so all arms are measured on the same examples.
+// Variation is how an arm's training samples differ from the base document's, besides the policy. Its evaluation
+// samples do not differ, so all arms are measured on the same examples.
 type Variation struct {
 	// Settings are generator settings for the training samples or, if Where is set, for those in that slice.
 	Settings map[string]string
@@ -30,10 +30,12 @@ func (v *Variation) Apply(doc []byte) ([]byte, error) {
 	if len(v.Settings)+len(v.Hold) == 0 {
 		return doc, nil
 	}
+
 	var root yaml.MapSlice
 	if err := yaml.UnmarshalWithOptions(doc, &root, yaml.UseOrderedMap()); err != nil {
 		return nil, fmt.Errorf("read the arm's document: %w", err)
 	}
+
 	if len(v.Settings) > 0 {
 		rule := yaml.MapSlice{{Key: "split", Value: loop.Train.String()}}
 		if len(v.Where) > 0 {
@@ -42,6 +44,7 @@ func (v *Variation) Apply(doc []byte) ([]byte, error) {
 		rules, _ := valueOf(root, "settings_for").([]any)
 		root = setKey(root, "settings_for", append(rules, setKey(rule, "settings", v.Settings)))
 	}
+
 	for _, factor := range lists.SortedKeys(v.Hold) {
 		hold, _ := valueOf(root, "hold").(yaml.MapSlice)
 		root = setKey(root, "hold", setKey(hold, factor, v.Hold[factor]))
@@ -50,6 +53,7 @@ func (v *Variation) Apply(doc []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode the arm's document: %w", err)
 	}
+
 	heading, _, _ := strings.Cut(string(doc), "\n") // the comment that Document wrote
 	return append([]byte(heading+"\n"), text...), nil
 }
@@ -74,6 +78,7 @@ func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 	if err := yaml.UnmarshalWithOptions(doc, &root, yaml.UseOrderedMap()); err != nil {
 		return nil, fmt.Errorf("read the campaign's document: %w", err)
 	}
+
 	root = setKey(root, "name", a.Campaign())
 	root = setKey(root, "policy", a.Policy)
 	root = setKey(root, "seed", base.Seed)
@@ -83,6 +88,7 @@ func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 			return a.learnFromEntry(root, i, &base.LearnFrom[i], base.Name)
 		}))
 	}
+
 	text, err := yaml.Marshal(root)
 	if err != nil {
 		return nil, fmt.Errorf("encode the document of arm %s: %w", a.Name, err)

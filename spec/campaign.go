@@ -22,95 +22,129 @@ const defaultPolicy = "hone"
 // A campaign has either a policy or an explicit list of requests under make.
 //
 // A campaign with money but no samples requests as many samples as the money pays for. A document with money
-// needs no price, because the server's budget may supply one: [loop.Campaign.Validate] rejects a campaign that has none.
+// needs no price, because the server's budget may supply one: [loop.Campaign.Validate] rejects a campaign that has
+// none.
 //
 // Defaults: the policy "hone", one round, units of loop.DefaultUnitSize, loop.DefaultMaxAttempts
 // attempts, no gates, advance "sealed", decide "auto", and DefaultSeed.
 func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (loop.Campaign, error) {
-	d, root, err := openDocument(doc, "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples", "search",
-		"make", "evaluation", "learn_from", "gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
+	d, root, err := openDocument(doc, "name", "owner", "space", "policy", "generator", "settings",
+		"settings_for", "hold", "seed", "samples", "rounds", "first_samples", "search",
+		"make", "evaluation", "learn_from", "gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size",
+		"max_attempts", "quota_by", "price", "money", "until", "advance",
+		"decide", "canaries", "priority", "deadline", "follow_target")
 	if err != nil {
 		return loop.Campaign{}, err
 	}
-	c := loop.Campaign{Rounds: 1, UnitSize: loop.DefaultUnitSize, MaxAttempts: loop.DefaultMaxAttempts,
-		Advance: loop.AdvanceSealed, Decide: loop.DecideAuto}
+
+	c := loop.Campaign{
+		Rounds:      1,
+		UnitSize:    loop.DefaultUnitSize,
+		MaxAttempts: loop.DefaultMaxAttempts,
+		Advance:     loop.AdvanceSealed,
+		Decide:      loop.DecideAuto,
+	}
+
 	makeList := root.get("make")
 	if makeList == nil {
 		c.Policy = defaultPolicy
 	}
+
 	root.required().text("name", &c.Name)
 	root.text("owner", &c.Owner)
 	root.required().text("space", &c.Space)
 	root.text("policy", &c.Policy)
 	root.required().text("generator", &c.Generator)
 	if name, version, _ := strings.Cut(c.Generator, "@"); version != "" {
-		c.Generator, c.GeneratorVersion = name, version
+		c.Generator = name
+		c.GeneratorVersion = version
 	}
 	if n := root.get("settings"); n != nil {
 		c.Settings = d.readTexts(n, "settings", "for example {fidelity: draft}", "setting to value", "a value")
 	}
+
 	if !root.count("seed", math.MaxUint64, &c.Seed) {
 		c.Seed = DefaultSeed(c.Name)
 	}
+
 	root.count("samples", math.MaxInt64, &c.Samples)
 	root.smallCount("rounds", &c.Rounds)
 	root.count("first_samples", math.MaxInt64, &c.FirstSamples)
+
 	price := root.section("price", "gpu_hour", "per_million", "currency")
 	if n := price.get("per_million"); n != nil {
 		c.Price.PerMillion = d.readUsagePrices(n)
 	} else {
 		price.getRequired("gpu_hour")
 	}
+
 	price.positive("gpu_hour", "what an hour of a generator's work costs", &c.Price.GPUHour)
 	price.text("currency", &c.Price.Currency)
 	if root.get("money") != nil {
 		root.positive("money", "an amount above 0; leave it out for no bound", &c.Money)
 		// With only money as its limit, the campaign's number of samples is a first plan, which it revises as it learns
 		// what a sample costs.
-		if c.ByMoney = root.get("samples") == nil && root.get("make") == nil; c.ByMoney {
+		c.ByMoney = root.get("samples") == nil && root.get("make") == nil
+		if c.ByMoney {
 			c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
 		}
 	}
+
 	for path, n := range root.items("forbid_licenses", 256) {
 		var id string
 		if d.readText(n, path, &id) {
 			c.ForbidLicenses = append(c.ForbidLicenses, id)
 		}
 	}
+
 	root.smallCount("unit_size", &c.UnitSize)
 	root.smallCount("max_attempts", &c.MaxAttempts)
 	root.text("quota_by", &c.QuotaBy)
 	root.text("advance", &c.Advance)
 	root.text("decide", &c.Decide)
-	if root.text("canaries", &c.Canaries); c.Canaries == loop.CanariesTry {
+	root.text("canaries", &c.Canaries)
+	if c.Canaries == loop.CanariesTry {
 		c.Canaries = ""
 	}
+
 	root.bool("follow_target", &c.FollowTarget)
-	root.parse("priority", func(text string) (err error) { c.Priority, err = loop.ParsePriority(text); return err })
-	root.parse("deadline", func(text string) (err error) { c.Deadline, err = loop.ParseDeadline(text); return err })
+	root.parse("priority", func(text string) (err error) {
+		c.Priority, err = loop.ParsePriority(text)
+		return err
+	})
+	root.parse("deadline", func(text string) (err error) {
+		c.Deadline, err = loop.ParseDeadline(text)
+		return err
+	})
 	c.Gates, c.GateSetups = d.readGates(root)
 	root.text("tilt_by", &c.TiltBy)
 	root.positive("false_rejections", "a share such as 0.001, for 0.1%", &c.FalseRejections)
 	for path, n := range root.allItems("learn_from") {
 		c.LearnFrom = append(c.LearnFrom, d.readLearnFrom(n, path))
 	}
+
 	// The remaining keys name factors and levels, so they need the space.
 	space, err := d.findSpace(root, c.Space, lookup)
 	if err != nil {
 		return loop.Campaign{}, err
 	}
+
 	if makeList != nil {
-		if c.Make = d.readMake(space, root); root.get("samples") == nil {
+		c.Make = d.readMake(space, root)
+		if root.get("samples") == nil {
 			c.Samples = loop.Requested(c.Make)
 		}
 	}
+
 	for path, n := range root.allItems("settings_for") {
 		c.SettingsFor = append(c.SettingsFor, d.readSettingsRule(space, n, path))
 	}
+
 	c.Hold = root.predicates("hold", space)
 	if root.get("until") != nil {
 		c.Until = d.readUntil(space, root)
 	}
+
 	d.readEvaluation(space, root.section("evaluation", "target", "mixture", "probe", "pinned"), &c.Evaluation)
 	readSearch(root, &c)
 	priced := c
@@ -165,6 +199,7 @@ func (d *document) findSpace(root object, name string, lookup func(string) (*loo
 		}
 		return nil, nil
 	}
+
 	space, err := lookup(name)
 	if err != nil {
 		fieldErr, ok := invalid.As(err)
@@ -176,6 +211,7 @@ func (d *document) findSpace(root object, name string, lookup func(string) (*loo
 		d.add(n, &spaceErr)
 		return nil, nil
 	}
+
 	if space == nil {
 		d.reject(n, "space", "put the space first", "there is no space %q", name)
 	}
@@ -188,6 +224,7 @@ func (d *document) readMake(space *loop.Space, root object) []loop.Request {
 	if n := root.get("make"); n.kind == sequence && len(items) == 0 {
 		d.reject(n, "make", "for example [{where: {light: low}, count: 100}]", "nothing is listed")
 	}
+
 	requests := make([]loop.Request, len(items))
 	for i, n := range items {
 		o := d.object(n, indexPath("make", i), "where", "count")
@@ -203,7 +240,8 @@ func (d *document) readSettingsRule(space *loop.Space, n *node, field string) (r
 	o.text("split", &r.Split)
 	r.Slice = o.slice("slice", space)
 	if settings := o.getRequired("settings"); settings != nil {
-		r.Settings = d.readTexts(settings, o.path("settings"), "for example {fidelity: final}", "setting to value", "a value")
+		r.Settings = d.readTexts(settings, o.path("settings"),
+			"for example {fidelity: final}", "setting to value", "a value")
 	}
 	return r
 }
@@ -232,12 +270,15 @@ func DefaultSeed(name string) uint64 {
 // readUsagePrices reads price.per_million.
 func (d *document) readUsagePrices(n *node) *loop.UsagePrices {
 	const field = "price.per_million"
-	if !d.expect(n, mapping, field, "for example {input_tokens: 0.15, output_tokens: 0.60}", "a mapping from usage to price") {
+	if !d.expect(n, mapping, field, "for example {input_tokens: 0.15, output_tokens: 0.60}",
+		"a mapping from usage to price") {
 		return nil
 	}
+
 	prices := loop.UsagePrices{}
 	for i, key := range n.keys {
-		subfield, price := field+"."+key.text, 0.0
+		subfield := field + "." + key.text
+		price := 0.0
 		d.nodeByPath[subfield] = n.items[i]
 		d.readNumber(n.items[i], subfield, &price)
 		prices[key.text] = price

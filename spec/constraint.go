@@ -13,7 +13,10 @@ func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Con
 	if !o.present() {
 		return c
 	}
-	forbid, require, when := o.get("forbid"), o.get("require"), o.get("when")
+
+	forbid := o.get("forbid")
+	require := o.get("require")
+	when := o.get("when")
 	read := func(key string, n *node) []loop.LevelSet {
 		if n == nil {
 			return nil
@@ -23,6 +26,7 @@ func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Con
 		}
 		return d.readSets(s, n, o.path(key))
 	}
+
 	switch {
 	case forbid != nil && (require != nil || when != nil):
 		d.reject(n, field, "make them two constraints", "forbid cannot be combined with require or when")
@@ -31,7 +35,8 @@ func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Con
 	case require != nil:
 		c.When, c.Then = read("when", when), read("require", require)
 	default:
-		d.reject(n, field, "forbid: {...}, require: {...}, or when: {...} with require: {...}", "the constraint neither forbids nor requires")
+		d.reject(n, field, "forbid: {...}, require: {...}, or when: {...} with require: {...}",
+			"the constraint neither forbids nor requires")
 	}
 	return c
 }
@@ -42,6 +47,7 @@ func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSe
 	if !d.expect(n, mapping, field, "factor: level, or factor: [level, level]", "a mapping") {
 		return nil
 	}
+
 	sets := make([]loop.LevelSet, 0, len(n.keys))
 	for i, key := range n.keys {
 		subfield := field + "." + key.text
@@ -49,12 +55,15 @@ func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSe
 		if f < 0 {
 			continue
 		}
+
 		levelNodes := []*node{n.items[i]}
 		if n.items[i].kind == sequence {
-			if levelNodes = n.items[i].items; len(levelNodes) == 0 {
+			levelNodes = n.items[i].items
+			if len(levelNodes) == 0 {
 				d.reject(n.items[i], subfield, "name at least one", "no level of factor %q is named", key.text)
 			}
 		}
+
 		set := loop.LevelSet{Factor: f}
 		seen := make(map[int]bool, len(levelNodes))
 		for _, item := range levelNodes {
@@ -69,9 +78,11 @@ func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSe
 			seen[l] = true
 			set.Levels = append(set.Levels, l)
 		}
+
 		slices.Sort(set.Levels)
 		sets = append(sets, set)
 	}
+
 	slices.SortFunc(sets, func(a, b loop.LevelSet) int { return a.Factor - b.Factor })
 	return sets
 }

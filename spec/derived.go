@@ -9,6 +9,7 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 	o := d.object(n, field, "name", "levels", "rules", "otherwise")
 	o.required().text("name", &out.Name)
 	explicitLevels := o.get("levels") != nil
+
 	positions := make(map[string]int)
 	for path, n := range o.items("levels", loop.MaxLevels) {
 		if !d.expectLevelName(n, path) {
@@ -21,6 +22,7 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		positions[n.text] = len(out.Levels)
 		out.Levels = append(out.Levels, n.text)
 	}
+
 	// level returns the index of the level that a key names. An unknown name is an error if the levels are listed, and
 	// otherwise adds a level.
 	level := func(o object, key string) int {
@@ -31,6 +33,7 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		if !d.expectLevelName(n, o.path(key)) {
 			return 0
 		}
+
 		l, known := positions[n.text]
 		switch {
 		case known:
@@ -46,6 +49,7 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		}
 		return l
 	}
+
 	for path, n := range o.required().items("rules", loop.MaxRules) {
 		var rule loop.DerivedRule
 		r := d.object(n, path, "when", "level")
@@ -55,6 +59,7 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		rule.Level = level(r, "level")
 		out.Rules = append(out.Rules, rule)
 	}
+
 	out.Otherwise = level(o, "otherwise")
 	return out
 }

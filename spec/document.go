@@ -60,13 +60,16 @@ func parse(doc []byte) (*node, error) {
 	if len(doc) > MaxBytes {
 		return nil, errorAt(documentStart, "at most 4 MiB are allowed", "the document has %d bytes", len(doc))
 	}
+
 	doc = bytes.TrimPrefix(doc, byteOrderMark)
 	if i := firstInvalid(doc); i >= 0 {
 		return nil, errorAt(position(doc, i), "save it as UTF-8", "the document is not UTF-8")
 	}
 	if i := bytes.IndexFunc(doc, isControl); i >= 0 {
-		return nil, errorAt(position(doc, i), "remove it, or write it as an escape in quotes", "there is a control character, %#02x", doc[i])
+		return nil, errorAt(position(doc, i), "remove it, or write it as an escape in quotes",
+			"there is a control character, %#02x", doc[i])
 	}
+
 	// A document that starts with { is JSON or flow-style YAML. If it is neither, report the JSON error if its first
 	// key is quoted, and the YAML error otherwise.
 	rest, flow := bytes.CutPrefix(bytes.TrimLeft(doc, whiteSpace), []byte("{"))
@@ -81,7 +84,7 @@ func parse(doc []byte) (*node, error) {
 }
 
 // isControl reports whether c is a control character that YAML and JSON allow only as an escape.
-func isControl(c rune) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' || c == 0x7F }
+func isControl(c rune) bool { return (c < ' ' && c != '\t' && c != '\n' && c != '\r') || c == 0x7F }
 
 // firstInvalid returns the offset of the first byte that is not UTF-8, or -1.
 func firstInvalid(doc []byte) int {

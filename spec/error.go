@@ -55,7 +55,8 @@ func (r *errorList) full() bool { return len(r.errs) >= maxErrors }
 // megabytes long.
 func located(n *node, fieldErr *loop.Error) *Error {
 	clipped := *fieldErr
-	clipped.Field, clipped.Problem = clip(clipped.Field, 200), clip(clipped.Problem, 400)
+	clipped.Field = clip(clipped.Field, 200)
+	clipped.Problem = clip(clipped.Problem, 400)
 	return &Error{Line: n.line, Column: n.column, Refusal: &clipped}
 }
 

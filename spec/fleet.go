@@ -78,6 +78,7 @@ func (f *Fleet) Validate() error {
 			return prefixField(indexPath("pools", i), fieldErr)
 		}
 	}
+
 	for i := range f.Campaigns {
 		c := &f.Campaigns[i]
 		if c.UnitSize < 1 || c.UnitSize > loop.MaxUnit {
@@ -87,6 +88,7 @@ func (f *Fleet) Validate() error {
 			return &loop.Error{Field: indexPath("campaigns", i) + ".generator", Problem: reason}
 		}
 	}
+
 	for i := range f.WhatIf {
 		_, err := f.With(&f.WhatIf[i])
 		if fieldErr, ok := invalid.As(err); ok {
@@ -106,17 +108,22 @@ func prefixField(field string, fieldErr *loop.Error) error {
 // With returns the fleet after a change. The error is a *loop.Error about the field "more".
 func (f *Fleet) With(c *FleetChange) (Fleet, error) {
 	changed := *f
-	changed.Pools, changed.WhatIf = slices.Clone(f.Pools), nil
+	changed.Pools = slices.Clone(f.Pools)
+	changed.WhatIf = nil
+
 	for name, delta := range c.More {
 		i := slices.IndexFunc(f.Pools, func(p FleetPool) bool { return p.Name == name })
 		if i < 0 {
 			return Fleet{}, invalid.Errorf("more", "there is no pool %q", name).
 				WithRemedy("%s", Suggest(name, f.poolNames()))
 		}
-		if changed.Pools[i].Count += delta; changed.Pools[i].Count < 0 {
-			return Fleet{}, invalid.Errorf("more."+name, "the pool has %d GPUs, so %d cannot be removed", f.Pools[i].Count, -delta)
+		changed.Pools[i].Count += delta
+		if changed.Pools[i].Count < 0 {
+			return Fleet{}, invalid.Errorf("more."+name, "the pool has %d GPUs, so %d cannot be removed",
+				f.Pools[i].Count, -delta)
 		}
 	}
+
 	for i := range f.Campaigns {
 		if reason := changed.whyUnrunnable(f.Campaigns[i].Generator); reason != "" {
 			return Fleet{}, &loop.Error{Field: "more", Problem: reason}
@@ -135,6 +142,7 @@ func (f *Fleet) whyUnrunnable(generator string) string {
 	if i < 0 {
 		return fmt.Sprintf("there is no generator %q", generator)
 	}
+
 	g := &f.Generators[i]
 	reason := "no pool has a GPU type that it lists"
 	for j := range f.Pools {
@@ -149,5 +157,6 @@ func (f *Fleet) whyUnrunnable(generator string) string {
 			return ""
 		}
 	}
+
 	return fmt.Sprintf("no pool can run generator %q: %s", generator, reason)
 }

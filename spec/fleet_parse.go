@@ -19,13 +19,16 @@ func ParseFleet(doc []byte) (Fleet, error) {
 	if err != nil {
 		return Fleet{}, err
 	}
+
 	f := Fleet{Pools: d.readPools(root)}
 	for path, n := range root.required().items("generators", maxPools) {
 		f.Generators = append(f.Generators, d.readFleetGenerator(&f, n, path))
 	}
+
 	for path, n := range root.required().items("campaigns", maxCampaigns) {
 		f.Campaigns = append(f.Campaigns, d.readFleetCampaign(&f, n, path))
 	}
+
 	gates := root.section("gates", "seconds", "cores", "rejects")
 	gates.numberIn("seconds", 0, 3600, &f.Gates.Seconds)
 	gates.numberIn("rejects", 0, .9, &f.Gates.Rejects)
@@ -33,6 +36,7 @@ func ParseFleet(doc []byte) (Fleet, error) {
 	for path, n := range root.items("what_if", maxPools) {
 		f.WhatIf = append(f.WhatIf, d.readChange(&f, n, path))
 	}
+
 	d.rejectDuplicateNames("pools", f.poolNames())
 	d.rejectDuplicateNames("generators", lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }))
 	d.rejectDuplicateNames("campaigns", lists.Map(f.Campaigns, func(c FleetCampaign) string { return c.Name }))
@@ -52,9 +56,11 @@ func (d *document) readPools(root object) (pools []FleetPool) {
 
 // rejectDuplicateNames rejects duplicate names in a list, and an empty list other than what_if.
 func (d *document) rejectDuplicateNames(list string, names []string) {
-	if n := d.nodeByPath[list]; n != nil && n.kind == sequence && len(names) == 0 && list != "what_if" {
+	n := d.nodeByPath[list]
+	if n != nil && n.kind == sequence && len(names) == 0 && list != "what_if" {
 		d.reject(n, list, "", "there are none")
 	}
+
 	seen := make(map[string]bool, len(names))
 	for i, name := range names {
 		if name != "" && seen[name] {
@@ -78,7 +84,8 @@ func (o object) readName(to *string) {
 
 // numberIn is like number, and checks that the value is in range.
 func (o object) numberIn(key string, low, high float64, to *float64) {
-	if n := o.get(key); n != nil && o.readNumber(n, o.path(key), to) && !(*to >= low && *to <= high) {
+	n := o.get(key)
+	if n != nil && o.readNumber(n, o.path(key), to) && !(*to >= low && *to <= high) {
 		o.reject(n, o.path(key), fmt.Sprintf("%g to %g", low, high), "%s is out of bounds", n.text)
 	}
 }
@@ -98,8 +105,10 @@ func (o object) duration(key string, to *time.Duration) {
 func (d *document) readPool(n *node, field string) (p FleetPool) {
 	o := d.object(n, field, "name", "type", "count", "memory", "price", "preemptions", "rented")
 	o.readName(&p.Name)
+
 	// By default a pool's GPU type is its name, and its memory is unlimited.
-	p.Type, p.Memory = p.Name, math.Inf(1)
+	p.Type = p.Name
+	p.Memory = math.Inf(1)
 	o.text("type", &p.Type)
 	var count uint64
 	o.required().count("count", maxGPUs, &count)
@@ -120,6 +129,7 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetG
 	for i := range f.Pools {
 		types[f.Pools[i].Type] = true
 	}
+
 	// seconds is one number for all GPU types, or a mapping by type.
 	g.Seconds = make(map[string]float64)
 	secondsNode := o.getRequired("seconds")
@@ -139,6 +149,7 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetG
 			g.Seconds[k.text] = seconds
 		}
 	}
+
 	return g
 }
 
@@ -146,16 +157,23 @@ func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCa
 	o := d.object(n, field, "name", "generator", "samples", "unit_size", "priority", "starts", "deadline")
 	o.readName(&c.Name)
 	if g := o.getRequired("generator"); g != nil && d.readText(g, o.path("generator"), &c.Generator) {
-		if known := lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }); !slices.Contains(known, c.Generator) {
+		known := lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name })
+		if !slices.Contains(known, c.Generator) {
 			d.reject(g, o.path("generator"), Suggest(c.Generator, known), "there is no generator %q", c.Generator)
 		}
 	}
-	if s := o.getRequired("samples"); s != nil && o.count("samples", maxFleetSamples, &c.Samples) && c.Samples == 0 {
+
+	s := o.getRequired("samples")
+	if s != nil && o.count("samples", maxFleetSamples, &c.Samples) && c.Samples == 0 {
 		d.reject(s, o.path("samples"), "", "a campaign needs at least one sample")
 	}
+
 	c.UnitSize = loop.DefaultUnitSize
 	o.smallCount("unit_size", &c.UnitSize)
-	o.parse("priority", func(text string) (err error) { c.Priority, err = loop.ParsePriority(text); return err })
+	o.parse("priority", func(text string) (err error) {
+		c.Priority, err = loop.ParsePriority(text)
+		return err
+	})
 	o.duration("starts", &c.Starts)
 	o.duration("deadline", &c.Deadline)
 	return c
@@ -164,11 +182,13 @@ func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCa
 func (d *document) readChange(f *Fleet, n *node, field string) (c FleetChange) {
 	o := d.object(n, field, "name", "more")
 	o.required().text("name", &c.Name)
+
 	byPool := o.required().section("more", f.poolNames()...)
 	c.More = make(map[string]int, len(byPool.node.keys))
 	for _, k := range byPool.node.keys {
 		var gpus float64
-		if byPool.number(k.text, &gpus); gpus != math.Trunc(gpus) || math.Abs(gpus) > maxGPUs {
+		byPool.number(k.text, &gpus)
+		if gpus != math.Trunc(gpus) || math.Abs(gpus) > maxGPUs {
 			d.reject(k, byPool.path(k.text), "for example 200, or -50 for fewer", "%v is not a number of GPUs", gpus)
 		}
 		c.More[k.text] = int(gpus)

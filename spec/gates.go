@@ -13,28 +13,36 @@ import (
 // "format, {artifacts: {reference: real}}". The setups have no references yet.
 func ParseGates(list string) (names []string, setups loop.GateSetups, err error) {
 	names = []string{}
+
 	// Plain names need no parser. Anything else is parsed as the key gates of a YAML document.
-	if list = strings.TrimSpace(list); !strings.ContainsAny(list, "[{:") {
+	list = strings.TrimSpace(list)
+	if !strings.ContainsAny(list, "[{:") {
 		for name := range strings.SplitSeq(list, ",") {
-			if name = strings.TrimSpace(name); name != "" {
+			name = strings.TrimSpace(name)
+			if name != "" {
 				names = append(names, name)
 			}
 		}
 		return names, nil, nil
 	}
+
 	if !strings.HasPrefix(list, "[") {
 		list = "[" + list + "]"
 	}
+
 	d, root, err := openDocument([]byte("gates: "+list), "gates")
 	if err == nil {
 		var parsed []string
 		parsed, setups = d.readGates(root)
-		names, err = append(names, parsed...), d.err()
+		names = append(names, parsed...)
+		err = d.err()
 	}
+
 	// The position would refer to the document built here.
 	if fieldErr, ok := invalid.As(err); ok {
 		if fieldErr.Field == "" {
-			fieldErr.Field, fieldErr.Remedy = "gates", gateSyntax
+			fieldErr.Field = "gates"
+			fieldErr.Remedy = gateSyntax
 		}
 		return nil, nil, fieldErr
 	}
@@ -46,19 +54,23 @@ const gateSyntax = "write NAME, or {NAME: {PARAMETER: VALUE, ...}}"
 // readGates reads the key gates. An entry is a name, or a mapping from one name to its parameters.
 func (d *document) readGates(root object) (names []string, setups loop.GateSetups) {
 	for path, n := range root.allItems("gates") {
-		field, name := path, ""
+		field := path
+		name := ""
 		switch {
 		case n.kind != mapping:
 			d.readText(n, field, &name)
 		case len(n.keys) != 1:
 			d.reject(n, field, gateSyntax, "an entry names one gate, but this one has %d keys", len(n.keys))
 		default:
-			name, n = n.keys[0].text, n.items[0]
+			name = n.keys[0].text
+			n = n.items[0]
 			field += "." + name
-			if d.nodeByPath[field] = n; n.kind != mapping && n.kind != null {
+			d.nodeByPath[field] = n
+			if n.kind != mapping && n.kind != null {
 				d.reject(n, field, gateSyntax, "a mapping of parameters is expected, not %s", describe(n))
 				break
 			}
+
 			values, _ := d.readValue(n, field).(map[string]any)
 			parameters, err := loop.CanonicalParameters(values)
 			if err != nil {
@@ -72,6 +84,7 @@ func (d *document) readGates(root object) (names []string, setups loop.GateSetup
 		}
 		names = append(names, name)
 	}
+
 	return names, setups
 }
 

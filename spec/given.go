@@ -16,16 +16,20 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	if n.kind != mapping || len(f.Levels) == 0 {
 		return
 	}
+
 	o := object{document: d, node: n, field: indexPath("factors", i)}
 	n = o.get("given")
 	if n == nil {
 		return
 	}
+
 	field := o.path("given")
 	if n.kind != mapping || len(n.keys) != 1 {
-		d.reject(n, field, "for example given: {weather: {rain: {low: 0.6, day: 0.4}, clear: {low: 0.1, day: 0.9}}}", "one factor and its levels are expected")
+		d.reject(n, field, "for example given: {weather: {rain: {low: 0.6, day: 0.4}, clear: {low: 0.1, day: 0.9}}}",
+			"one factor and its levels are expected")
 		return
 	}
+
 	g := &loop.Given{Factor: d.factor(s, n.keys[0], field)}
 	if g.Factor < 0 {
 		return
@@ -37,12 +41,17 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	if !d.requireNoShares(s, i, field) {
 		return
 	}
-	parent, table := &s.Factors[g.Factor], n.items[0]
+
+	parent := &s.Factors[g.Factor]
+	table := n.items[0]
 	if table.kind != mapping {
-		d.reject(table, field, "a mapping from each level to shares", "the levels of factor %q are expected, not %s", parent.Name, table.kind)
+		d.reject(table, field, "a mapping from each level to shares", "the levels of factor %q are expected, not %s",
+			parent.Name, table.kind)
 		return
 	}
-	d.nodeByPath[field], d.nodeByPath[field+".of"] = n, table
+
+	d.nodeByPath[field] = n
+	d.nodeByPath[field+".of"] = table
 	rows := rowSet{given: g}
 	g.Of = slices.Repeat([]int{loop.None}, len(parent.Levels))
 	for r, key := range table.keys {
@@ -60,13 +69,15 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 			d.nodeByPath[indexPath(field+".of", l)] = table.items[r]
 		}
 	}
+
 	// Every level of the parent needs a row, unless the factor is absent there. After any other error this is not
 	// reported, because that error may be why the row is missing.
 	for l, r := range g.Of {
 		if r != loop.None || d.full() || len(d.errs) > 0 || isAbsentAt(f, g.Factor, l) {
 			continue
 		}
-		d.reject(table, field, "every level needs its shares", "no shares are given for factor %q where %s is %s", f.Name, parent.Name, parent.Levels[l].Name)
+		d.reject(table, field, "every level needs its shares", "no shares are given for factor %q where %s is %s",
+			f.Name, parent.Name, parent.Levels[l].Name)
 	}
 	f.Given = g
 }
@@ -83,6 +94,7 @@ func (d *document) requireNoShares(s *loop.Space, i int, field string) bool {
 			return false
 		}
 	}
+
 	for l := range f.Levels {
 		f.Levels[l].Target = 0
 	}
@@ -103,16 +115,19 @@ func (d *document) readRow(s *loop.Space, i int, n *node, field string) []float6
 		}
 	case sequence:
 		if len(n.items) != len(row) {
-			d.reject(n, field, "one share per level", "a list of %d shares is expected, not of %d", len(row), len(n.items))
+			d.reject(n, field, "one share per level", "a list of %d shares is expected, not of %d",
+				len(row), len(n.items))
 			return nil
 		}
 		for l, item := range n.items {
 			d.readShare(item, indexPath(field, l), &row[l])
 		}
 	default:
-		d.reject(n, field, "a mapping from level to share, or a list of shares", "the shares of factor %q are expected, not %s", f.Name, n.kind)
+		d.reject(n, field, "a mapping from level to share, or a list of shares",
+			"the shares of factor %q are expected, not %s", f.Name, n.kind)
 		return nil
 	}
+
 	if !d.checkSum(n, field, row) {
 		return nil
 	}
@@ -139,6 +154,7 @@ func (r *rowSet) add(row []float64) int {
 	for _, share := range row {
 		key = binary.BigEndian.AppendUint64(key, math.Float64bits(share))
 	}
+
 	i, ok := r.indexOf[string(key)]
 	if !ok {
 		if r.indexOf == nil {
@@ -158,7 +174,9 @@ func (d *document) readTarget(s *loop.Space, n *node) {
 	if !o.present() {
 		return
 	}
-	mixture, joint := o.get("mixture"), o.get("joint")
+
+	mixture := o.get("mixture")
+	joint := o.get("joint")
 	switch {
 	case mixture != nil && joint != nil:
 		d.reject(joint, "target.joint", "give one of them", "the target is a mixture already")
@@ -188,15 +206,19 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 			d.nodeByPath[indexPath("classes", k)] = n
 			d.readShare(n, o.path("share"), &share)
 		}
+
 		s.Classes = append(s.Classes, share)
 		levels := o.getRequired("levels")
 		if levels == nil {
 			continue
 		}
+
 		if levels.kind != mapping || len(levels.keys) == 0 {
-			d.reject(levels, o.path("levels"), "for example levels: {light: {low: 0.6, day: 0.4}}", "factors and the shares of their levels are expected")
+			d.reject(levels, o.path("levels"), "for example levels: {light: {low: 0.6, day: 0.4}}",
+				"factors and the shares of their levels are expected")
 			continue
 		}
+
 		for j, key := range levels.keys {
 			subfield := o.path("levels") + "." + key.text
 			f := d.factor(s, key, subfield)
@@ -206,21 +228,27 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 			if k == 0 {
 				rows[f] = d.dependOnClass(s, f, key)
 			}
+
 			if rows[f] == nil {
 				if len(d.errs) == 0 {
-					d.reject(key, subfield, "list the same factors in every class", "the first class does not list factor %q", key.text)
+					d.reject(key, subfield, "list the same factors in every class",
+						"the first class does not list factor %q", key.text)
 				}
 				continue
 			}
+
 			if row := d.readRow(s, f, levels.items[j], subfield); row != nil {
 				g := rows[f].given
 				g.Of = append(g.Of, rows[f].add(row))
 			}
 		}
+
 		// Each of those factors must now have a row for class k.
 		for f := range s.Factors {
-			if r := rows[f]; r != nil && len(r.given.Of) <= k && len(d.errs) == 0 {
-				d.reject(levels, o.path("levels"), "list the same factors in every class", "factor %q is missing here, but other classes list it", s.Factors[f].Name)
+			r := rows[f]
+			if r != nil && len(r.given.Of) <= k && len(d.errs) == 0 {
+				d.reject(levels, o.path("levels"), "list the same factors in every class",
+					"factor %q is missing here, but other classes list it", s.Factors[f].Name)
 			}
 		}
 	}
@@ -236,6 +264,7 @@ func (d *document) dependOnClass(s *loop.Space, f int, key *node) *rowSet {
 	if !d.requireNoShares(s, f, "the target") {
 		return nil
 	}
+
 	d.nodeByPath[field] = key
 	s.Factors[f].Given = &loop.Given{Factor: loop.Hidden}
 	return &rowSet{given: s.Factors[f].Given}
@@ -248,6 +277,7 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 	o := d.object(n, "target.joint", "factors", "rows")
 	o.getRequired("factors")
 	o.getRequired("rows")
+
 	var factors []int
 	var rows []*rowSet
 	for path, key := range o.items("factors", loop.MaxFactors) {
@@ -259,20 +289,26 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 		if r == nil {
 			return
 		}
-		factors, rows = append(factors, f), append(rows, r)
+		factors = append(factors, f)
+		rows = append(rows, r)
 	}
-	if list := o.get("factors"); list != nil && list.kind == sequence && len(factors) == 0 {
+
+	list := o.get("factors")
+	if list != nil && list.kind == sequence && len(factors) == 0 {
 		d.reject(list, o.path("factors"), "list the correlated factors", "the table has no factors")
 	}
+
 	d.nodeByPath["classes"] = o.node
 	seen := make(map[string]bool)
 	for k, n := range o.boundedList("rows", loop.MaxClasses) {
 		field := indexPath(o.path("rows"), k)
 		d.nodeByPath[indexPath("classes", k)] = n
 		if n.kind != sequence || len(n.items) != len(factors)+1 {
-			d.reject(n, field, "the levels in the order of factors, then their share", "a list of %d levels and a share is expected", len(factors))
+			d.reject(n, field, "the levels in the order of factors, then their share",
+				"a list of %d levels and a share is expected", len(factors))
 			continue
 		}
+
 		// cell encodes the row's levels, to detect a repeated combination.
 		cell := make([]byte, 0, 2*len(factors))
 		for j, f := range factors {
@@ -285,6 +321,7 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 			rows[j].given.Of = append(rows[j].given.Of, rows[j].add(row))
 			cell = binary.BigEndian.AppendUint16(cell, uint16(l))
 		}
+
 		share := 0.0
 		d.readShare(n.items[len(factors)], indexPath(field, len(factors)), &share)
 		s.Classes = append(s.Classes, share)
@@ -293,6 +330,7 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 		}
 		seen[string(cell)] = true
 	}
+
 	if rows := o.get("rows"); rows != nil && rows.kind == sequence {
 		d.checkSum(rows, o.path("rows"), s.Classes)
 	}

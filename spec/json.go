@@ -19,6 +19,7 @@ type jsonReader struct {
 
 func parseJSON(doc []byte) (*node, error) {
 	r := &jsonReader{doc: doc, decoder: json.NewDecoder(bytes.NewReader(doc)), line: 1, column: 1}
+
 	// Check the syntax of the whole document first, for the offset of an error.
 	var raw json.RawMessage
 	if err := json.Unmarshal(doc, &raw); err != nil {
@@ -28,6 +29,7 @@ func parseJSON(doc []byte) (*node, error) {
 		}
 		return nil, errorAt(position(doc, offset), "", "this is not JSON: %s", err)
 	}
+
 	r.decoder.UseNumber()
 	root, err := r.value(0)
 	if err != nil && r.errs == nil {
@@ -55,7 +57,8 @@ func (r *jsonReader) step() {
 	r.offset += size
 	r.column++
 	if c == '\n' {
-		r.line, r.column = r.line+1, 1
+		r.line = r.line + 1
+		r.column = 1
 	}
 }
 
@@ -71,24 +74,30 @@ func (r *jsonReader) value(depth int) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	switch token := token.(type) {
 	case nil:
 		n.kind = null
 	case bool:
-		n.kind, n.text = boolean, strconv.FormatBool(token)
+		n.kind = boolean
+		n.text = strconv.FormatBool(token)
 	case json.Number:
-		n.kind, n.text = number, token.String()
+		n.kind = number
+		n.text = token.String()
 	case string:
-		n.kind, n.text = text, token
+		n.kind = text
+		n.text = token
 	case json.Delim:
 		if depth == maxDepth {
 			r.reject(n, "", "", "lists and mappings nest more than %d deep", maxDepth)
 			return nil, errTooDeep
 		}
+
 		n.kind = sequence
 		if token == '{' {
 			n.kind = mapping
 		}
+
 		for r.decoder.More() {
 			if n.kind == mapping {
 				r.skipToToken()
@@ -101,12 +110,14 @@ func (r *jsonReader) value(depth int) (*node, error) {
 				key.text, _ = name.(string) // the decoder admits nothing else here
 				n.keys = append(n.keys, key)
 			}
+
 			item, err := r.value(depth + 1)
 			if err != nil {
 				return nil, err
 			}
 			n.items = append(n.items, item)
 		}
+
 		// Consume the closing bracket.
 		if _, err := r.decoder.Token(); err != nil {
 			return nil, err
@@ -115,5 +126,6 @@ func (r *jsonReader) value(depth int) (*node, error) {
 			r.rejectDuplicateKeys(n)
 		}
 	}
+
 	return n, nil
 }

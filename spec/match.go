@@ -16,8 +16,10 @@ import (
 
 // YesWords and NoWords are the lower-case spellings of booleans used by people, programs and localised spreadsheets.
 var (
-	YesWords = []string{"true", "t", "1", "1.0", "yes", "y", "wahr", "vrai", "verdadero", "vero", "ja", "oui", "si", "sì", "sí"}
-	NoWords  = []string{"false", "f", "0", "0.0", "no", "n", "falsch", "faux", "falso", "nein", "non"}
+	YesWords = []string{
+		"true", "t", "1", "1.0", "yes", "y", "wahr", "vrai", "verdadero", "vero", "ja", "oui", "si", "sì", "sí",
+	}
+	NoWords = []string{"false", "f", "0", "0.0", "no", "n", "falsch", "faux", "falso", "nein", "non"}
 )
 
 // Truth parses a boolean; ok is false if the word is not one.
@@ -61,7 +63,9 @@ func Alike(name string, names []string) int {
 	if i := slices.Index(names, name); i >= 0 {
 		return i
 	}
-	key, found := matchKey(name), -1
+
+	key := matchKey(name)
+	found := -1
 	for i, n := range names {
 		if key == "" || matchKey(n) != key {
 			continue
@@ -93,10 +97,12 @@ func LevelOf(text string, names []string) (name string, ok bool) {
 	i := slices.Index(names, text)
 	if i < 0 {
 		equalFolded := func(n string) bool { return Fold(n) == Fold(text) }
-		if i = slices.IndexFunc(names, equalFolded); i >= 0 && slices.ContainsFunc(names[i+1:], equalFolded) {
+		i = slices.IndexFunc(names, equalFolded)
+		if i >= 0 && slices.ContainsFunc(names[i+1:], equalFolded) {
 			return "", false // ambiguous, like "mw" for the levels mW and MW
 		}
 	}
+
 	if yes, ok := Truth(text); ok && i < 0 {
 		i = slices.IndexFunc(names, func(n string) bool {
 			value, ok := Truth(n)

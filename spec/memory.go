@@ -15,10 +15,12 @@ const (
 // Memory returns an upper estimate of the bytes needed to parse a document. The server reserves them before parsing.
 func Memory(doc []byte) int64 {
 	need := memoryPerByte * int64(len(doc))
+
 	// A document that is not a valid JSON object, after any byte order mark and white space, is parsed as YAML.
 	if !bytes.HasPrefix(bytes.TrimLeft(doc, "\xEF\xBB\xBF \t\r\n"), []byte("{")) || !json.Valid(doc) {
 		return YAMLMemory(len(doc))
 	}
+
 	// Every key and value of JSON follows one of these characters.
 	for _, c := range doc {
 		if c == ',' || c == ':' || c == '[' || c == '{' {

@@ -54,6 +54,7 @@ func (d *document) object(n *node, field string, known ...string) object {
 	if !d.expect(n, mapping, field, "known keys are "+humanize.List(known), "a mapping") {
 		return o
 	}
+
 	for _, k := range n.keys {
 		if slices.Contains(known, k.text) || d.full() {
 			continue
@@ -151,7 +152,8 @@ func (o object) number(key string, to *float64) {
 
 // positive is like number, for a value that must be above 0.
 func (o object) positive(key, remedy string, to *float64) {
-	if n := o.get(key); n != nil && o.readNumber(n, o.path(key), to) && *to <= 0 {
+	n := o.get(key)
+	if n != nil && o.readNumber(n, o.path(key), to) && *to <= 0 {
 		o.reject(n, o.path(key), remedy, "%s is not above 0", n.text)
 	}
 }
@@ -160,13 +162,15 @@ func (d *document) readNumber(n *node, field string, to *float64) bool {
 	if n.kind != number {
 		remedy := ""
 		if digits, percent := strings.CutSuffix(n.text, "%"); n.kind == text && percent {
-			if v, err := strconv.ParseFloat(strings.TrimSpace(digits), 64); err == nil && !math.IsInf(v, 0) && !math.IsNaN(v) {
+			if v, err := strconv.ParseFloat(strings.TrimSpace(digits), 64); err == nil &&
+				!math.IsInf(v, 0) && !math.IsNaN(v) {
 				remedy = "write " + fmt.Sprintf("%.6g", v/100)
 			}
 		}
 		d.reject(n, field, remedy, "a number is expected, not %s", describe(n))
 		return false
 	}
+
 	v, err := strconv.ParseFloat(n.text, 64)
 	if err != nil || math.IsInf(v, 0) || math.IsNaN(v) {
 		d.reject(n, field, "", "%s is not a finite number", n.text)
@@ -196,11 +200,13 @@ func (o object) count(key string, limit uint64, to *uint64) bool {
 	if n == nil {
 		return false
 	}
+
 	field := o.path(key)
 	if n.kind != number {
 		o.reject(n, field, "", "a whole number is expected, not %s", describe(n))
 		return false
 	}
+
 	v, err := strconv.ParseUint(strings.TrimPrefix(n.text, "+"), 10, 64)
 	if err != nil {
 		f, floatErr := strconv.ParseFloat(n.text, 64)
@@ -214,6 +220,7 @@ func (o object) count(key string, limit uint64, to *uint64) bool {
 		}
 		v = uint64(f)
 	}
+
 	if v > limit {
 		o.reject(n, field, "", "%s is too large; at most %d is allowed", n.text, limit)
 		return false
@@ -239,6 +246,7 @@ func (o object) list(key string) []*node {
 	if !o.expect(n, sequence, o.path(key), "", "a list") {
 		return nil
 	}
+
 	for i, item := range n.items {
 		o.nodeByPath[indexPath(o.path(key), i)] = item
 	}
@@ -301,7 +309,8 @@ func choose[T ~string](o object, key, noun string, to *T, values ...T) {
 	}
 	*to = T(name)
 	if !slices.Contains(values, *to) {
-		o.reject(n, o.path(key), Suggest(name, lists.Map(values, func(v T) string { return string(v) })), "%q is not %s", name, noun)
+		o.reject(n, o.path(key), Suggest(name, lists.Map(values, func(v T) string { return string(v) })),
+			"%q is not %s", name, noun)
 	}
 }
 
@@ -344,6 +353,7 @@ func (d *document) level(space *loop.Space, factor int, n *node, field string) i
 		}
 		d.levels[factor] = index
 	}
+
 	return d.findLevel(f, n, field, func(name string) int {
 		if l, ok := d.levels[factor][name]; ok {
 			return l

@@ -9,7 +9,8 @@ import (
 
 // ParsePolicy parses a policy document. Omitted settings keep their values from loop.DefaultPolicy.
 func ParsePolicy(doc []byte) (loop.Policy, error) {
-	d, root, err := openDocument(doc, "name", "owner", "objective", "strategy", "floor", "minimum_rows", "memory", "window",
+	d, root, err := openDocument(doc, "name", "owner", "objective",
+		"strategy", "floor", "minimum_rows", "memory", "window",
 		"search", "shares", "damping", "value", "probes", "curriculum", "coverage", "sign_off", "pins", "bans")
 	if err != nil {
 		return loop.Policy{}, err
@@ -26,7 +27,8 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 	root.number("memory", &p.Memory)
 	root.smallCount("window", &p.Window)
 
-	search := root.section("search", "order", "false_discovery", "minimum_support", "minimum_z", "descent", "slices", "runs")
+	search := root.section("search", "order", "false_discovery",
+		"minimum_support", "minimum_z", "descent", "slices", "runs")
 	search.smallCount("order", &p.Search.Order)
 	search.number("false_discovery", &p.Search.FalseDiscovery)
 	search.number("minimum_support", &p.Search.MinimumSupport)
@@ -43,7 +45,8 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 	shares.number("smallest", &p.Shares.Smallest)
 	shares.number("trust_region", &p.Shares.TrustRegion)
 
-	damping := root.section("damping", "samples", "rows", "progress", "errors", "least", "quarantine", "reopen", "trickle")
+	damping := root.section("damping", "samples", "rows", "progress",
+		"errors", "least", "quarantine", "reopen", "trickle")
 	damping.count("samples", 1<<53, &p.Damping.Samples)
 	damping.number("rows", &p.Damping.Rows)
 	damping.number("progress", &p.Damping.Progress)
@@ -93,13 +96,16 @@ func (d *document) readOverride(n *node, field string, pin bool) (out loop.Overr
 	if pin {
 		known = append(known, "share")
 	}
+
 	o := d.object(n, field, known...)
 	if n := o.getRequired("slice"); n != nil {
-		out.Slice = d.readTexts(n, o.path("slice"), "for example {light: low, glove: yes}", "factor to level", "the name of a level")
+		out.Slice = d.readTexts(n, o.path("slice"),
+			"for example {light: low, glove: yes}", "factor to level", "the name of a level")
 	}
 	if pin {
 		o.required().number("share", &out.Share)
 	}
+
 	o.text("author", &out.Author)
 	o.text("reason", &out.Reason)
 	o.text("expires", &out.Expires)
@@ -113,6 +119,7 @@ func (d *document) readTexts(n *node, field, example, mappingDesc, valueDesc str
 		d.reject(n, field, example, "a mapping from %s is expected, not %s", mappingDesc, n.kind)
 		return nil
 	}
+
 	names := make(map[string]string, min(len(n.keys), loop.MaxOrder))
 	for i, key := range n.keys {
 		subfield := field + "." + key.text

@@ -62,6 +62,7 @@ func overrideNotFound(list string, slice map[string]string, overrides []loop.Ove
 			remedy += fmt.Sprintf(" and %d more", more)
 		}
 	}
+
 	verb := map[string]string{Pins: "pinned", Bans: "banned"}[list]
 	wanted := loop.Override{Slice: slice}
 	return loop.NotFound(list, "%s is not %s (%s)", wanted.Words(), verb, remedy)
@@ -71,15 +72,19 @@ func overrideNotFound(list string, slice map[string]string, overrides []loop.Ove
 // intended policy, and returns the index of the entry that it changed. Then that entry is replaced with override in the
 // text, or removed if override is nil; a negative index appends it. The text is parsed again to verify that it is the
 // intended policy.
-func editOverrides(doc []byte, list string, change func(*[]loop.Override) (int, error), override *loop.Override) ([]byte, error) {
+func editOverrides(
+	doc []byte, list string, change func(*[]loop.Override) (int, error), override *loop.Override,
+) ([]byte, error) {
 	want, err := ParsePolicy(doc)
 	if err != nil {
 		return nil, err
 	}
+
 	overrides := &want.Pins
 	if list == Bans {
 		overrides = &want.Bans
 	}
+
 	*overrides = slices.Clone(*overrides)
 	index, err := change(overrides)
 	if err != nil {
@@ -88,10 +93,12 @@ func editOverrides(doc []byte, list string, change func(*[]loop.Override) (int, 
 	if err := want.Validate(); err != nil {
 		return nil, err
 	}
+
 	e, err := newEditor(doc)
 	if err != nil {
 		return nil, err
 	}
+
 	edited, ok := e.edit(list, index, override)
 	got, err := ParsePolicy(edited)
 	if !ok || err != nil || !reflect.DeepEqual(normalised(got), normalised(want)) {
@@ -127,6 +134,7 @@ func newEditor(doc []byte) (*editor, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	e := &editor{text: doc, root: root, lines: []int{0}}
 	for i, c := range doc {
 		if c == '\n' {
@@ -192,6 +200,7 @@ func (e *editor) edit(list string, index int, override *loop.Override) (out []by
 	if override != nil {
 		entry = formatOverride(override, list, flow)
 	}
+
 	switch {
 	case value == nil && flow:
 		return e.addKey(list, entry)
@@ -212,7 +221,9 @@ func (e *editor) addKey(list, entry string) ([]byte, bool) {
 	if !ok {
 		return nil, false
 	}
+
 	last := e.skipSpaceBack(end)
+
 	// If the closing bracket is on a line of its own, give the new key a line too, indented like the first key.
 	separator := ", "
 	if first := e.offset(e.root.keys[0]); bytes.ContainsRune(e.text[last:end], '\n') {
@@ -227,6 +238,7 @@ func (e *editor) fillEmptyList(value *node, entry string, flow bool) ([]byte, bo
 	if !e.startsWithBracket(value) {
 		return nil, false
 	}
+
 	to, ok := e.closingBracket(from)
 	if !ok {
 		return nil, false
@@ -234,6 +246,7 @@ func (e *editor) fillEmptyList(value *node, entry string, flow bool) ([]byte, bo
 	if flow {
 		return e.replace(from, to+1, "["+entry+"]"), true
 	}
+
 	// In a block-style document the list becomes a block; text after [] on its line is kept.
 	end := e.lineEnd(e.line(to))
 	rest := strings.TrimRight(string(e.text[to+1:end]), "\r\n")
@@ -248,6 +261,7 @@ func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 	if !e.startsWithBracket(item) {
 		return nil, false
 	}
+
 	last, ok := e.closingBracket(from)
 	to := last + 1
 	switch {
@@ -263,6 +277,7 @@ func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 	case entry != "":
 		return e.replace(from, to, entry), true
 	}
+
 	// Also remove the following comma, or else the preceding one.
 	if after := skipSpace(e.text, to); after < len(e.text) && e.text[after] == ',' {
 		return e.replace(from, skipSpace(e.text, after+1), ""), true
@@ -284,16 +299,19 @@ func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) 
 	if dash < 0 || e.text[dash] != '-' {
 		return nil, false
 	}
+
 	first := e.line(dash)
 	indent := string(e.text[e.lines[first]:dash])
 	if strings.Trim(indent, " ") != "" {
 		return nil, false
 	}
+
 	// To replace an entry in brackets, replace only those, so that a comment after them stays.
 	if index >= 0 && entry != "" && e.startsWithBracket(item) {
 		last, ok := e.closingBracket(e.offset(item))
 		return e.replace(e.offset(item), last+1, entry), ok
 	}
+
 	// An entry ends before the next line that is not indented by more than its dash.
 	last := first
 	for next := first + 1; next < len(e.lines); next++ {
@@ -306,7 +324,9 @@ func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) 
 		}
 		last = next
 	}
-	from, to := e.lines[first], e.lineEnd(last)
+
+	from := e.lines[first]
+	to := e.lineEnd(last)
 	line := indent + "- " + entry + e.newline()
 	switch {
 	case index < 0:
@@ -319,6 +339,7 @@ func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) 
 	case len(value.items) > 1:
 		return e.replace(from, to, ""), true
 	}
+
 	// Removing the only entry: keep the key and its comments.
 	key := e.root.keys[slices.Index(e.root.items, value)]
 	colon := e.offset(key) + len(key.text)
@@ -331,14 +352,16 @@ func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) 
 // closingBracket is the offset of the bracket that closes the one at an offset. It skips quoted strings and comments,
 // which start only where the preceding character allows it.
 func (e *editor) closingBracket(open int) (int, bool) {
-	depth, before := 0, byte(' ')
+	depth := 0
+	before := byte(' ')
 	for pos := open; pos < len(e.text); pos++ {
 		c := e.text[pos]
 		switch {
 		case c == '{' || c == '[':
 			depth++
 		case c == '}' || c == ']':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return pos, true
 			}
 		case (c == '"' || c == '\'') && bytes.IndexByte([]byte("{[,: \t\r\n"), before) >= 0:
@@ -354,6 +377,7 @@ func (e *editor) closingBracket(open int) (int, bool) {
 		}
 		before = c
 	}
+
 	return 0, false
 }
 
@@ -366,11 +390,14 @@ func formatOverride(o *loop.Override, list string, quoted bool) string {
 		}
 		return jsonString(s)
 	}
-	where := lists.Map(lists.SortedKeys(o.Slice), func(factor string) string { return scalar(factor) + ": " + scalar(o.Slice[factor]) })
+	where := lists.Map(lists.SortedKeys(o.Slice), func(factor string) string {
+		return scalar(factor) + ": " + scalar(o.Slice[factor])
+	})
 	fields := []string{scalar("slice") + ": " + flowMapping(where...)}
 	if list == Pins {
 		fields = append(fields, scalar("share")+": "+humanize.Decimal(o.Share))
 	}
+
 	for _, f := range [...][2]string{{"author", o.Author}, {"reason", o.Reason}, {"expires", o.Expires}} {
 		if f[1] != "" {
 			fields = append(fields, scalar(f[0])+": "+scalar(f[1]))

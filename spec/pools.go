@@ -27,13 +27,19 @@ func ParsePool(text string) (FleetPool, error) {
 	name, keys, _ := strings.Cut(text, ",")
 	doc := "pools: [{name: " + name
 	for key := range strings.SplitSeq(keys, ",") {
-		if key = strings.TrimSpace(key); key != "" {
+		key = strings.TrimSpace(key)
+		if key != "" {
 			doc += ", " + strings.Replace(key, ":", ": ", 1)
 		}
 	}
+
 	pools, err := ParsePools([]byte(doc + "}]"))
 	if err != nil {
-		return FleetPool{}, &loop.Error{Field: "pool", Problem: strings.TrimPrefix(err.Error(), "1:"), Remedy: "for example h100-spot,type:h100,count:100,price:1.25,preemptions:0.05"}
+		return FleetPool{}, &loop.Error{
+			Field:   "pool",
+			Problem: strings.TrimPrefix(err.Error(), "1:"),
+			Remedy:  "for example h100-spot,type:h100,count:100,price:1.25,preemptions:0.05",
+		}
 	}
 	return pools[0], nil
 }

@@ -30,6 +30,7 @@ func readNamed(names map[string]string, read func(*document, *node) loop.Slice) 
 		n.keys = append(n.keys, &node{kind: text, text: factor})
 		n.items = append(n.items, &node{kind: text, text: names[factor]})
 	}
+
 	var d document
 	slice := read(&d, n)
 	if fieldErr, ok := invalid.As(d.err()); ok {
@@ -49,6 +50,7 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	d := &document{root: list, nodeByPath: make(map[string]*node)}
 	const example = "for example [{light: low, count: 100}]"
 	if list.kind != sequence {
@@ -56,6 +58,7 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 	} else if len(list.items) == 0 {
 		d.reject(list, "", example, "no scenario is listed")
 	}
+
 	var requests []loop.Request
 	seen := make(map[string]int)
 	for i, n := range list.items {
@@ -63,6 +66,7 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 		if !ok {
 			continue
 		}
+
 		key := fmt.Sprint(r.Slice)
 		if first, duplicate := seen[key]; duplicate {
 			requests[first].Count += r.Count
@@ -71,6 +75,7 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 		seen[key] = len(requests)
 		requests = append(requests, r)
 	}
+
 	if err := d.err(); err != nil {
 		return nil, err
 	}
@@ -84,7 +89,9 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 	if !d.expect(n, mapping, field, "for example {light: low, count: 100}", "a mapping from factor to level") {
 		return r, false
 	}
-	where, o := n, object{document: d, node: n, field: field}
+
+	where := n
+	o := object{document: d, node: n, field: field}
 	if inner := o.get(scenarioWhere); inner != nil && space.Factor(scenarioWhere) < 0 {
 		d.object(n, field, scenarioWhere, scenarioCount).count(scenarioCount, loop.MaxQuota, &r.Count)
 		where = inner
@@ -93,10 +100,12 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 		where = &node{kind: mapping, line: n.line, column: n.column}
 		for i, k := range n.keys {
 			if k.text != scenarioCount && n.items[i].kind != null {
-				where.keys, where.items = append(where.keys, k), append(where.items, n.items[i])
+				where.keys = append(where.keys, k)
+				where.items = append(where.items, n.items[i])
 			}
 		}
 	}
+
 	r.Slice = d.readPredicates(space, where, field)
 	if r.Count == 0 {
 		d.reject(n, field+"."+scenarioCount, "leave the scenario out", "the count is 0")
@@ -125,28 +134,33 @@ func ndjsonList(doc []byte) (*node, error) {
 	if len(doc) > MaxBytes {
 		return parse(doc) // reports the size error
 	}
+
 	number := 0
 	for line := range bytes.Lines(doc) {
 		number++
 		if len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
+
 		n, err := parse(line)
 		if err == nil && !json.Valid(line) && bytes.HasPrefix(bytes.TrimSpace(line), []byte(`{"`)) {
 			n, err = parseJSON(line) // as YAML, a truncated value would be null and leave the factor unconstrained
 		}
+
 		if errs, ok := errors.AsType[Errors](err); ok {
 			for i := range errs {
 				errs[i].Line = number
 			}
 			return nil, errs
 		}
+
 		if err != nil {
 			return nil, err
 		}
 		n.shiftLines(number - 1)
 		list.items = append(list.items, n)
 	}
+
 	return list, nil
 }
 

@@ -16,6 +16,7 @@ func csvList(doc []byte) (*node, error) {
 	if len(doc) > MaxBytes {
 		return parse(doc) // reports the size error
 	}
+
 	table := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(doc, byteOrderMark)))
 	header, err := table.Read()
 	list := &node{kind: sequence, line: 1, column: 1}
@@ -24,29 +25,37 @@ func csvList(doc []byte) (*node, error) {
 		line, column := table.FieldPos(i)
 		keys = append(keys, &node{kind: text, text: strings.TrimSpace(name), line: line, column: column})
 	}
+
 	r.rejectDuplicateKeys(&node{keys: keys})
 	for err == nil {
 		var cells []string
-		if cells, err = table.Read(); err != nil {
+		cells, err = table.Read()
+		if err != nil {
 			break
 		}
+
 		row := &node{kind: mapping}
 		row.line, row.column = table.FieldPos(0)
 		for i, cell := range cells {
-			if cell = strings.TrimSpace(cell); cell == "" {
+			cell = strings.TrimSpace(cell)
+			if cell == "" {
 				continue
 			}
+
 			n := &node{kind: text, text: cell}
 			n.line, n.column = table.FieldPos(i)
 			if _, parseErr := strconv.ParseFloat(cell, 64); parseErr == nil {
 				n.kind = number
 			}
-			row.keys, row.items = append(row.keys, keys[i]), append(row.items, n)
+			row.keys = append(row.keys, keys[i])
+			row.items = append(row.items, n)
 		}
 		list.items = append(list.items, row)
 	}
+
 	if parseErr, ok := errors.AsType[*csv.ParseError](err); ok {
-		r.reject(&node{line: parseErr.Line, column: max(parseErr.Column, 1)}, "", "write a list in YAML, or a table with a column per factor", "not a table: %v", parseErr.Err)
+		r.reject(&node{line: parseErr.Line, column: max(parseErr.Column, 1)}, "",
+			"write a list in YAML, or a table with a column per factor", "not a table: %v", parseErr.Err)
 	} else if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}

@@ -46,16 +46,20 @@ func splitPredicates(input string) (parts []string) {
 		if end < 0 {
 			end = len(input)
 		}
-		if part := input[:end]; len(parts) > 0 && !strings.Contains(part, "=") && strings.TrimSpace(part) != "" {
+
+		part := input[:end]
+		if len(parts) > 0 && !strings.Contains(part, "=") && strings.TrimSpace(part) != "" {
 			parts[len(parts)-1] += separator + part
 		} else {
 			parts = append(parts, part)
 		}
+
 		if end == len(input) {
 			return parts
 		}
 		_, size := utf8.DecodeRuneInString(input[end:])
-		separator, input = input[end:end+size], input[end+size:]
+		separator = input[end : end+size]
+		input = input[end+size:]
 	}
 }
 
@@ -103,6 +107,7 @@ func (d *document) readPredicates(space *loop.Space, n *node, field string) loop
 	if !d.expect(n, mapping, field, "for example {light: low, glove: yes}", "a mapping from factor to level") {
 		return nil
 	}
+
 	slice := make(loop.Slice, 0, len(n.keys))
 	for i, key := range n.keys {
 		subfield := field + "." + key.text
@@ -114,6 +119,7 @@ func (d *document) readPredicates(space *loop.Space, n *node, field string) loop
 			slice = append(slice, p)
 		}
 	}
+
 	slices.SortFunc(slice, func(a, b loop.Predicate) int { return a.Factor - b.Factor })
 	return slice
 }

@@ -12,10 +12,12 @@ import (
 // ParseSpace parses a space document. Each factor's shares must sum to 1. A factor that has no shares and depends on no
 // other is uniform.
 func ParseSpace(doc []byte) (loop.Space, error) {
-	d, root, err := openDocument(doc, "name", "description", "owner", "factors", "target", "constraints", "risks", "protected", "derived", "tasks", "approve", "visibility")
+	d, root, err := openDocument(doc, "name", "description", "owner", "factors", "target",
+		"constraints", "risks", "protected", "derived", "tasks", "approve", "visibility")
 	if err != nil {
 		return loop.Space{}, err
 	}
+
 	var s loop.Space
 	root.required().text("name", &s.Name)
 	root.text("description", &s.Description)
@@ -26,29 +28,36 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 		s.Factors = append(s.Factors, d.readFactor(&s, n, indexPath("factors", i)))
 		d.readGiven(&s, i, n)
 	}
+
 	if target := root.get("target"); target != nil {
 		d.readTarget(&s, target)
 	}
+
 	for path, n := range root.items("constraints", loop.MaxConstraints) {
 		s.Constraints = append(s.Constraints, d.readConstraint(&s, n, path))
 	}
+
 	// Retired levels become further constraints, after those of the document.
 	for i, n := range root.boundedList("factors", loop.MaxFactors) {
 		d.readRetired(&s, i, n)
 	}
+
 	for path, n := range root.items("risks", loop.MaxRisks) {
 		risk := loop.Risk{}
 		risk.Slice, risk.Reason = d.readWeightedSlice(&s, n, path, "weight", &risk.Weight)
 		s.Risks = append(s.Risks, risk)
 	}
+
 	for path, n := range root.items("protected", loop.MaxProtected) {
 		protected := loop.Protected{}
 		protected.Slice, protected.Reason = d.readWeightedSlice(&s, n, path, "share", &protected.Share)
 		s.Protected = append(s.Protected, protected)
 	}
+
 	for path, n := range root.items("derived", loop.MaxDerived) {
 		s.Derived = append(s.Derived, d.readDerived(&s, n, path))
 	}
+
 	for path, n := range root.items("tasks", loop.MaxTasks) {
 		s.Tasks = append(s.Tasks, d.readTask(n, path))
 	}
@@ -59,7 +68,9 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 }
 
 // readWeightedSlice reads a slice with a number and a reason: a risk weight, or a protected slice with its share.
-func (d *document) readWeightedSlice(s *loop.Space, n *node, field, key string, to *float64) (slice loop.Slice, reason string) {
+func (d *document) readWeightedSlice(
+	s *loop.Space, n *node, field, key string, to *float64,
+) (slice loop.Slice, reason string) {
 	o := d.object(n, field, "slice", key, "reason")
 	slice = o.required().slice("slice", s)
 	o.required().number(key, to)
@@ -77,7 +88,8 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	}
 	o.required().text("name", &f.Name)
 	o.text("was", &f.Was)
-	levels, edges := o.get("levels"), o.get("edges")
+	levels := o.get("levels")
+	edges := o.get("edges")
 	bounds := o.get("range")
 	if edges != nil || bounds != nil {
 		f.Kind = loop.Numeric
@@ -127,7 +139,8 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 		if sets := d.readSets(s, when, o.path("when")); len(sets) == 1 {
 			f.When = &sets[0]
 		} else if when.kind == mapping && len(when.keys) != 1 {
-			d.reject(when, o.path("when"), "name one factor and its levels", "a condition is on one factor, not %d", len(when.keys))
+			d.reject(when, o.path("when"), "name one factor and its levels", "a condition is on one factor, not %d",
+				len(when.keys))
 		}
 	}
 	return f
@@ -139,17 +152,21 @@ func (d *document) readRetired(s *loop.Space, i int, n *node) {
 	if retired == nil || i >= len(s.Factors) {
 		return
 	}
+
 	field := indexPath("factors", i) + ".retired"
 	if retired.kind != sequence || len(retired.items) == 0 {
 		d.reject(retired, field, "for example [old]", "a list of levels is expected")
 		return
 	}
+
 	set := loop.LevelSet{Factor: i}
 	for l, item := range retired.items {
-		if level := d.levelOf(&s.Factors[i], item, indexPath(field, l)); level >= 0 && !slices.Contains(set.Levels, level) {
+		level := d.levelOf(&s.Factors[i], item, indexPath(field, l))
+		if level >= 0 && !slices.Contains(set.Levels, level) {
 			set.Levels = append(set.Levels, level)
 		}
 	}
+
 	slices.Sort(set.Levels)
 	s.Constraints = append(s.Constraints, loop.Constraint{When: []loop.LevelSet{set}})
 }
@@ -162,16 +179,20 @@ func (d *document) readLevels(o object, n *node) []loop.Level {
 		d.reject(n, field, "a list of names, or a mapping from name to share", "levels are expected, not %s", n.kind)
 		return nil
 	}
+
 	levels := make([]loop.Level, len(n.items))
 	var shareNodes []*node // the node of each level's share, or nil
 	for i, item := range n.items {
-		subfield, level := indexPath(field, i), &levels[i]
+		subfield := indexPath(field, i)
+		level := &levels[i]
 		d.nodeByPath[subfield] = item
 		var share *node
 		switch {
 		case n.kind == mapping:
-			level.Name, share = n.keys[i].text, item
-			d.nodeByPath[subfield+".name"], d.nodeByPath[subfield+".target"] = n.keys[i], item
+			level.Name = n.keys[i].text
+			share = item
+			d.nodeByPath[subfield+".name"] = n.keys[i]
+			d.nodeByPath[subfield+".target"] = item
 			d.readShare(item, subfield+".target", &level.Target)
 		case item.isScalar():
 			level.Name = item.text
@@ -180,7 +201,9 @@ func (d *document) readLevels(o object, n *node) []loop.Level {
 			if name := l.getRequired("name"); name != nil && d.expectLevelName(name, l.path("name")) {
 				level.Name = name.text
 			}
-			if share = l.get("target"); share != nil {
+
+			share = l.get("target")
+			if share != nil {
 				d.readShare(share, l.path("target"), &level.Target)
 			}
 			l.text("was", &level.Was)
@@ -189,6 +212,7 @@ func (d *document) readLevels(o object, n *node) []loop.Level {
 		}
 		shareNodes = append(shareNodes, share)
 	}
+
 	d.completeShares(n, field, levels, shareNodes)
 	return levels
 }
@@ -209,13 +233,16 @@ func (d *document) completeShares(n *node, field string, levels []loop.Level, sh
 		}
 		return
 	}
+
 	sum := 0.0
 	for i, s := range shares {
 		if s == nil {
-			d.reject(n.items[i], indexPath(field, i), "give all of them or none", "level %q has no target share, but others do", levels[i].Name)
+			d.reject(n.items[i], indexPath(field, i), "give all of them or none",
+				"level %q has no target share, but others do", levels[i].Name)
 		}
 		sum += levels[i].Target
 	}
+
 	if given == len(levels) && math.Abs(sum-1) > 1e-6 {
 		d.reject(n, field, "they must sum to 1", "the target shares sum to %.8g", sum)
 	}
@@ -232,6 +259,7 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 		d.reject(n, field, "", "more than %d edges", loop.MaxLevels+1)
 		return nil
 	}
+
 	edges := make([]float64, len(n.items))
 	for i, item := range n.items {
 		if !d.readNumber(item, indexPath(field, i), &edges[i]) {
@@ -242,7 +270,9 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 			return nil
 		}
 	}
+
 	levels := make([]loop.Level, len(edges)-1)
+
 	// The document has no list of levels, so bins stands in for it in the positions of errors.
 	bins := &node{kind: sequence, line: n.line, column: n.column, items: n.items[:len(levels)]}
 	shares := make([]*node, len(levels))
@@ -250,18 +280,23 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 		levels[i] = loop.Level{Name: binName(edges[i], edges[i+1]), Low: edges[i], High: edges[i+1]}
 		d.nodeByPath[indexPath(o.path("levels"), i)] = n.items[i]
 	}
+
 	if target := o.get("target"); target != nil {
 		if target.kind != sequence || len(target.items) != len(levels) {
-			d.reject(target, o.path("target"), "one share per bin", "a list of %d shares is expected for %d edges", len(levels), len(edges))
+			d.reject(target, o.path("target"), "one share per bin", "a list of %d shares is expected for %d edges",
+				len(levels), len(edges))
 			return levels
 		}
+
 		for i, item := range target.items {
 			shares[i] = item
 			d.nodeByPath[indexPath(o.path("levels"), i)+".target"] = item
 			d.readShare(item, indexPath(o.path("target"), i), &levels[i].Target)
 		}
-		bins.line, bins.column = target.line, target.column
+		bins.line = target.line
+		bins.column = target.column
 	}
+
 	d.nodeByPath[o.path("levels")] = bins
 	d.completeShares(bins, o.path("target"), levels, shares)
 	return levels

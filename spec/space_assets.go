@@ -19,28 +19,36 @@ func (d *document) readAssets(s *loop.Space, n *node, field string) *loop.AssetQ
 		q.Where = n.text
 		return q
 	}
+
 	o := d.object(n, field, "where", "match")
 	o.required().text("where", &q.Where)
 	match := o.get("match")
 	if match == nil {
 		return q
 	}
+
 	if match.kind != sequence && match.kind != mapping {
-		d.reject(match, o.path("match"), "for example [material]", "a list of factors is expected, or a mapping from factor to SQL expression")
+		d.reject(match, o.path("match"), "for example [material]",
+			"a list of factors is expected, or a mapping from factor to SQL expression")
 		return q
 	}
+
 	for i, item := range match.items {
 		var m loop.AssetMatch
 		if match.kind == mapping {
 			m.Factor = d.factor(s, match.keys[i], o.path("match"))
 			d.readText(item, o.path("match"), &m.Level)
 		} else {
-			m.Factor, m.Level = d.factor(s, item, o.path("match")), "attributes['"+item.text+"']" // a factor's name needs no escaping
+			// A factor's name needs no escaping.
+			m.Factor = d.factor(s, item, o.path("match"))
+			m.Level = "attributes['" + item.text + "']"
 		}
+
 		if m.Factor >= 0 {
 			q.Match = append(q.Match, m)
 		}
 	}
+
 	return q
 }
 
@@ -51,24 +59,31 @@ func setAssetLevels(doc []byte, factor int, names []string) (edited []byte, ok b
 	if err != nil {
 		return nil, false
 	}
+
 	n := child(root, "factors").items[factor]
 	i := n.keyIndex("assets")
 	lines := strings.SplitAfter(string(doc), "\n")
 	if i < 0 || child(n, "levels") != nil || n.keys[i].line > len(lines) {
 		return nil, false
 	}
+
 	key := n.keys[i]
 	line := []rune(lines[key.line-1])
 	if key.column > len(line) {
 		return nil, false
 	}
+
 	list := flowList(lists.Map(names, func(name string) string {
 		b, _ := json.Marshal(name) // cannot fail
 		return string(b)
 	}))
+
 	// Insert levels before the key assets. The factor is a block mapping or a flow mapping, so try the syntax of each;
 	// only one parses.
-	for _, entry := range []string{"levels: " + list + "\n" + strings.Repeat(" ", key.column-1), `"levels": ` + list + ", "} {
+	for _, entry := range []string{
+		"levels: " + list + "\n" + strings.Repeat(" ", key.column-1),
+		`"levels": ` + list + ", ",
+	} {
 		lines[key.line-1] = string(line[:key.column-1]) + entry + string(line[key.column-1:])
 		edited = []byte(strings.Join(lines, ""))
 		if s, err := ParseSpace(edited); err == nil && slices.Equal(levelNames(&s.Factors[factor]), names) {

@@ -16,13 +16,15 @@ import (
 // (given), and those with edges but no target. It reports false if it cannot.
 func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 	for f := range next.Factors {
-		newFactor, oldFactor := &next.Factors[f], &current.Factors[f]
+		newFactor := &next.Factors[f]
+		oldFactor := &current.Factors[f]
 		var steps []func(e *editor, factor *node) []textEdit
 		switch {
-		// In the first case, the factor gains a parent factor, changes it, or assigns its rows differently: remove its old
-		// shares in all their forms, and write given anew. In the second, only its shares differ: add the key target if the
-		// document has nowhere to put them.
-		case newFactor.Given != nil && newFactor.Given.Factor != loop.Hidden && (oldFactor.Given == nil || oldFactor.Given.Factor != newFactor.Given.Factor || !slices.Equal(oldFactor.Given.Of, newFactor.Given.Of)):
+		// In the first case, the factor gains a parent factor, changes it, or assigns its rows differently: remove its
+		// old shares in all their forms, and write given anew. In the second, only its shares differ: add the key
+		// target if the document has nowhere to put them.
+		case newFactor.Given != nil && newFactor.Given.Factor != loop.Hidden && (oldFactor.Given == nil ||
+			oldFactor.Given.Factor != newFactor.Given.Factor || !slices.Equal(oldFactor.Given.Of, newFactor.Given.Of)):
 			steps = append(steps, (*editor).removeShares,
 				func(e *editor, factor *node) []textEdit { return e.removeEntry(factor, "target") },
 				func(e *editor, factor *node) []textEdit { return e.removeEntry(factor, "given") },
@@ -35,6 +37,7 @@ func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 				return e.addEntry(factor, e.quote("target")+": "+shareList(targetShares(newFactor.Levels)))
 			})
 		}
+
 		// Each step moves the text, so the document is parsed again for the next.
 		for _, step := range steps {
 			e, err := newEditor(doc)
@@ -48,6 +51,7 @@ func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 			doc = applyEdits(doc, step(e, factors[f]))
 		}
 	}
+
 	return doc, true
 }
 
@@ -57,6 +61,7 @@ func (e *editor) removeShares(factor *node) (changes []textEdit) {
 	if levels == nil {
 		return nil
 	}
+
 	if levels.kind == sequence {
 		for _, level := range levels.items {
 			changes = append(changes, e.removeEntry(level, "target")...)
@@ -78,6 +83,7 @@ func (e *editor) addGiven(factor *node, next *loop.Space, f int) []textEdit {
 			rows = append(rows, e.quote(parent.Levels[l].Name)+": "+shareList(g.Rows[r]))
 		}
 	}
+
 	if e.isFlow(factor) {
 		return e.addEntry(factor, e.quote("given")+": {"+e.quote(parent.Name)+": {"+strings.Join(rows, ", ")+"}}")
 	}
@@ -106,8 +112,9 @@ func (e *editor) addEntry(mapping *node, entry string) []textEdit {
 // removeEntry deletes an entry from a mapping, unless it is the only one.
 func (e *editor) removeEntry(mapping *node, key string) []textEdit {
 	i := mapping.keyIndex(key)
-	// Cut up to the next key. The last entry is cut from the end of the previous value in flow style, and by whole lines
-	// in block style.
+
+	// Cut up to the next key. The last entry is cut from the end of the previous value in flow style, and by whole
+	// lines in block style.
 	switch {
 	case i < 0 || len(mapping.keys) < 2:
 		return nil
@@ -134,6 +141,7 @@ func (e *editor) endOffset(n *node) int {
 	if !e.isFlow(n) {
 		return pos
 	}
+
 	// Go on to the closing bracket, skipping comments.
 	for ; pos < len(e.text) && e.text[pos] != '}' && e.text[pos] != ']'; pos++ {
 		if e.text[pos] == '#' {
@@ -147,7 +155,8 @@ var plainName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]*$`)
 
 // quote quotes a name if the document would not otherwise read it as that string.
 func (e *editor) quote(name string) string {
-	if plainName.MatchString(name) && !strings.EqualFold(name, "null") && !json.Valid(bytes.TrimPrefix(e.text, byteOrderMark)) {
+	if plainName.MatchString(name) && !strings.EqualFold(name, "null") &&
+		!json.Valid(bytes.TrimPrefix(e.text, byteOrderMark)) {
 		return name
 	}
 	return jsonString(name)

@@ -110,11 +110,14 @@ func namesLevels(s *loop.Space, factor int) bool {
 		named = named || (other.When != nil && other.When.Factor == factor)
 		named = named || (other.Given != nil && other.Given.Factor == factor)
 	}
+
 	for _, label := range s.Derived {
 		for _, rule := range label.Rules {
-			named = named || slices.ContainsFunc(rule.When, func(set loop.LevelSet) bool { return set.Factor == factor })
+			named = named ||
+				slices.ContainsFunc(rule.When, func(set loop.LevelSet) bool { return set.Factor == factor })
 		}
 	}
+
 	for _, risk := range s.Risks {
 		named = named || risk.Slice.Of(factor) != nil
 	}
@@ -198,6 +201,7 @@ func roundedShares(weights []float64) []float64 {
 	for whole < float64(10*len(weights)*len(weights)) { // the largest share must absorb all rounding errors
 		whole *= 10
 	}
+
 	total := lists.Sum(weights)
 	units := make([]float64, len(weights))
 	for i, weight := range weights {
@@ -205,6 +209,7 @@ func roundedShares(weights []float64) []float64 {
 			units[i] = max(1, math.Round(whole*weight/total))
 		}
 	}
+
 	units[slices.Index(units, slices.Max(units))] += whole - lists.Sum(units)
 	return lists.Map(units, func(n float64) float64 { return n / whole })
 }

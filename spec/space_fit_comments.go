@@ -30,7 +30,8 @@ func fitComment(text string) string { return fitPrefix + humanize.Printable(text
 
 func fitHeader(s *loop.Space, r *loop.Round) []string {
 	header := []string{
-		fmt.Sprintf("Space %s@%d, with the tilt of round %d of campaign %s.", s.Name, r.SpaceVersion, r.Number, r.Campaign),
+		fmt.Sprintf("Space %s@%d, with the tilt of round %d of campaign %s.",
+			s.Name, r.SpaceVersion, r.Number, r.Campaign),
 		"Factors without such a comment are unchanged. The new shares follow the sample scores,",
 		"not measured frequencies: give the space another name if its target must stay.",
 		"To use it, run hone space put FILE or replace a project's space.yaml, and start a new campaign.",
@@ -90,6 +91,7 @@ func lostComments(before, after []byte) (lost []string) {
 	for _, comment := range commentsOf(after) {
 		kept[comment]++
 	}
+
 	for _, comment := range commentsOf(before) {
 		kept[comment]--
 		if kept[comment] < 0 {

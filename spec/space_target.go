@@ -17,45 +17,59 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	uneditable := invalid.Errorf("target", "the document's layout does not allow editing its shares automatically").
 		WithRemedy("edit it by hand and put it")
+
 	// First change the document's structure, so that every new share has a place in it.
 	ok := len(current.Factors) == len(next.Factors)
 	if ok {
 		doc, ok = restructure(doc, &current, next)
 	}
-	if current, err = ParseSpace(doc); err != nil || !ok {
+	current, err = ParseSpace(doc)
+	if err != nil || !ok {
 		return nil, uneditable
 	}
+
 	e, err := newEditor(doc)
 	if err != nil {
 		return nil, err
 	}
-	// Then collect the edits of the numbers: levels, conditional rows, and classes. ok turns false at the first that the
-	// layout does not allow.
+
+	// Then collect the edits of the numbers: levels, conditional rows, and classes. ok turns false at the first that
+	// the layout does not allow.
 	factors := child(e.root, "factors")
 	var changes []textEdit
+
 	ok = factors != nil && len(factors.items) == len(current.Factors)
-	add := func(more []textEdit, editable bool) { changes, ok = append(changes, more...), editable }
+	add := func(more []textEdit, editable bool) {
+		changes = append(changes, more...)
+		ok = editable
+	}
 	for f := 0; ok && f < len(current.Factors); f++ {
 		if !sameShares(current.Factors[f].Levels, next.Factors[f].Levels) {
 			add(e.editShares(factors.items[f], next.Factors[f].Levels))
 		}
-		if ok && current.Factors[f].Given != nil && current.Factors[f].Given.Factor != loop.Hidden && !reflect.DeepEqual(current.Factors[f].Given, next.Factors[f].Given) {
+		if ok && current.Factors[f].Given != nil && current.Factors[f].Given.Factor != loop.Hidden &&
+			!reflect.DeepEqual(current.Factors[f].Given, next.Factors[f].Given) {
 			add(e.editRows(factors.items[f], next, f))
 		}
 	}
+
 	if ok && len(next.Classes) > 0 && len(next.Classes) == len(current.Classes) {
 		add(e.editClasses(child(e.root, "target"), next))
 	}
+
 	// The edited document must parse to next, apart from what the server adds: the version and the lists of assets.
 	edited := applyEdits(doc, changes)
 	if ok {
 		got, err := ParseSpace(edited)
 		want := *next.Unfrozen()
-		got.Version, want.Version = 0, 0
+		got.Version = 0
+		want.Version = 0
 		ok = err == nil && reflect.DeepEqual(got, want)
 	}
+
 	if !ok {
 		return nil, uneditable
 	}
@@ -99,16 +113,20 @@ func (n *node) keyIndex(key string) int {
 // editShares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares
 // with edges, {name: low, target: 0.2}, or names only.
 func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEdit, ok bool) {
-	written, list := child(factor, "levels"), child(factor, "target")
+	written := child(factor, "levels")
+	list := child(factor, "target")
 	if list != nil {
 		written = list
 	}
 	if written == nil || len(written.items) != len(levels) {
 		return nil, false
 	}
+
 	for l, item := range written.items {
 		share := humanize.Decimal(levels[l].Target)
-		// A bare name becomes a mapping with the share. Any other scalar is the share, and a mapping has it under target.
+
+		// A bare name becomes a mapping with the share. Any other scalar is the share, and a mapping has it under
+		// target.
 		switch {
 		case list == nil && written.kind == sequence && item.isScalar():
 			share = "{name: " + e.sourceText(item) + ", target: " + share + "}"
@@ -119,18 +137,22 @@ func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEd
 		default:
 			item = child(item, "target")
 		}
+
 		from := e.offset(item)
 		changes = append(changes, textEdit{from, from + len(e.sourceText(item)), share})
 	}
+
 	return changes, true
 }
 
 // editRows returns the changes that set a factor's conditional shares for each level of its parent.
 func (e *editor) editRows(factor *node, next *loop.Space, f int) (changes []textEdit, ok bool) {
-	given, g := child(factor, "given"), next.Factors[f].Given
+	given := child(factor, "given")
+	g := next.Factors[f].Given
 	if given == nil || g == nil || len(given.items) != 1 || g.Factor < 0 {
 		return nil, false
 	}
+
 	table := given.items[0]
 	for i, key := range table.keys {
 		level := next.Factors[g.Factor].Level(key.text)
@@ -171,11 +193,13 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 	if target == nil {
 		return nil, false
 	}
+
 	if joint := child(target, "joint"); joint != nil {
 		rows := items(joint, "rows")
 		if len(rows) != len(next.Classes) {
 			return nil, false
 		}
+
 		for k, row := range rows {
 			if len(row.items) == 0 || !row.items[len(row.items)-1].isScalar() {
 				return nil, false
@@ -184,15 +208,19 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 		}
 		return changes, true
 	}
+
 	mixture := items(target, "mixture")
 	if len(mixture) != len(next.Classes) {
 		return nil, false
 	}
+
 	for k, class := range mixture {
-		share, levels := child(class, "share"), child(class, "levels")
+		share := child(class, "share")
+		levels := child(class, "levels")
 		if share == nil || levels == nil || !share.isScalar() {
 			return nil, false
 		}
+
 		changes = append(changes, e.editNumber(share, next.Classes[k]))
 		for i, key := range levels.keys {
 			f := next.Factor(key.text)
@@ -207,6 +235,7 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 			changes = append(changes, more...)
 		}
 	}
+
 	return changes, true
 }
 
@@ -219,6 +248,7 @@ func (e *editor) sourceText(n *node) string {
 			return rest[:end+2]
 		}
 	}
+
 	if end := strings.IndexAny(rest, ",]}#\r\n"); end >= 0 {
 		rest = rest[:end]
 	}

@@ -25,7 +25,8 @@ const (
 // by hand.
 func Widen(doc []byte, factor string, low, high float64) []loop.SpaceEdit {
 	edits, edited := widen(doc, factor, low, high)
-	if len(edits) > maxEdits || slices.ContainsFunc(edits, func(e loop.SpaceEdit) bool { return len(e.Text) > maxEditBytes }) {
+	if len(edits) > maxEdits ||
+		slices.ContainsFunc(edits, func(e loop.SpaceEdit) bool { return len(e.Text) > maxEditBytes }) {
 		return nil
 	}
 	if _, err := ParseSpace(edited); err != nil {
@@ -51,13 +52,14 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 		return edits, edited
 	}
 
-	// Rewrite everything that lists the factor's levels: the factor itself, conditional shares, conditions, constraints,
-	// the rules of derived labels, and the target's classes.
+	// Rewrite everything that lists the factor's levels: the factor itself, conditional shares, conditions,
+	// constraints, the rules of derived labels, and the target's classes.
 	for i, n := range items(e.root, "factors") {
 		if i == f {
 			w.rewriteBins(n)
 		}
-		if g := s.Factors[i].Given; g != nil && g.Factor != loop.Hidden && (i == f || g.Factor == f) {
+		g := s.Factors[i].Given
+		if g != nil && g.Factor != loop.Hidden && (i == f || g.Factor == f) {
 			w.rewriteGiven(n, &s.Factors[i])
 		}
 		w.sets(n, "when")
@@ -76,7 +78,7 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 	slices.SortFunc(w.changes, func(a, b textEdit) int { return cmp.Compare(a.from, b.from) })
 	var edits []loop.SpaceEdit
 	for i, c := range w.changes {
-		if c.to < c.from || i > 0 && c.from < w.changes[i-1].to { // overlapping edits would corrupt the document
+		if c.to < c.from || (i > 0 && c.from < w.changes[i-1].to) { // overlapping edits would corrupt the document
 			return nil, nil
 		}
 		edits = append(edits, loop.SpaceEdit{Line: e.line(c.from) + 1, Text: c.text})
@@ -97,7 +99,8 @@ type widening struct {
 	*editor
 	space  *loop.Space
 	factor *loop.Factor
-	// levels are the factor's levels with the new ones. origin holds, for each, the existing level that it is or extends.
+	// levels are the factor's levels with the new ones. origin holds, for each, the existing level that it is or
+	// extends.
 	levels  []loop.Level
 	origin  []int
 	changes []textEdit
@@ -107,13 +110,16 @@ type widening struct {
 func (w *widening) addLevels(low, high float64) {
 	add := func(origin int, low, high float64) {
 		if low < high {
-			w.levels, w.origin = append(w.levels, loop.Level{Name: binName(low, high), Low: low, High: high}), append(w.origin, origin)
+			w.levels = append(w.levels, loop.Level{Name: binName(low, high), Low: low, High: high})
+			w.origin = append(w.origin, origin)
 		}
 	}
+
 	existing := w.factor.Levels
 	add(0, low, existing[0].Low)
 	for l := range existing {
-		w.levels, w.origin = append(w.levels, existing[l]), append(w.origin, l)
+		w.levels = append(w.levels, existing[l])
+		w.origin = append(w.origin, l)
 	}
 	add(len(existing)-1, existing[len(existing)-1].High, high)
 }
@@ -157,7 +163,8 @@ func (w *widening) successors(name string) (names []string) {
 
 // split divides the share of each existing level equally among its successors.
 func (w *widening) split(shares []float64) []float64 {
-	counts, out := make([]float64, len(shares)), make([]float64, len(w.origin))
+	counts := make([]float64, len(shares))
+	out := make([]float64, len(w.origin))
 	for _, origin := range w.origin {
 		counts[origin]++
 	}
@@ -174,6 +181,7 @@ func (w *widening) rewriteBins(factor *node) {
 	if child(factor, "range") != nil {
 		key = "range"
 	}
+
 	if child(factor, key) != nil {
 		edges := []string{humanize.Edge(w.levels[0].Low)}
 		for _, l := range w.levels {
@@ -185,9 +193,14 @@ func (w *widening) rewriteBins(factor *node) {
 		}
 		return
 	}
+
 	var levels []string
 	for i, l := range w.levels {
-		entries := []string{w.quote("name") + ": " + w.quote(l.Name), w.quote("low") + ": " + humanize.Edge(l.Low), w.quote("high") + ": " + humanize.Edge(l.High)}
+		entries := []string{
+			w.quote("name") + ": " + w.quote(l.Name),
+			w.quote("low") + ": " + humanize.Edge(l.Low),
+			w.quote("high") + ": " + humanize.Edge(l.High),
+		}
 		if child(items(factor, "levels")[0], "target") != nil {
 			entries = append(entries, w.quote("target")+": "+humanize.Decimal(shares[i]))
 		}
@@ -224,10 +237,12 @@ func (w *widening) sets(mapping *node, keys ...string) {
 		if sets == nil || child(sets, w.factor.Name) == nil {
 			continue
 		}
+
 		levelNodes := []*node{child(sets, w.factor.Name)}
 		if levelNodes[0].kind == sequence {
 			levelNodes = levelNodes[0].items
 		}
+
 		var names []string
 		for _, level := range levelNodes {
 			names = append(names, w.successors(level.text)...)
@@ -244,10 +259,12 @@ func (w *widening) rewriteClasses(target *node) {
 	for k, class := range items(target, "mixture") {
 		w.replaceValue(child(class, "levels"), w.factor.Name, shareList(w.split(g.Rows[g.Of[k]])))
 	}
+
 	joint := child(target, "joint")
 	if joint == nil {
 		return
 	}
+
 	// In a joint table, a row becomes one row for each successor of its level. They divide its share, the last cell.
 	column := slices.IndexFunc(items(joint, "factors"), func(n *node) bool { return n.text == w.factor.Name })
 	var rows []string

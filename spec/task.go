@@ -11,6 +11,7 @@ func (d *document) readTask(n *node, field string) loop.Task {
 	o := d.object(n, field, "name", "description", "metrics", "verdict")
 	o.required().text("name", &task.Name)
 	o.text("description", &task.Description)
+
 	for path, n := range o.items("metrics", loop.MaxMetrics) {
 		var metric loop.Metric
 		m := d.object(n, path, "name", "unit", "better", "fail")
@@ -23,6 +24,7 @@ func (d *document) readTask(n *node, field string) loop.Task {
 		}
 		task.Metrics = append(task.Metrics, metric)
 	}
+
 	task.Verdict = d.readCriterion(o)
 	return task
 }

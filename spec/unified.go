@@ -18,14 +18,17 @@ func Unified(nameA, nameB, a, b string) string {
 	if a == b {
 		return ""
 	}
+
 	script := compareLines(splitLines(a), splitLines(b))
 	var out strings.Builder
 	fmt.Fprintf(&out, "--- %s\n+++ %s\n", nameA, nameB)
+
 	for from := 0; from < len(script); {
 		if script[from].sign == ' ' {
 			from++
 			continue
 		}
+
 		// A hunk ends at a run of equal lines longer than the context of two hunks.
 		last := from
 		for i := from; i < len(script) && i <= last+2*unifiedContext; i++ {
@@ -33,7 +36,10 @@ func Unified(nameA, nameB, a, b string) string {
 				last = i
 			}
 		}
-		first, end := max(0, from-unifiedContext), min(len(script), last+1+unifiedContext)
+
+		first := max(0, from-unifiedContext)
+		end := min(len(script), last+1+unifiedContext)
+
 		// The hunk's lengths in a and in b.
 		var lines [2]int
 		for _, l := range script[first:end] {
@@ -44,6 +50,7 @@ func Unified(nameA, nameB, a, b string) string {
 				lines[1]++
 			}
 		}
+
 		fmt.Fprintf(&out, "@@ -%s +%s @@\n", hunkRange(script[first].a, lines[0]), hunkRange(script[first].b, lines[1]))
 		for _, l := range script[first:end] {
 			out.WriteByte(l.sign)
@@ -54,6 +61,7 @@ func Unified(nameA, nameB, a, b string) string {
 		}
 		from = end
 	}
+
 	return out.String()
 }
 
@@ -85,7 +93,8 @@ type diffLine struct {
 // Fischer 1974).
 func compareLines(a, b []string) []diffLine {
 	var script []diffLine
-	i, j := 0, 0
+	i := 0
+	j := 0
 	add := func(sign byte, text string) {
 		script = append(script, diffLine{sign, text, i, j})
 		if sign != '+' {
@@ -95,15 +104,21 @@ func compareLines(a, b []string) []diffLine {
 			j++
 		}
 	}
+
 	// Narrow the comparison to the region between the common prefix and the common suffix.
-	endA, endB := len(a), len(b)
+	endA := len(a)
+	endB := len(b)
 	for endA > 0 && endB > 0 && a[endA-1] == b[endB-1] {
-		endA, endB = endA-1, endB-1
+		endA = endA - 1
+		endB = endB - 1
 	}
+
 	for i < endA && j < endB && a[i] == b[j] {
 		add(' ', a[i])
 	}
-	startA, startB := i, j
+
+	startA := i
+	startB := j
 	width := endB - startB + 1
 	var lcs []int32 // LCS length of a[x:] and b[y:]
 	if (endA-startA)*(endB-startB) <= unifiedLimit {
@@ -119,6 +134,7 @@ func compareLines(a, b []string) []diffLine {
 			}
 		}
 	}
+
 	// Follow the table through the region. Without a table, lines of a are deleted until one matches.
 	for i < endA && j < endB {
 		cell := (i-startA)*width + j - startB
@@ -131,10 +147,12 @@ func compareLines(a, b []string) []diffLine {
 			add('+', b[j])
 		}
 	}
+
 	// What remains of the region in either text, and then the common suffix.
 	for i < endA {
 		add('-', a[i])
 	}
+
 	for j < endB {
 		add('+', b[j])
 	}

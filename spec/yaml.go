@@ -21,6 +21,7 @@ func parseYAML(doc []byte) (*node, error) {
 	if err := checkTokens(tokens); err != nil {
 		return nil, err
 	}
+
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
 		if yamlErr, ok := errors.AsType[yaml.Error](err); ok && yamlErr.GetToken() != nil {
@@ -28,19 +29,23 @@ func parseYAML(doc []byte) (*node, error) {
 		}
 		return nil, errorAt(documentStart, "", "this is not YAML: %s", strings.SplitN(err.Error(), "\n", 2)[0])
 	}
+
 	var body ast.Node
 	for _, d := range file.Docs {
 		if d.Body == nil {
 			continue
 		}
 		if body != nil {
-			return nil, errorAt(tokenPosition(d.Body.GetToken()), "one document at a time", "a second document starts here")
+			return nil, errorAt(tokenPosition(d.Body.GetToken()),
+				"one document at a time", "a second document starts here")
 		}
 		body = d.Body
 	}
+
 	if body == nil {
 		return nil, errorAt(documentStart, "", "the document is empty")
 	}
+
 	var r errorList
 	root := r.convert(body)
 	if err := r.err(); err != nil {
@@ -67,25 +72,29 @@ func (r *errorList) convert(n ast.Node) *node {
 			r.addEntry(out, entry)
 		}
 		if len(n.Values) > 0 && !n.IsFlowStyle {
-			out.line, out.column = out.keys[0].line, out.keys[0].column
+			out.line = out.keys[0].line
+			out.column = out.keys[0].column
 		}
 		r.rejectDuplicateKeys(out)
 	case *ast.MappingValueNode:
 		out.kind = mapping
 		r.addEntry(out, n)
-		out.line, out.column = out.keys[0].line, out.keys[0].column
+		out.line = out.keys[0].line
+		out.column = out.keys[0].column
 	case *ast.SequenceNode:
 		out.kind = sequence
 		for _, v := range n.Values {
 			out.items = append(out.items, r.convert(v))
 		}
 	case *ast.StringNode:
-		out.kind, out.text = text, n.Value
+		out.kind = text
+		out.text = n.Value
 		if n.Token.Type == token.StringType {
 			out.kind = scalarKind(n.Value)
 		}
 	case *ast.LiteralNode:
-		out.kind, out.text = text, n.Value.Value
+		out.kind = text
+		out.text = n.Value.Value
 	case *ast.NullNode:
 		out.kind = null
 	case *ast.BoolNode, *ast.IntegerNode, *ast.FloatNode, *ast.InfinityNode, *ast.NanNode:
@@ -95,6 +104,7 @@ func (r *errorList) convert(n ast.Node) *node {
 	default:
 		r.reject(out, "", "", "%s is not supported", n.Type())
 	}
+
 	return out
 }
 
@@ -112,7 +122,8 @@ func (r *errorList) addEntry(out *node, entry *ast.MappingValueNode) {
 var (
 	nulls    = regexp.MustCompile(`^(~|null|Null|NULL|)$`)
 	booleans = regexp.MustCompile(`^(true|True|TRUE|false|False|FALSE)$`)
-	numbers  = regexp.MustCompile(`^[-+]?((0|[1-9][0-9]*)(\.[0-9]*)?|\.[0-9]+)([eE][-+]?[0-9]+)?$|^[-+]?\.(inf|Inf|INF)$|^\.(nan|NaN|NAN)$`)
+	numbers  = regexp.MustCompile(
+		`^[-+]?((0|[1-9][0-9]*)(\.[0-9]*)?|\.[0-9]+)([eE][-+]?[0-9]+)?$|^[-+]?\.(inf|Inf|INF)$|^\.(nan|NaN|NAN)$`)
 )
 
 func scalarKind(plain string) nodeKind {

@@ -19,26 +19,33 @@ func tokenize(doc string) (token.Tokens, error) {
 	if at, cause := excessiveRescan(doc); at >= 0 {
 		return nil, errorAt(position([]byte(doc), at), "remove them", "there are too many %s", cause)
 	}
+
 	for end := 0; ; {
 		for punctuation := 0; end < len(doc) && punctuation < maxTokens/2; end++ {
 			if startsToken[doc[end]] {
 				punctuation++
 			}
 		}
+
 		var s scanner.Scanner
 		s.Init(doc[:end])
+
 		// An error comes with an invalid token, which checkTokens reports. In a prefix it may be caused by the cut.
 		tokens, err := s.Scan()
 		if len(tokens) > maxTokens {
-			return nil, errorAt(tokenPosition(tokens[maxTokens]), "write it as JSON, or bin the factors with most levels",
+			return nil, errorAt(tokenPosition(tokens[maxTokens]),
+				"write it as JSON, or bin the factors with most levels",
 				"the document has more than %d tokens", maxTokens)
 		}
+
 		if end < len(doc) {
 			continue
 		}
-		if _, invalid := errors.AsType[*scanner.InvalidTokenError](err); err != nil && !invalid && !errors.Is(err, io.EOF) {
+		_, invalid := errors.AsType[*scanner.InvalidTokenError](err)
+		if err != nil && !invalid && !errors.Is(err, io.EOF) {
 			return nil, errorAt(documentStart, "", "this is not YAML: %v", err)
 		}
+
 		var linked token.Tokens
 		linked.Add(tokens...)
 		return linked, nil
@@ -59,23 +66,31 @@ const maxRescan = 64 << 20
 
 // excessiveRescan returns the offset in doc at which maxRescan may be exceeded, and why; or -1.
 func excessiveRescan(doc string) (at int, cause string) {
-	// lines and angles are the lengths of the current runs of line breaks and of "<", each of which may cost a scan of the
-	// whole document. tabs counts those in the current line, and afterTabs the characters read again because of them.
+	// lines and angles are the lengths of the current runs of line breaks and of "<", each of which may cost a scan of
+	// the whole document. tabs counts those in the current line, and afterTabs the characters read again because of
+	// them.
 	var lines, angles, tabs, afterTabs int64
 	for i := range len(doc) {
 		switch doc[i] {
 		case '\n', '\r':
-			lines, angles, tabs = lines+1, 0, 0
+			lines = lines + 1
+			angles = 0
+			tabs = 0
 		case '<':
-			lines, angles = 0, angles+1
+			lines = 0
+			angles = angles + 1
 		case '\t':
-			angles, tabs = 0, tabs+1
+			angles = 0
+			tabs = tabs + 1
 		case ' ':
 			angles = 0
 		default:
-			lines, angles = 0, 0
+			lines = 0
+			angles = 0
 		}
-		switch afterTabs += tabs; {
+
+		afterTabs += tabs
+		switch {
 		case lines*int64(len(doc)) > maxRescan:
 			return i, "empty lines in a row"
 		case angles*int64(len(doc)) > maxRescan:
@@ -84,6 +99,7 @@ func excessiveRescan(doc string) (at int, cause string) {
 			return i, "tabs in long lines"
 		}
 	}
+
 	return -1, ""
 }
 
@@ -98,8 +114,10 @@ func checkTokens(tokens token.Tokens) error {
 	// right.
 	type block struct{ column, entries int }
 	var blocks []block
+
 	// longest is the longest key so far at each depth, previousLen the length of the last token.
 	var longest [maxDepth + 1]int
+
 	// flowDepth counts the open brackets, and dashes the list entries inside them. line is that of the last token.
 	var flowDepth, dashes, line, previousLen, pathBytes int
 	for _, t := range tokens {
@@ -107,7 +125,8 @@ func checkTokens(tokens token.Tokens) error {
 		case token.CommentType:
 			continue
 		case token.AnchorType, token.AliasType, token.MergeKeyType:
-			return errorAt(tokenPosition(t), "write the value out in full", "anchors, aliases and merge keys are not supported")
+			return errorAt(tokenPosition(t), "write the value out in full",
+				"anchors, aliases and merge keys are not supported")
 		case token.TagType:
 			return errorAt(tokenPosition(t), "remove it", "tags are not supported")
 		case token.DirectiveType:
@@ -122,7 +141,8 @@ func checkTokens(tokens token.Tokens) error {
 		case token.SequenceStartType, token.MappingStartType:
 			flowDepth++
 		case token.SequenceEndType, token.MappingEndType:
-			if flowDepth = max(flowDepth-1, 0); flowDepth == 0 {
+			flowDepth = max(flowDepth-1, 0)
+			if flowDepth == 0 {
 				dashes = 0
 			}
 		case token.SequenceEntryType:
@@ -131,13 +151,17 @@ func checkTokens(tokens token.Tokens) error {
 			}
 		default:
 		}
-		if first := t.Position.Line != line; flowDepth == 0 && (first || t.Type == token.SequenceEntryType) {
+
+		first := t.Position.Line != line
+		if flowDepth == 0 && (first || t.Type == token.SequenceEntryType) {
 			for len(blocks) > 0 && blocks[len(blocks)-1].column > t.Position.Column {
 				blocks = blocks[:len(blocks)-1]
 			}
+
 			if len(blocks) == 0 || blocks[len(blocks)-1].column < t.Position.Column {
 				blocks = append(blocks, block{column: t.Position.Column})
 			}
+
 			last := &blocks[len(blocks)-1]
 			if t.Type != token.SequenceEntryType {
 				last.entries++
@@ -146,21 +170,26 @@ func checkTokens(tokens token.Tokens) error {
 				return errorAt(tokenPosition(t), "", "a mapping has more than %d keys", maxKeys)
 			}
 		}
+
 		line = t.Position.Line
 		if len(blocks)+flowDepth+dashes > maxDepth {
 			return errorAt(tokenPosition(t), "", "lists and mappings nest more than %d deep", maxDepth)
 		}
+
 		// Estimate this token's path from above, by the longest key at each depth down to its own.
 		depth := len(blocks) + flowDepth
 		if t.Type == token.MappingValueType {
 			longest[depth] = max(longest[depth], previousLen)
 		}
+
 		previousLen = len(t.Value)
 		pathBytes += lists.Sum(longest[:depth+1])
 		if pathBytes > maxPathBytes {
-			return errorAt(tokenPosition(t), "write it as JSON, or shorten the keys", "the keys are too long for so many values")
+			return errorAt(tokenPosition(t), "write it as JSON, or shorten the keys",
+				"the keys are too long for so many values")
 		}
 	}
+
 	if int64(emptyValues(tokens))*int64(len(tokens)) > maxTokenMoves {
 		return errorAt(documentStart, "leave them out, or write null", "the document has too many empty values")
 	}
@@ -174,35 +203,46 @@ const maxTokenMoves = 1 << 31
 // emptyValues counts the keys and list entries that have no value.
 func emptyValues(tokens token.Tokens) (n int) {
 	var brackets []token.Type // the brackets around the token
-	beforeLast, last := &token.Token{Position: &token.Position{}}, &token.Token{Position: &token.Position{}}
+	beforeLast := &token.Token{Position: &token.Position{}}
+	last := &token.Token{Position: &token.Position{}}
 	for _, t := range tokens {
 		if t.Type == token.CommentType {
 			continue
 		}
-		// The value after a dash or colon (last) is empty if t ends it, or if t is on a later line and not indented under
-		// it. In a flow mapping, a key without a colon has an empty value too.
-		endsValue := t.Type == token.CollectEntryType || t.Type == token.MappingEndType || t.Type == token.SequenceEndType
-		onLaterLine, column := t.Position.Line > last.Position.Line, t.Position.Column
+
+		// The value after a dash or colon (last) is empty if t ends it, or if t is on a later line and not indented
+		// under it. In a flow mapping, a key without a colon has an empty value too.
+		endsValue := t.Type == token.CollectEntryType || t.Type == token.MappingEndType ||
+			t.Type == token.SequenceEndType
+		onLaterLine := t.Position.Line > last.Position.Line
+		column := t.Position.Column
 		var empty bool
 		switch last.Type {
 		case token.SequenceEntryType:
-			empty = endsValue || onLaterLine && column <= last.Position.Column
+			empty = endsValue || (onLaterLine && column <= last.Position.Column)
 		case token.MappingValueType: // a list may start in the same column as its key
-			empty = endsValue || onLaterLine && (column < beforeLast.Position.Column || column == beforeLast.Position.Column && t.Type != token.SequenceEntryType)
+			empty = endsValue ||
+				(onLaterLine && (column < beforeLast.Position.Column ||
+					(column == beforeLast.Position.Column && t.Type != token.SequenceEntryType)))
 		default: // {a, b}
 			empty = endsValue && len(brackets) > 0 && brackets[len(brackets)-1] == token.MappingStartType &&
-				(beforeLast.Type == token.CollectEntryType || beforeLast.Type == token.MappingStartType) && last.Indicator != token.FlowCollectionIndicator
+				(beforeLast.Type == token.CollectEntryType || beforeLast.Type == token.MappingStartType) &&
+				last.Indicator != token.FlowCollectionIndicator
 		}
+
 		if empty {
 			n++
 		}
+
 		switch {
 		case t.Type == token.MappingStartType || t.Type == token.SequenceStartType:
 			brackets = append(brackets, t.Type)
 		case endsValue && t.Type != token.CollectEntryType && len(brackets) > 0:
 			brackets = brackets[:len(brackets)-1]
 		}
-		beforeLast, last = last, t
+		beforeLast = last
+		last = t
 	}
+
 	return n
 }

@@ -52,20 +52,24 @@ func check(in io.Reader) error {
 	var last []byte
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, 1<<20)
+
 	for lines.Scan() {
 		if line := bytes.TrimSpace(lines.Bytes()); len(line) > 0 {
 			last = bytes.Clone(line)
 		}
 	}
+
 	if err := lines.Err(); err != nil {
 		return fmt.Errorf("read: %w", err)
 	}
+
 	var r result
 	decoder := json.NewDecoder(bytes.NewReader(last))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&r); err != nil {
 		return fmt.Errorf("the last line is not the expected JSON object: %w: %s", err, last)
 	}
+
 	fmt.Printf("%s\n", last)
 	s := r.Samples
 	var wrong []error
@@ -77,14 +81,22 @@ func check(in io.Reader) error {
 	claim(r.Rounds > 0, "no rounds")
 	claim(s.QuotaExact, "quota_exact is false")
 	claim(s.DuplicateIndices == 0, "%d indices were committed twice", s.DuplicateIndices)
-	claim(s.Requested > 0 && s.Committed+s.Abandoned == s.Requested, "%d committed + %d abandoned are not the %d requested", s.Committed, s.Abandoned, s.Requested)
+	claim(s.Requested > 0 && s.Committed+s.Abandoned == s.Requested,
+		"%d committed + %d abandoned are not the %d requested", s.Committed, s.Abandoned, s.Requested)
 	claim(r.Dataset.Version != "" && r.Dataset.Samples > 0, "no dataset")
-	claim(len(strings.TrimPrefix(r.Dataset.ManifestSHA256, "sha256:")) == 64, "%q is not a SHA-256", r.Dataset.ManifestSHA256)
+	claim(len(strings.TrimPrefix(r.Dataset.ManifestSHA256, "sha256:")) == 64, "%q is not a SHA-256",
+		r.Dataset.ManifestSHA256)
+
 	for name, a := range map[string]arm{"loop": r.Loop, "uniform": r.Uniform} {
-		for field, v := range map[string]*float64{"worst_slice_accuracy": a.WorstSliceAccuracy, "mean_accuracy": a.MeanAccuracy, "noise_slice_share": a.NoiseSliceShare} {
+		for field, v := range map[string]*float64{
+			"worst_slice_accuracy": a.WorstSliceAccuracy,
+			"mean_accuracy":        a.MeanAccuracy,
+			"noise_slice_share":    a.NoiseSliceShare,
+		} {
 			claim(v != nil && *v >= 0 && *v <= 1, "%s.%s is missing or outside [0, 1]", name, field)
 		}
 	}
+
 	claim(r.ElapsedSeconds > 0, "elapsed_seconds is not positive")
 	return errors.Join(wrong...)
 }

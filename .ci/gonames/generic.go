@@ -8,7 +8,8 @@ import (
 )
 
 // instance is an exported name as the program uses it. A generic name is instantiated with the type parameters of a
-// function that repeats its constraints, so that the function compiles only while every type argument is still accepted.
+// function that repeats its constraints, so that the function compiles only while every type argument is still
+// accepted.
 type instance struct {
 	name string // such as api.QueryRows[T]
 	kind types.Type
@@ -22,22 +23,29 @@ func (u *uses) instantiate(object types.Object) (of instance, err error) {
 	case *types.Const, *types.Var: // the type may be an instance, which reports the parameters of its origin
 		return of, nil
 	}
+
 	generic, ok := of.kind.(interface{ TypeParams() *types.TypeParamList })
 	if !ok || generic.TypeParams().Len() == 0 {
 		return of, nil
 	}
+
 	var arguments []types.Type
 	for p := range generic.TypeParams().TypeParams() {
 		constraint := u.text(expanded(p.Constraint()))
 		if constraint == unnameable {
-			return of, fmt.Errorf("%s: other packages cannot write the constraint %s, so it cannot be recorded: export it", of.name, p.Constraint())
+			return of, fmt.Errorf(
+				"%s: other packages cannot write the constraint %s, so it cannot be recorded: export it",
+				of.name, p.Constraint())
 		}
+
 		if p.Obj().Name() == "_" {
 			p = types.NewTypeParam(types.NewTypeName(0, nil, fmt.Sprint("Blank", p.Index()), nil), p.Constraint())
 		}
 		arguments = append(arguments, p)
-		of.parameters, of.arguments = append(of.parameters, p.Obj().Name()+" "+constraint), append(of.arguments, p.Obj().Name())
+		of.parameters, of.arguments = append(of.parameters,
+			p.Obj().Name()+" "+constraint), append(of.arguments, p.Obj().Name())
 	}
+
 	of.name += bracketed(of.arguments)
 	of.kind, err = types.Instantiate(nil, of.kind, arguments, false)
 	return of, err
@@ -48,6 +56,7 @@ func expanded(t types.Type) types.Type {
 	if !hidden(t, map[types.Type]bool{}) {
 		return t
 	}
+
 	switch under := t.Underlying().(type) {
 	case *types.Interface:
 		var embedded []types.Type
@@ -62,6 +71,7 @@ func expanded(t types.Type) types.Type {
 		}
 		return types.NewUnion(terms)
 	}
+
 	return t
 }
 

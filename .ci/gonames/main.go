@@ -39,6 +39,7 @@ func write(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	load := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 		return os.Open(exports[path])
 	})
@@ -50,6 +51,7 @@ func write(dir string) error {
 		}
 		packages = append(packages, pkg)
 	}
+
 	facades := facadesOf(packages)
 	for _, pkg := range packages {
 		name := pkg.Name()
@@ -57,6 +59,7 @@ func write(dir string) error {
 		if err != nil {
 			return err
 		}
+
 		text, err := format.Source(source)
 		if err != nil {
 			return fmt.Errorf("%s: %w\n%s", name, err, source)
@@ -65,6 +68,7 @@ func write(dir string) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -78,6 +82,7 @@ func facadesOf(packages []*types.Package) map[string]*types.Package {
 			if !ok || !alias.IsAlias() || !alias.Exported() {
 				continue
 			}
+
 			named, ok := types.Unalias(alias.Type()).(*types.Named)
 			if !ok {
 				continue
@@ -87,6 +92,7 @@ func facadesOf(packages []*types.Package) map[string]*types.Package {
 			}
 		}
 	}
+
 	return facades
 }
 
@@ -96,12 +102,14 @@ func exportData() (map[string]string, error) {
 	for _, name := range promised {
 		args = append(args, "hone/"+name)
 	}
+
 	list := exec.Command("go", args...)
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)
 	}
+
 	files := map[string]string{}
 	for d := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p struct{ ImportPath, Export string }

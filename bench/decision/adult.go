@@ -43,8 +43,11 @@ func readTable(paths ...string) (table [][]string, err error) {
 		if err != nil {
 			return nil, err
 		}
+
 		reader := csv.NewReader(file)
-		reader.TrimLeadingSpace, reader.FieldsPerRecord = true, -1
+		reader.TrimLeadingSpace = true
+		reader.FieldsPerRecord = -1
+
 		for {
 			record, err := reader.Read()
 			if errors.Is(err, io.EOF) {
@@ -57,10 +60,12 @@ func readTable(paths ...string) (table [][]string, err error) {
 				table = append(table, record)
 			}
 		}
+
 		if err := file.Close(); err != nil {
 			return nil, err
 		}
 	}
+
 	if len(table) == 0 {
 		return nil, fmt.Errorf("%s: no row has the %d columns of Adult", strings.Join(paths, ", "), len(adultNames)+1)
 	}
@@ -85,16 +90,20 @@ func binnedRows(table [][]string) (*loop.Rows, error) {
 		if column == adultWeight {
 			continue
 		}
+
 		codes, names, err := encodeColumn(table, column, slices.Contains(adultNumbers, column))
 		if err != nil {
 			return nil, err
 		}
+
 		factor := loop.Factor{Name: fmt.Sprint("column", column+1), Kind: loop.Categorical}
 		for _, name := range names {
 			factor.Levels = append(factor.Levels, loop.Level{Name: name})
 		}
-		r.Codes, r.Space.Factors = append(r.Codes, codes), append(r.Space.Factors, factor)
+		r.Codes = append(r.Codes, codes)
+		r.Space.Factors = append(r.Space.Factors, factor)
 	}
+
 	return r, nil
 }
 
@@ -109,7 +118,9 @@ func typedRows(table [][]string) (*loop.Rows, error) {
 		if column == adultWeight {
 			continue
 		}
-		factor, codes := loop.Factor{Name: name, Kind: loop.Categorical}, make([]loop.Code, len(table))
+
+		factor := loop.Factor{Name: name, Kind: loop.Categorical}
+		codes := make([]loop.Code, len(table))
 		if slices.Contains(adultNumbers, column) {
 			values := make([]float64, len(table))
 			for i := range table {
@@ -119,11 +130,14 @@ func typedRows(table [][]string) (*loop.Rows, error) {
 				}
 				values[i] = x
 			}
+
 			// Equal quantiles merge into one bin.
-			sorted, edges := slices.Sorted(slices.Values(values)), []float64(nil)
+			sorted := slices.Sorted(slices.Values(values))
+			edges := []float64(nil)
 			for q := range maxQuantileBins {
 				edges = append(edges, sorted[q*len(sorted)/maxQuantileBins])
 			}
+
 			edges = slices.Compact(edges)
 			factor.Kind = loop.Numeric
 			for l, low := range edges {
@@ -131,8 +145,13 @@ func typedRows(table [][]string) (*loop.Rows, error) {
 				if l+1 < len(edges) {
 					high = edges[l+1]
 				}
-				factor.Levels = append(factor.Levels, loop.Level{Name: fmt.Sprintf("[%v,%v)", low, high), Low: low, High: high})
+				factor.Levels = append(factor.Levels, loop.Level{
+					Name: fmt.Sprintf("[%v,%v)", low, high),
+					Low:  low,
+					High: high,
+				})
 			}
+
 			for i, x := range values {
 				index, found := slices.BinarySearch(edges, x)
 				if !found {
@@ -147,19 +166,25 @@ func typedRows(table [][]string) (*loop.Rows, error) {
 					names = append(names, table[i][column])
 				}
 			}
+
 			names = slices.Compact(slices.Sorted(slices.Values(names)))
 			for _, level := range names {
 				factor.Levels = append(factor.Levels, loop.Level{Name: level})
 			}
+
 			for i := range table {
 				index, known := slices.BinarySearch(names, table[i][column])
-				if codes[i] = loop.Code(index); !known {
+				codes[i] = loop.Code(index)
+				if !known {
 					codes[i] = loop.Unknown
 				}
 			}
 		}
-		r.Codes, r.Space.Factors = append(r.Codes, codes), append(r.Space.Factors, factor)
+
+		r.Codes = append(r.Codes, codes)
+		r.Space.Factors = append(r.Space.Factors, factor)
 	}
+
 	return r, nil
 }
 
@@ -170,20 +195,26 @@ func encodeColumn(table [][]string, column int, numeric bool) ([]loop.Code, []st
 	for i := range table {
 		names[i] = table[i][column]
 	}
+
 	if numeric {
-		low, high := math.Inf(1), math.Inf(-1)
+		low := math.Inf(1)
+		high := math.Inf(-1)
 		values := make([]float64, len(table))
 		for i := range names {
 			x, err := strconv.ParseFloat(names[i], 64)
 			if err != nil {
 				return nil, nil, fmt.Errorf("row %d, column %d: %w", i+1, column+1, err)
 			}
-			values[i], low, high = x, min(low, x), max(high, x)
+			values[i] = x
+			low = min(low, x)
+			high = max(high, x)
 		}
+
 		for i, x := range values {
 			names[i] = fmt.Sprintf("bin%02d", min(9, int(10*(x-low)/(high-low)))+1)
 		}
 	}
+
 	// Add the names of all ten bins, so that an empty one is a level too.
 	all := slices.Clone(names)
 	for bin := range 10 {
@@ -191,6 +222,7 @@ func encodeColumn(table [][]string, column int, numeric bool) ([]loop.Code, []st
 			all = append(all, fmt.Sprintf("bin%02d", bin+1))
 		}
 	}
+
 	levels := slices.Compact(slices.Sorted(slices.Values(all)))
 	codes := make([]loop.Code, len(names))
 	for i, name := range names {
@@ -203,12 +235,15 @@ func encodeColumn(table [][]string, column int, numeric bool) ([]loop.Code, []st
 // fitLogistic returns each row's predicted probability under a logistic regression on the one-hot columns, fitted to
 // all rows by a fixed number of gradient descent steps.
 func fitLogistic(r *loop.Rows, label []float64) []float64 {
-	const steps, rate = 300, 2.0
+	const steps = 300
+	const rate = 2.0
 	weights := make([][]float64, len(r.Codes))
 	for f := range weights {
 		weights[f] = make([]float64, len(r.Space.Factors[f].Levels))
 	}
-	bias, n := 0.0, float64(len(label))
+
+	bias := 0.0
+	n := float64(len(label))
 	predict := func(i int) float64 {
 		x := bias
 		for f := range weights {
@@ -216,11 +251,14 @@ func fitLogistic(r *loop.Rows, label []float64) []float64 {
 		}
 		return 1 / (1 + math.Exp(-x))
 	}
+
 	for range steps {
-		biasGradient, gradients := 0.0, make([][]float64, len(weights))
+		biasGradient := 0.0
+		gradients := make([][]float64, len(weights))
 		for f := range gradients {
 			gradients[f] = make([]float64, len(weights[f]))
 		}
+
 		for i := range label {
 			d := predict(i) - label[i]
 			biasGradient += d
@@ -228,6 +266,7 @@ func fitLogistic(r *loop.Rows, label []float64) []float64 {
 				gradients[f][r.Codes[f][i]] += d
 			}
 		}
+
 		bias -= rate * biasGradient / n
 		for f := range weights {
 			for l := range weights[f] {
@@ -235,6 +274,7 @@ func fitLogistic(r *loop.Rows, label []float64) []float64 {
 			}
 		}
 	}
+
 	out := make([]float64, len(label))
 	for i := range label {
 		out[i] = predict(i)

@@ -92,14 +92,20 @@ func (c *campaign) firstAtTarget() (*point, bool) {
 // run repeats the loop: decide a round, generate its samples, train on them, and evaluate the new model.
 func (a *arm) run(ctx context.Context) (*campaign, error) {
 	a.policy = loop.DefaultPolicy()
-	a.policy.Name, a.policy.Version, a.policy.Strategy = a.Strategy, 1, a.Strategy
+	a.policy.Name = a.Strategy
+	a.policy.Version = 1
+	a.policy.Strategy = a.Strategy
 	if a.Evaluation == 0 {
-		a.policy.MinimumRows, a.policy.Search.MinimumSupport = shapes.MinimumRows, shapes.MinimumSupport
+		a.policy.MinimumRows = shapes.MinimumRows
+		a.policy.Search.MinimumSupport = shapes.MinimumSupport
 	}
+
 	a.learner = shapes.NewLearner(shapes.LearnerOptions{Seed: a.Seed, Steps: a.Steps, Temper: a.Temper})
 	result := &campaign{settings: a.settings}
+
 	var previous *loop.Round
-	rows, inNoise := 0, 0
+	rows := 0
+	inNoise := 0
 	spec := loop.Campaign{Samples: a.Samples * uint64(a.Rounds), Rounds: a.Rounds, FirstSamples: a.First}
 	for number := 1; number <= a.Rounds || number <= a.Long; number++ {
 		if number > a.Rounds {
@@ -107,14 +113,23 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 				break
 			}
 		}
-		budget := loop.Budget{Campaign: "loop", Number: number, Train: a.Samples, Evaluation: evaluationPlan(a.Evaluation), Revision: loop.LatestRevision}
+
+		budget := loop.Budget{
+			Campaign:   "loop",
+			Number:     number,
+			Train:      a.Samples,
+			Evaluation: evaluationPlan(a.Evaluation),
+			Revision:   loop.LatestRevision,
+		}
 		if number <= a.Rounds {
 			budget.Train = spec.RoundSamples(number)
 		}
+
 		round, err := loop.Decide(a.world.space, &a.policy, previous, a.evidence(), budget, a.Seed)
 		if err != nil {
 			return nil, fmt.Errorf("round %d: %w", number, err)
 		}
+
 		previous = &round
 		a.logRound(&round)
 		var drawn [][]loop.Code
@@ -129,6 +144,7 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		tested, err := a.train(ctx, samples)
 		if err != nil {
 			return nil, err
@@ -136,11 +152,15 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 		if number == a.Rounds {
 			result.Noise = float64(inNoise) / float64(a.learner.Len())
 		}
+
 		p := point{Samples: a.learner.Len()}
-		if p.Move, p.Turn, err = a.mixtureDistances(&round, drawn); err != nil {
+		p.Move, p.Turn, err = a.mixtureDistances(&round, drawn)
+		if err != nil {
 			return nil, err
 		}
-		// The next decision sees the outcomes on the evaluation samples, and on the training samples if those were tested.
+
+		// The next decision sees the outcomes on the evaluation samples, and on the training samples if those were
+		// tested.
 		trainEvidence := &loop.Evidence{}
 		for _, t := range tested {
 			trainEvidence.Append(outcome(drawn[t.At], loop.SourceMixture, samples[t.At].Weight, t.Judgement))
@@ -149,15 +169,21 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		rows += evaluated
+
 		// The test set only measures progress. No decision sees it.
 		_, score := a.testSet.Take(a.learner)
-		p.Rows, p.Mean, p.Slices = rows, score.Mean, score.Slices
+		p.Rows = rows
+		p.Mean = score.Mean
+		p.Slices = score.Slices
 		result.Points = append(result.Points, p)
 		if a.log != nil {
-			fmt.Fprintf(a.log, "%s seed %d %s round %d: mean %.4f slices %.3f move %.3f\n", a.World, a.Seed, a.Strategy, number, p.Mean, p.Slices, p.Move)
+			fmt.Fprintf(a.log, "%s seed %d %s round %d: mean %.4f slices %.3f move %.3f\n",
+				a.World, a.Seed, a.Strategy, number, p.Mean, p.Slices, p.Move)
 		}
 	}
+
 	return result, nil
 }
 
@@ -186,11 +212,14 @@ func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error
 	var classes []uint8
 	var samples []generatedSample
 	err = a.world.generate(round, loop.Evaluation, func(s generatedSample) {
-		images, classes, samples = append(images, s.picture), append(classes, uint8(s.class)), append(samples, s)
+		images = append(images, s.picture)
+		classes = append(classes, uint8(s.class))
+		samples = append(samples, s)
 	})
 	if err != nil {
 		return 0, err
 	}
+
 	for i, j := range a.learner.Evaluate(images, classes) {
 		s := &samples[i]
 		e.Append(outcome(s.codes, s.component.Source, s.weight, j))
@@ -202,9 +231,14 @@ func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error
 
 // outcome returns the evidence line for one synthetic sample.
 func outcome(codes []loop.Code, source loop.Source, weight float64, j shapes.Judgement) loop.Line {
-	line := loop.Line{Codes: codes, Source: source, Origin: loop.Synthetic, Rows: 1,
+	line := loop.Line{
+		Codes:  codes,
+		Source: source,
+		Origin: loop.Synthetic,
+		Rows:   1,
 		Weight: min(max(1, int64(math.Round(weight*loop.MicroUnits))), 1e6*loop.MicroUnits),
-		Loss:   int64(math.Round(j.Loss * loop.MicroUnits))}
+		Loss:   int64(math.Round(j.Loss * loop.MicroUnits)),
+	}
 	if !j.Correct {
 		line.Failures = 1
 	}
@@ -216,6 +250,7 @@ func (a *arm) evidence() *loop.Evidence {
 	if len(a.recent) == 0 {
 		return nil
 	}
+
 	all := &loop.Evidence{}
 	for age, e := range a.recent {
 		for i := range e.Len() {
@@ -223,10 +258,20 @@ func (a *arm) evidence() *loop.Evidence {
 			for f := range codes {
 				codes[f] = e.Codes[f][i]
 			}
-			all.Append(loop.Line{Codes: codes, Age: uint8(age), Source: e.Source[i], Origin: e.Origin[i], Weight: e.Weight[i],
-				Rows: e.Rows[i], Failures: e.Failures[i], Loss: e.Loss[i]})
+
+			all.Append(loop.Line{
+				Codes:    codes,
+				Age:      uint8(age),
+				Source:   e.Source[i],
+				Origin:   e.Origin[i],
+				Weight:   e.Weight[i],
+				Rows:     e.Rows[i],
+				Failures: e.Failures[i],
+				Loss:     e.Loss[i],
+			})
 		}
 	}
+
 	all.Sort()
 	return all
 }
@@ -238,6 +283,7 @@ func (a *arm) mixtureDistances(round *loop.Round, drawn [][]loop.Code) (move, tu
 	if err != nil {
 		return 0, 0, err
 	}
+
 	a.samplers = append([]*loop.Sampler{sampler}, a.samplers...)
 	a.samplers = a.samplers[:min(len(a.samplers), 3)]
 	if len(a.samplers) > 1 {
@@ -266,9 +312,11 @@ func (a *arm) logRound(round *loop.Round) {
 	if a.log == nil {
 		return
 	}
+
 	for i := range round.Components {
 		if c := &round.Components[i]; c.Domain == loop.Train && c.Reason != nil {
-			fmt.Fprintf(a.log, "%s seed %d %s round %d: %4d of %s\n", a.World, a.Seed, a.Strategy, round.Number, c.Quota, c.Reason.Sentence)
+			fmt.Fprintf(a.log, "%s seed %d %s round %d: %4d of %s\n",
+				a.World, a.Seed, a.Strategy, round.Number, c.Quota, c.Reason.Sentence)
 		}
 	}
 	for _, note := range round.Notes {

@@ -70,24 +70,58 @@ func Command() *cli.Command {
 		UsageText: "bench decision --seeds 10 --to bench/RESULTS.md\n" +
 			"bench decision --part samples --world nose --strategy hone --strategy uniform --seeds 2 --output json",
 		Flags: []cli.Flag{
-			&cli.StringSliceFlag{Name: "part", Usage: "a `PART` to run, repeatable: " + strings.Join(partNames(), ", ") + " (default: all)"},
+			&cli.StringSliceFlag{
+				Name:  "part",
+				Usage: "a `PART` to run, repeatable: " + strings.Join(partNames(), ", ") + " (default: all)",
+			},
 			&cli.Uint64Flag{Name: "first", Usage: "the first `SEED`", Value: 0},
 			&cli.IntFlag{Name: "seeds", Usage: "how many seeds", Value: 10},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
-			&cli.StringFlag{Name: "to", Usage: "update the results of the parts that ran in this Markdown `FILE`, and write a plot beside it"},
-			&cli.StringSliceFlag{Name: "world", Usage: "campaigns in this `WORLD`, repeatable: " + strings.Join(worldNames(), ", ") + " (default: all)"},
-			&cli.StringSliceFlag{Name: "strategy", Usage: "campaigns by this `STRATEGY` and by uniform, repeatable (default: all)"},
+			&cli.StringFlag{
+				Name:  "to",
+				Usage: "update the results of the parts that ran in this Markdown `FILE`, and write a plot beside it",
+			},
+			&cli.StringSliceFlag{
+				Name:  "world",
+				Usage: "campaigns in this `WORLD`, repeatable: " + strings.Join(worldNames(), ", ") + " (default: all)",
+			},
+			&cli.StringSliceFlag{
+				Name:  "strategy",
+				Usage: "campaigns by this `STRATEGY` and by uniform, repeatable (default: all)",
+			},
 			&cli.IntFlag{Name: "rounds", Usage: "rounds per campaign", Value: 12},
 			&cli.IntFlag{Name: "samples", Usage: "training samples per round", Value: 1500},
-			&cli.IntFlag{Name: "first-samples", Usage: "training samples of the first round where rounds grow, at most --samples", Value: 300},
-			&cli.IntFlag{Name: "evaluation", Usage: "evaluation rows per round, half target, half mixture", Value: 3000},
+			&cli.IntFlag{
+				Name:  "first-samples",
+				Usage: "training samples of the first round where rounds grow, at most --samples",
+				Value: 300,
+			},
+			&cli.IntFlag{
+				Name:  "evaluation",
+				Usage: "evaluation rows per round, half target, half mixture",
+				Value: 3000,
+			},
 			&cli.IntFlag{Name: "steps", Usage: "optimiser steps per round", Value: 250},
-			&cli.IntFlag{Name: "long", Usage: "maximum rounds for uniform to reach 35 % accuracy on its worst slice", Value: 48},
+			&cli.IntFlag{
+				Name:  "long",
+				Usage: "maximum rounds for uniform to reach 35 % accuracy on its worst slice",
+				Value: 48,
+			},
 			&cli.IntFlag{Name: "arms", Usage: "how many campaigns run at once", Value: 2},
-			&cli.StringFlag{Name: "store", Usage: "`FILE` of campaigns that ran, a JSON line each", Value: "bench/campaigns.jsonl"},
+			&cli.StringFlag{
+				Name:  "store",
+				Usage: "`FILE` of campaigns that ran, a JSON line each",
+				Value: "bench/campaigns.jsonl",
+			},
 			&cli.BoolFlag{Name: "explain", Usage: "print every round's boosts to stderr"},
-			&cli.StringFlag{Name: "adult", Usage: "the `FILE` adult-train.csv, for search and, with adult-test.csv beside it, holdout; without it they are left out"},
-			&cli.StringFlag{Name: "python", Usage: "a Python `COMMAND` that has the packages sliceline and, for holdout, divexplorer and scikit-learn, to compare with"},
+			&cli.StringFlag{
+				Name:  "adult",
+				Usage: "the `FILE` adult-train.csv, for search and, with adult-test.csv beside it, holdout; without it they are left out",
+			},
+			&cli.StringFlag{
+				Name:  "python",
+				Usage: "a Python `COMMAND` that has the packages sliceline and, for holdout, divexplorer and scikit-learn, to compare with",
+			},
 		},
 		Action: func(c *cli.Context) error {
 			o, chosen, err := readOptions(c)
@@ -113,11 +147,13 @@ func runParts(c *cli.Context, o *options, chosen []part) error {
 			}
 			break
 		}
+
 		if len(found) > 0 {
 			byPart[p.name()] = found
 		}
 		measures = append(measures, found...)
 	}
+
 	if c.String("output") == "json" {
 		if err := measure.WriteLines(os.Stdout, measures); err != nil {
 			return err
@@ -125,6 +161,7 @@ func runParts(c *cli.Context, o *options, chosen []part) error {
 	} else if len(measures) > 0 {
 		measure.WriteTable(os.Stdout, measures)
 	}
+
 	if to := c.String("to"); to != "" && len(byPart) > 0 {
 		return errors.Join(partErr, writeResults(to, byPart, o))
 	}
@@ -138,34 +175,52 @@ func readOptions(c *cli.Context) (*options, []part, error) {
 	if out := c.String("output"); out != "table" && out != "json" {
 		return nil, nil, fmt.Errorf("--output %q: table or json", out)
 	}
+
 	for _, name := range []string{"seeds", "rounds", "samples", "first-samples", "steps", "arms"} {
 		if c.Int(name) < 1 {
 			return nil, nil, fmt.Errorf("--%s must be at least 1", name)
 		}
 	}
+
 	if c.Int("first-samples") > c.Int("samples") {
 		return nil, nil, errors.New("--first-samples must not exceed --samples")
 	}
 	if c.Int("evaluation") < 0 || c.Int("long") < 0 {
 		return nil, nil, errors.New("--evaluation and --long must not be negative")
 	}
+
 	o := &options{
-		log: os.Stderr, first: c.Uint64("first"), seeds: c.Int("seeds"),
-		rounds: c.Int("rounds"), samples: uint64(c.Int("samples")), firstSamples: uint64(c.Int("first-samples")), evaluation: uint64(c.Int("evaluation")),
-		steps: c.Int("steps"), maxRounds: max(c.Int("long"), c.Int("rounds")), concurrency: c.Int("arms"), store: c.String("store"),
-		explain: c.Bool("explain"), adult: c.String("adult"), python: c.String("python"),
+		log:          os.Stderr,
+		first:        c.Uint64("first"),
+		seeds:        c.Int("seeds"),
+		rounds:       c.Int("rounds"),
+		samples:      uint64(c.Int("samples")),
+		firstSamples: uint64(c.Int("first-samples")),
+		evaluation:   uint64(c.Int("evaluation")),
+		steps:        c.Int("steps"),
+		maxRounds:    max(c.Int("long"), c.Int("rounds")),
+		concurrency:  c.Int("arms"),
+		store:        c.String("store"),
+		explain:      c.Bool("explain"),
+		adult:        c.String("adult"),
+		python:       c.String("python"),
 	}
+
 	var err error
-	if o.worlds, err = measure.ChosenOf("world", c.StringSlice("world"), worldNames()); err != nil {
+	o.worlds, err = measure.ChosenOf("world", c.StringSlice("world"), worldNames())
+	if err != nil {
 		return nil, nil, err
 	}
-	if o.strategies, err = measure.ChosenOf("strategy", c.StringSlice("strategy"), loop.Strategies()); err != nil {
+
+	o.strategies, err = measure.ChosenOf("strategy", c.StringSlice("strategy"), loop.Strategies())
+	if err != nil {
 		return nil, nil, err
 	}
 	names, err := measure.ChosenOf("part", c.StringSlice("part"), partNames())
 	if err != nil {
 		return nil, nil, err
 	}
+
 	var chosen []part
 	for _, p := range parts {
 		if slices.Contains(names, p.name()) {

@@ -53,7 +53,8 @@ var conditions = []struct {
 }
 
 func (determinism) run(ctx context.Context, o *options) ([]measure.Measure, error) {
-	differing, rounds := make([]int, len(conditions)), 0
+	differing := make([]int, len(conditions))
+	rounds := 0
 	seeds := o.seedList()[:min(o.seeds, chainSeeds)]
 	for i, seed := range seeds {
 		for _, name := range o.worlds {
@@ -61,21 +62,25 @@ func (determinism) run(ctx context.Context, o *options) ([]measure.Measure, erro
 			if err != nil {
 				return nil, err
 			}
+
 			fmt.Fprintf(o.log, "determinism: seed %d of %d, world %s\n", i+1, len(seeds), name)
 			for _, strategy := range o.strategies {
 				if err := ctx.Err(); err != nil {
 					return nil, err
 				}
+
 				c := chain{world: w, strategy: strategy, seed: seed}
 				reference, err := c.decide()
 				if err != nil {
 					return nil, fmt.Errorf("%s by %s, seed %d: %w", name, strategy, seed, err)
 				}
+
 				rounds += len(reference)
 				for j := range conditions {
 					repeated, err := conditions[j].run(c)
 					if err != nil {
-						return nil, fmt.Errorf("%s by %s, seed %d, %s: %w", name, strategy, seed, conditions[j].name, err)
+						return nil, fmt.Errorf("%s by %s, seed %d, %s: %w",
+							name, strategy, seed, conditions[j].name, err)
 					}
 					for k := range reference {
 						if !bytes.Equal(reference[k], repeated[k]) {
@@ -86,10 +91,16 @@ func (determinism) run(ctx context.Context, o *options) ([]measure.Measure, erro
 			}
 		}
 	}
+
 	var out []measure.Measure
 	for j := range conditions {
-		out = append(out, measure.Measure{Name: "determinism/" + conditions[j].name, Value: float64(differing[j]), Unit: "rounds differ", Seeds: seeds,
-			Note: fmt.Sprintf("of %d rounds, by %d strategies in %d worlds", rounds, len(o.strategies), len(o.worlds))}.
+		out = append(out, measure.Measure{
+			Name:  "determinism/" + conditions[j].name,
+			Value: float64(differing[j]),
+			Unit:  "rounds differ",
+			Seeds: seeds,
+			Note:  fmt.Sprintf("of %d rounds, by %d strategies in %d worlds", rounds, len(o.strategies), len(o.worlds)),
+		}.
 			WithGoal(differing[j] == 0, "0"))
 	}
 	return out, nil
@@ -119,20 +130,25 @@ func (c chain) decide() ([][]byte, error) {
 
 func (c chain) rounds(n int) ([]*loop.Round, error) {
 	policy := loop.DefaultPolicy()
-	policy.Name, policy.Version, policy.Strategy = "chain", 1, c.strategy
+	policy.Name = "chain"
+	policy.Version = 1
+	policy.Strategy = c.strategy
+
 	space := c.world.space
 	var previous *loop.Round
 	var e *loop.Evidence
 	var out []*loop.Round
 	for number := 1; number <= n; number++ {
 		if c.restore {
-			s, p := loop.Space{}, loop.Policy{}
+			s := loop.Space{}
+			p := loop.Policy{}
 			if err := jsonRoundTrip(space, &s); err != nil {
 				return nil, err
 			}
 			if err := jsonRoundTrip(&policy, &p); err != nil {
 				return nil, err
 			}
+
 			if previous != nil {
 				r := loop.Round{}
 				if err := jsonRoundTrip(previous, &r); err != nil {
@@ -140,19 +156,30 @@ func (c chain) rounds(n int) ([]*loop.Round, error) {
 				}
 				previous = &r
 			}
-			space, policy = &s, p
+
+			space = &s
+			policy = p
 		}
-		budget := loop.Budget{Campaign: "chain", Number: number, Train: 1500, Evaluation: loop.EvaluationPlan{Target: 100, Mixture: 100}}
+
+		budget := loop.Budget{
+			Campaign:   "chain",
+			Number:     number,
+			Train:      1500,
+			Evaluation: loop.EvaluationPlan{Target: 100, Mixture: 100},
+		}
 		round, err := loop.Decide(space, &policy, previous, e, budget, c.seed)
 		if err != nil {
 			return nil, err
 		}
+
 		out = append(out, &round)
 		previous = &round
-		if e, err = c.evidence(number); err != nil {
+		e, err = c.evidence(number)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	return out, nil
 }
 
@@ -169,44 +196,65 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 	var lines []loop.Line
 	for age := range min(number, 2) {
 		random := rand.New(rand.NewPCG(c.seed, uint64(number-age)))
+
 		// A first round without evidence serves only as a source of scenarios.
 		policy := loop.DefaultPolicy()
-		policy.Name, policy.Version, policy.Strategy = "exam", 1, loop.StrategyHone
-		round, err := loop.Decide(c.world.space, &policy, nil, nil, loop.Budget{Campaign: "exam", Number: number - age, Train: chainRows}, c.seed)
+		policy.Name = "exam"
+		policy.Version = 1
+		policy.Strategy = loop.StrategyHone
+		round, err := loop.Decide(c.world.space, &policy, nil, nil, loop.Budget{
+			Campaign: "exam",
+			Number:   number - age,
+			Train:    chainRows,
+		}, c.seed)
 		if err != nil {
 			return nil, err
 		}
+
 		sampler, err := loop.NewSampler(c.world.space, &round)
 		if err != nil {
 			return nil, err
 		}
+
 		for index := range uint64(chainRows) {
 			x, err := sampler.Scenario(loop.Train, 0, index)
 			if err != nil {
 				return nil, err
 			}
+
 			rate := .06
 			for _, slice := range slices.Concat(c.world.learnable, []loop.Slice{c.world.unlearnable}) {
 				if !c.flat && slice.Matches(x.Codes) {
 					rate = .7
 				}
 			}
-			l := loop.Line{Codes: x.Codes, Age: uint8(age), Source: loop.SourceMixture, Origin: loop.Synthetic, Rows: 1,
-				Weight: int64(sampler.Weight(loop.Train, 0, x.Codes) * loop.MicroUnits), Loss: int64(random.Uint64N(loop.MicroUnits))}
+
+			l := loop.Line{
+				Codes:  x.Codes,
+				Age:    uint8(age),
+				Source: loop.SourceMixture,
+				Origin: loop.Synthetic,
+				Rows:   1,
+				Weight: int64(sampler.Weight(loop.Train, 0, x.Codes) * loop.MicroUnits),
+				Loss:   int64(random.Uint64N(loop.MicroUnits)),
+			}
 			if random.Float64() < rate {
 				l.Failures = 1
 			}
 			lines = append(lines, l)
 		}
 	}
+
 	if c.shuffle {
 		random := rand.New(rand.NewPCG(c.seed, uint64(1000+number)))
 		random.Shuffle(len(lines), func(i, j int) { lines[i], lines[j] = lines[j], lines[i] })
 	}
+
 	e := &loop.Evidence{}
 	for _, l := range lines {
 		e.Append(l)
 	}
+
 	e.Sort()
 	if c.encode {
 		decoded, err := loop.DecodeEvidence(e.Encode())

@@ -18,16 +18,19 @@ func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var out []measure.Measure
 	for _, name := range o.worlds {
 		w, err := newWorld(name, false)
 		if err != nil {
 			return nil, err
 		}
+
 		deploymentMass, err := w.space.Mass(w.unlearnable)
 		if err != nil {
 			return nil, err
 		}
+
 		var uniform, equalRounds []*campaign
 		for _, c := range campaignsOf(campaigns, name, false, loop.StrategyUniform) {
 			if c.First > 0 {
@@ -36,13 +39,25 @@ func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 				equalRounds = append(equalRounds, c)
 			}
 		}
+
 		// Compare hone with uniform in growing rounds, then with uniform in equal rounds, and then in the null world.
-		c := comparison{name: "growing/" + name + "/hone", seeds: o.seedList(), treatment: campaignsOf(campaigns, name, false, loop.StrategyHone), uniform: uniform, deploymentMass: deploymentMass, goals: true}
+		c := comparison{
+			name:           "growing/" + name + "/hone",
+			seeds:          o.seedList(),
+			treatment:      campaignsOf(campaigns, name, false, loop.StrategyHone),
+			uniform:        uniform,
+			deploymentMass: deploymentMass,
+			goals:          true,
+		}
 		out = append(out, c.measures()...)
-		c.name, c.uniform, c.goals = "growing/"+name+"/hone-against-even", equalRounds, false
+		c.name = "growing/" + name + "/hone-against-even"
+		c.uniform = equalRounds
+		c.goals = false
 		out = append(out, c.measures()...)
-		out = append(out, nullWorldLoss("growing/"+name, o.seedList(), campaignsOf(campaigns, name, true, loop.StrategyHone), campaignsOf(campaigns, name, true, loop.StrategyUniform)))
+		out = append(out, nullWorldLoss("growing/"+name, o.seedList(), campaignsOf(campaigns,
+			name, true, loop.StrategyHone), campaignsOf(campaigns, name, true, loop.StrategyUniform)))
 	}
+
 	return out, nil
 }
 

@@ -34,7 +34,12 @@ type splitTable struct {
 
 // part returns the rows with the given indices.
 func (h *splitTable) part(indices []int) *loop.Rows {
-	r := &loop.Rows{Space: h.rows.Space, Codes: make([][]loop.Code, len(h.rows.Codes)), Error: make([]float64, len(indices))}
+	r := &loop.Rows{
+		Space: h.rows.Space,
+		Codes: make([][]loop.Code, len(h.rows.Codes)),
+		Error: make([]float64, len(indices)),
+	}
+
 	for f := range r.Codes {
 		r.Codes[f] = make([]loop.Code, len(indices))
 		for i, row := range indices {
@@ -59,6 +64,7 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		fmt.Fprintln(o.log, "holdout: skipped without --adult FILE")
 		return nil, nil
 	}
+
 	table, err := readTable(adultFiles(o.adult)...)
 	if err != nil {
 		return nil, err
@@ -66,6 +72,7 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if len(table) < 2*splitRows {
 		return nil, fmt.Errorf("%s has %d rows; %d are needed", o.adult, len(table), 2*splitRows)
 	}
+
 	columns, err := typedRows(table)
 	if err != nil {
 		return nil, err
@@ -74,6 +81,7 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	codings := []encoding{{"columns", columns}, {"categories", categories}}
 	out, err := knownTruth(ctx, o, codings, fitLogistic(categories, incomeLabels(table)))
 	if err != nil {
@@ -83,6 +91,7 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		fmt.Fprintln(o.log, "holdout: trained models and other packages are skipped without --python COMMAND")
 		return out, nil
 	}
+
 	real, err := realErrors(ctx, o, codings)
 	return append(out, real...), err
 }
@@ -98,16 +107,23 @@ func knownTruth(ctx context.Context, o *options, codings []encoding, predictions
 				if err := ctx.Err(); err != nil {
 					return nil, err
 				}
+
 				random := rand.New(rand.NewPCG(seed, uint64(n)))
 				r := coding.rows
-				table := &splitTable{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(predictions))}, failureProbs: model.probabilities(r, predictions, random)}
+
+				table := &splitTable{
+					rows:         &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(predictions))},
+					failureProbs: model.probabilities(r, predictions, random),
+				}
 				for i, p := range table.failureProbs {
 					if random.Float64() < p {
 						table.rows.Error[i] = 1
 					}
 				}
+
 				order := random.Perm(len(predictions))
-				table.search, table.verify = order[:splitRows], order[splitRows:2*splitRows]
+				table.search = order[:splitRows]
+				table.verify = order[splitRows : 2*splitRows]
 				found, err := table.find()
 				if err != nil {
 					return nil, err
@@ -115,10 +131,12 @@ func knownTruth(ctx context.Context, o *options, codings []encoding, predictions
 				tables = append(tables, found)
 			}
 		}
+
 		fmt.Fprintf(o.log, "holdout: errors by %s, %d tables\n", model.name, len(tables))
 		out = append(out, replicationMeasures("holdout/known truth/"+model.name, o.seedList(), tables)...)
 		all = append(all, tables...)
 	}
+
 	total := replicationMeasures("holdout/known truth/all", o.seedList(), all)
 	total[0] = total[0].WithGoal(total[0].Value >= .95, ">= 0.95")
 	return append(append(total, intervals("holdout/intervals", o.seedList(), all)...), out...), nil
@@ -130,6 +148,7 @@ func (h *splitTable) find() ([]verdict, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	verify := h.part(h.verify)
 	out := make([]verdict, len(survey.Findings))
 	for i, f := range survey.Findings {
@@ -143,8 +162,12 @@ func (h *splitTable) find() ([]verdict, error) {
 
 // trueRate returns the true failure rate of a slice.
 func (h *splitTable) trueRate(slice loop.Slice) float64 {
-	n, sum := 0.0, 0.0
-	forEachRow(h.rows, slice, func(i int) { n, sum = n+1, sum+h.failureProbs[i] })
+	n := 0.0
+	sum := 0.0
+	forEachRow(h.rows, slice, func(i int) {
+		n = n + 1
+		sum = sum + h.failureProbs[i]
+	})
 	return sum / n
 }
 
@@ -187,6 +210,7 @@ func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64
 			out[i] += effect[levelIndex(f, i)*width+levelIndex(g, i)]
 		}
 	}
+
 	for f := range r.Codes {
 		if order == 1 {
 			add(f, f)
@@ -196,6 +220,7 @@ func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64
 			add(f, g)
 		}
 	}
+
 	baseLogit := math.Log(tableRate / (1 - tableRate))
 	return mapValues(out, func(x float64) float64 { return 1 / (1 + math.Exp(-baseLogit-x)) })
 }

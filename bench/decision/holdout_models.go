@@ -19,10 +19,12 @@ import (
 // of slices in the same tables.
 func realErrors(ctx context.Context, o *options, codings []encoding) ([]measure.Measure, error) {
 	fmt.Fprintln(o.log, "holdout: training models")
-	output, err := o.runScript(ctx, "bench/peers/adult_errors.py", append([]string{strconv.Itoa(measure.OrQuick(splitsPerModel, 1))}, adultFiles(o.adult)...)...)
+	output, err := o.runScript(ctx, "bench/peers/adult_errors.py",
+		append([]string{strconv.Itoa(measure.OrQuick(splitsPerModel, 1))}, adultFiles(o.adult)...)...)
 	if err != nil {
 		return nil, err
 	}
+
 	var out []measure.Measure
 	var all [][]verdict
 	for _, coding := range codings {
@@ -37,30 +39,37 @@ func realErrors(ctx context.Context, o *options, codings []encoding) ([]measure.
 			if err != nil {
 				return nil, err
 			}
-			splits, tables = append(splits, h), append(tables, found)
+			splits = append(splits, h)
+			tables = append(tables, found)
 		}
+
 		out = append(out, replicationMeasures("holdout/models/"+coding.name, nil, tables)...)
 		all = append(all, tables...)
 		if coding.name != "categories" {
 			continue // the other packages support only categories
 		}
+
 		others, err := otherPackages(ctx, o, splits, tables)
 		if err != nil {
 			return nil, err
 		}
 		out = append(out, others...)
 	}
+
 	total := replicationMeasures("holdout/models/all", nil, all)
 	total[0] = total[0].WithGoal(total[0].Value >= .95, ">= 0.95")
-	total[0].Note = fmt.Sprintf("two scikit-learn models, %d splits each, on raw columns and on categories", measure.OrQuick(splitsPerModel, 1))
+	total[0].Note = fmt.Sprintf("two scikit-learn models, %d splits each, on raw columns and on categories",
+		measure.OrQuick(splitsPerModel, 1))
 	return append(total, out...), nil
 }
 
 // splitBy decodes the output of adult_errors.py, a letter per row: s for search, v for verify, upper case for an error.
 func splitBy(letters string, r *loop.Rows) (*splitTable, error) {
 	if len(letters) != len(r.Codes[0]) {
-		return nil, fmt.Errorf("bench/peers/adult_errors.py printed %d letters for %d rows", len(letters), len(r.Codes[0]))
+		return nil, fmt.Errorf("bench/peers/adult_errors.py printed %d letters for %d rows",
+			len(letters), len(r.Codes[0]))
 	}
+
 	h := &splitTable{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(letters))}}
 	for i, letter := range letters {
 		switch letter {
@@ -88,13 +97,16 @@ func (o *options) runScript(ctx context.Context, script string, args ...string) 
 }
 
 // otherPackages has sliceline and divexplorer find as many slices per table as Hone, and verifies them the same way.
-func otherPackages(ctx context.Context, o *options, splits []*splitTable, found [][]verdict) (out []measure.Measure, err error) {
+func otherPackages(
+	ctx context.Context, o *options, splits []*splitTable, found [][]verdict,
+) (out []measure.Measure, err error) {
 	fmt.Fprintln(o.log, "holdout: the packages sliceline and divexplorer")
 	dir, err := os.MkdirTemp("", "holdout-")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
 	var args []string
 	for i, h := range splits {
 		path := filepath.Join(dir, fmt.Sprintf("%d.csv", i))
@@ -103,26 +115,32 @@ func otherPackages(ctx context.Context, o *options, splits []*splitTable, found 
 		}
 		args = append(args, strconv.Itoa(len(found[i])), path)
 	}
+
 	output, err := o.runScript(ctx, "bench/peers/slices_peer.py", args...)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, peer := range []struct{ name, note string }{
-		{"sliceline", "as many slices as Hone finds in the same categories; alpha 0.95, up to 3 conditions, support 0.01"},
+		{"sliceline",
+			"as many slices as Hone finds in the same categories; alpha 0.95, up to 3 conditions, support 0.01"},
 		{"divexplorer", "likewise, by divergence; support 0.05, redundancy 0.01"},
 	} {
 		tables := make([][]verdict, len(splits))
 		earlier := make([][]loop.Slice, len(splits))
+
 		// Each line is a table's number, a package's name, and a slice as FACTOR=LEVEL pairs of numbers.
 		for line := range strings.Lines(output) {
 			words := strings.Fields(line)
 			if len(words) < 3 || words[1] != peer.name {
 				continue
 			}
+
 			table, err := strconv.Atoi(words[0])
 			if err != nil || table >= len(splits) {
 				return nil, fmt.Errorf("bench/peers/slices_peer.py printed %q", line)
 			}
+
 			var slice loop.Slice
 			for _, word := range words[2:] {
 				var p loop.Predicate
@@ -132,23 +150,31 @@ func otherPackages(ctx context.Context, o *options, splits []*splitTable, found 
 				p.Level-- // 0 is unknown
 				slice = slice.With(p)
 			}
+
 			h := splits[table]
-			tables[table] = append(tables[table], verdict{replicates: replicates(h.part(h.verify), slice), repeated: overlapFraction(h.part(h.search), slice, earlier[table])})
+			tables[table] = append(tables[table], verdict{
+				replicates: replicates(h.part(h.verify), slice),
+				repeated:   overlapFraction(h.part(h.search), slice, earlier[table]),
+			})
 			earlier[table] = append(earlier[table], slice)
 		}
+
 		measures := replicationMeasures("holdout/models/"+peer.name, nil, tables)
 		measures[0].Note = peer.note
 		out = append(out, measures...)
 	}
+
 	return out, nil
 }
 
 // overlapFraction returns the fraction of a slice's rows that also lie in the other slices.
 func overlapFraction(r *loop.Rows, slice loop.Slice, others []loop.Slice) float64 {
-	rows, in := 0.0, make([]bool, len(r.Error))
+	rows := 0.0
+	in := make([]bool, len(r.Error))
 	for _, other := range others {
 		forEachRow(r, other, func(i int) { in[i] = true })
 	}
+
 	overlapping := 0.0
 	forEachRow(r, slice, func(i int) {
 		rows++

@@ -27,7 +27,8 @@ func (v *verdict) compare(f *loop.Finding, trueRate float64) {
 	v.covered = f.Lower <= trueRate && trueRate <= f.Upper
 	lower, upper := wilson(f.Failures, float64(f.Rows))
 	v.wilsonCovered = lower <= trueRate && trueRate <= upper
-	v.estimateError, v.observedError = f.Expected-trueRate, f.Rate-trueRate
+	v.estimateError = f.Expected - trueRate
+	v.observedError = f.Rate - trueRate
 }
 
 // forEachRow calls f with every row of a slice.
@@ -45,8 +46,13 @@ func forEachRow(r *loop.Rows, slice loop.Slice, f func(i int)) {
 
 // replicates reports whether rows of a slice fail more than all of them do (p < .05).
 func replicates(r *loop.Rows, slice loop.Slice) bool {
-	n, k, all := 0, 0.0, 0.0
-	forEachRow(r, slice, func(i int) { n, k = n+1, k+r.Error[i] })
+	n := 0
+	k := 0.0
+	all := 0.0
+	forEachRow(r, slice, func(i int) {
+		n = n + 1
+		k = k + r.Error[i]
+	})
 	for _, e := range r.Error {
 		all += e
 	}
@@ -63,6 +69,7 @@ func fisherExact(k, n, fails, all int) float64 {
 		c, _ := math.Lgamma(float64(n - k + 1))
 		return a - b - c
 	}
+
 	p := 0.0
 	for ; k <= min(n, fails); k++ {
 		if n-k <= all-fails {
@@ -76,14 +83,17 @@ func fisherExact(k, n, fails, all int) float64 {
 func wilson(k, n float64) (lower, upper float64) {
 	const z = 1.96
 	p := k / n
-	centre, half := (p+z*z/(2*n))/(1+z*z/n), z/(1+z*z/n)*math.Sqrt(p*(1-p)/n+z*z/(4*n*n))
+	centre := (p + z*z/(2*n)) / (1 + z*z/n)
+	half := z / (1 + z*z/n) * math.Sqrt(p*(1-p)/n+z*z/(4*n*n))
 	return centre - half, centre + half
 }
 
 // share returns the fraction of verdicts that satisfy predicate. Its confidence interval is clustered by table, because
 // the findings of one table are correlated.
 func share(name string, tables [][]verdict, predicate func(v *verdict) bool) measure.Measure {
-	n, k := 0.0, 0.0
+	n := 0.0
+	k := 0.0
+
 	// sums has each table's number of verdicts, and the number that satisfy predicate.
 	sums := make([][2]float64, len(tables))
 	for i, t := range tables {
@@ -93,9 +103,12 @@ func share(name string, tables [][]verdict, predicate func(v *verdict) bool) mea
 				sums[i][1]++
 			}
 		}
-		n, k = n+sums[i][0], k+sums[i][1]
+		n = n + sums[i][0]
+		k = k + sums[i][1]
 	}
-	p, squares := k/n, 0.0
+
+	p := k / n
+	squares := 0.0
 	for _, s := range sums {
 		squares += (s[1] - p*s[0]) * (s[1] - p*s[0])
 	}
@@ -109,6 +122,7 @@ func replicationMeasures(name string, seeds []uint64, tables [][]verdict) []meas
 	for _, t := range tables {
 		n += len(t)
 	}
+
 	replicated := share(name+"/holds up", tables, func(v *verdict) bool { return v.replicates })
 	replicated.Note = "share of findings in 10,000 rows that fail more than average (p < .05) in 10,000 held-out rows"
 	perTable := measure.Measure{Name: name + "/findings", Value: float64(n) / float64(len(tables)), Unit: "a table"}
@@ -124,17 +138,22 @@ func replicationMeasures(name string, seeds []uint64, tables [][]verdict) []meas
 // intervals reports the coverage of the confidence intervals, by the rank of the finding.
 func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measure {
 	var out []measure.Measure
+
 	// Each entry is a range of ranks, in which 99 means no upper limit.
 	for _, r := range []struct{ from, to int }{{1, 1}, {2, 2}, {3, 3}, {4, 4}, {5, 5}, {6, 7}, {8, 99}, {1, 99}} {
 		atRank := make([][]verdict, len(tables))
 		n := 0
 		for i, t := range tables {
-			atRank[i] = slices.DeleteFunc(slices.Clone(t), func(v verdict) bool { return v.rank < r.from || v.rank > r.to })
+			atRank[i] = slices.DeleteFunc(slices.Clone(t), func(v verdict) bool {
+				return v.rank < r.from || v.rank > r.to
+			})
 			n += len(atRank[i])
 		}
+
 		if n == 0 {
 			continue
 		}
+
 		rank := fmt.Sprintf("finding %d", r.from)
 		switch {
 		case r.to == 99 && r.from == 1:
@@ -144,12 +163,17 @@ func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measur
 		case r.to > r.from:
 			rank += fmt.Sprint(" and ", r.to)
 		}
+
 		coverage := share(name+"/"+rank+"/hold the truth", atRank, func(v *verdict) bool { return v.covered })
 		coverage.Note = "coverage of the true failure rate by Hone's 95 % confidence intervals"
+
 		// Allow for the sampling error of a proportion of n.
 		tolerance := .02 + 1.96*math.Sqrt(.95*.05/float64(n))
 		coverage = coverage.WithGoal(math.Abs(coverage.Value-.95) <= tolerance, "0.93 to 0.97, but for chance")
-		wilsonCoverage := share(name+"/"+rank+"/of counted rows", atRank, func(v *verdict) bool { return v.wilsonCovered })
+		wilsonCoverage := share(name+"/"+rank+"/of counted rows", atRank, func(v *verdict) bool {
+			return v.wilsonCovered
+		})
+
 		wilsonCoverage.Note = "coverage by Wilson intervals of the searched rows, which ignore selection bias"
 		out = append(out, coverage, wilsonCoverage)
 		if rank == "all" {
@@ -160,12 +184,19 @@ func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measur
 						sum += value(&t[j]) / float64(n)
 					}
 				}
-				out = append(out, measure.Measure{Name: name + "/" + rank + "/" + what, Value: 100 * sum, Unit: "points", Note: note})
+
+				out = append(out, measure.Measure{
+					Name:  name + "/" + rank + "/" + what,
+					Value: 100 * sum,
+					Unit:  "points",
+					Note:  note,
+				})
 			}
 			bias("expected too high by", "", func(v *verdict) float64 { return v.estimateError })
 			bias("counted too high by", "", func(v *verdict) float64 { return v.observedError })
 		}
 	}
+
 	for i := range out {
 		out[i].Seeds = seeds
 	}

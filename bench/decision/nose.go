@@ -94,10 +94,12 @@ func noseWorld(null bool) (*world, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	n := &nose{}
 	if !null {
 		n.traps = append([]loop.Slice{w.unlearnable}, w.learnable...)
 	}
+
 	random := rand.New(rand.NewPCG(noseStream, 0))
 	for _, table := range [][][noseSensors]float64{n.patterns[:], n.interferents[1:]} {
 		for i := range table {
@@ -106,6 +108,7 @@ func noseWorld(null bool) (*world, error) {
 			}
 		}
 	}
+
 	w.draw = n.draw
 	return w, nil
 }
@@ -138,6 +141,7 @@ func (n *nose) draw(codes []loop.Code, seed uint64) (reading shapes.Picture, gas
 	if len(codes) != noseVent+1 || !codes[noseGas].IsLevel() {
 		return reading, 0, fmt.Errorf("codes %v are not a scenario of the world nose", codes)
 	}
+
 	random := rand.New(rand.NewPCG(seed, noseStream))
 	gas = int(codes[noseGas])
 	activeTrap := n.trapOf(codes)
@@ -154,6 +158,7 @@ func (n *nose) draw(codes []loop.Code, seed uint64) (reading shapes.Picture, gas
 	} else {
 		n.respond(&value, codes, gas, activeTrap, random)
 	}
+
 	for s := range value {
 		for t, v := range value[s] {
 			v += deviation * random.NormFloat64()
@@ -164,7 +169,9 @@ func (n *nose) draw(codes []loop.Code, seed uint64) (reading shapes.Picture, gas
 }
 
 // respond computes the noise-free sensor response.
-func (n *nose) respond(value *[noseSensors][noseTimes]float64, codes []loop.Code, gas int, activeTrap trap, random *rand.Rand) {
+func (n *nose) respond(
+	value *[noseSensors][noseTimes]float64, codes []loop.Code, gas int, activeTrap trap, random *rand.Rand,
+) {
 	jitter := func(half float64) float64 { return half * (2*random.Float64() - 1) }
 	strength := noseStrength[codes[noseDose]] * noseVents[codes[noseVent]] * (1 + jitter(.06))
 	timeConstant := noseTimeConstant[codes[noseTemperature]] * (1 + jitter(.08))
@@ -195,6 +202,7 @@ func (n *nose) respond(value *[noseSensors][noseTimes]float64, codes []loop.Code
 		if s%2 == 1 {
 			gain *= noseWear[codes[noseAge]]
 		}
+
 		baseline := .16 + .05*math.Sin(2*math.Pi*float64(s)/noseSensors+tilt)
 		switch s % 4 {
 		case 0:
@@ -204,9 +212,11 @@ func (n *nose) respond(value *[noseSensors][noseTimes]float64, codes []loop.Code
 		case 2:
 			baseline += .03 * float64(codes[noseAge])
 		}
+
 		if codes[noseLoad].IsLevel() {
 			baseline += noseLoads[codes[noseLoad]] * n.interferents[codes[noseInterferent]][s]
 		}
+
 		for t := range value[s] {
 			v := baseline + supplyInterference(int(codes[noseSupply]), t)
 			v += gain * strength * n.patterns[apparentGas][s] * rise[t]
@@ -249,5 +259,6 @@ func (n *nose) trace(activeTrap trap, gas, s, t int, onset float64, rise *[noseT
 		return float64(1-2*(t%2)) * n.patterns[gas][s] * rise[t]
 	default: // not a trap
 	}
+
 	return 0
 }

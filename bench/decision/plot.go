@@ -18,15 +18,21 @@ func (o *options) plot(to string) error {
 	if err != nil {
 		return err
 	}
+
 	p := &plot{width: 560*len(o.worlds) + 20, height: 470}
-	fmt.Fprintf(&p.b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" role="img" aria-label="Accuracy of the worst slice over training samples">`,
+	fmt.Fprintf(&p.b,
+		`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" role="img" aria-label="Accuracy of the worst slice over training samples">`,
 		p.width, p.height, p.width, p.height)
 	p.b.WriteString(measure.PlotStyle)
 	fmt.Fprintf(&p.b, `<rect width="%d" height="%d" class="paper"/>`, p.width, p.height)
 	fmt.Fprintf(&p.b, `<text x="24" y="32" class="title">Accuracy of the worst slice over training samples</text>`)
+
 	if o.seeds > 1 {
-		fmt.Fprintf(&p.b, `<text x="24" y="51" class="soft">mean of %d seeds; bands and whiskers are 95 %% intervals; uniform goes on until it is at %.2f</text>`, o.seeds, targetAccuracy)
+		fmt.Fprintf(&p.b,
+			`<text x="24" y="51" class="soft">mean of %d seeds; bands and whiskers are 95 %% intervals; uniform goes on until it is at %.2f</text>`,
+			o.seeds, targetAccuracy)
 	}
+
 	p.legend(o.comparedStrategies())
 	for i, world := range o.worlds {
 		p.panel(float64(24+560*i), world, campaigns, o.comparedStrategies())
@@ -42,13 +48,16 @@ type plot struct {
 
 // The plot area of a panel.
 const (
-	plotTop, plotBottom            = 118.0, 424.0
-	plotLeft, plotRight            = 34.0, 524.0
+	plotTop                        = 118.0
+	plotBottom                     = 424.0
+	plotLeft                       = 34.0
+	plotRight                      = 524.0
 	plotMinSamples, plotMaxSamples = 1500.0, 72000.0 // samples
 )
 
 func plotX(samples float64) float64 {
-	part := math.Log(min(max(samples, plotMinSamples), plotMaxSamples)/plotMinSamples) / math.Log(plotMaxSamples/plotMinSamples)
+	part := math.Log(min(max(samples, plotMinSamples), plotMaxSamples)/plotMinSamples) / math.Log(
+		plotMaxSamples/plotMinSamples)
 	return plotLeft + (plotRight-plotLeft)*part
 }
 
@@ -64,40 +73,53 @@ func prominent(strategy string) bool {
 func strategyColour(strategy string) string { return fmt.Sprintf("var(--%s, var(--soft))", strategy) }
 
 func (p *plot) legend(strategies []string) {
-	x, y := 24.0, 72
+	x := 24.0
+	y := 72
 	for _, s := range strategies {
 		entryWidth := 27 + 6.6*float64(len(s)) + 20
 		if x+entryWidth > float64(p.width) {
-			x, y = 24, y+18
+			x = 24
+			y = y + 18
 		}
+
 		class := "line"
 		if prominent(s) {
 			class = "line strong"
 		}
-		fmt.Fprintf(&p.b, `<path d="M%.0f %dh20" class="%s" stroke="%s"/><text x="%.0f" y="%d">%s</text>`, x, y, class, strategyColour(s), x+27, y+4, s)
+		fmt.Fprintf(&p.b, `<path d="M%.0f %dh20" class="%s" stroke="%s"/><text x="%.0f" y="%d">%s</text>`,
+			x, y, class, strategyColour(s), x+27, y+4, s)
 		x += entryWidth
 	}
 }
 
 func (p *plot) panel(at float64, world string, campaigns []*campaign, strategies []string) {
-	fmt.Fprintf(&p.b, `<g transform="translate(%.0f)"><text x="%.0f" y="%.0f" class="panel">%s</text>`, at, plotLeft, plotTop-12, world)
+	fmt.Fprintf(&p.b, `<g transform="translate(%.0f)"><text x="%.0f" y="%.0f" class="panel">%s</text>`,
+		at, plotLeft, plotTop-12, world)
 	for _, v := range []float64{0, .2, .4, .6, .8, 1} {
-		fmt.Fprintf(&p.b, `<path d="M%.1f %.1fH%.1f" class="grid"/><text x="%.1f" y="%.1f" text-anchor="end" class="soft">%.0f%%</text>`,
+		fmt.Fprintf(&p.b,
+			`<path d="M%.1f %.1fH%.1f" class="grid"/><text x="%.1f" y="%.1f" text-anchor="end" class="soft">%.0f%%</text>`,
 			plotLeft, plotY(v), plotRight, plotLeft-6, plotY(v)+4, 100*v)
 	}
+
 	for n := plotMinSamples; n <= plotMaxSamples; n *= 2 {
-		fmt.Fprintf(&p.b, `<path d="M%.1f %.1fv4" class="grid"/><text x="%.1f" y="%.1f" text-anchor="middle" class="soft">%gk</text>`,
+		fmt.Fprintf(&p.b,
+			`<path d="M%.1f %.1fv4" class="grid"/><text x="%.1f" y="%.1f" text-anchor="middle" class="soft">%gk</text>`,
 			plotX(n), plotBottom, plotX(n), plotBottom+18, n/1000)
 	}
-	fmt.Fprintf(&p.b, `<text x="%.1f" y="%.1f" text-anchor="end" class="soft">training samples</text>`, plotRight, plotBottom+38)
-	fmt.Fprintf(&p.b, `<path d="M%.1f %.1fH%.1f" class="mark"/><text x="%.1f" y="%.1f" text-anchor="end" class="soft">%.2f</text>`,
+
+	fmt.Fprintf(&p.b, `<text x="%.1f" y="%.1f" text-anchor="end" class="soft">training samples</text>`,
+		plotRight, plotBottom+38)
+	fmt.Fprintf(&p.b,
+		`<path d="M%.1f %.1fH%.1f" class="mark"/><text x="%.1f" y="%.1f" text-anchor="end" class="soft">%.2f</text>`,
 		plotLeft, plotY(targetAccuracy), plotRight, plotRight, plotY(targetAccuracy)-5, targetAccuracy)
+
 	// The main strategies are drawn last, on top.
 	for i := len(strategies) - 1; i >= 0; i-- {
 		if !prominent(strategies[i]) {
 			p.line(campaignsOf(campaigns, world, false, strategies[i]), strategies[i])
 		}
 	}
+
 	for _, s := range strategies {
 		if prominent(s) {
 			p.line(campaignsOf(campaigns, world, false, s), s)
@@ -113,6 +135,7 @@ func (p *plot) line(campaigns []*campaign, strategy string) {
 	for _, c := range campaigns {
 		rounds = max(rounds, len(c.Points))
 	}
+
 	var path, upperBand, lowerBand strings.Builder
 	var x, lower, upper float64
 	for r := range rounds {
@@ -122,23 +145,31 @@ func (p *plot) line(campaigns []*campaign, strategy string) {
 				x = plotX(float64(c.Points[r].Samples))
 			}
 		}
+
 		var m float64
 		m, lower, upper = measure.Interval(worst)
 		if math.IsNaN(lower) {
-			lower, upper = m, m
+			lower = m
+			upper = m
 		}
+
 		fmt.Fprintf(&path, "%s%.1f %.1f", map[bool]string{true: "M", false: "L"}[r == 0], x, plotY(m))
 		fmt.Fprintf(&upperBand, "%.1f,%.1f ", x, plotY(upper))
 		back := lowerBand.String()
 		lowerBand.Reset()
 		fmt.Fprintf(&lowerBand, "%.1f,%.1f %s", x, plotY(lower), back)
 	}
+
 	class := "line"
 	if prominent(strategy) {
 		class = "line strong"
-		fmt.Fprintf(&p.b, `<polygon points="%s%s" class="band" fill="%s"/>`, upperBand.String(), lowerBand.String(), strategyColour(strategy))
+		fmt.Fprintf(&p.b, `<polygon points="%s%s" class="band" fill="%s"/>`,
+			upperBand.String(), lowerBand.String(), strategyColour(strategy))
 	} else if upper > lower {
-		fmt.Fprintf(&p.b, `<path d="M%.1f %.1fV%.1f" class="line" stroke="%s" opacity=".6"/>`, x, plotY(lower), plotY(upper), strategyColour(strategy))
+		fmt.Fprintf(&p.b, `<path d="M%.1f %.1fV%.1f" class="line" stroke="%s" opacity=".6"/>`,
+			x, plotY(lower), plotY(upper), strategyColour(strategy))
 	}
-	fmt.Fprintf(&p.b, `<path d="%s" class="%s" stroke="%s"><title>%s</title></path>`, path.String(), class, strategyColour(strategy), strategy)
+
+	fmt.Fprintf(&p.b, `<path d="%s" class="%s" stroke="%s"><title>%s</title></path>`,
+		path.String(), class, strategyColour(strategy), strategy)
 }

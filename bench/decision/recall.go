@@ -37,7 +37,8 @@ type trial struct {
 	null    bool
 	missing float64 // fraction of values that are unknown
 	// A clip is a group of consecutive rows that are not independent, like the frames of a video. clip is the number of
-	// rows per clip, and correlation the correlation of errors within one. Half of the factors are constant within a clip.
+	// rows per clip, and correlation the correlation of errors within one. Half of the factors are constant within a
+	// clip.
 	clip        int
 	correlation float64
 	loss        bool // a heavy-tailed loss instead of failures
@@ -65,26 +66,55 @@ var trials = func() []trial {
 				planted.recall = .95
 			}
 			null := planted
-			null.name, null.null, null.recall, null.maxFalseSlices = planted.name+"-null", true, 0, .05
+			null.name = planted.name + "-null"
+			null.null = true
+			null.recall = 0
+			null.maxFalseSlices = .05
 			all = append(all, planted, null)
 		}
+
 		base := trial{rows: 10_000, find: finder.find}
-		missing, missingNull := base, base
-		missing.name, missing.missing = finder.name+"/10k-half-missing", .5
-		missingNull.name, missingNull.missing, missingNull.null, missingNull.maxFalseSlices = finder.name+"/10k-half-missing-null", .5, true, .05
+		missing := base
+		missingNull := base
+		missing.name = finder.name + "/10k-half-missing"
+		missing.missing = .5
+		missingNull.name = finder.name + "/10k-half-missing-null"
+		missingNull.missing = .5
+
+		missingNull.null = true
+		missingNull.maxFalseSlices = .05
 		all = append(all, missing, missingNull)
 		for _, correlation := range []float64{.05, .2} {
 			t := base
 			t.name = fmt.Sprintf("%s/8k-clips-%g-null", finder.name, correlation)
-			t.rows, t.clip, t.correlation, t.null, t.maxFalseSlices = 8000, 40, correlation, true, .05
+			t.rows = 8000
+			t.clip = 40
+			t.correlation = correlation
+			t.null = true
+			t.maxFalseSlices = .05
 			all = append(all, t)
 		}
 	}
+
 	all = append(all,
 		trial{name: "decide/3k-probes", rows: 3000, find: (*table).probe, recall: .5},
-		trial{name: "decide/3k-probes-null", rows: 3000, find: (*table).probe, null: true, maxFalseSlices: .05},
+		trial{
+			name:           "decide/3k-probes-null",
+			rows:           3000,
+			find:           (*table).probe,
+			null:           true,
+			maxFalseSlices: .05,
+		},
 		trial{name: "survey/10k-loss", rows: 10_000, find: (*table).survey, loss: true},
-		trial{name: "survey/10k-loss-null", rows: 10_000, find: (*table).survey, loss: true, null: true, maxFalseSlices: .05})
+		trial{
+			name:           "survey/10k-loss-null",
+			rows:           10_000,
+			find:           (*table).survey,
+			loss:           true,
+			null:           true,
+			maxFalseSlices: .05,
+		})
+
 	return append(all, runTrials()...)
 }()
 
@@ -94,6 +124,7 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		trial := new(trials[i])
 		trial.rows = measure.OrQuick(trial.rows, 1000)
 		fmt.Fprintf(o.log, "recall: %d of %d, %s\n", i+1, len(trials), trial.name)
+
 		var recalled, falseRates, falseCounts []float64
 		var kinds recalledKinds
 		for _, seed := range o.seedList() {
@@ -101,11 +132,13 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 				if err := ctx.Err(); err != nil {
 					return nil, err
 				}
+
 				table := trial.table(seed, n)
 				found, err := trial.find(table)
 				if err != nil {
 					return nil, fmt.Errorf("%s, seed %d: %w", trial.name, seed, err)
 				}
+
 				hits, wrong := table.score(found)
 				recalled = append(recalled, float64(hits)/plantedSlices)
 				kinds.record(table, found)
@@ -113,22 +146,45 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 				falseRates = append(falseRates, float64(wrong)/float64(max(1, len(found))))
 			}
 		}
+
 		note := fmt.Sprintf("%d tables", len(recalled))
 		if trial.null {
 			m, lower, upper := measure.Interval(falseCounts)
-			out = append(out, measure.Measure{Name: "recall/" + trial.name, Value: m, Unit: "false slices a run", Seeds: o.seedList(), Note: note}.
+			out = append(out, measure.Measure{
+				Name:  "recall/" + trial.name,
+				Value: m,
+				Unit:  "false slices a run",
+				Seeds: o.seedList(),
+				Note:  note,
+			}.
 				Within(max(0, lower), upper).WithGoal(m <= trial.maxFalseSlices, "<= %v", trial.maxFalseSlices))
 			continue
 		}
+
 		m, lower, upper := measure.Interval(recalled)
-		found := measure.Measure{Name: "recall/" + trial.name, Value: m, Unit: "recall", Seeds: o.seedList(), Note: note}.Share(lower, upper)
+		found := measure.Measure{
+			Name:  "recall/" + trial.name,
+			Value: m,
+			Unit:  "recall",
+			Seeds: o.seedList(),
+			Note:  note,
+		}.Share(lower, upper)
+
 		m, lower, upper = measure.Interval(falseRates)
-		wrong := measure.Measure{Name: "recall/" + trial.name + "-fdr", Value: m, Unit: "false discovery rate", Seeds: o.seedList(), Note: note}.Share(lower, upper)
+		wrong := measure.Measure{
+			Name:  "recall/" + trial.name + "-fdr",
+			Value: m,
+			Unit:  "false discovery rate",
+			Seeds: o.seedList(),
+			Note:  note,
+		}.Share(lower, upper)
 		if trial.recall > 0 {
-			found, wrong = found.WithGoal(found.Value >= trial.recall, ">= %v", trial.recall), wrong.WithGoal(m <= .05, "<= 0.05")
+			found = found.WithGoal(found.Value >= trial.recall, ">= %v", trial.recall)
+			wrong = wrong.WithGoal(m <= .05, "<= 0.05")
 		}
 		out = append(append(out, found, wrong), kinds.measures(trial, o.seedList(), note)...)
 	}
+
 	return out, nil
 }
 
@@ -151,16 +207,22 @@ func (t *trial) table(seed, n uint64) *table {
 		if f < t.ordinal {
 			factor.Kind = loop.Ordinal
 		}
+
 		sum := 0.0
 		for l := range levels {
-			factor.Levels = append(factor.Levels, loop.Level{Name: fmt.Sprintf("l%d", l), Target: .4 + out.random.Float64()})
+			factor.Levels = append(factor.Levels, loop.Level{
+				Name:   fmt.Sprintf("l%d", l),
+				Target: .4 + out.random.Float64(),
+			})
 			sum += factor.Levels[l].Target
 		}
+
 		for l := range levels {
 			factor.Levels[l].Target /= sum
 		}
 		out.space.Factors = append(out.space.Factors, factor)
 	}
+
 	if !t.null && t.runs {
 		out.plantRuns()
 	} else if !t.null {
@@ -177,16 +239,19 @@ func (t *table) plant() {
 		mass := 1.0
 		factors := t.random.Perm(len(t.space.Factors))[:2+t.random.IntN(2)]
 		slices.Sort(factors)
+
 		for _, f := range factors {
 			p := loop.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels))}
 			slice = append(slice, p)
 			mass *= t.space.Factors[f].Levels[p.Level].Target
 		}
+
 		sharesLevel := slices.ContainsFunc(t.planted, func(other loop.Slice) bool {
 			return slices.ContainsFunc(slice, func(p loop.Predicate) bool { return other.Level(p.Factor) == p.Level })
 		})
 		if mass >= .005 && mass <= .02 && !sharesLevel {
-			t.planted, t.rates = append(t.planted, slice), append(t.rates, plantedRate)
+			t.planted = append(t.planted, slice)
+			t.rates = append(t.rates, plantedRate)
 		}
 	}
 }
@@ -203,6 +268,7 @@ func (t *table) draw() {
 			}
 			t.groups = append(t.groups, uint32(row/t.clip))
 		}
+
 		codes := make([]loop.Code, len(t.space.Factors))
 		for f := range codes {
 			codes[f] = t.level(f)
@@ -210,6 +276,7 @@ func (t *table) draw() {
 				codes[f] = t.codes[f][row-1]
 			}
 		}
+
 		t.errors = append(t.errors, t.outcome(codes, rate))
 		for f, code := range codes {
 			if t.missing > 0 && t.random.Float64() < t.missing {
@@ -223,7 +290,8 @@ func (t *table) draw() {
 func (t *table) level(f int) loop.Code {
 	u := t.random.Float64()
 	for l := range t.space.Factors[f].Levels {
-		if u -= t.space.Factors[f].Levels[l].Target; u < 0 {
+		u -= t.space.Factors[f].Levels[l].Target
+		if u < 0 {
 			return loop.Code(l)
 		}
 	}
@@ -236,9 +304,11 @@ func (t *table) outcome(codes []loop.Code, rate float64) float64 {
 	in := false
 	for i, s := range t.planted {
 		if s.Matches(codes) {
-			in, rate = true, max(rate, t.rates[i])
+			in = true
+			rate = max(rate, t.rates[i])
 		}
 	}
+
 	if t.loss {
 		loss := math.Exp(1.5 * t.random.NormFloat64())
 		if in {
@@ -246,6 +316,7 @@ func (t *table) outcome(codes []loop.Code, rate float64) float64 {
 		}
 		return loss
 	}
+
 	if t.random.Float64() < rate {
 		return 1
 	}
@@ -260,7 +331,7 @@ func (t *table) score(found []loop.Slice) (hits, wrong int) {
 			continue
 		}
 		if !slices.ContainsFunc(t.planted, func(s loop.Slice) bool {
-			return slice.Within(s) || s.Within(slice) || t.runs && t.overlap(s, slice) >= .5
+			return slice.Within(s) || s.Within(slice) || (t.runs && t.overlap(s, slice) >= .5)
 		}) {
 			wrong++
 		}
@@ -274,10 +345,12 @@ func (t *table) survey() ([]loop.Slice, error) {
 	if t.levels != nil {
 		search.Runs = t.longestRun
 	}
+
 	found, err := rows.Survey(search)
 	if err != nil {
 		return nil, err
 	}
+
 	var out []loop.Slice
 	for _, f := range slices.Concat(found.Findings, found.Uncertain) {
 		out = append(out, f.Slice)
@@ -303,27 +376,38 @@ func (t *table) probe() ([]loop.Slice, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	sampler, err := loop.NewSampler(t.space, round)
 	if err != nil {
 		return nil, err
 	}
+
 	for i := range round.Components {
 		c := &round.Components[i]
 		if c.Domain != loop.Evaluation {
 			continue
 		}
+
 		for index := range c.Quota {
 			x, err := sampler.Scenario(c.Domain, c.Number, index)
 			if err != nil {
 				return nil, err
 			}
-			e.Append(loop.Line{Codes: x.Codes, Source: c.Source, Origin: loop.Synthetic, Rows: 1,
+
+			e.Append(loop.Line{
+				Codes:    x.Codes,
+				Source:   c.Source,
+				Origin:   loop.Synthetic,
+				Rows:     1,
 				Weight:   max(1, int64(sampler.Weight(c.Domain, c.Number, x.Codes)*loop.MicroUnits)),
-				Failures: int64(t.outcome(x.Codes, tableRate))})
+				Failures: int64(t.outcome(x.Codes, tableRate)),
+			})
 		}
 	}
+
 	e.Sort()
-	if round, err = t.next(e, round, 0); err != nil {
+	round, err = t.next(e, round, 0)
+	if err != nil {
 		return nil, err
 	}
 	return boosted(round), nil
@@ -340,7 +424,8 @@ func (t *table) truncate(rows int) {
 func boosted(round *loop.Round) []loop.Slice {
 	var out []loop.Slice
 	for i := range round.Components {
-		if c := &round.Components[i]; c.Domain == loop.Train && len(c.Slice) > 0 && c.Reason.Value > 0 {
+		c := &round.Components[i]
+		if c.Domain == loop.Train && len(c.Slice) > 0 && c.Reason.Value > 0 {
 			out = append(out, c.Slice)
 		}
 	}
@@ -359,6 +444,7 @@ func (t *table) evidence() *loop.Evidence {
 		}
 		e.Append(l)
 	}
+
 	e.Sort()
 	return e
 }
@@ -368,10 +454,12 @@ func (t *table) round(e *loop.Evidence) (*loop.Round, error) { return t.next(e, 
 // next decides the round that follows previous, which may be nil, with a budget of probes.
 func (t *table) next(e *loop.Evidence, previous *loop.Round, probes uint64) (*loop.Round, error) {
 	policy := loop.DefaultPolicy()
-	policy.Name, policy.Version = "recall", 1
+	policy.Name = "recall"
+	policy.Version = 1
 	if t.levels != nil {
 		policy.Search.Runs = t.longestRun
 	}
+
 	// Boost every finding, however small its value.
 	policy.Shares.Smallest = 1e-6
 	budget := loop.Budget{Campaign: "recall", Number: 1, Train: 1 << 20, Evaluation: loop.EvaluationPlan{Probe: probes}}

@@ -27,24 +27,74 @@ func runTrials() []trial {
 		longest int
 	}{{"runs", searchedRun}, {"levels", 1}} {
 		add := func(t trial) {
-			t.name, t.ordinal, t.longestRun = t.name+"-"+variant.name, orderedFactors, variant.longest
+			t.name = t.name + "-" + variant.name
+			t.ordinal = orderedFactors
+			t.longestRun = variant.longest
 			all = append(all, t)
 		}
+
 		for _, rows := range []int{3000, 10_000, 30_000} {
 			k := fmt.Sprintf("%dk", rows/1000)
-			add(trial{name: "survey/" + k + "-planted-runs", rows: rows, find: (*table).survey, levels: orderedLevels, runs: true})
+			add(trial{
+				name:   "survey/" + k + "-planted-runs",
+				rows:   rows,
+				find:   (*table).survey,
+				levels: orderedLevels,
+				runs:   true,
+			})
+
 			add(trial{name: "survey/" + k + "-planted-levels", rows: rows, find: (*table).survey, levels: tableLevels})
-			add(trial{name: "survey/" + k + "-ordered-null", rows: rows, find: (*table).survey, levels: orderedLevels, null: true, maxFalseSlices: .05})
-			add(trial{name: "survey/" + k + "-long-null", rows: rows, find: (*table).survey, levels: longLevels, null: true, maxFalseSlices: .05})
+			add(trial{
+				name:           "survey/" + k + "-ordered-null",
+				rows:           rows,
+				find:           (*table).survey,
+				levels:         orderedLevels,
+				null:           true,
+				maxFalseSlices: .05,
+			})
+
+			add(trial{
+				name:           "survey/" + k + "-long-null",
+				rows:           rows,
+				find:           (*table).survey,
+				levels:         longLevels,
+				null:           true,
+				maxFalseSlices: .05,
+			})
 		}
-		add(trial{name: "decide/10k-planted-runs", rows: 10_000, find: (*table).decide, levels: orderedLevels, runs: true})
+
+		add(trial{
+			name:   "decide/10k-planted-runs",
+			rows:   10_000,
+			find:   (*table).decide,
+			levels: orderedLevels,
+			runs:   true,
+		})
+
 		add(trial{name: "decide/10k-planted-levels", rows: 10_000, find: (*table).decide, levels: tableLevels})
-		add(trial{name: "decide/10k-long-null", rows: 10_000, find: (*table).decide, levels: longLevels, null: true, maxFalseSlices: .05})
+		add(trial{
+			name:           "decide/10k-long-null",
+			rows:           10_000,
+			find:           (*table).decide,
+			levels:         longLevels,
+			null:           true,
+			maxFalseSlices: .05,
+		})
+
 		for _, correlation := range []float64{.05, .2} {
-			add(trial{name: fmt.Sprintf("survey/8k-clips-%g-long-null", correlation), rows: 8000, find: (*table).survey,
-				levels: longLevels, clip: 40, correlation: correlation, null: true, maxFalseSlices: .05})
+			add(trial{
+				name:           fmt.Sprintf("survey/8k-clips-%g-long-null", correlation),
+				rows:           8000,
+				find:           (*table).survey,
+				levels:         longLevels,
+				clip:           40,
+				correlation:    correlation,
+				null:           true,
+				maxFalseSlices: .05,
+			})
 		}
 	}
+
 	return all
 }
 
@@ -64,12 +114,18 @@ func (t *table) plantRuns() {
 		for _, f := range t.random.Perm(len(t.space.Factors))[:min(2, 1+len(t.planted))] {
 			slice = slice.With(loop.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels))})
 		}
+
 		// In the first three slices, replace the last predicate with a run on one of the first two factors.
 		if len(t.planted) < 3 {
 			f := t.random.IntN(2)
 			n := 2 + t.random.IntN(3)
-			slice = slice[:len(slice)-1].With(loop.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels) - n + 1), Run: n - 1})
+			slice = slice[:len(slice)-1].With(loop.Predicate{
+				Factor: f,
+				Level:  t.random.IntN(len(t.space.Factors[f].Levels) - n + 1),
+				Run:    n - 1,
+			})
 		}
+
 		mass := t.mass(slice)
 		sharesLevel := slices.ContainsFunc(t.planted, func(other loop.Slice) bool {
 			return slices.ContainsFunc(slice, func(p loop.Predicate) bool {
@@ -78,9 +134,11 @@ func (t *table) plantRuns() {
 			})
 		})
 		if !sharesLevel && len(slice) == min(2, 1+len(t.planted)) && mass > .002 {
-			t.planted, t.rates = append(t.planted, slice), append(t.rates, tableRate)
+			t.planted = append(t.planted, slice)
+			t.rates = append(t.rates, tableRate)
 		}
 	}
+
 	// Each slice's rate depends on the overall rate, which depends on all slices' rates: iterate to the fixed point.
 	for range 100 {
 		overall := tableRate
@@ -111,14 +169,17 @@ func (t *table) overlap(a, b loop.Slice) float64 {
 	both := slices.Clone(a)
 	for _, q := range b {
 		if p := a.Of(q.Factor); p != nil {
-			first, last := max(p.Level, q.Level), min(p.Last(), q.Last())
+			first := max(p.Level, q.Level)
+			last := min(p.Last(), q.Last())
 			if first > last {
 				return 0
 			}
-			q.Level, q.Run = first, last-first
+			q.Level = first
+			q.Run = last - first
 		}
 		both = both.With(q)
 	}
+
 	in := t.mass(both)
 	return in / (t.mass(a) + t.mass(b) - in)
 }
@@ -132,13 +193,16 @@ func (k *recalledKinds) record(t *table, found []loop.Slice) {
 	if !t.runs {
 		return
 	}
+
 	for _, planted := range t.planted {
 		// kind is an index of kindNames.
 		kind := 2
 		if slices.ContainsFunc(planted, func(p loop.Predicate) bool { return p.Run > 0 }) {
 			kind = len(planted) - 1
 		}
-		exact, near := 0., 0.
+
+		exact := 0.
+		near := 0.
 		for _, slice := range found {
 			if slice.Equal(planted) {
 				exact = 1
@@ -158,11 +222,19 @@ func (k *recalledKinds) measures(t *trial, seeds []uint64, note string) []measur
 			if len(values) == 0 {
 				continue
 			}
+
 			m, lower, upper := measure.Interval(values)
 			unit := []string{"recall", "recall at 70 % overlap"}[i]
 			suffix := []string{"", "-near"}[i]
-			out = append(out, measure.Measure{Name: "recall/" + t.name + "-of-" + name + suffix, Value: m, Unit: unit, Seeds: seeds, Note: note}.Share(lower, upper))
+			out = append(out, measure.Measure{
+				Name:  "recall/" + t.name + "-of-" + name + suffix,
+				Value: m,
+				Unit:  unit,
+				Seeds: seeds,
+				Note:  note,
+			}.Share(lower, upper))
 		}
 	}
+
 	return out
 }

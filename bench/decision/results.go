@@ -28,16 +28,19 @@ func writeResults(to string, byPart map[string][]measure.Measure, o *options) er
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	sections := readSections(string(old))
 	for name, measures := range byPart {
-		base, results := strings.TrimSuffix(to, filepath.Ext(to)), measure.Markdown(measures)
+		base := strings.TrimSuffix(to, filepath.Ext(to))
+		results := measure.Markdown(measures)
 		switch name {
 		case samples{}.name():
 			plot := base + ".svg"
 			if err := o.plot(plot); err != nil {
 				return err
 			}
-			results = fmt.Sprintf("![Accuracy of the worst slice over training samples, by strategy](%s)\n\n%s", filepath.Base(plot), results)
+			results = fmt.Sprintf("![Accuracy of the worst slice over training samples, by strategy](%s)\n\n%s",
+				filepath.Base(plot), results)
 		case recall{}.name():
 			data := base + "-recall.csv"
 			if err := writeCSV(data, measures); err != nil {
@@ -45,9 +48,12 @@ func writeResults(to string, byPart map[string][]measure.Measure, o *options) er
 			}
 			results = fmt.Sprintf("All %d figures: [%[2]s](%[2]s).\n", len(measures), filepath.Base(data))
 		}
+
 		prose, _, _ := strings.Cut(cmp.Or(sections[name], "## "+name+"\n\n"), commandPrefix)
-		sections[name] = fmt.Sprintf("%s%s%s`  \n%s\n\n%s", prose, commandPrefix, measure.CommandLine(os.Args[1:]), measure.MachineAndDate(), results)
+		sections[name] = fmt.Sprintf("%s%s%s`  \n%s\n\n%s",
+			prose, commandPrefix, measure.CommandLine(os.Args[1:]), measure.MachineAndDate(), results)
 	}
+
 	var b bytes.Buffer
 	b.WriteString(strings.TrimRight(cmp.Or(sections[""], resultsTitle), "\n") + "\n")
 	for _, p := range parts {

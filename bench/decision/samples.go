@@ -21,26 +21,38 @@ func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var out []measure.Measure
 	for _, name := range o.worlds {
 		w, err := newWorld(name, false)
 		if err != nil {
 			return nil, err
 		}
+
 		deploymentMass, err := w.space.Mass(w.unlearnable)
 		if err != nil {
 			return nil, err
 		}
+
 		uniform := campaignsOf(campaigns, name, false, loop.StrategyUniform)
 		for _, strategy := range o.comparedStrategies() {
-			c := comparison{name: "samples/" + name + "/" + strategy, seeds: o.seedList(),
-				treatment: campaignsOf(campaigns, name, false, strategy), uniform: uniform, deploymentMass: deploymentMass, goals: strategy == loop.StrategyHone}
+			c := comparison{
+				name:           "samples/" + name + "/" + strategy,
+				seeds:          o.seedList(),
+				treatment:      campaignsOf(campaigns, name, false, strategy),
+				uniform:        uniform,
+				deploymentMass: deploymentMass,
+				goals:          strategy == loop.StrategyHone,
+			}
 			out = append(out, c.measures()...)
 		}
+
 		if hone := campaignsOf(campaigns, name, true, loop.StrategyHone); len(hone) > 0 {
-			out = append(out, nullWorldLoss("samples/"+name, o.seedList(), hone, campaignsOf(campaigns, name, true, loop.StrategyUniform)))
+			out = append(out, nullWorldLoss("samples/"+name, o.seedList(),
+				hone, campaignsOf(campaigns, name, true, loop.StrategyUniform)))
 		}
 	}
+
 	return out, nil
 }
 
@@ -65,7 +77,8 @@ func (o *options) samplesSettings() []settings {
 				out = append(out, o.settings(world, strategy, seed, false))
 			}
 			if slices.Contains(o.strategies, loop.StrategyHone) {
-				out = append(out, o.settings(world, loop.StrategyHone, seed, true), o.settings(world, loop.StrategyUniform, seed, true))
+				out = append(out, o.settings(world, loop.StrategyHone, seed, true),
+					o.settings(world, loop.StrategyUniform, seed, true))
 			}
 		}
 	}
@@ -76,8 +89,18 @@ func (o *options) samplesSettings() []settings {
 const separateTemper = .5
 
 func (o *options) settings(world, strategy string, seed uint64, null bool) settings {
-	s := settings{World: world, Null: null, Strategy: strategy, Seed: seed, Rounds: o.rounds, Long: o.rounds,
-		Samples: o.samples, Evaluation: o.evaluation, Steps: o.steps, Temper: separateTemper}
+	s := settings{
+		World:      world,
+		Null:       null,
+		Strategy:   strategy,
+		Seed:       seed,
+		Rounds:     o.rounds,
+		Long:       o.rounds,
+		Samples:    o.samples,
+		Evaluation: o.evaluation,
+		Steps:      o.steps,
+		Temper:     separateTemper,
+	}
 	if strategy == loop.StrategyUniform && !null {
 		s.Long = o.maxRounds
 	}
@@ -130,13 +153,16 @@ func mean(values []float64) float64 {
 // worst is the accuracy of the worst slice after the campaign's rounds.
 func (c *comparison) worst() measure.Measure {
 	worst := func(c *campaign) float64 { return c.last().worst() }
-	treatment, uniform := mapCampaigns(c.treatment, worst), mapCampaigns(c.uniform, worst)
+	treatment := mapCampaigns(c.treatment, worst)
+	uniform := mapCampaigns(c.uniform, worst)
 	ratios := make([]float64, len(treatment))
 	for i := range ratios {
 		ratios[i] = treatment[i] / max(uniform[i], 1e-3)
 	}
+
 	ratio, lower, upper := measure.Interval(ratios)
-	m := measure.Measure{Name: c.name + "/worst", Value: mean(treatment), Unit: "accuracy"}.Against(mean(uniform)).Within(lower, upper)
+	m := measure.Measure{Name: c.name + "/worst", Value: mean(treatment), Unit: "accuracy"}.Against(mean(uniform)).
+		Within(lower, upper)
 	m.Ratio = &ratio
 	if c.goals {
 		m = m.WithGoal(ratio >= 3 && m.Value >= .6, "ratio >= 3, value >= 0.6")
@@ -156,15 +182,25 @@ func accuracyLost(treatment, uniform []*campaign) []float64 {
 // nullWorldLoss measures the accuracy that hone loses in a world without planted slices.
 func nullWorldLoss(name string, seeds []uint64, hone, uniform []*campaign) measure.Measure {
 	m, lower, upper := measure.Interval(accuracyLost(hone, uniform))
-	return measure.Measure{Name: name + "-null/hone/mean-lost", Value: m, Unit: "points", Seeds: seeds,
-		Note: "deployment accuracy lost against uniform in a world without planted slices"}.
+	return measure.Measure{
+		Name:  name + "-null/hone/mean-lost",
+		Value: m,
+		Unit:  "points",
+		Seeds: seeds,
+		Note:  "deployment accuracy lost against uniform in a world without planted slices",
+	}.
 		Within(lower, upper).WithGoal(m <= .5, "<= 0.5")
 }
 
 func (c *comparison) accuracyLost() measure.Measure {
 	value, lower, upper := measure.Interval(accuracyLost(c.treatment, c.uniform))
-	m := measure.Measure{Name: c.name + "/mean-lost", Value: value, Unit: "points",
-		Note: fmt.Sprintf("deployment accuracy lost against uniform, which reaches %.4f", mean(mapCampaigns(c.uniform, func(c *campaign) float64 { return c.last().Mean })))}.
+	m := measure.Measure{
+		Name:  c.name + "/mean-lost",
+		Value: value,
+		Unit:  "points",
+		Note: fmt.Sprintf("deployment accuracy lost against uniform, which reaches %.4f",
+			mean(mapCampaigns(c.uniform, func(c *campaign) float64 { return c.last().Mean }))),
+	}.
 		Within(lower, upper)
 	if c.goals {
 		m = m.WithGoal(value <= 1, "<= 1")
@@ -177,8 +213,12 @@ func (c *comparison) noise() measure.Measure {
 	shares := mapCampaigns(c.treatment, func(c *campaign) float64 { return c.Noise })
 	ratios := mapCampaigns(c.treatment, func(x *campaign) float64 { return x.Noise / c.deploymentMass })
 	ratio, lower, upper := measure.Interval(ratios)
-	m := measure.Measure{Name: c.name + "/noise", Value: mean(shares), Unit: "share",
-		Note: fmt.Sprintf("maximum over seeds %.3f", slices.Max(shares))}.
+	m := measure.Measure{
+		Name:  c.name + "/noise",
+		Value: mean(shares),
+		Unit:  "share",
+		Note:  fmt.Sprintf("maximum over seeds %.3f", slices.Max(shares)),
+	}.
 		Against(c.deploymentMass).Within(lower, upper)
 	if c.goals {
 		m = m.WithGoal(ratio <= 2, "ratio <= 2")
@@ -190,38 +230,48 @@ func (c *comparison) noise() measure.Measure {
 // rows count too. A campaign that never reaches it is censored: it is counted at its end. That overstates the ratio if
 // the campaign is uniform's and understates it otherwise; the note says so.
 func (c *comparison) samplesToTarget(charged bool) measure.Measure {
-	name, goal := c.name+"/to-mark", 1.0/12
+	name := c.name + "/to-mark"
+	goal := 1.0 / 12
 	count := func(p *point) float64 { return float64(p.Samples) }
 	if charged {
-		name, goal = name+"-charged", 1.0/5
+		name = name + "-charged"
+		goal = 1.0 / 5
 		count = func(p *point) float64 { return float64(p.Samples + p.Rows) }
 	}
-	censored, uniformCensored := 0, 0
+
+	censored := 0
+	uniformCensored := 0
 	var treatment, uniform, logs []float64
 	for i := range c.treatment {
 		p, ok := c.treatment[i].firstAtTarget()
 		if !ok {
 			censored++
 		}
+
 		q, ok := c.uniform[i].firstAtTarget()
 		if !ok {
 			uniformCensored++
 		}
+
 		n := count(p)
 		if slices.Contains(nonAdaptive, c.treatment[i].Strategy) {
 			n = float64(p.Samples)
 		}
-		treatment, uniform = append(treatment, n), append(uniform, float64(q.Samples))
+		treatment = append(treatment, n)
+		uniform = append(uniform, float64(q.Samples))
 		logs = append(logs, math.Log(n/float64(q.Samples)))
 	}
+
 	// The ratio is the geometric mean of the seeds' ratios.
 	l, lower, upper := measure.Interval(logs)
 	ratio := math.Exp(l)
-	m := measure.Measure{Name: name, Value: mean(treatment), Unit: "samples"}.Against(mean(uniform)).Within(math.Exp(lower), math.Exp(upper))
+	m := measure.Measure{Name: name, Value: mean(treatment), Unit: "samples"}.Against(mean(uniform)).
+		Within(math.Exp(lower), math.Exp(upper))
 	m.Ratio = &ratio
 	if c.treatment[0].Strategy == loop.StrategyUniform {
 		uniformCensored = 0
 	}
+
 	switch {
 	case censored > 0 && uniformCensored > 0:
 		m.Bound = measure.Unbounded
@@ -230,15 +280,20 @@ func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 	case uniformCensored > 0:
 		m.Bound = measure.AtMost
 	}
+
 	if censored > 0 {
-		m.Note = fmt.Sprintf("%d of %d runs never reached %.2f and are counted at their last round", censored, len(treatment), targetAccuracy)
+		m.Note = fmt.Sprintf("%d of %d runs never reached %.2f and are counted at their last round",
+			censored, len(treatment), targetAccuracy)
 	}
+
 	if uniformCensored > 0 {
 		if m.Note != "" {
 			m.Note += "; "
 		}
-		m.Note += fmt.Sprintf("%d uniform runs never reached the mark and are counted at their last round", uniformCensored)
+		m.Note += fmt.Sprintf("%d uniform runs never reached the mark and are counted at their last round",
+			uniformCensored)
 	}
+
 	if c.goals {
 		m = m.WithGoal(ratio <= goal && censored == 0, "ratio <= 1/%.0f", 1/goal)
 	}

@@ -52,16 +52,23 @@ func parallel(n int, do func(i int)) {
 
 // The synthetic table: 5 % of its rows fail, 20 % of those in four planted slices.
 const (
-	largeRows, largeIncrement = 10_000_000, 10_000
-	largeFactors, largeLevels = 20, 20
+	largeRows      = 10_000_000
+	largeIncrement = 10_000
+	largeFactors   = 20
+	largeLevels    = 20
 )
 
-var largePlanted = []loop.Slice{{{Factor: 0, Level: 3}, {Factor: 5, Level: 7}}, {{Factor: 2, Level: 1}, {Factor: 9, Level: 9}, {Factor: 14, Level: 0}},
-	{{Factor: 7, Level: 19}, {Factor: 8, Level: 18}}, {{Factor: 11, Level: 4}, {Factor: 12, Level: 4}, {Factor: 19, Level: 5}}}
+var largePlanted = []loop.Slice{
+	{{Factor: 0, Level: 3}, {Factor: 5, Level: 7}},
+	{{Factor: 2, Level: 1}, {Factor: 9, Level: 9}, {Factor: 14, Level: 0}},
+	{{Factor: 7, Level: 19}, {Factor: 8, Level: 18}},
+	{{Factor: 11, Level: 4}, {Factor: 12, Level: 4}, {Factor: 19, Level: 5}},
+}
 
 // largeTable draws rows by integer arithmetic alone.
 func largeTable(space *loop.Space, from, n int) *loop.Rows {
 	r := &loop.Rows{Space: space, Codes: make([][]loop.Code, largeFactors), Error: make([]float64, n), Each: parallel}
+
 	// draw is the SplitMix64 hash. x>>32*n>>32 then maps a hash evenly to the numbers below n.
 	draw := func(row, salt int) uint64 {
 		x := uint64(row)*0x9E3779B97F4A7C15 + uint64(salt)*0xBF58476D1CE4E5B9
@@ -75,6 +82,7 @@ func largeTable(space *loop.Space, from, n int) *loop.Rows {
 			r.Codes[f][i] = loop.Code(draw(from+i, f+1) >> 32 * largeLevels >> 32)
 		}
 	})
+
 	for i := range r.Error {
 		rate := uint64(5)
 		for _, slice := range largePlanted {
@@ -86,10 +94,12 @@ func largeTable(space *loop.Space, from, n int) *loop.Rows {
 				rate = 20
 			}
 		}
+
 		if draw(from+i, 0)>>32*100>>32 < rate {
 			r.Error[i] = 1
 		}
 	}
+
 	return r
 }
 
@@ -102,6 +112,7 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 		}
 		space.Factors = append(space.Factors, factor)
 	}
+
 	size := measure.OrQuick(largeRows, largeIncrement)
 	rows := largeTable(space, 0, size)
 	runtime.GC()
@@ -113,15 +124,20 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	survey := counted.Survey()
 	fromScratch := time.Since(start)
+
 	found := 0
 	for _, slice := range largePlanted {
 		if slices.ContainsFunc(survey.Findings, func(f loop.Finding) bool { return f.Slice.Equal(slice) }) {
 			found++
 		}
 	}
-	fmt.Fprintf(o.log, "search: %d of %d planted slices, %d found, tested %v (%.1f s)\n", found, len(largePlanted), len(survey.Findings), survey.Tested, fromScratch.Seconds())
+
+	fmt.Fprintf(o.log, "search: %d of %d planted slices, %d found, tested %v (%.1f s)\n",
+		found, len(largePlanted), len(survey.Findings), survey.Tested, fromScratch.Seconds())
+
 	// One update is too noisy, so time several.
 	var durations []float64
 	for i := range measure.OrQuick(5, 1) {
@@ -136,25 +152,48 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 		survey = counted.Survey()
 		durations = append(durations, time.Since(start).Seconds()*1000)
 	}
+
 	mean, lower, upper := measure.Interval(durations)
 	heap := float64(peak()) / (1 << 30)
-	cores := fmt.Sprintf("%d rows, %d factors of %d levels, order 3; %d cores", size, largeFactors, largeLevels, runtime.GOMAXPROCS(0))
+	cores := fmt.Sprintf("%d rows, %d factors of %d levels, order 3; %d cores",
+		size, largeFactors, largeLevels, runtime.GOMAXPROCS(0))
 	out := []measure.Measure{
-		measure.Measure{Name: "search/many/from nothing", Value: fromScratch.Seconds(), Unit: "s", Note: cores}.WithGoal(fromScratch <= 8*time.Second, "<= 8"),
-		measure.Measure{Name: "search/many/after more rows", Value: mean, Unit: "ms", Note: fmt.Sprintf("incremental search after %d new rows", largeIncrement)}.
+		measure.Measure{
+			Name:  "search/many/from nothing",
+			Value: fromScratch.Seconds(),
+			Unit:  "s",
+			Note:  cores,
+		}.WithGoal(fromScratch <= 8*time.Second, "<= 8"),
+		measure.Measure{
+			Name:  "search/many/after more rows",
+			Value: mean,
+			Unit:  "ms",
+			Note:  fmt.Sprintf("incremental search after %d new rows", largeIncrement),
+		}.
 			Within(lower, upper).WithGoal(mean <= 250, "<= 250"),
-		measure.Measure{Name: "search/many/memory", Value: heap, Unit: "GiB", Note: "peak heap, including the rows"}.WithGoal(heap <= 3, "<= 3"),
-		measure.Measure{Name: "search/many/planted found", Value: float64(found) / float64(len(largePlanted))}.WithGoal(found == len(largePlanted), "1"),
+		measure.Measure{
+			Name:  "search/many/memory",
+			Value: heap,
+			Unit:  "GiB",
+			Note:  "peak heap, including the rows",
+		}.WithGoal(heap <= 3, "<= 3"),
+		measure.Measure{
+			Name:  "search/many/planted found",
+			Value: float64(found) / float64(len(largePlanted)),
+		}.WithGoal(found == len(largePlanted), "1"),
 	}
+
 	return out, nil
 }
 
 // watchHeap samples memory use until the returned function is called, which returns the peak.
 func watchHeap(ctx context.Context) func() uint64 {
 	ctx, stop := context.WithCancel(ctx)
-	largest, done := uint64(0), make(chan struct{})
+	largest := uint64(0)
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
+
 		for {
 			var m runtime.MemStats
 			runtime.ReadMemStats(&m)
@@ -166,6 +205,7 @@ func watchHeap(ctx context.Context) func() uint64 {
 			}
 		}
 	}()
+
 	return func() uint64 {
 		stop()
 		<-done
@@ -185,17 +225,24 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	columns := 0
 	for f := range rows.Space.Factors {
 		columns += len(rows.Space.Factors[f].Levels)
 	}
-	objective := loop.Objective{Alpha: adultAlpha, Support: int(math.Ceil(adultSupport * float64(len(rows.Error)))), Top: adultTop}
+
+	objective := loop.Objective{
+		Alpha:   adultAlpha,
+		Support: int(math.Ceil(adultSupport * float64(len(rows.Error)))),
+		Top:     adultTop,
+	}
 	timed := func(objective loop.Objective) ([]loop.ScoredSlice, float64, []float64, error) {
 		var best []loop.ScoredSlice
 		var durations []float64
 		for range measure.OrQuick(20, 1) {
 			start := time.Now()
-			if best, err = rows.Best(objective); err != nil {
+			best, err = rows.Best(objective)
+			if err != nil {
 				return nil, 0, nil, err
 			}
 			durations = append(durations, time.Since(start).Seconds()*1000)
@@ -206,25 +253,36 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for i, s := range best {
-		fmt.Fprintf(o.log, "search: adult %2d: %.6f, %d rows, %.0f errors: %s\n", i+1, s.Score, s.Rows, s.Errors, rows.Space.Describe(s.Slice))
+		fmt.Fprintf(o.log, "search: adult %2d: %.6f, %d rows, %.0f errors: %s\n",
+			i+1, s.Score, s.Rows, s.Errors, rows.Space.Describe(s.Slice))
 	}
+
 	_, lower, upper := measure.Interval(durations)
-	out := []measure.Measure{measure.Measure{Name: "search/adult/top 10 of all depths", Value: median, Unit: "ms",
-		Note: fmt.Sprintf("%d one-hot columns, %d rows, support %d, alpha %v, one core; median of %d", columns, len(rows.Error), objective.Support, adultAlpha, len(durations))}.
+	out := []measure.Measure{measure.Measure{
+		Name:  "search/adult/top 10 of all depths",
+		Value: median,
+		Unit:  "ms",
+		Note: fmt.Sprintf("%d one-hot columns, %d rows, support %d, alpha %v, one core; median of %d",
+			columns, len(rows.Error), objective.Support, adultAlpha, len(durations)),
+	}.
 		Within(lower, upper).WithGoal(median <= 40, "<= 40")}
+
 	// Repeat with slices of up to three predicates, and compare time and scores with the package sliceline.
 	objective.Depth = 3
 	shallow, median, durations, err := timed(objective)
 	if err != nil {
 		return nil, err
 	}
+
 	_, lower, upper = measure.Interval(durations)
 	m := measure.Measure{Name: "search/adult/top 10 of depth 3", Value: median, Unit: "ms"}.Within(lower, upper)
 	if o.python == "" {
 		fmt.Fprintln(o.log, "search: without --python COMMAND the package sliceline is not run beside it")
 		return append(out, m), nil
 	}
+
 	scores, millis, err := runPeer(ctx, o, rows, objective)
 	if err != nil {
 		return nil, err
@@ -232,32 +290,46 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if len(scores) != len(shallow) {
 		return nil, fmt.Errorf("sliceline has %d slices, Hone %d", len(scores), len(shallow))
 	}
+
 	maxDifference := 0.0
 	for i := range scores {
 		maxDifference = max(maxDifference, math.Abs(scores[i]-shallow[i].Score))
 	}
+
 	m = m.Against(millis)
 	speedup := millis / median
 	return append(out, m,
-		measure.Measure{Name: "search/adult/times faster than sliceline", Value: speedup, Note: "sliceline from PyPI on the same errors, depth 3, in the same run"}.WithGoal(speedup >= 50, ">= 50"),
-		measure.Measure{Name: "search/adult/largest difference of scores", Value: maxDifference}.WithGoal(maxDifference <= 1e-9, "<= 1e-9")), nil
+		measure.Measure{
+			Name:  "search/adult/times faster than sliceline",
+			Value: speedup,
+			Note:  "sliceline from PyPI on the same errors, depth 3, in the same run",
+		}.WithGoal(speedup >= 50, ">= 50"),
+		measure.Measure{
+			Name:  "search/adult/largest difference of scores",
+			Value: maxDifference,
+		}.WithGoal(maxDifference <= 1e-9, "<= 1e-9")), nil
 }
 
 // runPeer writes the table for the sliceline script in bench/peers, runs it, and returns its scores and milliseconds.
-func runPeer(ctx context.Context, o *options, rows *loop.Rows, objective loop.Objective) (scores []float64, millis float64, err error) {
+func runPeer(
+	ctx context.Context, o *options, rows *loop.Rows, objective loop.Objective,
+) (scores []float64, millis float64, err error) {
 	file, err := os.CreateTemp("", "adult-*.csv")
 	if err != nil {
 		return nil, 0, err
 	}
 	defer func() { err = errors.Join(err, os.Remove(file.Name())) }()
+
 	if err := errors.Join(file.Close(), writeCodes(file.Name(), rows)); err != nil {
 		return nil, 0, err
 	}
 	output, err := o.runScript(ctx, "bench/peers/sliceline_peer.py", file.Name(),
-		fmt.Sprint(objective.Alpha), fmt.Sprint(objective.Support), fmt.Sprint(objective.Top), fmt.Sprint(objective.Depth))
+		fmt.Sprint(objective.Alpha), fmt.Sprint(objective.Support),
+		fmt.Sprint(objective.Top), fmt.Sprint(objective.Depth))
 	if err != nil {
 		return nil, 0, err
 	}
+
 	for _, word := range strings.Fields(output) {
 		x, err := strconv.ParseFloat(word, 64)
 		if err != nil {
@@ -265,6 +337,7 @@ func runPeer(ctx context.Context, o *options, rows *loop.Rows, objective loop.Ob
 		}
 		scores = append(scores, x)
 	}
+
 	if len(scores) == 0 {
 		return nil, 0, errors.New("bench/peers/sliceline_peer.py printed nothing")
 	}
@@ -277,10 +350,12 @@ func readAdult(path string) (*loop.Rows, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	r, err := binnedRows(table)
 	if err != nil {
 		return nil, err
 	}
+
 	label := incomeLabels(table)
 	r.Error = make([]float64, len(table))
 	for i, probability := range fitLogistic(r, label) {

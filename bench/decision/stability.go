@@ -33,6 +33,7 @@ func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error)
 			}
 		}
 	}
+
 	campaigns, err := o.campaigns(ctx, wanted)
 	if err != nil {
 		return nil, err
@@ -41,6 +42,7 @@ func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, world := range o.worlds {
 		for _, strategy := range o.comparedStrategies()[1:] {
 			for _, null := range []bool{false, true} {
@@ -48,20 +50,34 @@ func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error)
 				if len(found) == 0 {
 					continue
 				}
+
 				name := fmt.Sprintf("stability/%s/%s", world, strategy)
 				if null {
 					name = fmt.Sprintf("stability/%s-null/%s", world, strategy)
 				}
+
 				m, lower, upper := measure.Interval(mapCampaigns(found, (*campaign).meanMove))
-				move := measure.Measure{Name: name + "/move", Value: m, Unit: "total variation", Seeds: o.seedList(),
-					Note: "mean distance between the mixtures of consecutive rounds"}.Within(lower, upper)
+				move := measure.Measure{
+					Name:  name + "/move",
+					Value: m,
+					Unit:  "total variation",
+					Seeds: o.seedList(),
+					Note:  "mean distance between the mixtures of consecutive rounds",
+				}.Within(lower, upper)
+
 				m, lower, upper = measure.Interval(mapCampaigns(found, (*campaign).oscillation))
-				out = append(out, move, measure.Measure{Name: name + "/oscillation", Value: m, Unit: "index", Seeds: o.seedList(),
-					Note: "0 for a steady trend, .29 for a random walk, 1 for two alternating mixtures"}.
+				out = append(out, move, measure.Measure{
+					Name:  name + "/oscillation",
+					Value: m,
+					Unit:  "index",
+					Seeds: o.seedList(),
+					Note:  "0 for a steady trend, .29 for a random walk, 1 for two alternating mixtures",
+				}.
 					Within(lower, upper))
 			}
 		}
 	}
+
 	return out, nil
 }
 
@@ -73,16 +89,19 @@ func (o *options) noise(ctx context.Context) ([]measure.Measure, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		for _, strategy := range o.comparedStrategies()[1:] {
 			var moves []float64
 			for _, seed := range o.seedList() {
 				if err := ctx.Err(); err != nil {
 					return nil, err
 				}
+
 				rounds, err := chain{world: w, strategy: strategy, seed: seed, flat: true}.rounds(noiseRounds)
 				if err != nil {
 					return nil, err
 				}
+
 				move := 0.0
 				for i := range rounds[1:] {
 					tv, err := w.variation(rounds[i+1], rounds[i])
@@ -93,16 +112,24 @@ func (o *options) noise(ctx context.Context) ([]measure.Measure, error) {
 				}
 				moves = append(moves, move)
 			}
+
 			m, lower, upper := measure.Interval(moves)
-			noise := measure.Measure{Name: fmt.Sprintf("stability/%s/%s/noise", name, strategy), Value: m, Unit: "total variation", Seeds: o.seedList(),
-				Note: "mean distance between consecutive mixtures when failures do not depend on the scenario"}.Within(lower, upper)
+			noise := measure.Measure{
+				Name:  fmt.Sprintf("stability/%s/%s/noise", name, strategy),
+				Value: m,
+				Unit:  "total variation",
+				Seeds: o.seedList(),
+				Note:  "mean distance between consecutive mixtures when failures do not depend on the scenario",
+			}.Within(lower, upper)
 			if strategy == loop.StrategyHone {
 				noise = noise.WithGoal(m <= maxNoiseVariation, "<= %v", maxNoiseVariation)
 			}
+
 			out = append(out, noise)
 			fmt.Fprintf(o.log, "stability: noise, world %s, strategy %s: %.3f\n", name, strategy, m)
 		}
 	}
+
 	return out, nil
 }
 
@@ -113,10 +140,12 @@ func (w *world) variation(a, b *loop.Round) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	q, err := loop.NewSampler(w.space, b)
 	if err != nil {
 		return 0, err
 	}
+
 	var drawn [][]loop.Code
 	for i := range a.Components {
 		for index := range a.Components[i].Quota {
@@ -149,7 +178,8 @@ func (c *campaign) meanMove() float64 {
 // TV(q_t+1, q_t+2)). By the triangle inequality it lies in [0, 1], up to estimation error. It is 0 for a constant
 // mixture.
 func (c *campaign) oscillation() float64 {
-	pathLength, directDistance := 0.0, 0.0
+	pathLength := 0.0
+	directDistance := 0.0
 	for i := 2; i < len(c.Points); i++ {
 		pathLength += c.Points[i-1].Move + c.Points[i].Move
 		directDistance += c.Points[i].Turn

@@ -30,12 +30,14 @@ func openStore(path string) (*store, error) {
 		return nil, err
 	}
 	defer file.Close()
+
 	scanner := bufio.NewScanner(file)
 	scanner.Buffer(nil, 1<<20)
 	for scanner.Scan() {
 		c := &campaign{}
 		if err := json.Unmarshal(scanner.Bytes(), c); err != nil || len(c.Points) == 0 {
-			return nil, fmt.Errorf("%s: line %d is not a campaign; delete the line to run it again", path, len(s.done)+1)
+			return nil, fmt.Errorf("%s: line %d is not a campaign; delete the line to run it again",
+				path, len(s.done)+1)
 		}
 		s.done = append(s.done, c)
 	}
@@ -67,37 +69,47 @@ func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaign
 	if err != nil {
 		return nil, err
 	}
+
 	var missing []settings
 	for _, w := range wanted {
 		if s.find(w) == nil {
 			missing = append(missing, w)
 		}
 	}
+
 	var lock sync.Mutex
-	finished, start := 0, time.Now()
+	finished := 0
+	start := time.Now()
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(o.concurrency)
+
 	for _, w := range missing {
 		group.Go(func() error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
+
 			c, err := o.campaign(ctx, w)
 			if err != nil {
 				return fmt.Errorf("world %s, strategy %s, seed %d: %w", w.World, w.Strategy, w.Seed, err)
 			}
+
 			lock.Lock()
 			defer lock.Unlock()
+
 			finished++
 			remaining := time.Since(start) / time.Duration(finished) * time.Duration(len(missing)-finished)
 			fmt.Fprintf(o.log, "campaign %d of %d: %s, worst slice %.3f, mean %.4f, %.0f s; about %s left\n",
-				finished, len(missing), w.title(), c.last().worst(), c.last().Mean, c.Seconds, remaining.Round(time.Second))
+				finished, len(missing), w.title(), c.last().worst(),
+				c.last().Mean, c.Seconds, remaining.Round(time.Second))
 			return s.add(c)
 		})
 	}
+
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
+
 	out := make([]*campaign, len(wanted))
 	for i, w := range wanted {
 		out[i] = s.find(w)
@@ -124,10 +136,12 @@ func (o *options) campaign(ctx context.Context, w settings) (*campaign, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	testSet, err := world.testSet(w.Seed)
 	if err != nil {
 		return nil, fmt.Errorf("exam: %w", err)
 	}
+
 	a := &arm{settings: w, world: world, testSet: testSet}
 	if o.explain {
 		a.log = o.log
@@ -136,6 +150,7 @@ func (o *options) campaign(ctx context.Context, w settings) (*campaign, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c.Seconds = time.Since(start).Seconds()
 	return c, nil
 }

@@ -19,45 +19,64 @@ func (unseen) name() string { return "unseen" }
 func (unseen) run(ctx context.Context, o *options) (out []measure.Measure, err error) {
 	seeds := o.seedList()
 	halfSeeds := seeds[:max(min(2, len(seeds)), len(seeds)/2)]
+
 	// run keeps its first error in err, and does nothing after that.
 	run := func(world, strategy string, seeds []uint64, null bool, temper float64) []*campaign {
 		var wanted []settings
 		for _, seed := range seeds {
 			s := o.settings(world, strategy, seed, null)
-			s.Evaluation, s.Temper = 0, temper
+			s.Evaluation = 0
+			s.Temper = temper
 			wanted = append(wanted, s)
 		}
+
 		var campaigns []*campaign
 		if err == nil {
 			campaigns, err = o.campaigns(ctx, wanted)
 		}
 		return campaigns
 	}
+
 	for _, name := range o.worlds {
 		uniform := run(name, loop.StrategyUniform, seeds, false, shapes.Temper)
-		compared := []comparison{{name: "unseen/" + name + "/hone", seeds: seeds, treatment: run(name, loop.StrategyHone, seeds, false, shapes.Temper)}}
+		compared := []comparison{{
+			name:      "unseen/" + name + "/hone",
+			seeds:     seeds,
+			treatment: run(name, loop.StrategyHone, seeds, false, shapes.Temper),
+		}}
+
 		for _, temper := range []float64{0, 1} {
-			compared = append(compared, comparison{name: fmt.Sprintf("unseen/%s/hone, weights^%g", name, temper), seeds: halfSeeds,
-				treatment: run(name, loop.StrategyHone, halfSeeds, false, temper)})
+			compared = append(compared, comparison{
+				name:      fmt.Sprintf("unseen/%s/hone, weights^%g", name, temper),
+				seeds:     halfSeeds,
+				treatment: run(name, loop.StrategyHone, halfSeeds, false, temper),
+			})
 		}
-		hone, control := run(name, loop.StrategyHone, halfSeeds, true, shapes.Temper), run(name, loop.StrategyUniform, halfSeeds, true, shapes.Temper)
+
+		hone := run(name, loop.StrategyHone, halfSeeds, true, shapes.Temper)
+		control := run(name, loop.StrategyUniform, halfSeeds, true, shapes.Temper)
 		if err != nil {
 			return nil, err
 		}
+
 		for _, c := range compared {
 			c.uniform = uniform[:len(c.treatment)]
 			toTarget := c.samplesToTarget(false)
 			if c.treatment[0].Temper == shapes.Temper {
-				toTarget = toTarget.WithGoal(*toTarget.Ratio <= .25 && toTarget.Bound != measure.AtLeast && toTarget.Bound != measure.Unbounded, "ratio <= 1/4")
+				toTarget = toTarget.WithGoal(*toTarget.Ratio <= .25 && toTarget.Bound != measure.AtLeast &&
+					toTarget.Bound != measure.Unbounded, "ratio <= 1/4")
 			}
 			for _, m := range []measure.Measure{c.worst(), c.accuracyLost(), toTarget} {
 				m.Seeds = c.seeds
 				out = append(out, m)
 			}
 		}
+
 		null := nullWorldLoss("unseen/"+name, halfSeeds, hone, control)
-		null.Goal, null.Met = "", nil
+		null.Goal = ""
+		null.Met = nil
 		out = append(out, null)
 	}
+
 	return out, nil
 }

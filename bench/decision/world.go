@@ -65,11 +65,14 @@ func shapesWorld(null bool) (*world, error) {
 	return w, nil
 }
 
-func emptyWorld(name string, document []byte, learnable []map[string]string, unlearnable map[string]string) (*world, error) {
+func emptyWorld(
+	name string, document []byte, learnable []map[string]string, unlearnable map[string]string,
+) (*world, error) {
 	space, err := spec.ParseSpace(document)
 	if err != nil {
 		return nil, err
 	}
+
 	space.Version = 1
 	w := &world{name: name, space: &space}
 	for _, named := range learnable {
@@ -79,6 +82,7 @@ func emptyWorld(name string, document []byte, learnable []map[string]string, unl
 		}
 		w.learnable = append(w.learnable, slice)
 	}
+
 	w.unlearnable, err = spec.SliceOf(w.space, unlearnable)
 	return w, err
 }
@@ -99,20 +103,35 @@ func (w *world) generate(round *loop.Round, domain loop.Domain, emit func(genera
 	if err != nil {
 		return err
 	}
+
 	for i := range round.Components {
 		c := &round.Components[i]
 		if c.Domain != domain {
 			continue
 		}
+
 		for index := range c.Quota {
 			scenario, err := sampler.Scenario(domain, c.Number, index)
 			if err != nil {
 				return err
 			}
-			s := generatedSample{component: c, codes: scenario.Codes, weight: sampler.Weight(domain, c.Number, scenario.Codes)}
+
+			s := generatedSample{
+				component: c,
+				codes:     scenario.Codes,
+				weight:    sampler.Weight(domain, c.Number, scenario.Codes),
+			}
+
 			for attempt := range loop.DefaultMaxAttempts {
-				name := loop.Name{Domain: domain, Round: round.Number, Component: c.Number, Index: index, Attempt: attempt}
-				if s.picture, s.class, err = w.draw(s.codes, loop.SampleSeed(round.Seed, name)); err != nil {
+				name := loop.Name{
+					Domain:    domain,
+					Round:     round.Number,
+					Component: c.Number,
+					Index:     index,
+					Attempt:   attempt,
+				}
+				s.picture, s.class, err = w.draw(s.codes, loop.SampleSeed(round.Seed, name))
+				if err != nil {
 					return err
 				}
 				if !blank(&s.picture) {
@@ -122,6 +141,7 @@ func (w *world) generate(round *loop.Round, domain loop.Domain, emit func(genera
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -147,13 +167,22 @@ func (w *world) testSet(seed uint64) (*shapes.Exam, error) {
 	for _, slice := range w.learnable {
 		plan.Pinned = append(plan.Pinned, loop.Pinned{Slice: slice, Count: testSetPerSlice})
 	}
+
 	policy := loop.DefaultPolicy()
-	policy.Name, policy.Version = "exam", 1
-	round, err := loop.Decide(w.space, &policy, nil, nil, loop.Budget{Campaign: "exam", Number: 1, Evaluation: plan}, seed+shapes.ExamSeed)
+	policy.Name = "exam"
+	policy.Version = 1
+	round, err := loop.Decide(w.space, &policy, nil, nil, loop.Budget{
+		Campaign:   "exam",
+		Number:     1,
+		Evaluation: plan,
+	}, seed+shapes.ExamSeed)
 	if err != nil {
 		return nil, err
 	}
+
 	testSet := &shapes.Exam{}
-	err = w.generate(&round, loop.Evaluation, func(s generatedSample) { testSet.Add(s.component.Number, &s.picture, s.class) })
+	err = w.generate(&round, loop.Evaluation, func(s generatedSample) {
+		testSet.Add(s.component.Number, &s.picture, s.class)
+	})
 	return testSet, err
 }

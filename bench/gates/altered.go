@@ -41,15 +41,24 @@ func imageSources(o *options) (all []*imageSource, err error) {
 			fmt.Fprintf(o.log, "skipping %s: --%s-images is not given\n", name, name)
 			continue
 		}
-		d := &imageSource{divisor: o.orQuick(1, 10), random: rand.New(rand.NewPCG(o.seed, 31)), encoder: png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}}
-		if d.realSet, err = idxSet(file); err != nil {
+
+		d := &imageSource{
+			divisor: o.orQuick(1, 10),
+			random:  rand.New(rand.NewPCG(o.seed, 31)),
+			encoder: png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)},
+		}
+		d.realSet, err = idxSet(file)
+		if err != nil {
 			return nil, fmt.Errorf("--%s-images: %w", name, err)
 		}
-		if d.name = name; d.count < d.scaled(60_000) {
+
+		d.name = name
+		if d.count < d.scaled(60_000) {
 			return nil, fmt.Errorf("--%s-images has %d images: give the training set", name, d.count)
 		}
 		all = append(all, d)
 	}
+
 	return all, nil
 }
 
@@ -80,11 +89,14 @@ type alteration func(at func(x, y float64) float64, x, y float64) float64
 func (c labelledImage) altered(alter alteration) labelledImage {
 	from := c.Gray
 	at := func(x, y float64) float64 {
-		left, top := math.Floor(x), math.Floor(y)
+		left := math.Floor(x)
+		top := math.Floor(y)
 		level := func(dx, dy int) float64 { return float64(from.GrayAt(int(left)+dx, int(top)+dy).Y) }
-		u, v := x-left, y-top
+		u := x - left
+		v := y - top
 		return (1-v)*((1-u)*level(0, 0)+u*level(1, 0)) + v*((1-u)*level(0, 1)+u*level(1, 1))
 	}
+
 	c.Gray = image.NewGray(from.Rect)
 	for i := range c.Pix {
 		c.Pix[i] = uint8(min(255, max(0, math.Round(alter(at, float64(i%c.Stride), float64(i/c.Stride))))))
@@ -123,8 +135,15 @@ var sliceNames = []string{"plain", "dark", "tilted"}
 
 // takeSlice takes n images and alters them to belong to a slice.
 func (d *imageSource) takeSlice(n, slice int) []labelledImage {
-	change := []func(labelledImage) labelledImage{func(c labelledImage) labelledImage { return c }, d.noisy(0.15, 2), d.rotated(20, 40)}[slice]
-	return mapImages(d.take(n), func(c labelledImage) labelledImage { c.slice = loop.Code(slice); return change(c) })
+	change := []func(labelledImage) labelledImage{
+		func(c labelledImage) labelledImage { return c },
+		d.noisy(0.15, 2),
+		d.rotated(20, 40),
+	}[slice]
+	return mapImages(d.take(n), func(c labelledImage) labelledImage {
+		c.slice = loop.Code(slice)
+		return change(c)
+	})
 }
 
 // imageSpace has the factors class and slice.
@@ -144,8 +163,11 @@ func (d *imageSource) samples(images []labelledImage) []*gate.Sample {
 	for i, c := range images {
 		var b bytes.Buffer
 		d.err = errors.Join(d.err, d.encoder.Encode(&b, c.Gray))
-		samples[i] = &gate.Sample{Space: imageSpace, Members: []loop.Member{{Ext: "image.png", Bytes: b.Bytes()}},
-			Scenario: loop.Scenario{Codes: []loop.Code{c.class, c.slice}, Fractions: []uint32{0, 0}}}
+		samples[i] = &gate.Sample{
+			Space:    imageSpace,
+			Members:  []loop.Member{{Ext: "image.png", Bytes: b.Bytes()}},
+			Scenario: loop.Scenario{Codes: []loop.Code{c.class, c.slice}, Fractions: []uint32{0, 0}},
+		}
 	}
 	return samples
 }
@@ -158,32 +180,45 @@ type calibratedGate struct {
 }
 
 // loadGate loads a gate whose dataset parameters are the keys of datasets.
-func loadGate(ctx context.Context, name string, datasets gate.MemoryReferences, parameters map[string]any) (*calibratedGate, error) {
+func loadGate(
+	ctx context.Context, name string, datasets gate.MemoryReferences, parameters map[string]any,
+) (*calibratedGate, error) {
 	setup := loop.GateSetup{References: map[string]loop.Reference{}}
 	for parameter, samples := range datasets {
-		parameters[parameter], setup.References[parameter] = parameter, loop.Reference{Dataset: parameter, Version: 1, Samples: uint64(len(samples))}
+		parameters[parameter] = parameter
+		setup.References[parameter] = loop.Reference{Dataset: parameter, Version: 1, Samples: uint64(len(samples))}
 	}
+
 	var err error
-	if setup.Parameters, err = json.Marshal(parameters); err != nil {
+	setup.Parameters, err = json.Marshal(parameters)
+	if err != nil {
 		return nil, err
 	}
-	g := &calibratedGate{stage: gate.New(gate.Options{References: datasets}), gating: &loop.Gating{Setups: loop.GateSetups{name: setup}, FalseRejections: 0.01}}
+
+	g := &calibratedGate{
+		stage:  gate.New(gate.Options{References: datasets}),
+		gating: &loop.Gating{Setups: loop.GateSetups{name: setup}, FalseRejections: 0.01},
+	}
 	loaded, err := g.stage.Load(ctx, imageSpace, []string{name}, g.gating)
 	if err != nil {
 		g.stage.Close()
 		return nil, err
 	}
+
 	g.Gate = loaded.Gates[0]
 	return g, nil
 }
 
 // judge returns the samples that pass, and the percentages that are rejected, and rejected or marked as suspect.
-func (g *calibratedGate) judge(ctx context.Context, samples []*gate.Sample) (passed []*gate.Sample, rejected, flagged float64, err error) {
+func (g *calibratedGate) judge(
+	ctx context.Context, samples []*gate.Sample,
+) (passed []*gate.Sample, rejected, flagged float64, err error) {
 	for _, s := range samples {
 		ok, _, scores, err := g.Judge(ctx, s)
 		if err != nil {
 			return nil, 0, 0, err
 		}
+
 		if !ok {
 			rejected++
 		} else {
@@ -193,6 +228,7 @@ func (g *calibratedGate) judge(ctx context.Context, samples []*gate.Sample) (pas
 			flagged++
 		}
 	}
+
 	return passed, 100 * rejected / float64(len(samples)), 100 * flagged / float64(len(samples)), nil
 }
 
@@ -202,19 +238,25 @@ type group struct {
 	samples []*gate.Sample
 }
 
-// baselines writes groups of samples as files, and returns, by method and group, the percentage that other tools reject.
-func (o *options) baselines(ctx context.Context, part, set string, groups []group) (rejected map[string]map[string]float64, err error) {
+// baselines writes groups of samples as files, and returns, by method and group, the percentage that other tools
+// reject.
+func (o *options) baselines(
+	ctx context.Context, part, set string, groups []group,
+) (rejected map[string]map[string]float64, err error) {
 	dir := filepath.Join(o.dir, set)
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
 	}
+
 	for _, g := range groups {
 		for i, s := range g.samples {
-			if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", g.name, i)), s.Members[0].Bytes, 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", g.name, i)),
+				s.Members[0].Bytes, 0o600); err != nil {
 				return nil, err
 			}
 		}
 	}
+
 	err = o.python(ctx, neighboursScript, &rejected, part, dir)
 	return rejected, err
 }

@@ -64,10 +64,12 @@ func (o *options) withCluster(ctx context.Context, hone string, use func(c *clus
 	if err != nil {
 		return fmt.Errorf("the generator and the gate need python3: %w", err)
 	}
+
 	dir, err := os.MkdirTemp(o.dir, "cluster-")
 	if err != nil {
 		return err
 	}
+
 	c := &cluster{hone: hone, python: string(python), dir: dir, lake: filepath.Join(dir, "lake")}
 	defer func() {
 		for _, p := range slices.Backward(c.processes) {
@@ -80,6 +82,7 @@ func (o *options) withCluster(ctx context.Context, hone string, use func(c *clus
 		}
 		err = errors.Join(err, os.RemoveAll(dir))
 	}()
+
 	if err := os.WriteFile(filepath.Join(dir, "programs.py"), programs, 0o600); err != nil {
 		return err
 	}
@@ -88,22 +91,33 @@ func (o *options) withCluster(ctx context.Context, hone string, use func(c *clus
 
 // program returns the command of a program in programs.py.
 func (c *cluster) program(name string, args ...any) string {
-	return fmt.Sprintf("%s='%s' -S '%s' %[1]s %[4]s", name, c.python, filepath.Join(c.dir, "programs.py"), strings.TrimSpace(fmt.Sprintln(args...)))
+	return fmt.Sprintf("%s='%s' -S '%s' %[1]s %[4]s",
+		name, c.python, filepath.Join(c.dir, "programs.py"), strings.TrimSpace(fmt.Sprintln(args...)))
 }
 
 // start starts a process without the caller's settings for AWS and Hone.
 func (c *cluster) start(name string, environment []string, command ...string) (*process, error) {
-	p := &process{Cmd: exec.Command(command[0], command[1:]...), log: filepath.Join(c.dir, name+".log"), exited: make(chan struct{})}
+	p := &process{
+		Cmd:    exec.Command(command[0], command[1:]...),
+		log:    filepath.Join(c.dir, name+".log"),
+		exited: make(chan struct{}),
+	}
 	log, err := os.Create(p.log)
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
-	p.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "AWS_") || strings.HasPrefix(v, "HONE_") })
-	p.Env, p.Stdout, p.Stderr = append(p.Env, environment...), log, log
+
+	p.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "AWS_") || strings.HasPrefix(v, "HONE_")
+	})
+	p.Env = append(p.Env, environment...)
+	p.Stdout = log
+	p.Stderr = log
 	if err := p.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
+
 	go func() {
 		_ = p.Wait() // the log says why
 		close(p.exited)
@@ -113,9 +127,12 @@ func (c *cluster) start(name string, environment []string, command ...string) (*
 }
 
 // waitUntil polls a condition. It fails if a process of the cluster ends.
-func (c *cluster) waitUntil(ctx context.Context, description string, interval time.Duration, condition func() bool) error {
+func (c *cluster) waitUntil(
+	ctx context.Context, description string, interval time.Duration, condition func() bool,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	for !condition() {
 		for _, p := range c.processes {
 			if errors.Is(p.Process.Signal(syscall.Signal(0)), os.ErrProcessDone) {
@@ -155,15 +172,26 @@ func (c *cluster) useBucket(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	files := filepath.Join(c.dir, "s3")
 	if err := os.MkdirAll(filepath.Join(files, "hone"), 0o750); err != nil {
 		return err
 	}
-	if _, err := c.start("s3", nil, s3Tool, "versitygw", "--port", address, "--access", "hone", "--secret", "hone-secret", "--quiet", "posix", files); err != nil {
+	if _, err := c.start("s3", nil, s3Tool, "versitygw", "--port", address, "--access",
+		"hone", "--secret", "hone-secret", "--quiet", "posix", files); err != nil {
 		return err
 	}
-	c.lake, c.credentials = "s3://hone", []string{"AWS_ENDPOINT_URL=http://" + address, "AWS_ACCESS_KEY_ID=hone", "AWS_SECRET_ACCESS_KEY=hone-secret",
-		"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull}
+
+	c.lake = "s3://hone"
+	c.credentials = []string{
+		"AWS_ENDPOINT_URL=http://" + address,
+		"AWS_ACCESS_KEY_ID=hone",
+		"AWS_SECRET_ACCESS_KEY=hone-secret",
+		"AWS_EC2_METADATA_DISABLED=true",
+		"AWS_CONFIG_FILE=" + os.DevNull,
+		"AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull,
+	}
+
 	return c.waitUntil(ctx, "the S3 server", 50*time.Millisecond, func() bool {
 		conn, err := net.Dial("tcp", address)
 		return err == nil && conn.Close() == nil
@@ -172,13 +200,19 @@ func (c *cluster) useBucket(ctx context.Context) error {
 
 // serve starts the server, and defines a space and a policy.
 func (c *cluster) serve(ctx context.Context, flags ...string) (err error) {
-	if c.address, err = freeAddress(); err != nil {
+	c.address, err = freeAddress()
+	if err != nil {
 		return err
 	}
-	command := []string{c.hone, "serve", "--listen", c.address, "--data", filepath.Join(c.dir, "server"), "--lake", c.lake}
-	if c.leader, err = c.start("server", c.credentials, append(command, flags...)...); err != nil {
+
+	command := []string{
+		c.hone, "serve", "--listen", c.address, "--data", filepath.Join(c.dir, "server"), "--lake", c.lake,
+	}
+	c.leader, err = c.start("server", c.credentials, append(command, flags...)...)
+	if err != nil {
 		return err
 	}
+
 	c.client = api.New(c.address)
 	c.client.Patience = 0
 	if err := c.waitUntil(ctx, "the server", 50*time.Millisecond, func() bool {
@@ -187,8 +221,11 @@ func (c *cluster) serve(ctx context.Context, flags ...string) (err error) {
 	}); err != nil {
 		return err
 	}
+
 	c.client = api.New(c.address)
-	if _, err = c.client.PutSpace(ctx, []byte("{name: lab, factors: [{name: light, kind: categorical, levels: {low: 0.5, high: 0.5}}]}")); err == nil {
+	_, err = c.client.PutSpace(ctx,
+		[]byte("{name: lab, factors: [{name: light, kind: categorical, levels: {low: 0.5, high: 0.5}}]}"))
+	if err == nil {
 		_, err = c.client.PutPolicy(ctx, []byte("{name: plain, strategy: uniform}"), api.Because{})
 	}
 	return err
@@ -196,7 +233,8 @@ func (c *cluster) serve(ctx context.Context, flags ...string) (err error) {
 
 // startWorker starts a worker whose generator makes images of side x side pixels.
 func (c *cluster) startWorker(name string, side int) error {
-	_, err := c.start(name, nil, c.hone, "work", "--server", c.address, "--name", name, "--data", filepath.Join(c.dir, name), "--generator-cmd", c.program("noise", side))
+	_, err := c.start(name, nil, c.hone, "work", "--server", c.address, "--name", name,
+		"--data", filepath.Join(c.dir, name), "--generator-cmd", c.program("noise", side))
 	return err
 }
 
@@ -207,11 +245,15 @@ const gateMachines = 2
 func (c *cluster) startPool(ctx context.Context, slotsEach int, flags ...string) error {
 	for i := range gateMachines {
 		name := fmt.Sprint("gates-", i)
-		command := []string{c.hone, "gate", "work", "--server", c.address, "--name", name, "--data", filepath.Join(c.dir, name), "--lake", c.lake, "--slots", strconv.Itoa(slotsEach)}
+		command := []string{
+			c.hone, "gate", "work", "--server", c.address, "--name", name, "--data", filepath.Join(c.dir,
+				name), "--lake", c.lake, "--slots", strconv.Itoa(slotsEach),
+		}
 		if _, err := c.start(name, c.credentials, append(command, flags...)...); err != nil {
 			return err
 		}
 	}
+
 	return c.waitUntil(ctx, "the gate machines", 50*time.Millisecond, func() bool {
 		list, err := c.client.GateList(ctx)
 		return err == nil && len(list.Pool.Machines) == gateMachines
@@ -219,7 +261,9 @@ func (c *cluster) startPool(ctx context.Context, slotsEach int, flags ...string)
 }
 
 func (c *cluster) create(ctx context.Context, name string, samples, unit int, gates string) error {
-	_, err := c.client.CreateCampaign(ctx, fmt.Appendf(nil, "{name: %s, space: lab, policy: plain, generator: noise, samples: %d, unit_size: %d, gates: [%s]}", name, samples, unit, gates))
+	_, err := c.client.CreateCampaign(ctx, fmt.Appendf(nil,
+		"{name: %s, space: lab, policy: plain, generator: noise, samples: %d, unit_size: %d, gates: [%s]}",
+		name, samples, unit, gates))
 	return err
 }
 
@@ -249,12 +293,14 @@ func (p *process) usage() (u usage, err error) {
 	if err != nil {
 		return u, fmt.Errorf("this part needs Linux: %w", err)
 	}
+
 	// The program's name, in parentheses, may contain spaces.
 	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 	var user, system time.Duration
 	if _, err := fmt.Sscan(fields[11]+" "+fields[12], &user, &system); err != nil {
 		return u, err
 	}
+
 	u.cpu = (user + system) * time.Second / 100
 	counters, err := os.ReadFile(proc + "/io")
 	if err == nil {

@@ -22,7 +22,15 @@ type part struct {
 
 // parts are run in this order.
 var parts = []part{
-	{name: "bytes", run: leaderBytes, flags: []cli.Flag{&cli.IntFlag{Name: "large-samples", Usage: "bytes: the `NUMBER` of 400 KB samples in each campaign", Value: 2000}}},
+	{
+		name: "bytes",
+		run:  leaderBytes,
+		flags: []cli.Flag{&cli.IntFlag{
+			Name:  "large-samples",
+			Usage: "bytes: the `NUMBER` of 400 KB samples in each campaign",
+			Value: 2000,
+		}},
+	},
 	{name: "slots", run: slots},
 	{name: "decode", run: decode},
 	recallPart,
@@ -68,32 +76,44 @@ func Command(write func(w io.Writer, output string, measures []Measure) error) *
 	var names []string
 	var flags []cli.Flag
 	for _, p := range parts {
-		names, flags = append(names, p.name), append(flags, p.flags...)
+		names = append(names, p.name)
+		flags = append(flags, p.flags...)
 	}
+
 	return &cli.Command{
 		Name:      "gates",
 		Usage:     "measure the speed and the accuracy of the quality gates",
 		UsageText: "bench gates --part decode\nbench gates --part recall --seed 2 --output json",
 		Flags: append([]cli.Flag{
-			&cli.StringSliceFlag{Name: "part", Usage: "a `PART` to run, repeatable: " + strings.Join(names, ", ") + " (default: all)"},
+			&cli.StringSliceFlag{
+				Name:  "part",
+				Usage: "a `PART` to run, repeatable: " + strings.Join(names, ", ") + " (default: all)",
+			},
 			&cli.StringFlag{Name: "output", Usage: "the `FORMAT`: table or json", Value: "table"},
 			&cli.Uint64Flag{Name: "seed", Usage: "the seed of images and planted faults", Value: 1},
 			&cli.StringFlag{Name: "hone", Usage: "the hone `PROGRAM` to measure (default: build it)"},
-			&cli.StringFlag{Name: "python", Usage: "a Python `PROGRAM` with the packages of bench/gates/requirements.txt (default: install them into a cached environment)"},
+			&cli.StringFlag{
+				Name:  "python",
+				Usage: "a Python `PROGRAM` with the packages of bench/gates/requirements.txt (default: install them into a cached environment)",
+			},
 		}, flags...),
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {
 				return fmt.Errorf("gates takes no argument, got %q", c.Args().First())
 			}
-			output, chosen := c.String("output"), c.StringSlice("part")
+
+			output := c.String("output")
+			chosen := c.StringSlice("part")
 			if output != "table" && output != "json" {
 				return fmt.Errorf("--output %q: table or json", output)
 			}
+
 			for _, name := range chosen {
 				if !slices.Contains(names, name) {
 					return fmt.Errorf("--part %q: one of %s", name, strings.Join(names, ", "))
 				}
 			}
+
 			for _, p := range parts {
 				if len(chosen) > 0 && !slices.Contains(chosen, p.name) {
 					continue

@@ -24,16 +24,20 @@ var decodeScript string
 // decode compares the CPU time of the built-in gates with the time that Pillow takes to decode the same file.
 // Hone and Pillow take turns, and the medians are reported.
 func decode(ctx context.Context, o *options) ([]Measure, error) {
-	runs, times := o.orQuick(5, 1), o.orQuick(30, 1)
+	runs := o.orQuick(5, 1)
+	times := o.orQuick(30, 1)
 	if err := o.python(ctx, decodeScript, nil, "write", o.dir); err != nil {
 		return nil, err
 	}
+
 	stage := gate.New(gate.Options{Gates: gate.BuiltIn()})
 	defer stage.Close()
+
 	all, err := stage.Load(ctx, &loop.Space{}, []string{"format", "blank", "labels", "artifacts"}, nil)
 	if err != nil {
 		return nil, err
 	}
+
 	var measures []Measure
 	for _, name := range []string{"rgb", "rgba", "grey16"} {
 		file := filepath.Join(o.dir, name+".png")
@@ -41,6 +45,7 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		calls := []struct {
 			name     string
 			call     func() error
@@ -48,14 +53,22 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 		}{
 			{name: "format+blank", call: func() error { return passGates(ctx, all.Gates[:2], content) }},
 			{name: "format+blank+labels+artifacts", call: func() error { return passGates(ctx, all.Gates, content) }},
-			{name: "image-png", call: func() error { _, err := png.Decode(bytes.NewReader(content)); return err }},
+			{
+				name: "image-png",
+				call: func() error {
+					_, err := png.Decode(bytes.NewReader(content))
+					return err
+				},
+			},
 		}
+
 		var pillow []float64
 		for range runs {
 			var seconds [1]float64
 			if err := o.python(ctx, decodeScript, &seconds, "measure", strconv.Itoa(times), file); err != nil {
 				return nil, err
 			}
+
 			pillow = append(pillow, 1000*seconds[0])
 			for i := range calls {
 				millis, err := millisPerCall(times, calls[i].call)
@@ -65,18 +78,28 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 				calls[i].readings = append(calls[i].readings, millis)
 			}
 		}
+
 		slices.Sort(pillow)
 		for _, c := range calls {
 			slices.Sort(c.readings)
-			measures = append(measures, Measure{Name: "decode/" + name + "/" + c.name, Value: c.readings[runs/2], Unit: "ms of CPU",
-				Baseline: &pillow[runs/2], Note: fmt.Sprintf("a file of %d KB; the baseline is Pillow", len(content)/1000)})
+			measures = append(measures, Measure{
+				Name:     "decode/" + name + "/" + c.name,
+				Value:    c.readings[runs/2],
+				Unit:     "ms of CPU",
+				Baseline: &pillow[runs/2],
+				Note:     fmt.Sprintf("a file of %d KB; the baseline is Pillow", len(content)/1000),
+			})
 		}
 	}
+
 	return measures, nil
 }
 
 func passGates(ctx context.Context, gates []gate.Gate, content []byte) error {
-	s := &gate.Sample{Members: []loop.Member{{Ext: "image.png", Bytes: content}, {Ext: "label.json", Bytes: []byte(`{"class":1}`)}}}
+	s := &gate.Sample{Members: []loop.Member{
+		{Ext: "image.png", Bytes: content},
+		{Ext: "label.json", Bytes: []byte(`{"class":1}`)},
+	}}
 	for _, g := range gates {
 		ok, reason, _, err := g.Judge(ctx, s)
 		if err != nil {
@@ -96,11 +119,13 @@ func millisPerCall(times int, call func() error) (float64, error) {
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &before); err != nil {
 		return 0, err
 	}
+
 	for range times {
 		if err := call(); err != nil {
 			return 0, err
 		}
 	}
+
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &after); err != nil {
 		return 0, err
 	}

@@ -22,12 +22,26 @@ import (
 //go:embed duplicates.py
 var duplicatesScript string
 
-var duplicatesPart = part{name: "duplicates", run: runDuplicates, flags: []cli.Flag{
-	&cli.StringFlag{Name: "mnist-images", Usage: "duplicates, alignment, privacy: MNIST's `FILE` train-images-idx3-ubyte.gz, with its labels beside it"},
-	&cli.StringFlag{Name: "fashion-images", Usage: "duplicates, alignment, privacy: the same `FILE` of Fashion-MNIST"},
-	&cli.StringFlag{Name: "banking77", Usage: "duplicates, conversations: banking77's `FILE` train.csv"},
-	&cli.IntFlag{Name: "fingerprints", Usage: "duplicates: the `NUMBER` of fingerprints in the large index; 0 skips it", Value: 10_000_000},
-}}
+var duplicatesPart = part{
+	name: "duplicates",
+	run:  runDuplicates,
+	flags: []cli.Flag{
+		&cli.StringFlag{
+			Name:  "mnist-images",
+			Usage: "duplicates, alignment, privacy: MNIST's `FILE` train-images-idx3-ubyte.gz, with its labels beside it",
+		},
+		&cli.StringFlag{
+			Name:  "fashion-images",
+			Usage: "duplicates, alignment, privacy: the same `FILE` of Fashion-MNIST",
+		},
+		&cli.StringFlag{Name: "banking77", Usage: "duplicates, conversations: banking77's `FILE` train.csv"},
+		&cli.IntFlag{
+			Name:  "fingerprints",
+			Usage: "duplicates: the `NUMBER` of fingerprints in the large index; 0 skips it",
+			Value: 10_000_000,
+		},
+	},
+}
 
 // runDuplicates measures recall beside other tools, false rejections at the size of a campaign, and a large index. Sets
 // whose files are not given are skipped.
@@ -36,16 +50,19 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// The script writes the images of the groups kept, valid and one per fault, and runs the other tools on them.
 	args := []string{o.dir, fmt.Sprint(o.seed), fmt.Sprint(o.orQuick(9000, 180))}
 	if file := o.flags.String("fashion-images"); file != "" {
 		args = append(args, file)
 	}
+
 	// baselines holds distances by set, method and group.
 	var baselines map[string]map[string]map[string][]int
 	if err := o.python(ctx, duplicatesScript, &baselines, args...); err != nil {
 		return nil, err
 	}
+
 	var measures []Measure
 	for _, set := range slices.Sorted(maps.Keys(baselines)) {
 		groups, err := g.folder(ctx, filepath.Join(o.dir, set))
@@ -57,16 +74,19 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 			measures = append(measures, falseDuplicates(set, slices.Concat(groups["kept"], groups["valid"]))...)
 		}
 	}
+
 	// Sets without planted copies show the false rejections.
 	sets, err := realSets(o)
 	if err != nil {
 		return measures, err
 	}
+
 	for _, set := range sets {
 		all, err := g.all(ctx, set.count, set.member)
 		if err != nil {
 			return measures, err
 		}
+
 		measures = append(measures, falseDuplicates(set.name, all)...)
 		if set.texts != nil {
 			groups, err := g.editedTexts(ctx, set.texts, rand.New(rand.NewPCG(o.seed, 0)), textMember)
@@ -76,6 +96,7 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 			measures = append(measures, duplicateRecall(set.name, groups, nil)...)
 		}
 	}
+
 	large, err := largeIndex(ctx, o, sets)
 	return append(measures, large...), err
 }
@@ -93,21 +114,26 @@ func loadDuplicates(ctx context.Context) (fingerprinter, error) {
 }
 
 // all returns the fingerprints of n samples of one member each.
-func (g fingerprinter) all(ctx context.Context, n int, member func(i int) (loop.Member, error)) ([]fingerprint.Fingerprint, error) {
+func (g fingerprinter) all(
+	ctx context.Context, n int, member func(i int) (loop.Member, error),
+) ([]fingerprint.Fingerprint, error) {
 	all := make([]fingerprint.Fingerprint, n)
 	for i := range all {
 		m, err := member(i)
 		if err != nil {
 			return nil, err
 		}
+
 		s := &gate.Sample{Members: []loop.Member{m}}
 		if ok, reason, _, err := g.Judge(ctx, s); !ok {
 			return nil, fmt.Errorf("sample %d is rejected: %s %v", i, reason, err) //nolint:errorlint // err may be nil
 		}
-		if all[i], err = fingerprint.Decode(s.Fingerprint()); err != nil {
+		all[i], err = fingerprint.Decode(s.Fingerprint())
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	return all, ctx.Err()
 }
 
@@ -117,6 +143,7 @@ func (g fingerprinter) folder(ctx context.Context, dir string) (map[string][]fin
 	if err != nil {
 		return nil, err
 	}
+
 	all, err := g.all(ctx, len(files), func(i int) (loop.Member, error) {
 		b, err := os.ReadFile(filepath.Join(dir, files[i].Name()))
 		return loop.Member{Ext: "image.png", Bytes: b}, err
@@ -130,26 +157,34 @@ func (g fingerprinter) folder(ctx context.Context, dir string) (map[string][]fin
 }
 
 // editedTexts splits texts into the groups kept and valid, and adds a group of edited copies per fault.
-func (g fingerprinter) editedTexts(ctx context.Context, texts []string, random *rand.Rand, member func(text string) loop.Member) (map[string][]fingerprint.Fingerprint, error) {
+func (g fingerprinter) editedTexts(
+	ctx context.Context, texts []string, random *rand.Rand, member func(text string) loop.Member,
+) (map[string][]fingerprint.Fingerprint, error) {
 	texts = slices.Clone(texts)
 	random.Shuffle(len(texts), func(i, j int) { texts[i], texts[j] = texts[j], texts[i] })
+
 	kept := texts[:len(texts)*7/9]
 	groups := map[string][]string{"kept": kept, "valid": texts[len(kept):]}
 	for _, text := range kept[:min(len(kept), 1000)] {
-		letters, words := []rune(text), strings.Fields(text)
+		letters := []rune(text)
+		words := strings.Fields(text)
 		letters[random.IntN(len(letters))] = 'x'
 		drop := random.IntN(len(words))
 		for fault, edited := range map[string]string{
-			"recased": strings.ToUpper(strings.TrimRight(text, ".?")), "typo": string(letters), "word-added": text + " Thanks",
+			"recased":      strings.ToUpper(strings.TrimRight(text, ".?")),
+			"typo":         string(letters),
+			"word-added":   text + " Thanks",
 			"word-dropped": strings.Join(slices.Delete(words, drop, drop+1), " "),
 		} {
 			groups[fault] = append(groups[fault], edited)
 		}
 	}
+
 	out := map[string][]fingerprint.Fingerprint{}
 	for name, group := range groups {
 		var err error
-		if out[name], err = g.all(ctx, len(group), func(i int) (loop.Member, error) { return member(group[i]), nil }); err != nil {
+		out[name], err = g.all(ctx, len(group), func(i int) (loop.Member, error) { return member(group[i]), nil })
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -159,36 +194,51 @@ func (g fingerprinter) editedTexts(ctx context.Context, texts []string, random *
 // duplicateRecall reports, for each method, the share of each group that it rejects as a duplicate of a kept sample.
 // The group kept is already in the dataset, valid has new samples, and each other group has altered copies of kept
 // ones. Each method gets the largest distance at which it rejects at most 1 % of the valid group, or else its smallest.
-func duplicateRecall(set string, groups map[string][]fingerprint.Fingerprint, baselines map[string]map[string][]int) (measures []Measure) {
+func duplicateRecall(
+	set string, groups map[string][]fingerprint.Fingerprint, baselines map[string]map[string][]int,
+) (measures []Measure) {
 	const maxDistance = 80 // the largest value of the parameter distance
 	var index fingerprint.Index
 	for i := range groups["kept"] {
 		index.Add(&groups["kept"][i], uint64(i))
 	}
-	hone, defaultDistance := map[string][]int{}, 0
+
+	hone := map[string][]int{}
+	defaultDistance := 0
 	for name, group := range groups {
 		for i := 0; name != "kept" && i < len(group); i++ {
-			f, nearest := group[i], maxDistance+1
+			f := group[i]
+			nearest := maxDistance + 1
 			if f.Near {
 				defaultDistance = int(f.Distance)
 			}
-			// Find the distance to the nearest kept sample, by searching below the best distance so far until nothing is found.
+
+			// Find the distance to the nearest kept sample, by searching below the best distance so far until nothing
+			// is found.
 			for found := true; found && nearest > 0; {
 				f.Distance = uint8(nearest - 1)
 				m := index.Search(&f)
-				if found = m.Found; found {
+				found = m.Found
+				if found {
 					nearest = m.Distance
 				}
 			}
 			hone[name] = append(hone[name], nearest)
 		}
 	}
+
 	report := func(method string, distances map[string][]int, threshold int) {
 		for _, group := range slices.Sorted(maps.Keys(distances)) {
-			measures = append(measures, Measure{Name: fmt.Sprintf("duplicates/rejected/%s/%s/%s", set, method, group), Value: percentWithin(distances[group], threshold), Unit: "%",
-				Note: fmt.Sprintf("%d samples against %d, at distance %d", len(distances[group]), len(groups["kept"]), threshold)})
+			measures = append(measures, Measure{
+				Name:  fmt.Sprintf("duplicates/rejected/%s/%s/%s", set, method, group),
+				Value: percentWithin(distances[group], threshold),
+				Unit:  "%",
+				Note: fmt.Sprintf("%d samples against %d, at distance %d",
+					len(distances[group]), len(groups["kept"]), threshold),
+			})
 		}
 	}
+
 	calibrated := func(method string, distances map[string][]int, limit int) {
 		threshold := 0
 		for threshold < limit && percentWithin(distances["valid"], threshold+1) <= 1 {
@@ -196,6 +246,7 @@ func duplicateRecall(set string, groups map[string][]fingerprint.Fingerprint, ba
 		}
 		report(method, distances, threshold)
 	}
+
 	report("hone-default", hone, defaultDistance)
 	calibrated("hone", hone, maxDistance)
 	for _, method := range slices.Sorted(maps.Keys(baselines)) {
@@ -218,12 +269,19 @@ func percentWithin(distances []int, threshold int) float64 {
 // duplicate counts as a false rejection, although real sets have some true ones.
 func falseDuplicates(set string, all []fingerprint.Fingerprint) (measures []Measure) {
 	percent := func(name string, n int) {
-		measures = append(measures, Measure{Name: fmt.Sprintf("duplicates/pass/%s/%s", set, name), Value: 100 * float64(n) / float64(len(all)), Unit: "%",
-			Note: fmt.Sprintf("%d of %d", n, len(all))})
+		measures = append(measures, Measure{
+			Name:  fmt.Sprintf("duplicates/pass/%s/%s", set, name),
+			Value: 100 * float64(n) / float64(len(all)),
+			Unit:  "%",
+			Note:  fmt.Sprintf("%d of %d", n, len(all)),
+		})
 	}
+
 	for _, distance := range []uint8{0, 10, 30, 40} { // 0 stands for the default
 		var index fingerprint.Index
-		near, exact, unhashed := 0, 0, 0
+		near := 0
+		exact := 0
+		unhashed := 0
 		for _, f := range all {
 			if distance > 0 {
 				f.Distance = distance
@@ -231,6 +289,7 @@ func falseDuplicates(set string, all []fingerprint.Fingerprint) (measures []Meas
 			if !f.Near {
 				unhashed++
 			}
+
 			switch m := index.Search(&f); {
 			case m.Exact:
 				exact++
@@ -240,6 +299,7 @@ func falseDuplicates(set string, all []fingerprint.Fingerprint) (measures []Meas
 				index.Add(&f, 0)
 			}
 		}
+
 		if distance > 0 {
 			percent(fmt.Sprint("near-at-", distance), near)
 			continue
@@ -248,5 +308,6 @@ func falseDuplicates(set string, all []fingerprint.Fingerprint) (measures []Meas
 		percent("exact", exact)
 		percent("near", near)
 	}
+
 	return measures
 }

@@ -19,6 +19,7 @@ func runConversations(ctx context.Context, o *options) (measures []Measure, err 
 		fmt.Fprintln(o.log, "skipping conversations: --banking77 is not given")
 		return nil, nil
 	}
+
 	set, err := csvSet(file)
 	if err != nil {
 		return nil, fmt.Errorf("--banking77: %w", err)
@@ -27,14 +28,20 @@ func runConversations(ctx context.Context, o *options) (measures []Measure, err 
 	if err != nil {
 		return nil, err
 	}
+
 	// The prompt has the vocabulary of the questions, which is the hardest case: it is the first 400 of their words.
 	words := strings.Fields(strings.Join(set.texts, " "))
 	prompt := strings.Join(words[:min(len(words), 400)], " ")
 	chat := func(system, user string) loop.Member {
-		b, _ := json.Marshal([]map[string]string{{"role": "system", "content": system}, {"role": "user", "content": user}, // strings always marshal
-			{"role": "assistant", "content": "Let me look into that for you."}})
+		// Strings always marshal.
+		b, _ := json.Marshal([]map[string]string{
+			{"role": "system", "content": system},
+			{"role": "user", "content": user},
+			{"role": "assistant", "content": "Let me look into that for you."},
+		})
 		return loop.Member{Ext: "messages.json", Bytes: b}
 	}
+
 	for _, layout := range []struct {
 		name   string
 		member func(question string) loop.Member
@@ -48,7 +55,10 @@ func runConversations(ctx context.Context, o *options) (measures []Measure, err 
 		if err != nil {
 			return measures, err
 		}
-		measures = append(measures, slices.DeleteFunc(duplicateRecall(layout.name, groups, nil), func(m Measure) bool { return !strings.Contains(m.Name, "/hone-default/") })...)
+		measures = append(measures, slices.DeleteFunc(duplicateRecall(layout.name, groups, nil), func(m Measure) bool {
+			return !strings.Contains(m.Name, "/hone-default/")
+		})...)
 	}
+
 	return measures, nil
 }

@@ -35,6 +35,7 @@ func realSets(o *options) ([]realSet, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	sets := []realSet{drawn}
 	for _, source := range []struct {
 		name, flag string
@@ -45,6 +46,7 @@ func realSets(o *options) ([]realSet, error) {
 			fmt.Fprintf(o.log, "skipping %s: --%s is not given\n", source.name, source.flag)
 			continue
 		}
+
 		set, err := source.read(file)
 		if err != nil {
 			return nil, fmt.Errorf("--%s: %w", source.flag, err)
@@ -52,6 +54,7 @@ func realSets(o *options) ([]realSet, error) {
 		set.name = source.name
 		sets = append(sets, set)
 	}
+
 	return sets, nil
 }
 
@@ -61,44 +64,62 @@ func shapesSet(seed uint64, count int) (realSet, error) {
 	if err != nil {
 		return realSet{}, err
 	}
+
 	renderer, err := shapes.NewRenderer(&space, shapes.World{})
 	if err != nil {
 		return realSet{}, err
 	}
-	return realSet{name: "shapes", count: count, member: func(i int) (loop.Member, error) {
-		random := rand.New(rand.NewPCG(seed, uint64(i)))
-		codes := make([]loop.Code, len(space.Factors))
-		for f := range codes {
-			codes[f] = loop.Code(random.IntN(len(space.Factors[f].Levels)))
-		}
-		picture, _, err := renderer.Render(codes, random.Uint64())
-		if err != nil {
-			return loop.Member{}, err
-		}
-		b, err := picture.PNG()
-		return loop.Member{Ext: shapes.ImageMember, Bytes: b}, err
-	}}, nil
+
+	return realSet{
+		name:  "shapes",
+		count: count,
+		member: func(i int) (loop.Member, error) {
+			random := rand.New(rand.NewPCG(seed, uint64(i)))
+			codes := make([]loop.Code, len(space.Factors))
+			for f := range codes {
+				codes[f] = loop.Code(random.IntN(len(space.Factors[f].Levels)))
+			}
+
+			picture, _, err := renderer.Render(codes, random.Uint64())
+			if err != nil {
+				return loop.Member{}, err
+			}
+			b, err := picture.PNG()
+			return loop.Member{Ext: shapes.ImageMember, Bytes: b}, err
+		},
+	}, nil
 }
 
 // idxSet reads images of 28 x 28 and their labels, in MNIST's format and with its file names.
 func idxSet(file string) (realSet, error) {
-	const side, imagesHeader, labelsHeader = 28, 16, 8
+	const side = 28
+	const imagesHeader = 16
+	const labelsHeader = 8
 	pixels, err := gunzipFile(file)
 	if err != nil {
 		return realSet{}, err
 	}
-	labels, err := gunzipFile(filepath.Join(filepath.Dir(file), strings.Replace(filepath.Base(file), "images-idx3", "labels-idx1", 1)))
+
+	labels, err := gunzipFile(
+		filepath.Join(filepath.Dir(file), strings.Replace(filepath.Base(file), "images-idx3", "labels-idx1", 1)))
 	if err != nil {
 		return realSet{}, err
 	}
+
 	set := realSet{count: len(labels) - labelsHeader}
 	if set.count <= 0 || len(pixels) != imagesHeader+set.count*side*side {
 		return set, fmt.Errorf("%s and its labels are not in MNIST's format", file)
 	}
+
 	set.classes = labels[labelsHeader:]
 	for i := range set.count {
-		set.images = append(set.images, &image.Gray{Pix: pixels[imagesHeader+i*side*side:][:side*side], Stride: side, Rect: image.Rect(0, 0, side, side)})
+		set.images = append(set.images, &image.Gray{
+			Pix:    pixels[imagesHeader+i*side*side:][:side*side],
+			Stride: side,
+			Rect:   image.Rect(0, 0, side, side),
+		})
 	}
+
 	encoder := png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}
 	set.member = func(i int) (loop.Member, error) {
 		var b bytes.Buffer
@@ -132,20 +153,28 @@ func csvSet(file string) (realSet, error) {
 	if err != nil {
 		return realSet{}, err
 	}
+
 	rows, err := csv.NewReader(bytes.NewReader(b)).ReadAll()
 	if err != nil {
 		return realSet{}, err
 	}
+
 	var texts []string
 	for i, row := range rows {
 		if i > 0 && strings.TrimSpace(row[0]) != "" {
 			texts = append(texts, row[0])
 		}
 	}
+
 	if len(texts) < 9 {
 		return realSet{}, fmt.Errorf("%s has only %d texts", file, len(texts))
 	}
-	return realSet{count: len(texts), member: func(i int) (loop.Member, error) { return textMember(texts[i]), nil }, texts: texts}, nil
+
+	return realSet{
+		count:  len(texts),
+		member: func(i int) (loop.Member, error) { return textMember(texts[i]), nil },
+		texts:  texts,
+	}, nil
 }
 
 func textMember(text string) loop.Member { return loop.Member{Ext: "text.txt", Bytes: []byte(text)} }

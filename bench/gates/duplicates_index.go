@@ -31,6 +31,7 @@ func newBlender(o *options, sets []realSet) (*blender, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	crops := realSet{classes: make([]byte, len(photos))}
 	for _, file := range photos {
 		b, err := os.ReadFile(file)
@@ -43,21 +44,25 @@ func newBlender(o *options, sets []realSet) (*blender, error) {
 		}
 		crops.images = append(crops.images, img)
 	}
+
 	b := &blender{seed: o.seed}
 	for _, set := range append([]realSet{crops}, sets...) {
 		var classes [][]fingerprint.Spectrum
 		position := map[byte]int{}
 		for i, img := range set.images {
 			if _, known := position[set.classes[i]]; !known {
-				position[set.classes[i]], classes = len(classes), append(classes, nil)
+				position[set.classes[i]] = len(classes)
+				classes = append(classes, nil)
 			}
 			spectrum, _ := fingerprint.SpectrumOf(img)
 			classes[position[set.classes[i]]] = append(classes[position[set.classes[i]]], spectrum)
 		}
+
 		if classes != nil {
 			b.sets = append(b.sets, classes)
 		}
 	}
+
 	random := rand.New(rand.NewPCG(o.seed, 0))
 	for range 1000 {
 		img := image.NewGray(image.Rect(0, 0, 28, 28))
@@ -76,15 +81,22 @@ func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 	set := b.sets[n%len(b.sets)]
 	class := set[random.IntN(len(set))]
 	var sum fingerprint.Spectrum
-	x, y, z := &class[random.IntN(len(class))], &class[random.IntN(len(class))], &class[random.IntN(len(class))]
-	u, v := 16+random.Int32N(32), 16+random.Int32N(32) // weights, in 128ths
+	x := &class[random.IntN(len(class))]
+	y := &class[random.IntN(len(class))]
+	z := &class[random.IntN(len(class))]
+
+	// weights, in 128ths.
+	u := 16 + random.Int32N(32)
+	v := 16 + random.Int32N(32)
 	w := 128 - u - v
 	for i := range sum.Coefficients {
 		sum.Coefficients[i] = (u*x.Coefficients[i] + v*y.Coefficients[i] + w*z.Coefficients[i]) >> 7
 	}
+
 	for i := range sum.Mean {
 		sum.Mean[i] = (u*x.Mean[i] + v*y.Mean[i] + w*z.Mean[i]) >> 7
 	}
+
 	f := fingerprint.Fingerprint{Distance: 20}
 	binary.BigEndian.PutUint64(f.Digest[:], uint64(n))
 	if noisy {
@@ -93,6 +105,7 @@ func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 			sum.Coefficients[i] += c
 		}
 	}
+
 	f.Hash, f.Tone, f.Near = sum.Hash()
 	return f
 }
@@ -105,56 +118,76 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Mea
 	if size <= 0 {
 		return nil, nil
 	}
+
 	b, err := newBlender(o, sets)
 	if err != nil {
 		return nil, err
 	}
+
 	var index fingerprint.Index
-	before, addSeconds := liveHeap(), 0.0
+	before := liveHeap()
+	addSeconds := 0.0
 	fingerprints := make([]fingerprint.Fingerprint, 0, max(batch, queries))
 	for _, n := range []int{max(1, size/100), max(1, size/10), size} {
 		for index.Len() < n {
 			if err := ctx.Err(); err != nil {
 				return measures, err
 			}
+
 			for fingerprints = fingerprints[:0]; len(fingerprints) < min(batch, n-index.Len()); {
 				fingerprints = append(fingerprints, b.blend(index.Len()+len(fingerprints), false))
 			}
+
 			began := processSeconds()
 			for i := range fingerprints {
 				index.Add(&fingerprints[i], 0)
 			}
 			addSeconds += processSeconds() - began
 		}
+
 		add := func(name string, value float64, unit string) {
-			measures = append(measures, Measure{Name: fmt.Sprintf("duplicates/index/%d/%s", n, name), Value: value, Unit: unit})
+			measures = append(measures, Measure{
+				Name:  fmt.Sprintf("duplicates/index/%d/%s", n, name),
+				Value: value,
+				Unit:  unit,
+			})
 		}
 		add("memory", (liveHeap()-before)/(1<<20), "MiB")
 		add("build", addSeconds, "CPU s")
+
 		// Search for blends that are not in the index.
 		for fingerprints = fingerprints[:0]; len(fingerprints) < queries; {
 			fingerprints = append(fingerprints, b.blend(size+len(fingerprints), false))
 		}
-		began, truncated := processSeconds(), 0
+
+		began := processSeconds()
+		truncated := 0
 		for i := range fingerprints {
 			if index.Search(&fingerprints[i]).Truncated {
 				truncated++
 			}
 		}
+
 		add("search", 1e6*(processSeconds()-began)/float64(queries), "CPU µs")
 		add("truncated", 100*float64(truncated)/float64(queries), "%")
-		// Measure recall on noisy copies of indexed blends. Brute force would find every copy that matches its original.
-		matching, found := 0, 0
+
+		// Measure recall on noisy copies of indexed blends. Brute force would find every copy that matches its
+		// original.
+		matching := 0
+		found := 0
 		for i := range queries {
-			original, noisy := b.blend(i*n/queries, false), b.blend(i*n/queries, true)
+			original := b.blend(i*n/queries, false)
+			noisy := b.blend(i*n/queries, true)
 			if noisy.Matches(&original) {
-				if matching++; index.Search(&noisy).Found {
+				matching++
+				if index.Search(&noisy).Found {
 					found++
 				}
 			}
 		}
 		add("found", 100*float64(found)/float64(matching), "% of brute force")
 	}
+
 	runtime.KeepAlive(sets) // they are part of before
 	return measures, nil
 }

@@ -21,11 +21,13 @@ func runPrivacy(ctx context.Context, o *options) (measures []Measure, err error)
 	if err != nil {
 		return nil, err
 	}
+
 	for i, source := range all {
 		steps := []func(context.Context, *options, *imageSource) ([]Measure, error){copyRecall}
 		if i == len(all)-1 {
 			steps = append(steps, auditCoverage, auditBehindFilter)
 		}
+
 		fmt.Fprintf(o.log, "privacy: %s\n", source.name)
 		for _, step := range steps {
 			found, err := step(ctx, o, source)
@@ -35,11 +37,14 @@ func runPrivacy(ctx context.Context, o *options) (measures []Measure, err error)
 			measures = append(measures, found...)
 		}
 	}
+
 	return measures, nil
 }
 
 // loadPrivacyGate loads the gate with new protected records and a new holdout.
-func loadPrivacyGate(ctx context.Context, source *imageSource, n int, parameters map[string]any) (*calibratedGate, []labelledImage, gate.MemoryReferences, error) {
+func loadPrivacyGate(
+	ctx context.Context, source *imageSource, n int, parameters map[string]any,
+) (*calibratedGate, []labelledImage, gate.MemoryReferences, error) {
 	source.shuffle()
 	records := source.take(n)
 	datasets := gate.MemoryReferences{"protected": source.samples(records), "holdout": source.samples(source.take(n))}
@@ -49,49 +54,70 @@ func loadPrivacyGate(ctx context.Context, source *imageSource, n int, parameters
 
 // copyRecall returns the share of valid images, and of altered copies of the records, that each method rejects.
 func copyRecall(ctx context.Context, o *options, source *imageSource) (measures []Measure, err error) {
-	protected, copies := source.scaled(2000), source.scaled(250)
+	protected := source.scaled(2000)
+	copies := source.scaled(250)
 	privacyGate, records, datasets, err := loadPrivacyGate(ctx, source, protected, map[string]any{})
 	if err != nil {
 		return nil, err
 	}
 	defer privacyGate.stage.Close()
+
 	var groups []group
 	for slice, name := range sliceNames {
 		groups = append(groups, group{"valid_" + name, source.samples(source.takeSlice(source.scaled(1000), slice))})
 	}
+
 	transformed := func(scale, shift float64) func(labelledImage) labelledImage {
 		return func(c labelledImage) labelledImage {
 			return c.altered(func(at func(x, y float64) float64, x, y float64) float64 { return at(scale*x+shift, y) })
 		}
 	}
+
 	for i, fault := range []struct {
 		name  string
 		alter func(labelledImage) labelledImage
 	}{
-		{"noise8", source.noisy(1, 8)}, {"blur", blurred}, {"shift1", transformed(1, 1)}, {"flip", transformed(-1, float64(records[0].Stride-1))},
+		{"noise8", source.noisy(1, 8)}, {"blur", blurred}, {"shift1", transformed(1, 1)},
+		{"flip", transformed(-1, float64(records[0].Stride-1))},
 		{"darker", source.noisy(0.5, 0)}, {"shift3", transformed(1, 3)}, {"rotated15", source.rotated(15, 15)},
 	} {
 		groups = append(groups, group{fault.name, source.samples(mapImages(records[i*copies:][:copies], fault.alter))})
 	}
-	baselines, err := o.baselines(ctx, "privacy", source.name, append([]group{{"reference", datasets["protected"]}, {"calibration", datasets["holdout"]}}, groups...))
+
+	baselines, err := o.baselines(ctx, "privacy", source.name, append([]group{
+		{"reference", datasets["protected"]},
+		{"calibration", datasets["holdout"]},
+	}, groups...))
 	if err != nil {
 		return nil, err
 	}
-	began, judged := processSeconds(), 0
+
+	began := processSeconds()
+	judged := 0
 	for _, testGroup := range groups {
 		_, rejected, _, err := privacyGate.judge(ctx, testGroup.samples)
 		if err != nil {
 			return nil, err
 		}
+
 		judged += len(testGroup.samples)
 		name := fmt.Sprintf("privacy/%s/%s/", source.name, testGroup.name)
 		measures = append(measures, Measure{Name: name + "hone", Value: rejected, Unit: "%"})
 		for _, method := range slices.Sorted(maps.Keys(baselines)) {
-			measures = append(measures, Measure{Name: name + method, Value: baselines[method][testGroup.name], Unit: "%"})
+			measures = append(measures, Measure{
+				Name:  name + method,
+				Value: baselines[method][testGroup.name],
+				Unit:  "%",
+			})
 		}
 	}
-	return append(measures, Measure{Name: "privacy/" + source.name + "/cpu", Value: 1000 * (processSeconds() - began) / float64(judged), Unit: "ms",
-		Note: fmt.Sprintf("per sample, against %d records", protected)}), nil
+
+	return append(measures, Measure{
+		Name:  "privacy/" + source.name + "/cpu",
+		Value: 1000 * (processSeconds() - began) / float64(judged),
+		Unit:  "ms",
+		Note:  fmt.Sprintf("per sample, against %d records", protected),
+	}), nil
 }
 
 // blurred applies a binomial filter, which approximates a Gaussian of σ 0.7.
@@ -122,67 +148,97 @@ const auditedRecords = 1000
 // auditCoverage audits unfiltered samples, among them faint-noise copies of a known share of the records. The attack
 // finds those and 1 % of the others, so its true rate is known.
 func auditCoverage(ctx context.Context, _ *options, source *imageSource) (measures []Measure, err error) {
-	trials, audited := source.scaled(16), source.scaled(auditedRecords)
+	trials := source.scaled(16)
+	audited := source.scaled(auditedRecords)
 	leaks := []float64{0, 0.02, 0.05, 0.2}
 	results := make([][]loop.Audit, len(leaks))
 	for range trials {
 		// The explicit threshold saves the calibration.
-		privacyGate, records, _, err := loadPrivacyGate(ctx, source, audited, map[string]any{"thresholds": map[string]any{"copy": 0.4}})
+		privacyGate, records, _, err := loadPrivacyGate(ctx, source, audited,
+			map[string]any{"thresholds": map[string]any{"copy": 0.4}})
 		if err != nil {
 			return nil, err
 		}
+
 		audit, err := privacyGate.newAudit(ctx)
 		privacyGate.stage.Close()
 		if err != nil {
 			return nil, err
 		}
-		samples, draws := source.take(source.scaled(500)), make([]float64, len(records))
+
+		samples := source.take(source.scaled(500))
+		draws := make([]float64, len(records))
 		for i := range draws {
 			draws[i] = source.random.Float64()
 		}
-		// The audit is cumulative: each larger leak adds only the copies that are new. A draw of 1 marks a record as copied.
+
+		// The audit is cumulative: each larger leak adds only the copies that are new. A draw of 1 marks a record as
+		// copied.
 		for i, leak := range leaks {
 			for r, draw := range draws {
 				if draw < leak {
-					samples, draws[r] = append(samples, source.noisy(1, 2)(records[r])), 1
+					samples = append(samples, source.noisy(1, 2)(records[r]))
+					draws[r] = 1
 				}
 			}
+
 			result, err := addToAudit(ctx, audit, source.samples(samples))
 			if err != nil {
 				return nil, err
 			}
-			results[i], samples = append(results[i], result), nil
+			results[i] = append(results[i], result)
+			samples = nil
 		}
 	}
+
 	bound := math.Ceil(100*membership.SmallestBound(audited, audited)) / 100
 	for i, leak := range leaks {
 		truth := leak + (1-leak)*membership.FalsePositives
 		var rate, lower, upper float64
+
 		// Count the audits whose interval covers the truth, that show a leak, and whose upper end exceeds the bound.
 		var covered, shown, withheld int
 		for _, r := range results[i] {
-			rate, lower, upper = rate+100*r.TPR/float64(trials), lower+100*r.Lower/float64(trials), upper+100*r.Upper/float64(trials)
-			for counter, holds := range map[*int]bool{&covered: r.Lower <= truth && truth <= r.Upper, &shown: r.Lower > membership.FalsePositives, &withheld: r.Upper > bound} {
+			rate = rate + 100*r.TPR/float64(trials)
+			lower = lower + 100*r.Lower/float64(trials)
+			upper = upper + 100*r.Upper/float64(trials)
+
+			for counter, holds := range map[*int]bool{
+				&covered:  r.Lower <= truth && truth <= r.Upper,
+				&shown:    r.Lower > membership.FalsePositives,
+				&withheld: r.Upper > bound,
+			} {
 				if holds {
 					*counter++
 				}
 			}
 		}
-		measures = append(measures, Measure{Name: fmt.Sprintf("privacy/%s/audit/leak_%g%%", source.name, 100*leak), Value: rate, Unit: "%", Lower: &lower, Upper: &upper,
-			Note: fmt.Sprintf("true %.2f %%; of %d audits %d cover it, %d show a leak, %d exceed max_tpr %g", 100*truth, trials, covered, shown, withheld, bound)})
+
+		measures = append(measures, Measure{
+			Name:  fmt.Sprintf("privacy/%s/audit/leak_%g%%", source.name, 100*leak),
+			Value: rate,
+			Unit:  "%",
+			Lower: &lower,
+			Upper: &upper,
+			Note: fmt.Sprintf("true %.2f %%; of %d audits %d cover it, %d show a leak, %d exceed max_tpr %g",
+				100*truth, trials, covered, shown, withheld, bound),
+		})
 	}
+
 	return measures, nil
 }
 
 // auditBehindFilter audits samples that all passed the filter: independent images, then also copies of a tenth of the
 // records with just enough noise to pass or with heavy noise, and separately many independent images.
 func auditBehindFilter(ctx context.Context, _ *options, source *imageSource) (measures []Measure, err error) {
-	audited, smallSize := source.scaled(auditedRecords), source.scaled(500)
+	audited := source.scaled(auditedRecords)
+	smallSize := source.scaled(500)
 	privacyGate, records, _, err := loadPrivacyGate(ctx, source, audited, map[string]any{})
 	if err != nil {
 		return nil, err
 	}
 	defer privacyGate.stage.Close()
+
 	independent, _, _, err := privacyGate.judge(ctx, source.samples(source.take(8*audited)))
 	if err != nil {
 		return nil, err
@@ -191,28 +247,44 @@ func auditBehindFilter(ctx context.Context, _ *options, source *imageSource) (me
 	if err != nil {
 		return nil, err
 	}
+
 	var copies []*gate.Sample
 	for _, record := range records[:audited/10] {
 		var passed []*gate.Sample
 		for sigma := 8.0; passed == nil; sigma *= 1.1 {
-			if passed, _, _, err = privacyGate.judge(ctx, source.samples([]labelledImage{source.noisy(1, sigma)(record)})); err != nil {
+			passed, _, _, err = privacyGate.judge(ctx, source.samples([]labelledImage{source.noisy(1, sigma)(record)}))
+			if err != nil {
 				return nil, err
 			}
 		}
 		copies = append(copies, passed[0])
 	}
-	for _, testGroup := range []group{{"independent_500", independent[:smallSize]}, {"with_100_noisy_copies", slices.Concat(independent[:smallSize], copies)},
-		{fmt.Sprintf("with_%d_copies_of_noise80", len(heavy)), slices.Concat(independent[:smallSize], heavy)}, {"independent_8000", independent}} {
+
+	for _, testGroup := range []group{
+		{"independent_500", independent[:smallSize]},
+		{"with_100_noisy_copies", slices.Concat(independent[:smallSize], copies)},
+		{fmt.Sprintf("with_%d_copies_of_noise80", len(heavy)), slices.Concat(independent[:smallSize], heavy)},
+		{"independent_8000", independent},
+	} {
 		audit, err := privacyGate.newAudit(ctx)
 		if err != nil {
 			return nil, err
 		}
+
 		r, err := addToAudit(ctx, audit, testGroup.samples)
 		if err != nil {
 			return nil, err
 		}
-		measures = append(measures, Measure{Name: fmt.Sprintf("privacy/%s/filtered/%s", source.name, testGroup.name), Value: 100 * r.TPR, Unit: "%",
-			Lower: new(100 * r.Lower), Upper: new(100 * r.Upper), Note: "attack " + r.Attack})
+
+		measures = append(measures, Measure{
+			Name:  fmt.Sprintf("privacy/%s/filtered/%s", source.name, testGroup.name),
+			Value: 100 * r.TPR,
+			Unit:  "%",
+			Lower: new(100 * r.Lower),
+			Upper: new(100 * r.Upper),
+			Note:  "attack " + r.Attack,
+		})
 	}
+
 	return measures, nil
 }

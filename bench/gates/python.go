@@ -22,14 +22,17 @@ func (o *options) python(ctx context.Context, script string, result any, args ..
 	if err != nil {
 		return err
 	}
+
 	// A file, not -c: multiprocessing imports the main module again.
 	file := filepath.Join(o.dir, "script.py")
 	if err := os.WriteFile(file, []byte(script), 0o600); err != nil {
 		return err
 	}
+
 	var out bytes.Buffer
 	command := exec.CommandContext(ctx, program, append([]string{file}, args...)...)
-	command.Stdout, command.Stderr = &out, o.log
+	command.Stdout = &out
+	command.Stderr = o.log
 	if err := command.Run(); err != nil {
 		return fmt.Errorf("run %s: %w", program, err)
 	}
@@ -47,28 +50,35 @@ func (o *options) interpreter(ctx context.Context) (string, error) {
 	if program := o.flags.String("python"); program != "" {
 		return program, nil
 	}
+
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", fmt.Errorf("%w: pass --python", err)
 	}
+
 	venv := filepath.Join(cache, "hone-ci", fmt.Sprintf("bench-gates-%.4x", sha256.Sum256(requirements)))
-	program, complete := filepath.Join(venv, "bin", "python"), filepath.Join(venv, "complete")
+	program := filepath.Join(venv, "bin", "python")
+	complete := filepath.Join(venv, "complete")
 	if _, err := os.Stat(complete); err == nil {
 		return program, nil
 	}
+
 	fmt.Fprintf(o.log, "installing the Python baselines into %s (once)\n", venv)
 	list := filepath.Join(o.dir, "requirements.txt")
 	if err := os.WriteFile(list, requirements, 0o600); err != nil {
 		return "", err
 	}
+
 	for _, args := range [][]string{
 		{"python3", "-m", "venv", "--clear", venv},
 		{program, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r", list},
 	} {
 		command := exec.CommandContext(ctx, args[0], args[1:]...)
-		command.Stdout, command.Stderr = o.log, o.log
+		command.Stdout = o.log
+		command.Stderr = o.log
 		if err := command.Run(); err != nil {
-			return "", fmt.Errorf("install the Python baselines: %w; install bench/gates/requirements.txt yourself and pass --python", err)
+			return "", fmt.Errorf(
+				"install the Python baselines: %w; install bench/gates/requirements.txt yourself and pass --python", err)
 		}
 	}
 	return program, os.WriteFile(complete, nil, 0o600)

@@ -19,9 +19,16 @@ import (
 //go:embed recall.py
 var recallScript string
 
-var recallPart = part{name: "recall", run: artifactRecall, flags: []cli.Flag{
-	&cli.StringSliceFlag{Name: "photograph", Usage: "an 8-bit image `FILE` that the part recall crops, repeatable (default: ten of scikit-image)"},
-}}
+var recallPart = part{
+	name: "recall",
+	run:  artifactRecall,
+	flags: []cli.Flag{
+		&cli.StringSliceFlag{
+			Name:  "photograph",
+			Usage: "an 8-bit image `FILE` that the part recall crops, repeatable (default: ten of scikit-image)",
+		},
+	},
+}
 
 // recallBudget is the false-rejection rate that Hone and cleanvision are calibrated for.
 const recallBudget = 0.01
@@ -52,7 +59,13 @@ type detector func(*crop) (bool, error)
 // artifactRecall measures how many planted faults the gate artifacts rejects, and how many valid images of hard slices.
 func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	var crops []*crop
-	args := []string{o.dir, strconv.FormatUint(o.seed, 10), strconv.Itoa(referenceCrops), strconv.Itoa(o.orQuick(validCrops, 2)), strconv.Itoa(o.orQuick(faultyCrops, 2))}
+	args := []string{
+		o.dir,
+		strconv.FormatUint(o.seed, 10),
+		strconv.Itoa(referenceCrops),
+		strconv.Itoa(o.orQuick(validCrops, 2)),
+		strconv.Itoa(o.orQuick(faultyCrops, 2)),
+	}
 	if err := o.python(ctx, recallScript, &crops, append(args, o.flags.StringSlice("photograph")...)...); err != nil {
 		return nil, err
 	}
@@ -67,7 +80,8 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	for _, c := range crops {
 		switch group := [2]string{c.Slice, c.Fault}; {
 		case !c.Reference:
-			if tests[group] = append(tests[group], c); len(tests[group]) == 1 {
+			tests[group] = append(tests[group], c)
+			if len(tests[group]) == 1 {
 				groups = append(groups, group)
 			}
 		case c.Slice == plainSlice:
@@ -79,11 +93,16 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	}
 	stage := gate.New(gate.Options{Gates: gate.BuiltIn(), References: references})
 	defer stage.Close()
-	// Calibrate the gate three ways: with one threshold, by class, and by class and slice. Each setup is a reference and
-	// the factors to stratify by.
+	// Calibrate the gate three ways: with one threshold, by class, and by class and slice. Each setup is a reference
+	// and the factors to stratify by.
 	var pooled, byClass, bySlice detector
-	for d, setup := range map[*detector][2]string{&pooled: {"plain", `[]`}, &byClass: {"plain", `["class"]`}, &bySlice: {"all", `["class","slice"]`}} {
-		if *d, err = calibratedArtifacts(ctx, stage, space, setup[0], setup[1]); err != nil {
+	for d, setup := range map[*detector][2]string{
+		&pooled:  {"plain", `[]`},
+		&byClass: {"plain", `["class"]`},
+		&bySlice: {"all", `["class","slice"]`},
+	} {
+		*d, err = calibratedArtifacts(ctx, stage, space, setup[0], setup[1])
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -98,14 +117,23 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 			name      string
 			detectors []detector // the one that rejects most is reported
 		}
-		prefix, rows := "recall/"+group[0]+"/"+group[1], []row{{"by-slice", []detector{bySlice}}}
-		switch slice, fault := group[0], group[1]; {
+
+		prefix := "recall/" + group[0] + "/" + group[1]
+		rows := []row{{"by-slice", []detector{bySlice}}}
+		slice := group[0]
+		fault := group[1]
+		switch {
 		case fault == "":
 			prefix = "false-rejections/" + slice
 			rows = []row{{"by-class", []detector{byClass}}, rows[0], {"cleanvision-defaults", []detector{peerDefaults}}}
 		case slice == plainSlice:
-			rows = []row{{"by-class", []detector{byClass}}, {"one-threshold", []detector{pooled}}, {"cleanvision-best", peers}}
+			rows = []row{
+				{"by-class", []detector{byClass}},
+				{"one-threshold", []detector{pooled}},
+				{"cleanvision-best", peers},
+			}
 		}
+
 		for _, r := range rows {
 			m, err := mostRejected(prefix+"/"+r.name, tests[group], r.detectors)
 			if err != nil {
@@ -119,35 +147,55 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 
 // readCrops gives each crop its sample, in a space with the factors class and slice.
 func readCrops(crops []*crop) (*loop.Space, error) {
-	space := &loop.Space{Name: "crops", Version: 1, Factors: []loop.Factor{{Name: "class", Kind: loop.Categorical}, {Name: "slice", Kind: loop.Categorical}}}
+	space := &loop.Space{
+		Name:    "crops",
+		Version: 1,
+		Factors: []loop.Factor{{Name: "class", Kind: loop.Categorical}, {Name: "slice", Kind: loop.Categorical}},
+	}
+
 	for _, c := range crops {
 		content, err := os.ReadFile(c.File)
 		if err != nil {
 			return nil, err
 		}
-		c.sample = &gate.Sample{Space: space, Scenario: loop.Scenario{Fractions: make([]uint32, 2)}, Members: []loop.Member{{Ext: "image.png", Bytes: content}}}
+
+		c.sample = &gate.Sample{
+			Space:    space,
+			Scenario: loop.Scenario{Fractions: make([]uint32, 2)},
+			Members:  []loop.Member{{Ext: "image.png", Bytes: content}},
+		}
+
 		for i, name := range []string{c.Class, c.Slice} {
 			f := &space.Factors[i]
 			level := slices.IndexFunc(f.Levels, func(l loop.Level) bool { return l.Name == name })
 			if level < 0 {
-				level, f.Levels = len(f.Levels), append(f.Levels, loop.Level{Name: name})
+				level = len(f.Levels)
+				f.Levels = append(f.Levels, loop.Level{Name: name})
 			}
 			c.sample.Scenario.Codes = append(c.sample.Scenario.Codes, loop.Code(level))
 		}
 	}
+
 	return space, nil
 }
 
 // calibratedArtifacts loads the gate artifacts with all its checks. by is a JSON list of factors.
-func calibratedArtifacts(ctx context.Context, stage *gate.Stage, space *loop.Space, reference, by string) (detector, error) {
+func calibratedArtifacts(
+	ctx context.Context, stage *gate.Stage, space *loop.Space, reference, by string,
+) (detector, error) {
 	setup := loop.GateSetup{
-		Parameters: json.RawMessage(fmt.Sprintf(`{"by":%s,"checks":["noise","checkerboard","banding","repeats"],"reference":%q}`, by, reference)),
+		Parameters: json.RawMessage(fmt.Sprintf(
+			`{"by":%s,"checks":["noise","checkerboard","banding","repeats"],"reference":%q}`, by, reference)),
 		References: map[string]loop.Reference{"reference": {Dataset: reference, Version: 1}},
 	}
-	loaded, err := stage.Load(ctx, space, []string{"artifacts"}, &loop.Gating{Setups: loop.GateSetups{"artifacts": setup}, FalseRejections: recallBudget})
+	loaded, err := stage.Load(ctx, space, []string{"artifacts"}, &loop.Gating{
+		Setups:          loop.GateSetups{"artifacts": setup},
+		FalseRejections: recallBudget,
+	})
 	if err != nil {
 		return nil, err
 	}
+
 	return func(c *crop) (bool, error) {
 		s := *c.sample // the copy holds the decoded image
 		ok, _, scores, err := loaded.Gates[0].Judge(ctx, &s)
@@ -169,6 +217,7 @@ func calibratedCleanvision(crops []*crop) (detectors []detector) {
 					byClass[c.Class] = append(byClass[c.Class], sign*c.Scores[score])
 				}
 			}
+
 			for _, scores := range byClass {
 				slices.Sort(scores)
 			}
@@ -178,6 +227,7 @@ func calibratedCleanvision(crops []*crop) (detectors []detector) {
 			})
 		}
 	}
+
 	return detectors
 }
 
@@ -197,9 +247,19 @@ func mostRejected(name string, crops []*crop, detectors []detector) (Measure, er
 		}
 		maxCount = max(maxCount, count)
 	}
+
 	const z = 1.96
-	k, n := float64(maxCount), float64(len(crops))
-	centre, half := (k+z*z/2)/(n+z*z), z*math.Sqrt(k*(n-k)/n+z*z/4)/(n+z*z)
-	lower, upper := 100*max(0, centre-half), 100*min(1, centre+half)
-	return Measure{Name: name, Value: 100 * k / n, Unit: "%", Lower: &lower, Upper: &upper}, nil
+	k := float64(maxCount)
+	n := float64(len(crops))
+	centre := (k + z*z/2) / (n + z*z)
+	half := z * math.Sqrt(k*(n-k)/n+z*z/4) / (n + z*z)
+	lower := 100 * max(0, centre-half)
+	upper := 100 * min(1, centre+half)
+	return Measure{
+		Name:  name,
+		Value: 100 * k / n,
+		Unit:  "%",
+		Lower: &lower,
+		Upper: &upper,
+	}, nil
 }

@@ -22,13 +22,16 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	samples := o.flags.Int("large-samples")
 	megabytes := float64(samples) * 3 * largeSide * largeSide / 1e6
 	for _, lake := range []string{"directory", "s3"} {
 		if lake == "s3" && !hasS3(ctx) {
-			fmt.Fprintf(o.log, "bytes/s3 is skipped: in the repository, run %s versitygw --version to install the S3 server\n", s3Tool)
+			fmt.Fprintf(o.log,
+				"bytes/s3 is skipped: in the repository, run %s versitygw --version to install the S3 server\n", s3Tool)
 			continue
 		}
+
 		// Index 0 is the baseline, and 1 has direct uploads and a pool of gate machines.
 		var usages [2]usage
 		var elapsed [2]time.Duration
@@ -47,23 +50,36 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 				return all, err
 			}
 		}
+
 		compare := func(name, unit, note string, value func(i int) float64) {
 			inServer := value(0)
-			all = append(all, Measure{Name: "bytes/" + lake + "/" + name, Value: value(1), Unit: unit, Baseline: &inServer, Note: note})
+			all = append(all, Measure{
+				Name:     "bytes/" + lake + "/" + name,
+				Value:    value(1),
+				Unit:     unit,
+				Baseline: &inServer,
+				Note:     note,
+			})
 		}
-		compare("leader-reads", "%", "all that the leader reads from sockets and files, as a share of the samples' bytes",
+		compare("leader-reads", "%",
+			"all that the leader reads from sockets and files, as a share of the samples' bytes",
 			func(i int) float64 { return 100 * float64(usages[i].read) / 1e6 / megabytes })
 		compare("leader-cpu", "ms/MB", "from creating the campaign until it is published",
 			func(i int) float64 { return 1000 * usages[i].cpu.Seconds() / megabytes })
-		compare("throughput", "MB/s", "the baseline uploads through the leader and runs the gates there; all processes share this machine",
+		compare("throughput", "MB/s",
+			"the baseline uploads through the leader and runs the gates there; all processes share this machine",
 			func(i int) float64 { return megabytes / elapsed[i].Seconds() })
 	}
+
 	return all, nil
 }
 
 // largeCampaign returns the leader's usage and the time for a campaign of large samples, after a smaller one.
-func (c *cluster) largeCampaign(ctx context.Context, pooled bool, warmUp, samples int) (used usage, elapsed time.Duration, err error) {
-	if err = c.serve(ctx, "--no-direct-uploads="+strconv.FormatBool(!pooled)); err == nil && pooled {
+func (c *cluster) largeCampaign(
+	ctx context.Context, pooled bool, warmUp, samples int,
+) (used usage, elapsed time.Duration, err error) {
+	err = c.serve(ctx, "--no-direct-uploads="+strconv.FormatBool(!pooled))
+	if err == nil && pooled {
 		err = c.startPool(ctx, 2)
 	}
 	if err != nil {
@@ -75,10 +91,12 @@ func (c *cluster) largeCampaign(ctx context.Context, pooled bool, warmUp, sample
 	if err := c.runCampaign(ctx, "warm-up", warmUp); err != nil {
 		return used, 0, err
 	}
+
 	before, err := c.leader.usage()
 	if err != nil {
 		return used, 0, err
 	}
+
 	began := time.Now()
 	if err := c.runCampaign(ctx, "measured", samples); err != nil {
 		return used, 0, err
@@ -92,6 +110,7 @@ func (c *cluster) runCampaign(ctx context.Context, name string, samples int) err
 	if err := c.create(ctx, name, samples, 50, "format, blank"); err != nil {
 		return err
 	}
+
 	var status api.Campaign
 	err := c.waitUntil(ctx, "campaign "+name, 250*time.Millisecond, func() bool {
 		status, _ = c.client.Campaign(ctx, name) // retried until the timeout
@@ -112,16 +131,19 @@ func slots(ctx context.Context, o *options) (all []Measure, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	setups := []struct {
 		where        string
 		slots, batch int
 	}{{"pool", 40, 1}, {"pool", 80, 1}, {"pool", 160, 1}, {"server", 160, 1}, {"pool", 10, 16}, {"server", 10, 16}}
+
 	// --quick runs only the last two.
 	for _, s := range setups[o.orQuick(0, 4):] {
 		name := fmt.Sprintf("slots/%s/%d", s.where, s.slots)
 		if s.batch > 1 {
 			name += fmt.Sprint("-batch-", s.batch)
 		}
+
 		fmt.Fprintln(o.log, name)
 		ideal := float64(s.slots*s.batch) / gateWait.Seconds()
 		err := o.withCluster(ctx, hone, func(c *cluster) (err error) {
@@ -131,53 +153,76 @@ func slots(ctx context.Context, o *options) (all []Measure, err error) {
 			} else if err = c.serve(ctx); err == nil {
 				err = c.startPool(ctx, s.slots/gateMachines, gate)
 			}
+
 			if err != nil {
 				return err
 			}
-			if err := errors.Join(c.startWorker("worker", smallSide), c.create(ctx, "measured", 1_000_000, 20, "wait")); err != nil {
+			if err := errors.Join(c.startWorker("worker", smallSide),
+				c.create(ctx, "measured", 1_000_000, 20, "wait")); err != nil {
 				return err
 			}
-			rate, cpu, err := c.steadyRate(ctx, uint64(o.orQuick(int(2*ideal), 1)), time.Duration(o.orQuick(6, 1))*time.Second)
+
+			rate, cpu, err := c.steadyRate(ctx, uint64(o.orQuick(int(2*ideal), 1)),
+				time.Duration(o.orQuick(6, 1))*time.Second)
 			if err == nil {
-				all = append(all, Measure{Name: name, Value: rate, Unit: "samples/s", Baseline: &ideal,
-					Note: "committed samples through a gate that waits 200 ms per message; the baseline keeps all slots full; the design load is 687 samples/s"},
-					Measure{Name: name + "/cpu", Value: 1000 * cpu.Seconds(), Unit: "ms/sample", Note: "of the server, the gate machines and the worker, without their programs"})
+				all = append(all, Measure{
+					Name:     name,
+					Value:    rate,
+					Unit:     "samples/s",
+					Baseline: &ideal,
+					Note:     "committed samples through a gate that waits 200 ms per message; the baseline keeps all slots full; the design load is 687 samples/s",
+				},
+					Measure{
+						Name:  name + "/cpu",
+						Value: 1000 * cpu.Seconds(),
+						Unit:  "ms/sample",
+						Note:  "of the server, the gate machines and the worker, without their programs",
+					})
 			}
+
 			return err
 		})
 		if err != nil {
 			return all, err
 		}
 	}
+
 	return all, nil
 }
 
 // steadyRate returns the committed samples per second, and the CPU time per sample, in a window after warmUp samples.
 // Commits come in batches, so it fits a line to the count.
-func (c *cluster) steadyRate(ctx context.Context, warmUp uint64, window time.Duration) (rate float64, cpu time.Duration, err error) {
+func (c *cluster) steadyRate(
+	ctx context.Context, warmUp uint64, window time.Duration,
+) (rate float64, cpu time.Duration, err error) {
 	var committed uint64
 	poll := func() bool {
 		status, err := c.client.Campaign(ctx, "measured")
 		committed = max(committed, status.Committed)
 		return err == nil
 	}
-	if err := c.waitUntil(ctx, "the warm-up", 100*time.Millisecond, func() bool { return poll() && committed >= warmUp }); err != nil {
+	if err := c.waitUntil(ctx, "the warm-up", 100*time.Millisecond,
+		func() bool { return poll() && committed >= warmUp }); err != nil {
 		return 0, 0, err
 	}
+
 	before, err := c.cpu()
 	if err != nil {
 		return 0, 0, err
 	}
+
 	began := time.Now()
 	var seconds, counts []float64
 	if err := c.waitUntil(ctx, "a steady rate", 100*time.Millisecond, func() bool {
 		if poll() {
-			seconds, counts = append(seconds, time.Since(began).Seconds()), append(counts, float64(committed))
+			seconds = append(seconds, time.Since(began).Seconds())
+			counts = append(counts, float64(committed))
 		}
 		return time.Since(began) >= window && len(counts) > 0 && counts[len(counts)-1] > counts[0]
 	}); err != nil {
 		return 0, 0, err
 	}
+
 	after, err := c.cpu()
 	_, rate = stat.LinearRegression(seconds, counts, nil, false)
 	return rate, time.Duration(float64(after-before) / (rate * time.Since(began).Seconds())), err

@@ -29,6 +29,7 @@ func Markdown(measures []Measure) string {
 		}
 		rows = append(rows, measures[i].Row())
 	}
+
 	WriteMarkdown(&b, Header, rows)
 	b.WriteString(pivots.String())
 	for _, note := range notes(measures) {
@@ -48,6 +49,7 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 		if !ok {
 			continue
 		}
+
 		subject, quantity, _ := strings.Cut(name, "/")
 		if m.Unit != "" {
 			quantity += ", " + m.Unit
@@ -58,6 +60,7 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 		if !slices.Contains(columns, quantity) {
 			columns = append(columns, quantity)
 		}
+
 		text := Figure(m.Value)
 		if m.Ratio != nil {
 			text += " (" + m.sign() + Figure(*m.Ratio) + "x)"
@@ -67,9 +70,11 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 		}
 		cells[[2]string{subject, quantity}] = text
 	}
+
 	if len(subjects) < 2 {
 		return false
 	}
+
 	var rows [][]string
 	for _, subject := range subjects {
 		row := []string{subject}
@@ -78,6 +83,7 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 		}
 		rows = append(rows, row)
 	}
+
 	WriteMarkdown(b, append([]string{group}, columns...), rows)
 	return true
 }
@@ -96,17 +102,20 @@ func WriteMarkdown(b *strings.Builder, header []string, rows [][]string) {
 
 // WriteInto replaces the results between a command's marker comments in a Markdown page.
 func WriteInto(to, command string, measures []Measure) error {
-	text := fmt.Sprintf("\n`go run -tags duckdb_arrow ./bench %s`  \n%s\n\n%s\n", CommandLine(os.Args[1:]), MachineAndDate(), strings.TrimRight(Markdown(measures), "\n")+"\n")
+	text := fmt.Sprintf("\n`go run -tags duckdb_arrow ./bench %s`  \n%s\n\n%s\n",
+		CommandLine(os.Args[1:]), MachineAndDate(), strings.TrimRight(Markdown(measures), "\n")+"\n")
 	return ReplaceResults(to, command, text)
 }
 
 // ReplaceResults is WriteInto for results that are already formatted.
 func ReplaceResults(to, command, text string) error {
-	begin, end := "<!-- results: written by bench "+command+" -->\n", "<!-- end of results -->\n"
+	begin := "<!-- results: written by bench " + command + " -->\n"
+	end := "<!-- end of results -->\n"
 	page, err := os.ReadFile(to)
 	if err != nil {
 		return err
 	}
+
 	before, rest, found := strings.Cut(string(page), begin)
 	_, after, ended := strings.Cut(rest, end)
 	if !found || !ended {
@@ -142,6 +151,7 @@ func memoryGiB() float64 {
 	if err != nil {
 		return 0
 	}
+
 	for line := range strings.Lines(string(b)) {
 		if fields := strings.Fields(line); len(fields) >= 2 && fields[0] == "MemTotal:" {
 			kib, _ := strconv.ParseFloat(fields[1], 64)

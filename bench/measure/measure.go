@@ -50,7 +50,8 @@ func (m Measure) Against(baseline float64) Measure {
 // Within sets the interval, where there is one.
 func (m Measure) Within(lower, upper float64) Measure {
 	if !math.IsNaN(lower) && !math.IsNaN(upper) {
-		m.Lower, m.Upper = &lower, &upper
+		m.Lower = &lower
+		m.Upper = &upper
 	}
 	return m
 }
@@ -62,7 +63,8 @@ func (m Measure) Share(lower, upper float64) Measure {
 
 // WithGoal sets Goal and Met.
 func (m Measure) WithGoal(met bool, format string, args ...any) Measure {
-	m.Goal, m.Met = fmt.Sprintf(format, args...), &met
+	m.Goal = fmt.Sprintf(format, args...)
+	m.Met = &met
 	return m
 }
 
@@ -102,6 +104,7 @@ func (m *Measure) Row() []string {
 		}
 		return Figure(*x)
 	}
+
 	interval := ""
 	if m.Lower != nil && m.Upper != nil {
 		interval = Figure(*m.Lower) + " to " + Figure(*m.Upper)
@@ -145,7 +148,8 @@ func WriteTable(w io.Writer, measures []Measure) {
 	style := pretty.StyleDefault
 	style.Options = pretty.OptionsNoBordersAndSeparators
 	style.Format = pretty.FormatOptions{}
-	style.Box.PaddingLeft, style.Box.PaddingRight = "", "  "
+	style.Box.PaddingLeft = ""
+	style.Box.PaddingRight = "  "
 	t.SetStyle(style)
 	t.SuppressTrailingSpaces()
 	t.SetColumnConfigs([]pretty.ColumnConfig{
@@ -153,6 +157,7 @@ func WriteTable(w io.Writer, measures []Measure) {
 		{Number: 4, Align: text.AlignRight, AlignHeader: text.AlignRight},
 		{Number: 5, Align: text.AlignRight, AlignHeader: text.AlignRight},
 	})
+
 	cells := func(row []string) pretty.Row {
 		out := make(pretty.Row, len(row))
 		for i := range row {
@@ -164,6 +169,7 @@ func WriteTable(w io.Writer, measures []Measure) {
 	for i := range measures {
 		t.AppendRow(cells(measures[i].Row()))
 	}
+
 	fmt.Fprintln(w, t.Render())
 	for _, note := range notes(measures) {
 		fmt.Fprintln(w, note)

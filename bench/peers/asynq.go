@@ -28,13 +28,20 @@ func asynqKind(sync string) func(context.Context, *options) (queue, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		address := "127.0.0.1:" + strconv.Itoa(port)
-		q := &asynqQueue{redis: asynq.RedisClientOpt{Addr: address, PoolSize: 32}, watch: redis.NewClient(&redis.Options{Addr: address})}
-		q.process, err = launch(exec.Command("redis-server", "--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--dir", o.dir,
-			"--appendonly", "yes", "--appendfsync", sync, "--save", "", "--maxclients", "4000", "--logfile", filepath.Join(o.dir, "log")))
+		q := &asynqQueue{
+			redis: asynq.RedisClientOpt{Addr: address, PoolSize: 32},
+			watch: redis.NewClient(&redis.Options{Addr: address}),
+		}
+		q.process, err = launch(
+			exec.Command("redis-server", "--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--dir", o.dir,
+				"--appendonly", "yes", "--appendfsync", sync, "--save", "", "--maxclients",
+				"4000", "--logfile", filepath.Join(o.dir, "log")))
 		if err != nil {
 			return nil, err
 		}
+
 		q.client = asynq.NewClient(q.redis)
 		if err := within(ctx, q.client.Ping); err != nil {
 			return nil, errors.Join(err, q.stop())
@@ -46,7 +53,8 @@ func asynqKind(sync string) func(context.Context, *options) (queue, error) {
 // put enqueues jobs singly: asynq has no batch API.
 func (q *asynqQueue) put(ctx context.Context, jobs [][]byte) error {
 	for _, job := range jobs {
-		if _, err := q.client.EnqueueContext(ctx, asynq.NewTask("job", job), asynq.MaxRetry(3), asynq.Timeout(time.Minute)); err != nil {
+		if _, err := q.client.EnqueueContext(ctx, asynq.NewTask("job", job),
+			asynq.MaxRetry(3), asynq.Timeout(time.Minute)); err != nil {
 			return err
 		}
 	}
@@ -60,9 +68,14 @@ const maxServers = 32
 func (q *asynqQueue) work(ctx context.Context, o *options, started func([]byte), done func()) error {
 	servers := min(o.connections, maxServers)
 	for range servers {
-		s := asynq.NewServer(q.redis, asynq.Config{Concurrency: max(1, o.window/servers), TaskCheckInterval: 5 * time.Millisecond,
-			LogLevel: asynq.FatalLevel, ShutdownTimeout: time.Second})
+		s := asynq.NewServer(q.redis, asynq.Config{
+			Concurrency:       max(1, o.window/servers),
+			TaskCheckInterval: 5 * time.Millisecond,
+			LogLevel:          asynq.FatalLevel,
+			ShutdownTimeout:   time.Second,
+		})
 		q.servers = append(q.servers, s)
+
 		// asynq does not report when a completion has reached Redis, so count polls Redis.
 		if err := s.Start(asynq.HandlerFunc(func(_ context.Context, t *asynq.Task) error {
 			started(t.Payload())
@@ -71,6 +84,7 @@ func (q *asynqQueue) work(ctx context.Context, o *options, started func([]byte),
 			return err
 		}
 	}
+
 	go q.count(ctx, done)
 	return nil
 }
@@ -79,6 +93,7 @@ func (q *asynqQueue) work(ctx context.Context, o *options, started func([]byte),
 func (q *asynqQueue) count(ctx context.Context, done func()) {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
+
 	key := fmt.Sprintf("asynq:{%s}:processed", "default")
 	for counted := 0; ; {
 		n, err := q.watch.Get(ctx, key+":"+time.Now().UTC().Format("2006-01-02")).Int()

@@ -38,18 +38,22 @@ func run(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == "nats-server" {
 		return natsServer(ctx, args[1:])
 	}
+
 	var o options
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
-	name := flags.String("peer", "", "one of "+strings.Join(names(), ", ")+"; list names those that can be started here")
+	name := flags.String("peer", "",
+		"one of "+strings.Join(names(), ", ")+"; list names those that can be started here")
 	flags.IntVar(&o.connections, "connections", 8, "number of worker connections")
 	flags.IntVar(&o.window, "window", 4000, "jobs in flight across all connections")
 	flags.IntVar(&o.payload, "payload", 300, "bytes of a job")
 	flags.DurationVar(&o.seconds, "seconds", 5*time.Second, "how long jobs are enqueued, and then processed")
-	flags.IntVar(&o.rate, "rate", 0, "also enqueue this many jobs a second, for --seconds, and measure their start latency")
+	flags.IntVar(&o.rate, "rate", 0,
+		"also enqueue this many jobs a second, for --seconds, and measure their start latency")
 	flags.StringVar(&o.dir, "dir", "", "parent of the server's data directory (default: a temporary one)")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
+
 	if *name == "list" {
 		for _, p := range peers {
 			if p.missing() == nil {
@@ -58,10 +62,15 @@ func run(ctx context.Context, args []string) error {
 		}
 		return nil
 	}
+
 	at := slices.IndexFunc(peers, func(p kind) bool { return p.name == *name })
-	if at < 0 || flags.NArg() > 0 || o.connections < 1 || o.window < o.connections || o.payload < 16 || o.seconds < time.Second {
-		return fmt.Errorf("--peer must be one of %s, --window at least --connections, --payload at least 16, --seconds at least 1s", strings.Join(names(), ", "))
+	if at < 0 || flags.NArg() > 0 || o.connections < 1 || o.window < o.connections ||
+		o.payload < 16 || o.seconds < time.Second {
+		return fmt.Errorf(
+			"--peer must be one of %s, --window at least --connections, --payload at least 16, --seconds at least 1s",
+			strings.Join(names(), ", "))
 	}
+
 	if err := peers[at].missing(); err != nil {
 		return err
 	}
@@ -70,14 +79,17 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	// PostgreSQL runs as a different user.
 	if err := os.Chmod(dir, 0o755); err != nil {
 		return err
 	}
+
 	o.dir = dir
 	measures, err := read(ctx, &peers[at], &o)
 	encoder := json.NewEncoder(os.Stdout)
 	encoder.SetEscapeHTML(false)
+
 	for _, m := range measures {
 		if err := encoder.Encode(m); err != nil {
 			return err

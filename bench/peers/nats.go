@@ -29,12 +29,14 @@ func natsServer(ctx context.Context, args []string) error {
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
+
 	o.Host, o.JetStream, o.NoSigs, o.NoLog = "127.0.0.1", true, true, true
 	o.SyncInterval = 2 * time.Minute // the default of its configuration file
 	s, err := server.NewServer(&o)
 	if err != nil {
 		return err
 	}
+
 	s.Start()
 	<-ctx.Done()
 	s.Shutdown()
@@ -58,10 +60,12 @@ func natsKind(always, double bool) func(context.Context, *options) (queue, error
 		if err != nil {
 			return nil, err
 		}
+
 		self, err := os.Executable()
 		if err != nil {
 			return nil, err
 		}
+
 		q := &natsQueue{url: "nats://127.0.0.1:" + strconv.Itoa(port), double: double}
 		args := []string{"nats-server", "--port", strconv.Itoa(port), "--dir", o.dir}
 		if always {
@@ -70,18 +74,34 @@ func natsKind(always, double bool) func(context.Context, *options) (queue, error
 		if q.process, err = launch(exec.Command(self, args...)); err != nil {
 			return nil, err
 		}
-		if err := within(ctx, func() (err error) { q.conn, err = nats.Connect(q.url); return err }); err != nil {
+
+		if err := within(ctx, func() (err error) {
+			q.conn, err = nats.Connect(q.url)
+			return err
+		}); err != nil {
 			return nil, errors.Join(err, q.stop())
 		}
+
 		js, err := jetstream.New(q.conn)
 		if err == nil {
-			_, err = js.CreateStream(ctx, jetstream.StreamConfig{Name: "JOBS", Subjects: []string{"jobs"},
-				Retention: jetstream.WorkQueuePolicy, Storage: jetstream.FileStorage, AllowAtomicPublish: true})
+			_, err = js.CreateStream(ctx, jetstream.StreamConfig{
+				Name:               "JOBS",
+				Subjects:           []string{"jobs"},
+				Retention:          jetstream.WorkQueuePolicy,
+				Storage:            jetstream.FileStorage,
+				AllowAtomicPublish: true,
+			})
 		}
+
 		if err == nil {
-			_, err = js.CreateConsumer(ctx, "JOBS", jetstream.ConsumerConfig{Durable: "workers", AckPolicy: jetstream.AckExplicitPolicy,
-				MaxAckPending: o.window, AckWait: time.Minute})
+			_, err = js.CreateConsumer(ctx, "JOBS", jetstream.ConsumerConfig{
+				Durable:       "workers",
+				AckPolicy:     jetstream.AckExplicitPolicy,
+				MaxAckPending: o.window,
+				AckWait:       time.Minute,
+			})
 		}
+
 		if err != nil {
 			return nil, errors.Join(err, q.stop())
 		}
@@ -99,12 +119,14 @@ func (q *natsQueue) put(ctx context.Context, jobs [][]byte) error {
 			m.Header.Set("Nats-Batch-Id", id)
 			m.Header.Set("Nats-Batch-Sequence", strconv.Itoa(i+1))
 		}
+
 		if i < len(jobs)-1 {
 			if err := q.conn.PublishMsg(m); err != nil {
 				return err
 			}
 			continue
 		}
+
 		if len(jobs) > 1 {
 			m.Header.Set("Nats-Batch-Commit", "1")
 		}
@@ -112,6 +134,7 @@ func (q *natsQueue) put(ctx context.Context, jobs [][]byte) error {
 		if err != nil {
 			return err
 		}
+
 		ack, err := js.PublishMsg(ctx, m)
 		if err != nil {
 			return err
@@ -120,6 +143,7 @@ func (q *natsQueue) put(ctx context.Context, jobs [][]byte) error {
 			return fmt.Errorf("published to %q", ack.Stream)
 		}
 	}
+
 	return nil
 }
 
@@ -130,15 +154,18 @@ func (q *natsQueue) work(ctx context.Context, o *options, started func([]byte), 
 		if err != nil {
 			return err
 		}
+
 		q.open = append(q.open, conn)
 		js, err := jetstream.New(conn)
 		if err != nil {
 			return err
 		}
+
 		consumer, err := js.Consumer(ctx, "JOBS", "workers")
 		if err != nil {
 			return err
 		}
+
 		out := make(chan struct{}, each)
 		consuming, err := consumer.Consume(func(m jetstream.Msg) {
 			started(m.Data())
@@ -148,6 +175,7 @@ func (q *natsQueue) work(ctx context.Context, o *options, started func([]byte), 
 				}
 				return
 			}
+
 			// The window also limits the acknowledgements in flight.
 			out <- struct{}{}
 			q.working.Go(func() {
@@ -162,6 +190,7 @@ func (q *natsQueue) work(ctx context.Context, o *options, started func([]byte), 
 		}
 		context.AfterFunc(ctx, consuming.Stop)
 	}
+
 	return nil
 }
 

@@ -46,12 +46,27 @@ const (
 )
 
 var peers = []kind{
-	{"nats-double", "page cache, synced every 2 minutes; the acknowledgement is confirmed", nothing, natsKind(false, true)},
-	{"nats-ack", "page cache, synced every 2 minutes; the acknowledgement is sent, and not waited for", nothing, natsKind(false, false)},
+	{
+		"nats-double",
+		"page cache, synced every 2 minutes; the acknowledgement is confirmed",
+		nothing,
+		natsKind(false, true),
+	},
+	{
+		"nats-ack",
+		"page cache, synced every 2 minutes; the acknowledgement is sent, and not waited for",
+		nothing,
+		natsKind(false, false),
+	},
 	{"nats-sync-double", "each write is synced; the acknowledgement is confirmed", nothing, natsKind(true, true)},
 	{"asynq-everysec", "Redis: synced every second", installed("redis-server"), asynqKind("everysec")},
 	{"asynq-always", "Redis: synced before each answer", installed("redis-server"), asynqKind("always")},
-	{"river", "PostgreSQL: synced at each commit; ends are committed in batches, after the work has returned", installed("postgres", "initdb"), startRiver},
+	{
+		"river",
+		"PostgreSQL: synced at each commit; ends are committed in batches, after the work has returned",
+		installed("postgres", "initdb"),
+		startRiver,
+	},
 }
 
 func nothing() error { return nil }
@@ -131,6 +146,7 @@ func fill(ctx context.Context, q queue, o *options) (jobs int, took time.Duratio
 			}
 		})
 	}
+
 	group.Wait()
 	return jobs, time.Since(began), errors.Join(err, ctx.Err())
 }
@@ -139,6 +155,7 @@ func fill(ctx context.Context, q queue, o *options) (jobs int, took time.Duratio
 func pace(ctx context.Context, q queue, o *options) error {
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
+
 	var group sync.WaitGroup
 	var lock sync.Mutex
 	var failed error
@@ -152,12 +169,14 @@ func pace(ctx context.Context, q queue, o *options) error {
 				}
 			})
 		}
+
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
+
 	group.Wait()
 	time.Sleep(time.Second) // let the last jobs start
 	return failed
@@ -231,9 +250,14 @@ func quantiles(name string, taken []time.Duration) []measure {
 	if len(taken) == 0 {
 		return nil
 	}
+
 	slices.Sort(taken)
 	line := func(what string, at float64) measure {
-		return measure{Name: name + "/" + what, Value: taken[int(math.Ceil(at*float64(len(taken))))-1].Seconds() * 1000, Unit: "ms"}
+		return measure{
+			Name:  name + "/" + what,
+			Value: taken[int(math.Ceil(at*float64(len(taken))))-1].Seconds() * 1000,
+			Unit:  "ms",
+		}
 	}
 	return []measure{line("p50", .5), line("p99", .99)}
 }

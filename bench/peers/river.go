@@ -52,6 +52,7 @@ func startRiver(ctx context.Context, o *options) (queue, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	dir := filepath.Join(o.dir, "postgres")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
@@ -60,28 +61,34 @@ func startRiver(ctx context.Context, o *options) (queue, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	initdb := exec.Command("initdb", "--pgdata", dir, "--username", "bench", "--auth", "trust", "--no-sync")
 	initdb.SysProcAttr, initdb.Dir = as, dir
 	if out, err := initdb.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("initdb: %w\n%s", err, out)
 	}
+
 	q := &riverQueue{}
-	postgres := exec.Command("postgres", "-D", dir, "-p", strconv.Itoa(port), "-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=",
+	postgres := exec.Command("postgres", "-D", dir, "-p", strconv.Itoa(port), "-c",
+		"listen_addresses=127.0.0.1", "-c", "unix_socket_directories=",
 		"-c", "logging_collector=off", "-c", "log_min_messages=fatal", "-c", "log_min_error_statement=panic")
 	postgres.SysProcAttr, postgres.Dir = as, dir
 	if q.process, err = launch(postgres); err != nil {
 		return nil, err
 	}
+
 	url := fmt.Sprintf("postgres://bench@127.0.0.1:%d/postgres?sslmode=disable&pool_max_conns=%d", port, pooled)
 	if q.pool, err = pgxpool.New(ctx, url); err == nil {
 		err = within(ctx, func() error { return q.pool.Ping(ctx) })
 	}
+
 	if err == nil {
 		var migrator *rivermigrate.Migrator[pgx.Tx]
 		if migrator, err = rivermigrate.New(riverpgxv5.New(q.pool), nil); err == nil {
 			_, err = migrator.Migrate(ctx, rivermigrate.DirectionUp, nil)
 		}
 	}
+
 	if err == nil {
 		q.client, err = river.NewClient(riverpgxv5.New(q.pool), &river.Config{Logger: silent()})
 	}
@@ -98,6 +105,7 @@ func notRoot(dir string) (*syscall.SysProcAttr, error) {
 	if os.Getuid() != 0 {
 		return nil, nil
 	}
+
 	u, err := user.Lookup("postgres")
 	if err != nil {
 		return nil, err
@@ -106,11 +114,13 @@ func notRoot(dir string) (*syscall.SysProcAttr, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	gid, err := strconv.Atoi(u.Gid)
 	if err != nil {
 		return nil, err
 	}
-	return &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}, os.Chown(dir, uid, gid)
+	return &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}},
+		os.Chown(dir, uid, gid)
 }
 
 func (q *riverQueue) put(ctx context.Context, jobs [][]byte) error {
@@ -130,16 +140,27 @@ func (q *riverQueue) work(ctx context.Context, o *options, started func([]byte),
 	for range clients {
 		workers := river.NewWorkers()
 		river.AddWorker(workers, &jobWorker{started: started})
-		client, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{Logger: silent(), Workers: workers,
-			FetchCooldown: time.Millisecond, FetchPollInterval: 100 * time.Millisecond,
-			Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: max(1, min(200, o.window/clients))}}})
+		client, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{
+			Logger:            silent(),
+			Workers:           workers,
+			FetchCooldown:     time.Millisecond,
+			FetchPollInterval: 100 * time.Millisecond,
+			Queues: map[string]river.QueueConfig{
+				river.QueueDefault: {MaxWorkers: max(1, min(200, o.window/clients))},
+			},
+		})
 		if err != nil {
 			return err
 		}
+
 		// River sends the event after it has committed the completion.
-		events, cancel := client.SubscribeConfig(&river.SubscribeConfig{ChanSize: 1 << 16, Kinds: []river.EventKind{river.EventKindJobCompleted}})
+		events, cancel := client.SubscribeConfig(&river.SubscribeConfig{
+			ChanSize: 1 << 16,
+			Kinds:    []river.EventKind{river.EventKindJobCompleted},
+		})
 		go func() {
 			defer cancel()
+
 			for {
 				select {
 				case e, ok := <-events:
@@ -152,11 +173,13 @@ func (q *riverQueue) work(ctx context.Context, o *options, started func([]byte),
 				}
 			}
 		}()
+
 		if err := client.Start(context.WithoutCancel(ctx)); err != nil {
 			return err
 		}
 		q.workers = append(q.workers, client)
 	}
+
 	return nil
 }
 

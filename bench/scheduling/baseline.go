@@ -43,12 +43,21 @@ type baselineWorker struct {
 
 // newBaseline returns a scheduler that picks campaigns with choose. The durations that it is given are off by a random
 // factor, whose logarithm has the standard deviation durationError.
-func newBaseline(f *fleet.Fleet, durationError float64, choose func(r *baselineScheduler, w *baselineWorker) *campaignQueue) *baselineScheduler {
-	r := &baselineScheduler{choose: choose, campaigns: make(map[string]*fleet.Campaign), generators: make(map[string]*fleet.Generator),
-		workers: make(map[string]*baselineWorker), random: rand.New(rand.NewPCG(f.Seed, 3))}
+func newBaseline(
+	f *fleet.Fleet, durationError float64, choose func(r *baselineScheduler, w *baselineWorker) *campaignQueue,
+) *baselineScheduler {
+	r := &baselineScheduler{
+		choose:     choose,
+		campaigns:  make(map[string]*fleet.Campaign),
+		generators: make(map[string]*fleet.Generator),
+		workers:    make(map[string]*baselineWorker),
+		random:     rand.New(rand.NewPCG(f.Seed, 3)),
+	}
+
 	for i := range f.Campaigns {
 		r.campaigns[f.Campaigns[i].Name] = &f.Campaigns[i]
 	}
+
 	for i := range f.Generators {
 		g := f.Generators[i]
 		each := make(map[string]time.Duration, len(g.PerSample))
@@ -68,7 +77,8 @@ func (r *baselineScheduler) eligible(w *baselineWorker) func(yield func(*campaig
 			return
 		}
 		for _, queue := range r.queues {
-			if queue.left > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == queue.Generator }) && !yield(queue) {
+			if queue.left > 0 && slices.ContainsFunc(w.Generators,
+				func(g loop.Generator) bool { return g.Name == queue.Generator }) && !yield(queue) {
 				return
 			}
 		}
@@ -82,7 +92,8 @@ func fifo(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 		if best != nil && queue.Arrival > best.Arrival {
 			break
 		}
-		if total += queue.left; r.random.Uint64N(total) < queue.left {
+		total += queue.left
+		if r.random.Uint64N(total) < queue.left {
 			best = queue
 		}
 	}
@@ -98,7 +109,8 @@ func earliestFinish(r *baselineScheduler, w *baselineWorker) (best *campaignQueu
 			duration += queue.generator.Loading
 		}
 		if best == nil || duration < shortest {
-			best, shortest = queue, duration
+			best = queue
+			shortest = duration
 		}
 	}
 	return best
@@ -108,7 +120,8 @@ func earliestFinish(r *baselineScheduler, w *baselineWorker) (best *campaignQueu
 func earliestDeadline(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 	due := func(queue *campaignQueue) time.Duration { return cmp.Or(queue.Deadline, fleet.MaxDuration) }
 	for queue := range r.eligible(w) {
-		if best == nil || cmp.Or(cmp.Compare(due(queue), due(best)), trueFirst(queue.Generator == w.loaded, best.Generator == w.loaded), cmp.Compare(best.left, queue.left)) < 0 {
+		if best == nil || cmp.Or(cmp.Compare(due(queue), due(best)), trueFirst(queue.Generator == w.loaded,
+			best.Generator == w.loaded), cmp.Compare(best.left, queue.left)) < 0 {
 			best = queue
 		}
 	}
@@ -138,12 +151,18 @@ func (r *baselineScheduler) Leave(name string, _ time.Time) {
 	for _, l := range r.workers[name].leases {
 		r.requeue(l.Unit)
 	}
-	r.workers[name].leases, r.workers[name].loaded = nil, ""
+	r.workers[name].leases = nil
+	r.workers[name].loaded = ""
 }
 
 // requeue requeues a unit.
 func (r *baselineScheduler) requeue(u loop.Unit) {
-	r.Offer(schedule.Run{Place: schedule.PlaceOf(u), Attempt: u.Attempt, First: u.First, Count: uint64(u.Count)}, time.Time{})
+	r.Offer(schedule.Run{
+		Place:   schedule.PlaceOf(u),
+		Attempt: u.Attempt,
+		First:   u.First,
+		Count:   uint64(u.Count),
+	}, time.Time{})
 }
 
 func (r *baselineScheduler) Offer(run schedule.Run, _ time.Time) {
@@ -166,10 +185,21 @@ func (r *baselineScheduler) Next(name string, free int, _ time.Time) (leases []l
 		if queue == nil {
 			break
 		}
+
 		run := &queue.runs[len(queue.runs)-1]
 		n := min(run.Count, uint64(queue.UnitSize))
-		u := loop.Unit{Campaign: run.Campaign, Round: run.Round, Domain: run.Domain, Component: run.Component, Attempt: run.Attempt, First: run.First, Count: int(n)}
-		run.First, run.Count = run.First+n, run.Count-n
+		u := loop.Unit{
+			Campaign:  run.Campaign,
+			Round:     run.Round,
+			Domain:    run.Domain,
+			Component: run.Component,
+			Attempt:   run.Attempt,
+			First:     run.First,
+			Count:     int(n),
+		}
+
+		run.First = run.First + n
+		run.Count = run.Count - n
 		if run.Count == 0 {
 			queue.runs = queue.runs[:len(queue.runs)-1]
 		}
@@ -178,6 +208,7 @@ func (r *baselineScheduler) Next(name string, free int, _ time.Time) (leases []l
 		w.loaded = queue.Generator
 		leases = append(leases, loop.Lease{Unit: u, Generator: queue.Generator})
 	}
+
 	w.leases = append(w.leases, leases...)
 	return leases
 }

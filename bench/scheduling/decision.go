@@ -17,12 +17,18 @@ import (
 func decisions() []measure.Measure {
 	small, _ := newWorkload(1000, 20, 3)
 	var out []measure.Measure
-	workers, generators := measure.OrQuick(10_000, 1000), measure.OrQuick(200, 20)
+	workers := measure.OrQuick(10_000, 1000)
+	generators := measure.OrQuick(200, 20)
 	for range measure.OrQuick(5, 1) {
 		same, changed, whole := timeLeases(workers, generators)
 		smallFleet, _, _ := timeLeases(1000, 20)
-		run := []measure.Measure{medianMeasure("same-generator", same, .5), medianMeasure("other-generator", changed, 3), medianMeasure("unit", whole, 0),
-			medianMeasure("same-generator-of-1000-workers", smallFleet, 0)}
+		run := []measure.Measure{
+			medianMeasure("same-generator", same, .5),
+			medianMeasure("other-generator", changed, 3),
+			medianMeasure("unit", whole, 0),
+			medianMeasure("same-generator-of-1000-workers", smallFleet, 0),
+		}
+
 		for i := range run {
 			if i == len(out) {
 				out = append(out, run[i])
@@ -31,6 +37,7 @@ func decisions() []measure.Measure {
 			}
 		}
 	}
+
 	out = append(out, medianMeasure("plan", timePlans(small, 20), 20_000))
 	large, _ := newWorkload(workers, generators, 1)
 	return append(out, medianMeasure("plan-of-200-generators", timePlans(large, 3), 0))
@@ -47,30 +54,47 @@ func newWorkload(workers, generators, campaigns int) (*schedule.Schedule, []loop
 	for g := range generators {
 		generatorList = append(generatorList, loop.Generator{Name: fmt.Sprintf("generator-%03d", g), Version: "1"})
 	}
+
 	all := make([]loop.Worker, workers)
 	for i := range all {
 		kind := i % 3
-		all[i] = loop.Worker{Name: fmt.Sprintf("worker-%05d", i), Slots: 1, Type: []string{"H100", "A100", "L40S"}[kind], Generators: generatorList}
+		all[i] = loop.Worker{
+			Name:       fmt.Sprintf("worker-%05d", i),
+			Slots:      1,
+			Type:       []string{"H100", "A100", "L40S"}[kind],
+			Generators: generatorList,
+		}
 		if i < 3 { // one worker reports the throughput of its type
 			for g := range generatorList[:min(generators, loop.MaxPaces)] {
-				all[i].Paces.Add(generatorList[g].Name, nil, unitSize, 20_000+(20_000+997*int64(g)%13_000)*int64(kind+1), loading.Milliseconds())
+				all[i].Paces.Add(generatorList[g].Name, nil, unitSize,
+					20_000+(20_000+997*int64(g)%13_000)*int64(kind+1), loading.Milliseconds())
 			}
 		}
 		s.Join(all[i], fleet.Start)
 	}
+
 	for g := range generators {
 		for c := range campaigns {
 			at := schedule.Place{Campaign: fmt.Sprintf("campaign-%03d-%d", g, c), Round: 1}
+
 			// Some campaigns are so small that workers must switch to other generators.
 			samples := uint64(unitSize*workers*unitsPerWorker/generators/campaigns*2*(g+1)/generators) + 1
 			terms := schedule.Terms{Remaining: samples}
 			if campaigns > 1 { // the deadlines need nearly all workers
-				terms.Deadline = fleet.Start.Add(unitsPerWorker * time.Minute * time.Duration(c+1) / time.Duration(campaigns))
+				terms.Deadline = fleet.Start.Add(
+					unitsPerWorker * time.Minute * time.Duration(c+1) / time.Duration(campaigns))
 			}
+
 			s.SetTerms(at.Campaign, terms, fleet.Start)
-			s.Offer(schedule.Run{Place: at, Count: samples, Generator: generatorList[g].Name, UnitSize: unitSize}, fleet.Start)
+			s.Offer(schedule.Run{
+				Place:     at,
+				Count:     samples,
+				Generator: generatorList[g].Name,
+				UnitSize:  unitSize,
+			}, fleet.Start)
 		}
 	}
+
 	return s, all
 }
 
@@ -91,28 +115,34 @@ func timeLeases(count, generators int) (same, changed, whole []time.Duration) {
 	s, workers := newWorkload(count, generators, 1)
 	now := fleet.Start
 	s.ApplyPlan(s.Problem(now).Solve(), now)
+
 	current := make([]loop.Lease, len(workers))
 	for i := range workers {
 		if leases := s.Next(workers[i].Name, 1, now); len(leases) > 0 {
 			current[i] = leases[0]
 		}
 	}
+
 	overhead := clockOverhead()
 	for range unitsPerWorker - 2 {
 		for i := range workers {
-			w, last := workers[i].Name, current[i]
+			w := workers[i].Name
+			last := current[i]
 			now = now.Add(4 * time.Millisecond)
 			began := time.Now()
 			if last.Unit.Count > 0 {
 				s.Staged(last.Unit, w, 40_000, now)
 				s.Done(last.Unit, now)
 			}
+
 			decisionStart := time.Now()
 			leases := s.Next(w, 1, now)
 			ended := time.Now()
-			if current[i].Unit = (loop.Unit{}); len(leases) == 0 {
+			current[i].Unit = (loop.Unit{})
+			if len(leases) == 0 {
 				continue
 			}
+
 			current[i] = leases[0]
 			whole = append(whole, ended.Sub(began))
 			if leases[0].Generator == last.Generator {
@@ -122,6 +152,7 @@ func timeLeases(count, generators int) (same, changed, whole []time.Duration) {
 			}
 		}
 	}
+
 	return same, changed, whole
 }
 
@@ -143,6 +174,7 @@ func medianMeasure(what string, durations []time.Duration, limit float64) measur
 		m.Note = "no such decision occurred"
 		return m
 	}
+
 	slices.Sort(durations)
 	m.Value = float64(durations[len(durations)/2].Nanoseconds()) / 1000
 	if limit > 0 {

@@ -23,24 +23,79 @@ type scenario struct {
 }
 
 var scenarios = []scenario{
-	{name: "s1", description: "10 million samples by one generator on 400 workers of three types", fleet: oneGenerator,
-		goals: map[string]float64{"makespan-over-bound": 1.013, "lost-work": .001}},
-	{name: "s2", description: "20 generators of uneven demand, 1,000 workers, three deadlines that take 90 % of the fleet", fleet: manyGenerators,
-		goals: map[string]float64{"makespan-over-bound": 1.05, "missed-deadlines": 0, "loading": .02, "lost-work": .001}},
-	{name: "s2-experienced", description: "as s2, with workers that report their past throughput for all generators", fleet: experienced,
-		goals: map[string]float64{"makespan-over-bound": 1.05, "missed-deadlines": 0, "loading": .02, "lost-work": .001}},
-	{name: "s3", description: "as s1, but machines are preempted, and from the second hour on 5 % of them produce 30 % bad samples", fleet: badMachines,
-		goals: map[string]float64{"makespan-over-available": 1.015, "bad-samples": 600, "sound-workers-held": 0, "lost-work": .001}},
-	{name: "s4", description: "47 million frames by 6 generators on 10,000 workers, a quarter of them preempted once in 20 hours, with one deadline that takes 90 % of the fleet", fleet: frames, large: true,
-		goals: map[string]float64{"makespan-over-bound": 1.055, "lost-work": .001}},
-	{name: "s4-experienced", description: "as s4, with workers that report their past throughput", fleet: experiencedFrames, large: true,
-		goals: map[string]float64{"makespan-over-bound": 1.055, "lost-work": .001}},
-	{name: "se", description: "as s2 with deadlines that take 92 %, where the baselines are given durations that are 15 % off", fleet: tighter, durationError: .15,
-		goals: map[string]float64{"makespan-over-bound": 1.09, "missed-deadlines": 0}},
+	{
+		name:        "s1",
+		description: "10 million samples by one generator on 400 workers of three types",
+		fleet:       oneGenerator,
+		goals:       map[string]float64{"makespan-over-bound": 1.013, "lost-work": .001},
+	},
+	{
+		name:        "s2",
+		description: "20 generators of uneven demand, 1,000 workers, three deadlines that take 90 % of the fleet",
+		fleet:       manyGenerators,
+		goals: map[string]float64{
+			"makespan-over-bound": 1.05,
+			"missed-deadlines":    0,
+			"loading":             .02,
+			"lost-work":           .001,
+		},
+	},
+	{
+		name:        "s2-experienced",
+		description: "as s2, with workers that report their past throughput for all generators",
+		fleet:       experienced,
+		goals: map[string]float64{
+			"makespan-over-bound": 1.05,
+			"missed-deadlines":    0,
+			"loading":             .02,
+			"lost-work":           .001,
+		},
+	},
+	{
+		name:        "s3",
+		description: "as s1, but machines are preempted, and from the second hour on 5 % of them produce 30 % bad samples",
+		fleet:       badMachines,
+		goals: map[string]float64{
+			"makespan-over-available": 1.015,
+			"bad-samples":             600,
+			"sound-workers-held":      0,
+			"lost-work":               .001,
+		},
+	},
+	{
+		name:        "s4",
+		description: "47 million frames by 6 generators on 10,000 workers, a quarter of them preempted once in 20 hours, with one deadline that takes 90 % of the fleet",
+		fleet:       frames,
+		large:       true,
+		goals:       map[string]float64{"makespan-over-bound": 1.055, "lost-work": .001},
+	},
+	{
+		name:        "s4-experienced",
+		description: "as s4, with workers that report their past throughput",
+		fleet:       experiencedFrames,
+		large:       true,
+		goals:       map[string]float64{"makespan-over-bound": 1.055, "lost-work": .001},
+	},
+	{
+		name:          "se",
+		description:   "as s2 with deadlines that take 92 %, where the baselines are given durations that are 15 % off",
+		fleet:         tighter,
+		durationError: .15,
+		goals:         map[string]float64{"makespan-over-bound": 1.09, "missed-deadlines": 0},
+	},
 	{name: "pairs", description: "24 generators of which two fit an 80 GB GPU, on 400 workers", fleet: pairs},
-	{name: "gates", description: "gates that need 200 ms a sample on 32 cores, which cannot keep up with 400 workers", fleet: slowGates},
-	{name: "week", description: "a week in which a campaign comes every half hour, every third with a deadline, to 100 workers", fleet: week, large: true,
-		goals: map[string]float64{"missed-deadlines": 0}},
+	{
+		name:        "gates",
+		description: "gates that need 200 ms a sample on 32 cores, which cannot keep up with 400 workers",
+		fleet:       slowGates,
+	},
+	{
+		name:        "week",
+		description: "a week in which a campaign comes every half hour, every third with a deadline, to 100 workers",
+		fleet:       week,
+		large:       true,
+		goals:       map[string]float64{"missed-deadlines": 0},
+	},
 }
 
 const (
@@ -62,7 +117,15 @@ func pools(h100, a100, l40s int, preempted float64) []fleet.Pool {
 	return []fleet.Pool{
 		{Type: "H100", Count: h100, Memory: 80, Models: 1, Price: 2.99},
 		{Type: "A100", Count: a100, Memory: 80, Models: 1, Price: 1.79},
-		{Type: "L40S", Count: l40s, Memory: 42, Models: 1, Price: .55, PreemptionRate: preempted, Downtime: 10 * time.Minute},
+		{
+			Type:           "L40S",
+			Count:          l40s,
+			Memory:         42,
+			Models:         1,
+			Price:          .55,
+			PreemptionRate: preempted,
+			Downtime:       10 * time.Minute,
+		},
 	}
 }
 
@@ -83,9 +146,24 @@ func evenly(samples uint64, parts int) []uint64 {
 }
 
 func oneGenerator(seed uint64) (*fleet.Fleet, error) {
-	return &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(160, 160, 80, 0),
-		Generators: []fleet.Generator{{Name: "diffusion", PerSample: perSample(38, 52, 84), Overhead: overhead, Loading: loading, Memory: 40}},
-		Campaigns:  []fleet.Campaign{{Name: "images", Generator: "diffusion", Quotas: evenly(10_000_000, 40), UnitSize: unitSize}},
+	return &fleet.Fleet{
+		Seed:  seed,
+		Noise: healthyOdds,
+		Gates: fleet.Gates{PerSample: 3 * time.Second},
+		Pools: pools(160, 160, 80, 0),
+		Generators: []fleet.Generator{{
+			Name:      "diffusion",
+			PerSample: perSample(38, 52, 84),
+			Overhead:  overhead,
+			Loading:   loading,
+			Memory:    40,
+		}},
+		Campaigns: []fleet.Campaign{{
+			Name:      "images",
+			Generator: "diffusion",
+			Quotas:    evenly(10_000_000, 40),
+			UnitSize:  unitSize,
+		}},
 	}, nil
 }
 
@@ -95,8 +173,14 @@ func similarGenerators(seed uint64, count int) []fleet.Generator {
 	out := make([]fleet.Generator, count)
 	for i := range out {
 		base := 22 + 20*random.Float64()
-		out[i] = fleet.Generator{Name: fmt.Sprintf("model-%02d", i+1), Overhead: overhead, Loading: loading, Memory: 30 + 16*random.Float64(),
-			PerSample: perSample(base, base*1.37*math.Exp(.15*random.NormFloat64()), base*2.21*math.Exp(.25*random.NormFloat64()))}
+		out[i] = fleet.Generator{
+			Name:     fmt.Sprintf("model-%02d", i+1),
+			Overhead: overhead,
+			Loading:  loading,
+			Memory:   30 + 16*random.Float64(),
+			PerSample: perSample(base, base*1.37*math.Exp(.15*random.NormFloat64()),
+				base*2.21*math.Exp(.25*random.NormFloat64())),
+		}
 	}
 	return out
 }
@@ -104,7 +188,9 @@ func similarGenerators(seed uint64, count int) []fleet.Generator {
 func badMachines(seed uint64) (*fleet.Fleet, error) {
 	f, err := oneGenerator(seed)
 	f.Pools = pools(160, 160, 80, .05)
-	f.Noise.Broken, f.Noise.BadFraction, f.Noise.Breaks = .05, .3, time.Hour
+	f.Noise.Broken = .05
+	f.Noise.BadFraction = .3
+	f.Noise.Breaks = time.Hour
 	return f, err
 }
 
@@ -120,7 +206,14 @@ func tighter(seed uint64) (*fleet.Fleet, error) { return withDeadlines(seed, .92
 
 // withDeadlines returns a fleet with three deadlines that need the given fraction of its capacity.
 func withDeadlines(seed uint64, utilisation float64) (*fleet.Fleet, error) {
-	f := &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(350, 400, 250, 0), Generators: similarGenerators(seed, 20)}
+	f := &fleet.Fleet{
+		Seed:       seed,
+		Noise:      healthyOdds,
+		Gates:      fleet.Gates{PerSample: 3 * time.Second},
+		Pools:      pools(350, 400, 250, 0),
+		Generators: similarGenerators(seed, 20),
+	}
+
 	// Each job requests samples from every generator and has one deadline. The deadlines are proportional to the lower
 	// bounds for the first job, the first two, and all three.
 	const samples = 13_000_000
@@ -143,10 +236,15 @@ func addCampaigns(f *fleet.Fleet, name string, samples float64, components int) 
 	for i := range f.Generators {
 		weights += math.Pow(float64(i+1), -1.1)
 	}
+
 	for i := range f.Generators {
 		n := samples * math.Pow(float64(i+1), -1.1) / weights
-		f.Campaigns = append(f.Campaigns, fleet.Campaign{Name: fmt.Sprintf("%s-%02d", name, i+1), Generator: f.Generators[i].Name,
-			Quotas: evenly(uint64(n), components), UnitSize: unitSize})
+		f.Campaigns = append(f.Campaigns, fleet.Campaign{
+			Name:      fmt.Sprintf("%s-%02d", name, i+1),
+			Generator: f.Generators[i].Name,
+			Quotas:    evenly(uint64(n), components),
+			UnitSize:  unitSize,
+		})
 	}
 }
 
@@ -160,10 +258,18 @@ func scaleDeadlines(f *fleet.Fleet, utilisation float64) error {
 }
 
 func frames(seed uint64) (*fleet.Fleet, error) {
-	f := &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(3000, 4500, 2500, .05), Generators: similarGenerators(seed, 6)}
+	f := &fleet.Fleet{
+		Seed:       seed,
+		Noise:      healthyOdds,
+		Gates:      fleet.Gates{PerSample: 3 * time.Second},
+		Pools:      pools(3000, 4500, 2500, .05),
+		Generators: similarGenerators(seed, 6),
+	}
 	addCampaigns(f, "frames", 47_000_000, 40)
 	lowerBound, err := fleet.MakespanBound(f)
-	for i := range f.Campaigns { // one request: without a common deadline the campaigns would get fair shares and finish at different times
+
+	// One request: without a common deadline the campaigns would get fair shares and finish at different times.
+	for i := range f.Campaigns {
 		f.Campaigns[i].Deadline = lowerBound * 10 / 9
 	}
 	return f, err
@@ -176,10 +282,18 @@ func experiencedFrames(seed uint64) (*fleet.Fleet, error) {
 }
 
 func pairs(seed uint64) (*fleet.Fleet, error) {
-	f := &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(160, 160, 80, 0), Generators: similarGenerators(seed, 24)}
+	f := &fleet.Fleet{
+		Seed:       seed,
+		Noise:      healthyOdds,
+		Gates:      fleet.Gates{PerSample: 3 * time.Second},
+		Pools:      pools(160, 160, 80, 0),
+		Generators: similarGenerators(seed, 24),
+	}
+
 	for i := range f.Pools {
 		f.Pools[i].Models = 0 // as many as fit
 	}
+
 	for i := range f.Generators {
 		f.Generators[i].Memory -= 10 // 20 to 36
 	}
@@ -197,22 +311,40 @@ func slowGates(seed uint64) (*fleet.Fleet, error) {
 // week loads the fleet to 70 %. Campaign sizes vary a hundredfold, and a deadline allows 3 to 8 times the campaign's
 // duration on an idle fleet.
 func week(seed uint64) (*fleet.Fleet, error) {
-	const days, perHour, utilisation = 7, 2, .7
-	f := &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(40, 40, 20, .05), Generators: similarGenerators(seed, 12)}
+	const days = 7
+	const perHour = 2
+	const utilisation = .7
+	f := &fleet.Fleet{
+		Seed:       seed,
+		Noise:      healthyOdds,
+		Gates:      fleet.Gates{PerSample: 3 * time.Second},
+		Pools:      pools(40, 40, 20, .05),
+		Generators: similarGenerators(seed, 12),
+	}
+
 	random := rand.New(rand.NewPCG(seed, 4))
+
 	// Campaigns arrive as a Poisson process, and favour the first generators.
 	total := time.Duration(0)
-	for at := time.Duration(0); at < days*24*time.Hour; at += time.Duration(random.ExpFloat64() * float64(time.Hour) / perHour) {
+	for at := time.Duration(0); at < days*24*time.Hour; at += time.Duration(
+		random.ExpFloat64() * float64(time.Hour) / perHour) {
 		i := min(random.IntN(12), random.IntN(12))
-		c := fleet.Campaign{Name: fmt.Sprintf("campaign-%03d", len(f.Campaigns)+1), Generator: f.Generators[i].Name, UnitSize: unitSize, Arrival: at,
-			Quotas: evenly(uint64(100_000*math.Exp(random.NormFloat64())), 5)}
+		c := fleet.Campaign{
+			Name:      fmt.Sprintf("campaign-%03d", len(f.Campaigns)+1),
+			Generator: f.Generators[i].Name,
+			UnitSize:  unitSize,
+			Arrival:   at,
+			Quotas:    evenly(uint64(100_000*math.Exp(random.NormFloat64())), 5),
+		}
 		duration, err := soloDuration(f, &c)
 		if err != nil {
 			return nil, err
 		}
+
 		total += duration
 		f.Campaigns = append(f.Campaigns, c)
 	}
+
 	// Scale their sizes to the utilisation, and give every third a deadline.
 	share := utilisation * days * 24 * float64(time.Hour) / float64(total)
 	for i := range f.Campaigns {

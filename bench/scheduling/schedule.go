@@ -42,11 +42,13 @@ func Command() *cli.Command {
 	for _, s := range scenarios {
 		names = append(names, s.name)
 	}
+
 	names = append(names, "decision")
 	var description strings.Builder
 	for _, s := range scenarios {
 		fmt.Fprintf(&description, "%s: %s.\n", s.name, s.description)
 	}
+
 	description.WriteString("decision: the latency of scheduling decisions, with 10,000 workers and 200 generators.\n")
 	return &cli.Command{
 		Name:  "schedule",
@@ -55,8 +57,14 @@ func Command() *cli.Command {
 			"and compares them with a lower bound from a linear programme.\n" + description.String(),
 		UsageText: "bench schedule --seeds 10\nbench schedule --scenario s1 --contestant hone --output json",
 		Flags: []cli.Flag{
-			&cli.StringSliceFlag{Name: "scenario", Usage: "a `SCENARIO` to simulate, repeatable: " + strings.Join(names, ", ") + " (default: all)"},
-			&cli.StringSliceFlag{Name: "contestant", Usage: "a `SCHEDULER` to run, repeatable: " + strings.Join(contestantNames(), ", ") + " (default: all)"},
+			&cli.StringSliceFlag{
+				Name:  "scenario",
+				Usage: "a `SCENARIO` to simulate, repeatable: " + strings.Join(names, ", ") + " (default: all)",
+			},
+			&cli.StringSliceFlag{
+				Name:  "contestant",
+				Usage: "a `SCHEDULER` to run, repeatable: " + strings.Join(contestantNames(), ", ") + " (default: all)",
+			},
 			&cli.Uint64Flag{Name: "first", Usage: "the first `SEED`", Value: 1},
 			&cli.IntFlag{Name: "seeds", Usage: "how many seeds", Value: 3},
 			&cli.StringFlag{Name: "to", Usage: "write the results into this Markdown `FILE`, too"},
@@ -66,6 +74,7 @@ func Command() *cli.Command {
 			if c.NArg() > 0 {
 				return fmt.Errorf("schedule takes no argument, got %q", c.Args().First())
 			}
+
 			out := c.String("output")
 			if out != "table" && out != "json" {
 				return fmt.Errorf("--output %q: table or json", out)
@@ -73,6 +82,7 @@ func Command() *cli.Command {
 			if c.Int("seeds") < 1 {
 				return errors.New("--seeds must be at least 1")
 			}
+
 			scenarioNames, err := measure.ChosenOf("scenario", c.StringSlice("scenario"), names)
 			if err != nil {
 				return err
@@ -81,11 +91,13 @@ func Command() *cli.Command {
 			if err != nil {
 				return err
 			}
+
 			var measures []measure.Measure
 			for i := range scenarios {
 				if !slices.Contains(scenarioNames, scenarios[i].name) {
 					continue
 				}
+
 				seeds := measure.Seeds(c.Uint64("first"), c.Int("seeds"))
 				if scenarios[i].large {
 					seeds = seeds[:(len(seeds)+2)/3]
@@ -96,14 +108,17 @@ func Command() *cli.Command {
 				}
 				measures = append(measures, found...)
 			}
+
 			if slices.Contains(scenarioNames, "decision") {
 				measures = append(measures, decisions()...)
 			}
+
 			if to := c.String("to"); to != "" {
 				if err := writeSchedules(to, measures); err != nil {
 					return err
 				}
 			}
+
 			if out == "json" {
 				return measure.WriteLines(os.Stdout, measures)
 			}
@@ -121,21 +136,27 @@ func contestantNames() (names []string) {
 }
 
 // contest simulates a scenario with each contestant, running seeds in parallel.
-func contest(ctx context.Context, s *scenario, schedulers []string, seeds []uint64) (measures []measure.Measure, err error) {
+func contest(
+	ctx context.Context, s *scenario, schedulers []string, seeds []uint64,
+) (measures []measure.Measure, err error) {
 	runs := make([]map[string]simulationResult, len(seeds))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
+
 	for i, seed := range seeds {
 		group.Go(func() (err error) {
-			if runs[i], err = s.simulate(ctx, schedulers, seed); err != nil {
+			runs[i], err = s.simulate(ctx, schedulers, seed)
+			if err != nil {
 				return fmt.Errorf("%s, seed %d: %w", s.name, seed, err)
 			}
 			return nil
 		})
 	}
+
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
+
 	for _, c := range contestants {
 		if slices.Contains(schedulers, c.name) {
 			results := make([]simulationResult, len(runs))
@@ -149,7 +170,9 @@ func contest(ctx context.Context, s *scenario, schedulers []string, seeds []uint
 }
 
 // simulate runs each contestant on the same fleet.
-func (s *scenario) simulate(ctx context.Context, schedulers []string, seed uint64) (map[string]simulationResult, error) {
+func (s *scenario) simulate(
+	ctx context.Context, schedulers []string, seed uint64,
+) (map[string]simulationResult, error) {
 	f, err := s.fleet(seed)
 	if err != nil {
 		return nil, err
@@ -157,37 +180,47 @@ func (s *scenario) simulate(ctx context.Context, schedulers []string, seed uint6
 	if measure.Quick {
 		shrink(f)
 	}
+
 	f.Stopped = ctx.Err
 	lowerBound, err := fleet.MakespanBound(f)
 	if err != nil {
 		return nil, err
 	}
+
 	runs := make(map[string]simulationResult)
 	for _, c := range contestants {
 		if !slices.Contains(schedulers, c.name) {
 			continue
 		}
+
 		f.Prefetch = 0
 		if c.name == "hone" {
 			f.Prefetch = 1 // Hone's workers prefetch one unit
 		}
+
 		began := time.Now()
 		tally, err := fleet.Simulate(f, c.build(f, s.durationError))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.name, err)
 		}
-		fmt.Fprintf(os.Stderr, "%s, seed %d, %s: %s, simulated in %s\n", s.name, seed, c.name, tally.End.Round(time.Second), time.Since(began).Round(10*time.Millisecond))
+
+		fmt.Fprintf(os.Stderr, "%s, seed %d, %s: %s, simulated in %s\n",
+			s.name, seed, c.name, tally.End.Round(time.Second), time.Since(began).Round(10*time.Millisecond))
+
 		run := simulationResult{Stats: tally, lowerBound: lowerBound}
 		if slices.ContainsFunc(f.Campaigns, func(c fleet.Campaign) bool { return c.Arrival > 0 }) {
-			if run.slowdown, err = meanSlowdown(f, &tally); err != nil {
+			run.slowdown, err = meanSlowdown(f, &tally)
+			if err != nil {
 				return nil, err
 			}
 		}
+
 		if f.Noise.Broken > 0 {
 			run.available = capacityOverDemand(f, &tally)
 		}
 		runs[c.name] = run
 	}
+
 	return runs, nil
 }
 
@@ -239,6 +272,7 @@ func (p *simulationResult) missed() (missed, total int, worst float64) {
 			worst = max(worst, (c.At-c.Arrival).Seconds()/(c.Deadline-c.Arrival).Seconds())
 		}
 	}
+
 	for _, late := range deadlines {
 		if late {
 			missed++
@@ -255,8 +289,10 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 			values = append(values, value(&runs[i]))
 		}
 		mean, lower, upper := measure.Interval(values)
-		out = append(out, s.measure(scheduler, quantity, unit, mean, seeds).Within(max(0, lower), upper)) // no measure is negative
+		// No measure is negative.
+		out = append(out, s.measure(scheduler, quantity, unit, mean, seeds).Within(max(0, lower), upper))
 	}
+
 	// The main figure depends on the scenario: faulty workers, campaigns that arrive over time, or neither.
 	if runs[0].available > 0 {
 		addMean("makespan-over-available", "", func(p *simulationResult) float64 { return p.available })
@@ -266,20 +302,36 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 	} else if runs[0].slowdown > 0 {
 		addMean("time-over-alone", "", func(p *simulationResult) float64 { return p.slowdown })
 	} else {
-		addMean("makespan-over-bound", "", func(p *simulationResult) float64 { return p.End.Seconds() / p.lowerBound.Seconds() })
+		addMean("makespan-over-bound", "", func(p *simulationResult) float64 {
+			return p.End.Seconds() / p.lowerBound.Seconds()
+		})
 	}
-	missed, deadlines, worst := 0, 0, 0.0
+
+	missed := 0
+	deadlines := 0
+	worst := 0.0
 	for i := range runs {
 		m, total, w := runs[i].missed()
-		missed, deadlines, worst = missed+m, deadlines+total, max(worst, w)
+		missed = missed + m
+		deadlines = deadlines + total
+		worst = max(worst, w)
 	}
+
 	if deadlines > 0 {
-		out = append(out, s.measure(scheduler, "missed-deadlines", fmt.Sprintf("of %d", deadlines), float64(missed), seeds),
+		out = append(out,
+			s.measure(scheduler, "missed-deadlines", fmt.Sprintf("of %d", deadlines), float64(missed), seeds),
 			s.measure(scheduler, "worst-end-over-deadline", "", worst, seeds))
 	}
-	addMean("loading", "of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Loading, p.GPUTime.Online) })
-	addMean("lost-work", "of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Lost, p.GPUTime.Online) })
-	addMean("made-twice", "of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Duplicated, p.GPUTime.Online) })
+
+	addMean("loading", "of time", func(p *simulationResult) float64 {
+		return timeShare(p.GPUTime.Loading, p.GPUTime.Online)
+	})
+	addMean("lost-work", "of time", func(p *simulationResult) float64 {
+		return timeShare(p.GPUTime.Lost, p.GPUTime.Online)
+	})
+	addMean("made-twice", "of time", func(p *simulationResult) float64 {
+		return timeShare(p.GPUTime.Duplicated, p.GPUTime.Online)
+	})
 	addMean("cost", "USD", func(p *simulationResult) float64 { return p.Cost })
 	return out
 }
@@ -287,7 +339,12 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 func timeShare(part, all time.Duration) float64 { return part.Seconds() / all.Seconds() }
 
 func (s *scenario) measure(scheduler, quantity, unit string, value float64, seeds []uint64) measure.Measure {
-	m := measure.Measure{Name: "schedule/" + s.name + "/" + scheduler + "/" + quantity, Value: value, Unit: unit, Seeds: seeds}
+	m := measure.Measure{
+		Name:  "schedule/" + s.name + "/" + scheduler + "/" + quantity,
+		Value: value,
+		Unit:  unit,
+		Seeds: seeds,
+	}
 	if limit, ok := s.goals[quantity]; ok && scheduler == "hone" {
 		m = m.WithGoal(value <= limit, "at most %s", measure.Figure(limit))
 	}

@@ -27,13 +27,19 @@ const (
 // and Origin headers, so the node's checks against cross-site requests and DNS rebinding apply.
 func newForwarder(client *api.Client) http.Handler {
 	return &httputil.ReverseProxy{
-		Transport:     &http.Transport{DialTLSContext: dialAny(client), IdleConnTimeout: 30 * time.Second, DisableCompression: true},
+		Transport: &http.Transport{
+			DialTLSContext:     dialAny(client),
+			IdleConnTimeout:    30 * time.Second,
+			DisableCompression: true,
+		},
 		FlushInterval: -1, // live pages are event streams
 		ErrorLog:      log.New(io.Discard, "", 0),
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host = "https", "cluster" // dialAny chooses the node
-			r.SetXForwarded()                                     // so that a follower relays instead of redirecting
-			r.Out.Header.Del("Cookie")                            // the cookies of other programs on this machine are not forwarded
+			// dialAny chooses the node.
+			r.Out.URL.Scheme = "https"
+			r.Out.URL.Host = "cluster"
+			r.SetXForwarded()          // so that a follower relays instead of redirecting
+			r.Out.Header.Del("Cookie") // the cookies of other programs on this machine are not forwarded
 			for _, cookie := range r.In.Cookies() {
 				if strings.HasPrefix(cookie.Name, cookiePrefix) {
 					r.Out.AddCookie(&http.Cookie{Name: hostPrefix + cookie.Name, Value: cookie.Value})
@@ -44,7 +50,8 @@ func newForwarder(client *api.Client) http.Handler {
 			cookies := response.Cookies()
 			response.Header.Del("Set-Cookie")
 			for _, cookie := range cookies {
-				cookie.Name, cookie.Secure = strings.TrimPrefix(cookie.Name, hostPrefix), false
+				cookie.Name = strings.TrimPrefix(cookie.Name, hostPrefix)
+				cookie.Secure = false
 				response.Header.Add("Set-Cookie", cookie.String())
 			}
 			return nil
@@ -68,6 +75,7 @@ func dialAny(client *api.Client) func(ctx context.Context, network, _ string) (n
 			if nodeURL.Port() == "" {
 				nodeURL.Host += ":443"
 			}
+
 			conn, err := dialer.DialContext(ctx, network, nodeURL.Host)
 			if err == nil {
 				client.Servers.Answered(server)
@@ -75,6 +83,7 @@ func dialAny(client *api.Client) func(ctx context.Context, network, _ string) (n
 			}
 			failures = errors.Join(failures, err)
 		}
+
 		return nil, failures
 	}
 }

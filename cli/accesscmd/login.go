@@ -25,7 +25,9 @@ import (
 // LoginCommand returns `hone login`.
 func LoginCommand() *cli.Command {
 	return &cli.Command{
-		Name: "login", Usage: "sign in through your organisation's identity provider", Action: cmdutil.NoArgs(login),
+		Name:   "login",
+		Usage:  "sign in through your organisation's identity provider",
+		Action: cmdutil.NoArgs(login),
 		Description: `Confirm the sign-in in a browser on any machine. The token is saved in ~/.config/hone/token. Commands
 and Python use it unless HONE_TOKEN or HONE_TOKEN_FILE is set, or they are given another server.
 Only the first sign-in needs --server and --pin.
@@ -33,7 +35,8 @@ Only the first sign-in needs --server and --pin.
 Example:
    hone login --server hone.example.com:7070`,
 		Flags: []cli.Flag{
-			flags.String("pin", "trust the cluster's CA with this `PIN`, which hone token show prints; a public certificate needs none"),
+			flags.String("pin",
+				"trust the cluster's CA with this `PIN`, which hone token show prints; a public certificate needs none"),
 			flags.Bool("no-browser", "only print the address"),
 		},
 	}
@@ -42,7 +45,9 @@ Example:
 // LogoutCommand returns `hone logout`.
 func LogoutCommand() *cli.Command {
 	return &cli.Command{
-		Name: "logout", Usage: "revoke and delete the token that hone login saved", Description: "Example:\n   hone logout",
+		Name:        "logout",
+		Usage:       "revoke and delete the token that hone login saved",
+		Description: "Example:\n   hone logout",
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			text, err := os.ReadFile(api.LoginPath())
 			if err != nil {
@@ -64,14 +69,17 @@ func login(c *cli.Context) error {
 	if server == "" && len(saved.Servers) == 0 {
 		return usage.Errorf("the first sign-in needs --server, and --pin unless the server has a public certificate")
 	}
+
 	if pin, err := hex.DecodeString(c.String("pin")); err == nil && len(pin) == len(api.CAPin{}) {
 		saved.Pins = []api.CAPin{api.CAPin(pin)}
 	} else if c.IsSet("pin") {
 		return usage.Errorf("--pin must be the 64 hexadecimal digits that hone token show prints")
 	}
+
 	// The saved token supplies only the addresses and pins. Its secret is not sent.
 	client := api.NewWithToken(server, saved.Encode())
-	client.Token, client.Patience = "", 10*time.Second
+	client.Token = ""
+	client.Patience = 10 * time.Second
 	flow, err := client.SignOn(c.Context, api.SignOn{})
 	if err != nil {
 		return err
@@ -79,12 +87,14 @@ func login(c *cli.Context) error {
 	if !strings.HasPrefix(flow.URL, "http") { // the opener would also start programs
 		return fmt.Errorf("the identity provider's address %q is not a web page", flow.URL)
 	}
+
 	cmdutil.Notef(c, "confirm the code %q at this address:", flow.UserCode)
 	openBrowser(c, flow.URL)
 	for interval := max(flow.Interval, 1); ; { // the provider ends a flow that has expired
 		if !wait.Sleep(c.Context, time.Duration(interval)*time.Second) {
 			return c.Context.Err()
 		}
+
 		switch step, err := client.SignOn(c.Context, api.SignOn{Flow: flow.Flow}); {
 		case err != nil:
 			return err
@@ -104,12 +114,15 @@ func saveLogin(c *cli.Context, client *api.Client) error {
 	if err := cmp.Or(parseErr, err, os.MkdirAll(filepath.Dir(api.LoginPath()), 0o700)); err != nil {
 		return err
 	}
+
 	// The client's configured addresses come first: they may be the only ones that this machine can reach.
 	configured := strings.Split(client.Servers.String(), ",")
-	token.Pins, token.Servers = cluster.Pins, append(configured, slices.DeleteFunc(cluster.Servers, func(s string) bool { return slices.Contains(configured, s) })...)
+	token.Pins, token.Servers = cluster.Pins, append(configured,
+		slices.DeleteFunc(cluster.Servers, func(s string) bool { return slices.Contains(configured, s) })...)
 	if err := ca.WriteSecret(api.LoginPath(), []byte(token.Encode()+"\n")); err != nil {
 		return err
 	}
+
 	cmdutil.Notef(c, "signed in: commands use %s until hone logout; the token is in %s", configured[0], api.LoginPath())
 	if envToken, _ := api.EnvToken(); envToken != "" {
 		cmdutil.Notef(c, "unset HONE_TOKEN and HONE_TOKEN_FILE, which take precedence")

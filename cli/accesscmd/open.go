@@ -49,13 +49,16 @@ func open(c *cli.Context) error {
 	if c.NArg() > 1 {
 		return usage.Errorf("open takes at most one PATH, such as campaigns/loop")
 	}
+
 	page := "/" + strings.TrimLeft(c.Args().First(), "/")
 	client := cmdutil.NewClient(c)
 	identity, err := client.Whoami(c.Context)
 	if err != nil {
 		return err
 	}
+
 	server := client.Servers.Turn()[0] // the node that has just responded
+
 	// A server without authentication needs no sign-in.
 	if identity.Name == "" && identity.Role != api.RoleAnyone {
 		openBrowser(c, server+page)
@@ -65,18 +68,23 @@ func open(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	login := "/login?" + url.Values{"next": {page}}.Encode() + "#" + code.Code
 	if client.TLSConfig() == nil || hasPublicCertificate(c.Context, server) {
 		openBrowser(c, server+login)
 		return nil
 	}
+
 	// The browser would reject the cluster's certificate, so it connects through a proxy on this machine.
-	listener, err := new(net.ListenConfig).Listen(c.Context, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Int("port"))))
+	listener, err := new(net.ListenConfig).
+		Listen(c.Context, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Int("port"))))
 	if err != nil {
 		return fmt.Errorf("--port: %w", err)
 	}
+
 	forwarder := &http.Server{Handler: newForwarder(client), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(c.Context, func() { _ = forwarder.Close() })() // open pages just lose their connection
+
 	cmdutil.Notef(c, "forwarding to %s as %s until you press Ctrl-C", client.Servers, identity.Name)
 	openBrowser(c, "http://"+listener.Addr().String()+login)
 	if err := forwarder.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -101,6 +109,7 @@ func openBrowser(c *cli.Context, address string) {
 	if c.Bool("no-browser") {
 		return
 	}
+
 	opener := []string{"xdg-open"}
 	switch runtime.GOOS {
 	case "darwin":
@@ -108,6 +117,7 @@ func openBrowser(c *cli.Context, address string) {
 	case "windows":
 		opener = []string{"rundll32", "url.dll,FileProtocolHandler"}
 	}
+
 	browser := child.Command(context.WithoutCancel(c.Context), opener[0], append(opener[1:], address)...)
 	if err := browser.Start(); err != nil {
 		cmdutil.Notef(c, "no browser was started (%v); open the address yourself", err)

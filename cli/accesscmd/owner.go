@@ -24,10 +24,19 @@ func OwnerCommand() *cli.Command {
 to the owner that its document names, or else to the owner of the token that created it. The name
 of a worker or gate machine belongs to the token that first connected with it.`,
 		Subcommands: []*cli.Command{
-			{Name: "list", Usage: "list the resources that have an owner", Description: "Example:\n   hone owner list", Action: cmdutil.NoArgs(listOwners)},
 			{
-				Name: "set", Usage: "assign a resource to an owner, or a worker's name to a token", ArgsUsage: "KIND NAME OWNER", Action: setOwner,
-				Description: "KIND is one of " + humanize.List(resourceKinds) + `. An empty OWNER removes the assignment.
+				Name:        "list",
+				Usage:       "list the resources that have an owner",
+				Description: "Example:\n   hone owner list",
+				Action:      cmdutil.NoArgs(listOwners),
+			},
+			{
+				Name:      "set",
+				Usage:     "assign a resource to an owner, or a worker's name to a token",
+				ArgsUsage: "KIND NAME OWNER",
+				Action:    setOwner,
+				Description: "KIND is one of " + humanize.List(resourceKinds) +
+					`. An empty OWNER removes the assignment.
 
 Examples:
    hone owner set model detector perception
@@ -39,11 +48,12 @@ Examples:
 
 func listOwners(c *cli.Context) error {
 	owners, err := cmdutil.NewClient(c).Owners(c.Context)
-	return cmdutil.ShowResult(c, api.OwnershipList{Owners: cmdutil.OrEmpty(owners)}, err, func(w io.Writer, list *api.OwnershipList) {
-		cmdutil.WriteList(w, []string{"KIND", "NAME", "OWNER"}, list.Owners, func(o api.Ownership) []string {
-			return []string{o.Kind, o.Name, o.Owner}
+	return cmdutil.ShowResult(c, api.OwnershipList{Owners: cmdutil.OrEmpty(owners)},
+		err, func(w io.Writer, list *api.OwnershipList) {
+			cmdutil.WriteList(w, []string{"KIND", "NAME", "OWNER"}, list.Owners, func(o api.Ownership) []string {
+				return []string{o.Kind, o.Name, o.Owner}
+			})
 		})
-	})
 }
 
 func setOwner(c *cli.Context) error {
@@ -51,10 +61,12 @@ func setOwner(c *cli.Context) error {
 	if len(args) != 3 || !slices.Contains(resourceKinds, args[0]) {
 		return usage.Errorf("owner set takes KIND NAME OWNER, where KIND is one of %s", humanize.List(resourceKinds))
 	}
+
 	ownership := api.Ownership{Kind: args[0], Name: args[1], Owner: args[2]}
 	if err := cmdutil.NewClient(c).SetOwner(c.Context, ownership); err != nil {
 		return err
 	}
+
 	return cmdutil.Show(c, ownership, func(w io.Writer) {
 		if ownership.Owner == "" {
 			fmt.Fprintf(w, "%s %s has no owner\n", ownership.Kind, ownership.Name)

@@ -40,7 +40,10 @@ from HONE_TOKEN, or from the file that HONE_TOKEN_FILE names. The first operator
 operator.token, in the first node's --data.`,
 		Subcommands: []*cli.Command{
 			{
-				Name: "create", Usage: "create a token and print it, once", ArgsUsage: "NAME", Action: cmdutil.OneArg("NAME", createToken),
+				Name:      "create",
+				Usage:     "create a token and print it, once",
+				ArgsUsage: "NAME",
+				Action:    cmdutil.OneArg("NAME", createToken),
 				Description: `NAME is recorded as the author of the token's changes. To replace a token without downtime, create
 another with the same name, role and owners, and then revoke the first by its ID.
 
@@ -53,22 +56,32 @@ Examples:
    hone token create ann --role tuner --owner perception --expires 90d`,
 				Flags: []cli.Flag{
 					flags.String("role", "the token's `ROLE`: "+access.JoinRoles(api.Roles(), ", ")),
-					flags.Strings("owner", "allow changes only to what belongs to `OWNER`, and reading its private spaces; repeatable; new resources belong to the first"),
-					flags.OptionalString("expires", "expire after or at `TIME`, such as 12h, 90d or 2030-01-31T18:00Z", "never; 1h for a node"),
-					flags.String("save", "append the token's hashes to `FILE` for hone token apply, instead of registering it"),
+					flags.Strings("owner",
+						"allow changes only to what belongs to `OWNER`, and reading its private spaces; repeatable; new resources belong to the first"),
+					flags.OptionalString("expires", "expire after or at `TIME`, such as 12h, 90d or 2030-01-31T18:00Z",
+						"never; 1h for a node"),
+					flags.String("save",
+						"append the token's hashes to `FILE` for hone token apply, instead of registering it"),
 				},
 			},
 			{
-				Name: "list", Usage: "list the active tokens", Action: cmdutil.NoArgs(listTokens),
+				Name:        "list",
+				Usage:       "list the active tokens",
+				Action:      cmdutil.NoArgs(listTokens),
 				Description: "Example:\n   hone token list --all",
 				Flags:       []cli.Flag{flags.Bool("all", "also list expired, used and revoked tokens")},
 			},
 			{
-				Name: "show", Usage: "show who the server takes you for", Action: cmdutil.NoArgs(showToken),
+				Name:        "show",
+				Usage:       "show who the server takes you for",
+				Action:      cmdutil.NoArgs(showToken),
 				Description: "Example:\n   hone token show",
 			},
 			{
-				Name: "revoke", Usage: "revoke a token, and close its connections", ArgsUsage: "NAME|ID", Action: cmdutil.OneArg("NAME|ID", revokeToken),
+				Name:      "revoke",
+				Usage:     "revoke a token, and close its connections",
+				ArgsUsage: "NAME|ID",
+				Action:    cmdutil.OneArg("NAME|ID", revokeToken),
 				Description: `A NAME revokes all tokens of that name. A revoked token cannot be restored.
 
 Example:
@@ -76,7 +89,10 @@ Example:
 				Flags: []cli.Flag{flags.String("reason", "the `REASON` to record with the change")},
 			},
 			{
-				Name: "apply", Usage: "register the tokens whose hashes a file lists", ArgsUsage: "FILE", Action: cmdutil.OneArg("FILE", applyTokens),
+				Name:      "apply",
+				Usage:     "register the tokens whose hashes a file lists",
+				ArgsUsage: "FILE",
+				Action:    cmdutil.OneArg("FILE", applyTokens),
 				Description: `For configuration management: the file has no secrets, and applying it again changes nothing. It
 does not revoke tokens that the file lacks, and does not restore revoked ones.
 
@@ -85,12 +101,16 @@ Examples:
    hone token apply tokens.yaml`,
 			},
 			{
-				Name: "recover", Usage: "create an operator's token with the CA's key, if all are lost", Action: cmdutil.NoArgs(recoverToken),
+				Name:   "recover",
+				Usage:  "create an operator's token with the CA's key, if all are lost",
+				Action: cmdutil.NoArgs(recoverToken),
 				Description: `Run it on any node's machine while the cluster is running. The token is named operator.
 
 Example:
    hone token recover --data ./hone-data`,
-				Flags: []cli.Flag{flags.StringWithDefault("data", "./hone-data", "read the CA's key from the node's data `DIR`")},
+				Flags: []cli.Flag{
+					flags.StringWithDefault("data", "./hone-data", "read the CA's key from the node's data `DIR`"),
+				},
 			},
 		},
 	}
@@ -101,7 +121,8 @@ func createToken(c *cli.Context, name string) (err error) {
 	if !slices.Contains(api.Roles(), request.Role) {
 		return usage.Errorf("--role must be one of %s", access.JoinRoles(api.Roles(), ", "))
 	}
-	if request.Expires, err = expiry(c.String("expires"), request.Role); err != nil {
+	request.Expires, err = expiry(c.String("expires"), request.Role)
+	if err != nil {
 		return err
 	}
 	return issueToken(c, cmdutil.NewClient(c), request)
@@ -121,10 +142,13 @@ func expiry(text string, role api.Role) (string, error) {
 		if err != nil {
 			return "", usage.Errorf("%v", err)
 		}
-		if expires = time.UnixMicro(deadline.By(now.UnixMicro())); !expires.After(now) {
+
+		expires = time.UnixMicro(deadline.By(now.UnixMicro()))
+		if !expires.After(now) {
 			return "", usage.Errorf("--expires: %s has passed", text)
 		}
 	}
+
 	return expires.UTC().Format(time.RFC3339), nil
 }
 
@@ -140,8 +164,13 @@ func issueToken(c *cli.Context, client *api.Client, request api.NewToken) error 
 	if err != nil {
 		return err
 	}
-	hash, readOnly := token.Hash(), token.ReadOnly().Hash()
-	request.ID, request.Hash, request.ReadOnlyHash = token.ID, hex.EncodeToString(hash[:]), hex.EncodeToString(readOnly[:])
+
+	hash := token.Hash()
+	readOnly := token.ReadOnly().Hash()
+	request.ID = token.ID
+	request.Hash = hex.EncodeToString(hash[:])
+	request.ReadOnlyHash = hex.EncodeToString(readOnly[:])
+
 	if path := c.String("save"); path != "" {
 		err = appendHashes(path, request)
 	} else {
@@ -172,14 +201,20 @@ func applyTokens(c *cli.Context, path string) error {
 	if err != nil {
 		return err
 	}
+
 	var tokens []api.NewToken
 	if err := yaml.UnmarshalWithOptions(text, &tokens, yaml.Strict()); err != nil || len(tokens) == 0 {
 		problem := "it lists no tokens"
 		if err != nil {
 			problem = yaml.FormatError(err, false, false) // without the source, which may be a secret
 		}
-		return &loop.Error{Field: path, Problem: problem, Remedy: "hone token create NAME --role ROLE --save FILE writes such a file"}
+		return &loop.Error{
+			Field:   path,
+			Problem: problem,
+			Remedy:  "hone token create NAME --role ROLE --save FILE writes such a file",
+		}
 	}
+
 	registered, err := cmdutil.NewClient(c).CreateTokens(c.Context, tokens...)
 	return showTokens(c, registered, err)
 }
@@ -187,20 +222,32 @@ func applyTokens(c *cli.Context, path string) error {
 func recoverToken(c *cli.Context) error {
 	authority, err := ca.Load(ca.Path(c.String("data")))
 	if err != nil {
-		return &loop.Error{Field: "--data", Problem: err.Error(), Remedy: "pass the data directory of a secure server, as a user who can read it"}
+		return &loop.Error{
+			Field:   "--data",
+			Problem: err.Error(),
+			Remedy:  "pass the data directory of a secure server, as a user who can read it",
+		}
 	}
+
 	recovery := authority.Token(access.RecoveryToken)
-	recovery.Pins, recovery.Servers = authority.Pins(), []string{"https://127.0.0.1:7070"}
+	recovery.Pins = authority.Pins()
+	recovery.Servers = []string{"https://127.0.0.1:7070"}
 	text, _ := os.ReadFile(filepath.Join(c.String("data"), "operator.token")) // it is only a hint of the addresses
 	if operatorToken, err := api.ParseToken(string(text)); err == nil {
 		recovery.Servers = operatorToken.Servers
 	}
-	return issueToken(c, api.NewWithToken(worker.Servers(c), recovery.Encode()), api.NewToken{Name: "operator", Role: api.RoleOperator})
+
+	return issueToken(c, api.NewWithToken(worker.Servers(c), recovery.Encode()), api.NewToken{
+		Name: "operator",
+		Role: api.RoleOperator,
+	})
 }
 
 func listTokens(c *cli.Context) error {
 	tokens, err := cmdutil.NewClient(c).Tokens(c.Context)
-	return showTokens(c, slices.DeleteFunc(tokens, func(t api.TokenInfo) bool { return t.State != "active" && !c.Bool("all") }), err)
+	return showTokens(c, slices.DeleteFunc(tokens, func(t api.TokenInfo) bool {
+		return t.State != "active" && !c.Bool("all")
+	}), err)
 }
 
 func revokeToken(c *cli.Context, nameOrID string) error {
@@ -216,18 +263,21 @@ func revokeToken(c *cli.Context, nameOrID string) error {
 }
 
 func showTokens(c *cli.Context, tokens []api.TokenInfo, err error) error {
-	return cmdutil.ShowResult(c, api.TokenList{Tokens: cmdutil.OrEmpty(tokens)}, err, func(w io.Writer, list *api.TokenList) { WriteTokens(w, list.Tokens) })
+	return cmdutil.ShowResult(c, api.TokenList{Tokens: cmdutil.OrEmpty(tokens)},
+		err, func(w io.Writer, list *api.TokenList) { WriteTokens(w, list.Tokens) })
 }
 
 // WriteTokens prints a table of tokens.
 func WriteTokens(w io.Writer, tokens []api.TokenInfo) {
-	cmdutil.WriteList(w, []string{"NAME", "ID", "ROLE", "OWNERS", "STATE", "CREATED", "EXPIRES"}, tokens, func(t api.TokenInfo) []string {
-		return []string{t.Name, t.ID, string(t.Role), strings.Join(t.Owners, ","), t.State, t.Created, t.Expires}
-	})
+	cmdutil.WriteList(w, []string{"NAME", "ID", "ROLE", "OWNERS", "STATE", "CREATED", "EXPIRES"},
+		tokens, func(t api.TokenInfo) []string {
+			return []string{t.Name, t.ID, string(t.Role), strings.Join(t.Owners, ","), t.State, t.Created, t.Expires}
+		})
 }
 
 func showToken(c *cli.Context) error {
-	client, pin := cmdutil.NewClient(c), ""
+	client := cmdutil.NewClient(c)
+	pin := ""
 	identity, err := client.Whoami(c.Context)
 	if err != nil {
 		return err
@@ -235,8 +285,10 @@ func showToken(c *cli.Context) error {
 	if token, _ := api.ParseToken(client.Token); len(token.Pins) > 0 {
 		pin = hex.EncodeToString(token.Pins[0][:])
 	}
+
 	return cmdutil.Show(c, identity, func(w io.Writer) {
-		cmdutil.WriteFields(w, "name", identity.Name, "id", identity.TokenID, "role", string(identity.Role), "owners", humanize.List(identity.Owners),
+		cmdutil.WriteFields(w, "name", identity.Name, "id", identity.TokenID,
+			"role", string(identity.Role), "owners", humanize.List(identity.Owners),
 			"expires", identity.Expires, "authentication", identity.Authentication, "pin", pin)
 	})
 }

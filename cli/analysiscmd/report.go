@@ -35,10 +35,21 @@ Examples:
    hone report loop --price-per-hour 2.50
    hone report loop --output json`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Aliases: []string{"file"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
+			&cli.StringFlag{
+				Name:    "to",
+				Aliases: []string{"file"},
+				Usage:   "write `FILE`; - is stdout",
+				Value:   "report.html",
+			},
 			flags.OptionalString("control", "compare with `CAMPAIGN`", "the control of its experiment, if any"),
-			&cli.StringFlag{Name: "eval-set", Aliases: []string{"exam"}, Usage: "measure accuracy on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
-			flags.OptionalFloat("price-per-hour", "the price `X` of one hour of generation, for reporting costs", "the campaign's price, if any"),
+			&cli.StringFlag{
+				Name:        "eval-set",
+				Aliases:     []string{"exam"},
+				Usage:       "measure accuracy on the evaluation set `NAME`[@VERSION]",
+				DefaultText: "a held-out set, if there is one",
+			},
+			flags.OptionalFloat("price-per-hour", "the price `X` of one hour of generation, for reporting costs",
+				"the campaign's price, if any"),
 			flags.String("o", "short for --output `FORMAT`"),
 			flags.StringWithDefault("output", cmdutil.OutputTable, "the output `FORMAT`: table, json or yaml"),
 		},
@@ -46,14 +57,23 @@ Examples:
 			if err := resolveShortFlag(c); err != nil {
 				return err
 			}
-			o := report.Options{Campaign: campaign, Control: c.String("control"), Exam: c.String("eval-set"), Price: c.Float64("price-per-hour"), Now: time.Now()}
+
+			o := report.Options{
+				Campaign: campaign,
+				Control:  c.String("control"),
+				Exam:     c.String("eval-set"),
+				Price:    c.Float64("price-per-hour"),
+				Now:      time.Now(),
+			}
 			if !(o.Price >= 0 && o.Price <= 1e9) {
 				return usage.Errorf("--price-per-hour %v: 0 or more", o.Price)
 			}
+
 			client := cmdutil.NewClient(c)
 			if !c.IsSet("control") {
 				o.Control = experimentControl(c.Context, client, o.Campaign)
 			}
+
 			numbers, err := report.Gather(c.Context, client, o)
 			if mismatch, ok := errors.AsType[*report.Mismatch](err); ok {
 				return usage.Errorf("--control %v", mismatch)
@@ -61,6 +81,7 @@ Examples:
 			if err != nil {
 				return err
 			}
+
 			tableOutput := c.String("output") == cmdutil.OutputTable
 			if tableOutput || c.IsSet("to") {
 				if err := writeReport(c, numbers); err != nil {
@@ -84,7 +105,8 @@ func resolveShortFlag(c *cli.Context) error {
 	case slices.Contains([]string{cmdutil.OutputTable, "json", "yaml"}, value):
 		return c.Set("output", value)
 	case slices.Contains([]string{"csv", "ndjson", "parquet", "arrow"}, value):
-		return usage.Errorf("-o %s: the formats of a report are table, json and yaml; to write a file of that name, use --to", value)
+		return usage.Errorf(
+			"-o %s: the formats of a report are table, json and yaml; to write a file of that name, use --to", value)
 	default:
 		cmdutil.Notef(c, "-o FILE is deprecated, because -o is the output format: use --to %s", value)
 		return c.Set("to", value)
@@ -97,6 +119,7 @@ func experimentControl(ctx context.Context, client *api.Client, campaign string)
 	if name == campaign || filepath.Ext(campaign) == "" {
 		return ""
 	}
+
 	arm, err := client.Campaign(ctx, campaign)
 	control, controlErr := client.Campaign(ctx, name)
 	space, _, _ := strings.Cut(arm.Space, "@")

@@ -26,9 +26,15 @@ const (
 
 func objectiveFlags() []cli.Flag {
 	return []cli.Flag{
-		flags.StringWithDefault("objective", objectiveExcess, "rank slices by `OBJECTIVE`: excess (failures beyond chance) or sliceline (the SliceLine score)"),
-		&cli.Float64Flag{Name: "alpha", Usage: "with sliceline: weight a slice's error by `A` and its size by 1-A", Value: .95},
-		flags.OptionalInt("support", "with sliceline: require at least `N` rows per slice", "1% of the rows, at least 32"),
+		flags.StringWithDefault("objective", objectiveExcess,
+			"rank slices by `OBJECTIVE`: excess (failures beyond chance) or sliceline (the SliceLine score)"),
+		&cli.Float64Flag{
+			Name:  "alpha",
+			Usage: "with sliceline: weight a slice's error by `A` and its size by 1-A",
+			Value: .95,
+		},
+		flags.OptionalInt("support", "with sliceline: require at least `N` rows per slice",
+			"1% of the rows, at least 32"),
 	}
 }
 
@@ -36,11 +42,13 @@ func objectiveFlags() []cli.Flag {
 func checkObjective(c *cli.Context) error {
 	switch name := c.String("objective"); name {
 	case objectiveExcess:
-		return cmdutil.RejectFlags(c, ": it applies only to SliceLine's score; add --objective sliceline", "alpha", "support")
+		return cmdutil.RejectFlags(c,
+			": it applies only to SliceLine's score; add --objective sliceline", "alpha", "support")
 	case objectiveSliceLine:
 		const remedy = "; leave it out, or rank by --objective excess"
 		return cmp.Or(cmdutil.RejectFlags(c, ": SliceLine uses single bins only"+remedy, "runs"),
-			cmdutil.RejectFlags(c, ": SliceLine's score is not a significance test, and treats rows as independent"+remedy, "group", "fdr", "compare"))
+			cmdutil.RejectFlags(c, ": SliceLine's score is not a significance test, and treats rows as independent"+
+				remedy, "group", "fdr", "compare"))
 	default:
 		return usage.Errorf("--objective is excess or sliceline, not %q", name)
 	}
@@ -75,6 +83,7 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 		warning := findings.Warning(findings.Names(coded.Space, leak), leak)
 		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(warning+" It is not ranked unless --factors names it."))
 	}
+
 	for _, l := range screened.LeftOut {
 		coded.LeftOut = append(coded.LeftOut, tablefile.LeftOut(l))
 	}
@@ -82,6 +91,7 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 	if len(rows.Codes) == 0 {
 		return fmt.Errorf("no column is usable as a factor: %s", tableinput.LeftOut(coded.LeftOut))
 	}
+
 	o := objective(c, len(rows.Error))
 	if c.IsSet("order") && o.Depth < 1 {
 		return usage.Errorf("--order: %d conditions: 1 or more", o.Depth)
@@ -90,12 +100,21 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
+
 	mean := lists.Sum(rows.Error) / float64(max(1, len(rows.Error)))
 	list := make([]ScoredSlice, len(best))
 	for i, s := range best {
 		rate := s.Errors / float64(s.Rows)
-		list[i] = ScoredSlice{rows.Space.Names(s.Slice), s.Rows, s.Errors, rate, rate / mean, s.Score}
+		list[i] = ScoredSlice{
+			Slice:  rows.Space.Names(s.Slice),
+			N:      s.Rows,
+			Errors: s.Errors,
+			Rate:   rate,
+			Lift:   rate / mean,
+			Score:  s.Score,
+		}
 	}
+
 	err = cmdutil.Show(c, list, func(w io.Writer) {
 		if len(best) == 0 {
 			fmt.Fprintf(w, "No slice of at least %d rows has a score above 0.\n", o.Support)
@@ -103,19 +122,23 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 		}
 		cells := make([][]string, len(best))
 		for i, s := range best {
-			cells[i] = cmdutil.Row(decimals(s.Score), rows.Space.Describe(s.Slice), s.Rows, fmt.Sprintf("%.6g", s.Errors), decimals(list[i].Rate), decimals(list[i].Lift))
+			cells[i] = cmdutil.Row(decimals(s.Score), rows.Space.Describe(s.Slice), s.Rows,
+				fmt.Sprintf("%.6g", s.Errors), decimals(list[i].Rate), decimals(list[i].Lift))
 		}
 		cmdutil.WriteTable(w, []string{"SCORE", "SLICE", "ROWS", "ERRORS", "MEAN", "LIFT"}, cells)
 	})
 	if err != nil {
 		return err
 	}
+
 	note := func(format string, args ...any) {
 		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(fmt.Sprintf(format, args...)))
 	}
-	note("%s, mean error %.4g; %s: %s.", cmdutil.CountNoun(len(rows.Error), "row"), mean, cmdutil.CountNoun(len(rows.Codes), "factor"), factorNames(rows.Space))
+	note("%s, mean error %.4g; %s: %s.", cmdutil.CountNoun(len(rows.Error), "row"),
+		mean, cmdutil.CountNoun(len(rows.Codes), "factor"), factorNames(rows.Space))
 	leftOutNotes(coded, note)
-	note("SliceLine's score (alpha %v, support %d): a trade-off between a slice's error and its size. It is not a significance test: some slices may be due to chance, and they overlap.", o.Alpha, o.Support)
+	note("SliceLine's score (alpha %v, support %d): a trade-off between a slice's error and its size. It is not a significance test: some slices may be due to chance, and they overlap.",
+		o.Alpha, o.Support)
 	return nil
 }
 

@@ -32,12 +32,24 @@ func SlicesCommand() *cli.Command {
 		Usage:     "find the slices where a model fails in a table of evaluation results; needs no server",
 		ArgsUsage: "FILE",
 		Flags: append(append(tableinput.SelectionFlags(),
-			&cli.IntFlag{Name: "order", Usage: "search for conjunctions of up to `N` conditions", Value: search.Order, DefaultText: fmt.Sprintf("%d; unlimited with sliceline", search.Order)},
-			flags.Int("runs", search.Runs, "let a condition span up to `N` adjacent bins of a numeric column; not with sliceline"),
-			flags.String("compare", "find regressions against a `BASELINE`: another file, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"),
-			flags.OptionalString("example", "with --compare: the `COLUMNS` that identify an example", "a column that is unique for each model"),
+			&cli.IntFlag{
+				Name:        "order",
+				Usage:       "search for conjunctions of up to `N` conditions",
+				Value:       search.Order,
+				DefaultText: fmt.Sprintf("%d; unlimited with sliceline", search.Order),
+			},
+			flags.Int("runs", search.Runs,
+				"let a condition span up to `N` adjacent bins of a numeric column; not with sliceline"),
+			flags.String("compare",
+				"find regressions against a `BASELINE`: another file, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"),
+			flags.OptionalString("example", "with --compare: the `COLUMNS` that identify an example",
+				"a column that is unique for each model"),
 			flags.Int("top", search.Slices, "show the top `N` slices"),
-			&cli.Float64Flag{Name: "fdr", Usage: "control the false discovery rate at `Q`", Value: search.FalseDiscovery}), objectiveFlags()...),
+			&cli.Float64Flag{
+				Name:  "fdr",
+				Usage: "control the false discovery rate at `Q`",
+				Value: search.FalseDiscovery,
+			}), objectiveFlags()...),
 		Description: "FILE is " + tableinput.Formats + `.
 
 It has one row per evaluated example. Columns become factors, numeric columns are binned (a
@@ -62,7 +74,10 @@ Examples:
 			if err := checkObjective(c); err != nil {
 				return err
 			}
-			search.Order, search.Slices, search.FalseDiscovery = c.Int("order"), c.Int("top"), c.Float64("fdr")
+
+			search.Order = c.Int("order")
+			search.Slices = c.Int("top")
+			search.FalseDiscovery = c.Float64("fdr")
 			search.Runs = c.Int("runs")
 			if err := search.Validate(); err != nil && c.String("objective") != objectiveSliceLine {
 				return tableinput.FlagError(err)
@@ -79,16 +94,25 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, t.Close()) }()
+
 	coded, err := encodeTable(c, t)
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
+
 	coded.Each = lists.ParallelFor(runtime.GOMAXPROCS(0))
-	table := &findings.Table{Rows: &coded.Rows, All: coded.All, Describe: coded.Describe, Condition: coded.Condition,
-		Requested: func(column string) bool { return flagListsColumn(c, "factors", column) }}
+	table := &findings.Table{
+		Rows:      &coded.Rows,
+		All:       coded.All,
+		Describe:  coded.Describe,
+		Condition: coded.Condition,
+		Requested: func(column string) bool { return flagListsColumn(c, "factors", column) },
+	}
+
 	if len(coded.Codes) == 0 {
 		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(coded.LeftOut))
 	}
+
 	tableinput.AnnounceStep(c.App.ErrWriter, len(coded.Error), "looking for slices")
 	var result findings.Result
 	switch {
@@ -99,6 +123,7 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 	default:
 		result, err = findings.Search(table, search)
 	}
+
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
@@ -108,16 +133,20 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 // encodeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one.
 func encodeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Encoded, err error) {
 	s := tableinput.Selection(c)
-	if s.Error, err = errorExpression(c, t); err != nil {
+	s.Error, err = errorExpression(c, t)
+	if err != nil {
 		return nil, err
 	}
+
 	if c.String("compare") != "" {
 		if err := pairRows(c, t, s.Error); err != nil {
 			return nil, err
 		}
 	} else if c.IsSet("example") {
-		return nil, usage.Errorf("--example names the columns by which --compare pairs rows; add --compare, or use --group")
+		return nil, usage.Errorf(
+			"--example names the columns by which --compare pairs rows; add --compare, or use --group")
 	}
+
 	s.Search = c.String("objective") != objectiveSliceLine
 	s.AutoGroup = s.Search
 	return t.Encode(c.Context, s)
@@ -128,6 +157,7 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 	if given := c.String("error"); given != "" {
 		return given, nil
 	}
+
 	names := lists.Map(t.Columns, func(c tablefile.Column) string { return c.Name })
 	hint := ""
 	if i := spec.Alike("correct", names); i >= 0 {
@@ -136,9 +166,11 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 			return expression, err
 		}
 		if len(invalid) > 0 {
-			hint = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s", names[i], humanize.List(invalid))
+			hint = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s",
+				names[i], humanize.List(invalid))
 		}
 	}
+
 	// Without a usable column "correct", fail, but suggest an expression if another column looks like a verdict.
 	for _, name := range names {
 		if hint == "" && verdictName.MatchString(name) {
@@ -147,11 +179,13 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 			}
 		}
 	}
-	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, humanize.List(tablefile.QuoteNames(names)), hint)
+	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s",
+		c.Command.HelpName, humanize.List(tablefile.QuoteNames(names)), hint)
 }
 
 // verdictName matches the names that evaluation tools give to a column that says whether the model was right.
-var verdictName = regexp.MustCompile(`(?i)(^|[_ .-])(correct|pass|passed|success|ok|result|verdict|status|match|acc|scores?)($|[_ .-])`)
+var verdictName = regexp.MustCompile(
+	`(?i)(^|[_ .-])(correct|pass|passed|success|ok|result|verdict|status|match|acc|scores?)($|[_ .-])`)
 
 // twoModels matches COLUMN=BASELINE,MODEL.
 var twoModels = regexp.MustCompile(`^([^=]+)=([^,']+),([^,']+)$`)
@@ -163,17 +197,24 @@ func pairRows(c *cli.Context, t *tablefile.LoadedTable, errorExpr string) (err e
 	baseline := c.String("compare")
 	b := tablefile.Baseline{Error: baseline, Example: cmdutil.SplitList(c.String("example"))}
 	files, _ := filepath.Glob(baseline) // an SQL expression need not be a valid glob
-	if _, statErr := os.Stat(baseline); statErr == nil || len(files) > 0 || tableName.MatchString(baseline) {
-		if b.Table, err = tableinput.Open(c, baseline); err != nil {
+	_, statErr := os.Stat(baseline)
+	if statErr == nil || len(files) > 0 || tableName.MatchString(baseline) {
+		b.Table, err = tableinput.Open(c, baseline)
+		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, b.Table.Close()) }()
-		if b.Error, err = errorExpression(c, b.Table); err != nil {
+		b.Error, err = errorExpression(c, b.Table)
+		if err != nil {
 			return err
 		}
 	} else if m := twoModels.FindStringSubmatch(baseline); m != nil && t.Has(strings.TrimSpace(m[1])) {
-		b.Column, b.Value, b.Model, b.Error = strings.TrimSpace(m[1]), strings.TrimSpace(m[2]), strings.TrimSpace(m[3]), errorExpr
+		b.Column = strings.TrimSpace(m[1])
+		b.Value = strings.TrimSpace(m[2])
+		b.Model = strings.TrimSpace(m[3])
+		b.Error = errorExpr
 	}
+
 	note, err := t.Pair(c.Context, b)
 	if note != "" {
 		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
@@ -184,5 +225,7 @@ func pairRows(c *cli.Context, t *tablefile.LoadedTable, errorExpr string) (err e
 var tableName = regexp.MustCompile(`(?i)\.(csv|tsv|parquet|jsonl?|ndjson|xlsx|arrow|feather)(\.gz|\.zst)?$`)
 
 func flagListsColumn(c *cli.Context, flag, column string) bool {
-	return slices.ContainsFunc(cmdutil.SplitList(c.String(flag)), func(name string) bool { return strings.EqualFold(name, column) })
+	return slices.ContainsFunc(cmdutil.SplitList(c.String(flag)), func(name string) bool {
+		return strings.EqualFold(name, column)
+	})
 }

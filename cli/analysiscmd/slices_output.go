@@ -61,18 +61,41 @@ func showSlices(c *cli.Context, coded *tablefile.Encoded, result *findings.Resul
 		if err != nil {
 			return err
 		}
-		s := sliceJSON{f.Space.Names(f.Slice), f.Rows, f.Effective, f.Failures, f.Rate, f.Expected, f.Lower, f.Upper, f.Lift, f.Q, f.Again, f.Sentence, f.Name, f.Kind, f.SQL, examples, f.Elsewhere, nil}
+
+		s := sliceJSON{
+			Slice:      f.Space.Names(f.Slice),
+			N:          f.Rows,
+			EffectiveN: f.Effective,
+			Failures:   f.Failures,
+			Rate:       f.Rate,
+			Expected:   f.Expected,
+			Lower:      f.Lower,
+			Upper:      f.Upper,
+			Lift:       f.Lift,
+			Q:          f.Q,
+			Again:      f.Again,
+			Sentence:   f.Sentence,
+			Name:       f.Name,
+			Kind:       f.Kind,
+			SQL:        f.SQL,
+			Examples:   examples,
+			Elsewhere:  f.Elsewhere,
+			Baseline:   nil,
+		}
 		if p := f.Paired; p != nil {
 			s.Baseline = &baselineJSON{p.Baseline, p.Worse, p.Better}
 		}
 		list = append(list, s)
 	}
+
 	for _, l := range result.LeftOut {
 		coded.LeftOut = append(coded.LeftOut, tablefile.LeftOut(l))
 	}
-	if err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, coded, result, list) }); err != nil {
+	err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, coded, result, list) })
+	if err != nil {
 		return err
 	}
+
 	lines := notes(coded, result, search)
 	if result.Comparison != nil && c.String("output") == "json" {
 		lines = slices.Insert(lines, 0, result.Overall())
@@ -87,10 +110,12 @@ func writeSlices(w io.Writer, coded *tablefile.Encoded, result *findings.Result,
 		fmt.Fprintln(w, result.Overall())
 		noFindings = "No slice stands out as a regression"
 	}
+
 	for i, s := range list {
 		if i == len(result.Findings) {
 			fmt.Fprintln(w, "Less certain; these may not replicate on new data of the same size:")
 		}
+
 		fmt.Fprintf(w, "%2d. %s\n    SQL: %s\n", i+1, humanize.Printable(s.Sentence), humanize.Printable(s.SQL))
 		var names []string
 		for _, e := range s.Examples {
@@ -98,13 +123,16 @@ func writeSlices(w io.Writer, coded *tablefile.Encoded, result *findings.Result,
 				names = append(names, e.Name)
 			}
 		}
+
 		if len(names) > 0 {
 			fmt.Fprintf(w, "    Examples: %s\n", humanize.Printable(humanize.List(names)))
 		}
 	}
+
 	if len(list) > 0 {
 		return
 	}
+
 	if gaps := unsearched(coded, result.Searched); len(gaps) > 0 {
 		fmt.Fprintf(w, "%s among the columns that were searched. The cause may be in these columns:\n", noFindings)
 		for _, gap := range gaps {
@@ -122,9 +150,12 @@ func unsearched(coded *tablefile.Encoded, rows *loop.Rows) (gaps []string) {
 			gaps = append(gaps, l.Column+" was left out: "+l.Reason)
 		}
 	}
+
 	for f, codes := range rows.Codes {
-		if unknown := lists.Count(codes, func(code loop.Code) bool { return !code.IsLevel() }); 2*unknown > len(codes) {
-			gaps = append(gaps, fmt.Sprintf("%s is missing in %s of the rows", rows.Space.Factors[f].Name, humanize.Percent(float64(unknown)/float64(len(codes)))))
+		unknown := lists.Count(codes, func(code loop.Code) bool { return !code.IsLevel() })
+		if 2*unknown > len(codes) {
+			gaps = append(gaps, fmt.Sprintf("%s is missing in %s of the rows",
+				rows.Space.Factors[f].Name, humanize.Percent(float64(unknown)/float64(len(codes)))))
 		}
 	}
 	return gaps
@@ -133,39 +164,54 @@ func unsearched(coded *tablefile.Encoded, rows *loop.Rows) (gaps []string) {
 // notes describes the searched and skipped columns, the false discovery control, and the search's statistical
 // power.
 func notes(coded *tablefile.Encoded, result *findings.Result, search loop.Search) []string {
-	rows, survey, notes := result.Searched, &result.Survey, slices.Clone(coded.Notes)
+	rows := result.Searched
+	survey := &result.Survey
+	notes := slices.Clone(coded.Notes)
 	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
 	rate := fmt.Sprintf("%s of them failures", humanize.Percent(survey.Rate))
 	if survey.Loss {
 		rate = fmt.Sprintf("mean loss %.3g", survey.Rate)
 	}
 	if survey.Groups > 0 {
-		rate += fmt.Sprintf(", in %s (correlation within a group %.2g)", cmdutil.CountNoun(survey.Groups, "group"), survey.Correlation)
+		rate += fmt.Sprintf(", in %s (correlation within a group %.2g)",
+			cmdutil.CountNoun(survey.Groups, "group"), survey.Correlation)
 	}
-	add("%s, %s; %s.", cmdutil.CountNoun(survey.Rows, "row"), rate, strings.TrimSuffix(cmdutil.CountNoun(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
+
+	add("%s, %s; %s.", cmdutil.CountNoun(survey.Rows, "row"), rate,
+		strings.TrimSuffix(cmdutil.CountNoun(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
 	leftOutNotes(coded, add)
 	if survey.Order < search.Order {
-		add("Searched up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.", survey.Order, len(rows.Codes), survey.Rows)
+		add("Searched up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.",
+			survey.Order, len(rows.Codes), survey.Rows)
 	}
+
 	if result.Comparison != nil {
-		add("Each slice is tested by the sign of the paired difference (McNemar's test), at a false discovery rate of %g%%.", 100*search.FalseDiscovery)
+		add("Each slice is tested by the sign of the paired difference (McNemar's test), at a false discovery rate of %g%%.",
+			100*search.FalseDiscovery)
 		return notes
 	}
+
 	if survey.Loss {
-		add("The loss is tested by its mean, with its measured variance; for the test only, losses are capped at %.3g (the 99th percentile).", survey.Cap)
+		add("The loss is tested by its mean, with its measured variance; for the test only, losses are capped at %.3g (the 99th percentile).",
+			survey.Cap)
 	}
+
 	add("False discovery rate: at most %s%% of the slices shown are expected to be due to chance (Benjamini-Hochberg, over the %d slices that are testable by Tarone's criterion).",
 		strings.TrimSuffix(fmt.Sprintf("%.2f", 100*search.FalseDiscovery), ".00"), lists.Sum(survey.Tested))
 	if len(survey.Findings) > 0 {
 		add("Expected rates for new data have 95%% confidence. They are usually below the observed rates, because the slices that stand out among many are partly selected by chance.")
 	}
+
 	for _, d := range survey.Detectable {
 		if d.Rows > survey.Rows {
-			add("Detection limit: a slice that fails %g times as often needs %d rows for 80%% power, which is more than the table has.", d.Lift, d.Rows)
+			add("Detection limit: a slice that fails %g times as often needs %d rows for 80%% power, which is more than the table has.",
+				d.Lift, d.Rows)
 		} else {
-			add("Detection limit: a slice that fails %g times as often is detected with 80%% power from %d rows (%s); smaller slices may be missed.", d.Lift, d.Rows, humanize.Percent(d.Share))
+			add("Detection limit: a slice that fails %g times as often is detected with 80%% power from %d rows (%s); smaller slices may be missed.",
+				d.Lift, d.Rows, humanize.Percent(d.Share))
 		}
 	}
+
 	if len(survey.Detectable) > 0 {
 		add("About %s like these would halve those sizes.", cmdutil.CountNoun(survey.More, "more row"))
 	}

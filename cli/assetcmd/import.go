@@ -45,15 +45,23 @@ Examples:
    hone asset import ./models --license CC-BY-4.0 --attribution "Scan Lab" --tag scanned
    hone asset import downloads.csv --allow-license 'CC0-1.0,CC-BY-4.0'`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "license", Aliases: []string{"licence"}, Usage: "the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal"},
+			&cli.StringFlag{
+				Name:    "license",
+				Aliases: []string{"licence"},
+				Usage:   "the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal",
+			},
 			flags.String("attribution", "the credit `TEXT` of assets without their own"),
 			flags.String("source", "where assets without their own source came from, as `TEXT`"),
-			flags.OptionalString("kind", "the `KIND` of assets without their own, which also admits unknown formats: "+humanize.List(loop.AssetKinds), "by format"),
+			flags.OptionalString("kind", "the `KIND` of assets without their own, which also admits unknown formats: "+
+				humanize.List(loop.AssetKinds), "by format"),
 			flags.Strings("tag", "give all assets a `TAG`; repeatable"),
 			flags.Strings("attribute", "give all assets an attribute, as `NAME=VALUE`; repeatable"),
 			flags.String("prefix", "begin every name with `TEXT`, such as kitchen/"),
-			flags.OptionalString("allow-license", "reject assets without one of these comma-separated `LICENCES`, in which * matches any text", "any licence"),
-			flags.StringWithDefault("extent", "0.001..1000", "reject models whose longest side is outside this `RANGE` of metres"),
+			flags.OptionalString("allow-license",
+				"reject assets without one of these comma-separated `LICENCES`, in which * matches any text",
+				"any licence"),
+			flags.StringWithDefault("extent", "0.001..1000",
+				"reject models whose longest side is outside this `RANGE` of metres"),
 			flags.Bool("keep-similar", "accept near duplicates of images and texts"),
 			&cli.Float64Flag{Name: "max-size", Value: 8, Usage: "give up a download after `GIB`"},
 			flags.Duration("timeout", 30*time.Minute, "give up a download after `TIME`"),
@@ -64,9 +72,22 @@ Examples:
 }
 
 func importOptions(c *cli.Context) (*importer.Options, error) {
-	o := &importer.Options{Client: cmdutil.RetryingClient(c), Allowed: cmdutil.SplitList(c.String("allow-license")), KeepSimilar: c.Bool("keep-similar"), DryRun: c.Bool("dry-run"),
-		Defaults: loop.Asset{Name: c.String("prefix"), Kind: c.String("kind"), Tags: c.StringSlice("tag"), Attributes: map[string]string{},
-			Source: c.String("source"), License: c.String("license"), Attribution: c.String("attribution")}}
+	o := &importer.Options{
+		Client:      cmdutil.RetryingClient(c),
+		Allowed:     cmdutil.SplitList(c.String("allow-license")),
+		KeepSimilar: c.Bool("keep-similar"),
+		DryRun:      c.Bool("dry-run"),
+		Defaults: loop.Asset{
+			Name:        c.String("prefix"),
+			Kind:        c.String("kind"),
+			Tags:        c.StringSlice("tag"),
+			Attributes:  map[string]string{},
+			Source:      c.String("source"),
+			License:     c.String("license"),
+			Attribution: c.String("attribution"),
+		},
+	}
+
 	for _, pair := range c.StringSlice("attribute") {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok || name == "" {
@@ -74,6 +95,7 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 		}
 		o.Defaults.Attributes[name] = value
 	}
+
 	low, high, _ := strings.Cut(c.String("extent"), "..")
 	var errs [2]error
 	o.MinExtent, errs[0] = strconv.ParseFloat(low, 64)
@@ -84,19 +106,29 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 	case c.IsSet("kind") && !slices.Contains(loop.AssetKinds, o.Defaults.Kind):
 		return nil, usage.Errorf("--kind is one of %s, not %q", humanize.List(loop.AssetKinds), o.Defaults.Kind)
 	case !(size > 0 && size <= loop.MaxAssetBytes>>30) || c.Duration("timeout") <= 0:
-		return nil, usage.Errorf("--max-size is above 0 and at most %d, and --timeout more than 0s", loop.MaxAssetBytes>>30)
+		return nil, usage.Errorf("--max-size is above 0 and at most %d, and --timeout more than 0s",
+			loop.MaxAssetBytes>>30)
 	}
+
 	if c.IsSet("license") {
 		if _, err := license.Normalise(o.Defaults.License); err != nil {
 			return nil, err
 		}
 	}
+
 	cacheDir, err := os.UserCacheDir()
 	if err != nil {
 		cacheDir = os.TempDir()
 	}
-	o.Downloader = &source.Downloader{Client: http.DefaultClient, Dir: filepath.Join(cacheDir, "hone", "downloads"),
-		MaxBytes: int64(c.Float64("max-size") * (1 << 30)), Timeout: c.Duration("timeout"), Stall: 30 * time.Second, Backoff: time.Second}
+
+	o.Downloader = &source.Downloader{
+		Client:   http.DefaultClient,
+		Dir:      filepath.Join(cacheDir, "hone", "downloads"),
+		MaxBytes: int64(c.Float64("max-size") * (1 << 30)),
+		Timeout:  c.Duration("timeout"),
+		Stall:    30 * time.Second,
+		Backoff:  time.Second,
+	}
 	return o, license.CheckList("--allow-license", o.Allowed)
 }
 
@@ -105,11 +137,13 @@ func runImport(c *cli.Context, path string) error {
 	if err != nil {
 		return err
 	}
+
 	scratch, err := os.MkdirTemp("", "hone-assets-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(scratch)
+
 	items, unknown, err := findItems(c, path, scratch)
 	if err != nil {
 		return err
@@ -118,6 +152,7 @@ func runImport(c *cli.Context, path string) error {
 		return invalid.Errorf(path, "it has no file of a known format").
 			WithRemedy("--kind imports files of any format")
 	}
+
 	bar := cmdutil.NewProgressBar(c.App.ErrWriter, "assets", int64(len(items)))
 	var received atomic.Int64
 	o.Progress = func(n int) { bar.Set(int64(n)) }
@@ -127,22 +162,30 @@ func runImport(c *cli.Context, path string) error {
 			bar.Note("%s downloaded", humanize.Size(total))
 		}
 	}
+
 	log.SetOutput(io.Discard) // the FLAC library logs a request for test files for every frame at 24 kHz
 	result, err := importer.Import(c.Context, items, o)
 	bar.Close()
+
 	if err != nil {
-		cmdutil.Notef(c, "Stopped after importing %s; the same command continues.", cmdutil.CountNoun(result.Imported, "asset"))
+		cmdutil.Notef(c, "Stopped after importing %s; the same command continues.",
+			cmdutil.CountNoun(result.Imported, "asset"))
 		return err
 	}
+
 	// A file that turned out to be part of another asset was imported with it, not skipped.
 	unknown = slices.DeleteFunc(unknown, func(name string) bool { return result.Parts[name] })
 	if len(unknown) > 0 {
-		cmdutil.Notef(c, "Skipped %s of unknown formats, such as %s; --kind imports them.", cmdutil.CountNoun(len(unknown), "file"), humanize.Printable(unknown[0]))
+		cmdutil.Notef(c, "Skipped %s of unknown formats, such as %s; --kind imports them.",
+			cmdutil.CountNoun(len(unknown), "file"), humanize.Printable(unknown[0]))
 	}
 	if err := cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, &result, o.DryRun) }); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(result.Rejected, func(r importer.Rejection) bool { return r.Gate != importer.GateDuplicate }) {
+
+	if slices.ContainsFunc(result.Rejected, func(r importer.Rejection) bool {
+		return r.Gate != importer.GateDuplicate
+	}) {
 		return cmdutil.SilentExit(1)
 	}
 	return nil
@@ -163,12 +206,15 @@ func findItems(c *cli.Context, path, scratch string) (items []source.Item, unkno
 			return nil, nil, err
 		}
 		path = scratch
-	case slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson", ".parquet", ".xlsx", ".arrow"}, strings.ToLower(filepath.Ext(path))):
+	case slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson", ".parquet", ".xlsx", ".arrow"},
+		strings.ToLower(filepath.Ext(path))):
 		items, err = readTable(c, path, scratch)
 		return items, nil, err
 	default:
-		return []source.Item{source.Row(filepath.Dir(path), 1, map[string]string{"path": filepath.Base(path)})}, nil, nil
+		return []source.Item{source.Row(filepath.Dir(path), 1, map[string]string{"path": filepath.Base(path)})},
+			nil, nil
 	}
+
 	return source.Folder(path, os.DirFS(path), c.IsSet("kind"))
 }
 
@@ -180,19 +226,28 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
+
 	if table.Rows == 0 {
 		return nil, invalid.Errorf(path, "the table has no rows").WithRemedy("add a row for each asset")
 	}
+
 	// Convert the table to NDJSON and read that, so that every format yields its cells as text.
 	var names []string
 	var members []tablefile.OutputField
 	for _, column := range table.Columns {
-		names, members = append(names, column.Name), append(members, tablefile.OutputField{Name: column.Name, Column: column.Name, As: tablefile.AsWritten})
+		names = append(names, column.Name)
+		members = append(members, tablefile.OutputField{
+			Name:   column.Name,
+			Column: column.Name,
+			As:     tablefile.AsWritten,
+		})
 	}
+
 	if !source.HasFiles(names) {
 		return nil, invalid.Errorf(path, "the table has no column path or url").
 			WithRemedy("its columns are %s", humanize.Printable(humanize.List(names)))
 	}
+
 	converted := filepath.Join(scratch, "rows.ndjson")
 	if _, err := table.Write(c.Context, converted, members); err != nil {
 		return nil, err
@@ -202,10 +257,12 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 		return nil, err
 	}
 	defer rows.Close()
+
 	for values, err := range api.DecodeLines[map[string]json.RawMessage](rows) {
 		if err != nil {
 			return nil, err
 		}
+
 		row := make(map[string]string, len(values))
 		for name, value := range values {
 			var text string // stays empty for null
@@ -213,12 +270,14 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 				text = string(value)
 			}
 			// In these columns, a word such as N/A can only mean that there is no value.
-			if !slices.Contains([]string{"url", "sha256", "kind"}, strings.ToLower(name)) || !slices.Contains(tablefile.MissingMarkers, text) {
+			if !slices.Contains([]string{"url", "sha256", "kind"}, strings.ToLower(name)) ||
+				!slices.Contains(tablefile.MissingMarkers, text) {
 				row[name] = text
 			}
 		}
 		items = append(items, source.Row(filepath.Dir(path), len(items)+1, row))
 	}
+
 	return items, nil
 }
 
@@ -228,23 +287,29 @@ const shownRejections = 20
 func writeResult(w io.Writer, r *importer.Result, dryRun bool) {
 	shown := map[string]int{}
 	for _, rejected := range r.Rejected {
-		switch shown[rejected.Gate]++; {
+		shown[rejected.Gate]++
+		switch {
 		case shown[rejected.Gate] <= shownRejections:
-			fmt.Fprintf(w, "rejected %s (%s): %s\n", humanize.Printable(rejected.Name), rejected.Gate, humanize.Printable(rejected.Reason))
+			fmt.Fprintf(w, "rejected %s (%s): %s\n",
+				humanize.Printable(rejected.Name), rejected.Gate, humanize.Printable(rejected.Reason))
 		case shown[rejected.Gate] == shownRejections+1:
 			fmt.Fprintf(w, "rejected more (%s): --output json lists all\n", rejected.Gate)
 		}
 	}
+
 	for _, note := range r.Notes {
 		fmt.Fprintf(w, "note on %s\n", humanize.Printable(note))
 	}
+
 	verb := "imported"
 	if dryRun {
 		verb = "would be imported"
 	}
+
 	fmt.Fprintf(w, "%s %s (%s)", cmdutil.CountNoun(r.Imported, "asset"), verb, humanize.Size(r.Bytes))
 	if r.Replaced > 0 {
 		fmt.Fprintf(w, ", %s of them in place of earlier ones with their names", humanize.Thousands(r.Replaced))
 	}
-	fmt.Fprintf(w, ", %s unchanged, %s rejected\n", humanize.Thousands(r.Unchanged), humanize.Thousands(len(r.Rejected)))
+	fmt.Fprintf(w, ", %s unchanged, %s rejected\n",
+		humanize.Thousands(r.Unchanged), humanize.Thousands(len(r.Rejected)))
 }

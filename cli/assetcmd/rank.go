@@ -79,7 +79,9 @@ Example:
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, ranking, func(w io.Writer) { ranking.write(w, int(min(c.Uint("top"), math.MaxInt32))) })
+			return cmdutil.Show(c, ranking, func(w io.Writer) {
+				ranking.write(w, int(min(c.Uint("top"), math.MaxInt32)))
+			})
 		}),
 	}
 }
@@ -89,6 +91,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	status, err := client.Status(c.Context)
 	if err != nil {
 		return nil, err
@@ -97,6 +100,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	space, err := cmdutil.FetchSpace(c, client, spaceName, version)
 	if err != nil {
 		return nil, err
@@ -104,16 +108,22 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if !space.DrawsAssets() {
 		return nil, usage.Errorf("the space of campaign %s draws no assets", name)
 	}
+
 	schema, err := api.Schema(c.Context, client.SQL, spaceName, status.Sequence)
 	if err != nil {
 		return nil, err
 	}
-	schema, campaignSQL, score := api.SQLName(schema), api.SQLText(name), "score"
+
+	schema = api.SQLName(schema)
+	campaignSQL := api.SQLText(name)
+	score := "score"
 	if space.HasColumn(score) {
 		score += "_2"
 	}
+
 	effects := func(campaigns, values string) (all []Effect, err error) {
-		for e, err := range api.QueryRows[Effect](c.Context, client, fmt.Sprintf(effectsQuery, schema, campaigns, values), status.Sequence) {
+		for e, err := range api.QueryRows[Effect](c.Context, client,
+			fmt.Sprintf(effectsQuery, schema, campaigns, values), status.Sequence) {
 			if err != nil {
 				return nil, err
 			}
@@ -121,15 +131,23 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 		}
 		return all, nil
 	}
-	evaluated, err := effects("SELECT made FROM main.campaign_models WHERE campaign = "+campaignSQL, fmt.Sprintf(failuresQuery, schema, campaignSQL))
+	evaluated, err := effects("SELECT made FROM main.campaign_models WHERE campaign = "+campaignSQL,
+		fmt.Sprintf(failuresQuery, schema, campaignSQL))
 	if err != nil {
 		return nil, err
 	}
+
 	scored, err := effects(campaignSQL, fmt.Sprintf(scoresQuery, schema, campaignSQL, score))
 	if err != nil {
 		return nil, err
 	}
-	return &Ranking{Evaluated: len(evaluated), Scored: len(scored), Failing: significant(evaluated, failureTail), Helpful: significant(scored, scoreTail)}, nil
+
+	return &Ranking{
+		Evaluated: len(evaluated),
+		Scored:    len(scored),
+		Failing:   significant(evaluated, failureTail),
+		Helpful:   significant(scored, scoreTail),
+	}, nil
 }
 
 // failureTail is the probability of at least as many failures. If the model versions differ in their rates, it is an
@@ -175,11 +193,21 @@ func (r *Ranking) write(w io.Writer, top int) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		fmt.Fprintf(w, "%s: %s of %s with %s.\n", list.title, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.evidence)
+
+		fmt.Fprintf(w, "%s: %s of %s with %s.\n",
+			list.title, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.evidence)
 		if shown := lists.Head(list.effects, top); len(shown) > 0 {
-			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"}, shown, func(e Effect) []string {
-				return []string{e.Factor, e.Name, humanize.Thousands(e.Samples), humanize.Percent(e.Mean), humanize.Percent(e.Expected), fmt.Sprintf("%.2g", e.Q)}
-			})
+			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"},
+				shown, func(e Effect) []string {
+					return []string{
+						e.Factor,
+						e.Name,
+						humanize.Thousands(e.Samples),
+						humanize.Percent(e.Mean),
+						humanize.Percent(e.Expected),
+						fmt.Sprintf("%.2g", e.Q),
+					}
+				})
 		}
 	}
 }

@@ -21,7 +21,8 @@ import (
 // BudgetCommand returns `hone budget`.
 func BudgetCommand() *cli.Command {
 	owner := func() cli.Flag {
-		return flags.OptionalString("owner", "the `OWNER` of the campaigns that the budget limits", "the whole installation")
+		return flags.OptionalString("owner", "the `OWNER` of the campaigns that the budget limits",
+			"the whole installation")
 	}
 	return &cli.Command{
 		Name:  "budget",
@@ -34,7 +35,8 @@ func BudgetCommand() *cli.Command {
 				Flags: cmdutil.WithAuditFlags(owner(),
 					flags.OptionalString("per", "the `PERIOD` of the amount: month or year", "unchanged"),
 					flags.OptionalString("currency", "the `CURRENCY`, such as USD", "that of the existing budgets"),
-					flags.OptionalFloat("gpu-hour", "the minimum `PRICE` of new campaigns; with 0, those without a price are refused", "unchanged"),
+					flags.OptionalFloat("gpu-hour",
+						"the minimum `PRICE` of new campaigns; with 0, those without a price are refused", "unchanged"),
 				),
 				Description: `Periods are calendar months or years in UTC, and what was spent earlier in the period counts. A
 campaign that would exceed a budget is refused or paused.
@@ -69,7 +71,8 @@ var amountPattern = regexp.MustCompile(`^(\d{1,13}|[1-9]\d{0,2}(?:[,_]\d{3}){1,4
 func parseAmount(text string) (api.Micros, error) {
 	if parts := amountPattern.FindStringSubmatch(text); parts != nil {
 		digits := strings.NewReplacer(",", "", "_", "").Replace(parts[1]) + (parts[2] + "000000")[:6]
-		if micros, err := strconv.ParseUint(digits, 10, 64); err == nil && micros > 0 && micros <= 1e18 {
+		micros, err := strconv.ParseUint(digits, 10, 64)
+		if err == nil && micros > 0 && micros <= 1e18 {
 			return api.Micros(micros), nil
 		}
 	}
@@ -77,24 +80,35 @@ func parseAmount(text string) (api.Micros, error) {
 }
 
 func setBudget(c *cli.Context, amount string) (err error) {
-	terms := api.BudgetTerms{Owner: strings.TrimSpace(c.String("owner")), Per: c.String("per"), Currency: c.String("currency"), GPUHour: c.Float64("gpu-hour")}
-	if terms.Limit, err = parseAmount(amount); err != nil {
+	terms := api.BudgetTerms{
+		Owner:    strings.TrimSpace(c.String("owner")),
+		Per:      c.String("per"),
+		Currency: c.String("currency"),
+		GPUHour:  c.Float64("gpu-hour"),
+	}
+	terms.Limit, err = parseAmount(amount)
+	if err != nil {
 		return err
 	}
+
 	client := cmdutil.NewClient(c)
 	list, err := client.Budgets(c.Context)
 	if err != nil {
 		return err
 	}
+
 	// Fill in what the flags omit: the currency from any budget, and the period and price from this owner's.
 	for _, old := range list.Budgets {
-		if terms.Currency = cmp.Or(terms.Currency, old.Currency); old.Owner != terms.Owner {
+		terms.Currency = cmp.Or(terms.Currency, old.Currency)
+		if old.Owner != terms.Owner {
 			continue
 		}
-		if terms.Per = cmp.Or(terms.Per, old.Per); !c.IsSet("gpu-hour") {
+		terms.Per = cmp.Or(terms.Per, old.Per)
+		if !c.IsSet("gpu-hour") {
 			terms.GPUHour = old.GPUHour
 		}
 	}
+
 	switch {
 	case terms.Per != api.PerMonth && terms.Per != api.PerYear:
 		return usage.Errorf("the budget needs --per month or --per year")
@@ -106,7 +120,8 @@ func setBudget(c *cli.Context, amount string) (err error) {
 }
 
 func deleteBudget(c *cli.Context) error {
-	client, owner := cmdutil.NewClient(c), c.String("owner")
+	client := cmdutil.NewClient(c)
+	owner := c.String("owner")
 	list, err := client.Budgets(c.Context)
 	if err != nil {
 		return err
@@ -114,6 +129,7 @@ func deleteBudget(c *cli.Context) error {
 	if !slices.ContainsFunc(list.Budgets, func(b api.Budget) bool { return b.Owner == owner }) {
 		return fmt.Errorf("%s has no budget (hone budget list)", humanize.Printable(cmp.Or(owner, "the installation")))
 	}
+
 	list, err = client.DeleteBudget(c.Context, owner)
 	return cmdutil.ShowResult(c, list, err, writeBudgets)
 }
@@ -126,14 +142,29 @@ func writeBudgets(w io.Writer, list *api.BudgetList) {
 		fmt.Fprintln(w, "no budget is set")
 		return
 	}
+
 	var rows [][]string
 	var uncounted []string
 	for _, b := range list.Budgets {
-		rows = append(rows, []string{cmp.Or(b.Owner, "(installation)"), b.Period, formatAmount(b.Limit), formatAmount(b.Spent), formatAmount(b.Reserved), formatAmount(b.Available), formatAmount(b.Forecast), b.Currency})
+		rows = append(rows, []string{
+			cmp.Or(b.Owner, "(installation)"),
+			b.Period,
+			formatAmount(b.Limit),
+			formatAmount(b.Spent),
+			formatAmount(b.Reserved),
+			formatAmount(b.Available),
+			formatAmount(b.Forecast),
+			b.Currency,
+		})
 		uncounted = append(uncounted, b.Uncounted...)
 	}
-	cmdutil.WriteTable(w, []string{"OWNER", "PERIOD", "LIMIT", "SPENT", "RESERVED", "AVAILABLE", "FORECAST", "CURRENCY"}, rows)
-	if slices.Sort(uncounted); len(uncounted) > 0 {
-		fmt.Fprintf(w, "\nRunning but not counted, for lack of a price in %s: %s\n", list.Budgets[0].Currency, humanize.List(slices.Compact(uncounted)))
+
+	cmdutil.WriteTable(w, []string{
+		"OWNER", "PERIOD", "LIMIT", "SPENT", "RESERVED", "AVAILABLE", "FORECAST", "CURRENCY",
+	}, rows)
+	slices.Sort(uncounted)
+	if len(uncounted) > 0 {
+		fmt.Fprintf(w, "\nRunning but not counted, for lack of a price in %s: %s\n",
+			list.Budgets[0].Currency, humanize.List(slices.Compact(uncounted)))
 	}
 }

@@ -19,7 +19,8 @@ func reportCommand() *cli.Command {
 		Usage: "report cost by owner, campaign, slice and cause",
 		Flags: []cli.Flag{
 			flags.OptionalString("period", "the `PERIOD`: a month (2027-03), a year (2027) or all", "this month"),
-			flags.StringWithDefault("by", "owner,campaign", "group by these `DIMENSIONS`: owner, campaign, slice, cause"),
+			flags.StringWithDefault("by", "owner,campaign",
+				"group by these `DIMENSIONS`: owner, campaign, slice, cause"),
 			flags.String("owner", "report only on the campaigns of this `OWNER`"),
 			flags.String("campaign", "report only on this `CAMPAIGN`"),
 		},
@@ -29,8 +30,12 @@ their generator time.
 Example:
    hone budget report --period 2027 --by owner,cause`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			r, err := cmdutil.NewClient(c).Costs(c.Context, api.CostQuery{Period: c.String("period"), By: strings.Join(cmdutil.SplitList(c.String("by")), ","),
-				Owner: c.String("owner"), Campaign: c.String("campaign")})
+			r, err := cmdutil.NewClient(c).Costs(c.Context, api.CostQuery{
+				Period:   c.String("period"),
+				By:       strings.Join(cmdutil.SplitList(c.String("by")), ","),
+				Owner:    c.String("owner"),
+				Campaign: c.String("campaign"),
+			})
 			return cmdutil.ShowResult(c, r, err, writeReport)
 		}),
 	}
@@ -42,26 +47,36 @@ func writeReport(w io.Writer, r *api.CostReport) {
 		fmt.Fprintf(w, "nothing was spent in the period %s by the campaigns that you may see\n", r.Period)
 		return
 	}
+
 	var rows [][]string
 	add := func(labels []string, row *api.CostRow) {
 		cost := fmt.Sprintf("%d.%06d", row.Cost/1e6, row.Cost%1e6)
 		if row.Cost == 0 && row.Currency == "" {
 			cost = "" // it has no price
 		}
-		rows = append(rows, append(labels, fmt.Sprintf("%d.%03d", row.Millis/1000, row.Millis%1000), cost, row.Currency))
+		rows = append(rows,
+			append(labels, fmt.Sprintf("%d.%03d", row.Millis/1000, row.Millis%1000), cost, row.Currency))
 	}
+
 	for i := range r.Rows {
 		row := &r.Rows[i]
 		var labels []string
 		for _, dimension := range r.By {
-			labels = append(labels, cmp.Or(map[string]string{api.ByOwner: row.Owner, api.ByCampaign: row.Campaign, api.BySlice: row.Slice, api.ByCause: row.Cause}[dimension], "(none)"))
+			labels = append(labels, cmp.Or(map[string]string{
+				api.ByOwner:    row.Owner,
+				api.ByCampaign: row.Campaign,
+				api.BySlice:    row.Slice,
+				api.ByCause:    row.Cause,
+			}[dimension], "(none)"))
 		}
 		add(labels, row)
 	}
+
 	for i := range r.Totals {
 		labels := make([]string, len(r.By))
 		labels[0] = "total, " + r.Period
 		add(labels, &r.Totals[i])
 	}
-	cmdutil.WriteTable(w, append(strings.Fields(strings.ToUpper(strings.Join(r.By, " "))), "SECONDS", "COST", "CURRENCY"), rows)
+	cmdutil.WriteTable(w,
+		append(strings.Fields(strings.ToUpper(strings.Join(r.By, " "))), "SECONDS", "COST", "CURRENCY"), rows)
 }

@@ -28,7 +28,8 @@ func WebhookCommand() *cli.Command {
 				Usage:     "create or replace a webhook",
 				ArgsUsage: "NAME URL|-",
 				Flags: []cli.Flag{
-					flags.StringWithDefault("format", api.WebhookJSON, "the `FORMAT` of messages: json, slack, discord, teams or google-chat"),
+					flags.StringWithDefault("format", api.WebhookJSON,
+						"the `FORMAT` of messages: json, slack, discord, teams or google-chat"),
 					flags.String("owner", "announce only what concerns this `OWNER`"),
 				},
 				Description: `With -, the URL is read from standard input, which keeps it out of the shell's history. Messages are
@@ -63,7 +64,12 @@ Example:
 }
 
 func setWebhook(c *cli.Context, name, url string) (err error) {
-	request := api.PutWebhook{URL: url, Secret: os.Getenv("HONE_WEBHOOK_SECRET"), Format: c.String("format"), Owner: c.String("owner")}
+	request := api.PutWebhook{
+		URL:    url,
+		Secret: os.Getenv("HONE_WEBHOOK_SECRET"),
+		Format: c.String("format"),
+		Owner:  c.String("owner"),
+	}
 	if request.URL == "-" {
 		text, err := cmdutil.ReadDocument(c, "-")
 		if err != nil {
@@ -71,6 +77,7 @@ func setWebhook(c *cli.Context, name, url string) (err error) {
 		}
 		request.URL = strings.TrimSpace(string(text))
 	}
+
 	var output struct {
 		api.Webhook
 		Secret string `json:"secret,omitempty"`
@@ -81,7 +88,9 @@ func setWebhook(c *cli.Context, name, url string) (err error) {
 		request.Secret = "whsec_" + base64.StdEncoding.EncodeToString(key)
 		output.Secret = request.Secret
 	}
-	if output.Webhook, err = cmdutil.NewClient(c).PutWebhook(c.Context, name, request); err != nil {
+
+	output.Webhook, err = cmdutil.NewClient(c).PutWebhook(c.Context, name, request)
+	if err != nil {
 		return err
 	}
 	return cmdutil.Show(c, output, func(w io.Writer) {
@@ -98,7 +107,9 @@ func testWebhook(c *cli.Context, name string) error {
 	if hook.Problem != "" {
 		return fmt.Errorf("webhook %s did not take the test message: %s", hook.Name, hook.Problem)
 	}
-	return cmdutil.Show(c, hook, func(w io.Writer) { fmt.Fprintf(w, "webhook %s acknowledged the test message\n", hook.Name) })
+	return cmdutil.Show(c, hook, func(w io.Writer) {
+		fmt.Fprintf(w, "webhook %s acknowledged the test message\n", hook.Name)
+	})
 }
 
 func deleteWebhook(c *cli.Context, name string) error {
@@ -119,7 +130,9 @@ func writeWebhooks(w io.Writer, list *api.WebhookList) {
 		fmt.Fprintln(w, "no webhook is set")
 		return
 	}
-	cmdutil.WriteList(w, []string{"WEBHOOK", "FORMAT", "OWNER", "LAST DELIVERY", "PENDING", "PROBLEM"}, list.Webhooks, func(h api.Webhook) []string {
-		return cmdutil.Row(h.Name, h.Format, h.Owner, cmp.Or(cmdutil.UTC(h.Delivered), "never"), h.Pending, h.Problem)
-	})
+	cmdutil.WriteList(w, []string{"WEBHOOK", "FORMAT", "OWNER", "LAST DELIVERY", "PENDING", "PROBLEM"},
+		list.Webhooks, func(h api.Webhook) []string {
+			return cmdutil.Row(h.Name, h.Format, h.Owner,
+				cmp.Or(cmdutil.UTC(h.Delivered), "never"), h.Pending, h.Problem)
+		})
 }

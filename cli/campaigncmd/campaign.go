@@ -53,11 +53,16 @@ Example:
 					if err != nil {
 						return err
 					}
+
 					forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, api.Ahead{})
 					if err != nil { // the campaign is shown all the same
 						defer cmdutil.Notef(c, "hone: no forecast: %v", err)
 					}
-					return cmdutil.Show(c, cmdutil.ShownCampaign{Campaign: campaign, Generators: forecast.Generators}, func(w io.Writer) {
+
+					return cmdutil.Show(c, cmdutil.ShownCampaign{
+						Campaign:   campaign,
+						Generators: forecast.Generators,
+					}, func(w io.Writer) {
 						writeCampaign(w, &campaign)
 						cmdutil.WarnOfVersions(w, forecast.Generators)
 						writeOutlook(w, &forecast)
@@ -74,9 +79,11 @@ Example:
 					return cmdutil.ShowList(c, list, err, WriteCampaigns)
 				}),
 			},
-			steerCommand("pause", "stop deciding rounds and assigning work; units in flight finish and are counted", (*api.Client).PauseCampaign),
+			steerCommand("pause", "stop deciding rounds and assigning work; units in flight finish and are counted",
+				(*api.Client).PauseCampaign),
 			steerCommand("resume", "resume a paused campaign", (*api.Client).ResumeCampaign),
-			steerCommand("close", "end a campaign permanently; units in flight may still count, the rest is given up", (*api.Client).CloseCampaign),
+			steerCommand("close", "end a campaign permanently; units in flight may still count, the rest is given up",
+				(*api.Client).CloseCampaign),
 			extendCommand(),
 			gatesCommand(),
 			prioritizeCommand(),
@@ -93,7 +100,8 @@ func formatStaging(s *api.Staging) string {
 	if s == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s staged, about %s leased; the limit is %s", humanize.Size(s.Staged), humanize.Size(s.Leased), humanize.Size(s.Limit))
+	return fmt.Sprintf("%s staged, about %s leased; the limit is %s",
+		humanize.Size(s.Staged), humanize.Size(s.Leased), humanize.Size(s.Limit))
 }
 
 func writeCampaign(w io.Writer, c *api.Campaign) {
@@ -125,28 +133,38 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	if c.FalseRejections != 0 {
 		lines = append(lines, "false rejections", fmt.Sprint(c.FalseRejections))
 	}
+
 	for _, reference := range c.RetiredReferences {
-		lines = append(lines, "warning", "the gates keep using a retired reference until hone campaign gates replaces it: "+reference)
+		lines = append(lines, "warning",
+			"the gates keep using a retired reference until hone campaign gates replaces it: "+reference)
 	}
+
 	lines = append(lines, "took", generatorTime(c))
 	if c.Cost != nil && c.Cost.Money != nil {
 		lines = append(lines, "cost", c.Cost.Text())
 	}
+
 	label := "used"
 	for _, u := range c.Usage {
-		lines, label = append(lines, label, fmt.Sprintf("%s %s (%s)", humanize.Thousands(u.Amount), u.Name, u.CostText())), ""
+		lines = append(lines, label, fmt.Sprintf("%s %s (%s)", humanize.Thousands(u.Amount), u.Name, u.CostText()))
+		label = ""
 	}
+
 	lines = append(lines, "owner", c.Owner, "seed", cmdutil.Digits(c.Seed))
 	label = "changed"
 	for _, a := range c.Amendments {
-		lines, label = append(lines, label, describeAmendment(&a)), ""
+		lines = append(lines, label, describeAmendment(&a))
+		label = ""
 	}
+
 	cmdutil.WriteFields(w, append(lines, "reasons", strings.Join(c.Reasons, "; "))...)
 	if c.Steered != nil && c.Steered.Halt && c.State == api.CampaignPaused {
 		fmt.Fprintf(w, "\n%s\n", HaltRemedy(c))
 	}
+
 	fmt.Fprintln(w)
 	rows := [][]string{}
+
 	add := func(name string, n api.Counts) {
 		rows = append(rows, cmdutil.Row(name, n.Requested, n.Committed, n.Abandoned, n.InFlight,
 			n.Pending, n.Rejected, n.Replaced))
@@ -156,15 +174,20 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	} else {
 		add("training", c.Counts)
 	}
+
 	givenUp := c.GivenUp
 	if c.Evaluation != nil {
 		add("evaluation", *c.Evaluation)
 		givenUp += c.Evaluation.GivenUp
 	}
 	if givenUp > 0 {
-		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n", humanize.Thousands(givenUp))
+		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n",
+			humanize.Thousands(givenUp))
 	}
-	cmdutil.WriteTable(w, []string{"SAMPLES", "REQUESTED", "COMMITTED", "ABANDONED", "IN FLIGHT", "PENDING", "REJECTED", "REPLACED"}, rows)
+
+	cmdutil.WriteTable(w, []string{
+		"SAMPLES", "REQUESTED", "COMMITTED", "ABANDONED", "IN FLIGHT", "PENDING", "REJECTED", "REPLACED",
+	}, rows)
 	fmt.Fprint(w, DeadlineWarning(c))
 }
 
@@ -200,11 +223,13 @@ func formatSearch(c *api.Campaign) string {
 func WriteCampaignTable(w io.Writer, list []api.CampaignSummary) {
 	header := []string{"NAME", "STATE", "SPACE", "ROUND", "COMMITTED", "REQUESTED", "PRIORITY", "ENDS", "DEADLINE"}
 	cmdutil.WriteList(w, header, list, func(s api.CampaignSummary) []string {
-		completion, deadline := cmp.Or(s.Completion, new(api.Completion)), cmdutil.UTC(s.Deadline)
+		completion := cmp.Or(s.Completion, new(api.Completion))
+		deadline := cmdutil.UTC(s.Deadline)
 		if deadline != "" && completion.Deadline != "" {
 			deadline += " " + strings.ReplaceAll(completion.Deadline, "_", " ")
 		}
-		return cmdutil.Row(s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
+		return cmdutil.Row(s.Name, humanize.CampaignState(s.State, s.Halt),
+			s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
 			s.Committed, s.Requested, s.Priority, cmdutil.UTC(completion.Expected), deadline)
 	}, "PRIORITY", "ENDS", "DEADLINE")
 }
@@ -214,7 +239,8 @@ func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
 	WriteCampaignTable(w, list)
 	for _, s := range list {
 		if s.Halt != "" {
-			fmt.Fprintf(w, "\nCampaign %s is %s: %s\n", humanize.Printable(s.Name), humanize.CampaignState(s.State, s.Halt), humanize.Printable(s.Halt))
+			fmt.Fprintf(w, "\nCampaign %s is %s: %s\n",
+				humanize.Printable(s.Name), humanize.CampaignState(s.State, s.Halt), humanize.Printable(s.Halt))
 		}
 	}
 }

@@ -21,7 +21,9 @@ import (
 )
 
 // steerCommand returns the pause, resume or close command.
-func steerCommand(verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error)) *cli.Command {
+func steerCommand(
+	verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error),
+) *cli.Command {
 	return &cli.Command{
 		Name:      verb,
 		Usage:     summary,
@@ -61,22 +63,28 @@ Examples:
 			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") {
 				return cmdutil.Misusef(c, "needs --samples, --rounds or --money")
 			}
+
 			campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 			if err != nil {
 				return err
 			}
+
 			// Send absolute values with the expected version, which makes a retry idempotent.
 			request := api.Extend{Steer: cmdutil.AuditInfo(c), Version: campaign.Version}
 			samples, err := applyAdjustment("--samples", c.String("samples"), campaign.Samples)
 			if err != nil {
 				return err
 			}
+
 			newRounds, err := applyAdjustment("--rounds", c.String("rounds"), uint64(campaign.Rounds))
 			if err != nil {
 				return err
 			}
+
 			rounds := int(newRounds)
-			request.Samples, request.Rounds = &samples, &rounds
+			request.Samples = &samples
+			request.Rounds = &rounds
+
 			if text := c.String("money"); text != "" {
 				money, err := strconv.ParseFloat(text, 64)
 				if strings.HasPrefix(text, "+") {
@@ -85,10 +93,13 @@ Examples:
 				if err != nil || !(money > 0 && money <= loop.MaxMoney) {
 					return usage.Errorf("--money is an amount above 0, or one to add as in +200, not %q", text)
 				}
-				if request.Money = &money; !c.IsSet("samples") {
+
+				request.Money = &money
+				if !c.IsSet("samples") {
 					request.Samples = nil
 				}
 			}
+
 			campaign, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, name, request)
 			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
@@ -114,11 +125,19 @@ Example:
 			if !c.IsSet("gates") {
 				return cmdutil.Misusef(c, "needs --gates, the complete new list of gates")
 			}
+
 			names, setups, err := spec.ParseGates(c.String("gates"))
 			if err != nil {
 				return usage.Errorf("--%v", err)
 			}
-			change := api.ChangeGates{Gates: names, Parameters: map[string]map[string]any{}, FalseRejections: c.Float64("false-rejections"), Steer: cmdutil.AuditInfo(c)}
+
+			change := api.ChangeGates{
+				Gates:           names,
+				Parameters:      map[string]map[string]any{},
+				FalseRejections: c.Float64("false-rejections"),
+				Steer:           cmdutil.AuditInfo(c),
+			}
+
 			for _, setup := range api.NewGateSetups(setups) {
 				change.Parameters[setup.Gate] = setup.Parameters
 			}
@@ -134,14 +153,19 @@ Example:
 func HaltRemedy(c *api.Campaign) string {
 	campaign := c.Name
 	if c.Steered != nil && c.Steered.Withheld {
-		return fmt.Sprintf("To audit the version again, change the parameters of gate privacy and resume the campaign; or close it without that version:\n"+
-			"   hone campaign gates %[1]s --gates ...\n   hone campaign resume %[1]s\n   hone campaign close %[1]s", campaign)
+		return fmt.Sprintf(
+			"To audit the version again, change the parameters of gate privacy and resume the campaign; or close it without that version:\n"+
+				"   hone campaign gates %[1]s --gates ...\n   hone campaign resume %[1]s\n   hone campaign close %[1]s",
+			campaign)
 	}
+
 	if c.Steered != nil && !c.Steered.Halt {
 		return "To continue, remove the cause and resume the campaign:\n   hone campaign resume " + campaign
 	}
-	return fmt.Sprintf("To continue, fix the generator and restart its workers, or change the gates; then resume the campaign.\n"+
-		"Every sample's attempts are reset:\n   hone campaign gates %s --gates NAME,...\n   hone campaign resume %s", campaign, campaign)
+	return fmt.Sprintf(
+		"To continue, fix the generator and restart its workers, or change the gates; then resume the campaign.\n"+
+			"Every sample's attempts are reset:\n   hone campaign gates %s --gates NAME,...\n   hone campaign resume %s",
+		campaign, campaign)
 }
 
 // applyAdjustment applies a flag's value to current: N replaces it, and +N or -N changes it.
@@ -149,10 +173,14 @@ func applyAdjustment(flag, s string, current uint64) (uint64, error) {
 	if s == "" {
 		return current, nil
 	}
-	number, sign := s, byte(0)
+
+	number := s
+	sign := byte(0)
 	if s[0] == '+' || s[0] == '-' {
-		number, sign = s[1:], s[0]
+		number = s[1:]
+		sign = s[0]
 	}
+
 	n, err := strconv.ParseUint(number, 10, 40)
 	switch {
 	case err != nil:
@@ -180,6 +208,7 @@ Example:
 			if _, err := cmdutil.NewClient(c).Campaign(c.Context, name); err != nil {
 				return err
 			}
+
 			// Keep watching across a server restart.
 			retrying := cmdutil.NewClient(c)
 			retrying.Patience = watchTimeout
@@ -187,13 +216,16 @@ Example:
 				if err != nil {
 					return err
 				}
-				if err := cmdutil.Show(c, campaign, func(w io.Writer) { fmt.Fprintln(w, WatchLine(time.Now(), &campaign)) }); err != nil {
+				if err := cmdutil.Show(c, campaign,
+					func(w io.Writer) { fmt.Fprintln(w, WatchLine(time.Now(), &campaign)) }); err != nil {
 					return err
 				}
 				if campaign.Ended() && campaign.State != api.CampaignDone {
-					return fmt.Errorf("campaign %s ended %s with %s of %s samples", campaign.Name, campaign.State, humanize.Thousands(campaign.Committed), humanize.Thousands(campaign.Requested+campaign.GivenUp))
+					return fmt.Errorf("campaign %s ended %s with %s of %s samples", campaign.Name, campaign.State,
+						humanize.Thousands(campaign.Committed), humanize.Thousands(campaign.Requested+campaign.GivenUp))
 				}
 			}
+
 			return nil
 		}),
 	}
@@ -205,8 +237,10 @@ const watchTimeout = time.Minute
 // WatchLine summarises a campaign in one line.
 func WatchLine(at time.Time, c *api.Campaign) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s  %-10s  round %d of %d  %s of %s committed", at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), c.Round, c.Rounds,
+	fmt.Fprintf(&b, "%s  %-10s  round %d of %d  %s of %s committed",
+		at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), c.Round, c.Rounds,
 		humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
+
 	for _, n := range []struct {
 		label string
 		count uint64
@@ -215,6 +249,7 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 			fmt.Fprintf(&b, ", %s %s", humanize.Thousands(n.count), n.label)
 		}
 	}
+
 	if c.Waiting != "" {
 		fmt.Fprintf(&b, "; waits for %s", c.Waiting)
 	} else if c.Halt != "" {
@@ -267,6 +302,7 @@ func describeAmendment(a *api.Amendment) (text string) {
 		text = fmt.Sprintf("total set to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
 		text += humanize.Optional(", cost limit %.2f", a.Money)
 	}
+
 	return text + humanize.Optional(" by %s", a.Author) + humanize.Optional(" (%s)", a.Reason)
 }
 
@@ -276,18 +312,23 @@ func createCampaign(c *cli.Context, text []byte) error {
 	if c.Bool("force") {
 		create = cmdutil.NewClient(c).ForceCampaign
 	}
+
 	put, err := create(c.Context, text)
-	if err := cmdutil.ShowResult(c, put, err, func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "campaign", put) }); err != nil {
+	if err := cmdutil.ShowResult(c, put, err,
+		func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "campaign", put) }); err != nil {
 		return err
 	}
 	if put.Warning != "" {
 		cmdutil.Paragraph(c.App.ErrWriter, "", put.Warning)
 	}
+
 	campaign, err := cmdutil.NewClient(c).Campaign(c.Context, put.Name)
 	if err != nil {
 		return nil //nolint:nilerr // the campaign was created; the rest is only a hint
 	}
-	if fmt.Fprint(c.App.ErrWriter, DeadlineWarning(&campaign)); c.String("output") == cmdutil.OutputTable {
+
+	fmt.Fprint(c.App.ErrWriter, DeadlineWarning(&campaign))
+	if c.String("output") == cmdutil.OutputTable {
 		writeNextSteps(c.App.ErrWriter, &campaign)
 	}
 	return nil
@@ -311,16 +352,23 @@ func writeNextSteps(w io.Writer, c *api.Campaign) {
 	default:
 		fmt.Fprintln(w, "Its samples are being generated.")
 	}
+
 	if generator, ok := strings.CutPrefix(c.Waiting, api.WaitsForWorker); ok {
 		fmt.Fprintf(w, "Start one:     %s\n", WorkerCommandLine(generator))
 	}
+
 	if c.Rounds > 1 {
 		if c.Samples == 0 {
-			fmt.Fprintf(w, "Evaluate:      each round is published as %s@ROUND; seal a model evaluated on it, and the next round is decided\n", loop.EvaluationSet(c.Name))
+			fmt.Fprintf(w,
+				"Evaluate:      each round is published as %s@ROUND; seal a model evaluated on it, and the next round is decided\n",
+				loop.EvaluationSet(c.Name))
 		} else {
-			fmt.Fprintf(w, "Train on it:   each round is published as %s@ROUND; seal the model trained on it, and the next round is decided\n", c.Name)
+			fmt.Fprintf(w,
+				"Train on it:   each round is published as %s@ROUND; seal the model trained on it, and the next round is decided\n",
+				c.Name)
 		}
 	}
+
 	if deadline := formatDeadline(c); strings.Contains(deadline, ",") {
 		fmt.Fprintf(w, "Its deadline:  %s\n", deadline)
 	}

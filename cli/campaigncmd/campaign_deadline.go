@@ -35,7 +35,10 @@ Example:
    hone campaign prioritize loop high --reason "the demo is tomorrow"`,
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "PRIORITY", func(c *cli.Context, name, priority string) error {
-			campaign, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)})
+			campaign, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{
+				Priority: priority,
+				Steer:    cmdutil.AuditInfo(c),
+			})
 			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
@@ -55,14 +58,17 @@ Examples:
    hone campaign deadline loop none`,
 		Flags: cmdutil.WithAuditFlags(ForceFlag()),
 		Action: cmdutil.TwoArgs("NAME", "WHEN", func(c *cli.Context, name, when string) error {
-			campaign, err := SetDeadline(c.Context, cmdutil.NewClient(c), name, when, c.Bool("force"), cmdutil.AuditInfo(c))
+			campaign, err := SetDeadline(c.Context, cmdutil.NewClient(c),
+				name, when, c.Bool("force"), cmdutil.AuditInfo(c))
 			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
 }
 
 // SetDeadline sends an absolute time, because a relative one would shift on a retry.
-func SetDeadline(ctx context.Context, client *api.Client, campaign, when string, force bool, audit api.Steer) (api.Campaign, error) {
+func SetDeadline(
+	ctx context.Context, client *api.Client, campaign, when string, force bool, audit api.Steer,
+) (api.Campaign, error) {
 	if when != "none" {
 		deadline, err := loop.ParseDeadline(when)
 		if err != nil {
@@ -78,6 +84,7 @@ func formatDeadline(c *api.Campaign) string {
 	if c.Deadline == "" {
 		return ""
 	}
+
 	text := cmdutil.UTC(c.Deadline)
 	switch {
 	case c.Completion == nil:
@@ -87,6 +94,7 @@ func formatDeadline(c *api.Campaign) string {
 	case c.Ended() && c.Completion.Deadline == api.DeadlineMissed:
 		return text + ", missed"
 	}
+
 	switch c.Completion.Deadline {
 	case api.DeadlineKept:
 		return text + ", on track"
@@ -106,7 +114,8 @@ func formatETA(c *api.Completion) string {
 	if c.Earliest == c.Latest {
 		return cmdutil.UTC(c.Expected)
 	}
-	return fmt.Sprintf("%s; 90%% interval %s to %s", cmdutil.UTC(c.Expected), cmdutil.UTC(c.Earliest), cmdutil.UTC(c.Latest))
+	return fmt.Sprintf("%s; 90%% interval %s to %s",
+		cmdutil.UTC(c.Expected), cmdutil.UTC(c.Earliest), cmdutil.UTC(c.Latest))
 }
 
 // DeadlineWarning returns a warning if a campaign puts other campaigns' deadlines at risk, and "" otherwise.
@@ -114,7 +123,8 @@ func DeadlineWarning(c *api.Campaign) string {
 	if c.Completion == nil || c.Completion.Endangers == "" {
 		return ""
 	}
-	return fmt.Sprintf("Warning: because of %s, these campaigns may miss their deadlines: %s. Add workers, or: hone campaign prioritize %[1]s low\n",
+	return fmt.Sprintf(
+		"Warning: because of %s, these campaigns may miss their deadlines: %s. Add workers, or: hone campaign prioritize %[1]s low\n",
 		c.Name, strings.ReplaceAll(c.Completion.Endangers, ",", ", "))
 }
 

@@ -14,18 +14,22 @@ import (
 )
 
 func canaryFlag() cli.Flag {
-	return flags.String("canary", "submit the version as a canary, which campaigns try on this `SHARE` of every round (10% or 0.1) alongside their current version")
+	return flags.String("canary",
+		"submit the version as a canary, which campaigns try on this `SHARE` of every round (10% or 0.1) alongside their current version")
 }
 
 // writeCanaryPut lists the campaigns that will try a new canary, and the next commands to run.
 func writeCanaryPut(w io.Writer, put *api.PolicyPut) {
 	for _, user := range put.Campaigns {
-		fmt.Fprintf(w, "campaign %s follows %s@%d, and will try this version on %s of each round from its next one on\n", user.Campaign, put.Name, user.Version, humanize.Percent(put.Canary))
+		fmt.Fprintf(w,
+			"campaign %s follows %s@%d, and will try this version on %s of each round from its next one on\n",
+			user.Campaign, put.Name, user.Version, humanize.Percent(put.Canary))
 	}
 	if len(put.Campaigns) == 0 {
 		fmt.Fprintf(w, "no campaign that follows %s has rounds left, so the canary is not in use yet\n", put.Name)
 	}
-	fmt.Fprintf(w, "compare: hone policy canary %[1]s; then: hone policy promote %[1]s, or hone policy withdraw %[1]s\n", put.Name)
+	fmt.Fprintf(w,
+		"compare: hone policy canary %[1]s; then: hone policy promote %[1]s, or hone policy withdraw %[1]s\n", put.Name)
 }
 
 func policyCanaryCommand() *cli.Command {
@@ -54,17 +58,22 @@ Examples:
 
 func policyPromoteCommand() *cli.Command {
 	return endCanaryCommand("promote", "promote a policy's canary to the stable version",
-		"The canary's content becomes the next version. Campaigns switch to it only through hone campaign policy.", "its samples fail more, at the same price",
+		"The canary's content becomes the next version. Campaigns switch to it only through hone campaign policy.",
+		"its samples fail more, at the same price",
 		(*api.Client).PromotePolicy)
 }
 
 func policyWithdrawCommand() *cli.Command {
 	return endCanaryCommand("withdraw", "end a policy's canary",
-		"The stable version's content becomes the next version. Decided rounds and their samples are unchanged.", "the gate rejects half of its samples",
+		"The stable version's content becomes the next version. Decided rounds and their samples are unchanged.",
+		"the gate rejects half of its samples",
 		(*api.Client).WithdrawPolicy)
 }
 
-func endCanaryCommand(verb, usage, description, reason string, end func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error)) *cli.Command {
+func endCanaryCommand(
+	verb, usage, description, reason string,
+	end func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error),
+) *cli.Command {
 	return &cli.Command{
 		Name:      verb,
 		Usage:     usage,
@@ -90,17 +99,22 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 		fmt.Fprintf(w, "No campaign has tried a canary of policy %s: hone policy put FILE --canary 10%%\n", out.Name)
 		return
 	}
+
 	for i := range out.Campaigns {
 		trial := &out.Campaigns[i]
 		state := "has ended"
 		if trial.Running {
 			state = "is running"
 		}
-		fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n", trial.Campaign, out.Name, trial.Canary, humanize.Percent(trial.Share), len(trial.Rounds), trial.Stable, state)
+
+		fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n",
+			trial.Campaign, out.Name, trial.Canary, humanize.Percent(trial.Share),
+			len(trial.Rounds), trial.Stable, state)
 		if len(trial.Rounds) == 0 {
 			fmt.Fprint(w, "Its next round will be the first with two arms.\n\n")
 			continue
 		}
+
 		fmt.Fprintln(w)
 		var rows [][]string
 		add := func(round string, arms *api.CanaryArms) {
@@ -112,34 +126,46 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 				if arm.FailureRate != nil {
 					failed = fmt.Sprintf("%s of %d", humanize.Percent(*arm.FailureRate), arm.Evaluated)
 				}
-				rows = append(rows, cmdutil.Row(round, arm.name, arm.Samples, arm.Accepted, cmdutil.Share(arm.RejectionRate),
-					sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed))
+				rows = append(rows,
+					cmdutil.Row(round, arm.name, arm.Samples, arm.Accepted, cmdutil.Share(arm.RejectionRate),
+						sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed))
 			}
 		}
+
 		for j := range trial.Rounds {
 			add(cmdutil.Digits(trial.Rounds[j].Round), &trial.Rounds[j].CanaryArms)
 		}
+
 		if len(trial.Rounds) > 1 {
 			add("all", &trial.Together)
 		}
-		cmdutil.WriteTable(w, []string{"ROUND", "ARM", "SAMPLES", "ACCEPTED", "REJECTED", "COST EACH", "EFFECTIVE", "FAILED"}, rows)
+
+		cmdutil.WriteTable(w, []string{
+			"ROUND", "ARM", "SAMPLES", "ACCEPTED", "REJECTED", "COST EACH", "EFFECTIVE", "FAILED",
+		}, rows)
 		fmt.Fprintln(w)
+
 		for _, r := range trial.Rounds {
 			for _, exclusive := range []struct {
 				arm   string
 				names []string
 			}{{"the stable version", r.OnlyStable}, {"the canary", r.OnlyCanary}} {
 				if len(exclusive.names) > 0 {
-					cmdutil.Paragraphf(w, "", "In round %d only %s boosts %s.", r.Round, exclusive.arm, humanize.List(exclusive.names))
+					cmdutil.Paragraphf(w, "", "In round %d only %s boosts %s.",
+						r.Round, exclusive.arm, humanize.List(exclusive.names))
 				}
 			}
 		}
+
 		if difference := trial.Together.Above; difference != nil {
-			cmdutil.Paragraphf(w, "", "The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
-				"A higher rate means that the arm finds more failures.", humanize.Percent(*trial.Together.Canary.FailureRate), humanize.Percent(*trial.Together.Stable.FailureRate),
+			cmdutil.Paragraphf(w, "",
+				"The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
+					"A higher rate means that the arm finds more failures.", humanize.Percent(
+					*trial.Together.Canary.FailureRate), humanize.Percent(*trial.Together.Stable.FailureRate),
 				signedPoints(difference.Expected), signedPoints(difference.Lower), signedPoints(difference.Upper))
 		} else {
-			cmdutil.Paragraph(w, "", "The failure rates of the two arms cannot be compared: "+trial.Together.Refused+".")
+			cmdutil.Paragraph(w, "",
+				"The failure rates of the two arms cannot be compared: "+trial.Together.Refused+".")
 		}
 		fmt.Fprintln(w)
 	}
@@ -193,5 +219,7 @@ func describeCanaryQuota(arm *api.CanaryArm) string {
 	if arm == nil {
 		return ""
 	}
-	return fmt.Sprintf("version %d of the policy decides %s of the training samples; the guard rails below are those of the stable version", arm.PolicyVersion, humanize.Thousands(arm.Quota))
+	return fmt.Sprintf(
+		"version %d of the policy decides %s of the training samples; the guard rails below are those of the stable version",
+		arm.PolicyVersion, humanize.Thousands(arm.Quota))
 }

@@ -33,10 +33,13 @@ func ExperimentCommand() *cli.Command {
 				Usage:     "create one campaign per arm: the control from FILE, the others with a change",
 				ArgsUsage: "FILE|-",
 				Flags: []cli.Flag{
-					flags.Strings("arm", "add an arm as `ARM=POLICY`, where POLICY is a policy name or a file to submit; repeatable"),
-					flags.Strings("set", "give an arm's training samples a generator setting, as `ARM:NAME=VALUE`; repeatable"),
+					flags.Strings("arm",
+						"add an arm as `ARM=POLICY`, where POLICY is a policy name or a file to submit; repeatable"),
+					flags.Strings("set",
+						"give an arm's training samples a generator setting, as `ARM:NAME=VALUE`; repeatable"),
 					flags.Strings("where", "limit an arm's --set to a slice, as `ARM:SLICE`; repeatable"),
-					flags.Strings("hold", "keep a factor at one level in an arm's training samples, as `ARM:FACTOR=LEVEL`; repeatable"),
+					flags.Strings("hold",
+						"keep a factor at one level in an arm's training samples, as `ARM:FACTOR=LEVEL`; repeatable"),
 					flags.String("name", "the experiment's `NAME`, instead of the campaign name in FILE"),
 				},
 				Description: `FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
@@ -63,7 +66,10 @@ Example:
 				Name:      "show",
 				Usage:     "compare the arms' samples, cost and accuracy",
 				ArgsUsage: "NAME",
-				Flags:     []cli.Flag{flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]", "a held-out set, if there is one")},
+				Flags: []cli.Flag{
+					flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]",
+						"a held-out set, if there is one"),
+				},
 				Description: `Compares each arm's newest sealed model version with the control's, on the same examples of one
 evaluation set. A positive gain means that the arm's model is more accurate. The 95% confidence
 intervals account for correlation within groups, but not for training seeds.
@@ -93,10 +99,15 @@ func listExperiments(c *cli.Context) error {
 			arms[campaign.Name[:dot]] = append(arms[campaign.Name[:dot]], campaign.Name[dot+1:])
 		}
 	}
-	names := lists.Filter(lists.SortedKeys(arms), func(name string) bool { return slices.Contains(arms[name], controlArm) })
+
+	names := lists.Filter(lists.SortedKeys(arms), func(name string) bool {
+		return slices.Contains(arms[name], controlArm)
+	})
 	list := lists.Map(names, func(name string) listedExperiment { return listedExperiment{name, arms[name]} })
 	return cmdutil.ShowList(c, list, err, func(w io.Writer, list []listedExperiment) {
-		cmdutil.WriteList(w, []string{"EXPERIMENT", "ARMS"}, list, func(e listedExperiment) []string { return []string{e.Experiment, humanize.List(e.Arms)} })
+		cmdutil.WriteList(w, []string{"EXPERIMENT", "ARMS"}, list, func(e listedExperiment) []string {
+			return []string{e.Experiment, humanize.List(e.Arms)}
+		})
 	})
 }
 
@@ -113,10 +124,12 @@ func createExperiment(c *cli.Context, path string) error {
 	if !c.IsSet("arm") && !c.IsSet("set") && !c.IsSet("hold") {
 		return usage.Errorf("%s needs --arm, --set or --hold (see %[1]s --help)", c.Command.HelpName)
 	}
+
 	text, err := cmdutil.ReadDocument(c, path)
 	if err != nil {
 		return err
 	}
+
 	client := cmdutil.NewClient(c)
 	lookup := func(name string) (*loop.Space, error) {
 		return cmdutil.FetchSpace(c, client, name, 0)
@@ -126,33 +139,42 @@ func createExperiment(c *cli.Context, path string) error {
 		return cmdutil.InFile(path, err)
 	}
 	if len(base.Make) > 0 || base.Samples == 0 {
-		return fmt.Errorf("%s: the campaign generates a fixed list of samples and uses no policy, so there is nothing to compare", path)
+		return fmt.Errorf(
+			"%s: the campaign generates a fixed list of samples and uses no policy, so there is nothing to compare", path)
 	}
+
 	arms, err := planArms(c, &base)
 	if err != nil {
 		return err
 	}
-	if arms, err = varyArms(c, arms); err != nil {
+	arms, err = varyArms(c, arms)
+	if err != nil {
 		return err
 	}
+
 	// Validate every arm before creating any.
 	for i := range arms {
 		arm := &arms[i]
-		if arm.document, err = arm.Document(text, &base); err != nil {
+		arm.document, err = arm.Document(text, &base)
+		if err != nil {
 			return err
 		}
-		if arm.document, err = arm.Apply(arm.document); err != nil {
+
+		arm.document, err = arm.Apply(arm.document)
+		if err != nil {
 			return err
 		}
 		if _, err := spec.ParseCampaign(arm.document, lookup); err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
+
 		if arm.policy == nil {
 			if _, err := client.ShowPolicy(c.Context, arm.Policy, 0); err != nil {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
 		}
 	}
+
 	// Only the server knows which settings the workers offer, so it may reject an arm. The control is created last, so
 	// that it never runs alone.
 	created := make([]api.Put, len(arms))
@@ -162,15 +184,19 @@ func createExperiment(c *cli.Context, path string) error {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
 		}
-		if created[i], err = client.CreateCampaign(c.Context, arm.document); err != nil {
+		created[i], err = client.CreateCampaign(c.Context, arm.document)
+		if err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
 	}
+
 	return cmdutil.Show(c, created, func(w io.Writer) {
 		for i, put := range created {
-			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put), arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.CountNoun(base.Rounds, "round"))
+			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put),
+				arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.CountNoun(base.Rounds, "round"))
 			for _, l := range base.LearnFrom {
-				fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n", l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
+				fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n",
+					l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
 			}
 		}
 		fmt.Fprintf(w, "\nCompare them: hone experiment show %s\n", arms[0].Experiment)
@@ -183,6 +209,7 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 	if c.IsSet("name") {
 		name = c.String("name")
 	}
+
 	arms := []plannedArm{{Arm: spec.Arm{Experiment: name, Name: controlArm, Policy: base.Policy}}}
 	for _, flag := range c.StringSlice("arm") {
 		arm, policy, ok := strings.Cut(flag, "=")
@@ -192,18 +219,23 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 		case arm == "eval":
 			return nil, usage.Errorf("--arm: %s.eval would be an evaluation set; choose another name for the arm", name)
 		case slices.ContainsFunc(arms, func(a plannedArm) bool { return a.Name == arm }):
-			return nil, usage.Errorf("--arm: there are two arms %s (%s is the unchanged campaign from FILE)", arm, controlArm)
+			return nil, usage.Errorf("--arm: there are two arms %s (%s is the unchanged campaign from FILE)",
+				arm, controlArm)
 		}
+
 		planned := plannedArm{Arm: spec.Arm{Experiment: name, Name: arm, Policy: policy}}
-		if ext := filepath.Ext(policy); ext == ".yaml" || ext == ".yml" || ext == ".json" {
+		ext := filepath.Ext(policy)
+		if ext == ".yaml" || ext == ".yml" || ext == ".json" {
 			parsed, err := readPolicy(c, policy)
 			if err != nil {
 				return nil, err
 			}
-			planned.policy, planned.Policy = []byte(parsed.text), parsed.Name
+			planned.policy = []byte(parsed.text)
+			planned.Policy = parsed.Name
 		}
 		arms = append(arms, planned)
 	}
+
 	return arms, nil
 }
 
@@ -214,24 +246,37 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 			name, text, _ := strings.Cut(value, ":")
 			key, setting, ok := strings.Cut(text, "=")
 			if !ok || !loop.ValidName(name) || strings.Contains(name, ".") || name == "eval" || name == controlArm {
-				return nil, usage.Errorf("--%s %q is not ARM:NAME=VALUE, with an ARM of letters, digits, '_' and '-' other than eval and %s", flag, value, controlArm)
+				return nil, usage.Errorf(
+					"--%s %q is not ARM:NAME=VALUE, with an ARM of letters, digits, '_' and '-' other than eval and %s",
+					flag, value, controlArm)
 			}
+
 			i := slices.IndexFunc(arms, func(a plannedArm) bool { return a.Name == name })
 			if i < 0 {
-				i, arms = len(arms), append(arms, plannedArm{Arm: spec.Arm{Experiment: arms[0].Experiment, Name: name, Policy: arms[0].Policy}})
+				i = len(arms)
+				arms = append(arms, plannedArm{Arm: spec.Arm{
+					Experiment: arms[0].Experiment,
+					Name:       name,
+					Policy:     arms[0].Policy,
+				}})
 			}
+
 			// Parse the flag's value into pairs, and choose the map of the arm that they belong in.
-			target, pairs := &arms[i].Settings, map[string]string{key: setting}
+			target := &arms[i].Settings
+			pairs := map[string]string{key: setting}
 			if flag != "set" {
 				var err error
-				if pairs, err = spec.ParsePredicates(text); err != nil {
+				pairs, err = spec.ParsePredicates(text)
+				if err != nil {
 					return nil, usage.Errorf("--%s %q: %v", flag, value, err)
 				}
 				target = map[string]*map[string]string{"hold": &arms[i].Hold, "where": &arms[i].Where}[flag]
 			}
+
 			if flag == "where" && len(arms[i].Settings) == 0 {
 				return nil, usage.Errorf("--where %q limits a setting, but arm %s has no --set", value, name)
 			}
+
 			// Merge them with what earlier flags put there.
 			for key, value := range *target {
 				if _, duplicate := pairs[key]; duplicate {
@@ -242,14 +287,18 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 			*target = pairs
 		}
 	}
+
 	return arms, nil
 }
 
 func writeExperiment(w io.Writer, e *api.Experiment) {
-	cmdutil.WriteList(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST"}, e.Arms, func(a api.ExperimentArm) []string {
-		return cmdutil.Row(a.Arm, a.Policy, a.State, a.Round, humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
+	cmdutil.WriteList(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED",
+		"FOR SLICES", "TRAINING COST", "TOTAL COST"}, e.Arms, func(a api.ExperimentArm) []string {
+		return cmdutil.Row(a.Arm, a.Policy, a.State, a.Round, humanize.Thousands(a.Committed),
+			humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
 			costText(&a.Training), costText(&a.Cost))
 	})
+
 	separator := "\n"
 	for _, a := range e.Arms {
 		if len(a.Differs) > 0 {
@@ -257,17 +306,23 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 			separator = ""
 		}
 	}
+
 	var rows [][]string
 	var verdicts string
 	for _, a := range e.Arms {
 		for _, m := range a.Models {
-			// The last three columns are the accuracy, the gain (which has its own format) and the yield. Each may be empty.
-			row := []string{a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric), " "), m.EvalSet, humanize.Thousands(m.Rows), "", "", ""}
+			// The last three columns are the accuracy, the gain (which has its own format) and the yield. Each may be
+			// empty.
+			row := []string{
+				a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric),
+					" "), m.EvalSet, humanize.Thousands(m.Rows), "", "", "",
+			}
 			for i, interval := range []*loop.Interval{m.Accuracy, nil, m.Yield} {
 				if interval != nil {
 					row[4+i] = cmdutil.Interval(interval.Expected, interval.Lower, interval.Upper)
 				}
 			}
+
 			if m.Difference != nil {
 				row[5] = cmdutil.Points(-m.Difference.Expected)
 			}
@@ -277,15 +332,21 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 			rows = append(rows, row)
 		}
 	}
+
 	if len(rows) == 0 {
 		fmt.Fprint(w, "\nNo arm has a sealed model version yet.\n")
 	} else {
-		fmt.Fprint(w, "\nThe newest models (YIELD: the failure rate on evaluation samples drawn from the arm's own mixture):\n\n")
-		cmdutil.WriteTable(w, []string{"ARM", "MODEL", "EVALUATION SET", "ROWS", "ACCURACY", "GAIN OVER THE CONTROL", "YIELD"}, rows)
+		fmt.Fprint(w,
+			"\nThe newest models (YIELD: the failure rate on evaluation samples drawn from the arm's own mixture):\n\n")
+		cmdutil.WriteTable(w, []string{
+			"ARM", "MODEL", "EVALUATION SET", "ROWS", "ACCURACY", "GAIN OVER THE CONTROL", "YIELD",
+		}, rows)
 	}
+
 	if verdicts != "" {
 		fmt.Fprintln(w, verdicts)
 	}
+
 	for _, note := range e.Notes {
 		cmdutil.NewParagraph(w, note)
 	}

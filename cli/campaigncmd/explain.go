@@ -20,55 +20,75 @@ func explain(w io.Writer, r *api.Round) {
 		explainFixedRequest(w, r)
 		return
 	}
+
 	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, d.Strategy)
 	switch {
 	case d.Evidence.IsZero() && d.EvidenceRows == 0:
 		fmt.Fprintln(w, "There was no evidence yet, so no slice could be boosted.")
 	case d.EvidenceRows == 0:
-		fmt.Fprintf(w, "Decided from the sample scores posted up to log position %d; there were no outcomes.\n", r.Sequence)
+		fmt.Fprintf(w, "Decided from the sample scores posted up to log position %d; there were no outcomes.\n",
+			r.Sequence)
 	default:
-		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n", humanize.Thousands(d.EvidenceRows), failureRateClause(d), r.Sequence)
+		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n",
+			humanize.Thousands(d.EvidenceRows), failureRateClause(d), r.Sequence)
 	}
+
 	if r.Round > 1 && d.KL > 1e-12 {
-		cmdutil.Paragraphf(w, "", "The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %.3g nats, not counting tilt and replay).",
+		cmdutil.Paragraphf(w, "",
+			"The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %.3g nats, not counting tilt and replay).",
 			humanize.Percent(d.Step), d.KL)
 	}
+
 	if canary := d.Canary; canary != nil {
 		canaryStep := ""
 		if r.Round > 1 && d.EvidenceRows > 0 {
-			canaryStep = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%.3g nats). ", d.PolicyVersion, humanize.Percent(canary.Step), canary.KL)
+			canaryStep = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%.3g nats). ",
+				d.PolicyVersion, humanize.Percent(canary.Step), canary.KL)
 		}
-		cmdutil.Paragraphf(w, "", "%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
+		cmdutil.Paragraphf(w, "",
+			"%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
 			canaryStep, humanize.Thousands(canary.Quota), canary.PolicyVersion, canary.Strategy, d.PolicyVersion)
 	}
+
 	writeTargetChange(w, d)
 	if d.Effective > 0 {
-		cmdutil.Paragraphf(w, "", "If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).", 100*d.Effective)
+		cmdutil.Paragraphf(w, "",
+			"If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).",
+			100*d.Effective)
 	}
+
 	boosts := 0
 	for i := range d.Components {
 		component := &d.Components[i]
 		if component.Domain != loop.Train.String() || len(component.Slice) == 0 {
 			continue
 		}
-		if boosts++; boosts == 1 {
+
+		boosts++
+		if boosts == 1 {
 			fmt.Fprint(w, "\nBoosted slices:\n")
 		}
+
 		arm := ""
 		if d.Canary != nil {
 			arm = ", in the " + armOf(component) + " arm"
 		}
-		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", humanize.Printable(component.Name), humanize.Percent(component.Share), humanize.Thousands(component.Quota), arm)
+
+		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", humanize.Printable(component.Name),
+			humanize.Percent(component.Share), humanize.Thousands(component.Quota), arm)
 		if component.Reason != nil {
 			cmdutil.Paragraph(w, "    ", component.Reason.Sentence)
 			if component.Reason.Value > 0 {
 				cmdutil.Paragraph(w, "    ", significance(component.Reason))
 			}
 		}
+
 		if component.Accepted > 0 && component.Accepted < 1 {
-			cmdutil.Paragraphf(w, "    ", "The constraints accept %s of its draws.", humanize.Percent(component.Accepted))
+			cmdutil.Paragraphf(w, "    ", "The constraints accept %s of its draws.",
+				humanize.Percent(component.Accepted))
 		}
 	}
+
 	if boosts == 0 {
 		fmt.Fprint(w, "\nNo slice was boosted.\n")
 	}
@@ -89,7 +109,9 @@ func writeDetails(w io.Writer, d *api.Decision) {
 // explainFixedRequest explains a round of a fixed request (hone make).
 func explainFixedRequest(w io.Writer, r *api.Round) {
 	const maxShown = 20
-	fmt.Fprintf(w, "Round %d of campaign %s generates a fixed list of samples; nothing was decided from evidence.\n\n", r.Round, r.Campaign)
+	fmt.Fprintf(w, "Round %d of campaign %s generates a fixed list of samples; nothing was decided from evidence.\n\n",
+		r.Round, r.Campaign)
+
 	omitted := 0
 	for i := range r.Decision.Components {
 		component := &r.Decision.Components[i]
@@ -98,20 +120,25 @@ func explainFixedRequest(w io.Writer, r *api.Round) {
 		case i >= maxShown:
 			omitted++
 		default:
-			fmt.Fprintf(w, "  %s: %s samples\n", humanize.Printable(component.Name), humanize.Thousands(component.Quota))
+			fmt.Fprintf(w, "  %s: %s samples\n",
+				humanize.Printable(component.Name), humanize.Thousands(component.Quota))
 		}
 	}
+
 	if omitted > 0 {
 		fmt.Fprintf(w, "  and %s more: hone round show %s %d\n", humanize.Thousands(omitted), r.Campaign, r.Round)
 	}
-	evaluation := lists.Filter(r.Decision.Components, func(component api.Component) bool { return component.Domain == loop.Evaluation.String() })
+	evaluation := lists.Filter(r.Decision.Components, func(component api.Component) bool {
+		return component.Domain == loop.Evaluation.String()
+	})
 	writeOtherComponents(w, &api.Decision{Components: evaluation})
 }
 
 // significance describes the statistical support for a boost, which its sentence omits.
 func significance(reason *loop.Reason) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Based on a smoothed rate of %s in outcomes that count as %.0f independent ones (they are weighted, and earlier models are discounted): %.1f standard deviations above the rest",
+	fmt.Fprintf(&b,
+		"Based on a smoothed rate of %s in outcomes that count as %.0f independent ones (they are weighted, and earlier models are discounted): %.1f standard deviations above the rest",
 		humanize.Percent(reason.Rate), reason.Support, reason.Z)
 	if reason.Groups != reason.Rows {
 		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(reason.Groups))
@@ -119,6 +146,7 @@ func significance(reason *loop.Reason) string {
 	if reason.Q > 0 {
 		fmt.Fprintf(&b, "; q-value %.2g", reason.Q)
 	}
+
 	b.WriteByte('.')
 	return b.String()
 }
@@ -133,7 +161,8 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	for _, component := range d.Components {
 		switch {
 		case component.Replay && component.Domain == loop.Train.String():
-			replay, replayed = component.Reason, replayed+component.Quota
+			replay = component.Reason
+			replayed = replayed + component.Quota
 		case component.Rows > 0 && component.Domain == loop.Train.String():
 			coverage = component.Reason
 		case component.Over == string(loop.OverCurriculum) && component.Reason != nil:
@@ -144,6 +173,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 			base += component.Quota
 		case component.Domain == loop.Evaluation.String():
 			evaluation += component.Quota
+
 			// All components drawn from the mixture count as one source.
 			source := "from the " + component.Source
 			if loop.Source(component.Source) == loop.SourceProbe {
@@ -158,8 +188,10 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 			quotas[source] += component.Quota
 		}
 	}
+
 	if base > 0 {
-		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s samples.\n", humanize.Percent(share), humanize.Thousands(base))
+		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s samples.\n",
+			humanize.Percent(share), humanize.Thousands(base))
 	}
 	if focus != nil {
 		cmdutil.NewParagraph(w, fmt.Sprintf("Curriculum, %s samples: %s", humanize.Thousands(focused), focus.Sentence))
@@ -170,9 +202,13 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	if coverage != nil {
 		cmdutil.NewParagraph(w, "Coverage: "+coverage.Sentence)
 	}
+
 	if evaluation > 0 {
-		counted := lists.Map(sources, func(source string) string { return humanize.Thousands(quotas[source]) + " " + source })
-		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(humanize.List(humanize.Abbreviate(counted, 6))))
+		counted := lists.Map(sources, func(source string) string {
+			return humanize.Thousands(quotas[source]) + " " + source
+		})
+		fmt.Fprintf(w, "For evaluation, never for training: %s.\n",
+			humanize.Printable(humanize.List(humanize.Abbreviate(counted, 6))))
 	}
 }
 
@@ -181,12 +217,14 @@ func writeMemory(w io.Writer, heading string, memory []api.Memory) {
 	if len(memory) > 0 {
 		fmt.Fprintf(w, "\n%s:\n", heading)
 	}
+
 	for _, m := range memory {
 		state := "damped to " + humanize.Percent(m.Damping)
 		if m.Quarantined {
 			state = "quarantined"
 		}
-		fmt.Fprintf(w, "  %s: %s; since round %[4]d it has received %[3]s samples, including this round's\n", humanize.Printable(m.Name), state, humanize.Thousands(m.Samples), m.Since)
+		fmt.Fprintf(w, "  %s: %s; since round %[4]d it has received %[3]s samples, including this round's\n",
+			humanize.Printable(m.Name), state, humanize.Thousands(m.Samples), m.Since)
 		cmdutil.Paragraph(w, "    ", m.Sentence)
 	}
 }

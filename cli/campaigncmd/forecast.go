@@ -24,8 +24,13 @@ func campaignForecastCommand() *cli.Command {
 		Usage:     "forecast the gain from more samples or money, by slice",
 		ArgsUsage: "[CAMPAIGN]",
 		Flags: []cli.Flag{
-			&cli.Uint64Flag{Name: "samples", Usage: "forecast the effect of `N` more training samples", DefaultText: "1000"},
-			flags.OptionalFloat("money", "forecast the effect of spending `X` more; the campaign must have a price", "the cost of the samples"),
+			&cli.Uint64Flag{
+				Name:        "samples",
+				Usage:       "forecast the effect of `N` more training samples",
+				DefaultText: "1000",
+			},
+			flags.OptionalFloat("money", "forecast the effect of spending `X` more; the campaign must have a price",
+				"the cost of the samples"),
 		},
 		Description: `Fits the learning curve err(n) = c + a·n^-b to the campaign's sealed model versions, for every slice
 that the campaign has boosted, and extrapolates it with 90% intervals. MORE is the slice's number of
@@ -48,6 +53,7 @@ Examples:
 			case c.IsSet("money") && !(horizon.Money > 0 && horizon.Money <= 1e12):
 				return usage.Errorf("--money must be above 0, not %v", horizon.Money)
 			}
+
 			forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, horizon)
 			return cmdutil.ShowResult(c, forecast, err, writeForecast)
 		}),
@@ -59,11 +65,15 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 		cmdutil.Paragraph(w, "", text)
 		fmt.Fprintln(w)
 	}
+
 	if len(f.Slices) == 0 {
-		fmt.Fprintf(w, "Campaign %s learns from no model line, so there is no curve to extrapolate.\n", humanize.Printable(f.Campaign))
+		fmt.Fprintf(w, "Campaign %s learns from no model line, so there is no curve to extrapolate.\n",
+			humanize.Printable(f.Campaign))
 		return
 	}
-	fmt.Fprintf(w, "Expected gain from the next %s if current trends continue (extrapolation, 90%% intervals).\n\n", horizonText(f))
+
+	fmt.Fprintf(w, "Expected gain from the next %s if current trends continue (extrapolation, 90%% intervals).\n\n",
+		horizonText(f))
 	writeForecastTable(w, f.Slices)
 	writeExpectedGain(w, f)
 	writePlateaus(w, f.Flat)
@@ -84,19 +94,25 @@ func spentText(s *api.Spent) string {
 	if s == nil {
 		return ""
 	}
+
 	text := costText(&s.Cost)
 	if s.Most > 0 {
 		limit := api.Cost{Money: &s.Most, Currency: s.Currency}
 		text += " of " + limit.Text()
 	}
+
 	if s.Money != nil {
 		text += " (" + humanize.Seconds(s.GPUSeconds) + " of generator time)"
 	} else {
 		text += " of generator time"
 	}
-	text += fmt.Sprintf(" went into %s training and %s evaluation samples", humanize.Thousands(s.Samples), humanize.Thousands(s.Evaluation))
+
+	text += fmt.Sprintf(" went into %s training and %s evaluation samples",
+		humanize.Thousands(s.Samples), humanize.Thousands(s.Evaluation))
 	if s.Pays != nil && s.Left != nil && *s.Left > 0 {
-		text += fmt.Sprintf("; the remaining budget pays for about %s more training samples, and the campaign requests %s: %s", humanize.Thousands(*s.Pays), humanize.Thousands(*s.Left),
+		text += fmt.Sprintf(
+			"; the remaining budget pays for about %s more training samples, and the campaign requests %s: %s",
+			humanize.Thousands(*s.Pays), humanize.Thousands(*s.Left),
 			map[string]string{"money": "money is the limit", "samples": "the sample count is the limit"}[s.Binds])
 	}
 	return text + "."
@@ -109,8 +125,11 @@ func writeExpectedGain(w io.Writer, f *api.Forecast) {
 		if len(s.Slice) > 0 || s.Gain == nil || s.Now == nil || s.Then == nil || f.Cost == nil {
 			continue
 		}
-		cmdutil.NewParagraph(w, fmt.Sprintf("The next %s buy about %.2f points: from %s to %s failures of %s (%.2f to %.2f points less).", f.Cost.Text(),
-			100*s.Gain.Expected, humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected), s.Learned(), 100*s.Gain.Lower, 100*s.Gain.Upper))
+		cmdutil.NewParagraph(w,
+			fmt.Sprintf("The next %s buy about %.2f points: from %s to %s failures of %s (%.2f to %.2f points less).",
+				f.Cost.Text(),
+				100*s.Gain.Expected, humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected),
+				s.Learned(), 100*s.Gain.Lower, 100*s.Gain.Upper))
 	}
 }
 
@@ -120,12 +139,15 @@ func writePlateaus(w io.Writer, list []api.FlatSlice) {
 		if i == 0 {
 			fmt.Fprint(w, "\nThese slices have not improved with more samples:\n")
 		}
+
 		text := fmt.Sprintf("%s: %s.", s.Name, s.Why)
 		if s.Samples > 0 {
-			text += fmt.Sprintf(" Since round %d, %s samples for this slice have cost %s.", s.Since, humanize.Thousands(s.Samples), s.Cost.Text())
+			text += fmt.Sprintf(" Since round %d, %s samples for this slice have cost %s.",
+				s.Since, humanize.Thousands(s.Samples), s.Cost.Text())
 		}
 		if s.Most > s.Latest {
-			text += fmt.Sprintf(" Round %d generated %s and the latest round %s, which saves about %s per round.", s.MostRound, humanize.Thousands(s.Most), humanize.Thousands(s.Latest), s.Saved.Text())
+			text += fmt.Sprintf(" Round %d generated %s and the latest round %s, which saves about %s per round.",
+				s.MostRound, humanize.Thousands(s.Most), humanize.Thousands(s.Latest), s.Saved.Text())
 		}
 		cmdutil.Paragraph(w, "   ", text)
 	}
@@ -139,7 +161,9 @@ func writeUnlearnable(w io.Writer, list []api.SliceForecast, maxExamples int) {
 		}
 		cmdutil.NewParagraph(w, s.Sentence)
 		for _, e := range lists.Head(s.Examples, maxExamples) {
-			fmt.Fprintf(w, "   %s\n", humanize.Printable(strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
+			fmt.Fprintf(w, "   %s\n",
+				humanize.Printable(
+					strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
 		}
 	}
 }
@@ -152,17 +176,23 @@ func writeForecastTable(w io.Writer, list []api.SliceForecast) {
 		if mixed {
 			name += " (" + s.Learned() + ")"
 		}
+
 		// The cells FAILS NOW, THEN and AFTER 1,000 TARGETED stay empty for a slice without a learning curve.
 		rows[i] = cmdutil.Row(name, s.Samples, "", "+"+cmdutil.Digits(s.More), "", "", string(s.Outlook))
 		if s.Estimated {
 			rows[i][1] = "about " + rows[i][1]
 		}
+
 		if s.Now != nil && s.Then != nil && s.Best != nil {
-			rows[i][2], rows[i][4] = humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected)
+			rows[i][2] = humanize.Percent(s.Now.Expected)
+			rows[i][4] = humanize.Percent(s.Then.Expected)
 			rows[i][5] = cmdutil.Interval(s.Best.Expected, s.Best.Lower, s.Best.Upper)
 		}
 	}
-	cmdutil.WriteTable(w, []string{"SLICE", "SAMPLES", "FAILS NOW", "MORE", "THEN", "AFTER 1,000 TARGETED", "OUTLOOK"}, rows)
+
+	cmdutil.WriteTable(w, []string{
+		"SLICE", "SAMPLES", "FAILS NOW", "MORE", "THEN", "AFTER 1,000 TARGETED", "OUTLOOK",
+	}, rows)
 }
 
 // Limits for `campaign show`: the number of slices, and the number of failures per unlearnable slice.
@@ -176,14 +206,17 @@ func writeOutlook(w io.Writer, f *api.Forecast) {
 	if text := spentText(f.Spent); text != "" {
 		cmdutil.NewParagraph(w, text)
 	}
+
 	var shown []api.SliceForecast
 	for _, s := range f.Slices {
 		if s.Now != nil && (len(shown) < shownOutlooks || s.Outlook == loop.Unlearnable) {
 			shown = append(shown, s)
 		}
 	}
+
 	if len(shown) > 0 {
-		fmt.Fprintf(w, "\nExpected gain from the next %s (extrapolation; details: hone campaign forecast %s):\n\n", horizonText(f), f.Campaign)
+		fmt.Fprintf(w, "\nExpected gain from the next %s (extrapolation; details: hone campaign forecast %s):\n\n",
+			horizonText(f), f.Campaign)
 		writeForecastTable(w, shown)
 	}
 	writePlateaus(w, f.Flat)

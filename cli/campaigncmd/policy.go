@@ -23,9 +23,10 @@ func PolicyCommand() *cli.Command {
 		Name:  "policy",
 		Usage: "manage policies (settings that turn evidence into a sampling mixture)",
 		Subcommands: []*cli.Command{
-			cmdutil.PutCommand("policy", "\n\nCampaigns keep their current version until you run hone campaign policy.\n\n"+
-				"With --canary 10%, they also try the new version on that share of every round, until a later version\nexists. Compare the two with hone policy canary, and end the canary with promote or withdraw.\n"+
-				"Pins and bans cannot be edited while a canary runs: submit another canary instead.",
+			cmdutil.PutCommand("policy",
+				"\n\nCampaigns keep their current version until you run hone campaign policy.\n\n"+
+					"With --canary 10%, they also try the new version on that share of every round, until a later version\nexists. Compare the two with hone policy canary, and end the canary with promote or withdraw.\n"+
+					"Pins and bans cannot be edited while a canary runs: submit another canary instead.",
 				append(policyEditFlags(), canaryFlag()), putPolicy),
 			cmdutil.ShowCommand("policy"),
 			cmdutil.ListCommand("policy"),
@@ -46,7 +47,8 @@ func PolicyCommand() *cli.Command {
 }
 
 func policyEditFlags() []cli.Flag {
-	return append(cmdutil.AuditFlags(), flags.OptionalInt("expect", "fail with exit code 4 unless `VERSION` is the policy's latest", "no check"))
+	return append(cmdutil.AuditFlags(),
+		flags.OptionalInt("expect", "fail with exit code 4 unless `VERSION` is the policy's latest", "no check"))
 }
 
 func policyEditInfo(c *cli.Context) (api.Because, error) {
@@ -63,12 +65,15 @@ func putPolicy(c *cli.Context, text []byte) error {
 	if err != nil {
 		return err
 	}
+
 	share := 0.
 	if c.IsSet("canary") {
-		if share, err = parseShareFlag("canary", c.String("canary")); err != nil {
+		share, err = parseShareFlag("canary", c.String("canary"))
+		if err != nil {
 			return err
 		}
 	}
+
 	put, err := cmdutil.NewClient(c).PutCanary(c.Context, text, share, reason)
 	return cmdutil.ShowResult(c, put, err, writePolicyPut)
 }
@@ -83,12 +88,15 @@ func writePolicyPut(w io.Writer, put *api.PolicyPut) {
 		writeCanaryPut(w, put)
 		return
 	}
+
 	for _, follower := range put.Campaigns {
 		if follower.Refused != "" {
-			fmt.Fprintf(w, "campaign %s follows %s@%d, and cannot use this version: %s\n", follower.Campaign, put.Name, follower.Version, humanize.Printable(follower.Refused))
+			fmt.Fprintf(w, "campaign %s follows %s@%d, and cannot use this version: %s\n",
+				follower.Campaign, put.Name, follower.Version, humanize.Printable(follower.Refused))
 			continue
 		}
-		fmt.Fprintf(w, "campaign %s follows %s@%d; to switch it to this version from its next round on: hone campaign policy %s %s@%d\n",
+		fmt.Fprintf(w,
+			"campaign %s follows %s@%d; to switch it to this version from its next round on: hone campaign policy %s %s@%d\n",
 			follower.Campaign, put.Name, follower.Version, follower.Campaign, put.Name, put.Version)
 	}
 }
@@ -109,7 +117,8 @@ func policyHistoryCommand() *cli.Command {
 func writeHistory(w io.Writer, history *api.PolicyHistory) {
 	rows := make([][]string, len(history.Versions))
 	for i, v := range history.Versions {
-		rows[i] = cmdutil.Row(v.Version, cmdutil.UTC(v.At), cmp.Or(v.Author, v.Owner), summariseChanges(i == 0, v.Changes), v.Reason)
+		rows[i] = cmdutil.Row(v.Version, cmdutil.UTC(v.At), cmp.Or(v.Author, v.Owner),
+			summariseChanges(i == 0, v.Changes), v.Reason)
 	}
 	cmdutil.WriteTable(w, []string{"VERSION", "PUT", "BY", "CHANGED", "WHY"}, rows)
 }
@@ -149,6 +158,7 @@ Examples:
 			if len(args) <= 2 && isPolicyFile(args[len(args)-1], len(args) == 1) {
 				return diffPolicyFile(c, args)
 			}
+
 			var versions [2]int
 			for i, s := range args[1:] {
 				n, err := cmdutil.ParseCount([]string{"A", "B"}[i], s)
@@ -157,6 +167,7 @@ Examples:
 				}
 				versions[i] = n
 			}
+
 			diff, err := cmdutil.NewClient(c).PolicyDiff(c.Context, args[0], versions[0], versions[1])
 			if err != nil {
 				return err
@@ -218,11 +229,13 @@ Example:
 			if err := cmdutil.RequireFlags(c, "reason"); err != nil {
 				return err
 			}
+
 			reason, err := policyEditInfo(c)
 			if err != nil {
 				return err
 			}
-			edited, err := cmdutil.NewClient(c).RollbackPolicy(c.Context, name, api.Rollback{Version: version, Because: reason})
+			edited, err := cmdutil.NewClient(c).
+				RollbackPolicy(c.Context, name, api.Rollback{Version: version, Because: reason})
 			return cmdutil.ShowResult(c, edited, err, writeEdited)
 		}),
 	}

@@ -29,20 +29,26 @@ const editHelp = "The command edits the policy document, keeping its comments an
 
 // sliceAction returns the action of a command that edits the slice --where in the policy NAME. The action checks that
 // --where and the required flags are set, and prints the result of edit.
-func sliceAction(edit func(c *cli.Context, policy string, slice map[string]string, reason api.Because) (api.PolicyEdited, error), required ...string) cli.ActionFunc {
+func sliceAction(
+	edit func(c *cli.Context, policy string, slice map[string]string, reason api.Because) (api.PolicyEdited, error),
+	required ...string,
+) cli.ActionFunc {
 	return cmdutil.OneArg("NAME", func(c *cli.Context, policy string) error {
 		if err := cmdutil.RequireFlags(c, append([]string{"where"}, required...)...); err != nil {
 			return err
 		}
+
 		slice, err := spec.ParsePredicates(c.String("where"))
 		if err != nil {
 			return usage.Errorf("--where: %v", err)
 		}
+
 		if day := c.String("expires"); day != "" {
 			if _, err := time.Parse(time.DateOnly, day); err != nil {
 				return usage.Errorf("--expires is a day, as in 2030-12-31, not %q", day)
 			}
 		}
+
 		reason, err := policyEditInfo(c)
 		if err != nil {
 			return err
@@ -53,10 +59,13 @@ func sliceAction(edit func(c *cli.Context, policy string, slice map[string]strin
 }
 
 // releaseAction returns the action of a command that removes a pin or a ban.
-func releaseAction(release func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error)) cli.ActionFunc {
-	return sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-		return release(cmdutil.NewClient(c), c.Context, name, api.Release{Slice: slice, Because: reason})
-	})
+func releaseAction(
+	release func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error),
+) cli.ActionFunc {
+	return sliceAction(
+		func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+			return release(cmdutil.NewClient(c), c.Context, name, api.Release{Slice: slice, Because: reason})
+		})
 }
 
 func pinCommand() *cli.Command {
@@ -69,24 +78,31 @@ Pinning a slice again updates its share.
 ` + editHelp + `Example:
    hone policy pin careful --where 'light=low & scale=near' --share 10% --reason "the night shift begins" --expires 2030-12-31`,
 		Flags: sliceFlags(flags.String("share", "the slice's `SHARE`, such as 10% or 0.1"), expiresFlag()),
-		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-			share, err := parseShareFlag("share", c.String("share"))
-			if err != nil {
-				return api.PolicyEdited{}, err
-			}
-			return cmdutil.NewClient(c).PinSlice(c.Context, name, api.Pin{Slice: slice, Share: share, Expires: c.String("expires"), Because: reason})
-		}, "share", "reason"),
+		Action: sliceAction(
+			func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+				share, err := parseShareFlag("share", c.String("share"))
+				if err != nil {
+					return api.PolicyEdited{}, err
+				}
+				return cmdutil.NewClient(c).PinSlice(c.Context, name, api.Pin{
+					Slice:   slice,
+					Share:   share,
+					Expires: c.String("expires"),
+					Because: reason,
+				})
+			}, "share", "reason"),
 	}
 }
 
 func unpinCommand() *cli.Command {
 	return &cli.Command{
-		Name:        "unpin",
-		Usage:       "remove a pin, so that the evidence determines the slice's share again",
-		ArgsUsage:   "NAME",
-		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + editHelp + "Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
-		Flags:       sliceFlags(),
-		Action:      releaseAction((*api.Client).UnpinSlice),
+		Name:      "unpin",
+		Usage:     "remove a pin, so that the evidence determines the slice's share again",
+		ArgsUsage: "NAME",
+		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + editHelp +
+			"Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
+		Flags:  sliceFlags(),
+		Action: releaseAction((*api.Client).UnpinSlice),
 	}
 }
 
@@ -99,9 +115,14 @@ func banCommand() *cli.Command {
 ` + editHelp + `Example:
    hone policy ban careful --where background=metal --reason "the renderer is broken there"`,
 		Flags: sliceFlags(expiresFlag()),
-		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-			return cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{Slice: slice, Expires: c.String("expires"), Because: reason})
-		}, "reason"),
+		Action: sliceAction(
+			func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+				return cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{
+					Slice:   slice,
+					Expires: c.String("expires"),
+					Because: reason,
+				})
+			}, "reason"),
 	}
 }
 
@@ -133,7 +154,11 @@ Example:
 			if err != nil {
 				return err
 			}
-			campaign, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, name, api.Adopt{Policy: policy, Version: version, Steer: cmdutil.AuditInfo(c)})
+			campaign, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, name, api.Adopt{
+				Policy:  policy,
+				Version: version,
+				Steer:   cmdutil.AuditInfo(c),
+			})
 			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}

@@ -40,6 +40,7 @@ func storedPolicy(c *cli.Context, versioned string) (policyDocument, error) {
 	if err != nil {
 		return policyDocument{}, err
 	}
+
 	stored, err := cmdutil.NewClient(c).ShowPolicy(c.Context, name, version)
 	if err != nil {
 		return policyDocument{}, err
@@ -59,6 +60,7 @@ func isPolicyFile(arg string, mayBeName bool) bool {
 	if arg == "-" || strings.ContainsRune(arg, filepath.Separator) {
 		return true
 	}
+
 	_, err := os.Stat(arg)
 	knownExtension := slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(arg))
 	if mayBeName {
@@ -73,6 +75,7 @@ func diffPolicyFile(c *cli.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	var from policyDocument
 	switch {
 	case len(args) == 1:
@@ -82,10 +85,17 @@ func diffPolicyFile(c *cli.Context, args []string) error {
 	default:
 		from, err = storedPolicy(c, args[0])
 	}
+
 	if err != nil {
 		return err
 	}
-	diff := api.PolicyDiff{Name: to.Name, From: from.Version, Changes: cmdutil.OrEmpty(from.Changes(&to.Policy)), Text: spec.Unified(from.label, to.label, from.text, to.text)}
+
+	diff := api.PolicyDiff{
+		Name:    to.Name,
+		From:    from.Version,
+		Changes: cmdutil.OrEmpty(from.Changes(&to.Policy)),
+		Text:    spec.Unified(from.label, to.label, from.text, to.text),
+	}
 	return showDiff(c, diff, from.label, to.label)
 }
 
@@ -102,7 +112,10 @@ func policyCheckCommand() *cli.Command {
 		Name:      "check",
 		Usage:     "validate a policy, and list the settings that differ from the defaults; needs no server",
 		ArgsUsage: "FILE|-",
-		Flags:     []cli.Flag{flags.String("space", "also decide a first round with the space in `FILE`, to validate pins, bans and coverage")},
+		Flags: []cli.Flag{
+			flags.String("space",
+				"also decide a first round with the space in `FILE`, to validate pins, bans and coverage"),
+		},
 		Description: `Validation errors include the line and column.
 
 Example:
@@ -112,22 +125,34 @@ Example:
 			if err != nil {
 				return err
 			}
+
 			if path := c.String("space"); path != "" {
 				space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
 				if err != nil {
 					return err
 				}
-				budget := loop.Budget{Campaign: "check", Number: 1, Train: 10_000, Day: int(time.Now().Unix() / (24 * 60 * 60)), Revision: loop.LatestRevision}
+
+				budget := loop.Budget{
+					Campaign: "check",
+					Number:   1,
+					Train:    10_000,
+					Day:      int(time.Now().Unix() / (24 * 60 * 60)),
+					Revision: loop.LatestRevision,
+				}
+
 				// Decide a first round, without evidence or a previous round, only to see whether that fails.
 				if _, err := loop.Decide(&space, &p.Policy, nil, nil, budget, 1); err != nil {
 					return fmt.Errorf("%s does not fit %s: %w", file, path, err)
 				}
 			}
+
 			defaults, err := spec.ParsePolicy([]byte("name: default"))
 			if err != nil {
 				return err
 			}
-			defaults.Name, defaults.Owner = p.Name, p.Owner
+
+			defaults.Name = p.Name
+			defaults.Owner = p.Owner
 			out := checkedPolicy{p.Name, p.Strategy, cmdutil.OrEmpty(defaults.Changes(&p.Policy))}
 			return cmdutil.Show(c, out, func(w io.Writer) {
 				fmt.Fprintf(w, "policy %s is valid; strategy %s\n", p.Name, p.Strategy)

@@ -29,6 +29,7 @@ Examples:
 			if err != nil {
 				return err
 			}
+
 			if n == 0 {
 				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 				if err != nil {
@@ -36,6 +37,7 @@ Examples:
 				}
 				n = campaign.Round + 1
 			}
+
 			p, err := cmdutil.NewClient(c).PreviewRound(c.Context, name, n)
 			return cmdutil.ShowResult(c, p, err, writePreview)
 		},
@@ -50,7 +52,9 @@ func writePreview(w io.Writer, p *api.Preview) {
 			state += "; below is the round that would be decided now"
 		}
 	}
-	price := fmt.Sprintf("%s samples for training, %s for evaluation", humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
+
+	price := fmt.Sprintf("%s samples for training, %s for evaluation",
+		humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
 	if s := p.Price.GPUSeconds; s != nil {
 		price += fmt.Sprintf(", about %s of generator time (based on %s samples so far)",
 			humanize.Seconds(*s), humanize.Thousands(p.Price.Measured))
@@ -59,7 +63,9 @@ func writePreview(w io.Writer, p *api.Preview) {
 		cost := api.Cost{Money: m, Currency: p.Price.Currency}
 		price += ": about " + cost.Text()
 	}
-	change := humanize.Optional("%s of the mixture differs from the previous round's, counting boosts, tilt and replay", cmdutil.Share(p.Change))
+
+	change := humanize.Optional("%s of the mixture differs from the previous round's, counting boosts, tilt and replay",
+		cmdutil.Share(p.Change))
 	cmdutil.WriteFields(w,
 		"round", fmt.Sprintf("%d of campaign %s", p.Round, p.Campaign),
 		"state", state,
@@ -71,6 +77,7 @@ func writePreview(w io.Writer, p *api.Preview) {
 		"change", change,
 		"canary", describeCanaryQuota(p.Decision.Canary),
 	)
+
 	if p.Round == 1 {
 		fmt.Fprint(w, "\nThe mixture:\n")
 		writeMixture(w, p.Slices)
@@ -78,14 +85,17 @@ func writePreview(w io.Writer, p *api.Preview) {
 		fmt.Fprint(w, "\nChanges to the mixture since the previous round:\n")
 		writeShares(w, p.Slices)
 	}
+
 	writeFactors(w, p.Factors)
 	if p.Guards != nil {
 		writeGuards(w, p.Round, p.Guards)
 	}
+
 	writeDetails(w, p.Decision)
 	if p.Standing == "proposed" {
 		// The digest is abbreviated to the 12 digits after "sha256:".
-		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Digest.String()[7:19])
+		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n",
+			p.Campaign, p.Round, p.Digest.String()[7:19])
 	}
 }
 
@@ -120,36 +130,52 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 			}
 		}
 	}
+
 	if len(changes) == 0 {
 		return
 	}
+
 	lists.SortByDescending(changes, func(l levelChange) float64 { return math.Abs(l.To - l.From) })
 	const maxShown = 16
 	fmt.Fprint(w, "\nShares by factor:\n")
-	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, lists.Head(changes, maxShown), func(l levelChange) []string {
-		return []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
-	})
+	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"},
+		lists.Head(changes, maxShown), func(l levelChange) []string {
+			return []string{
+				l.factor,
+				l.Level,
+				humanize.Percent(l.From),
+				humanize.Percent(l.To),
+				percentagePoints(l.To - l.From),
+			}
+		})
+
 	if len(changes) > maxShown {
 		fmt.Fprintf(w, "and %d levels that change less (--output json has all)\n", len(changes)-maxShown)
 	}
 }
 
 func writeGuards(w io.Writer, round int, g *api.Guards) {
-	trustRegion := fmt.Sprintf("%.3g of %.3g nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
+	trustRegion := fmt.Sprintf(
+		"%.3g of %.3g nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
 		g.KL, g.TrustRegion, humanize.Percent(g.Step))
 	if round == 1 {
 		trustRegion = "not applicable to the first round"
 	}
+
 	fmt.Fprint(w, "\nGuard rails:\n")
 	cmdutil.WriteFields(indentWriter{w},
 		"trust region", trustRegion,
-		"base", "at least "+humanize.Percent(g.Base)+", which leans "+humanize.Percent(g.Floor)+" from deployment towards uniform",
+		"base", "at least "+humanize.Percent(g.Base)+", which leans "+humanize.Percent(g.Floor)+
+			" from deployment towards uniform",
 		"boosted", "at most "+humanize.Percent(g.Boosted)+" in all, and "+humanize.Percent(g.Cap)+" a slice",
 		"evidence", "at least "+humanize.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
 	)
+
 	for _, p := range g.Protected {
-		cmdutil.Paragraphf(w, "  ", "%s is protected by the space: at least %s%s.", p.Name, humanize.Percent(p.Share), humanize.Optional(" (%s)", p.Reason))
+		cmdutil.Paragraphf(w, "  ", "%s is protected by the space: at least %s%s.",
+			p.Name, humanize.Percent(p.Share), humanize.Optional(" (%s)", p.Reason))
 	}
+
 	for _, o := range g.Pins {
 		cmdutil.Paragraphf(w, "  ", "Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe())
 	}
@@ -170,7 +196,7 @@ func (i indentWriter) Write(line []byte) (int, error) {
 
 // summariseProposal summarises a pending or rejected proposal in one line.
 func summariseProposal(p *api.Proposal) string {
-	if p == nil || p.State != api.ProposalWaiting && p.State != api.ProposalRejected {
+	if p == nil || (p.State != api.ProposalWaiting && p.State != api.ProposalRejected) {
 		return ""
 	}
 	return fmt.Sprintf("round %d, %s (hone round preview %s %d)", p.Round, proposalState(p), p.Campaign, p.Round)

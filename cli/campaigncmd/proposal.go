@@ -52,9 +52,11 @@ Example:
 				return cmdutil.ShowResult(c, p, err, writeProposal)
 			}),
 		},
-		rulingCommand("approve", "approve a proposed round and open it exactly as proposed", "With N or --digest, repeating the command never approves another round.",
+		rulingCommand("approve", "approve a proposed round and open it exactly as proposed",
+			"With N or --digest, repeating the command never approves another round.",
 			"the night shift needs it", (*api.Client).ApproveRound),
-		rulingCommand("reject", "reject a proposed round", "The campaign waits for new evidence, another policy, or `hone round propose`.",
+		rulingCommand("reject", "reject a proposed round",
+			"The campaign waits for new evidence, another policy, or `hone round propose`.",
 			"too much glare", (*api.Client).RejectRound),
 		amendCommand(),
 	}
@@ -72,30 +74,44 @@ func selectedProposal(c *cli.Context) (api.Proposal, error) {
 	if err != nil {
 		return api.Proposal{}, err
 	}
+
 	list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
 	if err != nil {
 		return api.Proposal{}, err
 	}
+
 	var last *api.Proposal
 	for i := range list {
-		if list[i].Round == n || n == 0 && list[i].State == api.ProposalWaiting {
+		if list[i].Round == n || (n == 0 && list[i].State == api.ProposalWaiting) {
 			last = &list[i]
 		}
 	}
+
 	if last == nil && n == 0 {
-		return api.Proposal{}, loop.NotFound("round", "no round of campaign %q waits for approval (hone round proposals %[1]s)", campaign)
+		return api.Proposal{}, loop.NotFound("round",
+			"no round of campaign %q waits for approval (hone round proposals %[1]s)", campaign)
 	}
+
 	if last == nil {
-		return api.Proposal{}, loop.NotFound("round", "no round %d of campaign %q is proposed (rounds wait for approval only if the campaign has decide: propose)", n, campaign)
+		return api.Proposal{}, loop.NotFound("round",
+			"no round %d of campaign %q is proposed (rounds wait for approval only if the campaign has decide: propose)",
+			n, campaign)
 	}
-	if reviewed := strings.TrimPrefix(c.String("digest"), "sha256:"); !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), reviewed) {
-		return api.Proposal{}, loop.Conflict("digest", "the proposal has changed to %s: review it first (hone round preview %s %d)", last.Digest, campaign, last.Round)
+
+	reviewed := strings.TrimPrefix(c.String("digest"), "sha256:")
+	if !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), reviewed) {
+		return api.Proposal{}, loop.Conflict("digest",
+			"the proposal has changed to %s: review it first (hone round preview %s %d)",
+			last.Digest, campaign, last.Round)
 	}
 	return *last, nil
 }
 
 // rulingCommand returns the approve or reject command, which rules on a proposal by calling send.
-func rulingCommand(verb, summary, details, exampleReason string, send func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error)) *cli.Command {
+func rulingCommand(
+	verb, summary, details, exampleReason string,
+	send func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error),
+) *cli.Command {
 	return &cli.Command{
 		Name:      verb,
 		Usage:     summary,
@@ -111,7 +127,10 @@ Example:
 			if err != nil {
 				return err
 			}
-			p, err = send(cmdutil.NewClient(c), c.Context, p.Campaign, p.Round, api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)})
+			p, err = send(cmdutil.NewClient(c), c.Context, p.Campaign, p.Round, api.Rule{
+				Digest: p.Digest,
+				Steer:  cmdutil.AuditInfo(c),
+			})
 			return cmdutil.ShowResult(c, p, err, writeProposal)
 		},
 	}
@@ -138,6 +157,7 @@ Examples:
 			if err := cmdutil.RequireFlags(c, "where"); err != nil {
 				return err
 			}
+
 			slice, err := spec.ParsePredicates(c.String("where"))
 			if err != nil {
 				return usage.Errorf("--where: %v", err)
@@ -145,16 +165,19 @@ Examples:
 			if c.IsSet("share") == c.Bool("ban") {
 				return cmdutil.Misusef(c, "needs --share or --ban, and not both")
 			}
+
 			override := loop.Override{Slice: slice}
 			var amend api.Amend
 			if c.Bool("ban") {
 				amend.Bans = []loop.Override{override}
 			} else {
-				if override.Share, err = parseShareFlag("share", c.String("share")); err != nil {
+				override.Share, err = parseShareFlag("share", c.String("share"))
+				if err != nil {
 					return err
 				}
 				amend.Pins = []loop.Override{override}
 			}
+
 			p, err := selectedProposal(c)
 			if err != nil {
 				return err
@@ -170,7 +193,8 @@ func writeProposals(w io.Writer, list *api.ProposalList) {
 	header := []string{"SERIAL", "ROUND", "PROPOSED", "BY", "WHY", "STATE", "RULED BY", "BECAUSE", "DIGEST"}
 	cmdutil.WriteList(w, header, list.Proposals, func(p api.Proposal) []string {
 		ruling := cmp.Or(p.Ruling, new(api.Ruling))
-		return cmdutil.Row(p.Serial, p.Round, cmdutil.UTC(p.At), p.Author, p.Reason, p.State, ruling.Author, ruling.Reason, p.Digest.String()[:19])
+		return cmdutil.Row(p.Serial, p.Round, cmdutil.UTC(p.At), p.Author,
+			p.Reason, p.State, ruling.Author, ruling.Reason, p.Digest.String()[:19])
 	})
 }
 
@@ -182,15 +206,19 @@ func writeProposal(w io.Writer, p *api.Proposal) {
 		"reason", p.Reason,
 		"digest", p.Digest.String(),
 	)
+
 	// Hide changes that are only rounding differences.
 	changes := lists.Filter(p.Changes, func(s api.ShareChange) bool { return math.Abs(s.To-s.From) >= minShareChange })
 	if len(changes) > 0 {
 		fmt.Fprintln(w)
 		writeShares(w, changes)
 	}
+
 	if p.State == api.ProposalWaiting {
 		// The digest is abbreviated to the 12 digits after "sha256:".
-		fmt.Fprintf(w, "\nReview it:     hone round preview %s %d\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Campaign, p.Round, p.Digest.String()[7:19])
+		fmt.Fprintf(w,
+			"\nReview it:     hone round preview %s %d\nApprove it:    hone round approve %s %d --digest %s\n",
+			p.Campaign, p.Round, p.Campaign, p.Round, p.Digest.String()[7:19])
 	}
 }
 
@@ -200,18 +228,27 @@ func proposalState(p *api.Proposal) string {
 	if r == nil {
 		return "waiting for approval"
 	}
-	return p.State + " at " + cmdutil.UTC(r.At) + humanize.Optional(" by %s", r.Author) + humanize.Optional(": %s", r.Reason)
+	return p.State + " at " + cmdutil.UTC(r.At) + humanize.Optional(" by %s",
+		r.Author) + humanize.Optional(": %s", r.Reason)
 }
 
 func writeShares(w io.Writer, changes []api.ShareChange) {
 	quotas := slices.ContainsFunc(changes, func(s api.ShareChange) bool { return s.Quota > 0 })
-	cmdutil.WriteList(w, []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"}, changes, func(s api.ShareChange) []string {
-		samples := ""
-		if quotas {
-			samples = cmdutil.Digits(s.Quota)
-		}
-		return []string{s.Name, humanize.Percent(s.From), humanize.Percent(s.To), percentagePoints(s.To - s.From), samples}
-	}, "SAMPLES")
+	cmdutil.WriteList(w, []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"},
+		changes, func(s api.ShareChange) []string {
+			samples := ""
+			if quotas {
+				samples = cmdutil.Digits(s.Quota)
+			}
+
+			return []string{
+				s.Name,
+				humanize.Percent(s.From),
+				humanize.Percent(s.To),
+				percentagePoints(s.To - s.From),
+				samples,
+			}
+		}, "SAMPLES")
 }
 
 // minShareChange is the smallest difference between two shares that is shown.

@@ -30,23 +30,31 @@ Examples:
 			if err != nil {
 				return err
 			}
+
 			rounds := []api.Round{{Round: n}}
 			if n == 0 {
-				if rounds, err = cmdutil.NewClient(c).Rounds(c.Context, campaign); err != nil {
+				rounds, err = cmdutil.NewClient(c).Rounds(c.Context, campaign)
+				if err != nil {
 					return err
 				}
 			}
+
 			replays := make([]api.Replay, len(rounds))
 			for i, r := range rounds {
-				if replays[i], err = cmdutil.NewClient(c).ReplayRound(c.Context, campaign, r.Round); err != nil {
+				replays[i], err = cmdutil.NewClient(c).ReplayRound(c.Context, campaign, r.Round)
+				if err != nil {
 					return err
 				}
 			}
-			if err := cmdutil.Show(c, api.ReplayList{Replays: replays}, func(w io.Writer) { writeReplays(w, replays) }); err != nil {
+
+			if err := cmdutil.Show(c, api.ReplayList{Replays: replays},
+				func(w io.Writer) { writeReplays(w, replays) }); err != nil {
 				return err
 			}
-			if mismatches := lists.Count(replays, func(r api.Replay) bool { return !r.Identical }); mismatches > 0 {
-				return fmt.Errorf("%s of %d did not replay identically", cmdutil.CountNoun(mismatches, "round"), len(replays))
+			mismatches := lists.Count(replays, func(r api.Replay) bool { return !r.Identical })
+			if mismatches > 0 {
+				return fmt.Errorf("%s of %d did not replay identically",
+					cmdutil.CountNoun(mismatches, "round"), len(replays))
 			}
 			return nil
 		},
@@ -64,21 +72,26 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 		}
 		return cmdutil.Row(r.Round, result, r.Digest.String(), r.Evidence)
 	})
+
 	for _, r := range replays {
 		if r.Identical {
 			continue
 		}
+
 		fmt.Fprintf(w, "\nRound %d", r.Round)
 		if decider := r.DecidedBy; decider != nil && *decider != r.ReplayedBy {
-			fmt.Fprintf(w, ", decided by %s on %s and replayed by %s on %s", decider.Version, decider.Architecture, r.ReplayedBy.Version, r.ReplayedBy.Architecture)
+			fmt.Fprintf(w, ", decided by %s on %s and replayed by %s on %s",
+				decider.Version, decider.Architecture, r.ReplayedBy.Version, r.ReplayedBy.Architecture)
 		}
 		if r.Problem != "" {
 			fmt.Fprintf(w, ": %s.\n", humanize.Printable(r.Problem))
 			continue
 		}
+
 		fmt.Fprintf(w, ": no share differs by more than %.3g.\n", r.ShareDistance)
 		for _, d := range r.Differences {
-			fmt.Fprintf(w, "  %s: was %s, is %s\n", humanize.Printable(d.Field), humanize.Printable(cmp.Or(d.Was, "nothing")), humanize.Printable(cmp.Or(d.Is, "nothing")))
+			fmt.Fprintf(w, "  %s: was %s, is %s\n", humanize.Printable(d.Field),
+				humanize.Printable(cmp.Or(d.Was, "nothing")), humanize.Printable(cmp.Or(d.Is, "nothing")))
 		}
 	}
 }

@@ -68,12 +68,14 @@ Example:
 // roundArguments parses the arguments [CAMPAIGN] [N]. A name starts with a letter, so a number is N. Without N, n is 0.
 func roundArguments(c *cli.Context) (campaign string, n int, err error) {
 	args := c.Args().Slice()
-	if _, notNumber := strconv.Atoi(c.Args().First()); len(args) == 0 || len(args) == 1 && notNumber == nil {
+	_, notNumber := strconv.Atoi(c.Args().First())
+	if len(args) == 0 || (len(args) == 1 && notNumber == nil) {
 		campaign, err = cmdutil.OnlyCampaign(c)
 		args = slices.Insert(args, 0, campaign)
 	} else if len(args) > 2 {
 		_, err = cmdutil.Arguments(c, "CAMPAIGN", "N")
 	}
+
 	if err == nil && len(args) == 2 {
 		n, err = cmdutil.ParseCount("N", args[1])
 	}
@@ -82,7 +84,8 @@ func roundArguments(c *cli.Context) (campaign string, n int, err error) {
 
 // latestRoundArguments parses the arguments CAMPAIGN [N]. Without N, n is the campaign's latest round.
 func latestRoundArguments(c *cli.Context) (name string, n int, err error) {
-	if name, n, err = roundArguments(c); err != nil || n > 0 {
+	name, n, err = roundArguments(c)
+	if err != nil || n > 0 {
 		return name, n, err
 	}
 	campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
@@ -102,9 +105,11 @@ func namedRound(c *cli.Context) (api.Round, error) {
 }
 
 func writeRounds(w io.Writer, rounds []api.Round) {
-	cmdutil.WriteList(w, []string{"ROUND", "STATE", "REQUESTED", "COMMITTED", "DATASET"}, rounds, func(r api.Round) []string {
-		return cmdutil.Row(r.Round, r.State, humanize.Thousands(r.Requested), humanize.Thousands(r.Committed), r.Dataset)
-	})
+	cmdutil.WriteList(w, []string{"ROUND", "STATE", "REQUESTED", "COMMITTED", "DATASET"},
+		rounds, func(r api.Round) []string {
+			return cmdutil.Row(r.Round, r.State, humanize.Thousands(r.Requested),
+				humanize.Thousands(r.Committed), r.Dataset)
+		})
 }
 
 func writeRound(w io.Writer, r *api.Round) {
@@ -113,19 +118,24 @@ func writeRound(w io.Writer, r *api.Round) {
 		"state", r.State,
 		"dataset", r.Dataset,
 		"evaluation", r.EvalDataset,
-		"samples", fmt.Sprintf("%d requested = %d committed + %d abandoned + %d in flight + %d pending (%d rejected, %d replaced)",
+		"samples", fmt.Sprintf(
+			"%d requested = %d committed + %d abandoned + %d in flight + %d pending (%d rejected, %d replaced)",
 			r.Requested, r.Committed, r.Abandoned, r.InFlight, r.Pending, r.Rejected, r.Replaced),
 		"strategy", r.Decision.Strategy,
 		"evidence", describeEvidence(r),
 	)
+
 	fmt.Fprintln(w)
 	rows := make([][]string, len(r.Decision.Components))
 	for i, component := range r.Decision.Components {
-		rows[i] = cmdutil.Row(component.Domain, component.Number, component.Name, humanize.Percent(component.Share), component.Quota, component.Source, "", "", "")
+		rows[i] = cmdutil.Row(component.Domain, component.Number, component.Name,
+			humanize.Percent(component.Share), component.Quota, component.Source, "", "", "")
 		if reason := component.Reason; reason != nil {
-			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(reason.Rows), cmdutil.Digits(reason.Failures), fmt.Sprintf("%.2f", reason.Lift)
+			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(reason.Rows), cmdutil.Digits(
+				reason.Failures), fmt.Sprintf("%.2f", reason.Lift)
 		}
 	}
+
 	header := []string{"DOMAIN", "NUMBER", "SLICE", "SHARE", "QUOTA", "SOURCE", "ROWS", "FAILED", "LIFT"}
 	if r.Decision.Canary != nil {
 		header = slices.Insert(header, 2, "ARM")

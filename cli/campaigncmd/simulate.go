@@ -25,7 +25,8 @@ func policySimulateCommand() *cli.Command {
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "campaign", Aliases: []string{"C"}, Usage: "decide for the campaign `NAME`"},
-			flags.OptionalInt("rounds", "simulate the next `N` rounds; with --replay the last N", fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)),
+			flags.OptionalInt("rounds", "simulate the next `N` rounds; with --replay the last N",
+				fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)),
 			flags.Bool("replay", "simulate past rounds, each from its own evidence, instead of future rounds"),
 		},
 		Description: `Decides the next rounds twice from the same evidence, with the policy in FILE and with the
@@ -40,17 +41,25 @@ Example:
 			if err := cmdutil.RequireFlags(c, "campaign"); err != nil {
 				return err
 			}
-			if n := c.Int("rounds"); c.IsSet("rounds") && (n < 1 || n > api.MaxSimulated) {
+
+			n := c.Int("rounds")
+			if c.IsSet("rounds") && (n < 1 || n > api.MaxSimulated) {
 				return usage.Errorf("--rounds must be from 1 to %d, not %d", api.MaxSimulated, n)
 			}
+
 			// Validate locally first, to report errors as FILE:LINE:COLUMN.
 			policy, err := readPolicy(c, path)
 			if err != nil {
 				return err
 			}
+
 			var s api.Simulation
 			err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) (err error) {
-				s, err = cmdutil.NewClient(c).Simulate(ctx, c.String("campaign"), api.Simulate{Policy: policy.text, Rounds: c.Int("rounds"), Replay: c.Bool("replay")})
+				s, err = cmdutil.NewClient(c).Simulate(ctx, c.String("campaign"), api.Simulate{
+					Policy: policy.text,
+					Rounds: c.Int("rounds"),
+					Replay: c.Bool("replay"),
+				})
 				return err
 			})
 			return cmdutil.ShowResult(c, s, err, writeSimulation)
@@ -61,23 +70,29 @@ Example:
 // writeSimulation compares two policies. In every pair of values below, From is the result of the campaign's current
 // policy, and To that of the candidate. A yield is the share of a round's samples that the model would get wrong.
 func writeSimulation(w io.Writer, s *api.Simulation) {
-	first, last := s.Rounds[0].Round, s.Rounds[len(s.Rounds)-1].Round
+	first := s.Rounds[0].Round
+	last := s.Rounds[len(s.Rounds)-1].Round
 	rounds := fmt.Sprintf("round %d", first)
 	if last > first {
 		rounds = fmt.Sprintf("rounds %d to %d", first, last)
 	}
+
 	if s.Replay {
-		cmdutil.Paragraphf(w, "", "Simulation of policy %s on campaign %s for %s, compared with the actual decisions. Each round uses the evidence that was available then.",
+		cmdutil.Paragraphf(w, "",
+			"Simulation of policy %s on campaign %s for %s, compared with the actual decisions. Each round uses the evidence that was available then.",
 			s.Candidate, s.Campaign, rounds)
 	} else {
-		cmdutil.Paragraphf(w, "", "Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
+		cmdutil.Paragraphf(w, "",
+			"Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
 			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), humanize.List(s.Models))
 	}
+
 	fmt.Fprintln(w)
 	writeSimulatedTotal(w, s)
 	if len(s.Rounds) > 1 {
 		writeSimulatedRounds(w, s)
 	}
+
 	writeSliceChanges(w, s)
 	writeLevelChanges(w, s)
 	for _, y := range yieldRound(s).Yields {
@@ -105,17 +120,36 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	boosted := api.Move{From: 1 - total.Base.From, To: 1 - total.Base.To}
 	rows := [][]string{
 		changeRow("samples", total.Samples),
-		{"of them for slices", humanize.Percent(boosted.From), humanize.Percent(boosted.To), cmdutil.Points(boosted.To - boosted.From)},
+		{
+			"of them for slices",
+			humanize.Percent(boosted.From),
+			humanize.Percent(boosted.To),
+			cmdutil.Points(boosted.To - boosted.From),
+		},
 		changeRow("effective sample size for deployment", total.Effective),
 	}
+
 	if total.Seconds != nil {
-		rows = append(rows, []string{"GPU time", humanize.Seconds(total.Seconds.From), humanize.Seconds(total.Seconds.To), formatRelativeChange(*total.Seconds)})
+		rows = append(rows, []string{
+			"GPU time",
+			humanize.Seconds(total.Seconds.From),
+			humanize.Seconds(total.Seconds.To),
+			formatRelativeChange(*total.Seconds),
+		})
 	}
+
 	if total.Money != nil {
-		rows = append(rows, []string{"cost", formatMoney(total.Money.From, s.Currency), formatMoney(total.Money.To, s.Currency), formatRelativeChange(*total.Money)})
+		rows = append(rows, []string{
+			"cost",
+			formatMoney(total.Money.From, s.Currency),
+			formatMoney(total.Money.To, s.Currency),
+			formatRelativeChange(*total.Money),
+		})
 	}
+
 	for _, y := range round.Yields {
-		label := fmt.Sprintf("yield of round %d: samples that are hard for %s", round.Round, y.ModelLine) + humanize.Optional(" at %s", y.Task)
+		label := fmt.Sprintf("yield of round %d: samples that are hard for %s",
+			round.Round, y.ModelLine) + humanize.Optional(" at %s", y.Task)
 		row := []string{label, "not known", "not known", ""}
 		if y.From != nil {
 			row[1] = cmdutil.Interval(y.From.Expected, y.From.Lower, y.From.Upper)
@@ -128,34 +162,44 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 		}
 		rows = append(rows, row)
 	}
+
 	if coverage := total.Coverage; coverage != nil {
-		rows = append(rows, changeRow(fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(coverage.Possible)), coverage.Covered),
+		rows = append(rows, changeRow(fmt.Sprintf("pairs of levels with 5 samples, of %s",
+			humanize.Thousands(coverage.Possible)), coverage.Covered),
 			changeRow("pairs of levels with none", coverage.Never))
 	}
+
 	currentHeader := s.Current
 	if s.Replay {
 		currentHeader = "THEN"
 	}
+
 	cmdutil.WriteTable(w, []string{"", currentHeader, s.Candidate, "CHANGE"}, rows)
 	if len(round.Yields) > 0 {
-		cmdutil.NewParagraph(w, "Yield is the share of the round's samples that today's model would get wrong. A higher yield means more samples to learn from; it says nothing of the accuracy of the next model.")
+		cmdutil.NewParagraph(w,
+			"Yield is the share of the round's samples that today's model would get wrong. A higher yield means more samples to learn from; it says nothing of the accuracy of the next model.")
 	}
 }
 
 // writeSimulatedRounds prints one line per round.
 func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
-	fmt.Fprint(w, "\nRound by round (STEP: the step that the trust region allowed; KL: the divergence between the two mixtures, in nats):\n\n")
+	fmt.Fprint(w,
+		"\nRound by round (STEP: the step that the trust region allowed; KL: the divergence between the two mixtures, in nats):\n\n")
+
 	rows := [][]string{}
 	for i := range s.Rounds {
 		r := &s.Rounds[i]
-		row := cmdutil.Row(r.Round, humanize.Thousands(uint64(r.Samples.To)), humanize.Percent(1-r.Base.From), humanize.Percent(1-r.Base.To), humanize.Percent(r.Step), "infinite", "", "")
+		row := cmdutil.Row(r.Round, humanize.Thousands(uint64(r.Samples.To)), humanize.Percent(1-r.Base.From),
+			humanize.Percent(1-r.Base.To), humanize.Percent(r.Step), "infinite", "", "")
 		if r.KL != nil {
 			row[5] = fmt.Sprintf("%.3f", *r.KL)
 		}
+
 		// The two yield columns show the first estimate that exists for both policies.
 		for _, y := range r.Yields {
 			if y.From != nil && y.To != nil && row[6] == "" {
-				row[6], row[7] = humanize.Percent(y.From.Expected), humanize.Percent(y.To.Expected)
+				row[6] = humanize.Percent(y.From.Expected)
+				row[7] = humanize.Percent(y.To.Expected)
 			}
 		}
 		rows = append(rows, row)
@@ -171,6 +215,7 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 		fmt.Fprint(w, "\nNeither policy boosts a slice.\n")
 		return
 	}
+
 	failureRates := map[string]string{}
 	for _, y := range yieldRound(s).Yields {
 		for _, yield := range []*api.Yield{y.From, y.To} {
@@ -184,12 +229,23 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 			}
 		}
 	}
-	fmt.Fprint(w, "\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
+
+	fmt.Fprint(w,
+		"\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
 	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
 	cmdutil.WriteList(w, header, lists.Head(list, maxShown), func(slice api.SimulatedSlice) []string {
-		return append([]string{slice.Name, failureRates[slice.Name], cmdutil.FormatRounded(slice.Quota.From), cmdutil.FormatRounded(slice.Quota.To), formatChange(slice.Quota), cmdutil.FormatRounded(slice.Samples.From), cmdutil.FormatRounded(slice.Samples.To)},
+		return append([]string{
+			slice.Name,
+			failureRates[slice.Name],
+			cmdutil.FormatRounded(slice.Quota.From),
+			cmdutil.FormatRounded(slice.Quota.To),
+			formatChange(slice.Quota),
+			cmdutil.FormatRounded(slice.Samples.From),
+			cmdutil.FormatRounded(slice.Samples.To),
+		},
 			costCells(s, slice.Seconds, slice.Money)...)
 	})
+
 	if omitted := len(list) - maxShown; omitted > 0 {
 		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.CountNoun(omitted, "more slice"))
 	}
@@ -199,7 +255,10 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 func writeLevelChanges(w io.Writer, s *api.Simulation) {
 	const maxShown = 8
 	levels := slices.Clone(s.Total.Levels)
-	lists.SortByDescending(levels, func(s api.SimulatedLevel) float64 { return math.Abs(s.Samples.To - s.Samples.From) })
+	lists.SortByDescending(levels, func(s api.SimulatedLevel) float64 {
+		return math.Abs(s.Samples.To - s.Samples.From)
+	})
+
 	rows := [][]string{}
 	for _, l := range lists.Head(levels, maxShown) {
 		// Skip changes below 1% of the samples.
@@ -208,6 +267,7 @@ func writeLevelChanges(w io.Writer, s *api.Simulation) {
 				costCells(s, l.Seconds, l.Money)...))
 		}
 	}
+
 	if len(rows) > 0 {
 		fmt.Fprint(w, "\nThe levels that change most:\n\n")
 		cmdutil.WriteTable(w, append([]string{"LEVEL", "SAMPLES", "WOULD BE", "CHANGE"}, costHeader(s)...), rows)
@@ -247,24 +307,30 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		cmdutil.Paragraphf(w, "", "The yield for %s cannot be estimated: %s.", y.ModelLine, y.Refused)
 		return
 	}
-	text := fmt.Sprintf("The yield for %s is estimated from %s rows that it was evaluated on, with an effective sample size of %s for the mixture (95%% intervals)",
+
+	text := fmt.Sprintf(
+		"The yield for %s is estimated from %s rows that it was evaluated on, with an effective sample size of %s for the mixture (95%% intervals)",
 		y.ModelLine, humanize.Thousands(y.Rows.Used), cmdutil.FormatRounded(y.To.Effective))
 	if y.To.Optimism > .0005 {
-		text += fmt.Sprintf("; %.1f points are subtracted, because the slices were selected on the same rows", 100*y.To.Optimism)
+		text += fmt.Sprintf("; %.1f points are subtracted, because the slices were selected on the same rows",
+			100*y.To.Optimism)
 	}
+
 	cmdutil.Paragraph(w, "", text+".")
 	var exclusions []string
 	for _, excluded := range []struct {
 		n      int64
 		reason string
 	}{
-		{y.Rows.Unknown, "lack the level of some factor"}, {y.Rows.Impossible, "have scenarios that the space never draws"},
+		{y.Rows.Unknown, "lack the level of some factor"}, {y.Rows.Impossible,
+			"have scenarios that the space never draws"},
 		{y.Rows.Unplaced, "were not drawn from a mixture of this campaign"}, {y.Rows.Probes, "come from probes"},
 	} {
 		if excluded.n > 0 {
 			exclusions = append(exclusions, humanize.Thousands(excluded.n)+" "+excluded.reason)
 		}
 	}
+
 	if len(exclusions) > 0 {
 		cmdutil.Paragraph(w, "", "Rows left out: "+humanize.List(exclusions)+".")
 	}

@@ -23,7 +23,8 @@ func SpaceRetargetCommand() *cli.Command {
 		ArgsUsage: "NAME",
 		Flags: cmdutil.WithAuditFlags(
 			flags.StringWithDefault("from", "observations", "the data to fit the target to: `observations`"),
-			flags.OptionalString("since", "use only observations since `WHEN`: a date, or a duration such as 30d", "all"),
+			flags.OptionalString("since",
+				"use only observations since `WHEN`: a date, or a duration such as 30d", "all"),
 			flags.String("source", "use only observations from the source `NAME`"),
 			flags.Bool("approve", "approve the change, for a space with approve: required"),
 		),
@@ -39,22 +40,32 @@ Example:
 			if from := c.String("from"); from != "observations" {
 				return usage.Errorf("--from is observations, not %q", from)
 			}
+
 			audit := cmdutil.AuditInfo(c)
-			out, err := cmdutil.NewClient(c).Retarget(c.Context, name, api.Retarget{Since: c.String("since"), Source: c.String("source"), Approve: c.Bool("approve"),
-				Because: api.Because{Author: audit.Author, Reason: audit.Reason}})
+			out, err := cmdutil.NewClient(c).Retarget(c.Context, name, api.Retarget{
+				Since:   c.String("since"),
+				Source:  c.String("source"),
+				Approve: c.Bool("approve"),
+				Because: api.Because{Author: audit.Author, Reason: audit.Reason},
+			})
 			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Retargeted) {
 				writeText(w, out.Diff)
 				if out.Note != "" {
 					cmdutil.Paragraph(w, "", out.Note)
 				}
+
 				writeNotes(w, "Not followed", slices.Collect(strings.Lines(out.Unfitted)))
-				if fmt.Fprintln(w); out.Waits {
-					fmt.Fprintf(w, "Nothing was changed: the space requires approval. Repeat the command with --approve.\n")
+				fmt.Fprintln(w)
+				if out.Waits {
+					fmt.Fprintf(w,
+						"Nothing was changed: the space requires approval. Repeat the command with --approve.\n")
 					return
 				}
+
 				cmdutil.WritePut(w, "space", &out.Put)
-				cmdutil.Notef(c, "Campaigns with follow_target: true use it from their next round on. To switch another campaign:\n"+
-					"   hone campaign space CAMPAIGN %s@%d", out.Name, out.Version)
+				cmdutil.Notef(c,
+					"Campaigns with follow_target: true use it from their next round on. To switch another campaign:\n"+
+						"   hone campaign space CAMPAIGN %s@%d", out.Name, out.Version)
 			})
 		}),
 	}
@@ -77,6 +88,7 @@ Example:
 			if err != nil {
 				return err
 			}
+
 			current, err := cmdutil.NewClient(c).Campaign(c.Context, campaign)
 			if err != nil {
 				return err
@@ -84,7 +96,11 @@ Example:
 			if name, _, _ := strings.Cut(current.Space, "@"); name != space {
 				return usage.Errorf("campaign %s uses space %s, not %s", campaign, name, space)
 			}
-			current, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{Version: version, Steer: cmdutil.AuditInfo(c)})
+
+			current, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{
+				Version: version,
+				Steer:   cmdutil.AuditInfo(c),
+			})
 			return cmdutil.ShowResult(c, current, err, writeCampaign)
 		}),
 	}
@@ -95,6 +111,7 @@ func writeTargetChange(w io.Writer, d *api.Decision) {
 	if len(d.Moved) == 0 {
 		return
 	}
+
 	var byFactor []string
 	factor := ""
 	for _, m := range d.Moved {
@@ -104,7 +121,11 @@ func writeTargetChange(w io.Writer, d *api.Decision) {
 		} else {
 			byFactor[len(byFactor)-1] += ", "
 		}
-		byFactor[len(byFactor)-1] += fmt.Sprintf("%s from %s to %s", m.Level, humanize.Percent(m.From), humanize.Percent(m.To))
+		byFactor[len(byFactor)-1] += fmt.Sprintf("%s from %s to %s",
+			m.Level, humanize.Percent(m.From), humanize.Percent(m.To))
 	}
-	cmdutil.Paragraphf(w, "", "The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.", d.SpaceVersion, strings.Join(byFactor, "; "))
+
+	cmdutil.Paragraphf(w, "",
+		"The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.",
+		d.SpaceVersion, strings.Join(byFactor, "; "))
 }

@@ -29,7 +29,8 @@ Examples:
    hone round suspects loop --where 'light=low & glove=yes'`,
 		Flags: []cli.Flag{
 			flags.Int("top", 20, "list at most `N` failures per slice"),
-			flags.String("where", "list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"),
+			flags.String("where",
+				"list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"),
 		},
 		Action: func(c *cli.Context) error {
 			if top := c.Int("top"); top < 1 || top > 1000 {
@@ -47,9 +48,11 @@ Examples:
 
 func writeSuspects(w io.Writer, s *api.Suspects) {
 	if len(s.Slices) == 0 {
-		fmt.Fprintf(w, "Round %d of campaign %s has no slice that is quarantined, damped or seemingly unlearnable.\n", s.Round, humanize.Printable(s.Campaign))
+		fmt.Fprintf(w, "Round %d of campaign %s has no slice that is quarantined, damped or seemingly unlearnable.\n",
+			s.Round, humanize.Printable(s.Campaign))
 		return
 	}
+
 	for i := range s.Slices {
 		if i > 0 {
 			fmt.Fprintln(w)
@@ -72,6 +75,7 @@ func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 	default:
 		sentence = s.Name + " is not damped."
 	}
+
 	cmdutil.Paragraph(w, "", sentence)
 	switch {
 	case s.ModelVersion == "":
@@ -81,7 +85,10 @@ func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 		fmt.Fprintf(w, "   %s has no failures in this slice\n", humanize.Printable(s.Learned()))
 		return
 	}
-	fmt.Fprintf(w, "   %s of %s failed; review these:\n", cmdutil.CountNoun(s.Failures, "group"), humanize.Printable(s.Learned()))
+
+	fmt.Fprintf(w, "   %s of %s failed; review these:\n",
+		cmdutil.CountNoun(s.Failures, "group"), humanize.Printable(s.Learned()))
+
 	rows := make([][]string, len(s.Examples))
 	for i, e := range s.Examples {
 		rows[i] = []string{e.EvalSet, failureName(&e), "", failureLocation(&e)}

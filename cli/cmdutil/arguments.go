@@ -24,7 +24,8 @@ func Arguments(c *cli.Context, names ...string) ([]string, error) {
 	if c.NArg() < len(names) {
 		return nil, Misusef(c, "needs %s", strings.Join(names[c.NArg():], " and "))
 	}
-	return nil, Misusef(c, "takes %s, but got the extra argument %q", strings.Join(names, " and "), c.Args().Get(len(names)))
+	return nil, Misusef(c, "takes %s, but got the extra argument %q",
+		strings.Join(names, " and "), c.Args().Get(len(names)))
 }
 
 // NoArgs returns an action that rejects positional arguments, and otherwise calls action.
@@ -92,7 +93,9 @@ func RejectNamePrefix(argName, command string) error {
 
 // SplitList splits a comma-separated list, trims the items and drops empty ones. It returns nil for an empty list.
 func SplitList(names string) []string {
-	return lists.Filter(lists.Map(strings.Split(names, ","), strings.TrimSpace), func(name string) bool { return name != "" })
+	return lists.Filter(lists.Map(strings.Split(names, ","), strings.TrimSpace), func(name string) bool {
+		return name != ""
+	})
 }
 
 // Misusef returns a usage error that points to the command's help. The command's name is the subject of the message,

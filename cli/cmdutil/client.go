@@ -18,10 +18,12 @@ import (
 // but waits long enough for a cluster to elect a leader.
 func NewClient(c *cli.Context) *api.Client {
 	client := worker.Client(c)
-	client.Patience, client.Election = 2*time.Second, 10*time.Second
+	client.Patience = 2 * time.Second
+	client.Election = 10 * time.Second
 	if len(client.Servers.Turn()) > 1 {
 		client.Patience = client.Election
 	}
+
 	client.Stale = c.Bool("stale")
 	var once sync.Once
 	client.Labelled = func(sequence string) {
@@ -47,12 +49,17 @@ func warnWaiting(w io.Writer) func(error) {
 	return func(err error) {
 		mu.Lock()
 		defer mu.Unlock()
+
 		now := time.Now()
+
 		// The callback hears only of failures, so a long pause between two of them is taken to start a new outage.
 		if now.Sub(lastFailure) > 5*time.Minute { // one attempt may take two minutes
-			outageStart, warned = now, false
+			outageStart = now
+			warned = false
 		}
-		if lastFailure = now; !warned && now.Sub(outageStart) > 3*time.Second {
+
+		lastFailure = now
+		if !warned && now.Sub(outageStart) > 3*time.Second {
 			warned = true
 			fmt.Fprintf(w, "still waiting for a response: %v\n", err)
 		}

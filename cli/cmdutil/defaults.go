@@ -12,7 +12,8 @@ import (
 // Commands that pause, reconfigure or delete a campaign do not use it: they need the name.
 func OnlyCampaign(c *cli.Context) (string, error) {
 	campaigns, err := NewClient(c).Campaigns(c.Context)
-	return onlyName(c, "campaign", "CAMPAIGN", lists.Map(campaigns, func(s api.CampaignSummary) string { return s.Name }), err)
+	return onlyName(c, "campaign", "CAMPAIGN",
+		lists.Map(campaigns, func(s api.CampaignSummary) string { return s.Name }), err)
 }
 
 // onlySpace is like OnlyCampaign for spaces. argument is how the command line would name one.
@@ -73,7 +74,8 @@ func onlyName(c *cli.Context, kind, argument string, names []string, listErr err
 		return "", listErr
 	}
 	if len(names) != 1 {
-		return "", usage.Errorf("%s needs %s, because the server has %s (hone %s list)", c.Command.HelpName, argument, CountNoun(len(names), kind), kind)
+		return "", usage.Errorf("%s needs %s, because the server has %s (hone %s list)",
+			c.Command.HelpName, argument, CountNoun(len(names), kind), kind)
 	}
 	Notef(c, "using the only %s, %s", kind, names[0])
 	return names[0], nil

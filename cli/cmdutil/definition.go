@@ -18,7 +18,8 @@ func PutCommand(kind, details string, flags []cli.Flag, put func(c *cli.Context,
 		Name:      "put",
 		Usage:     "create or update a " + kind + " from a YAML or JSON file",
 		ArgsUsage: "FILE|-",
-		Description: fmt.Sprintf(`A changed document becomes the next version; submitting the same content again has no effect.
+		Description: fmt.Sprintf(
+			`A changed document becomes the next version; submitting the same content again has no effect.
 Validation errors include the line and column.%[2]s
 
 Example:
@@ -49,10 +50,15 @@ func Change(put *api.Put) string {
 
 // ShowCommand returns the show subcommand for kind, which is "space" or "policy".
 func ShowCommand(kind string) *cli.Command {
-	argsUsage, argument, get := "[NAME[@VERSION]]", SpaceArgument, (*api.Client).ShowSpace
+	argsUsage := "[NAME[@VERSION]]"
+	argument := SpaceArgument
+	get := (*api.Client).ShowSpace
 	if kind == "policy" { // there are always several, because some are built in
-		argsUsage, argument, get = "NAME[@VERSION]", versionedArgument, (*api.Client).ShowPolicy
+		argsUsage = "NAME[@VERSION]"
+		argument = versionedArgument
+		get = (*api.Client).ShowPolicy
 	}
+
 	return &cli.Command{
 		Name:      "show",
 		Usage:     "print a " + kind + "'s original document",

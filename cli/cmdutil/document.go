@@ -27,6 +27,7 @@ func ReadDocument(c *cli.Context, path string) ([]byte, error) {
 		defer f.Close()
 		r = f
 	}
+
 	text, err := io.ReadAll(io.LimitReader(r, maxDocument+1))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
@@ -64,7 +65,8 @@ func ParseFile[T any](c *cli.Context, path string, parse func([]byte) (T, error)
 	if err != nil {
 		return parsed, err
 	}
-	if parsed, err = parse(text); err != nil {
+	parsed, err = parse(text)
+	if err != nil {
 		return parsed, InFile(path, err)
 	}
 	return parsed, nil

@@ -51,6 +51,7 @@ func expectedValue(flags []cli.Flag, name string) string {
 		if !slices.Contains(f.Names(), name) {
 			continue
 		}
+
 		switch f.(type) {
 		case *cli.IntFlag, *cli.Int64Flag:
 			return "a whole number"
@@ -62,6 +63,7 @@ func expectedValue(flags []cli.Flag, name string) string {
 			return "a duration, such as 90s or 5m"
 		}
 	}
+
 	return "a valid value"
 }
 
@@ -89,14 +91,17 @@ func ExitCode(ctx context.Context, err error, stderr io.Writer) int {
 	if code, ok := errors.AsType[SilentExit](err); ok {
 		return int(code)
 	}
+
 	message := err.Error()
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Unreached {
 		message += " (hone serve starts one; --server or HONE_SERVER names another)"
 	}
+
 	fmt.Fprintln(stderr, "hone: "+message)
 	if _, ok := errors.AsType[*usage.Error](err); ok {
 		return ExitUsage
 	}
+
 	switch {
 	case errors.Is(err, loop.ErrNotFound), IsGone(err):
 		return ExitNotFound
@@ -105,6 +110,7 @@ func ExitCode(ctx context.Context, err error, stderr io.Writer) int {
 	case errors.Is(err, loop.ErrUnavailable):
 		return ExitUnavailable
 	}
+
 	if _, ok := errors.AsType[InconclusiveError](err); ok {
 		return ExitUsage
 	}

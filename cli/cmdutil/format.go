@@ -34,6 +34,7 @@ func Paragraph(w io.Writer, indent, text string) {
 		}
 		line += word
 	}
+
 	if len(line) > len(indent) {
 		fmt.Fprintln(w, line)
 	}
@@ -77,7 +78,8 @@ func Points(x float64) string {
 
 // Gain formats a difference of failure rates as the gain in accuracy, with its interval.
 func Gain(failureDiff loop.Interval) string {
-	return fmt.Sprintf("%s (%+.1f to %+.1f)", Points(-failureDiff.Expected), -100*failureDiff.Upper, -100*failureDiff.Lower)
+	return fmt.Sprintf("%s (%+.1f to %+.1f)",
+		Points(-failureDiff.Expected), -100*failureDiff.Upper, -100*failureDiff.Lower)
 }
 
 // Difference formats a difference of two shares, or returns "" if it rounds to zero.

@@ -18,13 +18,18 @@ const GatesUsage = "comma-separated, with parameters as in 'format,{artifacts: {
 
 // FalseRejectionsFlag returns the flag --false-rejections.
 func FalseRejectionsFlag(defaultText string) cli.Flag {
-	return &cli.Float64Flag{Name: "false-rejections", Usage: "the `SHARE` of valid samples that the calibrated gates may reject", DefaultText: defaultText,
+	return &cli.Float64Flag{
+		Name:        "false-rejections",
+		Usage:       "the `SHARE` of valid samples that the calibrated gates may reject",
+		DefaultText: defaultText,
 		Action: func(_ *cli.Context, share float64) error {
 			if share == 0 || (&loop.Gating{FalseRejections: share}).Validate(nil) != nil {
-				return usage.Errorf("--false-rejections is a share from 0.000001 to 0.5, such as 0.001 for 0.1%%, not %v", share)
+				return usage.Errorf(
+					"--false-rejections is a share from 0.000001 to 0.5, such as 0.001 for 0.1%%, not %v", share)
 			}
 			return nil
-		}}
+		},
+	}
 }
 
 // GateCommandFlag returns the flag --gate-cmd.
@@ -36,7 +41,8 @@ func GateCommandFlag() cli.Flag {
 func SetupFields(setups []api.GateSetup) (fields []string) {
 	name := "parameters"
 	for _, s := range setups {
-		fields, name = append(fields, name, s.String()), ""
+		fields = append(fields, name, s.String())
+		name = ""
 	}
 	return fields
 }
@@ -46,7 +52,8 @@ func SetupFields(setups []api.GateSetup) (fields []string) {
 func CalibrationFields(statuses []api.GateStatus) (fields []string) {
 	name := "calibration"
 	add := func(format string, args ...any) {
-		fields, name = append(fields, name, fmt.Sprintf(format, args...)), ""
+		fields = append(fields, name, fmt.Sprintf(format, args...))
+		name = ""
 	}
 	for _, s := range statuses {
 		switch {
@@ -61,7 +68,8 @@ func CalibrationFields(statuses []api.GateStatus) (fields []string) {
 			add("%s: %s of %s strata lack thresholds; their samples are accepted and marked for review", s.Gate,
 				humanize.Thousands(s.Strata-s.Calibrated), humanize.Thousands(s.Strata))
 			for _, u := range s.Uncalibrated {
-				add("  %s has %s of the %s references needed for %s", StratumName(u.Stratum), humanize.Thousands(u.References), humanize.Thousands(u.Needed), humanize.List(u.Checks))
+				add("  %s has %s of the %s references needed for %s", StratumName(u.Stratum),
+					humanize.Thousands(u.References), humanize.Thousands(u.Needed), humanize.List(u.Checks))
 			}
 			if omitted := s.Strata - s.Calibrated - int64(len(s.Uncalibrated)); omitted > 0 {
 				add("  and %s more", humanize.Thousands(omitted))
@@ -69,6 +77,7 @@ func CalibrationFields(statuses []api.GateStatus) (fields []string) {
 			add("  To calibrate them, add references, review samples, raise false_rejections, or use fewer factors in by.")
 		}
 	}
+
 	return fields
 }
 

@@ -22,7 +22,8 @@ type OperationProgress struct {
 // OperationClient returns a retrying client that shows the progress of its operations. The caller must close the
 // progress display.
 func OperationClient(c *cli.Context) (*api.Client, *OperationProgress) {
-	client, o := RetryingClient(c), &OperationProgress{c: c, lastPrinted: time.Now()}
+	client := RetryingClient(c)
+	o := &OperationProgress{c: c, lastPrinted: time.Now()}
 	client.Working = o.update
 	return client, o
 }
@@ -31,8 +32,10 @@ func OperationClient(c *cli.Context) (*api.Client, *OperationProgress) {
 func (o *OperationProgress) update(op api.Operation) {
 	if o.last.ID != "" && !op.Began.Equal(o.last.Began) {
 		o.Stop()
-		fmt.Fprintln(o.c.App.ErrWriter, "The server restarted or the leader changed: the operation starts again, and nothing is lost.")
+		fmt.Fprintln(o.c.App.ErrWriter,
+			"The server restarted or the leader changed: the operation starts again, and nothing is lost.")
 	}
+
 	o.last = op
 	switch {
 	case op.Of > 0:
@@ -59,7 +62,9 @@ func (o *OperationProgress) Stop() {
 func (o *OperationProgress) Close() {
 	o.Stop()
 	if o.c.Context.Err() != nil {
-		fmt.Fprintln(o.c.App.ErrWriter, "Interrupted. The operation continues on the server: hone operation list shows its progress, and the same command reattaches to it.")
-		fmt.Fprintln(o.c.App.ErrWriter, "If the leader fails first, the operation stops: repeat the command unless it is listed as done.")
+		fmt.Fprintln(o.c.App.ErrWriter,
+			"Interrupted. The operation continues on the server: hone operation list shows its progress, and the same command reattaches to it.")
+		fmt.Fprintln(o.c.App.ErrWriter,
+			"If the leader fails first, the operation stops: repeat the command unless it is listed as done.")
 	}
 }

@@ -25,7 +25,12 @@ const (
 
 // OutputFlag returns the flag --output.
 func OutputFlag() cli.Flag {
-	return &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "the output `FORMAT`: table, json or yaml", Value: OutputTable}
+	return &cli.StringFlag{
+		Name:    "output",
+		Aliases: []string{"o"},
+		Usage:   "the output `FORMAT`: table, json or yaml",
+		Value:   OutputTable,
+	}
 }
 
 // Show prints value as JSON or YAML if --output requests that, and calls plain otherwise.
@@ -60,8 +65,8 @@ func writeJSON(w io.Writer, value any) error {
 	return encoder.Encode(value)
 }
 
-// WriteTable prints a table without borders, which suits both readers and tools such as cut and awk. Numeric columns are
-// right-aligned.
+// WriteTable prints a table without borders, which suits both readers and tools such as cut and awk. Numeric columns
+// are right-aligned.
 //
 // The columns named in optional are left out if all their cells are empty. This modifies header and rows.
 func WriteTable(w io.Writer, header []string, rows [][]string, optional ...string) {
@@ -75,19 +80,27 @@ func WriteTable(w io.Writer, header []string, rows [][]string, optional ...strin
 			rows[i] = slices.Delete(rows[i], column, column+1)
 		}
 	}
+
 	t := table.NewWriter()
 	style := table.StyleDefault
 	style.Options = table.OptionsNoBordersAndSeparators
 	style.Format = table.FormatOptions{}
-	style.Box.PaddingLeft, style.Box.PaddingRight = "", "  "
+	style.Box.PaddingLeft = ""
+	style.Box.PaddingRight = "  "
 	t.SetStyle(style)
 	t.SuppressTrailingSpaces()
+
 	var columns []table.ColumnConfig
 	for i := range header {
 		if isNumericColumn(rows, i) {
-			columns = append(columns, table.ColumnConfig{Number: i + 1, Align: text.AlignRight, AlignHeader: text.AlignRight})
+			columns = append(columns, table.ColumnConfig{
+				Number:      i + 1,
+				Align:       text.AlignRight,
+				AlignHeader: text.AlignRight,
+			})
 		}
 	}
+
 	t.SetColumnConfigs(columns)
 	t.AppendHeader(cells(header))
 	t.AppendRows(lists.Map(rows, cells))
@@ -131,6 +144,7 @@ func WriteFields(w io.Writer, pairs ...string) {
 			width = max(width, len(pairs[i]))
 		}
 	}
+
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i+1] != "" {
 			fmt.Fprintf(w, "%-*s  %s\n", width, pairs[i], humanize.Printable(pairs[i+1]))

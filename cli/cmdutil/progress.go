@@ -31,10 +31,17 @@ type ProgressBar struct {
 
 // NewProgressBar starts a bar for total items. label names them, as in "samples made".
 func NewProgressBar(stderr io.Writer, label string, total int64) *ProgressBar {
-	p := &ProgressBar{out: stderr, file: stderr, label: label, total: total, lastPrinted: time.Now()}
+	p := &ProgressBar{
+		out:         stderr,
+		file:        stderr,
+		label:       label,
+		total:       total,
+		lastPrinted: time.Now(),
+	}
 	if !IsTerminal(stderr) {
 		return p
 	}
+
 	p.bars = mpb.New(mpb.WithOutput(stderr), mpb.WithWidth(48), mpb.WithAutoRefresh())
 	p.out = p.bars
 	p.bar = p.bars.AddBar(total,
@@ -51,6 +58,7 @@ func NewProgressBar(stderr io.Writer, label string, total int64) *ProgressBar {
 func (p *ProgressBar) Set(n int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	p.current = n
 	if p.bar != nil {
 		p.bar.SetCurrent(n)
@@ -76,7 +84,9 @@ func (p *ProgressBar) Close() {
 	}
 	p.bar.Abort(false)
 	p.bars.Wait()
-	p.bars, p.bar, p.out = nil, nil, p.file
+	p.bars = nil
+	p.bar = nil
+	p.out = p.file
 }
 
 // LazyProgressBar creates its bar on the first update, so that a task that finishes at once shows none.
@@ -124,11 +134,14 @@ func WithElapsed(c *cli.Context, label string, do func(ctx context.Context) erro
 	if !IsTerminal(c.App.ErrWriter) {
 		return do(c.Context)
 	}
+
 	done := make(chan error, 1)
 	go func() { done <- do(c.Context) }()
-	start, printed := time.Now(), false
+	start := time.Now()
+	printed := false
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+
 	for {
 		select {
 		case err := <-done:

@@ -45,10 +45,12 @@ func ProvenanceCounts(madeBy []api.MadeCount, aspect func(api.MadeBy) string) st
 	counts := make(map[string]int64)
 	for _, m := range madeBy {
 		value := aspect(m.MadeBy)
-		if counts[value] += m.Samples; !slices.Contains(values, value) {
+		counts[value] += m.Samples
+		if !slices.Contains(values, value) {
 			values = append(values, value)
 		}
 	}
+
 	for i, value := range values {
 		if len(values) > 1 {
 			values[i] = fmt.Sprintf("%s (%s)", cmp.Or(value, "none"), CountNoun(counts[value], "sample"))
@@ -62,9 +64,11 @@ func WarnOfVersions(w io.Writer, madeBy []api.MadeCount) {
 	firstVersions := make(map[string]string)
 	for _, m := range madeBy {
 		name, version, hasVersion := strings.Cut(m.Generator, "@")
-		if firstVersion, seen := firstVersions[name]; seen && hasVersion && firstVersion != version {
-			Paragraph(w, "", fmt.Sprintf("Warning: several versions of generator %s produced these samples: %s. In a campaign, generator: %[1]s@VERSION pins one.",
-				name, ProvenanceCounts(madeBy, func(by api.MadeBy) string { return by.Generator })))
+		firstVersion, seen := firstVersions[name]
+		if seen && hasVersion && firstVersion != version {
+			Paragraph(w, "",
+				fmt.Sprintf("Warning: several versions of generator %s produced these samples: %s. In a campaign, generator: %[1]s@VERSION pins one.",
+					name, ProvenanceCounts(madeBy, func(by api.MadeBy) string { return by.Generator })))
 			return
 		} else if hasVersion {
 			firstVersions[name] = version
@@ -79,7 +83,8 @@ func WarnOfLeakage(w io.Writer, d *api.Dataset, shared []api.Source) {
 		otherSplit = "evaluation"
 	}
 	for _, s := range shared {
-		fmt.Fprintf(w, "Warning: %s of its %s samples have the same content as %s samples of %s; a model that is trained on one and evaluated on the other will look too good.\n",
+		fmt.Fprintf(w,
+			"Warning: %s of its %s samples have the same content as %s samples of %s; a model that is trained on one and evaluated on the other will look too good.\n",
 			humanize.Thousands(s.Samples), humanize.Thousands(d.Samples), otherSplit, humanize.Printable(s.Dataset))
 	}
 }

@@ -52,11 +52,17 @@ Example:
 					if err != nil {
 						return err
 					}
+
 					p, err := cmdutil.ProvenanceOf(c, &d, false)
 					if err != nil {
 						cmdutil.Notef(c, "The provenance of its samples is currently unavailable: %v", err)
 					}
-					return cmdutil.Show(c, cmdutil.ShownDataset{Dataset: d, Made: p.Made, GateSetups: p.GateSetups}, func(w io.Writer) {
+
+					return cmdutil.Show(c, cmdutil.ShownDataset{
+						Dataset:    d,
+						Made:       p.Made,
+						GateSetups: p.GateSetups,
+					}, func(w io.Writer) {
 						cmdutil.WriteFields(w, slices.Concat([]string{
 							"dataset", d.Name,
 							"version", cmdutil.Digits(d.Version),
@@ -64,8 +70,12 @@ Example:
 							"split", d.Split,
 							"campaign", d.Campaign,
 							"made of", formatSources(&d),
-							"generator", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string { return by.Generator }),
-							"settings", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string { return by.Settings }),
+							"generator", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string {
+								return by.Generator
+							}),
+							"settings", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string {
+								return by.Settings
+							}),
 							"gates", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string { return by.Gates }),
 						}, cmdutil.SetupFields(p.GateSetups), []string{
 							"owner", d.Owner,
@@ -105,9 +115,10 @@ func namedDataset(c *cli.Context) (api.Dataset, error) {
 }
 
 func writeDatasets(w io.Writer, list []api.Dataset) {
-	cmdutil.WriteList(w, []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"}, list, func(d api.Dataset) []string {
-		return cmdutil.Row(d.Name, d.Version, d.Samples, d.Split, d.Campaign, d.Manifest.String())
-	})
+	cmdutil.WriteList(w, []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"},
+		list, func(d api.Dataset) []string {
+			return cmdutil.Row(d.Name, d.Version, d.Samples, d.Split, d.Campaign, d.Manifest.String())
+		})
 }
 
 // mixtureSources returns the sources of a mixed version, or nil for other versions.

@@ -41,7 +41,9 @@ func twoVersions(c *cli.Context) (name string, version int, second string, err e
 	if err != nil {
 		return "", 0, "", err
 	}
-	if name, version, err = usage.ParseVersioned(args[0]); err != nil {
+
+	name, version, err = usage.ParseVersioned(args[0])
+	if err != nil {
 		return "", 0, "", err
 	}
 	if _, _, err := usage.ParseVersioned(args[1]); err != nil {
@@ -55,24 +57,38 @@ func twoVersions(c *cli.Context) (name string, version int, second string, err e
 }
 
 func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
-	fmt.Fprintf(w, "%s has %s samples, %s has %s\n", d.A, humanize.Thousands(d.Samples[0]), d.B, humanize.Thousands(d.Samples[1]))
+	fmt.Fprintf(w, "%s has %s samples, %s has %s\n",
+		d.A, humanize.Thousands(d.Samples[0]), d.B, humanize.Thousands(d.Samples[1]))
 	if training := loop.Train.String(); d.Shared > 0 && (d.Splits[0] == training) != (d.Splits[1] == training) {
-		fmt.Fprintf(w, "Warning: %s samples of %s have the same content as samples of %s, although one is for training and the other for evaluation.\n", humanize.Thousands(d.Shared), d.B, d.A)
+		fmt.Fprintf(w,
+			"Warning: %s samples of %s have the same content as samples of %s, although one is for training and the other for evaluation.\n",
+			humanize.Thousands(d.Shared), d.B, d.A)
 	} else if d.Shared > 0 {
-		fmt.Fprintf(w, "%s samples of %s have the same content as samples of %s.\n", humanize.Thousands(d.Shared), d.B, d.A)
+		fmt.Fprintf(w, "%s samples of %s have the same content as samples of %s.\n",
+			humanize.Thousands(d.Shared), d.B, d.A)
 	}
-	// Show the generators by version. d.Versions does not count imported samples, which have no generator ("none"), so if
-	// there are any, show the shares by generator as well.
+
+	// Show the generators by version. d.Versions does not count imported samples, which have no generator ("none"), so
+	// if there are any, show the shares by generator as well.
 	generators := d.Generators
-	if len(d.Versions) > 0 && !slices.ContainsFunc(generators, func(x api.ShareDiff) bool { return strings.HasPrefix(x.Name, "none") }) {
+	if len(d.Versions) > 0 &&
+		!slices.ContainsFunc(generators, func(x api.ShareDiff) bool { return strings.HasPrefix(x.Name, "none") }) {
 		generators = d.Versions
 	} else {
 		generators = slices.Concat(generators, d.Versions)
 	}
+
 	for _, section := range []struct {
 		name   string
 		shares []api.ShareDiff
-	}{{"factor", d.Factors}, {"slice", d.Slices}, {"generator", generators}, {"settings", d.Settings}, {"gates", d.Gates}, {"policy", d.Policies}} {
+	}{
+		{"factor", d.Factors},
+		{"slice", d.Slices},
+		{"generator", generators},
+		{"settings", d.Settings},
+		{"gates", d.Gates},
+		{"policy", d.Policies},
+	} {
 		var rows [][]string
 		unchanged := 0
 		for _, x := range section.shares {
@@ -82,6 +98,7 @@ func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 				unchanged++
 			}
 		}
+
 		if len(rows) > 0 {
 			fmt.Fprintln(w)
 			cmdutil.WriteTable(w, []string{section.name, d.A, d.B, "difference"}, rows)

@@ -19,7 +19,8 @@ func datasetImpactCommand() *cli.Command {
 		ArgsUsage: "A[@VERSION] B[@VERSION]",
 		Flags: []cli.Flag{
 			flags.String("model", "include only versions of this model `LINE`"),
-			flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]", "a held-out set, if there is one"),
+			flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]",
+				"a held-out set, if there is one"),
 			flags.Bool("all", "also show slices with no significant difference"),
 		},
 		Description: `Uses the sealed models that are recorded as trained on either version. hone.Run in Python records
@@ -32,8 +33,11 @@ Example:
 			if err != nil {
 				return err
 			}
-			d, err := cmdutil.RetryingClient(c).DatasetImpactOn(c.Context, name, version, second, c.String("model"), c.String("eval-set"))
-			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.DatasetImpact) { writeImpact(w, d, c.Bool("all")) })
+			d, err := cmdutil.RetryingClient(c).
+				DatasetImpactOn(c.Context, name, version, second, c.String("model"), c.String("eval-set"))
+			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.DatasetImpact) {
+				writeImpact(w, d, c.Bool("all"))
+			})
 		},
 	}
 }
@@ -46,10 +50,14 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 	if !d.Paired {
 		set += ", but different examples of it: not paired"
 	}
-	cmdutil.WriteFields(w, d.A, "trained "+humanize.List(d.Models[0]), d.B, "trained "+humanize.List(d.Models[1]), "evaluation set", set)
+
+	cmdutil.WriteFields(w, d.A, "trained "+humanize.List(d.Models[0]), d.B,
+		"trained "+humanize.List(d.Models[1]), "evaluation set", set)
 	cmdutil.WriteOptional(w, "\n%s\n", d.Verdict)
 	fmt.Fprintln(w)
-	insignificant, omitted := 0, 0
+
+	insignificant := 0
+	omitted := 0
 	var rows [][]string
 	for _, x := range append([]api.ImpactSlice{d.Everything}, d.Slices...) {
 		// The first row, for all examples, is always shown. Without --all, only the first slices that differ follow it.
@@ -62,12 +70,21 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 			omitted++
 			continue
 		}
+
 		gain := cmdutil.Points(-x.Difference.Expected)
 		if len(d.Models[0])+len(d.Models[1]) > 2 { // only then does the interval cover the variation between runs
 			gain = cmdutil.Gain(x.Difference)
 		}
-		rows = append(rows, []string{x.Name, humanize.Thousands(x.Examples), humanize.Percent(1 - x.A), humanize.Percent(1 - x.B), gain})
+
+		rows = append(rows, []string{
+			x.Name,
+			humanize.Thousands(x.Examples),
+			humanize.Percent(1 - x.A),
+			humanize.Percent(1 - x.B),
+			gain,
+		})
 	}
+
 	cmdutil.WriteTable(w, []string{"slice", "examples", d.A + " accuracy", d.B + " accuracy", "gain"}, rows)
 	if omitted > 0 {
 		fmt.Fprintf(w, "\n%d more slices differ", omitted)
@@ -78,6 +95,7 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 	if omitted+insignificant > 0 {
 		fmt.Fprint(w, " (--all shows them)\n")
 	}
+
 	for _, note := range d.Notes {
 		cmdutil.NewParagraph(w, note)
 	}

@@ -19,12 +19,16 @@ import (
 
 func exportFlags() []cli.Flag {
 	return []cli.Flag{
-		flags.String("to", "write to `DIR` (new, or holding an earlier attempt of the same export) or to s3://BUCKET/PREFIX"),
+		flags.String("to",
+			"write to `DIR` (new, or holding an earlier attempt of the same export) or to s3://BUCKET/PREFIX"),
 		flags.StringWithDefault("format", "webdataset", "the `LAYOUT`: webdataset, parquet, jsonl, coco or yolo"),
-		flags.StringWithDefault("order", export.OrderShuffled, "the sample `ORDER`: shuffled, or made (by round and component)"),
+		flags.StringWithDefault("order", export.OrderShuffled,
+			"the sample `ORDER`: shuffled, or made (by round and component)"),
 		&cli.Int64Flag{Name: "order-seed", Usage: "shuffle with the seed `N`"},
-		flags.String("shard-by", "write separate shards for each level of `FACTOR`, named NAME-LEVEL-000000 (webdataset, parquet and jsonl)"),
-		flags.OptionalInt("shard-samples", "at most `N` samples per shard", "enough shards for 8 readers, up to 10,000 samples each"),
+		flags.String("shard-by",
+			"write separate shards for each level of `FACTOR`, named NAME-LEVEL-000000 (webdataset, parquet and jsonl)"),
+		flags.OptionalInt("shard-samples", "at most `N` samples per shard",
+			"enough shards for 8 readers, up to 10,000 samples each"),
 		flags.Int("shard-size", 256, "limit each shard to about `MIB` of samples"),
 	}
 }
@@ -65,6 +69,7 @@ Examples:
 			if err != nil {
 				return err
 			}
+
 			d, err := namedDataset(c)
 			if err != nil {
 				return err
@@ -79,11 +84,19 @@ Examples:
 }
 
 func readExportOptions(c *cli.Context) (export.Options, error) {
-	o := export.Options{Dir: c.String("to"), Format: c.String("format"), ShardSamples: c.Int("shard-samples"), ShardBytes: int64(c.Int("shard-size")) << 20,
-		Order: c.String("order"), OrderSeed: c.Int64("order-seed"), ShardBy: c.String("shard-by")}
+	o := export.Options{
+		Dir:          c.String("to"),
+		Format:       c.String("format"),
+		ShardSamples: c.Int("shard-samples"),
+		ShardBytes:   int64(c.Int("shard-size")) << 20,
+		Order:        c.String("order"),
+		OrderSeed:    c.Int64("order-seed"),
+		ShardBy:      c.String("shard-by"),
+	}
 	if err := cmdutil.RequireFlags(c, "to"); err != nil {
 		return o, err
 	}
+
 	if c.IsSet("shard-samples") && o.ShardSamples == 0 {
 		return o, usage.Errorf("--shard-samples must be at least 1")
 	}
@@ -94,13 +107,16 @@ func readExportOptions(c *cli.Context) (export.Options, error) {
 }
 
 // exportDataset starts or resumes an export and shows its progress.
-func exportDataset(ctx context.Context, client *api.Client, d api.Dataset, o export.Options, stderr io.Writer) (*export.Description, error) {
+func exportDataset(
+	ctx context.Context, client *api.Client, d api.Dataset, o export.Options, stderr io.Writer,
+) (*export.Description, error) {
 	if strings.HasPrefix(o.Dir, "s3://") {
 		scratch, err := os.MkdirTemp("", "hone-bucket-")
 		if err != nil {
 			return nil, err
 		}
 		defer os.RemoveAll(scratch)
+
 		o.Dir = strings.TrimRight(o.Dir, "/")
 		files, err := lake.OpenFiles(scratch, o.Dir[:strings.LastIndexByte(o.Dir, '/')])
 		if err != nil {
@@ -109,17 +125,21 @@ func exportDataset(ctx context.Context, client *api.Client, d api.Dataset, o exp
 		defer files.Close()
 		o.Remote = files
 	}
+
 	e, err := export.Open(ctx, client, d, o)
 	if err != nil {
 		return nil, err
 	}
 	defer e.Close()
+
 	bar := cmdutil.NewProgressBar(stderr, "samples exported", d.Samples-int64(len(d.Erased.Rows())))
 	defer bar.Close()
 	return e.Run(ctx, export.Progress{Exported: bar.Set, Note: bar.Note})
 }
 
 func writeExported(w io.Writer, e *export.Description) {
-	cmdutil.WriteFields(w, "dataset", e.Dataset, "directory", e.Dir, "described in", e.MetadataDir, "format", e.Format, "samples", humanize.Thousands(e.Samples),
-		"shards", cmdutil.Digits(len(e.Shards)), "sharded by", e.ShardBy, "size", humanize.Size(e.Bytes), "manifest", e.Manifest.String(), "advisory", e.Advisory)
+	cmdutil.WriteFields(w, "dataset", e.Dataset, "directory", e.Dir, "described in",
+		e.MetadataDir, "format", e.Format, "samples", humanize.Thousands(e.Samples),
+		"shards", cmdutil.Digits(len(e.Shards)), "sharded by", e.ShardBy, "size",
+		humanize.Size(e.Bytes), "manifest", e.Manifest.String(), "advisory", e.Advisory)
 }

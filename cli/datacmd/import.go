@@ -60,29 +60,44 @@ Examples:
 		Flags: append([]cli.Flag{
 			flags.OptionalString("space", "the space's `NAME`; its latest version is used", "the only space"),
 			flags.String("name", "the dataset's `NAME`"),
-			flags.StringWithDefault("split", loop.Evaluation.String(), "the `SPLIT`: evaluation (to post outcomes for) or train"),
+			flags.StringWithDefault("split", loop.Evaluation.String(),
+				"the `SPLIT`: evaluation (to post outcomes for) or train"),
 			flags.StringWithDefault("origin", string(loop.Real), "`ORIGIN`: real or synthetic"),
-			flags.Bool("protected", "store only the files, for the gate privacy: no names, no factors and no rows in SQL"),
+			flags.Bool("protected",
+				"store only the files, for the gate privacy: no names, no factors and no rows in SQL"),
 			flags.Strings("ignore", "skip these `COLUMNS`, comma-separated"),
 			flags.String("root", "resolve the table's paths relative to `DIR` (default: the table's folder)"),
 			flags.String("path", "the `COLUMN` that names a file (default: path, file, file_name or image)"),
 			flags.String("id", "the `COLUMN` that names each example"),
-			flags.Strings("as", "rename a member, as in `png=image.png`, to match the samples that it will be mixed with"),
-			&cli.StringSliceFlag{Name: "members", Usage: "treat only these `WORDS` as member names in a folder: with seg, x.seg.png is the member seg.png of x; '' for none", DefaultText: "inferred from the folder"},
+			flags.Strings("as",
+				"rename a member, as in `png=image.png`, to match the samples that it will be mixed with"),
+			&cli.StringSliceFlag{
+				Name:        "members",
+				Usage:       "treat only these `WORDS` as member names in a folder: with seg, x.seg.png is the member seg.png of x; '' for none",
+				DefaultText: "inferred from the folder",
+			},
 		}, tableinput.ReadFlags()...),
 		Action: cmdutil.OneArg("PATH", func(c *cli.Context, path string) error {
 			if err := cmdutil.RequireSpace(c, "name"); err != nil {
 				return err
 			}
-			request := api.Import{Space: c.String("space"), Split: c.String("split"), Origin: c.String("origin"), Protected: c.Bool("protected")}
+
+			request := api.Import{
+				Space:     c.String("space"),
+				Split:     c.String("split"),
+				Origin:    c.String("origin"),
+				Protected: c.Bool("protected"),
+			}
 			if err := checkSplit(request.Split, request.Origin); err != nil {
 				return err
 			}
+
 			client, progress := cmdutil.OperationClient(c)
 			job, err := importing.Begin(c.Context, client, c.String("name"), request)
 			if err != nil {
 				return err
 			}
+
 			renames := map[string]string{}
 			for _, text := range c.StringSlice("as") {
 				name, newName, ok := strings.Cut(text, "=")
@@ -91,24 +106,36 @@ Examples:
 				}
 				renames[name] = newName
 			}
-			source, err := importing.Open(c.Context, path, job.Space, importing.Options{Root: c.String("root"), Path: c.String("path"), ID: c.String("id"),
-				Ignore: tableinput.Ignored(c), Members: memberWords(c), Rename: renames, Read: ExampleTable(c, job.Space)})
+
+			source, err := importing.Open(c.Context, path, job.Space, importing.Options{
+				Root:    c.String("root"),
+				Path:    c.String("path"),
+				ID:      c.String("id"),
+				Ignore:  tableinput.Ignored(c),
+				Members: memberWords(c),
+				Rename:  renames,
+				Read:    ExampleTable(c, job.Space),
+			})
 			if optionErr, ok := errors.AsType[*importing.OptionError](err); ok {
 				return usage.Errorf("%v", optionErr)
 			}
+
 			if err != nil {
 				return err
 			}
 			defer source.Close()
+
 			cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
 			out, err := runImport(c, job, source, progress)
 			if err != nil {
 				return err
 			}
+
 			p, err := cmdutil.ProvenanceOf(c, &out.Dataset, true)
 			if err != nil {
 				cmdutil.Notef(c, "It was not compared with the other split (hone dataset verify does): %v", err)
 			}
+
 			out.Shared = p.Shared
 			return cmdutil.Show(c, out, func(w io.Writer) {
 				writeImported(w, out)
@@ -119,7 +146,9 @@ Examples:
 }
 
 // runImport runs an import and shows its progress.
-func runImport(c *cli.Context, job *importing.Import, source *importing.Source, progress *cmdutil.OperationProgress) (*importing.Result, error) {
+func runImport(
+	c *cli.Context, job *importing.Import, source *importing.Source, progress *cmdutil.OperationProgress,
+) (*importing.Result, error) {
 	var bar *cmdutil.ProgressBar
 	stop := func() {
 		if bar != nil {
@@ -127,6 +156,7 @@ func runImport(c *cli.Context, job *importing.Import, source *importing.Source, 
 			bar = nil
 		}
 	}
+
 	// packing is true while the server works on the samples, which it continues after an interrupt. Before that, an
 	// interrupt abandons the import.
 	packing := false
@@ -134,7 +164,8 @@ func runImport(c *cli.Context, job *importing.Import, source *importing.Source, 
 		Read: func(samples, total int64) {
 			if bar == nil {
 				progress.Stop()
-				bar, packing = cmdutil.NewProgressBar(c.App.ErrWriter, "samples read", total), false
+				bar = cmdutil.NewProgressBar(c.App.ErrWriter, "samples read", total)
+				packing = false
 			}
 			bar.Set(samples)
 		},
@@ -144,34 +175,50 @@ func runImport(c *cli.Context, job *importing.Import, source *importing.Source, 
 			cmdutil.Notef(c, "Hashing and packing %s samples.", humanize.Thousands(samples))
 		},
 		Retrying: func(cause error) {
-			cmdutil.Notef(c, "The server is missing some samples, possibly after a leader change (%v): sending them again.", cause)
+			cmdutil.Notef(c,
+				"The server is missing some samples, possibly after a leader change (%v): sending them again.", cause)
 		},
 	})
+
 	stop()
 	if packing {
 		progress.Close()
 	} else if c.Context.Err() != nil {
-		cmdutil.Notef(c, "Interrupted; nothing was imported. The same command sends only what the server does not have yet.")
+		cmdutil.Notef(c,
+			"Interrupted; nothing was imported. The same command sends only what the server does not have yet.")
 	}
 	return out, err
 }
 
 // ExampleTable reads a table of labelled examples, or standard input for "-".
-func ExampleTable(c *cli.Context, space *loop.Space) func(ctx context.Context, name, dir string) (*importing.ExampleTable, error) {
+func ExampleTable(
+	c *cli.Context, space *loop.Space,
+) func(ctx context.Context, name, dir string) (*importing.ExampleTable, error) {
 	return func(ctx context.Context, name, dir string) (_ *importing.ExampleTable, err error) {
 		r, closeBar := tableinput.ReadOptions(c)
 		defer closeBar()
-		r.Name, r.Ignore, r.RawRows = "stdin", tableinput.Ignored(c), len(r.Rename) == 0
+
+		r.Name = "stdin"
+		r.Ignore = tableinput.Ignored(c)
+		r.RawRows = len(r.Rename) == 0
 		f, err := tableinput.OpenRows(ctx, name, c.App.Reader, dir, space, r)
 		if err != nil {
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, f.Close()) }()
+
 		members, err := tablefile.ExampleFields(f, space)
 		if err != nil {
 			return nil, err
 		}
-		table := &importing.ExampleTable{Rows: filepath.Join(dir, "rows.ndjson"), RawColumn: tablefile.RawRowColumn, Position: f.Position, Notes: f.NotesOf(members)}
+
+		table := &importing.ExampleTable{
+			Rows:      filepath.Join(dir, "rows.ndjson"),
+			RawColumn: tablefile.RawRowColumn,
+			Position:  f.Position,
+			Notes:     f.NotesOf(members),
+		}
+
 		// List the columns by their factors' names, unless the rows are passed on as they were written (RawRowColumn).
 		for _, column := range f.Columns {
 			factor := spec.FactorOf(space, column.Name)
@@ -182,6 +229,7 @@ func ExampleTable(c *cli.Context, space *loop.Space) func(ctx context.Context, n
 				table.Columns = append(table.Columns, column.Name)
 			}
 		}
+
 		_, err = f.Write(ctx, table.Rows, members)
 		return table, err
 	}
@@ -214,8 +262,11 @@ func writeImported(w io.Writer, result *importing.Result) {
 	if !result.Created {
 		status = "unchanged: it already has this content"
 	}
+
 	fmt.Fprintf(w, "dataset %s@%d %s\n", result.Name, result.Version, status)
-	cmdutil.WriteFields(w, "samples", humanize.Thousands(result.Samples)+", "+humanize.Size(result.Bytes), "split", result.Split, "origin", formatOrigin(&result.Dataset), "manifest", result.Manifest.String())
+	cmdutil.WriteFields(w, "samples", humanize.Thousands(result.Samples)+", "+humanize.Size(result.Bytes),
+		"split", result.Split, "origin", formatOrigin(&result.Dataset), "manifest", result.Manifest.String())
+
 	if result.LeftOut > 0 {
 		more := ""
 		if n := result.LeftOut - len(result.LeftFiles); n > 0 {
@@ -223,6 +274,7 @@ func writeImported(w io.Writer, result *importing.Result) {
 		}
 		cmdutil.WriteFields(w, "left out", "not part of any example: "+humanize.List(result.LeftFiles)+more)
 	}
+
 	if result.Protected {
 		fmt.Fprintln(w, "Only the files were stored: no example names, no factors and no rows in SQL.")
 		return
@@ -240,6 +292,8 @@ func UnlistedText(unlisted map[string]int64) string {
 	values := slices.SortedFunc(maps.Keys(unlisted), func(a, b string) int {
 		return cmp.Or(cmp.Compare(unlisted[b], unlisted[a]), strings.Compare(a, b))
 	})
-	counted := lists.Map(values, func(v string) string { return fmt.Sprintf("%q %s×", v, humanize.Thousands(unlisted[v])) })
+	counted := lists.Map(values, func(v string) string {
+		return fmt.Sprintf("%q %s×", v, humanize.Thousands(unlisted[v]))
+	})
 	return humanize.List(humanize.Abbreviate(counted, maxUnlistedShown))
 }

@@ -86,14 +86,24 @@ Examples:
    hone make --space shapes --scenarios wanted.csv --generator shapes --gates blank,format --to ./wanted --format parquet`,
 		Flags: append([]cli.Flag{
 			flags.OptionalString("space", "the space's `NAME`; its latest version is used", "the only space"),
-			flags.String("where", "draw from this `SLICE`, such as 'light=low & glove=yes', with any number of conditions (default: the whole space)"),
-			&cli.Int64Flag{Name: "samples", Aliases: []string{"n"}, Usage: "generate `N` samples", DefaultText: "the counts in --scenarios"},
+			flags.String("where",
+				"draw from this `SLICE`, such as 'light=low & glove=yes', with any number of conditions (default: the whole space)"),
+			&cli.Int64Flag{
+				Name:        "samples",
+				Aliases:     []string{"n"},
+				Usage:       "generate `N` samples",
+				DefaultText: "the counts in --scenarios",
+			},
 			flags.String("scenarios", "generate the scenarios listed in `FILE`, or - for stdin"),
 			flags.String("like", "tilt towards the real images in `FOLDER`, or in a dataset"),
 			flags.String("encoder", "with --like, also compare the embeddings of a pretrained "+
 				"`MODEL`: a Hugging Face name, such as timm/resnet18.a1_in1k, or a folder; needs Python and PyTorch"),
 			flags.String("tilt-by", "tilt towards high values of `GATE.SCORE`, or low values of -GATE.SCORE"),
-			&cli.Uint64Flag{Name: "search", Usage: "first find the tilt with `N` more samples, which the dataset omits", DefaultText: "no search"},
+			&cli.Uint64Flag{
+				Name:        "search",
+				Usage:       "first find the tilt with `N` more samples, which the dataset omits",
+				DefaultText: "no search",
+			},
 			flags.String("generator", "the generator's `NAME`"),
 			flags.Strings("set", "a setting of the generator as `NAME=VALUE`, such as fidelity=final; repeatable"),
 			flags.String("gates", "the `GATES` that every sample must pass, "+cmdutil.GatesUsage),
@@ -102,11 +112,16 @@ Examples:
 			&cli.Uint64Flag{Name: "seed", Usage: "use `N` as the random seed", DefaultText: "derived from the name"},
 			flags.OptionalString("name", "`NAME` of the campaign and its dataset", "derived from the request"),
 			flags.OptionalInt("unit-size", "generate `N` samples per unit of work", "50"),
-			flags.OptionalFloat("price-per-hour", "the price `X` of one slot per hour, for the cost estimate", "unknown"),
+			flags.OptionalFloat("price-per-hour",
+				"the price `X` of one slot per hour, for the cost estimate", "unknown"),
 			flags.OptionalString("priority", "the scheduling priority: `low`, normal or high", "normal"),
 			flags.String("deadline", "`WHEN` the campaign must finish: "+campaigncmd.DeadlineUsage),
 			campaigncmd.ForceFlag(),
-			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "skip the confirmation prompt, which is shown only on a terminal"},
+			&cli.BoolFlag{
+				Name:    "yes",
+				Aliases: []string{"y"},
+				Usage:   "skip the confirmation prompt, which is shown only on a terminal",
+			},
 		}, append(exportFlags(), tableinput.ReadFlags()...)...),
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			m := &makeRun{stderr: c.App.ErrWriter, start: time.Now(), inProject: usesProject(c)}
@@ -146,7 +161,8 @@ func (m *makeRun) execute(c *cli.Context) error {
 	var options export.Options
 	if c.IsSet("to") {
 		var err error
-		if options, err = readExportOptions(c); err != nil {
+		options, err = readExportOptions(c)
+		if err != nil {
 			return err
 		}
 	}
@@ -176,7 +192,9 @@ func (m *makeRun) execute(c *cli.Context) error {
 // prepare prints the request and its estimate, and asks for confirmation. An existing campaign resumes without a
 // prompt.
 func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
-	name, remaining := m.request.Campaign.Name, m.request.Campaign.Samples
+	name := m.request.Campaign.Name
+	remaining := m.request.Campaign.Samples
+
 	existing, err := m.client.Campaign(c.Context, name)
 	switch {
 	case err == nil && !m.request.Is(existing.Document):
@@ -184,17 +202,21 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 	case err != nil && !errors.Is(err, loop.ErrNotFound):
 		return false, err
 	}
+
 	resuming := err == nil
 	m.exists = resuming
 	if resuming && existing.State == api.CampaignClosed {
 		return false, closedError(&existing)
 	}
+
 	m.notef("%s.", m.request.Describe())
 	if resuming {
-		m.notef("Campaign %s already exists, with %s samples committed; continuing.", name, humanize.Thousands(existing.Committed))
+		m.notef("Campaign %s already exists, with %s samples committed; continuing.",
+			name, humanize.Thousands(existing.Committed))
 		if err := m.updateExisting(c, &existing); err != nil {
 			return false, err
 		}
+
 		if m.inProject && request.Halted(&existing) { // no other command can reach this server
 			if _, err := m.client.ResumeCampaign(c.Context, name, cmdutil.AuditInfo(c)); err != nil {
 				return false, err
@@ -202,13 +224,16 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 		}
 		remaining -= min(remaining, existing.Committed)
 	}
+
 	if remaining == 0 {
 		return true, nil
 	}
-	estimate, err := request.Measure(c.Context, m.client, m.request.Space.Name, m.request.Campaign.Generator, m.request.Campaign.Settings, remaining, c.Float64("price-per-hour"))
+	estimate, err := request.Measure(c.Context, m.client, m.request.Space.Name, m.request.Campaign.Generator,
+		m.request.Campaign.Settings, remaining, c.Float64("price-per-hour"))
 	if err != nil {
 		return false, err
 	}
+
 	m.out.Estimate = &estimate
 	m.notef("%s\n%s", estimate.Time(m.request.Campaign.Generator), estimate.Cost(c.Float64("price-per-hour")))
 	if resuming || c.Bool("yes") || !cmdutil.Interactive(c) {
@@ -220,18 +245,26 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 // updateExisting applies the requested priority and deadline to an existing campaign.
 func (m *makeRun) updateExisting(c *cli.Context, existing *api.Campaign) error {
 	unchanged := string(m.request.Document) == existing.Document
+
 	// Keep the stored document, so that submitting it again has no effect instead of conflicting.
 	m.request.Document = []byte(existing.Document)
 	if unchanged || existing.Ended() {
 		return nil
 	}
+
 	if priority := c.String("priority"); priority != "" && priority != existing.Priority {
-		if _, err := m.client.PrioritiseCampaign(c.Context, existing.Name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)}); err != nil {
+		_, err := m.client.PrioritiseCampaign(c.Context, existing.Name, api.Prioritise{
+			Priority: priority,
+			Steer:    cmdutil.AuditInfo(c),
+		})
+		if err != nil {
 			return err
 		}
 	}
+
 	if when := c.String("deadline"); when != "" {
-		_, err := campaigncmd.SetDeadline(c.Context, m.client, existing.Name, when, c.Bool("force"), cmdutil.AuditInfo(c))
+		_, err := campaigncmd.SetDeadline(c.Context, m.client,
+			existing.Name, when, c.Bool("force"), cmdutil.AuditInfo(c))
 		return err
 	}
 	return nil
@@ -248,12 +281,14 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 
 // create creates the campaign, after importing the images of --like.
 func (m *makeRun) create(c *cli.Context, exportDir string) error {
-	if m.exists && m.real.dataset != "" { // the campaign's real images may have been erased or deleted since, and must not be imported again
+	// The campaign's real images may have been erased or deleted since, and must not be imported again.
+	if m.exists && m.real.dataset != "" {
 		return nil
 	}
 	if err := m.importReal(c, exportDir); err != nil {
 		return err
 	}
+
 	create := m.client.CreateCampaign
 	if c.Bool("force") {
 		create = m.client.ForceCampaign
@@ -268,7 +303,8 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 	var scorer *encoder
 	if encoderName(c) != "" {
 		var err error
-		if scorer, err = m.startEncoder(c); err != nil {
+		scorer, err = m.startEncoder(c)
+		if err != nil {
 			return err
 		}
 		defer scorer.stop()
@@ -295,7 +331,9 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 		if err != nil {
 			return err
 		}
-		m.out.Dir, m.out.Shards, m.out.Bytes = e.Dir, len(e.Shards), e.Bytes
+		m.out.Dir = e.Dir
+		m.out.Shards = len(e.Shards)
+		m.out.Bytes = e.Bytes
 		if export.Exists(".") { // an export's directory must contain nothing else
 			resultsDir = filepath.Join("..", resultsDir)
 		}
@@ -310,7 +348,8 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 		return err
 	}
 	if m.out.Committed < m.out.Requested {
-		return fmt.Errorf("%s of %s samples were generated; %s were abandoned: %s", humanize.Thousands(m.out.Committed), humanize.Thousands(m.out.Requested),
+		return fmt.Errorf("%s of %s samples were generated; %s were abandoned: %s",
+			humanize.Thousands(m.out.Committed), humanize.Thousands(m.out.Requested),
 			humanize.Thousands(m.out.Abandoned), strings.Join(m.out.Reasons, "; "))
 	}
 	return nil
@@ -321,8 +360,15 @@ func (m *makeRun) follow(ctx context.Context) error {
 	name := m.request.Campaign.Name
 	bar := cmdutil.NewProgressBar(m.stderr, "samples made", int64(m.request.Campaign.Samples))
 	defer bar.Close()
-	f := request.Follower{Server: m.client, Progress: bar.Set, Note: func(text string) { bar.Note("%s", text) },
-		Worker: fmt.Sprintf("%s --server %s", campaigncmd.WorkerCommandLine(m.request.Campaign.Generator), m.client.Servers)}
+
+	f := request.Follower{
+		Server:   m.client,
+		Progress: bar.Set,
+		Note:     func(text string) { bar.Note("%s", text) },
+		Worker: fmt.Sprintf("%s --server %s",
+			campaigncmd.WorkerCommandLine(m.request.Campaign.Generator), m.client.Servers),
+	}
+
 	c, err := f.Follow(ctx, name)
 	switch {
 	case errors.Is(context.Cause(ctx), errEncoder):
@@ -330,19 +376,28 @@ func (m *makeRun) follow(ctx context.Context) error {
 	case ctx.Err() != nil && m.inProject:
 		return ctx.Err()
 	case ctx.Err() != nil:
-		bar.Note("Interrupted; campaign %s keeps running. Repeat the command to follow it again, or stop it with hone campaign pause %s.", name, name)
+		bar.Note("Interrupted; campaign %s keeps running. Repeat the command to follow it again, or stop it with hone campaign pause %s.",
+			name, name)
 		return ctx.Err()
 	case err != nil:
 		return err
 	case c.State == api.CampaignClosed:
 		return closedError(&c)
 	case request.Halted(&c) && m.inProject:
-		return loop.Conflict("", "%s cannot go on: %s\nFix the cause, and repeat the command.", c.Name, c.Steered.Reason)
+		return loop.Conflict("", "%s cannot go on: %s\nFix the cause, and repeat the command.",
+			c.Name, c.Steered.Reason)
 	case request.Halted(&c):
-		return loop.Conflict("", "%s was paused: %s\n%s\nThe same command then follows it again.", c.Name, c.Steered.Reason, campaigncmd.HaltRemedy(&c))
+		return loop.Conflict("", "%s was paused: %s\n%s\nThe same command then follows it again.",
+			c.Name, c.Steered.Reason, campaigncmd.HaltRemedy(&c))
 	}
-	m.out.Campaign, m.out.State = c.Name, c.State
-	m.out.Requested, m.out.Committed, m.out.Rejected, m.out.Abandoned, m.out.Reasons = c.Requested, c.Committed, c.Rejected, c.Abandoned, c.Reasons
+
+	m.out.Campaign = c.Name
+	m.out.State = c.State
+	m.out.Requested = c.Requested
+	m.out.Committed = c.Committed
+	m.out.Rejected = c.Rejected
+	m.out.Abandoned = c.Abandoned
+	m.out.Reasons = c.Reasons
 	return nil
 }
 
@@ -352,18 +407,26 @@ func closedError(c *api.Campaign) error {
 	if c.Steered != nil && c.Steered.Reason != "" {
 		reason = fmt.Sprintf(" (%s)", c.Steered.Reason)
 	}
-	return loop.Conflict("", "campaign %s was closed%s, with %s samples generated: request the rest under another --name", c.Name, reason, humanize.Thousands(c.Committed))
+	return loop.Conflict("",
+		"campaign %s was closed%s, with %s samples generated: request the rest under another --name",
+		c.Name, reason, humanize.Thousands(c.Committed))
 }
 
 func writeMakeResult(w io.Writer, m *MakeResult) {
-	shards, size := "", ""
+	shards := ""
+	size := ""
 	if m.Dir != "" {
-		shards, size = humanize.Thousands(m.Shards), humanize.Size(m.Bytes)
+		shards = humanize.Thousands(m.Shards)
+		size = humanize.Size(m.Bytes)
 	}
-	cmdutil.WriteFields(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
+
+	cmdutil.WriteFields(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples",
+		humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
 		"search", m.describeSearch(),
-		"rejected", humanize.Thousands(m.Rejected), "abandoned", humanize.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
+		"rejected", humanize.Thousands(m.Rejected), "abandoned",
+		humanize.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
 		"directory", m.Dir, "shards", shards, "size", size, "report", m.Report, "fitted space", m.FittedSpace)
+
 	if m.Tilt != nil {
 		results.WriteTilt(w, m.Tilt)
 		cmdutil.WriteAdvice(w, m.Tilt.Advice)

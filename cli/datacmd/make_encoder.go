@@ -63,7 +63,8 @@ func (e *encoder) start(program *exec.Cmd) error {
 	if err != nil {
 		return err
 	}
-	if e.stdin, err = program.StdinPipe(); err != nil {
+	e.stdin, err = program.StdinPipe()
+	if err != nil {
 		return err
 	}
 	if err := program.Start(); err != nil {

@@ -48,12 +48,15 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 			return realImages{}, err
 		}
 		if n := len(images.Ignored); n > 0 {
-			cmdutil.Notef(c, "Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.", cmdutil.CountNoun(n, "file"), firstFew(images.Ignored))
+			cmdutil.Notef(c,
+				"Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.",
+				cmdutil.CountNoun(n, "file"), firstFew(images.Ignored))
 		}
 		return realImages{fmt.Sprintf("like-%.40s-%x", space.Name, images.Digest[:5]), images}, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return realImages{}, err
 	}
+
 	if name, version, err := gate.SplitDataset(like); err == nil {
 		if d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version); !errors.Is(err, loop.ErrNotFound) {
 			return realImages{dataset: humanize.Versioned(d.Name, d.Version)}, err
@@ -78,28 +81,39 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 	if images == nil {
 		return nil
 	}
+
 	if exportDir != "" && export.Exists(exportDir) {
-		return loop.Conflict("--to", "%s holds another campaign's samples; other options, or any change to the images, make a new campaign, so choose another directory", exportDir)
+		return loop.Conflict("--to",
+			"%s holds another campaign's samples; other options, or any change to the images, make a new campaign, so choose another directory",
+			exportDir)
 	}
+
 	// The folder is imported only if its dataset does not exist. If it does, err is nil and there is nothing to do.
 	switch d, err := m.client.Dataset(c.Context, m.real.dataset, 0); {
 	case err == nil && d.Erased != nil:
-		return loop.Conflict("--like", "this folder was imported as %s, and images of it were erased since; remove those from the folder, or pass --like %[1]s to use the others", d.Name)
+		return loop.Conflict("--like",
+			"this folder was imported as %s, and images of it were erased since; remove those from the folder, or pass --like %[1]s to use the others",
+			d.Name)
 	case !errors.Is(err, loop.ErrNotFound):
 		return err
 	}
+
 	var mu sync.Mutex
-	bar, done := cmdutil.NewProgressBar(m.stderr, "real images prepared", int64(images.Len())), int64(0)
+	bar := cmdutil.NewProgressBar(m.stderr, "real images prepared", int64(images.Len()))
+	done := int64(0)
 	source, err := images.Open(c.Context, func() {
 		mu.Lock()
 		defer mu.Unlock()
 		done++
 		bar.Set(done)
 	})
-	if bar.Close(); err != nil {
+
+	bar.Close()
+	if err != nil {
 		return err
 	}
 	defer source.Close()
+
 	if n := len(images.Skipped); n > 0 {
 		m.notef("Warning: skipped %s that cannot be read: %s.", cmdutil.CountNoun(n, "image"), firstFew(images.Skipped))
 	}
@@ -107,11 +121,17 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 		m.notef("The 16-bit images use only %d bits, so %d counts as white.",
 			images.UsedBits, imagefile.WhiteFor(1<<images.UsedBits-1))
 	}
+
 	client, progress := cmdutil.OperationClient(c)
-	job, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{Space: m.request.Space.Name, Split: loop.Evaluation.String(), Origin: string(loop.Real)})
+	job, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{
+		Space:  m.request.Space.Name,
+		Split:  loop.Evaluation.String(),
+		Origin: string(loop.Real),
+	})
 	if err != nil {
 		return err
 	}
+
 	imported, err := runImport(c, job, source, progress)
 	if err == nil {
 		m.notef("Imported %s real images as %s.", humanize.Thousands(imported.Dataset.Samples), m.real.dataset)

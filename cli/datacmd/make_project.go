@@ -33,7 +33,8 @@ func usesProject(c *cli.Context) bool {
 // the project's worker offers its generator.
 func applyProject(c *cli.Context, project *loop.Campaign, generator string) error {
 	if !slices.Contains([]string{"", project.Generator, project.PinnedGenerator()}, c.String("generator")) {
-		return usage.Errorf("no server is running, and this project's generator is %s: omit --generator, or pass --server",
+		return usage.Errorf(
+			"no server is running, and this project's generator is %s: omit --generator, or pass --server",
 			project.Generator)
 	}
 	if len(project.ForbidLicenses) > 0 || project.Money > 0 {
@@ -54,7 +55,9 @@ func applyProject(c *cli.Context, project *loop.Campaign, generator string) erro
 		}
 	}
 	for name, value := range project.Settings {
-		given := slices.ContainsFunc(c.StringSlice("set"), func(s string) bool { return strings.HasPrefix(s, name+"=") })
+		given := slices.ContainsFunc(c.StringSlice("set"), func(s string) bool {
+			return strings.HasPrefix(s, name+"=")
+		})
 		if !given {
 			err = cmp.Or(err, c.Set("set", name+"="+value))
 		}

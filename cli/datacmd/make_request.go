@@ -28,23 +28,40 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 	if err != nil {
 		return nil, err
 	}
-	o := request.Options{Name: c.String("name"), Generator: c.String("generator"), FalseRejections: c.Float64("false-rejections"), QuotaBy: c.String("quota-by"), UnitSize: c.Int("unit-size"),
-		Priority: c.String("priority"), Deadline: c.String("deadline"), TiltBy: c.String("tilt-by"), Search: c.Uint64("search")}
-	if o.Gates, o.GateSetups, err = spec.ParseGates(c.String("gates")); err != nil {
+
+	o := request.Options{
+		Name:            c.String("name"),
+		Generator:       c.String("generator"),
+		FalseRejections: c.Float64("false-rejections"),
+		QuotaBy:         c.String("quota-by"),
+		UnitSize:        c.Int("unit-size"),
+		Priority:        c.String("priority"),
+		Deadline:        c.String("deadline"),
+		TiltBy:          c.String("tilt-by"),
+		Search:          c.Uint64("search"),
+	}
+	o.Gates, o.GateSetups, err = spec.ParseGates(c.String("gates"))
+	if err != nil {
 		return nil, usage.Errorf("--%v", err)
 	}
+
 	o.Encoder = encoderName(c)
 	if o.Encoder != "" && real.dataset == "" {
 		return nil, usage.Errorf("--encoder compares the samples with real images; name those with --like")
 	}
+
 	if real.dataset != "" {
 		if c.IsSet("tilt-by") || slices.Contains(o.Gates, loop.LikenessGate) {
-			return nil, usage.Errorf("--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")
+			return nil, usage.Errorf(
+				"--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")
 		}
 		setups := loop.GateSetups{loop.LikenessGate: {Parameters: fmt.Appendf(nil, `{"reference":%q}`, real.dataset)}}
 		maps.Copy(setups, o.GateSetups)
-		o.Gates, o.GateSetups, o.TiltBy = append(o.Gates, loop.LikenessGate), setups, loop.LikenessGate
+		o.Gates = append(o.Gates, loop.LikenessGate)
+		o.GateSetups = setups
+		o.TiltBy = loop.LikenessGate
 	}
+
 	// Check that the request can be tilted. Without --scenarios, samples has exactly one element.
 	switch {
 	case o.Search > 0 && o.TiltBy == "":
@@ -55,10 +72,12 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 	case c.IsSet("scenarios"):
 		return nil, usage.Errorf("--like and --tilt-by choose the scenarios; omit --scenarios, and pass -n")
 	case o.Search == 0 && samples[0].Count < request.MinTilted:
-		return nil, usage.Errorf("--like and --tilt-by learn from earlier samples, so -n must be at least %d", request.MinTilted)
+		return nil, usage.Errorf("--like and --tilt-by learn from earlier samples, so -n must be at least %d",
+			request.MinTilted)
 	case slices.ContainsFunc(samples[0].Slice, func(p loop.Predicate) bool { return p.Run > 0 }):
 		return nil, usage.Errorf("with --like or --tilt-by, each condition of --where must name one level, not a range")
 	}
+
 	for _, set := range c.StringSlice("set") {
 		name, value, found := strings.Cut(set, "=")
 		if !found {
@@ -69,6 +88,7 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 		}
 		o.Settings[name] = value
 	}
+
 	if c.IsSet("seed") {
 		o.Seed = new(c.Uint64("seed"))
 	}
@@ -101,16 +121,19 @@ func requestedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error)
 		}
 		return readScenarios(c, path, space)
 	}
+
 	if n := c.Int64("samples"); n < 1 || uint64(n) >= loop.MaxQuota {
 		return nil, cmdutil.Misusef(c, "needs -n, a number of samples from 1, or --scenarios")
 	}
+
 	r := loop.Request{Count: uint64(c.Int64("samples"))}
 	if where := c.String("where"); strings.TrimSpace(where) != "" {
 		names, err := spec.ParsePredicates(where)
 		if err != nil {
 			return nil, err
 		}
-		if r.Slice, err = spec.PredicatesOf(space, "--where", names); err != nil {
+		r.Slice, err = spec.PredicatesOf(space, "--where", names)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -126,7 +149,9 @@ func readScenarios(c *cli.Context, path string, space *loop.Space) ([]loop.Reque
 	if !request.IsList(path, head) {
 		return scenarioTable(c, path, space)
 	}
-	return cmdutil.ParseFile(c, path, func(text []byte) ([]loop.Request, error) { return spec.ParseScenarios(text, space) })
+	return cmdutil.ParseFile(c, path, func(text []byte) ([]loop.Request, error) {
+		return spec.ParseScenarios(text, space)
+	})
 }
 
 // peekHead returns the first bytes of a file or of standard input without consuming them.
@@ -138,6 +163,7 @@ func peekHead(c *cli.Context, path string) ([]byte, error) {
 		head, _ := buffered.Peek(size) // short at EOF; a later read reports any real error
 		return head, nil
 	}
+
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -154,31 +180,38 @@ func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []lo
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+
 	r, closeBar := tableinput.ReadOptions(c)
 	defer closeBar()
+
 	r.Name = "stdin"
 	f, err := tableinput.OpenRows(c.Context, path, c.App.Reader, dir, space, r)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	members, err := tablefile.ScenarioFields(f, space)
 	if err != nil {
 		tableinput.PrintFieldNotes(c.App.ErrWriter, f, nil) // the notes may show that the wrong sheet was read
 		return nil, err
 	}
+
 	tableinput.PrintFieldNotes(c.App.ErrWriter, f, members)
 	rows := filepath.Join(dir, "rows.ndjson")
 	if _, err := f.Write(c.Context, rows, members); err != nil {
 		return nil, err
 	}
+
 	table := request.ScenarioTable{Name: f.Name, Columns: map[string]string{}, Position: f.Position}
 	for _, m := range members {
 		table.Columns[m.Name] = m.Column
 	}
-	if table.Rows, err = os.ReadFile(rows); err != nil {
+	table.Rows, err = os.ReadFile(rows)
+	if err != nil {
 		return nil, err
 	}
+
 	samples, note, err := table.Scenarios(space)
 	if note != "" {
 		fmt.Fprintln(c.App.ErrWriter, note)

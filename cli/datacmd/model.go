@@ -25,7 +25,10 @@ func ModelCommand() *cli.Command {
 			Name:      "seal",
 			Usage:     "mark a model version's outcomes as complete",
 			ArgsUsage: "LINE@VERSION",
-			Flags:     []cli.Flag{&cli.Int64Flag{Name: "rows", Usage: "the number of rows posted; the command fails if the server counted a different number"}},
+			Flags: []cli.Flag{&cli.Int64Flag{
+				Name:  "rows",
+				Usage: "the number of rows posted; the command fails if the server counted a different number",
+			}},
 			Description: `Campaigns that learn from the model line can then decide their next round. A sealed version accepts
 no more rows. If examples were posted more than once, for example by a restarted job, --rows may be
 the number of distinct examples; the last row of each example is then used.
@@ -43,14 +46,18 @@ Example:
 				if c.Int64("rows") < 0 {
 					return usage.Errorf("--rows must be 0 or more, not %d", c.Int64("rows"))
 				}
+
 				sealed, err := cmdutil.NewClient(c).SealModel(c.Context, line, version, c.Int64("rows"))
 				if err != nil {
 					return err
 				}
+
 				printWarnings(c, sealed.Warning)
 				return cmdutil.Show(c, sealed, func(w io.Writer) {
-					fmt.Fprintf(w, "%s@%s sealed with %d rows at sequence %d\n", sealed.ModelLine, sealed.Version, sealed.Rows, sealed.Sequence)
-					cmdutil.WriteOptional(w, "It was evaluated on only part of its evaluation set: %s\n", sealed.Partial)
+					fmt.Fprintf(w, "%s@%s sealed with %d rows at sequence %d\n",
+						sealed.ModelLine, sealed.Version, sealed.Rows, sealed.Sequence)
+					cmdutil.WriteOptional(w, "It was evaluated on only part of its evaluation set: %s\n",
+						sealed.Partial)
 				})
 			}),
 		}, deletecmd.UnsealCommand(), {
@@ -65,8 +72,10 @@ Example:
    hone model trained-on detector@7 loop@3 real-train@1`,
 			Action: func(c *cli.Context) error {
 				if c.NArg() < 2 {
-					return usage.Errorf("a model and a dataset are required: hone model trained-on LINE@VERSION DATASET@VERSION")
+					return usage.Errorf(
+						"a model and a dataset are required: hone model trained-on LINE@VERSION DATASET@VERSION")
 				}
+
 				line, version, err := cmdutil.ParseModelVersion(c.Args().First())
 				if err != nil {
 					return err
@@ -118,6 +127,7 @@ func writeModels(w io.Writer, list []api.Model) {
 		case m.WaitsFor != "":
 			state = "waits for " + m.WaitsFor
 		}
+
 		if m.Scores > 0 {
 			state += ", with " + cmdutil.CountNoun(m.Scores, "sample score")
 		}

@@ -26,10 +26,13 @@ func ObservationsCommand() *cli.Command {
 			Flags: slices.Concat([]cli.Flag{
 				flags.OptionalString("space", "the `SPACE` whose factors the rows name", "the only space"),
 				flags.OptionalString("source", "the `NAME` of the source, such as a camera", "deployment"),
-				flags.OptionalString("from", "the start of the observation window: a `DAY`, or a time with its zone", "same as --until"),
+				flags.OptionalString("from",
+					"the start of the observation window: a `DAY`, or a time with its zone", "same as --until"),
 				flags.OptionalString("until", "the end of the observation window; a `DAY` is inclusive", "now"),
-				flags.OptionalFloat("weight", "count each row as `N` observations: 10 if one frame in ten was kept", "1"),
-				flags.OptionalString("key", "the Idempotency-`KEY`; a file pushed twice under one key counts once", "the window, or else the file's content"),
+				flags.OptionalFloat("weight",
+					"count each row as `N` observations: 10 if one frame in ten was kept", "1"),
+				flags.OptionalString("key", "the Idempotency-`KEY`; a file pushed twice under one key counts once",
+					"the window, or else the file's content"),
 			}, pushFlags(loop.ObservationColumns)),
 			Description: "FILE is " + tableinput.Formats + `.
 
@@ -53,16 +56,25 @@ func pushObservations(c *cli.Context, path string) error {
 	if err := checkFormat(c); err != nil {
 		return err
 	}
+
 	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
-	o := api.ObservationsOptions{Space: c.String("space"), Source: c.String("source"), From: c.String("from"), Until: c.String("until"),
-		Weight: c.Float64("weight"), Key: c.String("key")}
+	o := api.ObservationsOptions{
+		Space:  c.String("space"),
+		Source: c.String("source"),
+		From:   c.String("from"),
+		Until:  c.String("until"),
+		Weight: c.Float64("weight"),
+		Key:    c.String("key"),
+	}
 	space, err := cmdutil.FetchSpace(c, client, o.Space, 0)
 	if err != nil {
 		return err
 	}
-	posted, err := tableinput.Push(c, space, path, loop.ObservationParts, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
-		return posts.PostObservations(c.Context, client, o, progress)
-	})
+
+	posted, err := tableinput.Push(c, space, path, loop.ObservationParts,
+		func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+			return posts.PostObservations(c.Context, client, o, progress)
+		})
 	if err != nil {
 		return err
 	}

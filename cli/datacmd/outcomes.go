@@ -29,8 +29,10 @@ func OutcomesCommand() *cli.Command {
 				flags.Strings("trained-on", "the `DATASET[@VERSION]` that the model was trained on; repeatable"),
 				flags.String("run", "the job's `ID`; identical files with the same ID are deduplicated"),
 				flags.String("key", "the Idempotency-`KEY`; a file pushed twice under one key counts once"),
-				flags.String("observed-by", "also count the examples as observations from `SOURCE`, once across all models; they must be real and representative of deployment"),
-				flags.String("score", "post sample scores instead of outcomes, from the `COLUMN` that rates each training sample's usefulness"),
+				flags.String("observed-by",
+					"also count the examples as observations from `SOURCE`, once across all models; they must be real and representative of deployment"),
+				flags.String("score",
+					"post sample scores instead of outcomes, from the `COLUMN` that rates each training sample's usefulness"),
 			}, pushFlags(loop.OutcomeColumns)),
 			Description: "FILE is " + tableinput.Formats + `.
 

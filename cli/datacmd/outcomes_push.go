@@ -27,6 +27,7 @@ func pushOutcomes(c *cli.Context, path string) error {
 	if err := cmdutil.RequireSpace(c, "model"); err != nil {
 		return err
 	}
+
 	line, version, err := cmdutil.ParseModelVersion(c.String("model"))
 	if err != nil {
 		return err
@@ -34,18 +35,31 @@ func pushOutcomes(c *cli.Context, path string) error {
 	if err := checkFormat(c); err != nil {
 		return err
 	}
-	for _, flag := range []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction"} {
+
+	for _, flag := range []string{
+		"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction",
+	} {
 		if c.IsSet("score") && c.IsSet(flag) {
 			return usage.Errorf("--%s applies to outcomes, and --score posts sample scores: push them separately", flag)
 		}
 	}
+
 	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
-	o := api.OutcomesOptions{Space: c.String("space"), Model: c.String("model"), Task: c.String("task"), EvalSet: c.String("eval-set"),
-		Run: c.String("run"), Key: c.String("key"), ObservedBy: c.String("observed-by"), ContentType: api.NDJSON}
+	o := api.OutcomesOptions{
+		Space:       c.String("space"),
+		Model:       c.String("model"),
+		Task:        c.String("task"),
+		EvalSet:     c.String("eval-set"),
+		Run:         c.String("run"),
+		Key:         c.String("key"),
+		ObservedBy:  c.String("observed-by"),
+		ContentType: api.NDJSON,
+	}
 	space, err := cmdutil.FetchSpace(c, client, o.Space, 0)
 	if err != nil {
 		return err
 	}
+
 	trainedOn := c.StringSlice("trained-on")
 	for i, text := range trainedOn { // before the upload, so that a wrong name fails fast
 		name, number, parseErr := usage.ParseVersioned(text)
@@ -55,19 +69,22 @@ func pushOutcomes(c *cli.Context, path string) error {
 		}
 		trainedOn[i] = humanize.Versioned(name, d.Version)
 	}
+
 	kind := loop.OutcomeParts
 	if c.String("score") != "" {
 		kind = loop.ScoreParts
 	}
-	posted, err := tableinput.Push(c, space, path, kind, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
-		if kind == loop.ScoreParts {
-			return posts.PostScores(c.Context, client, o, progress)
-		}
-		return posts.Post(c.Context, client, o, progress)
-	})
+	posted, err := tableinput.Push(c, space, path, kind,
+		func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+			if kind == loop.ScoreParts {
+				return posts.PostScores(c.Context, client, o, progress)
+			}
+			return posts.Post(c.Context, client, o, progress)
+		})
 	if err == nil && len(trainedOn) > 0 { // after the upload, so that a refused push leaves no empty model
 		_, err = client.NoteTraining(c.Context, line, version, trainedOn...)
 	}
+
 	if err != nil {
 		return err
 	}
@@ -81,7 +98,8 @@ func pushOutcomes(c *cli.Context, path string) error {
 func pushFlags(columns []loop.OutcomeColumn) []cli.Flag {
 	return slices.Concat(tableinput.ColumnFlags(columns), []cli.Flag{
 		flags.Strings("ignore", "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"),
-		flags.String("format", "the `FORMAT` of standard input, if it cannot be detected: "+humanize.List(tableinput.RowFormats)),
+		flags.String("format",
+			"the `FORMAT` of standard input, if it cannot be detected: "+humanize.List(tableinput.RowFormats)),
 	}, tableinput.ReadFlags())
 }
 

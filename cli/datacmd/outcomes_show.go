@@ -21,46 +21,57 @@ func showOutcomes(c *cli.Context, model string) error {
 	if err := cmdutil.RequireSpace(c); err != nil {
 		return err
 	}
-	summary, err := cmdutil.NewClient(c).OutcomeSummary(c.Context, line, version, c.String("space"), c.String("task"), c.String("eval-set"))
+	summary, err := cmdutil.NewClient(c).
+		OutcomeSummary(c.Context, line, version, c.String("space"), c.String("task"), c.String("eval-set"))
 	return cmdutil.ShowResult(c, summary, err, writeOutcomes)
 }
 
 func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
-	fmt.Fprintf(w, "%s: %s outcomes, %s failed (%s)", s.Model, humanize.Thousands(s.Rows), humanize.Thousands(s.Failures), cmdutil.Share(s.Rate))
+	fmt.Fprintf(w, "%s: %s outcomes, %s failed (%s)",
+		s.Model, humanize.Thousands(s.Rows), humanize.Thousands(s.Failures), cmdutil.Share(s.Rate))
 	if s.URIs > 0 {
 		fmt.Fprintf(w, "; %s with a uri", humanize.Thousands(s.URIs))
 	}
+
 	cmdutil.WriteOptional(w, "\nIt was evaluated on only part of its evaluation set: %s", humanize.Printable(s.Partial))
 	fmt.Fprint(w, "\n\n")
 	if len(s.Sets) > 1 {
-		cmdutil.WriteList(w, []string{"evaluation set", "task", "rows", "fails"}, s.Sets, func(s api.SetSummary) []string {
-			return []string{cmp.Or(s.EvalSet, "(none)"), s.Task, humanize.Thousands(s.Rows), cmdutil.Share(s.Rate)}
-		})
+		cmdutil.WriteList(w, []string{"evaluation set", "task", "rows", "fails"},
+			s.Sets, func(s api.SetSummary) []string {
+				return []string{cmp.Or(s.EvalSet, "(none)"), s.Task, humanize.Thousands(s.Rows), cmdutil.Share(s.Rate)}
+			})
 		fmt.Fprintln(w, "\nThe figures below cover all of them; select one with --eval-set and --task.")
 		fmt.Fprintln(w)
 	}
-	cmdutil.WriteList(w, []string{"factor", "known", "absent", "unknown", "fails where known", "fails where unknown"}, s.Factors, func(f api.FactorSummary) []string {
-		return []string{f.Factor, shareOf(f.Known, s.Rows), shareOf(f.Absent, s.Rows), shareOf(f.Unknown, s.Rows),
-			cmdutil.Share(f.KnownRate), cmdutil.Share(f.UnknownRate)}
-	})
+
+	cmdutil.WriteList(w, []string{"factor", "known", "absent", "unknown", "fails where known", "fails where unknown"},
+		s.Factors, func(f api.FactorSummary) []string {
+			return []string{f.Factor, shareOf(f.Known, s.Rows), shareOf(f.Absent, s.Rows), shareOf(f.Unknown, s.Rows),
+				cmdutil.Share(f.KnownRate), cmdutil.Share(f.UnknownRate)}
+		})
+
 	for _, f := range s.Factors {
 		writeOutOfRange := func(side string, n int64, rate *float64) {
 			if n > 0 {
-				fmt.Fprintf(w, "%s is %s edge in %s, of which %s fail. They count as unknown until the edges are widened.\n", f.Factor, side, cmdutil.CountNoun(n, "row"), cmdutil.Share(rate))
+				fmt.Fprintf(w,
+					"%s is %s edge in %s, of which %s fail. They count as unknown until the edges are widened.\n",
+					f.Factor, side, cmdutil.CountNoun(n, "row"), cmdutil.Share(rate))
 			}
 		}
 		writeOutOfRange("below its first", f.Below, f.BelowRate)
 		writeOutOfRange("above its last", f.Above, f.AboveRate)
 	}
+
 	if len(s.Metrics) > 0 {
 		fmt.Fprintln(w)
-		cmdutil.WriteList(w, []string{"metric", "measured", "mean", "fails"}, s.Metrics, func(m api.MetricSummary) []string {
-			mean := ""
-			if m.Mean != nil {
-				mean = strings.TrimSpace(fmt.Sprintf("%.4g %s", *m.Mean, m.Unit))
-			}
-			return []string{m.Metric, shareOf(m.Measured, s.Rows), mean, shareOf(m.Failures, m.Measured)}
-		})
+		cmdutil.WriteList(w, []string{"metric", "measured", "mean", "fails"},
+			s.Metrics, func(m api.MetricSummary) []string {
+				mean := ""
+				if m.Mean != nil {
+					mean = strings.TrimSpace(fmt.Sprintf("%.4g %s", *m.Mean, m.Unit))
+				}
+				return []string{m.Metric, shareOf(m.Measured, s.Rows), mean, shareOf(m.Failures, m.Measured)}
+			})
 	}
 }
 

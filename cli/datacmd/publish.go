@@ -34,29 +34,36 @@ Examples:
    hone dataset publish both --from loop@12 --from real-train --mix real=30% --reason "for the release"`,
 		Flags: []cli.Flag{
 			flags.Strings("from", "take samples from `NAME[@VERSION]` (default version: the latest); repeatable"),
-			flags.Strings("mix", "the `SHARE` of a dataset, or of all real or synthetic data, such as real=30%; the others split the rest"),
+			flags.Strings("mix",
+				"the `SHARE` of a dataset, or of all real or synthetic data, such as real=30%; the others split the rest"),
 			flags.String("owner", "the `NAME` of the dataset's owner"),
 			flags.String("reason", "the `PURPOSE` of the dataset"),
-			flags.String("where", "include only this `SLICE`, such as 'light=low & glove=yes', with any number of conditions"),
+			flags.String("where",
+				"include only this `SLICE`, such as 'light=low & glove=yes', with any number of conditions"),
 		},
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) (err error) {
 			if err := cmdutil.RequireFlags(c, "from"); err != nil {
 				return err
 			}
+
 			p := api.Publish{Name: name, Owner: c.String("owner"), Reason: c.String("reason")}
 			if from := c.StringSlice("from"); len(from) > 1 {
 				p.Sources = from
 			} else {
 				p.From = from[0]
 			}
-			if p.Mix, err = parseMix(c.StringSlice("mix")); err != nil {
+
+			p.Mix, err = parseMix(c.StringSlice("mix"))
+			if err != nil {
 				return err
 			}
 			if len(p.Mix) > 0 && len(p.Sources) == 0 {
 				return usage.Errorf("--mix requires more than one --from")
 			}
+
 			if where := c.String("where"); strings.TrimSpace(where) != "" {
-				if p.Where, err = spec.ParsePredicates(where); err != nil {
+				p.Where, err = spec.ParsePredicates(where)
+				if err != nil {
 					return err
 				}
 			}
@@ -87,10 +94,15 @@ func writePublished(w io.Writer, p *api.Published) {
 	if !p.Created {
 		status = "unchanged"
 	}
-	fmt.Fprintf(w, "dataset %s@%d %s: %s samples, split %s, manifest %s\n", p.Name, p.Version, status, humanize.Thousands(p.Samples), p.Split, p.Manifest)
+
+	fmt.Fprintf(w, "dataset %s@%d %s: %s samples, split %s, manifest %s\n",
+		p.Name, p.Version, status, humanize.Thousands(p.Samples), p.Split, p.Manifest)
 	for _, source := range mixtureSources(&p.Dataset) {
-		fmt.Fprintf(w, "  %s of it, %s samples, from %s\n", humanize.Percent(float64(source.Samples)/float64(p.Samples)), humanize.Thousands(source.Samples), source.Dataset)
+		fmt.Fprintf(w, "  %s of it, %s samples, from %s\n",
+			humanize.Percent(float64(source.Samples)/float64(p.Samples)),
+			humanize.Thousands(source.Samples), source.Dataset)
 	}
+
 	if p.Revoked > 0 {
 		fmt.Fprintf(w, "withdrawn samples omitted: %s\n", humanize.Thousands(p.Revoked))
 	}

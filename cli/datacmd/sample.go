@@ -46,7 +46,8 @@ Example:
 				Usage:     "withdraw bad samples",
 				ArgsUsage: "DIGEST...",
 				Flags: append(cmdutil.AuditFlags(),
-					flags.Strings("only", "among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable")),
+					flags.Strings("only",
+						"among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable")),
 				Description: `A digest selects every sample with that content. Their campaign generates replacements, except for
 imported samples. Published versions keep their data and get an advisory. The replacements are
 published in NAME.revised and in later rounds.
@@ -57,10 +58,12 @@ Example:
 					if c.NArg() == 0 {
 						return usage.Errorf("at least one sample digest is required")
 					}
+
 					digests, err := cmdutil.ParseDigests(c)
 					if err != nil {
 						return err
 					}
+
 					request := api.Withdraw{Digests: digests, Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
 					out, err := cmdutil.NewClient(c).Withdraw(c.Context, request)
 					return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Withdrawn) {
@@ -72,10 +75,14 @@ Example:
 						default:
 							fmt.Fprintf(w, "%d samples are withdrawn\n", out.Samples)
 						}
+
 						if out.Samples > len(request.Digests) {
-							cmdutil.Paragraph(w, "", "Several samples had the same bytes (--only selects among them): "+humanize.List(out.Names))
+							cmdutil.Paragraph(w, "",
+								"Several samples had the same bytes (--only selects among them): "+
+									humanize.List(out.Names))
 						}
-						cmdutil.WriteOptional(w, "Published versions that contain one and now have an advisory: %s\n", out.Versions...)
+						cmdutil.WriteOptional(w, "Published versions that contain one and now have an advisory: %s\n",
+							out.Versions...)
 					})
 				},
 			},
@@ -93,11 +100,13 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 		}
 		fmt.Fprint(w, ".\n\n")
 	}
+
 	for i := range lists.Head(lineage.Made, maxShown) {
 		m := &lineage.Made[i]
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
+
 		cmdutil.WriteFields(w, slices.Concat([]string{
 			"sample", m.Sample,
 			"shows", m.Shows,
@@ -118,11 +127,16 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 			"trained on by", humanize.List(m.Models),
 			"perhaps by", humanize.List(m.NamedAfter),
 		})...)
+
 		if m.Slice != "" && m.Rows > 0 {
-			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, humanize.Printable(m.Slice))
+			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n",
+				m.Campaign, m.Round, humanize.Printable(m.Slice))
 		}
 	}
-	scores := lists.Map(lineage.Scores, func(s api.SampleScore) string { return fmt.Sprintf("%.4g by %s", s.Score, s.Model) })
+
+	scores := lists.Map(lineage.Scores, func(s api.SampleScore) string {
+		return fmt.Sprintf("%.4g by %s", s.Score, s.Model)
+	})
 	if len(scores) > 0 {
 		cmdutil.Paragraph(w, "", "Scores: "+humanize.List(scores))
 	}

@@ -22,7 +22,8 @@ import (
 // TagCommand returns `hone tag`.
 func TagCommand() *cli.Command {
 	tagger := flags.StringWithDefault("tagger", "tagger", "the `DIR` that stores the trained taggers and your answers")
-	column := flags.OptionalString("column", "the `COLUMN` with the image paths, if the input is a table", "path, file, file_name or image")
+	column := flags.OptionalString("column", "the `COLUMN` with the image paths, if the input is a table",
+		"path, file, file_name or image")
 	return &cli.Command{
 		Name:  "tag",
 		Usage: "label real images with factor levels, using classifiers trained on samples",
@@ -33,10 +34,15 @@ func TagCommand() *cli.Command {
 				ArgsUsage: "DATASET[@VERSION]",
 				Flags: []cli.Flag{
 					tagger,
-					&cli.StringSliceFlag{Name: "encoder", Usage: "the image encoder: the `NAME` of a model on huggingface.co, or its folder; several are compared, and 'none' uses no encoder", DefaultText: "facebook/dinov2-small"},
+					&cli.StringSliceFlag{
+						Name:        "encoder",
+						Usage:       "the image encoder: the `NAME` of a model on huggingface.co, or its folder; several are compared, and 'none' uses no encoder",
+						DefaultText: "facebook/dinov2-small",
+					},
 					flags.Strings("factors", "train only for these `FACTORS`, comma-separated"),
 					flags.Int("samples", 2000, "train on at most `N` samples"),
-					flags.OptionalString("member", "the `FILE` in each sample that holds its image", "image.png, or the first image"),
+					flags.OptionalString("member", "the `FILE` in each sample that holds its image",
+						"image.png, or the first image"),
 				},
 				Description: `Taggers that are accurate on samples can be confidently wrong on real images; hone tag check
 measures that.
@@ -72,9 +78,12 @@ Example:
 				Flags: []cli.Flag{
 					tagger,
 					column,
-					flags.String("tags", "write a table to `FILE` with one row per image and one column per factor; uncertain tags are empty"),
+					flags.String("tags",
+						"write a table to `FILE` with one row per image and one column per factor; uncertain tags are empty"),
 					flags.String("observations", "write a table for hone observations push to `FILE`"),
-					flags.OptionalInt("things", "the images show `N` independent things, such as the clips that they are frames of", "one per image"),
+					flags.OptionalInt("things",
+						"the images show `N` independent things, such as the clips that they are frames of",
+						"one per image"),
 				},
 				Description: `Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.
 
@@ -134,10 +143,17 @@ type (
 )
 
 func tagLearn(c *cli.Context, dataset string) error {
-	options := map[string]any{"dataset": dataset, "tagger": c.String("tagger"), "samples": c.Int("samples"), "member": c.String("member"), "factors": namesIn(c, "factors")}
+	options := map[string]any{
+		"dataset": dataset,
+		"tagger":  c.String("tagger"),
+		"samples": c.Int("samples"),
+		"member":  c.String("member"),
+		"factors": namesIn(c, "factors"),
+	}
 	if c.IsSet("encoder") {
 		options["encoders"] = namesIn(c, "encoder")
 	}
+
 	result, err := runTagger[learntTaggers](c, "learn", options)
 	return cmdutil.ShowResult(c, result, err, func(w io.Writer, result *learntTaggers) {
 		var rows [][]string
@@ -145,20 +161,37 @@ func tagLearn(c *cli.Context, dataset string) error {
 			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, humanize.List(f.Levels)})
 		}
 		cmdutil.WriteTable(w, []string{"factor", "right", "seen by", "levels"}, rows)
-		fmt.Fprintf(w, "\nThese are the taggers' accuracies on held-out samples of %s.\nTo measure them on real images: hone tag check PICTURES\n", result.Dataset)
+		fmt.Fprintf(w,
+			"\nThese are the taggers' accuracies on held-out samples of %s.\nTo measure them on real images: hone tag check PICTURES\n",
+			result.Dataset)
 	})
 }
 
 func tagCheck(c *cli.Context, images string) error {
-	options := map[string]any{"pictures": images, "tagger": c.String("tagger"), "column": c.String("column"), "count": c.Int("count"), "terminal": c.Bool("terminal"), "port": c.Int("port")}
+	options := map[string]any{
+		"pictures": images,
+		"tagger":   c.String("tagger"),
+		"column":   c.String("column"),
+		"count":    c.Int("count"),
+		"terminal": c.Bool("terminal"),
+		"port":     c.Int("port"),
+	}
 	result, err := runTagger[checkedImages](c, "check", options)
 	return cmdutil.ShowResult(c, result, err, func(w io.Writer, result *checkedImages) {
-		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", result.Checked, humanize.ShellQuote(images))
+		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n",
+			result.Checked, humanize.ShellQuote(images))
 	})
 }
 
 func tagApply(c *cli.Context, images string) error {
-	options := map[string]any{"pictures": images, "tagger": c.String("tagger"), "column": c.String("column"), "tags": c.String("tags"), "observations": c.String("observations"), "things": c.Int("things")}
+	options := map[string]any{
+		"pictures":     images,
+		"tagger":       c.String("tagger"),
+		"column":       c.String("column"),
+		"tags":         c.String("tags"),
+		"observations": c.String("observations"),
+		"things":       c.Int("things"),
+	}
 	result, err := runTagger[taggedImages](c, "apply", options)
 	return cmdutil.ShowResult(c, result, err, writeTagged)
 }
@@ -166,31 +199,49 @@ func tagApply(c *cli.Context, images string) error {
 func writeTagged(w io.Writer, a *taggedImages) {
 	var rows [][]string
 	for _, f := range a.Factors {
-		name, tagged := f.Factor, "none"
+		name := f.Factor
+		tagged := "none"
 		if f.Tagged > 0 {
 			tagged = wholePercent(f.Tagged)
 		}
+
 		for _, l := range f.Levels {
-			rows = append(rows, []string{name, l.Level, wholePercent(l.Share), wholePercent(l.Low) + " to " + wholePercent(l.High), tagged})
-			name, tagged = "", ""
+			rows = append(rows, []string{
+				name,
+				l.Level,
+				wholePercent(l.Share),
+				wholePercent(l.Low) + " to " + wholePercent(l.High),
+				tagged,
+			})
+			name = ""
+			tagged = ""
 		}
 	}
+
 	cmdutil.WriteTable(w, []string{"factor", "level", "share", "90% interval", "tagged"}, rows)
 	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", humanize.Thousands(a.Pictures), a.Checked)
 	if a.Seen < a.Pictures {
-		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n", humanize.Thousands(a.Seen))
+		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n",
+			humanize.Thousands(a.Seen))
 	}
+
 	for _, f := range a.Factors {
 		if f.Tagged == 0 {
-			fmt.Fprintf(w, "%s gets no tags: its tagger is right on %d of %d checked images.\n", f.Factor, f.Right, f.Checked)
+			fmt.Fprintf(w, "%s gets no tags: its tagger is right on %d of %d checked images.\n",
+				f.Factor, f.Right, f.Checked)
 		}
 	}
+
 	for _, f := range a.Unclear {
-		fmt.Fprintf(w, "%s has no shares: its level could be identified in only %d checked images.\n", f.Factor, f.Checked)
+		fmt.Fprintf(w, "%s has no shares: its level could be identified in only %d checked images.\n",
+			f.Factor, f.Checked)
 	}
+
 	cmdutil.WriteOptional(w, "Tags are in %s.\n", humanize.Printable(a.Tags))
 	if a.Observations != "" {
-		fmt.Fprintf(w, "To use this for drift detection and targets: hone observations push %s --space %s --source NAME\n", humanize.ShellQuote(a.Observations), cmp.Or(a.Space, "SPACE"))
+		fmt.Fprintf(w,
+			"To use this for drift detection and targets: hone observations push %s --space %s --source NAME\n",
+			humanize.ShellQuote(a.Observations), cmp.Or(a.Space, "SPACE"))
 	}
 }
 
@@ -217,7 +268,9 @@ func runTagger[T any](c *cli.Context, function string, options map[string]any) (
 
 	program := python.command(c.Context, worker.Servers(c), "hone.tag.__main__", function, string(arguments))
 	var out bytes.Buffer
-	program.Stdin, program.Stdout, program.Stderr = c.App.Reader, &out, c.App.ErrWriter
+	program.Stdin = c.App.Reader
+	program.Stdout = &out
+	program.Stderr = c.App.ErrWriter
 	if err := program.Run(); err != nil {
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() > 0 {
 			return result, cmdutil.SilentExit(exit.ExitCode())

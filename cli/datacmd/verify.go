@@ -50,6 +50,7 @@ Example:
 			if err != nil {
 				return err
 			}
+
 			v, err := verify(c, cmdutil.NewClient(c), d)
 			if err != nil {
 				return err
@@ -58,6 +59,7 @@ Example:
 			if err != nil {
 				return err
 			}
+
 			v.Shared = p.Shared
 			if err := cmdutil.Show(c, v, func(w io.Writer) {
 				writeVerified(w, v)
@@ -65,6 +67,7 @@ Example:
 			}); err != nil {
 				return err
 			}
+
 			if len(v.Faults) > 0 {
 				return fmt.Errorf("%s@%d failed verification: %s", v.Name, v.Version, v.Faults[0])
 			}
@@ -83,8 +86,10 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 		return nil, err
 	}
 	defer body.Close()
+
 	hash := sha256.New()
 	manifest := io.TeeReader(body, hash)
+
 	// digests and rows identify the samples to download: all that were not erased.
 	var digests []loop.Digest
 	var rows []int64
@@ -95,26 +100,32 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 		if err != nil {
 			return nil, fmt.Errorf("manifest of %s@%d: %w", d.Name, d.Version, err)
 		}
+
 		index := [3]uint64{uint64(row.Round), uint64(row.Component), row.Index}
 		if _, ok := indices[index]; ok {
 			v.DuplicateIndices++
 			fault("round %d, component %d, index %d is there twice", row.Round, row.Component, row.Index)
 		}
+
 		indices[index] = struct{}{}
 		if _, ok := seen[row.Digest]; ok {
 			v.DuplicateDigests++
 		}
 		seen[row.Digest] = struct{}{}
 		if row.Split != d.Split {
-			fault("round %d, component %d, index %d is of split %s, not %s", row.Round, row.Component, row.Index, row.Split, d.Split)
+			fault("round %d, component %d, index %d is of split %s, not %s",
+				row.Round, row.Component, row.Index, row.Split, d.Split)
 		}
+
 		if erased[v.Rows] {
 			v.Erased++
 		} else {
-			rows, digests = append(rows, v.Rows), append(digests, row.Digest)
+			rows = append(rows, v.Rows)
+			digests = append(digests, row.Digest)
 		}
 		v.Rows++
 	}
+
 	// Read to the end, so that the hash covers the whole manifest.
 	if _, err := io.Copy(io.Discard, manifest); err != nil {
 		return nil, fmt.Errorf("manifest of %s@%d: %w", d.Name, d.Version, err)
@@ -126,6 +137,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 	if v.Rows != d.Samples {
 		fault("the manifest has %d rows, but should have %d", v.Rows, d.Samples)
 	}
+
 	// The client hashes every sample again and stops at the first that differs.
 	for s, err := range client.DatasetRows(c.Context, humanize.Versioned(d.Name, d.Version), rows, digests) {
 		if c.Context.Err() != nil {
@@ -138,9 +150,11 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 			fault("%v", err)
 			break
 		}
+
 		v.Samples++
 		v.Bytes += lists.SumOf(s.Members, func(m loop.Member) int64 { return int64(len(m.Bytes)) })
 	}
+
 	return v, nil
 }
 
@@ -149,10 +163,12 @@ func writeVerified(w io.Writer, v *VerifyResult) {
 	if len(v.Faults) > 0 {
 		verdict = fmt.Sprintf("%d faults", len(v.Faults))
 	}
+
 	erased := ""
 	if v.Erased > 0 {
 		erased = cmdutil.CountNoun(v.Erased, "sample") + "; hone dataset show says why"
 	}
+
 	cmdutil.WriteFields(w,
 		"dataset", humanize.Versioned(v.Name, v.Version),
 		"manifest", v.Manifest.String(),
@@ -162,6 +178,7 @@ func writeVerified(w io.Writer, v *VerifyResult) {
 		"duplicate digests", cmdutil.Digits(v.DuplicateDigests),
 		"verdict", verdict,
 	)
+
 	for i, f := range v.Faults {
 		if i == 10 {
 			fmt.Fprintf(w, "  and %d more\n", len(v.Faults)-i)

@@ -42,7 +42,8 @@ func CampaignCommand() *cli.Command {
 		Name:      "delete",
 		Usage:     "delete a finished campaign with its samples and datasets",
 		ArgsUsage: "NAME",
-		Flags:     deletionFlags(flags.Bool("only-rejected", "keep the campaign, even a running one, and delete only the rejected samples that it keeps for review")),
+		Flags: deletionFlags(flags.Bool("only-rejected",
+			"keep the campaign, even a running one, and delete only the rejected samples that it keeps for review")),
 		Description: `The campaign must be done or closed, and no other dataset may hold its samples. Outcomes, scores and
 its cost stay, and its name cannot be used again. hone lake gc then frees the bytes.
 
@@ -50,7 +51,10 @@ Example:
    hone campaign delete trial --reason "superseded by loop"`,
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
-				return client.DeleteCampaign(c.Context, name, api.DeleteCampaign{OnlyRejected: c.Bool("only-rejected"), Delete: d})
+				return client.DeleteCampaign(c.Context, name, api.DeleteCampaign{
+					OnlyRejected: c.Bool("only-rejected"),
+					Delete:       d,
+				})
 			})
 		}),
 	}
@@ -64,7 +68,8 @@ func OutcomesCommand() *cli.Command {
 		Flags: deletionFlags(
 			flags.String("space", "the `SPACE` of the rows"),
 			flags.String("where", "the SQL `CONDITION` on the table's columns; it is not stored"),
-			flags.StringWithDefault("table", string(loop.OutcomeParts), "the `TABLE`: outcomes, scores, observations or labels")),
+			flags.StringWithDefault("table", string(loop.OutcomeParts),
+				"the `TABLE`: outcomes, scores, observations or labels")),
 		Description: `Rows of sealed model versions can be deleted too. Rounds that learned from those versions stay, but
 their evidence is deleted, so they can no longer be replayed. hone lake gc then removes the rows from
 the lake's files and from every node.
@@ -75,8 +80,14 @@ Example:
 			if err := cmdutil.RequireFlags(c, "space", "where"); err != nil {
 				return err
 			}
+
 			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
-				return client.DeleteRows(c.Context, api.DeleteRows{Space: c.String("space"), Table: c.String("table"), Where: c.String("where"), Delete: d})
+				return client.DeleteRows(c.Context, api.DeleteRows{
+					Space:  c.String("space"),
+					Table:  c.String("table"),
+					Where:  c.String("where"),
+					Delete: d,
+				})
 			})
 		}),
 	}
@@ -90,7 +101,8 @@ func EraseCommand() *cli.Command {
 		ArgsUsage: "[DIGEST...]",
 		Flags: deletionFlags(
 			flags.String("space", "the `SPACE` that --where refers to"),
-			flags.String("where", "erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored")),
+			flags.String("where",
+				"erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored")),
 		Description: `Every sample with the same content is erased, whether it is committed, withdrawn or rejected, with its
 verdicts and the outcomes and scores that name it. Versions keep their manifests and record what is gone,
 and readers skip it. Campaigns generate replacements, as after hone sample withdraw. hone lake gc then removes the bytes.
@@ -99,14 +111,17 @@ Example:
    hone sample erase --space shapes --where "example LIKE 'patient-17/%'" --reason "request 2041"`,
 		Action: func(c *cli.Context) error {
 			erase := api.Erase{Space: c.String("space"), Where: c.String("where")}
+
 			// Exactly one of the two forms must be given, and a condition needs both of its flags.
-			if byCondition := erase.Space != "" || erase.Where != ""; byCondition == (c.NArg() > 0) || (erase.Space == "") != (erase.Where == "") {
+			byCondition := erase.Space != "" || erase.Where != ""
+			if byCondition == (c.NArg() > 0) || (erase.Space == "") != (erase.Where == "") {
 				return usage.Errorf("give either digests, or --space and --where")
 			}
 			digests, err := cmdutil.ParseDigests(c)
 			if err != nil {
 				return err
 			}
+
 			erase.Digests = digests
 			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				erase.Delete = d
@@ -135,7 +150,9 @@ Example:
 			if err := cmdutil.RequireFlags(c, "reason"); err != nil {
 				return err
 			}
-			d, err := cmdutil.NewClient(c).UnsealModel(c.Context, line, version, api.Delete{Steer: cmdutil.AuditInfo(c)})
+
+			d, err := cmdutil.NewClient(c).
+				UnsealModel(c.Context, line, version, api.Delete{Steer: cmdutil.AuditInfo(c)})
 			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.Deletion) {
 				cmdutil.Paragraph(w, "", "Model version "+d.Name+" is no longer sealed.")
 			})
@@ -157,7 +174,9 @@ Example:
 			list, err := cmdutil.NewClient(c).DeletionList(c.Context)
 			deletions := append(slices.Clip(list.Deletions), list.Unfinished...)
 			return cmdutil.ShowList(c, deletions, err, func(w io.Writer, deletions []api.Deletion) {
-				cmdutil.WriteList(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, deletions, func(d api.Deletion) []string {
+				cmdutil.WriteList(w, []string{
+					"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON",
+				}, deletions, func(d api.Deletion) []string {
 					purged := map[bool]string{false: "no", true: "yes"}[d.Purged]
 					if d.Purged && d.InSnapshots {
 						purged = "except from snapshots"
@@ -165,12 +184,15 @@ Example:
 					if d.Unfinished != "" {
 						purged = "unfinished"
 					}
+
 					number := "-"
 					if d.Number > 0 {
 						number = cmdutil.Digits(d.Number)
 					}
-					return cmdutil.Row(number, cmdutil.UTC(d.At.Format(time.RFC3339)), d.Kind, d.Name, d.Samples, d.Rows, purged, d.Author, d.Reason)
+					return cmdutil.Row(number, cmdutil.UTC(d.At.Format(time.RFC3339)),
+						d.Kind, d.Name, d.Samples, d.Rows, purged, d.Author, d.Reason)
 				})
+
 				for _, d := range deletions {
 					if d.Unfinished != "" {
 						fmt.Fprintf(w, "%q is unfinished: %s.\n", d.Reason, d.Unfinished)

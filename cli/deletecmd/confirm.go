@@ -20,7 +20,11 @@ import (
 func deletionFlags(own ...cli.Flag) []cli.Flag {
 	return slices.Concat(own, cmdutil.AuditFlags(), []cli.Flag{
 		flags.Bool("dry-run", "change nothing; report what would be deleted"),
-		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "delete without asking; required if there is no terminal"},
+		&cli.BoolFlag{
+			Name:    "yes",
+			Aliases: []string{"y"},
+			Usage:   "delete without asking; required if there is no terminal",
+		},
 	})
 }
 
@@ -32,56 +36,78 @@ func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.De
 	if !request.DryRun && strings.TrimSpace(request.Reason) == "" {
 		return usage.Errorf("--reason is required; it is kept, so it should not name a person")
 	}
+
 	if !request.DryRun && !c.Bool("yes") {
 		plan, err := send(client, api.Delete{Steer: request.Steer, DryRun: true})
 		if err != nil {
 			return err
 		}
+
 		writeDeletion(c.App.ErrWriter, &plan)
 		if !cmdutil.Interactive(c) {
 			return usage.Errorf("nothing was deleted: there is no terminal to confirm it on, so pass --yes")
 		}
-		if yes, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter, "This cannot be undone. Delete it?"); err != nil || !yes {
+		if yes, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter,
+			"This cannot be undone. Delete it?"); err != nil || !yes {
 			return errors.Join(err, errors.New("nothing was deleted"))
 		}
 		request.Expect = &plan.Count
 	}
+
 	d, err := send(client, request)
 	if c.Context.Err() != nil && !request.DryRun {
-		cmdutil.Notef(c, "Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
-		cmdutil.Notef(c, "If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed with a number.")
+		cmdutil.Notef(c,
+			"Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
+		cmdutil.Notef(c,
+			"If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed with a number.")
 	}
 	return cmdutil.ShowResult(c, d, err, writeDeletion)
 }
 
 // writeDeletion describes a deletion or a dry run.
 func writeDeletion(w io.Writer, d *api.Deletion) {
-	verb, versions := "deleted", "dataset versions"
+	verb := "deleted"
+	versions := "dataset versions"
 	if d.DryRun {
 		verb = "would delete"
 	}
-	subject := map[string]string{"dataset": "dataset ", "campaign": "campaign ", "rejected": "the kept rejected samples of campaign ", "rows": "rows of space "}[d.Kind] + d.Name
+
+	subject := map[string]string{
+		"dataset":  "dataset ",
+		"campaign": "campaign ",
+		"rejected": "the kept rejected samples of campaign ",
+		"rows":     "rows of space ",
+	}[d.Kind] + d.Name
 	if d.Kind == "samples" {
-		subject, versions = "samples, wherever they occur", "erased from"
+		subject = "samples, wherever they occur"
+		versions = "erased from"
 	}
+
 	var samples, rows, evidence string
 	if d.Samples > 0 {
 		samples = humanize.Thousands(d.Samples) + ", " + humanize.Size(d.Bytes)
 	} else if d.Kind == "dataset" || d.Kind == "rejected" {
-		samples = map[string]string{"dataset": "none: they belong to a campaign, or to the sources of a mixture", "rejected": "none"}[d.Kind]
+		samples = map[string]string{
+			"dataset":  "none: they belong to a campaign, or to the sources of a mixture",
+			"rejected": "none",
+		}[d.Kind]
 	}
+
 	if d.Rows > 0 {
 		rows = humanize.Thousands(d.Rows)
 	}
 	if d.Evidence > 0 {
 		evidence = cmdutil.CountNoun(d.Evidence, "object") + "; their rounds can no longer be replayed"
 	}
-	cmdutil.WriteFields(w, verb, subject, versions, abridged(d.Datasets), "samples", samples, "rows", rows, "of models", abridged(d.Models), "evidence", evidence)
+
+	cmdutil.WriteFields(w, verb, subject, versions, abridged(d.Datasets), "samples",
+		samples, "rows", rows, "of models", abridged(d.Models), "evidence", evidence)
 	if d.Unexamined != "" {
 		fmt.Fprintln(w, d.Unexamined)
 	}
 	if !d.DryRun {
-		fmt.Fprintln(w, "The bytes stay in the lake until garbage collection. To remove them now: hone lake gc --replace-snapshots")
+		fmt.Fprintln(w,
+			"The bytes stay in the lake until garbage collection. To remove them now: hone lake gc --replace-snapshots")
 	}
 }
 

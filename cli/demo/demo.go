@@ -39,7 +39,8 @@ Examples:
 		Flags: []cli.Flag{
 			flags.Bool("quick", "run fewer rounds with less training"),
 			&cli.Uint64Flag{Name: "seed", Value: 10, Usage: "use `N` as the random seed"},
-			flags.StringWithDefault("world", "planted", "the simulated `WORLD`: planted, or null (without the misleading slices)"),
+			flags.StringWithDefault("world", "planted",
+				"the simulated `WORLD`: planted, or null (without the misleading slices)"),
 			flags.Bool("keep", "keep the server running after the demo, until Ctrl-C"),
 			flags.OptionalString("data", "store all data in `DIR`, which must not exist", "a new temporary directory"),
 			flags.Int("workers", 2, "number of workers to start"),
@@ -49,8 +50,17 @@ Examples:
 			if c.NArg() > 0 {
 				return usage.Errorf("demo takes no arguments, got %q", c.Args().First())
 			}
-			d := &demo{seed: c.Uint64("seed"), keep: c.Bool("keep"), dir: c.String("data"), workers: c.Int("workers"),
-				size: fullSize, started: time.Now(), logger: worker.Logger(c)}
+
+			d := &demo{
+				seed:    c.Uint64("seed"),
+				keep:    c.Bool("keep"),
+				dir:     c.String("data"),
+				workers: c.Int("workers"),
+				size:    fullSize,
+				started: time.Now(),
+				logger:  worker.Logger(c),
+			}
+
 			switch c.String("world") {
 			case "planted":
 			case "null":
@@ -58,15 +68,18 @@ Examples:
 			default:
 				return usage.Errorf("--world %q: planted or null", c.String("world"))
 			}
+
 			if d.workers < 1 || d.workers > 64 {
 				return usage.Errorf("--workers %d: 1 to 64", d.workers)
 			}
 			if c.Bool("quick") {
 				d.size = Quick
 			}
+
 			// Machine-readable output must be alone on stdout.
 			machineReadable := c.String("output") != cmdutil.OutputTable
 			d.screen = newScreen(c.App.Writer, c.App.ErrWriter, machineReadable, d.size)
+
 			// With --keep, print the result before waiting for Ctrl-C.
 			d.printResult = func(r *Result) error {
 				return cmdutil.Show(c, r, func(io.Writer) {}) // the screen has already shown the table
@@ -87,11 +100,29 @@ var (
 	// learner trains both arms; its settings were chosen on seeds 100 to 103. Boosted slices contain images that
 	// contradict the others. With few large steps and no averaging, those images would cost the quick demo 1.5 points
 	// of mean accuracy.
-	learner = shapes.LearnerOptions{Steps: 400, Batch: 64, Rate: .003, Average: 25, Temper: shapes.Temper}
+	learner = shapes.LearnerOptions{
+		Steps:   400,
+		Batch:   64,
+		Rate:    .003,
+		Average: 25,
+		Temper:  shapes.Temper,
+	}
 
-	fullSize = Size{Rounds: 12, Samples: 1500, ExamTarget: 4000, Pinned: 400, Learner: learner}
+	fullSize = Size{
+		Rounds:     12,
+		Samples:    1500,
+		ExamTarget: 4000,
+		Pinned:     400,
+		Learner:    learner,
+	}
 	// Quick is the workload of `hone demo --quick`.
-	Quick = Size{Rounds: 4, Samples: 1500, ExamTarget: 1000, Pinned: 200, Learner: learner}
+	Quick = Size{
+		Rounds:     4,
+		Samples:    1500,
+		ExamTarget: 1000,
+		Pinned:     200,
+		Learner:    learner,
+	}
 )
 
 // The demo's campaigns: the two arms that are compared, and the exam, which generates the held-out evaluation set.
@@ -124,15 +155,22 @@ func (d *demo) run(ctx context.Context) error {
 	if err := d.makeDir(); err != nil {
 		return err
 	}
+
 	// The server does not stop with ctx: it must outlive the workers and jobs, and stopService ends it after them.
 	serviceCtx, stopService := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopService()
+
 	group, serverCtx := errgroup.WithContext(serviceCtx)
 	ready := make(chan string, 1)
 	group.Go(func() error {
-		return server.Run(serverCtx, server.Options{Dir: filepath.Join(d.dir, "server"), Listen: "127.0.0.1:0",
-			Logger: d.logger, Ready: func(url string) { ready <- url }})
+		return server.Run(serverCtx, server.Options{
+			Dir:    filepath.Join(d.dir, "server"),
+			Listen: "127.0.0.1:0",
+			Logger: d.logger,
+			Ready:  func(url string) { ready <- url },
+		})
 	})
+
 	// The rest runs in a function of its own, so that the server is stopped and awaited however it returns.
 	err := func() error {
 		select {
@@ -142,11 +180,14 @@ func (d *demo) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+
 		d.client = api.New(d.url)
+
 		// Workers and jobs stop when ctx ends or the server stops.
 		workCtx, stop := context.WithCancelCause(ctx)
 		defer stop(nil)
 		defer context.AfterFunc(serverCtx, func() { stop(errors.New("the service has stopped")) })()
+
 		fleet, fleetCtx := errgroup.WithContext(workCtx)
 		for i := range d.workers {
 			name := fmt.Sprintf("worker-%d", i+1)
@@ -156,6 +197,7 @@ func (d *demo) run(ctx context.Context) error {
 			}
 			fleet.Go(func() error { return agent.Run(fleetCtx) })
 		}
+
 		d.screen.intro(d)
 		result, err := d.runCampaigns(fleetCtx)
 		if err == nil {
@@ -164,6 +206,7 @@ func (d *demo) run(ctx context.Context) error {
 		stop(nil)
 		return errors.Join(err, fleet.Wait())
 	}()
+
 	stopService()
 	err = errors.Join(err, group.Wait())
 	d.screen.close()
@@ -181,6 +224,7 @@ func (d *demo) makeDir() (err error) {
 	if err := os.MkdirAll(filepath.Dir(d.dir), 0o755); err != nil {
 		return err
 	}
+
 	if err := os.Mkdir(d.dir, 0o755); errors.Is(err, os.ErrExist) {
 		return usage.Errorf("--data %s exists already: the demo needs a new directory", d.dir)
 	} else if err != nil {
@@ -195,19 +239,26 @@ func (d *demo) runCampaigns(ctx context.Context) (*Result, error) {
 	if err := d.submit(ctx); err != nil {
 		return nil, err
 	}
+
 	arms := []string{ArmLoop, ArmUniform}
 	scores := make([][]shapes.Score, len(arms))
 	jobs, workCtx := errgroup.WithContext(ctx)
 	for i, arm := range arms {
 		jobs.Go(func() (err error) {
 			scores[i], err = shapes.RunTrainer(workCtx, shapes.TrainerOptions{
-				Client: d.client, Campaign: arm, ModelLine: arm, Exam: ExamName, Rounds: d.size.Rounds,
-				Seed: d.seed, Learner: d.size.Learner,
-				Progress: func(p shapes.Progress) { d.progress(workCtx, p) },
+				Client:    d.client,
+				Campaign:  arm,
+				ModelLine: arm,
+				Exam:      ExamName,
+				Rounds:    d.size.Rounds,
+				Seed:      d.seed,
+				Learner:   d.size.Learner,
+				Progress:  func(p shapes.Progress) { d.progress(workCtx, p) },
 			})
 			return err
 		})
 	}
+
 	jobs.Go(func() error { return d.watch(workCtx) })
 	if err := jobs.Wait(); err != nil {
 		return nil, err
@@ -236,6 +287,7 @@ const pollInterval = 500 * time.Millisecond
 func (d *demo) watch(ctx context.Context) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
+
 	for {
 		var committed, requested uint64
 		running := false
@@ -244,12 +296,16 @@ func (d *demo) watch(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			committed, requested = committed+c.Committed, requested+c.Requested
+
+			committed = committed + c.Committed
+			requested = requested + c.Requested
 			if c.Evaluation != nil {
-				committed, requested = committed+c.Evaluation.Committed, requested+c.Evaluation.Requested
+				committed = committed + c.Evaluation.Committed
+				requested = requested + c.Evaluation.Requested
 			}
 			running = running || c.State == api.CampaignRunning
 		}
+
 		d.screen.samples(committed, requested)
 		if !running {
 			return nil
@@ -267,6 +323,7 @@ func (d *demo) finish(ctx context.Context, r *Result) error {
 	if err != nil {
 		return err
 	}
+
 	d.screen.report(page)
 	if err := d.printResult(r); err != nil || !d.keep {
 		return err

@@ -58,8 +58,13 @@ func (d *demo) submit(ctx context.Context) error {
 	if _, err := d.client.PutSpace(ctx, shapes.SpaceDocument); err != nil {
 		return fmt.Errorf("put space: %w", err)
 	}
+
 	for _, strategy := range []string{"hone", "uniform"} {
-		policy, err := renderTemplate(policyDocument, map[string]any{"Name": strategy, "Rows": shapes.MinimumRows, "Support": shapes.MinimumSupport})
+		policy, err := renderTemplate(policyDocument, map[string]any{
+			"Name":    strategy,
+			"Rows":    shapes.MinimumRows,
+			"Support": shapes.MinimumSupport,
+		})
 		if err == nil {
 			_, err = d.client.PutPolicy(ctx, policy, api.Because{})
 		}
@@ -67,14 +72,28 @@ func (d *demo) submit(ctx context.Context) error {
 			return fmt.Errorf("put policy: %w", err)
 		}
 	}
+
 	pinned := lists.Map(shapes.Learnable(), func(slice map[string]string) string {
-		return humanize.List(lists.Map(lists.SortedKeys(slice), func(factor string) string { return factor + ": " + slice[factor] }))
+		return humanize.List(lists.Map(lists.SortedKeys(slice), func(factor string) string {
+			return factor + ": " + slice[factor]
+		}))
 	})
-	err := d.create(ctx, examDocument, map[string]any{"Seed": d.seed + shapes.ExamSeed, "Target": d.size.ExamTarget, "Pinned": pinned, "Count": d.size.Pinned})
+	err := d.create(ctx, examDocument, map[string]any{
+		"Seed":   d.seed + shapes.ExamSeed,
+		"Target": d.size.ExamTarget,
+		"Pinned": pinned,
+		"Count":  d.size.Pinned,
+	})
+
 	for _, arm := range []struct{ name, policy string }{{ArmLoop, "hone"}, {ArmUniform, "uniform"}} {
 		if err == nil {
-			err = d.create(ctx, armDocument, map[string]any{"Name": arm.name, "Policy": arm.policy, "Seed": d.seed,
-				"Samples": d.size.Rounds * d.size.Samples, "Rounds": d.size.Rounds})
+			err = d.create(ctx, armDocument, map[string]any{
+				"Name":    arm.name,
+				"Policy":  arm.policy,
+				"Seed":    d.seed,
+				"Samples": d.size.Rounds * d.size.Samples,
+				"Rounds":  d.size.Rounds,
+			})
 		}
 	}
 	return err

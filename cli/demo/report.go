@@ -12,10 +12,16 @@ import (
 
 // demoReport writes the demo's report into its directory.
 func demoReport(ctx context.Context, client *api.Client, dir string) (string, error) {
-	n, err := report.Gather(ctx, client, report.Options{Campaign: ArmLoop, Control: ArmUniform, Exam: ExamName + ".eval", Now: time.Now()})
+	n, err := report.Gather(ctx, client, report.Options{
+		Campaign: ArmLoop,
+		Control:  ArmUniform,
+		Exam:     ExamName + ".eval",
+		Now:      time.Now(),
+	})
 	if err != nil {
 		return "", fmt.Errorf("report: %w", err)
 	}
+
 	path := filepath.Join(dir, "report.html")
 	return path, report.Save(path, n)
 }

@@ -39,6 +39,7 @@ func newScreen(stdout, stderr io.Writer, machineReadable bool, size Size) *scree
 	if machineReadable {
 		s.out = stderr
 	}
+
 	s.file = s.out
 	if !cmdutil.IsTerminal(s.out) {
 		return s
@@ -58,11 +59,14 @@ func (s *screen) intro(d *demo) {
 	if s.bars == nil {
 		return
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.sampleBar = s.bars.AddBar(0,
 		mpb.PrependDecorators(decor.Name("samples", decor.WC{W: 9, C: decor.DindentRight})),
 		mpb.AppendDecorators(decor.CountersNoUnit("%d of %d made")))
+
 	for _, arm := range []string{ArmLoop, ArmUniform} {
 		s.arms[arm] = s.bars.AddBar(int64(s.size.Rounds*phases),
 			mpb.PrependDecorators(decor.Name(arm, decor.WC{W: 9, C: decor.DindentRight})),
@@ -73,11 +77,23 @@ func (s *screen) intro(d *demo) {
 // phases is the number of progress bar steps per round.
 const phases = 5
 
-var phaseSteps = map[shapes.Phase]int{shapes.PhaseWait: 0, shapes.PhaseFetch: 1, shapes.PhaseTrain: 2,
-	shapes.PhaseEvaluate: 3, shapes.PhasePost: 4, shapes.PhaseDone: 5}
+var phaseSteps = map[shapes.Phase]int{
+	shapes.PhaseWait:     0,
+	shapes.PhaseFetch:    1,
+	shapes.PhaseTrain:    2,
+	shapes.PhaseEvaluate: 3,
+	shapes.PhasePost:     4,
+	shapes.PhaseDone:     5,
+}
 
-var phaseWords = map[shapes.Phase]string{shapes.PhaseWait: "waits for samples", shapes.PhaseFetch: "reads samples",
-	shapes.PhaseTrain: "trains", shapes.PhaseEvaluate: "evaluates", shapes.PhasePost: "posts outcomes", shapes.PhaseDone: "is done"}
+var phaseWords = map[shapes.Phase]string{
+	shapes.PhaseWait:     "waits for samples",
+	shapes.PhaseFetch:    "reads samples",
+	shapes.PhaseTrain:    "trains",
+	shapes.PhaseEvaluate: "evaluates",
+	shapes.PhasePost:     "posts outcomes",
+	shapes.PhaseDone:     "is done",
+}
 
 func (s *screen) statusText(arm string) string {
 	s.mu.Lock()
@@ -95,6 +111,7 @@ func (s *screen) phase(p shapes.Progress) {
 	s.progress[p.Campaign] = p
 	bar := s.arms[p.Campaign]
 	s.mu.Unlock()
+
 	if bar != nil {
 		bar.SetCurrent(int64((p.Round-1)*phases + phaseSteps[p.Phase]))
 		return
@@ -109,6 +126,7 @@ func (s *screen) phase(p shapes.Progress) {
 func (s *screen) samples(committed, requested uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.sampleBar != nil {
 		s.sampleBar.SetTotal(int64(requested), false)
 		s.sampleBar.SetCurrent(int64(committed))
@@ -129,16 +147,22 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 	if p.Score != nil {
 		row[2], row[3] = fmt.Sprintf("%.3f", p.Score.Mean), fmt.Sprintf("%.3f", p.Score.Worst())
 	}
+
 	var b lineBuffer
 	fmt.Fprintln(&b)
-	cmdutil.WriteTable(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "FAILED WHEN UNSEEN"}, [][]string{row})
-	boosts := lists.Filter(d.Components, func(c api.Component) bool { return c.Domain == loop.Train.String() && c.Reason != nil })
+	cmdutil.WriteTable(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "FAILED WHEN UNSEEN"},
+		[][]string{row})
+	boosts := lists.Filter(d.Components, func(c api.Component) bool {
+		return c.Domain == loop.Train.String() && c.Reason != nil
+	})
 	for _, c := range lists.Head(boosts, topBoosts) {
 		cmdutil.Paragraph(&b, "   ", c.Reason.Sentence)
 	}
+
 	switch omitted := len(boosts) - topBoosts; {
 	case len(boosts) == 0:
-		fmt.Fprintln(&b, "   No slice was boosted: there was no evidence yet, or no slice fails significantly more often.")
+		fmt.Fprintln(&b,
+			"   No slice was boosted: there was no evidence yet, or no slice fails significantly more often.")
 	case omitted > 0:
 		fmt.Fprintf(&b, "   and %d more: %s round explain %s %d\n", omitted, selfCommand(), ArmLoop, p.Round)
 	}
@@ -154,8 +178,16 @@ func (s *screen) result(d *demo, r *Result) {
 		if a.SamplesToWorst != nil {
 			toGoal = humanize.Thousands(*a.SamplesToWorst)
 		}
-		return []string{name, fmt.Sprintf("%.3f", a.WorstSliceAccuracy), fmt.Sprintf("%.3f", a.MeanAccuracy), humanize.Percent(a.NoiseSliceShare), toGoal}
+
+		return []string{
+			name,
+			fmt.Sprintf("%.3f", a.WorstSliceAccuracy),
+			fmt.Sprintf("%.3f", a.MeanAccuracy),
+			humanize.Percent(a.NoiseSliceShare),
+			toGoal,
+		}
 	}
+
 	fmt.Fprintln(&b)
 	cmdutil.WriteTable(&b, []string{"", "WORST SLICE", "MEAN", "SPENT ON THE UNLEARNABLE", "SAMPLES TO WORST .35"},
 		[][]string{row("loop", r.Loop), row("uniform", r.Uniform)})
@@ -163,19 +195,31 @@ func (s *screen) result(d *demo, r *Result) {
 	if !r.Samples.QuotaExact {
 		exact = "QUOTAS NOT EXACT"
 	}
-	fmt.Fprintf(&b, "\n%s training samples requested, %s committed, %s rejected by a gate, %s replaced, %s abandoned, %s twice: %s.\n",
-		humanize.Thousands(r.Samples.Requested), humanize.Thousands(r.Samples.Committed), humanize.Thousands(r.Samples.Rejected), humanize.Thousands(r.Samples.Replaced),
+
+	fmt.Fprintf(&b,
+		"\n%s training samples requested, %s committed, %s rejected by a gate, %s replaced, %s abandoned, %s twice: %s.\n",
+		humanize.Thousands(r.Samples.Requested), humanize.Thousands(r.Samples.Committed),
+		humanize.Thousands(r.Samples.Rejected), humanize.Thousands(r.Samples.Replaced),
 		humanize.Thousands(r.Samples.Abandoned), humanize.Thousands(r.Samples.DuplicateIndices), exact)
-	fmt.Fprintf(&b, "Dataset %s: %s samples, manifest %s. It took %.0f s.\n", r.Dataset.Version, humanize.Thousands(r.Dataset.Samples), r.Dataset.Manifest, r.Elapsed)
-	hone, serverFlag := selfCommand(), ""
+
+	fmt.Fprintf(&b, "Dataset %s: %s samples, manifest %s. It took %.0f s.\n",
+		r.Dataset.Version, humanize.Thousands(r.Dataset.Samples), r.Dataset.Manifest, r.Elapsed)
+
+	hone := selfCommand()
+	serverFlag := ""
 	if d.keep {
 		serverFlag = " --server " + d.url
 		fmt.Fprintf(&b, "\nThe data is in %s. Explore it:\n", d.dir)
 	} else {
-		fmt.Fprintf(&b, "\nThe data is in %s. Restart the server, and explore it from another terminal:\n   %s serve --data %s/server\n", d.dir, hone, d.dir)
+		fmt.Fprintf(&b,
+			"\nThe data is in %s. Restart the server, and explore it from another terminal:\n   %s serve --data %s/server\n",
+			d.dir, hone, d.dir)
 	}
+
 	fmt.Fprintf(&b, "   %s round explain%s %s %d\n", hone, serverFlag, ArmLoop, min(3, d.size.Rounds))
-	fmt.Fprintf(&b, "   %s sql%s \"select light, background, count(*) n, avg(correct::int) accuracy from shapes.outcomes where model_line = '%s' group by all order by accuracy limit 10\"\n", hone, serverFlag, ArmLoop)
+	fmt.Fprintf(&b,
+		"   %s sql%s \"select light, background, count(*) n, avg(correct::int) accuracy from shapes.outcomes where model_line = '%s' group by all order by accuracy limit 10\"\n",
+		hone, serverFlag, ArmLoop)
 	fmt.Fprintf(&b, "   %s dataset impact%s %s@%d %s\n", hone, serverFlag, ArmUniform, d.size.Rounds, r.Dataset.Version)
 	fmt.Fprintf(&b, "   %s dataset verify%s %s\n", hone, serverFlag, r.Dataset.Version)
 	b.flush(s.out)
@@ -204,21 +248,27 @@ func (s *screen) announceKeep(d *demo) {
 func (s *screen) close() {
 	s.mu.Lock()
 	bars := s.bars
-	sampleBar, arms := s.sampleBar, s.arms
+	sampleBar := s.sampleBar
+	arms := s.arms
 	s.mu.Unlock()
+
 	if bars == nil {
 		return
 	}
+
 	for _, bar := range arms {
 		bar.Abort(false)
 	}
+
 	if sampleBar != nil {
 		sampleBar.Abort(false)
 	}
+
 	bars.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.bars, s.out = nil, s.file
+	s.bars = nil
+	s.out = s.file
 }
 
 // lineBuffer buffers text so that the bars do not interleave with it.

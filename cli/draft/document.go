@@ -32,7 +32,8 @@ func (w *writer) line(format string, args ...any) {
 
 // singleLine removes line breaks, control characters and invalid UTF-8 from text.
 func singleLine(text string) string {
-	return strings.NewReplacer("\u0085", " ", "\u2028", " ", "\u2029", " ", "\ufeff", "").Replace(humanize.Printable(strings.ToValidUTF8(text, "?")))
+	return strings.NewReplacer("\u0085", " ", "\u2028", " ", "\u2029", " ", "\ufeff", "").
+		Replace(humanize.Printable(strings.ToValidUTF8(text, "?")))
 }
 
 func (w *writer) write() {
@@ -43,26 +44,32 @@ func (w *writer) write() {
 	w.line("#")
 	w.line("#   hone space check FILE")
 	w.line("#")
+
 	if w.DeploymentRows != nil {
-		w.line("# Each share is the level's frequency in the %d rows of %s, which represent deployment.", len(w.DeploymentRows.Error), w.DeploymentFile)
+		w.line("# Each share is the level's frequency in the %d rows of %s, which represent deployment.",
+			len(w.DeploymentRows.Error), w.DeploymentFile)
 	} else {
 		w.line("# Each share is the level's frequency in the same rows. If these rows do not represent")
 		w.line("# deployment, pass a table that does with --field, or edit the shares.")
 	}
+
 	for _, warning := range w.Warnings {
 		w.line("#")
 		w.line("# %s", warning)
 	}
+
 	w.line("")
 	w.line("name: %s", w.Name)
 	w.line("")
 	w.line("factors:")
+
 	for i, f := range w.order {
 		if i > 0 {
 			w.line("")
 		}
 		w.factor(f)
 	}
+
 	w.constraints()
 	w.associations()
 	if len(w.LeftOut) > 0 {
@@ -84,10 +91,13 @@ func (w *writer) factor(f int) {
 	if unknown := w.inferred.Unknown[f]; unknown > 0 && w.inferred.When[f] == nil {
 		w.line("  # unknown in %s of the rows", humanize.Percent(unknown))
 	}
+
 	dependence := w.tree[f]
 	if dependence != nil {
-		w.line("  # given %s: mutual information %.2g nats in %d rows", w.names[dependence.On], dependence.Information, dependence.Counted)
+		w.line("  # given %s: mutual information %.2g nats in %d rows",
+			w.names[dependence.On], dependence.Information, dependence.Counted)
 	}
+
 	shares := w.Rows.Shares(f)
 	if w.DeploymentRows != nil {
 		if deployed := w.DeploymentRows.Shares(f); deployed != nil {
@@ -96,16 +106,19 @@ func (w *writer) factor(f int) {
 			w.line("  # %s has no values for it: these are its shares in %s", w.DeploymentFile, w.From)
 		}
 	}
+
 	w.line("  - name: %s", humanize.YAMLText(w.names[f]))
 	w.line("    kind: %s", factor.Kind)
 	if when := w.inferred.When[f]; when != nil {
 		w.line("    when: {%s: %s}", humanize.YAMLText(w.names[when.Factor]), w.set(*when))
 	}
+
 	if factor.Kind == loop.Numeric {
 		edges := []string{humanize.Edge(factor.Levels[0].Low)}
 		for _, l := range factor.Levels {
 			edges = append(edges, humanize.Edge(l.High))
 		}
+
 		w.line("    edges: [%s]", humanize.List(edges))
 		if dependence != nil {
 			w.given(f)
@@ -114,6 +127,7 @@ func (w *writer) factor(f int) {
 		}
 		return
 	}
+
 	texts := shareTexts(shares)
 	if len(texts) == 0 || dependence != nil { // list the levels without shares
 		w.line("    levels: [%s]", humanize.List(lists.Map(w.levels[f], humanize.YAMLText)))
@@ -122,12 +136,15 @@ func (w *writer) factor(f int) {
 		}
 		return
 	}
+
 	// Write the levels on one line if they fit, and otherwise on one line each.
-	pairs, width := make([]string, len(texts)), 0
+	pairs := make([]string, len(texts))
+	width := 0
 	for l, name := range w.levels[f] {
 		pairs[l] = humanize.YAMLText(name) + ": " + texts[l]
 		width += len(pairs[l]) + 2
 	}
+
 	if width <= 110 {
 		w.line("    levels: {%s}", humanize.List(pairs))
 		return
@@ -143,10 +160,12 @@ func (w *writer) given(f int) {
 	d := w.tree[f]
 	w.line("    given:")
 	w.line("      %s:", humanize.YAMLText(w.names[d.On]))
+
 	for l, row := range d.Rows {
 		if row == nil {
 			continue
 		}
+
 		texts := shareTexts(row)
 		text := "[" + humanize.List(texts) + "]"
 		if w.Rows.Space.Factors[f].Kind != loop.Numeric {
@@ -180,22 +199,29 @@ func (w *writer) constraints() {
 	if len(w.inferred.Gaps) == 0 {
 		return
 	}
+
 	w.line("")
 	w.line("# These combinations never occur in the rows; each shows its expected count if the factors were")
 	w.line("# independent. Uncomment the impossible ones; the others have not been evaluated.")
 	w.line("#constraints:")
+
 	for _, g := range w.inferred.Gaps {
-		a, b := g.Slice[0], g.Slice[1]
-		w.line("#  - forbid: {%s: %s, %s: %s} # in %.0f rows", humanize.YAMLText(w.names[a.Factor]), w.level(a.Factor, a.Level),
+		a := g.Slice[0]
+		b := g.Slice[1]
+		w.line("#  - forbid: {%s: %s, %s: %s} # in %.0f rows",
+			humanize.YAMLText(w.names[a.Factor]), w.level(a.Factor, a.Level),
 			humanize.YAMLText(w.names[b.Factor]), w.level(b.Factor, b.Level), g.Expected)
 	}
 }
 
 func (w *writer) associations() {
-	undeclared := lists.Filter(w.inferred.Associations, func(a loop.Association) bool { return w.root(a.A) != w.root(a.B) })
+	undeclared := lists.Filter(w.inferred.Associations, func(a loop.Association) bool {
+		return w.root(a.A) != w.root(a.B)
+	})
 	if len(undeclared) == 0 {
 		return
 	}
+
 	w.line("")
 	w.line("# These factors are correlated (Cramér's V; 1 is the maximum). A space draws its factors")
 	w.line("# independently, except for `when`, `given`, `target` and `constraints`. If that produces")

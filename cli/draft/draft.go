@@ -52,7 +52,10 @@ func Unsuitable(columnType string, f *loop.Factor) string {
 // validateNames checks a factor name and a level name by validating a minimal space that uses them.
 func validateNames(factor string, level loop.Level) error {
 	level.Target = 1
-	s := loop.Space{Name: "probe", Factors: []loop.Factor{{Name: factor, Kind: loop.Categorical, Levels: []loop.Level{level}}}}
+	s := loop.Space{
+		Name:    "probe",
+		Factors: []loop.Factor{{Name: factor, Kind: loop.Categorical, Levels: []loop.Level{level}}},
+	}
 	return s.Validate()
 }
 
@@ -85,13 +88,15 @@ func plainName(column string) string {
 // factorName derives a valid, unique factor name from a column name.
 func factorName(column string, taken map[string]bool) string {
 	name := plainName(column)
-	if name == "" || name[0] >= '0' && name[0] <= '9' {
+	if name == "" || (name[0] >= '0' && name[0] <= '9') {
 		name = strings.TrimSuffix("factor_"+name, "_")
 	}
+
 	name = name[:min(len(name), 50)]
 	if validateNames(name, loop.Level{Name: "a"}) != nil {
 		name += "_value"
 	}
+
 	unique := name
 	for n := 2; taken[strings.ToLower(unique)]; n++ {
 		unique = fmt.Sprintf("%s_%d", name, n)
@@ -102,13 +107,15 @@ func factorName(column string, taken map[string]bool) string {
 
 // levelNames derives valid, unique level names from a column's values.
 func levelNames(f *loop.Factor) []string {
-	names, taken := make([]string, len(f.Levels)), make(map[string]bool)
+	names := make([]string, len(f.Levels))
+	taken := make(map[string]bool)
 	for l, level := range f.Levels {
 		name := strings.TrimSpace(humanize.Printable(strings.ToValidUTF8(level.Name, "?")))
 		name = cmp.Or(humanize.Clip(name, 120), "blank")
 		if validateNames("a", loop.Level{Name: name}) != nil {
 			name += " value"
 		}
+
 		unique := name
 		for n := 2; taken[unique]; n++ {
 			unique = fmt.Sprintf("%s %d", name, n)
@@ -116,20 +123,30 @@ func levelNames(f *loop.Factor) []string {
 		taken[unique] = true
 		names[l] = unique
 	}
+
 	return names
 }
 
 // Document returns the space as YAML, after checking that it parses.
 func (d *Draft) Document() (string, error) {
-	w := &writer{Draft: d, inferred: d.Rows.Draft(), names: make([]string, len(d.Columns)), levels: make([][]string, len(d.Columns))}
+	w := &writer{
+		Draft:    d,
+		inferred: d.Rows.Draft(),
+		names:    make([]string, len(d.Columns)),
+		levels:   make([][]string, len(d.Columns)),
+	}
+
 	taken := make(map[string]bool)
 	for f, column := range d.Columns {
 		w.names[f], w.levels[f] = factorName(column, taken), levelNames(&d.Rows.Space.Factors[f])
 	}
-	w.order, w.tree = w.inferred.Order, make([]*loop.Dependence, len(d.Columns))
+
+	w.order = w.inferred.Order
+	w.tree = make([]*loop.Dependence, len(d.Columns))
 	if d.Dependence {
 		w.tree, w.order = cmp.Or(d.DeploymentRows, d.Rows).Tree(&w.inferred)
 	}
+
 	w.write()
 	text := w.String()
 	if _, err := spec.ParseSpace([]byte(text)); err != nil {

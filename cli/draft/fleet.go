@@ -28,20 +28,26 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		name, kind         string
 		price, preemptions float64
 	}
+
 	// Group the workers' slots into pools, and collect their speeds.
-	counts, memory := make(map[pool]int), make(map[pool]int64)
+	counts := make(map[pool]int)
+	memory := make(map[pool]int64)
 	sampleSeconds := make(map[string]map[string][]float64) // seconds per sample, by generator and type; 0 if unmeasured
 	for i := range workers {
 		w := &workers[i]
 		slots := max(1, w.Slots)
 		p := pool{name: cmp.Or(w.Type, "cards"), kind: cmp.Or(w.Type, "cards")}
 		if w.Pool != nil {
-			p.name, p.price, p.preemptions = w.Pool.Name, w.Pool.Price/float64(slots), w.Pool.Preemptions
+			p.name = w.Pool.Name
+			p.price = w.Pool.Price / float64(slots)
+			p.preemptions = w.Pool.Preemptions
 		}
+
 		counts[p] += slots
 		for _, c := range w.Cards {
 			memory[p] = max(memory[p], c.Memory)
 		}
+
 		for _, g := range w.Generators {
 			name, _, _ := strings.Cut(g, "@")
 			if sampleSeconds[name] == nil {
@@ -54,12 +60,16 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 			sampleSeconds[name][p.kind] = append(sampleSeconds[name][p.kind], seconds)
 		}
 	}
+
 	// Write the document's sections: pools, generators, campaigns, and an example of a what-if.
 	var b strings.Builder
-	b.WriteString("# hone fleet simulate FILE estimates the completion times. Durations were measured on the workers.\n\npools:\n")
+	b.WriteString(
+		"# hone fleet simulate FILE estimates the completion times. Durations were measured on the workers.\n\npools:\n")
+
 	used := make(map[string]bool)
 	pools := slices.SortedFunc(maps.Keys(counts), func(a, b pool) int {
-		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind), cmp.Compare(a.price, b.price), cmp.Compare(a.preemptions, b.preemptions))
+		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind),
+			cmp.Compare(a.price, b.price), cmp.Compare(a.preemptions, b.preemptions))
 	})
 	firstPool := ""
 	for _, p := range pools {
@@ -77,6 +87,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		}
 		b.WriteString("}\n")
 	}
+
 	b.WriteString("\ngenerators:\n")
 	for _, g := range lists.SortedKeys(sampleSeconds) {
 		var perType []string
@@ -90,6 +101,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		}
 		fmt.Fprintf(&b, "  - {name: %s, seconds: {%s}}%s\n", g, humanize.List(perType), note)
 	}
+
 	b.WriteString("\ncampaigns:\n")
 	unfinished := 0
 	for i := range campaigns {
@@ -98,6 +110,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		if remaining == 0 || sampleSeconds[c.Generator] == nil {
 			continue
 		}
+
 		unfinished++
 		fmt.Fprintf(&b, "  - {name: %s, generator: %s, samples: %d", c.Name, c.Generator, remaining)
 		if c.Priority != "" && c.Priority != loop.PriorityNormal.String() {
@@ -108,9 +121,12 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		}
 		b.WriteString("}\n")
 	}
+
 	if unfinished == 0 {
-		fmt.Fprintf(&b, "  - {name: next, generator: %s, samples: 100000}   # no campaign is running\n", slices.Min(slices.Collect(maps.Keys(sampleSeconds))))
+		fmt.Fprintf(&b, "  - {name: next, generator: %s, samples: 100000}   # no campaign is running\n",
+			slices.Min(slices.Collect(maps.Keys(sampleSeconds))))
 	}
+
 	fmt.Fprintf(&b, "\ngates: {seconds: %s}", withoutExponent(gateSeconds, 3))
 	if gateSeconds == 0 {
 		b.WriteString("   # not measured; " + GateCostHint)
@@ -140,6 +156,7 @@ func uniqueName(text string, used map[string]bool) string {
 	if !loop.ValidName(name) {
 		name = "p" + name[:min(len(name), 50)]
 	}
+
 	for n, base := 2, name; used[name]; n++ {
 		name = fmt.Sprintf("%s-%d", base[:min(len(base), 55)], n)
 	}

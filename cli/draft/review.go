@@ -51,20 +51,32 @@ type Level struct {
 
 // ReviewSpace reviews a space from its census. The warnings point out probable mistakes.
 func ReviewSpace(s *loop.Space, census *loop.Census) Review {
-	out := Review{Name: s.Name, Constraints: len(s.Constraints), Classes: len(s.Classes), Scenarios: census.Scenarios,
-		Acceptance: Acceptance{Target: census.Target, Uniform: census.Uniform}, Warnings: []string{}, Drawn: []map[string]any{}}
+	out := Review{
+		Name:        s.Name,
+		Constraints: len(s.Constraints),
+		Classes:     len(s.Classes),
+		Scenarios:   census.Scenarios,
+		Acceptance:  Acceptance{Target: census.Target, Uniform: census.Uniform},
+		Warnings:    []string{},
+		Drawn:       []map[string]any{},
+	}
+
 	for f := range s.Factors {
 		declared := &s.Factors[f]
 		factor := Factor{Name: declared.Name, Kind: declared.Kind, Scale: declared.Scale, Sticky: declared.Sticky}
 		if pin := declared.Pin; pin != nil {
 			factor.Pin = declared.Levels[*pin].Name
 		}
+
 		if given := declared.Given; given != nil {
-			if factor.Given = "the class"; given.Factor != loop.Hidden {
+			factor.Given = "the class"
+			if given.Factor != loop.Hidden {
 				factor.Given = s.Factors[given.Factor].Name
 			}
 		}
-		present, zeroShare := 0.0, []string{}
+
+		present := 0.0
+		zeroShare := []string{}
 		for l, share := range census.Levels[f] {
 			name := declared.Levels[l].Name
 			share = math.Round(share*1e8) / 1e8 // shares are stored as multiples of 2^-32
@@ -74,21 +86,28 @@ func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 				zeroShare = append(zeroShare, name)
 			}
 		}
+
 		if declared.When != nil {
 			factor.Absent = max(0, 1-present)
 		}
+
 		if len(zeroShare) > 0 {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s is never %s in deployment: give it a share if it should be explored, or remove it",
-				factor.Name, orList(zeroShare)))
+			out.Warnings = append(out.Warnings,
+				fmt.Sprintf("%s is never %s in deployment: give it a share if it should be explored, or remove it",
+					factor.Name, orList(zeroShare)))
 		}
 		out.Factors = append(out.Factors, factor)
 	}
+
 	for _, i := range census.Idle {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("constraints[%d] excludes no scenario that occurs in deployment", i))
+		out.Warnings = append(out.Warnings,
+			fmt.Sprintf("constraints[%d] excludes no scenario that occurs in deployment", i))
 	}
+
 	if census.Target < .1 {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("the constraints accept only %s of the draws: lower the shares of the forbidden levels, or make the factor conditional (when)",
-			humanize.Percent(census.Target)))
+		out.Warnings = append(out.Warnings,
+			fmt.Sprintf("the constraints accept only %s of the draws: lower the shares of the forbidden levels, or make the factor conditional (when)",
+				humanize.Percent(census.Target)))
 	}
 	return out
 }

@@ -27,13 +27,17 @@ func usedAssets(ctx context.Context, client *api.Client, d *api.Dataset) ([]api.
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // older servers lack this endpoint
 		return nil, err
 	}
+
 	forbidden := lists.Filter(used.Assets, func(a api.UsedAsset) bool { return a.ForbiddenBy != "" })
 	if len(forbidden) == 0 {
 		return used.Assets, nil
 	}
+
 	a := &forbidden[0]
-	return nil, loop.Conflict("", "%s@%d cannot be exported: campaign %s forbids the licence of %d of its assets, such as %q (%s), which is in %d samples; "+
-		"hone asset withdraw --samples replaces such samples in a revised version", d.Name, d.Version, a.ForbiddenBy, len(forbidden), a.Name, a.License, a.Samples)
+	return nil, loop.Conflict("",
+		"%s@%d cannot be exported: campaign %s forbids the licence of %d of its assets, such as %q (%s), which is in %d samples; "+
+			"hone asset withdraw --samples replaces such samples in a revised version",
+		d.Name, d.Version, a.ForbiddenBy, len(forbidden), a.Name, a.License, a.Samples)
 }
 
 // writeAttribution lists the assets by licence, for readers and for programs. A repeated export updates both files.
@@ -41,27 +45,41 @@ func (e *Export) writeAttribution() error {
 	if len(e.assets) == 0 {
 		return nil
 	}
+
 	var page strings.Builder
-	fmt.Fprintf(&page, "# Assets in %s\n\nThe samples were generated from these assets, and may show them in modified form.\n", e.target.head.Dataset)
-	last, withdrawn := "", 0
-	for _, a := range slices.SortedStableFunc(slices.Values(e.assets), func(a, b api.UsedAsset) int { return cmp.Compare(a.License, b.License) }) {
+	fmt.Fprintf(&page,
+		"# Assets in %s\n\nThe samples were generated from these assets, and may show them in modified form.\n",
+		e.target.head.Dataset)
+
+	last := ""
+	withdrawn := 0
+	for _, a := range slices.SortedStableFunc(slices.Values(e.assets), func(a, b api.UsedAsset) int {
+		return cmp.Compare(a.License, b.License)
+	}) {
 		if a.License != last {
-			fmt.Fprintf(&page, "\n## %s\n\n| asset | attribution | source | samples |\n| --- | --- | --- | --- |\n", escapeMarkdown(a.License))
+			fmt.Fprintf(&page, "\n## %s\n\n| asset | attribution | source | samples |\n| --- | --- | --- | --- |\n",
+				escapeMarkdown(a.License))
 		}
-		if last = a.License; a.Withdrawn {
+
+		last = a.License
+		if a.Withdrawn {
 			a.Name += " (withdrawn)"
 			withdrawn++
 		}
-		fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", escapeMarkdown(a.Name), escapeMarkdown(a.Attribution), escapeMarkdown(a.Source), humanize.Thousands(a.Samples))
+		fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", escapeMarkdown(a.Name),
+			escapeMarkdown(a.Attribution), escapeMarkdown(a.Source), humanize.Thousands(a.Samples))
 	}
+
 	if withdrawn > 0 {
-		e.progress.note("Warning: the samples contain withdrawn assets (%d); %s marks them.", withdrawn, attributionFile)
+		e.progress.note("Warning: the samples contain withdrawn assets (%d); %s marks them.",
+			withdrawn, attributionFile)
 	}
 	list, err := json.MarshalIndent(api.DatasetAssets{Assets: e.assets}, "", "  ")
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeAtomic(e.target.metadataPath(attributionFile), []byte(page.String())), writeAtomic(e.target.metadataPath(assetsFile), append(list, '\n')))
+	return errors.Join(writeAtomic(e.target.metadataPath(attributionFile), []byte(page.String())),
+		writeAtomic(e.target.metadataPath(assetsFile), append(list, '\n')))
 }
 
 // licences returns the card's paragraph about the licences of the assets, or "".
@@ -71,6 +89,7 @@ func (e *Export) licences() string {
 		return ""
 	}
 	slices.Sort(all)
-	return fmt.Sprintf("\nThe samples contain assets under these licences: %s. `%s`, beside `dataset.json`, credits them: distribute it with the samples.\n",
+	return fmt.Sprintf(
+		"\nThe samples contain assets under these licences: %s. `%s`, beside `dataset.json`, credits them: distribute it with the samples.\n",
 		escapeMarkdown(humanize.List(slices.Compact(all))), attributionFile)
 }

@@ -30,45 +30,59 @@ func (e *Export) writeCard(d *Description) error {
 	if e.target.format.table {
 		shards = "../" + filepath.Base(strings.TrimSuffix(e.target.metadataDir, aboutSuffix)) + "/" + shards
 	}
+
 	var card strings.Builder
 	fmt.Fprintf(&card, "---\npretty_name: %s\n", quoted(d.Dataset))
 	if d.Lineage.Origin != "real" {
 		card.WriteString("tags:\n- synthetic\n")
 	}
+
 	// Only formats that consist of shards are loaded by `datasets`. The others, coco and yolo, have a finish step.
 	if e.target.format.finish == nil {
 		split := "train"
 		if d.Split == loop.Evaluation.String() {
 			split = "test"
 		}
-		fmt.Fprintf(&card, "configs:\n- config_name: default\n  data_files:\n  - split: %s\n    path: %s\n", split, quoted(shards))
+		fmt.Fprintf(&card, "configs:\n- config_name: default\n  data_files:\n  - split: %s\n    path: %s\n",
+			split, quoted(shards))
 		if columns := e.columns(); len(columns) > 0 {
 			card.WriteString("dataset_info:\n  features:\n")
 			writeFeatures(&card, columns, "  ")
 		}
 	}
+
 	fmt.Fprintf(&card, "---\n\n# %s\n\n%s\n\n", d.Dataset, d.summary())
 	card.WriteString("| factor | levels |\n| --- | --- |\n")
 	for _, f := range d.Factors {
 		fmt.Fprintf(&card, "| %s | %s |\n", escapeMarkdown(f.Name), escapeMarkdown(humanize.List(d.Levels[f.Name])))
 	}
+
 	writeSets(&card, d, e.target.format.ext)
 	if len(d.Lineage.Made) > 0 {
 		card.WriteString("\n| samples | generator | settings | gates |\n| --- | --- | --- | --- |\n")
 	}
+
 	for _, m := range d.Lineage.Made {
-		fmt.Fprintf(&card, "| %s | %s | %s | %s |\n", humanize.Thousands(m.Samples), escapeMarkdown(m.Generator), escapeMarkdown(m.Settings), escapeMarkdown(m.Gates))
+		fmt.Fprintf(&card, "| %s | %s | %s | %s |\n", humanize.Thousands(m.Samples),
+			escapeMarkdown(m.Generator), escapeMarkdown(m.Settings), escapeMarkdown(m.Gates))
 	}
+
 	if len(d.Lineage.GateSetups) > 0 {
 		card.WriteString("\n| gate parameters and references |\n| --- |\n")
 	}
+
 	for _, setup := range d.Lineage.GateSetups {
 		fmt.Fprintf(&card, "| %s |\n", escapeMarkdown(setup.String()))
 	}
-	card.WriteString("\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")
+
+	card.WriteString(
+		"\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")
 	card.WriteString(e.licences())
+
 	if d.Audit != nil {
-		fmt.Fprintf(&card, "\nMembership-inference audit: %s. It measures specific attacks on the images, and is no privacy guarantee.\n", escapeMarkdown(d.Audit.Describe(uint64(d.Samples))))
+		fmt.Fprintf(&card,
+			"\nMembership-inference audit: %s. It measures specific attacks on the images, and is no privacy guarantee.\n",
+			escapeMarkdown(d.Audit.Describe(uint64(d.Samples))))
 	}
 	if d.Advisory != "" {
 		fmt.Fprintf(&card, "\n%s\n", escapeMarkdown(d.Advisory))
@@ -83,12 +97,15 @@ func (d *Description) summary() string {
 		return fmt.Sprintf("%s that %s, of scenarios of the space %s.", samples, d.Lineage.originClause(), d.Space)
 	}
 	if len(d.Lineage.Sources) == 0 {
-		return fmt.Sprintf("%s that %s, described in the words of the space %s.", samples, d.Lineage.originClause(), d.Space)
+		return fmt.Sprintf("%s that %s, described in the words of the space %s.",
+			samples, d.Lineage.originClause(), d.Space)
 	}
+
 	text := fmt.Sprintf("%s of several datasets, described in the words of the space %s:\n", samples, d.Space)
 	for i := range d.Lineage.Sources {
 		source := &d.Lineage.Sources[i]
-		text += fmt.Sprintf("\n- %s of %s, which %s", humanize.Thousands(source.Samples), source.Dataset, source.Lineage.originClause())
+		text += fmt.Sprintf("\n- %s of %s, which %s",
+			humanize.Thousands(source.Samples), source.Dataset, source.Lineage.originClause())
 	}
 	return text
 }
@@ -107,7 +124,8 @@ var markup = regexp.MustCompile("[\\\\`*~|$]|\\b_|_\\b|\\][(\\[]|://")
 
 // escapeMarkdown escapes user-supplied text as a single line of plain Markdown.
 func escapeMarkdown(text string) string {
-	text = markup.ReplaceAllStringFunc(humanize.Printable(strings.Join(strings.Fields(text), " ")), func(m string) string { return `\` + m })
+	text = markup.ReplaceAllStringFunc(humanize.Printable(strings.Join(strings.Fields(text), " ")),
+		func(m string) string { return `\` + m })
 	return strings.NewReplacer("&", "&amp;", "<", "&lt;").Replace(text)
 }
 
@@ -117,12 +135,14 @@ func (e *Export) columns() (out []column) {
 	if e.target.format.table {
 		return e.tableColumns()
 	}
+
 	all := make(map[string]*feature)
 	for _, s := range e.target.shards {
 		for member, f := range s.Features {
 			mergeColumnType(all, member, f)
 		}
 	}
+
 	// Declare for each member a type that loads its values unchanged, and warn where there is none.
 	isJSONL, metadata := e.o.Format == "jsonl", metadataFeature(&e.header)
 	for _, member := range lists.SortedKeys(all) {
@@ -130,15 +150,19 @@ func (e *Export) columns() (out []column) {
 		switch {
 		case all[member].Type == mixed:
 			if slices.ContainsFunc(slices.Collect(maps.Values(all)), (*feature).hasJSON) {
-				e.progress.note("The type of %s is unknown, so `datasets` infers all types from the first samples, and may change JSON members. --format parquet keeps them.", member)
+				e.progress.note(
+					"The type of %s is unknown, so `datasets` infers all types from the first samples, and may change JSON members. --format parquet keeps them.",
+					member)
 			}
 			return nil
 		case isJSONL && member == metadataKey:
 			metadata = f
 			continue
 		case f == nil: // no type can be declared for the column, and it has no parent that could be declared as JSON instead
-			if f = (&feature{Type: anyJSON}); all[member].Encoded {
-				e.progress.note(`%s has strings such as "17" among dates or other types, and `+"`datasets`"+` may change some of them. --format parquet keeps them.`, member)
+			f = (&feature{Type: anyJSON})
+			if all[member].Encoded {
+				e.progress.note(`%s has strings such as "17" among dates or other types, and `+"`datasets`"+
+					` may change some of them. --format parquet keeps them.`, member)
 			}
 			if all[member].Encoded && all[member].Type == "string" {
 				f = all[member]
@@ -146,13 +170,17 @@ func (e *Export) columns() (out []column) {
 		}
 		out = append(out, column{member, f})
 	}
+
 	// The type Json rounds numbers. In JSON Lines, one column of that type affects the numbers of all columns.
 	anyHasJSON := metadata.hasJSON() || slices.ContainsFunc(out, column.hasJSON)
 	for _, c := range out {
-		if all[c.name].Fine && (c.hasJSON() || isJSONL && anyHasJSON) {
-			e.progress.note("`datasets` will round the numbers of %s to 10 decimal places. The files have all digits, and --format parquet loads them.", c.name)
+		if all[c.name].Fine && (c.hasJSON() || (isJSONL && anyHasJSON)) {
+			e.progress.note(
+				"`datasets` will round the numbers of %s to 10 decimal places. The files have all digits, and --format parquet loads them.",
+				c.name)
 		}
 	}
+
 	if isJSONL {
 		return append(out, column{metadataKey, metadata})
 	}

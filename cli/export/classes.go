@@ -35,7 +35,9 @@ type classIndex struct {
 // space, so all versions, splits and subsets agree on them, whichever classes they lack. Set clip if the format needs
 // imported labels to be clipped to the image too.
 func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, error) {
-	c, found, images := &classIndex{polygons: true}, make(map[string]*loop.ObjectClass), 0
+	c := &classIndex{polygons: true}
+	found := make(map[string]*loop.ObjectClass)
+	images := 0
 	for line, err := range e.target.imageRecords(e.target.shards...) {
 		if err != nil {
 			return nil, err
@@ -43,11 +45,13 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 		if clip {
 			line.clip()
 		}
+
 		images++
 		c.outside.Add(line.Outside)
 		c.rotated += boolToInt(line.Rotated)
 		c.unlabelled += boolToInt(line.Unlabelled)
 		c.gifs += boolToInt(strings.HasSuffix(line.File, ".gif"))
+
 		for i := range line.Objects {
 			o := &line.Objects[i]
 			if found[o.Class] == nil {
@@ -55,30 +59,35 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 			}
 			mergeClass(found[o.Class], o)
 			c.keypoints = c.keypoints || len(o.Points) > 0
-			c.polygons = c.polygons && (o.Crowd || len(o.Points) == 0 && len(o.Polygons()) == 1)
+			c.polygons = c.polygons && (o.Crowd || (len(o.Points) == 0 && len(o.Polygons()) == 1))
 			c.segmented += boolToInt(o.Runs != nil || o.Segmentation != nil)
 			c.crowds += boolToInt(o.Crowd)
 			c.empty += boolToInt(!o.HasArea())
 		}
 	}
+
 	if images > 0 && c.unlabelled == images {
 		return nil, e.unlabelledError()
 	}
+
 	// The server numbers the classes. If it rejects the request, fall back to the local order.
 	local := e.orderClasses(found)
 	space, _, _ := strings.Cut(e.header.Space, "@")
 	var err error
 	c.classes, err = e.client.RegisterClasses(ctx, space, local)
 	if _, rejected := errors.AsType[*api.Problem](err); rejected && !errors.Is(err, loop.ErrUnavailable) {
-		e.progress.note("Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token or upgrade all servers, and export again.", err)
+		e.progress.note(
+			"Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token or upgrade all servers, and export again.", err)
 		c.classes = local
 	} else if err != nil {
 		return nil, err
 	}
+
 	c.number = make(map[string]int, len(c.classes))
 	for i := range c.classes {
 		c.number[c.classes[i].Name] = i
 	}
+
 	if c.unlabelled > 0 {
 		e.progress.note("%d images have no labels, and are exported as images without objects.", c.unlabelled)
 	}
@@ -86,7 +95,8 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 		e.progress.note("%d boxes cross the border of their image, and are clipped to it.", c.outside.Boxes)
 	}
 	if c.outside.Keypoints > 0 {
-		e.progress.note("%d keypoints lie outside their image, and are exported as not labelled (visibility 0).", c.outside.Keypoints)
+		e.progress.note("%d keypoints lie outside their image, and are exported as not labelled (visibility 0).",
+			c.outside.Keypoints)
 	}
 	if c.empty > 0 {
 		e.progress.note("%d objects have no extent in their image, and are left out.", c.empty)
@@ -108,6 +118,7 @@ func mergeClass(c *loop.ObjectClass, o *annotation.Object) {
 	if order == nil { // the shard was written by an earlier release
 		order = lists.SortedKeys(o.Points)
 	}
+
 	next := len(c.Keypoints)
 	for _, name := range slices.Backward(order) {
 		if at := slices.Index(c.Keypoints, name); at >= 0 {
@@ -116,10 +127,12 @@ func mergeClass(c *loop.ObjectClass, o *annotation.Object) {
 			c.Keypoints = slices.Insert(c.Keypoints, next, name)
 		}
 	}
+
 	// An object that has all of the class's keypoints determines their order.
 	if len(order) >= len(c.Keypoints) {
 		c.Keypoints = slices.Clone(order)
 	}
+
 	known := func(pair [2]string) bool {
 		return slices.Contains(c.Keypoints, pair[0]) && slices.Contains(c.Keypoints, pair[1])
 	}
@@ -128,6 +141,7 @@ func mergeClass(c *loop.ObjectClass, o *annotation.Object) {
 			c.Skeleton = append(c.Skeleton, pair)
 		}
 	}
+
 	if c.Mirror == nil {
 		c.Mirror = o.Mirror
 	}
@@ -145,13 +159,16 @@ func (e *Export) orderClasses(found map[string]*loop.ObjectClass) (classes []loo
 		}
 		return cmp.Or(boolToInt(errA != nil)-boolToInt(errB != nil), cmp.Compare(a, b))
 	})
+
 	for _, f := range e.header.Factors {
 		levels := e.header.Levels[f.Name]
-		if len(names) > 0 && !slices.ContainsFunc(names, func(class string) bool { return !slices.Contains(levels, class) }) {
+		if len(names) > 0 &&
+			!slices.ContainsFunc(names, func(class string) bool { return !slices.Contains(levels, class) }) {
 			names = levels
 			break
 		}
 	}
+
 	for _, name := range names {
 		classes = append(classes, *cmp.Or(found[name], &loop.ObjectClass{Name: name}))
 	}

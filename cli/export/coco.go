@@ -61,19 +61,29 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	if err != nil {
 		return err
 	}
+
 	if index.rotated > 0 {
-		e.progress.note("%d images have an EXIF orientation, and their labels refer to the upright image: load them with PIL.ImageOps.exif_transpose or cv2.imread.", index.rotated)
+		e.progress.note(
+			"%d images have an EXIF orientation, and their labels refer to the upright image: load them with PIL.ImageOps.exif_transpose or cv2.imread.",
+			index.rotated)
 	}
+
 	file, err := createPartial(e.target.dir, annotationsFile)
 	if err != nil {
 		return err
 	}
 	defer file.discard()
+
 	out := bufio.NewWriter(file)
-	info, _ := json.Marshal(map[string]any{"description": e.target.head.Dataset, "version": e.target.head.Manifest.String()})
+	info, _ := json.Marshal(map[string]any{
+		"description": e.target.head.Dataset,
+		"version":     e.target.head.Manifest.String(),
+	})
 	fmt.Fprintf(out, `{"info":%s,"licenses":[],"images":[`, info)
-	// writeList writes the elements of a JSON array, as items passes them to add. The document has three arrays: images,
-	// annotations and categories. The first two each read the shards, and forEachImage gives both the same image IDs.
+
+	// writeList writes the elements of a JSON array, as items passes them to add. The document has three arrays:
+	// images, annotations and categories. The first two each read the shards, and forEachImage gives both the same
+	// image IDs.
 	writeList := func(items func(add func(item any) error) error) error {
 		separator := "\n"
 		return items(func(item any) error {
@@ -85,6 +95,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 			return err
 		})
 	}
+
 	forEachImage := func(visit func(id int64, record *imageRecord) error) error {
 		id := int64(0)
 		for record, err := range e.target.imageRecords(e.target.shards...) {
@@ -98,13 +109,24 @@ func finishCOCO(ctx context.Context, e *Export) error {
 		}
 		return nil
 	}
+
 	if err := writeList(func(add func(any) error) error {
 		return forEachImage(func(id int64, record *imageRecord) error {
-			return add(cocoImage{id, record.File, record.Width, record.Height, record.Sample.String(), record.Weight, record.Example, record.MadeBy})
+			return add(cocoImage{
+				ID:      id,
+				File:    record.File,
+				Width:   record.Width,
+				Height:  record.Height,
+				Sample:  record.Sample.String(),
+				Weight:  record.Weight,
+				Example: record.Example,
+				MadeBy:  record.MadeBy,
+			})
 		})
 	}); err != nil {
 		return err
 	}
+
 	fmt.Fprint(out, "\n],\"annotations\":[")
 	if err := writeList(func(add func(any) error) error {
 		n := int64(0)
@@ -123,12 +145,14 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	}); err != nil {
 		return err
 	}
+
 	fmt.Fprint(out, "\n],\"categories\":[")
 	if err := writeList(func(add func(any) error) error {
 		for i, class := range index.classes {
 			category := cocoCategory{ID: i + 1, Name: class.Name}
 			if index.keypoints && len(class.Keypoints) > 0 {
-				category.Keypoints, category.Skeleton = class.Keypoints, new(skeleton(&class))
+				category.Keypoints = class.Keypoints
+				category.Skeleton = new(skeleton(&class))
 			}
 			if err := add(category); err != nil {
 				return err
@@ -138,6 +162,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	}); err != nil {
 		return err
 	}
+
 	fmt.Fprint(out, "\n]}\n")
 	if err := out.Flush(); err != nil {
 		return err
@@ -148,22 +173,35 @@ func finishCOCO(ctx context.Context, e *Export) error {
 
 // toCOCO converts an object of an image to an annotation. COCO numbers categories from 1.
 func (c *classIndex) toCOCO(id, image int64, record *imageRecord, o *annotation.Object) cocoAnnotation {
-	a := cocoAnnotation{ID: id, Image: image, Category: c.number[o.Class] + 1, Box: o.Box, Area: cmp.Or(o.Area, o.Box.Width*o.Box.Height), Crowd: boolToInt(o.Crowd)}
+	a := cocoAnnotation{
+		ID:       id,
+		Image:    image,
+		Category: c.number[o.Class] + 1,
+		Box:      o.Box,
+		Area:     cmp.Or(o.Area, o.Box.Width*o.Box.Height),
+		Crowd:    boolToInt(o.Crowd),
+	}
 	if o.Segmentation != nil {
 		a.Mask = o.Segmentation
 	}
+
 	if o.Runs != nil {
 		mask := &cocoMask{Size: [2]int{record.Height, record.Width}}
-		at, area := 0, 0
+		at := 0
+		area := 0
 		for _, r := range o.Runs {
 			mask.Counts = append(mask.Counts, r.From-at, r.Length)
-			at, area = r.From+r.Length, area+r.Length
+			at = r.From + r.Length
+			area = area + r.Length
 		}
+
 		if rest := record.Width*record.Height - at; rest > 0 {
 			mask.Counts = append(mask.Counts, rest)
 		}
-		a.Mask, a.Area = mask, float64(area)
+		a.Mask = mask
+		a.Area = float64(area)
 	}
+
 	if names := c.classes[c.number[o.Class]].Keypoints; c.keypoints && names != nil {
 		visible := 0
 		for _, name := range names {

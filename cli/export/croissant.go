@@ -83,15 +83,34 @@ type (
 )
 
 // mediaTypes maps the file extensions of shards and members to media types.
-var mediaTypes = map[string]string{"tar": "application/x-tar", "parquet": "application/x-parquet", "ndjson": "application/jsonlines", "jsonl": "application/jsonlines",
-	"json": "application/json", "txt": "text/plain", "png": "image/png", "jpg": "image/jpeg", "jpeg": "image/jpeg", "webp": "image/webp",
-	"jpe": "image/jpeg", "jfif": "image/jpeg"}
+var mediaTypes = map[string]string{
+	"tar":     "application/x-tar",
+	"parquet": "application/x-parquet",
+	"ndjson":  "application/jsonlines",
+	"jsonl":   "application/jsonlines",
+	"json":    "application/json",
+	"txt":     "text/plain",
+	"png":     "image/png",
+	"jpg":     "image/jpeg",
+	"jpeg":    "image/jpeg",
+	"webp":    "image/webp",
+	"jpe":     "image/jpeg",
+	"jfif":    "image/jpeg",
+}
 
 // writeCroissant writes croissantFile. It lists the shards and, for parquet and webdataset, how to read their records.
 func (e *Export) writeCroissant(d *Description) error {
-	c := croissant{Context: json.RawMessage(croissantContext), Type: "sc:Dataset", Name: d.Dataset, Description: d.summary(),
-		ConformsTo: "http://mlcommons.org/croissant/1.1", Version: versionOf(d.Dataset) + ".0.0", URL: "urn:hone:" + d.Manifest.String(),
-		Collection: collectionOf(d)}
+	c := croissant{
+		Context:     json.RawMessage(croissantContext),
+		Type:        "sc:Dataset",
+		Name:        d.Dataset,
+		Description: d.summary(),
+		ConformsTo:  "http://mlcommons.org/croissant/1.1",
+		Version:     versionOf(d.Dataset) + ".0.0",
+		URL:         "urn:hone:" + d.Manifest.String(),
+		Collection:  collectionOf(d),
+	}
+
 	media := mediaTypes[e.target.format.ext]
 	var shards []croissantID
 	members := []string{metadataMember}
@@ -101,15 +120,33 @@ func (e *Export) writeCroissant(d *Description) error {
 		if err != nil {
 			return err
 		}
-		c.Distribution = append(c.Distribution, croissantFiles{Type: "cr:FileObject", ID: s.File, Name: s.File, URL: filepath.ToSlash(url),
-			Size: fmt.Sprintf("%d B", s.Bytes), Format: media, SHA256: strings.TrimPrefix(s.SHA256.String(), "sha256:")})
+
+		c.Distribution = append(c.Distribution, croissantFiles{
+			Type:   "cr:FileObject",
+			ID:     s.File,
+			Name:   s.File,
+			URL:    filepath.ToSlash(url),
+			Size:   fmt.Sprintf("%d B", s.Bytes),
+			Format: media,
+			SHA256: strings.TrimPrefix(s.SHA256.String(), "sha256:"),
+		})
+
 		for _, m := range s.Members {
 			members = insertSorted(members, m)
 		}
 	}
+
 	addFileSet := func(id, name, format string) {
-		c.Distribution = append(c.Distribution, croissantFiles{Type: "cr:FileSet", ID: id, Name: id, ContainedIn: shards, Format: format, Includes: name})
+		c.Distribution = append(c.Distribution, croissantFiles{
+			Type:        "cr:FileSet",
+			ID:          id,
+			Name:        id,
+			ContainedIn: shards,
+			Format:      format,
+			Includes:    name,
+		})
 	}
+
 	switch {
 	case len(shards) == 0, e.o.Format == "jsonl": // its values are nested, and only the card describes them
 	case e.target.format.table:
@@ -117,9 +154,13 @@ func (e *Export) writeCroissant(d *Description) error {
 		shards = nil
 		addFileSet("shards", linksDir+"/*."+e.target.format.ext, media)
 		e.linkShards(d.Shards)
+
 		r := croissantRecordSet{Type: "cr:RecordSet", ID: "samples", Name: "samples"}
 		for _, column := range e.tableColumns() {
-			r.Fields = append(r.Fields, fieldOf(r.ID, column.name, column.feature, croissantSource{croissantID{"shards"}, map[string]string{"column": column.name}}))
+			r.Fields = append(r.Fields, fieldOf(r.ID, column.name, column.feature, croissantSource{
+				croissantID{"shards"},
+				map[string]string{"column": column.name},
+			}))
 		}
 		c.RecordSets = append(c.RecordSets, r)
 	case e.target.format.finish == nil:
@@ -128,13 +169,18 @@ func (e *Export) writeCroissant(d *Description) error {
 			addFileSet("files/"+m, "*."+m, cmp.Or(mediaTypes[extensionOf(m)], "application/octet-stream"))
 			text := &feature{Type: "string"}
 			field := func(property string, f *feature) croissantField {
-				return fieldOf(m, property, f, croissantSource{croissantID{"files/" + m}, map[string]string{"fileProperty": property}})
+				return fieldOf(m, property, f, croissantSource{
+					croissantID{"files/" + m},
+					map[string]string{"fileProperty": property},
+				})
 			}
+
 			r := croissantRecordSet{Type: "cr:RecordSet", ID: m, Name: m}
 			r.Fields = []croissantField{field("filename", text), field("content", cmp.Or(featureOf(m, nil), text))}
 			c.RecordSets = append(c.RecordSets, r)
 		}
 	}
+
 	text, err := json.MarshalIndent(&c, "", "  ")
 	if err != nil {
 		return err
@@ -151,6 +197,7 @@ func (e *Export) linkShards(shards []Shard) {
 	if e.o.Remote != nil {
 		return
 	}
+
 	dir := e.target.metadataPath(linksDir)
 	err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o777))
 	for _, s := range shards {
@@ -158,18 +205,32 @@ func (e *Export) linkShards(shards []Shard) {
 			break
 		}
 		var to string
-		if to, err = filepath.Rel(dir, e.target.absolute(s.File)); err == nil && os.Symlink(to, filepath.Join(dir, s.File)) != nil {
+		to, err = filepath.Rel(dir, e.target.absolute(s.File))
+		if err == nil && os.Symlink(to, filepath.Join(dir, s.File)) != nil {
 			err = os.Link(e.target.path(s.File), filepath.Join(dir, s.File))
 		}
 	}
+
 	if err != nil {
-		e.progress.note("A Croissant loader needs the shards in %s, and they could not be linked there (%v): copy them.", dir, err)
+		e.progress.note(
+			"A Croissant loader needs the shards in %s, and they could not be linked there (%v): copy them.", dir, err)
 	}
 }
 
 func fieldOf(set, name string, f *feature, source croissantSource) croissantField {
-	kinds := map[string]string{"int64": "sc:Integer", "float64": "sc:Float", "bool": "sc:Boolean", "image": "sc:ImageObject"}
-	return croissantField{Type: "cr:Field", ID: set + "/" + name, Name: name, DataType: cmp.Or(kinds[f.Type], "sc:Text"), Source: source}
+	kinds := map[string]string{
+		"int64":   "sc:Integer",
+		"float64": "sc:Float",
+		"bool":    "sc:Boolean",
+		"image":   "sc:ImageObject",
+	}
+	return croissantField{
+		Type:     "cr:Field",
+		ID:       set + "/" + name,
+		Name:     name,
+		DataType: cmp.Or(kinds[f.Type], "sc:Text"),
+		Source:   source,
+	}
 }
 
 func versionOf(dataset string) string {
@@ -182,6 +243,7 @@ func collectionOf(d *Description) string {
 	for _, m := range d.Lineage.Made {
 		versions += fmt.Sprintf("; %d samples by %s", m.Samples, m.Generator)
 	}
+
 	if len(d.Lineage.Sources) == 0 {
 		return d.Lineage.collectionMethod() + versions
 	}

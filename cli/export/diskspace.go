@@ -13,13 +13,15 @@ func (e *Export) spaceNeeded() string {
 	if samples == 0 {
 		return rest
 	}
-	return fmt.Sprintf("about %s more are needed, %s", humanize.Size(int64(float64(bytes)/float64(samples)*float64(e.samples()-samples))), rest)
+	return fmt.Sprintf("about %s more are needed, %s",
+		humanize.Size(int64(float64(bytes)/float64(samples)*float64(e.samples()-samples))), rest)
 }
 
 // written returns the total samples and bytes of the completed shards.
 func (e *Export) written() (samples, bytes int64) {
 	for _, s := range e.target.shards {
-		samples, bytes = samples+s.Samples, bytes+s.Bytes
+		samples = samples + s.Samples
+		bytes = bytes + s.Bytes
 	}
 	return samples, bytes
 }

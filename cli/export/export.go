@@ -54,17 +54,23 @@ func (o *Options) Validate() error {
 	if _, ok := formats[o.Format]; !ok {
 		return invalid.Errorf("", "--format is webdataset, parquet, jsonl, coco or yolo, not %q", o.Format)
 	}
+
 	scheme, location, isURL := strings.Cut(o.Dir, "://")
 	_, prefix, _ := strings.Cut(strings.Trim(location, "/"), "/")
 	if isURL && (scheme != "s3" || prefix == "") {
 		return invalid.Errorf("", "--to is a directory, or s3://BUCKET/PREFIX, not %q", o.Dir)
 	}
 	if isURL && formats[o.Format].finish != nil {
-		return invalid.Errorf("", "--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)
+		return invalid.Errorf("",
+			"--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)
 	}
+
 	if o.ShardBy != "" && formats[o.Format].finish != nil {
-		return invalid.Errorf("", "--shard-by needs --format webdataset, parquet or jsonl: %s has a file for each sample, not shards", o.Format)
+		return invalid.Errorf("",
+			"--shard-by needs --format webdataset, parquet or jsonl: %s has a file for each sample, not shards",
+			o.Format)
 	}
+
 	if o.Order != "" && o.Order != OrderShuffled && o.Order != OrderManifest {
 		return invalid.Errorf("", "--order is %s or %s, not %q", OrderShuffled, OrderManifest, o.Order)
 	}
@@ -123,28 +129,50 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
+
 	if o.ShardBy != "" {
 		if err := checkShardBy(ctx, client, &d, o.ShardBy); err != nil {
 			return nil, err
 		}
 	}
+
 	assets, err := usedAssets(ctx, client, &d)
 	if err != nil {
 		return nil, err
 	}
+
 	o.ShardSamples = cmp.Or(o.ShardSamples, shardSamples(d.Samples))
 	o.Order = cmp.Or(o.Order, OrderShuffled)
 	open := func(head Head) (*target, error) { return openTarget(o.Dir, head) }
 	if o.Remote != nil {
 		open = func(head Head) (*target, error) { return openRemote(ctx, o, head) }
 	}
+
 	erased := d.Erased.Rows()
-	target, err := open(Head{Hone: headFormat, Erased: int64(len(erased)), Dataset: humanize.Versioned(d.Name, d.Version), Manifest: d.Manifest,
-		Format: o.Format, Order: o.Order, OrderSeed: o.OrderSeed, ShardSamples: o.ShardSamples, ShardBytes: o.ShardBytes, ShardBy: o.ShardBy})
+	target, err := open(Head{
+		Hone:         headFormat,
+		Erased:       int64(len(erased)),
+		Dataset:      humanize.Versioned(d.Name, d.Version),
+		Manifest:     d.Manifest,
+		Format:       o.Format,
+		Order:        o.Order,
+		OrderSeed:    o.OrderSeed,
+		ShardSamples: o.ShardSamples,
+		ShardBytes:   o.ShardBytes,
+		ShardBy:      o.ShardBy,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("export %s@%d: %w", d.Name, d.Version, err)
 	}
-	return &Export{client: client, dataset: d, o: o, target: target, erased: erased, assets: assets}, nil
+
+	return &Export{
+		client:  client,
+		dataset: d,
+		o:       o,
+		target:  target,
+		erased:  erased,
+		assets:  assets,
+	}, nil
 }
 
 // samples returns the number of samples to export.
@@ -163,12 +191,15 @@ func (e *Export) Run(ctx context.Context, p Progress) (*Description, error) {
 		if e.o.Remote != nil {
 			disk = os.TempDir() // shards are written here before they are uploaded
 		}
-		err = fmt.Errorf("no space left in %s: %s; free some space and run the same command again to resume after the %d completed shards: %w",
+		err = fmt.Errorf(
+			"no space left in %s: %s; free some space and run the same command again to resume after the %d completed shards: %w",
 			disk, e.spaceNeeded(), len(e.target.shards), err)
 	}
+
 	if err != nil {
 		if ctx.Err() != nil {
-			p.note("Interrupted; run the same command again to resume after the %d completed shards.", len(e.target.shards))
+			p.note("Interrupted; run the same command again to resume after the %d completed shards.",
+				len(e.target.shards))
 			return nil, ctx.Err()
 		}
 		return nil, fmt.Errorf("export %s@%d: %w", e.dataset.Name, e.dataset.Version, err)
@@ -181,34 +212,43 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	if n := len(e.target.shards); n > 0 {
 		e.progress.note("Verifying the existing export (shards: %d).", n)
 	}
+
 	damaged, err := e.target.findDamaged(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	// A complete export in olderFormat can only be verified.
 	if e.target.legacy != nil {
 		if len(damaged) > 0 {
-			return nil, loop.Conflict("--to", "%s in %s is damaged or gone, and was written by an older hone with a different shard layout; export into another directory", e.target.shards[damaged[0]].File, e.o.Dir)
+			return nil, loop.Conflict("--to",
+				"%s in %s is damaged or gone, and was written by an older hone with a different shard layout; export into another directory",
+				e.target.shards[damaged[0]].File, e.o.Dir)
 		}
 		return e.target.legacy, nil
 	}
+
 	if err := e.fetchManifest(ctx); err != nil {
 		return nil, err
 	}
+
 	if !e.target.done || len(damaged) > 0 {
 		if err := e.fetchShards(ctx, damaged); err != nil {
 			return nil, err
 		}
 	}
+
 	out, err := e.describe(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	if finish := e.target.format.finish; finish != nil {
 		if err := finish(ctx, e); err != nil {
 			return nil, err
 		}
 	}
+
 	if err := e.writeAttribution(); err != nil {
 		return nil, err
 	}
@@ -229,16 +269,19 @@ func (e *Export) fetchManifest(ctx context.Context) error {
 	if digest, err := hashFile(e.target.metadataPath(manifestFile)); err == nil && digest == e.dataset.Manifest {
 		return nil
 	}
+
 	body, err := e.client.OpenManifest(ctx, e.dataset.Name, e.dataset.Version)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
+
 	f, err := createPartial(e.target.metadataDir, manifestFile)
 	if err != nil {
 		return err
 	}
 	defer f.discard()
+
 	if _, err := io.Copy(f, body); err != nil {
 		return err
 	}
@@ -255,17 +298,23 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 	if err := e.target.reopen(ctx); err != nil {
 		return err
 	}
+
 	rows, err := e.list(ctx)
 	if err != nil {
 		return err
 	}
 	defer rows.discard()
+
 	w := &sharder{e: e}
+
 	// When resuming, take over the columns of the existing shards.
 	for _, s := range e.target.shards {
 		if s.Space != "" && s.Space != e.header.Space {
-			return loop.Conflict("--to", "%s has shards that use space %s, but the samples now use %s: export into another directory", e.o.Dir, s.Space, e.header.Space)
+			return loop.Conflict("--to",
+				"%s has shards that use space %s, but the samples now use %s: export into another directory",
+				e.o.Dir, s.Space, e.header.Space)
 		}
+
 		// All shards have the same columns, even if an earlier release began the export.
 		e.header.Provenance = e.header.Provenance && s.Provenance
 		for _, m := range s.Members {
@@ -275,26 +324,33 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 			}
 		}
 	}
+
 	// rewrite writes shard i again, with the same samples.
 	rewrite := func(i int) error {
-		w.number, w.rewriting = i, true
+		w.number = i
+		w.rewriting = true
 		w.first = lists.SumOf(e.target.shards[:i], func(s Shard) int64 { return s.Samples })
 		return e.fetch(ctx, rows, w, w.first+e.target.shards[i].Samples)
 	}
+
 	for _, i := range damaged {
 		e.progress.note("%s is damaged or gone; rewriting it.", e.target.shards[i].File)
 		if err := rewrite(i); err != nil {
 			return err
 		}
 	}
+
 	// Append the missing shards. After that all columns are known, and table shards that differ are rewritten.
-	w.number, w.rewriting = len(e.target.shards), false
+	w.number = len(e.target.shards)
+	w.rewriting = false
 	w.first, _ = e.written()
 	if err := e.fetch(ctx, rows, w, e.samples()); err != nil {
 		return err
 	}
+
 	for i, s := range e.target.shards {
-		if e.target.format.table && !(slices.Equal(s.Members, w.members) && slices.Equal(s.Text, e.textMembers(w.members))) {
+		if e.target.format.table &&
+			!(slices.Equal(s.Members, w.members) && slices.Equal(s.Text, e.textMembers(w.members))) {
 			if err := rewrite(i); err != nil {
 				return err
 			}
@@ -323,14 +379,17 @@ func (e *Export) fetch(ctx context.Context, rows *listing, w *sharder, until int
 func (e *Export) fetchFrom(ctx context.Context, rows *listing, w *sharder, until int64) error {
 	for position := w.first; position < until; {
 		batch := make([]api.Row, min(api.MaxWanted, until-position))
-		numbers, digests := rows.order[position:][:len(batch)], make([]loop.Digest, len(batch))
+		numbers := rows.order[position:][:len(batch)]
+		digests := make([]loop.Digest, len(batch))
 		for i := range batch {
 			var err error
-			if batch[i], err = rows.row(numbers[i]); err != nil {
+			batch[i], err = rows.row(numbers[i])
+			if err != nil {
 				return err
 			}
 			digests[i] = batch[i].Digest
 		}
+
 		i := 0
 		for s, err := range e.client.DatasetRows(ctx, e.target.head.Dataset, numbers, digests) {
 			if err == nil {
@@ -344,6 +403,7 @@ func (e *Export) fetchFrom(ctx context.Context, rows *listing, w *sharder, until
 		}
 		position += int64(len(batch))
 	}
+
 	return nil
 }
 
@@ -357,6 +417,7 @@ func (e *Export) lineage(ctx context.Context, d *api.Dataset) (Lineage, error) {
 			if err != nil {
 				return all, fmt.Errorf("%q is not NAME@VERSION", source.Dataset)
 			}
+
 			from, err := e.client.Dataset(ctx, name, version)
 			if err != nil {
 				return all, err
@@ -365,15 +426,29 @@ func (e *Export) lineage(ctx context.Context, d *api.Dataset) (Lineage, error) {
 			if err != nil {
 				return all, err
 			}
-			all.Sources = append(all.Sources, Source{Dataset: source.Dataset, Samples: source.Samples, Lineage: lineage})
+
+			all.Sources = append(all.Sources, Source{
+				Dataset: source.Dataset,
+				Samples: source.Samples,
+				Lineage: lineage,
+			})
 		}
+
 		return all, nil
 	}
+
 	if d.Campaign == "" {
 		return Lineage{Origin: d.Origin}, nil
 	}
+
 	campaign, err := e.client.Campaign(ctx, d.Campaign)
-	return Lineage{Campaign: d.Campaign, Policy: campaign.Policy, Generator: campaign.Generator, Seed: Seed(campaign.Seed), Document: campaign.Document}, err
+	return Lineage{
+		Campaign:  d.Campaign,
+		Policy:    campaign.Policy,
+		Generator: campaign.Generator,
+		Seed:      Seed(campaign.Seed),
+		Document:  campaign.Document,
+	}, err
 }
 
 // describe builds the description of the completed export.
@@ -381,10 +456,12 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	d := e.dataset
 	if e.header.Hone == "" { // no rows were fetched, so the header is still missing
 		var err error
-		if e.header, err = rowsHeader(ctx, e.client, &d); err != nil {
+		e.header, err = rowsHeader(ctx, e.client, &d)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	lineage, err := e.lineage(ctx, &d)
 	if err != nil {
 		return nil, err
@@ -393,13 +470,29 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // older servers lack this endpoint
 		return nil, err
 	}
-	lineage.Made, lineage.GateSetups = made.Made, made.GateSetups
+
+	lineage.Made = made.Made
+	lineage.GateSetups = made.GateSetups
 	samples, bytes := e.written()
 	if samples != e.samples() {
 		return nil, fmt.Errorf("the shards hold %d samples of %d", samples, e.samples())
 	}
+
 	shards := append([]Shard{}, e.target.shards...) // never nil, so that it is [] in JSON
-	return &Description{Head: e.target.head, Dir: e.o.Dir, MetadataDir: e.metadataLocation(), Samples: samples, Bytes: bytes, Split: d.Split, Audit: d.Audit, Advisory: d.Advisory,
-		Space: e.header.Space, Factors: e.header.Factors, Labels: e.header.Labels, Levels: e.header.Levels, Shards: shards,
-		Lineage: lineage}, nil
+	return &Description{
+		Head:        e.target.head,
+		Dir:         e.o.Dir,
+		MetadataDir: e.metadataLocation(),
+		Samples:     samples,
+		Bytes:       bytes,
+		Split:       d.Split,
+		Audit:       d.Audit,
+		Advisory:    d.Advisory,
+		Space:       e.header.Space,
+		Factors:     e.header.Factors,
+		Labels:      e.header.Labels,
+		Levels:      e.header.Levels,
+		Shards:      shards,
+		Lineage:     lineage,
+	}, nil
 }

@@ -69,6 +69,7 @@ func featureOf(member string, content []byte) *feature {
 			return &feature{Type: kind}
 		}
 	}
+
 	var value any
 	values := json.NewDecoder(bytes.NewReader(content))
 	values.UseNumber()
@@ -86,7 +87,11 @@ func valueFeature(value any) *feature {
 		return &feature{Type: "bool"}
 	case string:
 		_, parseErr := strconv.ParseFloat(strings.TrimSpace(value), 64) // the decoder also accepts 007 and NaN
-		return &feature{Type: "string", Dates: len(value) < 64 && timestamp.MatchString(`"`+value+`"`), Encoded: parseErr == nil || json.Valid([]byte(value))}
+		return &feature{
+			Type:    "string",
+			Dates:   len(value) < 64 && timestamp.MatchString(`"`+value+`"`),
+			Encoded: parseErr == nil || json.Valid([]byte(value)),
+		}
 	case json.Number:
 		if _, err := value.Int64(); err == nil {
 			return &feature{Type: "int64"}
@@ -110,12 +115,21 @@ func valueFeature(value any) *feature {
 		}
 		return f
 	}
+
 	return &feature{Type: "null"}
 }
 
 // merge returns a type that holds the values of both f and g. The order of merging does not matter.
 func (f *feature) merge(g *feature) *feature {
-	merged := &feature{Type: f.Type, Dates: f.Dates || g.Dates, Encoded: f.Encoded || g.Encoded, Whole: f.Whole || g.Whole, Nulls: f.Nulls || g.Nulls, Fine: f.Fine || g.Fine}
+	merged := &feature{
+		Type:    f.Type,
+		Dates:   f.Dates || g.Dates,
+		Encoded: f.Encoded || g.Encoded,
+		Whole:   f.Whole || g.Whole,
+		Nulls:   f.Nulls || g.Nulls,
+		Fine:    f.Fine || g.Fine,
+	}
+
 	either := func(kind string) bool { return f.Type == kind || g.Type == kind }
 	switch {
 	case f.Type == "null":
@@ -125,7 +139,8 @@ func (f *feature) merge(g *feature) *feature {
 	case either(mixed):
 		merged.Type = mixed
 	case either("int64") && either("float64"):
-		merged.Type, merged.Whole = "float64", true
+		merged.Type = "float64"
+		merged.Whole = true
 	case f.Type != g.Type && (either("string") || either(stringOrJSON)):
 		merged.Type = stringOrJSON
 	case f.Type != g.Type || !maps.EqualFunc(f.Fields, g.Fields, func(_, _ *feature) bool { return true }):
@@ -138,6 +153,7 @@ func (f *feature) merge(g *feature) *feature {
 			merged.Fields[name] = field.merge(g.Fields[name])
 		}
 	}
+
 	return merged
 }
 
@@ -162,23 +178,27 @@ func (f *feature) losslessType(isJSONL, inToolCall bool) *feature {
 	case f.Type == stringOrJSON, f.Type == "string" && f.Dates && isJSONL, f.Whole && inToolCall:
 		return nil
 	case f.Type == "list":
-		if out.Item = f.Item.losslessType(isJSONL, inToolCall); out.Item == nil || f.Nulls && isJSONL {
+		out.Item = f.Item.losslessType(isJSONL, inToolCall)
+		if out.Item == nil || (f.Nulls && isJSONL) {
 			return &feature{Type: anyJSON}
 		}
 	case f.Type == "struct":
 		out.Fields = make(map[string]*feature, len(f.Fields))
 		for name, field := range f.Fields {
-			if out.Fields[name] = field.losslessType(isJSONL, inToolCall || name == "function" || name == "arguments"); out.Fields[name] == nil {
+			out.Fields[name] = field.losslessType(isJSONL, inToolCall || name == "function" || name == "arguments")
+			if out.Fields[name] == nil {
 				return &feature{Type: anyJSON}
 			}
 		}
 	}
+
 	return &out
 }
 
 // hasJSON reports whether f is or contains the type Json.
 func (f *feature) hasJSON() bool {
-	return f.Type == anyJSON || f.Item != nil && f.Item.hasJSON() || slices.ContainsFunc(slices.Collect(maps.Values(f.Fields)), (*feature).hasJSON)
+	return f.Type == anyJSON || (f.Item != nil && f.Item.hasJSON()) ||
+		slices.ContainsFunc(slices.Collect(maps.Values(f.Fields)), (*feature).hasJSON)
 }
 
 // column is a named feature.
@@ -198,21 +218,37 @@ func classFeature(h *api.RowsHeader, name string, extraNames ...string) *feature
 
 // metadataFeature returns the type of hone.json.
 func metadataFeature(h *api.RowsHeader) *feature {
-	text, integer, float := &feature{Type: "string"}, &feature{Type: "int64"}, &feature{Type: "float64"}
-	fields := map[string]*feature{"round": integer, "component": integer, "index": integer, "attempt": integer, "digest": text, "importance_weight": float,
-		"split": text, "key": text, "seed": integer}
+	text := &feature{Type: "string"}
+	integer := &feature{Type: "int64"}
+	float := &feature{Type: "float64"}
+	fields := map[string]*feature{
+		"round":             integer,
+		"component":         integer,
+		"index":             integer,
+		"attempt":           integer,
+		"digest":            text,
+		"importance_weight": float,
+		"split":             text,
+		"key":               text,
+		"seed":              integer,
+	}
 	if h.Campaign == "" {
 		fields["example"] = text
 	}
+
 	if h.Provenance {
-		fields["generator"], fields["settings"], fields["gates"] = text, text, text
+		fields["generator"] = text
+		fields["settings"] = text
+		fields["gates"] = text
 	}
+
 	add := func(group, name string, f *feature) {
 		if fields[group] == nil {
 			fields[group] = &feature{Type: "struct", Fields: map[string]*feature{}}
 		}
 		fields[group].Fields[name] = f
 	}
+
 	for _, f := range h.Factors {
 		if f.Kind == loop.Numeric {
 			add("scenario", f.Name, float)
@@ -221,6 +257,7 @@ func metadataFeature(h *api.RowsHeader) *feature {
 			add("scenario", f.Name, classFeature(h, f.Name))
 		}
 	}
+
 	for _, label := range h.Labels {
 		add("labels", label, classFeature(h, label))
 	}
@@ -247,7 +284,9 @@ func (f *feature) write(out *strings.Builder, indent, key string) {
 			key = "struct"
 		}
 		fmt.Fprintf(out, "%s%s:\n", indent, key)
-		writeFeatures(out, lists.Map(lists.SortedKeys(f.Fields), func(name string) column { return column{name, f.Fields[name]} }), indent)
+		writeFeatures(out, lists.Map(lists.SortedKeys(f.Fields), func(name string) column {
+			return column{name, f.Fields[name]}
+		}), indent)
 	case "list":
 		if key == "list" { // a list of lists
 			fmt.Fprintf(out, "%s%s:\n", indent, key)

@@ -65,7 +65,8 @@ func (f *Folder) Remove() error {
 	return errors.Join(os.RemoveAll(f.Dir), os.RemoveAll(f.Dir+aboutSuffix))
 }
 
-// Update makes the folder hold exactly the samples of a version, NAME@VERSION. The first call replaces whatever the folder has.
+// Update makes the folder hold exactly the samples of a version, NAME@VERSION. The first call replaces whatever the
+// folder has.
 func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string, progress Progress) error {
 	if f.samples == nil {
 		if err := f.Remove(); err != nil {
@@ -99,6 +100,7 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 		if row.Erased {
 			continue
 		}
+
 		keys = append(keys, row.Key)
 		if old := f.samples[row.Key]; old.digest == row.Digest {
 			kept[row.Key] = old
@@ -128,7 +130,8 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 // search, the lists of the last version, and the caches that training scripts leave.
 func (f *Folder) removeOtherFiles() error {
 	return filepath.WalkDir(f.Dir, func(path string, entry fs.DirEntry, err error) error {
-		if _, isKept := f.Digest(path); err != nil || isKept || entry.IsDir() {
+		_, isKept := f.Digest(path)
+		if err != nil || isKept || entry.IsDir() {
 			return err
 		}
 		return os.Remove(path)

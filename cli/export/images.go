@@ -66,30 +66,49 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 	if err := os.MkdirAll(filepath.Join(p.e.target.dir, imagesDir), 0o777); err != nil {
 		return err
 	}
+
 	for _, x := range group {
-		reader, imported := annotation.Read, x.row.Example != "" && x.row.Generator == ""
+		reader := annotation.Read
+		imported := x.row.Example != "" && x.row.Generator == ""
 		if imported {
 			reader = annotation.ReadImported
 		}
+
 		annotated, err := reader(x.sample.Members)
 		if err != nil && imported {
 			return fmt.Errorf("example %s: %w", humanize.Printable(x.row.Example), err)
 		}
+
 		if err != nil {
-			return fmt.Errorf("%s: %w; hone sample withdraw %s withdraws it, and hone dataset publish creates a version without it; the labels gate rejects such samples",
+			return fmt.Errorf(
+				"%s: %w; hone sample withdraw %s withdraws it, and hone dataset publish creates a version without it; the labels gate rejects such samples",
 				x.row.Key, err, x.row.Digest)
 		}
+
 		labelled := annotated != nil && slices.ContainsFunc(annotated.Kinds, annotation.Kind.Locates)
-		if annotated == nil || !labelled && !imported { // YOLO has no label file for an image without objects
+		if annotated == nil || (!labelled && !imported) { // YOLO has no label file for an image without objects
 			return fmt.Errorf("%s: %w", x.row.Key, p.e.unlabelledError())
 		}
 		_, ext, _ := strings.Cut(annotated.Name, ".")
 		if ext == "jpe" || ext == "jfif" { // Ultralytics would skip such files
 			ext = "jpg"
 		}
-		line := imageRecord{File: x.row.Key + "." + ext, SHA256: sha256.Sum256(annotated.Content), Width: annotated.Width, Height: annotated.Height,
-			Sample: x.row.Digest, Weight: jsonFloat(x.row.Weight), Objects: annotated.Objects,
-			MadeBy: x.row.MadeBy, Example: x.row.Example, Unlabelled: !labelled, Rotated: annotated.Orientation != 1, Outside: annotated.OutOfBounds}
+
+		line := imageRecord{
+			File:       x.row.Key + "." + ext,
+			SHA256:     sha256.Sum256(annotated.Content),
+			Width:      annotated.Width,
+			Height:     annotated.Height,
+			Sample:     x.row.Digest,
+			Weight:     jsonFloat(x.row.Weight),
+			Objects:    annotated.Objects,
+			MadeBy:     x.row.MadeBy,
+			Example:    x.row.Example,
+			Unlabelled: !labelled,
+			Rotated:    annotated.Orientation != 1,
+			Outside:    annotated.OutOfBounds,
+		}
+
 		// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
 		if err := writeAtomic(filepath.Join(p.e.target.dir, imagesDir, line.File), annotated.Content); err != nil {
 			return err
@@ -99,11 +118,14 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
 func (e *Export) unlabelledError() error {
-	return invalid.Errorf("", "a sample for --format %s has an image and boxes.json, keypoints.json or mask.png, or was imported with COCO or YOLO labels", e.o.Format).
+	return invalid.Errorf("",
+		"a sample for --format %s has an image and boxes.json, keypoints.json or mask.png, or was imported with COCO or YOLO labels",
+		e.o.Format).
 		WithRemedy("docs/generators.md describes these files; webdataset and parquet accept any files")
 }
 
@@ -129,7 +151,7 @@ func (t *target) imagesIntact(s Shard) (bool, error) {
 			return false, err
 		}
 		digest, err := hashFile(filepath.Join(t.dir, imagesDir, line.File))
-		if errors.Is(err, fs.ErrNotExist) || err == nil && digest != line.SHA256 {
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && digest != line.SHA256) {
 			return false, nil
 		}
 		if err != nil {
@@ -148,6 +170,7 @@ func (t *target) imageRecords(shards ...Shard) iter.Seq2[imageRecord, error] {
 				yield(imageRecord{}, err)
 				return
 			}
+
 			lines := json.NewDecoder(bufio.NewReader(file))
 			for range s.Samples {
 				var line imageRecord

@@ -41,6 +41,7 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", x.row.Key, err)
 		}
+
 		for key, value := range values {
 			if repaired := withoutLoneSurrogates(value); repaired != nil {
 				values[key] = repaired
@@ -48,6 +49,7 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 			}
 			mergeColumnType(w.features, key, featureOf("json", value))
 		}
+
 		values[metadataKey] = w.metadata(x.row)
 		if timestamp.Match(values[metadataKey]) { // a level or an example's name is a date
 			w.features[metadataKey] = &feature{Type: anyJSON}
@@ -56,6 +58,7 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -65,24 +68,29 @@ func (w *jsonLines) end() (Shard, error) { return Shard{Features: w.features}, n
 // whole name if that is taken. A conversation goes under "messages", unless its name has another meaning to trainers.
 func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 	values := map[string]json.RawMessage{metadataKey: nil}
+
 	// Members named after one of trainerKeys go first, so that no other member takes their key.
 	members = slices.Clone(members)
 	slices.SortStableFunc(members, func(a, b loop.Member) int {
 		return slices.Index(trainerKeys, lineKey(b.Ext)) - slices.Index(trainerKeys, lineKey(a.Ext))
 	})
+
 	for _, m := range members {
 		value, err := valueOf(m)
 		if err != nil {
 			return nil, err
 		}
-		// Use the first of these whose keys are free: a conversation's own keys (or "messages", if it is a bare list), the
-		// member's name without its extension, its whole name.
-		key, entries := lineKey(m.Ext), map[string]json.RawMessage{}
+
+		// Use the first of these whose keys are free: a conversation's own keys (or "messages", if it is a bare list),
+		// the member's name without its extension, its whole name.
+		key := lineKey(m.Ext)
+		entries := map[string]json.RawMessage{}
 		if extensionOf(m.Ext) == "json" && chat.Parse(value) != nil {
 			if json.Unmarshal(value, &entries) != nil && !slices.Contains(trainerKeys, key) {
 				entries = map[string]json.RawMessage{messagesKey: value}
 			}
 		}
+
 		if len(entries) == 0 || anyKeyIn(entries, values) {
 			entries = map[string]json.RawMessage{key: value}
 		}
@@ -94,6 +102,7 @@ func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 		}
 		maps.Copy(values, entries)
 	}
+
 	delete(values, metadataKey)
 	return values, nil
 }
@@ -121,12 +130,19 @@ func valueOf(m loop.Member) (json.RawMessage, error) {
 	case extensionOf(m.Ext) == "json" && bytes.HasPrefix(m.Bytes, []byte("\ufeff")): // a byte order mark
 		return valueOf(loop.Member{Ext: m.Ext, Bytes: m.Bytes[3:]})
 	case !isValidText(m) && extensionOf(m.Ext) == "json":
-		return nil, &loop.Error{Problem: m.Ext + " is not valid JSON", Remedy: "--format parquet or webdataset keeps its bytes"}
-	case !isValidText(m) || !hasTextExtension(m.Ext) && bytes.IndexByte(m.Bytes, 0) >= 0:
-		return nil, &loop.Error{Problem: m.Ext + " is not UTF-8 text, and --format jsonl holds only text", Remedy: "use --format parquet or webdataset"}
+		return nil, &loop.Error{
+			Problem: m.Ext + " is not valid JSON",
+			Remedy:  "--format parquet or webdataset keeps its bytes",
+		}
+	case !isValidText(m) || (!hasTextExtension(m.Ext) && bytes.IndexByte(m.Bytes, 0) >= 0):
+		return nil, &loop.Error{
+			Problem: m.Ext + " is not UTF-8 text, and --format jsonl holds only text",
+			Remedy:  "use --format parquet or webdataset",
+		}
 	case extensionOf(m.Ext) == "json":
 		return m.Bytes, nil
 	}
+
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)

@@ -11,9 +11,11 @@ import (
 
 // cocoBody lists the keypoints of COCO's person class; cocoSkeleton connects them by 1-based index.
 var (
-	cocoBody = strings.Fields("nose left_eye right_eye left_ear right_ear left_shoulder right_shoulder left_elbow right_elbow " +
-		"left_wrist right_wrist left_hip right_hip left_knee right_knee left_ankle right_ankle")
-	cocoSkeleton = [][2]int{{16, 14}, {14, 12}, {17, 15}, {15, 13}, {12, 13}, {6, 12}, {7, 13}, {6, 7}, {6, 8}, {7, 9}, {8, 10}, {9, 11},
+	cocoBody = strings.Fields(
+		"nose left_eye right_eye left_ear right_ear left_shoulder right_shoulder left_elbow right_elbow " +
+			"left_wrist right_wrist left_hip right_hip left_knee right_knee left_ankle right_ankle")
+	cocoSkeleton = [][2]int{{16, 14}, {14, 12}, {17, 15}, {15, 13},
+		{12, 13}, {6, 12}, {7, 13}, {6, 7}, {6, 8}, {7, 9}, {8, 10}, {9, 11},
 		{2, 3}, {1, 2}, {1, 3}, {2, 4}, {3, 5}, {4, 6}, {5, 7}}
 )
 
@@ -31,7 +33,8 @@ func skeleton(c *loop.ObjectClass) [][2]int {
 // side matches left and right in a name, including a single-letter prefix or suffix.
 var (
 	side      = regexp.MustCompile(`(?i:left|right)|^[lrLR][_ .-]|[_ .-][lrLR]$`)
-	otherSide = strings.NewReplacer("left", "right", "right", "left", "Left", "Right", "Right", "Left", "LEFT", "RIGHT", "RIGHT", "LEFT", "l", "r", "r", "l", "L", "R", "R", "L")
+	otherSide = strings.NewReplacer("left", "right", "right", "left", "Left", "Right", "Right",
+		"Left", "LEFT", "RIGHT", "RIGHT", "LEFT", "l", "r", "r", "l", "L", "R", "R", "L")
 )
 
 // flipIndex maps each keypoint to its counterpart in a horizontally flipped image. It uses the mirror pairs that the
@@ -41,20 +44,25 @@ func flipIndex(points []string, classes []loop.ObjectClass) []int {
 	partner := make(map[string]string)
 	for _, c := range classes {
 		for _, pair := range c.Mirror {
-			partner[pair[0]], partner[pair[1]] = pair[1], pair[0]
+			partner[pair[0]] = pair[1]
+			partner[pair[1]] = pair[0]
 		}
 	}
-	flip, swaps := make([]int, len(points)), false
+
+	flip := make([]int, len(points))
+	swaps := false
 	for i, name := range points {
 		other, ok := partner[name]
 		if !ok {
 			other = side.ReplaceAllStringFunc(name, otherSide.Replace)
 		}
-		if flip[i] = slices.Index(points, other); flip[i] < 0 {
+		flip[i] = slices.Index(points, other)
+		if flip[i] < 0 {
 			flip[i] = i
 		}
 		swaps = swaps || flip[i] != i
 	}
+
 	if !swaps {
 		return nil
 	}

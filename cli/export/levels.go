@@ -59,6 +59,7 @@ func (e *Export) setOf(row *api.Row) ShardSet {
 	if by == "" {
 		return ShardSet{}
 	}
+
 	value, applies := row.Scenario[by]
 	text, _ := value.(string)
 	switch level := cmp.Or(row.Levels[by], row.Labels[by], text); {
@@ -138,15 +139,26 @@ func writeSets(card *strings.Builder, d *Description, ext string) {
 	if d.ShardBy == "" {
 		return
 	}
-	fmt.Fprintf(card, "\nEach shard holds one level of %s, so interleave or shuffle the shards for training.\n\n| %[1]s | files | shards | samples |\n| --- | --- | --- | --- |\n", escapeMarkdown(d.ShardBy))
+
+	fmt.Fprintf(card,
+		"\nEach shard holds one level of %s, so interleave or shuffle the shards for training.\n\n| %[1]s | files | shards | samples |\n| --- | --- | --- | --- |\n",
+		escapeMarkdown(d.ShardBy))
+
 	name, _, _ := strings.Cut(d.Dataset, "@")
 	for shards := d.Shards; len(shards) > 0; {
-		set, n, samples := shards[0].Set, 0, int64(0)
+		set := shards[0].Set
+		n := 0
+		samples := int64(0)
 		for ; n < len(shards) && shards[n].Set == set; n++ {
 			samples += shards[n].Samples
 		}
-		level := cmp.Or(escapeMarkdown(set.Level), map[string]string{absentSet: "(does not apply)", unknownSet: "(unknown)"}[set.Name])
-		fmt.Fprintf(card, "| %s | `%s-%s-*.%s` | %d | %s |\n", level, name, set.Name, ext, n, humanize.Thousands(samples))
+
+		level := cmp.Or(escapeMarkdown(set.Level), map[string]string{
+			absentSet:  "(does not apply)",
+			unknownSet: "(unknown)",
+		}[set.Name])
+		fmt.Fprintf(card, "| %s | `%s-%s-*.%s` | %d | %s |\n",
+			level, name, set.Name, ext, n, humanize.Thousands(samples))
 		shards = shards[n:]
 	}
 }

@@ -32,23 +32,30 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	if err != nil {
 		return nil, err
 	}
-	e.header, e.absentFactors = header, make(map[string]bool)
+
+	e.header = header
+	e.absentFactors = make(map[string]bool)
 	manifest, err := os.Open(e.target.metadataPath(manifestFile))
 	if err != nil {
 		return nil, err
 	}
 	defer manifest.Close()
+
 	nextListed, stop := iter.Pull2(api.DecodeManifest(manifest))
 	defer stop()
+
 	l := &listing{offsets: []int64{0}}
-	if l.file, err = createPartial(e.target.metadataDir, "rows.ndjson"); err != nil {
+	l.file, err = createPartial(e.target.metadataDir, "rows.ndjson")
+	if err != nil {
 		return nil, err
 	}
+
 	defer func() {
 		if err != nil {
 			l.discard()
 		}
 	}()
+
 	// In one pass over the rows: check each, record what the order and the column types depend on, and spool it.
 	cover := newFactorCover(&header)
 	sets := newGrouping(header.Levels[e.o.ShardBy])
@@ -58,6 +65,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		if err != nil {
 			return nil, err
 		}
+
 		line, err, ok := nextListed()
 		if err != nil {
 			return nil, err
@@ -68,6 +76,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		if row.Erased != e.erased[n] {
 			return nil, fmt.Errorf("row %d was erased after the export began: delete the export, and start again", n)
 		}
+
 		if !row.Erased {
 			for _, f := range header.Factors {
 				if _, ok := row.Scenario[f.Name]; !ok {
@@ -76,6 +85,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 			}
 			cover.add(n, &row)
 		}
+
 		if e.o.ShardBy != "" {
 			sets.add(e.setOf(&row))
 		}
@@ -86,18 +96,22 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		if err != nil {
 			return nil, err
 		}
+
 		l.offsets = append(l.offsets, l.offsets[n]+int64(len(text)))
 		n++
 	}
+
 	if n < e.dataset.Samples {
 		return nil, fmt.Errorf("the server sent %d rows of %d", n, e.dataset.Samples)
 	}
+
 	// Order the rows: shuffle them or not, group them by shard set, and drop the erased ones.
 	if e.o.Order == OrderShuffled {
 		l.order = shuffled(n, uint64(e.o.OrderSeed), cover.selected())
 	} else {
 		l.order = lists.Tabulate(int(n), func(i int) int64 { return int64(i) })
 	}
+
 	if e.o.ShardBy != "" {
 		l.order = sets.sort(l.order)
 	}
@@ -123,5 +137,12 @@ func keyOf(r *api.ManifestRow) string {
 	if !ok {
 		return ""
 	}
-	return loop.Name{Domain: domain, Round: r.Round, Component: r.Component, Index: r.Index, Attempt: r.Attempt}.Key()
+
+	return loop.Name{
+		Domain:    domain,
+		Round:     r.Round,
+		Component: r.Component,
+		Index:     r.Index,
+		Attempt:   r.Attempt,
+	}.Key()
 }

@@ -15,13 +15,15 @@ import (
 // metadataEncoder returns a function that encodes a sample's row with the same JSON fields for every sample of a
 // version, as typed readers require. Absent and unknown values are null. The result is valid until the next call.
 func metadataEncoder(h *api.RowsHeader) func(*api.Row) []byte {
-	factors, labels := slices.Sorted(slices.Values(factorNames(h))), slices.Sorted(slices.Values(h.Labels))
+	factors := slices.Sorted(slices.Values(factorNames(h)))
+	labels := slices.Sorted(slices.Values(h.Labels))
 	numeric := lists.Filter(factors, func(name string) bool {
 		return slices.Contains(h.Factors, api.RowFactor{Name: name, Kind: loop.Numeric})
 	})
 	var b []byte
 	return func(row *api.Row) []byte {
-		b = fmt.Appendf(b[:0], `{"round":%d,"component":%d,"index":%d,"attempt":%d,"digest":"%s"`, row.Round, row.Component, row.Index, row.Attempt, row.Digest.String())
+		b = fmt.Appendf(b[:0], `{"round":%d,"component":%d,"index":%d,"attempt":%d,"digest":"%s"`,
+			row.Round, row.Component, row.Index, row.Attempt, row.Digest.String())
 		b = appendValue(append(b, `,"importance_weight":`...), row.Weight)
 		b = appendText(append(b, `,"split":`...), row.Split)
 		b = appendText(append(b, `,"key":`...), row.Key)
@@ -29,11 +31,13 @@ func metadataEncoder(h *api.RowsHeader) func(*api.Row) []byte {
 		if row.Example != "" {
 			b = appendText(append(b, `,"example":`...), row.Example)
 		}
+
 		if h.Provenance {
 			b = appendText(append(b, `,"generator":`...), row.Generator)
 			b = appendText(append(b, `,"settings":`...), row.Settings)
 			b = appendText(append(b, `,"gates":`...), row.Gates)
 		}
+
 		b = appendObject(append(b, `,"scenario":`...), factors, row.Scenario)
 		if len(numeric) > 0 {
 			b = appendObject(append(b, `,"levels":`...), numeric, row.Levels)
@@ -41,6 +45,7 @@ func metadataEncoder(h *api.RowsHeader) func(*api.Row) []byte {
 		if len(labels) > 0 {
 			b = appendObject(append(b, `,"labels":`...), labels, row.Labels)
 		}
+
 		b = append(b, '}')
 		return b
 	}

@@ -35,7 +35,9 @@ func shuffled(n int64, seed uint64, first []int64) []int64 {
 	for i, number := range first {
 		order[i], order[number] = order[number], order[i]
 	}
-	random, rest := rand.NewPCG(seed, 0), order[len(first):]
+
+	random := rand.NewPCG(seed, 0)
+	rest := order[len(first):]
 	for i := len(rest) - 1; i > 0; i-- { // Fisher-Yates
 		// The high half of the product is a random integer from 0 to i.
 		j, _ := bits.Mul64(random.Uint64(), uint64(i)+1)

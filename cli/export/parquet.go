@@ -50,9 +50,11 @@ func (t *parquetTable) write(group []entry, members []string) error {
 			return err
 		}
 	}
+
 	if len(members) > len(t.members) || !slices.Equal(t.text, t.e.textMembers(members)) {
 		return errLateMember
 	}
+
 	columnOf := make(map[string]int, len(members))
 	for i, c := range t.columns {
 		if c.member != "" {
@@ -63,6 +65,7 @@ func (t *parquetTable) write(group []entry, members []string) error {
 			c.appendValue(t.rows.Field(i), x.row)
 		}
 	}
+
 	// There may be thousands of member columns, and each sample has only a few of them. So a column is padded with
 	// nulls only before it gets a value, and at the end of the group.
 	for n, x := range group {
@@ -72,6 +75,7 @@ func (t *parquetTable) write(group []entry, members []string) error {
 			bytesOf(values).Append(m.Bytes)
 		}
 	}
+
 	for _, i := range columnOf {
 		values := t.rows.Field(i)
 		values.AppendNulls(len(group) - values.Len())
@@ -99,13 +103,17 @@ func (t *parquetTable) end() (Shard, error) {
 
 // open fixes the schema and starts the file.
 func (t *parquetTable) open(members []string) (err error) {
-	t.members, t.text = slices.Clone(members), t.e.textMembers(members)
-	if t.columns, err = columnsOf(&t.e.header, members, t.text); err != nil {
+	t.members = slices.Clone(members)
+	t.text = t.e.textMembers(members)
+	t.columns, err = columnsOf(&t.e.header, members, t.text)
+	if err != nil {
 		return err
 	}
+
 	options := []parquet.WriterProperty{parquet.WithCompression(compress.Codecs.Zstd), parquet.WithCreatedBy("hone"),
 		parquet.WithVersion(parquet.V2_6), parquet.WithDataPageVersion(parquet.DataPageV1)}
-	fields, properties := make([]arrow.Field, len(t.columns)), pqarrow.DefaultWriterProps()
+	fields := make([]arrow.Field, len(t.columns))
+	properties := pqarrow.DefaultWriterProps()
 	for i, c := range t.columns {
 		fields[i] = arrow.Field{Name: c.name, Type: c.kind, Nullable: true}
 		if c.member != "" {
@@ -117,10 +125,15 @@ func (t *parquetTable) open(members []string) (err error) {
 			properties = pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema())
 		}
 	}
+
 	head := &t.e.target.head
-	metadata := arrow.NewMetadata([]string{"hone.dataset", "hone.manifest_sha256"}, []string{head.Dataset, head.Manifest.String()})
+	metadata := arrow.NewMetadata([]string{"hone.dataset", "hone.manifest_sha256"}, []string{
+		head.Dataset,
+		head.Manifest.String(),
+	})
 	schema := arrow.NewSchema(fields, &metadata)
-	t.out, err = pqarrow.NewFileWriter(schema, struct{ io.Writer }{t.dst}, parquet.NewWriterProperties(options...), properties)
+	t.out, err = pqarrow.NewFileWriter(schema, struct{ io.Writer }{t.dst},
+		parquet.NewWriterProperties(options...), properties)
 	if err == nil {
 		t.rows = array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	}
@@ -134,40 +147,55 @@ func columnsOf(h *api.RowsHeader, members, text []string) ([]parquetColumn, erro
 	for _, c := range columns {
 		taken[strings.ToLower(c.name)] = true // SQL column names are case-insensitive
 	}
+
 	for _, m := range members {
 		name := memberColumn(m, taken)
 		if name == "" {
 			return nil, fmt.Errorf("no unused column name for member %s: %w", m, errNameClash)
 		}
+
 		taken[name] = true
 		c := parquetColumn{name: name, kind: arrow.BinaryTypes.Binary, member: m}
 		if slices.Contains(text, m) {
 			c.kind = arrow.BinaryTypes.String
 		}
+
 		if c.kind.ID() == arrow.STRING && extensionOf(m) == "json" {
 			var err error
-			if c.kind, err = extensions.NewJSONType(c.kind); err != nil {
+			c.kind, err = extensions.NewJSONType(c.kind)
+			if err != nil {
 				return nil, err
 			}
 		}
 		columns = append(columns, c)
 	}
+
 	return columns, nil
 }
 
 // tableColumns returns the types of a table's columns.
 func (e *Export) tableColumns() (out []column) {
-	kinds := map[arrow.Type]string{arrow.STRING: "string", arrow.INT32: "int32", arrow.UINT64: "uint64", arrow.FLOAT64: "float64", arrow.BINARY: "binary",
-		arrow.EXTENSION: "string"} // only recent versions of `datasets` have a type for JSON
+	kinds := map[arrow.Type]string{
+		arrow.STRING:    "string",
+		arrow.INT32:     "int32",
+		arrow.UINT64:    "uint64",
+		arrow.FLOAT64:   "float64",
+		arrow.BINARY:    "binary",
+		arrow.EXTENSION: "string",
+	} // only recent versions of `datasets` have a type for JSON
+
 	var members, text []string
 	if len(e.target.shards) > 0 {
-		members, text = e.target.shards[0].Members, e.target.shards[0].Text
+		members = e.target.shards[0].Members
+		text = e.target.shards[0].Text
 	}
+
 	h := &e.header
 	all, err := columnsOf(h, members, text)
 	if err != nil {
 		return nil
 	}
+
 	for _, c := range all {
 		f := &feature{Type: kinds[c.kind.ID()]}
 		name := strings.TrimSuffix(c.name, "__level")
@@ -185,6 +213,7 @@ func (e *Export) tableColumns() (out []column) {
 		}
 		out = append(out, column{c.name, f})
 	}
+
 	return out
 }
 
@@ -201,14 +230,20 @@ func memberColumn(member string, taken map[string]bool) string {
 }
 
 // valueColumn returns a column whose builder has the type B, and whose value is null where get returns false.
-func valueColumn[B interface{ Append(T) }, T any](name string, kind arrow.DataType, get func(*api.Row) (T, bool)) parquetColumn {
-	return parquetColumn{name: name, kind: kind, appendValue: func(builder array.Builder, row *api.Row) {
-		if value, ok := get(row); ok {
-			any(builder).(B).Append(value)
-		} else {
-			builder.AppendNull()
-		}
-	}}
+func valueColumn[B interface{ Append(T) }, T any](
+	name string, kind arrow.DataType, get func(*api.Row) (T, bool),
+) parquetColumn {
+	return parquetColumn{
+		name: name,
+		kind: kind,
+		appendValue: func(builder array.Builder, row *api.Row) {
+			if value, ok := get(row); ok {
+				any(builder).(B).Append(value)
+			} else {
+				builder.AppendNull()
+			}
+		},
+	}
 }
 
 // rowColumns returns the columns for a sample's metadata.
@@ -216,49 +251,75 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 	text := func(name string, get func(*api.Row) (string, bool)) parquetColumn {
 		return valueColumn[*array.StringBuilder](name, arrow.BinaryTypes.String, get)
 	}
-	unusedName := func(name string) string { // avoids a clash with a factor or label, for names that not every space reserves
-		if slices.ContainsFunc(append(factorNames(h), h.Labels...), func(other string) bool { return strings.EqualFold(other, name) }) {
+
+	// Avoids a clash with a factor or label, for names that not every space reserves.
+	unusedName := func(name string) string {
+		if slices.ContainsFunc(append(factorNames(h), h.Labels...), func(other string) bool {
+			return strings.EqualFold(other, name)
+		}) {
 			return "sample_" + name
 		}
 		return name
 	}
+
 	types := arrow.PrimitiveTypes
 	columns := []parquetColumn{
 		text("digest", func(r *api.Row) (string, bool) { return r.Digest.String(), true }),
 		text(unusedName("key"), func(r *api.Row) (string, bool) { return r.Key, true }),
-		valueColumn[*array.Int32Builder]("round", types.Int32, func(r *api.Row) (int32, bool) { return int32(r.Round), true }),
-		valueColumn[*array.Int32Builder]("component", types.Int32, func(r *api.Row) (int32, bool) { return int32(r.Component), true }),
-		valueColumn[*array.Uint64Builder]("index", types.Uint64, func(r *api.Row) (uint64, bool) { return r.Index, true }),
-		valueColumn[*array.Int32Builder]("attempt", types.Int32, func(r *api.Row) (int32, bool) { return int32(r.Attempt), true }),
-		valueColumn[*array.Uint64Builder]("seed", types.Uint64, func(r *api.Row) (uint64, bool) { return r.Seed, true }),
-		valueColumn[*array.Float64Builder]("importance_weight", types.Float64, func(r *api.Row) (float64, bool) { return r.Weight, true }),
+		valueColumn[*array.Int32Builder]("round", types.Int32, func(r *api.Row) (int32, bool) {
+			return int32(r.Round), true
+		}),
+		valueColumn[*array.Int32Builder]("component", types.Int32, func(r *api.Row) (int32, bool) {
+			return int32(r.Component), true
+		}),
+		valueColumn[*array.Uint64Builder]("index", types.Uint64, func(r *api.Row) (uint64, bool) {
+			return r.Index, true
+		}),
+		valueColumn[*array.Int32Builder]("attempt", types.Int32, func(r *api.Row) (int32, bool) {
+			return int32(r.Attempt), true
+		}),
+		valueColumn[*array.Uint64Builder]("seed", types.Uint64, func(r *api.Row) (uint64, bool) {
+			return r.Seed, true
+		}),
+		valueColumn[*array.Float64Builder]("importance_weight", types.Float64, func(r *api.Row) (float64, bool) {
+			return r.Weight, true
+		}),
 		text("split", func(r *api.Row) (string, bool) { return r.Split, true }),
 	}
 	if h.Campaign == "" { // imported samples
 		columns = append(columns, text("example", func(r *api.Row) (string, bool) { return r.Example, true }))
 	}
+
 	if h.Provenance {
 		columns = append(columns, text("generator", func(r *api.Row) (string, bool) { return r.Generator, true }),
-			text(unusedName("settings"), func(r *api.Row) (string, bool) { return r.Settings, true }), text(unusedName("gates"), func(r *api.Row) (string, bool) { return r.Gates, true }))
+			text(unusedName("settings"), func(r *api.Row) (string, bool) { return r.Settings, true }),
+			text(unusedName("gates"), func(r *api.Row) (string, bool) { return r.Gates, true }))
 	}
+
 	for _, f := range h.Factors {
 		name := f.Name
 		if f.Kind == loop.Numeric {
 			name += "__level"
-			columns = append(columns, valueColumn[*array.Float64Builder](f.Name, types.Float64, func(r *api.Row) (float64, bool) {
-				x, ok := r.Scenario[f.Name].(float64)
-				return x, ok
-			}))
+			columns = append(columns,
+				valueColumn[*array.Float64Builder](f.Name, types.Float64, func(r *api.Row) (float64, bool) {
+					x, ok := r.Scenario[f.Name].(float64)
+					return x, ok
+				}))
 		}
+
 		columns = append(columns, text(name, func(r *api.Row) (string, bool) { // null if the factor is unknown
-			// A factor that does not apply to the sample has no entry, and gets AbsentName. An unknown one has a nil entry.
+			// A factor that does not apply to the sample has no entry, and gets AbsentName. An unknown one has a nil
+			// entry.
 			value, applies := r.Scenario[f.Name]
 			level, _ := value.(string)
 			return cmp.Or(r.Levels[f.Name], level, loop.AbsentName), !applies || value != nil
 		}))
 	}
+
 	for _, label := range h.Labels {
-		columns = append(columns, text(label, func(r *api.Row) (string, bool) { return r.Labels[label], r.Labels[label] != "" }))
+		columns = append(columns, text(label, func(r *api.Row) (string, bool) {
+			return r.Labels[label], r.Labels[label] != ""
+		}))
 	}
 	return columns
 }

@@ -40,6 +40,7 @@ func (p *partialFile) commit() (loop.Digest, error) {
 	if err := p.file.Sync(); err != nil {
 		return loop.Digest{}, err
 	}
+
 	err := p.file.Close()
 	p.file = nil
 	if err == nil {

@@ -51,13 +51,14 @@ func (s *factorCover) selected() (first []int64) {
 	for _, key := range keys {
 		addsFactor := false
 		for i := range covered {
-			addsFactor = addsFactor || key[i] == 1 && !covered[i]
+			addsFactor = addsFactor || (key[i] == 1 && !covered[i])
 			covered[i] = covered[i] || key[i] == 1
 		}
 		if addsFactor {
 			first = append(first, s.rows[key]...)
 		}
 	}
+
 	slices.Sort(first)
 	return first
 }
@@ -70,11 +71,14 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 		key := strings.Join(lists.Map(x.sample.Members, func(m loop.Member) string { return m.Ext }), "\n")
 		byMembers[key] = append(byMembers[key], i)
 	}
+
 	// Prefer a list of members that at least probeSamples samples share, and then the longest list.
 	best := slices.MaxFunc(lists.SortedKeys(byMembers), func(a, b string) int {
 		cappedCount := func(key string) int { return min(probeSamples, len(byMembers[key])) }
-		return cmp.Or(cmp.Compare(cappedCount(a), cappedCount(b)), cmp.Compare(strings.Count(a, "\n"), strings.Count(b, "\n")))
+		return cmp.Or(cmp.Compare(cappedCount(a), cappedCount(b)),
+			cmp.Compare(strings.Count(a, "\n"), strings.Count(b, "\n")))
 	})
+
 	front := greedyCover(h, group, byMembers[best])
 	out := lists.Map(front, func(i int) entry { return group[i] })
 	for i, x := range group {
@@ -96,13 +100,17 @@ func greedyCover(h *api.RowsHeader, group []entry, candidates []int) (picked []i
 		}
 		return n
 	}
+
 	for len(picked) < min(probeSamples, len(candidates)) {
-		best, bestGain := -1, -1
+		best := -1
+		bestGain := -1
 		for _, i := range candidates {
 			if n := gain(i); n > bestGain && !slices.Contains(picked, i) {
-				best, bestGain = i, n
+				best = i
+				bestGain = n
 			}
 		}
+
 		for name, value := range group[best].row.Scenario {
 			if value != nil {
 				delete(uncovered, name)
@@ -110,5 +118,6 @@ func greedyCover(h *api.RowsHeader, group []entry, candidates []int) (picked []i
 		}
 		picked = append(picked, best)
 	}
+
 	return picked
 }

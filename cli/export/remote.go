@@ -31,13 +31,21 @@ func openRemote(ctx context.Context, o Options, head Head) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &target{displayName: o.Dir, scratch: scratch, remote: o.Remote, head: head, format: formats[head.Format]}
+
+	t := &target{
+		displayName: o.Dir,
+		scratch:     scratch,
+		remote:      o.Remote,
+		head:        head,
+		format:      formats[head.Format],
+	}
 	t.dir = filepath.Join(scratch, path.Base(o.Dir))
 	t.metadataDir = t.dir + aboutSuffix
 	err = errors.Join(os.Mkdir(t.dir, 0o777), os.Mkdir(t.metadataDir, 0o777))
 	if err == nil {
 		err = t.downloadState(ctx)
 	}
+
 	if err == nil {
 		err = t.loadState()
 	}
@@ -60,13 +68,15 @@ func (t *target) downloadState(ctx context.Context) error {
 		}
 		return err
 	}
+
 	for _, dir := range []string{t.dir, t.metadataDir} {
 		existing, err := t.remote.Any(ctx, t.remoteName(dir))
 		if err != nil {
 			return err
 		}
 		if existing != "" {
-			return loop.Conflict("--to", "%s is not empty (it contains %q) and is not an export; choose another prefix", t.displayName, existing)
+			return loop.Conflict("--to",
+				"%s is not empty (it contains %q) and is not an export; choose another prefix", t.displayName, existing)
 		}
 	}
 	return nil
@@ -114,10 +124,12 @@ func (t *target) publish(ctx context.Context, card string, hasAttribution bool) 
 	if t.remote == nil {
 		return nil
 	}
+
 	paths := []string{t.metadataPath(manifestFile), t.metadataPath(croissantFile), card}
 	if hasAttribution {
 		paths = append(paths, t.metadataPath(attributionFile), t.metadataPath(assetsFile))
 	}
+
 	for _, path := range append(paths, t.metadataPath(descriptionFile)) {
 		if err := t.upload(ctx, path); err != nil {
 			return err

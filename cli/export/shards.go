@@ -61,8 +61,8 @@ const writeBuffer = 256 << 10
 var (
 	// errNameClash means that a member's name collides with another column or with Hone's metadata member.
 	errNameClash = errors.New("duplicate column or member name")
-	// errLateMember means that a new member appeared, or that a text member had binary content, after the shard's columns
-	// were fixed. The shard must be rewritten.
+	// errLateMember means that a new member appeared, or that a text member had binary content, after the shard's
+	// columns were fixed. The shard must be rewritten.
 	errLateMember = errors.New("new member after the shard's columns were fixed")
 )
 
@@ -95,24 +95,30 @@ type sharder struct {
 func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 	size := lists.SumOf(s.Members, func(m loop.Member) int64 { return int64(len(m.Bytes)) })
 	set := w.e.setOf(row)
-	if w.file != nil && !w.rewriting && (set != w.set || w.samples == int64(w.e.o.ShardSamples) || w.bytes+size > w.e.o.ShardBytes) {
+	if w.file != nil && !w.rewriting &&
+		(set != w.set || w.samples == int64(w.e.o.ShardSamples) || w.bytes+size > w.e.o.ShardBytes) {
 		if err := w.end(ctx); err != nil {
 			return err
 		}
 	}
+
 	if w.file == nil {
 		if err := w.begin(set); err != nil {
 			return err
 		}
 	}
+
 	for _, m := range s.Members {
-		w.members, w.shardMembers = insertSorted(w.members, m.Ext), insertSorted(w.shardMembers, m.Ext)
+		w.members = insertSorted(w.members, m.Ext)
+		w.shardMembers = insertSorted(w.shardMembers, m.Ext)
 		if w.e.target.format.table && hasTextExtension(m.Ext) && !isValidText(m) {
 			w.e.binaryMembers = insertSorted(w.e.binaryMembers, m.Ext)
 		}
 	}
+
 	w.group = append(w.group, entry{row, s})
-	w.bytes, w.groupBytes = w.bytes+size, w.groupBytes+size
+	w.bytes = w.bytes + size
+	w.groupBytes = w.groupBytes + size
 	w.samples++
 	if len(w.group) == groupSamples || w.groupBytes >= groupBytes {
 		return w.flush()
@@ -121,8 +127,13 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 }
 
 func (w *sharder) begin(set ShardSet) (err error) {
-	w.set, w.bytes, w.samples, w.shardMembers, w.lateMember = set, 0, 0, nil, false
-	if w.file, err = createPartial(filepath.Split(w.e.target.path(w.e.target.shardName(w.number, set)))); err == nil {
+	w.set = set
+	w.bytes = 0
+	w.samples = 0
+	w.shardMembers = nil
+	w.lateMember = false
+	w.file, err = createPartial(filepath.Split(w.e.target.path(w.e.target.shardName(w.number, set))))
+	if err == nil {
 		w.buffer = bufio.NewWriterSize(w.file, writeBuffer)
 		w.writer = w.e.target.format.begin(w.buffer, w.e)
 	}
@@ -133,12 +144,16 @@ func (w *sharder) begin(set ShardSet) (err error) {
 // discover all of its members.
 func (w *sharder) flush() (err error) {
 	if len(w.group) > 0 && !w.lateMember {
-		if err = w.writer.write(w.group, w.members); errors.Is(err, errLateMember) {
-			w.lateMember, err = true, nil
+		err = w.writer.write(w.group, w.members)
+		if errors.Is(err, errLateMember) {
+			w.lateMember = true
+			err = nil
 		}
 	}
+
 	clear(w.group)
-	w.group, w.groupBytes = w.group[:0], 0
+	w.group = w.group[:0]
+	w.groupBytes = 0
 	return err
 }
 
@@ -154,6 +169,7 @@ func (w *sharder) end(ctx context.Context) error {
 		w.discard()
 		return errLateMember
 	}
+
 	s, err := w.writer.end()
 	if err := cmp.Or(err, w.buffer.Flush()); err != nil {
 		return err
@@ -162,12 +178,23 @@ func (w *sharder) end(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.File, s.SHA256, s.Bytes, s.Samples, s.Members, s.Space = w.file.name, digest, s.Bytes+w.file.bytes, w.samples, w.shardMembers, w.e.header.Space
-	s.Provenance, s.Set = w.e.header.Provenance, w.set
+
+	s.File = w.file.name
+	s.SHA256 = digest
+	s.Bytes = s.Bytes + w.file.bytes
+	s.Samples = w.samples
+	s.Members = w.shardMembers
+	s.Space = w.e.header.Space
+	s.Provenance = w.e.header.Provenance
+	s.Set = w.set
 	if w.e.target.format.table {
-		s.Members, s.Text = slices.Clone(w.members), w.e.textMembers(w.members)
+		s.Members = slices.Clone(w.members)
+		s.Text = w.e.textMembers(w.members)
 	}
-	w.file, w.number, w.first = nil, w.number+1, w.first+w.samples
+
+	w.file = nil
+	w.number = w.number + 1
+	w.first = w.first + w.samples
 	return w.e.target.commitShard(ctx, s)
 }
 
@@ -177,7 +204,8 @@ func (w *sharder) discard() {
 		w.file = nil
 	}
 	clear(w.group)
-	w.group, w.groupBytes = w.group[:0], 0
+	w.group = w.group[:0]
+	w.groupBytes = 0
 }
 
 // insertSorted adds name to a sorted list, unless the list already contains it.

@@ -65,23 +65,36 @@ func openTarget(dir string, head Head) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &target{dir: dir, displayName: dir, metadataDir: path + aboutSuffix, head: head, format: formats[head.Format]}
+
+	t := &target{
+		dir:         dir,
+		displayName: dir,
+		metadataDir: path + aboutSuffix,
+		head:        head,
+		format:      formats[head.Format],
+	}
 	if exists(filepath.Join(dir, descriptionFile)) || exists(filepath.Join(dir, journalFile)) {
 		t.metadataDir = dir
 	}
+
 	// Check first, so that not even a lock file is created for an unrelated directory.
 	if err := t.rejectForeignDir(); err != nil {
 		return nil, err
 	}
+
 	for _, dir := range []string{t.dir, t.metadataDir} {
 		if err := os.MkdirAll(dir, 0o777); err != nil {
 			return nil, err
 		}
 	}
-	if t.lock, err = os.OpenFile(filepath.Join(t.metadataDir, lockName), os.O_CREATE|os.O_RDWR, 0o666); err != nil {
+
+	t.lock, err = os.OpenFile(filepath.Join(t.metadataDir, lockName), os.O_CREATE|os.O_RDWR, 0o666)
+	if err != nil {
 		return nil, err
 	}
-	if errors.Is(filelock.TryLock(t.lock), filelock.ErrLocked) { // on a file system without locks, concurrent exports go undetected
+
+	// On a file system without locks, concurrent exports go undetected.
+	if errors.Is(filelock.TryLock(t.lock), filelock.ErrLocked) {
 		err = loop.Conflict("--to", "another export into %s is running", dir)
 	} else {
 		err = t.loadState()
@@ -107,16 +120,21 @@ func exists(path string) bool {
 
 // rejectForeignDir returns an error if the directory is not empty and does not belong to an export.
 func (t *target) rejectForeignDir() error {
-	if slices.ContainsFunc([]string{descriptionFile, journalFile, lockName}, func(name string) bool { return exists(filepath.Join(t.metadataDir, name)) }) {
+	if slices.ContainsFunc([]string{descriptionFile, journalFile, lockName}, func(name string) bool {
+		return exists(filepath.Join(t.metadataDir, name))
+	}) {
 		return nil
 	}
+
 	for _, dir := range []string{t.dir, t.metadataDir} {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		if len(entries) > 0 {
-			return loop.Conflict("--to", "%s is not empty (it contains %q) and is not an export; choose another directory", dir, entries[len(entries)-1].Name())
+			return loop.Conflict("--to",
+				"%s is not empty (it contains %q) and is not an export; choose another directory",
+				dir, entries[len(entries)-1].Name())
 		}
 	}
 	return nil
@@ -158,15 +176,22 @@ func (t *target) checkHead(existing Head) error {
 	case existing == t.head:
 		return nil
 	case existing.Dataset != t.head.Dataset || existing.Manifest != t.head.Manifest:
-		return loop.Conflict("--to", "%s holds %s, manifest %s, as %s says; specify that version to resume the export, or choose another directory for %s",
+		return loop.Conflict("--to",
+			"%s holds %s, manifest %s, as %s says; specify that version to resume the export, or choose another directory for %s",
 			t.displayName, existing.Dataset, existing.Manifest, t.metadataDir, t.head.Dataset)
 	case existing.Erased != t.head.Erased:
-		return loop.Conflict("--to", "%s may hold samples of %s that were erased since; delete it and %s, and export again", t.displayName, existing.Dataset, t.metadataDir)
+		return loop.Conflict("--to",
+			"%s may hold samples of %s that were erased since; delete it and %s, and export again",
+			t.displayName, existing.Dataset, t.metadataDir)
 	case existing.Hone == olderFormat:
-		return loop.Conflict("--to", "%s holds an unfinished export by an older hone with a different shard layout; remove it, or choose another directory", t.displayName)
+		return loop.Conflict("--to",
+			"%s holds an unfinished export by an older hone with a different shard layout; remove it, or choose another directory",
+			t.displayName)
 	default:
-		return loop.Conflict("--to", "%s holds %s as %s, %s, with shards of up to %d samples and %d MiB; use the same options, or choose another directory",
-			t.displayName, existing.Dataset, existing.Format, existing.describeOrder(), existing.ShardSamples, existing.ShardBytes>>20)
+		return loop.Conflict("--to",
+			"%s holds %s as %s, %s, with shards of up to %d samples and %d MiB; use the same options, or choose another directory",
+			t.displayName, existing.Dataset, existing.Format, existing.describeOrder(),
+			existing.ShardSamples, existing.ShardBytes>>20)
 	}
 }
 
@@ -178,13 +203,20 @@ func (t *target) readDescription() error {
 	if err != nil {
 		return err
 	}
+
 	var existing Description
-	if err := json.Unmarshal(text, &existing); err != nil || existing.Hone != headFormat && existing.Hone != olderFormat {
-		return loop.Conflict("--to", "%s in %s was not written by hone export; choose another directory", descriptionFile, t.displayName)
+	if err := json.Unmarshal(text, &existing); err != nil ||
+		(existing.Hone != headFormat && existing.Hone != olderFormat) {
+		return loop.Conflict("--to", "%s in %s was not written by hone export; choose another directory",
+			descriptionFile, t.displayName)
 	}
-	t.done, t.shards = true, existing.Shards
-	if existing.Hone == olderFormat && existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest && existing.Format == t.head.Format && t.head.Erased == 0 {
-		existing.Dir, existing.MetadataDir = t.displayName, t.metadataDir
+
+	t.done = true
+	t.shards = existing.Shards
+	if existing.Hone == olderFormat && existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest &&
+		existing.Format == t.head.Format && t.head.Erased == 0 {
+		existing.Dir = t.displayName
+		existing.MetadataDir = t.metadataDir
 		t.legacy = &existing
 		return nil
 	}
@@ -194,11 +226,14 @@ func (t *target) readDescription() error {
 // openJournal replays the journal up to the first incomplete or invalid line, truncates it there and keeps it open for
 // appending.
 func (t *target) openJournal() (err error) {
-	if t.journal, err = os.OpenFile(t.metadataPath(journalFile), os.O_CREATE|os.O_RDWR, 0o666); err != nil {
+	t.journal, err = os.OpenFile(t.metadataPath(journalFile), os.O_CREATE|os.O_RDWR, 0o666)
+	if err != nil {
 		return err
 	}
+
 	validBytes := int64(0)
 	lines := bufio.NewReader(t.journal)
+
 	// The first line is the export's Head, and each further line is a Shard.
 	for n := 0; ; n++ {
 		line, err := lines.ReadBytes('\n')
@@ -208,10 +243,12 @@ func (t *target) openJournal() (err error) {
 		if err != nil {
 			break
 		}
+
 		if n == 0 {
 			var existing Head
 			if err := json.Unmarshal(line, &existing); err != nil {
-				return loop.Conflict("--to", "%s in %s is not an export journal; choose another directory", journalFile, t.metadataDir)
+				return loop.Conflict("--to", "%s in %s is not an export journal; choose another directory",
+					journalFile, t.metadataDir)
 			}
 			if err := t.checkHead(existing); err != nil {
 				return err
@@ -224,6 +261,7 @@ func (t *target) openJournal() (err error) {
 		}
 		validBytes += int64(len(line))
 	}
+
 	if err := t.journal.Truncate(validBytes); err != nil {
 		return err
 	}
@@ -257,6 +295,7 @@ func (t *target) upsertShard(s Shard) bool {
 			return true
 		}
 	}
+
 	if s.File != t.shardName(len(t.shards), s.Set) {
 		return false
 	}
@@ -280,7 +319,8 @@ func (t *target) shardName(n int, set ShardSet) string {
 		for first > 0 && t.shards[first-1].Set == set {
 			first--
 		}
-		name, n = name+"-"+set.Name, n-first
+		name = name + "-" + set.Name
+		n = n - first
 	}
 	return fmt.Sprintf("%s-%06d.%s", name, n, t.format.ext)
 }
@@ -292,16 +332,20 @@ func (t *target) findDamaged(ctx context.Context) (bad []int, err error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
+
 		intact := err == nil && digest == s.SHA256
 		if intact && t.format.finish != nil {
-			if intact, err = t.imagesIntact(s); err != nil {
+			intact, err = t.imagesIntact(s)
+			if err != nil {
 				return nil, err
 			}
 		}
+
 		if !intact {
 			bad = append(bad, i)
 		}
 	}
+
 	return bad, nil
 }
 
@@ -310,18 +354,23 @@ func (t *target) reopen(ctx context.Context) (err error) {
 	if !t.done {
 		return nil
 	}
+
 	shards := t.shards
-	t.done, t.shards = false, nil
+	t.done = false
+	t.shards = nil
 	if err := t.openJournal(); err != nil {
 		return err
 	}
+
 	for _, s := range shards[len(t.shards):] {
 		if err := t.add(s); err != nil {
 			return err
 		}
 	}
+
 	if t.remote != nil {
-		if err := errors.Join(t.upload(ctx, t.metadataPath(journalFile)), t.remote.Remove(ctx, t.remoteName(t.metadataPath(descriptionFile)))); err != nil {
+		if err := errors.Join(t.upload(ctx, t.metadataPath(journalFile)),
+			t.remote.Remove(ctx, t.remoteName(t.metadataPath(descriptionFile)))); err != nil {
 			return err
 		}
 	}

@@ -30,7 +30,9 @@ func isValidText(m loop.Member) bool {
 // textMembers returns the members that a table stores as text or JSON: each member with a text extension, unless its
 // content is not valid text in some sample.
 func (e *Export) textMembers(members []string) []string {
-	return lists.Filter(members, func(m string) bool { return hasTextExtension(m) && !slices.Contains(e.binaryMembers, m) })
+	return lists.Filter(members, func(m string) bool {
+		return hasTextExtension(m) && !slices.Contains(e.binaryMembers, m)
+	})
 }
 
 // escape matches a JSON escape: a surrogate pair, a lone surrogate, or the start of any other.
@@ -42,8 +44,10 @@ func withoutLoneSurrogates(text []byte) []byte {
 	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
 		return nil
 	}
+
 	repaired := escape.ReplaceAllFunc(text, func(m []byte) []byte {
-		// Of escape's three alternatives, only a lone surrogate has this length. The other two are matched just to skip them.
+		// Of escape's three alternatives, only a lone surrogate has this length. The other two are matched just to skip
+		// them.
 		if len(m) == len(`\ufffd`) {
 			return []byte(`\ufffd`)
 		}
@@ -58,7 +62,9 @@ func withoutLoneSurrogates(text []byte) []byte {
 // noteSurrogate tells the user of the first sample with a lone surrogate.
 func (e *Export) noteSurrogate(sample, member, consequence string) {
 	if !e.notedSurrogate {
-		e.progress.note("%s of sample %s has a lone surrogate, which is half of a character; later samples may, too. %s.", member, sample, consequence)
+		e.progress.note(
+			"%s of sample %s has a lone surrogate, which is half of a character; later samples may, too. %s.",
+			member, sample, consequence)
 	}
 	e.notedSurrogate = true
 }

@@ -43,21 +43,30 @@ func (w *webDataset) write(group []entry, _ []string) error {
 
 func (w *webDataset) add(row *api.Row, s *api.Sample) error {
 	if s.Member(metadataMember) != nil {
-		return fmt.Errorf("the sample has a member %s, but that name is reserved for its metadata: %w", metadataMember, errNameClash)
+		return fmt.Errorf("the sample has a member %s, but that name is reserved for its metadata: %w",
+			metadataMember, errNameClash)
 	}
+
 	for _, m := range s.Members {
 		mergeColumnType(w.features, m.Ext, featureOf(m.Ext, m.Bytes))
 		if extensionOf(m.Ext) == "json" && withoutLoneSurrogates(m.Bytes) != nil {
-			w.e.noteSurrogate(row.Key, m.Ext, "The tar keeps it, and `datasets` cannot load it: use --format jsonl or parquet")
+			w.e.noteSurrogate(row.Key, m.Ext,
+				"The tar keeps it, and `datasets` cannot load it: use --format jsonl or parquet")
 		}
 	}
+
 	entries, _, err := loop.AppendSample(w.entries[:0], row.Key, s.Members)
 	if err != nil {
 		return err
 	}
-	if w.entries, _, err = loop.AppendSample(entries, row.Key, []loop.Member{{Ext: metadataMember, Bytes: w.metadata(row)}}); err != nil {
+	w.entries, _, err = loop.AppendSample(entries, row.Key, []loop.Member{{
+		Ext:   metadataMember,
+		Bytes: w.metadata(row),
+	}})
+	if err != nil {
 		return err
 	}
+
 	_, err = w.out.Write(w.entries)
 	return err
 }

@@ -26,11 +26,13 @@ func finishYOLO(ctx context.Context, e *Export) error {
 	if err != nil {
 		return err
 	}
+
 	index.warnUnsupportedByYOLO(e.progress)
 	labels := filepath.Join(e.target.dir, labelsDir)
 	if err := os.MkdirAll(labels, 0o777); err != nil {
 		return err
 	}
+
 	var points []string
 	for _, class := range index.classes {
 		for _, name := range class.Keypoints {
@@ -39,29 +41,36 @@ func finishYOLO(ctx context.Context, e *Export) error {
 			}
 		}
 	}
+
 	for p, err := range e.target.imageRecords(e.target.shards...) {
 		if err != nil {
 			return err
 		}
+
 		p.clip()
 		var lines bytes.Buffer
 		for i := range p.Objects {
 			if o := &p.Objects[i]; o.HasArea() && !o.Crowd {
-				fmt.Fprintf(&lines, "%d%s\n", index.number[o.Class], index.yoloCoordinates(o, points, float64(p.Width), float64(p.Height)))
+				fmt.Fprintf(&lines, "%d%s\n",
+					index.number[o.Class], index.yoloCoordinates(o, points, float64(p.Width), float64(p.Height)))
 			}
 		}
+
 		name, _, _ := strings.Cut(p.File, ".")
 		if err := writeAtomic(filepath.Join(labels, name+".txt"), lines.Bytes()); err != nil {
 			return err
 		}
 	}
-	return writeAtomic(filepath.Join(e.target.dir, dataFile), index.dataYAML(e.target.head.Dataset, cmp.Or(e.validation, imagesDir), points))
+
+	return writeAtomic(filepath.Join(e.target.dir, dataFile),
+		index.dataYAML(e.target.head.Dataset, cmp.Or(e.validation, imagesDir), points))
 }
 
 // warnUnsupportedByYOLO warns about annotations and images that YOLO does not support.
 func (c *classIndex) warnUnsupportedByYOLO(p Progress) {
 	if c.segmented > 0 && !c.polygons {
-		p.note("The masks of %d objects are written as boxes: YOLO holds one polygon for each object, or none. --format coco keeps them.", c.segmented)
+		p.note("The masks of %d objects are written as boxes: YOLO holds one polygon for each object, or none. --format coco keeps them.",
+			c.segmented)
 	}
 	if c.crowds > 0 {
 		p.note("%d crowd annotations are left out: YOLO has none.", c.crowds)
@@ -77,7 +86,10 @@ func (c *classIndex) dataYAML(dataset, validation string, points []string) []byt
 		return text
 	}
 	var data bytes.Buffer
-	fmt.Fprintf(&data, "# %s\ntrain: %s\nval: %s # name another export of this space here: a class has the same number in all\n", dataset, imagesDir, validation)
+	fmt.Fprintf(&data,
+		"# %s\ntrain: %s\nval: %s # name another export of this space here: a class has the same number in all\n",
+		dataset, imagesDir, validation)
+
 	if len(points) > 0 {
 		fmt.Fprintf(&data, "kpt_shape: [%d, 3]\n", len(points))
 		if flip := flipIndex(points, c.classes); flip != nil {
@@ -88,6 +100,7 @@ func (c *classIndex) dataYAML(dataset, validation string, points []string) []byt
 			fmt.Fprintf(&data, "  %d: %s\n", i, flowYAML(points))
 		}
 	}
+
 	fmt.Fprint(&data, "names:\n")
 	for i := range c.classes {
 		fmt.Fprintf(&data, "  %d: %s\n", i, flowYAML(c.classes[i].Name))
@@ -106,8 +119,13 @@ func (c *classIndex) yoloCoordinates(o *annotation.Object, points []string, widt
 		}
 		return line.String()
 	}
-	left, right, top, bottom := clip(o.Box.X, width), clip(o.Box.X+o.Box.Width, width), clip(o.Box.Y, height), clip(o.Box.Y+o.Box.Height, height)
+
+	left := clip(o.Box.X, width)
+	right := clip(o.Box.X+o.Box.Width, width)
+	top := clip(o.Box.Y, height)
+	bottom := clip(o.Box.Y+o.Box.Height, height)
 	fmt.Fprintf(&line, " %.6g %.6g %.6g %.6g", (left+right)/2, (top+bottom)/2, right-left, bottom-top)
+
 	for _, name := range points {
 		if p := o.Points[name]; p != nil {
 			fmt.Fprintf(&line, " %.6g %.6g %d", clip(p.X, width), clip(p.Y, height), p.Visibility())

@@ -78,12 +78,14 @@ func (t *Table) Screen() (Result, []loop.Leak) {
 			delete(unfit, f)
 		}
 	}
+
 	// A leak whose columns were all requested is searched like any other, and needs no report of its own.
 	leaks = slices.DeleteFunc(leaks, func(l loop.Leak) bool {
 		return !slices.ContainsFunc(l.Factors, func(f int) bool { return unfit[f] != "" })
 	})
 	result := Result{Searched: t.Rows.Without(unfit)}
 	result.Searched.Each = t.Rows.Each
+
 	for f := range t.Rows.Codes {
 		if reason := unfit[f]; reason != "" {
 			result.LeftOut = append(result.LeftOut, LeftOut{t.Rows.Space.Factors[f].Name, reason, redundant[f]})
@@ -99,10 +101,13 @@ func Search(t *Table, search loop.Search) (Result, error) {
 	if err != nil {
 		return result, err
 	}
+
 	leaked := slices.Clone(result.Findings)
-	if result.Survey, err = result.add(t, result.Searched, search, Failing, nil); err != nil {
+	result.Survey, err = result.add(t, result.Searched, search, Failing, nil)
+	if err != nil {
 		return result, err
 	}
+
 	// If the leak is the true cause, its failures hide the smaller slices of the other rows.
 	if len(leaked) > 0 {
 		conditions := lists.Map(leaked, func(f Finding) string { return f.SQL })
@@ -114,6 +119,7 @@ func Search(t *Table, search loop.Search) (Result, error) {
 			return result, err
 		}
 	}
+
 	if err := result.reportUnknown(t, search); err != nil {
 		return result, err
 	}
@@ -124,30 +130,45 @@ func Search(t *Table, search loop.Search) (Result, error) {
 
 // add runs slice discovery on rows and appends the slices that are not yet listed. edit, if not nil, adjusts each
 // first.
-func (result *Result) add(t *Table, rows *loop.Rows, search loop.Search, kind Kind, edit func(*Finding)) (loop.Survey, error) {
+func (result *Result) add(
+	t *Table, rows *loop.Rows, search loop.Search, kind Kind, edit func(*Finding),
+) (loop.Survey, error) {
 	rows.Listed = len(result.Findings)
 	survey, err := rows.Survey(search)
 	for i, found := range slices.Concat(survey.Findings, survey.Uncertain) {
 		f := t.finding(rows.Space, found, kind)
 		f.Sentence = f.Name + strings.TrimPrefix(f.Sentence, rows.Space.Describe(f.Slice))
-		// Skip a slice that is already listed, unless one finding is about its failures and the other about unknown errors.
-		if slices.ContainsFunc(slices.Concat(result.Findings, result.Uncertain), func(g Finding) bool { return g.Name == f.Name && (g.Kind == Unknown) == (kind == Unknown) }) {
+
+		// Skip a slice that is already listed, unless one finding is about its failures and the other about unknown
+		// errors.
+		if slices.ContainsFunc(slices.Concat(result.Findings, result.Uncertain), func(g Finding) bool {
+			return g.Name == f.Name && (g.Kind == Unknown) == (kind == Unknown)
+		}) {
 			continue
 		}
+
 		if edit != nil {
 			edit(&f)
 		}
+
 		if i < len(survey.Findings) {
 			result.Findings = append(result.Findings, f)
 		} else {
 			result.Uncertain = append(result.Uncertain, f)
 		}
 	}
+
 	return survey, err
 }
 
 func (t *Table) finding(space *loop.Space, f loop.Finding, kind Kind) Finding {
-	return Finding{Finding: f, Kind: kind, Space: space, Name: t.Describe(space, f.Slice), SQL: t.Condition(space, f.Slice)}
+	return Finding{
+		Finding: f,
+		Kind:    kind,
+		Space:   space,
+		Name:    t.Describe(space, f.Slice),
+		SQL:     t.Condition(space, f.Slice),
+	}
 }
 
 // maxSlicesPerLeak limits the slices reported for one leak.
@@ -158,6 +179,7 @@ func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Searc
 	if len(leaks) > 0 {
 		outside = slices.Repeat([]bool{true}, len(t.Rows.Error))
 	}
+
 	for _, leak := range leaks {
 		// Search the leak's columns alone.
 		excluded := make(map[int]string)
@@ -166,24 +188,33 @@ func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Searc
 				excluded[f] = ""
 			}
 		}
-		rows, names := t.Rows.Without(excluded), Names(t.Rows.Space, leak)
-		search.Order, search.Slices = len(leak.Factors), maxSlicesPerLeak
+
+		rows := t.Rows.Without(excluded)
+		names := Names(t.Rows.Space, leak)
+		search.Order = len(leak.Factors)
+		search.Slices = maxSlicesPerLeak
 		if search.Runs > 1 {
 			search.Runs = max(search.Runs, 8)
 		}
+
 		warning := " " + Warning(names, leak)
 		_, err := result.add(t, rows, search, Leakage, func(f *Finding) {
 			f.Sentence += warning
-			result.LeftOut = slices.DeleteFunc(result.LeftOut, func(l LeftOut) bool { return slices.Contains(names, l.Column) })
+			result.LeftOut = slices.DeleteFunc(result.LeftOut, func(l LeftOut) bool {
+				return slices.Contains(names, l.Column)
+			})
 			// A row stays outside if it fails at least one of the slice's conditions.
 			for i := range outside {
-				outside[i] = outside[i] && slices.ContainsFunc(f.Slice, func(p loop.Predicate) bool { return !p.Holds(rows.Codes[p.Factor][i]) })
+				outside[i] = outside[i] && slices.ContainsFunc(f.Slice, func(p loop.Predicate) bool {
+					return !p.Holds(rows.Codes[p.Factor][i])
+				})
 			}
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
+
 	return outside, nil
 }
 
@@ -198,7 +229,9 @@ func Warning(names []string, leak loop.Leak) string {
 	if len(names) > 1 {
 		subject = strings.Join(names, " and ") + " together explain"
 	}
-	return fmt.Sprintf("Warning: %s %s of the errors. That is either their cause or a by-product of the outcome (target leakage), which --ignore leaves out.", subject, humanize.Percent(leak.Explained))
+	return fmt.Sprintf(
+		"Warning: %s %s of the errors. That is either their cause or a by-product of the outcome (target leakage), which --ignore leaves out.",
+		subject, humanize.Percent(leak.Explained))
 }
 
 // reportUnknown adds the slices in which errors are missing or not finite, such as a NaN loss.
@@ -206,13 +239,16 @@ func (result *Result) reportUnknown(t *Table, search loop.Search) error {
 	if t.All == nil || len(t.All.Codes) == 0 {
 		return nil
 	}
+
 	missing := "outcome"
 	if result.Survey.Loss {
 		missing = "finite loss"
 	}
+
 	t.All.Each = t.Rows.Each
 	_, err := result.add(t, t.All, search, Unknown, func(f *Finding) {
-		f.Sentence = fmt.Sprintf("%s has no %s in %.0f of %d rows (%s), against %s elsewhere.", f.Name, missing, f.Failures, f.Rows, humanize.Percent(f.Rate), humanize.Percent(f.Elsewhere))
+		f.Sentence = fmt.Sprintf("%s has no %s in %.0f of %d rows (%s), against %s elsewhere.",
+			f.Name, missing, f.Failures, f.Rows, humanize.Percent(f.Rate), humanize.Percent(f.Elsewhere))
 	})
 	return err
 }

@@ -51,10 +51,12 @@ Example:
 			if len(s.Workers) == 0 {
 				return fmt.Errorf("no worker is connected: %w", loop.ErrNotFound)
 			}
+
 			list, err := cmdutil.NewClient(c).Campaigns(c.Context)
 			if err != nil {
 				return err
 			}
+
 			var running []api.Campaign
 			for i := range list {
 				if list[i].State != api.CampaignRunning {
@@ -66,16 +68,20 @@ Example:
 				}
 				running = append(running, campaign)
 			}
+
 			gates, err := cmdutil.NewClient(c).GateList(c.Context)
 			if err != nil {
 				return err
 			}
+
 			document := []byte(draft.Fleet(s.Workers, running, gates.Pool.SampleSeconds, time.Now()))
 			if c.String("output") == cmdutil.OutputJSON {
-				if document, err = yaml.YAMLToJSON(document); err != nil {
+				document, err = yaml.YAMLToJSON(document)
+				if err != nil {
 					return err
 				}
 			}
+
 			_, err = c.App.Writer.Write(document)
 			return err
 		}),
@@ -88,7 +94,8 @@ func fleetSimulateCommand() *cli.Command {
 		Usage:     "estimate campaign completion times and costs for a fleet and its variants",
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
-			flags.Strings("more", "compare with a fleet that has N more GPUs (fewer if negative): `POOL=N`, comma-separated; repeatable"),
+			flags.Strings("more",
+				"compare with a fleet that has N more GPUs (fewer if negative): `POOL=N`, comma-separated; repeatable"),
 			&cli.Uint64Flag{Name: "seed", Usage: "the random `SEED` for simulated slowdowns and preemptions", Value: 1},
 		},
 		Description: `Simulates the fleet in FILE in virtual time, using the server's real scheduler. GPU speeds vary
@@ -104,6 +111,7 @@ Example:
 			if err != nil {
 				return err
 			}
+
 			for _, value := range c.StringSlice("more") {
 				change, err := parseFleetChange(value)
 				if err != nil {
@@ -111,6 +119,7 @@ Example:
 				}
 				f.WhatIf = append(f.WhatIf, change)
 			}
+
 			results, err := simulateFleets(c, &f)
 			return cmdutil.ShowList(c, results, err, writeFleets)
 		}),
@@ -123,7 +132,8 @@ func parseFleetChange(value string) (spec.FleetChange, error) {
 	for part := range strings.SplitSeq(value, ",") {
 		pool, number, found := strings.Cut(part, "=")
 		n, err := strconv.Atoi(strings.TrimSpace(number))
-		if pool = strings.TrimSpace(pool); !found || err != nil || pool == "" {
+		pool = strings.TrimSpace(pool)
+		if !found || err != nil || pool == "" {
 			return change, usage.Errorf("--more %q is not POOL=N, as in h100=200 or h100=-50", value)
 		}
 		change.More[pool] += n
@@ -133,14 +143,17 @@ func parseFleetChange(value string) (spec.FleetChange, error) {
 
 // simulateFleets simulates the fleet as given and with each change.
 func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Result, err error) {
-	fleets, names := []spec.Fleet{*f}, []string{"as it is"}
+	fleets := []spec.Fleet{*f}
+	names := []string{"as it is"}
 	for i := range f.WhatIf {
 		changed, err := f.With(&f.WhatIf[i])
 		if fieldErr, ok := invalid.As(err); ok {
 			return nil, usage.Errorf("--more %s: %s", f.WhatIf[i].Name, fieldErr.Problem)
 		}
-		fleets, names = append(fleets, changed), append(names, f.WhatIf[i].Name)
+		fleets = append(fleets, changed)
+		names = append(names, f.WhatIf[i].Name)
 	}
+
 	err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) error {
 		for i := range fleets {
 			result, err := fleet.SimulateSpec(names[i], &fleets[i], c.Uint64("seed"), ctx.Err)
@@ -160,43 +173,79 @@ const chartCells = 60
 // writeFleets compares the simulated fleets: a summary with one column for each, the campaigns' completion times, and
 // a chart of each pool's utilisation over time.
 func writeFleets(w io.Writer, results []fleet.Result) {
-	header, longest := []string{""}, 0.0
-	summary := [][]string{{"all campaigns end after"}, {"deadlines missed"}, {"cost"}, {"longest wait for gates"}, {"GPUs generating"}, {"GPUs loading models"}, {"GPUs idle"}}
+	header := []string{""}
+	longest := 0.0
+	summary := [][]string{
+		{"all campaigns end after"},
+		{"deadlines missed"},
+		{"cost"},
+		{"longest wait for gates"},
+		{"GPUs generating"},
+		{"GPUs loading models"},
+		{"GPUs idle"},
+	}
+
 	for i := range results {
 		result := &results[i]
-		header, longest = append(header, result.Name), max(longest, result.Seconds)
-		available, loading, generating := 0.0, 0.0, 0.0
+		header = append(header, result.Name)
+		longest = max(longest, result.Seconds)
+
+		available := 0.0
+		loading := 0.0
+		generating := 0.0
 		for j := range result.Pools {
 			p := &result.Pools[j]
-			available, loading, generating = available+lists.Sum(p.Online), loading+lists.Sum(p.Loading), generating+lists.Sum(p.Generating)
+			available = available + lists.Sum(p.Online)
+			loading = loading + lists.Sum(p.Loading)
+			generating = generating + lists.Sum(p.Generating)
 		}
+
 		missed := ""
-		if withDeadline := lists.Count(result.Campaigns, func(c fleet.CampaignResult) bool { return c.Deadline > 0 }); withDeadline > 0 {
+		withDeadline := lists.Count(result.Campaigns, func(c fleet.CampaignResult) bool { return c.Deadline > 0 })
+		if withDeadline > 0 {
 			missed = fmt.Sprintf("%d of %d", result.Missed, withDeadline)
 		}
+
 		cost := ""
 		if result.Cost > 0 {
-			if cost = cmdutil.FormatRounded(result.Cost); result.Cost < 100 {
+			cost = cmdutil.FormatRounded(result.Cost)
+			if result.Cost < 100 {
 				cost = fmt.Sprintf("%.2f", result.Cost)
 			}
 		}
-		for j, cell := range []string{roughDuration(result.Seconds), missed, cost, roughDuration(result.Gates), humanize.Percent(generating / available), humanize.Percent(loading / available), humanize.Percent(max(0, 1-(generating+loading)/available))} {
+
+		for j, cell := range []string{
+			roughDuration(result.Seconds),
+			missed,
+			cost,
+			roughDuration(result.Gates),
+			humanize.Percent(generating / available),
+			humanize.Percent(loading / available),
+			humanize.Percent(max(0, 1-(generating+loading)/available)),
+		} {
 			summary[j] = append(summary[j], cell)
 		}
 	}
+
 	// Drop the rows that are empty for every fleet.
 	summary = slices.DeleteFunc(summary, func(row []string) bool { return row[1] == "" && slices.Max(row[1:]) == "" })
 	cmdutil.WriteTable(w, header, summary)
 	writeGateCPU(w, results)
 	writeCompletionTimes(w, results)
 	fmt.Fprintf(w, "\nShare of each pool's GPUs that are generating, over %s:\n\n", roughDuration(longest))
+
 	var rows [][]string
 	for i := range results {
 		result := &results[i]
 		name := result.Name
 		for j := range result.Pools {
 			if p := &result.Pools[j]; p.Count > 0 {
-				rows = append(rows, []string{name, p.Name, sparkline(p, result.Step, longest/chartCells), "of " + cmdutil.Digits(p.Count)})
+				rows = append(rows, []string{
+					name,
+					p.Name,
+					sparkline(p, result.Step, longest/chartCells),
+					"of " + cmdutil.Digits(p.Count),
+				})
 				name = ""
 			}
 		}
@@ -212,7 +261,9 @@ func writeGateCPU(w io.Writer, results []fleet.Result) {
 		return
 	}
 
-	cores := lists.Map(results, func(r fleet.Result) string { return fmt.Sprintf("%.1f (%s)", seconds/r.Seconds, r.Name) })
+	cores := lists.Map(results, func(r fleet.Result) string {
+		return fmt.Sprintf("%.1f (%s)", seconds/r.Seconds, r.Name)
+	})
 	fmt.Fprintf(w, "\nThe gates need %.1f CPU hours. Cores busy on average: %s.\n", seconds/3600, humanize.List(cores))
 }
 
@@ -228,17 +279,20 @@ func writeCompletionTimes(w io.Writer, results []fleet.Result) {
 			undated = append(undated, i)
 		}
 	}
+
 	order = append(order, undated...)
 	header := []string{"CAMPAIGN", "DUE"}
 	for i := range results {
 		header = append(header, results[i].Name)
 	}
+
 	var rows [][]string
 	for _, i := range lists.Head(order, maxShown) {
 		row := []string{campaigns[i].Name, ""}
 		if campaigns[i].Deadline > 0 {
 			row[1] = roughDuration(campaigns[i].Deadline)
 		}
+
 		for j := range results {
 			c := &results[j].Campaigns[i]
 			cell := roughDuration(c.Ends)
@@ -249,6 +303,7 @@ func writeCompletionTimes(w io.Writer, results []fleet.Result) {
 		}
 		rows = append(rows, row)
 	}
+
 	fmt.Fprint(w, "\nWhen campaigns end:\n\n")
 	cmdutil.WriteTable(w, header, rows)
 	if omitted := len(order) - maxShown; omitted > 0 {
@@ -262,11 +317,15 @@ func sparkline(p *fleet.PoolResult, step, cellSeconds float64) string {
 	levels := []rune(" ▁▂▃▄▅▆▇█")
 	var b strings.Builder
 	for i := range chartCells {
-		from, to, busy := float64(i)*cellSeconds, float64(i+1)*cellSeconds, 0.0
+		from := float64(i) * cellSeconds
+		to := float64(i+1) * cellSeconds
+		busy := 0.0
+
 		// Average the measurements that overlap this character's interval, weighted by the overlap.
 		for j := int(from / step); j < len(p.Generating) && float64(j)*step < to; j++ {
 			busy += p.Generating[j] * (min(to, float64(j+1)*step) - max(from, float64(j)*step)) / cellSeconds
 		}
+
 		// Scale the busy share to the levels 0 to 8. Any activity at all is visible.
 		level := int(busy / float64(p.Count) * 8.5)
 		if level == 0 && busy > 0 {
@@ -274,6 +333,7 @@ func sparkline(p *fleet.PoolResult, step, cellSeconds float64) string {
 		}
 		b.WriteRune(levels[min(8, level)])
 	}
+
 	return b.String()
 }
 

@@ -41,20 +41,31 @@ Example:
 			if err != nil || within.Within == 0 {
 				return usage.Errorf("--within %q is not a duration: for example 1h, 30m or 2d", c.String("within"))
 			}
+
 			timeLimit := time.Duration(within.Within) * time.Microsecond
 			pools, err := cmdutil.ParseFile(c, path, spec.ParsePools)
 			if err != nil {
 				return err
 			}
+
 			pools = slices.DeleteFunc(pools, func(p spec.FleetPool) bool { return !p.Rented })
 			if len(pools) == 0 {
 				return fmt.Errorf("%s: no pool is rented: add \"rented: true\" to the on-demand pools", path)
 			}
+
 			rentable := lists.Map(pools, func(p spec.FleetPool) api.Rentable {
-				return api.Rentable{Name: p.Name, Type: p.Type, Count: p.Count, Price: p.Price, Preemptions: p.Preemptions}
+				return api.Rentable{
+					Name:        p.Name,
+					Type:        p.Type,
+					Count:       p.Count,
+					Price:       p.Price,
+					Preemptions: p.Preemptions,
+				}
 			})
+
 			if c.Bool("url") {
-				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0]), rentable, timeLimit))
+				_, err := fmt.Fprintln(c.App.Writer,
+					api.MachinesURL(cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0]), rentable, timeLimit))
 				return err
 			}
 			m, err := cmdutil.NewClient(c).Machines(c.Context, rentable, timeLimit)
@@ -64,8 +75,10 @@ Example:
 }
 
 func writeMachines(w io.Writer, pools []api.Rentable, m *api.Machines) {
-	cmdutil.WriteList(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""}, pools, func(p api.Rentable) []string {
-		return cmdutil.Row(p.Name, p.Type, humanize.Decimal(p.Price), m.There[p.Name], m.Wanted[p.Name], "of "+cmdutil.Digits(p.Count))
-	})
+	cmdutil.WriteList(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""},
+		pools, func(p api.Rentable) []string {
+			return cmdutil.Row(p.Name, p.Type, humanize.Decimal(p.Price), m.There[p.Name], m.Wanted[p.Name],
+				"of "+cmdutil.Digits(p.Count))
+		})
 	fmt.Fprintf(w, "\nThe recommended machines cost %.2f an hour.\n", m.Cost)
 }

@@ -45,6 +45,7 @@ func writeStatus(w io.Writer, s *api.Status, writeCampaigns func(io.Writer, []ap
 		"up", (time.Duration(s.UptimeSeconds) * time.Second).String(),
 		"sequence", fmt.Sprintf("%d, visible to queries up to %d", s.Sequence, s.ViewSequence),
 	}, diskFields(s.Disk)...)...)
+
 	if len(s.Campaigns) > 0 {
 		fmt.Fprintln(w)
 		writeCampaigns(w, s.Campaigns)
@@ -54,6 +55,7 @@ func writeStatus(w io.Writer, s *api.Status, writeCampaigns func(io.Writer, []ap
 			}
 		}
 	}
+
 	fmt.Fprintln(w)
 	writeWorkers(w, s.Workers)
 }
@@ -63,7 +65,9 @@ func diskFields(d *api.Disk) []string {
 	if d == nil {
 		return nil
 	}
-	lake, node := diskByKind(d.Lake), diskByKind(d.Node)
+
+	lake := diskByKind(d.Lake)
+	node := diskByKind(d.Node)
 	if time.Since(d.MeasuredAt) > time.Minute {
 		lake += ", as of " + cmdutil.UTC(d.MeasuredAt.Format(time.RFC3339))
 	}
@@ -73,6 +77,7 @@ func diskFields(d *api.Disk) []string {
 	if d.Capacity > 0 {
 		node += ", " + humanize.Size(d.Free) + " free"
 	}
+
 	fields := []string{"lake", lake, "node disk", node}
 	if !d.Snapshot.IsZero() {
 		fields = append(fields, "snapshot", cmdutil.UTC(d.Snapshot.Format(time.RFC3339)))
@@ -85,10 +90,12 @@ func diskByKind(uses []api.DiskUse) string {
 	var total int64
 	var parts []string
 	for _, use := range uses {
-		if total += use.Bytes; use.Bytes > 0 {
+		total += use.Bytes
+		if use.Bytes > 0 {
 			parts = append(parts, use.Kind+" "+humanize.Size(use.Bytes))
 		}
 	}
+
 	if total == 0 {
 		return "empty"
 	}
@@ -110,6 +117,7 @@ func writeWorkers(w io.Writer, workers []api.Worker) {
 		fmt.Fprintln(w, "no worker is connected")
 		return
 	}
+
 	header := []string{"WORKER", "TYPE", "BUSY", "GENERATORS", "COMMITTED", "REJECTED", "PER SECOND", "LOADING", "POOL"}
 	anyLoading := slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Loading > 0 })
 	cmdutil.WriteList(w, header, workers, func(worker api.Worker) []string {
@@ -117,7 +125,8 @@ func writeWorkers(w io.Writer, workers []api.Worker) {
 		if anyLoading {
 			loading = humanize.Seconds(worker.Loading)
 		}
-		return cmdutil.Row(worker.Name, worker.Type, fmt.Sprintf("%d of %d", worker.Busy, worker.Slots), strings.Join(worker.Generators, " "),
+		return cmdutil.Row(worker.Name, worker.Type, fmt.Sprintf("%d of %d", worker.Busy, worker.Slots),
+			strings.Join(worker.Generators, " "),
 			worker.Committed, worker.Rejected, perSecond(worker.Rate), loading, poolName(worker.Pool))
 	}, "LOADING", "POOL")
 	writeWorkerStatuses(w, workers)
@@ -127,7 +136,8 @@ func writeWorkers(w io.Writer, workers []api.Worker) {
 func writeWorkerStatuses(w io.Writer, workers []api.Worker) {
 	for _, worker := range workers {
 		if worker.Standing != "" {
-			fmt.Fprintf(w, "\nWorker %s is %s%s: %s.\n", humanize.Printable(worker.Name), worker.Standing, statusPeriod(&worker), humanize.Printable(cmp.Or(worker.Why, "no reason given")))
+			fmt.Fprintf(w, "\nWorker %s is %s%s: %s.\n", humanize.Printable(worker.Name), worker.Standing,
+				statusPeriod(&worker), humanize.Printable(cmp.Or(worker.Why, "no reason given")))
 		}
 	}
 }

@@ -39,10 +39,12 @@ Example:
 			if interval < time.Second/4 {
 				return usage.Errorf("--every must be at least 250ms, not %s", interval)
 			}
+
 			view := newLiveView(cmdutil.NewClient(c))
 			if err := view.refresh(c.Context, time.Now()); err != nil {
 				return err
 			}
+
 			show := watchScreen(c.App.Writer, os.Getenv("NO_COLOR") == "")
 			switch {
 			case c.String("output") != cmdutil.OutputTable:
@@ -53,8 +55,10 @@ Example:
 				fmt.Fprint(c.App.Writer, enterScreen)
 				defer fmt.Fprint(c.App.Writer, leaveScreen)
 			}
+
 			tick := time.NewTicker(interval)
 			defer tick.Stop()
+
 			for {
 				if err := show(view); err != nil {
 					return err
@@ -87,7 +91,12 @@ type liveView struct {
 }
 
 func newLiveView(client *api.Client) *liveView {
-	return &liveView{client: client, latest: map[string]api.Round{}, campaigns: map[string]*rateWindow{}, workers: map[string]*rateWindow{}}
+	return &liveView{
+		client:    client,
+		latest:    map[string]api.Round{},
+		campaigns: map[string]*rateWindow{},
+		workers:   map[string]*rateWindow{},
+	}
 }
 
 // watchedCampaigns limits the campaigns that are fetched individually. Active campaigns take precedence.
@@ -99,6 +108,7 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
+
 	// List the active campaigns before the ended ones, so that the limit drops the latter first.
 	names := make([]string, 0, len(status.Campaigns))
 	for _, ended := range []bool{false, true} {
@@ -108,14 +118,17 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 			}
 		}
 	}
+
 	names = lists.Head(names, watchedCampaigns)
 	slices.Sort(names)
+
 	campaigns := make([]api.Campaign, 0, len(names))
 	for _, name := range names {
 		campaign, err := v.client.Campaign(ctx, name)
 		if err != nil {
 			return err
 		}
+
 		campaign.Document = ""
 		campaigns = append(campaigns, campaign)
 		if n := campaign.Round; n > 0 && v.latest[name].Round != n {
@@ -127,10 +140,15 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 		}
 		v.window(v.campaigns, name).record(now, campaign.Committed)
 	}
+
 	for _, w := range status.Workers {
 		v.window(v.workers, w.Name).record(now, w.Committed)
 	}
-	v.At, v.Status, v.Campaigns, v.Trouble = now, status, campaigns, ""
+
+	v.At = now
+	v.Status = status
+	v.Campaigns = campaigns
+	v.Trouble = ""
 	return nil
 }
 
@@ -152,11 +170,16 @@ const rateWindowLength = 15 * time.Second
 
 func (w *rateWindow) record(at time.Time, count uint64) {
 	if n := len(w.counts); n > 0 && count < w.counts[n-1] {
-		w.times, w.counts = nil, nil // the counter was reset: a worker reconnected
+		// The counter was reset: a worker reconnected.
+		w.times = nil
+		w.counts = nil
 	}
-	w.times, w.counts = append(w.times, at), append(w.counts, count)
+
+	w.times = append(w.times, at)
+	w.counts = append(w.counts, count)
 	for len(w.times) > 2 && at.Sub(w.times[0]) > rateWindowLength {
-		w.times, w.counts = w.times[1:], w.counts[1:]
+		w.times = w.times[1:]
+		w.counts = w.counts[1:]
 	}
 }
 
@@ -175,17 +198,20 @@ func watchLines(w io.Writer) func(*liveView) error {
 	lastError := ""
 	return func(v *liveView) error {
 		if v.Trouble != lastError {
-			if lastError = v.Trouble; lastError != "" {
+			lastError = v.Trouble
+			if lastError != "" {
 				fmt.Fprintf(w, "%s  %s\n", time.Now().UTC().Format(cmdutil.ClockLayout), humanize.Printable(lastError))
 			}
 		}
+
 		for i := range v.Campaigns {
 			campaign := &v.Campaigns[i]
 			// Compare the lines with a fixed time, so that the clock alone is no change.
 			line := campaigncmd.WatchLine(time.Time{}, campaign)
 			if lastLines[campaign.Name] != line {
 				lastLines[campaign.Name] = line
-				if _, err := fmt.Fprintf(w, "%s  %s\n", campaign.Name, campaigncmd.WatchLine(v.At, campaign)); err != nil {
+				_, err := fmt.Fprintf(w, "%s  %s\n", campaign.Name, campaigncmd.WatchLine(v.At, campaign))
+				if err != nil {
 					return err
 				}
 			}
@@ -203,10 +229,12 @@ const (
 // watchScreen redraws the view in place.
 func watchScreen(w io.Writer, colour bool) func(*liveView) error {
 	return func(v *liveView) error {
-		width, height := 100, 40
+		width := 100
+		height := 40
 		if file, ok := w.(*os.File); ok {
 			if x, y, err := cwriter.GetSize(int(file.Fd())); err == nil && x > 0 && y > 0 {
-				width, height = x, y
+				width = x
+				height = y
 			}
 		}
 		_, err := io.WriteString(w, render(v.frame(), width, height, colour))

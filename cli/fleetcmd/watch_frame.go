@@ -37,9 +37,11 @@ func (v *liveView) frame() *frame {
 	if v.Trouble != "" {
 		head += "\nOLD: " + humanize.Printable(v.Trouble)
 	}
+
 	f.add(head)
 	f.add(v.campaignRows())
 	f.add(v.workerRows())
+
 	for i := range v.Campaigns {
 		if boosts := v.boostRows(&v.Campaigns[i]); boosts != "" {
 			f.add(boosts)
@@ -52,15 +54,21 @@ func (v *liveView) campaignRows() string {
 	if len(v.Campaigns) == 0 {
 		return "no campaign yet: hone campaign create FILE"
 	}
+
 	var b bytes.Buffer
 	rows := make([][]string, len(v.Campaigns))
 	for i := range v.Campaigns {
 		c := &v.Campaigns[i]
 		rate := v.campaigns[c.Name].rate()
-		rows[i] = cmdutil.Row(c.Name, humanize.CampaignState(c.State, c.Halt), fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
+		rows[i] = cmdutil.Row(c.Name, humanize.CampaignState(c.State, c.Halt),
+			fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
 			c.Committed, c.Requested, perSecond(rate), timeLeft(c, rate), rejectedShare(c.Rejected, c.Committed))
 	}
-	cmdutil.WriteTable(&b, []string{"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED"}, rows)
+
+	cmdutil.WriteTable(&b, []string{
+		"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED",
+	}, rows)
+
 	for i := range v.Campaigns {
 		if c := &v.Campaigns[i]; c.Waiting != "" {
 			fmt.Fprintf(&b, "%s waits for %s\n", humanize.Printable(c.Name), humanize.Printable(c.Waiting))
@@ -76,11 +84,14 @@ func (v *liveView) workerRows() string {
 	if len(v.Status.Workers) == 0 {
 		return "no worker is connected: hone work"
 	}
+
 	var b bytes.Buffer
-	cmdutil.WriteList(&b, []string{"WORKER", "TYPE", "BUSY", "PER SECOND", "COMMITTED", "REJECTED", "GENERATORS"}, v.Status.Workers, func(w api.Worker) []string {
-		return cmdutil.Row(w.Name, w.Type, fmt.Sprintf("%d of %d", w.Busy, w.Slots), perSecond(v.workers[w.Name].rate()),
-			w.Committed, rejectedShare(w.Rejected, w.Committed), strings.Join(w.Generators, " "))
-	})
+	cmdutil.WriteList(&b, []string{"WORKER", "TYPE", "BUSY", "PER SECOND", "COMMITTED", "REJECTED", "GENERATORS"},
+		v.Status.Workers, func(w api.Worker) []string {
+			return cmdutil.Row(w.Name, w.Type, fmt.Sprintf("%d of %d", w.Busy, w.Slots),
+				perSecond(v.workers[w.Name].rate()),
+				w.Committed, rejectedShare(w.Rejected, w.Committed), strings.Join(w.Generators, " "))
+		})
 	writeWorkerStatuses(&b, v.Status.Workers)
 	return b.String()
 }
@@ -91,15 +102,20 @@ func (v *liveView) boostRows(c *api.Campaign) string {
 	if !ok || round.Decision == nil {
 		return ""
 	}
-	boosts := lists.Filter(round.Decision.Components, func(boost api.Component) bool { return boost.Domain == loop.Train.String() && boost.Reason != nil })
+
+	boosts := lists.Filter(round.Decision.Components, func(boost api.Component) bool {
+		return boost.Domain == loop.Train.String() && boost.Reason != nil
+	})
 	if len(boosts) == 0 {
 		return ""
 	}
+
 	lists.SortByDescending(boosts, func(c api.Component) float64 { return c.Share })
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, ROUND %d: %d BOOSTS\n", c.Name, round.Round, len(boosts))
 	for _, boost := range lists.Head(boosts, watchedBoosts) {
-		fmt.Fprintf(&b, "%6s  %s: %s\n", humanize.Percent(boost.Share), humanize.Printable(boost.Name), humanize.Printable(boost.Reason.Sentence))
+		fmt.Fprintf(&b, "%6s  %s: %s\n",
+			humanize.Percent(boost.Share), humanize.Printable(boost.Name), humanize.Printable(boost.Reason.Sentence))
 	}
 	return b.String()
 }
@@ -128,6 +144,7 @@ func timeLeft(c *api.Campaign, rate float64) string {
 	if c.Ended() || c.State == api.CampaignPaused || remaining == 0 || rate <= 0 {
 		return ""
 	}
+
 	seconds := float64(remaining) / rate
 	d := time.Duration(min(seconds, 1e9) * float64(time.Second))
 	switch {
@@ -159,7 +176,11 @@ const (
 )
 
 var stateColours = map[string]string{
-	api.CampaignRunning: green, api.CampaignPaused: yellow, api.CampaignDoneShort: yellow, api.CampaignClosed: faint, api.CampaignDone: faint,
+	api.CampaignRunning:   green,
+	api.CampaignPaused:    yellow,
+	api.CampaignDoneShort: yellow,
+	api.CampaignClosed:    faint,
+	api.CampaignDone:      faint,
 }
 
 // render renders a frame for a terminal of the given size: cropped, and overwriting the previous frame.
@@ -177,6 +198,7 @@ func render(f *frame, width, height int, colour bool) string {
 			lines = append(lines, line)
 		}
 	}
+
 	if len(lines) > height {
 		lines = append(lines[:height-1], fmt.Sprintf("and %d more lines: enlarge the window", len(lines)-height+1))
 	}

@@ -27,7 +27,8 @@ automatic decision. hone work starts a worker.`,
 		Subcommands: []*cli.Command{
 			runCommand(),
 			{
-				Name: "list", Usage: "list the connected workers and their status",
+				Name:        "list",
+				Usage:       "list the connected workers and their status",
 				Description: "Example:\n   hone worker list",
 				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					s, err := cmdutil.NewClient(c).Status(c.Context)
@@ -38,7 +39,9 @@ automatic decision. hone work starts a worker.`,
 				}),
 			},
 			{
-				Name: "show", Usage: "show a worker's idle reason, GPU health and past holds", ArgsUsage: "NAME",
+				Name:        "show",
+				Usage:       "show a worker's idle reason, GPU health and past holds",
+				ArgsUsage:   "NAME",
 				Description: "Example:\n   hone worker show gpu-7",
 				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 					shown, err := findWorker(c.Context, cmdutil.NewClient(c), name)
@@ -51,22 +54,32 @@ automatic decision. hone work starts a worker.`,
 						} else {
 							fmt.Fprintf(w, "worker %s is not connected\n", humanize.Printable(shown.Name))
 						}
+
 						writePool(w, shown.Pool)
 						writeGPUs(w, shown.Cards)
 						writeHolds(w, *shown)
 					})
 				}),
 			},
-			steerWorkerCommand("hold", "stop assigning work to a worker until it is released", (*api.Client).HoldWorker),
-			steerWorkerCommand("drain", "stop assigning work to a worker so that it can be shut down; a restart ends the drain", (*api.Client).DrainWorker),
-			steerWorkerCommand("release", "resume assigning work to a worker, whether it was held manually or automatically", (*api.Client).ReleaseWorker),
+			steerWorkerCommand("hold",
+				"stop assigning work to a worker until it is released", (*api.Client).HoldWorker),
+			steerWorkerCommand("drain",
+				"stop assigning work to a worker so that it can be shut down; a restart ends the drain",
+				(*api.Client).DrainWorker),
+			steerWorkerCommand("release",
+				"resume assigning work to a worker, whether it was held manually or automatically",
+				(*api.Client).ReleaseWorker),
 		},
 	}
 }
 
-func steerWorkerCommand(verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error)) *cli.Command {
+func steerWorkerCommand(
+	verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error),
+) *cli.Command {
 	return &cli.Command{
-		Name: verb, Usage: summary, ArgsUsage: "NAME",
+		Name:      verb,
+		Usage:     summary,
+		ArgsUsage: "NAME",
 		Description: fmt.Sprintf(`The worker finishes its current units, and they are counted.
 
 Example:
@@ -75,7 +88,8 @@ Example:
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			updated, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
 			return cmdutil.ShowResult(c, updated, err, func(w io.Writer, updated *api.Worker) {
-				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", updated.Name, cmp.Or(updated.Standing, "free"), cmdutil.CountNoun(updated.Busy, "unit"))
+				fmt.Fprintf(w, "worker %s is %s; it generates %s\n",
+					updated.Name, cmp.Or(updated.Standing, "free"), cmdutil.CountNoun(updated.Busy, "unit"))
 			})
 		}),
 	}
@@ -106,27 +120,32 @@ func writeGPUs(w io.Writer, cards []loop.Card) {
 	if len(cards) == 0 {
 		return
 	}
+
 	format := func(n int64, unit string) string {
 		if n < 0 {
 			return ""
 		}
 		return humanize.Thousands(n) + unit
 	}
+
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"GPU", "MODEL", "BUSY", "MEMORY", "HEAT", "POWER", "ERRORS", "FAULT", "SLOWED BY"}, cards, func(c loop.Card) []string {
-		memory := format(c.Used, "") + " of " + format(c.Memory, " MiB")
-		if c.Others > 0 {
-			memory += ", " + format(c.Others, " by other programs")
-		}
-		return []string{c.ID, c.Name, format(int64(c.Busy), "%"), memory, format(int64(c.Celsius), " °C"), format(int64(c.Watts), " W"),
-			format(c.Errors, ""), c.Fault, c.Slowed}
-	})
+	cmdutil.WriteList(w, []string{"GPU", "MODEL", "BUSY", "MEMORY", "HEAT", "POWER", "ERRORS", "FAULT", "SLOWED BY"},
+		cards, func(c loop.Card) []string {
+			memory := format(c.Used, "") + " of " + format(c.Memory, " MiB")
+			if c.Others > 0 {
+				memory += ", " + format(c.Others, " by other programs")
+			}
+			return []string{c.ID, c.Name, format(int64(c.Busy), "%"), memory,
+				format(int64(c.Celsius), " °C"), format(int64(c.Watts), " W"),
+				format(c.Errors, ""), c.Fault, c.Slowed}
+		})
 }
 
 // runCommand returns `hone worker run`, an alias of `hone work`.
 func runCommand() *cli.Command {
 	c := worker.Command()
-	c.Name, c.Usage = "run", "alias of hone work"
+	c.Name = "run"
+	c.Usage = "alias of hone work"
 	c.Description = "This is the same command as hone work; hone help work describes it in full.\n\n" +
 		"Example:\n   hone worker run --server http://127.0.0.1:7070 --name gpu-1 --slots 2"
 	return c

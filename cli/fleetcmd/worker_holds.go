@@ -36,18 +36,23 @@ func findWorker(ctx context.Context, client *api.Client, name string) (shownWork
 	if err != nil {
 		return worker, err
 	}
+
 	connected := false
 	for _, w := range status.Workers {
 		if w.Name == name {
-			worker.Worker, connected = w, true
+			worker.Worker = w
+			connected = true
 		}
 	}
-	table, err := client.OwnSQL(ctx, `SELECT held_at, until, coalesce(generator, ''), concat_ws(': ', author, nullif(reason, '')),
+
+	table, err := client.OwnSQL(ctx,
+		`SELECT held_at, until, coalesce(generator, ''), concat_ws(': ', author, nullif(reason, '')),
 	(SELECT count(*) FROM doubtful d WHERE d.worker = h.worker AND d.held_at = h.held_at AND starts_with(d.generator, h.generator || '@'))
 FROM holds h WHERE worker = `+api.SQLText(name)+` ORDER BY held_at DESC LIMIT 20`, 0)
 	if err != nil {
 		return worker, err
 	}
+
 	for _, row := range table.Rows {
 		text := make([]string, 5)
 		for i := range min(len(row), len(text)) {
@@ -55,8 +60,16 @@ FROM holds h WHERE worker = `+api.SQLText(name)+` ORDER BY held_at DESC LIMIT 20
 				text[i] = fmt.Sprint(row[i])
 			}
 		}
-		worker.Holds = append(worker.Holds, shownHold{text[0], text[1], text[2], text[3], json.Number(text[4])})
+
+		worker.Holds = append(worker.Holds, shownHold{
+			Since:     text[0],
+			Until:     text[1],
+			Generator: text[2],
+			Why:       text[3],
+			Doubtful:  json.Number(text[4]),
+		})
 	}
+
 	if !connected && len(worker.Holds) == 0 {
 		return worker, fmt.Errorf("no worker %q is connected: %w", name, loop.ErrNotFound)
 	}
@@ -68,12 +81,16 @@ func writeHolds(w io.Writer, worker shownWorker) {
 	if len(worker.Holds) == 0 {
 		return
 	}
+
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"}, worker.Holds, func(h shownHold) []string {
-		return []string{cmdutil.UTC(h.Since), cmdutil.UTC(h.Until), h.Generator, h.Doubtful.String(), h.Why}
-	})
+	cmdutil.WriteList(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"},
+		worker.Holds, func(h shownHold) []string {
+			return []string{cmdutil.UTC(h.Since), cmdutil.UTC(h.Until), h.Generator, h.Doubtful.String(), h.Why}
+		})
+
 	if slices.ContainsFunc(worker.Holds, func(h shownHold) bool { return h.Doubtful != "0" }) {
 		fmt.Fprintf(w, "\nDoubtful samples passed the gates while the worker was already suspect. To list them:\n"+
-			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n", humanize.Printable(worker.Name))
+			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n",
+			humanize.Printable(worker.Name))
 	}
 }

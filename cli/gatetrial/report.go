@@ -92,6 +92,7 @@ func (t *Trial) Report(rules []Rule) (*Report, error) {
 	r.Rejected = lists.Count(t.samples, func(s *sampleVerdicts) bool {
 		return slices.ContainsFunc(s.verdicts, func(v verdict) bool { return !v.accepted })
 	})
+
 	for _, rule := range rules {
 		change, err := t.applyRule(rule)
 		if err != nil {
@@ -106,33 +107,43 @@ func (t *Trial) Report(rules []Rule) (*Report, error) {
 func isReviewFlag(g gate.Gate, score string) bool {
 	calibrated, ok := g.(*gate.Calibrated)
 	return score == gate.ScoreReview || score == gate.ScoreSuspectedLabel ||
-		ok && slices.ContainsFunc(calibrated.Checks(), func(c gate.Check) bool { return c.Flag == score })
+		(ok && slices.ContainsFunc(calibrated.Checks(), func(c gate.Check) bool { return c.Flag == score }))
 }
 
 // gateReport summarises the verdicts of the i-th gate.
 func (t *Trial) gateReport(i int) GateReport {
 	g := t.gates[i]
+
 	// reasons maps a reason to its index in r.Reasons. values holds the scores by name and stratum.
-	r, reasons, values := GateReport{Gate: g.Name()}, map[string]int{}, map[[2]string][]float64{}
+	r := GateReport{Gate: g.Name()}
+	reasons := map[string]int{}
+	values := map[[2]string][]float64{}
 	for _, s := range t.samples {
 		v := &s.verdicts[i]
 		if !v.accepted {
 			if _, known := reasons[v.reason]; !known {
-				reasons[v.reason], r.Reasons = len(r.Reasons), append(r.Reasons, Reason{Reason: v.reason, Example: s.name})
+				reasons[v.reason] = len(r.Reasons)
+				r.Reasons = append(r.Reasons, Reason{Reason: v.reason, Example: s.name})
 			}
 			r.Reasons[reasons[v.reason]].Samples++
 			r.Rejected++
-		} else if slices.ContainsFunc(v.scores, func(s loop.Score) bool { return isReviewFlag(g, s.Name) && s.Value == 1 }) {
+		} else if slices.ContainsFunc(v.scores, func(s loop.Score) bool {
+			return isReviewFlag(g, s.Name) && s.Value == 1
+		}) {
 			r.Review++
 		}
+
 		for _, score := range v.scores {
 			if key := [2]string{score.Name, v.stratum}; !isReviewFlag(g, score.Name) {
 				values[key] = append(values[key], score.Value)
 			}
 		}
 	}
+
 	slices.SortStableFunc(r.Reasons, func(a, b Reason) int { return b.Samples - a.Samples })
-	for _, key := range slices.SortedFunc(maps.Keys(values), func(a, b [2]string) int { return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1])) }) {
+	for _, key := range slices.SortedFunc(maps.Keys(values), func(a, b [2]string) int {
+		return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1]))
+	}) {
 		r.Scores = append(r.Scores, distribution(g, key[0], key[1], values[key]))
 	}
 	return r
@@ -143,16 +154,33 @@ func (t *Trial) gateReport(i int) GateReport {
 func distribution(g gate.Gate, score, stratum string, values []float64) Scores {
 	slices.Sort(values)
 	n := len(values)
+
 	// The quantiles are by nearest rank: the index of P99 is ceil(0.99n) - 1.
-	s := Scores{Score: score, Stratum: stratum, Samples: n, Min: values[0], Median: values[(n-1)/2], P99: values[(99*n+99)/100-1], Max: values[n-1]}
+	s := Scores{
+		Score:   score,
+		Stratum: stratum,
+		Samples: n,
+		Min:     values[0],
+		Median:  values[(n-1)/2],
+		P99:     values[(99*n+99)/100-1],
+		Max:     values[n-1],
+	}
+
 	calibrated, ok := g.(*gate.Calibrated)
 	if !ok {
 		return s
 	}
-	threshold := calibrated.Thresholds(stratum)[slices.IndexFunc(calibrated.Checks(), func(c gate.Check) bool { return c.Name == score })]
-	if s.References, s.Needed = threshold.References, threshold.Needed; threshold.Set {
+
+	threshold := calibrated.Thresholds(stratum)[slices.IndexFunc(calibrated.Checks(), func(c gate.Check) bool {
+		return c.Name == score
+	})]
+	s.References = threshold.References
+	s.Needed = threshold.Needed
+
+	if threshold.Set {
 		s.Threshold = &threshold.Value
-		if first := slices.IndexFunc(values, func(x float64) bool { return x > threshold.Value }); first >= 0 {
+		first := slices.IndexFunc(values, func(x float64) bool { return x > threshold.Value })
+		if first >= 0 {
 			s.Above = n - first
 		}
 	}
@@ -169,22 +197,30 @@ func (t *Trial) applyRule(rule Rule) (Change, error) {
 			if isReviewFlag(g, name) {
 				continue
 			}
-			if known = append(known, g.Name()+"."+name); g.Name()+"."+name != rule.Score {
+
+			known = append(known, g.Name()+"."+name)
+			if g.Name()+"."+name != rule.Score {
 				continue
 			}
+
 			c := Change{Rule: rule, Gate: g.Name(), Rejected: []string{}, Accepted: []string{}}
 			for _, s := range t.samples {
 				v := &s.verdicts[i]
 				rejected := !v.accepted
 				if x, ok := v.score(name); ok {
-					rejected = rule.Minimum && x < rule.Threshold || !rule.Minimum && x > rule.Threshold || failsAnother(g, v, name)
+					rejected = (rule.Minimum && x < rule.Threshold) ||
+						(!rule.Minimum && x > rule.Threshold) || failsAnother(g, v, name)
 				}
 				c.count(s.name, !v.accepted, rejected)
 			}
 			return c, nil
 		}
 	}
-	return Change{}, &loop.Error{Problem: fmt.Sprintf("no sample has the score %q", rule.Score), Remedy: cmp.Or(spec.Suggest(rule.Score, known), "these gates give no scores")}
+
+	return Change{}, &loop.Error{
+		Problem: fmt.Sprintf("no sample has the score %q", rule.Score),
+		Remedy:  cmp.Or(spec.Suggest(rule.Score, known), "these gates give no scores"),
+	}
 }
 
 func (c *Change) count(sample string, before, after bool) {
@@ -194,6 +230,7 @@ func (c *Change) count(sample string, before, after bool) {
 	if after {
 		c.After++
 	}
+
 	if after && !before {
 		c.Rejected = append(c.Rejected, sample)
 	} else if before && !after {
@@ -207,9 +244,11 @@ func failsAnother(g gate.Gate, v *verdict, except string) bool {
 	if !ok {
 		return false
 	}
+
 	for i, threshold := range calibrated.Thresholds(v.stratum) {
 		check := calibrated.Checks()[i]
-		if x, scored := v.score(check.Name); scored && threshold.Set && x > threshold.Value && check.Name != except && check.Flag == "" {
+		x, scored := v.score(check.Name)
+		if scored && threshold.Set && x > threshold.Value && check.Name != except && check.Flag == "" {
 			return true
 		}
 	}

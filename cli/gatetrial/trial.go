@@ -49,10 +49,13 @@ func (v *verdict) score(name string) (float64, bool) {
 }
 
 // Run judges the examples, up to parallel at a time. progress is called with the number of examples started.
-func Run(ctx context.Context, gates []gate.Gate, examples iter.Seq2[Example, error], parallel int, progress func(int64)) (*Trial, error) {
+func Run(
+	ctx context.Context, gates []gate.Gate, examples iter.Seq2[Example, error], parallel int, progress func(int64),
+) (*Trial, error) {
 	t := &Trial{gates: gates}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallel)
+
 	for example, err := range examples {
 		if err == nil {
 			err = ctx.Err()
@@ -61,23 +64,27 @@ func Run(ctx context.Context, gates []gate.Gate, examples iter.Seq2[Example, err
 			group.Go(func() error { return err })
 			break
 		}
+
 		judged := &sampleVerdicts{name: example.Name, verdicts: make([]verdict, len(gates))}
 		t.samples = append(t.samples, judged)
 		progress(int64(len(t.samples)))
 		group.Go(func() (err error) {
 			for i, g := range gates {
 				v := &judged.verdicts[i]
-				if v.accepted, v.reason, v.scores, err = g.Judge(ctx, example.Sample); err != nil {
+				v.accepted, v.reason, v.scores, err = g.Judge(ctx, example.Sample)
+				if err != nil {
 					return fmt.Errorf("gate %s on %s: %w", g.Name(), example.Name, err)
 				}
 				if g, ok := g.(*gate.Calibrated); ok {
 					v.stratum = g.Stratum(example.Sample)
 				}
 			}
+
 			judged.fingerprint = example.Fingerprint()
 			return nil
 		})
 	}
+
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
@@ -93,20 +100,27 @@ func (t *Trial) rejectDuplicates() error {
 		if i < 0 || s.fingerprint == nil {
 			continue
 		}
+
 		f, err := fingerprint.Decode(s.fingerprint)
 		if err != nil {
 			return err
 		}
-		switch m, v := index.Search(&f), &s.verdicts[i]; {
+
+		m := index.Search(&f)
+		v := &s.verdicts[i]
+		switch {
 		case !m.Found:
 			index.Add(&f, uint64(n))
 		case m.Exact:
-			v.accepted, v.reason = false, "an exact duplicate of "+t.samples[m.ID].name
+			v.accepted = false
+			v.reason = "an exact duplicate of " + t.samples[m.ID].name
 		default:
-			v.accepted, v.reason = false, "a near duplicate of "+t.samples[m.ID].name
+			v.accepted = false
+			v.reason = "a near duplicate of " + t.samples[m.ID].name
 			v.scores = append(v.scores, loop.Score{Name: "distance", Value: float64(m.Distance)})
 		}
 	}
+
 	return nil
 }
 
@@ -123,20 +137,26 @@ func (t *Trial) scoreNames(i int) []string {
 
 // WriteCSV writes one row per sample, with each gate's reason for rejecting it, and its scores.
 func (t *Trial) WriteCSV(w io.Writer) error {
-	out, header, names := csv.NewWriter(w), []string{"sample"}, make([][]string, len(t.gates))
+	out := csv.NewWriter(w)
+	header := []string{"sample"}
+	names := make([][]string, len(t.gates))
 	for i, g := range t.gates {
-		header, names[i] = append(header, g.Name()+":rejected"), t.scoreNames(i)
+		header = append(header, g.Name()+":rejected")
+		names[i] = t.scoreNames(i)
 		for _, name := range names[i] {
 			header = append(header, g.Name()+"."+name)
 		}
 	}
+
 	_ = out.Write(lists.Map(header, spreadsheet.Escape)) // out.Error reports a failure below
 	for _, s := range t.samples {
 		row := []string{s.name}
 		for i, v := range s.verdicts {
-			if row = append(row, ""); !v.accepted {
+			row = append(row, "")
+			if !v.accepted {
 				row[len(row)-1] = v.reason
 			}
+
 			for _, name := range names[i] {
 				text := ""
 				if x, ok := v.score(name); ok {
@@ -147,6 +167,7 @@ func (t *Trial) WriteCSV(w io.Writer) error {
 		}
 		_ = out.Write(lists.Map(row, spreadsheet.Escape))
 	}
+
 	out.Flush()
 	return out.Error()
 }

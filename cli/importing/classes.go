@@ -25,12 +25,14 @@ func (s *Source) openYOLO(f *folder.Folder) (*annotation.YOLOLabel, error) {
 	if !slices.ContainsFunc(f.Examples, func(e folder.Example) bool { return labelFile(e.Files) >= 0 }) {
 		return nil, nil
 	}
+
 	y, file, err := folder.ReadYOLO(s.name)
 	if y == nil || err != nil {
 		return nil, err
 	}
 	s.classes, s.classIDs = folder.YOLOClasses(y)
-	s.Notes = append(s.Notes, fmt.Sprintf("The labels are read as those of YOLO, with the %d classes of %s.", len(s.classes), file))
+	s.Notes = append(s.Notes,
+		fmt.Sprintf("The labels are read as those of YOLO, with the %d classes of %s.", len(s.classes), file))
 	return y, nil
 }
 
@@ -39,28 +41,43 @@ func (s *Source) addClassNames(x *labelledExample, y *annotation.YOLOLabel) (err
 	if slices.ContainsFunc(x.files, func(f folder.File) bool { return f.Ext == "label.json" }) {
 		return nil
 	}
-	label := annotation.YOLOLabel{Names: map[string]string{}, Shape: y.Shape, Flip: y.Flip, Keypoints: map[string][]string{}}
+
+	label := annotation.YOLOLabel{
+		Names:     map[string]string{},
+		Shape:     y.Shape,
+		Flip:      y.Flip,
+		Keypoints: map[string][]string{},
+	}
+
 	if at := labelFile(x.files); at >= 0 {
 		text, err := s.read(x.files[at].Path)
 		if err != nil {
 			return &loop.Error{Field: x.location, Problem: err.Error()}
 		}
-		for _, line := range strings.FieldsFunc(strings.TrimPrefix(string(text), "\ufeff"), func(r rune) bool { return r == '\n' || r == '\r' }) {
+
+		for _, line := range strings.FieldsFunc(strings.TrimPrefix(string(text), "\ufeff"), func(r rune) bool {
+			return r == '\n' || r == '\r'
+		}) {
 			first := append(strings.Fields(line), "")[0]
 			n, err := strconv.ParseFloat(first, 64)
 			if err != nil {
 				continue // an export reports the invalid line
 			}
+
 			number := humanize.Decimal(n)
-			if label.Names[number] = y.Names[number]; y.Names[number] == "" {
-				return invalid.Errorf(x.files[at].Path, "class %s has no name in the list of %d classes", number, len(y.Names)).
+			label.Names[number] = y.Names[number]
+			if y.Names[number] == "" {
+				return invalid.Errorf(x.files[at].Path, "class %s has no name in the list of %d classes",
+					number, len(y.Names)).
 					WithRemedy("add its name to the list of classes")
 			}
+
 			if names := y.Keypoints[number]; names != nil {
 				label.Keypoints[number] = names
 			}
 		}
 	}
+
 	x.label, err = json.Marshal(map[string]any{"yolo": label})
 	return err
 }
@@ -72,14 +89,23 @@ func (i *Import) registerClasses(ctx context.Context) (notes []string) {
 	if len(s.classes) == 0 {
 		return nil
 	}
+
 	all, err := i.client.RegisterClasses(ctx, i.Space.Name, s.classes)
 	if err != nil {
-		return []string{fmt.Sprintf("The order of its classes was not recorded, so exports will number them by name: %v", err)}
+		return []string{
+			fmt.Sprintf("The order of its classes was not recorded, so exports will number them by name: %v", err),
+		}
 	}
+
 	for k, class := range s.classes {
-		number := strconv.Itoa(s.firstClassID + slices.IndexFunc(all, func(c loop.ObjectClass) bool { return c.Name == class.Name }))
+		number := strconv.Itoa(s.firstClassID + slices.IndexFunc(all, func(c loop.ObjectClass) bool {
+			return c.Name == class.Name
+		}))
 		if number != s.classIDs[k] {
-			return []string{fmt.Sprintf("Exports number classes consecutively and consistently across the space: %s, which is %s here, will be %s.", class.Name, s.classIDs[k], number)}
+			return []string{
+				fmt.Sprintf("Exports number classes consecutively and consistently across the space: %s, which is %s here, will be %s.",
+					class.Name, s.classIDs[k], number),
+			}
 		}
 	}
 	return nil

@@ -38,6 +38,7 @@ func (s *Source) Examples(space *loop.Space, keep func(name string) bool) iter.S
 			if !keep(x.id) {
 				continue
 			}
+
 			scenario, fieldErrs := api.ReadScenario(space, i.scenario(x, false))
 			members, err := s.members(x)
 			if err == nil && len(fieldErrs) > 0 {

@@ -25,6 +25,7 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case len(f.COCO) == 1:
 		s.Notes = append(s.Notes, f.COCO[0]+" is a COCO annotation file: its images are the examples.")
@@ -38,20 +39,30 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 		return invalid.Errorf(s.name, "%s and %s are both COCO annotation files", f.COCO[0], f.COCO[1]).
 			WithRemedy("import one of them: hone import %s --root %s", first, s.name)
 	}
+
 	if o.Path != "" || o.ID != "" {
-		return misfitf("--path and --id apply to a table, and %s is a folder without %s", s.name, strings.Join(folder.Metadata, " or "))
+		return misfitf("--path and --id apply to a table, and %s is a folder without %s",
+			s.name, strings.Join(folder.Metadata, " or "))
 	}
+
 	levels := f.Levels(space, o.Ignore)
-	s.LeftOut, s.Notes = f.LeftOut, f.Notes
+	s.LeftOut = f.LeftOut
+	s.Notes = f.Notes
 	yolo, err := s.openYOLO(f)
 	if err != nil {
 		return err
 	}
+
 	s.noteSplits(f.Examples)
 	s.examples = func(yield func(*labelledExample, error) bool) {
 		for i := range f.Examples {
 			e := &f.Examples[i]
-			x := &labelledExample{id: e.Name, location: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(e.Name))), files: e.Files, values: levels.Of(e.Name)}
+			x := &labelledExample{
+				id:       e.Name,
+				location: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(e.Name))),
+				files:    e.Files,
+				values:   levels.Of(e.Name),
+			}
 			err := s.readSidecar(x, e.Description(), space, o.Ignore)
 			if err == nil && yolo != nil {
 				err = s.addClassNames(x, yolo)
@@ -61,6 +72,7 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -75,8 +87,11 @@ func (s *Source) noteSplits(examples []folder.Example) {
 			splits = append(splits, m[1])
 		}
 	}
+
 	if len(splits) > 1 {
-		s.Notes = append(s.Notes, fmt.Sprintf("Warning: the folders %s become one dataset with one split. To keep training and evaluation apart, import them separately.", humanize.List(splits)))
+		s.Notes = append(s.Notes,
+			fmt.Sprintf("Warning: the folders %s become one dataset with one split. To keep training and evaluation apart, import them separately.",
+				humanize.List(splits)))
 	}
 }
 
@@ -85,17 +100,21 @@ func (s *Source) readSidecar(x *labelledExample, file string, space *loop.Space,
 	if file == "" {
 		return nil
 	}
+
 	text, err := s.read(file)
 	if err != nil {
 		return &loop.Error{Field: x.location, Problem: err.Error()}
 	}
-	if text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\xEF\xBB\xBF"))); !bytes.HasPrefix(text, []byte("{")) {
+	text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\xEF\xBB\xBF")))
+	if !bytes.HasPrefix(text, []byte("{")) {
 		return nil // only a JSON object can name factors
 	}
+
 	record, err := readRecord(text)
 	if err != nil {
 		return invalid.Errorf(x.location, "its JSON is invalid: %s", err)
 	}
+
 	for column, value := range record {
 		if space.Factor(column) >= 0 && value != nil && !slices.Contains(ignore, column) {
 			x.values[column] = value
@@ -121,6 +140,7 @@ func openIfCOCO(name string) (*os.File, error) {
 	if !strings.EqualFold(filepath.Ext(name), ".json") {
 		return nil, nil
 	}
+
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
@@ -136,28 +156,37 @@ func openIfCOCO(name string) (*os.File, error) {
 // root; relativePath is the path of f relative to the root.
 func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o Options) error {
 	defer f.Close()
+
 	coco, err := folder.ReadCOCO(f)
 	if err != nil {
 		return invalid.Errorf(f.Name(), "its annotations are invalid: %s", err)
 	}
-	s.Notes, s.classes, s.classIDs, s.firstClassID = append(s.Notes, coco.Notes...), coco.Classes, coco.IDs, 1
+
+	s.Notes = append(s.Notes, coco.Notes...)
+	s.classes = coco.Classes
+	s.classIDs = coco.IDs
+	s.firstClassID = 1
 	files, err := folder.Index(s.root.FS())
 	if err != nil {
 		return err
 	}
+
 	records := func(yield func(record, error) bool) {
 		for i := range coco.Len() {
 			values, err := coco.Record(i)
 			where := fmt.Sprintf("%s, images[%d]", f.Name(), i)
 			if file, ok := values[folder.FileName].(string); ok {
-				if values[folder.FileName], err = files.Find(file, relativePath); err != nil {
+				values[folder.FileName], err = files.Find(file, relativePath)
+				if err != nil {
 					err = &loop.Error{Field: where, Problem: err.Error()}
 				}
 			}
+
 			if !yield(record{values, where}, err) {
 				return
 			}
 		}
 	}
+
 	return s.openRecords(coco.Columns(), records, space, &o)
 }

@@ -59,7 +59,9 @@ var imageExtensions = []string{".png", ".jpg", ".jpeg", ".jpe", ".jfif", ".webp"
 // FindImages lists the images of a folder without decoding their pixels. It returns a *loop.Error if there are too few.
 func FindImages(ctx context.Context, dir string) (*Images, error) {
 	var found []string
-	m, seen, hasher := &Images{dir: dir}, map[loop.Digest]bool{}, sha256.New()
+	m := &Images{dir: dir}
+	seen := map[loop.Digest]bool{}
+	hasher := sha256.New()
 	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -78,11 +80,14 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Sorting by a hash of the path is a repeatable shuffle, so the first MaxReal images are the fixed random subset.
 	slices.SortFunc(found, func(a, b string) int {
-		x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
+		x := sha256.Sum256([]byte(a))
+		y := sha256.Sum256([]byte(b))
 		return bytes.Compare(x[:], y[:])
 	})
+
 	pixels := 0
 	for _, path := range found {
 		if len(seen) == neighbours.MaxReal || ctx.Err() != nil {
@@ -107,7 +112,9 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 			m.paths = append(m.paths, path)
 		}
 	}
-	if m.Digest = loop.Digest(hasher.Sum(nil)); ctx.Err() != nil {
+
+	m.Digest = loop.Digest(hasher.Sum(nil))
+	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	return m, m.checkCount(len(m.paths))
@@ -120,12 +127,15 @@ func (m *Images) checkCount(n int) error {
 	if n >= neighbours.MinReal {
 		return nil
 	}
+
 	problem := fmt.Sprintf("at least %d distinct images are needed, but it has %d", neighbours.MinReal, n)
 	if len(m.Skipped) > 0 {
-		problem += fmt.Sprintf(", and %d that cannot be read, such as %s", len(m.Skipped), humanize.Printable(m.Skipped[0]))
+		problem += fmt.Sprintf(", and %d that cannot be read, such as %s",
+			len(m.Skipped), humanize.Printable(m.Skipped[0]))
 	}
 	if len(m.Ignored) > 0 {
-		problem += fmt.Sprintf("; %d other files or links to folders are ignored, such as %s", len(m.Ignored), humanize.Printable(m.Ignored[0]))
+		problem += fmt.Sprintf("; %d other files or links to folders are ignored, such as %s",
+			len(m.Ignored), humanize.Printable(m.Ignored[0]))
 	}
 	return &loop.Error{Field: m.dir, Problem: problem, Remedy: "add real images; a few hundred work best"}
 }
@@ -136,7 +146,8 @@ func (m *Images) read(path string) (content []byte, file *imagefile.File, err er
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return nil, nil, fs.ErrInvalid
 	}
-	if content, err = os.ReadFile(name); err != nil {
+	content, err = os.ReadFile(name)
+	if err != nil {
 		return nil, nil, err
 	}
 	file, err = imagefile.Open(content, maxSourcePixels)
@@ -196,13 +207,16 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 			s.Close()
 		}
 	}()
-	if s.tempDir, err = os.MkdirTemp("", "hone-images-"); err != nil {
+	s.tempDir, err = os.MkdirTemp("", "hone-images-")
+	if err != nil {
 		return nil, err
 	}
-	if s.root, err = os.OpenRoot(s.tempDir); err != nil {
+	s.root, err = os.OpenRoot(s.tempDir)
+	if err != nil {
 		return nil, err
 	}
-	problems, file := make([]error, len(m.paths)), func(i int) string { return strconv.Itoa(i) + ".png" }
+	problems := make([]error, len(m.paths))
+	file := func(i int) string { return strconv.Itoa(i) + ".png" }
 	usedBits := make([]int, len(m.paths))
 	var group errgroup.Group
 	group.SetLimit(min(4, runtime.GOMAXPROCS(0))) // a decoded photograph may take 200 MB
@@ -234,7 +248,12 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 		if !api.ValidExample(path) {
 			path = strconv.QuoteToASCII(path)
 		}
-		examples = append(examples, &labelledExample{id: path, location: path, files: []folder.File{{Path: file(i), Ext: "image.png"}}})
+
+		examples = append(examples, &labelledExample{
+			id:       path,
+			location: path,
+			files:    []folder.File{{Path: file(i), Ext: "image.png"}},
+		})
 	}
 	s.examples = func(yield func(*labelledExample, error) bool) {
 		for _, x := range examples {

@@ -89,9 +89,11 @@ const (
 func Begin(ctx context.Context, client *api.Client, name string, request api.Import) (*Import, error) {
 	i := &Import{client: client, name: name, request: request}
 	var ok bool
-	if i.domain, ok = loop.ParseDomain(request.Split); !ok {
+	i.domain, ok = loop.ParseDomain(request.Split)
+	if !ok {
 		return nil, fmt.Errorf("there is no split %q", request.Split)
 	}
+
 	shown, err := client.ShowSpace(ctx, request.Space, 0)
 	if err != nil {
 		return nil, err
@@ -100,6 +102,7 @@ func Begin(ctx context.Context, client *api.Client, name string, request api.Imp
 	if err != nil {
 		return nil, err
 	}
+
 	i.Space = &space
 	d, err := client.Dataset(ctx, name, 0)
 	if err == nil && d.Origin == "" {
@@ -108,6 +111,7 @@ func Begin(ctx context.Context, client *api.Client, name string, request api.Imp
 	if err != nil && !errors.Is(err, loop.ErrNotFound) {
 		return nil, err
 	}
+
 	i.latestSamples = d.Samples
 	return i, nil
 }
@@ -123,6 +127,7 @@ func (i *Import) Run(ctx context.Context, source *Source, p Progress) (*Result, 
 	if err := i.validate(ctx); err != nil {
 		return nil, err
 	}
+
 	// The latest version may contain exactly these samples, so first try without uploading.
 	uploaded := i.latestSamples == i.samples
 	for attempt := 1; ; attempt++ {
@@ -132,11 +137,19 @@ func (i *Import) Run(ctx context.Context, source *Source, p Progress) (*Result, 
 		if !uploaded {
 			p.Packing(i.samples)
 		}
+
 		imported, err := i.client.ImportDataset(ctx, i.name, i.request)
 		if err == nil {
-			return &Result{Imported: imported, Bytes: i.bytes, Factors: i.factors, LeftOut: len(source.LeftOut), LeftFiles: lists.Head(source.LeftOut, maxLeftOut),
-				Notes: i.registerClasses(ctx)}, nil
+			return &Result{
+				Imported:  imported,
+				Bytes:     i.bytes,
+				Factors:   i.factors,
+				LeftOut:   len(source.LeftOut),
+				LeftFiles: lists.Head(source.LeftOut, maxLeftOut),
+				Notes:     i.registerClasses(ctx),
+			}, nil
 		}
+
 		if !isMissingUnits(err) || attempt == maxAttempts {
 			return nil, err
 		}
@@ -163,12 +176,16 @@ func (i *Import) addError(err error) {
 
 // validate checks every example without reading its members' contents, and counts samples, bytes and factor values.
 func (i *Import) validate(ctx context.Context) error {
-	i.factors = lists.Map(i.Space.Factors, func(f loop.Factor) Factor { return Factor{Name: f.Name, Unlisted: map[string]int64{}} })
+	i.factors = lists.Map(i.Space.Factors, func(f loop.Factor) Factor {
+		return Factor{Name: f.Name, Unlisted: map[string]int64{}}
+	})
+
 	seen := map[string]bool{}
 	for x, err := range i.source.examples {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+
 		if err != nil {
 			if fieldErr, ok := invalid.As(err); ok {
 				i.addError(fieldErr)
@@ -176,13 +193,16 @@ func (i *Import) validate(ctx context.Context) error {
 			}
 			return err
 		}
+
 		if !api.ValidExample(x.id) {
-			i.addError(invalid.Errorf(x.location, "%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", x.id))
+			i.addError(invalid.Errorf(x.location,
+				"%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", x.id))
 		}
 		if seen[x.id] {
 			i.addError(invalid.Errorf(x.location, "duplicate example %q", x.id).
 				WithRemedy("specify a column of unique IDs with --id"))
 		}
+
 		seen[x.id] = true
 		size := int64(0)
 		var members []loop.Member
@@ -195,26 +215,37 @@ func (i *Import) validate(ctx context.Context) error {
 			size += n
 			members = append(members, loop.Member{Ext: f.Ext})
 		}
+
 		if len(members) > 0 {
 			if _, err := loop.SampleDigest(members); err != nil { // validates the member names
 				i.addError(&loop.Error{Field: x.location, Problem: err.Error()})
 			}
 		}
+
 		if size > loop.MaxSampleBytes {
-			i.addError(invalid.Errorf(x.location, "the example has %s; at most %s are allowed", humanize.Size(size), humanize.Size(loop.MaxSampleBytes)))
+			i.addError(invalid.Errorf(x.location, "the example has %s; at most %s are allowed",
+				humanize.Size(size), humanize.Size(loop.MaxSampleBytes)))
 		}
+
 		if _, fieldErrs := api.ReadScenario(i.Space, i.scenario(x, true)); len(fieldErrs) > 0 {
-			i.addError(&loop.Error{Field: x.location + ", column " + fieldErrs[0].Field, Problem: fieldErrs[0].Problem, Remedy: fieldErrs[0].Remedy})
+			i.addError(&loop.Error{
+				Field:   x.location + ", column " + fieldErrs[0].Field,
+				Problem: fieldErrs[0].Problem,
+				Remedy:  fieldErrs[0].Remedy,
+			})
 		}
+
 		i.samples++
 		i.bytes += size
 	}
+
 	if len(i.errs) > 0 {
 		if i.omittedErrs > 0 {
 			i.errs = append(i.errs, fmt.Errorf("and %s more", humanize.Thousands(i.omittedErrs)))
 		}
 		return fmt.Errorf("nothing was imported:\n%w", errors.Join(i.errs...))
 	}
+
 	if i.samples == 0 {
 		return invalid.Errorf(i.source.name, "it contains no examples")
 	}
@@ -234,18 +265,24 @@ func (i *Import) scenario(x *labelledExample, tally bool) map[string]any {
 		if value == nil {
 			continue
 		}
+
 		code, _, ok := api.ReadLevel(factor, value)
+
 		// A string that is not exactly a level may be another spelling of one.
-		if text, isString := value.(string); isString && !ok && factor.Kind != loop.Numeric {
+		text, isString := value.(string)
+		if isString && !ok && factor.Kind != loop.Numeric {
 			if level, found := spec.LevelOf(text, spec.LevelNames(factor)); found {
 				value = level
 				code, _, ok = api.ReadLevel(factor, value)
 			}
 		}
+
 		// A number outside the factor's range is kept in the scenario, but tallied as unlisted under a description.
 		if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); !ok && err == nil && factor.Beyond(x) != "" {
-			scenario[factor.Name], value = x, factor.Beyond(x)+" (kept without a bin)"
+			scenario[factor.Name] = x
+			value = factor.Beyond(x) + " (kept without a bin)"
 		}
+
 		switch counts := &i.factors[f]; {
 		case ok && code != loop.Unknown:
 			scenario[factor.Name] = value
@@ -258,13 +295,17 @@ func (i *Import) scenario(x *labelledExample, tally bool) map[string]any {
 			}
 		}
 	}
+
 	return scenario
 }
 
 // send stages all examples, unit by unit. If uploaded is set, it only computes the list of units.
 func (i *Import) send(ctx context.Context, uploaded bool, progress func(samples, total int64)) error {
-	i.first, i.count, i.request.Units = 0, 0, nil
+	i.first = 0
+	i.count = 0
+	i.request.Units = nil
 	progress(0, i.samples)
+
 	for x, err := range i.source.examples {
 		if err == nil {
 			err = i.add(x)
@@ -280,6 +321,7 @@ func (i *Import) send(ctx context.Context, uploaded bool, progress func(samples,
 		}
 		progress(int64(i.first)+int64(i.count), i.samples)
 	}
+
 	return i.flush(ctx, uploaded)
 }
 
@@ -289,14 +331,22 @@ func (i *Import) add(x *labelledExample) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", x.location, err)
 	}
+
 	name := loop.Name{Domain: i.domain, Round: 1, Index: i.first + uint64(i.count)}
 	before := len(i.bundle)
 	var digest loop.Digest
-	if i.bundle, digest, err = loop.AppendSample(i.bundle, name.Key(), members); err != nil {
+	i.bundle, digest, err = loop.AppendSample(i.bundle, name.Key(), members)
+	if err != nil {
 		return fmt.Errorf("%s: %w", x.location, err)
 	}
+
 	i.count++
-	return json.NewEncoder(&i.rows).Encode(api.ImportRow{Example: x.id, Scenario: i.scenario(x, false), Digest: digest, Bytes: int64(len(i.bundle) - before)})
+	return json.NewEncoder(&i.rows).Encode(api.ImportRow{
+		Example:  x.id,
+		Scenario: i.scenario(x, false),
+		Digest:   digest,
+		Bytes:    int64(len(i.bundle) - before),
+	})
 }
 
 // flush completes the current unit, if it is not empty, and stages it unless uploaded is set.
@@ -304,6 +354,7 @@ func (i *Import) flush(ctx context.Context, uploaded bool) error {
 	if i.count == 0 {
 		return nil
 	}
+
 	unit := api.ImportedUnit(i.name, i.domain, i.first, i.count)
 	if !uploaded {
 		if err := i.stage(ctx, unit, loop.Bundle, i.bundle); err != nil {
@@ -313,8 +364,11 @@ func (i *Import) flush(ctx context.Context, uploaded bool) error {
 			return err
 		}
 	}
+
 	i.request.Units = append(i.request.Units, api.ImportUnit{Samples: i.count, Rows: sha256.Sum256(i.rows.Bytes())})
-	i.first, i.count, i.bundle = i.first+uint64(i.count), 0, i.bundle[:0]
+	i.first = i.first + uint64(i.count)
+	i.count = 0
+	i.bundle = i.bundle[:0]
 	i.rows.Reset()
 	return nil
 }

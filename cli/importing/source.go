@@ -91,7 +91,9 @@ type OptionError struct{ problem string }
 func (m *OptionError) Error() string { return m.problem }
 
 // renameMembers wraps examples so that their members are renamed according to as.
-func renameMembers(examples iter.Seq2[*labelledExample, error], as map[string]string) iter.Seq2[*labelledExample, error] {
+func renameMembers(
+	examples iter.Seq2[*labelledExample, error], as map[string]string,
+) iter.Seq2[*labelledExample, error] {
 	return func(yield func(*labelledExample, error) bool) {
 		for x, err := range examples {
 			if err == nil {
@@ -122,8 +124,8 @@ type Source struct {
 	// nameParts collects the parts before the file type in a table's file names, such as seg in x.seg.png. It holds at
 	// most two, which is enough to know that they differ.
 	nameParts map[string]bool
-	// classes are the classes that COCO or YOLO labels declare, and classIDs their IDs in the source. firstClassID is the
-	// ID of the first class in exports of that format.
+	// classes are the classes that COCO or YOLO labels declare, and classIDs their IDs in the source. firstClassID is
+	// the ID of the first class in exports of that format.
 	classes      []loop.ObjectClass
 	classIDs     []string
 	firstClassID int
@@ -141,11 +143,14 @@ func (s *Source) Close() {
 }
 
 // pathColumns are the conventional names of the file path column, in order of preference.
-var pathColumns = []string{"path", "file", "file_name", "image", "file_path", "image_path", "image_file", "img", "img_path"}
+var pathColumns = []string{
+	"path", "file", "file_name", "image", "file_path", "image_path", "image_file", "img", "img_path",
+}
 
 // Open opens a folder or a table, or standard input if name is "-". The caller must close the Source.
 func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *Source, err error) {
-	isDir, root := false, o.Root
+	isDir := false
+	root := o.Root
 	if name != "-" {
 		info, err := os.Stat(name)
 		if err != nil {
@@ -153,12 +158,14 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 		}
 		isDir = info.IsDir()
 	}
+
 	s := &Source{name: name, nameParts: map[string]bool{}}
 	defer func() {
 		if err != nil {
 			s.Close()
 		}
 	}()
+
 	if isDir {
 		for _, metadata := range folder.Metadata {
 			if _, err := os.Stat(filepath.Join(name, metadata)); err == nil {
@@ -166,15 +173,19 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 			}
 		}
 		if o.Root != "" {
-			return nil, misfitf("--root applies to a table, and %s is a folder without %s", name, strings.Join(folder.Metadata, " or "))
+			return nil, misfitf("--root applies to a table, and %s is a folder without %s",
+				name, strings.Join(folder.Metadata, " or "))
 		}
 		root = name
 	} else if root == "" {
 		root = filepath.Dir(name)
 	}
-	if s.root, err = os.OpenRoot(root); err != nil {
+
+	s.root, err = os.OpenRoot(root)
+	if err != nil {
 		return nil, err
 	}
+
 	coco, err := openIfCOCO(name)
 	switch {
 	case err != nil:
@@ -187,6 +198,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 	default:
 		err = s.openTable(ctx, space, o)
 	}
+
 	if err != nil {
 		return nil, err
 	}
@@ -214,15 +226,18 @@ func (s *Source) resolvePath(tablePath string) (string, error) {
 			name = filepath.Clean(filepath.FromSlash(strings.ReplaceAll(name, `\`, "/")))
 		}
 	}
+
 	if filepath.IsAbs(name) {
 		root, err := filepath.Abs(s.root.Name())
 		if err != nil {
 			return "", err
 		}
-		if name, err = filepath.Rel(root, name); err != nil {
+		name, err = filepath.Rel(root, name)
+		if err != nil {
 			return "", err
 		}
 	}
+
 	if !filepath.IsLocal(name) {
 		return "", fmt.Errorf("%q is outside %s (--root names another folder)", tablePath, s.root.Name())
 	}
@@ -244,8 +259,10 @@ func (s *Source) checkedSize(name string) (int64, error) {
 	case folder.Type(name) == "":
 		return 0, fmt.Errorf("%q has no extension, which is needed as its member name", name)
 	case info.Size() > loop.MaxSampleBytes:
-		return 0, fmt.Errorf("%q has %s; a sample has at most %s", name, humanize.Size(info.Size()), humanize.Size(loop.MaxSampleBytes))
+		return 0, fmt.Errorf("%q has %s; a sample has at most %s",
+			name, humanize.Size(info.Size()), humanize.Size(loop.MaxSampleBytes))
 	}
+
 	return info.Size(), nil
 }
 
@@ -254,11 +271,13 @@ func (s *Source) read(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	f, err := s.root.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
+
 	content := bytes.NewBuffer(make([]byte, 0, size+1))
 	if _, err := io.Copy(content, io.LimitReader(f, loop.MaxSampleBytes+1)); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
@@ -290,6 +309,7 @@ func (s *Source) members(x *labelledExample) ([]loop.Member, error) {
 		}
 		members = append(members, loop.Member{Ext: f.Ext, Bytes: content})
 	}
+
 	if x.label != nil {
 		members = append(members, loop.Member{Ext: "label.json", Bytes: x.label})
 	}

@@ -39,15 +39,19 @@ type ExampleTable struct {
 
 // openTable converts the table into a temporary directory, and makes its rows the source's examples.
 func (s *Source) openTable(ctx context.Context, space *loop.Space, o Options) (err error) {
-	if s.tempDir, err = os.MkdirTemp("", "hone-import-"); err != nil {
+	s.tempDir, err = os.MkdirTemp("", "hone-import-")
+	if err != nil {
 		return err
 	}
+
 	table, err := o.Read(ctx, s.name, s.tempDir)
 	if err != nil {
 		return err
 	}
+
 	s.Notes = table.Notes
-	if err := s.openRecords(table.Columns, func(yield func(record, error) bool) { s.readRecords(table, yield) }, space, &o); err != nil {
+	if err := s.openRecords(table.Columns, func(yield func(record, error) bool) { s.readRecords(table, yield) },
+		space, &o); err != nil {
 		return err
 	}
 	s.noteUnmatchedFactors(table.Columns, space, &o)
@@ -68,6 +72,7 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 	for first = range records {
 		break
 	}
+
 	candidates := slices.DeleteFunc(slices.Clone(columns), func(c string) bool {
 		_, isList := first.values[c].([]any) // a list is not a file name or an ID, even in a column called path
 		return isList || spec.FactorOf(space, c) != nil || slices.Contains(o.Ignore, c)
@@ -86,6 +91,7 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 			*option.column = columns[i]
 			continue
 		}
+
 		for _, name := range option.defaults {
 			if i := spec.Alike(name, candidates); i >= 0 {
 				*option.column = candidates[i]
@@ -93,28 +99,36 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 			}
 		}
 	}
+
 	// Without a path or ID column, examples are named by their row. That is an error if every column is a factor, so
 	// that the examples would have no content, or if some column seems to name files.
-	if o.Path == "" && o.ID == "" && (!slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil }) || s.hasFileName(first.values)) {
+	if o.Path == "" && o.ID == "" &&
+		(!slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil }) ||
+			s.hasFileName(first.values)) {
 		return invalid.Errorf(s.name, "no column names a file or an example").
 			WithRemedy("specify one with --path or --id; it has %s", humanize.List(lists.Head(columns, 20)))
 	}
+
 	if o.Path == "" && o.ID == "" {
-		s.Notes = append(s.Notes, "No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
+		s.Notes = append(s.Notes,
+			"No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
 	}
-	// Pass the file names to memberFile in advance: a name part such as seg in x.seg.png becomes part of the member's name
-	// only if all files share it. The scan stops as soon as a file gets the plain member name, such as png.
+
+	// Pass the file names to memberFile in advance: a name part such as seg in x.seg.png becomes part of the member's
+	// name only if all files share it. The scan stops as soon as a file gets the plain member name, such as png.
 	for r, err := range records {
 		file, _ := r.values[o.Path].(string)
-		if o.Path == "" || err == nil && file != "" && s.memberFile(file).Ext == folder.Type(file) {
+		if o.Path == "" || (err == nil && file != "" && s.memberFile(file).Ext == folder.Type(file)) {
 			break
 		}
 	}
+
 	s.examples = func(yield func(*labelledExample, error) bool) {
 		row := 0
 		for r, err := range records {
 			var x *labelledExample
-			if row++; err == nil {
+			row++
+			if err == nil {
 				x, err = s.newExample(r, row, space, *o)
 			}
 			if !yield(x, err) {
@@ -153,12 +167,15 @@ func (s *Source) noteUnmatchedFactors(columns []string, space *loop.Space, o *Op
 			unmatchedFactors = append(unmatchedFactors, space.Factors[i].Name)
 		}
 	}
+
 	unusedColumns := lists.Filter(columns, func(c string) bool {
 		return c != o.Path && c != o.ID && spec.FactorOf(space, c) == nil && !slices.Contains(o.Ignore, c)
 	})
 	if len(unmatchedFactors) > 0 && len(unusedColumns) > 0 {
-		s.Notes = append(s.Notes, fmt.Sprintf("No column matches these factors: %s. These columns match no factor and go into label.json: %s. To map a column to a factor: --rename %s",
-			abbreviate(unmatchedFactors), abbreviate(unusedColumns), humanize.ShellQuote(unusedColumns[0]+"="+unmatchedFactors[0])))
+		s.Notes = append(s.Notes,
+			fmt.Sprintf("No column matches these factors: %s. These columns match no factor and go into label.json: %s. To map a column to a factor: --rename %s",
+				abbreviate(unmatchedFactors), abbreviate(unusedColumns),
+				humanize.ShellQuote(unusedColumns[0]+"="+unmatchedFactors[0])))
 	}
 }
 
@@ -176,12 +193,14 @@ func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool
 		return
 	}
 	defer f.Close()
+
 	lines := bufio.NewScanner(f)
 	lines.Buffer(nil, loop.MaxSampleBytes)
 	for n := 1; lines.Scan(); n++ {
 		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
 			continue
 		}
+
 		location := s.name + ", " + table.Position(int64(n))
 		values, err := readRecord(lines.Bytes())
 		if raw, ok := values[table.RawColumn].(string); ok && err == nil {
@@ -194,6 +213,7 @@ func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool
 			return
 		}
 	}
+
 	if err := lines.Err(); err != nil {
 		yield(record{}, fmt.Errorf("read %s: %w", s.name, err))
 	}
@@ -214,11 +234,13 @@ func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*l
 		}
 		return "", invalid.Errorf(r.location+", column "+column, "it must be a non-empty string or a number")
 	}
+
 	for column, value := range r.values {
 		if factor := spec.FactorOf(space, column); factor != nil && !slices.Contains(o.Ignore, column) {
 			x.values[factor.Name] = value
 		}
 	}
+
 	if o.Path != "" {
 		given, err := stringValue(o.Path)
 		if err != nil {
@@ -228,20 +250,27 @@ func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*l
 		if err != nil {
 			return nil, &loop.Error{Field: r.location + ", column " + o.Path, Problem: err.Error()}
 		}
-		x.id, x.files = filepath.ToSlash(file), []folder.File{s.memberFile(file)}
+		x.id = filepath.ToSlash(file)
+		x.files = []folder.File{s.memberFile(file)}
 	}
+
 	if o.ID != "" {
 		var err error
-		if x.id, err = stringValue(o.ID); err != nil {
+		x.id, err = stringValue(o.ID)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	maps.DeleteFunc(r.values, func(column string, _ any) bool {
-		return column == o.Path || column == o.ID || spec.FactorOf(space, column) != nil || slices.Contains(o.Ignore, column)
+		return column == o.Path || column == o.ID || spec.FactorOf(space, column) != nil ||
+			slices.Contains(o.Ignore, column)
 	})
+
 	if len(r.values) > 0 || o.Path == "" {
 		var err error
-		if x.label, err = json.Marshal(r.values); err != nil {
+		x.label, err = json.Marshal(r.values)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -40,7 +40,8 @@ func export(c *cli.Context, r *api.LabelRequest, file string) error {
 
 	if err == nil {
 		classes := cmp.Or(humanize.List(r.Classes), "any class")
-		cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.", cmdutil.CountNoun(r.Open, "example"), classes, noneOfThese)
+		cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.",
+			cmdutil.CountNoun(r.Open, "example"), classes, noneOfThese)
 	}
 	return err
 }

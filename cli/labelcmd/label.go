@@ -39,8 +39,10 @@ Examples:
    hone label export labels.csv
    hone label export tasks.json --tool rectangle`,
 				Flags: []cli.Flag{
-					flags.StringWithDefault("tool", "choices", "Label Studio's `TOOL`: choices, rectangle, polygon or brush"),
-					flags.StringWithDefault("url-prefix", "/data/local-files/?d=", "the `TEXT` before a name in an image's URL"),
+					flags.StringWithDefault("tool", "choices",
+						"Label Studio's `TOOL`: choices, rectangle, polygon or brush"),
+					flags.StringWithDefault("url-prefix", "/data/local-files/?d=",
+						"the `TEXT` before a name in an image's URL"),
 				},
 				Action: onRequest(export),
 			},

@@ -62,9 +62,11 @@ func readTasks(_ *cli.Context, file string) (answers []answer, _ error) {
 	hasRegions := false
 	for _, t := range tasks {
 		done := lists.Filter(t.Annotations, func(a annotation) bool { return !a.Skipped })
-		if truth := lists.Filter(done, func(a annotation) bool { return a.GroundTruth }); truth != nil {
+		truth := lists.Filter(done, func(a annotation) bool { return a.GroundTruth })
+		if truth != nil {
 			done = truth
 		}
+
 		for _, work := range done {
 			a := answer{author: work.author(), position: fmt.Sprint("task ", t.ID)}
 			a.Example = t.Data.Example
@@ -93,7 +95,7 @@ func (a *answer) setLabel(results []result) (err error) {
 	for _, r := range results {
 		v := &r.Value
 		classes := slices.Concat(v.Choices, v.RectangleLabels, v.PolygonLabels, v.BrushLabels)
-		if len(classes) != 1 || r.Type == "choices" && len(results) > 1 {
+		if len(classes) != 1 || (r.Type == "choices" && len(results) > 1) {
 			return errors.New("needs one choice, or else rectangles, polygons or brush regions of one class each")
 		}
 		if r.Type == "choices" {
@@ -106,6 +108,7 @@ func (a *answer) setLabel(results []result) (err error) {
 		objects = append(objects, object)
 		a.regionClasses = append(a.regionClasses, classes[0])
 	}
+
 	a.Annotation, err = json.Marshal(objects)
 	return err
 }

@@ -39,6 +39,7 @@ func spellingsOf(names []string) spellings {
 			s[key] = ""
 		}
 	}
+
 	// The exact spellings win, and the exported ones over those: 'x may stand for x or for 'x.
 	for _, name := range names {
 		s[name] = name

@@ -3,8 +3,8 @@
 // # What it owns
 //
 // An [OutcomeTable] is posted in batches, each of which is recorded atomically. Pushing a table again is idempotent
-// (I1). Package tablefile reads the user's file, and tableinput passes the rows in as NDJSON, with a mapping back to the
-// user's lines and columns.
+// (I1). Package tablefile reads the user's file, and tableinput passes the rows in as NDJSON, with a mapping back to
+// the user's lines and columns.
 //
 // # Failures
 //

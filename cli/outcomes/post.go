@@ -46,7 +46,9 @@ type OutcomeTable struct {
 // A table is split into the same batches on every run, with the same idempotency keys, which are content digests unless
 // o has a run or a key. Batches posted before a failure therefore stay recorded, and are deduplicated when the user
 // pushes the table again. If a proxy rejects a batch as too large, Post halves the batch size.
-func (t *OutcomeTable) Post(ctx context.Context, client *api.Client, o api.OutcomesOptions, progress func(rows int64)) (api.Posted, error) {
+func (t *OutcomeTable) Post(
+	ctx context.Context, client *api.Client, o api.OutcomesOptions, progress func(rows int64),
+) (api.Posted, error) {
 	return t.post(o.Key, o.Run != "", progress, func(key string, body io.Reader) (api.Posted, error) {
 		o.Key = key
 		return client.PostOutcomes(ctx, o, body)
@@ -54,7 +56,9 @@ func (t *OutcomeTable) Post(ctx context.Context, client *api.Client, o api.Outco
 }
 
 // PostScores is Post for a table of sample scores.
-func (t *OutcomeTable) PostScores(ctx context.Context, client *api.Client, o api.OutcomesOptions, progress func(rows int64)) (api.Posted, error) {
+func (t *OutcomeTable) PostScores(
+	ctx context.Context, client *api.Client, o api.OutcomesOptions, progress func(rows int64),
+) (api.Posted, error) {
 	return t.post(o.Key, o.Run != "", progress, func(key string, body io.Reader) (api.Posted, error) {
 		o.Key = key
 		return client.PostScores(ctx, o, body)
@@ -63,7 +67,9 @@ func (t *OutcomeTable) PostScores(ctx context.Context, client *api.Client, o api
 
 // PostObservations is Post for a table of observations. If o has neither a key nor a time window, which serves as one,
 // the idempotency key is a digest of the table.
-func (t *OutcomeTable) PostObservations(ctx context.Context, client *api.Client, o api.ObservationsOptions, progress func(rows int64)) (api.Posted, error) {
+func (t *OutcomeTable) PostObservations(
+	ctx context.Context, client *api.Client, o api.ObservationsOptions, progress func(rows int64),
+) (api.Posted, error) {
 	if o.Key == "" && o.From == "" && o.Until == "" {
 		body := io.NewSectionReader(t.NDJSON, 0, math.MaxInt64)
 		key, err := contentKey(body, 1)
@@ -72,6 +78,7 @@ func (t *OutcomeTable) PostObservations(ctx context.Context, client *api.Client,
 		}
 		o.Key = key
 	}
+
 	return t.post(o.Key, false, progress, func(key string, body io.Reader) (api.Posted, error) {
 		o.Key = key
 		return client.PostObservations(ctx, o, body)
@@ -79,13 +86,19 @@ func (t *OutcomeTable) PostObservations(ctx context.Context, client *api.Client,
 }
 
 // post sends the batches. If bodyIsKey is set, the body itself identifies a batch and no content key is generated.
-func (t *OutcomeTable) post(key string, bodyIsKey bool, progress func(rows int64), send func(key string, body io.Reader) (api.Posted, error)) (api.Posted, error) {
+func (t *OutcomeTable) post(
+	key string, bodyIsKey bool, progress func(rows int64), send func(key string, body io.Reader) (api.Posted, error),
+) (api.Posted, error) {
 	if t.Rows == 0 {
 		return api.Posted{}, invalid.Errorf(t.Name, "it has no rows")
 	}
+
 	var total api.Posted
 	lines := bufio.NewReaderSize(t.NDJSON, 1<<20)
-	baseKey, multiBatch, maxRows := key, false, cmp.Or(t.batchRows, batchRows)
+	baseKey := key
+	multiBatch := false
+	maxRows := cmp.Or(t.batchRows, batchRows)
+
 	// offset and row are the bytes and rows that earlier batches have recorded.
 	for offset, row, batch := int64(0), int64(0), 1; row < t.Rows; batch++ {
 		size, n, err := t.nextBatch(lines, maxRows)
@@ -99,19 +112,24 @@ func (t *OutcomeTable) post(key string, bodyIsKey bool, progress func(rows int64
 			multiBatch = true
 			progress(0)
 		}
+
 		body := io.NewSectionReader(t.NDJSON, offset, size)
-		// Choose the batch's idempotency key. The first batch keeps the caller's key, and later ones add their number to it.
-		// Without a caller's key, each of several batches is keyed by its content.
+
+		// Choose the batch's idempotency key. The first batch keeps the caller's key, and later ones add their number
+		// to it. Without a caller's key, each of several batches is keyed by its content.
 		switch {
 		case baseKey != "" && batch > 1:
 			key = fmt.Sprintf("%s/%d", baseKey, batch)
 		case baseKey == "" && !bodyIsKey && multiBatch:
-			if key, err = contentKey(body, batch); err != nil {
+			key, err = contentKey(body, batch)
+			if err != nil {
 				return total, fmt.Errorf("read %s: %w", t.Name, err)
 			}
 		}
+
 		result, err := send(key, body)
-		if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status == http.StatusRequestEntityTooLarge && n > 1 {
+		problem, ok := errors.AsType[*api.Problem](err)
+		if ok && problem.Status == http.StatusRequestEntityTooLarge && n > 1 {
 			maxRows = n / 2
 			lines.Reset(io.NewSectionReader(t.NDJSON, offset, math.MaxInt64-offset))
 			batch-- // the batch was not recorded; retry it
@@ -119,25 +137,35 @@ func (t *OutcomeTable) post(key string, bodyIsKey bool, progress func(rows int64
 		} else if ok {
 			t.locate(problem, body, row)
 		}
+
 		if err != nil && batch > 1 {
-			return total, fmt.Errorf("rows 1 to %d of %s were recorded, but not the rest (push the file again; duplicates are ignored): %w", row, t.Name, err)
+			return total, fmt.Errorf(
+				"rows 1 to %d of %s were recorded, but not the rest (push the file again; duplicates are ignored): %w",
+				row, t.Name, err)
 		}
+
 		if err != nil {
 			return total, err
 		}
+
 		// Merge the batch's result into the total, which keeps only the first warning.
 		total.Accepted += result.Accepted
 		if total.Warning == "" && result.Warning != "" {
-			if total.Warning = result.Warning; multiBatch {
+			total.Warning = result.Warning
+			if multiBatch {
 				total.Warning += fmt.Sprintf("\nThese counts refer to rows %d to %d.", row+1, row+n)
 			}
 		}
+
 		total.Sequence = max(total.Sequence, result.Sequence)
 		total.DuplicateOf = max(total.DuplicateOf, result.DuplicateOf)
-		if offset, row = offset+size, row+n; multiBatch {
+		offset = offset + size
+		row = row + n
+		if multiBatch {
 			progress(row)
 		}
 	}
+
 	if total.Accepted > 0 {
 		total.DuplicateOf = 0 // only some batches were duplicates, as happens after a failure
 	}
@@ -166,9 +194,11 @@ func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, rowO
 			rows[row] = append(rows[row], m)
 		}
 	}
+
 	if _, err := body.Seek(0, io.SeekStart); err != nil {
 		return // keep the server's locations
 	}
+
 	lines := bufio.NewReaderSize(body, 1<<20)
 	for row := int64(1); len(rows) > 0; row++ {
 		line, err := lines.ReadBytes('\n')
@@ -183,6 +213,7 @@ func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, rowO
 			}
 			m.Location = location
 		}
+
 		delete(rows, row)
 		if err != nil {
 			return
@@ -207,5 +238,6 @@ func (t *OutcomeTable) nextBatch(lines *bufio.Reader, maxRows int64) (size, rows
 			return 0, 0, err
 		}
 	}
+
 	return size, rows, nil
 }

@@ -3,9 +3,9 @@
 //
 // # What it owns
 //
-// A [Request] is a campaign without a training job, whose name is derived from its content. Repeating a request therefore finds
-// the same campaign instead of generating the samples twice. An [Estimate] predicts the time and cost. A [Follower]
-// waits until the dataset is published and reports anything that blocks progress.
+// A [Request] is a campaign without a training job, whose name is derived from its content. Repeating a request
+// therefore finds the same campaign instead of generating the samples twice. An [Estimate] predicts the time and cost.
+// A [Follower] waits until the dataset is published and reports anything that blocks progress.
 //
 // # Failures
 //

@@ -49,22 +49,33 @@ const measuredSamples = 5_000
 
 // Measure estimates the time and cost of generating samples, from the generator's past throughput in the space with
 // these settings and from the workers connected now. A pricePerHour of 0 means unknown.
-func Measure(ctx context.Context, server Measurer, space, generator string, settings loop.Settings, samples uint64, pricePerHour float64) (e Estimate, err error) {
+func Measure(
+	ctx context.Context,
+	server Measurer,
+	space, generator string,
+	settings loop.Settings,
+	samples uint64,
+	pricePerHour float64,
+) (e Estimate, err error) {
 	status, err := server.Status(ctx)
 	if err != nil {
 		return e, err
 	}
+
 	e.Slots = slotsOf(&status, generator)
 	queryCtx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
+
 	schema, err := api.Schema(queryCtx, server.SQL, space, status.Sequence)
 	if err != nil {
 		e.Unknown = err.Error()
 		return e, ctx.Err()
 	}
+
 	// Measure the samples that were made with the same settings or, if there are none, all of the generator's.
 	condition := "starts_with(generator, " + api.SQLText(generator+"@") + ")"
-	n, millis, rejected, err := measureLatest(queryCtx, server, schema, condition+" AND campaign IN ("+sameSettingsQuery(settings)+")", status.Sequence)
+	n, millis, rejected, err := measureLatest(queryCtx, server, schema,
+		condition+" AND campaign IN ("+sameSettingsQuery(settings)+")", status.Sequence)
 	if n == 0 { // also the case if the server is too old to record settings
 		n, millis, rejected, err = measureLatest(queryCtx, server, schema, condition, status.Sequence)
 		e.OtherSettings = n > 0
@@ -76,8 +87,10 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 	if n == 0 || millis <= 0 {
 		return e, nil
 	}
+
 	e.Measured = int64(n)
 	e.Rejected = rejected / (n + rejected)
+
 	// millis is the time for one sample, whether or not the gates accept it.
 	e.Rate = 1000 / millis * (1 - e.Rejected)
 	e.SlotHours = float64(samples) / e.Rate / 3600
@@ -92,7 +105,8 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 
 // sameSettingsQuery returns SQL that selects the campaigns with exactly these generator settings.
 func sameSettingsQuery(settings loop.Settings) string {
-	query := fmt.Sprintf("SELECT campaign FROM main.rounds WHERE len(settings_for) = 0 AND cardinality(settings) = %d", len(settings))
+	query := fmt.Sprintf("SELECT campaign FROM main.rounds WHERE len(settings_for) = 0 AND cardinality(settings) = %d",
+		len(settings))
 	for _, name := range lists.SortedKeys(settings) {
 		query += " AND settings[" + api.SQLText(name) + "] = " + api.SQLText(settings[name])
 	}
@@ -101,13 +115,18 @@ func sameSettingsQuery(settings loop.Settings) string {
 
 // measureLatest queries the most recent samples that satisfy an SQL condition. It returns their count, their mean
 // generation time and the number of rejections in the same period.
-func measureLatest(ctx context.Context, server Measurer, schema, condition string, minSequence uint64) (n, millis, rejected float64, err error) {
+func measureLatest(
+	ctx context.Context, server Measurer, schema, condition string, minSequence uint64,
+) (n, millis, rejected float64, err error) {
 	from := "FROM " + api.SQLName(schema) + "."
-	table, err := server.SQL(ctx, fmt.Sprintf(`WITH latest AS (SELECT millis, committed_at %ssamples WHERE %s AND millis IS NOT NULL ORDER BY committed_at DESC LIMIT %d)
+	table, err := server.SQL(ctx,
+		fmt.Sprintf(`WITH latest AS (SELECT millis, committed_at %ssamples WHERE %s AND millis IS NOT NULL ORDER BY committed_at DESC LIMIT %d)
 		SELECT count(*), coalesce(avg(millis), 0)::DOUBLE, (SELECT count(*) %sverdicts WHERE %s AND judged_at >= (SELECT min(committed_at) FROM latest)) FROM latest`,
-		from, condition, measuredSamples, from, condition), minSequence)
+			from, condition, measuredSamples, from, condition), minSequence)
 	if err == nil && len(table.Rows) == 1 && len(table.Rows[0]) == 3 {
-		n, millis, rejected = cellFloat(table.Rows[0][0]), cellFloat(table.Rows[0][1]), cellFloat(table.Rows[0][2])
+		n = cellFloat(table.Rows[0][0])
+		millis = cellFloat(table.Rows[0][1])
+		rejected = cellFloat(table.Rows[0][2])
 	}
 	return n, millis, rejected, err
 }
@@ -139,16 +158,19 @@ func (e *Estimate) Time(generator string) string {
 	if e.Measured == 0 {
 		return fmt.Sprintf("No time estimate: %s has not generated any samples yet.", generator)
 	}
+
 	qualifier := ""
 	if e.OtherSettings {
 		qualifier = " with other settings"
 	}
+
 	rate := fmt.Sprintf("%s generated %s accepted samples per second and slot%s (%s measured, %s rejected)",
 		generator, rateText(e.Rate), qualifier, humanize.Thousands(e.Measured), humanize.Percent(e.Rejected))
 	if e.Slots == 0 {
 		return fmt.Sprintf("It takes about %s of one slot: %s.", duration(e.SlotHours*3600), rate)
 	}
-	return fmt.Sprintf("It takes about %s on the %d slots that are connected, if they run nothing else: %s.", duration(e.Seconds), e.Slots, rate)
+	return fmt.Sprintf("It takes about %s on the %d slots that are connected, if they run nothing else: %s.",
+		duration(e.Seconds), e.Slots, rate)
 }
 
 // rateText formats a rate with three significant digits and without an exponent.

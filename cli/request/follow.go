@@ -39,32 +39,41 @@ const pollInterval = 500 * time.Millisecond
 const maxStall = 5 * time.Minute
 
 // Follow returns when the campaign will generate nothing more: its dataset is published, a user has closed it, or the
-// server has paused it. The returned campaign tells which. A campaign that is stalled for maxStall is an error, unless it
-// waits for a worker.
+// server has paused it. The returned campaign tells which. A campaign that is stalled for maxStall is an error, unless
+// it waits for a worker.
 func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	reported, lastProgress := "", time.Now()
+
+	reported := ""
+	lastProgress := time.Now()
 	for {
 		c, err := f.Server.Campaign(ctx, name)
 		if err != nil {
 			return c, err
 		}
+
 		f.Progress(int64(c.Committed))
 		if message := f.blocker(ctx, &c); message != reported && !f.alreadyReported(message) {
-			if reported = message; message != "" {
+			reported = message
+			if message != "" {
 				f.Note(message)
 			}
 		}
+
 		if ended, err := f.ended(ctx, &c); ended || err != nil {
 			return c, err
 		}
+
 		// Halt says why the campaign is stalled, if it is.
 		if c.Halt == "" || strings.HasPrefix(c.Waiting, api.WaitsForWorker) {
 			lastProgress = time.Now()
 		} else if time.Since(lastProgress) >= maxStall {
-			return c, loop.Conflict("", "campaign %s is stalled: %s\nThe server keeps trying. Repeat the command to follow it again, or end it: hone campaign close %[1]s", c.Name, c.Halt)
+			return c, loop.Conflict("",
+				"campaign %s is stalled: %s\nThe server keeps trying. Repeat the command to follow it again, or end it: hone campaign close %[1]s",
+				c.Name, c.Halt)
 		}
+
 		if !wait.For(ctx, tick.C) {
 			return c, ctx.Err()
 		}
@@ -93,7 +102,8 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 	case c.State == api.CampaignPaused:
 		return fmt.Sprintf("Campaign %s is paused: hone campaign resume %s", c.Name, c.Name)
 	case noWorker:
-		return fmt.Sprintf("No connected worker has generator %s%s; waiting for one. To start one:\n   %s", generator, f.suggestGenerator(ctx, generator), f.Worker)
+		return fmt.Sprintf("No connected worker has generator %s%s; waiting for one. To start one:\n   %s",
+			generator, f.suggestGenerator(ctx, generator), f.Worker)
 	case strings.HasPrefix(c.Waiting, api.WaitsForAnother):
 		_, problem, _ := strings.Cut(c.Waiting, ": ")
 		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, problem)
@@ -102,10 +112,12 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 	case strings.HasPrefix(c.Waiting, "a sealed version of model line "+encoderLinePrefix):
 		return "" // the caller is computing these scores
 	// The campaign's ordinary waits, before and after a round, are not worth reporting.
-	case c.Waiting != "" && c.Waiting != "its first round" && c.Waiting != fmt.Sprintf("round %d to be published", max(1, c.Round)) &&
+	case c.Waiting != "" && c.Waiting != "its first round" &&
+		c.Waiting != fmt.Sprintf("round %d to be published", max(1, c.Round)) &&
 		c.Waiting != fmt.Sprintf("the evidence of round %d", c.Round):
 		return "Waiting for " + c.Waiting + "."
 	}
+
 	return ""
 }
 
@@ -132,6 +144,7 @@ func (f *Follower) suggestGenerator(ctx context.Context, generator string) strin
 	if err != nil {
 		return ""
 	}
+
 	var names []string
 	for _, w := range status.Workers {
 		for _, g := range w.Generators {
@@ -140,6 +153,7 @@ func (f *Follower) suggestGenerator(ctx context.Context, generator string) strin
 			}
 		}
 	}
+
 	if len(names) == 0 || slices.Contains(names, generator) { // a worker with the generator may have just connected
 		return ""
 	}

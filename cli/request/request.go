@@ -85,8 +85,8 @@ type makeEntry struct {
 }
 
 // A tilted request has growing rounds, because the first is not tilted, and early scores improve all later rounds. The
-// first has a twentieth of the samples, but at least minFirstSamples, which the test of the scores needs. A small request
-// for likeness, which has several scores per sample, may go down to minComparedSamples.
+// first has a twentieth of the samples, but at least minFirstSamples, which the test of the scores needs. A small
+// request for likeness, which has several scores per sample, may go down to minComparedSamples.
 const (
 	tiltedRounds       = 8
 	minFirstSamples    = 100
@@ -101,7 +101,17 @@ const (
 // New builds a request for the given number of samples in each slice. It returns a *loop.Error for anything that the
 // server would reject.
 func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error) {
-	d := document{Name: o.Name, Space: space.Name, Generator: o.Generator, Settings: o.Settings, Seed: o.Seed, FalseRejections: o.FalseRejections, QuotaBy: o.QuotaBy, UnitSize: o.UnitSize}
+	d := document{
+		Name:            o.Name,
+		Space:           space.Name,
+		Generator:       o.Generator,
+		Settings:        o.Settings,
+		Seed:            o.Seed,
+		FalseRejections: o.FalseRejections,
+		QuotaBy:         o.QuotaBy,
+		UnitSize:        o.UnitSize,
+	}
+
 	for _, name := range o.Gates {
 		if setup, ok := o.GateSetups[name]; ok {
 			d.Gates = append(d.Gates, map[string]json.RawMessage{name: setup.Parameters})
@@ -109,39 +119,53 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 			d.Gates = append(d.Gates, name)
 		}
 	}
+
 	d.Make = lists.Map(samples, func(s loop.Request) makeEntry { return makeEntry{space.Names(s.Slice), s.Count} })
 	if o.TiltBy != "" {
-		d.TiltBy, d.Hold, d.Samples, d.Make = o.TiltBy, d.Make[0].Where, d.Make[0].Count, nil
+		d.TiltBy = o.TiltBy
+		d.Hold = d.Make[0].Where
+		d.Samples = d.Make[0].Count
+		d.Make = nil
 		d.FirstSamples = max(minFirstSamples, d.Samples/20)
 		d.Rounds = int(min(tiltedRounds, d.Samples/d.FirstSamples))
 	}
+
 	if o.Search > 0 {
 		d.Search.Samples = o.Search
 		d.FirstSamples = 0
 		d.Rounds = max(1, min(d.Rounds, roundsAfterSearch))
 	}
+
 	if o.Encoder != "" {
 		if err := d.learnFromEncoder(o.Encoder, space); err != nil {
 			return nil, err
 		}
 	}
+
 	var err error
 	if d.Name == "" {
-		if d.Name, err = deriveName(&d, space); err != nil {
+		d.Name, err = deriveName(&d, space)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	// This follows the name, which must stay the same for a request that an earlier release began.
 	if d.FirstSamples == minFirstSamples && d.TiltBy == loop.LikenessGate {
 		d.FirstSamples = min(minFirstSamples, max(minComparedSamples, d.Samples/10))
 		d.Rounds = int(min(tiltedRounds, d.Samples/d.FirstSamples))
 	}
-	d.Priority, d.Deadline = o.Priority, o.Deadline
+
+	d.Priority = o.Priority
+	d.Deadline = o.Deadline
 	r := &Request{Space: space}
-	if r.Document, err = json.Marshal(&d); err != nil {
+	r.Document, err = json.Marshal(&d)
+	if err != nil {
 		return nil, err
 	}
+
 	r.Campaign, err = spec.ParseCampaign(r.Document, func(string) (*loop.Space, error) { return space, nil })
+
 	// The document is generated, so omit its line and column from the error.
 	if fieldErr, ok := invalid.As(err); ok {
 		return nil, fieldErr
@@ -202,11 +226,13 @@ func (r *Request) Describe() string {
 	default:
 		subject = humanize.Thousands(len(c.Make)) + " scenarios"
 	}
+
 	generator := r.Campaign.PinnedGenerator()
 	if len(r.Campaign.Settings) > 0 {
 		generator += " with " + r.Campaign.Settings.String()
 	}
 	samples := r.Campaign.Samples - r.Campaign.SearchSamples
-	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s", humanize.Thousands(samples), subject,
+	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s",
+		humanize.Thousands(samples), subject,
 		r.Space.Name, generator, cmp.Or(humanize.List(r.Campaign.Gates), "none"))
 }

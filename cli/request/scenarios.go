@@ -28,14 +28,17 @@ func IsList(path string, head []byte) bool {
 	case ".csv", ".tsv", ".tab":
 		return false
 	}
+
 	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\xEF\xBB\xBF")))
 	if len(text) == 0 {
 		return true // the list parser reports that it is empty
 	}
+
 	// An object whose first value is a list or an object is a table, unless it is an NDJSON entry with "where" first.
 	if match := columnar.FindSubmatch(text); match != nil && string(match[1]) != "where" {
 		return false
 	}
+
 	// These characters start a YAML list, JSON, a comment or a YAML directive.
 	return strings.ContainsRune("-[{#%", rune(text[0]))
 }
@@ -62,8 +65,10 @@ func (t *ScenarioTable) Scenarios(space *loop.Space) (samples []loop.Request, no
 		return nil, "", invalid.Errorf(t.Name, "no samples are requested: all rows are empty")
 	}
 	if t.Columns[countField] != "" && len(uncounted) > 0 {
-		note = fmt.Sprintf("%s has no count in %s, which asks for 1 sample (rows without a count: %d).", humanize.Printable(t.Name), t.Position(int64(uncounted[0])), len(uncounted))
+		note = fmt.Sprintf("%s has no count in %s, which asks for 1 sample (rows without a count: %d).",
+			humanize.Printable(t.Name), t.Position(int64(uncounted[0])), len(uncounted))
 	}
+
 	samples, err = spec.ParseScenarios(list, space)
 	if problems, ok := errors.AsType[spec.Errors](err); ok {
 		err = t.locate(problems, rows)
@@ -86,6 +91,7 @@ func nonEmptyRows(text []byte) (list []byte, rows, uncounted []int, err error) {
 		if err := decoder.Decode(&r); err != nil {
 			return nil, nil, nil, fmt.Errorf("row %d: %w", row, err)
 		}
+
 		maps.DeleteFunc(r, func(_ string, value any) bool { return value == nil })
 		if len(r) == 0 {
 			continue
@@ -94,11 +100,14 @@ func nonEmptyRows(text []byte) (list []byte, rows, uncounted []int, err error) {
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		list, rows = append(append(list, encoded...), '\n'), append(rows, row)
+
+		list = append(append(list, encoded...), '\n')
+		rows = append(rows, row)
 		if r[countField] == nil {
 			uncounted = append(uncounted, row)
 		}
 	}
+
 	return list, rows, uncounted, nil
 }
 
@@ -120,5 +129,6 @@ func (t *ScenarioTable) locate(problems spec.Errors, rows []int) error {
 		}
 		located = append(located, &invalid)
 	}
+
 	return errors.Join(located...)
 }

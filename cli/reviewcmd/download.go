@@ -23,7 +23,8 @@ import (
 const thumbnailSize = 384
 
 func checkSheet(path string) error {
-	if ext := filepath.Ext(path); path != "" && ext != ".html" && ext != ".png" {
+	ext := filepath.Ext(path)
+	if path != "" && ext != ".html" && ext != ".png" {
 		return usage.Errorf("--sheet must end in .html or .png, not %q", path)
 	}
 	return nil
@@ -31,10 +32,12 @@ func checkSheet(path string) error {
 
 // download writes the items' files and their contact sheet, if the flags ask for them. It skips withdrawn samples.
 func download(c *cli.Context, client *api.Client, campaign string, items []api.ReviewItem) error {
-	dir, path := c.String("save"), c.String("sheet")
+	dir := c.String("save")
+	path := c.String("sheet")
 	if dir == "" && path == "" {
 		return nil
 	}
+
 	sheet := report.ContactSheet{Title: "Review of " + campaign}
 	saved := 0
 	for i := range items {
@@ -42,6 +45,7 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 		if item.Withdrawn {
 			continue
 		}
+
 		members, err := client.ReviewFiles(c.Context, campaign, item)
 		if err == nil && dir != "" {
 			err = saveMembers(dir, item.Sample, members)
@@ -49,17 +53,21 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 		if err != nil {
 			return err
 		}
-		if saved++; path != "" {
+
+		saved++
+		if path != "" {
 			sheet.Samples = append(sheet.Samples, contactOf(item, members))
 		}
 	}
+
 	sheet.Subtitle = cmdutil.CountNoun(saved, "sample")
 	if path != "" {
 		if err := writeSheet(path, &sheet); err != nil {
 			return err
 		}
 	}
-	cmdutil.Notef(c, "Wrote %s to %s", sheet.Subtitle, strings.Join(slices.DeleteFunc([]string{dir, path}, func(s string) bool { return s == "" }), " and "))
+	cmdutil.Notef(c, "Wrote %s to %s", sheet.Subtitle,
+		strings.Join(slices.DeleteFunc([]string{dir, path}, func(s string) bool { return s == "" }), " and "))
 	return nil
 }
 
@@ -67,6 +75,7 @@ func saveMembers(dir, sample string, members []loop.Member) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
+
 	for _, m := range members {
 		name := sample + "." + m.Ext
 		if name != filepath.Base(name) {
@@ -97,20 +106,33 @@ const maxShownLabel = 200
 // contactOf returns a sample's entry in a contact sheet. A rejected sample may have an image that cannot be decoded,
 // which is not an error.
 func contactOf(item *api.ReviewItem, members []loop.Member) report.Contact {
-	contact := report.Contact{Facts: append([]report.Fact{{Name: "sample", Value: item.Sample}, {Name: "queue", Value: strings.Join(item.Queues, ",")}}, factsOf(item)...)}
+	contact := report.Contact{
+		Facts: append([]report.Fact{
+			{Name: "sample", Value: item.Sample},
+			{Name: "queue", Value: strings.Join(item.Queues, ",")},
+		}, factsOf(item)...),
+	}
+
 	var err error
-	if contact.Picture, contact.Width, contact.Height, err = report.Thumbnail(members, thumbnailSize); err != nil {
+	contact.Picture, contact.Width, contact.Height, err = report.Thumbnail(members, thumbnailSize)
+	if err != nil {
 		contact.Problem = err.Error()
 	} else if item.RejectedBy != "" {
 		contact.Problem = strings.Join(item.Why, "; ")
 	}
+
 	if err == nil && contact.Picture == nil {
 		contact.Text = report.Excerpt(members, report.ShownText)
 	}
+
 	for _, m := range members {
 		contact.Files = append(contact.Files, m.Ext+" "+humanize.Size(int64(len(m.Bytes))))
-		if text := slices.Contains([]string{".json", ".txt", ".cls"}, filepath.Ext("."+m.Ext)); text && len(m.Bytes) <= maxShownLabel && contact.Text == nil {
-			contact.Facts = append(contact.Facts, report.Fact{Name: m.Ext, Value: humanize.Printable(strings.TrimSpace(string(m.Bytes)))})
+		text := slices.Contains([]string{".json", ".txt", ".cls"}, filepath.Ext("."+m.Ext))
+		if text && len(m.Bytes) <= maxShownLabel && contact.Text == nil {
+			contact.Facts = append(contact.Facts, report.Fact{
+				Name:  m.Ext,
+				Value: humanize.Printable(strings.TrimSpace(string(m.Bytes))),
+			})
 		}
 	}
 	return contact
@@ -127,6 +149,7 @@ func factsOf(item *api.ReviewItem) (facts []report.Fact) {
 		}
 		facts = append(facts, report.Fact{Name: name, Value: value})
 	}
+
 	for _, name := range lists.SortedKeys(item.Labels) {
 		facts = append(facts, report.Fact{Name: name, Value: item.Labels[name]})
 	}

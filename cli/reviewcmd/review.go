@@ -45,7 +45,8 @@ Examples:
    hone review loop r2-t1-i2-a0 --verdict wrong_label --reason "it is a 7, not a 1"`,
 		Flags: cmdutil.WithAuditFlags(
 			flags.String("queue", "list only the `QUEUE` slice, tilt, uncalibrated, suspected_label or rejected"),
-			flags.StringWithDefault("status", api.ReviewPending, "list the samples whose `STATUS` is pending or reviewed, or all"),
+			flags.StringWithDefault("status", api.ReviewPending,
+				"list the samples whose `STATUS` is pending or reviewed, or all"),
 			flags.Int("limit", 50, "list the first `N` samples"),
 			flags.String("sheet", "write a contact sheet of the listed samples to `FILE`, which ends in .html or .png"),
 			flags.String("save", "write the files of the listed samples to `DIR`, as SAMPLE.MEMBER"),
@@ -57,6 +58,7 @@ Examples:
 			if err != nil {
 				return err
 			}
+
 			for i := range samples {
 				samples[i] = strings.TrimPrefix(samples[i], campaign+"/") // as hone sample why prints it
 				if _, err := loop.ParseKey(samples[i]); err != nil {
@@ -76,15 +78,18 @@ Examples:
 // Scripts for released versions give no verb and always a campaign, which may be called list or show. So before a
 // sample or nothing, such a word is a verb only if no campaign has that name.
 func arguments(c *cli.Context) (campaign string, samples []string, err error) {
-	word, rest := c.Args().First(), c.Args().Tail()
+	word := c.Args().First()
+	rest := c.Args().Tail()
 	if c.NArg() > 0 && word != "list" && word != "show" {
 		return word, rest, nil
 	}
+
 	verdictErr := cmdutil.RejectFlags(c, " needs CAMPAIGN SAMPLE..., without list or show", "verdict")
 	_, keyErr := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), word+"/"))
 	if namesCampaign := len(rest) > 0 && keyErr != nil; namesCampaign {
 		return rest[0], rest[1:], verdictErr
 	}
+
 	if word != "" {
 		if _, err := cmdutil.NewClient(c).Campaign(c.Context, word); !errors.Is(err, loop.ErrNotFound) {
 			return word, rest, nil
@@ -96,18 +101,29 @@ func arguments(c *cli.Context) (campaign string, samples []string, err error) {
 
 func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 	audit := cmdutil.AuditInfo(c)
-	v := api.Verdicts{Samples: samples, Verdict: loop.ReviewVerdict(c.String("verdict")), Author: audit.Author, Reason: audit.Reason, Overrule: c.Bool("overrule")}
-	if err := cmdutil.RejectFlags(c, " is for listing; --verdict applies to the samples that you name", "queue", "status", "limit", "sheet", "save"); err != nil {
+	v := api.Verdicts{
+		Samples:  samples,
+		Verdict:  loop.ReviewVerdict(c.String("verdict")),
+		Author:   audit.Author,
+		Reason:   audit.Reason,
+		Overrule: c.Bool("overrule"),
+	}
+
+	if err := cmdutil.RejectFlags(c, " is for listing; --verdict applies to the samples that you name",
+		"queue", "status", "limit", "sheet", "save"); err != nil {
 		return err
 	}
+
 	switch err := v.Verdict.Validate(); {
 	case err != nil:
 		return usage.Errorf("%v", err)
 	case len(samples) == 0 || len(samples) > maxPage:
-		return usage.Errorf("--verdict needs 1 to %d samples after the campaign, named as hone review list prints them", maxPage)
+		return usage.Errorf(
+			"--verdict needs 1 to %d samples after the campaign, named as hone review list prints them", maxPage)
 	case v.Reason == "" && v.Verdict != loop.ReviewAccept:
 		return usage.Errorf("the verdict %s needs a --reason", v.Verdict)
 	}
+
 	out, err := cmdutil.NewClient(c).RecordVerdicts(c.Context, campaign, v)
 	return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.VerdictsRecorded) {
 		fmt.Fprintf(w, "Recorded %s for %s", v.Verdict, cmdutil.CountNoun(out.Recorded, "sample"))
@@ -123,9 +139,11 @@ func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 }
 
 func listSamples(c *cli.Context, campaign string, samples []string) error {
-	if err := cmp.Or(cmdutil.RejectFlags(c, " needs --verdict", "overrule", "reason"), checkSheet(c.String("sheet"))); err != nil {
+	err := cmp.Or(cmdutil.RejectFlags(c, " needs --verdict", "overrule", "reason"), checkSheet(c.String("sheet")))
+	if err != nil {
 		return err
 	}
+
 	client := cmdutil.NewClient(c)
 	if len(samples) == 0 {
 		q, err := readQueue(c, client, campaign)
@@ -134,13 +152,17 @@ func listSamples(c *cli.Context, campaign string, samples []string) error {
 		}
 		return cmdutil.ShowResult(c, q, err, writeQueue)
 	}
-	if err := cmdutil.RejectFlags(c, " filters the queue, and cannot be used with named samples", "queue", "status", "limit"); err != nil {
+
+	if err := cmdutil.RejectFlags(c,
+		" filters the queue, and cannot be used with named samples", "queue", "status", "limit"); err != nil {
 		return err
 	}
+
 	items := make([]api.ReviewItem, len(samples))
 	for i, sample := range samples {
 		var err error
-		if items[i], err = client.ReviewItem(c.Context, campaign, sample); err != nil {
+		items[i], err = client.ReviewItem(c.Context, campaign, sample)
+		if err != nil {
 			return err
 		}
 	}
@@ -149,7 +171,8 @@ func listSamples(c *cli.Context, campaign string, samples []string) error {
 
 // readQueue reads pages until it has --limit samples.
 func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.ReviewQueue, err error) {
-	filter, limit := api.ReviewFilter{Status: c.String("status"), Queue: c.String("queue")}, c.Int("limit")
+	filter := api.ReviewFilter{Status: c.String("status"), Queue: c.String("queue")}
+	limit := c.Int("limit")
 	switch {
 	case limit < 1:
 		return q, usage.Errorf("--limit must be at least 1")
@@ -158,12 +181,15 @@ func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.Revie
 	case !slices.Contains([]string{api.ReviewPending, api.ReviewReviewed, api.ReviewAll}, filter.Status):
 		return q, usage.Errorf("--status is pending, reviewed or all, not %q", filter.Status)
 	}
+
 	for items := []api.ReviewItem{}; ; filter.After = q.Next {
 		filter.Limit = min(maxPage, limit-len(items))
-		if q, err = client.ReviewQueue(c.Context, campaign, filter); err != nil {
+		q, err = client.ReviewQueue(c.Context, campaign, filter)
+		if err != nil {
 			return q, err
 		}
-		if items = append(items, q.Items...); q.Next == "" || len(items) >= limit {
+		items = append(items, q.Items...)
+		if q.Next == "" || len(items) >= limit {
 			q.Items = items
 			return q, nil
 		}
@@ -177,16 +203,22 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 			counts = append(counts, fmt.Sprintf("%s %d", name, n))
 		}
 	}
-	fmt.Fprintf(w, "%s to review%s, %d reviewed\n", cmdutil.CountNoun(q.Pending, "sample"), strings.TrimSuffix(" ("+humanize.List(counts)+")", " ()"), q.Reviewed)
+
+	fmt.Fprintf(w, "%s to review%s, %d reviewed\n",
+		cmdutil.CountNoun(q.Pending, "sample"), strings.TrimSuffix(" ("+humanize.List(counts)+")", " ()"), q.Reviewed)
 	if n := q.Queues[api.QueueTilt]; n > 0 {
 		fmt.Fprintf(w, "--queue tilt has %s of tilted rounds\n", cmdutil.CountNoun(n, "further sample"))
 	}
+
 	if len(q.Slices) > 0 {
 		fmt.Fprintln(w)
-		cmdutil.WriteList(w, []string{"SLICE", "ROUND", "QUEUED", "REVIEWED", "ACCEPTED", "SIGN-OFF"}, q.Slices, func(s api.SliceReview) []string {
-			return cmdutil.Row(s.Slice, s.Round, s.Queued, s.Reviewed, s.Accepted, strings.ReplaceAll(s.SignOff, "_", " "))
-		})
+		cmdutil.WriteList(w, []string{"SLICE", "ROUND", "QUEUED", "REVIEWED", "ACCEPTED", "SIGN-OFF"},
+			q.Slices, func(s api.SliceReview) []string {
+				return cmdutil.Row(s.Slice, s.Round, s.Queued, s.Reviewed,
+					s.Accepted, strings.ReplaceAll(s.SignOff, "_", " "))
+			})
 	}
+
 	var rows [][]string
 	for i := range q.Items {
 		item := &q.Items[i]
@@ -200,6 +232,7 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 		}
 		rows = append(rows, []string{item.Sample, cmp.Or(queue, "-"), note})
 	}
+
 	if len(rows) > 0 {
 		fmt.Fprintln(w)
 		cmdutil.WriteTable(w, []string{"SAMPLE", "QUEUE", "DETAILS"}, rows)
@@ -213,7 +246,9 @@ func writeItems(w io.Writer, items []api.ReviewItem) {
 	for i := range items {
 		item := &items[i]
 		scenario := lists.Map(factsOf(item), func(fact report.Fact) string { return fact.Name + "=" + fact.Value })
-		scores := lists.Map(lists.SortedKeys(item.Scores), func(name string) string { return fmt.Sprintf("%s=%.4g", name, item.Scores[name]) })
+		scores := lists.Map(lists.SortedKeys(item.Scores), func(name string) string {
+			return fmt.Sprintf("%s=%.4g", name, item.Scores[name])
+		})
 		files := lists.Map(item.Files, func(f api.ReviewFile) string { return f.Member })
 		if item.Withdrawn {
 			files = []string{"none: the sample is withdrawn"}
@@ -221,7 +256,9 @@ func writeItems(w io.Writer, items []api.ReviewItem) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		cmdutil.WriteFields(w, "sample", item.Sample, "digest", item.Digest.String(), "scenario", strings.Join(scenario, " "), "queued", strings.Join(item.Why, "; "),
+
+		cmdutil.WriteFields(w, "sample", item.Sample, "digest", item.Digest.String(),
+			"scenario", strings.Join(scenario, " "), "queued", strings.Join(item.Why, "; "),
 			"scores", strings.Join(scores, " "), "files", humanize.List(files), "review", item.Review.String())
 	}
 }

@@ -39,27 +39,37 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 	if r.generator != "" {
 		keys = append(keys, yaml.MapItem{Key: "generator", Value: r.generator})
 	}
+
 	text, err := withKeys(r.campaign.text, true, keys...)
 	if err != nil || r.Train == "" {
 		return [][]byte{text}, err
 	}
+
 	base.LearnFrom = make([]loop.LearnFrom, max(1, len(r.base.LearnFrom)))
 	copy(base.LearnFrom, r.base.LearnFrom)
 	for i := range base.LearnFrom {
 		from := &base.LearnFrom[i]
-		from.ModelLine, from.EvalSet = name, cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
+		from.ModelLine = name
+		from.EvalSet = cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
 	}
-	control, err := spec.Arm{Experiment: name, Name: comparison.ArmControl, Policy: r.controlPolicy()}.Document(text, &base)
+
+	control, err := spec.Arm{
+		Experiment: name,
+		Name:       comparison.ArmControl,
+		Policy:     r.controlPolicy(),
+	}.Document(text, &base)
 	if err != nil {
 		return nil, err
 	}
+
 	treatment, err := spec.Arm{Experiment: name, Name: comparison.ArmHone, Policy: r.honePolicy()}.Document(text, &base)
 	return [][]byte{control, treatment}, err
 }
 
 // findCampaign returns a campaign, if it exists.
 func (r *run) findCampaign(ctx context.Context, name string) (c api.Campaign, found bool, err error) {
-	if c, err = r.client.Campaign(ctx, name); errors.Is(err, loop.ErrNotFound) && !cmdutil.IsGone(err) {
+	c, err = r.client.Campaign(ctx, name)
+	if errors.Is(err, loop.ErrNotFound) && !cmdutil.IsGone(err) {
 		return c, false, nil
 	}
 	return c, err == nil, err
@@ -70,6 +80,7 @@ func (r *run) setUp(ctx context.Context) error {
 	if r.setupDone {
 		return nil
 	}
+
 	r.setupDone = true
 	if r.Setup != "" {
 		err := runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr)
@@ -78,13 +89,17 @@ func (r *run) setUp(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if _, err := r.client.PutSpace(ctx, r.space.text); err != nil {
 		err = cmdutil.InFile(r.path(r.space.name), err)
 		if _, showErr := r.client.ShowSpace(ctx, r.base.Space, 0); showErr == nil {
-			return fmt.Errorf("%w\nThe server has an earlier version of this space. For a change that it refuses, give the space a new name in %s and %s", err, r.space.name, r.campaign.name)
+			return fmt.Errorf(
+				"%w\nThe server has an earlier version of this space. For a change that it refuses, give the space a new name in %s and %s",
+				err, r.space.name, r.campaign.name)
 		}
 		return err
 	}
+
 	if r.policy.text != nil {
 		if _, err := r.client.PutPolicy(ctx, r.policy.text, api.Because{Author: author}); err != nil {
 			return cmdutil.InFile(r.path(r.policy.name), err)
@@ -102,15 +117,18 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 	if err != nil {
 		return err
 	}
+
 	for i, campaign := range slices.Backward(r.campaignsOf(name)) { // the control last, so that it never runs alone
 		c, found, err := r.findCampaign(ctx, campaign)
 		switch {
 		case err != nil:
 			return err
-		// On the embedded server only the project's generator runs, so an unfinished campaign that needs another version
-		// of it could never finish. The needed version is the campaign's or, failing that, the document's.
-		case r.remote == "" && r.version != "" && !c.Ended() && cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version) != r.version:
-			return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s", campaign, cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion), r.version)
+		// On the embedded server only the project's generator runs, so an unfinished campaign that needs another
+		// version of it could never finish. The needed version is the campaign's or, failing that, the document's.
+		case r.remote == "" && r.version != "" && !c.Ended() &&
+			cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version) != r.version:
+			return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s",
+				campaign, cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion), r.version)
 		case !found:
 			if err := r.setUp(ctx); err != nil {
 				return err
@@ -125,6 +143,7 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -132,7 +151,9 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 func (r *run) explainCreateError(err error) error {
 	err = fmt.Errorf("the server refused %s: %w", r.path(r.campaign.name), err)
 	if flags := r.gateFlags(); r.remote != "" && len(flags) > 0 {
-		return fmt.Errorf("%w\nWith --server, the server or a gate machine must run the project's gates, as with --gate-cmd %s", err, humanize.ShellQuote(flags[0]))
+		return fmt.Errorf(
+			"%w\nWith --server, the server or a gate machine must run the project's gates, as with --gate-cmd %s",
+			err, humanize.ShellQuote(flags[0]))
 	}
 	return err
 }

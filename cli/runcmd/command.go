@@ -52,13 +52,24 @@ Examples:
    hone run --keep
    hone run --seeds 5 --output json`,
 		Flags: []cli.Flag{
-			&cli.IntFlag{Name: "seeds", Value: 1, Usage: "compare `N` seeds, and reuse those that are finished", DefaultText: "as many as are finished, or 1"},
+			&cli.IntFlag{
+				Name:        "seeds",
+				Value:       1,
+				Usage:       "compare `N` seeds, and reuse those that are finished",
+				DefaultText: "as many as are finished, or 1",
+			},
 			flags.Bool("fresh", "run again with the same seeds, although the project is unchanged"),
 			flags.Bool("keep", "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"),
 			flags.Bool("resume", "continue the last campaigns although the project was edited"),
-			flags.Bool("external-training", "print how to run each training job and wait for it, instead of running it"),
+			flags.Bool("external-training",
+				"print how to run each training job and wait for it, instead of running it"),
 			flags.OptionalString("listen", "serve HTTP on `HOST:PORT`", defaultAddress+", or a free port"),
-			&cli.StringFlag{Name: "server", Usage: "use the server at `URL`", DefaultText: "start one", EnvVars: []string{"HONE_SERVER"}},
+			&cli.StringFlag{
+				Name:        "server",
+				Usage:       "use the server at `URL`",
+				DefaultText: "start one",
+				EnvVars:     []string{"HONE_SERVER"},
+			},
 			worker.PassEnvFlag(),
 		},
 		Action: action,
@@ -112,8 +123,15 @@ func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"
 
 // action validates the flags, opens the project, and runs it.
 func action(c *cli.Context) (err error) {
-	r := &run{remote: c.String("server"), address: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"),
-		passEnv: c.StringSlice("pass-env"), stderr: &syncWriter{out: c.App.ErrWriter}}
+	r := &run{
+		remote:  c.String("server"),
+		address: c.String("server"),
+		listen:  c.String("listen"),
+		seeds:   c.Int("seeds"),
+		resume:  c.Bool("resume"),
+		passEnv: c.StringSlice("pass-env"),
+		stderr:  &syncWriter{out: c.App.ErrWriter},
+	}
 	r.fresh = c.Bool("fresh")
 	r.external = c.Bool("external-training")
 	r.allSeeds = !c.IsSet("seeds")
@@ -127,7 +145,8 @@ func action(c *cli.Context) (err error) {
 	case r.seeds < 1 || r.seeds > comparison.MaxSeeds:
 		return usage.Errorf("--seeds %d: 1 to %d", r.seeds, comparison.MaxSeeds)
 	case r.remote != "" && r.listen != "":
-		return usage.Errorf("--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
+		return usage.Errorf(
+			"--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
 	}
 	binary := binaryPath() // before the working directory changes
 	if r.remote != "" {
@@ -135,9 +154,12 @@ func action(c *cli.Context) (err error) {
 		if _, err := r.client.Status(c.Context); err != nil {
 			return err
 		}
-		r.client.Patience, r.remote = time.Minute, r.client.Servers.String() // this form of the address has no password
+		// This form of the address has no password.
+		r.client.Patience = time.Minute
+		r.remote = r.client.Servers.String()
 	}
-	if r.project, err = openProject(c, cmp.Or(c.Args().First(), ".")); err != nil {
+	r.project, err = openProject(c, cmp.Or(c.Args().First(), "."))
+	if err != nil {
 		return err
 	}
 	if r.external {
@@ -170,7 +192,8 @@ func binaryPath() string {
 // an error.
 func (r *run) execute(parent context.Context, binary string, body func(context.Context) error) error {
 	if r.Generator == "" && r.remote == "" && r.base.Generator != shapes.GeneratorName {
-		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml", r.path("generator.py"))
+		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
+			r.path("generator.py"))
 	}
 	lock, err := r.lock()
 	if err != nil {
@@ -217,6 +240,7 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (fai
 		if err != nil {
 			return err
 		}
+
 		defer func() {
 			discard := isFirstRun && failure != nil && r.serverHasNoSamples(context.WithoutCancel(ctx))
 			stop()

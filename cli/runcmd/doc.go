@@ -13,8 +13,8 @@
 //
 // The server holds all progress, so resuming repeats the same idempotent steps. The folder .hone in the project has the
 // data of the server and the worker, and a history that maps each version of the project's files to its campaigns. An
-// edit starts new campaigns, and stops a run before its next training job: otherwise a verdict could compare models that
-// different programs have trained. The type sources tells edits from the files that the job writes.
+// edit starts new campaigns, and stops a run before its next training job: otherwise a verdict could compare models
+// that different programs have trained. The type sources tells edits from the files that the job writes.
 //
 // # Failures
 //

@@ -19,11 +19,13 @@ const (
 )
 
 var (
-	codeExtensions = strings.Fields(`.py .pyx .sh .bash .r .jl .lua .js .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
+	codeExtensions = strings.Fields(
+		`.py .pyx .sh .bash .r .jl .lua .js .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
 	// Programs often find files of these kinds without naming them.
 	configExtensions = strings.Fields(`.yaml .yml .toml .ini .cfg .conf .env .gin`)
 	// Images, sound, arrays, checkpoints, archives, logs and editors' files are neither code nor configuration.
-	otherExtensions = strings.Fields(`.png .jpg .jpeg .jfif .gif .bmp .tif .tiff .webp .exr .hdr .dcm .wav .flac .mp3 .mp4 .pdf
+	otherExtensions = strings.Fields(
+		`.png .jpg .jpeg .jfif .gif .bmp .tif .tiff .webp .exr .hdr .dcm .wav .flac .mp3 .mp4 .pdf
 		.npy .npz .h5 .parquet .arrow .tfrecord .pt .pth .ckpt .safetensors .onnx .zip .tar .gz .zst
 		.log .out .err .pyc .swp .swo .tmp .bak .orig`)
 	// otherNames are patterns for the same purpose.
@@ -54,7 +56,8 @@ func stampOf(info fs.FileInfo) stamp {
 	return stamp{Size: info.Size(), Modified: info.ModTime().UnixNano()}
 }
 
-// digestOf identifies a file's content. It is "" if the file cannot be read, which the project's programs cannot either.
+// digestOf identifies a file's content. It is "" if the file cannot be read, which the project's programs cannot
+// either.
 func digestOf(name string) string {
 	info, err := os.Stat(name)
 	if err == nil && info.Size() > maxRead {
@@ -103,6 +106,7 @@ func (p *project) addFiles(files map[string]fs.FileInfo, dir string, visited map
 		if p.ignores(name) {
 			continue
 		}
+
 		info, err := os.Stat(name)
 		switch {
 		case err != nil: // a broken link

@@ -30,6 +30,7 @@ const (
 func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
+
 	// round and reported belong to the last progress line, and state to the last poll.
 	var round int
 	var state string
@@ -43,12 +44,15 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 		if untilEnd && c.Ended() {
 			return nil
 		}
+
 		// Print a line for each new round, and a detailed one within a round if it takes long or has just been paused.
-		reportDue := c.State == api.CampaignPaused && state != c.State || time.Since(reported) > reportEvery
+		reportDue := (c.State == api.CampaignPaused && state != c.State) || time.Since(reported) > reportEvery
 		if c.Round > 0 && !c.Ended() && (c.Round != round || reportDue) {
 			r.notef("%s", r.progress(ctx, &c, c.Round == round))
-			round, reported = c.Round, time.Now()
+			round = c.Round
+			reported = time.Now()
 		}
+
 		state = c.State
 		r.announceLabels(ctx, &c, announced)
 		if !wait.For(ctx, tick.C) {
@@ -63,21 +67,26 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 	if c.Round > 0 && c.Round <= c.SearchRounds {
 		text += " (search)"
 	}
+
 	switch {
 	case c.State == api.CampaignPaused:
 		return text + " is paused; to continue: hone campaign resume " + c.Name
 	case !detailed:
 		return text
 	}
+
 	if requests := r.openRequests(ctx, c); len(requests) > 0 {
 		return text + " waits for " + cmdutil.CountNoun(requests[0].Open, "label")
 	}
+
 	if round, err := r.client.Round(ctx, c.Name, c.Round, 0); err == nil && round.State == api.RoundPublished {
-		if missing, err := r.missingRound(ctx, c.Name); err == nil && r.Train != "" && missing > 0 && missing <= c.Round {
+		if missing, err := r.missingRound(ctx, c.Name); err == nil &&
+			r.Train != "" && missing > 0 && missing <= c.Round {
 			return text + " is generated; waiting for the training job"
 		}
 	}
-	return text + fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested)) + humanize.Optional("; waiting for %s", c.Waiting)
+	return text + fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested)) +
+		humanize.Optional("; waiting for %s", c.Waiting)
 }
 
 // liveCampaign returns a campaign, or an error if it has halted or was closed.
@@ -150,7 +159,8 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 	if err != nil || missing == 0 {
 		return err
 	}
-	return fmt.Errorf(`the training job (%s) exited without posting a model for round %d of %s. It must take the placeholders {data} and {results}, or follow every round:
+	return fmt.Errorf(
+		`the training job (%s) exited without posting a model for round %d of %s. It must take the placeholders {data} and {results}, or follow every round:
    for round in hone.Client().rounds():
        with round.run() as run:
            run.log(outcomes, eval_set="held-out")`, r.Train, missing, campaign)
@@ -159,7 +169,8 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 // requireOutcomes fails as soon as an arm has ended without outcomes, and not only after the other has trained too.
 func (r *run) requireOutcomes(ctx context.Context, campaign string) error {
 	models, err := r.client.Models(ctx)
-	if err != nil || slices.ContainsFunc(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Rows > 0 }) {
+	if err != nil ||
+		slices.ContainsFunc(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Rows > 0 }) {
 		return err
 	}
 	return noVerdictError(invalid.Errorf("", "the training job of %s posted no outcomes", campaign))
@@ -172,8 +183,10 @@ func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	models, err := r.client.Models(ctx)
 	sealed := lists.Count(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Sealed })
+
 	// Each round yields one sealed version, so the versions can be counted instead of matched to rounds.
 	if sealed >= c.Round && (c.Ended() || sealed >= c.Rounds) {
 		return 0, err

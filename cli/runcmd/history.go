@@ -40,7 +40,8 @@ type historyEntry struct {
 	Files       map[string]string `json:"files,omitempty"`
 	Fingerprint string            `json:"fingerprint,omitempty"`
 	Server      string            `json:"server,omitempty"` // empty for the embedded server
-	// Suffix makes the generator's name unique on a shared server, where other projects' workers may have the same name.
+	// Suffix makes the generator's name unique on a shared server, where other projects' workers may have the same
+	// name.
 	Suffix string `json:"suffix"`
 	// Mixed is set once other sources have continued the campaigns.
 	Mixed bool `json:"mixed,omitempty"`
@@ -99,7 +100,8 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 		r.entry = previous
 		r.entry.Mixed = true
 	case r.entry.Name == "":
-		if r.entry.Name, err = r.unusedName(ctx); err != nil {
+		r.entry.Name, err = r.unusedName(ctx)
+		if err != nil {
 			return err
 		}
 	}
@@ -167,7 +169,8 @@ func (r *run) settleName(ctx context.Context) error {
 	return nil
 }
 
-// canReuse reports whether each campaign of an experiment is missing, or has no samples and is what this run would create.
+// canReuse reports whether each campaign of an experiment is missing, or has no samples and is what this run would
+// create.
 func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
 	documents, err := r.documents(name, 0)
 	if err != nil {
@@ -183,6 +186,7 @@ func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
 		if err != nil {
 			return false, err
 		}
+
 		isSame := c.Document == string(documents[i]) && isUnchanged(r.space) && isUnchanged(r.policy)
 		isEmpty := c.Committed+c.Abandoned == 0 && !c.Ended()
 		if found && (!isSame || !isEmpty) {
@@ -225,7 +229,9 @@ func (e *historyEntry) trainedTogether(pair comparison.Pair) bool {
 
 // saveEntry stores the run's entry as the most recent one.
 func (r *run) saveEntry() error {
-	r.history = append(slices.DeleteFunc(r.history, func(e historyEntry) bool { return e.Server == r.remote && e.Name == r.entry.Name }), r.entry)
+	r.history = append(slices.DeleteFunc(r.history, func(e historyEntry) bool {
+		return e.Server == r.remote && e.Name == r.entry.Name
+	}), r.entry)
 	return writeState(historyFile, r.history)
 }
 
@@ -238,15 +244,18 @@ func (r *run) checkSources() error {
 		r.entry.Mixed = true
 		return r.saveEntry()
 	default:
-		return loop.Conflict("", "%s was edited during the run, so the arms would not be comparable. Undo the edit and repeat the command to continue, "+
-			"or only repeat it to start new campaigns; --resume continues despite the edit", r.path(name))
+		return loop.Conflict("",
+			"%s was edited during the run, so the arms would not be comparable. Undo the edit and repeat the command to continue, "+
+				"or only repeat it to start new campaigns; --resume continues despite the edit", r.path(name))
 	}
 }
 
 // unusedName returns the campaign's name, with a number if this project or anyone else has used it on the server.
 func (r *run) unusedName(ctx context.Context) (string, error) {
 	for n, name := 1, r.base.Name; ; n, name = n+1, fmt.Sprintf("%s-%d", r.base.Name, n+1) {
-		used := slices.ContainsFunc(r.history, func(e historyEntry) bool { return e.Server == r.remote && e.Name == name })
+		used := slices.ContainsFunc(r.history, func(e historyEntry) bool {
+			return e.Server == r.remote && e.Name == name
+		})
 		for _, campaign := range r.campaignsOf(name) {
 			_, found, err := r.findCampaign(ctx, campaign)
 			if err != nil && !cmdutil.IsGone(err) {
@@ -255,6 +264,7 @@ func (r *run) unusedName(ctx context.Context) (string, error) {
 			// An error at this point means that the campaign was deleted, and its name cannot be used again.
 			used = used || found || err != nil
 		}
+
 		if !used {
 			return name, nil
 		}
@@ -268,13 +278,19 @@ func (r *run) pause(ctx context.Context, name string) error {
 		found = false
 		for _, campaign := range r.campaignsOf(comparison.SeedName(name, seed)) {
 			c, exists, err := r.findCampaign(ctx, campaign)
-			if found = found || exists; exists && c.State == api.CampaignRunning {
-				_, err = r.client.PauseCampaign(ctx, campaign, api.Steer{Author: author, Reason: "the project was edited"})
+			found = found || exists
+			if exists && c.State == api.CampaignRunning {
+				_, err = r.client.PauseCampaign(ctx, campaign, api.Steer{
+					Author: author,
+					Reason: "the project was edited",
+				})
 			}
+
 			if err != nil && !cmdutil.IsGone(err) && !errors.Is(err, loop.ErrConflict) { // it may just have ended
 				return err
 			}
 		}
 	}
+
 	return nil
 }

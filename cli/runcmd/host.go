@@ -66,7 +66,8 @@ func Host(c *cli.Context, action func(project *loop.Campaign, generator string) 
 		}
 		defer stopWorker()
 
-		if pinned := r.base.GeneratorVersion; pinned != "" && r.version != "" && pinned != r.version {
+		pinned := r.base.GeneratorVersion
+		if pinned != "" && r.version != "" && pinned != r.version {
 			return loop.Conflict("", "%s pins version %s of the generator, but the project's has version %s: "+
 				"change one of them", r.campaign.name, pinned, r.version)
 		}

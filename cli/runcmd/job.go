@@ -66,11 +66,15 @@ func (r *run) awaitScript(ctx context.Context, j job, command, results string) e
 		return err
 	}
 
-	lines := []string{"#!/bin/sh", "set -e", "cd " + placeholder.Quote(project), j.exports(), "(", command, ")", "touch " + placeholder.Quote(marker), ""}
+	lines := []string{
+		"#!/bin/sh", "set -e", "cd " + placeholder.Quote(project), j.exports(),
+		"(", command, ")", "touch " + placeholder.Quote(marker), "",
+	}
 	if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o755); err != nil {
 		return err
 	}
-	r.notef("Waiting for the training of %s. Run this script on a machine that shares the folder:\n   %s", j.Campaign, placeholder.Quote(path))
+	r.notef("Waiting for the training of %s. Run this script on a machine that shares the folder:\n   %s",
+		j.Campaign, placeholder.Quote(path))
 
 	for !exists(marker) {
 		if !wait.Sleep(ctx, pollEvery) {

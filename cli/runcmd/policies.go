@@ -46,6 +46,7 @@ func (r *run) putPolicies(ctx context.Context) error {
 		if r.base.Owner != "" {
 			keys = append(keys, yaml.MapItem{Key: "owner", Value: r.base.Owner})
 		}
+
 		text, err := withKeys([]byte(document), true, keys...)
 		if err != nil {
 			return err

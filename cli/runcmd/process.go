@@ -26,8 +26,8 @@ exec /bin/sh -ec "$1"`
 // stopGrace is the time that an interrupted command has to save its state.
 const stopGrace = 5 * time.Second
 
-// jobEnvironment returns the variables of the project's setup and training job. They write to Hone for the user, so they
-// keep the user's token. On a secure server they get no credentials of the lake (C34).
+// jobEnvironment returns the variables of the project's setup and training job. They write to Hone for the user, so
+// they keep the user's token. On a secure server they get no credentials of the lake (C34).
 func (r *run) jobEnvironment() []string {
 	if child.ReadOnly(r.client, nil) == nil {
 		return os.Environ()
@@ -44,16 +44,23 @@ func runCommand(ctx context.Context, description, line string, environment []str
 	}
 	defer pipeReader.Close()
 	defer pipeWriter.Close()
+
 	output := &tailWriter{out: out}
 	cmd := child.Command(ctx, "/bin/sh", "-c", supervisor, "sh", line)
-	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = environment, output, output, []*os.File{pipeReader}
+	cmd.Env = environment
+	cmd.Stdout = output
+	cmd.Stderr = output
+	cmd.ExtraFiles = []*os.File{pipeReader}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = stopGrace
+
 	switch err := cmd.Run(); {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case err != nil && !errors.Is(err, exec.ErrWaitDelay): // ErrWaitDelay only means that a process left behind by the command has kept the output open
+	case err != nil &&
+		!errors.Is(err,
+			exec.ErrWaitDelay): // ErrWaitDelay only means that a process left behind by the command has kept the output open
 		return fmt.Errorf("%s failed with %w%s", description, err, output.lastLine())
 	}
 	return nil

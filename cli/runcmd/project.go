@@ -52,34 +52,50 @@ type project struct {
 // openProject makes dir the working directory, and reads and validates the project in it.
 func openProject(c *cli.Context, dir string) (*project, error) {
 	if err := os.Chdir(dir); err != nil {
-		return nil, loop.NotFound("", "%s is not a project folder: %v; hone init DIR creates one", dir, errors.Unwrap(err))
+		return nil, loop.NotFound("", "%s is not a project folder: %v; hone init DIR creates one",
+			dir, errors.Unwrap(err))
 	}
+
 	p := &project{dir: dir}
 	var settings document
-	for name, doc := range map[string]*document{"space": &p.space, "policy": &p.policy, "campaign": &p.campaign, "hone": &settings} {
+	for name, doc := range map[string]*document{
+		"space":    &p.space,
+		"policy":   &p.policy,
+		"campaign": &p.campaign,
+		"hone":     &settings,
+	} {
 		*doc = document{name: name + ".yaml"}
 		if !exists(doc.name) && exists(name+".yml") {
 			doc.name = name + ".yml"
 		}
 		var err error
-		if doc.text, err = cmdutil.ReadDocument(c, doc.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		doc.text, err = cmdutil.ReadDocument(c, doc.name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		doc.text = bytes.TrimPrefix(doc.text, []byte("\uFEFF"))
 	}
+
 	for _, required := range []document{p.campaign, p.space} {
 		if required.text == nil {
-			return nil, loop.NotFound("", "there is no %s: a project needs campaign.yaml and space.yaml; hone init DIR creates one", p.path(required.name))
+			return nil, loop.NotFound("",
+				"there is no %s: a project needs campaign.yaml and space.yaml; hone init DIR creates one",
+				p.path(required.name))
 		}
 	}
+
 	if err := yaml.UnmarshalWithOptions(settings.text, &p.commands, yaml.Strict()); err != nil {
-		return nil, fmt.Errorf("%s: %s; its keys are setup, generator, train, gates, ignore, format, validation, outcomes and rename", p.path(settings.name), yaml.FormatError(err, false, false))
+		return nil, fmt.Errorf(
+			"%s: %s; its keys are setup, generator, train, gates, ignore, format, validation, outcomes and rename",
+			p.path(settings.name), yaml.FormatError(err, false, false))
 	}
+
 	for script, command := range map[string]*string{"generator.py": &p.Generator, "train.py": &p.Train} {
 		if *command == "" && exists(script) {
 			*command = "python3 " + script
 		}
 	}
+
 	for _, pattern := range p.Ignore {
 		if _, err := filepath.Match(pattern, ""); err != nil {
 			return nil, fmt.Errorf("%s: ignore: %q: %w", p.path(settings.name), pattern, err)
@@ -115,7 +131,11 @@ func (p *project) parse() error {
 	p.base, err = spec.ParseCampaign(p.campaign.text, lookup)
 	if problem, ok := invalid.As(err); ok && slices.Contains([]string{"learn_from", "search"}, problem.Field) {
 		// Several rounds and a search need a model line, which the run names itself.
-		if text, editErr := withKeys(p.campaign.text, false, yaml.MapItem{Key: "learn_from", Value: []map[string]string{{"model_line": "model"}}}); editErr == nil {
+		text, editErr := withKeys(p.campaign.text, false, yaml.MapItem{
+			Key:   "learn_from",
+			Value: []map[string]string{{"model_line": "model"}},
+		})
+		if editErr == nil {
 			p.base, err = spec.ParseCampaign(text, lookup)
 		}
 	}
@@ -128,7 +148,8 @@ func (p *project) parse() error {
 			return cmdutil.InFile(p.path(p.policy.name), err)
 		}
 		if policy.Name != p.base.Policy {
-			return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file", campaign, p.policy.name, policy.Name)
+			return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file",
+				campaign, p.policy.name, policy.Name)
 		}
 	}
 	return nil
@@ -141,16 +162,22 @@ func (p *project) checkTraining() error {
 	for _, from := range p.base.LearnFrom {
 		modelLines[from.ModelLine] = true
 	}
+
 	switch {
 	case p.Train == "" && len(modelLines) > 0:
-		return fmt.Errorf("there is no training job: write %s, or give its command as train in hone.yaml", p.path("train.py"))
+		return fmt.Errorf("there is no training job: write %s, or give its command as train in hone.yaml",
+			p.path("train.py"))
 	case p.Train != "" && len(p.base.Make) > 0:
-		return fmt.Errorf("%s lists its samples under make, so there is nothing to compare: give samples and rounds instead, or remove the training job", campaign)
+		return fmt.Errorf(
+			"%s lists its samples under make, so there is nothing to compare: give samples and rounds instead, or remove the training job",
+			campaign)
 	case len(modelLines) > 1:
-		return fmt.Errorf("%s learns from %d model lines, but hone run trains one: keep one in learn_from", campaign, len(modelLines))
+		return fmt.Errorf("%s learns from %d model lines, but hone run trains one: keep one in learn_from",
+			campaign, len(modelLines))
 	case p.trainsByScript():
 		return p.checkScript()
 	}
+
 	return nil
 }
 
@@ -160,8 +187,10 @@ func withKeys(document []byte, replace bool, items ...yaml.MapItem) ([]byte, err
 	if err := yaml.UnmarshalWithOptions(document, &root, yaml.UseOrderedMap()); err != nil {
 		return nil, err
 	}
+
 	for _, item := range items {
-		if i := slices.IndexFunc(root, func(old yaml.MapItem) bool { return old.Key == item.Key }); i < 0 {
+		i := slices.IndexFunc(root, func(old yaml.MapItem) bool { return old.Key == item.Key })
+		if i < 0 {
 			root = append(root, item)
 		} else if replace {
 			root[i] = item
@@ -184,5 +213,7 @@ func (p *project) withRemedy(err error) error {
 	if exists("requirements.txt") {
 		packages = "-r " + humanize.ShellQuote(p.path("requirements.txt"))
 	}
-	return fmt.Errorf("%w\nA Python package is missing. Activate the environment that has it, or install it: %s -m pip install %s", err, python(), packages)
+	return fmt.Errorf(
+		"%w\nA Python package is missing. Activate the environment that has it, or install it: %s -m pip install %s",
+		err, python(), packages)
 }

@@ -119,6 +119,7 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 		if err := r.trainPair(ctx, pair, seed); err != nil {
 			return nil, err
 		}
+
 		pairs = append(pairs, pair)
 		if !r.entry.trainedTogether(pair) {
 			separate = append(separate, comparison.SeedName(name, seed))
@@ -138,7 +139,12 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 		r.warnf("The arms of %s were trained by different invocations of hone run. If data, packages or environment "+
 			"variables changed in between, run again with --fresh.", humanize.List(separate))
 	}
-	result := &Result{Result: &verdict, Reused: !r.trained, Campaign: pairs[0].Campaign, ControlCampaign: pairs[0].Control}
+	result := &Result{
+		Result:          &verdict,
+		Reused:          !r.trained,
+		Campaign:        pairs[0].Campaign,
+		ControlCampaign: pairs[0].Control,
+	}
 	return result, r.warnOfUnequalStarts(ctx, pairs[0])
 }
 

@@ -109,7 +109,8 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 	defer os.Remove(rowsFile)
 	fields, err := table.WriteOutcomes(ctx, rowsFile, names)
 	if err != nil {
-		return fmt.Errorf("%w\nIn place of a flag, use the key rename in hone.yaml, as in rename: {pred: prediction, file: sample}", err)
+		return fmt.Errorf(
+			"%w\nIn place of a flag, use the key rename in hone.yaml, as in rename: {pred: prediction, file: sample}", err)
 	}
 
 	posts := outcomes.OutcomeTable{Name: path, Rows: table.Rows, Position: table.Position}
@@ -134,7 +135,12 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 	}
 	defer posts.NDJSON.Close()
 
-	options := api.OutcomesOptions{Space: s.base.Space, Model: s.line + "@" + s.version, EvalSet: set, ContentType: api.NDJSON}
+	options := api.OutcomesOptions{
+		Space:       s.base.Space,
+		Model:       s.line + "@" + s.version,
+		EvalSet:     set,
+		ContentType: api.NDJSON,
+	}
 	posted, err := post(ctx, s.client, options, func(int64) {})
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
@@ -159,6 +165,7 @@ func (s *scriptResults) countExamples(rows *json.Decoder, table *tablefile.Table
 		}
 		seen[row] = true
 	}
+
 	s.examples += int64(len(seen))
 	return nil
 }
@@ -171,6 +178,7 @@ func (s *scriptResults) replaceFileNames(rows *json.Decoder, table *tablefile.Ta
 		if err := rows.Decode(&row); err != nil {
 			return err
 		}
+
 		name := fmt.Sprint(row["sample"])
 		digest, ok := s.folder.Digest(name)
 		if !ok {
@@ -179,6 +187,7 @@ func (s *scriptResults) replaceFileNames(rows *json.Decoder, table *tablefile.Ta
 		row["sample"] = digest
 		_ = json.NewEncoder(&rewritten).Encode(row) // the row was decoded from JSON
 	}
+
 	return os.WriteFile(rowsFile, rewritten.Bytes(), 0o600)
 }
 

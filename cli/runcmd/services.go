@@ -38,12 +38,14 @@ func (r *run) lock() (*os.File, error) {
 	if err := os.MkdirAll(stateDir, 0o755); err != nil {
 		return nil, fmt.Errorf("%s must be writable: %w", r.dir, err)
 	}
+
 	f, err := os.Open(stateDir)
 	if err != nil {
 		return nil, err
 	}
 	if errors.Is(filelock.TryLock(f), filelock.ErrLocked) {
-		return nil, errors.Join(loop.Conflict("", "another hone run is using %s: wait for it, or stop it with Ctrl-C", r.dir), f.Close())
+		return nil, errors.Join(loop.Conflict("", "another hone run is using %s: wait for it, or stop it with Ctrl-C",
+			r.dir), f.Close())
 	}
 	return f, os.WriteFile(filepath.Join(stateDir, ".gitignore"), []byte("*\n"), 0o644)
 }
@@ -52,10 +54,12 @@ func (r *run) lock() (*os.File, error) {
 // Python package. If the binary was started by its path, as .venv/bin/hone, they use that environment's Python.
 func prepareEnvironment(binary string) error {
 	var err error
-	if dir := filepath.Dir(binary); filepath.IsAbs(binary) && !slices.Contains(filepath.SplitList(os.Getenv("PATH")), dir) {
+	dir := filepath.Dir(binary)
+	if filepath.IsAbs(binary) && !slices.Contains(filepath.SplitList(os.Getenv("PATH")), dir) {
 		err = cmdutil.PrependPath("PATH", dir)
 	}
-	return errors.Join(err, cmdutil.ProvidePython(filepath.Join(stateDir, "python")), os.Setenv("PYTHONUNBUFFERED", "1"))
+	return errors.Join(err, cmdutil.ProvidePython(filepath.Join(stateDir, "python")),
+		os.Setenv("PYTHONUNBUFFERED", "1"))
 }
 
 // python returns the interpreter that the default commands use.
@@ -74,6 +78,7 @@ func (r *run) background(ctx context.Context, name string, f func(context.Contex
 			r.fail(cmp.Or(err, fmt.Errorf("the %s has stopped", name)))
 		}
 	}()
+
 	return func() {
 		cancel()
 		<-done
@@ -89,20 +94,33 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 			listen = defaultAddress
 		}
 	}
-	data, ready := serverDir, make(chan string, 1)
+
+	data := serverDir
+	ready := make(chan string, 1)
+
 	// The user's token is for another server.
 	if err := errors.Join(os.Unsetenv("HONE_TOKEN"), os.Unsetenv("HONE_TOKEN_FILE")); err != nil {
 		return nil, err
 	}
+
 	stop = r.background(ctx, "server", func(ctx context.Context) error {
-		o := server.Options{Dir: data, Listen: listen, Logger: r.logger, Gates: r.gateFlags(), PassEnv: r.passEnv, Ready: func(url string) { ready <- url }}
+		o := server.Options{
+			Dir:     data,
+			Listen:  listen,
+			Logger:  r.logger,
+			Gates:   r.gateFlags(),
+			PassEnv: r.passEnv,
+			Ready:   func(url string) { ready <- url },
+		}
 		err := server.Run(ctx, o)
-		if conflict, ok := invalid.As(err); ok && conflict.Field == "--listen" && r.listen == "" {
+		conflict, ok := invalid.As(err)
+		if ok && conflict.Field == "--listen" && r.listen == "" {
 			o.Listen = anyFreePort // another process took the port after the probe
 			err = server.Run(ctx, o)
 		}
 		return err
 	})
+
 	select {
 	case <-ctx.Done():
 		stop()
@@ -111,7 +129,8 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 		if token, _ := filepath.Abs(server.OperatorTokenPath(data)); exists(token) { // --listen is not on loopback
 			err = os.Setenv("HONE_TOKEN_FILE", token)
 		}
-		r.address, r.client = url, api.FromEnv(url)
+		r.address = url
+		r.client = api.FromEnv(url)
 		r.client.Patience = time.Minute
 		return stop, err
 	}

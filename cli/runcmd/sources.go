@@ -56,6 +56,7 @@ func (p *project) openSources() (*sources, error) {
 		now := stampOf(info)
 		recorded, wasOutput := last.Stamps[name]
 		_, wasSource := slices.BinarySearch(last.Running, name)
+
 		isOfKilledRun := last.Running != nil && !wasSource && !isCode(name)
 		switch {
 		case isOwnStream(info):
@@ -179,7 +180,8 @@ func (s *sources) afterJob() {
 		_, wasOutput := s.outputs.Stamps[name]
 		isConfig := hasExtension(name, configExtensions) || filepath.Ext(name) == ".json"
 		isNew := s.files[name] == nil && !wasOutput
-		if file := s.appeared[name]; isNew && isConfig && file.stamp != stampOf(info) && s.mentions(name) {
+		file := s.appeared[name]
+		if isNew && isConfig && file.stamp != stampOf(info) && s.mentions(name) {
 			s.appeared[name] = source{stamp: stampOf(info), writes: file.writes + 1}
 		}
 	}
@@ -219,7 +221,8 @@ func (s *sources) editedCode() string {
 // a table of labels that a person fills in.
 func (s *sources) forgetUnreadEdits(version map[string]string) {
 	for name, file := range s.files {
-		if _, existed := version[name]; !existed && filepath.Dir(name) == "." && !s.mayBeRead(name, nil) {
+		_, existed := version[name]
+		if !existed && filepath.Dir(name) == "." && !s.mayBeRead(name, nil) {
 			file.writes = 0
 		}
 	}

@@ -30,12 +30,15 @@ func (r *run) needsWorker(ctx context.Context) (bool, error) {
 	if r.remote == "" || r.Generator == "" {
 		return r.remote == "", nil
 	}
+
 	identity, err := r.client.Whoami(ctx)
 	if err != nil || identity.Role == api.RoleOperator {
 		return true, err
 	}
+
 	if r.base.GeneratorVersion == "" {
-		return false, fmt.Errorf("a token with the role %s cannot run a worker: have the fleet offer the generator, and pin its version in %s, as %s@VERSION",
+		return false, fmt.Errorf(
+			"a token with the role %s cannot run a worker: have the fleet offer the generator, and pin its version in %s, as %s@VERSION",
 			identity.Role, r.path(r.campaign.name), r.base.Generator)
 	}
 	return false, nil
@@ -46,19 +49,30 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	if needed, err := r.needsWorker(ctx); !needed || err != nil {
 		return func() {}, err
 	}
+
 	dir, err := filepath.Abs(workerDir)
 	if err != nil {
 		return nil, err
 	}
-	o := gpuworker.AgentOptions{Server: r.address, Token: r.client.Token, Name: "local", Type: "cpu", Slots: 1, Dir: dir, Logger: r.logger,
+
+	o := gpuworker.AgentOptions{
+		Server:      r.address,
+		Token:       r.client.Token,
+		Name:        "local",
+		Type:        "cpu",
+		Slots:       1,
+		Dir:         dir,
+		Logger:      r.logger,
 		Generators:  []gpuworker.Generator{shapes.Generator{}},
 		Grace:       3 * time.Second,  // unfinished units are generated again by the next run
 		UnitTimeout: 16 * time.Minute, // a program has its own, shorter limits for starting and for a unit
 	}
+
 	if host, _ := os.Hostname(); r.remote != "" { // the name must be unique on a shared server
 		digest := sha256.Sum256([]byte(host + dir))
 		o.Name = fmt.Sprintf("run-%x", digest[:4])
 	}
+
 	closeGenerator := func() {}
 	if r.Generator != "" {
 		name := r.base.Generator
@@ -68,22 +82,32 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		if err := os.WriteFile(generatorLog, nil, 0o644); err != nil {
 			return nil, err
 		}
-		g, err := program.OpenGenerator(ctx, program.Options{Name: name, Command: "exec 2>>" + generatorLog + "; " + r.Generator,
-			Dir: filepath.Join(dir, "programs"), Logger: r.logger, Credentials: worker.ProgramCredentials(r.client, r.passEnv), StopWithin: o.Grace})
+
+		g, err := program.OpenGenerator(ctx, program.Options{
+			Name:        name,
+			Command:     "exec 2>>" + generatorLog + "; " + r.Generator,
+			Dir:         filepath.Join(dir, "programs"),
+			Logger:      r.logger,
+			Credentials: worker.ProgramCredentials(r.client, r.passEnv),
+			StopWithin:  o.Grace,
+		})
 		if err != nil {
 			return nil, r.generatorFailed(err)
 		}
+
 		// Pin the version, so that a worker with an earlier one makes no samples.
 		r.version = g.Describe().Version
 		r.generator = strings.TrimSuffix(name+"@"+cmp.Or(r.base.GeneratorVersion, r.version), "@")
 		closeGenerator = func() { _ = g.Close() } // the run's result does not depend on how the generator exits
 		o.Generators = []gpuworker.Generator{strictGenerator{worker.Program{Generator: g}, r}}
 	}
+
 	agent, err := gpuworker.NewAgent(o)
 	if err != nil {
 		closeGenerator()
 		return nil, err
 	}
+
 	stopAgent := r.background(ctx, "worker", agent.Run)
 	return func() {
 		stopAgent()
@@ -113,12 +137,14 @@ func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit fun
 	case err != nil:
 		g.run.fail(g.run.generatorFailed(err))
 	case emitted.Load() < int64(len(work.Samples)) && work.Unit.Attempt+1 >= g.run.base.MaxAttempts:
-		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s", g.run.base.MaxAttempts, work.Unit.Campaign)))
+		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s",
+			g.run.base.MaxAttempts, work.Unit.Campaign)))
 	}
 	return err
 }
 
-// completeTraceback matches a Python traceback up to its exception. The generator may still be writing the log's last one.
+// completeTraceback matches a Python traceback up to its exception. The generator may still be writing the log's last
+// one.
 var completeTraceback = regexp.MustCompile(`Traceback \(most recent call last\):\r?\n([ \t].*\n)+\S.*\n`)
 
 // generatorFailed adds the end of the generator's output to an error: its last traceback, or its last lines.
@@ -129,12 +155,15 @@ func (r *run) generatorFailed(cause error) error {
 		return cause
 	}
 	defer f.Close()
+
 	_, _ = f.Seek(-maxTail, io.SeekEnd) // a shorter file is read from its start
 	tail, _ := io.ReadAll(io.LimitReader(f, maxTail))
 	if tracebacks := completeTraceback.FindAllIndex(tail, -1); len(tracebacks) > 0 {
 		tail = tail[tracebacks[len(tracebacks)-1][0]:]
 	}
-	if tail = bytes.TrimSpace(tail); len(tail) == 0 {
+
+	tail = bytes.TrimSpace(tail)
+	if len(tail) == 0 {
 		return cause
 	}
 	return fmt.Errorf("%w\nThe end of %s:\n%s", cause, r.path(generatorLog), tail)

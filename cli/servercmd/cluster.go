@@ -152,12 +152,14 @@ Examples:
 			if err := cmdutil.RequireFlags(c, "to"); err != nil {
 				return err
 			}
+
 			// The file appears atomically, and only after it has been validated.
 			file, err := renameio.NewPendingFile(c.String("to"), renameio.WithPermissions(0o600))
 			if err != nil {
 				return err
 			}
 			defer file.Cleanup()
+
 			message := "wrote " + c.String("to")
 			if dir := c.String("data"); dir != "" {
 				var term, index uint64
@@ -166,12 +168,14 @@ Examples:
 			} else {
 				err = downloadSnapshot(c, file)
 			}
+
 			if err != nil {
 				return fmt.Errorf("snapshot: %w", err)
 			}
 			if _, err := file.Seek(0, io.SeekStart); err != nil {
 				return err
 			}
+
 			info, err := replica.InspectSnapshot(file)
 			if err != nil {
 				return fmt.Errorf("snapshot: the data is incomplete: %w", err)
@@ -224,7 +228,8 @@ Examples:
    hone cluster restore monday.snapshot --data ./n1 --node n1 --lake ./lake
    hone serve --node n1 --data ./n1 --lake ./lake`,
 		Flags: []cli.Flag{
-			flags.Bool("latest", "instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"),
+			flags.Bool("latest",
+				"instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"),
 			flags.StringWithDefault("data", "./hone-data", "create the node in `DIR`, which must not contain one"),
 			flags.StringWithDefault("node", "n1", "the new node's `NAME`"),
 			flags.OptionalString("lake", "take over the lake in `DIR`, or at s3://BUCKET/PREFIX", "lake in --data"),
@@ -236,18 +241,21 @@ Examples:
 				if err != nil {
 					return err
 				}
-				if file, err = os.Open(args[0]); err != nil {
+				file, err = os.Open(args[0])
+				if err != nil {
 					return err
 				}
 				defer file.Close()
 			} else if c.NArg() > 0 {
 				return usage.Errorf("pass either a FILE or --latest, not both")
 			}
+
 			unlock, err := server.LockDir(c.String("data"))
 			if err != nil {
 				return err
 			}
 			defer unlock()
+
 			if err := server.RequireLake(c.String("lake")); err != nil {
 				return err
 			}
@@ -256,21 +264,26 @@ Examples:
 				return err
 			}
 			defer store.Close()
+
 			restore := func(snapshot io.Reader) (api.Snapshot, error) {
-				restored, err := replica.RestoreSnapshot(c.Context, server.RaftDir(c.String("data")), c.String("node"), snapshot, store)
+				restored, err := replica.RestoreSnapshot(c.Context,
+					server.RaftDir(c.String("data")), c.String("node"), snapshot, store)
 				warnOfTokens(c.App.ErrWriter, restored.Tokens)
 				return restored.Snapshot, err
 			}
+
 			var info api.Snapshot
 			if file != nil {
 				info, err = restore(file)
 			} else {
 				info, err = restoreLatest(c.Context, store, c.App.ErrWriter, restore)
 			}
+
 			if err != nil {
 				return err
 			}
-			cmdutil.Notef(c, "Changes after %s are lost. Repeat any later deletion or erasure.", info.At.Format(time.RFC3339))
+			cmdutil.Notef(c, "Changes after %s are lost. Repeat any later deletion or erasure.",
+				info.At.Format(time.RFC3339))
 			return showSnapshot(c, info, "created node "+c.String("node")+" in "+c.String("data"))
 		},
 	}
@@ -281,14 +294,17 @@ func warnOfTokens(w io.Writer, tokens []state.Token) {
 	if len(tokens) == 0 {
 		return
 	}
-	fmt.Fprintln(w, "Warning: these tokens are valid again, even if they were revoked after the snapshot. Revoke those again with hone token revoke:")
+	fmt.Fprintln(w,
+		"Warning: these tokens are valid again, even if they were revoked after the snapshot. Revoke those again with hone token revoke:")
 	accesscmd.WriteTokens(w, lists.Map(tokens, func(t state.Token) api.TokenInfo { return access.Describe(&t) }))
-	fmt.Fprintln(w, "Start the node with --ca and the old cluster's ca.key. With --secure alone, run hone token recover; with neither, it requires no tokens.")
+	fmt.Fprintln(w,
+		"Start the node with --ca and the old cluster's ca.key. With --secure alone, run hone token recover; with neither, it requires no tokens.")
 }
 
 func showSnapshot(c *cli.Context, info api.Snapshot, message string) error {
 	return cmdutil.Show(c, info, func(w io.Writer) {
-		fmt.Fprintf(w, "%s: cluster %s, %s, sequence %d\n", message, info.Cluster, info.At.Format(time.RFC3339), info.Sequence)
+		fmt.Fprintf(w, "%s: cluster %s, %s, sequence %d\n",
+			message, info.Cluster, info.At.Format(time.RFC3339), info.Sequence)
 	})
 }
 
@@ -300,17 +316,19 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 		"encoding", strconv.Itoa(c.Version),
 		"may fail now", strconv.Itoa(c.Tolerate),
 	)
+
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"NODE", "ROLE", "HEALTH", "LOG", "URL", "PEERS", "BUILD"}, c.Members, func(m api.Member) []string {
-		health := "healthy"
-		switch {
-		case !m.Healthy && m.SilentMillis > 2000:
-			health = "silent for " + (time.Duration(m.SilentMillis) * time.Millisecond).Round(time.Second).String()
-		case !m.Healthy:
-			health = "not healthy"
-		}
-		return cmdutil.Row(m.Name, m.Role, health, m.LastIndex, m.URL, m.Address, m.Build)
-	})
+	cmdutil.WriteList(w, []string{"NODE", "ROLE", "HEALTH", "LOG", "URL", "PEERS", "BUILD"},
+		c.Members, func(m api.Member) []string {
+			health := "healthy"
+			switch {
+			case !m.Healthy && m.SilentMillis > 2000:
+				health = "silent for " + (time.Duration(m.SilentMillis) * time.Millisecond).Round(time.Second).String()
+			case !m.Healthy:
+				health = "not healthy"
+			}
+			return cmdutil.Row(m.Name, m.Role, health, m.LastIndex, m.URL, m.Address, m.Build)
+		})
 }
 
 func writeVerification(w io.Writer, v *api.Verification) {

@@ -26,7 +26,8 @@ Examples:
    hone cluster ca > ca.pem
    hone cluster ca --create ca.key`,
 		Flags: []cli.Flag{
-			flags.String("create", "write a new CA, with its private key, to `FILE` and print its certificate; needs no server"),
+			flags.String("create",
+				"write a new CA, with its private key, to `FILE` and print its certificate; needs no server"),
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) (err error) {
 			var certificate []byte
@@ -46,8 +47,10 @@ Examples:
 // createCA writes a new CA to a file that must not exist, and returns its certificate.
 func createCA(path string) ([]byte, error) {
 	if _, err := os.Lstat(path); err == nil {
-		return nil, loop.Conflict("--create", "%s exists, and may be a cluster's only copy of its CA: choose another file", path)
+		return nil, loop.Conflict("--create",
+			"%s exists, and may be a cluster's only copy of its CA: choose another file", path)
 	}
+
 	authority, err := ca.New()
 	if err != nil {
 		return nil, err

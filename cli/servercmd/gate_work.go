@@ -35,40 +35,63 @@ Examples:
    hone gate work --server n1:7070,n2:7070,n3:7070 --lake s3://bucket/prefix
    hone gate work --lake /mnt/lake --slots 16 --gate-cmd sharp="python3 gate.py"`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "lake", Usage: "the cluster's lake: `DIR` or s3://BUCKET/PREFIX (required)", EnvVars: []string{"HONE_LAKE"}},
-			flags.OptionalString("name", "the machine's `NAME`: stable across restarts, unique among gate machines and workers", "HOSTNAME-gates"),
-			flags.OptionalInt("slots", "judge `N` samples at a time, with up to N processes of each gate program", "the number of CPUs"),
+			&cli.StringFlag{
+				Name:    "lake",
+				Usage:   "the cluster's lake: `DIR` or s3://BUCKET/PREFIX (required)",
+				EnvVars: []string{"HONE_LAKE"},
+			},
+			flags.OptionalString("name",
+				"the machine's `NAME`: stable across restarts, unique among gate machines and workers",
+				"HOSTNAME-gates"),
+			flags.OptionalInt("slots",
+				"judge `N` samples at a time, with up to N processes of each gate program", "the number of CPUs"),
 			flags.OptionalString("data", "keep temporary files in `DIR`", "./hone-gates-NAME"),
 			cmdutil.GateCommandFlag(),
-			flags.Duration("gate-timeout", time.Minute, "the `TIME` limit for a gate program to check one sample or batch, such as 90s"),
+			flags.Duration("gate-timeout", time.Minute,
+				"the `TIME` limit for a gate program to check one sample or batch, such as 90s"),
 			worker.PassEnvFlag(),
 			worker.StartTimeoutFlag(),
-			flags.Duration("grace", 25*time.Second, "the `TIME` allowed for finishing batches at shutdown; the rest go to another machine"),
+			flags.Duration("grace", 25*time.Second,
+				"the `TIME` allowed for finishing batches at shutdown; the rest go to another machine"),
 			flags.Bool("verbose", "log progress as well as problems"),
 			worker.LogFormatFlag(),
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if c.String("lake") == "" {
-				return usage.Errorf("--lake is required: pass the servers' --lake, by default the directory lake in their --data")
+				return usage.Errorf(
+					"--lake is required: pass the servers' --lake, by default the directory lake in their --data")
 			}
+
 			slots := runtime.GOMAXPROCS(0)
 			if c.IsSet("slots") {
 				slots = c.Int("slots")
 			}
-			if slots < 1 || c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Duration("grace") <= 0 {
+			if slots < 1 || c.Duration("start-timeout") <= 0 ||
+				c.Duration("gate-timeout") <= 0 || c.Duration("grace") <= 0 {
 				return usage.Errorf("--slots, --start-timeout, --gate-timeout and --grace must be more than 0")
 			}
+
 			client := worker.Client(c)
 			if err := client.Err(); err != nil {
 				return err
 			}
+
 			host, _ := os.Hostname() // only a default
 			name := cmp.Or(c.String("name"), host+"-gates")
 			return server.RunGateMachine(c.Context, server.GateMachineOptions{
-				Client: client, Name: name, Dir: cmp.Or(c.String("data"), "hone-gates-"+name), Lake: c.String("lake"), Gates: c.StringSlice("gate-cmd"),
-				Programs: program.Options{Processes: slots, StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
-					Credentials: worker.ProgramCredentials(client, c.StringSlice("pass-env"))},
-				Grace: c.Duration("grace"), Logger: worker.Logger(c),
+				Client: client,
+				Name:   name,
+				Dir:    cmp.Or(c.String("data"), "hone-gates-"+name),
+				Lake:   c.String("lake"),
+				Gates:  c.StringSlice("gate-cmd"),
+				Programs: program.Options{
+					Processes:    slots,
+					StartTimeout: c.Duration("start-timeout"),
+					UnitTimeout:  c.Duration("gate-timeout"),
+					Credentials:  worker.ProgramCredentials(client, c.StringSlice("pass-env")),
+				},
+				Grace:  c.Duration("grace"),
+				Logger: worker.Logger(c),
 				Connected: func(server string) {
 					cmdutil.Notef(c, "gate machine %s judges samples for %s", name, server)
 				},

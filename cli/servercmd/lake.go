@@ -24,7 +24,8 @@ func LakeCommand() *cli.Command {
 			Usage:   "garbage-collect unreferenced objects",
 			Flags: []cli.Flag{
 				flags.Bool("dry-run", "delete nothing; report what would be deleted if no writes were in progress"),
-				flags.Bool("replace-snapshots", "first replace all snapshots in the lake with a new one, so that they keep no deleted data"),
+				flags.Bool("replace-snapshots",
+					"first replace all snapshots in the lake with a new one, so that they keep no deleted data"),
 			},
 			Description: `Deleted or revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
 they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes
@@ -38,7 +39,10 @@ Examples:
 			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				client, progress := cmdutil.OperationClient(c)
 				defer progress.Close()
-				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run"), ReplaceSnapshots: c.Bool("replace-snapshots")})
+				out, err := client.CollectLake(c.Context, api.Collect{
+					DryRun:           c.Bool("dry-run"),
+					ReplaceSnapshots: c.Bool("replace-snapshots"),
+				})
 				return cmdutil.ShowResult(c, out, err, writeCollected)
 			}),
 		}, deletecmd.ListCommand()},
@@ -50,22 +54,30 @@ func writeCollected(w io.Writer, out *api.Collected) {
 	if out.DryRun {
 		verb = "GARBAGE"
 	}
-	cmdutil.WriteList(w, []string{"KIND", verb, "BYTES", "KEPT", "BYTES KEPT"}, out.Kinds, func(k api.CollectedKind) []string {
-		return cmdutil.Row(k.Kind, k.Objects, k.Bytes, k.Kept, k.KeptBytes)
-	})
+
+	cmdutil.WriteList(w, []string{"KIND", verb, "BYTES", "KEPT", "BYTES KEPT"},
+		out.Kinds, func(k api.CollectedKind) []string {
+			return cmdutil.Row(k.Kind, k.Objects, k.Bytes, k.Kept, k.KeptBytes)
+		})
 	if s := out.Staged; s.Units+s.Kept > 0 {
-		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n", cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))
+		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n",
+			cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))
 	}
+
 	if out.Deletions > 0 && out.DryRun {
-		fmt.Fprintf(w, "%s to purge; the parts and packs that this rewrites are counted as kept\n", cmdutil.CountNoun(out.Deletions, "deletion"))
+		fmt.Fprintf(w, "%s to purge; the parts and packs that this rewrites are counted as kept\n",
+			cmdutil.CountNoun(out.Deletions, "deletion"))
 	} else if out.Deletions > 0 {
 		fmt.Fprintf(w, "%s purged\n", cmdutil.CountNoun(out.Deletions, "deletion"))
 	}
+
 	if out.PinnedBytes > 0 {
-		fmt.Fprintf(w, "%s bytes are kept only for snapshots in the lake; --replace-snapshots frees them\n", cmdutil.Digits(out.PinnedBytes))
+		fmt.Fprintf(w, "%s bytes are kept only for snapshots in the lake; --replace-snapshots frees them\n",
+			cmdutil.Digits(out.PinnedBytes))
 	}
 	if out.Versioned {
-		fmt.Fprintln(w, "the bucket is versioned: deleted objects use storage until a lifecycle rule expires them (docs/operations.md has one)")
+		fmt.Fprintln(w,
+			"the bucket is versioned: deleted objects use storage until a lifecycle rule expires them (docs/operations.md has one)")
 	}
 	if out.DryRun {
 		fmt.Fprintf(w, "nothing was deleted; as of sequence %d, lake epoch %d\n", out.Sequence, out.Epoch)

@@ -27,25 +27,33 @@ Example:
    hone operation list`,
 			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				operations, err := cmdutil.NewClient(c).Operations(c.Context)
-				return cmdutil.ShowList(c, operations, err, func(w io.Writer, list []api.Operation) { writeOperations(w, list, time.Now()) })
+				return cmdutil.ShowList(c, operations, err, func(w io.Writer, list []api.Operation) {
+					writeOperations(w, list, time.Now())
+				})
 			}),
 		}},
 	}
 }
 
 func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
-	cmdutil.WriteList(w, []string{"OPERATION", "DATASET", "STATE", "DONE", "TOOK", "PROBLEM"}, operations, func(o api.Operation) []string {
-		end, done := now, humanize.Thousands(o.Done)
-		if o.Ended != nil {
-			end = *o.Ended
-		}
-		if o.Of > 0 {
-			done += " of " + humanize.Thousands(o.Of)
-		}
-		problem := ""
-		if o.Problem != nil {
-			problem = o.Problem.Detail
-		}
-		return []string{cmp.Or(o.Request, o.Kind), o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), problem}
-	})
+	cmdutil.WriteList(w, []string{"OPERATION", "DATASET", "STATE", "DONE", "TOOK", "PROBLEM"},
+		operations, func(o api.Operation) []string {
+			end := now
+			done := humanize.Thousands(o.Done)
+			if o.Ended != nil {
+				end = *o.Ended
+			}
+			if o.Of > 0 {
+				done += " of " + humanize.Thousands(o.Of)
+			}
+
+			problem := ""
+			if o.Problem != nil {
+				problem = o.Problem.Detail
+			}
+			return []string{
+				cmp.Or(o.Request, o.Kind), o.Dataset, o.State, done, end.Sub(o.Began).
+					Round(time.Second).String(), problem,
+			}
+		})
 }

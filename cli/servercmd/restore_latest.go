@@ -16,11 +16,14 @@ import (
 
 // restoreLatest restores the newest usable snapshot in the lake. It skips a corrupt or incomplete one with a warning;
 // any other error, such as a failed download, must not silently select an older state.
-func restoreLatest(ctx context.Context, store *lake.Lake, warnings io.Writer, restore func(io.Reader) (api.Snapshot, error)) (api.Snapshot, error) {
+func restoreLatest(
+	ctx context.Context, store *lake.Lake, warnings io.Writer, restore func(io.Reader) (api.Snapshot, error),
+) (api.Snapshot, error) {
 	stored, err := store.Snapshots(ctx)
 	if err != nil {
 		return api.Snapshot{}, err
 	}
+
 	for _, timestamp := range stored {
 		content, err := readSnapshot(ctx, store, timestamp)
 		if err != nil {
@@ -32,7 +35,8 @@ func restoreLatest(ctx context.Context, store *lake.Lake, warnings io.Writer, re
 		}
 		fmt.Fprintf(warnings, "skipping %s: %v\n", lake.SnapshotPath(timestamp), err)
 	}
-	return api.Snapshot{}, loop.NotFound("--latest", "the lake has no usable snapshot: check --lake, or restore a FILE from hone cluster snapshot; hone serve --snapshot-every stores snapshots in the lake")
+	return api.Snapshot{}, loop.NotFound("--latest",
+		"the lake has no usable snapshot: check --lake, or restore a FILE from hone cluster snapshot; hone serve --snapshot-every stores snapshots in the lake")
 }
 
 func readSnapshot(ctx context.Context, store *lake.Lake, timestamp time.Time) ([]byte, error) {

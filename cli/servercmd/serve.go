@@ -56,22 +56,55 @@ Examples:
    hone serve --gate-cmd sharp="python3 gate.py"`,
 		Flags: append([]cli.Flag{
 			flags.StringWithDefault("data", "./hone-data", "store all data in `DIR`"),
-			flags.OptionalString("lake", "store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster", "lake in --data"),
-			&cli.Int64Flag{Name: "lake-cache", Aliases: []string{"lake-copies"}, Value: lake.DefaultCacheLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
-			flags.OptionalString("audit-log", "on a secure server, append the audit log to `FILE`, as JSON lines", "audit.jsonl in --data"),
+			flags.OptionalString("lake",
+				"store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster",
+				"lake in --data"),
+			&cli.Int64Flag{
+				Name:    "lake-cache",
+				Aliases: []string{"lake-copies"},
+				Value:   lake.DefaultCacheLimit >> 30,
+				Usage:   "cache up to `GIB` of the bucket's objects in --data",
+			},
+			flags.OptionalString("audit-log", "on a secure server, append the audit log to `FILE`, as JSON lines",
+				"audit.jsonl in --data"),
 			flags.Bool("no-direct-uploads", "make workers upload through the leader, even if they can reach the lake"),
-			&cli.Float64Flag{Name: "staging-limit", Value: leader.DefaultStagingLimit >> 30, Usage: "lease no units of a campaign while its staged and leased samples have `GIB` (backpressure)"},
-			&cli.DurationFlag{Name: "snapshot-every", Usage: "store a snapshot of the state in the lake every `TIME`, such as 1h, for hone cluster restore --latest", DefaultText: "never"},
-			flags.Int("snapshot-keep", 24, "keep the newest `N` snapshots in the lake, and all objects that they reference"),
-			&cli.DurationFlag{Name: "gc-every", Usage: "garbage-collect the lake every `TIME`; 0 for never", DefaultText: "24h; never in a data directory from an earlier release"},
-			flags.OptionalFloat("memory", "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", "the machine's memory or cgroup limit, up to 4"),
-			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
-			flags.OptionalString("flight", "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", "disabled"),
-			flags.Bool("insecure-listen", "serve non-loopback addresses without TLS and tokens: any client that can connect has full access"),
-			flags.Strings("host", "also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"),
+			&cli.Float64Flag{
+				Name:  "staging-limit",
+				Value: leader.DefaultStagingLimit >> 30,
+				Usage: "lease no units of a campaign while its staged and leased samples have `GIB` (backpressure)",
+			},
+			&cli.DurationFlag{
+				Name:        "snapshot-every",
+				Usage:       "store a snapshot of the state in the lake every `TIME`, such as 1h, for hone cluster restore --latest",
+				DefaultText: "never",
+			},
+			flags.Int("snapshot-keep", 24,
+				"keep the newest `N` snapshots in the lake, and all objects that they reference"),
+			&cli.DurationFlag{
+				Name:        "gc-every",
+				Usage:       "garbage-collect the lake every `TIME`; 0 for never",
+				DefaultText: "24h; never in a data directory from an earlier release",
+			},
+			flags.OptionalFloat("memory",
+				"use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)",
+				"the machine's memory or cgroup limit, up to 4"),
+			&cli.StringFlag{
+				Name:    "listen",
+				Value:   "127.0.0.1:7070",
+				Usage:   "serve HTTP on `HOST:PORT`",
+				EnvVars: []string{"HONE_LISTEN"},
+			},
+			flags.OptionalString("flight",
+				"also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", "disabled"),
+			flags.Bool("insecure-listen",
+				"serve non-loopback addresses without TLS and tokens: any client that can connect has full access"),
+			flags.Strings("host",
+				"also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"),
 			cmdutil.GateCommandFlag(),
-			flags.Int("gate-slots", 1, "run up to `N` processes of each gate program, regardless of the CPU count; campaigns share them by priority"),
-			flags.Duration("gate-timeout", time.Minute, "the `TIME` limit for a gate program to check one sample or batch, such as 90s"),
+			flags.Int("gate-slots", 1,
+				"run up to `N` processes of each gate program, regardless of the CPU count; campaigns share them by priority"),
+			flags.Duration("gate-timeout", time.Minute,
+				"the `TIME` limit for a gate program to check one sample or batch, such as 90s"),
 			worker.PassEnvFlag(),
 			worker.StartTimeoutFlag(),
 			flags.Bool("verbose", "log progress as well as problems"),
@@ -86,13 +119,16 @@ func serve(c *cli.Context) error {
 	if c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Int("gate-slots") < 1 {
 		return usage.Errorf("--gate-slots, --start-timeout and --gate-timeout must be more than 0")
 	}
+
 	peers, err := peerOptions(c)
 	if err != nil {
 		return err
 	}
 	if len(peers.Join) > 0 && c.String("lake") == "" {
-		return usage.Errorf("--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
+		return usage.Errorf(
+			"--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
 	}
+
 	secure, err := tlsOptions(c)
 	if err != nil {
 		return err
@@ -100,6 +136,7 @@ func serve(c *cli.Context) error {
 	if c.Int64("lake-cache") < 1 {
 		return usage.Errorf("--lake-cache must be at least 1")
 	}
+
 	staging := c.Float64("staging-limit")
 	if !(staging >= 0.001 && staging <= 1<<30) {
 		return usage.Errorf("--staging-limit is in GiB, from 0.001 to %d", 1<<30)
@@ -108,17 +145,36 @@ func serve(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	memory := int64(c.Float64("memory") * (1 << 30))
 	if c.IsSet("memory") && memory < server.MinMemory {
 		return usage.Errorf("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
 	}
+
 	return server.Run(c.Context, server.Options{
-		Dir: c.String("data"), AuditLog: c.String("audit-log"), Lake: c.String("lake"), StagingLimit: int64(staging * (1 << 30)), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCache: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
-		Maintenance: maintenance, DefaultCollection: !c.IsSet("gc-every"),
-		Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
-			Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
+		Dir:               c.String("data"),
+		AuditLog:          c.String("audit-log"),
+		Lake:              c.String("lake"),
+		StagingLimit:      int64(staging * (1 << 30)),
+		NoDirectUploads:   c.Bool("no-direct-uploads"),
+		LakeCache:         c.Int64("lake-cache") << 30,
+		Peers:             peers,
+		Listen:            c.String("listen"),
+		Flight:            c.String("flight"),
+		InsecureListen:    c.Bool("insecure-listen"),
+		Hosts:             c.StringSlice("host"),
+		Memory:            memory,
+		Maintenance:       maintenance,
+		DefaultCollection: !c.IsSet("gc-every"),
+		Logger:            worker.Logger(c),
+		Gates:             c.StringSlice("gate-cmd"),
+		Programs: program.Options{
+			Processes:    c.Int("gate-slots"),
+			StartTimeout: c.Duration("start-timeout"),
+			UnitTimeout:  c.Duration("gate-timeout"),
 		},
-		TLS: secure, PassEnv: c.StringSlice("pass-env"),
+		TLS:     secure,
+		PassEnv: c.StringSlice("pass-env"),
 		Ready: func(url string) {
 			cmdutil.Notef(c, "hone serves %s, data in %s", url, c.String("data"))
 			if strings.HasPrefix(url, "https:") {
@@ -135,12 +191,18 @@ func serve(c *cli.Context) error {
 }
 
 func maintenanceOptions(c *cli.Context) (coordinator.Maintenance, error) {
-	m := coordinator.Maintenance{SnapshotEvery: c.Duration("snapshot-every"), SnapshotsKept: c.Int("snapshot-keep"), CollectEvery: c.Duration("gc-every")}
+	m := coordinator.Maintenance{
+		SnapshotEvery: c.Duration("snapshot-every"),
+		SnapshotsKept: c.Int("snapshot-keep"),
+		CollectEvery:  c.Duration("gc-every"),
+	}
+
 	for _, flag := range []string{"snapshot-every", "gc-every"} {
 		if every := c.Duration(flag); every != 0 && every < time.Second {
 			return m, usage.Errorf("--%s must be at least 1s, or 0 for never, not %v", flag, every)
 		}
 	}
+
 	if m.SnapshotsKept < 1 {
 		return m, usage.Errorf("--snapshot-keep must be at least 1, not %d", m.SnapshotsKept)
 	}
@@ -153,28 +215,46 @@ func maintenanceOptions(c *cli.Context) (coordinator.Maintenance, error) {
 func tlsFlags() []cli.Flag {
 	return []cli.Flag{
 		flags.Bool("secure", "require TLS and tokens on loopback too, as on other addresses"),
-		flags.OptionalString("ca", "use the CA in `FILE`, from hone cluster ca --create or another node's ca.key; --join then needs no token", "ca.key in --data"),
-		flags.String("tls-cert", "present the certificate chain in this PEM `FILE` to browsers and drivers that ask for one of its hosts; reloaded when it changes"),
+		flags.OptionalString("ca",
+			"use the CA in `FILE`, from hone cluster ca --create or another node's ca.key; --join then needs no token",
+			"ca.key in --data"),
+		flags.String("tls-cert",
+			"present the certificate chain in this PEM `FILE` to browsers and drivers that ask for one of its hosts; reloaded when it changes"),
 		flags.String("tls-key", "the private key of --tls-cert, as a PEM `FILE`"),
-		flags.String("sso", "let people sign in through the OpenID Connect provider that this YAML `FILE` describes; see docs/security.md"),
-		flags.Bool("log-only", "migrate to --secure: accept clients without TLS or a token, and only log what would be refused"),
-		flags.Bool("allow-http", "require tokens, but also accept clients without TLS, such as a proxy that terminates it"),
+		flags.String("sso",
+			"let people sign in through the OpenID Connect provider that this YAML `FILE` describes; see docs/security.md"),
+		flags.Bool("log-only",
+			"migrate to --secure: accept clients without TLS or a token, and only log what would be refused"),
+		flags.Bool("allow-http",
+			"require tokens, but also accept clients without TLS, such as a proxy that terminates it"),
 	}
 }
 
 // tlsOptions reads the TLS flags, and the token of a joining node.
 func tlsOptions(c *cli.Context) (o server.TLSOptions, err error) {
-	o = server.TLSOptions{Secure: c.Bool("secure"), CA: c.String("ca"), Certificate: c.String("tls-cert"), Key: c.String("tls-key"),
-		AllowHTTP: c.Bool("allow-http"), Migrating: c.Bool("log-only")}
+	o = server.TLSOptions{
+		Secure:      c.Bool("secure"),
+		CA:          c.String("ca"),
+		Certificate: c.String("tls-cert"),
+		Key:         c.String("tls-key"),
+		AllowHTTP:   c.Bool("allow-http"),
+		Migrating:   c.Bool("log-only"),
+	}
 	if (o.Certificate == "") != (o.Key == "") {
 		return o, usage.Errorf("--tls-cert and --tls-key go together")
 	}
+
 	if c.IsSet("sso") {
-		if o.SSO, err = sso.Load(c.String("sso")); err != nil {
+		o.SSO, err = sso.Load(c.String("sso"))
+		if err != nil {
 			return o, usage.Errorf("--sso %s: %v", c.String("sso"), err)
 		}
 	}
-	if _, statErr := os.Stat(ca.Path(c.String("data"))); statErr != nil && o.CA == "" && c.IsSet("join") { // only the first join needs the token, which may be gone at a restart
+
+	_, statErr := os.Stat(ca.Path(c.String("data")))
+
+	// Only the first join needs the token, which may be gone at a restart.
+	if statErr != nil && o.CA == "" && c.IsSet("join") {
 		o.JoinToken, err = api.EnvToken()
 	}
 	return o, err
@@ -184,30 +264,45 @@ func peerFlags() []cli.Flag {
 	return []cli.Flag{
 		flags.StringWithDefault("node", "n1", "the node's `NAME` in its cluster; must not change across restarts"),
 		flags.Strings("join", "join the cluster of the node at `HOST:PORT` (its HTTP address), repeatable"),
-		flags.OptionalString("peer-listen", "listen for other nodes on `HOST:PORT`", "with --node or --join: the port after --listen's"),
-		flags.OptionalString("advertise", "the `HOST` that clients and nodes use to reach this node", "the host of --listen"),
-		flags.String("peer-ca", "accept nodes with a certificate signed by the CA in this PEM `FILE`; reloaded when it changes"),
+		flags.OptionalString("peer-listen", "listen for other nodes on `HOST:PORT`",
+			"with --node or --join: the port after --listen's"),
+		flags.OptionalString("advertise", "the `HOST` that clients and nodes use to reach this node",
+			"the host of --listen"),
+		flags.String("peer-ca",
+			"accept nodes with a certificate signed by the CA in this PEM `FILE`; reloaded when it changes"),
 		flags.String("peer-cert", "present the certificate in this PEM `FILE` to other nodes"),
 		flags.String("peer-key", "the private key of --peer-cert, as a PEM `FILE`"),
-		flags.Duration("dead-after", 24*time.Hour, "remove a node that has been unreachable for `TIME`, provided three remain; 0 disables this"),
+		flags.Duration("dead-after", 24*time.Hour,
+			"remove a node that has been unreachable for `TIME`, provided three remain; 0 disables this"),
 	}
 }
 
 // peerOptions reads the flags for cluster membership and traffic between nodes.
 func peerOptions(c *cli.Context) (server.PeerOptions, error) {
-	o := server.PeerOptions{Node: c.String("node"), Join: c.StringSlice("join"), Listen: c.String("peer-listen"),
-		Advertise: c.String("advertise"), DeadAfter: c.Duration("dead-after")}
+	o := server.PeerOptions{
+		Node:      c.String("node"),
+		Join:      c.StringSlice("join"),
+		Listen:    c.String("peer-listen"),
+		Advertise: c.String("advertise"),
+		DeadAfter: c.Duration("dead-after"),
+	}
 	o.Clustered = c.IsSet("node") || len(o.Join) > 0 || o.Listen != ""
 	if !loop.ValidName(o.Node) {
-		return o, usage.Errorf("--node: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'", o.Node)
+		return o, usage.Errorf("--node: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'",
+			o.Node)
 	}
+
 	if o.DeadAfter < 0 {
 		return o, usage.Errorf("--dead-after must be 0 or more, not %v", o.DeadAfter)
 	}
-	caFile, certificate, key := c.String("peer-ca"), c.String("peer-cert"), c.String("peer-key")
+
+	caFile := c.String("peer-ca")
+	certificate := c.String("peer-cert")
+	key := c.String("peer-key")
 	if caFile != "" || certificate != "" || key != "" {
 		if caFile == "" || certificate == "" || key == "" {
-			return o, usage.Errorf("--peer-ca, --peer-cert and --peer-key go together: nodes authenticate each other with certificates from one CA")
+			return o, usage.Errorf(
+				"--peer-ca, --peer-cert and --peer-key go together: nodes authenticate each other with certificates from one CA")
 		}
 		o.Clustered = true
 		o.Certificates = &replica.Certificates{CA: caFile, Certificate: certificate, Key: key}

@@ -27,11 +27,13 @@ func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loo
 	if !space.DrawsAssets() {
 		return &space, nil, nil
 	}
+
 	client := cmdutil.NewClient(c)
 	status, err := client.Status(c.Context)
 	if err != nil {
 		return nil, nil, invalid.Errorf(path, "the space draws assets, which are on a server: %s", err)
 	}
+
 	frozen, err := spec.FreezeAssets(text, func(query string) ([]byte, error) {
 		rows, err := client.SQLRows(c.Context, query, status.Sequence, api.NDJSON)
 		if err != nil {
@@ -43,6 +45,7 @@ func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loo
 	if err != nil {
 		return nil, nil, cmdutil.InFile(path, err)
 	}
+
 	files, err := assetcache.Open(filepath.Join(dir, "assets"), math.MaxInt64, client.AssetContent)
 	if err != nil {
 		return nil, nil, err

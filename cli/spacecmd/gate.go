@@ -53,8 +53,10 @@ Examples:
 				return err
 			}
 			defer os.RemoveAll(o.Dir)
+
 			if !c.IsSet("builtin") {
-				if o.Command, err = commandLine(c); err != nil {
+				o.Command, err = commandLine(c)
+				if err != nil {
 					return err
 				}
 			} else if c.NArg() > 0 {
@@ -62,10 +64,12 @@ Examples:
 			} else {
 				cmdutil.Notef(c, "--builtin is deprecated: use hone gate test --gates NAME --generator-cmd CMD")
 			}
+
 			samples, err := testSamples(c, o, space)
 			if err != nil {
 				return err
 			}
+
 			var findings []program.Finding
 			if c.IsSet("builtin") {
 				findings, err = checkBuiltInGate(c.Context, c.String("builtin"), samples)
@@ -90,10 +94,12 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 	if !ok {
 		return nil, usage.Errorf("there is no built-in gate %q; there are %s", name, builtInGates())
 	}
+
 	needs := "no particular file"
 	if g, ok := g.(interface{ Members() []string }); ok {
 		needs = humanize.List(g.Members())
 	}
+
 	if len(samples) > 0 { // apply the default parameters
 		stage := gate.New(gate.Options{Gates: []gate.Gate{g}})
 		loaded, err := stage.Load(ctx, samples[0].Space, []string{name}, nil)
@@ -103,9 +109,19 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 		}
 		g = loaded.Gates[0]
 	}
-	accepted, problem, start := 0, "", time.Now()
+
+	accepted := 0
+	problem := ""
+	start := time.Now()
+
 	for _, s := range samples {
-		ok, reason, _, err := g.Judge(ctx, &gate.Sample{Space: s.Space, Name: loop.Name{Index: s.Index}, Scenario: s.Scenario, Members: s.Members})
+		ok, reason, _, err := g.Judge(ctx, &gate.Sample{
+			Space:    s.Space,
+			Name:     loop.Name{Index: s.Index},
+			Scenario: s.Scenario,
+			Members:  s.Members,
+		})
+
 		switch {
 		case err != nil:
 			return nil, err
@@ -115,14 +131,25 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 			problem = reason
 		}
 	}
-	f := program.Finding{Check: "accepts valid samples", OK: accepted > 0, Expected: "that some samples pass", Got: fmt.Sprintf("%d of %d samples accepted", accepted, len(samples))}
+
+	f := program.Finding{
+		Check:    "accepts valid samples",
+		OK:       accepted > 0,
+		Expected: "that some samples pass",
+		Got:      fmt.Sprintf("%d of %d samples accepted", accepted, len(samples)),
+	}
 	if !f.OK {
 		f.Got += "; the first for: " + problem
-		f.Remedy = fmt.Sprintf("have the generator produce %s for every sample, or leave %s out of the campaign's gates", needs, name)
+		f.Remedy = fmt.Sprintf(
+			"have the generator produce %s for every sample, or leave %s out of the campaign's gates", needs, name)
 	}
+
 	rate := float64(len(samples)) / time.Since(start).Seconds()
-	return []program.Finding{{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"}, f,
-		{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)}}, nil
+	return []program.Finding{
+		{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"},
+		f,
+		{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)},
+	}, nil
 }
 
 // testSamples generates samples for checking a gate.
@@ -137,6 +164,7 @@ func testSamples(c *cli.Context, o program.Options, space *loop.Space) (samples 
 		defer func() { err = errors.Join(err, g.Close()) }()
 		generator = g
 	}
+
 	samples, err = program.Specimens(c.Context, generator, space)
 	if err != nil && c.IsSet("space") && !c.IsSet("generator-cmd") {
 		err = fmt.Errorf("%w; --generator-cmd CMD names a generator for this space", err)

@@ -42,16 +42,19 @@ Examples:
 }
 
 func writeGates(w io.Writer, list *api.GateList) {
-	// Show the pool if there are gate machines, or if some gate needs one. An older server never sets Gate.Server, so that
-	// it would seem to lack every gate; it is recognised by its nil list of machines.
-	pooled := len(list.Pool.Machines) > 0 || list.Pool.Machines != nil && slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server })
+	// Show the pool if there are gate machines, or if some gate needs one. An older server never sets Gate.Server, so
+	// that it would seem to lack every gate; it is recognised by its nil list of machines.
+	pooled := len(list.Pool.Machines) > 0 ||
+		(list.Pool.Machines != nil && slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server }))
 	cmdutil.WriteList(w, []string{"GATE", "NEEDS", "PARAMETERS", "SERVED BY"}, list.Gates, func(g api.Gate) []string {
-		parameters, providers := lists.Map(g.Parameters, func(p loop.GateParameter) string { return p.Name }), ""
+		parameters := lists.Map(g.Parameters, func(p loop.GateParameter) string { return p.Name })
+		providers := ""
 		if pooled {
 			providers = servedBy(&g)
 		}
 		return []string{g.Name, humanize.List(g.Members), humanize.List(parameters), providers}
 	}, "SERVED BY")
+
 	if pooled {
 		fmt.Fprintln(w)
 		writeGatePool(w, &list.Pool)
@@ -71,14 +74,17 @@ func servedBy(g *api.Gate) string {
 
 func writeGatePool(w io.Writer, pool *api.GatePool) {
 	if len(pool.Machines) > 0 {
-		cmdutil.WriteList(w, []string{"MACHINE", "STATE", "SLOTS", "BUSY", "JUDGED", "REJECTED", "WHY"}, pool.Machines, func(m api.GateMachine) []string {
-			state := "active"
-			if m.Why != "" {
-				state = "other version"
-			}
-			return cmdutil.Row(m.Name, cmp.Or(m.Standing, state), m.Slots, m.Busy, m.Judged, m.Rejected, m.Why)
-		})
+		cmdutil.WriteList(w, []string{"MACHINE", "STATE", "SLOTS", "BUSY", "JUDGED", "REJECTED", "WHY"},
+			pool.Machines, func(m api.GateMachine) []string {
+				state := "active"
+				if m.Why != "" {
+					state = "other version"
+				}
+				return cmdutil.Row(m.Name, cmp.Or(m.Standing, state), m.Slots, m.Busy, m.Judged, m.Rejected, m.Why)
+			})
 		fmt.Fprintln(w)
 	}
-	fmt.Fprintf(w, "Gate slots: %d active, %d wanted. Samples at the gates: %d.\n", pool.Slots, pool.Wanted, pool.Queued)
+
+	fmt.Fprintf(w, "Gate slots: %d active, %d wanted. Samples at the gates: %d.\n",
+		pool.Slots, pool.Wanted, pool.Queued)
 }

@@ -50,7 +50,11 @@ Examples:
 			flags.Strings("minimum", "show the effect of rejecting scores below X: `GATE.SCORE=X`, repeatable"),
 			flags.String("space", "the `SPACE` of a folder's or generator's samples: a file, or a name on the server"),
 			flags.String("generator-cmd", "use samples from the generator `\"CMD ...\"`"),
-			&cli.Int64Flag{Name: "limit", Value: 10_000, Usage: "judge a random subset of about `N` samples; 0 for all"},
+			&cli.Int64Flag{
+				Name:  "limit",
+				Value: 10_000,
+				Usage: "judge a random subset of about `N` samples; 0 for all",
+			},
 			flags.String("scores", "write each sample's scores and reasons to the CSV `FILE`"),
 			worker.StartTimeoutFlag(), worker.PassEnvFlag(),
 			flags.Duration("gate-timeout", time.Minute, "the `TIME` limit for a program's response, such as 90s"),
@@ -66,38 +70,53 @@ func testGates(c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	o := program.Options{Name: "test", Logger: worker.Logger(c), Credentials: worker.Credentials(c), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout")}
-	if o.Dir, err = os.MkdirTemp("", "hone-gate-test-"); err != nil {
+
+	o := program.Options{
+		Name:         "test",
+		Logger:       worker.Logger(c),
+		Credentials:  worker.Credentials(c),
+		StartTimeout: c.Duration("start-timeout"),
+		UnitTimeout:  c.Duration("gate-timeout"),
+	}
+	o.Dir, err = os.MkdirTemp("", "hone-gate-test-")
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(o.Dir)) }()
+
 	source, err := openTrialSource(c, o)
 	if err != nil {
 		return err
 	}
 	defer source.close()
+
 	gates, stop, err := server.OpenGates(c.Context, c.StringSlice("gate-cmd"), o)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
+
 	stage := gate.New(gate.Options{Gates: gates, References: gate.ServerReferences{Client: cmdutil.NewClient(c)}})
 	defer stage.Close()
+
 	loaded, err := loadGates(c, stage, source, names, setups)
 	if err != nil {
 		return err
 	}
+
 	bar := cmdutil.NewLazyProgressBar(c.App.ErrWriter, "samples judged", source.expected)
 	trial, err := gatetrial.Run(c.Context, loaded.Gates, source.examples, runtime.GOMAXPROCS(0), bar.Set)
 	bar.Close()
 	if err != nil {
 		return err
 	}
+
 	if path := c.String("scores"); path != "" {
 		if err := writeScores(path, trial); err != nil {
 			return err
 		}
 	}
+
 	report, err := trial.Report(rules)
 	if err != nil {
 		return usage.Errorf("%v", err)
@@ -108,6 +127,7 @@ func testGates(c *cli.Context) (err error) {
 	if err := cmdutil.Show(c, report, report.Write); err != nil {
 		return err
 	}
+
 	for _, g := range report.Gates {
 		if g.Rejected == report.Samples {
 			return fmt.Errorf("gate %s rejects every sample", g.Gate)
@@ -118,9 +138,11 @@ func testGates(c *cli.Context) (err error) {
 
 // trialFlags parses the flags that need no I/O.
 func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules []gatetrial.Rule, err error) {
-	if names, setups, err = spec.ParseGates(c.String("gates")); err != nil {
+	names, setups, err = spec.ParseGates(c.String("gates"))
+	if err != nil {
 		return nil, nil, nil, usage.Errorf("--%v", err)
 	}
+
 	for _, value := range c.StringSlice("gate-cmd") {
 		name, _, err := usage.NamedCommand("gate-cmd", value)
 		if err != nil {
@@ -130,6 +152,7 @@ func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules [
 			names = append(names, name)
 		}
 	}
+
 	for _, flag := range []string{"threshold", "minimum"} {
 		for _, text := range c.StringSlice(flag) {
 			rule, err := gatetrial.ParseRule(text, flag == "minimum")
@@ -139,6 +162,7 @@ func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules [
 			rules = append(rules, rule)
 		}
 	}
+
 	switch {
 	case len(names) == 0:
 		err = usage.Errorf("%s needs --gates or --gate-cmd (see %[1]s --help)", c.Command.HelpName)
@@ -149,22 +173,32 @@ func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules [
 }
 
 // loadGates validates the parameters as the server does, and loads the references.
-func loadGates(c *cli.Context, stage *gate.Stage, source *trialSource, names []string, setups loop.GateSetups) (loaded *gate.Loaded, err error) {
+func loadGates(
+	c *cli.Context, stage *gate.Stage, source *trialSource, names []string, setups loop.GateSetups,
+) (loaded *gate.Loaded, err error) {
 	if err = stage.CheckGates(names); err != nil {
 		fieldErr, _ := invalid.As(err)
-		return nil, usage.Errorf("--gates: %s (the built-in gates are %s; --gate-cmd adds a program)", fieldErr.Problem, builtInGates())
+		return nil, usage.Errorf("--gates: %s (the built-in gates are %s; --gate-cmd adds a program)",
+			fieldErr.Problem, builtInGates())
 	}
-	setups, err = stage.Pin(c.Context, source.space, names, setups, func(name string, version int) (loop.Reference, error) {
-		r, err := findDataset(c, name, version)
-		if err == nil && r == source.dataset {
-			cmdutil.Notef(c, "Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.", r)
-		}
-		return r, err
-	})
+
+	setups, err = stage.Pin(c.Context, source.space, names, setups,
+		func(name string, version int) (loop.Reference, error) {
+			r, err := findDataset(c, name, version)
+			if err == nil && r == source.dataset {
+				cmdutil.Notef(c,
+					"Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.", r)
+			}
+			return r, err
+		})
 	if err != nil {
 		return nil, err
 	}
-	gating := &loop.Gating{Setups: setups, FalseRejections: cmp.Or(c.Float64("false-rejections"), loop.DefaultFalseRejections)}
+
+	gating := &loop.Gating{
+		Setups:          setups,
+		FalseRejections: cmp.Or(c.Float64("false-rejections"), loop.DefaultFalseRejections),
+	}
 	err = cmdutil.WithElapsed(c, "loading the gates", func(ctx context.Context) error {
 		loaded, err = stage.Load(ctx, source.space, names, gating)
 		return err

@@ -43,6 +43,7 @@ func openTrialSource(c *cli.Context, o program.Options) (*trialSource, error) {
 		}
 		return generatedSource(c, o)
 	}
+
 	args, err := cmdutil.Arguments(c, "DATASET|PATH")
 	if err != nil {
 		return nil, err
@@ -63,12 +64,15 @@ func trialSpace(c *cli.Context, fallback *loop.Space) (*loop.Space, error) {
 	if path == "" {
 		return fallback, nil
 	}
+
 	// The value is a space on the server if it has the form NAME[@VERSION], and is neither a file nor named like one.
-	if name, version, parseErr := gate.SplitDataset(path); parseErr == nil && !strings.HasSuffix(path, ".yaml") && !strings.HasSuffix(path, ".json") {
+	name, version, parseErr := gate.SplitDataset(path)
+	if parseErr == nil && !strings.HasSuffix(path, ".yaml") && !strings.HasSuffix(path, ".json") {
 		if info, err := os.Stat(path); err != nil || info.IsDir() {
 			return cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
 		}
 	}
+
 	space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
 	if err != nil {
 		return nil, err
@@ -82,7 +86,8 @@ func sampleSubset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool
 	if limit == 0 || limit >= total {
 		return func(loop.Digest) bool { return true }, total
 	}
-	cmdutil.Notef(c, "Judging about %s of %s samples; --limit 0 judges all.", humanize.Thousands(limit), humanize.Thousands(total))
+	cmdutil.Notef(c, "Judging about %s of %s samples; --limit 0 judges all.",
+		humanize.Thousands(limit), humanize.Thousands(total))
 	// Calibration splits references by the first 8 bytes of their digests, so this uses the next 8.
 	return func(hash loop.Digest) bool { return binary.BigEndian.Uint64(hash[8:])%uint64(total) < uint64(limit) }, limit
 }
@@ -91,12 +96,23 @@ func findDataset(c *cli.Context, name string, version int) (loop.Reference, erro
 	d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version)
 	if errors.Is(err, loop.ErrNotFound) {
 		missing := strings.TrimSuffix(humanize.Versioned(name, version), "@0")
-		return loop.Reference{}, &loop.Error{Problem: "there is no dataset " + missing, Remedy: "hone dataset list shows them"}
+		return loop.Reference{}, &loop.Error{
+			Problem: "there is no dataset " + missing,
+			Remedy:  "hone dataset list shows them",
+		}
 	}
+
 	if d.Retired {
 		cmdutil.Notef(c, "Warning: %s@%d is retired.", d.Name, d.Version)
 	}
-	return loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest, Samples: uint64(d.Samples), Protected: d.Protected}, err
+
+	return loop.Reference{
+		Dataset:   d.Name,
+		Version:   d.Version,
+		Manifest:  d.Manifest,
+		Samples:   uint64(d.Samples),
+		Protected: d.Protected,
+	}, err
 }
 
 func datasetSource(c *cli.Context, name string, version int) (*trialSource, error) {
@@ -104,21 +120,26 @@ func datasetSource(c *cli.Context, name string, version int) (*trialSource, erro
 	if err != nil {
 		return nil, err
 	}
+
 	client := cmdutil.NewClient(c)
+
 	// Only the header is wanted, which names the space, so ask for the rows after the last.
 	header, rows, err := client.Rows(c.Context, r.Dataset, r.Version, int64(r.Samples))
 	if err != nil {
 		return nil, err
 	}
+
 	for range rows { // there are none; this closes the connection
 	}
 	s := &trialSource{dataset: r, close: func() {}}
-	if name, version, err = gate.SplitDataset(header.Space); err == nil {
+	name, version, err = gate.SplitDataset(header.Space)
+	if err == nil {
 		s.space, err = cmdutil.FetchSpace(c, client, name, version)
 	}
 	if err != nil {
 		return nil, err
 	}
+
 	var keep func(loop.Digest) bool
 	keep, s.expected = sampleSubset(c, int64(r.Samples))
 	s.examples = func(yield func(gatetrial.Example, error) bool) {
@@ -140,29 +161,49 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	source, err := importing.Open(c.Context, path, space, importing.Options{Rename: map[string]string{"png": "image.png"}, Read: datacmd.ExampleTable(c, space)})
+
+	source, err := importing.Open(c.Context, path, space, importing.Options{
+		Rename: map[string]string{"png": "image.png"},
+		Read:   datacmd.ExampleTable(c, space),
+	})
 	if err != nil {
 		return nil, err
 	}
+
 	total, err := source.Count()
 	if err != nil {
 		source.Close()
 		return nil, err
 	}
+
 	keep, expected := sampleSubset(c, total)
-	return &trialSource{space: space, expected: expected, close: source.Close, examples: func(yield func(gatetrial.Example, error) bool) {
-		index := uint64(0)
-		for x, err := range source.Examples(space, func(name string) bool { return keep(sha256.Sum256([]byte(name))) }) {
-			sample := &gate.Sample{Space: space, Name: loop.Name{Index: index}, Scenario: x.Scenario, Members: x.Members}
-			if index++; err == nil {
-				slices.SortFunc(sample.Members, func(a, b loop.Member) int { return strings.Compare(a.Ext, b.Ext) })
-				sample.Digest, err = loop.SampleDigest(sample.Members)
+	return &trialSource{
+		space:    space,
+		expected: expected,
+		close:    source.Close,
+		examples: func(yield func(gatetrial.Example, error) bool) {
+			index := uint64(0)
+			for x, err := range source.Examples(space, func(name string) bool {
+				return keep(sha256.Sum256([]byte(name)))
+			}) {
+				sample := &gate.Sample{
+					Space:    space,
+					Name:     loop.Name{Index: index},
+					Scenario: x.Scenario,
+					Members:  x.Members,
+				}
+
+				index++
+				if err == nil {
+					slices.SortFunc(sample.Members, func(a, b loop.Member) int { return strings.Compare(a.Ext, b.Ext) })
+					sample.Digest, err = loop.SampleDigest(sample.Members)
+				}
+				if !yield(gatetrial.Example{Name: x.Name, Sample: sample}, err) {
+					return
+				}
 			}
-			if !yield(gatetrial.Example{Name: x.Name, Sample: sample}, err) {
-				return
-			}
-		}
-	}}, nil
+		},
+	}, nil
 }
 
 func generatedSource(c *cli.Context, o program.Options) (*trialSource, error) {
@@ -170,25 +211,40 @@ func generatedSource(c *cli.Context, o program.Options) (*trialSource, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if path := c.String("space"); space.DrawsAssets() {
 		text, err := os.ReadFile(path)
 		if err != nil {
-			return nil, usage.Errorf("a space that draws assets must be a file here: hone space show %s > space.yaml", path)
+			return nil, usage.Errorf(
+				"a space that draws assets must be a file here: hone space show %s > space.yaml", path)
 		}
-		if space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir); err != nil {
+		space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	samples, err := testSamples(c, o, space)
 	if err != nil {
 		return nil, err
 	}
-	return &trialSource{space: space, expected: int64(len(samples)), close: func() {}, examples: func(yield func(gatetrial.Example, error) bool) {
-		for _, s := range samples {
-			sample := &gate.Sample{Space: space, Name: loop.Name{Index: s.Index}, Scenario: s.Scenario, Members: s.Members}
-			if !yield(gatetrial.Example{Name: fmt.Sprint("sample ", s.Index), Sample: sample}, nil) {
-				return
+
+	return &trialSource{
+		space:    space,
+		expected: int64(len(samples)),
+		close:    func() {},
+		examples: func(yield func(gatetrial.Example, error) bool) {
+			for _, s := range samples {
+				sample := &gate.Sample{
+					Space:    space,
+					Name:     loop.Name{Index: s.Index},
+					Scenario: s.Scenario,
+					Members:  s.Members,
+				}
+				if !yield(gatetrial.Example{Name: fmt.Sprint("sample ", s.Index), Sample: sample}, nil) {
+					return
+				}
 			}
-		}
-	}}, nil
+		},
+	}, nil
 }

@@ -52,22 +52,29 @@ Examples:
 					return err
 				}
 				defer os.RemoveAll(o.Dir)
+
 				var findings []program.Finding
 				if c.IsSet("builtin") {
-					if findings, err = checkBuiltIn(c, space); err != nil {
+					findings, err = checkBuiltIn(c, space)
+					if err != nil {
 						return err
 					}
 				} else {
-					if o.Command, err = commandLine(c); err != nil {
+					o.Command, err = commandLine(c)
+					if err != nil {
 						return err
 					}
-					if o.Room, err = worker.TrialRoom(c.Context); err != nil {
+
+					o.Room, err = worker.TrialRoom(c.Context)
+					if err != nil {
 						cmdutil.Notef(c, "Not all memory can be measured: %v", err)
 					}
-					if findings, err = program.CheckGenerator(c.Context, o, space); err != nil {
+					findings, err = program.CheckGenerator(c.Context, o, space)
+					if err != nil {
 						return err
 					}
 				}
+
 				return showFindings(c, findings)
 			},
 		}},
@@ -78,7 +85,8 @@ func checkFlags() []cli.Flag {
 	return []cli.Flag{
 		flags.OptionalString("space", "draw scenarios from the space in `FILE`", "a small built-in space"),
 		worker.StartTimeoutFlag(), worker.PassEnvFlag(),
-		flags.Duration("unit-timeout", time.Minute, "the `TIME` limit for a unit of 8 samples or for one verdict, such as 90s"),
+		flags.Duration("unit-timeout", time.Minute,
+			"the `TIME` limit for a unit of 8 samples or for one verdict, such as 90s"),
 		flags.Bool("verbose", "show what the program writes to standard error"),
 	}
 }
@@ -87,7 +95,13 @@ func checkFlags() []cli.Flag {
 // built-in generator's space if useShapes is set, and a small test space otherwise. The caller must remove the
 // options' Dir.
 func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options, error) {
-	o := program.Options{Name: "check", Logger: worker.Logger(c), Credentials: worker.Credentials(c), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout")}
+	o := program.Options{
+		Name:         "check",
+		Logger:       worker.Logger(c),
+		Credentials:  worker.Credentials(c),
+		StartTimeout: c.Duration("start-timeout"),
+		UnitTimeout:  c.Duration("unit-timeout"),
+	}
 	if o.StartTimeout <= 0 || o.UnitTimeout <= 0 {
 		return nil, o, usage.Errorf("--start-timeout and --unit-timeout must be more than 0s")
 	}
@@ -96,11 +110,13 @@ func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options,
 	var err error
 	path := c.String("space")
 	if path != "" {
-		if text, err = cmdutil.ReadDocument(c, path); err != nil {
+		text, err = cmdutil.ReadDocument(c, path)
+		if err != nil {
 			return nil, o, err
 		}
 	} else if useShapes {
-		text, path = shapes.SpaceDocument, shapes.GeneratorName
+		text = shapes.SpaceDocument
+		path = shapes.GeneratorName
 	}
 
 	o.Dir, err = os.MkdirTemp("", "hone-check-")
@@ -143,7 +159,9 @@ func checkBuiltIn(c *cli.Context, space *loop.Space) ([]program.Finding, error) 
 // builtInAdapter adapts a Go generator to [program.Maker].
 type builtInAdapter struct{ gpuworker.Generator }
 
-func (b builtInAdapter) Make(ctx context.Context, u program.Unit, emit func(index uint64, members []loop.Member) error) error {
+func (b builtInAdapter) Make(
+	ctx context.Context, u program.Unit, emit func(index uint64, members []loop.Member) error,
+) error {
 	unit, err := loop.ParseUnit(u.ID)
 	if err != nil {
 		return err
@@ -158,7 +176,8 @@ func (b builtInAdapter) Make(ctx context.Context, u program.Unit, emit func(inde
 
 // showFindings prints the findings and returns an error if any check failed.
 func showFindings(c *cli.Context, findings []program.Finding) error {
-	if err := cmdutil.Show(c, findings, func(w io.Writer) { writeFindings(w, findings) }); err != nil {
+	err := cmdutil.Show(c, findings, func(w io.Writer) { writeFindings(w, findings) })
+	if err != nil {
 		return err
 	}
 	if failed := lists.Count(findings, func(f program.Finding) bool { return !f.OK }); failed > 0 {
@@ -173,6 +192,7 @@ func writeFindings(w io.Writer, findings []program.Finding) {
 	for _, f := range findings {
 		width = max(width, len(f.Check))
 	}
+
 	for _, f := range findings {
 		mark := "ok   "
 		switch {
@@ -181,16 +201,19 @@ func writeFindings(w io.Writer, findings []program.Finding) {
 		case f.Warning:
 			mark = "warn "
 		}
+
 		got := strings.Split(f.Got, "\n")
 		if f.OK && !f.Warning {
 			fmt.Fprintf(w, "%s %-*s  %s\n", mark, width, f.Check, humanize.Printable(got[0]))
 			continue
 		}
+
 		fmt.Fprintf(w, "%s %s\n", mark, f.Check)
 		details := [][2]string{{"expected", f.Expected}, {"got", got[0]}}
 		for _, line := range got[1:] {
 			details = append(details, [2]string{"", line})
 		}
+
 		if f.Remedy != "" {
 			details = append(details, [2]string{"fix", f.Remedy})
 		}
@@ -198,6 +221,7 @@ func writeFindings(w io.Writer, findings []program.Finding) {
 			fmt.Fprintf(w, "      %-9s %s\n", line[0], humanize.Printable(line[1]))
 		}
 	}
+
 	if !program.Complete(findings) {
 		fmt.Fprintln(w, "\nThe remaining checks cannot run until this is fixed.")
 	}

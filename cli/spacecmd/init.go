@@ -49,10 +49,12 @@ Examples:
    hone init --example handwriting digits`,
 		Flags: []cli.Flag{flags.String("example", "write the example `NAME`: "+humanize.List(examples))},
 		Action: func(c *cli.Context) error {
-			example, out := c.String("example"), initResult{Dir: "."}
+			example := c.String("example")
+			out := initResult{Dir: "."}
 			if c.IsSet("example") && !slices.Contains(examples, example) {
 				return usage.Errorf("there is no example %q; the examples are %s", example, humanize.List(examples))
 			}
+
 			if example == "" || c.NArg() > 0 {
 				args, err := cmdutil.Arguments(c, "DIR")
 				if err != nil {
@@ -60,10 +62,12 @@ Examples:
 				}
 				out.Dir = args[0]
 			}
+
 			files, err := projectFiles(cmp.Or(example, starter))
 			if err != nil {
 				return err
 			}
+
 			out.Files = lists.Map(files, func(f starterFile) string { return f.name })
 			if err := writeStarter(out.Dir, files); err != nil {
 				return err
@@ -107,6 +111,7 @@ var outsideLink = regexp.MustCompile(`(?m)^!\[.*\n\n|\[([^]]*)\]\(\.\./[^)]*\)`)
 // package.
 func projectFiles(example string) ([]starterFile, error) {
 	var files []starterFile
+
 	// add copies a folder's files, adapted to a project outside the repository: without paths and links into the
 	// repository, and with a schema for each document that has one.
 	add := func(source fs.FS, sourceDir, targetDir string) error {
@@ -114,10 +119,12 @@ func projectFiles(example string) ([]starterFile, error) {
 			if err != nil || entry.IsDir() {
 				return err
 			}
+
 			text, err := fs.ReadFile(source, name)
 			if err != nil {
 				return err
 			}
+
 			schema := strings.TrimSuffix(path.Base(name), ".yaml")
 			if targetDir == "" {
 				text = bytes.ReplaceAll(text, []byte(sourceDir+"/"), nil)
@@ -129,6 +136,7 @@ func projectFiles(example string) ([]starterFile, error) {
 				text = append([]byte("# yaml-language-server: $schema=schemas/"+schema+".json\n"), text...)
 				files = append(files, starterFile{"schemas/" + schema + ".json", Schemas[schema]()})
 			}
+
 			files = append(files, starterFile{path.Join(targetDir, strings.TrimPrefix(name, sourceDir+"/")), text})
 			return nil
 		})
@@ -137,6 +145,7 @@ func projectFiles(example string) ([]starterFile, error) {
 	if example == starter {
 		err = errors.Join(err, add(root.Python, "python/src/hone", "hone"))
 	}
+
 	slices.SortFunc(files, func(a, b starterFile) int { return strings.Compare(a.name, b.name) })
 	return files, err
 }
@@ -146,16 +155,19 @@ func writeStarter(dir string, files []starterFile) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("init: %w", err)
 	}
+
 	target, err := os.OpenRoot(dir)
 	if err != nil {
 		return fmt.Errorf("init: %w", err)
 	}
 	defer target.Close()
+
 	for _, f := range files {
 		if _, err := target.Lstat(f.name); !errors.Is(err, fs.ErrNotExist) {
 			return loop.Conflict("DIR", "%s already exists; choose another directory", filepath.Join(dir, f.name))
 		}
 	}
+
 	for _, f := range files {
 		err := target.MkdirAll(path.Dir(f.name), 0o755)
 		if err == nil {

@@ -43,7 +43,9 @@ func putSpace(c *cli.Context, text []byte) error {
 func spaceShowCommand() *cli.Command {
 	command := cmdutil.ShowCommand("space")
 	command.Description += "\n   hone space show --fitted loop > fitted.yaml"
-	command.Flags = []cli.Flag{flags.String("fitted", "print the space of `CAMPAIGN` with the ranges and shares of its latest tilt")}
+	command.Flags = []cli.Flag{
+		flags.String("fitted", "print the space of `CAMPAIGN` with the ranges and shares of its latest tilt"),
+	}
 	showOriginal := command.Action
 	command.Action = func(c *cli.Context) error {
 		if c.IsSet("fitted") {
@@ -59,6 +61,7 @@ func showFittedSpace(c *cli.Context) error {
 	if c.NArg() > 0 || campaign == "" {
 		return usage.Errorf("--fitted takes a campaign, which determines the space: hone space show --fitted CAMPAIGN")
 	}
+
 	document, err := report.FittedSpace(c.Context, cmdutil.NewClient(c), campaign)
 	if err != nil {
 		return err
@@ -66,6 +69,7 @@ func showFittedSpace(c *cli.Context) error {
 	if document == nil {
 		return loop.NotFound("--fitted", "no round of campaign %s is tilted: see hone round explain %[1]s", campaign)
 	}
+
 	return cmdutil.Show(c, map[string]string{"document": string(document)}, func(w io.Writer) {
 		fmt.Fprintln(w, strings.TrimSuffix(string(document), "\n"))
 	})

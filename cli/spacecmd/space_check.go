@@ -38,6 +38,7 @@ Example:
 			if n := c.Int("draw"); n < 0 || n > 10_000 {
 				return usage.Errorf("--draw %d: 0 to 10000", n)
 			}
+
 			space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
 			if err != nil {
 				return err
@@ -46,12 +47,16 @@ Example:
 			if err != nil {
 				return err
 			}
+
 			drawn, err := drawScenarios(c, &space, c.Int("draw"))
 			if err != nil {
 				return err
 			}
+
 			out := draft.ReviewSpace(&space, &census)
-			out.Drawn = lists.Map(drawn, func(scenario loop.Scenario) map[string]any { return scenarioFields(&space, scenario) })
+			out.Drawn = lists.Map(drawn, func(scenario loop.Scenario) map[string]any {
+				return scenarioFields(&space, scenario)
+			})
 			return cmdutil.Show(c, out, func(w io.Writer) { writeCheck(w, &space, &out, drawn) })
 		}),
 	}
@@ -62,7 +67,8 @@ func drawScenarios(c *cli.Context, space *loop.Space, n int) ([]loop.Scenario, e
 	var slice loop.Slice
 	if where := c.String("where"); where != "" {
 		var err error
-		if slice, err = spec.ParseSlice(space, where); err != nil {
+		slice, err = spec.ParseSlice(space, where)
+		if err != nil {
 			return nil, fmt.Errorf("--where: %w", err)
 		}
 	}
@@ -75,24 +81,31 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 		"scenarios", approximate(out.Scenarios)+" combinations of levels",
 		"constraints", fmt.Sprintf("%d; they accept %s of the target distribution and %s of uniform draws",
 			out.Constraints, humanize.Percent(out.Acceptance.Target), humanize.Percent(out.Acceptance.Uniform)))
+
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"FACTOR", "KIND", "LEVELS", "IN DEPLOYMENT"}, out.Factors, func(f draft.Factor) []string {
-		shares := lists.Map(f.Levels, func(l draft.Level) string { return l.Name + " " + humanize.Percent(l.Share) })
-		if f.Absent > 0 {
-			shares = append(shares, "absent "+humanize.Percent(f.Absent))
-		}
-		if len(shares) > 8 {
-			shares = humanize.Abbreviate(shares, 7)
-		}
-		return cmdutil.Row(f.Name, describeFactor(&f), len(f.Levels), humanize.List(shares))
-	})
+	cmdutil.WriteList(w, []string{"FACTOR", "KIND", "LEVELS", "IN DEPLOYMENT"},
+		out.Factors, func(f draft.Factor) []string {
+			shares := lists.Map(f.Levels, func(l draft.Level) string {
+				return l.Name + " " + humanize.Percent(l.Share)
+			})
+			if f.Absent > 0 {
+				shares = append(shares, "absent "+humanize.Percent(f.Absent))
+			}
+			if len(shares) > 8 {
+				shares = humanize.Abbreviate(shares, 7)
+			}
+			return cmdutil.Row(f.Name, describeFactor(&f), len(f.Levels), humanize.List(shares))
+		})
+
 	writeSpaceExtras(w, s)
 	for _, warning := range out.Warnings {
 		fmt.Fprintf(w, "\nwarning: %s\n", warning)
 	}
+
 	if len(drawn) == 0 {
 		return
 	}
+
 	fmt.Fprintf(w, "\n%d scenarios, drawn from the target distribution:\n\n", len(drawn))
 	header := lists.Map(s.Factors, func(f loop.Factor) string { return f.Name })
 	cmdutil.WriteList(w, header, drawn, func(scenario loop.Scenario) []string {
@@ -106,6 +119,7 @@ func describeFactor(f *draft.Factor) string {
 	if f.Scale != "" && f.Scale != loop.Linear {
 		text += ", " + string(f.Scale)
 	}
+
 	text += humanize.Optional(", given %s", f.Given)
 	if f.Pin != "" {
 		text += ", pinned"
@@ -122,15 +136,20 @@ func writeSpaceExtras(w io.Writer, s *loop.Space) {
 	if n := len(s.Classes); n > 0 {
 		pairs = append(pairs, "target", fmt.Sprintf("a mixture; classes within which factors are independent: %d", n))
 	}
+
 	for _, d := range s.Derived {
 		pairs = append(pairs, "derived "+d.Name, humanize.List(d.Levels))
 	}
+
 	for _, p := range s.Protected {
-		pairs = append(pairs, "protected", s.Describe(p.Slice)+": at least "+humanize.Percent(p.Share)+" of every training mixture")
+		pairs = append(pairs, "protected",
+			s.Describe(p.Slice)+": at least "+humanize.Percent(p.Share)+" of every training mixture")
 	}
+
 	for _, r := range s.Risks {
 		pairs = append(pairs, "risk", fmt.Sprintf("%s: a failure counts %g times", s.Describe(r.Slice), r.Weight))
 	}
+
 	for _, t := range s.Tasks {
 		metrics := make([]string, len(t.Metrics))
 		for i, m := range t.Metrics {
@@ -141,6 +160,7 @@ func writeSpaceExtras(w io.Writer, s *loop.Space) {
 		}
 		pairs = append(pairs, "task "+t.Name, strings.Join(metrics, "; "))
 	}
+
 	if len(pairs) > 0 {
 		fmt.Fprintln(w)
 		cmdutil.WriteFields(w, pairs...)

@@ -29,19 +29,25 @@ Example:
 				if err != nil {
 					return err
 				}
-				if spaces[i], err = cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version); err != nil {
+				spaces[i], err = cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
+				if err != nil {
 					return err
 				}
 			}
+
 			d, err := spacediff.Compare(spaces[0], spaces[1])
 			if err != nil {
 				return err
 			}
+
 			tracked := spacediff.NewTrackedSlices(spaces[0], spaces[1])
-			if d.Campaigns, err = tracked.Boosted(c, func(space string) bool { return space == d.A }); err != nil {
+			d.Campaigns, err = tracked.Boosted(c, func(space string) bool { return space == d.A })
+			if err != nil {
 				return err
 			}
-			if d.Slices, err = tracked.Slices(); err != nil {
+
+			d.Slices, err = tracked.Slices()
+			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, d, func(w io.Writer) { spacediff.Write(w, d) })

@@ -27,12 +27,15 @@ func spaceDriftCommand() *cli.Command {
 		Usage:     "compare observations with the target distribution; exit with 1 on drift",
 		ArgsUsage: "[NAME[@VERSION]]",
 		Flags: slices.Concat([]cli.Flag{
-			flags.OptionalString("since", "use only observations since `WHEN`: a date, or a duration such as 30d", "all"),
+			flags.OptionalString("since",
+				"use only observations since `WHEN`: a date, or a duration such as 30d", "all"),
 			flags.String("source", "use only observations from the source `NAME`"),
-			flags.String("field", "compare the table `FILE` without posting it; the format is that of hone observations push"),
+			flags.String("field",
+				"compare the table `FILE` without posting it; the format is that of hone observations push"),
 			flags.Bool("all", "also show factors that have not drifted"),
 		}, tableinput.ColumnFlags(loop.ObservationColumns), []cli.Flag{
-			flags.Strings("ignore", "skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"),
+			flags.Strings("ignore",
+				"skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"),
 		}, tableinput.ReadFlags()),
 		Description: `A factor has drifted if its observed shares differ significantly from the target. If individual rows
 were posted, the command also tests the dependence between pairs of factors, and the slices that the
@@ -62,21 +65,30 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 	if err != nil {
 		return drift, err
 	}
+
 	noData := "there are no observations of " + name
 	if field := c.String("field"); field != "" {
 		if c.IsSet("since") || c.IsSet("source") {
-			return drift, usage.Errorf("--field cannot be combined with --since or --source, which filter posted observations")
+			return drift, usage.Errorf(
+				"--field cannot be combined with --since or --source, which filter posted observations")
 		}
 		noData = field + " has no values for any factor of " + name
 		drift, err = fieldDrift(c, name, version, field)
 	} else {
-		noData += humanize.Optional(" by %s", c.String("source")) + humanize.Optional(" since %s", c.String("since")) + " (post some with hone observations push)"
-		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, api.DriftOptions{Since: c.String("since"), Source: c.String("source"), Version: version})
+		noData += humanize.Optional(" by %s", c.String("source")) + humanize.Optional(" since %s",
+			c.String("since")) + " (post some with hone observations push)"
+		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, api.DriftOptions{
+			Since:   c.String("since"),
+			Source:  c.String("source"),
+			Version: version,
+		})
 	}
+
 	if err != nil {
 		return drift, err
 	}
-	if err := cmdutil.Show(c, drift, func(w io.Writer) { writeDrift(w, &drift, c.Bool("all"), retargetHint(c, drift.Space)) }); err != nil {
+	if err := cmdutil.Show(c, drift,
+		func(w io.Writer) { writeDrift(w, &drift, c.Bool("all"), retargetHint(c, drift.Space)) }); err != nil {
 		return drift, err
 	}
 	if len(drift.Factors) == 0 {
@@ -90,10 +102,12 @@ func driftError(drift *api.Drift) error {
 	if !drift.Any() {
 		return nil
 	}
+
 	names := drift.Drifted
 	for _, p := range drift.Pairs {
 		names = append(names, strings.Join(p.Factors, " with "))
 	}
+
 	for _, s := range drift.Slices {
 		if s.Drifted {
 			names = append(names, s.Name)
@@ -122,14 +136,17 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 	if len(d.Factors) == 0 {
 		return
 	}
+
 	fmt.Fprintf(w, "Deployment compared with the target of %s@%d\n", d.Space, d.Version)
 	if len(d.Sources) > 0 {
 		from := utcDate(d.From, 0) + " to"
 		if d.From == d.Until { // the window has no start
 			from = "until"
 		}
-		fmt.Fprintf(w, "observed by %s, %s %s\n", humanize.Printable(humanize.List(d.Sources)), from, utcDate(d.Until, -time.Microsecond))
+		fmt.Fprintf(w, "observed by %s, %s %s\n",
+			humanize.Printable(humanize.List(d.Sources)), from, utcDate(d.Until, -time.Microsecond))
 	}
+
 	fmt.Fprintln(w)
 	var rows [][]string
 	var stable []string
@@ -141,14 +158,17 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 		}
 		rows = append(rows, driftRows(f)...)
 	}
+
 	if len(rows) > 0 {
 		writeDriftTable(w, []string{"factor", "level"}, rows)
 		fmt.Fprintln(w)
 	}
+
 	writeJointDrift(w, d, all)
 	cmdutil.WriteOptional(w, "No drift detected: %s\n", stable...)
 	unlisted := newValues(d)
 	cmdutil.WriteOptional(w, "Values that the space lacks: %s\n", unlisted)
+
 	for _, f := range d.Factors {
 		if advice := adviseLevels(&f); advice != "" {
 			fmt.Fprintln(w, humanize.Printable(advice))
@@ -168,7 +188,8 @@ func adviseLevels(f *api.FactorDrift) string {
 	if value := f.New[0].Value; strings.HasPrefix(value, "above ") || strings.HasPrefix(value, "below ") {
 		advice = "Widen the edges of " + f.Factor
 	}
-	return fmt.Sprintf("They are %s of %s, and no sample can show them. %s, and put the space.", humanize.Percent(share), f.Factor, advice)
+	return fmt.Sprintf("They are %s of %s, and no sample can show them. %s, and put the space.",
+		humanize.Percent(share), f.Factor, advice)
 }
 
 // writeRetargetHint prints the shares that retargeting would set, and the command for it. If blankLine is set, it
@@ -177,13 +198,17 @@ func writeRetargetHint(w io.Writer, d *api.Drift, command string, blankLine bool
 	var changes []string
 	for i := range d.Factors {
 		if f := &d.Factors[i]; f.Drifted && !f.OnlyNew {
-			shares := lists.Map(f.Levels, func(l api.LevelDrift) string { return l.Level + " " + humanize.Percent(l.Next) })
+			shares := lists.Map(f.Levels, func(l api.LevelDrift) string {
+				return l.Level + " " + humanize.Percent(l.Next)
+			})
 			changes = append(changes, f.Factor+": "+humanize.List(shares))
 		}
 	}
+
 	for _, p := range d.Pairs {
 		changes = append(changes, "how "+strings.Join(p.Factors, " and ")+" depend on each other")
 	}
+
 	if len(changes) == 0 {
 		return
 	}
@@ -198,24 +223,33 @@ func writeRetargetHint(w io.Writer, d *api.Drift, command string, blankLine bool
 func writeJointDrift(w io.Writer, d *api.Drift, all bool) {
 	var rows [][]string
 	add := func(name string, target, observed float64, u api.Uses) {
-		rows = append(rows, append([]string{name, humanize.Percent(target), humanize.Percent(observed), cmdutil.Difference(observed - target)}, usesCells(u)...))
+		rows = append(rows, append([]string{
+			name,
+			humanize.Percent(target),
+			humanize.Percent(observed),
+			cmdutil.Difference(observed - target),
+		}, usesCells(u)...))
 	}
+
 	for _, p := range d.Pairs {
 		for _, l := range p.Levels {
 			add(l.Name, l.Target, l.Observed, l.Uses)
 		}
 	}
+
 	if len(rows) > 0 {
 		fmt.Fprintln(w, "The dependence between these factors differs from the target, regardless of their own shares:")
 		writeDriftTable(w, []string{"levels"}, rows)
 		fmt.Fprintln(w)
 	}
+
 	rows = nil
 	for _, s := range d.Slices {
 		if s.Drifted || all {
 			add(s.Name, s.Target, s.Observed, s.Uses)
 		}
 	}
+
 	if len(rows) > 0 {
 		fmt.Fprintln(w, "Slices that the space names or campaigns boost:")
 		writeDriftTable(w, []string{"slice"}, rows)
@@ -241,9 +275,16 @@ const minNewShare = .01
 func driftRows(f *api.FactorDrift) (rows [][]string) {
 	name := f.Factor
 	for _, l := range f.Levels {
-		rows = append(rows, append([]string{name, l.Level, humanize.Percent(l.Target), humanize.Percent(l.Observed), cmdutil.Difference(l.Observed - l.Target)}, usesCells(l.Uses)...))
+		rows = append(rows, append([]string{
+			name,
+			l.Level,
+			humanize.Percent(l.Target),
+			humanize.Percent(l.Observed),
+			cmdutil.Difference(l.Observed - l.Target),
+		}, usesCells(l.Uses)...))
 		name = ""
 	}
+
 	add := func(value string, share float64) {
 		rows = append(rows, []string{"", value, "", humanize.Percent(share), cmdutil.Difference(share), "", "", ""})
 	}
@@ -255,6 +296,7 @@ func driftRows(f *api.FactorDrift) (rows [][]string) {
 			rest += share
 		}
 	}
+
 	if rest > 0 {
 		add("(other)", rest)
 	}

@@ -29,30 +29,39 @@ func fieldDrift(c *cli.Context, name string, version int, path string) (drift ap
 	if err != nil {
 		return drift, err
 	}
+
 	tracked := spacediff.NewTrackedSlices(space, space)
-	if _, err := tracked.Boosted(c, func(name string) bool { name, _, _ = strings.Cut(name, "@"); return name == space.Name }); err != nil {
+	if _, err := tracked.Boosted(c, func(name string) bool {
+		name, _, _ = strings.Cut(name, "@")
+		return name == space.Name
+	}); err != nil {
 		return drift, err
 	}
+
 	// Push reads and converts the table as for a post; the callback analyses the rows instead of sending them.
-	_, err = tableinput.Push(c, space, path, loop.ObservationParts, func(rows *outcomes.OutcomeTable, _ func(int64)) (api.Posted, error) {
-		counts := fieldCounts{space: space, combinations: map[string]float64{}, groups: map[string]*fieldGroup{}}
-		sightings, err := counts.sightings(rows)
-		if err != nil {
+	_, err = tableinput.Push(c, space, path, loop.ObservationParts,
+		func(rows *outcomes.OutcomeTable, _ func(int64)) (api.Posted, error) {
+			counts := fieldCounts{space: space, combinations: map[string]float64{}, groups: map[string]*fieldGroup{}}
+			sightings, err := counts.sightings(rows)
+			if err != nil {
+				return api.Posted{}, err
+			}
+
+			found, err := space.Drift(sightings)
+			if err != nil {
+				return api.Posted{}, err
+			}
+			pairs, err := space.DriftOfPairs(counts.pairs())
+			if err != nil {
+				return api.Posted{}, err
+			}
+
+			sliceDrift, err := space.DriftOfSlices(counts.slices(tracked.Found))
+			drift = api.DriftOf(space, &found)
+			drift.AddTogether(space, pairs, sliceDrift)
 			return api.Posted{}, err
-		}
-		found, err := space.Drift(sightings)
-		if err != nil {
-			return api.Posted{}, err
-		}
-		pairs, err := space.DriftOfPairs(counts.pairs())
-		if err != nil {
-			return api.Posted{}, err
-		}
-		sliceDrift, err := space.DriftOfSlices(counts.slices(tracked.Found))
-		drift = api.DriftOf(space, &found)
-		drift.AddTogether(space, pairs, sliceDrift)
-		return api.Posted{}, err
-	})
+		})
+
 	return drift, err
 }
 
@@ -98,7 +107,8 @@ type fieldValue struct {
 // sightings reads the rows, and returns the number of observations of each value of each factor. It also fills
 // c.combinations, which pairs and slices use.
 func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, error) {
-	space, valueCounts := c.space, map[fieldValue]float64{}
+	space := c.space
+	valueCounts := map[fieldValue]float64{}
 	lines := bufio.NewReaderSize(rows.NDJSON, 1<<20)
 	for row := int64(1); ; row++ {
 		line, err := lines.ReadBytes('\n')
@@ -108,6 +118,7 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, fmt.Errorf("read %s: %w", rows.Name, err)
 		}
+
 		var r observedRow
 		if err := json.Unmarshal(line, &r); err != nil {
 			return nil, &loop.Error{Field: rows.Position(row), Problem: err.Error()}
@@ -119,19 +130,24 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		if r.Factor != "" && space.Factor(r.Factor) < 0 {
 			return nil, invalid.Errorf(rows.Position(row), "%q is not a factor of space %q", r.Factor, space.Name)
 		}
+
 		// A row of a group is counted in that group for now, and any other row directly in the totals.
-		values, combinations := valueCounts, c.combinations
+		values := valueCounts
+		combinations := c.combinations
 		if name := cmp.Or(r.Group, r.Example); name != "" {
 			group := c.groups[name]
 			if group == nil {
 				group = &fieldGroup{values: map[fieldValue]float64{}, combinations: map[string]float64{}}
 				c.groups[name] = group
 			}
-			values, combinations = group.values, group.combinations
+			values = group.values
+			combinations = group.combinations
 			group.rows += n
 		}
+
 		// Count the row's values, and encode its levels as a combination.
-		combination, codes := make([]byte, 0, 2*len(space.Factors)), make([]loop.Code, len(space.Factors))
+		combination := make([]byte, 0, 2*len(space.Factors))
+		codes := make([]loop.Code, len(space.Factors))
 		for f := range space.Factors {
 			code := loop.Unknown
 			if value, ok := r.value(space.Factors[f].Name); ok {
@@ -142,8 +158,11 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 					code = loop.Absent
 				}
 			}
-			if when := space.Factors[f].When; when != nil && code == loop.Unknown { // as the server does, infer that a factor whose condition fails is absent
-				if parent := codes[when.Factor]; parent == loop.Absent || parent.IsLevel() && !when.Contains(int(parent)) {
+
+			// As the server does, infer that a factor whose condition fails is absent.
+			if when := space.Factors[f].When; when != nil && code == loop.Unknown {
+				parent := codes[when.Factor]
+				if parent == loop.Absent || (parent.IsLevel() && !when.Contains(int(parent))) {
 					code = loop.Absent
 				}
 			}
@@ -152,28 +171,34 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		}
 		combinations[string(combination)] += n
 	}
+
 	// Add the groups to the totals, each scaled to a weight of one per factor, and of one over its combinations.
 	for _, group := range c.groups {
 		total := make([]float64, len(space.Factors))
 		for key, n := range group.values {
 			total[key.factor] += n
 		}
+
 		for key, n := range group.values {
 			if n > 0 {
 				valueCounts[key] += n / total[key.factor]
 			}
 		}
+
 		for combination, n := range group.combinations {
 			if n > 0 {
 				c.combinations[combination] += n / group.rows
 			}
 		}
 	}
+
 	sightings := make([]loop.Sighting, 0, len(valueCounts))
 	for key, n := range valueCounts {
 		sightings = append(sightings, loop.Sighting{Factor: key.factor, Value: key.value, Things: n})
 	}
-	slices.SortFunc(sightings, func(a, b loop.Sighting) int { return cmp.Or(a.Factor-b.Factor, cmp.Compare(a.Value, b.Value)) })
+	slices.SortFunc(sightings, func(a, b loop.Sighting) int {
+		return cmp.Or(a.Factor-b.Factor, cmp.Compare(a.Value, b.Value))
+	})
 	return sightings, nil
 }
 
@@ -195,17 +220,21 @@ func (c *fieldCounts) pairs() (sightings []loop.PairSighting) {
 	c.forEachCombination(func(codes []loop.Code, n float64) {
 		for g := range codes {
 			for f := range g {
-				if codes[f].IsLevel() && codes[g].IsLevel() && max(len(c.space.Factors[f].Levels), len(c.space.Factors[g].Levels)) <= loop.PairedLevels {
+				if codes[f].IsLevel() && codes[g].IsLevel() &&
+					max(len(c.space.Factors[f].Levels), len(c.space.Factors[g].Levels)) <= loop.PairedLevels {
 					weights[cell{[2]int{f, g}, [2]int{int(codes[f]), int(codes[g])}}] += n
 				}
 			}
 		}
 	})
+
 	for key, n := range weights {
 		sightings = append(sightings, loop.PairSighting{Factors: key.factors, Levels: key.levels, Things: n})
 	}
+
 	slices.SortFunc(sightings, func(a, b loop.PairSighting) int {
-		return cmp.Or(a.Factors[1]-b.Factors[1], a.Factors[0]-b.Factors[0], a.Levels[0]-b.Levels[0], a.Levels[1]-b.Levels[1])
+		return cmp.Or(a.Factors[1]-b.Factors[1], a.Factors[0]-b.Factors[0],
+			a.Levels[0]-b.Levels[0], a.Levels[1]-b.Levels[1])
 	})
 	return sightings
 }
@@ -217,22 +246,25 @@ func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSightin
 		c.forEachCombination(func(codes []loop.Code, n float64) {
 			switch isAbsent, levelUnknown, known := c.presence(codes, slice); {
 			// Observations that cannot be classified are left out.
-			case !known || isAbsent && levelUnknown:
+			case !known || (isAbsent && levelUnknown):
 			case isAbsent:
 				absent += n
 			case levelUnknown:
 				unknownLevel += n
 			default:
-				if knownLevel += n; slice.Matches(codes) {
+				knownLevel += n
+				if slice.Matches(codes) {
 					inside += n
 				}
 			}
 		})
+
 		sighting := loop.SliceSighting{Slice: slice, Seen: loop.PresenceAmong(inside, knownLevel, unknownLevel, absent)}
 		if len(slice) > 1 && sighting.Seen.Of > 0 { // single levels are tested with their factor
 			sightings = append(sightings, sighting)
 		}
 	}
+
 	return sightings
 }
 

@@ -27,7 +27,8 @@ func spaceInitCommand() *cli.Command {
 		Usage: "draft a commented space from a table of evaluation results; needs no server",
 		Flags: append(tableinput.SelectionFlags(),
 			flags.String("from", "the `FILE` of evaluation results: "+tableinput.Formats),
-			flags.String("field", "a `FILE` of deployment data with the same column names; its shares become the target"),
+			flags.String("field",
+				"a `FILE` of deployment data with the same column names; its shares become the target"),
 			flags.Bool("dependence", "also fit dependencies: shares that are conditional on another factor's level"),
 			flags.OptionalString("name", "the `NAME` of the space", "the file's name"),
 			flags.OptionalString("to", "write to this new `FILE`", "standard output")),
@@ -48,6 +49,7 @@ Example:
 			if err := cmdutil.RequireFlags(c, "from"); err != nil {
 				return err
 			}
+
 			d, err := readDraft(c)
 			if err != nil {
 				return err
@@ -56,6 +58,7 @@ Example:
 			if err != nil {
 				return err
 			}
+
 			if path := c.String("to"); path != "" {
 				if err := writeNew(path, text); err != nil {
 					return err
@@ -63,6 +66,7 @@ Example:
 				cmdutil.Notef(c, "wrote %s; review and edit it, then run: hone space check %s", path, path)
 				return nil
 			}
+
 			_, err = io.WriteString(c.App.Writer, text)
 			return err
 		}),
@@ -84,16 +88,24 @@ func writeNew(path, text string) error {
 
 // readDraft reads the tables that the flags name, and decides which of their columns become factors.
 func readDraft(c *cli.Context) (d *draft.Draft, err error) {
-	d = &draft.Draft{From: c.String("from"), DeploymentFile: c.String("field"), Name: c.String("name"), Dependence: c.Bool("dependence")}
+	d = &draft.Draft{
+		From:           c.String("from"),
+		DeploymentFile: c.String("field"),
+		Name:           c.String("name"),
+		Dependence:     c.Bool("dependence"),
+	}
 	d.Name = cmp.Or(d.Name, draft.NameOf(d.From))
 	if !loop.ValidName(d.Name) {
-		return nil, usage.Errorf("--name: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'", d.Name)
+		return nil, usage.Errorf("--name: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'",
+			d.Name)
 	}
+
 	t, err := tableinput.Open(c, d.From)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, t.Close()) }()
+
 	if d.DeploymentFile != "" {
 		r, closeBar := tableinput.ReadOptions(c)
 		f, err := t.ReadDeployment(c.Context, d.DeploymentFile, r)
@@ -103,10 +115,12 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 		}
 		tableinput.PrintNotes(c.App.ErrWriter, f)
 	}
+
 	coded, err := t.Encode(c.Context, tableinput.Selection(c))
 	if err != nil {
 		return nil, tableinput.FlagError(err)
 	}
+
 	// drop maps each factor that is left out to the reason. A leak (columns that explain nearly all errors) may be the
 	// true cause of the failures, so it stays, with a warning.
 	drop, leaks := coded.Screen()
@@ -116,12 +130,14 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 			delete(drop, f)
 		}
 	}
+
 	cmdutil.WriteLines(c.App.ErrWriter, slices.Concat(d.Warnings, coded.Notes))
 	for f := range coded.Space.Factors {
 		if reason := draft.Unsuitable(coded.Columns[f].Type, &coded.Space.Factors[f]); reason != "" {
 			drop[f] = reason
 		}
 	}
+
 	excluded := coded.LeftOut
 	for f, column := range coded.Columns {
 		if drop[f] != "" {
@@ -130,8 +146,12 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 			d.Columns = append(d.Columns, column.Name)
 		}
 	}
-	d.LeftOut = lists.Map(excluded, func(l tablefile.LeftOut) draft.LeftOut { return draft.LeftOut{Column: l.Column, Reason: l.Reason} })
+
+	d.LeftOut = lists.Map(excluded, func(l tablefile.LeftOut) draft.LeftOut {
+		return draft.LeftOut{Column: l.Column, Reason: l.Reason}
+	})
 	d.Rows = coded.Without(drop)
+
 	if d.DeploymentFile != "" {
 		field, err := t.EncodeDeployment(c.Context, coded)
 		if err != nil {
@@ -139,6 +159,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 		}
 		d.DeploymentRows = field.Without(drop)
 	}
+
 	if len(d.Columns) == 0 {
 		return nil, fmt.Errorf("%s: no column is usable as a factor: %s", d.From, tableinput.LeftOut(excluded))
 	}

@@ -39,18 +39,29 @@ type shareDiff struct {
 
 // Compare returns the differences between two versions of a space.
 func Compare(a, b *loop.Space) (*Diff, error) {
-	d := &Diff{A: humanize.Versioned(a.Name, a.Version), B: humanize.Versioned(b.Name, b.Version), Shares: []shareDiff{}, Removed: []string{}, Added: []string{}, Slices: []sliceDiff{}, Campaigns: []string{}}
-	// List the levels of A (i == 0), then those of B. A level of A is keyed by the factor and level names that it has in
-	// B, so that a renamed level shares its entry with its successor. indexOf maps a key to its index in d.Shares.
+	d := &Diff{
+		A:         humanize.Versioned(a.Name, a.Version),
+		B:         humanize.Versioned(b.Name, b.Version),
+		Shares:    []shareDiff{},
+		Removed:   []string{},
+		Added:     []string{},
+		Slices:    []sliceDiff{},
+		Campaigns: []string{},
+	}
+
+	// List the levels of A (i == 0), then those of B. A level of A is keyed by the factor and level names that it has
+	// in B, so that a renamed level shares its entry with its successor. indexOf maps a key to its index in d.Shares.
 	indexOf := map[[2]string]int{}
 	for i, s := range []*loop.Space{a, b} {
 		shares, err := s.TargetShares()
 		if err != nil {
 			return nil, err
 		}
+
 		for f := range shares {
 			for l, share := range shares[f] {
-				key, was := [2]string{s.Factors[f].Name, s.Factors[f].Levels[l].Name}, ""
+				key := [2]string{s.Factors[f].Name, s.Factors[f].Levels[l].Name}
+				was := ""
 				if next, level := b.Successor(s, f, l); i == 0 && level >= 0 {
 					renamed := [2]string{b.Factors[next].Name, b.Factors[next].Levels[level].Name}
 					if renamed[0] != key[0] {
@@ -60,12 +71,14 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 					}
 					key = renamed
 				}
+
 				n, found := indexOf[key]
 				if !found {
 					n = len(d.Shares)
 					indexOf[key] = n
 					d.Shares = append(d.Shares, shareDiff{Factor: key[0], Level: key[1], Was: was})
 				}
+
 				if i == 0 {
 					d.Shares[n].A = &share
 				} else {
@@ -74,13 +87,18 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 			}
 		}
 	}
+
 	// Keep only the levels that were renamed, added or removed, or whose share has changed.
-	d.Shares = slices.DeleteFunc(d.Shares, func(s shareDiff) bool { return s.Was == "" && s.A != nil && s.B != nil && math.Abs(*s.A-*s.B) < 5e-5 })
+	d.Shares = slices.DeleteFunc(d.Shares, func(s shareDiff) bool {
+		return s.Was == "" && s.A != nil && s.B != nil && math.Abs(*s.A-*s.B) < 5e-5
+	})
 	unsorted := slices.Clone(d.Shares)
 	slices.SortStableFunc(d.Shares, func(x, y shareDiff) int { // keep levels that only B has with their factor
-		return slices.IndexFunc(unsorted, func(s shareDiff) bool { return s.Factor == x.Factor }) - slices.IndexFunc(unsorted, func(s shareDiff) bool { return s.Factor == y.Factor })
+		return slices.IndexFunc(unsorted, func(s shareDiff) bool { return s.Factor == x.Factor }) -
+			slices.IndexFunc(unsorted, func(s shareDiff) bool { return s.Factor == y.Factor })
 	})
-	before, after := constraintsOf(a), constraintsOf(b)
+	before := constraintsOf(a)
+	after := constraintsOf(b)
 	d.Removed = append(d.Removed, lists.Filter(before, func(c string) bool { return !slices.Contains(after, c) })...)
 	d.Added = append(d.Added, lists.Filter(after, func(c string) bool { return !slices.Contains(before, c) })...)
 	return d, nil
@@ -90,10 +108,12 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 func constraintsOf(s *loop.Space) []string {
 	set := func(set loop.LevelSet) string {
 		factor := &s.Factors[set.Factor]
-		return factor.Name + "=" + strings.Join(lists.Map(set.Levels, func(l int) string { return factor.Levels[l].Name }), "|")
+		return factor.Name +
+			"=" + strings.Join(lists.Map(set.Levels, func(l int) string { return factor.Levels[l].Name }), "|")
 	}
 	return lists.Map(s.Constraints, func(c loop.Constraint) string {
-		when, then := strings.Join(lists.Map(c.When, set), " ∧ "), strings.Join(lists.Map(c.Then, set), " ∧ ")
+		when := strings.Join(lists.Map(c.When, set), " ∧ ")
+		then := strings.Join(lists.Map(c.Then, set), " ∧ ")
 		switch {
 		case len(c.Then) == 0 && len(c.When) == 1:
 			return when + " is retired"
@@ -112,6 +132,7 @@ func Write(w io.Writer, d *Diff) {
 		fmt.Fprintf(w, "%s and %s have the same levels, shares and constraints.\n", d.A, d.B)
 		return
 	}
+
 	var rows [][]string
 	factor := ""
 	for _, s := range d.Shares {
@@ -119,18 +140,28 @@ func Write(w io.Writer, d *Diff) {
 		if name == factor {
 			name = ""
 		}
+
 		factor = s.Factor
-		rows = append(rows, []string{name, s.Level + humanize.Optional(" (was %s)", s.Was), cmdutil.Share(s.A), cmdutil.Share(s.B)})
+		rows = append(rows, []string{
+			name,
+			s.Level + humanize.Optional(" (was %s)", s.Was),
+			cmdutil.Share(s.A),
+			cmdutil.Share(s.B),
+		})
 	}
+
 	if len(rows) > 0 {
 		cmdutil.WriteTable(w, []string{"factor", "level", d.A, d.B}, rows)
 	}
+
 	for _, c := range d.Removed {
 		fmt.Fprintf(w, "only in %s: %s\n", d.A, humanize.Printable(c))
 	}
+
 	for _, c := range d.Added {
 		fmt.Fprintf(w, "only in %s: %s\n", d.B, humanize.Printable(c))
 	}
+
 	if len(d.Slices) > 0 {
 		fmt.Fprintln(w)
 		cmdutil.WriteList(w, []string{"slice", d.A, d.B, "used by"}, d.Slices, func(s sliceDiff) []string {

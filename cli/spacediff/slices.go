@@ -46,7 +46,8 @@ func (t *TrackedSlices) add(slice loop.Slice, user string) {
 	i := slices.IndexFunc(t.Found, slice.Equal)
 	if i < 0 {
 		i = len(t.Found)
-		t.Found, t.usedBy = append(t.Found, slice), append(t.usedBy, nil)
+		t.Found = append(t.Found, slice)
+		t.usedBy = append(t.usedBy, nil)
 	}
 	if !slices.Contains(t.usedBy[i], user) {
 		t.usedBy[i] = append(t.usedBy[i], user)
@@ -60,6 +61,7 @@ func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, summary := range campaigns {
 		campaign, err := cmdutil.NewClient(c).Campaign(c.Context, summary.Name)
 		if err != nil {
@@ -68,6 +70,7 @@ func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool)
 		if !matches(campaign.Space) {
 			continue
 		}
+
 		names = append(names, summary.Name)
 		if campaign.Round == 0 {
 			continue
@@ -78,6 +81,7 @@ func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool)
 		}
 		t.addRound(summary.Name, round.Decision)
 	}
+
 	return names, nil
 }
 
@@ -86,6 +90,7 @@ func (t *TrackedSlices) addRound(campaign string, decision *api.Decision) {
 	if decision == nil {
 		return
 	}
+
 	for _, c := range decision.Components {
 		if c.Reason == nil || len(c.Slice) == 0 {
 			continue
@@ -102,19 +107,23 @@ func (t *TrackedSlices) Slices() ([]sliceDiff, error) {
 	for i, slice := range t.Found {
 		d := sliceDiff{Name: t.a.Describe(slice), By: t.usedBy[i]}
 		var err error
-		if d.A, err = t.a.Mass(slice); err != nil {
+		d.A, err = t.a.Mass(slice)
+		if err != nil {
 			return nil, err
 		}
+
 		if translated, ok := t.b.Translate(t.a, slice); ok {
 			share, err := t.b.Mass(translated)
 			if err != nil {
 				return nil, err
 			}
-			if d.B = &share; math.Abs(share-d.A) < .0005 {
+			d.B = &share
+			if math.Abs(share-d.A) < .0005 {
 				continue
 			}
 		}
 		out = append(out, d)
 	}
+
 	return out, nil
 }

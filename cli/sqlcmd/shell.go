@@ -46,6 +46,7 @@ func (s *sqlShell) run() error {
 		if pending != "" {
 			prompt = sqlContinuation
 		}
+
 		line, err := s.readLine(prompt)
 		switch {
 		case errors.Is(err, errDiscarded):
@@ -56,8 +57,11 @@ func (s *sqlShell) run() error {
 		case err != nil:
 			return err
 		}
+
 		input := strings.TrimSuffix(strings.TrimSpace(line), ";")
-		if input == `\q` || pending == "" && (input == "exit" || input == "quit") { // \q also works in the middle of an unterminated query
+
+		// \q also works in the middle of an unterminated query.
+		if input == `\q` || (pending == "" && (input == "exit" || input == "quit")) {
 			return nil
 		}
 		if pending == "" && input == "help" {
@@ -67,6 +71,7 @@ func (s *sqlShell) run() error {
 			s.command(command)
 			continue
 		}
+
 		pending = strings.TrimLeft(pending+"\n"+line, "\n \t")
 		if query, ended := strings.CutSuffix(strings.TrimRight(pending, " \t\n"), ";"); ended {
 			pending = ""
@@ -96,11 +101,13 @@ func (s *sqlShell) columns(table string) {
 		s.print(t, err)
 		return
 	}
+
 	tables, err := s.query(sqlconsole.TablesQuery)
 	if err != nil {
 		s.print(tables, err)
 		return
 	}
+
 	var names, qualified []string
 	for _, row := range tables.Rows {
 		name := fmt.Sprint(row[0])
@@ -109,6 +116,7 @@ func (s *sqlShell) columns(table string) {
 		}
 		names = append(names, name)
 	}
+
 	switch len(qualified) {
 	case 0:
 		fmt.Fprintf(s.out, "there is no table %q; %s\n", table, cmp.Or(spec.Suggest(table, names), `\d lists them`))
@@ -138,7 +146,8 @@ func (s *sqlShell) print(t api.Table, err error) {
 	default:
 		writeResult(s.out, &t)
 		if t.Truncated {
-			fmt.Fprintf(s.out, "and more than these %d rows: aggregate, or get all by hone sql --output csv\n", len(t.Rows))
+			fmt.Fprintf(s.out, "and more than these %d rows: aggregate, or get all by hone sql --output csv\n",
+				len(t.Rows))
 		}
 	}
 }

@@ -25,7 +25,11 @@ func Command() *cli.Command {
 		Name:      "sql",
 		Usage:     "query outcomes and samples with SQL",
 		ArgsUsage: "[QUERY|-]",
-		Flags:     []cli.Flag{&cli.Uint64Flag{Name: "at-least", Usage: "wait until the query sees this `SEQUENCE`, as returned by posts and commits; 0 does not wait", DefaultText: "the latest"}},
+		Flags: []cli.Flag{&cli.Uint64Flag{
+			Name:        "at-least",
+			Usage:       "wait until the query sees this `SEQUENCE`, as returned by posts and commits; 0 does not wait",
+			DefaultText: "the latest",
+		}},
 		Description: `Each space is a schema with tables such as outcomes and samples, which have one column per factor.
 Queries are read-only. judged has the outcomes that reports and forecasts use for each campaign:
 failed marks the failures, and age 0 is the newest model.
@@ -38,13 +42,17 @@ Example:
    hone sql "select light, avg(failed::int) from shapes.judged where campaign = 'loop' and age = 0 and source = 'target' group by light"`,
 		Action: func(c *cli.Context) error {
 			// Without a query, and with a user at a terminal, start the shell.
-			if in, ok := c.App.Reader.(*os.File); ok && c.NArg() == 0 && c.String("output") == cmdutil.OutputTable && cmdutil.IsTerminal(in) && cmdutil.IsTerminal(c.App.Writer) {
+			in, ok := c.App.Reader.(*os.File)
+			if ok && c.NArg() == 0 && c.String("output") == cmdutil.OutputTable &&
+				cmdutil.IsTerminal(in) && cmdutil.IsTerminal(c.App.Writer) {
 				return sqlInteractively(c, in)
 			}
+
 			args, err := cmdutil.Arguments(c, "QUERY")
 			if err != nil {
 				return err
 			}
+
 			query := args[0]
 			if query == "-" {
 				text, err := cmdutil.ReadDocument(c, "-")
@@ -53,6 +61,7 @@ Example:
 				}
 				query = string(text)
 			}
+
 			if format := StreamFormats[c.String("output")]; format != "" {
 				rows, err := cmdutil.NewClient(c).SQLRows(c.Context, query, minSequence(c.Context, c), format)
 				if err != nil {
@@ -64,13 +73,18 @@ Example:
 				}
 				return nil
 			}
+
 			result, err := cmdutil.NewClient(c).SQL(c.Context, query, minSequence(c.Context, c))
 			if err != nil {
 				return err
 			}
+
 			if result.Truncated {
-				cmdutil.Notef(c, "hone: there are more rows than these %d: aggregate, or get all by --output csv, ndjson, parquet or arrow", len(result.Rows))
+				cmdutil.Notef(c,
+					"hone: there are more rows than these %d: aggregate, or get all by --output csv, ndjson, parquet or arrow",
+					len(result.Rows))
 			}
+
 			switch c.String("output") {
 			case cmdutil.OutputJSON:
 				return writeObjects(c.App.Writer, &result)
@@ -81,6 +95,7 @@ Example:
 				}
 				return humanize.WriteYAML(c.App.Writer, json.RawMessage(objects.Bytes()))
 			}
+
 			writeResult(c.App.Writer, &result)
 			cmdutil.Notef(c, "%s, as of sequence %d", cmdutil.CountNoun(len(result.Rows), "row"), result.Sequence)
 			return nil
@@ -119,7 +134,8 @@ func writeObjects(w io.Writer, t *api.Table) error {
 	keys := make([][]byte, len(t.Columns))
 	seen := map[string]int{}
 	for i, name := range t.Columns {
-		if seen[name]++; seen[name] > 1 {
+		seen[name]++
+		if seen[name] > 1 {
 			name = fmt.Sprintf("%s_%d", name, seen[name])
 		}
 		key, err := json.Marshal(name)
@@ -128,17 +144,20 @@ func writeObjects(w io.Writer, t *api.Table) error {
 		}
 		keys[i] = key
 	}
+
 	var out bytes.Buffer
 	out.WriteByte('[')
 	for i, r := range t.Rows {
 		if i > 0 {
 			out.WriteByte(',')
 		}
+
 		out.WriteString("\n  {")
 		for j := range keys {
 			if j > 0 {
 				out.WriteByte(',')
 			}
+
 			var cell any
 			if j < len(r) {
 				cell = r[j]
@@ -147,12 +166,14 @@ func writeObjects(w io.Writer, t *api.Table) error {
 			if err != nil {
 				return err
 			}
+
 			out.Write(keys[j])
 			out.WriteByte(':')
 			out.Write(value)
 		}
 		out.WriteByte('}')
 	}
+
 	if len(t.Rows) > 0 {
 		out.WriteByte('\n')
 	}

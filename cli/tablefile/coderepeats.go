@@ -14,11 +14,13 @@ import (
 )
 
 // exampleName matches the names of columns that identify or contain the evaluated example.
-var exampleName = regexp.MustCompile(`(?i)(^|[_ .-])(example|sample|question|qid|doc|document|image|img|filename|prompt|input|query|problem|item|instance|key|utterance)$`)
+var exampleName = regexp.MustCompile(
+	`(?i)(^|[_ .-])(example|sample|question|qid|doc|document|image|img|filename|prompt|input|query|problem|item|instance|key|utterance)$`)
 
 // looksLikeID reports whether the column's name and type suggest an identifier.
 func (p *profile) looksLikeID() bool {
-	return (p.family == textFamily || p.family == integerFamily) && (idName.MatchString(p.Name) || groupName.MatchString(p.Name) || exampleName.MatchString(p.Name))
+	return (p.family == textFamily || p.family == integerFamily) &&
+		(idName.MatchString(p.Name) || groupName.MatchString(p.Name) || exampleName.MatchString(p.Name))
 }
 
 // minGroups is the minimum number of distinct values of a grouping column.
@@ -28,8 +30,8 @@ const minGroups = 30
 type groupStats struct {
 	column                    string
 	groups, smallest, largest float64
-	// designEffect is the factor by which the groups multiply the variance of a mean error. It is 1 unless errors within a
-	// group correlate significantly.
+	// designEffect is the factor by which the groups multiply the variance of a mean error. It is 1 unless errors
+	// within a group correlate significantly.
 	designEffect float64
 }
 
@@ -38,14 +40,21 @@ type groupStats struct {
 // mean group size and ICC the intraclass correlation.
 func (c *Encoded) measureGroups(ctx context.Context, p *profile) (r groupStats, err error) {
 	var n, sumSquaredSizes, sum, sumSquares, groupSquares float64
-	err = c.table.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT count(*), min(n), max(n), sum(n)::DOUBLE, sum(n * n)::DOUBLE, sum(s), sum(q), sum(s * s / n) FROM "+
-		"(SELECT count(*) AS n, sum(e) AS s, sum(e * e) AS q FROM (SELECT %s AS k, %s AS e FROM evals) WHERE k IS NOT NULL AND isfinite(e) GROUP BY k)", p.value, c.errorSQL)).
-		Scan(&r.groups, orZero{&r.smallest}, orZero{&r.largest}, orZero{&n}, orZero{&sumSquaredSizes}, orZero{&sum}, orZero{&sumSquares}, orZero{&groupSquares})
-	r.column, r.designEffect = p.Name, 1
+	err = c.table.conn.QueryRowContext(ctx, fmt.Sprintf(
+		"SELECT count(*), min(n), max(n), sum(n)::DOUBLE, sum(n * n)::DOUBLE, sum(s), sum(q), sum(s * s / n) FROM "+
+			"(SELECT count(*) AS n, sum(e) AS s, sum(e * e) AS q FROM (SELECT %s AS k, %s AS e FROM evals) WHERE k IS NOT NULL AND isfinite(e) GROUP BY k)",
+		p.value, c.errorSQL)).
+		Scan(&r.groups, orZero{&r.smallest}, orZero{&r.largest}, orZero{&n},
+			orZero{&sumSquaredSizes}, orZero{&sum}, orZero{&sumSquares}, orZero{&groupSquares})
+
+	r.column = p.Name
+	r.designEffect = 1
 	if err != nil || r.groups < minGroups || n <= r.groups {
 		return r, err
 	}
-	msBetween, msWithin := (groupSquares-sum*sum/n)/(r.groups-1), max(0, sumSquares-groupSquares)/(n-r.groups)
+
+	msBetween := (groupSquares - sum*sum/n) / (r.groups - 1)
+	msWithin := max(0, sumSquares-groupSquares) / (n - r.groups)
 	if msBetween > msWithin*(1+3*math.Sqrt(2/(r.groups-1)+2/(n-r.groups))) {
 		r.designEffect += (sumSquaredSizes/n - 1) * (msBetween - msWithin) / (msBetween + (n/r.groups-1)*msWithin)
 	}
@@ -58,42 +67,53 @@ func (c *Encoded) measureGroups(ctx context.Context, p *profile) (r groupStats, 
 // note suggests --group.
 func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, requested []string) (string, error) {
 	const minEffect = 1.15
+
 	// best is the column to group by, and suspect the one to warn of. Each has the largest design effect of its kind.
 	var best, suspect groupStats
 	for i := range profiles {
 		p := &profiles[i]
-		if p.family != textFamily && p.family != integerFamily || p.distinct < minGroups || p.distinct == p.nonNull {
+		if (p.family != textFamily && p.family != integerFamily) || p.distinct < minGroups || p.distinct == p.nonNull {
 			continue
 		}
+
 		r, err := c.measureGroups(ctx, p)
 		if err != nil {
 			return "", err
 		}
+
 		factorIndex := slices.IndexFunc(c.factors, func(f codedColumn) bool { return f.column.Name == p.Name })
-		searched := factorIndex >= 0 && c.factors[factorIndex].factor.Kind != loop.Numeric || slices.Contains(requested, p.Name)
+		searched := (factorIndex >= 0 && c.factors[factorIndex].factor.Kind != loop.Numeric) ||
+			slices.Contains(requested, p.Name)
 		balanced := r.smallest == r.largest
-		// Skip a column if its groups barely matter, or one of them has over a tenth of the rows. Group by it if its values
-		// are not searched as levels and it is clearly an identifier: by its name, or because it is no factor and every value
-		// has the same number of rows. Any one of these signs is enough for a warning, given 100 groups.
+
+		// Skip a column if its groups barely matter, or one of them has over a tenth of the rows. Group by it if its
+		// values are not searched as levels and it is clearly an identifier: by its name, or because it is no factor
+		// and every value has the same number of rows. Any one of these signs is enough for a warning, given 100
+		// groups.
 		switch {
 		case r.designEffect < minEffect || r.largest*10 > float64(p.nonNull):
-		case !searched && (p.looksLikeID() || balanced && factorIndex < 0):
+		case !searched && (p.looksLikeID() || (balanced && factorIndex < 0)):
 			if r.designEffect > best.designEffect {
 				best = r
 			}
-		case (p.looksLikeID() || balanced || factorIndex < 0) && r.groups >= 100 && r.designEffect > suspect.designEffect:
+		case (p.looksLikeID() || balanced || factorIndex < 0) &&
+			r.groups >= 100 && r.designEffect > suspect.designEffect:
 			suspect = r
 		}
 	}
+
 	switch {
 	case best.column != "":
 		c.factors = slices.DeleteFunc(c.factors, func(f codedColumn) bool { return f.column.Name == best.column })
-		c.LeftOut = append(slices.DeleteFunc(c.LeftOut, func(l LeftOut) bool { return l.Column == best.column }), LeftOut{best.column, "the rows are grouped by it", true})
-		c.Notes = append(c.Notes, fmt.Sprintf("%s: %.0f values repeat in %d rows, and rows with the same value fail together, so they are grouped as by --group %s; --ignore %[4]s counts them as independent",
-			best.column, best.groups, c.table.Rows, humanize.ShellQuote(best.column)))
+		c.LeftOut = append(slices.DeleteFunc(c.LeftOut, func(l LeftOut) bool { return l.Column == best.column }),
+			LeftOut{best.column, "the rows are grouped by it", true})
+		c.Notes = append(c.Notes,
+			fmt.Sprintf("%s: %.0f values repeat in %d rows, and rows with the same value fail together, so they are grouped as by --group %s; --ignore %[4]s counts them as independent",
+				best.column, best.groups, c.table.Rows, humanize.ShellQuote(best.column)))
 	case suspect.column != "":
-		c.Notes = append(c.Notes, fmt.Sprintf("Warning: rows with the same %s fail together (%.0f values). If it identifies an example, findings may be chance: add --group %s",
-			suspect.column, suspect.groups, humanize.ShellQuote(suspect.column)))
+		c.Notes = append(c.Notes,
+			fmt.Sprintf("Warning: rows with the same %s fail together (%.0f values). If it identifies an example, findings may be chance: add --group %s",
+				suspect.column, suspect.groups, humanize.ShellQuote(suspect.column)))
 	}
 	return best.column, nil
 }

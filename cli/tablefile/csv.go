@@ -19,8 +19,8 @@ type textLines struct {
 	csv  *csv.Reader
 	// skippedLines is the number of lines consumed before csv started.
 	skippedLines int
-	// last is the last byte other than a newline or space. openQuoteLine is the number of the last line read if it ended
-	// in a multi-line value, else 0. Together they detect an unterminated quote.
+	// last is the last byte other than a newline or space. openQuoteLine is the number of the last line read if it
+	// ended in a multi-line value, else 0. Together they detect an unterminated quote.
 	last          lastByte
 	openQuoteLine int
 }
@@ -35,9 +35,11 @@ func newTextLines(path string, r io.Reader) (*textLines, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
+
 	first, _, _ := bytes.Cut(head, []byte("\n"))
 	separator := rune(0)
-	if declared, ok := bytes.CutPrefix(bytes.ToLower(bytes.Trim(first, `" `)), []byte("sep=")); ok && len(declared) <= 1 {
+	declared, ok := bytes.CutPrefix(bytes.ToLower(bytes.Trim(first, `" `)), []byte("sep="))
+	if ok && len(declared) <= 1 {
 		separator = '\t'
 		if len(declared) == 1 {
 			separator = rune(declared[0])
@@ -52,6 +54,7 @@ func newTextLines(path string, r io.Reader) (*textLines, error) {
 		}
 		separator = sniffDelimiter(head)
 	}
+
 	t.csv = newCSV(buffered, separator)
 	return t, nil
 }
@@ -68,7 +71,9 @@ func newCSV(r io.Reader, separator rune) *csv.Reader {
 
 // sniffDelimiter returns the delimiter that gives the most lines the same number of fields.
 func sniffDelimiter(head []byte) rune {
-	best, bestLines, bestWidth := ',', 0, 1
+	best := ','
+	bestLines := 0
+	bestWidth := 1
 	for _, d := range delimiters {
 		c := newCSV(bytes.NewReader(head), d)
 		count := make(map[int]int)
@@ -79,12 +84,16 @@ func sniffDelimiter(head []byte) rune {
 			}
 			count[len(cells)]++
 		}
+
 		for n, lines := range count {
-			if n > 1 && (lines > bestLines || lines == bestLines && n > bestWidth) {
-				best, bestLines, bestWidth = d, lines, n
+			if n > 1 && (lines > bestLines || (lines == bestLines && n > bestWidth)) {
+				best = d
+				bestLines = lines
+				bestWidth = n
 			}
 		}
 	}
+
 	return best
 }
 
@@ -97,12 +106,14 @@ func (t *textLines) next() (line, error) {
 		}
 		return line{}, err
 	}
+
 	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
 		return line{}, invalid.Errorf(t.path, "line: %d: %s", parse.Line+t.skippedLines, parse.Err)
 	}
 	if err != nil {
 		return line{}, err
 	}
+
 	number, _ := t.csv.FieldPos(0)
 	number += t.skippedLines
 	t.openQuoteLine = 0

@@ -31,6 +31,7 @@ func membersOf(raw json.RawMessage) []jsonMember {
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
 		return nil
 	}
+
 	var members []jsonMember
 	for d.More() {
 		key, err := d.Token()
@@ -68,6 +69,7 @@ type nestedTable struct {
 func findTable(raw json.RawMessage, file, path string) (d *document, note string, err error) {
 	tables := tablesIn(raw, "", 0)
 	lists.SortByDescending(tables, func(t nestedTable) int { return t.rows })
+
 	described := make([]string, len(tables))
 	for i, t := range tables {
 		if t.path == path && path != "" {
@@ -75,6 +77,7 @@ func findTable(raw json.RawMessage, file, path string) (d *document, note string
 		}
 		described[i] = fmt.Sprintf("%s (%s)", t.path, plural(t.rows, "row"))
 	}
+
 	switch {
 	case len(tables) == 0:
 		return nil, "", nil
@@ -82,7 +85,8 @@ func findTable(raw json.RawMessage, file, path string) (d *document, note string
 		return nil, "", invalid.Errorf("--sheet", "%s has no rows at %q", file, path).
 			WithRemedy("the file has %s", joinNames(described))
 	case len(tables) > 1:
-		note = fmt.Sprintf("The rows of %s are read from %s; --sheet names another list: %s.", file, described[0], joinNames(described[1:min(len(described), 6)]))
+		note = fmt.Sprintf("The rows of %s are read from %s; --sheet names another list: %s.",
+			file, described[0], joinNames(described[1:min(len(described), 6)]))
 	}
 	return tables[0].document, note, nil
 }
@@ -92,16 +96,19 @@ func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable
 	if rows := listOf(raw); len(rows) > 0 && rows[0][0] == '{' {
 		return []nestedTable{{path, len(rows), &document{objects: raw}}}
 	}
+
 	members := membersOf(raw)
 	if t := objectTable(members, depth == 0); t.document != nil {
 		t.path = path
 		return []nestedTable{t}
 	}
+
 	for _, m := range members {
 		if depth < 4 && (m.value[0] == '{' || m.value[0] == '[') {
 			tables = append(tables, tablesIn(m.value, strings.TrimPrefix(path+"."+m.name, "."), depth+1)...)
 		}
 	}
+
 	// A nested list of one object is a value within a row, not a table.
 	return slices.DeleteFunc(tables, func(t nestedTable) bool { return depth > 0 && t.rows < 2 })
 }
@@ -112,8 +119,10 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	if len(members) == 0 {
 		return nestedTable{}
 	}
+
 	byName := make(map[string]json.RawMessage)
-	arrays, objects := 0, 0
+	arrays := 0
+	objects := 0
 	for _, m := range members {
 		byName[m.name] = m.value
 		switch m.value[0] {
@@ -123,8 +132,11 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 			objects++
 		}
 	}
+
 	d := &document{}
-	switch names, rows := listOf(byName["columns"]), listOf(byName["data"]); {
+	names := listOf(byName["columns"])
+	rows := listOf(byName["data"])
+	switch {
 	case names != nil && (rows != nil || string(byName["data"]) == "[]") && (len(rows) == 0 || rows[0][0] != '{'):
 		// pandas' orient split: {"columns": [names], "data": [rows]}. Rows are padded or cut to the number of names.
 		d.names = lists.Map(names, cellOf)
@@ -134,10 +146,12 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 		}
 	case arrays == len(members):
 		// A list per column: {"a": [1, 2], "b": [3, 4]}.
-		lengths, scalarLists := map[int]bool{}, 0
+		lengths := map[int]bool{}
+		scalarLists := 0
 		for i, m := range members {
 			cells := listOf(m.value)
-			if lengths[len(cells)] = true; len(cells) == 0 || cells[0][0] != '{' {
+			lengths[len(cells)] = true
+			if len(cells) == 0 || cells[0][0] != '{' {
 				scalarLists++
 			}
 			d.names = append(d.names, m.name)
@@ -145,12 +159,14 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 				d.set(r, i, cell, len(members))
 			}
 		}
-		// These are not columns: lists that all hold objects; lists of different lengths, unless they are all scalar and
-		// make up the whole document; and a single nested list.
-		if scalarLists == 0 || len(lengths) > 1 && (scalarLists < arrays || !topLevel) || arrays == 1 && !topLevel {
+
+		// These are not columns: lists that all hold objects; lists of different lengths, unless they are all scalar
+		// and make up the whole document; and a single nested list.
+		if scalarLists == 0 || (len(lengths) > 1 && (scalarLists < arrays || !topLevel)) || (arrays == 1 && !topLevel) {
 			return nestedTable{}
 		}
-	case objects == len(members) && (objects > 1 && shareKeys(members) || objects == 1 && topLevel && hasNumericKeys(members[0].value) && !holdsObjects(members[0].value)):
+	case objects == len(members) && ((objects > 1 && shareKeys(members)) ||
+		(objects == 1 && topLevel && hasNumericKeys(members[0].value) && !holdsObjects(members[0].value))):
 		// An object per row or per column: several objects with a key in common, or a document that is one column of
 		// scalars by row number.
 		if outerKeysAreRows(members) {
@@ -160,6 +176,7 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	default:
 		return nestedTable{}
 	}
+
 	return nestedTable{rows: len(d.rows), document: d}
 }
 
@@ -177,8 +194,10 @@ func outerKeysAreRows(members []jsonMember) bool {
 	if hasNumericKeys(members[0].value) {
 		return false
 	}
+
 	// types collects the JSON types in the first object, by a value's first byte. Nulls have no type.
-	inner, types := membersOf(members[0].value), map[byte]bool{}
+	inner := membersOf(members[0].value)
+	types := map[byte]bool{}
 	for _, m := range inner {
 		switch first := m.value[0]; first {
 		case 'n':
@@ -197,7 +216,9 @@ func isNumber(key string) bool { return strings.Trim(key, "0123456789") == "" }
 
 // keyedRows lists the objects as rows. Keys that are not numbers become the column example.
 func keyedRows(members []jsonMember) json.RawMessage {
-	named := !isNumber(members[0].name) && !slices.ContainsFunc(membersOf(members[0].value), func(m jsonMember) bool { return strings.EqualFold(m.name, exampleField) })
+	named := !isNumber(members[0].name) && !slices.ContainsFunc(membersOf(members[0].value), func(m jsonMember) bool {
+		return strings.EqualFold(m.name, exampleField)
+	})
 	var rows bytes.Buffer
 	for _, m := range members {
 		rest := bytes.TrimSpace(m.value[1:])
@@ -209,9 +230,11 @@ func keyedRows(members []jsonMember) json.RawMessage {
 				rows.WriteByte(',')
 			}
 		}
+
 		rows.Write(rest)
 		rows.WriteByte('\n')
 	}
+
 	return rows.Bytes()
 }
 
@@ -230,7 +253,8 @@ func hasNumericKeys(raw json.RawMessage) bool {
 
 // keyedColumns reads objects that are columns, each with its values by row.
 func keyedColumns(members []jsonMember) *document {
-	d, rows := &document{}, make(map[string]int)
+	d := &document{}
+	rows := make(map[string]int)
 	for column, outer := range members {
 		d.names = append(d.names, outer.name)
 		for _, inner := range membersOf(outer.value) {

@@ -20,16 +20,23 @@ import (
 // loadWorkbook loads one sheet of an Excel workbook into a table.
 func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet string) (err error) {
 	// Formatted values are used only to detect dates, and this pattern is easy to detect.
-	book, err := excelize.OpenFile(path, excelize.Options{ShortDatePattern: "yyyy-mm-dd", TmpDir: f.store.dir, UnzipXMLSizeLimit: 64 << 20, UnzipSizeLimit: 64 << 30})
+	book, err := excelize.OpenFile(path, excelize.Options{
+		ShortDatePattern:  "yyyy-mm-dd",
+		TmpDir:            f.store.dir,
+		UnzipXMLSizeLimit: 64 << 20,
+		UnzipSizeLimit:    64 << 30,
+	})
 	if err != nil {
 		return invalid.Errorf(name, "cannot be read as an Excel workbook: %s", err).
 			WithRemedy("save the sheet as CSV UTF-8")
 	}
 	defer func() { err = errors.Join(err, book.Close()) }()
+
 	sheets := book.GetSheetList()
 	if len(sheets) == 0 {
 		return invalid.Errorf(name, "the workbook has no sheet")
 	}
+
 	if sheet == "" {
 		sheet = sheets[0]
 		if len(sheets) > 1 {
@@ -39,12 +46,15 @@ func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet st
 		return invalid.Errorf("--sheet", "there is no sheet %q", sheet).
 			WithRemedy("the sheets are %s", humanize.List(sheets))
 	}
+
 	b, err := newSheetLines(book, sheet)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.rows.Close()) }()
-	if b.merges, err = mergesOf(book, path, sheet); err != nil {
+
+	b.merges, err = mergesOf(book, path, sheet)
+	if err != nil {
 		return err
 	}
 	f.workbook = true
@@ -62,7 +72,8 @@ type sheetLines struct {
 	since1904 bool
 }
 
-var formattedDate = regexp.MustCompile(`^\d{1,4}[-/. ][\p{L}\d]{1,9}\.?[-/., ]|^\d{1,2}:\d{2}|^\d{1,2}[-/ ]?\p{L}{3,9}\b|^\p{L}{3,9}[-,. ]+\d{1,4}\b`)
+var formattedDate = regexp.MustCompile(
+	`^\d{1,4}[-/. ][\p{L}\d]{1,9}\.?[-/., ]|^\d{1,2}:\d{2}|^\d{1,2}[-/ ]?\p{L}{3,9}\b|^\p{L}{3,9}[-,. ]+\d{1,4}\b`)
 
 func newSheetLines(book *excelize.File, sheet string) (*sheetLines, error) {
 	b := &sheetLines{dates: make(map[int]bool), booleans: make(map[int]bool)}
@@ -84,15 +95,18 @@ func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, rawRows.Close()) }()
+
 	formattedRows, err := book.Rows(sheet)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, formattedRows.Close()) }()
+
 	for range headLines {
 		if !rawRows.Next() || !formattedRows.Next() {
 			break
 		}
+
 		raw, err := rawRows.Columns(excelize.Options{RawCellValue: true})
 		if err != nil {
 			return err
@@ -101,6 +115,7 @@ func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error
 		if err != nil {
 			return err
 		}
+
 		for i := range min(len(raw), len(formatted)) {
 			if raw[i] == formatted[i] {
 				continue
@@ -108,6 +123,7 @@ func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error
 			if _, err := strconv.ParseFloat(raw[i], 64); err != nil {
 				continue
 			}
+
 			switch {
 			case formatted[i] == "TRUE" || formatted[i] == "FALSE":
 				b.booleans[i] = true
@@ -118,6 +134,7 @@ func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -125,10 +142,12 @@ func (b *sheetLines) next() (line, error) {
 	if !b.rows.Next() {
 		return line{}, cmp.Or(b.rows.Error(), io.EOF)
 	}
+
 	cells, err := b.rows.Columns(excelize.Options{RawCellValue: true})
 	if err != nil {
 		return line{}, err
 	}
+
 	b.number++
 	for i, c := range cells {
 		switch {
@@ -149,11 +168,14 @@ func (b *sheetLines) formatDate(cell string) string {
 	if err != nil {
 		return cell
 	}
+
 	at, err := excelize.ExcelDateToTime(days, b.since1904)
 	if err != nil {
 		return cell
 	}
-	switch at = at.Round(time.Second); {
+
+	at = at.Round(time.Second)
+	switch {
 	case days < 1:
 		return at.Format(time.TimeOnly)
 	case at.Equal(at.Truncate(24 * time.Hour)):

@@ -15,8 +15,11 @@ import (
 
 // setFactor sets m up to read the values of a factor.
 func (m *OutputField) setFactor(factor *loop.Factor) {
-	if m.Name, m.As = factor.Name, AsNumber; factor.Kind != loop.Numeric {
-		m.As, m.Levels = AsLevel, spec.LevelNames(factor)
+	m.Name = factor.Name
+	m.As = AsNumber
+	if factor.Kind != loop.Numeric {
+		m.As = AsLevel
+		m.Levels = spec.LevelNames(factor)
 	}
 }
 
@@ -29,9 +32,11 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 		for _, prefix := range []string{scenarioField + ".", "where."} {
 			name = strings.TrimPrefix(name, prefix)
 		}
+
 		m := OutputField{Name: name, Column: c.Name}
 		if factor := spec.FactorOf(space, name); factor != nil {
-			if m.setFactor(factor); m.As == AsNumber {
+			m.setFactor(factor)
+			if m.As == AsNumber {
 				m.As = AsText // the value names a bin or a range of bins
 			}
 		} else if spec.Alike(name, []string{count}) == 0 {
@@ -39,20 +44,28 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 				return nil, invalid.Errorf(f.Name+", column "+c.Name, "%q is not a number of samples", words[0]).
 					WithRemedy("write a whole number, or nothing for 1")
 			}
-			m.Name, m.As = count, AsNumber
+			m.Name = count
+			m.As = AsNumber
 		} else {
 			known := []string{count}
 			for i := range space.Factors {
 				known = append(known, space.Factors[i].Name)
 			}
 			return nil, invalid.Errorf(f.Name, "no factor of space %q is called %q", space.Name, c.Name).
-				WithRemedy("%s; --column %s leaves it out", spec.Suggest(c.Name, known), humanize.ShellQuote(c.Name+"=ignore"))
+				WithRemedy("%s; --column %s leaves it out",
+					spec.Suggest(c.Name, known), humanize.ShellQuote(c.Name+"=ignore"))
 		}
+
 		if slices.ContainsFunc(fields, func(other OutputField) bool { return other.Name == m.Name }) {
-			return nil, &loop.Error{Field: f.Name, Problem: "two columns map to " + m.Name, Remedy: "leave one out: --column " + humanize.ShellQuote(c.Name+"=ignore")}
+			return nil, &loop.Error{
+				Field:   f.Name,
+				Problem: "two columns map to " + m.Name,
+				Remedy:  "leave one out: --column " + humanize.ShellQuote(c.Name+"=ignore"),
+			}
 		}
 		fields = append(fields, m)
 	}
+
 	return fields, nil
 }
 
@@ -62,6 +75,7 @@ func ExampleFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 	if f.Column(RawRowColumn) != nil {
 		return []OutputField{{Name: RawRowColumn, Column: RawRowColumn, As: AsText}}, nil
 	}
+
 	var fields []OutputField
 	for _, c := range f.Columns {
 		m := OutputField{Name: c.Name, Column: c.Name, As: AsWritten}

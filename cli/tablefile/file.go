@@ -43,8 +43,8 @@ type ReadOptions struct {
 	// AllowMissingColumns allows the options to name columns that the file lacks.
 	AllowMissingColumns bool
 
-	// noneIsLevel keeps None as a value in columns with few distinct words, such as None, Partial, Heavy. It is set when
-	// there is no space to define the levels.
+	// noneIsLevel keeps None as a value in columns with few distinct words, such as None, Partial, Heavy. It is set
+	// when there is no space to define the levels.
 	noneIsLevel bool
 }
 
@@ -90,8 +90,8 @@ type TableFile struct {
 	lineNumbers lineIndex
 	// tables lists the tables in store that relation reads.
 	tables []string
-	// missing is the set of missing-value markers, and markerCounts counts them by column and marker. hasRawMarkers is set
-	// if the raw tables still contain markers, because DuckDB loaded them directly.
+	// missing is the set of missing-value markers, and markerCounts counts them by column and marker. hasRawMarkers is
+	// set if the raw tables still contain markers, because DuckDB loaded them directly.
 	missing       map[string]bool
 	markerCounts  map[string]map[string]int
 	hasRawMarkers bool
@@ -162,13 +162,20 @@ func (f *TableFile) notef(format string, args ...any) {
 
 // read loads a file into the named relation and infers the types of its columns.
 func (s *fileStore) read(ctx context.Context, relation, path string, r ReadOptions) (*TableFile, error) {
-	f := &TableFile{Name: r.Name, store: s, relation: relation, missing: missingMarkers(r), markerCounts: make(map[string]map[string]int),
-		noneIsLevel: r.noneIsLevel && !slices.Contains(r.Keep, "None")}
+	f := &TableFile{
+		Name:         r.Name,
+		store:        s,
+		relation:     relation,
+		missing:      missingMarkers(r),
+		markerCounts: make(map[string]map[string]int),
+		noneIsLevel:  r.noneIsLevel && !slices.Contains(r.Keep, "None"),
+	}
 	f.Name = cmp.Or(f.Name, path)
 	files, err := tableFiles(ctx, s.conn, path)
 	if err != nil {
 		return nil, err
 	}
+
 	var parts []string
 	for i, file := range files {
 		part := fmt.Sprintf("%s_part%d", relation, i)
@@ -181,10 +188,12 @@ func (s *fileStore) read(ctx context.Context, relation, path string, r ReadOptio
 		}
 		parts = append(parts, "SELECT * FROM "+part)
 	}
+
 	if len(files) > 1 {
 		f.lineNumbers = lineIndex{}
 	}
-	if _, err = s.conn.ExecContext(ctx, "CREATE VIEW "+relation+"_parts AS "+strings.Join(parts, " UNION ALL BY NAME ")); err == nil {
+	_, err = s.conn.ExecContext(ctx, "CREATE VIEW "+relation+"_parts AS "+strings.Join(parts, " UNION ALL BY NAME "))
+	if err == nil {
 		err = f.flatten(ctx, relation+"_parts", r.RawRows)
 	}
 	if err == nil {

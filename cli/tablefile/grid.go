@@ -76,6 +76,7 @@ func newGrid(path string, source lineReader, ragged bool) (*grid, error) {
 			g.head = append(g.head, line{slices.Clone(next.cells), next.number})
 		}
 	}
+
 	if len(g.head) == 0 {
 		return nil, invalid.Errorf(path, "the file is empty")
 	}
@@ -88,25 +89,34 @@ func (g *grid) readHeader() error {
 	g.joinHeaders()
 	headerIndex := g.headerAt(width)
 	if headerIndex > 0 {
-		g.notef("%s above the header (line %d) %s skipped.", plural(headerIndex, "line"), g.head[headerIndex].number, isOrAre(headerIndex))
+		g.notef("%s above the header (line %d) %s skipped.",
+			plural(headerIndex, "line"), g.head[headerIndex].number, isOrAre(headerIndex))
 	}
+
 	header := g.head[headerIndex]
 	g.head = g.head[headerIndex+1:]
 	if looksLikeData(header, g.head) {
-		return invalid.Errorf(g.path, "line %d holds values (%s), where the column names are expected", header.number, truncate(humanize.List(header.cells))).
+		return invalid.Errorf(g.path, "line %d holds values (%s), where the column names are expected",
+			header.number, truncate(humanize.List(header.cells))).
 			WithRemedy("write a first line that names them")
 	}
+
 	for i, c := range header.cells {
 		header.cells[i] = strings.TrimSpace(c)
 	}
+
 	// R writes row names without a header cell above them.
-	if len(header.cells) == width-1 && len(g.head) > 0 && !slices.ContainsFunc(g.head, func(r line) bool { return len(r.cells) == width && strings.TrimSpace(r.cells[width-1]) == "" }) {
+	if len(header.cells) == width-1 && len(g.head) > 0 && !slices.ContainsFunc(g.head, func(r line) bool {
+		return len(r.cells) == width && strings.TrimSpace(r.cells[width-1]) == ""
+	}) {
 		header.cells = append([]string{""}, header.cells...)
 	}
+
 	// Drop trailing columns that have neither a name nor values.
 	for n := len(header.cells); n > 1 && header.cells[n-1] == "" && g.isBlankColumn(n-1); n-- {
 		header.cells = header.cells[:n-1]
 	}
+
 	g.header = slices.Clone(header.cells)
 	g.names = g.uniqueNames(header.cells)
 	if len(g.head) > 1 && isUnitsLine(g.head[0], g.head[1:]) {
@@ -123,7 +133,7 @@ func (g *grid) width() int {
 	for _, r := range g.head {
 		n := len(r.cells)
 		count[n]++
-		if best == 0 || count[n] > count[best] || count[n] == count[best] && n > best {
+		if best == 0 || count[n] > count[best] || (count[n] == count[best] && n > best) {
 			best = n
 		}
 	}
@@ -139,19 +149,24 @@ func (g *grid) headerAt(width int) int {
 			maxFilled = max(maxFilled, r.filled())
 		}
 	}
+
 	for i, r := range lists.Head(g.head, titleLines) {
 		// Skip what cannot be a header: a line that is too short, a title in a single cell, and a Markdown code fence.
-		if n := len(r.cells); n < width-1 && !g.ragged || width > 1 && r.filled() < 2 && n < maxFilled || strings.HasPrefix(r.cells[0], "```") {
+		n := len(r.cells)
+		if (n < width-1 && !g.ragged) || (width > 1 && r.filled() < 2 && n < maxFilled) ||
+			strings.HasPrefix(r.cells[0], "```") {
 			continue
 		}
 		if r.filled() >= maxFilled-1 {
 			return i
 		}
+
 		// The very first line is taken even if several names are missing, provided that most are there.
 		if i == 0 && r.filled() > (width+1)/2 {
 			return i
 		}
 	}
+
 	return 0
 }
 
@@ -172,12 +187,14 @@ func looksLikeData(first line, rows []line) bool {
 	if len(rows) == 0 {
 		return false
 	}
+
 	for i, c := range first.cells {
 		if i >= len(rows[0].cells) {
 			continue
 		}
 		below := rows[0].cells[i]
-		if decimalCell.MatchString(c) && decimalCell.MatchString(below) || booleanCell.MatchString(c) && booleanCell.MatchString(below) {
+		if (decimalCell.MatchString(c) && decimalCell.MatchString(below)) ||
+			(booleanCell.MatchString(c) && booleanCell.MatchString(below)) {
 			return true
 		}
 	}
@@ -193,6 +210,7 @@ func isUnitsLine(first line, rows []line) bool {
 		if !unitCell.MatchString(c) || booleanCell.MatchString(c) {
 			return false
 		}
+
 		numbers := lists.Count(rows, func(r line) bool { return numberCell.MatchString(r.cell(i)) })
 		if numbers*10 < len(rows)*9 {
 			// In a text column, a word may be an ordinary value.
@@ -203,30 +221,36 @@ func isUnitsLine(first line, rows []line) bool {
 		}
 		aboveNumbers = aboveNumbers || c != ""
 	}
+
 	return aboveNumbers
 }
 
 // uniqueNames makes column names unique, and names unnamed columns by their position.
 func (g *grid) uniqueNames(cells []string) []string {
-	names, taken := make([]string, len(cells)), make(map[string]bool)
+	names := make([]string, len(cells))
+	taken := make(map[string]bool)
 	for i, name := range cells {
 		if name == "" {
 			name = "column " + strconv.Itoa(i+1)
 		}
+
 		unique := name
 		for n := 1; taken[strings.ToLower(unique)]; n++ {
 			unique = fmt.Sprintf("%s_%d", name, n)
 		}
+
 		if unique != name {
 			g.notef("Two columns are called %q; the second is called %q here.", name, unique)
 		}
 		taken[strings.ToLower(unique)] = true
 		names[i] = unique
 	}
+
 	return names
 }
 
-var totalCell = regexp.MustCompile(`(?i)^(grand |sub-?)?(totals?|sum|summe|gesamt|total général|average|mean|count)\b.{0,12}$`)
+var totalCell = regexp.MustCompile(
+	`(?i)^(grand |sub-?)?(totals?|sum|summe|gesamt|total général|average|mean|count)\b.{0,12}$`)
 
 // next returns the next row, with one cell per column, or io.EOF.
 func (g *grid) next() (line, error) {
@@ -235,20 +259,25 @@ func (g *grid) next() (line, error) {
 		if err != nil {
 			return line{}, err
 		}
+
 		n := len(r.cells)
 		for n > len(g.names) && strings.TrimSpace(r.cells[n-1]) == "" {
 			n--
 		}
+
 		r.cells = r.cells[:n]
 		switch {
 		case r.blank():
 			continue
-		case slices.EqualFunc(r.cells, g.header, func(cell, name string) bool { return strings.TrimSpace(cell) == name }):
+		case slices.EqualFunc(r.cells, g.header, func(cell, name string) bool {
+			return strings.TrimSpace(cell) == name
+		}):
 			g.repeated++
 			continue
 		case g.ragged && n < len(g.names):
 			r.cells = append(r.cells, make([]string, len(g.names)-n)...)
 		}
+
 		if g.maybeFooter(r) {
 			g.pendingFooter = append(g.pendingFooter, line{slices.Clone(r.cells), r.number})
 			continue
@@ -256,9 +285,12 @@ func (g *grid) next() (line, error) {
 		if len(g.pendingFooter) == 0 {
 			return r, g.checkWidth(r)
 		}
+
 		// A row follows the pending lines, so they are rows too.
-		g.queued, g.pendingFooter = append(g.pendingFooter, line{slices.Clone(r.cells), r.number}), nil
+		g.queued = append(g.pendingFooter, line{slices.Clone(r.cells), r.number})
+		g.pendingFooter = nil
 	}
+
 	r := g.queued[0]
 	g.queued = g.queued[1:]
 	return r, g.checkWidth(r)
@@ -269,7 +301,8 @@ func (g *grid) checkWidth(r line) error {
 	if len(r.cells) == len(g.names) {
 		return nil
 	}
-	return invalid.Errorf(g.path, "line: %d has %s, and the header names %s", r.number, plural(len(r.cells), "value"), plural(len(g.names), "column")).
+	return invalid.Errorf(g.path, "line: %d has %s, and the header names %s",
+		r.number, plural(len(r.cells), "value"), plural(len(g.names), "column")).
 		WithRemedy("a value with a separator in it needs quotes around it; or the line was cut off")
 }
 
@@ -277,7 +310,8 @@ func (g *grid) checkWidth(r line) error {
 func (g *grid) nextLine() (r line, err error) {
 	switch {
 	case len(g.head) > 0:
-		r, g.head = g.head[0], g.head[1:]
+		r = g.head[0]
+		g.head = g.head[1:]
 	case g.eof:
 		err = io.EOF
 	default:
@@ -292,18 +326,21 @@ func (g *grid) maybeFooter(r line) bool {
 		return strings.HasPrefix(r.cells[0], "```")
 	}
 	// A total must leave some cell empty. A remark is a lone first cell, in a table of at least three columns.
-	return totalCell.MatchString(strings.TrimSpace(r.cells[0])) && r.filled() < len(g.names) || r.filled() == 1 && len(g.names) > 2 && len(r.cells[0]) > 0 && (len(r.cells) == 1 || g.ragged)
+	return (totalCell.MatchString(strings.TrimSpace(r.cells[0])) && r.filled() < len(g.names)) ||
+		(r.filled() == 1 && len(g.names) > 2 && len(r.cells[0]) > 0 && (len(r.cells) == 1 || g.ragged))
 }
 
 // noteSkipped adds notes about skipped footers and repeated headers.
 func (g *grid) noteSkipped() {
 	for _, r := range g.pendingFooter {
 		if !strings.HasPrefix(r.cells[0], "```") {
-			g.notef("Line %d (%s) is a footer, and is skipped.", r.number, truncate(strings.Trim(humanize.List(r.cells), ", ")))
+			g.notef("Line %d (%s) is a footer, and is skipped.",
+				r.number, truncate(strings.Trim(humanize.List(r.cells), ", ")))
 		}
 	}
 	if g.repeated > 0 {
-		g.notef("%s the header, and %s skipped.", plural(g.repeated, "line")+map[bool]string{true: " repeats", false: " repeat"}[g.repeated == 1], isOrAre(g.repeated))
+		g.notef("%s the header, and %s skipped.", plural(g.repeated, "line")+
+			map[bool]string{true: " repeats", false: " repeat"}[g.repeated == 1], isOrAre(g.repeated))
 	}
 }
 

@@ -17,21 +17,27 @@ import (
 // Columns are then called train.acc and so on, or by the lower names if these are unique.
 func (g *grid) joinHeaders() {
 	for start := 0; start < titleLines && start+2 < len(g.head); start++ {
-		upper, lower := g.head[start], g.head[start+1]
+		upper := g.head[start]
+		lower := g.head[start+1]
 		if slices.ContainsFunc(lower.cells, isValue) {
 			return
 		}
+
 		// A line with a value must follow soon after the header, or these are rows of text.
-		if !isGroupHeader(upper, lower) || !slices.ContainsFunc(g.head[start+2:min(start+6, len(g.head))], func(r line) bool { return slices.ContainsFunc(r.cells, isValue) }) {
+		if !isGroupHeader(upper, lower) || !slices.ContainsFunc(g.head[start+2:min(start+6, len(g.head))],
+			func(r line) bool { return slices.ContainsFunc(r.cells, isValue) }) {
 			continue
 		}
+
 		// The header runs from start to last: up to the line before the first value, and for at most four lines.
 		last := start + 1
 		for last < start+3 && last+2 < len(g.head) && !slices.ContainsFunc(g.head[last+1].cells, isValue) {
 			last++
 		}
+
 		names := make([]string, max(len(upper.cells), len(lower.cells)))
 		lines := g.head[start : last+1]
+
 		// In a header of three or more lines, a last line that ends with an empty cell names pandas' index columns.
 		index := lines[len(lines)-1]
 		if len(lines) > 2 && index.filled() < len(names) && index.cell(len(names)-1) == "" {
@@ -39,8 +45,10 @@ func (g *grid) joinHeaders() {
 		} else {
 			index = line{}
 		}
+
 		for i := range names {
-			if names[i] = index.cell(i); names[i] == "" {
+			names[i] = index.cell(i)
+			if names[i] == "" {
 				names[i] = joinedName(lines, i)
 			}
 		}
@@ -66,7 +74,8 @@ func isValue(cell string) bool {
 // isGroupHeader reports whether the upper line repeats a name above different names of the lower one.
 func isGroupHeader(upper, lower line) bool {
 	for i := 1; i < len(upper.cells); i++ {
-		if upper.cell(i) != "" && upper.cell(i) == upper.cell(i-1) && lower.cell(i) != lower.cell(i-1) && lower.cell(i) != "" && lower.cell(i-1) != "" {
+		if upper.cell(i) != "" && upper.cell(i) == upper.cell(i-1) && lower.cell(i) != lower.cell(i-1) &&
+			lower.cell(i) != "" && lower.cell(i-1) != "" {
 			return true
 		}
 	}
@@ -79,9 +88,11 @@ func joinedName(lines []line, column int) string {
 	last := lines[len(lines)-1]
 	name := last.cell(column)
 	same := func(cell string) bool { return strings.EqualFold(strings.TrimSpace(cell), name) }
-	if name != "" && !slices.ContainsFunc(last.cells[:column], same) && !slices.ContainsFunc(last.cells[column+1:], same) {
+	if name != "" && !slices.ContainsFunc(last.cells[:column], same) &&
+		!slices.ContainsFunc(last.cells[column+1:], same) {
 		return name
 	}
+
 	var parts []string
 	for _, r := range lines {
 		if part := r.cell(column); part != "" && !slices.Contains(parts, part) {

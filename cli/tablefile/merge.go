@@ -24,7 +24,8 @@ type mergedRange struct {
 
 // merges copies the value of each merged range into all its cells, row by row.
 type merges struct {
-	// pending lists the ranges that begin below the current row, from the top, and active the ranges that cover that row.
+	// pending lists the ranges that begin below the current row, from the top, and active the ranges that cover that
+	// row.
 	pending, active []mergedRange
 }
 
@@ -34,10 +35,12 @@ func mergesOf(book *excelize.File, path, sheet string) (m merges, err error) {
 	if found, err := hasMerges(path); err != nil || !found {
 		return m, err
 	}
+
 	ranges, err := book.GetMergeCells(sheet, true)
 	if err != nil {
 		return m, err
 	}
+
 	for _, r := range ranges {
 		left, top, err := excelize.CellNameToCoordinates(r.GetStartAxis())
 		if err != nil {
@@ -49,6 +52,7 @@ func mergesOf(book *excelize.File, path, sheet string) (m merges, err error) {
 		}
 		m.pending = append(m.pending, mergedRange{top: top, bottom: bottom, left: left - 1, right: right - 1})
 	}
+
 	lists.SortBy(m.pending, func(r mergedRange) int { return r.top })
 	return m, nil
 }
@@ -60,24 +64,30 @@ func hasMerges(path string) (bool, error) {
 		return false, err
 	}
 	defer archive.Close()
+
 	for _, file := range archive.File {
 		if !strings.Contains(strings.ToLower(file.Name), "sheet") {
 			continue
 		}
+
 		r, err := file.Open()
 		if err != nil {
 			return false, err
 		}
+
 		found, err := streamContains(r, []byte("mergeCell "))
-		if err = errors.Join(err, r.Close()); found || err != nil {
+		err = errors.Join(err, r.Close())
+		if found || err != nil {
 			return found, err
 		}
 	}
+
 	return false, nil
 }
 
 func streamContains(r io.Reader, word []byte) (bool, error) {
-	buffer, kept := make([]byte, 256<<10), 0
+	buffer := make([]byte, 256<<10)
+	kept := 0
 	for {
 		n, err := io.ReadFull(r, buffer[kept:])
 		if bytes.Contains(buffer[:kept+n], word) {
@@ -89,6 +99,7 @@ func streamContains(r io.Reader, word []byte) (bool, error) {
 		if err != nil {
 			return false, err
 		}
+
 		// Keep the end of the buffer, in case the word spans two reads.
 		kept = copy(buffer, buffer[len(buffer)-len(word):])
 	}
@@ -100,11 +111,13 @@ func (m *merges) fill(row int, cells []string) []string {
 	m.active = slices.DeleteFunc(m.active, func(r mergedRange) bool { return r.bottom < row })
 	alone := len(m.active) == 0 && line{cells: cells}.filled() == 1
 	for ; len(m.pending) > 0 && m.pending[0].top <= row; m.pending = m.pending[1:] {
-		if r := m.pending[0]; r.left < len(cells) && cells[r.left] != "" && (!alone || r.left > 0 || r.right == 0) {
+		r := m.pending[0]
+		if r.left < len(cells) && cells[r.left] != "" && (!alone || r.left > 0 || r.right == 0) {
 			r.value = cells[r.left]
 			m.active = append(m.active, r)
 		}
 	}
+
 	for _, r := range m.active {
 		cells = append(cells, make([]string, max(0, r.right+1-len(cells)))...)
 		for i := r.left; i <= r.right; i++ {

@@ -43,6 +43,7 @@ var months = func() map[string]int {
 			}
 		}
 	}
+
 	maps.DeleteFunc(all, func(_ string, month int) bool { return month == 0 })
 	return all
 }()
@@ -60,7 +61,13 @@ var dateLayouts = []struct {
 	pattern          *regexp.Regexp
 	year, month, day int
 }{
-	{regexp.MustCompile(weekdayPart + dayPart + `[ /-]*(?:de |of )?(\pL{3,})\.?,?[ /-]*(?:del? )?` + yearPart + timePart), 3, 2, 1},
+	{
+		regexp.MustCompile(
+			weekdayPart + dayPart + `[ /-]*(?:de |of )?(\pL{3,})\.?,?[ /-]*(?:del? )?` + yearPart + timePart),
+		3,
+		2,
+		1,
+	},
 	{regexp.MustCompile(weekdayPart + `(\pL{3,})\.?[ /-]` + dayPart + `(?:, ?|[ /-])` + yearPart + timePart), 3, 1, 2},
 	{regexp.MustCompile(`^(\d{4})[ /-](\pL{3,})\.?[ /-](\d{1,2})` + timePart), 1, 2, 3},
 	{regexp.MustCompile(`^(\d{4}) ?[年년] ?(\d{1,2}) ?[月월] ?(\d{1,2}) ?[日일]` + timePart), 1, 2, 3},
@@ -71,11 +78,12 @@ var dateLayouts = []struct {
 // 4. Dez 2025, March 3rd, 2025.
 func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 	for _, layout := range dateLayouts {
-		matched, clocks := 0, []string{""}
+		matched := 0
+		clocks := []string{""}
 		for _, s := range sample {
 			m := layout.pattern.FindStringSubmatch(strings.ToLower(s.text))
 			// The month must be a known name or start with a digit.
-			if m == nil || months[m[layout.month]] == 0 && m[layout.month][0] > '9' {
+			if m == nil || (months[m[layout.month]] == 0 && m[layout.month][0] > '9') {
 				continue
 			}
 			matched++
@@ -83,9 +91,11 @@ func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 				clocks = append(clocks, " "+format)
 			}
 		}
+
 		if matched*2 <= len(sample) {
 			continue
 		}
+
 		// The SQL extracts the parts with the same pattern, replaces a month's name by its number, and parses
 		// "YEAR-MONTH-DAY TIME".
 		part := func(group int) string {
@@ -93,16 +103,23 @@ func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 		}
 		names := lists.SortedKeys(months)
 		numbers := lists.Map(names, func(name string) string { return fmt.Sprint(months[name]) })
-		month := fmt.Sprintf("coalesce([%s][list_position([%s], %s)], %[3]s)", quotedWords(numbers), quotedWords(names), part(layout.month))
+		month := fmt.Sprintf("coalesce([%s][list_position([%s], %s)], %[3]s)",
+			quotedWords(numbers), quotedWords(names), part(layout.month))
 		var formats []string
 		for _, clock := range clocks {
 			formats = append(formats, "%y-%m-%d"+clock, "%Y-%m-%d"+clock)
 		}
-		c := candidate{kind: KindDate, sql: fmt.Sprintf("try_strptime(rtrim(%s || '-' || %s || '-' || %s || ' ' || %s), [%s])", part(layout.year), month, part(layout.day), part(4), quotedWords(formats))}
+
+		c := candidate{
+			kind: KindDate,
+			sql: fmt.Sprintf("try_strptime(rtrim(%s || '-' || %s || '-' || %s || ' ' || %s), [%s])",
+				part(layout.year), month, part(layout.day), part(4), quotedWords(formats)),
+		}
 		if len(clocks) == 1 {
 			c.sql += "::DATE"
 		}
 		return []candidate{c}
 	}
+
 	return nil
 }

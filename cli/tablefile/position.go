@@ -27,13 +27,16 @@ func (p *lineIndex) add(line int) {
 // Position describes the position of a row, counted from 1, for the user: "line 7" in a text file or
 // sheet, otherwise "row 6".
 func (f *TableFile) Position(row int64) string {
-	after, found := slices.BinarySearchFunc(f.lineNumbers.runs, row, func(r lineRun, row int64) int { return int(r.row - row) })
+	after, found := slices.BinarySearchFunc(f.lineNumbers.runs, row, func(r lineRun, row int64) int {
+		return int(r.row - row)
+	})
 	if found {
 		after++
 	}
 	if after == 0 {
 		return fmt.Sprintf("row %d", row)
 	}
+
 	r := f.lineNumbers.runs[after-1]
 	return fmt.Sprintf("line %d", r.line+row-r.row)
 }

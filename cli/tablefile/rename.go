@@ -17,10 +17,12 @@ func (f *TableFile) rename(pairs []string, ignoreUnknown bool) error {
 	names := f.names()
 	for _, text := range pairs {
 		at := strings.LastIndex(text, "=")
-		from, to := strings.TrimSpace(text[:max(at, 0)]), strings.TrimSpace(text[at+1:])
+		from := strings.TrimSpace(text[:max(at, 0)])
+		to := strings.TrimSpace(text[at+1:])
 		if from == "" || to == "" {
 			return invalid.Errorf("--rename", "%q is not OLD=NEW", text).WithRemedy("as in 'SNR (dB)=snr'")
 		}
+
 		name, err := resolveColumn("--rename", from, names)
 		if err != nil && ignoreUnknown {
 			continue
@@ -32,12 +34,14 @@ func (f *TableFile) rename(pairs []string, ignoreUnknown bool) error {
 			return invalid.Errorf("--rename", "there is a column %q already", other.Name).
 				WithRemedy("leave one of the two out with --ignore")
 		}
+
 		f.Columns[slices.Index(names, name)].Name = to
 		if words := f.markerCounts[name]; words != nil {
 			delete(f.markerCounts, name)
 			f.markerCounts[to] = words
 		}
 	}
+
 	return nil
 }
 

@@ -32,22 +32,33 @@ func newFileStore(ctx context.Context, path string) (_ *fileStore, err error) {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	if s.dir, err = os.MkdirTemp("", "hone-rows-"); err != nil {
+
+	s.dir, err = os.MkdirTemp("", "hone-rows-")
+	if err != nil {
 		return nil, err
 	}
+
 	// An empty name keeps the database in memory. Use the disk for a big file, for a compressed file that may unpack to
 	// a big one, and for a glob, whose size is unknown.
 	name := ""
-	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile || uncompressedName(path) != strings.ToLower(path) && info.Size() >= bigFile/8 {
+	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile ||
+		(uncompressedName(path) != strings.ToLower(path) && info.Size() >= bigFile/8) {
 		name = filepath.Join(s.dir, "rows.duckdb")
 	}
-	if s.db, err = duck.Open(name, "autoinstall_known_extensions=false&autoload_known_extensions=false"); err != nil {
+
+	s.db, err = duck.Open(name, "autoinstall_known_extensions=false&autoload_known_extensions=false")
+	if err != nil {
 		return nil, fmt.Errorf("open DuckDB: %w", err)
 	}
-	if s.conn, err = s.db.Conn(ctx); err != nil {
+	s.conn, err = s.db.Conn(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("open DuckDB: %w", err)
 	}
-	for _, setting := range []string{"memory_limit = '2GB'", "temp_directory = " + literal(filepath.Join(s.dir, "spill"))} {
+
+	for _, setting := range []string{
+		"memory_limit = '2GB'",
+		"temp_directory = " + literal(filepath.Join(s.dir, "spill")),
+	} {
 		if _, err := s.conn.ExecContext(ctx, "SET "+setting); err != nil {
 			return nil, fmt.Errorf("set up DuckDB: %w", err)
 		}
@@ -97,7 +108,9 @@ func describe(ctx context.Context, conn *sql.Conn, table string) ([]Column, erro
 
 // describeQuery lists the columns that a query gives.
 func describeQuery(ctx context.Context, conn *sql.Conn, query string) ([]Column, error) {
-	return queryAll(ctx, conn, "SELECT column_name, column_type FROM (DESCRIBE "+query+")", func(c *Column) []any { return []any{&c.Name, &c.Type} })
+	return queryAll(ctx, conn, "SELECT column_name, column_type FROM (DESCRIBE "+query+")", func(c *Column) []any {
+		return []any{&c.Name, &c.Type}
+	})
 }
 
 // queryAll returns the rows of a query. fields returns the Scan destinations for a row.
@@ -107,6 +120,7 @@ func queryAll[T any](ctx context.Context, conn *sql.Conn, query string, fields f
 		return nil, err
 	}
 	defer rows.Close()
+
 	var all []T
 	for rows.Next() {
 		var row T

@@ -50,12 +50,14 @@ func detectUTF16(head []byte) (order unicode.Endianness, ok bool) {
 	case len(head) < 4:
 		return unicode.LittleEndian, false
 	}
+
 	var zeros [2]int
 	for i, b := range head {
 		if b == 0 {
 			zeros[i%2]++
 		}
 	}
+
 	switch threshold := len(head) * 2 / 5; {
 	case zeros[1] > threshold && zeros[0] == 0:
 		return unicode.LittleEndian, true
@@ -81,13 +83,16 @@ func (t *cleanText) Read(p []byte) (int, error) {
 func (t *cleanText) fill() {
 	n, err := t.in.Read(t.raw)
 	block := t.raw[:n]
+
 	// Complete a rune that is split at the end of the block.
 	for cut := partialRuneLength(block); err == nil && cut > 0; cut = partialRuneLength(block) {
 		var b byte
-		if b, err = t.in.ReadByte(); err == nil {
+		b, err = t.in.ReadByte()
+		if err == nil {
 			block = append(block, b)
 		}
 	}
+
 	t.err = err
 	if !utf8.Valid(block) {
 		t.windows1252 = true
@@ -134,6 +139,7 @@ func (t *cleanText) normaliseNewlines(block []byte) []byte {
 	if t.afterCR && block[0] == '\n' {
 		block = block[1:]
 	}
+
 	t.afterCR = len(block) > 0 && block[len(block)-1] == '\r'
 	if bytes.IndexByte(block, '\r') < 0 {
 		return block

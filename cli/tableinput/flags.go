@@ -18,8 +18,10 @@ func ReadFlags() []cli.Flag {
 	return []cli.Flag{
 		flags.Strings("column", "set a column's kind, as `NAME=KIND`: "+tablefile.ColumnKinds+"; repeatable"),
 		flags.Strings("rename", "rename a column, as `OLD=NEW`: 'SNR (dB)=snr' maps it to the factor snr; repeatable"),
-		flags.OptionalString("sheet", "the `NAME` of a workbook's sheet, or the path of the rows in a JSON document", "the first sheet, or the longest list"),
-		flags.String("keep", "treat these comma-separated `WORDS` as values; by default NA, None, - and similar words mean missing"),
+		flags.OptionalString("sheet", "the `NAME` of a workbook's sheet, or the path of the rows in a JSON document",
+			"the first sheet, or the longest list"),
+		flags.String("keep",
+			"treat these comma-separated `WORDS` as values; by default NA, None, - and similar words mean missing"),
 	}
 }
 
@@ -30,7 +32,11 @@ const Formats = "Parquet, CSV or similar, an Excel workbook, NDJSON, JSON or Arr
 // large files.
 func ReadOptions(c *cli.Context) (r tablefile.ReadOptions, close func()) {
 	var bar *cmdutil.ProgressBar
-	return tablefile.ReadOptions{Sheet: c.String("sheet"), Columns: c.StringSlice("column"), Rename: c.StringSlice("rename"), Keep: cmdutil.SplitList(c.String("keep")),
+	return tablefile.ReadOptions{
+			Sheet:   c.String("sheet"),
+			Columns: c.StringSlice("column"),
+			Rename:  c.StringSlice("rename"),
+			Keep:    cmdutil.SplitList(c.String("keep")),
 			Progress: func(read, size int64) {
 				if bar == nil && size >= largeFileBytes {
 					bar = cmdutil.NewProgressBar(c.App.ErrWriter, "MB read", size>>20)
@@ -38,7 +44,8 @@ func ReadOptions(c *cli.Context) (r tablefile.ReadOptions, close func()) {
 				if bar != nil {
 					bar.Set(read >> 20)
 				}
-			}}, func() {
+			},
+		}, func() {
 			if bar != nil {
 				bar.Close()
 			}

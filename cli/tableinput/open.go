@@ -28,7 +28,12 @@ func SelectionFlags() []cli.Flag {
 
 // Selection returns the column selection from the flags.
 func Selection(c *cli.Context) tablefile.Selection {
-	return tablefile.Selection{Error: c.String("error"), Group: c.String("group"), Factors: cmdutil.SplitList(c.String("factors")), Ignore: cmdutil.SplitList(c.String("ignore"))}
+	return tablefile.Selection{
+		Error:   c.String("error"),
+		Group:   c.String("group"),
+		Factors: cmdutil.SplitList(c.String("factors")),
+		Ignore:  cmdutil.SplitList(c.String("ignore")),
+	}
 }
 
 // FlagError converts a validation error about a flag's value into a usage error.
@@ -37,6 +42,7 @@ func FlagError(err error) error {
 	if !ok {
 		return err
 	}
+
 	switch fieldErr.Field {
 	case "order", "runs", "top", "fdr", "alpha", "support":
 		fieldErr.Field = "--" + fieldErr.Field
@@ -55,6 +61,7 @@ func Open(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
 	if err != nil {
 		return nil, FlagError(err)
 	}
+
 	if t.Rows == 0 {
 		problem := "there are no rows"
 		if c.String("where") != "" {
@@ -62,6 +69,7 @@ func Open(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
 		}
 		return nil, errors.Join(fmt.Errorf("%s: %s", path, problem), t.Close())
 	}
+
 	PrintNotes(c.App.ErrWriter, t.File)
 	AnnounceStep(c.App.ErrWriter, t.Rows, "converting columns to factors")
 	return t, nil

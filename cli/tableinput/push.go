@@ -31,10 +31,12 @@ func ColumnFlags(columns []loop.OutcomeColumn) []cli.Flag {
 		"label":      "the `COLUMN` that holds the true class",
 		"prediction": "the `COLUMN` that holds the predicted class",
 	}
+
 	var declared []cli.Flag
 	for _, c := range columns {
 		if c.Set != nil {
-			declared = append(declared, flags.OptionalString(columnFlag(c.Name), cmp.Or(usage[c.Name], "the `COLUMN` that holds the "+c.Name), c.Name))
+			declared = append(declared, flags.OptionalString(columnFlag(c.Name),
+				cmp.Or(usage[c.Name], "the `COLUMN` that holds the "+c.Name), c.Name))
 		}
 	}
 	return declared
@@ -46,49 +48,75 @@ func columnFlag(column string) string { return strings.ReplaceAll(column, "_", "
 var RowFormats = []string{"ndjson", "arrow", "csv", "parquet"}
 
 // Push converts a table of outcomes, observations or scores to NDJSON and passes it to post.
-func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, post func(*outcomes.OutcomeTable, func(rows int64)) (api.Posted, error)) (posted api.Posted, err error) {
+func Push(
+	c *cli.Context,
+	space *loop.Space,
+	path string,
+	kind loop.PartKind,
+	post func(*outcomes.OutcomeTable, func(rows int64)) (api.Posted, error),
+) (posted api.Posted, err error) {
 	dir, err := os.MkdirTemp("", "hone-push-")
 	if err != nil {
 		return api.Posted{}, err
 	}
 	defer os.RemoveAll(dir)
+
 	r, closeBar := ReadOptions(c)
 	defer closeBar()
+
 	r.Name = "stdin"
 	if format := c.String("format"); format != "" {
 		r.Name += "." + format
 	}
+
 	r.Ignore = slices.DeleteFunc(Ignored(c), func(name string) bool { return name == ignoreRest })
 	table, err := OpenRows(c.Context, path, c.App.Reader, dir, space, r)
 	if err != nil {
 		return api.Posted{}, err
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
+
 	// Match the table's columns to the posted fields, by flag or by name, and write the rows as NDJSON.
 	rows := filepath.Join(dir, "rows.ndjson")
-	columns := tablefile.OutcomeNames{Space: space, Named: map[string]string{}, IgnoreUnmatched: slices.Contains(Ignored(c), ignoreRest),
-		Observed: kind == loop.ObservationParts, Scored: kind == loop.ScoreParts}
+	columns := tablefile.OutcomeNames{
+		Space:           space,
+		Named:           map[string]string{},
+		IgnoreUnmatched: slices.Contains(Ignored(c), ignoreRest),
+		Observed:        kind == loop.ObservationParts,
+		Scored:          kind == loop.ScoreParts,
+	}
 	if kind == loop.OutcomeParts {
 		columns.Metrics = taskMetrics(space, c.String("task"))
 	}
+
 	for _, column := range loop.PostedColumns(kind) {
 		if column.Set != nil {
 			columns.Named[column.Name] = c.String(columnFlag(column.Name))
 		}
 	}
+
 	members, err := table.WriteOutcomes(c.Context, rows, columns)
 	if err != nil {
 		PrintFieldNotes(c.App.ErrWriter, table, nil) // the notes may show that the wrong sheet was read
 		return api.Posted{}, err
 	}
+
 	PrintFieldNotes(c.App.ErrWriter, table, members)
 	f, err := os.Open(rows)
 	if err != nil {
 		return api.Posted{}, err
 	}
 	defer f.Close()
+
 	// Pass on the user's column names and row positions, so that the server's errors can refer to them.
-	posts := outcomes.OutcomeTable{Name: table.Name, NDJSON: f, Rows: table.Rows, Position: table.Position, Columns: map[string]string{}}
+	posts := outcomes.OutcomeTable{
+		Name:     table.Name,
+		NDJSON:   f,
+		Rows:     table.Rows,
+		Position: table.Position,
+		Columns:  map[string]string{},
+	}
+
 	for _, m := range members {
 		posts.Columns[m.Name] = strings.Join(append([]string{m.Column}, m.Joined...), ",")
 	}
@@ -99,12 +127,15 @@ func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, po
 
 // OpenRows opens a table of rows for a space. The path "-" means standard input, which is copied into dir and
 // named r.Name. Level names of the space are never treated as missing-value markers.
-func OpenRows(ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, r tablefile.ReadOptions) (*tablefile.TableFile, error) {
+func OpenRows(
+	ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, r tablefile.ReadOptions,
+) (*tablefile.TableFile, error) {
 	for i := range space.Factors {
 		for _, l := range space.Factors[i].Levels {
 			r.Keep = append(r.Keep, l.Name)
 		}
 	}
+
 	r.AllowMissingColumns = true
 	if path == "-" {
 		path = filepath.Join(dir, "stdin")
@@ -114,6 +145,7 @@ func OpenRows(ctx context.Context, path string, stdin io.Reader, dir string, spa
 	} else {
 		r.Name = path
 	}
+
 	f, err := tablefile.OpenTableFile(ctx, path, r)
 	return f, FlagError(err)
 }

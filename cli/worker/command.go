@@ -51,13 +51,19 @@ Examples:
 			flags.Int("slots", 1, "generate `N` units at a time"),
 			flags.StringWithDefault("type", "cpu", "the hardware's `TYPE`; rates are learned per type"),
 			flags.OptionalString("data", "spool uncommitted units in `DIR`", "./hone-worker-NAME"),
-			flags.OptionalString("lake", "upload directly to the cluster's lake directory, mounted here at `DIR`", "the leader's path, if it is the same lake"),
-			&cli.Float64Flag{Name: "asset-cache", Value: gpuworker.DefaultAssetCache >> 30, Usage: "keep at most `GIB` of assets in --data, and less if the disk has no room"},
+			flags.OptionalString("lake", "upload directly to the cluster's lake directory, mounted here at `DIR`",
+				"the leader's path, if it is the same lake"),
+			&cli.Float64Flag{
+				Name:  "asset-cache",
+				Value: gpuworker.DefaultAssetCache >> 30,
+				Usage: "keep at most `GIB` of assets in --data, and less if the disk has no room",
+			},
 			flags.Strings("generator-cmd", "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"),
 			PassEnvFlag(),
 			StartTimeoutFlag(),
 			flags.Duration("unit-timeout", 10*time.Minute, "the `TIME` limit for generating one unit, such as 90s"),
-			flags.Duration("grace", 90*time.Second, "shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"),
+			flags.Duration("grace", 90*time.Second,
+				"shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"),
 			flags.Bool("verbose", "log progress as well as problems"),
 			LogFormatFlag(),
 		}, append(gpuFlags(), spotFlags()...)...),
@@ -70,6 +76,7 @@ func run(c *cli.Context) (err error) {
 	if c.NArg() > 0 {
 		return usage.Errorf("work takes no arguments, got %q", c.Args().First())
 	}
+
 	startTimeout := c.Duration("start-timeout")
 	unitTimeout := c.Duration("unit-timeout")
 	grace := c.Duration("grace")
@@ -82,15 +89,18 @@ func run(c *cli.Context) (err error) {
 	if strings.HasPrefix(c.String("lake"), "s3://") {
 		return usage.Errorf("--lake is only for a directory: for a bucket, the leader sends presigned URLs, so omit it")
 	}
+
 	client := Client(c)
 	if err := client.Err(); err != nil {
 		return err
 	}
+
 	dir := cmp.Or(c.String("data"), "hone-worker-"+c.String("name"))
 	notice, err := preemptionWatcherOf(c)
 	if err != nil {
 		return err
 	}
+
 	pool, err := poolOf(c)
 	if err != nil {
 		return err
@@ -98,54 +108,81 @@ func run(c *cli.Context) (err error) {
 	if err := gpuworker.CheckDir(dir); err != nil {
 		return err
 	}
+
 	// Find the GPUs, and start the generator programs on them.
 	machine, err := hardwareOf(c)
 	if err != nil {
 		return err
 	}
+
 	log := Logger(c)
 	commands := c.StringSlice("generator-cmd")
 	for _, command := range commands {
 		fmt.Fprintf(c.App.ErrWriter, "starting %s\n", command) // it may load for minutes
 	}
+
 	start := time.Now()
 	var room *program.Room
 	if len(commands) > 1 && len(machine.cards) > 0 {
 		room = program.NewRoom(machine) // the programs may not fit on a GPU together
 	}
+
 	generators, stop, err := openGenerators(c.Context, commands, program.Options{
-		Dir: filepath.Join(dir, "programs"), Processes: machine.slots, Places: machine, Room: room, Logger: log, Credentials: ProgramCredentials(client, c.StringSlice("pass-env")),
-		StartTimeout: startTimeout, UnitTimeout: unitTimeout,
-		StopWithin: grace - grace/20, // the rest of the grace period is for cleaning up
+		Dir:          filepath.Join(dir, "programs"),
+		Processes:    machine.slots,
+		Places:       machine,
+		Room:         room,
+		Logger:       log,
+		Credentials:  ProgramCredentials(client, c.StringSlice("pass-env")),
+		StartTimeout: startTimeout,
+		UnitTimeout:  unitTimeout,
+		StopWithin:   grace - grace/20, // the rest of the grace period is for cleaning up
 	}, c.App.ErrWriter)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
+
 	if len(generators) > 0 {
 		fmt.Fprintf(c.App.ErrWriter, "loaded within %s\n", time.Since(start).Round(10*time.Millisecond))
 		machine.warnOfOversized(generators, c.App.ErrWriter)
 	}
-	if dir, err = filepath.Abs(dir); err != nil {
+	dir, err = filepath.Abs(dir)
+	if err != nil {
 		return err
 	}
+
 	// Run the agent, which requests units from the server.
 	o := gpuworker.AgentOptions{
-		Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: machine.kind, Memory: machine.maxMemory(), Pool: pool, Slots: machine.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
-		AssetCache: int64(c.Float64("asset-cache") * (1 << 30)),
-		Generators: append(generators, shapes.Generator{}), UnitTimeout: unitTimeout, Cards: machine.telemetryReader(),
-		Grace: grace - grace/10, // the rest is for the programs
+		Server:      Servers(c),
+		Token:       client.Token,
+		Name:        c.String("name"),
+		Type:        machine.kind,
+		Memory:      machine.maxMemory(),
+		Pool:        pool,
+		Slots:       machine.slots,
+		Dir:         dir,
+		Lake:        c.String("lake"),
+		Logger:      log,
+		AssetCache:  int64(c.Float64("asset-cache") * (1 << 30)),
+		Generators:  append(generators, shapes.Generator{}),
+		UnitTimeout: unitTimeout,
+		Cards:       machine.telemetryReader(),
+		Grace:       grace - grace/10, // the rest is for the programs
 	}
+
 	if len(generators) > 0 {
 		// Programs enforce the unit timeout themselves, and may have to start first.
 		o.UnitTimeout += startTimeout + time.Minute
 	}
+
 	work := func(ctx context.Context) error {
 		agent, err := gpuworker.NewAgent(o)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", o.Name, client.Servers) // Servers omits any password
+		// Servers omits any password.
+		fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", o.Name, client.Servers)
 		return agent.Run(ctx)
 	}
 	if notice != nil {

@@ -22,7 +22,8 @@ func Client(c *cli.Context) *api.Client { return api.FromEnv(Servers(c)) }
 
 // PassEnvFlag returns --pass-env.
 func PassEnvFlag() cli.Flag {
-	return flags.Strings("pass-env", "on a secure cluster, pass the variable `NAME`, or all that match a pattern such as 'AWS_*', to programs, which otherwise get a read-only token and no AWS_ variables; repeatable")
+	return flags.Strings("pass-env",
+		"on a secure cluster, pass the variable `NAME`, or all that match a pattern such as 'AWS_*', to programs, which otherwise get a read-only token and no AWS_ variables; repeatable")
 }
 
 // ProgramCredentials returns the credentials for the programs of a process that uses client: the read-only form of its

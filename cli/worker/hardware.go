@@ -20,7 +20,8 @@ import (
 
 func gpuFlags() []cli.Flag {
 	return []cli.Flag{
-		flags.String("gpus", "run each process on its own GPU: `WHICH` is all, or comma-separated indices or UUIDs; determines --slots and --type"),
+		flags.String("gpus",
+			"run each process on its own GPU: `WHICH` is all, or comma-separated indices or UUIDs; determines --slots and --type"),
 		flags.Int("per-gpu", 1, "with --gpus, run `N` processes on each GPU"),
 	}
 }
@@ -48,13 +49,16 @@ func hardwareOf(c *cli.Context) (*hardware, error) {
 		}
 		return h, nil
 	}
+
 	perGPU := c.Int("per-gpu")
 	if c.IsSet("slots") || perGPU < 1 {
-		return h, usage.Errorf("--gpus makes a slot for each GPU, or --per-gpu N of them (1 or more): leave --slots out")
+		return h, usage.Errorf(
+			"--gpus makes a slot for each GPU, or --per-gpu N of them (1 or more): leave --slots out")
 	}
 	if err := h.selectGPUs(c.Context, c.String("gpus"), c.App.ErrWriter); err != nil {
 		return h, err
 	}
+
 	h.slots = perGPU * len(h.cards)
 	if !c.IsSet("type") {
 		h.kind = typeOf(h.cards)
@@ -73,21 +77,27 @@ func (h *hardware) selectGPUs(ctx context.Context, selection string, warnings io
 	if findErr != nil {
 		fmt.Fprintf(warnings, "warning: %v\n", findErr)
 	}
+
 	chosen, err := gpu.Choose(found, selection)
 	if err != nil {
 		return err
 	}
+
 	for _, card := range chosen {
 		if card.Fault != "" {
 			h.faulty = append(h.faulty, card)
 			fmt.Fprintf(warnings, "warning: GPU %d (%s) is left out: %s\n", card.Index, card.Name, card.Fault)
 			continue
 		}
+
 		h.cards = append(h.cards, card)
 		if card.Memory <= 0 {
-			fmt.Fprintf(warnings, "warning: GPU %d (%s) does not report its memory, so generators are not checked against it\n", card.Index, card.Name)
+			fmt.Fprintf(warnings,
+				"warning: GPU %d (%s) does not report its memory, so generators are not checked against it\n",
+				card.Index, card.Name)
 		}
 	}
+
 	if len(h.cards) == 0 {
 		return invalid.Errorf("--gpus", "none of the chosen GPUs is usable: %s", h.faulty[0].Fault).
 			WithRemedy("repair or reset them, or choose others")
@@ -136,16 +146,19 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 	if len(h.cards) == 0 {
 		return nil
 	}
+
 	return func(ctx context.Context) []loop.Card {
 		readings, _, err := h.poll(ctx)
 		cards := make([]loop.Card, len(h.cards))
 		h.mu.Lock()
 		defer h.mu.Unlock()
+
 		for i, c := range h.cards {
 			// -1 stands for a value that the GPU has not reported.
 			card := unmeasured(c)
 			card.Memory = c.Memory
 			card.Others = h.externalUse[c.ID]
+
 			for _, r := range readings {
 				if r.ID == c.ID {
 					card.Busy = r.Utilisation
@@ -157,12 +170,14 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 					card.Fault = r.Fault
 				}
 			}
+
 			// If the GPU has no readings at all, show the error in the place of the reason for throttling.
 			if err != nil && card.Celsius < 0 && card.Busy < 0 && card.Fault == "" {
 				card.Slowed = err.Error()
 			}
 			cards[i] = card
 		}
+
 		for _, c := range h.faulty { // reported without memory, so that the leader plans nothing for the GPU
 			cards = append(cards, unmeasured(c))
 		}
@@ -172,5 +187,15 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 
 // unmeasured describes a GPU of which no figure is known.
 func unmeasured(c gpu.Device) loop.Card {
-	return loop.Card{ID: c.ID, Name: c.Name, Fault: c.Fault, Memory: -1, Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
+	return loop.Card{
+		ID:      c.ID,
+		Name:    c.Name,
+		Fault:   c.Fault,
+		Memory:  -1,
+		Busy:    -1,
+		Used:    -1,
+		Celsius: -1,
+		Watts:   -1,
+		Errors:  -1,
+	}
 }

@@ -13,7 +13,11 @@ import (
 // LogFormatFlag returns --log-format. With json, it replaces the app's ErrWriter, so that every line on stderr is a
 // JSON object.
 func LogFormatFlag() cli.Flag {
-	return &cli.StringFlag{Name: "log-format", Value: "text", Usage: "write the log as `FORMAT`: text, or json with one object per line", EnvVars: []string{"HONE_LOG_FORMAT"},
+	return &cli.StringFlag{
+		Name:    "log-format",
+		Value:   "text",
+		Usage:   "write the log as `FORMAT`: text, or json with one object per line",
+		EnvVars: []string{"HONE_LOG_FORMAT"},
 		Action: func(c *cli.Context, format string) error {
 			switch format {
 			case "text":
@@ -23,7 +27,8 @@ func LogFormatFlag() cli.Flag {
 				return usage.Errorf("--log-format must be text or json, not %s", format)
 			}
 			return nil
-		}}
+		},
+	}
 }
 
 // Logger returns a logger that writes warnings and errors to stderr, and with --verbose also info messages.
@@ -42,8 +47,10 @@ func Logger(c *cli.Context) *slog.Logger {
 type jsonLines struct{ out io.Writer }
 
 func (j jsonLines) Write(p []byte) (int, error) {
-	logger, message := slog.New(slog.NewJSONHandler(j.out, nil)), strings.TrimSpace(string(p))
-	if program, fatal, ok := strings.Cut(message, ": "); ok && (program == "hone" || program == "honeworker") {
+	logger := slog.New(slog.NewJSONHandler(j.out, nil))
+	message := strings.TrimSpace(string(p))
+	program, fatal, ok := strings.Cut(message, ": ")
+	if ok && (program == "hone" || program == "honeworker") {
 		logger.Error(fatal)
 	} else if message != "" {
 		logger.Info(message)

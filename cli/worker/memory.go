@@ -36,8 +36,11 @@ func (h *hardware) Sizes() []int64 {
 func (h *hardware) warnOfOversized(generators []gpuworker.Generator, warnings io.Writer) {
 	for _, g := range generators {
 		needer, declares := g.(interface{ Need() loop.Need })
-		if largest := h.maxMemory(); declares && largest > 0 && needer.Need().Memory > largest {
-			fmt.Fprintf(warnings, "generator %s gets no work here: it needs %d MiB of GPU memory, and the largest GPU has %d MiB\n", g.Describe().Name, needer.Need().Memory, largest)
+		largest := h.maxMemory()
+		if declares && largest > 0 && needer.Need().Memory > largest {
+			fmt.Fprintf(warnings,
+				"generator %s gets no work here: it needs %d MiB of GPU memory, and the largest GPU has %d MiB\n",
+				g.Describe().Name, needer.Need().Memory, largest)
 		}
 	}
 }
@@ -54,6 +57,7 @@ func (h *hardware) Taken(ctx context.Context) (program.Taken, error) {
 			}
 		}
 	}
+
 	for _, p := range processes {
 		taken.Processes[p.PID] += p.Memory
 	}
@@ -88,19 +92,23 @@ func isExternal(pid, worker int) bool {
 		if pid == worker {
 			return false
 		}
+
 		text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
 		if err != nil {
 			return pid == 1 // /proc may hide init
 		}
+
 		// The name is in parentheses and may contain any character; the state and the parent ID follow.
 		fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
 		if len(fields) < 2 {
 			return false
 		}
-		if pid, err = strconv.Atoi(fields[1]); err != nil {
+		pid, err = strconv.Atoi(fields[1])
+		if err != nil {
 			return false
 		}
 	}
+
 	return true
 }
 

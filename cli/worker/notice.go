@@ -49,19 +49,25 @@ func preemptionWatcherOf(c *cli.Context) (*preemptionWatcher, error) {
 		return nil, nil
 	}
 	endpoint, err := url.Parse(c.String("preemption-notice"))
-	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || endpoint.Host == "" {
-		return nil, usage.Errorf("--preemption-notice is a URL, as in http://HOST/PATH, not %q", c.String("preemption-notice"))
+	if err != nil || (endpoint.Scheme != "http" && endpoint.Scheme != "https") || endpoint.Host == "" {
+		return nil, usage.Errorf("--preemption-notice is a URL, as in http://HOST/PATH, not %q",
+			c.String("preemption-notice"))
 	}
 	return newPreemptionWatcher(endpoint, Logger(c)), nil
 }
 
 func newPreemptionWatcher(endpoint *url.URL, log *slog.Logger) *preemptionWatcher {
-	n := &preemptionWatcher{url: endpoint, interval: 5 * time.Second, log: log, client: &http.Client{
-		Timeout: 10 * time.Second,
-		// No proxy: it would return the metadata of its own machine.
-		Transport:     &http.Transport{},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	n := &preemptionWatcher{
+		url:      endpoint,
+		interval: 5 * time.Second,
+		log:      log,
+		client: &http.Client{
+			Timeout: 10 * time.Second,
+			// No proxy: it would return the metadata of its own machine.
+			Transport:     &http.Transport{},
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
+	}
 	if strings.HasSuffix(endpoint.Path, "/scheduledevents") {
 		n.startupUntil = time.Now().Add(azureStartup)
 	}
@@ -77,10 +83,12 @@ func (n *preemptionWatcher) runUnlessPreempted(ctx context.Context, work func(co
 		go func() {
 			defer close(watcherDone)
 			if n.await(workCtx, true) {
-				n.log.Warn("this machine is about to be preempted: the worker finishes what it can and accepts no more units", "notice", n.url.Redacted())
+				n.log.Warn("this machine is about to be preempted: the worker finishes what it can and accepts no more units",
+					"notice", n.url.Redacted())
 				stop()
 			}
 		}()
+
 		err := work(workCtx)
 		stop()
 		<-watcherDone
@@ -88,6 +96,7 @@ func (n *preemptionWatcher) runUnlessPreempted(ctx context.Context, work func(co
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -96,17 +105,21 @@ func (n *preemptionWatcher) runUnlessPreempted(ctx context.Context, work func(co
 func (n *preemptionWatcher) await(ctx context.Context, want bool) bool {
 	tick := time.NewTicker(n.interval)
 	defer tick.Stop()
+
 	for {
 		active, err := n.poll(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return false
 		case err == nil:
-			n.active, n.warnedOutage, n.startupUntil = active, false, time.Time{}
+			n.active = active
+			n.warnedOutage = false
+			n.startupUntil = time.Time{}
 		case !n.warnedOutage && (!os.IsTimeout(err) || time.Now().After(n.startupUntil)):
 			n.warnedOutage = true
 			n.log.Warn("cannot read the preemption notice; retrying", "error", err)
 		}
+
 		if n.active == want {
 			return true
 		}
@@ -123,23 +136,28 @@ func (n *preemptionWatcher) poll(ctx context.Context) (bool, error) {
 		var token []byte
 		status, token, err = n.fetch(ctx, http.MethodPut, n.url.ResolveReference(&url.URL{Path: "/latest/api/token"}))
 		if err != nil || status != http.StatusOK {
-			return false, errors.Join(err, fmt.Errorf("%s requires a token, but issued none (status %d); in a container on AWS, the instance's metadata hop limit must be 2 or more", n.url.Redacted(), status))
+			return false, errors.Join(err,
+				fmt.Errorf("%s requires a token, but issued none (status %d); in a container on AWS, the instance's metadata hop limit must be 2 or more",
+					n.url.Redacted(), status))
 		}
 		n.token = string(token)
 		status, body, err = n.fetch(ctx, http.MethodGet, n.url)
 	}
+
 	switch {
 	case err != nil:
 		return false, err
 	case status == http.StatusNotFound: // AWS responds so while there is no notice
 		if !n.warnedPath && !strings.HasSuffix(n.url.Path, "/meta-data/spot/instance-action") {
 			n.warnedPath = true
-			n.log.Warn("--preemption-notice answers 404, which counts as no notice: check its path, since only AWS's spot/instance-action is known to answer so", "url", n.url.Redacted())
+			n.log.Warn("--preemption-notice answers 404, which counts as no notice: check its path, since only AWS's spot/instance-action is known to answer so",
+				"url", n.url.Redacted())
 		}
 		return false, nil
 	case status != http.StatusOK:
 		return false, fmt.Errorf("%s answers %d", n.url.Redacted(), status)
 	}
+
 	// Google Cloud responds with a word, AWS and Azure with JSON.
 	switch strings.ToUpper(string(body)) {
 	case "TRUE", "TERMINATE_ON_HOST_MAINTENANCE": // Google Cloud's preempted and maintenance-event
@@ -147,13 +165,15 @@ func (n *preemptionWatcher) poll(ctx context.Context) (bool, error) {
 	case "FALSE", "NONE", "MIGRATE_ON_HOST_MAINTENANCE":
 		return false, nil
 	}
+
 	var parsed struct {
 		Action string // AWS
 		Events *[]azureEvent
 	}
-	if err := json.Unmarshal(body, &parsed); err != nil || parsed.Action == "" && parsed.Events == nil {
+	if err := json.Unmarshal(body, &parsed); err != nil || (parsed.Action == "" && parsed.Events == nil) {
 		return false, fmt.Errorf("%s returned an unrecognised response: %.100q", n.url.Redacted(), body)
 	}
+
 	// An AWS response has an action only if there is a notice.
 	if parsed.Events == nil {
 		return true, nil
@@ -172,26 +192,37 @@ func (n *preemptionWatcher) affectsThisMachine(ctx context.Context, events []azu
 		if !slices.Contains([]string{"Preempt", "Terminate", "Redeploy", "Reboot"}, e.EventType) {
 			continue // a Freeze only pauses the machine
 		}
+
 		if n.machine == "" {
-			status, name, err := n.fetch(ctx, http.MethodGet, n.url.ResolveReference(&url.URL{Path: "/metadata/instance/compute/name", RawQuery: "api-version=2021-02-01&format=text"}))
+			status, name, err := n.fetch(ctx, http.MethodGet, n.url.ResolveReference(&url.URL{
+				Path:     "/metadata/instance/compute/name",
+				RawQuery: "api-version=2021-02-01&format=text",
+			}))
 			if err != nil || status != http.StatusOK || len(name) == 0 {
-				return false, errors.Join(err, fmt.Errorf("machines %q are about to be preempted, but this machine's name could not be read: status %d", e.Resources, status))
+				return false, errors.Join(err,
+					fmt.Errorf("machines %q are about to be preempted, but this machine's name could not be read: status %d",
+						e.Resources, status))
 			}
 			n.machine = string(name)
 		}
+
 		if slices.Contains(e.Resources, n.machine) {
 			return true, nil
 		}
 	}
+
 	return false, nil
 }
 
 // fetch sends a request with the headers of all clouds; each ignores those of the others.
-func (n *preemptionWatcher) fetch(ctx context.Context, method string, endpoint *url.URL) (status int, body []byte, err error) {
+func (n *preemptionWatcher) fetch(
+	ctx context.Context, method string, endpoint *url.URL,
+) (status int, body []byte, err error) {
 	r, err := http.NewRequestWithContext(ctx, method, endpoint.String(), nil)
 	if err != nil {
 		return 0, nil, err
 	}
+
 	r.Header.Set("Metadata-Flavor", "Google")
 	r.Header.Set("Metadata", "true")
 	if method == http.MethodPut {
@@ -199,6 +230,7 @@ func (n *preemptionWatcher) fetch(ctx context.Context, method string, endpoint *
 	} else if n.token != "" {
 		r.Header.Set("X-aws-ec2-metadata-token", n.token)
 	}
+
 	response, err := n.client.Do(r)
 	if err != nil {
 		return 0, nil, err

@@ -12,9 +12,13 @@ import (
 func spotFlags() []cli.Flag {
 	return []cli.Flag{
 		flags.String("pool", "join the pool `NAME`: machines with the same price and preemption rate"),
-		flags.OptionalFloat("price", "with --pool: an hour of this worker costs `MONEY`, with all its slots, in the currency of campaigns", "nothing"),
-		flags.OptionalFloat("preemptions", "with --pool: its machines are preempted `N` times an hour, as in 0.05 for once in twenty hours", "never"),
-		flags.OptionalString("preemption-notice", "poll `URL` every 5 seconds for a preemption notice, and stop work on one", "no polling"),
+		flags.OptionalFloat("price",
+			"with --pool: an hour of this worker costs `MONEY`, with all its slots, in the currency of campaigns",
+			"nothing"),
+		flags.OptionalFloat("preemptions",
+			"with --pool: its machines are preempted `N` times an hour, as in 0.05 for once in twenty hours", "never"),
+		flags.OptionalString("preemption-notice",
+			"poll `URL` every 5 seconds for a preemption notice, and stop work on one", "no polling"),
 	}
 }
 

@@ -23,11 +23,30 @@ import (
 type Program struct{ *program.Generator }
 
 // Make generates a unit with the program.
-func (g Program) Make(ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error) error {
-	u := program.Unit{ID: work.Unit.ID(), Campaign: work.Unit.Campaign, CampaignSeed: work.Seed, Settings: work.Settings, Space: work.Space, Taken: work.Take, Begun: work.Begin, Took: work.Took, Failed: work.Fail,
-		Used: work.Use, Waits: work.Wait}
+func (g Program) Make(
+	ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error,
+) error {
+	u := program.Unit{
+		ID:           work.Unit.ID(),
+		Campaign:     work.Unit.Campaign,
+		CampaignSeed: work.Seed,
+		Settings:     work.Settings,
+		Space:        work.Space,
+		Taken:        work.Take,
+		Begun:        work.Begin,
+		Took:         work.Took,
+		Failed:       work.Fail,
+		Used:         work.Use,
+		Waits:        work.Wait,
+	}
+
 	for _, s := range work.Samples {
-		u.Samples = append(u.Samples, program.Sample{Index: s.Name.Index, Scenario: s.Scenario, Seed: s.Seed, Assets: s.Assets})
+		u.Samples = append(u.Samples, program.Sample{
+			Index:    s.Name.Index,
+			Scenario: s.Scenario,
+			Seed:     s.Seed,
+			Assets:   s.Assets,
+		})
 	}
 	return g.Generator.Make(ctx, u, emit)
 }
@@ -41,14 +60,17 @@ func (prefetchingProgram) Ahead() {}
 
 // StartTimeoutFlag returns the flag that limits a program's load time.
 func StartTimeoutFlag() cli.Flag {
-	return flags.Duration("start-timeout", 5*time.Minute, "the `TIME` limit for a program to start and describe itself, such as 90s")
+	return flags.Duration("start-timeout", 5*time.Minute,
+		"the `TIME` limit for a program to start and describe itself, such as 90s")
 }
 
 // openGenerators starts the programs of --generator-cmd concurrently, as each may load for minutes. A single
 // program starts all its processes at once. Several programs may not fit on a GPU together, so they start
 // further processes on demand, and one that runs out of memory is skipped with a warning. The returned function
 // stops them.
-func openGenerators(ctx context.Context, values []string, o program.Options, warnings io.Writer) (generators []gpuworker.Generator, stop func() error, err error) {
+func openGenerators(
+	ctx context.Context, values []string, o program.Options, warnings io.Writer,
+) (generators []gpuworker.Generator, stop func() error, err error) {
 	options := make([]program.Options, len(values))
 	usedNames := map[string]bool{shapes.GeneratorName: true}
 	for i, value := range values {
@@ -59,15 +81,21 @@ func openGenerators(ctx context.Context, values []string, o program.Options, war
 		if err != nil {
 			return nil, nil, err
 		}
+
 		usedNames[name] = true
 		options[i] = o
-		options[i].Name, options[i].Command, options[i].AtOnce = name, command, len(values) == 1
+		options[i].Name = name
+		options[i].Command = command
+		options[i].AtOnce = len(values) == 1
 	}
-	opened, errs := make([]*program.Generator, len(values)), make([]error, len(values))
+
+	opened := make([]*program.Generator, len(values))
+	errs := make([]error, len(values))
 	var opening sync.WaitGroup
 	for i := range options {
 		opening.Go(func() { opened[i], errs[i] = program.OpenGenerator(ctx, options[i]) })
 	}
+
 	opening.Wait()
 	stop = func() error {
 		errs := make([]error, len(opened))
@@ -80,15 +108,19 @@ func openGenerators(ctx context.Context, values []string, o program.Options, war
 		closing.Wait()
 		return errors.Join(errs...)
 	}
+
 	for i, err := range errs {
-		if program.LacksMemory(err) && slices.ContainsFunc(opened, func(g *program.Generator) bool { return g != nil }) {
+		if program.LacksMemory(err) &&
+			slices.ContainsFunc(opened, func(g *program.Generator) bool { return g != nil }) {
 			fmt.Fprintf(warnings, "%v\nThe worker continues without it.\n", err)
 			errs[i] = nil
 		}
 	}
+
 	if err := errors.Join(errs...); err != nil {
 		return nil, nil, errors.Join(err, stop())
 	}
+
 	for _, g := range opened {
 		if g == nil {
 			continue

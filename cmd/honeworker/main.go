@@ -25,11 +25,24 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // let a second Ctrl-C kill the process without a graceful shutdown
 	work := worker.Command()
-	work.Flags = append(work.Flags, &cli.StringFlag{Name: "server", Usage: "the server's `URL`; for a cluster, the nodes' URLs, comma-separated", Value: api.DefaultServer, EnvVars: []string{"HONE_SERVER"}})
-	app := &cli.App{Name: "honeworker", Usage: "generate samples for a Hone server", HideHelpCommand: true, Commands: []*cli.Command{work},
-		DisableSliceFlagSeparator: true, ExitErrHandler: func(*cli.Context, error) {}}
+	work.Flags = append(work.Flags, &cli.StringFlag{
+		Name:    "server",
+		Usage:   "the server's `URL`; for a cluster, the nodes' URLs, comma-separated",
+		Value:   api.DefaultServer,
+		EnvVars: []string{"HONE_SERVER"},
+	})
+
+	app := &cli.App{
+		Name:                      "honeworker",
+		Usage:                     "generate samples for a Hone server",
+		HideHelpCommand:           true,
+		Commands:                  []*cli.Command{work},
+		DisableSliceFlagSeparator: true,
+		ExitErrHandler:            func(*cli.Context, error) {},
+	}
 	err := app.RunContext(ctx, os.Args)
 	stop()
+
 	if err != nil {
 		fmt.Fprintln(app.ErrWriter, "honeworker: "+err.Error())
 		if _, ok := errors.AsType[*usage.Error](err); ok {

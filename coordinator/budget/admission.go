@@ -16,11 +16,14 @@ import (
 func ApplyPrice(s *state.State, c *loop.Campaign) {
 	var floor loop.Price
 	for _, b := range s.Budgets() { // the installation's comes first
-		if status := (Status{Budget: b}); b.GPUHour > 0 && status.covers(c.Owner) && status.acceptsCurrency(c.Price.Currency) {
+		status := (Status{Budget: b})
+		if b.GPUHour > 0 && status.covers(c.Owner) && status.acceptsCurrency(c.Price.Currency) {
 			floor = loop.Price{GPUHour: b.GPUHour, Currency: b.Currency}
 		}
 	}
-	if existing, ok := s.CampaignSpec(c.Name); ok && (c.Price.GPUHour < floor.GPUHour || !c.Price.Known()) {
+
+	existing, ok := s.CampaignSpec(c.Name)
+	if ok && (c.Price.GPUHour < floor.GPUHour || !c.Price.Known()) {
 		floor = existing.Price
 	}
 	if !c.Price.Known() {
@@ -45,18 +48,26 @@ func (b *Ledger) CheckExtend(e *state.ExtendCampaign) error {
 	if c == nil || c.State == state.Closed {
 		return nil
 	}
-	spec, extended := *c.Campaign, *c
-	spec.Samples, spec.Rounds, spec.Money, extended.Campaign = e.Samples, e.Rounds, cmp.Or(e.Money, spec.Money), &spec
+
+	spec := *c.Campaign
+	extended := *c
+	extended.Campaign = &spec
+	spec.Samples = e.Samples
+	spec.Rounds = e.Rounds
+	spec.Money = cmp.Or(e.Money, spec.Money)
 	grows := spec.Samples > c.Campaign.Samples || spec.Rounds > c.Campaign.Rounds
 	if err := b.checkPrice(&spec); err != nil && grows {
 		return err
 	}
-	reserved, needed := uint64(0), b.reservation(&extended)
+
+	reserved := uint64(0)
+	needed := b.reservation(&extended)
 	if c.State == state.Running {
 		reserved = b.reservation(c)
 	}
+
 	// An extension that adds no samples or rounds needs admission only if it raises a running campaign's reservation.
-	if c.Steered.To == state.Paused || !grows && (needed <= reserved || c.State != state.Running) {
+	if c.Steered.To == state.Paused || (!grows && (needed <= reserved || c.State != state.Running)) {
 		return nil
 	}
 	return b.admit(&spec, reserved, needed)
@@ -65,14 +76,16 @@ func (b *Ledger) CheckExtend(e *state.ExtendCampaign) error {
 // CheckResume returns an error if a paused campaign would exceed a budget.
 func (b *Ledger) CheckResume(name string) error {
 	c := b.find(name)
-	if c == nil || c.State != state.Paused || c.Round == c.Campaign.Rounds && c.Total.Pending == 0 {
+	if c == nil || c.State != state.Paused || (c.Round == c.Campaign.Rounds && c.Total.Pending == 0) {
 		return nil
 	}
 	return b.admit(c.Campaign, 0, b.reservation(c))
 }
 
 func (b *Ledger) find(name string) *state.Campaign {
-	i, ok := slices.BinarySearchFunc(b.campaigns, name, func(c state.Campaign, name string) int { return cmp.Compare(c.Campaign.Name, name) })
+	i, ok := slices.BinarySearchFunc(b.campaigns, name, func(c state.Campaign, name string) int {
+		return cmp.Compare(c.Campaign.Name, name)
+	})
 	if !ok {
 		return nil
 	}
@@ -101,9 +114,13 @@ func (b *Ledger) checkPrice(c *loop.Campaign) error {
 func (b *Ledger) admit(c *loop.Campaign, reserved, needed uint64) error {
 	for i := range b.Statuses {
 		s := &b.Statuses[i]
-		if reservedByOthers := s.Reserved - min(s.Reserved, reserved); s.appliesTo(c) && !s.fits(reservedByOthers, needed) {
-			return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{Field: "budget", Problem: s.shortfall(reservedByOthers, needed),
-				Remedy: "ask for fewer samples or less money, pause another campaign, or raise the budget: hone budget set"})
+		reservedByOthers := s.Reserved - min(s.Reserved, reserved)
+		if s.appliesTo(c) && !s.fits(reservedByOthers, needed) {
+			return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{
+				Field:   "budget",
+				Problem: s.shortfall(reservedByOthers, needed),
+				Remedy:  "ask for fewer samples or less money, pause another campaign, or raise the budget: hone budget set",
+			})
 		}
 	}
 	return nil
@@ -120,11 +137,13 @@ func (b *Status) shortfall(reservedByOthers, needed uint64) string {
 		return "the campaign needs more than " + b.Title() + " has left"
 	}
 
-	message := "the campaign needs " + b.Amount(needed) + ", but " + b.Title() + " has " + b.Amount(b.Micros-min(b.Micros, add(b.Spent, reservedByOthers))) + " left"
+	message := "the campaign needs " + b.Amount(needed) + ", but " + b.Title() +
+		" has " + b.Amount(b.Micros-min(b.Micros, add(b.Spent, reservedByOthers))) + " left"
 	if needed == 0 {
 		message = b.Title() + " has nothing left"
 	}
-	return fmt.Sprintf("%s (limit %s, spent %s, reserved by other campaigns %s)", message, b.Amount(b.Micros), b.Amount(b.Spent), b.Amount(reservedByOthers))
+	return fmt.Sprintf("%s (limit %s, spent %s, reserved by other campaigns %s)",
+		message, b.Amount(b.Micros), b.Amount(b.Spent), b.Amount(reservedByOthers))
 }
 
 // PauseCommands returns commands that pause the running campaigns that do not fit their budgets (C36). Money goes to
@@ -137,31 +156,45 @@ func (b *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 			running = append(running, &b.campaigns[i])
 		}
 	}
+
 	slices.SortStableFunc(running, func(x, y *state.Campaign) int {
-		return cmp.Or(b.finished[x.Campaign.Name]-b.finished[y.Campaign.Name], cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
+		return cmp.Or(b.finished[x.Campaign.Name]-b.finished[y.Campaign.Name],
+			cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
 	})
+
 	// granted is, for each budget, the sum of the reservations of the campaigns that have fitted so far.
 	granted := make([]uint64, len(b.Statuses))
 	for _, c := range running {
-		needed, reason := b.reservation(c), ""
+		needed := b.reservation(c)
+		reason := ""
 		for i := range b.Statuses {
 			// A campaign that needs nothing more is left to finish. But needed is also 0 if the cost is unknown: the
 			// campaign has no limit of its own, and too few samples for an estimate. Such a campaign is paused once the
 			// budget is spent.
 			s := &b.Statuses[i]
-			if finishing := needed == 0 && (c.Campaign.Money > 0 || b.paid(c) >= minSamples || s.Spent < s.Micros); s.appliesTo(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
+			finishing := needed == 0 && (c.Campaign.Money > 0 || b.paid(c) >= minSamples || s.Spent < s.Micros)
+			if s.appliesTo(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
 				reason = s.shortfall(granted[i], needed)
 			}
 		}
+
 		if reason != "" {
-			pauses = append(pauses, &state.SteerCampaign{Campaign: c.Campaign.Name, To: state.Paused, Author: state.SystemAuthor, Version: c.Steered.Version(), Reason: reason})
+			pauses = append(pauses, &state.SteerCampaign{
+				Campaign: c.Campaign.Name,
+				To:       state.Paused,
+				Author:   state.SystemAuthor,
+				Version:  c.Steered.Version(),
+				Reason:   reason,
+			})
 			continue
 		}
+
 		for i := range b.Statuses {
 			if b.Statuses[i].appliesTo(c.Campaign) {
 				granted[i] = add(granted[i], needed)
 			}
 		}
 	}
+
 	return pauses
 }

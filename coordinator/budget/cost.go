@@ -20,23 +20,31 @@ type Work struct {
 // a unit is charged in one month and committed in the next, it is scaled down.
 func Apportion(spent state.Spent, work []Work, restCause string) []api.CostRow {
 	loading := min(spent.Loading, spent.Millis)
-	rows, weights, explained := make([]api.CostRow, len(work)), make([]uint64, len(work)), uint64(0)
+	rows := make([]api.CostRow, len(work))
+	weights := make([]uint64, len(work))
+	explained := uint64(0)
 	for i, w := range work {
-		rows[i], weights[i], explained = api.CostRow{Slice: w.Slice, Cause: w.Cause}, w.Millis, add(explained, w.Millis)
+		rows[i] = api.CostRow{Slice: w.Slice, Cause: w.Cause}
+		weights[i] = w.Millis
+		explained = add(explained, w.Millis)
 	}
+
 	// Divide the time among the work, loading and the rest, and then the cost of that time in the same proportions.
 	explained = min(explained, spent.Millis-loading)
 	rows = append(rows, api.CostRow{Cause: api.CauseLoading}, api.CostRow{Cause: restCause})
 	millis := append(apportion(explained, weights), loading, spent.Millis-loading-explained)
 	usage := min(spent.UsageMicros, spent.Micros)
 	for i, cost := range apportion(spent.Micros-usage, millis) {
-		rows[i].Millis, rows[i].Cost = millis[i], api.Micros(cost)
+		rows[i].Millis = millis[i]
+		rows[i].Cost = api.Micros(cost)
 	}
+
 	// Divide the cost of usage (of outside services) among the work by attempts, or give it one row if there is no
 	// work.
 	if len(work) == 0 {
 		rows = append(rows, api.CostRow{Cause: api.CauseUsage, Cost: api.Micros(usage)})
 	}
+
 	for i, w := range work {
 		weights[i] = w.Attempts // usage is not recorded by sample
 	}
@@ -53,6 +61,7 @@ func apportion(total uint64, weights []uint64) []uint64 {
 	for _, w := range weights {
 		sum = add(sum, w)
 	}
+
 	parts := make([]uint64, len(weights))
 	for i, w := range weights {
 		cumulative = add(cumulative, w)
@@ -60,7 +69,8 @@ func apportion(total uint64, weights []uint64) []uint64 {
 		if i < len(weights)-1 {
 			upTo = scale(total, cumulative, max(sum, 1))
 		}
-		parts[i], assigned = upTo-assigned, upTo
+		parts[i] = upTo - assigned
+		assigned = upTo
 	}
 	return parts
 }
@@ -73,17 +83,26 @@ func Group(rows []api.CostRow, by ...string) []api.CostRow {
 		}
 		return ""
 	}
+
 	sums := map[api.CostRow]api.CostRow{}
 	for _, r := range rows {
-		key := api.CostRow{Owner: keep(api.ByOwner, r.Owner), Campaign: keep(api.ByCampaign, r.Campaign), Slice: keep(api.BySlice, r.Slice),
-			Cause: keep(api.ByCause, r.Cause), Currency: r.Currency}
+		key := api.CostRow{
+			Owner:    keep(api.ByOwner, r.Owner),
+			Campaign: keep(api.ByCampaign, r.Campaign),
+			Slice:    keep(api.BySlice, r.Slice),
+			Cause:    keep(api.ByCause, r.Cause),
+			Currency: r.Currency,
+		}
 		sum := key
-		sum.Millis, sum.Cost = add(sums[key].Millis, r.Millis), api.Micros(add(uint64(sums[key].Cost), uint64(r.Cost)))
+		sum.Millis = add(sums[key].Millis, r.Millis)
+		sum.Cost = api.Micros(add(uint64(sums[key].Cost), uint64(r.Cost)))
 		sums[key] = sum
 	}
+
 	out := slices.AppendSeq([]api.CostRow{}, maps.Values(sums))
 	slices.SortFunc(out, func(a, b api.CostRow) int {
-		return cmp.Or(cmp.Compare(b.Cost, a.Cost), cmp.Compare(b.Millis, a.Millis), cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Campaign, b.Campaign),
+		return cmp.Or(cmp.Compare(b.Cost, a.Cost), cmp.Compare(b.Millis, a.Millis),
+			cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Campaign, b.Campaign),
 			cmp.Compare(a.Slice, b.Slice), cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.Currency, b.Currency))
 	})
 	return out

@@ -80,7 +80,14 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 	if len(budgets) == 0 {
 		return &Ledger{queued: queued}
 	}
-	b := &Ledger{campaigns: s.Campaigns(), queued: queued, finished: map[string]int{}, history: map[string]costHistory{}}
+
+	b := &Ledger{
+		campaigns: s.Campaigns(),
+		queued:    queued,
+		finished:  map[string]int{},
+		history:   map[string]costHistory{},
+	}
+
 	for i := range b.campaigns {
 		c := &b.campaigns[i]
 		if _, ok := s.Dataset(c.Campaign.Name, c.Campaign.Rounds); ok {
@@ -90,7 +97,9 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 			b.history[key] = costHistory{b.history[key].spent.Plus(c.Spent), b.history[key].samples + b.paid(c)}
 		}
 	}
+
 	month := state.MonthOf(now.UnixMicro())
+
 	// Yearly budgets need the charges since January, and the forecast needs those of last month.
 	charges := s.Charges(min(month-1, month-month%12), month)
 	for _, budget := range budgets {
@@ -104,9 +113,11 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 				status.Uncounted = append(status.Uncounted, c.Campaign.Name)
 			}
 		}
+
 		status.tally(charges, now)
 		b.Statuses = append(b.Statuses, status)
 	}
+
 	return b
 }
 
@@ -114,14 +125,19 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 // last.
 func (b *Status) tally(charges []state.Charge, now time.Time) {
 	month := state.MonthOf(now.UnixMicro())
-	first, end := month, month+1
-	if b.Period = month.Start().Format("2006-01"); b.Yearly {
+	first := month
+	end := month + 1
+	b.Period = month.Start().Format("2006-01")
+	if b.Yearly {
 		first = month - month%12
-		end, b.Period = first+12, month.Start().Format("2006")
+		end = first + 12
+		b.Period = month.Start().Format("2006")
 	}
+
 	// recent is the spending of this month and the last. It began with last month or, if later, with the first campaign
 	// that was charged.
-	recent, began := uint64(0), now.UnixMicro()
+	recent := uint64(0)
+	began := now.UnixMicro()
 	for _, c := range charges {
 		if !b.covers(c.Owner) || !b.acceptsCurrency(c.Currency) || c.Spent.Micros == 0 {
 			continue
@@ -129,10 +145,12 @@ func (b *Status) tally(charges []state.Charge, now time.Time) {
 		if c.Month >= first {
 			b.Spent = add(b.Spent, c.Spent.Micros)
 		}
-		if began = min(began, c.Created); c.Month >= month-1 {
+		began = min(began, c.Created)
+		if c.Month >= month-1 {
 			recent = add(recent, c.Spent.Micros)
 		}
 	}
+
 	began = max(began, (month - 1).Start().UnixMicro())
 	elapsed := max(now.Sub(time.UnixMicro(began)), minRateWindow)
 	b.Forecast = add(b.Spent, max(b.Reserved, scale(recent, uint64(end.Start().Sub(now)), uint64(elapsed))))
@@ -156,19 +174,23 @@ func (b *Ledger) paid(c *state.Campaign) uint64 { return c.Total.Committed + b.q
 // otherwise its remaining samples at its own cost per sample, or at that of other campaigns with its generator and
 // settings. It is 0 if the cost is unknown.
 func (b *Ledger) reservation(c *state.Campaign) uint64 {
-	spec, paid := c.Campaign, b.paid(c)
+	spec := c.Campaign
+	paid := b.paid(c)
 	if spec.Money > 0 {
 		limit := toMicros(spec.Money)
 		return limit - min(limit, c.Spent.Micros)
 	}
+
 	remaining := spec.Samples + uint64(spec.Rounds)*spec.Evaluation.Samples()
 	remaining -= min(remaining, paid+c.Total.Abandoned)
 	if paid >= minSamples {
 		loading := toMicros(spec.Price.Of(float64(c.Spent.Loading)))
 		return scale(c.Spent.Micros-min(c.Spent.Micros, loading), remaining, paid)
 	}
+
 	if p := b.history[historyKey(spec)]; p.samples >= minSamples {
-		cost := toMicros(spec.Price.Of(float64(scale(p.spent.Millis-min(p.spent.Millis, p.spent.Loading), remaining, p.samples))))
+		cost := toMicros(
+			spec.Price.Of(float64(scale(p.spent.Millis-min(p.spent.Millis, p.spent.Loading), remaining, p.samples))))
 		if spec.Price.PerMillion != nil {
 			cost = add(cost, scale(p.spent.UsageMicros, remaining, p.samples))
 		}

@@ -33,6 +33,7 @@ func (p *simulator) autoscale() {
 	if !ok || !slices.ContainsFunc(p.fleet.Pools, isRented) {
 		return
 	}
+
 	// Describe the pools to the scheduler. A fixed pool has no price, and cannot exceed its current size.
 	pools := make([]schedule.Pool, len(p.fleet.Pools))
 	provisioned := make([][]*worker, len(pools))
@@ -41,15 +42,19 @@ func (p *simulator) autoscale() {
 			provisioned[w.poolIndex] = append(provisioned[w.poolIndex], w)
 		}
 	}
+
 	for i := range pools {
 		pool := &p.fleet.Pools[i]
 		pools[i] = schedule.Pool{Type: pool.Type, Max: len(provisioned[i]), Current: len(provisioned[i]), Slots: 1}
 		if pool.Autoscaled { // fixed pools cost the same whether busy or idle
-			pools[i].Pool, pools[i].Max = loop.Pool{Price: pool.Price, Preemptions: pool.PreemptionRate}, pool.Count
+			pools[i].Pool = loop.Pool{Price: pool.Price, Preemptions: pool.PreemptionRate}
+			pools[i].Max = pool.Count
 		}
 	}
+
 	p.recommendations = append(p.recommendations, scaler.AutoscaleProblem(pools, DefaultHorizon, p.now).Solve())
 	p.recommendations = p.recommendations[max(0, len(p.recommendations)-scaleDownWindow):]
+
 	// Scale up to the latest recommendation at once, but down only to the highest of the recent ones.
 	for i := range pools {
 		if !p.fleet.Pools[i].Autoscaled {
@@ -74,8 +79,10 @@ func (p *simulator) scaleUp(pool, count int) {
 		if w.poolIndex != pool || w.provisioned {
 			continue
 		}
+
 		count--
-		w.provisioned, w.incarnation = true, w.incarnation+1
+		w.provisioned = true
+		w.incarnation = w.incarnation + 1
 		incarnation := w.incarnation
 		p.after(provisioningTime, func() {
 			if w.incarnation == incarnation {
@@ -96,8 +103,10 @@ func (p *simulator) scaleDown(provisioned []*worker, count int) {
 		return 0
 	}
 	slices.SortStableFunc(provisioned, func(a, b *worker) int { return cmp.Compare(busy(a), busy(b)) })
+
 	for _, w := range provisioned[:max(0, count)] {
-		if w.provisioned = false; w.running == nil {
+		w.provisioned = false
+		if w.running == nil {
 			p.leave(w)
 		}
 	}
@@ -106,8 +115,10 @@ func (p *simulator) scaleDown(provisioned []*worker, count int) {
 // leave removes a released worker.
 func (p *simulator) leave(w *worker) {
 	p.accountUptime(w)
-	w.online, w.incarnation = false, w.incarnation+1
-	w.loaded, w.queue = nil, nil
+	w.online = false
+	w.incarnation = w.incarnation + 1
+	w.loaded = nil
+	w.queue = nil
 	p.schedule.Leave(w.Name, p.now)
 	p.scheduleDispatch()
 }

@@ -38,6 +38,7 @@ func MakespanBound(f *Fleet) (time.Duration, error) {
 // where the intervals lie between consecutive deadlines. Load is 1/μ.
 func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 	var deadlines []time.Duration
+
 	// Campaigns with the same generator, deadline and unit size are merged into one demand.
 	type demand struct {
 		generator *Generator
@@ -49,12 +50,14 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 	for i := range f.Generators {
 		generators[f.Generators[i].Name] = &f.Generators[i]
 	}
+
 	for i := range f.Campaigns {
 		c := &f.Campaigns[i]
 		end := deadline(c)
 		deadlines = append(deadlines, end)
 		samples[demand{generators[c.Generator], end, c.UnitSize}] += float64(c.Samples())
 	}
+
 	slices.Sort(deadlines)
 	deadlines = slices.Compact(deadlines)
 	workerCount := make(map[string]float64)
@@ -63,14 +66,18 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 		workerCount[f.Pools[i].Type] += float64(f.Pools[i].Count)
 		memory[f.Pools[i].Type] = max(memory[f.Pools[i].Type], f.Pools[i].Memory)
 	}
+
 	types := lists.SortedKeys(workerCount)
 	demands := slices.SortedFunc(maps.Keys(samples), func(matrix, limits demand) int {
-		return cmp.Or(cmp.Compare(matrix.generator.Name, limits.generator.Name), cmp.Compare(matrix.end, limits.end), matrix.unitSize-limits.unitSize)
+		return cmp.Or(cmp.Compare(matrix.generator.Name, limits.generator.Name),
+			cmp.Compare(matrix.end, limits.end), matrix.unitSize-limits.unitSize)
 	})
+
 	// The variables are μ, the fraction of each interval that each hardware type spends on each demand, and one slack
 	// variable per row. A row without slack would be an equality.
 	type variable struct{ row, demand int }
 	var variables []variable
+
 	// The rows are one per demand, followed by one per hardware type and interval. A variable appears in two of them:
 	// its demand's row, and the capacity row that variable.row names. It exists only if the interval ends by the
 	// demand's deadline, and the hardware can run the generator.
@@ -78,39 +85,47 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 	for t, hardware := range types {
 		for k := range deadlines {
 			for d, dem := range demands {
-				if dem.end >= deadlines[k] && dem.generator.PerSample[hardware] > 0 && dem.generator.Memory <= memory[hardware] {
+				if dem.end >= deadlines[k] && dem.generator.PerSample[hardware] > 0 &&
+					dem.generator.Memory <= memory[hardware] {
 					variables = append(variables, variable{len(demands) + t*len(deadlines) + k, d})
 				}
 			}
 		}
 	}
+
 	// Simplex minimises c·x subject to matrix·x = limits. Column 0 is μ, so a cost of -1 maximises it. A demand's row
 	// says that μ is at most the fraction of its samples that is made; a capacity row, that its fractions sum to at
 	// most 1.
 	matrix := mat.NewDense(rows, 1+len(variables)+rows, nil)
-	limits, c := make([]float64, rows), make([]float64, 1+len(variables)+rows)
+	limits := make([]float64, rows)
+	c := make([]float64, 1+len(variables)+rows)
 	c[0] = -1
 	for d := range demands {
 		matrix.Set(d, 0, 1)
 	}
+
 	for i, u := range variables {
-		hardware, k := types[(u.row-len(demands))/len(deadlines)], (u.row-len(demands))%len(deadlines)
+		hardware := types[(u.row-len(demands))/len(deadlines)]
+		k := (u.row - len(demands)) % len(deadlines)
 		length := deadlines[k]
 		if k > 0 {
 			length -= deadlines[k-1]
 		}
+
 		dem := demands[u.demand]
 		perSample := float64(dem.generator.PerSample[hardware]) * (1 + dem.generator.Overhead/float64(dem.unitSize))
 		matrix.Set(u.demand, 1+i, -float64(length)*workerCount[hardware]/perSample/samples[dem])
 		matrix.Set(u.row, 1+i, 1)
 		limits[u.row] = 1
 	}
+
 	// The slack variables are the initial basis: doing no work is feasible.
 	basis := make([]int, rows)
 	for r := range rows {
 		basis[r] = 1 + len(variables) + r
 		matrix.Set(r, basis[r], 1)
 	}
+
 	optimum, _, err := lp.Simplex(c, matrix, limits, 1e-9, basis)
 	if err != nil {
 		return 0, fmt.Errorf("the linear programme of %d rows has no solution: %w", rows, err)

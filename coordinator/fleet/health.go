@@ -10,13 +10,29 @@ import (
 
 // reportHealth reports a unit's result to the health tracker, as the leader does before a commit. It returns whether
 // the worker is held (cordoned), in which case none of the unit's samples count.
-func (p *simulator) reportHealth(w *worker, u loop.Unit, generator string, samples, rejected int, elapsed time.Duration) (held bool) {
+func (p *simulator) reportHealth(
+	w *worker, u loop.Unit, generator string, samples, rejected int, elapsed time.Duration,
+) (held bool) {
 	if samples > 0 {
 		at := schedule.PlaceOf(u)
-		p.applyHealthChanges(p.healthTracker.Observe(health.Work{Worker: w.Name, Generator: generator, Type: w.Type, Samples: samples, Rejected: rejected, PerSample: elapsed / time.Duration(u.Count),
-			Class: health.Class{Campaign: at.Campaign, Round: at.Round, Domain: at.Domain, Component: at.Component, Retry: u.Attempt > 0}}, p.now))
+		p.applyHealthChanges(p.healthTracker.Observe(health.Work{
+			Worker:    w.Name,
+			Generator: generator,
+			Type:      w.Type,
+			Samples:   samples,
+			Rejected:  rejected,
+			PerSample: elapsed / time.Duration(u.Count),
+			Class: health.Class{
+				Campaign:  at.Campaign,
+				Round:     at.Round,
+				Domain:    at.Domain,
+				Component: at.Component,
+				Retry:     u.Attempt > 0,
+			},
+		}, p.now))
 		p.watch(w, generator)
 	}
+
 	return w.standings[generator] == health.Held
 }
 
@@ -34,6 +50,7 @@ func (p *simulator) applyHealthChanges(changes []health.Change) {
 		if w == nil { // the change is about many workers failing at once
 			continue
 		}
+
 		previous := w.standings[c.Generator]
 		if w.standings == nil {
 			w.standings = make(map[string]health.Status)
@@ -42,6 +59,7 @@ func (p *simulator) applyHealthChanges(changes []health.Change) {
 		if c.Status == health.Healthy {
 			delete(w.standings, c.Generator)
 		}
+
 		p.schedule.SetBlocked(c.Worker, c.Generator, c.Status == health.Held)
 		p.accountUptime(w)
 		w.held = c.Status == health.Held

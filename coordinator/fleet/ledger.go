@@ -35,7 +35,14 @@ type progress struct {
 
 // open registers a component.
 func (l *ledger) open(at schedule.Place, campaign *progress, quota uint64) *component {
-	l.components[at] = &component{at: at, campaign: campaign, quota: quota, committed: make([]uint64, (quota+63)/64), retried: make([]uint64, (quota+63)/64), attempts: make(map[uint64]int)}
+	l.components[at] = &component{
+		at:        at,
+		campaign:  campaign,
+		quota:     quota,
+		committed: make([]uint64, (quota+63)/64),
+		retried:   make([]uint64, (quota+63)/64),
+		attempts:  make(map[uint64]int),
+	}
 	return l.components[at]
 }
 
@@ -49,7 +56,8 @@ func (p *component) countPending(u loop.Unit) (n int) {
 func (p *component) commit(from, to uint64) {
 	before := p.count
 	for i := from; i < to; {
-		word, first := i>>6, i&63
+		word := i >> 6
+		first := i & 63
 		n := min(64-first, to-i)
 		mask := (^uint64(0) >> (64 - n)) << first
 		p.count += uint64(bits.OnesCount64(mask &^ p.committed[word]))
@@ -65,11 +73,13 @@ func (p *component) forEachPendingRange(u loop.Unit, do func(from, to uint64)) {
 	end := u.First + uint64(u.Count)
 	start := u.First
 	for i := u.First; i < end; i++ {
-		word, bit := i>>6, uint64(1)<<(i&63)
+		word := i >> 6
+		bit := uint64(1) << (i & 63)
 		attempt := 0
 		if p.retried[word]&bit != 0 {
 			attempt = p.attempts[i]
 		}
+
 		if p.committed[word]&bit != 0 || attempt != u.Attempt {
 			if start < i {
 				do(start, i)
@@ -77,6 +87,7 @@ func (p *component) forEachPendingRange(u loop.Unit, do func(from, to uint64)) {
 			start = i + 1
 		}
 	}
+
 	if start < end {
 		do(start, end)
 	}
@@ -93,7 +104,8 @@ func (p *component) reject(index uint64) int {
 func (l *ledger) check() error {
 	for at, p := range l.components {
 		if p.count != p.quota {
-			return fmt.Errorf("component %d of campaign %s has %d samples instead of %d", at.Component, at.Campaign, p.count, p.quota)
+			return fmt.Errorf("component %d of campaign %s has %d samples instead of %d",
+				at.Component, at.Campaign, p.count, p.quota)
 		}
 	}
 	return nil

@@ -26,27 +26,40 @@ type reservations struct {
 // starved.
 func (p *simulator) reserve() {
 	p.reservations.scheduled = false
-	slots, offered := 0, false
+	slots := 0
+	offered := false
+
 	for _, w := range p.workers {
 		if w.online {
 			slots += w.Slots
 		}
 	}
+
 	unitsPerBlock := uint64(max(8, 4*slots))
 	p.reservations.components = slices.DeleteFunc(p.reservations.components, func(comp *component) bool {
 		c := comp.campaign
 		block := uint64(c.UnitSize) * unitsPerBlock
 		if p.reservations.inFlightCounter == nil {
 			block = comp.quota
-		} else if _, pending := p.reservations.InFlight(comp.at); pending >= block/2 && !p.reservations.starved[c.Generator] {
+		} else if _, pending := p.reservations.InFlight(comp.at); pending >= block/2 &&
+			!p.reservations.starved[c.Generator] {
 			return false
 		}
+
 		n := min(block, comp.quota-comp.reserved)
-		p.schedule.Offer(schedule.Run{Place: comp.at, First: comp.reserved, Count: n, Generator: c.Generator, UnitSize: c.UnitSize}, p.now)
+		p.schedule.Offer(schedule.Run{
+			Place:     comp.at,
+			First:     comp.reserved,
+			Count:     n,
+			Generator: c.Generator,
+			UnitSize:  c.UnitSize,
+		}, p.now)
+
 		comp.reserved += n
 		offered = true
 		return comp.reserved == comp.quota
 	})
+
 	clear(p.reservations.starved)
 	if offered {
 		p.scheduleDispatch()
@@ -58,12 +71,14 @@ func (p *simulator) noteLeases(w *worker, free int, leases []loop.Lease) {
 	if len(p.reservations.components) == 0 {
 		return
 	}
+
 	low := len(leases) < free
 	if low {
 		for _, g := range w.Generators {
 			p.reservations.starved[g.Name] = true
 		}
 	}
+
 	for i := 0; i < len(leases) && !low; i++ {
 		comp := p.ledger.components[schedule.PlaceOf(leases[i].Unit)]
 		if comp.reserved < comp.quota {
@@ -71,6 +86,7 @@ func (p *simulator) noteLeases(w *worker, free int, leases []loop.Lease) {
 			low = pending < uint64(comp.campaign.UnitSize*max(8, 4*len(p.workers)))/2
 		}
 	}
+
 	if low && !p.reservations.scheduled {
 		p.reservations.scheduled = true
 		p.after(dispatchDelay, p.reserve)

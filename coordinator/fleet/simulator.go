@@ -82,16 +82,27 @@ type simulator struct {
 // Simulate simulates the fleet under scheduler s and returns the statistics. It fails if a campaign never finishes, or
 // finishes without exactly the requested samples.
 func Simulate(f *Fleet, s Schedule) (Stats, error) {
-	p := &simulator{clock: clock{now: Start}, fleet: f, schedule: s, generators: make(map[string]*Generator), byName: make(map[string]*worker),
-		healthTracker: health.New(health.Options{}), tally: Stats{Timeline: newTimeline(len(f.Pools))},
-		ledger: ledger{components: make(map[schedule.Place]*component)}, unfinished: len(f.Campaigns)}
+	p := &simulator{
+		clock:         clock{now: Start},
+		fleet:         f,
+		schedule:      s,
+		generators:    make(map[string]*Generator),
+		byName:        make(map[string]*worker),
+		healthTracker: health.New(health.Options{}),
+		tally:         Stats{Timeline: newTimeline(len(f.Pools))},
+		ledger:        ledger{components: make(map[schedule.Place]*component)},
+		unfinished:    len(f.Campaigns),
+	}
+
 	for i := range f.Generators {
 		p.generators[f.Generators[i].Name] = &f.Generators[i]
 	}
+
 	p.gates = newGates(f)
 	p.reservations.starved = make(map[string]bool)
 	p.reservations.inFlightCounter, _ = s.(inFlightCounter)
 	p.createWorkers()
+
 	for i := range f.Campaigns {
 		c := &progress{Campaign: &f.Campaigns[i], remaining: f.Campaigns[i].Samples()}
 		if p.generators[c.Generator] == nil {
@@ -104,10 +115,12 @@ func Simulate(f *Fleet, s Schedule) (Stats, error) {
 			p.after(c.Arrival, func() { p.startCampaign(c) })
 		}
 	}
+
 	p.plan()
 	for _, w := range p.workers {
 		p.requestLeases(w)
 	}
+
 	p.autoscale()
 	if err := p.run(); err != nil {
 		return Stats{}, err
@@ -124,18 +137,24 @@ func (p *simulator) run() error {
 				return err
 			}
 		}
+
 		if len(p.events) == 0 {
 			return errors.New("the simulation stalled with samples remaining")
 		}
+
 		// The timers of the scheduler and the health tracker are not in the event queue. If the earlier of them is due
 		// no later than the next event, it fires first.
 		next := p.events[0].at
 		due, ok := p.schedule.NextEvent()
-		if healthDue := p.healthTracker.NextTick(); !healthDue.IsZero() && (!ok || healthDue.Before(due)) {
-			due, ok = healthDue, true
+		healthDue := p.healthTracker.NextTick()
+		if !healthDue.IsZero() && (!ok || healthDue.Before(due)) {
+			due = healthDue
+			ok = true
 		}
+
 		if ok && !due.After(next) {
-			if timerFirings++; timerFirings > 1e6 {
+			timerFirings++
+			if timerFirings > 1e6 {
 				return fmt.Errorf("the scheduler makes no progress: its timer keeps firing at %s", due.Sub(Start))
 			}
 			p.now = later(p.now, due)
@@ -145,6 +164,7 @@ func (p *simulator) run() error {
 			p.scheduleDispatch()
 			continue
 		}
+
 		timerFirings = 0
 		if next.Sub(Start) > MaxDuration {
 			return fmt.Errorf("%d campaigns have not ended after %.0f days", p.unfinished, MaxDuration.Hours()/24)
@@ -153,6 +173,7 @@ func (p *simulator) run() error {
 		p.now = e.at
 		e.do()
 	}
+
 	return nil
 }
 
@@ -182,6 +203,7 @@ func (p *simulator) requestLeases(w *worker) {
 	if !w.provisioned {
 		return
 	}
+
 	if free := p.limitSuspect(w, p.freeSlots(w)); free > 0 {
 		leases := p.schedule.Next(w.Name, free, p.now)
 		p.noteLeases(w, free, leases)
@@ -203,21 +225,25 @@ func (p *simulator) scheduleDispatch() {
 	if p.dispatchScheduled || len(p.idle) == 0 {
 		return
 	}
+
 	p.dispatchScheduled = true
 	p.after(dispatchDelay, func() {
 		p.dispatchScheduled = false
-		waiting, limited := p.idle, false
+		waiting := p.idle
+		limited := false
 		p.idle = nil
 		for i, w := range waiting {
 			if !p.schedule.Ready() {
 				p.idle = append(p.idle, waiting[i:]...)
 				return
 			}
-			if w.idle = false; w.online {
+			w.idle = false
+			if w.online {
 				limited = limited || len(w.standings) > 0
 				p.requestLeases(w)
 			}
 		}
+
 		// A worker with a health status may have asked for less than it has room for (see limitSuspect), so the
 		// scheduler is told that all idle workers have asked only if there was no such worker.
 		if !limited {
@@ -231,6 +257,7 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Durat
 	u := l.Unit
 	p.tally.Units++
 	comp := p.ledger.components[schedule.PlaceOf(u)]
+
 	// Another worker has delivered all of these samples first.
 	if comp.countPending(u) == 0 {
 		p.tally.GPUTime.Duplicated += elapsed
@@ -238,6 +265,7 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Durat
 		p.scheduleDispatch()
 		return
 	}
+
 	p.schedule.Loaded(l.Generator, loading.Milliseconds())
 	p.schedule.Staged(u, w.Name, elapsed.Milliseconds(), p.now)
 	verdictDelay := p.gates.enqueue(p.now, u.Count)
@@ -247,6 +275,7 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Durat
 	if w.broken(p.now) {
 		badRate = p.fleet.Noise.BadFraction
 	}
+
 	p.after(verdictDelay, func() {
 		w.atGates--
 		pending := comp.countPending(u)
@@ -255,16 +284,19 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Durat
 		if badRate > 0 {
 			p.tally.BadSamples += len(rejected)
 		}
+
 		// None of a held worker's samples count: a rate of 1 rejects those that passed.
 		if p.reportHealth(w, u, l.Generator, pending, len(rejected), elapsed) {
 			rejected = append(rejected, p.gates.reject(comp, u, 1)...)
 		}
+
 		comp.forEachPendingRange(u, comp.commit)
 		p.schedule.Done(u, p.now)
 		for _, run := range rejected {
 			run.Avoid = w.Name
 			p.schedule.Offer(run, p.now)
 		}
+
 		if pending > 0 {
 			p.updateTerms(comp.campaign)
 			if comp.campaign.remaining == 0 {
@@ -284,6 +316,7 @@ func (p *simulator) finalTally() Stats {
 			p.accountUnit(w)
 		}
 	}
+
 	t := p.tally
 	t.End = p.now.Sub(Start)
 	for _, c := range p.campaigns {
@@ -328,17 +361,27 @@ func (g *gates) enqueue(now time.Time, samples int) time.Duration {
 // normal rejection rate.
 func (g *gates) reject(comp *component, u loop.Unit, badRate float64) (retries []schedule.Run) {
 	retry := func(index uint64) {
-		retries = append(retries, schedule.Run{Place: schedule.PlaceOf(u), Attempt: u.Attempt + 1, First: index, Count: 1, Generator: comp.campaign.Generator, UnitSize: comp.campaign.UnitSize})
+		retries = append(retries, schedule.Run{
+			Place:     schedule.PlaceOf(u),
+			Attempt:   u.Attempt + 1,
+			First:     index,
+			Count:     1,
+			Generator: comp.campaign.Generator,
+			UnitSize:  comp.campaign.UnitSize,
+		})
 	}
+
 	comp.forEachPendingRange(u, func(from, to uint64) {
 		for index := from; badRate > 0 && index < to; index++ {
 			if g.rng.Float64() < badRate {
 				retry(index)
 			}
 		}
+
 		if badRate > 0 {
 			return
 		}
+
 		// At the normal, low rate, skip from one rejection to the next instead of drawing for every sample.
 		for index := from; ; index++ {
 			if left := to - index; uint64(g.untilRejection) >= left {
@@ -350,6 +393,7 @@ func (g *gates) reject(comp *component, u loop.Unit, badRate float64) (retries [
 			retry(index)
 		}
 	})
+
 	for i := range retries {
 		comp.reject(retries[i].First)
 	}

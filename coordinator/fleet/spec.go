@@ -13,28 +13,58 @@ const meanReplacementTime = 10 * time.Minute
 
 // FromSpec converts a fleet specification into a Fleet.
 func FromSpec(d *spec.Fleet, seed uint64) *Fleet {
-	f := &Fleet{Seed: seed, Noise: DefaultNoise, Prefetch: 1, Gates: Gates{PerSample: fromSeconds(d.Gates.Seconds), Cores: d.Gates.Cores}}
+	f := &Fleet{
+		Seed:     seed,
+		Noise:    DefaultNoise,
+		Prefetch: 1,
+		Gates:    Gates{PerSample: fromSeconds(d.Gates.Seconds), Cores: d.Gates.Cores},
+	}
 	f.Noise.Rejected = d.Gates.Rejects
+
 	for i := range d.Pools {
 		p := &d.Pools[i]
-		f.Pools = append(f.Pools, Pool{Type: p.Type, Count: p.Count, Memory: p.Memory, Autoscaled: p.Rented, Price: p.Price, PreemptionRate: p.Preemptions, Downtime: meanReplacementTime})
+		f.Pools = append(f.Pools, Pool{
+			Type:           p.Type,
+			Count:          p.Count,
+			Memory:         p.Memory,
+			Autoscaled:     p.Rented,
+			Price:          p.Price,
+			PreemptionRate: p.Preemptions,
+			Downtime:       meanReplacementTime,
+		})
 	}
+
 	for i := range d.Generators {
 		g := &d.Generators[i]
 		perSample := make(map[string]time.Duration, len(g.Seconds))
 		for kind, seconds := range g.Seconds {
 			perSample[kind] = max(time.Microsecond, fromSeconds(seconds))
 		}
-		f.Generators = append(f.Generators, Generator{Name: g.Name, PerSample: perSample, Loading: fromSeconds(g.Loading), Memory: g.Memory})
+
+		f.Generators = append(f.Generators, Generator{
+			Name:      g.Name,
+			PerSample: perSample,
+			Loading:   fromSeconds(g.Loading),
+			Memory:    g.Memory,
+		})
 	}
+
 	for i := range d.Campaigns {
 		c := &d.Campaigns[i]
-		campaign := Campaign{Name: c.Name, Generator: c.Generator, Quotas: []uint64{c.Samples}, UnitSize: c.UnitSize, Priority: int(c.Priority), Arrival: c.Starts}
+		campaign := Campaign{
+			Name:      c.Name,
+			Generator: c.Generator,
+			Quotas:    []uint64{c.Samples},
+			UnitSize:  c.UnitSize,
+			Priority:  int(c.Priority),
+			Arrival:   c.Starts,
+		}
 		if c.Deadline > 0 {
 			campaign.Deadline = c.Starts + c.Deadline
 		}
 		f.Campaigns = append(f.Campaigns, campaign)
 	}
+
 	return f
 }
 
@@ -83,8 +113,11 @@ func SimulateSpec(name string, d *spec.Fleet, seed uint64, stopped func() error)
 	f.Stopped = stopped
 	lowerBound, err := MakespanBound(f)
 	if err == nil && lowerBound > MaxDuration {
-		err = fmt.Errorf("the work needs about %.0f days or more, but at most %.0f are simulated: use more cards, or fewer samples", lowerBound.Hours()/24, MaxDuration.Hours()/24)
+		err = fmt.Errorf(
+			"the work needs about %.0f days or more, but at most %.0f are simulated: use more cards, or fewer samples",
+			lowerBound.Hours()/24, MaxDuration.Hours()/24)
 	}
+
 	if err != nil {
 		return Result{}, err
 	}
@@ -92,24 +125,50 @@ func SimulateSpec(name string, d *spec.Fleet, seed uint64, stopped func() error)
 	if err != nil {
 		return Result{}, err
 	}
-	result := Result{Name: name, Seconds: stats.End.Seconds(), Cost: stats.Cost, Gates: stats.Gates.Seconds(), Step: stats.Timeline.Step.Seconds()}
+
+	result := Result{
+		Name:    name,
+		Seconds: stats.End.Seconds(),
+		Cost:    stats.Cost,
+		Gates:   stats.Gates.Seconds(),
+		Step:    stats.Timeline.Step.Seconds(),
+	}
+
 	for i := range d.Campaigns {
 		result.GateCPU += d.Gates.Seconds * float64(d.Campaigns[i].Samples) / (1 - d.Gates.Rejects)
 	}
+
 	for i := range stats.Campaigns {
 		c := &stats.Campaigns[i]
 		if c.Lateness() > 0 {
 			result.Missed++
 		}
-		result.Campaigns = append(result.Campaigns, CampaignResult{Name: c.Name, Starts: c.Arrival.Seconds(), Ends: c.At.Seconds(), Deadline: c.Deadline.Seconds(), Late: c.Lateness() > 0})
+
+		result.Campaigns = append(result.Campaigns, CampaignResult{
+			Name:     c.Name,
+			Starts:   c.Arrival.Seconds(),
+			Ends:     c.At.Seconds(),
+			Deadline: c.Deadline.Seconds(),
+			Late:     c.Lateness() > 0,
+		})
 	}
+
 	for i, steps := range stats.Timeline.Pools {
-		p := PoolResult{Name: d.Pools[i].Name, Count: d.Pools[i].Count, Online: make([]float64, len(steps)), Loading: make([]float64, len(steps)), Generating: make([]float64, len(steps))}
+		p := PoolResult{
+			Name:       d.Pools[i].Name,
+			Count:      d.Pools[i].Count,
+			Online:     make([]float64, len(steps)),
+			Loading:    make([]float64, len(steps)),
+			Generating: make([]float64, len(steps)),
+		}
+
 		for j := range steps {
 			meanGPUs := func(gpuTime time.Duration) float64 { return gpuTime.Seconds() / result.Step }
-			p.Online[j], p.Loading[j], p.Generating[j] = meanGPUs(steps[j].Online), meanGPUs(steps[j].Loading), meanGPUs(steps[j].Generating)
+			p.Online[j], p.Loading[j], p.Generating[j] = meanGPUs(steps[j].Online), meanGPUs(
+				steps[j].Loading), meanGPUs(steps[j].Generating)
 		}
 		result.Pools = append(result.Pools, p)
 	}
+
 	return result, nil
 }

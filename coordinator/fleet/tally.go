@@ -15,8 +15,8 @@ type Stats struct {
 	Loads, Units int
 	// Gates is the longest time from a unit's delivery to its verdict.
 	Gates time.Duration
-	// BadSamples counts the rejected samples of faulty workers. HeldBroken and HeldHealthy count how often a faulty worker
-	// and a healthy worker, respectively, was held (cordoned).
+	// BadSamples counts the rejected samples of faulty workers. HeldBroken and HeldHealthy count how often a faulty
+	// worker and a healthy worker, respectively, was held (cordoned).
 	BadSamples, HeldBroken, HeldHealthy int
 	// Timeline breaks GPUTime down by pool and time, except for the wasted time (Lost and Duplicated).
 	Timeline Timeline

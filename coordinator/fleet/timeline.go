@@ -21,6 +21,7 @@ func (t *Timeline) add(pool int, from, to time.Duration, field func(u *Utilisati
 	for to > maxSteps*t.Step {
 		t.halve()
 	}
+
 	for from < to {
 		i := int(from / t.Step)
 		for len(t.Pools[pool]) <= i {

@@ -59,11 +59,24 @@ func (p *simulator) createWorkers() {
 				supported = append(supported, loop.Generator{Name: g.Name, Version: "1"})
 			}
 		}
+
 		for n := range pool.Count {
 			number := uint64(len(p.workers))
-			w := &worker{pool: pool, poolIndex: i, faultRNG: rand.New(rand.NewPCG(p.fleet.Seed, 2*number)), durationRNG: rand.New(rand.NewPCG(p.fleet.Seed, 2*number+1))}
-			w.Worker = loop.Worker{Name: fmt.Sprintf("%s-%d-%d", pool.Type, i, n), Slots: 1, Type: pool.Type, Generators: supported}
-			w.Memory, w.Needs = int64(pool.Memory*1024), make(map[string]loop.Need)
+			w := &worker{
+				pool:        pool,
+				poolIndex:   i,
+				faultRNG:    rand.New(rand.NewPCG(p.fleet.Seed, 2*number)),
+				durationRNG: rand.New(rand.NewPCG(p.fleet.Seed, 2*number+1)),
+			}
+			w.Worker = loop.Worker{
+				Name:       fmt.Sprintf("%s-%d-%d", pool.Type, i, n),
+				Slots:      1,
+				Type:       pool.Type,
+				Generators: supported,
+			}
+
+			w.Memory = int64(pool.Memory * 1024)
+			w.Needs = make(map[string]loop.Need)
 			for _, g := range supported {
 				need := int64(p.generators[g.Name].Memory * 1024)
 				// A model that claims all of the memory tells the scheduler that only one fits at a time.
@@ -72,6 +85,7 @@ func (p *simulator) createWorkers() {
 				}
 				w.Needs[g.Name] = loop.Need{Memory: need}
 			}
+
 			w.slowdown = math.Exp(p.fleet.Noise.Worker * w.durationRNG.NormFloat64())
 			if noise := &p.fleet.Noise; noise.Broken > 0 && w.faultRNG.Float64() < noise.Broken {
 				w.breaksAt = Start.Add(noise.Breaks)
@@ -79,9 +93,11 @@ func (p *simulator) createWorkers() {
 			if p.fleet.WarmStart {
 				p.seedThroughput(w)
 			}
+
 			p.workers = append(p.workers, w)
 			p.byName[w.Name] = w
-			if w.provisioned = !pool.Autoscaled; w.provisioned {
+			w.provisioned = !pool.Autoscaled
+			if w.provisioned {
 				p.join(w)
 			}
 		}
@@ -90,7 +106,8 @@ func (p *simulator) createWorkers() {
 
 // seedThroughput gives a worker the timings of a few earlier units for each of its generators.
 func (p *simulator) seedThroughput(w *worker) {
-	const units, size = 5, 50
+	const units = 5
+	const size = 50
 	for _, gen := range w.Generators {
 		g := p.generators[gen.Name]
 		elapsed := units * (size + g.Overhead) * float64(g.PerSample[w.Type]) * w.slowdown
@@ -101,12 +118,14 @@ func (p *simulator) seedThroughput(w *worker) {
 // join brings a worker online with no models loaded, and schedules its next preemption.
 func (p *simulator) join(w *worker) {
 	w.incarnation++
-	w.online, w.accountedUntil = true, p.now
+	w.online = true
+	w.accountedUntil = p.now
 	p.schedule.Join(w.Worker, p.now)
 	for _, g := range w.Generators {
 		p.watch(w, g.Name)
 		p.schedule.SetBlocked(w.Name, g.Name, w.standings[g.Name] == health.Held) // rejoining does not lift a hold
 	}
+
 	if w.pool.PreemptionRate > 0 {
 		incarnation := w.incarnation
 		p.after(time.Duration(w.faultRNG.ExpFloat64()/w.pool.PreemptionRate*float64(time.Hour)), func() {
@@ -123,8 +142,12 @@ func (p *simulator) preempt(w *worker) {
 	if w.running != nil {
 		p.tally.GPUTime.Lost += p.accountUnit(w)
 	}
-	w.online, w.incarnation = false, w.incarnation+1
-	w.loaded, w.queue, w.running = nil, nil, nil
+
+	w.online = false
+	w.incarnation = w.incarnation + 1
+	w.loaded = nil
+	w.queue = nil
+	w.running = nil
 	incarnation := w.incarnation
 	downtime := time.Duration(w.faultRNG.ExpFloat64() * float64(w.pool.Downtime))
 	p.after(min(downtime, reconnectGrace), func() {
@@ -148,10 +171,13 @@ func (p *simulator) accountUptime(w *worker) {
 		uptime := p.now.Sub(w.accountedUntil)
 		p.tally.GPUTime.Online += uptime
 		p.tally.Cost += w.pool.Price * uptime.Hours()
-		p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start), func(u *Utilisation) *time.Duration { return &u.Online })
+		p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start),
+			func(u *Utilisation) *time.Duration { return &u.Online })
+
 		if w.held {
 			p.tally.GPUTime.Held += uptime
-			p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start), func(u *Utilisation) *time.Duration { return &u.Held })
+			p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start),
+				func(u *Utilisation) *time.Duration { return &u.Held })
 		}
 		w.accountedUntil = p.now
 	}
@@ -167,12 +193,18 @@ func (p *simulator) accountUnit(w *worker) (elapsed time.Duration) {
 	if loaded.After(p.now) {
 		loaded = p.now
 	}
-	loading, elapsed := loaded.Sub(unit.loadStart), p.now.Sub(loaded)
+
+	loading := loaded.Sub(unit.loadStart)
+	elapsed = p.now.Sub(loaded)
 	p.tally.GPUTime.Loading += loading
 	p.tally.GPUTime.Generating += elapsed
 	timeline := &p.tally.Timeline
-	timeline.add(w.poolIndex, unit.loadStart.Sub(Start), loaded.Sub(Start), func(u *Utilisation) *time.Duration { return &u.Loading })
-	timeline.add(w.poolIndex, loaded.Sub(Start), p.now.Sub(Start), func(u *Utilisation) *time.Duration { return &u.Generating })
+	timeline.add(w.poolIndex, unit.loadStart.Sub(Start), loaded.Sub(Start), func(u *Utilisation) *time.Duration {
+		return &u.Loading
+	})
+	timeline.add(w.poolIndex, loaded.Sub(Start), p.now.Sub(Start), func(u *Utilisation) *time.Duration {
+		return &u.Generating
+	})
 	return elapsed
 }
 
@@ -197,12 +229,14 @@ func (p *simulator) startNextUnit(w *worker) {
 	if w.running != nil || len(w.queue) == 0 {
 		return
 	}
+
 	unit := &runningUnit{Lease: w.queue[0], loadStart: p.now}
 	w.queue = slices.Delete(w.queue, 0, 1)
 	w.running = unit
 	g := p.generators[unit.Generator]
 	loading := p.load(w, g)
 	unit.began = p.now.Add(loading)
+
 	// Draw the unit's actual duration: the expected one with noise, unless the unit straggles or hangs.
 	noise := &p.fleet.Noise
 	expected := float64(g.PerSample[w.Type]) * (float64(unit.Unit.Count) + g.Overhead) * w.slowdown
@@ -210,12 +244,15 @@ func (p *simulator) startNextUnit(w *worker) {
 	if w.durationRNG.Float64() < noise.Straggler {
 		elapsed *= 2 + 4*w.durationRNG.Float64()
 	}
+
 	hangs := w.durationRNG.Float64() < noise.Hang
 	if hangs {
 		elapsed = 5*expected + float64(time.Minute)
 	}
+
 	incarnation := w.incarnation
-	if w.finishingSoon = false; p.fleet.Prefetch > 0 {
+	w.finishingSoon = false
+	if p.fleet.Prefetch > 0 {
 		p.after(max(0, loading+time.Duration(expected)-prefetchLead), func() {
 			if w.incarnation == incarnation && w.running == unit {
 				w.finishingSoon = true
@@ -223,6 +260,7 @@ func (p *simulator) startNextUnit(w *worker) {
 			}
 		})
 	}
+
 	p.after(loading+time.Duration(elapsed), func() {
 		if w.incarnation == incarnation {
 			p.finishUnit(w, hangs)
@@ -236,10 +274,12 @@ func (p *simulator) load(w *worker, g *Generator) time.Duration {
 		w.loaded = append(slices.Delete(w.loaded, i, i+1), g.Name)
 		return 0
 	}
+
 	used := g.Memory
 	for _, name := range w.loaded {
 		used += p.generators[name].Memory
 	}
+
 	for len(w.loaded) > 0 && (used > w.pool.Memory || len(w.loaded) == w.pool.Models) {
 		used -= p.generators[w.loaded[0]].Memory
 		w.loaded = slices.Delete(w.loaded, 0, 1)
@@ -257,6 +297,7 @@ func (p *simulator) finishUnit(w *worker, failed bool) {
 	if w.provisioned {
 		p.startNextUnit(w)
 	}
+
 	if failed {
 		p.tally.GPUTime.Lost += elapsed
 		p.schedule.Failed(unit.Unit, w.Name, p.now)
@@ -265,6 +306,7 @@ func (p *simulator) finishUnit(w *worker, failed bool) {
 	} else {
 		p.deliver(w, unit.Lease, unit.began.Sub(unit.loadStart), elapsed)
 	}
+
 	if !w.provisioned {
 		p.leave(w)
 		return

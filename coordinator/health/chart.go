@@ -14,12 +14,14 @@ var faultRates = [...]float64{.03, .3, .95}
 const (
 	// minStep and maxStep clamp the step per unit, so that one outlier never causes a hold, and good units do not
 	// cancel bad ones too quickly.
-	minStep, maxStep = -3, 12
+	minStep = -3
+	maxStep = 12
 	// probationSamples is the minimum number of samples of a probation.
 	probationSamples = 20
 	// suspectSpeedup is the speedup over peers of the same type that makes a worker suspect. suspicionPenalty is what
 	// such a speedup, or throttled hardware, adds to a nonzero chart.
-	suspectSpeedup, suspicionPenalty = 20, 4
+	suspectSpeedup   = 20
+	suspicionPenalty = 4
 	// maxUncompared bounds the units that wait for a peer to be compared with.
 	maxUncompared = 64
 )
@@ -65,6 +67,7 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 			remaining = append(remaining, u)
 			continue
 		}
+
 		if u.class.Sticky != "" && !p.seenByOthers(c, u.class) {
 			// These levels may be hard for all workers, so all their units count as one observation.
 			if c.unsharedClasses[u.class] {
@@ -75,10 +78,13 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 			}
 			c.unsharedClasses[u.class] = true
 		}
+
 		if u.class != (Class{}) {
 			samples += u.samples
-			c.samples, c.rejected = c.samples+u.samples, c.rejected+u.rejected
+			c.samples = c.samples + u.samples
+			c.rejected = c.rejected + u.rejected
 		}
+
 		allZero := true
 		for i, faultRate := range faultRates {
 			if u.rejected > 0 || c.scores[i] > 0 { // a unit without a rejection never raises a chart
@@ -86,11 +92,16 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 			}
 			allZero = allZero && c.scores[i] == 0
 		}
+
 		if allZero {
-			c.lastClean, c.samples, c.rejected = now, 0, 0
+			c.lastClean = now
+			c.samples = 0
+			c.rejected = 0
 		}
 	}
-	if c.uncompared = remaining; len(remaining) > maxUncompared {
+
+	c.uncompared = remaining
+	if len(remaining) > maxUncompared {
 		c.uncompared = append(remaining[:0], remaining[len(remaining)-maxUncompared:]...)
 	}
 	return samples
@@ -101,9 +112,11 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 func logLikelihoodRatio(u observation, rate, precision, faultyRate float64) float64 {
 	// This is the beta-binomial likelihood of k rejections among n samples, without the binomial coefficient, which
 	// cancels.
-	k, n := float64(u.rejected), float64(u.samples)
+	k := float64(u.rejected)
+	n := float64(u.samples)
 	logLikelihood := func(mean, precision float64) float64 {
-		a, b := precision*mean, precision*(1-mean)
+		a := precision * mean
+		b := precision * (1 - mean)
 		return statistics.LogBeta(a+k, b+n-k) - statistics.LogBeta(a, b)
 	}
 	return min(maxStep, max(minStep, logLikelihood(faultyRate, unitPrecision)-logLikelihood(rate, precision)))
@@ -134,7 +147,10 @@ func (c *chart) allRejected() bool {
 // hold cordons the worker, with exponential backoff.
 func (c *chart) hold(now time.Time, o *Options) {
 	c.backoff = min(max(2*c.backoff, o.MinHold), o.MaxHold)
-	c.status, c.statusReason, c.since, c.until = Held, c.reason(), now, now.Add(c.backoff)
+	c.status = Held
+	c.statusReason = c.reason()
+	c.since = now
+	c.until = now.Add(c.backoff)
 }
 
 // reason describes the evidence against the worker.
@@ -142,11 +158,19 @@ func (c *chart) reason() string {
 	if c.rejected == 0 {
 		return "it fails on units that other workers complete"
 	}
-	return fmt.Sprintf("%d of its last %d samples were rejected, a far higher rate than other workers'", c.rejected, c.samples)
+	return fmt.Sprintf("%d of its last %d samples were rejected, a far higher rate than other workers'",
+		c.rejected, c.samples)
 }
 
 func (c *chart) change(generator string) Change {
-	change := Change{Worker: c.worker, Generator: generator, Status: c.status, Reason: c.statusReason, Since: c.lastClean, At: c.since}
+	change := Change{
+		Worker:    c.worker,
+		Generator: generator,
+		Status:    c.status,
+		Reason:    c.statusReason,
+		Since:     c.lastClean,
+		At:        c.since,
+	}
 	if c.status == Held {
 		change.Until = c.until
 	}

@@ -54,17 +54,20 @@ func (p *pool) add(c *chart, u observation) {
 	if c.status == Held {
 		return
 	}
+
 	r := p.classes[u.class]
 	if r == nil {
 		r = new(counts)
 		p.classes[u.class] = r
 	}
+
 	r.add(u)
 	p.overall[observationKind(u.class)].add(u)
 	own, known := c.ownRates[u.class]
 	if !known && len(c.ownRates) >= maxOwnClasses {
 		clear(c.ownRates) // the peers' rates now include a little of the worker's own
 	}
+
 	own.add(u)
 	c.ownRates[u.class] = own
 	if r.samples > halveAt {
@@ -80,21 +83,25 @@ func (p *pool) add(c *chart, u observation) {
 // peerRate returns the mean and precision of the peers' rejection rate for a class; known is false without peers.
 func (p *pool) peerRate(c *chart, class Class) (mean, precision float64, known bool) {
 	// Subtract the worker's own counts, from those of the generator as a whole and from those of the class.
-	peers, overall := counts{}, p.overall[observationKind(class)]
+	peers := counts{}
+	overall := p.overall[observationKind(class)]
 	for other, own := range c.ownRates {
 		if observationKind(other) == observationKind(class) {
 			overall = subtract(overall, own)
 		}
 	}
+
 	if overall.samples < 1 {
 		return 0, 0, false
 	}
 	if total := p.classes[class]; total != nil {
 		peers = subtract(*total, c.ownRates[class])
 	}
+
 	// Shrink the class's rate towards the overall rate. Half a rejection in one extra sample keeps both rates above 0.
 	overallRate := (overall.rejected + .5) / (overall.samples + 1)
 	mean = (peers.rejected + .5 + priorSamples*overallRate) / (peers.samples + 1 + priorSamples)
+
 	// The predictive variance includes both the variation between units and the uncertainty of the estimate. For the
 	// latter, samples of one unit are correlated, so their number is divided by the design effect. A beta distribution
 	// with correlation r has the precision 1/r - 1.
@@ -116,18 +123,33 @@ func subtract(a, b counts) counts {
 // reset discards the pool's statistics after a fleet-wide change in the generator, a gate or the scenarios. Suspect
 // and recently held workers become healthy again.
 func (p *pool) reset(generator string, now time.Time, window time.Duration) []Change {
-	changes := []Change{{Generator: generator, Reason: "many workers are failing at the same time: check the generator, the gates and the scenarios, not the machines", Since: now}}
-	p.overall, p.holdTimes = [2]counts{}, nil
+	changes := []Change{{
+		Generator: generator,
+		Reason:    "many workers are failing at the same time: check the generator, the gates and the scenarios, not the machines",
+		Since:     now,
+	}}
+
+	p.overall = [2]counts{}
+	p.holdTimes = nil
 	clear(p.classes)
 	clear(p.uncompared)
+
 	for _, c := range p.charts {
 		clear(c.ownRates)
-		c.scores, c.uncompared, c.lastClean, c.samples, c.rejected = [len(faultRates)]float64{}, nil, now, 0, 0
+		c.scores = [len(faultRates)]float64{}
+		c.uncompared = nil
+		c.lastClean = now
+		c.samples = 0
+		c.rejected = 0
+
 		if recentlyHeld := c.status == Held && now.Sub(c.since) < window; recentlyHeld || c.status == Suspect {
-			c.status, c.statusReason, c.backoff = Healthy, "", 0
+			c.status = Healthy
+			c.statusReason = ""
+			c.backoff = 0
 			changes = append(changes, c.change(generator))
 		}
 	}
+
 	return changes
 }
 
@@ -169,15 +191,18 @@ func (p *pool) recordTiming(c *chart, observed timing) {
 	if observed.perSample <= 0 {
 		return
 	}
+
 	logSeconds := math.Log(observed.perSample.Seconds())
 	if c.timedUnits == 0 {
-		c.hardwareType, c.logSeconds = observed.hardwareType, logSeconds
+		c.hardwareType = observed.hardwareType
+		c.logSeconds = logSeconds
 		if p.timingsByType[c.hardwareType] == nil {
 			p.timingsByType[c.hardwareType] = new(timingTotals)
 		}
 		p.timingsByType[c.hardwareType].charts++
 		p.timingsByType[c.hardwareType].sum += logSeconds
 	}
+
 	c.timedUnits++
 	change := (logSeconds - c.logSeconds) / 5
 	c.logSeconds += change

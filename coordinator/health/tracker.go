@@ -93,16 +93,25 @@ type Tracker struct {
 
 // New returns an empty Tracker.
 func New(o Options) *Tracker {
-	o.SuspectThreshold, o.HoldThreshold, o.WatchThreshold = cmp.Or(o.SuspectThreshold, 8), cmp.Or(o.HoldThreshold, 17), cmp.Or(o.WatchThreshold, 2)
-	o.MinHold, o.MaxHold = cmp.Or(o.MinHold, 15*time.Minute), cmp.Or(o.MaxHold, 4*time.Hour)
+	o.SuspectThreshold = cmp.Or(o.SuspectThreshold, 8)
+	o.HoldThreshold = cmp.Or(o.HoldThreshold, 17)
+	o.WatchThreshold = cmp.Or(o.WatchThreshold, 2)
+	o.MinHold = cmp.Or(o.MinHold, 15*time.Minute)
+	o.MaxHold = cmp.Or(o.MaxHold, 4*time.Hour)
 	o.Window = cmp.Or(o.Window, 10*time.Minute)
-	return &Tracker{o: o, pools: make(map[string]*pool), held: make(map[*chart]string), throttled: make(map[string]bool)}
+	return &Tracker{
+		o:         o,
+		pools:     make(map[string]*pool),
+		held:      make(map[*chart]string),
+		throttled: make(map[string]bool),
+	}
 }
 
 // Observe records a judged unit and returns the resulting status changes. These may concern other workers, whose
 // earlier units now have a peer to be compared with.
 func (m *Tracker) Observe(w Work, now time.Time) []Change {
-	return m.observe(w.Worker, w.Generator, timing{w.Type, w.PerSample}, now, observation{class: w.Class, samples: w.Samples, rejected: w.Rejected}, observation{samples: 1})
+	return m.observe(w.Worker, w.Generator, timing{w.Type, w.PerSample}, now,
+		observation{class: w.Class, samples: w.Samples, rejected: w.Rejected}, observation{samples: 1})
 }
 
 // Failed records that a worker could not generate a unit.
@@ -111,22 +120,30 @@ func (m *Tracker) Failed(worker, generator string, now time.Time) []Change {
 }
 
 // observe charts observations. An observation without a class is of a whole unit: 1 rejected of 1 is a failure.
-func (m *Tracker) observe(worker, generator string, timing timing, now time.Time, units ...observation) (changes []Change) {
+func (m *Tracker) observe(
+	worker, generator string, timing timing, now time.Time, units ...observation,
+) (changes []Change) {
 	p, c := m.chartOf(worker, generator, now)
 	p.recordTiming(c, timing)
 	for _, u := range units {
 		p.add(c, u)
 	}
+
 	c.uncompared = append(c.uncompared, units...)
+
 	// The new observations may be the first peer for other workers' uncompared units, so update their charts too.
 	charts := []*chart{c}
 	if len(p.uncompared) > 0 {
 		p.uncompared[c] = true
 		// Sort for determinism.
-		charts = slices.SortedFunc(maps.Keys(p.uncompared), func(a, b *chart) int { return cmp.Compare(a.worker, b.worker) })
+		charts = slices.SortedFunc(maps.Keys(p.uncompared), func(a, b *chart) int {
+			return cmp.Compare(a.worker, b.worker)
+		})
 	}
+
 	for _, c := range charts {
-		previous, why := c.status, c.statusReason
+		previous := c.status
+		why := c.statusReason
 		if !m.updateStatus(p, c, generator, now) {
 			// Too many workers seem faulty at once, so blame none of them, and start the statistics afresh.
 			for _, change := range p.reset(generator, now, m.o.Window) {
@@ -137,21 +154,24 @@ func (m *Tracker) observe(worker, generator string, timing timing, now time.Time
 			}
 			return sortChanges(changes)
 		}
+
 		if c.status == Held {
 			m.held[c] = generator
 		}
 		if c.status != previous && c.status != Held {
 			c.since = now
 		}
-		if c.status != previous || c.statusReason != why && c.status == Held {
+		if c.status != previous || (c.statusReason != why && c.status == Held) {
 			changes = append(changes, c.change(generator))
 		}
+
 		if len(c.uncompared) == 0 {
 			delete(p.uncompared, c)
 		} else {
 			p.uncompared[c] = true
 		}
 	}
+
 	return sortChanges(changes)
 }
 
@@ -159,9 +179,15 @@ func (m *Tracker) observe(worker, generator string, timing timing, now time.Time
 func (m *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *chart) {
 	p := m.pools[generator]
 	if p == nil {
-		p = &pool{classes: make(map[Class]*counts), charts: make(map[string]*chart), uncompared: make(map[*chart]bool), timingsByType: make(map[string]*timingTotals)}
+		p = &pool{
+			classes:       make(map[Class]*counts),
+			charts:        make(map[string]*chart),
+			uncompared:    make(map[*chart]bool),
+			timingsByType: make(map[string]*timingTotals),
+		}
 		m.pools[generator] = p
 	}
+
 	c := p.charts[worker]
 	if c == nil {
 		c = &chart{worker: worker, ownRates: make(map[Class]counts), lastClean: now}
@@ -174,7 +200,8 @@ func (m *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *char
 // the rate limit, which indicates a fleet-wide cause.
 func (m *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Time) bool {
 	samples := c.step(p, now)
-	score, holdThreshold := m.score(p, c), m.o.HoldThreshold+math.Log(float64(len(p.charts)))
+	score := m.score(p, c)
+	holdThreshold := m.o.HoldThreshold + math.Log(float64(len(p.charts)))
 	switch {
 	case c.status == Held: // units leased before the hold add no information
 	case score >= holdThreshold, c.status == Probation && score >= holdThreshold/2:
@@ -183,18 +210,29 @@ func (m *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Tim
 		}
 		c.hold(now, &m.o)
 	case c.status == Probation:
-		if c.probationProgress += samples; c.probationProgress >= probationSamples && score == 0 {
-			c.status, c.statusReason, c.backoff = Healthy, "", 0
+		c.probationProgress += samples
+		if c.probationProgress >= probationSamples && score == 0 {
+			c.status = Healthy
+			c.statusReason = ""
+			c.backoff = 0
 		}
 	case score >= m.o.SuspectThreshold:
-		c.status, c.statusReason = Suspect, c.reason()
+		c.status = Suspect
+		c.statusReason = c.reason()
 	case c.allRejected():
-		c.status, c.statusReason = Suspect, "generator "+generator+" has made no accepted sample on it; the cause may be the generator, since no other worker has delivered yet"
+		c.status = Suspect
+		c.statusReason = "generator " + generator +
+			" has made no accepted sample on it; the cause may be the generator, since no other worker has delivered yet"
 	case p.implausiblyFast(c):
-		c.status, c.statusReason = Suspect, fmt.Sprintf("it generates samples more than %d times as fast as other workers of its type: check that they are valid", suspectSpeedup)
+		c.status = Suspect
+		c.statusReason = fmt.Sprintf(
+			"it generates samples more than %d times as fast as other workers of its type: check that they are valid",
+			suspectSpeedup)
 	default:
-		c.status, c.statusReason = Healthy, ""
+		c.status = Healthy
+		c.statusReason = ""
 	}
+
 	return true
 }
 
@@ -210,7 +248,8 @@ func (m *Tracker) score(p *pool, c *chart) float64 {
 // SetThrottled sets whether a worker's hardware is throttled, for example by heat. That makes it slightly more suspect,
 // but never suffices by itself.
 func (m *Tracker) SetThrottled(worker string, throttled bool) {
-	if delete(m.throttled, worker); throttled {
+	delete(m.throttled, worker)
+	if throttled {
 		m.throttled[worker] = true
 	}
 }
@@ -223,7 +262,7 @@ func (m *Tracker) WorseThanPeers(worker, generator string) bool {
 		return false
 	}
 	c := p.charts[worker]
-	return c.status == Held || c.status == Probation || c.status == Suspect && m.score(p, c) >= m.o.SuspectThreshold
+	return c.status == Held || c.status == Probation || (c.status == Suspect && m.score(p, c) >= m.o.SuspectThreshold)
 }
 
 // NeedsSmallUnits reports whether a worker should get small units, so that it is assessed sooner: it is suspect, or its
@@ -268,8 +307,16 @@ type Hold struct {
 // Holds returns the held workers.
 func (m *Tracker) Holds() (holds []Hold) {
 	for c, generator := range m.held {
-		holds = append(holds, Hold{c.worker, generator, c.statusReason, c.lastClean, c.since, c.until})
+		holds = append(holds, Hold{
+			Worker:      c.worker,
+			Generator:   generator,
+			Reason:      c.statusReason,
+			LastHealthy: c.lastClean,
+			At:          c.since,
+			Until:       c.until,
+		})
 	}
+
 	slices.SortFunc(holds, func(a, b Hold) int {
 		return cmp.Or(cmp.Compare(a.Worker, b.Worker), cmp.Compare(a.Generator, b.Generator))
 	})
@@ -279,7 +326,12 @@ func (m *Tracker) Holds() (holds []Hold) {
 // RestoreHold restores a hold of the previous leader.
 func (m *Tracker) RestoreHold(h Hold) {
 	_, c := m.chartOf(h.Worker, h.Generator, h.LastHealthy)
-	c.status, c.statusReason, c.lastClean, c.since, c.until, c.backoff = Held, h.Reason, h.LastHealthy, h.At, h.Until, h.Until.Sub(h.At)
+	c.status = Held
+	c.statusReason = h.Reason
+	c.lastClean = h.LastHealthy
+	c.since = h.At
+	c.until = h.Until
+	c.backoff = h.Until.Sub(h.At)
 	m.held[c] = h.Generator
 }
 
@@ -298,7 +350,10 @@ func (m *Tracker) Tick(now time.Time) (changes []Change) {
 	for c, generator := range m.held {
 		if !c.until.After(now) {
 			delete(m.held, c)
-			c.status, c.since, c.scores, c.probationProgress = Probation, now, [len(faultRates)]float64{}, 0
+			c.status = Probation
+			c.since = now
+			c.scores = [len(faultRates)]float64{}
+			c.probationProgress = 0
 			changes = append(changes, c.change(generator))
 		}
 	}
@@ -322,7 +377,8 @@ func (m *Tracker) Release(worker string) (changes []Change) {
 			p.drop(c)
 			delete(m.held, c)
 			if c.status != Healthy {
-				c.status, c.statusReason = Healthy, ""
+				c.status = Healthy
+				c.statusReason = ""
 				changes = append(changes, c.change(generator))
 			}
 		}

@@ -20,26 +20,42 @@ type Batch struct {
 
 // BatchOf builds the Batch for judged deliveries.
 func BatchOf(deliveries []*Delivery) (b Batch) {
-	packs, rows := make(map[string]bool), 0
+	packs := make(map[string]bool)
+	rows := 0
 	for _, d := range deliveries {
 		rows += len(d.Judged.Samples)
 	}
+
 	b.Samples = slices.Grow(b.Samples, rows)
 	for _, d := range deliveries {
-		delivered := state.Delivered{Worker: d.Worker, Unit: d.Unit, Gates: d.GateChanges,
-			FirstRow: uint32(len(b.Samples)), FirstVerdict: uint32(len(b.Verdicts))}
+		delivered := state.Delivered{
+			Worker:       d.Worker,
+			Unit:         d.Unit,
+			Gates:        d.GateChanges,
+			FirstRow:     uint32(len(b.Samples)),
+			FirstVerdict: uint32(len(b.Verdicts)),
+		}
+
 		for i, v := range d.Judged.Verdicts {
 			if v.Accepted {
 				delivered.Accepted.Add(i)
 			} else {
-				delivered.Rejected = append(delivered.Rejected, state.Rejected{Offset: uint16(i), Gate: v.Gate, Reason: v.Reason})
+				delivered.Rejected = append(delivered.Rejected, state.Rejected{
+					Offset: uint16(i),
+					Gate:   v.Gate,
+					Reason: v.Reason,
+				})
 			}
 		}
-		delivered.Fingerprinted = slices.ContainsFunc(d.Judged.Samples, func(r loop.SampleRow) bool { return len(r.Fingerprint) > 0 })
+
+		delivered.Fingerprinted = slices.ContainsFunc(d.Judged.Samples, func(r loop.SampleRow) bool {
+			return len(r.Fingerprint) > 0
+		})
 		delivered.Kept = keptPack(&d.Judged)
 		b.Samples = append(b.Samples, d.Judged.Samples...)
 		b.Verdicts = append(b.Verdicts, d.Judged.Rejected...)
 		b.Commit.Deliveries = append(b.Commit.Deliveries, delivered)
+
 		for _, pack := range d.Judged.Packs {
 			if !packs[pack.Key] {
 				packs[pack.Key] = true
@@ -47,6 +63,7 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 			}
 		}
 	}
+
 	return b
 }
 
@@ -56,12 +73,15 @@ func (l *Leader) FillCommit(s *state.State, c *state.Commit, deliveries []*Deliv
 	// The commit carries the meters of the deliveries' worker processes, and the term's own meter for each campaign.
 	meterKeys := make(map[meterKey]bool, len(deliveries))
 	for _, d := range deliveries {
-		if meterKeys[meterKey{l.options.Run, d.Unit.Campaign}] = true; d.Meter != nil {
+		meterKeys[meterKey{l.options.Run, d.Unit.Campaign}] = true
+		if d.Meter != nil {
 			meterKeys[meterKey{d.Meter.Process, d.Meter.Campaign}] = true
 		}
 	}
+
 	for i, d := range deliveries {
-		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 && l.health.WorseThanPeers(d.Worker, l.generatorOf(d.Unit.Campaign))
+		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 &&
+			l.health.WorseThanPeers(d.Worker, l.generatorOf(d.Unit.Campaign))
 		// A reason may quote its sample, and cannot be erased from the log (C35). So omit it unless the state needs it.
 		if len(d.Judged.Rejected) > 0 && !s.NeedsReasons(d.Unit, len(d.Judged.Samples) > 0) {
 			for r := range c.Deliveries[i].Rejected {
@@ -69,5 +89,7 @@ func (l *Leader) FillCommit(s *state.State, c *state.Commit, deliveries []*Deliv
 			}
 		}
 	}
-	c.Meters, c.Awaited = l.readings(s, maps.Keys(meterKeys)), l.tooEarlyToHalt(s, deliveries)
+
+	c.Meters = l.readings(s, maps.Keys(meterKeys))
+	c.Awaited = l.tooEarlyToHalt(s, deliveries)
 }

@@ -18,8 +18,8 @@ type Timeouts struct {
 	MinBackoff, MaxBackoff time.Duration
 	// ProbeInterval is the minimum time from the result of one probe delivery to the next probe. Default 1 min.
 	ProbeInterval time.Duration
-	// KeepTimeout is how long a worker keeps a unit that cannot be judged while others can. The unit is then regenerated,
-	// since its bytes may be the cause. Default 15 min.
+	// KeepTimeout is how long a worker keeps a unit that cannot be judged while others can. The unit is then
+	// regenerated, since its bytes may be the cause. Default 15 min.
 	KeepTimeout time.Duration
 	// FailureTimeout is how long a generator may fail every unit before its campaign is paused. Default 10 min.
 	FailureTimeout time.Duration
@@ -27,8 +27,13 @@ type Timeouts struct {
 
 // OrDefault returns p with its zero fields set to the defaults.
 func (p Timeouts) OrDefault() Timeouts {
-	return Timeouts{MinBackoff: cmp.Or(p.MinBackoff, 30*time.Second), MaxBackoff: cmp.Or(p.MaxBackoff, time.Hour),
-		ProbeInterval: cmp.Or(p.ProbeInterval, time.Minute), KeepTimeout: cmp.Or(p.KeepTimeout, 15*time.Minute), FailureTimeout: cmp.Or(p.FailureTimeout, 10*time.Minute)}
+	return Timeouts{
+		MinBackoff:     cmp.Or(p.MinBackoff, 30*time.Second),
+		MaxBackoff:     cmp.Or(p.MaxBackoff, time.Hour),
+		ProbeInterval:  cmp.Or(p.ProbeInterval, time.Minute),
+		KeepTimeout:    cmp.Or(p.KeepTimeout, 15*time.Minute),
+		FailureTimeout: cmp.Or(p.FailureTimeout, 10*time.Minute),
+	}
 }
 
 // breaker is a circuit breaker for a campaign whose samples cannot be judged, because a gate fails or the lake is
@@ -54,7 +59,9 @@ func MaxKept(slots int) int { return 30 + 3*slots }
 
 // recordUnjudged records that a unit could not be judged, and why. It reports whether the worker has kept the unit for
 // too long, or keeps too many.
-func (l *Leader) recordUnjudged(s *state.State, sess *session, u loop.Unit, cause error, now time.Time) (exhausted bool) {
+func (l *Leader) recordUnjudged(
+	s *state.State, sess *session, u loop.Unit, cause error, now time.Time,
+) (exhausted bool) {
 	campaign := u.Campaign
 	l.recordFailure(u, cause.Error(), now)
 	l.recordExhausted(campaign, cause.Error())
@@ -63,11 +70,14 @@ func (l *Leader) recordUnjudged(s *state.State, sess *session, u loop.Unit, caus
 		b = new(breaker)
 		l.breakers[campaign] = b
 	}
+
 	// A redelivery of a kept unit counts as another failure only after the breaker has tripped.
 	if sess == nil || sess.kept[u].IsZero() || b.backoff > 0 {
 		b.consecutiveFailures++
 	}
-	if b.consecutiveFailures >= tripThreshold && b.openUntil.IsZero() && !fault.Planted("go on making what cannot be judged") {
+
+	if b.consecutiveFailures >= tripThreshold && b.openUntil.IsZero() &&
+		!fault.Planted("go on making what cannot be judged") {
 		b.trip(now, &l.options.Timeouts)
 		l.updateLeasing(s, campaign)
 	}
@@ -92,11 +102,13 @@ func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, p *Timeo
 		// A count this high means that no other unit can be judged either, so this unit is not the cause.
 		return now.Sub(since) >= p.KeepTimeout && b.consecutiveFailures < tripThreshold-1
 	}
+
 	if len(sess.kept) >= MaxKept(sess.worker.Slots) {
 		// The worker keeps too many. But while the breaker is half-open the gates are being probed, so wait for the
 		// result.
 		return b.backoff == 0 || !b.openUntil.IsZero()
 	}
+
 	if sess.kept == nil {
 		sess.kept = make(map[loop.Unit]time.Time)
 	}
@@ -127,7 +139,8 @@ func (l *Leader) resetBreaker(s *state.State, campaign string) {
 // take at most a fifth of the time.
 func (b *breaker) probeFailed(now time.Time, p *Timeouts) {
 	if !b.probeStarted.IsZero() {
-		b.probeStarted, b.nextProbe = time.Time{}, now.Add(max(p.ProbeInterval, 4*now.Sub(b.probeStarted)))
+		b.nextProbe = now.Add(max(p.ProbeInterval, 4*now.Sub(b.probeStarted)))
+		b.probeStarted = time.Time{}
 	}
 }
 
@@ -142,7 +155,7 @@ func (l *Leader) BreakerAllows(campaign string, now time.Time) bool {
 // startProbe reports whether a probe may be sent now, and records it. No probe starts once the open period is over,
 // because newly leased units would find the gates busy.
 func (b *breaker) startProbe(now time.Time) bool {
-	if !b.probeStarted.IsZero() || now.Before(b.nextProbe) || !b.openUntil.IsZero() && !now.Before(b.openUntil) {
+	if !b.probeStarted.IsZero() || now.Before(b.nextProbe) || (!b.openUntil.IsZero() && !now.Before(b.openUntil)) {
 		return false
 	}
 	b.probeStarted = now
@@ -154,7 +167,8 @@ func (b *breaker) startProbe(now time.Time) bool {
 func (l *Leader) ShortCircuited(s *state.State, d *Delivery, now time.Time) (exhausted bool, cause error) {
 	l.dequeue(s, d)
 	cause = errors.New(l.failures[d.Unit.Campaign].problem)
-	if b := l.breakers[d.Unit.Campaign]; b != nil && b.recordKept(l.sessions[d.Session], d.Unit, now, &l.options.Timeouts) {
+	b := l.breakers[d.Unit.Campaign]
+	if b != nil && b.recordKept(l.sessions[d.Session], d.Unit, now, &l.options.Timeouts) {
 		return true, cause
 	}
 	l.requeue(s, d.Unit, d.Worker, now)
@@ -177,7 +191,8 @@ func (l *Leader) GateLoading(s *state.State, d *Delivery, cause error, now time.
 // ProbeInconclusive records that a probe did not show whether the gates work, so another may be sent at once.
 func (l *Leader) ProbeInconclusive(campaign string) {
 	if b := l.breakers[campaign]; b != nil {
-		b.probeStarted, b.nextProbe = time.Time{}, time.Time{}
+		b.probeStarted = time.Time{}
+		b.nextProbe = time.Time{}
 	}
 }
 
@@ -200,7 +215,8 @@ func (b *breaker) tryHalfOpen(now time.Time) bool {
 		b.openUntil = b.nextProbe
 		return false
 	}
-	b.consecutiveFailures, b.openUntil = tripThreshold-1, time.Time{}
+	b.consecutiveFailures = tripThreshold - 1
+	b.openUntil = time.Time{}
 	return true
 }
 

@@ -8,10 +8,11 @@ import (
 )
 
 // OverBudget suspends leasing for the campaigns that do not fit their budgets, and returns the commands that pause them
-// (C36). The leader calls it before it offers reopened indices, whichever command reopened them, and at the start of its
-// term. The caller also calls it every few seconds, and replicates the commands.
+// (C36). The leader calls it before it offers reopened indices, whichever command reopened them, and at the start of
+// its term. The caller also calls it every few seconds, and replicates the commands.
 func (l *Leader) OverBudget(s *state.State, now time.Time) []*state.SteerCampaign {
-	pauses, before := budget.Read(s, now, l.Queued).PauseCommands(), l.overBudget
+	pauses := budget.Read(s, now, l.Queued).PauseCommands()
+	before := l.overBudget
 	l.overBudget = nil
 	for _, pause := range pauses {
 		l.overBudget = append(l.overBudget, pause.Campaign)

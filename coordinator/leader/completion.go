@@ -86,10 +86,19 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 	if l.outlook != nil && now.Sub(l.outlook.at).Abs() < outlookTTL {
 		return l.outlook
 	}
-	o := &outlook{at: now, capacity: l.schedule.Capacities(), demandsOf: make(map[string][]int), gateBacklog: make(map[string]int), lowMemorySlots: make(map[string]int)}
+
+	o := &outlook{
+		at:             now,
+		capacity:       l.schedule.Capacities(),
+		demandsOf:      make(map[string][]int),
+		gateBacklog:    make(map[string]int),
+		lowMemorySlots: make(map[string]int),
+	}
+
 	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		info := l.campaignInfos[name]
-		if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || info.terms.Remaining+info.terms.Future == 0 {
+		steered, _ := s.Steered(name)
+		if steered.To == state.Paused || steered.To == state.Closed || info.terms.Remaining+info.terms.Future == 0 {
 			continue
 		}
 		for _, d := range l.demands(s, o, info.campaign, info.terms) {
@@ -97,12 +106,14 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 			o.demands = append(o.demands, d)
 		}
 	}
+
 	for _, sess := range l.sessions {
 		for g := range sess.worker.Needs {
 			if sess.lacksMemory(g) {
 				o.lowMemorySlots[g] += sess.worker.Slots
 			}
 		}
+
 		for u := range sess.leased {
 			o.gateBacklog[u.Campaign]--
 		}
@@ -110,7 +121,9 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 			o.gateBacklog[u.Campaign]++
 		}
 	}
-	o.forecasts, o.urgentForecasts = simulate(o.demands, false), simulate(o.demands, true)
+
+	o.forecasts = simulate(o.demands, false)
+	o.urgentForecasts = simulate(o.demands, true)
 	l.outlook = o
 	return o
 }
@@ -127,12 +140,16 @@ func (l *Leader) demands(s *state.State, o *outlook, c *loop.Campaign, terms sch
 	if !ok {
 		return nil
 	}
-	gates, attempts := c.Gates, 1.0
+
+	gates := c.Gates
+	attempts := 1.0
 	if current, ok := s.Campaign(c.Name); ok {
-		if gates = current.Campaign.Gates; current.Total.Committed > 0 { // rejected samples are regenerated
+		gates = current.Campaign.Gates
+		if current.Total.Committed > 0 { // rejected samples are regenerated
 			attempts = min(1+float64(current.Total.Rejected)/float64(current.Total.Committed), 10)
 		}
 	}
+
 	all := append([]demand{d}, l.gateDemands(&d, c, gates, terms.Remaining+terms.Future)...)
 	for i := range all {
 		all[i].duration *= attempts
@@ -145,7 +162,9 @@ func (o *outlook) bottleneck(name string, forecasts []forecast) (i int, ok bool)
 	if len(o.demandsOf[name]) == 0 {
 		return 0, false
 	}
-	return slices.MaxFunc(o.demandsOf[name], func(i, j int) int { return cmp.Compare(forecasts[i].at, forecasts[j].at) }), true
+	return slices.MaxFunc(o.demandsOf[name], func(i, j int) int {
+		return cmp.Compare(forecasts[i].at, forecasts[j].at)
+	}), true
 }
 
 // deadlineStatus says whether a campaign will meet its deadline.
@@ -158,16 +177,29 @@ func (o *outlook) deadlineStatus(name string) (worst DeadlineState) {
 
 // demand returns a campaign's demand on workers; ok is false while its throughput is unknown.
 func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d demand, ok bool) {
-	capacity, samples := o.capacity[c.Generator], terms.Remaining+terms.Future
+	capacity := o.capacity[c.Generator]
+	samples := terms.Remaining + terms.Future
 	if capacity.Rate == 0 {
 		return d, false
 	}
+
 	// rate is the samples per second that all workers of the generator make with the campaign's settings.
 	rate := capacity.Rate / l.schedule.Slowdown(c.Generator, c.SettingsFor.Overall(c.Settings))
 	secondsPerSample := float64(capacity.Slots) / rate
 	waiting := samples - min(samples, l.schedule.SamplesInFlight(c.Name))
-	d = demand{campaign: c.Name, resource: capacity.Group, share: float64(capacity.Slots) / float64(capacity.GroupSlots), unmeasured: capacity.ColdShare, planned: l.schedule.PlannedFinish(c.Name).Sub(o.at).Seconds(), priority: terms.Priority, due: math.Inf(1),
-		duration: min(float64(waiting)/rate*(1+earlyBias*capacity.ColdShare), maxForecast), loadTime: capacity.Loading, unitTime: secondsPerSample * float64(min(samples, uint64(c.UnitSize))), rank: l.schedule.VirtualTime(c.Name, c.Generator, samples)}
+	d = demand{
+		campaign:   c.Name,
+		resource:   capacity.Group,
+		share:      float64(capacity.Slots) / float64(capacity.GroupSlots),
+		unmeasured: capacity.ColdShare,
+		planned:    l.schedule.PlannedFinish(c.Name).Sub(o.at).Seconds(),
+		priority:   terms.Priority,
+		due:        math.Inf(1),
+		duration:   min(float64(waiting)/rate*(1+earlyBias*capacity.ColdShare), maxForecast),
+		loadTime:   capacity.Loading,
+		unitTime:   secondsPerSample * float64(min(samples, uint64(c.UnitSize))),
+		rank:       l.schedule.VirtualTime(c.Name, c.Generator, samples),
+	}
 	if !terms.Deadline.IsZero() {
 		d.due = terms.Deadline.Sub(o.at).Seconds()
 	}
@@ -181,9 +213,11 @@ func (l *Leader) Completion(s *state.State, name string, now time.Time) Completi
 	if info == nil || info.terms.Remaining+info.terms.Future == 0 {
 		return Completion{}
 	}
+
 	i, ok := o.bottleneck(name, o.forecasts)
 	if !ok {
-		if steered, _ := s.Steered(name); steered.To != state.Paused && steered.To != state.Closed && o.capacity[info.campaign.Generator].Slots == 0 {
+		steered, _ := s.Steered(name)
+		if steered.To != state.Paused && steered.To != state.Closed && o.capacity[info.campaign.Generator].Slots == 0 {
 			if o.lowMemorySlots[info.campaign.Generator] > 0 {
 				return Completion{Bottleneck: ByMemory}
 			}
@@ -191,6 +225,7 @@ func (l *Leader) Completion(s *state.State, name string, now time.Time) Completi
 		}
 		return Completion{}
 	}
+
 	c := o.completion(&o.demands[i], &o.forecasts[i])
 	c.Deadline = o.deadlineStatus(name)
 	c.Bottleneck = l.dominantBottleneck(s, o, name, c.Bottleneck)
@@ -202,7 +237,13 @@ func (o *outlook) completion(d *demand, f *forecast) Completion {
 		return o.at.Add(time.Duration(min(after, maxForecast) * float64(time.Second)))
 	}
 	earliest, latest := f.interval(d)
-	c := Completion{Expected: timeAfter(f.at), Earliest: timeAfter(earliest), Latest: timeAfter(latest), Bottleneck: ByWorkers}
+	c := Completion{
+		Expected:   timeAfter(f.at),
+		Earliest:   timeAfter(earliest),
+		Latest:     timeAfter(latest),
+		Bottleneck: ByWorkers,
+	}
+
 	switch {
 	case d.gate:
 		c.Bottleneck = ByGates
@@ -232,13 +273,16 @@ func (l *Leader) dominantBottleneck(s *state.State, o *outlook, name string, exp
 	case 4*spent.Loading > spent.Millis:
 		return ByLoading
 	}
+
 	return expected
 }
 
 // AdmitDeadline is admission control for deadlines. It reports whether an existing or new campaign can meet a deadline,
 // and the earliest deadline that it can meet without making another campaign miss its own. The result is
 // DeadlineUnknown while the throughput is unknown.
-func (l *Leader) AdmitDeadline(s *state.State, c *loop.Campaign, deadline time.Time, now time.Time) (status DeadlineState, possible time.Time) {
+func (l *Leader) AdmitDeadline(
+	s *state.State, c *loop.Campaign, deadline time.Time, now time.Time,
+) (status DeadlineState, possible time.Time) {
 	others, own := l.splitDemands(s, c, deadline, now)
 	if len(own) == 0 {
 		return DeadlineUnknown, time.Time{}
@@ -254,27 +298,34 @@ func (l *Leader) splitDemands(s *state.State, c *loop.Campaign, deadline, now ti
 	if info := l.campaignInfos[c.Name]; info != nil && info.terms.Remaining+info.terms.Future > 0 {
 		terms = info.terms
 	}
-	terms.Priority, terms.Deadline = int(c.Priority), deadline
-	return slices.DeleteFunc(slices.Clone(o.demands), func(d demand) bool { return d.campaign == c.Name }), l.demands(s, o, c, terms)
+	terms.Priority = int(c.Priority)
+	terms.Deadline = deadline
+	return slices.DeleteFunc(slices.Clone(o.demands), func(d demand) bool { return d.campaign == c.Name }),
+		l.demands(s, o, c, terms)
 }
 
 // Endangers lists the campaigns whose deadlines are at risk or missed because of a running one.
 func (l *Leader) Endangers(s *state.State, c *state.Campaign, now time.Time) (names []string) {
 	o := l.currentOutlook(s, now)
-	if c.State != state.Running || !slices.ContainsFunc(o.demands, func(d demand) bool { return !math.IsInf(d.due, 1) }) {
+	if c.State != state.Running ||
+		!slices.ContainsFunc(o.demands, func(d demand) bool { return !math.IsInf(d.due, 1) }) {
 		return nil
 	}
+
 	var deadline time.Time
 	if c.Deadline > 0 {
 		deadline = time.UnixMicro(c.Deadline)
 	}
+
 	others, own := l.splitDemands(s, c.Campaign, deadline, now)
-	without, with := deadlineStatuses(others), deadlineStatuses(append(own, others...))
+	without := deadlineStatuses(others)
+	with := deadlineStatuses(append(own, others...))
 	for name, status := range without {
 		if with[name] > status {
 			names = append(names, name)
 		}
 	}
+
 	slices.Sort(names)
 	return names
 }
@@ -285,6 +336,7 @@ func FinalCompletion(s *state.State, name string) (ended Completion, ok bool) {
 	if _, deadline := s.Terms(name); deadline == 0 {
 		return ended, false
 	}
+
 	c, _ := s.Campaign(name)
 	var at int64
 	for _, set := range []string{name, loop.EvaluationSet(name)} {
@@ -292,11 +344,14 @@ func FinalCompletion(s *state.State, name string) (ended Completion, ok bool) {
 			at = max(at, v.At)
 		}
 	}
+
 	if c.State != state.Done || at == 0 {
 		return ended, false
 	}
+
 	when := time.UnixMicro(at)
-	if ended = (Completion{Expected: when, Earliest: when, Latest: when, Deadline: DeadlineMet}); at > c.Deadline {
+	ended = (Completion{Expected: when, Earliest: when, Latest: when, Deadline: DeadlineMet})
+	if at > c.Deadline {
 		ended.Deadline = DeadlineMissed
 	}
 	return ended, true
@@ -308,7 +363,10 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 	hasDeadline := func(info *campaignInfo) bool {
 		return !info.terms.Deadline.IsZero() && info.terms.Remaining+info.terms.Future > 0
 	}
-	maps.DeleteFunc(l.loggedDeadlines, func(name string, _ DeadlineState) bool { return !hasDeadline(l.campaignInfos[name]) })
+	maps.DeleteFunc(l.loggedDeadlines, func(name string, _ DeadlineState) bool {
+		return !hasDeadline(l.campaignInfos[name])
+	})
+
 	var o *outlook
 	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		if !hasDeadline(l.campaignInfos[name]) {
@@ -317,11 +375,14 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 		if o == nil {
 			o = l.currentOutlook(s, now)
 		}
+
 		i, ok := o.bottleneck(name, o.urgentForecasts)
 		if !ok {
 			continue
 		}
-		d, f := &o.demands[i], &o.urgentForecasts[i]
+
+		d := &o.demands[i]
+		f := &o.urgentForecasts[i]
 		status := o.deadlineStatus(name)
 		_, latest := f.interval(d)
 		switch logged := l.loggedDeadlines[name]; {
@@ -330,7 +391,8 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 				l.loggedDeadlines = make(map[string]DeadlineState)
 			}
 			l.loggedDeadlines[name] = status
-			l.logLine("a deadline is "+status.String(), "campaign", name, "deadline", l.campaignInfos[name].terms.Deadline.UTC(), "expected", o.completion(d, f).Expected.UTC())
+			l.logLine("a deadline is "+status.String(), "campaign", name, "deadline",
+				l.campaignInfos[name].terms.Deadline.UTC(), "expected", o.completion(d, f).Expected.UTC())
 		case logged > DeadlineMet && latest < safeFraction*d.due:
 			delete(l.loggedDeadlines, name)
 			l.logLine("a deadline is safe again", "campaign", name)

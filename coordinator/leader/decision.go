@@ -30,14 +30,27 @@ type Decision struct {
 func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, models *Models, now time.Time) *Decision {
 	c := campaign.Campaign
 	space, _ := s.Space(c.Space, campaign.SpaceVersion)
-	d := &Decision{Space: space.Space, Arms: ArmsOf(s, campaign), Budget: Budget(c, campaign.Round+1, campaign.Domains[loop.Train].Quota), unitSize: c.UnitSize}
-	d.Budget.Day, d.Budget.Revision = Day(now), s.Revision()
+	d := &Decision{
+		Space:    space.Space,
+		Arms:     ArmsOf(s, campaign),
+		Budget:   Budget(c, campaign.Round+1, campaign.Domains[loop.Train].Quota),
+		unitSize: c.UnitSize,
+	}
+	d.Budget.Day = Day(now)
+	d.Budget.Revision = s.Revision()
 	d.Budget.Accumulate = s.Accumulates(c.Name)
 	d.signOffs = signOffs(s, campaign)
 	d.Query = EvidenceQuery(s, campaign, CoveringPolicy(d.Arms.Stable, d.Arms.Canary), models)
 	d.Query.Scores = true
-	d.Open = &state.OpenRound{Previous: campaign.Round, CampaignVersion: campaign.Version,
-		SpaceVersion: campaign.SpaceVersion, PolicyVersion: campaign.PolicyVersion, Canary: campaign.Canary, Models: d.Query.Models}
+	d.Open = &state.OpenRound{
+		Previous:        campaign.Round,
+		CampaignVersion: campaign.Version,
+		SpaceVersion:    campaign.SpaceVersion,
+		PolicyVersion:   campaign.PolicyVersion,
+		Canary:          campaign.Canary,
+		Models:          d.Query.Models,
+	}
+
 	if previous != nil {
 		d.Last = &previous.Decided.Round
 		// The evidence sequence never decreases (C15).
@@ -61,6 +74,7 @@ func (d *Decision) Read(sequence uint64) error {
 
 // SetRound completes the command with the round that was decided.
 func (d *Decision) SetRound(round loop.Round) {
-	d.Open.Round, d.Open.Budget = round, &d.Budget
+	d.Open.Round = round
+	d.Open.Budget = &d.Budget
 	d.Open.FirstReserve = FirstReserve(&round, d.unitSize)
 }

@@ -37,10 +37,13 @@ func (l *Leader) Staged(s *state.State, d *Delivery, now time.Time) {
 		delete(sess.leased, d.Unit)
 		sess.judging[d.Unit] = true
 	}
+
 	l.schedule.Loaded(l.generatorOf(d.Unit.Campaign), d.Loading)
 	l.schedule.Staged(d.Unit, d.Worker, d.Millis, now)
 	if info := l.campaignInfos[d.Unit.Campaign]; info != nil {
-		info.failureStreak, info.unitTime, d.queued = nil, time.Duration(min(d.Millis, maxCharge))*time.Millisecond, true
+		info.failureStreak = nil
+		info.unitTime = time.Duration(min(d.Millis, maxCharge)) * time.Millisecond
+		d.queued = true
 		l.countStaged(info, d)
 		l.adjustGateQueue(s, info, d.Unit.Count)
 		l.limitStaging(d.Unit.Campaign)
@@ -65,6 +68,7 @@ func (l *Leader) Settled(s *state.State, d *Delivery, status loop.Standing, now 
 		}
 		delete(sess.leased, d.Unit)
 	}
+
 	l.schedule.Settled(d.Unit, d.Worker, now)
 	l.dropRedeliveryState(d)
 	l.offerUnit(s, d.Unit, status, "", now)
@@ -73,17 +77,20 @@ func (l *Leader) Settled(s *state.State, d *Delivery, status loop.Standing, now 
 
 // Committed records the result of committing a delivery. Its rejected samples are offered to other workers.
 func (l *Leader) Committed(s *state.State, d *Delivery, status loop.Standing, now time.Time) {
-	committed, took := status.Fresh-status.Rejected, time.Duration(d.Millis)*time.Millisecond
+	committed := status.Fresh - status.Rejected
+	took := time.Duration(d.Millis) * time.Millisecond
 	if info := l.campaignInfos[d.Unit.Campaign]; info != nil {
 		info.throughput.add(committed, took, now)
 		info.progress = progress{at: now}
 	}
+
 	if sess := l.sessions[d.Session]; sess != nil {
 		sess.throughput.add(committed, took, now)
 		sess.committed += uint64(committed)
 		sess.rejected += uint64(status.Rejected)
 		delete(sess.leased, d.Unit) // it may have been leased to the same worker once more
 	}
+
 	l.dropRedeliveryState(d)
 	l.dequeue(s, d)
 	l.resetBreaker(s, d.Unit.Campaign)
@@ -110,6 +117,7 @@ func (l *Leader) DeliveryLost(s *state.State, d *Delivery, now time.Time) loop.S
 	if sess := l.sessions[d.Session]; sess != nil {
 		delete(sess.kept, d.Unit) // keep the charge: the worker may redeliver the same unit
 	}
+
 	l.endJudging(d)
 	l.dequeue(s, d)
 	l.ProbeInconclusive(d.Unit.Campaign)
@@ -161,9 +169,11 @@ func (l *Leader) dropRedeliveryState(d *Delivery) {
 func (l *Leader) requeue(s *state.State, u loop.Unit, keeper string, now time.Time) {
 	status := s.ClassifyUnit(u)
 	steered, _ := s.Steered(u.Campaign)
-	if keeper != "" && status.Fresh == u.Count && steered.To != state.Closed && !fault.Planted("lease to others what a worker keeps") && l.schedule.AwaitRedelivery(u, keeper, now) {
+	if keeper != "" && status.Fresh == u.Count && steered.To != state.Closed &&
+		!fault.Planted("lease to others what a worker keeps") && l.schedule.AwaitRedelivery(u, keeper, now) {
 		return
 	}
+
 	if status.Fresh == u.Count {
 		l.schedule.Requeue(u, now)
 	} else {

@@ -29,11 +29,19 @@ func passOf(s *state.State, campaign *state.Campaign) *DedupPass {
 	name := campaign.Campaign.Name
 	dedup := s.Deduplication(name)
 	p := &DedupPass{lastRevoke: campaign.LastRevoke, committed: map[split]uint64{}}
-	p.Kept = loop.FingerprintQuery{Space: campaign.Campaign.Space, Campaign: name, Through: dedup.Checked, AtLeast: s.Sequence()}
+	p.Kept = loop.FingerprintQuery{
+		Space:    campaign.Campaign.Space,
+		Campaign: name,
+		Through:  dedup.Checked,
+		AtLeast:  s.Sequence(),
+	}
 	p.Unchecked = p.Kept
-	if p.Unchecked.After, p.Unchecked.Through = dedup.Checked, dedup.Committed; dedup.Partial != 0 {
+	p.Unchecked.After = dedup.Checked
+	p.Unchecked.Through = dedup.Committed
+	if dedup.Partial != 0 {
 		p.Unchecked.Through = dedup.Partial
 	}
+
 	for _, round := range s.Rounds(name) {
 		for _, k := range round.Components {
 			p.committed[split{round.Decided.Round.Number, k.Domain}] += k.Committed
@@ -111,8 +119,13 @@ func (d *Deduplicator) Begin(p *DedupPass, withdrawn func(loop.Name) bool) (rebu
 		*d = Deduplicator{positions: map[loop.Name]uint64{}, byContent: map[contentKey]uint64{}}
 		rebuild = p.Kept.Through > 0
 	}
+
 	d.lastRevoke, d.index.Removed = p.lastRevoke, func(id uint64) bool { return withdrawn(d.name(id)) }
-	d.complete, d.pass, d.stats, d.found, d.bySplit = false, p, PassStats{}, nil, map[split]uint64{}
+	d.complete = false
+	d.pass = p
+	d.stats = PassStats{}
+	d.found = nil
+	d.bySplit = map[split]uint64{}
 	return rebuild
 }
 
@@ -145,9 +158,12 @@ func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
 	if err != nil {
 		return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
 	}
-	if d.stats.Checked++; f.Tone == fingerprint.TextTone {
+
+	d.stats.Checked++
+	if f.Tone == fingerprint.TextTone {
 		d.stats.OlderTexts = d.olderTexts
 	}
+
 	m := d.index.Search(&f)
 	if id, found := d.byContent[contentKey(sample.Digest[:])]; found && !d.index.Removed(id) {
 		m = fingerprint.Match{Found: true, ID: id, Exact: true}
@@ -162,6 +178,7 @@ func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
 	if m.ID == d.id(sample.Name) {
 		return fmt.Errorf("the view lists sample %s twice", sample.Name.Key())
 	}
+
 	d.stats.Duplicates++
 	d.found = append(d.found, match{sample: d.id(sample.Name), kept: m.ID, distance: uint8(m.Distance), exact: m.Exact})
 	d.bySplit[split{sample.Name.Round, sample.Name.Domain}]++
@@ -177,10 +194,17 @@ func (d *Deduplicator) Stats() PassStats { return d.stats }
 // Next returns the next command, and up to limit duplicates. The caller adds their rows and verdicts to the command.
 func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
 	q := &d.pass.Unchecked
-	command := state.Deduplicate{Campaign: q.Campaign, After: q.After, Through: q.Through, LastRevoke: d.lastRevoke, More: len(d.found) > limit}
+	command := state.Deduplicate{
+		Campaign:   q.Campaign,
+		After:      q.After,
+		Through:    q.Through,
+		LastRevoke: d.lastRevoke,
+		More:       len(d.found) > limit,
+	}
 	if len(d.found) == d.stats.Duplicates { // the first command
 		command.Halt = d.collapseReason()
 	}
+
 	d.inLastCommand = min(limit, len(d.found))
 	duplicates := lists.Map(d.found[:d.inLastCommand], d.duplicate)
 	return command, duplicates
@@ -188,9 +212,12 @@ func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
 
 // Recorded notes that a command from Next was applied.
 func (d *Deduplicator) Recorded(command *state.Deduplicate, event state.Deduplicated) {
-	d.found, d.lastRevoke = d.found[d.inLastCommand:], event.LastRevoke
+	d.found = d.found[d.inLastCommand:]
+	d.lastRevoke = event.LastRevoke
 	if !command.More {
-		d.complete, d.checked, d.found = true, command.Through, nil
+		d.complete = true
+		d.checked = command.Through
+		d.found = nil
 	}
 }
 
@@ -202,8 +229,9 @@ func (d *Deduplicator) collapseReason() string {
 		key := split{name.Round, name.Domain}
 		if n := d.bySplit[key]; n > 1 && 2*n > d.pass.committed[key] {
 			example := d.duplicate(m)
-			return fmt.Sprintf("gate %s rejected %d of the %d %s samples of round %d (%s is %s): make the generator use each sample's seed; "+
-				"if the samples are meant to be alike, set the gate's parameters members, within or near",
+			return fmt.Sprintf(
+				"gate %s rejected %d of the %d %s samples of round %d (%s is %s): make the generator use each sample's seed; "+
+					"if the samples are meant to be alike, set the gate's parameters members, within or near",
 				loop.DuplicatesGate, n, d.pass.committed[key], key.domain, key.round, name.Key(), example.Reason())
 		}
 	}
@@ -221,7 +249,8 @@ func (d *Deduplicator) id(name loop.Name) uint64 {
 	position, known := d.positions[group]
 	if !known {
 		position = uint64(len(d.groups))
-		d.groups, d.positions[group] = append(d.groups, group), position
+		d.groups = append(d.groups, group)
+		d.positions[group] = position
 	}
 	return position*loop.MaxQuota + name.Index
 }

@@ -15,7 +15,8 @@ func ArmsOf(s *state.State, campaign *state.Campaign) (arms loop.Arms) {
 		arms.Stable = v.Policy
 	}
 	if v, ok := s.Policy(name, campaign.Canary); ok && campaign.Canary > 0 {
-		arms.Canary, arms.Share = v.Policy, v.Canary
+		arms.Canary = v.Policy
+		arms.Share = v.Canary
 	}
 	return arms
 }
@@ -41,24 +42,42 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	if len(c.LearnFrom) == 0 && c.TiltBy == "" {
 		return loop.EvidenceQuery{Space: c.Space}
 	}
-	q := loop.EvidenceQuery{Space: c.Space, SpaceVersion: campaign.SpaceVersion, Learn: c.LearnFrom,
-		Campaign: c.Name, FirstRound: max(1, campaign.Round-policy.Window+1), LastRound: campaign.Round,
-		Timed: policy.Value.Cost && policy.Value.Time, Accumulate: s.Accumulates(c.Name), Objective: policy.Objective}
+
+	q := loop.EvidenceQuery{
+		Space:        c.Space,
+		SpaceVersion: campaign.SpaceVersion,
+		Learn:        c.LearnFrom,
+		Campaign:     c.Name,
+		FirstRound:   max(1, campaign.Round-policy.Window+1),
+		LastRound:    campaign.Round,
+		Timed:        policy.Value.Cost && policy.Value.Time,
+		Accumulate:   s.Accumulates(c.Name),
+		Objective:    policy.Objective,
+	}
+
 	// List the components in the window that were drawn from a slice.
 	for n := q.FirstRound; n <= q.LastRound; n++ {
 		round, _ := s.Round(c.Name, n)
 		for i := range round.Decided.Round.Components {
 			if k := &round.Decided.Round.Components[i]; len(k.Slice) > 0 {
-				q.Sliced = append(q.Sliced, loop.Sliced{Round: n, Domain: k.Domain, Component: k.Number, Slice: k.Slice})
+				q.Sliced = append(q.Sliced, loop.Sliced{
+					Round:     n,
+					Domain:    k.Domain,
+					Component: k.Number,
+					Slice:     k.Slice,
+				})
 			}
 		}
 	}
+
 	if deletions, _ := s.Deletions(); len(deletions) > 0 { // older evidence may count deleted rows (C35)
 		q.AtLeast = deletions[len(deletions)-1].Sequence
 	}
 	if c.TiltBy != "" && campaign.Round > 0 { // the view must have all of the last round's samples
-		q.TiltBy, q.AtLeast = c.TiltBy, s.Sequence()
+		q.TiltBy = c.TiltBy
+		q.AtLeast = s.Sequence()
 	}
+
 	// List each line's versions in the window, newest first, once for each evaluation set that counts.
 	for from, l := range c.LearnFrom {
 		sealed := models.Sealed(s, l.ModelLine)
@@ -67,13 +86,23 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 			q.AtLeast = max(q.AtLeast, version.Sequence)
 			sets := models.EvalSetsFor(&l, version.Version)
 			if policy.Objective != "" && l.EvalSet != "" && l.EvalSet != c.Name {
-				sets = []string{l.EvalSet, c.Name} // an objective always learns from the campaign's own training samples
+				// An objective always learns from the campaign's own training samples.
+				sets = []string{l.EvalSet, c.Name}
 			}
+
 			for _, set := range sets {
-				q.Models = append(q.Models, loop.EvidenceModel{ModelLine: l.ModelLine, Version: version.Version,
-					Age: uint8(age), EvalSet: set, Task: l.Task, From: uint8(from), Metric: l.Metric})
+				q.Models = append(q.Models, loop.EvidenceModel{
+					ModelLine: l.ModelLine,
+					Version:   version.Version,
+					Age:       uint8(age),
+					EvalSet:   set,
+					Task:      l.Task,
+					From:      uint8(from),
+					Metric:    l.Metric,
+				})
 			}
 		}
 	}
+
 	return q
 }

@@ -21,17 +21,21 @@ func (l *Leader) Unfinished(s *state.State, id string, u loop.Unit, now time.Tim
 // Fail records that a session's worker could not generate a unit. An empty problem means that the worker is stopping
 // and returns the unit. ok is false if the session has ended. If the unit is a poison sample, Fail returns a delivery
 // that rejects it, for the caller to commit.
-func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, now time.Time) (rejection *Delivery, ok bool) {
+func (l *Leader) Fail(
+	s *state.State, id string, u loop.Unit, problem string, now time.Time,
+) (rejection *Delivery, ok bool) {
 	sess := l.sessions[id]
 	if sess == nil {
 		return nil, false
 	}
+
 	l.wants.Dispatch = true
 	if problem == "" || l.recordExhausted(u.Campaign, problem) { // neither the unit nor the worker is at fault
 		delete(sess.leased, u)
 		l.schedule.Returned(u, sess.worker.Name, now)
 		return nil, true
 	}
+
 	l.logLine("unit failed", "worker", sess.worker.Name, "unit", u.ID(), "problem", problem)
 	l.recordFailure(u, problem, now)
 	l.extendFailureStreak(sess, u.Campaign, now)
@@ -43,6 +47,7 @@ func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, no
 		l.schedule.Staged(u, "", 0, now) // in flight until that is committed
 		return d, true
 	}
+
 	l.schedule.Failed(u, sess.worker.Name, now)
 	return nil, true
 }
@@ -51,9 +56,11 @@ func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, no
 // crashing, while it produces others. Like a sample rejected by a gate, it gets a limited number of attempts, each
 // with a fresh seed, and is then abandoned with the generator's error as the reason (C4).
 func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, problem string) *Delivery {
-	if !s.AnyJudged(u.Campaign) || !l.schedule.IsPoison(u, sess.worker.Name) || fault.Planted("try for ever what nobody can make") {
+	if !s.AnyJudged(u.Campaign) || !l.schedule.IsPoison(u, sess.worker.Name) ||
+		fault.Planted("try for ever what nobody can make") {
 		return nil
 	}
+
 	definition, ok := s.Definition(u.Campaign, u.Round)
 	if !ok {
 		return nil
@@ -62,21 +69,42 @@ func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, proble
 	if err != nil {
 		return nil
 	}
+
 	name := u.Name(0)
 	scenario, err := sampler.Scenario(name.Domain, name.Component, name.Index)
 	if err != nil {
 		return nil
 	}
+
 	generator := loop.Generator{Name: definition.Generator}
-	if i := slices.IndexFunc(sess.worker.Generators, func(g loop.Generator) bool { return g.Name == generator.Name }); i >= 0 {
+	i := slices.IndexFunc(sess.worker.Generators, func(g loop.Generator) bool { return g.Name == generator.Name })
+	if i >= 0 {
 		generator = sess.worker.Generators[i]
 	}
+
 	reason := fmt.Sprintf("%s fails at index %d: %s", generator.Name, name.Index, summarise(problem))
-	d := &Delivery{Delivery: loop.Delivery{Worker: sess.worker.Name, Unit: u, Generator: generator}, Session: sess.id, Epoch: s.Epoch(), poison: true}
+	d := &Delivery{
+		Delivery: loop.Delivery{Worker: sess.worker.Name, Unit: u, Generator: generator},
+		Session:  sess.id,
+		Epoch:    s.Epoch(),
+		poison:   true,
+	}
 	_, d.GateChanges = s.Gates(u.Campaign)
-	d.Judged = loop.Judged{Delivery: d.Delivery, Verdicts: []loop.Verdict{{Index: name.Index, Reason: reason}},
-		Rejected: []loop.VerdictRow{{Campaign: u.Campaign, Name: name, Worker: sess.worker.Name, Generator: generator.Name + "@" + generator.Version, Reason: reason, Scenario: scenario}}}
-	l.logLine("sample rejected: its generator keeps failing on it", "unit", u.ID(), "worker", sess.worker.Name, "problem", problem)
+	d.Judged = loop.Judged{
+		Delivery: d.Delivery,
+		Verdicts: []loop.Verdict{{Index: name.Index, Reason: reason}},
+		Rejected: []loop.VerdictRow{{
+			Campaign:  u.Campaign,
+			Name:      name,
+			Worker:    sess.worker.Name,
+			Generator: generator.Name + "@" + generator.Version,
+			Reason:    reason,
+			Scenario:  scenario,
+		}},
+	}
+
+	l.logLine("sample rejected: its generator keeps failing on it",
+		"unit", u.ID(), "worker", sess.worker.Name, "problem", problem)
 	return d
 }
 
@@ -90,6 +118,7 @@ func summarise(problem string) string {
 		}
 		return text
 	}
+
 	first, rest, more := strings.Cut(strings.TrimSpace(problem), "\n")
 	if !more {
 		return truncate(first)

@@ -19,7 +19,8 @@ func (l *Leader) Incompatibility(spec *loop.Campaign) *loop.Error {
 	if err := l.checkSettings(spec); err != nil {
 		return err
 	}
-	if err := l.checkMemory(spec.Generator, func(s *session) int64 { return s.worker.Memory }); err != nil {
+	err := l.checkMemory(spec.Generator, func(s *session) int64 { return s.worker.Memory })
+	if err != nil {
 		return err
 	}
 	return l.checkOutputs(spec.Generator, spec.Gates)
@@ -31,11 +32,13 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 	if len(spec.Settings)+len(spec.SettingsFor) == 0 {
 		return nil
 	}
+
 	mostSettings := 0
 	for _, s := range l.sessions {
 		if !hasGenerator(&s.worker, spec.Generator) {
 			continue
 		}
+
 		choices := s.worker.Settings[spec.Generator]
 		err := cmp.Or(choices.Allow(spec.Generator, spec.Settings), spec.SettingsFor.AllowedBy(choices, spec.Generator))
 		if err == nil && len(spec.SettingsFor) > 0 && !s.worker.SettingsFor {
@@ -43,13 +46,17 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 				"the workers with generator %s run a release that cannot vary settings", spec.Generator).
 				WithRemedy("upgrade them")
 		}
+
 		if err == nil {
 			return nil
 		}
-		if n := len(choices); mismatch == nil || n > mostSettings || n == mostSettings && err.Error() > mismatch.Error() {
-			mismatch, mostSettings = err, n
+		n := len(choices)
+		if mismatch == nil || n > mostSettings || (n == mostSettings && err.Error() > mismatch.Error()) {
+			mismatch = err
+			mostSettings = n
 		}
 	}
+
 	return mismatch
 }
 
@@ -57,7 +64,8 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 // left or its free GPU memory has changed.
 func (l *Leader) recheckCampaigns(s *state.State, w *loop.Worker) {
 	for name, info := range l.campaignInfos {
-		hasRequirements := len(info.campaign.Settings)+len(info.campaign.SettingsFor) > 0 || w.Needs[info.campaign.Generator].Memory > 0
+		hasRequirements := len(info.campaign.Settings)+len(info.campaign.SettingsFor) > 0 ||
+			w.Needs[info.campaign.Generator].Memory > 0
 		if hasRequirements && len(info.open) > 0 && hasGenerator(w, info.campaign.Generator) {
 			l.updateLeasing(s, name)
 		}
@@ -68,21 +76,27 @@ func (l *Leader) recheckCampaigns(s *state.State, w *loop.Worker) {
 // outputs is assumed to produce the required ones.
 func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 	declared := l.outputs[generator]
+
 	// The keys of declared are the workers' lists of output files, joined by spaces; "" is for workers that declare
 	// none.
 	if len(declared) == 0 || declared[""] > 0 {
 		return nil
 	}
+
 	for i, gate := range gates {
 		for _, member := range l.options.Members[gate] {
 			lacking := "" // outputs of a worker that lacks the member, chosen deterministically
 			for outputs := range declared {
-				if slices.ContainsFunc(strings.Fields(outputs), func(name string) bool { ok, _ := path.Match(member, name); return ok }) {
+				if slices.ContainsFunc(strings.Fields(outputs), func(name string) bool {
+					ok, _ := path.Match(member, name)
+					return ok
+				}) {
 					lacking = ""
 					break
 				}
 				lacking = max(lacking, outputs)
 			}
+
 			if lacking != "" {
 				return invalid.Errorf(invalid.Index("gates", i),
 					"gate %q needs the member %s of every sample, and generator %q makes %s", gate, member, generator,
@@ -92,6 +106,7 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -101,16 +116,20 @@ func (l *Leader) checkFit(s *state.State, name string) *loop.Error {
 	if !ok {
 		return nil
 	}
+
 	err := l.checkFreeMemory(spec.Generator)
 	if err == nil {
 		err = l.Incompatibility(spec)
 	}
+
 	text := ""
 	if err != nil {
 		text = err.Error()
 	}
+
 	if text != l.unfitReasons[name] {
-		if l.unfitReasons[name] = text; text != "" {
+		l.unfitReasons[name] = text
+		if text != "" {
 			l.logLine("leasing suspended: the generator cannot serve the campaign", "campaign", name, "why", text)
 		} else {
 			delete(l.unfitReasons, name)
@@ -132,7 +151,8 @@ func (l *Leader) countOutputs(s *state.State, w *loop.Worker, delta int) {
 			l.outputs[g.Name] = counts
 		}
 		before := counts[outputs]
-		if counts[outputs] += delta; counts[outputs] == 0 {
+		counts[outputs] += delta
+		if counts[outputs] == 0 {
 			delete(counts, outputs)
 		}
 		// Recheck only if this list of outputs has just appeared or disappeared.
@@ -153,7 +173,9 @@ func (l *Leader) Halted(s *state.State, campaigns []state.Halted) {
 		l.updateLeasing(s, h.Campaign)
 		l.ClearSuspects(h.Campaign) // it is not a worker's fault
 		// The reason may quote a sample, and no erasure reaches the log (C35).
-		l.logLine("campaign paused: no sample passes its gates", "campaign", h.Campaign, "why", "see hone campaign show "+h.Campaign, "remedy",
-			fmt.Sprintf("fix the generator and restart its workers, or change the gates (hone campaign gates %s --gates NAME,...); then run hone campaign resume %[1]s, which resets the attempts of all samples", h.Campaign))
+		l.logLine("campaign paused: no sample passes its gates", "campaign", h.Campaign, "why",
+			"see hone campaign show "+h.Campaign, "remedy",
+			fmt.Sprintf("fix the generator and restart its workers, or change the gates (hone campaign gates %s --gates NAME,...); then run hone campaign resume %[1]s, which resets the attempts of all samples",
+				h.Campaign))
 	}
 }

@@ -14,7 +14,9 @@ import (
 // GatesChanged updates the gates' required members, and reconsiders backpressure, leasing and ETAs, after gate machines
 // have joined or left.
 func (l *Leader) GatesChanged(s *state.State, members map[string][]string) {
-	l.options.Members, l.outlook, l.wants.Dispatch = members, nil, true
+	l.options.Members = members
+	l.outlook = nil
+	l.wants.Dispatch = true
 	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		if info := l.campaignInfos[name]; len(info.open) > 0 {
 			l.throttle(s, info)
@@ -36,9 +38,14 @@ func (l *Leader) missingGate(s *state.State, campaign string) string {
 func (l *Leader) GateQueues(s *state.State) (queues []loop.GateQueue) {
 	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		info := l.campaignInfos[name]
-		if steered, _ := s.Steered(name); info.queued > 0 || len(info.open) > 0 && steered.To != state.Paused && steered.To != state.Closed {
+		steered, _ := s.Steered(name)
+		if info.queued > 0 || (len(info.open) > 0 && steered.To != state.Paused && steered.To != state.Closed) {
 			gates, _ := s.Gates(name)
-			queues = append(queues, loop.GateQueue{Gates: gates, Generator: info.campaign.Generator, Samples: info.queued})
+			queues = append(queues, loop.GateQueue{
+				Gates:     gates,
+				Generator: info.campaign.Generator,
+				Samples:   info.queued,
+			})
 		}
 	}
 	return queues
@@ -53,6 +60,7 @@ func (d *Delivery) JudgeHeld(s *state.State) bool {
 	} else if len(d.Judged.Rejected) > 0 {
 		machine = d.Judged.Rejected[0].Judge
 	}
+
 	if machine == "" {
 		return false
 	}
@@ -62,7 +70,13 @@ func (d *Delivery) JudgeHeld(s *state.State) bool {
 
 // HoldGateMachine returns the command that holds a gate machine until a user releases it.
 func HoldGateMachine(name, gate, reason string, since time.Time) *state.HoldWorker {
-	return &state.HoldWorker{Worker: name, Gate: gate, Since: since.UnixMicro(), Until: state.Indefinitely, Reason: strings.ToValidUTF8(reason, "")}
+	return &state.HoldWorker{
+		Worker: name,
+		Gate:   gate,
+		Since:  since.UnixMicro(),
+		Until:  state.Indefinitely,
+		Reason: strings.ToValidUTF8(reason, ""),
+	}
 }
 
 // withdrawalWindow is how long after a gate machine's release a new leader still checks that its samples were
@@ -75,12 +89,18 @@ func GateHolds(s *state.State) []state.Hold {
 	if fault.Planted("keep what a held gate machine passed") {
 		return nil
 	}
-	return slices.DeleteFunc(s.Holds(), func(h state.Hold) bool { return h.Gate == "" || h.Until < s.Time()-withdrawalWindow.Microseconds() })
+	return slices.DeleteFunc(s.Holds(), func(h state.Hold) bool {
+		return h.Gate == "" || h.Until < s.Time()-withdrawalWindow.Microseconds()
+	})
 }
 
 // WithdrawPassed returns the command, of an encoding version, that withdraws samples that a held gate machine passed.
 func WithdrawPassed(h state.Hold, rows []loop.KeptSample, version int) *state.Revoke {
-	c := &state.Revoke{Author: state.SystemAuthor, Reason: "gate machine " + h.Worker + " is held: " + h.Reason, Revise: true}
+	c := &state.Revoke{
+		Author: state.SystemAuthor,
+		Reason: "gate machine " + h.Worker + " is held: " + h.Reason,
+		Revise: true,
+	}
 	for i := range rows {
 		c.Samples = append(c.Samples, state.NewRevokedSample(&rows[i], version))
 	}

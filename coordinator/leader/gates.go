@@ -40,9 +40,11 @@ func (g *GateLoad) groups(gates []string, generator string) (groups []gateGroup)
 			return nil
 		}
 	}
+
 	if g.Interval == nil {
 		return nil
 	}
+
 	shared := 0.0
 	for _, gate := range gates {
 		if interval := g.Interval(gate, generator).Seconds(); interval > 0 && g.Slots[gate] > 0 {
@@ -51,6 +53,7 @@ func (g *GateLoad) groups(gates []string, generator string) (groups []gateGroup)
 			shared += interval
 		}
 	}
+
 	if shared > 0 {
 		groups = append(groups, gateGroup{interval: shared})
 	}
@@ -61,8 +64,14 @@ func (g *GateLoad) groups(gates []string, generator string) (groups []gateGroup)
 // separate resource, and every uncommitted sample has yet to pass them.
 func (l *Leader) gateDemands(workers *demand, c *loop.Campaign, gates []string, samples uint64) (all []demand) {
 	for _, group := range l.options.Gates.groups(gates, c.Generator) {
-		d, interval := *workers, group.interval
-		d.resource, d.gate, d.share, d.unmeasured, d.planned = "gate "+group.name, true, 1, 0, -1
+		d := *workers
+		interval := group.interval
+		d.resource = "gate " + group.name
+		d.gate = true
+		d.share = 1
+		d.unmeasured = 0
+		d.planned = -1
+
 		// A batch is committed as a whole, so on average half of one is judged already.
 		d.unitTime = interval * float64(min(samples, uint64(max(c.UnitSize, group.slots))))
 		d.duration = min(interval*float64(samples)-d.unitTime/2, maxForecast)
@@ -73,6 +82,7 @@ func (l *Leader) gateDemands(workers *demand, c *loop.Campaign, gates []string, 
 		}
 		all = append(all, d)
 	}
+
 	slices.SortFunc(all, func(a, b demand) int { return cmp.Compare(a.resource, b.resource) })
 	return all
 }
@@ -83,8 +93,10 @@ func (l *Leader) RankAtGates(s *state.State, campaigns []string, now time.Time) 
 	if len(campaigns) < 2 {
 		return
 	}
+
 	l.schedule.Rank(campaigns)
 	o := l.currentOutlook(s, now)
+
 	// due is the time left until a campaign's deadline if that is urgent at a gate, and otherwise infinite.
 	due := func(name string) float64 {
 		for _, i := range o.demandsOf[name] {
@@ -94,6 +106,7 @@ func (l *Leader) RankAtGates(s *state.State, campaigns []string, now time.Time) 
 		}
 		return math.Inf(1)
 	}
+
 	slices.SortStableFunc(campaigns, func(a, b string) int {
 		first, _ := s.Terms(a)
 		second, _ := s.Terms(b)
@@ -114,20 +127,26 @@ func (l *Leader) adjustGateQueue(s *state.State, info *campaignInfo, samples int
 // throttle applies backpressure: it suspends leasing for a campaign while its gate queue is long.
 func (l *Leader) throttle(s *state.State, info *campaignInfo) {
 	campaign := info.campaign.Name
-	if len(l.options.Gates.Slots) == 0 && l.options.Gates.Capacity == nil || info.queued == 0 && !info.slow {
+	if (len(l.options.Gates.Slots) == 0 && l.options.Gates.Capacity == nil) || (info.queued == 0 && !info.slow) {
 		return
 	}
+
 	gates, _ := s.Gates(campaign)
+
 	// The queue is slow if it takes too long to drain, or a gate is missing. Leasing stops only if it is also full.
-	slow, full := info.queued > 0 && l.missingGate(s, campaign) != "", false
+	slow := info.queued > 0 && l.missingGate(s, campaign) != ""
+	full := false
 	for _, group := range l.options.Gates.groups(gates, info.campaign.Generator) {
 		if group.slots > 0 && float64(info.queued)*group.interval > (maxGateQueue+2*info.unitTime).Seconds() {
 			// Several batches are judged at once. The next must already be queued, or another campaign takes the slot.
-			slow, full = true, full || info.queued > 5*group.slots+4*info.campaign.UnitSize
+			slow = true
+			full = full || info.queued > 5*group.slots+4*info.campaign.UnitSize
 		}
 	}
+
 	if slow != info.slow || full != info.throttled {
-		info.slow, info.throttled = slow, full
+		info.slow = slow
+		info.throttled = full
 		l.updateLeasing(s, campaign)
 		l.wants.Dispatch = true
 	}

@@ -23,18 +23,23 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 	if sess == nil {
 		return
 	}
+
 	// Compare each GPU with its previous report. changed means that this report is worth storing at once.
-	throttled, failed, changed := false, false, len(cards) != len(sess.gpus)
+	throttled := false
+	failed := false
+	changed := len(cards) != len(sess.gpus)
 	for _, c := range cards {
-		throttled = throttled || c.Slowed != "" && c.Slowed != loop.AtPowerLimit && c.Busy >= 0
+		throttled = throttled || (c.Slowed != "" && c.Slowed != loop.AtPowerLimit && c.Busy >= 0)
 		i := slices.IndexFunc(sess.gpus, func(previous loop.Card) bool { return previous.ID == c.ID })
 		if i < 0 {
 			changed = true
 			l.warnSharedGPU(sess, c.ID)
 			continue
 		}
+
 		previous := sess.gpus[i]
 		changed = changed || previous.Slowed != c.Slowed || previous.Errors != c.Errors || previous.Fault != c.Fault
+
 		// Errors is -1 if the GPU did not respond last time; then new errors cannot be identified.
 		if previous.Errors >= 0 && c.Errors > previous.Errors {
 			l.logLine("GPU has uncorrected memory errors", "worker", sess.worker.Name, "card", c.ID, "errors", c.Errors)
@@ -45,20 +50,24 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 		}
 		failed = true
 	}
+
 	if failed { // once per report: every MIG instance repeats the fault of its GPU
 		for _, g := range sess.worker.Generators {
 			l.applyHealthChanges(l.health.Failed(sess.worker.Name, g.Name, now))
 		}
 	}
+
 	l.health.SetThrottled(sess.worker.Name, throttled)
 	if changed || now.Sub(sess.lastReading) >= gpuReadingInterval {
 		sess.lastReading = now
 		l.storeReadings(sess.worker.Name, cards, now)
 	}
+
 	before := sess.freeMemory()
 	if changed {
 		l.releaseGPUs(sess, cards)
 	}
+
 	sess.gpus = cards
 	if sess.freeMemory() != before {
 		l.updateBlocked(sess)
@@ -70,7 +79,8 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 // warnSharedGPU logs a warning if another worker uses the same GPU: each would assume that it has all the memory.
 func (l *Leader) warnSharedGPU(sess *session, gpuID string) {
 	if other := l.gpuUsers[gpuID]; other != nil && other != sess {
-		l.logLine("two workers share a GPU: stop one of them, or give each its own GPUs with --gpus", "card", gpuID, "worker", sess.worker.Name, "other", other.worker.Name)
+		l.logLine("two workers share a GPU: stop one of them, or give each its own GPUs with --gpus",
+			"card", gpuID, "worker", sess.worker.Name, "other", other.worker.Name)
 		return
 	}
 	l.gpuUsers[gpuID] = sess

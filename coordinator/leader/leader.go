@@ -113,13 +113,25 @@ func New(o Options) *Leader {
 	o.StagingLimit = cmp.Or(o.StagingLimit, DefaultStagingLimit)
 	o.Timeouts = o.Timeouts.OrDefault()
 	return &Leader{
-		options: o, schedule: schedule.New(o.Schedule),
-		sessions: make(map[string]*session), workers: make(map[string]*session), gpuUsers: make(map[string]*session), reconnectBy: make(map[string]time.Time),
-		campaignInfos: make(map[string]*campaignInfo), places: make(map[schedule.Place]*place), starvedGenerators: make(map[string]bool),
-		stagingFull: make(map[string]bool), meters: newMeters(), breakers: make(map[string]*breaker), failures: make(map[string]failure), steps: make(map[string]stepStatus),
-		keptRejections: make(map[string]state.Kept),
-		lastDrewShapes: make(map[string]bool),
-		outputs:        make(map[string]map[string]int), unfitReasons: make(map[string]string), health: health.New(o.Health),
+		options:           o,
+		schedule:          schedule.New(o.Schedule),
+		sessions:          make(map[string]*session),
+		workers:           make(map[string]*session),
+		gpuUsers:          make(map[string]*session),
+		reconnectBy:       make(map[string]time.Time),
+		campaignInfos:     make(map[string]*campaignInfo),
+		places:            make(map[schedule.Place]*place),
+		starvedGenerators: make(map[string]bool),
+		stagingFull:       make(map[string]bool),
+		meters:            newMeters(),
+		breakers:          make(map[string]*breaker),
+		failures:          make(map[string]failure),
+		steps:             make(map[string]stepStatus),
+		keptRejections:    make(map[string]state.Kept),
+		lastDrewShapes:    make(map[string]bool),
+		outputs:           make(map[string]map[string]int),
+		unfitReasons:      make(map[string]string),
+		health:            health.New(o.Health),
 	}
 }
 
@@ -163,7 +175,8 @@ func (l *Leader) NextTick() (due time.Time, ok bool) {
 	due, ok = l.schedule.NextEvent()
 	consider := func(at time.Time) {
 		if !ok || at.Before(due) {
-			due, ok = at, true
+			due = at
+			ok = true
 		}
 	}
 	if !l.inheritUntil.IsZero() {
@@ -190,6 +203,7 @@ func (l *Leader) Tick(s *state.State, now time.Time) []schedule.Grant {
 			delete(sess.judging, g.Lease.Unit) // no result will arrive
 		}
 	}
+
 	for len(l.disconnected) > 0 && !l.disconnected[0].until.After(now) {
 		if entry := l.disconnected[0]; l.reconnectBy[entry.worker].Equal(entry.until) { // it has not reconnected since
 			delete(l.reconnectBy, entry.worker)
@@ -197,10 +211,12 @@ func (l *Leader) Tick(s *state.State, now time.Time) []schedule.Grant {
 		}
 		l.disconnected = l.disconnected[1:]
 	}
+
 	if !l.inheritUntil.IsZero() && !l.inheritUntil.After(now) {
 		l.inheritUntil = time.Time{}
 		l.offerInherited(s, now)
 	}
+
 	l.applyHealthChanges(l.health.Tick(now))
 	if p := l.schedule.Problem(now); p != nil {
 		l.wants.Plan = p

@@ -34,6 +34,7 @@ func (l *Leader) checkMemory(generator string, memoryOf func(*session) int64) *l
 		if !hasGenerator(&s.worker, generator) {
 			continue
 		}
+
 		needs, available := s.worker.Needs[generator].Memory, memoryOf(s)
 		if available == 0 || needs <= available {
 			return nil
@@ -43,9 +44,11 @@ func (l *Leader) checkMemory(generator string, memoryOf func(*session) int64) *l
 		}
 		largest = max(largest, available)
 	}
+
 	if minNeed == 0 {
 		return nil
 	}
+
 	return invalid.Errorf("generator",
 		"%q needs %d MiB of GPU memory, but no worker with this generator has more than %d MiB", generator, minNeed,
 		largest).

@@ -48,8 +48,14 @@ type meterKey struct{ connection, campaign string }
 type meter struct{ current, replicated state.Meter }
 
 func newMeters() meters {
-	return meters{byKey: map[meterKey]*meter{}, unreported: map[string]int64{}, exhausted: map[string]bool{}, charged: map[workerUnit]int64{},
-		unreportedUsage: map[string]int64{}, usageCharged: map[workerUnit]int64{}}
+	return meters{
+		byKey:           map[meterKey]*meter{},
+		unreported:      map[string]int64{},
+		exhausted:       map[string]bool{},
+		charged:         map[workerUnit]int64{},
+		unreportedUsage: map[string]int64{},
+		usageCharged:    map[workerUnit]int64{},
+	}
 }
 
 // meter returns a meter, which starts at its reading in state.
@@ -90,9 +96,11 @@ func (l *Leader) chargeDelivery(s *state.State, d *Delivery) {
 		l.RecordMeter(s, d.Meter)
 		return
 	}
+
 	key := workerUnit{d.Worker, d.Unit}
 	l.charge(s, key, d.Millis, d.Loading)
-	if millis, seen := l.meters.usageCharged[key]; len(d.Usage) > 0 && (!seen || millis != d.Millis) {
+	millis, seen := l.meters.usageCharged[key]
+	if len(d.Usage) > 0 && (!seen || millis != d.Millis) {
 		l.meters.usageCharged[key] = d.Millis
 		l.RecordUsage(s, d.Unit.Campaign, d.Usage)
 	}
@@ -101,7 +109,8 @@ func (l *Leader) chargeDelivery(s *state.State, d *Delivery) {
 // maxCharge caps the charge for a unit, because a worker's clock is not trusted.
 const maxCharge = int64(7 * 24 * time.Hour / time.Millisecond)
 
-// charge adds a unit's generation and load time to the term's meter. A unit that is charged again pays only the difference.
+// charge adds a unit's generation and load time to the term's meter. A unit that is charged again pays only the
+// difference.
 func (l *Leader) charge(s *state.State, key workerUnit, millis, loading int64) {
 	loading = min(loading, maxCharge)
 	increase := max(0, min(millis, maxCharge)+loading-l.meters.charged[key])
@@ -117,10 +126,12 @@ func (l *Leader) chargeTime(s *state.State, sess *session, u loop.Unit, now time
 	if !ok {
 		return // the worker announced it, so its start time is unknown
 	}
+
 	elapsed := now.Sub(since).Milliseconds()
 	if reserved := l.schedule.ReservedBy(u, sess.worker.Name); reserved > 0 {
 		elapsed = min(elapsed, reserved)
 	}
+
 	if sess.worker.Metered {
 		l.addTime(s, meterKey{sess.worker.Process, u.Campaign}, elapsed, 0)
 	} else {
@@ -137,7 +148,10 @@ const maxReadings = 4096
 func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
 	readings := l.readings(s, maps.Keys(l.meters.byKey))
 	maps.DeleteFunc(l.meters.charged, func(key workerUnit, _ int64) bool { return s.ClassifyUnit(key.unit).Fresh == 0 })
-	maps.DeleteFunc(l.meters.usageCharged, func(key workerUnit, _ int64) bool { return s.ClassifyUnit(key.unit).Fresh == 0 })
+	maps.DeleteFunc(l.meters.usageCharged, func(key workerUnit, _ int64) bool {
+		return s.ClassifyUnit(key.unit).Fresh == 0
+	})
+
 	for _, info := range l.campaignInfos { // the gates' throughput may have become known
 		l.throttle(s, info)
 		l.resetIdleTimer(s, info, now)
@@ -145,6 +159,7 @@ func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
 			info.rateLimit = rateLimit{}
 		}
 	}
+
 	l.halfOpenBreakers(s, now)
 	l.logDeadlines(s, now)
 	return readings
@@ -156,24 +171,30 @@ func (l *Leader) readings(s *state.State, keys iter.Seq[meterKey]) (out []state.
 	if s.Version() < 2 {
 		return nil
 	}
+
 	for key := range keys {
 		m := l.meters.byKey[key]
 		if m == nil {
 			continue
 		}
+
 		spec, ok := s.CampaignSpec(key.campaign)
 		if !ok || !m.current.Exceeds(m.replicated) {
 			delete(l.meters.byKey, key) // state has it
 			continue
 		}
+
 		reading := m.current
-		reading.Connection, reading.Campaign = key.connection, key.campaign
-		reading.Micros = min(uint64(toMicros(spec.Price.Of(float64(reading.Millis))))+reading.UsageMicros, state.MaxMicros)
+		reading.Connection = key.connection
+		reading.Campaign = key.campaign
+		reading.Micros = min(uint64(toMicros(spec.Price.Of(float64(reading.Millis))))+reading.UsageMicros,
+			state.MaxMicros)
 		if s.Version() < state.Halting {
 			reading.Loading = 0
 		}
 		out = append(out, reading)
 	}
+
 	slices.SortFunc(out, func(a, b state.Meter) int {
 		return cmp.Or(cmp.Compare(a.Connection, b.Connection), cmp.Compare(a.Campaign, b.Campaign))
 	})
@@ -187,10 +208,13 @@ func (l *Leader) Accounted(s *state.State, readings []state.Meter) {
 		if m == nil {
 			continue
 		}
-		millis, cost := max(m.replicated.Millis, r.Millis), max(m.replicated.UsageMicros, r.UsageMicros)
+
+		millis := max(m.replicated.Millis, r.Millis)
+		cost := max(m.replicated.UsageMicros, r.UsageMicros)
 		l.meters.unreported[r.Campaign] -= int64(millis - m.replicated.Millis)
 		l.meters.unreportedUsage[r.Campaign] -= int64(cost - m.replicated.UsageMicros)
-		m.replicated.Millis, m.replicated.UsageMicros = millis, cost
+		m.replicated.Millis = millis
+		m.replicated.UsageMicros = cost
 		m.replicated.Usage = m.replicated.Usage.Plus(state.Increase(m.replicated.Usage, r.Usage))
 		l.updateAllowance(s, r.Campaign)
 	}
@@ -214,7 +238,8 @@ func (l *Leader) affordableMillis(spec *loop.Campaign, spent state.Spent) float6
 	if spec.Price.PerMillion != nil {
 		return l.affordableWithUsage(spec, spent)
 	}
-	return math.Floor((toMicros(spec.Money)-float64(spent.Micros))/(1e6*spec.Price.Of(1))) - float64(l.meters.unreported[spec.Name])
+	return math.Floor((toMicros(spec.Money)-float64(spent.Micros))/(1e6*spec.Price.Of(1))) -
+		float64(l.meters.unreported[spec.Name])
 }
 
 // toMicros converts an amount of money to millionths.

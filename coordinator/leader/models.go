@@ -52,10 +52,12 @@ func (m *Models) EvalSetsFor(from *loop.LearnFrom, version string) []string {
 func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
 	for _, name := range lines {
 		all, _ := s.ModelLine(name)
-		if n := len(all.Sealed); m.Known && n > 0 && n <= m.SealedCounts[name] {
+		n := len(all.Sealed)
+		if m.Known && n > 0 && n <= m.SealedCounts[name] {
 			newest := name + "@" + all.Sealed[n-1].Version
 			if _, counts := m.EvalSets[newest]; !counts {
-				return "; " + newest + " is another campaign's, by the evaluation set that it was evaluated on, or by its name"
+				return "; " + newest +
+					" is another campaign's, by the evaluation set that it was evaluated on, or by its name"
 			}
 		}
 	}
@@ -69,30 +71,38 @@ func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
 // posted after the publication, the version has a later sequence; otherwise only its time is later. In either case it
 // must differ from the newest version from which the latest round was decided.
 func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, models *Models) (lines []string) {
-	sequence, at := uint64(0), int64(0)
+	sequence := uint64(0)
+	at := int64(0)
 	for _, set := range DatasetsOf(campaign.Campaign.Name) {
 		if d, ok := s.Dataset(set.Name, campaign.Round); ok {
-			sequence, at = max(sequence, d.Sequence), max(at, d.At)
+			sequence = max(sequence, d.Sequence)
+			at = max(at, d.At)
 		}
 	}
+
 	used := make(map[string]string)
 	for _, m := range round.Decided.Models {
 		if m.Age == 0 {
 			used[m.ModelLine] = m.Version
 		}
 	}
+
 	for _, l := range campaign.Campaign.LearnFrom {
 		sealed := models.Sealed(s, l.ModelLine)
 		if n := len(sealed); n > 0 {
 			newest := &sealed[n-1]
-			sealedSince := newest.Sequence > sequence && newest.At >= at || newest.Sequence == sequence && newest.At > at
-			if last, wasUsed := used[l.ModelLine]; sealedSince && (!wasUsed || newest.Version != last) {
+			sealedSince := (newest.Sequence > sequence && newest.At >= at) ||
+				(newest.Sequence == sequence && newest.At > at)
+			last, wasUsed := used[l.ModelLine]
+			if sealedSince && (!wasUsed || newest.Version != last) {
 				continue
 			}
 		}
+
 		if !slices.Contains(lines, l.ModelLine) {
 			lines = append(lines, l.ModelLine)
 		}
 	}
+
 	return lines
 }

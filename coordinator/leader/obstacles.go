@@ -41,33 +41,49 @@ type Obstacles struct {
 func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	name := campaign.Name
 	f := l.failures[name]
-	o := Obstacles{InFlight: l.InFlight(s, name), Incompatible: l.unfitReasons[name], StepError: l.steps[name].lastError, BudgetExhausted: l.meters.exhausted[name],
-		Failed: f.unit, Problem: f.problem, HasWorker: l.hasWorkerFor(campaign.Generator), MissingGate: l.missingGate(s, name)}
+	o := Obstacles{
+		InFlight:        l.InFlight(s, name),
+		Incompatible:    l.unfitReasons[name],
+		StepError:       l.steps[name].lastError,
+		BudgetExhausted: l.meters.exhausted[name],
+		Failed:          f.unit,
+		Problem:         f.problem,
+		HasWorker:       l.hasWorkerFor(campaign.Generator),
+		MissingGate:     l.missingGate(s, name),
+	}
 	o.Staging = l.Staging(name)
 	o.Retrying = !f.loading && s.ClassifyUnit(f.unit).Fresh > 0
 	if info := l.campaignInfos[name]; info != nil {
 		o.RateLimit = info.rateLimit.reason
-		o.Retrying = o.Retrying || info.failureStreak != nil && o.HasWorker
+		o.Retrying = o.Retrying || (info.failureStreak != nil && o.HasWorker)
 	}
+
 	if l.breakerOpen(name) {
 		o.BreakerOpen = f.problem
 	}
-	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Tilts }, func(p *place) bool { return p.tilted }) {
+	if o.Incompatible == "" && o.HasWorker &&
+		l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Tilts }, func(p *place) bool { return p.tilted }) {
 		o.Incompatible = "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)"
 	}
+
 	drawsShapes := func(w *loop.Worker) bool { return w.Shapes }
-	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, drawsShapes, func(p *place) bool { return p.shaped }) {
+	if o.Incompatible == "" && o.HasWorker &&
+		l.outdated(s, campaign, drawsShapes, func(p *place) bool { return p.shaped }) {
 		o.Incompatible = "its round is tilted inside numeric bins, and all workers that have its generator run a release " +
 			"that cannot draw such tilts (upgrade them)"
 	}
-	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
+
+	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign,
+		func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
 		o.Incompatible = "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)"
 	}
-	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Usage }, func(p *place) bool { return p.usage }) {
+	if o.Incompatible == "" && o.HasWorker &&
+		l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Usage }, func(p *place) bool { return p.usage }) {
 		o.Incompatible = "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)"
 	}
 	if others := l.otherVersions(campaign); o.Incompatible == "" && len(others) > 0 {
-		o.Incompatible = fmt.Sprintf("it pins generator %s, and the connected workers have version %s", campaign.PinnedGenerator(), humanize.List(others))
+		o.Incompatible = fmt.Sprintf("it pins generator %s, and the connected workers have version %s",
+			campaign.PinnedGenerator(), humanize.List(others))
 	}
 	return o
 }
@@ -77,6 +93,7 @@ func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
 	if campaign.GeneratorVersion == "" || len(l.outputs[campaign.Generator]) == 0 {
 		return nil
 	}
+
 	for _, s := range l.sessions {
 		for _, g := range s.worker.Generators {
 			if g.Name != campaign.Generator || slices.Contains(versions, g.Version) {
@@ -88,13 +105,17 @@ func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
 			versions = append(versions, g.Version)
 		}
 	}
+
 	slices.Sort(versions)
 	return versions
 }
 
 // outdated reports whether a campaign has a round open that needs a feature which no worker of its generator has.
-func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, supports func(*loop.Worker) bool, needs func(*place) bool) bool {
-	if !l.anyPlace(s, campaign.Name, needs) { // first, because lists call this for every campaign, and there may be many workers
+func (l *Leader) outdated(
+	s *state.State, campaign *loop.Campaign, supports func(*loop.Worker) bool, needs func(*place) bool,
+) bool {
+	// first, because lists call this for every campaign, and there may be many workers.
+	if !l.anyPlace(s, campaign.Name, needs) {
 		return false
 	}
 	for _, sess := range l.sessions {
@@ -111,11 +132,13 @@ func (l *Leader) anyPlace(s *state.State, campaign string, matches func(*place) 
 	if info == nil {
 		return false
 	}
+
 	for _, number := range info.open {
 		round, _ := s.Round(campaign, number)
 		for i := range round.Components {
 			c := &round.Components[i]
-			if p := l.places[schedule.Place{Campaign: campaign, Round: number, Domain: c.Domain, Component: c.Component}]; p != nil && matches(p) {
+			p := l.places[schedule.Place{Campaign: campaign, Round: number, Domain: c.Domain, Component: c.Component}]
+			if p != nil && matches(p) {
 				return true
 			}
 		}
@@ -129,10 +152,16 @@ func (l *Leader) InFlight(s *state.State, name string) (counts [3]uint64) {
 	if info == nil {
 		return counts
 	}
+
 	for _, number := range info.open {
 		round, _ := s.Round(name, number)
 		for _, p := range round.Components {
-			n, _ := l.schedule.InFlight(schedule.Place{Campaign: name, Round: number, Domain: p.Domain, Component: p.Component})
+			n, _ := l.schedule.InFlight(schedule.Place{
+				Campaign:  name,
+				Round:     number,
+				Domain:    p.Domain,
+				Component: p.Component,
+			})
 			counts[p.Domain] += n
 		}
 	}

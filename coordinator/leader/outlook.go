@@ -44,18 +44,23 @@ type forecast struct {
 // unknown which worker gets the last unit and whether that unit is retried. The New terms widen the interval for
 // workers that are new to a generator.
 const (
-	earlyMargin, earlyMarginNew     = .15, .1
-	lateMargin, lateMarginNew       = .1, .2
+	earlyMargin                     = .15
+	earlyMarginNew                  = .1
+	lateMargin                      = .1
+	lateMarginNew                   = .2
 	unitsEarly                      = 1
-	unitsLate, unitsLateNew         = 1.5, 3
+	unitsLate                       = 1.5
+	unitsLateNew                    = 3
 	unitsInFlight, unitsInFlightNew = 1.5, 1.5 // units still leased when none is pending
 )
 
 // interval returns a demand's 90% prediction interval.
 func (f *forecast) interval(d *demand) (earliest, latest float64) {
-	first, last := f.at, f.at
+	first := f.at
+	last := f.at
 	if d.planned > 0 { // it may run before other demands or concurrently with them
-		first, last = min(first, d.planned), max(last, d.planned)
+		first = min(first, d.planned)
+		last = max(last, d.planned)
 	}
 	return max(0, first*(1-earlyMargin-earlyMarginNew*d.unmeasured)-unitsEarly*d.unitTime), d.latest(last)
 }
@@ -91,10 +96,18 @@ func (f *forecast) deadlineStatus(d *demand) DeadlineState {
 // simulate predicts how the scheduler serves demands, assuming no new work and a constant fleet. With allUrgent, all
 // deadlines are urgent from the start.
 func simulate(demands []demand, allUrgent bool) []forecast {
-	s := simulation{demands: demands, remaining: make([]float64, len(demands)), speed: make([]float64, len(demands)), urgent: make([]bool, len(demands)), out: make([]forecast, len(demands))}
+	s := simulation{
+		demands:   demands,
+		remaining: make([]float64, len(demands)),
+		speed:     make([]float64, len(demands)),
+		urgent:    make([]bool, len(demands)),
+		out:       make([]forecast, len(demands)),
+	}
+
 	byResource := make(map[string][]int)
 	for i := range demands {
-		s.remaining[i], s.urgent[i] = demands[i].duration, allUrgent && !math.IsInf(demands[i].due, 1)
+		s.remaining[i] = demands[i].duration
+		s.urgent[i] = allUrgent && !math.IsInf(demands[i].due, 1)
 		byResource[demands[i].resource] = append(byResource[demands[i].resource], i)
 	}
 	for _, indices := range byResource { // resources are independent, so map order does not matter
@@ -125,18 +138,24 @@ func (s *simulation) runResource(open []int) {
 	for _, i := range open {
 		s.out[i] = forecast{at: s.demands[i].drainTime()}
 	}
+
 	open = slices.DeleteFunc(open, finished)
 	slices.SortFunc(open, s.order)
+
 	var withDeadline []int
 	for _, i := range open {
 		if !math.IsInf(s.demands[i].due, 1) {
 			withDeadline = append(withDeadline, i)
 		}
 	}
+
 	slices.SortFunc(withDeadline, func(i, j int) int {
-		return cmp.Or(cmp.Compare(s.demands[i].due, s.demands[j].due), cmp.Compare(s.demands[i].campaign, s.demands[j].campaign))
+		return cmp.Or(cmp.Compare(s.demands[i].due, s.demands[j].due),
+			cmp.Compare(s.demands[i].campaign, s.demands[j].campaign))
 	})
-	now, urgentTime := 0.0, 0.0
+
+	now := 0.0
+	urgentTime := 0.0
 	for len(open) > 0 {
 		// Move the demands whose deadlines have become urgent to their new places in the order. step is the time until
 		// the next event.
@@ -144,15 +163,20 @@ func (s *simulation) runResource(open []int) {
 		for _, i := range newlyUrgent {
 			s.out[i].urgent = now == 0
 		}
+
 		if len(newlyUrgent) > 0 {
 			open = slices.DeleteFunc(open, func(i int) bool { return slices.Contains(newlyUrgent, i) })
 		}
+
 		for _, i := range newlyUrgent {
 			at, _ := slices.BinarySearchFunc(open, i, s.order)
 			open = slices.Insert(open, at, i)
 		}
+
 		// Hand out the capacity in order. A demand that gets less than its share runs proportionally slower.
-		served, free, urgentShare := 0, 1.0, 0.0
+		served := 0
+		free := 1.0
+		urgentShare := 0.0
 		for ; served < len(open) && free > 0; served++ {
 			i := open[served]
 			share := s.demands[i].share
@@ -164,21 +188,31 @@ func (s *simulation) runResource(open []int) {
 				urgentShare += allocated
 			}
 		}
+
 		// Advance to the event, and record a forecast for each demand that has finished.
 		now += step
 		urgentTime += step * urgentShare
 		for k := served - 1; k >= 0; k-- {
 			i := open[k]
-			if s.remaining[i] -= step * s.speed[i]; !finished(i) {
+			s.remaining[i] -= step * s.speed[i]
+			if !finished(i) {
 				continue
 			}
+
 			d := &s.demands[i]
 			waitTime := max(0, now-d.duration)
 			own := 0.0
 			if s.urgent[i] {
 				own = d.duration * d.share
 			}
-			s.out[i] = forecast{at: now + d.loadTime + d.drainTime(), waitTime: waitTime, urgentWait: min(waitTime, urgentTime-own), urgent: s.out[i].urgent}
+
+			s.out[i] = forecast{
+				at:         now + d.loadTime + d.drainTime(),
+				waitTime:   waitTime,
+				urgentWait: min(waitTime, urgentTime-own),
+				urgent:     s.out[i].urgent,
+			}
+
 			open = slices.Delete(open, k, k+1)
 			if at := slices.Index(withDeadline, i); at >= 0 {
 				withDeadline = slices.Delete(withDeadline, at, at+1)
@@ -191,8 +225,10 @@ func (s *simulation) runResource(open []int) {
 // urgent demands, and the time until the next becomes urgent.
 func (s *simulation) markUrgent(withDeadline []int, now float64) (newlyUrgent []int, next float64) {
 	next = math.Inf(1)
+
 	// A deadline is urgent if the work that is due by then leaves no slack. All earlier deadlines are then urgent too.
-	work, last := 0.0, 0
+	work := 0.0
+	last := 0
 	for k, i := range withDeadline {
 		work += s.remaining[i] * s.demands[i].share
 		if slack := schedule.Slack(work, s.demands[i].due-now); slack <= epsilon {
@@ -201,6 +237,7 @@ func (s *simulation) markUrgent(withDeadline []int, now float64) (newlyUrgent []
 			next = min(next, slack)
 		}
 	}
+
 	for _, i := range withDeadline[:last] {
 		if !s.urgent[i] {
 			s.urgent[i] = true
@@ -212,10 +249,12 @@ func (s *simulation) markUrgent(withDeadline []int, now float64) (newlyUrgent []
 
 // order compares two demands in scheduling order.
 func (s *simulation) order(i, j int) int {
-	a, b := &s.demands[i], &s.demands[j]
+	a := &s.demands[i]
+	b := &s.demands[j]
 	if a.priority != b.priority {
 		return b.priority - a.priority
 	}
+
 	if s.urgent[i] != s.urgent[j] {
 		if s.urgent[i] {
 			return -1
@@ -243,7 +282,8 @@ func deadlineStatuses(demands []demand) map[string]DeadlineState {
 // that it would otherwise meet.
 func admit(demands []demand, target int) (status DeadlineState, earliest float64) {
 	demands = slices.Clone(demands)
-	name, wanted := demands[target].campaign, demands[target].due
+	name := demands[target].campaign
+	wanted := demands[target].due
 	setDeadline := func(due float64) {
 		for i := range demands {
 			if demands[i].campaign == name {
@@ -251,14 +291,18 @@ func admit(demands []demand, target int) (status DeadlineState, earliest float64
 			}
 		}
 	}
+
 	// Without a deadline, the campaign gives the others' baseline, and a first upper bound for the bisection.
 	setDeadline(math.Inf(1))
-	baseline, high := deadlineStatuses(demands), 0.0
+	baseline := deadlineStatuses(demands)
+
+	high := 0.0
 	for i, f := range simulate(demands, true) {
 		if demands[i].campaign == name {
 			high = max(high, demands[i].latest(f.at))
 		}
 	}
+
 	try := func(due float64) DeadlineState {
 		setDeadline(due)
 		statuses := deadlineStatuses(demands)
@@ -269,15 +313,18 @@ func admit(demands []demand, target int) (status DeadlineState, earliest float64
 		}
 		return statuses[name]
 	}
-	if status = try(wanted); status == DeadlineMet {
+	status = try(wanted)
+	if status == DeadlineMet {
 		return status, wanted
 	}
+
 	for range 8 { // raise the bound while it makes other campaigns miss their deadlines
 		if try(high) == DeadlineMet {
 			break
 		}
 		high *= 2
 	}
+
 	low := 0.0
 	for high-low > high/100 {
 		if middle := (low + high) / 2; try(middle) == DeadlineMet {

@@ -9,11 +9,14 @@ import (
 
 // Proposed returns the last proposal for a campaign's next round, if any, and what has changed since it was decided.
 // changed is empty if deciding again would give the same result.
-func Proposed(s *state.State, campaign *state.Campaign, models *Models) (last state.Proposal, exists bool, changed string) {
+func Proposed(
+	s *state.State, campaign *state.Campaign, models *Models,
+) (last state.Proposal, exists bool, changed string) {
 	last, invalid, exists := s.Proposed(campaign.Campaign.Name)
 	if !exists {
 		return last, false, ""
 	}
+
 	arms := ArmsOf(s, campaign)
 	switch {
 	case last.CampaignVersion < campaign.DecisionVersion:

@@ -26,22 +26,27 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 	if steered.To == state.Closed && steered.Withheld {
 		return nil
 	}
+
 	hasSamples := map[loop.Domain]bool{}
 	for _, p := range round.Components {
 		hasSamples[p.Domain] = hasSamples[p.Domain] || p.Committed > 0
 	}
+
 	if steered.To != state.Closed {
 		earlier, _ := s.Dataset(campaign, 0)
 		spec, ok := s.CampaignSpec(campaign)
 		if ok && earlier.Samples > 0 && earlier.Version >= spec.DatasetStart(round.Decided.Round.Number) {
 			hasSamples[loop.Train] = true
 		}
+
 		if s.Version() < state.Halting {
 			// Clients of that version wait for every round's version, and take an empty one
 			// for "there are no samples".
-			hasSamples[loop.Train], hasSamples[loop.Evaluation] = true, true
+			hasSamples[loop.Train] = true
+			hasSamples[loop.Evaluation] = true
 		}
 	}
+
 	for _, set := range DatasetsOf(campaign) {
 		_, exists := s.Dataset(set.Name, round.Decided.Round.Number)
 		if !exists && round.Decided.Round.Quota(set.Domain) > 0 && hasSamples[set.Domain] {
@@ -51,23 +56,27 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 	return unpublished
 }
 
-// Settled reports whether a campaign's rounds lack no samples but the replacements of those that reviewers have rejected,
-// which do not delay the next round (C32).
+// Settled reports whether a campaign's rounds lack no samples but the replacements of those that reviewers have
+// rejected, which do not delay the next round (C32).
 func Settled(s *state.State, campaign *state.Campaign) bool {
-	return campaign.Total.Pending == 0 || campaign.Total.Pending == s.PendingReplacements(campaign.Campaign.Name, 1, campaign.Round)
+	return campaign.Total.Pending == 0 ||
+		campaign.Total.Pending == s.PendingReplacements(campaign.Campaign.Name, 1, campaign.Round)
 }
 
 // roundSettled is Settled for one round. It is cheap while the round is being generated: each replacement stems from a
 // review, so they need not be counted while more samples are pending than there are reviews.
 func roundSettled(s *state.State, campaign string, round *state.Round) bool {
-	n, pending := round.Decided.Round.Number, round.Total.Pending
-	return round.Terminal || pending <= uint64(len(s.Reviews(campaign))) && pending == s.PendingReplacements(campaign, n, n)
+	n := round.Decided.Round.Number
+	pending := round.Total.Pending
+	return round.Terminal ||
+		(pending <= uint64(len(s.Reviews(campaign))) && pending == s.PendingReplacements(campaign, n, n))
 }
 
 // Published reports whether a round is settled and all its dataset versions exist. A round that still lacks
 // replacements is published only if it has the version that awaitsModel looks for; one that ended empty never is.
 func Published(s *state.State, campaign string, round *state.Round) bool {
-	return (round.Terminal || roundSettled(s, campaign, round) && awaitsModel(s, campaign, round)) && !EndedEmpty(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
+	return (round.Terminal || (roundSettled(s, campaign, round) && awaitsModel(s, campaign, round))) &&
+		!EndedEmpty(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
 }
 
 // EndedEmpty reports whether a round will never have its dataset versions: it ended without samples, because its
@@ -79,6 +88,7 @@ func EndedEmpty(s *state.State, campaign string, round *state.Round) bool {
 			return !exists && round.Decided.Round.Quota(set.Domain) > 0
 		})
 	}
+
 	if !round.Terminal || round.Total.Committed > 0 || len(Unpublished(s, campaign, round)) > 0 {
 		return false
 	}

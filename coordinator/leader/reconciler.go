@@ -83,40 +83,52 @@ type Proposal struct {
 func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	// Catch up with the rounds that were opened since the last call.
 	for _, more := s.Round(c.name, c.round+1); more; _, more = s.Round(c.name, c.round+1) {
-		c.round, c.awaitingReplacementsSince = c.round+1, time.Time{}
+		c.round = c.round + 1
+		c.awaitingReplacementsSince = time.Time{}
 	}
+
 	c.l.updateAllowance(s, c.name)
 	steered, exists := s.Steered(c.name)
 	outOfBudget := c.l.meters.exhausted[c.name]
 	if steered.To != state.Closed && !outOfBudget {
 		c.endingSince = time.Time{}
 	}
+
 	round, started := s.Round(c.name, c.round) // not after the campaign is deleted
 	dedup := s.Deduplication(c.name)
+
 	// Wait while the latest round is being generated, unless the campaign must end, or a pass for duplicates was left
 	// half done. This is the common case, so it comes before s.Campaign, which sums all rounds.
-	if !exists || started && !roundSettled(s, c.name, &round) && steered.To != state.Closed && !outOfBudget && dedup.Partial == 0 {
+	if !exists || (started && !roundSettled(s, c.name, &round) && steered.To != state.Closed &&
+		!outOfBudget && dedup.Partial == 0) {
 		return Step{}
 	}
 	campaign, exists := s.Campaign(c.name)
 	if !exists { // it was deleted
 		return Step{}
 	}
+
 	step := Step{Campaign: campaign}
 	if c.round > 0 {
 		step.Round = &round
 	}
+
 	// Finish an interrupted pass, end a campaign that cannot go on, or begin the first round.
 	switch {
 	case dedup.Partial != 0:
-		step.Action, step.DedupPass = Deduplicate, passOf(s, &campaign)
+		step.Action = Deduplicate
+		step.DedupPass = passOf(s, &campaign)
 		return step
 	case campaign.State == state.Closed && campaign.Total.Pending > 0:
 		return c.giveUp(s, &step, &state.GiveUp{Campaign: c.name}, now)
 	case campaign.State == state.Running && outOfBudget && campaign.Total.Pending > 0:
 		price := &campaign.Campaign.Price
-		return c.giveUp(s, &step, &state.GiveUp{Campaign: c.name, Version: campaign.Version,
-			Reason: fmt.Sprintf("money: %s of %s are spent", price.Amount(float64(campaign.Spent.Micros)/1e6), price.Amount(campaign.Campaign.Money))}, now)
+		return c.giveUp(s, &step, &state.GiveUp{
+			Campaign: c.name,
+			Version:  campaign.Version,
+			Reason: fmt.Sprintf("money: %s of %s are spent",
+				price.Amount(float64(campaign.Spent.Micros)/1e6), price.Amount(campaign.Campaign.Money)),
+		}, now)
 	case c.round == 0 && campaign.State != state.Running:
 		return step
 	case c.round == 0:
@@ -124,39 +136,49 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	case !Settled(s, &campaign):
 		return step // a revoke may have opened an index of an earlier round, too
 	}
+
 	pending := campaign.Total.Pending > 0
+
 	// From here on the campaign is settled, so any pending samples are replacements. The next round comes before them,
 	// and before revised versions (C32). It may begin if the latest round has no version left to publish, no version is
 	// withheld by a failed privacy audit, and either no replacement or check for duplicates is outstanding, or the
 	// round has published its versions regardless. (That nothing is unpublished is weaker: a round without samples has
 	// nothing to publish yet.)
 	unpublished := Unpublished(s, c.name, &round)
-	if len(unpublished) == 0 && !steered.Withheld && (!pending && !dedup.Due() || Published(s, c.name, &round)) {
+	if len(unpublished) == 0 && !steered.Withheld && ((!pending && !dedup.Due()) || Published(s, c.name, &round)) {
 		if next := c.towardsNextRound(s, step, models, now); next.Action != Wait {
 			return next
 		}
 	}
+
 	if pending && c.awaitingReplacementsSince.IsZero() {
 		c.awaitingReplacementsSince = now
 	}
+
 	// Otherwise work towards publishing. A case that sets no Action waits.
 	switch {
-	case pending && (len(unpublished) == 0 || campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds):
+	case pending &&
+		(len(unpublished) == 0 || campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds):
 		// Wait for all replacements if only a revision is left to publish, or if this is the campaign's last version,
 		// which must be complete.
 	case pending && now.Sub(c.awaitingReplacementsSince) < ReplacementGrace:
 		step.Action = WaitBriefly
 	case dedup.Due():
-		step.Action, step.DedupPass = Deduplicate, passOf(s, &campaign)
+		step.Action = Deduplicate
+		step.DedupPass = passOf(s, &campaign)
 	case steered.Withheld: // until a user resumes or closes the campaign (C31)
 	case len(unpublished) > 0:
 		// Publish the training set last, so that a model trained on it is newer than all of the round's versions.
-		step.Action, step.Domain = Publish, unpublished[len(unpublished)-1]
+		step.Action = Publish
+		step.Domain = unpublished[len(unpublished)-1]
 	default:
 		if v, ok := s.NextToRevise(c.name); ok {
-			step.Action, step.Domain, step.Revises = Publish, v.Selection[0].Domain, v.Version
+			step.Action = Publish
+			step.Domain = v.Selection[0].Domain
+			step.Revises = v.Version
 		}
 	}
+
 	return step
 }
 
@@ -166,7 +188,9 @@ const ReplacementGrace = 30 * time.Second
 
 // towardsNextRound returns the step towards the round that follows a published round, or a step that waits.
 func (c *Reconciler) towardsNextRound(s *state.State, step Step, models *Models, now time.Time) Step {
-	campaign, round := step.Campaign, *step.Round
+	campaign := step.Campaign
+	round := *step.Round
+
 	// A finished campaign resumes if it is extended.
 	if campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds {
 		return step
@@ -175,11 +199,13 @@ func (c *Reconciler) towardsNextRound(s *state.State, step Step, models *Models,
 		step.Action = FindModels
 		return step
 	}
+
 	// Wait until every model line has a version that was sealed after the round was published.
 	if awaitsModel(s, c.name, &round) && len(Unsealed(s, &campaign, &round, models)) > 0 {
 		return step
 	}
-	if step.StopCheck = c.stoppingCheck(s, &campaign, models, now); step.StopCheck != nil {
+	step.StopCheck = c.stoppingCheck(s, &campaign, models, now)
+	if step.StopCheck != nil {
 		step.Action = CheckStop
 		return step
 	}
@@ -195,7 +221,8 @@ func (c *Reconciler) giveUp(s *state.State, step *Step, command *state.GiveUp, n
 	if c.endingSince.IsZero() {
 		c.endingSince = now
 	}
-	step.Action, step.GiveUp = GiveUp, command
+	step.Action = GiveUp
+	step.GiveUp = command
 	if c.l.InFlight(s, c.name) != [3]uint64{} || now.Sub(c.endingSince) < c.l.options.ReconnectWindow {
 		step.Action = WaitBriefly
 	}
@@ -214,15 +241,19 @@ func (c *Reconciler) decide(s *state.State, step *Step, models *Models) Step {
 		step.Action = FindModels
 		return *step
 	}
+
 	last, exists, changed := Proposed(s, &step.Campaign, models)
 	if exists && changed == "" {
 		return *step
 	}
+
 	step.Action = Propose
 	step.Proposal = Proposal{Serial: len(s.Proposals(c.name)) + 1, Author: state.SystemAuthor, Reason: changed}
+
 	// A proposal that no user has ruled on passes its pins and bans on to its replacement.
 	if exists && last.Ruling == nil && last.Open.Budget != nil {
-		step.Proposal.Pins, step.Proposal.Bans = last.Open.Budget.Pins, last.Open.Budget.Bans
+		step.Proposal.Pins = last.Open.Budget.Pins
+		step.Proposal.Bans = last.Open.Budget.Bans
 	}
 	return *step
 }

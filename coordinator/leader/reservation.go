@@ -14,9 +14,16 @@ func (l *Leader) Extensions() []state.Extension {
 	var out []state.Extension
 	for key := range l.places {
 		if end := l.nextReservation(key); end > 0 {
-			out = append(out, state.Extension{Campaign: key.Campaign, Round: key.Round, Domain: key.Domain, Component: key.Component, Reserved: end})
+			out = append(out, state.Extension{
+				Campaign:  key.Campaign,
+				Round:     key.Round,
+				Domain:    key.Domain,
+				Component: key.Component,
+				Reserved:  end,
+			})
 		}
 	}
+
 	clear(l.starvedGenerators)
 	slices.SortFunc(out, func(a, b state.Extension) int { return placeOf(&a).Compare(placeOf(&b)) })
 	return out
@@ -40,8 +47,10 @@ func (l *Leader) nextReservation(key schedule.Place) uint64 {
 	if p == nil || p.reserved >= p.quota {
 		return 0
 	}
+
 	block := uint64(p.unitSize * max(8, 4*l.slots*maxFullBlocks/max(maxFullBlocks, len(l.places))))
-	if _, pending := l.schedule.InFlight(key); pending >= block/2 && (!l.starvedGenerators[p.generator] || l.schedule.Suspended(key.Campaign)) {
+	_, pending := l.schedule.InFlight(key)
+	if pending >= block/2 && (!l.starvedGenerators[p.generator] || l.schedule.Suspended(key.Campaign)) {
 		return 0
 	}
 	if p.reserved+block > p.quota && fault.Planted("reserve whole blocks only") {

@@ -51,9 +51,12 @@ func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
 			if seen[key] {
 				continue
 			}
-			if n.fillQueue(s, name, components, size, verdicts); n.Reviewed+len(n.Unreviewed) == 0 {
+
+			n.fillQueue(s, name, components, size, verdicts)
+			if n.Reviewed+len(n.Unreviewed) == 0 {
 				continue // it has no samples, so a later round is its first
 			}
+
 			switch {
 			case required.Samples == 0 || containsAny(n.Slice, exempt):
 				n.SignOff = SignOffNotRequired
@@ -64,9 +67,12 @@ func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
 			default:
 				n.SignOff = SignOffFailed
 			}
-			seen[key], all = true, append(all, n)
+
+			seen[key] = true
+			all = append(all, n)
 		}
 	}
+
 	return all
 }
 
@@ -91,6 +97,7 @@ func TiltedSamples(s *state.State, campaign *state.Campaign) (all []loop.Name) {
 		n.fillQueue(s, name, components, loop.DefaultSignOff().Samples, verdicts)
 		all = append(all, n.Unreviewed...)
 	}
+
 	return all
 }
 
@@ -99,7 +106,9 @@ const maxAbandoned = 1 << 14
 
 // fillQueue takes the first indices of the slice's components in turn. That is a stratified sample: the components are
 // the levels of quota_by, and every prefix of a component is balanced in each factor.
-func (n *NewSlice) fillQueue(s *state.State, campaign string, components []*loop.Component, size int, verdicts map[loop.Name]*state.Review) {
+func (n *NewSlice) fillQueue(
+	s *state.State, campaign string, components []*loop.Component, size int, verdicts map[loop.Name]*state.Review,
+) {
 	skipped := 0
 	for index := uint64(0); len(components) > 0; index++ {
 		components = slices.DeleteFunc(components, func(c *loop.Component) bool { return index >= c.Quota })
@@ -107,10 +116,12 @@ func (n *NewSlice) fillQueue(s *state.State, campaign string, components []*loop
 			if n.Reviewed+len(n.Unreviewed) == size || skipped == maxAbandoned {
 				return
 			}
+
 			place := loop.Name{Domain: loop.Train, Round: n.Round, Component: c.Number, Index: index}
 			switch review := verdicts[place]; {
 			case review != nil:
-				if n.Reviewed++; review.Verdict == loop.ReviewAccept {
+				n.Reviewed++
+				if review.Verdict == loop.ReviewAccept {
 					n.Accepted++
 				}
 			case s.Classify(campaign, place) == state.JudgedClosed:
@@ -128,7 +139,8 @@ func firstVerdicts(reviews []state.Review) map[loop.Name]*state.Review {
 	for name, review := range state.LatestReviews(reviews) {
 		place := name
 		place.Attempt = 0
-		if before := first[place]; review.Sample.RejectedBy == "" && (before == nil || name.Attempt < before.Sample.Name.Attempt) {
+		before := first[place]
+		if review.Sample.RejectedBy == "" && (before == nil || name.Attempt < before.Sample.Name.Attempt) {
 			first[place] = review
 		}
 	}
@@ -145,7 +157,8 @@ func bySlice(r *loop.Round) (groups [][]*loop.Component) {
 		}
 		key := fmt.Sprint(c.Slice)
 		if _, ok := groupOf[key]; !ok {
-			groupOf[key], groups = len(groups), append(groups, nil)
+			groupOf[key] = len(groups)
+			groups = append(groups, nil)
 		}
 		groups[groupOf[key]] = append(groups[groupOf[key]], c)
 	}
@@ -157,11 +170,13 @@ func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff,
 	if campaign.PolicyVersion == 0 {
 		return required, nil
 	}
+
 	arms := ArmsOf(s, campaign)
 	space := s.CampaignSpace(campaign)
 	for _, p := range space.Space.Protected {
 		exempt = append(exempt, p.Slice)
 	}
+
 	for _, policy := range []*loop.Policy{arms.Stable, arms.Canary} {
 		if policy != nil {
 			exempt = append(exempt, pinnedSlices(space.Space, policy.Pins, Day(time.UnixMicro(s.Time())))...)
@@ -194,16 +209,20 @@ func signOffs(s *state.State, campaign *state.Campaign) []NewSlice {
 
 // AwaitedSignOff describes the reviews that the campaign's next round waits for, or returns "" if there are none.
 func AwaitedSignOff(s *state.State, campaign *state.Campaign) string {
-	waiting, samples := 0, 0
+	waiting := 0
+	samples := 0
 	for _, n := range signOffs(s, campaign) {
 		if n.SignOff == SignOffWaiting {
-			waiting, samples = waiting+1, samples+len(n.Unreviewed)
+			waiting = waiting + 1
+			samples = samples + len(n.Unreviewed)
 		}
 	}
+
 	if waiting == 0 {
 		return ""
 	}
-	return fmt.Sprintf("sign-off (slices: %d, samples to review: %d): hone review %s --queue slice", waiting, samples, campaign.Campaign.Name)
+	return fmt.Sprintf("sign-off (slices: %d, samples to review: %d): hone review %s --queue slice",
+		waiting, samples, campaign.Campaign.Name)
 }
 
 // failedSignOff begins the reason of the ban of a slice that failed its sign-off.
@@ -217,7 +236,8 @@ func IsSignOffBan(ban loop.Override) bool {
 // Override sets the round's own pins and bans: a user's, and a ban for each slice that failed its sign-off and that
 // contains none of the pins. The round's budget records them, so a replay needs no verdicts (I4).
 func (d *Decision) Override(pins, bans []loop.Override) {
-	d.Budget.Pins, d.Budget.Bans = pins, nil
+	d.Budget.Pins = pins
+	d.Budget.Bans = nil
 	var banned []loop.Slice
 	for _, ban := range bans {
 		if IsSignOffBan(ban) { // from an earlier proposal
@@ -228,21 +248,27 @@ func (d *Decision) Override(pins, bans []loop.Override) {
 			banned = append(banned, slice)
 		}
 	}
+
 	exempt := pinnedSlices(d.Space, pins, d.Budget.Day)
 	for _, n := range d.signOffs {
 		if n.SignOff != SignOffFailed || containsAny(n.Slice, exempt) || slices.ContainsFunc(banned, n.Slice.Within) {
 			continue
 		}
 		banned = append(banned, n.Slice)
-		d.Budget.Bans = append(d.Budget.Bans, loop.Override{Slice: d.Space.Names(n.Slice), Author: state.SystemAuthor,
-			Reason: fmt.Sprintf("%s: %d of %d samples of round %d accepted", failedSignOff, n.Accepted, n.Reviewed, n.Round)})
+		d.Budget.Bans = append(d.Budget.Bans, loop.Override{
+			Slice:  d.Space.Names(n.Slice),
+			Author: state.SystemAuthor,
+			Reason: fmt.Sprintf("%s: %d of %d samples of round %d accepted",
+				failedSignOff, n.Accepted, n.Reviewed, n.Round),
+		})
 	}
 }
 
 // keptPack returns the pack of a delivery's rejected samples, or nil.
 func keptPack(j *loop.Judged) *loop.Object {
 	for i := range j.Rejected {
-		if at := slices.IndexFunc(j.Packs, func(p loop.Object) bool { return p.Key == j.Rejected[i].Address.Key }); at >= 0 {
+		at := slices.IndexFunc(j.Packs, func(p loop.Object) bool { return p.Key == j.Rejected[i].Address.Key })
+		if at >= 0 {
 			return &j.Packs[at]
 		}
 	}
@@ -261,13 +287,18 @@ func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
 			if counted, ok := l.keptRejections[name]; ok {
 				kept = counted
 			}
-			if kept = kept.Add(pack); kept.Within(limit) {
-				l.keptRejections[name], d.keptKey = kept, pack.Key
+			kept = kept.Add(pack)
+			if kept.Within(limit) {
+				l.keptRejections[name] = kept
+				d.keptKey = pack.Key
 			}
 		}
+
 		for i := range d.Judged.Rejected {
 			if r := &d.Judged.Rejected[i]; pack == nil || r.Address.Key != d.keptKey {
-				r.Digest, r.Address, r.Gates = loop.Digest{}, loop.Address{}, ""
+				r.Digest = loop.Digest{}
+				r.Address = loop.Address{}
+				r.Gates = ""
 			}
 		}
 	}
@@ -279,7 +310,8 @@ func (l *Leader) KeepAllowance(s *state.State, campaign string) int64 {
 	if counted, ok := l.keptRejections[campaign]; ok {
 		kept = counted
 	}
-	if gates, _ := s.Gates(campaign); kept.Samples+int64(len(gates)) > limit.Samples { // a pack has up to one sample per gate
+	// A pack has up to one sample per gate.
+	if gates, _ := s.Gates(campaign); kept.Samples+int64(len(gates)) > limit.Samples {
 		return 0
 	}
 	return max(0, limit.Bytes-kept.Bytes)

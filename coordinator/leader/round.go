@@ -13,8 +13,16 @@ func Day(now time.Time) int { return int(now.Unix() / (24 * 60 * 60)) }
 // Budget returns the limits for a campaign's round: the remaining samples, spread over the remaining rounds. decided
 // is the sum of the earlier rounds' training quotas.
 func Budget(c *loop.Campaign, number int, decided uint64) loop.Budget {
-	return loop.Budget{Campaign: c.Name, Number: number, Evaluation: c.Evaluation, QuotaBy: c.QuotaBy, Hold: c.Hold, Make: c.Make,
-		Train: c.NextSamples(number, decided), AfterSearch: c.SearchRounds > 0 && number == c.SearchRounds+1}
+	return loop.Budget{
+		Campaign:    c.Name,
+		Number:      number,
+		Evaluation:  c.Evaluation,
+		QuotaBy:     c.QuotaBy,
+		Hold:        c.Hold,
+		Make:        c.Make,
+		Train:       c.NextSamples(number, decided),
+		AfterSearch: c.SearchRounds > 0 && number == c.SearchRounds+1,
+	}
 }
 
 // FirstReserve is how many indices of every component a round reserves when it opens (C2).
@@ -28,8 +36,13 @@ func FirstReserve(r *loop.Round, unitSize int) []uint64 {
 
 // ProgressOf returns a campaign's progress according to state.
 func ProgressOf(campaign *state.Campaign, day int) loop.Progress {
-	return loop.Progress{Day: day, Round: campaign.Round, Decided: campaign.Domains[loop.Train].Quota,
-		Samples: campaign.Domains[loop.Train].Committed, Evaluation: campaign.Domains[loop.Evaluation].Committed}
+	return loop.Progress{
+		Day:        day,
+		Round:      campaign.Round,
+		Decided:    campaign.Domains[loop.Train].Quota,
+		Samples:    campaign.Domains[loop.Train].Committed,
+		Evaluation: campaign.Domains[loop.Evaluation].Committed,
+	}
 }
 
 // SetSpending sets a campaign's spending to the greater of its accepted samples' cost and its meters. Only meters

@@ -67,8 +67,16 @@ func (l *Leader) Join(s *state.State, id string, w loop.Worker, now time.Time) {
 	if old := l.workers[w.Name]; old != nil {
 		l.endSession(s, old, now)
 	}
-	joined := &session{id: id, worker: w, since: now, leased: make(map[loop.Unit]time.Time), judging: make(map[loop.Unit]bool)}
-	l.sessions[id], l.workers[w.Name] = joined, joined
+
+	joined := &session{
+		id:      id,
+		worker:  w,
+		since:   now,
+		leased:  make(map[loop.Unit]time.Time),
+		judging: make(map[loop.Unit]bool),
+	}
+	l.sessions[id] = joined
+	l.workers[w.Name] = joined
 	l.slots += w.Slots
 	delete(l.reconnectBy, w.Name)
 	l.recheckCampaigns(s, &w)
@@ -85,10 +93,12 @@ func (l *Leader) Leave(s *state.State, id string, now time.Time) (worker string,
 	if sess == nil {
 		return "", false
 	}
+
 	l.endSession(s, sess, now)
 	if l.schedule.HasUndelivered(sess.worker.Name) {
 		entry := absence{sess.worker.Name, now.Add(l.options.ReconnectWindow)}
-		l.disconnected, l.reconnectBy[entry.worker] = append(l.disconnected, entry), entry.until
+		l.disconnected = append(l.disconnected, entry)
+		l.reconnectBy[entry.worker] = entry.until
 	} else {
 		l.schedule.Leave(sess.worker.Name, now)
 		l.wants.Dispatch = true
@@ -104,6 +114,7 @@ func (l *Leader) endSession(s *state.State, sess *session, now time.Time) {
 	for _, u := range lists.Head(units, sess.worker.Slots) {
 		l.chargeTime(s, sess, u, now)
 	}
+
 	l.health.Leave(sess.worker.Name)
 	delete(l.sessions, sess.id)
 	delete(l.workers, sess.worker.Name)
@@ -120,8 +131,10 @@ func (l *Leader) RequestUnits(id string, free int, now time.Time) (out Assignmen
 	if sess == nil {
 		return Assignment{}, false
 	}
+
 	out.Worker = sess.worker.Name
-	if sess.requested += free; free == 0 {
+	sess.requested += free
+	if free == 0 {
 		sess.requested = 0
 	} else {
 		if len(sess.leased)+len(sess.judging) == 0 {
@@ -141,8 +154,10 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 	if limit < sess.requested { // this limit can change without the schedule's knowledge
 		l.schedule.MarkSkipped()
 	}
+
 	leases := l.schedule.Next(sess.worker.Name, limit, now)
 	sess.requested -= len(leases)
+
 	// A worker that got fewer leases than it may have is starved: more indices may have to be reserved.
 	needsReserve := limit > len(leases)
 	if needsReserve {
@@ -150,12 +165,15 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 			l.starvedGenerators[g.Name] = true
 		}
 	}
+
 	var lastPlace schedule.Place
 	for _, lease := range leases {
 		sess.leased[lease.Unit] = now
 		if straggler := l.Straggler(lease.Unit, sess.worker.Name); straggler != "" {
-			l.logLine("speculative execution: a straggler's unit was leased to a second worker", "unit", lease.Unit.ID(), "worker", sess.worker.Name, "late", straggler)
+			l.logLine("speculative execution: a straggler's unit was leased to a second worker",
+				"unit", lease.Unit.ID(), "worker", sess.worker.Name, "late", straggler)
 		}
+
 		delete(l.meters.charged, workerUnit{sess.worker.Name, lease.Unit}) // regenerating it is charged anew
 		if next := schedule.PlaceOf(lease.Unit); next != lastPlace {
 			lastPlace = next
@@ -163,6 +181,7 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 			l.limitStaging(lastPlace.Campaign)
 		}
 	}
+
 	l.wants.Reserve = l.wants.Reserve || needsReserve
 	if sess.requested > 0 && !sess.idle {
 		sess.idle = true
@@ -178,14 +197,17 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 // Dispatch leases the available work to the waiting workers.
 func (l *Leader) Dispatch(now time.Time) (out []Assignment) {
 	// limited means that some worker may not take all that it has requested: see leaseLimit.
-	waiting, limited := l.idle, false
+	waiting := l.idle
+	limited := false
 	l.idle = nil
 	for i, sess := range waiting {
 		if !l.schedule.Ready() || l.schedule.PlanPending(now) {
 			l.idle = append(l.idle, waiting[i:]...)
 			return out
 		}
-		if sess.idle = false; l.sessions[sess.id] != sess || sess.requested == 0 {
+
+		sess.idle = false
+		if l.sessions[sess.id] != sess || sess.requested == 0 {
 			continue
 		}
 		limited = limited || l.leaseLimit(sess) < sess.requested
@@ -193,6 +215,7 @@ func (l *Leader) Dispatch(now time.Time) (out []Assignment) {
 			out = append(out, Assignment{sess.worker.Name, leases})
 		}
 	}
+
 	if !limited {
 		l.schedule.MarkPolled()
 	}
@@ -243,7 +266,8 @@ func (l *Leader) EachWorker() iter.Seq[*Worker] {
 	return func(yield func(*Worker) bool) {
 		var w Worker
 		for _, s := range l.workers {
-			if s.describe(&w); !yield(&w) {
+			s.describe(&w)
+			if !yield(&w) {
 				return
 			}
 		}
@@ -265,26 +289,42 @@ func (l *Leader) LoadedGenerators(worker string) []loop.Generator {
 }
 
 func (s *session) describe(w *Worker) {
-	*w = Worker{Worker: s.worker, Since: s.since, LeasedUnits: len(s.leased), Committed: s.committed, Rejected: s.rejected, Loading: s.loading, GPUs: s.gpus,
-		throughput: s.throughput}
+	*w = Worker{
+		Worker:      s.worker,
+		Since:       s.since,
+		LeasedUnits: len(s.leased),
+		Committed:   s.committed,
+		Rejected:    s.rejected,
+		Loading:     s.loading,
+		GPUs:        s.gpus,
+		throughput:  s.throughput,
+	}
+
 	for _, g := range s.worker.Generators {
 		if s.lacksMemory(g.Name) {
 			w.LacksMemoryFor = append(w.LacksMemoryFor, g.Name)
 		}
 	}
+
 	worst := health.Healthy
 	for _, d := range s.suspicions {
 		if d.Status > worst {
 			worst = d.Status
-			w.Health, w.HealthReason, w.HealthSince, w.Until = d.Status.String(), d.Reason, d.At, d.Until
+			w.Health = d.Status.String()
+			w.HealthReason = d.Reason
+			w.HealthSince = d.At
+			w.Until = d.Until
 			if d.Reason != "" && s.lastRejection != "" {
 				w.HealthReason += ", " + s.lastRejection
 			}
 		}
 	}
+
 	if steered := &s.steered; steered.Blocks(s.worker.Process) {
-		w.Health, w.HealthReason = steered.To.String(), strings.Trim(steered.Author+": "+steered.Reason, ": ")
-		w.HealthSince, w.Until = time.UnixMicro(steered.At), time.Time{}
+		w.Health = steered.To.String()
+		w.HealthReason = strings.Trim(steered.Author+": "+steered.Reason, ": ")
+		w.HealthSince = time.UnixMicro(steered.At)
+		w.Until = time.Time{}
 	}
 }
 
@@ -294,7 +334,8 @@ func (l *Leader) hasWorkerFor(generator string) bool {
 		return false
 	}
 	for _, s := range l.sessions {
-		if !s.steered.Blocks(s.worker.Process) && l.schedule.Eligible(s.worker.Name, generator) && hasGenerator(&s.worker, generator) {
+		if !s.steered.Blocks(s.worker.Process) && l.schedule.Eligible(s.worker.Name, generator) &&
+			hasGenerator(&s.worker, generator) {
 			return true
 		}
 	}

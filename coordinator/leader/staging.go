@@ -41,10 +41,13 @@ func (d *Delivery) size() (bytes int64) {
 
 // countStaged records that a delivery has entered its campaign's gate queue.
 func (l *Leader) countStaged(info *campaignInfo, d *Delivery) {
-	size, n, s := d.size(), d.Unit.Count, &info.staging
+	size := d.size()
+	n := d.Unit.Count
+	s := &info.staging
 	s.bytes += size
 	s.count = min(s.count+n, sizeWindow)
 	s.mean += (float64(size) - float64(n)*s.mean) / float64(s.count)
+
 	if d.Direct {
 		l.delivered.Direct += uint64(size)
 	} else {
@@ -57,7 +60,8 @@ func (l *Leader) Staging(campaign string) Staging {
 	out := Staging{Limit: l.options.StagingLimit}
 	if info := l.campaignInfos[campaign]; info != nil {
 		leased := max(0, int64(l.schedule.SamplesInFlight(campaign))-int64(info.queued))
-		out.Staged, out.Leased = info.staging.bytes, int64(float64(leased)*info.staging.mean)
+		out.Staged = info.staging.bytes
+		out.Leased = int64(float64(leased) * info.staging.mean)
 	}
 	return out
 }
@@ -75,8 +79,8 @@ func (l *Leader) limitStaging(campaign string) {
 	}
 }
 
-// LargeUnit is the number of samples from which the 64 units that a worker may hold fill a part that needs no compaction.
-// Waiting for such a part therefore never stops a worker.
+// LargeUnit is the number of samples from which the 64 units that a worker may hold fill a part that needs no
+// compaction. Waiting for such a part therefore never stops a worker.
 const LargeUnit = 64
 
 // CanWait reports whether judged deliveries may wait for a larger commit. They may if all of this holds:
@@ -87,13 +91,16 @@ const LargeUnit = 64
 func (l *Leader) CanWait(batch []*Delivery) bool {
 	samples := make(map[string]uint64)
 	for _, d := range batch {
-		j, from := &d.Judged, l.sessions[d.Session]
+		j := &d.Judged
+		from := l.sessions[d.Session]
 		pooled := len(j.Samples) > 0 && j.Samples[0].Judge != ""
-		if !d.Direct || !pooled && d.Unit.Count < LargeUnit || from == nil || !from.hasVerdict || len(from.suspicions) > 0 || l.schedule.Suspended(d.Unit.Campaign) {
+		if !d.Direct || (!pooled && d.Unit.Count < LargeUnit) || from == nil || !from.hasVerdict ||
+			len(from.suspicions) > 0 || l.schedule.Suspended(d.Unit.Campaign) {
 			return false
 		}
 		samples[d.Unit.Campaign] += uint64(d.Unit.Count)
 	}
+
 	for campaign, n := range samples {
 		if l.schedule.SamplesInFlight(campaign) <= n {
 			return false

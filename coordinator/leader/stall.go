@@ -15,13 +15,15 @@ const (
 	// stepFailureTimeout: its steps between rounds keep failing.
 	stepFailureTimeout = 10 * time.Second
 	// stepTimeout: one step does not return. A step may read every sample, so each adds stepPerSample.
-	stepTimeout, stepPerSample = 10 * time.Minute, 60 * time.Microsecond
+	stepTimeout   = 10 * time.Minute
+	stepPerSample = 60 * time.Microsecond
 	// unitFailureTimeout: its units keep failing, at the generator, the gates or the lake.
 	unitFailureTimeout = time.Minute
 	// rateLimitTimeout: its generator waits for an outside service.
 	rateLimitTimeout = 5 * time.Minute
 	// idleTimeout: the cause is unknown. firstCommitTimeout applies instead until its first commit.
-	idleTimeout, firstCommitTimeout = 15 * time.Minute, time.Hour
+	idleTimeout        = 15 * time.Minute
+	firstCommitTimeout = time.Hour
 	// slowUnits extends the limits on units for a slow generator, to this many times the duration of a unit.
 	slowUnits = 5
 )
@@ -45,13 +47,21 @@ type progress struct {
 }
 
 // stepNames completes the sentence "it has been ... for an hour".
-var stepNames = map[Action]string{FindModels: "looking up its models", CheckStop: "checking its stopping conditions", Publish: "publishing a version",
-	Open: "opening a round", Propose: "proposing a round", GiveUp: "ending", Deduplicate: "checking for duplicates"}
+var stepNames = map[Action]string{
+	FindModels:  "looking up its models",
+	CheckStop:   "checking its stopping conditions",
+	Publish:     "publishing a version",
+	Open:        "opening a round",
+	Propose:     "proposing a round",
+	GiveUp:      "ending",
+	Deduplicate: "checking for duplicates",
+}
 
 // StepStarted records that a campaign begins a step.
 func (l *Leader) StepStarted(campaign string, action Action, now time.Time) {
 	step := l.steps[campaign]
-	step.action, step.began = action, now
+	step.action = action
+	step.began = now
 	l.steps[campaign] = step
 }
 
@@ -62,8 +72,15 @@ func (l *Leader) StepFailed(campaign string, cause error, now time.Time) {
 	if last.lastError != cause.Error() {
 		l.logLine("cannot advance campaign; retrying", "campaign", campaign, "error", cause)
 	}
-	l.steps[campaign] = stepStatus{lastError: cause.Error(), firstFailure: cmp.Or(last.firstFailure, now), lastFailure: now}
-	if invalid, ok := errors.AsType[*loop.Error](cause); ok && invalid.Field == "tilt_by" && l.campaignInfos[campaign] != nil {
+
+	l.steps[campaign] = stepStatus{
+		lastError:    cause.Error(),
+		firstFailure: cmp.Or(last.firstFailure, now),
+		lastFailure:  now,
+	}
+
+	invalid, ok := errors.AsType[*loop.Error](cause)
+	if ok && invalid.Field == "tilt_by" && l.campaignInfos[campaign] != nil {
 		l.campaignInfos[campaign].pauseReason = fmt.Sprintf("%.250s", invalid) // fits a reason
 	}
 }
@@ -75,15 +92,18 @@ func (l *Leader) StepSucceeded(campaign string) { delete(l.steps, campaign) }
 func (l *Leader) recordFailure(u loop.Unit, problem string, now time.Time) {
 	l.failures[u.Campaign] = failure{unit: u, problem: problem}
 	if info := l.campaignInfos[u.Campaign]; info != nil {
-		info.progress.firstFailure, info.progress.lastFailure = cmp.Or(info.progress.firstFailure, now), now
+		info.progress.firstFailure = cmp.Or(info.progress.firstFailure, now)
+		info.progress.lastFailure = now
 	}
 }
 
 // resetIdleTimer restarts the clock of a campaign that is not expected to commit: it has no open round, is paused,
 // lacks a worker, or its workers serve other campaigns first.
 func (l *Leader) resetIdleTimer(s *state.State, info *campaignInfo, now time.Time) {
-	c, p := info.campaign, &info.progress
-	if steered, _ := s.Steered(c.Name); len(info.open) == 0 || p.at.IsZero() || steered.To == state.Paused || !l.hasWorkerFor(c.Generator) {
+	c := info.campaign
+	p := &info.progress
+	steered, _ := s.Steered(c.Name)
+	if len(info.open) == 0 || p.at.IsZero() || steered.To == state.Paused || !l.hasWorkerFor(c.Generator) {
 		*p = progress{at: now}
 	} else if p.lastFailure.IsZero() && l.InFlight(s, c.Name) == [3]uint64{} && l.busy(c.Generator) {
 		p.at = now
@@ -100,12 +120,14 @@ func (l *Leader) busy(generator string) bool {
 	return false
 }
 
-// Stalled says why a campaign makes no progress, or returns "" if it does, if it is paused, or if it waits for training,
-// for a person or for its turn. Status, the attention list, webhooks, metrics and ETAs all depend on this one answer.
-// kind classifies the cause for a metric label: step, gates, workers, rate_limit, units or unknown.
+// Stalled says why a campaign makes no progress, or returns "" if it does, if it is paused, or if it waits for
+// training, for a person or for its turn. Status, the attention list, webhooks, metrics and ETAs all depend on this one
+// answer. kind classifies the cause for a metric label: step, gates, workers, rate_limit, units or unknown.
 func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind, cause string) {
 	name := c.Campaign.Name
-	step, info := l.steps[name], l.campaignInfos[name]
+	step := l.steps[name]
+	info := l.campaignInfos[name]
+
 	// First look at the steps between rounds, then at known obstacles, and last at the time since the latest commit.
 	switch took := now.Sub(step.began); {
 	case c.State == state.Paused:
@@ -113,10 +135,12 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind
 	case step.lastFailure.Sub(step.firstFailure) >= stepFailureTimeout:
 		return "step", step.lastError
 	case stepNames[step.action] != "" && took >= stepTimeout+time.Duration(c.Total.Committed)*stepPerSample:
-		return "step", fmt.Sprintf("it has been %s for %d min; check the leader's access to the lake", stepNames[step.action], took/time.Minute)
+		return "step", fmt.Sprintf("it has been %s for %d min; check the leader's access to the lake",
+			stepNames[step.action], took/time.Minute)
 	case c.State != state.Running || c.Total.Pending == 0 || info == nil:
 		return "", ""
 	}
+
 	obstacles := l.Obstacles(s, c.Campaign)
 	switch {
 	case obstacles.MissingGate != "":
@@ -128,24 +152,37 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind
 	case !obstacles.HasWorker:
 		return "workers", "no connected worker has generator " + c.Campaign.Generator
 	}
-	units, unitTime, limit := info.progress, info.unitTime, firstCommitTimeout
-	if attempts := c.Total.Committed + c.Total.Rejected; attempts > 0 { // a new leader has timed no unit, but knows the time per sample
-		unitTime, limit = max(unitTime, time.Duration(c.Spent.Millis/attempts)*time.Millisecond), idleTimeout
+
+	units := info.progress
+	unitTime := info.unitTime
+	limit := firstCommitTimeout
+
+	// A new leader has timed no unit, but knows the time per sample.
+	if attempts := c.Total.Committed + c.Total.Rejected; attempts > 0 {
+		unitTime = max(unitTime, time.Duration(c.Spent.Millis/attempts)*time.Millisecond)
+		limit = idleTimeout
 	}
+
 	idle := now.Sub(cmp.Or(units.at, now))
 	if info.failureStreak != nil { // the problem includes the generator's output
 		obstacles.Problem = summarise(obstacles.Problem)
 	}
+
 	noProgress := fmt.Sprintf("no sample was committed for %d min", idle/time.Minute)
+
 	// Units count as failing once they have failed for a while, unless a worker that has not failed yet is trying one.
-	switch failing := units.lastFailure.Sub(units.firstFailure) >= unitFailureTimeout && (info.failureStreak == nil || !l.newWorkerIsTrying(name, info.failureStreak)); {
+	failing := units.lastFailure.Sub(units.firstFailure) >= unitFailureTimeout &&
+		(info.failureStreak == nil || !l.newWorkerIsTrying(name, info.failureStreak))
+	switch {
 	case idle < slowUnits*unitTime: // too early to tell, for a generator this slow
 	case obstacles.RateLimit != "" && idle >= rateLimitTimeout:
 		return "rate_limit", noProgress + ", because a service limits the rate of its generator: " + obstacles.RateLimit
-	case failing || !units.lastFailure.IsZero() && idle >= limit:
+	case failing || (!units.lastFailure.IsZero() && idle >= limit):
 		return "units", noProgress + "; the last failure: " + obstacles.Problem
 	case idle >= limit:
-		return "unknown", fmt.Sprintf("%s, and no error was reported (%d samples are in flight, %d of them at the gates)", noProgress, obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2], info.queued)
+		return "unknown", fmt.Sprintf(
+			"%s, and no error was reported (%d samples are in flight, %d of them at the gates)",
+			noProgress, obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2], info.queued)
 	}
 	return "", ""
 }

@@ -43,11 +43,14 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 	if len(spec.Until) == 0 && spec.Money == 0 {
 		return nil
 	}
+
 	check := &StopCheck{reconciler: c, campaign: *campaign, progress: ProgressOf(campaign, Day(now))}
 	if v, ok := s.Space(spec.Space, campaign.SpaceVersion); ok {
 		check.space = v.Space
 	}
+
 	check.Query = EvidenceQuery(s, campaign, &loop.Policy{Window: versionsNeeded(spec)}, models)
+
 	// Only a model that was sealed after the campaign was last resized can stop it.
 	amended := int64(0)
 	for i := range campaign.Amendments {
@@ -55,19 +58,26 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 			amended = a.At
 		}
 	}
+
 	for _, l := range spec.LearnFrom {
 		sealed := models.Sealed(s, l.ModelLine)
-		check.progress.Lines = append(check.progress.Lines, lineProgress(s, spec, l.ModelLine, afterSearch(s, spec, sealed)))
+		check.progress.Lines = append(check.progress.Lines,
+			lineProgress(s, spec, l.ModelLine, afterSearch(s, spec, sealed)))
 		if n := len(sealed); n > 0 && sealed[n-1].At > amended {
 			check.newModel = true
 		}
 	}
-	check.key = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed+campaign.Total.Pending, check.progress.Day, check.Query.Models)
-	if check.key == c.lastCheckKey || !check.newModel && spec.Money == 0 {
+
+	check.key = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed+campaign.Total.Pending,
+		check.progress.Day, check.Query.Models)
+	if check.key == c.lastCheckKey || (!check.newModel && spec.Money == 0) {
 		return nil
 	}
+
 	// Spending covers all rounds and all components.
-	check.Query.FirstRound, check.Query.Sliced, check.Query.Timed = 1, nil, true
+	check.Query.FirstRound = 1
+	check.Query.Sliced = nil
+	check.Query.Timed = true
 	return check
 }
 
@@ -81,6 +91,7 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign {
 	spec := check.campaign.Campaign
 	SetSpending(&check.progress, spec, evidence.Made, check.campaign.Spent)
+
 	// Fill in the failure rates in deployment: of each version, and of the newest on each condition's slice. The last
 	// argument is a version's age, 0 for the newest.
 	for from := range check.progress.Lines {
@@ -94,21 +105,35 @@ func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign 
 			}
 		}
 	}
+
 	// If a condition holds, shrink to what is decided already. Otherwise fit the size to the budget.
-	samples, rounds, reason := check.progress.Decided, check.campaign.Round, ""
+	samples := check.progress.Decided
+	rounds := check.campaign.Round
+
+	reason := ""
 	if check.newModel {
 		if condition, description := spec.Reached(check.space, check.progress); condition >= 0 {
 			reason = fmt.Sprintf("until[%d]: %s", condition, description)
 		}
 	}
-	if reason == "" && len(check.campaign.Amendments) < state.MaxAmendments/2 { // the rest is reserved for users and the final stop
+
+	// The rest is reserved for users and the final stop.
+	if reason == "" && len(check.campaign.Amendments) < state.MaxAmendments/2 {
 		samples, rounds, reason = spec.Afford(&check.progress, check.campaign.Wanted)
 	}
 	if reason == "" {
 		check.reconciler.lastCheckKey = check.key
 		return nil
 	}
-	return &state.ExtendCampaign{Campaign: spec.Name, Version: check.campaign.Version, Samples: samples, Rounds: rounds, Author: state.SystemAuthor, Reason: reason}
+
+	return &state.ExtendCampaign{
+		Campaign: spec.Name,
+		Version:  check.campaign.Version,
+		Samples:  samples,
+		Rounds:   rounds,
+		Author:   state.SystemAuthor,
+		Reason:   reason,
+	}
 }
 
 // afterSearch drops the sealed versions that were trained on a campaign's search. The training set starts anew after
@@ -132,7 +157,8 @@ func lineProgress(s *state.State, campaign *loop.Campaign, line string, sealed [
 	for _, v := range sealed[max(0, len(sealed)-versionsNeeded(campaign)):] {
 		var version loop.VersionProgress
 		for _, r := range s.Rounds(campaign.Name) {
-			if d, ok := s.Dataset(campaign.Name, r.Decided.Round.Number); ok && d.At <= v.At && d.Version > campaign.SearchRounds {
+			d, ok := s.Dataset(campaign.Name, r.Decided.Round.Number)
+			if ok && d.At <= v.At && d.Version > campaign.SearchRounds {
 				for _, p := range r.Components {
 					if p.Domain == loop.Train {
 						version.Samples += p.Committed
@@ -142,5 +168,6 @@ func lineProgress(s *state.State, campaign *loop.Campaign, line string, sealed [
 		}
 		out.Versions = append(out.Versions, version)
 	}
+
 	return out
 }

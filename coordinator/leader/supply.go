@@ -89,9 +89,11 @@ func (l *Leader) Rescan(s *state.State, name string, reopened bool, now time.Tim
 		info = &campaignInfo{campaign: c.Campaign}
 		l.campaignInfos[name] = info
 	}
-	if reopened && !fault.Planted("lease replacements without admission") || slices.Contains(l.overBudget, name) {
+
+	if (reopened && !fault.Planted("lease replacements without admission")) || slices.Contains(l.overBudget, name) {
 		l.OverBudget(s, now)
 	}
+
 	if reopened {
 		// Offers are idempotent, so offer everything again.
 		info.open = info.open[:0]
@@ -104,6 +106,7 @@ func (l *Leader) Rescan(s *state.State, name string, reopened bool, now time.Tim
 			}
 		}
 	}
+
 	if l.scan(s, name, false, now) {
 		l.wants.Dispatch = true
 	}
@@ -123,6 +126,7 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 			}
 		}
 	}
+
 	// Offer the indices of the open rounds, and drop the rounds that have become terminal.
 	remaining := uint64(0)
 	info.open = slices.DeleteFunc(info.open, func(number int) bool {
@@ -130,17 +134,27 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 		for i := range round.Components {
 			p := &round.Components[i]
 			remaining += p.Pending
+
 			at := schedule.Place{Campaign: name, Round: number, Domain: p.Domain, Component: p.Component}
 			if round.Terminal {
 				delete(l.places, at)
 				// Drop the indices that were given up.
-				l.schedule.Done(loop.Unit{Campaign: name, Round: number, Domain: p.Domain, Component: p.Component, Attempt: loop.MaxAttempt, Count: int(p.Quota)}, now)
+				l.schedule.Done(loop.Unit{
+					Campaign:  name,
+					Round:     number,
+					Domain:    p.Domain,
+					Component: p.Component,
+					Attempt:   loop.MaxAttempt,
+					Count:     int(p.Quota),
+				}, now)
 			} else {
 				offered = l.scanPlace(s, at, info.campaign, p, inherit, now) || offered
 			}
 		}
+
 		return round.Terminal
 	})
+
 	l.updateTerms(s, info, remaining, now)
 	if len(info.open) == 0 {
 		l.health.Forget(name)
@@ -158,12 +172,14 @@ func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint6
 	if deadline > 0 {
 		terms.Deadline = time.UnixMicro(deadline)
 	}
+
 	if spec, ok := s.CampaignSpec(info.campaign.Name); ok {
 		terms.Future = uint64(max(0, spec.Rounds-info.rounds)) * spec.Evaluation.Samples()
 		if spec.Samples > info.decided {
 			terms.Future += spec.Samples - info.decided
 		}
 	}
+
 	if terms != info.terms {
 		if terms.Priority != info.terms.Priority || !terms.Deadline.Equal(info.terms.Deadline) {
 			l.outlook = nil
@@ -175,23 +191,38 @@ func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint6
 
 // scanPlace updates a place from its component's progress, and offers the indices that were reserved since the last
 // scan.
-func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Campaign, progress *state.Progress, inherit bool, now time.Time) (offered bool) {
+func (l *Leader) scanPlace(
+	s *state.State, at schedule.Place, campaign *loop.Campaign, progress *state.Progress, inherit bool, now time.Time,
+) (offered bool) {
 	p := l.places[at]
 	if p == nil {
-		p = &place{generator: campaign.Generator, version: campaign.GeneratorVersion, settings: campaign.Settings, unitSize: campaign.UnitSize}
+		p = &place{
+			generator: campaign.Generator,
+			version:   campaign.GeneratorVersion,
+			settings:  campaign.Settings,
+			unitSize:  campaign.UnitSize,
+		}
+
 		round, _ := s.Round(at.Campaign, at.Round)
-		p.tilted, p.usage = round.Decided.Round.Tilted(), campaign.Price.PerMillion != nil
+		p.tilted = round.Decided.Round.Tilted()
+		p.usage = campaign.Price.PerMillion != nil
 		p.shaped = space.Shaped(&round.Decided.Round)
 		if v, ok := s.Space(campaign.Space, round.Decided.Round.SpaceVersion); ok {
 			p.assets = v.Space.Assets != nil
 		}
-		p.rules, p.ownSettings = campaign.SettingsFor, campaign.SettingsFor.Within(campaign.Settings, round.Decided.Round.Find(at.Domain, at.Component))
+
+		p.rules = campaign.SettingsFor
+		p.ownSettings = campaign.SettingsFor.Within(campaign.Settings,
+			round.Decided.Round.Find(at.Domain, at.Component))
 		if inherit && !fault.Planted("lease below reserved too early") {
-			p.offered, p.inherited = progress.Reserved, progress.Reserved
+			p.offered = progress.Reserved
+			p.inherited = progress.Reserved
 		}
 		l.places[at] = p
 	}
-	p.quota, p.reserved = progress.Quota, progress.Reserved
+
+	p.quota = progress.Quota
+	p.reserved = progress.Reserved
 	if p.offered >= p.reserved {
 		return false
 	}
@@ -207,7 +238,9 @@ func (l *Leader) updateLeasing(s *state.State, name string) {
 	if fault.Planted("lease of a paused campaign") {
 		return
 	}
-	if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || slices.Contains(l.overBudget, name) ||
+
+	steered, _ := s.Steered(name)
+	if steered.To == state.Paused || steered.To == state.Closed || slices.Contains(l.overBudget, name) ||
 		l.breakerOpen(name) || l.throttled(name) || l.missingGate(s, name) != "" || l.checkFit(s, name) != nil {
 		l.schedule.Suspend(name)
 	} else {
@@ -219,7 +252,8 @@ func (l *Leader) updateLeasing(s *state.State, name string) {
 // wakeIfResumed calls do, and requests a call of Dispatch if that resumes leasing for the campaign.
 func (l *Leader) wakeIfResumed(campaign string, do func()) {
 	wasSuspended := l.schedule.Suspended(campaign)
-	if do(); wasSuspended && !l.schedule.Suspended(campaign) {
+	do()
+	if wasSuspended && !l.schedule.Suspended(campaign) {
 		l.wants.Dispatch = true
 	}
 }
@@ -236,12 +270,28 @@ func (l *Leader) offer(s *state.State, at schedule.Place, p *place, first, end u
 			if u.First >= end {
 				return
 			}
+
 			count := min(uint64(u.Count), end-u.First)
-			l.schedule.Offer(schedule.Run{Place: at, Attempt: u.Attempt, First: u.First, Count: count, Rules: p.rules, Own: p.ownSettings,
-				Generator: p.generator, Version: p.version, Settings: p.settings, Tilted: p.tilted, Shaped: p.shaped,
-				Assets: p.assets, Usage: p.usage, UnitSize: p.unitSize, Avoid: avoid}, now)
+			l.schedule.Offer(schedule.Run{
+				Place:     at,
+				Attempt:   u.Attempt,
+				First:     u.First,
+				Count:     count,
+				Rules:     p.rules,
+				Own:       p.ownSettings,
+				Generator: p.generator,
+				Version:   p.version,
+				Settings:  p.settings,
+				Tilted:    p.tilted,
+				Shaped:    p.shaped,
+				Assets:    p.assets,
+				Usage:     p.usage,
+				UnitSize:  p.unitSize,
+				Avoid:     avoid,
+			}, now)
 			first = u.First + count
 		}
+
 		if len(units) < offerLimit {
 			return
 		}

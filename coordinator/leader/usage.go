@@ -30,17 +30,21 @@ func (l *Leader) addUsage(s *state.State, key meterKey, used loop.Usage) {
 // affordableWithUsage is [Leader.affordableMillis] for a campaign that prices usage. It assumes that a millisecond will
 // need as much usage as it has so far. Until that is known, the result pays for one lease at a time.
 func (l *Leader) affordableWithUsage(spec *loop.Campaign, spent state.Spent) float64 {
-	millis, usage := float64(l.meters.unreported[spec.Name]), float64(l.meters.unreportedUsage[spec.Name])
+	millis := float64(l.meters.unreported[spec.Name])
+	usage := float64(l.meters.unreportedUsage[spec.Name])
 	remaining := toMicros(spec.Money) - float64(spent.Micros) - usage - toMicros(spec.Price.Of(millis))
+
 	// millis and usage were the unreported amounts. From here on they are the totals, which give the usage per
 	// millisecond.
-	millis, usage = millis+float64(spent.Millis-spent.Loading), usage+float64(spent.UsageMicros)
+	millis = millis + float64(spent.Millis-spent.Loading)
+	usage = usage + float64(spent.UsageMicros)
 	switch {
 	case remaining <= 0:
 		return 0
 	case millis == 0 && usage == 0:
 		return 1
 	}
+
 	price := spec.Price.Including(usage/1e6, millis)
 	return math.Ceil(remaining / (1e6 * price.Of(1))) // infinite while nothing has cost anything
 }
@@ -57,7 +61,8 @@ const rateLimitTTL = 30 * time.Second
 // RateLimited records that a session's generator waits for an outside service in the middle of a unit. That is no
 // failure: the worker's leases are renewed.
 func (l *Leader) RateLimited(session string, u loop.Unit, reason string, now time.Time) {
-	sess, info := l.sessions[session], l.campaignInfos[u.Campaign]
+	sess := l.sessions[session]
+	info := l.campaignInfos[u.Campaign]
 	if sess == nil || info == nil {
 		return
 	}

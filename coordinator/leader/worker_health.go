@@ -17,7 +17,8 @@ func (l *Leader) RecordVerdicts(s *state.State, deliveries []*Delivery, now time
 		l.observe(s, d, now)
 	}
 	for _, d := range deliveries {
-		if status, why := l.health.Status(d.Worker, l.generatorOf(d.Unit.Campaign)); status == health.Held && s.Version() >= state.Halting {
+		status, why := l.health.Status(d.Worker, l.generatorOf(d.Unit.Campaign))
+		if status == health.Held && s.Version() >= state.Halting {
 			d.rejectAll("its worker is held: " + why)
 		}
 	}
@@ -29,34 +30,66 @@ func (d *Delivery) rejectAll(why string) {
 	if len(judged.Samples) == 0 {
 		return
 	}
+
 	// The accepted and the rejected rows are each in the order of the verdicts. Merge them into one list in that order.
-	verdicts, accepted, rejected := slices.Clone(judged.Verdicts), judged.Samples, judged.Rejected
+	verdicts := slices.Clone(judged.Verdicts)
+	accepted := judged.Samples
+	rejected := judged.Rejected
 	judged.Rejected = make([]loop.VerdictRow, 0, len(verdicts))
 	for i := range verdicts {
 		v := &verdicts[i]
 		if !v.Accepted {
-			judged.Rejected, rejected = append(judged.Rejected, rejected[0]), rejected[1:]
+			judged.Rejected = append(judged.Rejected, rejected[0])
+			rejected = rejected[1:]
 			continue
 		}
-		v.Accepted, v.Reason = false, why
+
+		v.Accepted = false
+		v.Reason = why
 		row := &accepted[0]
-		judged.Rejected = append(judged.Rejected, loop.VerdictRow{Campaign: row.Campaign, Name: row.Name, Worker: row.Worker, Generator: row.Generator, Reason: why, Scenario: row.Scenario, Scores: row.Scores, Millis: row.Millis, Judge: row.Judge})
+		judged.Rejected = append(judged.Rejected, loop.VerdictRow{
+			Campaign:  row.Campaign,
+			Name:      row.Name,
+			Worker:    row.Worker,
+			Generator: row.Generator,
+			Reason:    why,
+			Scenario:  row.Scenario,
+			Scores:    row.Scores,
+			Millis:    row.Millis,
+			Judge:     row.Judge,
+		})
 		accepted = accepted[1:]
 	}
-	judged.Verdicts, judged.Samples, judged.Packs = verdicts, nil, nil
+
+	judged.Verdicts = verdicts
+	judged.Samples = nil
+	judged.Packs = nil
 }
 
 // observe reports a delivery's verdicts to worker health tracking. It does so once, before the commit, so that a
 // faulty worker's rejected samples use up no attempts, starting with its first unit.
 func (l *Leader) observe(s *state.State, d *Delivery, now time.Time) {
-	u, rejected := d.Unit, len(d.Judged.Rejected)
-	if d.observed || d.poison || len(d.Judged.Verdicts) == 0 || fault.Planted("lease to a machine that makes nothing good") {
+	u := d.Unit
+	rejected := len(d.Judged.Rejected)
+	if d.observed || d.poison || len(d.Judged.Verdicts) == 0 ||
+		fault.Planted("lease to a machine that makes nothing good") {
 		return
 	}
+
 	d.observed = true
-	work := health.Work{Worker: d.Worker, Generator: l.generatorOf(u.Campaign),
-		Class:     health.Class{Campaign: u.Campaign, Round: u.Round, Domain: u.Domain, Component: u.Component, Retry: u.Attempt > 0},
-		PerSample: time.Duration(max(1, d.Millis)) * time.Millisecond / time.Duration(u.Count)} // a duration of 0 is not plausible
+	work := health.Work{
+		Worker:    d.Worker,
+		Generator: l.generatorOf(u.Campaign),
+		Class: health.Class{
+			Campaign:  u.Campaign,
+			Round:     u.Round,
+			Domain:    u.Domain,
+			Component: u.Component,
+			Retry:     u.Attempt > 0,
+		},
+		PerSample: time.Duration(max(1, d.Millis)) * time.Millisecond / time.Duration(u.Count),
+	} // a duration of 0 is not plausible
+
 	if sess := l.sessions[d.Session]; sess != nil {
 		work.Type = sess.worker.Type
 		if rejected > 0 {
@@ -67,8 +100,11 @@ func (l *Leader) observe(s *state.State, d *Delivery, now time.Time) {
 			}
 		}
 	}
+
 	for _, run := range l.stickyRuns(s, d, make([]stickyRun, 0, 1)) {
-		work.Class.Sticky, work.Samples, work.Rejected = run.levels, run.samples, run.rejected
+		work.Class.Sticky = run.levels
+		work.Samples = run.samples
+		work.Rejected = run.rejected
 		l.applyHealthChanges(l.health.Observe(work, now))
 	}
 	l.schedule.SetSmallUnits(work.Worker, work.Generator, l.health.NeedsSmallUnits(work.Worker, work.Generator))
@@ -84,12 +120,13 @@ type stickyRun struct {
 // health test allows for.
 const minSticky = 4
 
-// stickyRuns appends the runs of a delivery, split by the levels of its sticky factors: one of them may be hard for every
-// worker. Without such factors the delivery is one run.
+// stickyRuns appends the runs of a delivery, split by the levels of its sticky factors: one of them may be hard for
+// every worker. Without such factors the delivery is one run.
 func (l *Leader) stickyRuns(s *state.State, d *Delivery, runs []stickyRun) []stickyRun {
 	info := l.campaignInfos[d.Unit.Campaign]
 	if info != nil && info.stickyRound != d.Unit.Round {
-		info.sticky, info.stickyRound = nil, d.Unit.Round
+		info.sticky = nil
+		info.stickyRound = d.Unit.Round
 		definition, _ := s.Definition(d.Unit.Campaign, d.Unit.Round)
 		for f := range definition.Space.Factors {
 			if definition.Space.Factors[f].Sticky >= minSticky {
@@ -97,31 +134,41 @@ func (l *Leader) stickyRuns(s *state.State, d *Delivery, runs []stickyRun) []sti
 			}
 		}
 	}
+
 	if info == nil || len(info.sticky) == 0 {
 		return append(runs, stickyRun{samples: len(d.Judged.Verdicts), rejected: len(d.Judged.Rejected)})
 	}
-	accepted, rejected := d.Judged.Samples, d.Judged.Rejected
+
+	accepted := d.Judged.Samples
+	rejected := d.Judged.Rejected
 	for _, v := range d.Judged.Verdicts {
 		var codes []loop.Code
 		if v.Accepted {
-			codes, accepted = accepted[0].Scenario.Codes, accepted[1:]
+			codes = accepted[0].Scenario.Codes
+			accepted = accepted[1:]
 		} else {
-			codes, rejected = rejected[0].Scenario.Codes, rejected[1:]
+			codes = rejected[0].Scenario.Codes
+			rejected = rejected[1:]
 		}
+
 		var levels []byte
 		for _, f := range info.sticky {
 			if f < len(codes) {
 				levels = append(levels, byte(codes[f]>>8), byte(codes[f]))
 			}
 		}
+
 		if len(runs) == 0 || runs[len(runs)-1].levels != string(levels) {
 			runs = append(runs, stickyRun{levels: string(levels)})
 		}
+
 		last := &runs[len(runs)-1]
-		if last.samples++; !v.Accepted {
+		last.samples++
+		if !v.Accepted {
 			last.rejected++
 		}
 	}
+
 	return runs
 }
 
@@ -136,13 +183,17 @@ func (l *Leader) generatorOf(campaign string) string {
 // applyHealthChanges applies changes of worker health status.
 func (l *Leader) applyHealthChanges(changes []health.Change) {
 	for _, c := range changes {
-		l.wants.Dispatch, l.wants.ReplicateHolds = true, true
+		l.wants.Dispatch = true
+		l.wants.ReplicateHolds = true
 		if c.Worker == "" {
 			l.logLine(c.Reason, "generator", c.Generator)
 			continue
 		}
+
 		sess := l.workers[c.Worker]
-		l.schedule.SetBlocked(c.Worker, c.Generator, c.Status == health.Held || sess != nil && sess.lacksMemory(c.Generator))
+		l.schedule.SetBlocked(c.Worker, c.Generator, c.Status == health.Held ||
+			(sess != nil && sess.lacksMemory(c.Generator)))
+
 		why := c.Reason
 		if sess != nil {
 			sess.setStatus(c)
@@ -150,12 +201,15 @@ func (l *Leader) applyHealthChanges(changes []health.Change) {
 				why += ", " + sess.lastRejection
 			}
 		}
+
 		switch c.Status {
 		case health.Held:
-			l.logLine("worker held: it gets no leases for this generator until its probation", "worker", c.Worker, "generator", c.Generator, "why", why,
+			l.logLine("worker held: it gets no leases for this generator until its probation",
+				"worker", c.Worker, "generator", c.Generator, "why", why,
 				"doubtful", "its deliveries since "+c.Since.UTC().Format(time.RFC3339))
 		case health.Probation:
-			l.logLine("worker on trial (probation): it gets one unit at a time", "worker", c.Worker, "generator", c.Generator)
+			l.logLine("worker on trial (probation): it gets one unit at a time",
+				"worker", c.Worker, "generator", c.Generator)
 		case health.Suspect, health.Healthy:
 		}
 	}
@@ -165,9 +219,17 @@ func (l *Leader) applyHealthChanges(changes []health.Change) {
 func (l *Leader) restoreHolds(s *state.State, now time.Time) {
 	for _, h := range s.Holds() {
 		if until := time.UnixMicro(h.Until); until.After(now) && h.Gate == "" {
-			l.health.RestoreHold(health.Hold{Worker: h.Worker, Generator: h.Generator, Reason: h.Reason, LastHealthy: time.UnixMicro(h.Since), At: time.UnixMicro(h.At), Until: until})
+			l.health.RestoreHold(health.Hold{
+				Worker:      h.Worker,
+				Generator:   h.Generator,
+				Reason:      h.Reason,
+				LastHealthy: time.UnixMicro(h.Since),
+				At:          time.UnixMicro(h.At),
+				Until:       until,
+			})
 		}
 	}
+
 	l.holdsRestored = true
 	for _, joined := range l.workers { // these joined before Begin
 		l.restoreStatus(joined)
@@ -179,20 +241,32 @@ func (l *Leader) HoldCommands(s *state.State, now time.Time) (out []*state.HoldW
 	if !l.holdsRestored || s.Version() < state.Halting {
 		return nil
 	}
-	replicated, held := s.Holds(), l.health.Holds()
+
+	replicated := s.Holds()
+	held := l.health.Holds()
+
 	// Add the holds that the state lacks.
 	for _, h := range held {
 		until := h.Until.UnixMicro()
 		if loop.ValidName(h.Generator) && !slices.ContainsFunc(replicated, func(k state.Hold) bool {
 			return k.Worker == h.Worker && k.Generator == h.Generator && k.Until == until
 		}) {
-			out = append(out, &state.HoldWorker{Worker: h.Worker, Generator: h.Generator, Since: h.LastHealthy.UnixMicro(), Until: until, Reason: h.Reason})
+			out = append(out, &state.HoldWorker{
+				Worker:    h.Worker,
+				Generator: h.Generator,
+				Since:     h.LastHealthy.UnixMicro(),
+				Until:     until,
+				Reason:    h.Reason,
+			})
 		}
 	}
+
 	// End the holds that only the state still has, by a command without an Until. Those with a Gate are of gate
 	// machines.
 	for _, k := range replicated {
-		if k.Gate == "" && k.Until > now.UnixMicro() && !slices.ContainsFunc(held, func(h health.Hold) bool { return h.Worker == k.Worker && h.Generator == k.Generator }) {
+		if k.Gate == "" && k.Until > now.UnixMicro() && !slices.ContainsFunc(held, func(h health.Hold) bool {
+			return h.Worker == k.Worker && h.Generator == k.Generator
+		}) {
 			out = append(out, &state.HoldWorker{Worker: k.Worker, Generator: k.Generator})
 		}
 	}
@@ -201,7 +275,9 @@ func (l *Leader) HoldCommands(s *state.State, now time.Time) (out []*state.HoldW
 
 // setStatus records a session's health status for a generator.
 func (s *session) setStatus(c health.Change) {
-	s.suspicions = slices.DeleteFunc(s.suspicions, func(previous health.Change) bool { return previous.Generator == c.Generator })
+	s.suspicions = slices.DeleteFunc(s.suspicions, func(previous health.Change) bool {
+		return previous.Generator == c.Generator
+	})
 	if c.Status != health.Healthy {
 		s.suspicions = append(s.suspicions, c)
 	}
@@ -235,12 +311,14 @@ func (l *Leader) ApplyWorkerState(s *state.State, worker string) {
 // until its first unit is judged.
 func (l *Leader) leaseLimit(sess *session) int {
 	limit := sess.requested
+
 	// A worker requests its next unit while it still uploads the last, so a worker at its maximum number of units is
 	// uploading. Other workers, if there are any, can take the work meanwhile.
 	uploading := len(l.sessions) > 1 && len(sess.leased) >= max(sess.initialRequest, sess.worker.Slots+1)
-	if sess.steered.Blocks(sess.worker.Process) || !sess.hasVerdict && (l.awaitsVerdict(sess) || uploading) {
+	if sess.steered.Blocks(sess.worker.Process) || (!sess.hasVerdict && (l.awaitsVerdict(sess) || uploading)) {
 		return 0
 	}
+
 	for _, d := range sess.suspicions {
 		switch units := d.Status.MaxUnits(); {
 		case units <= 0: // enforced by the schedule

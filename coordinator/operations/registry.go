@@ -20,7 +20,8 @@ type ProgressFunc func(done, total int64)
 type Work func(ctx context.Context, progress ProgressFunc) (api.OperationResult, error)
 
 // errTermEnded is the error of an operation that was interrupted by the end of the leader's term.
-var errTermEnded = api.NewProblem(http.StatusServiceUnavailable, "this node lost leadership before the operation finished: retry the request")
+var errTermEnded = api.NewProblem(http.StatusServiceUnavailable,
+	"this node lost leadership before the operation finished: retry the request")
 
 // Registry holds one term's operations, oldest first.
 type Registry struct {
@@ -63,6 +64,7 @@ type Operation struct {
 func (b *Registry) Start(status api.Operation, audience Audience, work Work) *Operation {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	existing := slices.IndexFunc(b.all, func(o *Operation) bool { return o.status.ID == status.ID })
 	if existing >= 0 && !b.all[existing].ended() {
 		return b.all[existing]
@@ -70,22 +72,27 @@ func (b *Registry) Start(status api.Operation, audience Audience, work Work) *Op
 	if existing >= 0 {
 		b.all = slices.Delete(b.all, existing, existing+1)
 	}
+
 	// Drop the oldest finished operations, leaving room for this one among the maxEnded.
 	ended := 0
 	for i := len(b.all) - 1; i >= 0; i-- {
 		if b.all[i].ended() {
-			if ended++; ended >= maxEnded {
+			ended++
+			if ended >= maxEnded {
 				b.all = slices.Delete(b.all, i, i+1)
 			}
 		}
 	}
-	status.State, status.Began = api.OperationRunning, time.Now().UTC()
+
+	status.State = api.OperationRunning
+	status.Began = time.Now().UTC()
 	o := &Operation{Audience: audience, done: make(chan struct{}), status: status}
 	b.all = append(b.all, o)
 	if b.ctx.Err() != nil {
 		o.end(api.OperationResult{}, errTermEnded)
 		return o
 	}
+
 	b.running.Go(func() {
 		result, err := work(context.WithValue(b.ctx, operationKey{}, o), o.setProgress)
 		if err != nil && b.ctx.Err() != nil {
@@ -125,16 +132,22 @@ func Advance(ctx context.Context, done int) {
 func (o *Operation) setProgress(done, total int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.status.Done, o.status.Of = done, total
+	o.status.Done = done
+	o.status.Of = total
 }
 
 func (o *Operation) end(result api.OperationResult, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.status.State, o.status.Result = api.OperationDone, result
-	if o.err = err; err != nil {
-		o.status.State, o.status.Problem = api.OperationFailed, api.ProblemFrom(err)
+
+	o.status.State = api.OperationDone
+	o.status.Result = result
+	o.err = err
+	if err != nil {
+		o.status.State = api.OperationFailed
+		o.status.Problem = api.ProblemFrom(err)
 	}
+
 	now := time.Now().UTC()
 	o.status.Ended = &now
 	close(o.done)

@@ -59,6 +59,7 @@ const leaderSilenceLimit = 5 * time.Second
 func (n *Node) announce(ctx context.Context) error {
 	tick := time.NewTicker(announceInterval)
 	defer tick.Stop()
+
 	lastLogged := ""
 	for {
 		err := n.register(ctx, true)
@@ -81,9 +82,12 @@ func (n *Node) announce(ctx context.Context) error {
 func (n *Node) awaitAdmission(ctx context.Context) error {
 	tick := time.NewTicker(announceInterval)
 	defer tick.Stop()
+
 	if len(n.o.Join) == 0 {
-		return loop.Conflict("join", "node %s joins cluster %s, and has heard nothing of it yet: start it with --join", n.o.Name, n.Cluster())
+		return loop.Conflict("join", "node %s joins cluster %s, and has heard nothing of it yet: start it with --join",
+			n.o.Name, n.Cluster())
 	}
+
 	lastLogged := ""
 	for {
 		err := n.register(ctx, false)
@@ -117,6 +121,7 @@ func (n *Node) register(ctx context.Context, admitted bool) error {
 			}
 		}
 	})
+
 	if n.Leading() {
 		// A new leader registers itself before it starts serving. If nodes have swapped addresses, another node's
 		// concurrent admission may then overwrite the leader's address in the configuration.
@@ -125,34 +130,50 @@ func (n *Node) register(ctx context.Context, admitted bool) error {
 		}
 		return n.Admit(ctx, n.Cluster(), self)
 	}
+
 	// The registration is current, and a leader still sends heartbeats, so this node has not been removed.
-	if stored == self && time.Since(n.raft.LastContact()) < leaderSilenceLimit && n.addressInConfiguration(self.Address) {
+	if stored == self && time.Since(n.raft.LastContact()) < leaderSilenceLimit &&
+		n.addressInConfiguration(self.Address) {
 		return nil
 	}
 	if !n.o.clustered() {
 		return nil // a single node is about to become leader
 	}
+
 	// Try the leader first, then the URLs in --join, then the other known nodes, until one accepts or refuses for good.
 	urls = append(slices.Clone(n.o.Join), urls...)
 	if leader, ok := n.Leader(); ok && leader.URL != "" {
 		urls = append([]string{leader.URL}, urls...)
 	}
+
 	var problems []string
 	for i, url := range urls {
 		if slices.Contains(urls[:i], url) {
 			continue
 		}
+
 		reqCtx, cancel := context.WithTimeout(ctx, peerRequestTimeout)
-		err := n.o.Hooks.PeerAPI.Join(reqCtx, url, api.Join{Cluster: n.Cluster(), Node: api.Node{Name: self.Name, Instance: self.Instance,
-			URL: self.URL, Address: self.Address, Version: self.Version, Build: self.Build}})
+		err := n.o.Hooks.PeerAPI.Join(reqCtx, url, api.Join{
+			Cluster: n.Cluster(),
+			Node: api.Node{
+				Name:     self.Name,
+				Instance: self.Instance,
+				URL:      self.URL,
+				Address:  self.Address,
+				Version:  self.Version,
+				Build:    self.Build,
+			},
+		})
+
 		cancel()
 		rejection, _ := invalid.As(err)
 		otherCluster := admitted && rejection != nil && rejection.Field == "cluster"
-		if err == nil || errors.Is(err, loop.ErrConflict) && !otherCluster {
+		if err == nil || (errors.Is(err, loop.ErrConflict) && !otherCluster) {
 			return err
 		}
 		problems = append(problems, fmt.Sprintf("%s: %v", url, err))
 	}
+
 	n.discoverPeers(ctx, urls)
 	if len(problems) == 0 || stored == self {
 		return nil // no node to ask, or this node is already registered

@@ -57,20 +57,37 @@ func (p *pilot) start(ctx context.Context) (stop func()) {
 	if !p.n.o.clustered() {
 		return func() {}
 	}
+
 	p.mu.Lock()
 	p.termCtx = ctx
-	p.lastContact, p.statuses = map[raft.ServerID]contact{}, map[raft.ServerID]api.Node{}
+	p.lastContact = map[raft.ServerID]contact{}
+	p.statuses = map[raft.ServerID]api.Node{}
 	p.mu.Unlock()
-	logger := hclog.New(&hclog.LoggerOptions{Name: "raft", Level: hclog.Warn, Output: newRaftLog(p.n.o.Logger), DisableTime: true})
+
+	logger := hclog.New(&hclog.LoggerOptions{
+		Name:        "raft",
+		Level:       hclog.Warn,
+		Output:      newRaftLog(p.n.o.Logger),
+		DisableTime: true,
+	})
 	a := autopilot.New(p.n.raft, p, autopilot.WithLogger(logger),
-		autopilot.WithUpdateInterval(healthCheckInterval), autopilot.WithReconcileInterval(2*healthCheckInterval), autopilot.WithPromoter(promoter{autopilot.DefaultPromoter()}))
+		autopilot.WithUpdateInterval(healthCheckInterval), autopilot.WithReconcileInterval(2*healthCheckInterval),
+		autopilot.WithPromoter(promoter{autopilot.DefaultPromoter()}))
+
 	// The first health check queries all nodes, and must not delay the term.
 	started := make(chan struct{})
-	go func() { defer close(started); a.Start(ctx) }()
+	go func() {
+		defer close(started)
+		a.Start(ctx)
+	}()
 	return func() {
 		// Autopilot waits on raft without a timeout of its own.
 		stopped := make(chan struct{})
-		go func() { defer close(stopped); <-started; <-a.Stop() }()
+		go func() {
+			defer close(stopped)
+			<-started
+			<-a.Stop()
+		}()
 		wait.Within(p.n.o.ProposeTimeout, stopped)
 		p.mu.Lock()
 		p.report = nil
@@ -106,8 +123,13 @@ func (p *pilot) lastStatus(name string) (api.Node, time.Time, bool) {
 
 // AutopilotConfig returns the health thresholds.
 func (p *pilot) AutopilotConfig() *autopilot.Config {
-	return &autopilot.Config{CleanupDeadServers: p.n.o.DeadAfter > 0, LastContactThreshold: maxContact,
-		MaxTrailingLogs: maxTrailing, MinQuorum: minVoters, ServerStabilizationTime: stableAfter}
+	return &autopilot.Config{
+		CleanupDeadServers:      p.n.o.DeadAfter > 0,
+		LastContactThreshold:    maxContact,
+		MaxTrailingLogs:         maxTrailing,
+		MinQuorum:               minVoters,
+		ServerStabilizationTime: stableAfter,
+	}
 }
 
 // NotifyState stores autopilot's latest state.
@@ -123,25 +145,38 @@ func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 	if err != nil {
 		return nil
 	}
-	known, instances := make(map[raft.ServerID]*autopilot.Server), make(map[raft.ServerID]string)
+
+	known := make(map[raft.ServerID]*autopilot.Server)
+	instances := make(map[raft.ServerID]string)
 	p.n.View(func(s *state.State) {
 		for _, member := range servers {
 			node, _ := s.Node(string(member.ID))
 			instances[member.ID] = node.Instance
-			known[member.ID] = &autopilot.Server{ID: member.ID, Name: string(member.ID), Address: member.Address,
-				Version: node.Build, RaftVersion: 3, IsLeader: string(member.ID) == p.n.o.Name, NodeType: autopilot.NodeVoter}
+			known[member.ID] = &autopilot.Server{
+				ID:          member.ID,
+				Name:        string(member.ID),
+				Address:     member.Address,
+				Version:     node.Build,
+				RaftVersion: 3,
+				IsLeader:    string(member.ID) == p.n.o.Name,
+				NodeType:    autopilot.NodeVoter,
+			}
 		}
 	})
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	now := time.Now()
 	for id, server := range known {
 		last, ok := p.lastContact[id]
+
 		// The node is seen for the first time in this term, or a new instance has registered under its name.
-		if instance := instances[id]; !ok || instance != "" && instance != last.instance {
+		if instance := instances[id]; !ok || (instance != "" && instance != last.instance) {
 			last = contact{instance, now} // its timer starts with the term, or when it joins
 			p.lastContact[id] = last
 		}
+
 		switch silence := now.Sub(last.at); {
 		case p.n.o.DeadAfter > 0 && silence >= p.n.o.DeadAfter:
 			server.NodeStatus = autopilot.NodeFailed
@@ -151,39 +186,54 @@ func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 			server.NodeStatus = autopilot.NodeAlive
 		}
 	}
+
 	return known
 }
 
 // FetchServerStats asks every node for its replication progress. Autopilot ends ctx after half of healthCheckInterval,
 // so the requests outlive it, and the next call reports the responses of slower nodes.
-func (p *pilot) FetchServerStats(ctx context.Context, servers map[raft.ServerID]*autopilot.Server) map[raft.ServerID]*autopilot.ServerStats {
+func (p *pilot) FetchServerStats(
+	ctx context.Context, servers map[raft.ServerID]*autopilot.Server,
+) map[raft.ServerID]*autopilot.ServerStats {
 	known := make(map[raft.ServerID]state.Node, len(servers))
 	p.n.View(func(s *state.State) {
 		for id := range servers {
 			known[id], _ = s.Node(string(id))
 		}
 	})
+
 	p.mu.Lock()
 	termCtx := p.termCtx
 	p.mu.Unlock()
+
 	var wg sync.WaitGroup
 	for id := range servers {
 		wg.Go(func() {
-			status, err := p.n.Self(), error(nil)
+			status := p.n.Self()
+			err := error(nil)
 			if string(id) != p.n.o.Name {
 				// Ignore a replacement instance that has not been admitted yet.
-				if status, err = p.n.fetchStatus(termCtx, known[id].URL); err != nil || status.Cluster != p.n.Cluster() || status.Name != string(id) || status.Instance != known[id].Instance {
+				status, err = p.n.fetchStatus(termCtx, known[id].URL)
+				if err != nil || status.Cluster != p.n.Cluster() || status.Name != string(id) ||
+					status.Instance != known[id].Instance {
 					return
 				}
 			}
+
 			p.mu.Lock()
-			p.lastContact[id], p.statuses[id] = contact{status.Instance, time.Now()}, status
+			p.lastContact[id] = contact{status.Instance, time.Now()}
+			p.statuses[id] = status
 			p.mu.Unlock()
 		})
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
-	go func() { defer cancel(); wg.Wait() }()
+	go func() {
+		defer cancel()
+		wg.Wait()
+	}()
 	<-ctx.Done()
+
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
 	for id := range servers {
 		if status, _, ok := p.lastStatus(string(id)); ok && status.Instance == known[id].Instance {
@@ -215,14 +265,20 @@ func (k promoter) CalculatePromotionsAndDemotions(c *autopilot.Config, s *autopi
 	return changes
 }
 
-func (promoter) FilterFailedServerRemovals(_ *autopilot.Config, _ *autopilot.State, f *autopilot.FailedServers) *autopilot.FailedServers {
+func (promoter) FilterFailedServerRemovals(
+	_ *autopilot.Config, _ *autopilot.State, f *autopilot.FailedServers,
+) *autopilot.FailedServers {
 	notFailed := func(s *autopilot.Server) bool { return s.NodeStatus != autopilot.NodeFailed }
-	return &autopilot.FailedServers{FailedVoters: slices.DeleteFunc(f.FailedVoters, notFailed), FailedNonVoters: slices.DeleteFunc(f.FailedNonVoters, notFailed)}
+	return &autopilot.FailedServers{
+		FailedVoters:    slices.DeleteFunc(f.FailedVoters, notFailed),
+		FailedNonVoters: slices.DeleteFunc(f.FailedNonVoters, notFailed),
+	}
 }
 
 // RemoveFailedServer removes a node that has been unreachable for longer than DeadAfter.
 func (p *pilot) RemoveFailedServer(s *autopilot.Server) {
-	p.n.o.Logger.Warn("removing a node that has been unreachable for too long", "node", s.Name, "after", p.n.o.DeadAfter)
+	p.n.o.Logger.Warn("removing a node that has been unreachable for too long",
+		"node", s.Name, "after", p.n.o.DeadAfter)
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), p.n.o.ProposeTimeout)
 		defer cancel()

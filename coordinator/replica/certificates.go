@@ -38,6 +38,7 @@ type fileStamp struct {
 func (c *Certificates) config() (*tls.Config, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	var stamps [3]fileStamp
 	for i, path := range []string{c.CA, c.Certificate, c.Key} {
 		info, err := os.Stat(path)
@@ -46,6 +47,7 @@ func (c *Certificates) config() (*tls.Config, error) {
 		}
 		stamps[i] = fileStamp{info.ModTime(), info.Size()}
 	}
+
 	if c.cached != nil && stamps == c.stamps {
 		return c.cached, nil
 	}
@@ -53,7 +55,9 @@ func (c *Certificates) config() (*tls.Config, error) {
 	if err != nil {
 		return c.cachedOr(err)
 	}
-	c.cached, c.stamps = loaded, stamps
+
+	c.cached = loaded
+	c.stamps = stamps
 	return loaded, nil
 }
 
@@ -69,6 +73,7 @@ func (c *Certificates) load() (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	caPool := x509.NewCertPool()
 	if !caPool.AppendCertsFromPEM(pem) {
 		return nil, errors.New(c.CA + " has no certificate in PEM")
@@ -77,6 +82,7 @@ func (c *Certificates) load() (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", c.Certificate, c.Key, err)
 	}
+
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS13,
 		Certificates: []tls.Certificate{cert},

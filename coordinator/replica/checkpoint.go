@@ -48,15 +48,18 @@ func (n *Node) CheckConsistency(ctx context.Context) (api.Verification, error) {
 	if _, err := n.Propose(ctx, state.Command{Checkpoint: &state.Checkpoint{}}); err != nil {
 		return api.Verification{}, err
 	}
+
 	n.machine.mu.RLock()
 	local := n.machine.lastCheckpoint
 	n.machine.mu.RUnlock()
+
 	if local == nil {
 		return api.Verification{}, fmt.Errorf("verify: a snapshot was restored meanwhile: %w", loop.ErrUnavailable)
 	}
 	if !wait.For(ctx, local.done) {
 		return api.Verification{}, context.Cause(ctx)
 	}
+
 	out := api.Verification{Index: local.index, Sequence: local.sequence, Digest: local.digest.String()}
 	nodes := n.nodes()
 	out.Nodes = make([]api.NodeDigest, len(nodes))
@@ -65,8 +68,11 @@ func (n *Node) CheckConsistency(ctx context.Context) (api.Verification, error) {
 		out.Nodes[i].Name = node.Name
 		wg.Go(func() { n.compareWith(ctx, node, local, &out.Nodes[i]) })
 	}
+
 	wg.Wait()
-	out.Equal = !slices.ContainsFunc(out.Nodes, func(d api.NodeDigest) bool { return d.Digest != "" && d.Digest != out.Digest })
+	out.Equal = !slices.ContainsFunc(out.Nodes, func(d api.NodeDigest) bool {
+		return d.Digest != "" && d.Digest != out.Digest
+	})
 	return out, nil
 }
 
@@ -78,10 +84,13 @@ func (n *Node) compareWith(ctx context.Context, node state.Node, local *checkpoi
 		out.Digest = local.digest.String()
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
+
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
+
 	for {
 		status, err := n.o.Hooks.PeerAPI.Node(ctx, node.URL)
 		switch {
@@ -90,14 +99,17 @@ func (n *Node) compareWith(ctx context.Context, node state.Node, local *checkpoi
 		case status.Applied >= local.index && status.Checkpoint == nil:
 			out.Problem = "its digest is not ready, or it has restarted: try again"
 		case status.Checkpoint == nil || status.Checkpoint.Index < local.index:
-			out.Problem = fmt.Sprintf("it is at entry %d, %d behind", status.Applied, local.index-min(local.index, status.Applied))
+			out.Problem = fmt.Sprintf("it is at entry %d, %d behind",
+				status.Applied, local.index-min(local.index, status.Applied))
 		case status.Checkpoint.Index > local.index:
 			out.Problem = "a concurrent comparison replaced the checkpoint: try again"
 			return
 		default:
-			out.Digest, out.Problem = status.Checkpoint.Digest, ""
+			out.Digest = status.Checkpoint.Digest
+			out.Problem = ""
 			return
 		}
+
 		if !wait.For(ctx, ticker.C) {
 			return
 		}

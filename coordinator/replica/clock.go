@@ -49,7 +49,9 @@ func newClock(wall func() time.Time) *clock {
 func (c *clock) observe(entryTime int64, live bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.entryTime, c.appliedAt, c.live = entryTime, time.Now(), live
+	c.entryTime = entryTime
+	c.appliedAt = time.Now()
+	c.live = live
 }
 
 // confirm accepts the wall clock as correct.
@@ -59,10 +61,12 @@ func (c *clock) confirm() { c.observe(c.wall().UnixMicro(), true) }
 func (c *clock) read() (time.Time, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	now := c.wall()
 	if c.entryTime == 0 {
 		return now, nil
 	}
+
 	expected := time.UnixMicro(c.entryTime).Add(time.Since(c.appliedAt))
 	ahead := now.Round(0).Sub(expected)
 	if ahead > clockTolerance {
@@ -71,15 +75,18 @@ func (c *clock) read() (time.Time, error) {
 		c.appliedAt = c.appliedAt.Add(-min(suspended, ahead))
 		ahead -= min(suspended, ahead)
 	}
+
 	// A clock that is behind the log is always skewed. One that is ahead is skewed only if the last entry was applied
 	// live: a replayed entry may simply be old.
 	if ahead >= -clockTolerance && (ahead <= clockTolerance || !c.live) {
 		return now, nil
 	}
+
 	return time.Time{}, fmt.Errorf("propose: %w: %w", invalid.Errorf("",
 		"this node's clock says %s, but the log implies %s; it rejects writes while the clock skew exceeds %v",
 		now.UTC().Format(time.RFC3339), expected.UTC().Format(time.RFC3339), clockTolerance).
-		WithRemedy("correct the clock; if the clock is right and the log is wrong: hone cluster confirm-clock"), loop.ErrUnavailable)
+		WithRemedy("correct the clock; if the clock is right and the log is wrong: hone cluster confirm-clock"),
+		loop.ErrUnavailable)
 }
 
 // suspendedTime returns how long the machine was suspended since the last call. If that is unknown it returns the
@@ -91,7 +98,8 @@ func (c *clock) suspendedTime() time.Duration {
 	}
 	now := time.Now()
 	suspended := uptime - c.uptime - now.Sub(c.sampledAt)
-	c.sampledAt, c.uptime = now, uptime
+	c.sampledAt = now
+	c.uptime = uptime
 	return max(0, suspended)
 }
 
@@ -116,15 +124,19 @@ func (n *Node) transferOnClockSkew(ctx context.Context) error {
 	if !n.o.clustered() {
 		return nil
 	}
+
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+
 	for wait.For(ctx, tick.C) {
 		_, skew := n.clock.read()
 		if skew == nil || !n.Leading() {
 			continue
 		}
+
 		if to := n.voterWithGoodClock(ctx); to != "" {
-			n.o.Logger.Warn("clock skew: transferring leadership to a node whose clock agrees with the log", "to", to, "error", skew)
+			n.o.Logger.Warn("clock skew: transferring leadership to a node whose clock agrees with the log",
+				"to", to, "error", skew)
 			if err := n.Transfer(to); err != nil {
 				n.o.Logger.Warn("leadership transfer failed; will retry", "error", err)
 			}
@@ -139,6 +151,7 @@ func (n *Node) voterWithGoodClock(ctx context.Context) string {
 	if err != nil {
 		return ""
 	}
+
 	for _, s := range servers {
 		node, _ := n.registered(string(s.ID))
 		if s.Suffrage != raft.Voter || node.URL == "" || node.Name == n.o.Name {

@@ -23,7 +23,8 @@ const (
 	preVoteWindow = 250 * time.Millisecond
 	// rankDelay, plus two round trips, separates the elections of two candidates: it is the time that the first needs
 	// to store its vote and request the others'. maxRankDelay bounds the sum, well below the election timeout.
-	rankDelay, maxRankDelay = 75 * time.Millisecond, 400 * time.Millisecond
+	rankDelay    = 75 * time.Millisecond
+	maxRankDelay = 400 * time.Millisecond
 )
 
 // lostLeader is a leader that was silent for leaderLease, and when this node noticed that.
@@ -43,6 +44,7 @@ func (n *Node) detectSilence(ctx context.Context) error {
 	if !n.o.clustered() {
 		return nil
 	}
+
 	defaultTimeout := n.raft.ReloadableConfig().HeartbeatTimeout
 	for {
 		_, leader := n.raft.LeaderWithID()
@@ -50,16 +52,19 @@ func (n *Node) detectSilence(ctx context.Context) error {
 		if leader != "" && n.raft.State() == raft.Follower {
 			silence = time.Since(n.raft.LastContact())
 		}
+
 		// If raft still names the leader long after its lease, this node is the slow one: it is writing to its disk, or
 		// installing a snapshot.
 		if silent := silence >= suspectAfter && silence < 2*leaderLease; n.leaderSilent.Swap(silent) != silent {
 			n.notifyLeaderChanged()
 		}
+
 		timeout := defaultTimeout
 		if silence >= leaderLease {
 			timeout = leaderLease
 			n.lostLeader.Store(&lostLeader{leader, time.Now()})
 		}
+
 		if config := n.raft.ReloadableConfig(); config.HeartbeatTimeout != timeout {
 			config.HeartbeatTimeout = timeout
 			if err := n.raft.ReloadConfig(config); err != nil {
@@ -82,7 +87,9 @@ type electionTransport struct {
 
 // RequestPreVote repeats a refused pre-vote, because a peer refuses until it has noticed the silence too. Once the peer
 // grants it, a candidate waits for those of lower rank, so that they do not split the vote.
-func (t electionTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t electionTransport) RequestPreVote(
+	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	lost := t.n.lostLeader.Load()
 	for {
 		sentAt := time.Now()
@@ -94,11 +101,14 @@ func (t electionTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddres
 			time.Sleep(silencePoll)
 			continue
 		}
+
 		rank := t.n.rank(lost.id)
 		if rank == 0 {
 			return nil
 		}
+
 		time.Sleep(min(time.Duration(rank)*(rankDelay+2*time.Since(sentAt)), maxRankDelay))
+
 		// The peer may have a leader by now. If it is still storing its own vote, it responds only afterwards, and the
 		// pause lets its request for this node's vote arrive first.
 		err = t.Transport.RequestPreVote(id, to, req, resp)

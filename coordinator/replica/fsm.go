@@ -36,8 +36,14 @@ type machine struct {
 }
 
 func newMachine(clusterID string, version int, clock *clock, stop func(error)) *machine {
-	return &machine{state: state.New(clusterID), version: version, clock: clock,
-		changed: make(chan struct{}), watchers: make(map[*watcher]bool), stop: stop}
+	return &machine{
+		state:    state.New(clusterID),
+		version:  version,
+		clock:    clock,
+		changed:  make(chan struct{}),
+		watchers: make(map[*watcher]bool),
+		stop:     stop,
+	}
 }
 
 // Apply returns the entry's events, one per command. After an entry fails it applies no more: a state that lacks an
@@ -48,31 +54,41 @@ func (m *machine) Apply(log *raft.Log) (result any) {
 	entry, err := state.DecodeEntryUpTo(log.Data, m.version)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.fatalErr != nil {
 		return m.fatalErr
 	}
 	if err != nil {
 		return m.fail(fmt.Errorf("apply entry %d: %w", log.Index, err))
 	}
+
 	defer func() {
 		// state panics only on a broken invariant, which the other nodes would hit too. Stop rather than diverge.
 		if panicked := recover(); panicked != nil {
 			result = m.fail(fmt.Errorf("apply entry %d: %v", log.Index, panicked))
 		}
 	}()
+
 	entry.Index = log.Index
 	events := m.state.Apply(entry)
 	m.applied.Store(log.Index)
 	fault.Point("apply-applied")
+
 	for i := range entry.Commands {
 		// Skip checkpoints replayed at startup: no caller is waiting for them, and each reads the whole state.
 		if entry.Commands[i].Checkpoint != nil && log.Index > m.replayed {
 			m.lastCheckpoint = newCheckpoint(log.Index, m.state)
 		}
 	}
+
 	if activeVersion := m.state.Version(); activeVersion > m.version {
-		return m.fail(fmt.Errorf("apply entry %d: %w", log.Index, &state.VersionError{What: "cluster", Got: activeVersion, Known: m.version}))
+		return m.fail(fmt.Errorf("apply entry %d: %w", log.Index, &state.VersionError{
+			What:  "cluster",
+			Got:   activeVersion,
+			Known: m.version,
+		}))
 	}
+
 	m.clock.observe(entry.At, log.Index > m.replayed)
 	close(m.changed)
 	m.changed = make(chan struct{})
@@ -102,7 +118,8 @@ type watcher struct {
 // Watch calls applied with each subsequently applied entry and its events, until end is called. applied runs under the
 // state's write lock: it must be quick, and must not read the state or wait for a reader.
 func (n *Node) Watch(applied func(*state.Entry, []state.Event)) (end func()) {
-	m, w := n.machine, &watcher{applied}
+	m := n.machine
+	w := &watcher{applied}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.watchers[w] = true
@@ -127,20 +144,26 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 // would otherwise apply the entries after the snapshot to the old state.
 func (m *machine) Restore(r io.ReadCloser) error {
 	defer r.Close()
+
 	fault.Point("restore-begun")
 	restored, err := state.RestoreUpTo(r, m.version)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.fatalErr != nil {
 		return m.fatalErr
 	}
+
 	if err == nil && restored.Cluster() != m.state.Cluster() {
 		err = fmt.Errorf("the snapshot is from cluster %s, but this node belongs to cluster %s: "+
-			"restore it on a node of its own cluster, or on one with an empty --data", restored.Cluster(), m.state.Cluster())
+			"restore it on a node of its own cluster, or on one with an empty --data",
+			restored.Cluster(), m.state.Cluster())
 	}
+
 	if err != nil {
 		return m.fail(fmt.Errorf("restore snapshot: %w", err))
 	}
+
 	m.state = restored
 	m.clock.observe(restored.Time(), false)
 	close(m.changed)

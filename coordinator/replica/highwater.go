@@ -27,19 +27,24 @@ func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	defer func() {
 		if err != nil {
 			_ = file.Close() // nothing was written to it
 		}
 	}()
+
 	var slots [2 * slotSize]byte
 	n, err := file.ReadAt(slots[:], 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
+
 	m := &highWaterMark{file: file}
+
 	// After a power loss, the file may have its size but only zeros.
 	valid := slots == [2 * slotSize]byte{}
+
 	// Take the greater index of the intact slots, and make the next write go to the other slot.
 	for i := range int64(2) {
 		s := slots[i*slotSize : (i+1)*slotSize]
@@ -54,10 +59,12 @@ func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 			continue
 		}
 		if index := binary.BigEndian.Uint64(s); index > m.last {
-			m.last, m.writes = index, i+1
+			m.last = index
+			m.writes = i + 1
 		}
 		valid = true
 	}
+
 	if !valid {
 		return nil, corrupt(path, errors.New("both of its slots are corrupt"))
 	}
@@ -80,9 +87,11 @@ func (m *highWaterMark) advance(to uint64) error {
 func (m *highWaterMark) lower(to uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if to >= m.last {
 		return nil
 	}
+
 	// Write both slots, because the greater one counts.
 	for range 2 {
 		if err := m.write(to); err != nil {

@@ -18,9 +18,11 @@ import (
 // empty log must never bootstrap a second cluster with the same ID.
 func membership(dir, join string) (id string, joined bool, err error) {
 	path := filepath.Join(dir, "cluster")
-	if id, joined, err = readMembership(dir); errors.Is(err, fs.ErrNotExist) {
+	id, joined, err = readMembership(dir)
+	if errors.Is(err, fs.ErrNotExist) {
 		if segments, _ := filepath.Glob(filepath.Join(dir, "log", "*.wal")); len(segments) > 0 {
-			return "", false, fmt.Errorf("open node: %s is missing, but there is a log beside it: restore the file, or empty the directory and let the node join again", path)
+			return "", false, fmt.Errorf(
+				"open node: %s is missing, but there is a log beside it: restore the file, or empty the directory and let the node join again", path)
 		}
 		if join == "" {
 			id, err = loadOrCreateID(path)
@@ -28,11 +30,15 @@ func membership(dir, join string) (id string, joined bool, err error) {
 		}
 		return join, true, replaceFile(path, []byte(join+" joined\n"))
 	}
+
 	if err != nil {
 		return "", false, openError(err)
 	}
+
 	if join != "" && id != join {
-		return "", false, loop.Conflict("join", "%s belongs to cluster %s, but the cluster to join is %s: use a --data that is empty or belongs to that cluster", dir, id, join)
+		return "", false, loop.Conflict("join",
+			"%s belongs to cluster %s, but the cluster to join is %s: use a --data that is empty or belongs to that cluster",
+			dir, id, join)
 	}
 	return id, joined, nil
 }
@@ -44,9 +50,11 @@ func readMembership(dir string) (id string, joined bool, err error) {
 	if err != nil {
 		return "", false, err
 	}
+
 	words := strings.Fields(string(text))
-	if len(words) == 0 || len(words) > 2 || len(words) == 2 && words[1] != "joined" {
-		return "", false, fmt.Errorf("%s does not say to which cluster the node belongs: restore the file, or empty the directory and let the node join again", path)
+	if len(words) == 0 || len(words) > 2 || (len(words) == 2 && words[1] != "joined") {
+		return "", false, fmt.Errorf(
+			"%s does not say to which cluster the node belongs: restore the file, or empty the directory and let the node join again", path)
 	}
 	return words[0], len(words) == 2, nil
 }
@@ -70,7 +78,8 @@ func pinName(path, name string) error {
 		return err
 	}
 	if stored := strings.TrimSpace(string(content)); stored != name {
-		return loop.Conflict("node", "%s belongs to node %s, not %s: pass --node %s, or choose another --data", filepath.Dir(path), stored, name, stored)
+		return loop.Conflict("node", "%s belongs to node %s, not %s: pass --node %s, or choose another --data",
+			filepath.Dir(path), stored, name, stored)
 	}
 	return nil
 }

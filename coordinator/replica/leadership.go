@@ -26,7 +26,9 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 			}
 			continue
 		}
+
 		term := n.raft.CurrentTerm()
+
 		// Apply all entries of earlier terms before acting as leader.
 		if err := n.Barrier(); err != nil {
 			n.o.Logger.Warn("cannot lead yet", "error", err)
@@ -35,9 +37,11 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 			}
 			continue
 		}
+
 		if err := n.machine.fatalError(); err != nil {
 			return err
 		}
+
 		// Register the leader's URL before clients are redirected to it.
 		if err := n.Admit(ctx, n.Cluster(), n.metadata()); err != nil {
 			if errors.Is(err, loop.ErrConflict) {
@@ -49,6 +53,7 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 			}
 			continue
 		}
+
 		if err := n.runTerm(ctx, term, lead); err != nil {
 			return err
 		}
@@ -66,12 +71,15 @@ func (n *Node) runTerm(ctx context.Context, term uint64, lead func(context.Conte
 	var upgrading sync.WaitGroup
 	defer upgrading.Wait()
 	defer cancel(nil)
+
 	n.serving.Store(term)
 	defer n.serving.Store(0)
+
 	upgrading.Go(func() { n.upgrade(termCtx) })
 	done := make(chan error, 1)
 	go func() { done <- lead(termCtx) }()
 	defer n.pilot.start(termCtx)()
+
 	for {
 		select {
 		case <-n.raft.LeaderCh():

@@ -49,30 +49,40 @@ type nodeLog struct {
 }
 
 // openLog opens the log in an existing directory and verifies all of it.
-func openLog(path string, snapshots *snapshotStore, requireRestart func(error), logger hclog.Logger) (_ *nodeLog, err error) {
+func openLog(
+	path string, snapshots *snapshotStore, requireRestart func(error), logger hclog.Logger,
+) (_ *nodeLog, err error) {
 	if err := checkNotLost(path); err != nil {
 		return nil, err
 	}
+
 	l := &nodeLog{path: path, meta: &logMeta{}, snapshots: snapshots, requireRestart: requireRestart}
-	if l.mark, err = openHighWaterMark(filepath.Join(path, "reached")); err != nil {
+	l.mark, err = openHighWaterMark(filepath.Join(path, "reached"))
+	if err != nil {
 		return nil, err
 	}
+
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, l.mark.Close())
 		}
 	}()
-	if l.WAL, err = wal.Open(path, wal.WithMetaStore(recoveringMetaStore{l.meta, l.checkEnd}), wal.WithLogger(logger), wal.WithSegmentSize(int(fault.Number("segment-bytes", uint64(wal.DefaultSegmentSize))))); err != nil {
+
+	l.WAL, err = wal.Open(path, wal.WithMetaStore(recoveringMetaStore{l.meta, l.checkEnd}), wal.WithLogger(logger),
+		wal.WithSegmentSize(int(fault.Number("segment-bytes", uint64(wal.DefaultSegmentSize)))))
+	if err != nil {
 		if errors.As(err, new(*corruptionError)) {
 			return nil, err
 		}
 		return nil, corrupt(path, err)
 	}
+
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, l.WAL.Close())
 		}
 	}()
+
 	if err := l.verify(); err != nil {
 		return nil, err
 	}
@@ -89,16 +99,18 @@ type corruptionError struct {
 }
 
 func (d *corruptionError) Error() string {
-	return fmt.Sprintf("%s is damaged: %v; nothing was changed: if other nodes hold the log, remove this node from the cluster, "+
-		"empty the folder raft in its --data and start it with --join; on a single node, put the folder back as it was when the node stopped, "+
-		"or restore a snapshot (hone cluster restore)", d.path, d.cause)
+	return fmt.Sprintf(
+		"%s is damaged: %v; nothing was changed: if other nodes hold the log, remove this node from the cluster, "+
+			"empty the folder raft in its --data and start it with --join; on a single node, put the folder back as it was when the node stopped, "+
+			"or restore a snapshot (hone cluster restore)", d.path, d.cause)
 }
 
 func (d *corruptionError) Unwrap() error { return d.cause }
 
 // bounds returns the indices of the first and the last entry.
 func (l *nodeLog) bounds() (first, last uint64, err error) {
-	if first, err = l.FirstIndex(); err == nil {
+	first, err = l.FirstIndex()
+	if err == nil {
 		last, err = l.LastIndex()
 	}
 	return first, last, err
@@ -113,13 +125,16 @@ func (l *nodeLog) verify() error {
 	if err := l.meta.finishMigration(last); err != nil {
 		return err
 	}
+
 	snapshot, _ := l.snapshots.newest()
 	if first > snapshot+1 {
-		return corrupt(l.path, fmt.Errorf("it begins with entry %d, and the newest snapshot ends with entry %d", first, snapshot))
+		return corrupt(l.path,
+			fmt.Errorf("it begins with entry %d, and the newest snapshot ends with entry %d", first, snapshot))
 	}
 	if err := l.checkEnd(last); err != nil {
 		return err
 	}
+
 	var term uint64
 	for i := first; i <= last && last > 0; i++ {
 		var entry raft.Log
@@ -127,13 +142,16 @@ func (l *nodeLog) verify() error {
 			return err
 		}
 		if entry.Term < term {
-			return corrupt(l.path, fmt.Errorf("entry %d has term %d, but an earlier entry has term %d", i, entry.Term, term))
+			return corrupt(l.path,
+				fmt.Errorf("entry %d has term %d, but an earlier entry has term %d", i, entry.Term, term))
 		}
 		term = entry.Term
 	}
+
 	// An outdated metadata file would make the node forget its vote.
 	if current, err := l.GetUint64([]byte("CurrentTerm")); err != nil || current < term {
-		return corrupt(filepath.Join(l.path, "meta"), errors.Join(err, fmt.Errorf("it has term %d, but the log has term %d", current, term)))
+		return corrupt(filepath.Join(l.path, "meta"),
+			errors.Join(err, fmt.Errorf("it has term %d, but the log has term %d", current, term)))
 	}
 	return nil
 }
@@ -142,7 +160,8 @@ func (l *nodeLog) verify() error {
 func (l *nodeLog) checkEnd(last uint64) error {
 	snapshot, _ := l.snapshots.newest()
 	if mark := l.mark.index(); max(last, snapshot) < mark {
-		return corrupt(l.path, fmt.Errorf("it ends with entry %d, and entries up to %d were once on this disk", max(last, snapshot), mark))
+		return corrupt(l.path,
+			fmt.Errorf("it ends with entry %d, and entries up to %d were once on this disk", max(last, snapshot), mark))
 	}
 	return nil
 }
@@ -150,18 +169,22 @@ func (l *nodeLog) checkEnd(last uint64) error {
 // checkOwner stores the log's cluster and instance IDs on first use, and later rejects other IDs. The node reads its
 // IDs from separate files, which might not match the log.
 func (l *nodeLog) checkOwner(cluster, instance string) error {
-	key, owner := []byte("Owner"), cluster+" "+instance
+	key := []byte("Owner")
+	owner := cluster + " " + instance
 	stored, err := l.meta.GetStable(key)
 	if err != nil {
 		return err
 	}
+
 	if stored == nil {
 		if err := l.meta.SetStable(key, []byte(owner)); err != nil {
 			return err
 		}
 	} else if string(stored) != owner {
-		return corrupt(filepath.Dir(l.path), fmt.Errorf("its log belongs to (cluster, instance) %s, but its identity files say %s", stored, owner))
+		return corrupt(filepath.Dir(l.path),
+			fmt.Errorf("its log belongs to (cluster, instance) %s, but its identity files say %s", stored, owner))
 	}
+
 	marker := createdMarkerPath(l.path)
 	content, err := os.ReadFile(marker)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -221,11 +244,13 @@ func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
 			err = corrupt(l.path, fmt.Errorf("entry %d: %v", index, panicked))
 		}
 	}()
+
 	l.snapshots.justOpened.Store(false)
 	if err := l.WAL.GetLog(index, entry); errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, wal.ErrClosed) {
 		// The entry is a snapshot's last: the leader needs its term to find where the logs diverge. Index 1 is
 		// excluded, because the leader would send that entry instead of the snapshot.
-		if term, ok := l.snapshots.termAt(index); ok && index > 1 && errors.Is(err, raft.ErrLogNotFound) {
+		term, ok := l.snapshots.termAt(index)
+		if ok && index > 1 && errors.Is(err, raft.ErrLogNotFound) {
 			*entry = raft.Log{Index: index, Term: term, Type: raft.LogNoop}
 			return nil
 		}
@@ -233,16 +258,19 @@ func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
 	} else if err != nil {
 		return corrupt(l.path, fmt.Errorf("entry %d: %w", index, err))
 	}
+
 	if entry.Index != index {
 		return corrupt(l.path, fmt.Errorf("expected entry %d, found entry %d", index, entry.Index))
 	}
 	if len(entry.Extensions) == 0 && index <= l.meta.lastWithoutChecksum() {
 		return nil
 	}
+
 	end := len(entry.Extensions) - 4
 	if end < 0 {
 		return corrupt(l.path, fmt.Errorf("entry %d has no checksum", index))
 	}
+
 	sum := binary.BigEndian.Uint32(entry.Extensions[end:])
 	entry.Extensions = entry.Extensions[:end]
 	if end == 0 {
@@ -278,11 +306,13 @@ func (l *nodeLog) StoreLogs(entries []*raft.Log) error {
 	if l.beforeWrite != nil {
 		l.beforeWrite()
 	}
+
 	last, err := l.LastIndex()
 	if err == nil && last > 0 && entries[0].Index != last+1 {
 		l.requireRestart(errGap)
 		return errGap
 	}
+
 	copies := make([]raft.Log, len(entries))
 	checksummed := make([]*raft.Log, len(entries))
 	for i, e := range entries {
@@ -292,17 +322,21 @@ func (l *nodeLog) StoreLogs(entries []*raft.Log) error {
 		copies[i].Extensions = binary.BigEndian.AppendUint32(ext, checksum(e))
 		checksummed[i] = &copies[i]
 	}
+
 	if err := l.WAL.StoreLogs(checksummed); err != nil {
 		switch {
 		case errors.Is(err, wal.ErrSealed):
 			l.requireRestart(errFull)
-		case last == 0 || l.tailTruncated.Load() || slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }):
+		case last == 0 || l.tailTruncated.Load() ||
+			slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }):
 			// raft-wal has left a half-created segment, or raft would continue with entries that are not on disk.
 			l.requireRestart(errGap)
 		}
 		return err
 	}
+
 	l.tailTruncated.Store(false)
+
 	// The mark is allowed to lag. Returning an error here would leave the entries in the log while raft considers them
 	// lost, and all later appends would fail.
 	_ = l.mark.advance(entries[len(entries)-1].Index)
@@ -321,36 +355,45 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 	if err != nil {
 		return err
 	}
+
 	conflict := false
+
 	// Detect a snapshot installation: raft has just opened the snapshot and read no entry since. Before an ordinary
 	// truncation of conflicting entries, it reads one.
-	if snapshot := l.snapshots.opened.Load(); snapshot != nil && l.snapshots.justOpened.Load() && from <= first && to >= last {
-		index, term := snapshot.Index, snapshot.Term
+	if snapshot := l.snapshots.opened.Load(); snapshot != nil &&
+		l.snapshots.justOpened.Load() && from <= first && to >= last {
+		index := snapshot.Index
+		term := snapshot.Term
 		if index < first {
 			return nil // the whole log follows the snapshot
 		}
+
 		if index <= last {
 			var entry raft.Log
 			if err := l.GetLog(index, &entry); err != nil {
 				return err
 			}
-			if conflict = entry.Term != term; !conflict {
+			conflict = entry.Term != term
+			if !conflict {
 				to = index
 			}
 		}
 	}
+
 	if to >= last && from > 0 {
 		// Lower the mark first, or a crash in between would leave a log that looks corrupt.
 		if err := l.mark.lower(from - 1); err != nil {
 			return err
 		}
 	}
+
 	if err := l.WAL.DeleteRange(from, to); err != nil {
 		if to >= last {
 			l.requireRestart(errGap) // a retry would hit the half-created segment
 		}
 		return err
 	}
+
 	if to >= last && from > first {
 		l.tailTruncated.Store(true)
 	}
@@ -368,7 +411,8 @@ func (l *nodeLog) SetUint64(key []byte, value uint64) error {
 	}
 	err := l.WAL.SetUint64(key, value)
 	if err != nil && l.raftRunning.Load() {
-		l.requireRestart(fmt.Errorf("the node cannot persist its term, perhaps because the disk is full: free some space and start it again: %w", err))
+		l.requireRestart(
+			fmt.Errorf("the node cannot persist its term, perhaps because the disk is full: free some space and start it again: %w", err))
 		runtime.Goexit()
 	}
 	return err
@@ -381,7 +425,8 @@ var errFull = errors.New("cannot create the next log segment, perhaps because th
 // errGap stops a node after a partly failed write, because raft would continue from the wrong last index.
 var errGap = errors.New("after a disk error, the log does not end at the expected index: start the node again")
 
-var errConflict = errors.New("a snapshot replaced uncommitted log entries that conflicted with it: start the node again")
+var errConflict = errors.New(
+	"a snapshot replaced uncommitted log entries that conflicted with it: start the node again")
 
 // Close closes the log and its files.
 func (l *nodeLog) Close() error { return errors.Join(l.WAL.Close(), l.mark.Close()) }
@@ -394,15 +439,18 @@ func ReadLog(dir string, entry func(*raft.Log) error) (err error) {
 	if err != nil {
 		return err
 	}
+
 	l, err := openLog(filepath.Join(dir, "log"), snapshots, func(error) {}, logger)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
+
 	first, last, err := l.bounds()
 	if err != nil {
 		return err
 	}
+
 	for i := max(1, first); i <= last; i++ {
 		var e raft.Log
 		if err := l.GetLog(i, &e); err != nil {

@@ -16,34 +16,55 @@ func (n *Node) Members() (api.Cluster, error) {
 	if err != nil {
 		return api.Cluster{}, err
 	}
+
 	self := n.Self()
-	out := api.Cluster{ID: self.Cluster, Leader: self.Leader, Term: self.Term, Sequence: self.Sequence,
-		Version: n.EncodingVersion(), Members: []api.Member{}}
+	out := api.Cluster{
+		ID:       self.Cluster,
+		Leader:   self.Leader,
+		Term:     self.Term,
+		Sequence: self.Sequence,
+		Version:  n.EncodingVersion(),
+		Members:  []api.Member{},
+	}
+
 	nodes := n.nodes()
-	voters, healthy := 0, 0
+	voters := 0
+	healthy := 0
 	for _, s := range servers {
 		name := string(s.ID)
 		m := api.Member{Name: name, Role: "voter", Address: string(s.Address), ContactMillis: -1}
-		if node, ok := lists.First(nodes, func(other state.Node) bool { return other.Name == name }); ok {
-			m.Instance, m.URL, m.Address, m.Version, m.Build = node.Instance, node.URL, node.Address, node.Version, node.Build
+		node, ok := lists.First(nodes, func(other state.Node) bool { return other.Name == name })
+		if ok {
+			m.Instance = node.Instance
+			m.URL = node.URL
+			m.Address = node.Address
+			m.Version = node.Version
+			m.Build = node.Build
 		} else {
 			m.Role = "forgotten"
 		}
+
 		switch {
 		case name == self.Leader:
 			m.Role = "leader"
 		case s.Suffrage != raft.Voter:
 			m.Role = "joining"
 		}
+
 		if status, last, ok := n.pilot.lastStatus(name); ok {
-			m.LastIndex, m.ContactMillis = status.LastIndex, status.ContactMillis
+			m.LastIndex = status.LastIndex
+			m.ContactMillis = status.ContactMillis
 			m.SilentMillis = time.Since(last).Milliseconds()
 		}
+
 		m.Healthy = n.pilot.healthy(name)
 		if name == n.o.Name {
-			m.LastIndex, m.ContactMillis, m.SilentMillis = self.LastIndex, self.ContactMillis, 0
+			m.LastIndex = self.LastIndex
+			m.ContactMillis = self.ContactMillis
+			m.SilentMillis = 0
 			m.Healthy = m.Healthy || self.Role == "leader"
 		}
+
 		if s.Suffrage == raft.Voter {
 			voters++
 			if m.Healthy {
@@ -52,6 +73,7 @@ func (n *Node) Members() (api.Cluster, error) {
 		}
 		out.Members = append(out.Members, m)
 	}
+
 	if n.pilot.hasReport() {
 		out.Tolerate = max(0, healthy-(voters/2+1))
 	}

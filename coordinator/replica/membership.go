@@ -20,8 +20,14 @@ import (
 
 // metadata returns this node's metadata for registration.
 func (n *Node) metadata() state.Node {
-	return state.Node{Name: n.o.Name, Instance: n.instance, URL: n.o.URL, Address: n.address(),
-		Version: n.o.MaxVersion, Build: n.o.Build}
+	return state.Node{
+		Name:     n.o.Name,
+		Instance: n.instance,
+		URL:      n.o.URL,
+		Address:  n.address(),
+		Version:  n.o.MaxVersion,
+		Build:    n.o.Build,
+	}
 }
 
 // registered returns the node of that name in the replicated state.
@@ -56,18 +62,24 @@ func memberOf(servers []raft.Server, name string) (raft.Server, bool) {
 // only on the leader, and is idempotent.
 func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error {
 	if ownCluster := n.Cluster(); cluster != ownCluster {
-		return loop.Conflict("cluster", "node %s belongs to cluster %s, but this is cluster %s: name nodes of its own cluster in --join, or start it with an empty --data to join this one", node.Name, cluster, ownCluster)
+		return loop.Conflict("cluster",
+			"node %s belongs to cluster %s, but this is cluster %s: name nodes of its own cluster in --join, or start it with an empty --data to join this one",
+			node.Name, cluster, ownCluster)
 	}
+
 	if (node.Address == "" || node.URL == "") && node.Name != n.o.Name {
 		return invalid.Errorf("address", "node %s has no client URL or no peer address", node.Name)
 	}
 	if n.address() == "" && node.Name != n.o.Name {
-		return loop.Conflict("peer-listen", "node %s has no peer listener: start it again with --peer-listen HOST:PORT", n.o.Name)
+		return loop.Conflict("peer-listen",
+			"node %s has no peer listener: start it again with --peer-listen HOST:PORT", n.o.Name)
 	}
+
 	servers, err := n.configuration()
 	if err != nil {
 		return err
 	}
+
 	// A node is recorded in two places: the replicated state has its metadata (stored), and raft's configuration has
 	// its vote and address (member). The state is updated first.
 	stored, _ := n.registered(node.Name)
@@ -76,15 +88,18 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 			return err
 		}
 	}
+
 	member, isMember := memberOf(servers, node.Name)
 	if isMember && stored == (state.Node{}) && node.Name != n.o.Name {
 		// A node of this name was deregistered, but its removal from raft did not finish. Its replacement has an empty
 		// log, and must not inherit its vote.
-		if err := n.awaitChange("remove "+node.Name, n.raft.RemoveServer(member.ID, 0, n.o.ProposeTimeout)); err != nil {
+		if err := n.awaitChange("remove "+node.Name,
+			n.raft.RemoveServer(member.ID, 0, n.o.ProposeTimeout)); err != nil {
 			return err
 		}
 		isMember = false
 	}
+
 	if stored != node {
 		if err := n.takeOverAddress(ctx, &node); err != nil {
 			return err
@@ -93,20 +108,26 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 			return err
 		}
 	}
+
 	// Raft's configuration needs no change if it already has the node at this address.
 	if isMember && (node.Address == "" || node.Address == string(member.Address)) {
 		return nil
 	}
+
 	// The membership may have changed in the meantime.
-	if servers, err = n.configuration(); err != nil {
+	servers, err = n.configuration()
+	if err != nil {
 		return err
 	}
 	if err := n.freeAddress(servers, node.Address, len(servers)); err != nil {
 		return err
 	}
+
 	n.o.Logger.Info("adding a node or updating its address", "node", node.Name, "address", node.Address)
+
 	// For an existing member this only updates the address, which restarted nodes rely on until a leader is elected.
-	return n.awaitChange("add "+node.Name, n.raft.AddNonvoter(raft.ServerID(node.Name), raft.ServerAddress(node.Address), 0, n.o.ProposeTimeout))
+	return n.awaitChange("add "+node.Name,
+		n.raft.AddNonvoter(raft.ServerID(node.Name), raft.ServerAddress(node.Address), 0, n.o.ProposeTimeout))
 }
 
 // checkReachable rejects a node that does not respond at its advertised URL. Often the URL is a loopback address and
@@ -116,9 +137,13 @@ func (n *Node) checkReachable(ctx context.Context, node *state.Node) error {
 	status, err := n.fetchStatus(ctx, node.URL)
 	switch {
 	case err != nil:
-		return fmt.Errorf("node %s advertises %s, but %s cannot reach it there: start it with a --listen or --advertise HOST that the other nodes can reach (%s): %w", node.Name, node.URL, n.o.Name, err.Error(), loop.ErrUnavailable)
+		return fmt.Errorf(
+			"node %s advertises %s, but %s cannot reach it there: start it with a --listen or --advertise HOST that the other nodes can reach (%s): %w",
+			node.Name, node.URL, n.o.Name, err.Error(), loop.ErrUnavailable)
 	case status.Name != node.Name || status.Instance != node.Instance:
-		return loop.Conflict("advertise", "node %s advertises %s, but that URL leads to node %s when called from %s: start it with a --listen or --advertise HOST that the other nodes can reach", node.Name, node.URL, status.Name, n.o.Name)
+		return loop.Conflict("advertise",
+			"node %s advertises %s, but that URL leads to node %s when called from %s: start it with a --listen or --advertise HOST that the other nodes can reach",
+			node.Name, node.URL, status.Name, n.o.Name)
 	}
 	return nil
 }
@@ -129,30 +154,43 @@ func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
 	if node.Address == "" {
 		return nil
 	}
+
 	for _, other := range n.nodes() {
 		if other.Name == node.Name || other.Address != node.Address {
 			continue
 		}
+
 		status, err := n.fetchStatus(ctx, other.URL)
-		if err == nil && status.Name == other.Name && status.Instance == other.Instance && status.Address == other.Address {
+		if err == nil && status.Name == other.Name && status.Instance == other.Instance &&
+			status.Address == other.Address {
 			return nil // the state machine will report the conflict
 		}
+
 		// The other node does not respond, but may still be alive: it responded recently, or this leader has not
 		// checked yet. The leader's own registration does not wait for that, because it precedes the term's health
 		// checks.
-		if _, at, _ := n.pilot.lastStatus(other.Name); err != nil && node.Name != n.o.Name && (!n.pilot.hasReport() || time.Since(at) < stableAfter) {
-			return fmt.Errorf("node %s recently used %s, which %s now advertises: give the latter its own --peer-listen or --advertise, or wait: %w", other.Name, other.Address, node.Name, loop.ErrUnavailable)
+		_, at, _ := n.pilot.lastStatus(other.Name)
+		if err != nil && node.Name != n.o.Name && (!n.pilot.hasReport() || time.Since(at) < stableAfter) {
+			return fmt.Errorf(
+				"node %s recently used %s, which %s now advertises: give the latter its own --peer-listen or --advertise, or wait: %w",
+				other.Name, other.Address, node.Name, loop.ErrUnavailable)
 		}
-		n.o.Logger.Warn("address reassigned to another node; the previous owner will re-register when it restarts", "node", node.Name, "address", node.Address, "was", other.Name)
+
+		n.o.Logger.Warn("address reassigned to another node; the previous owner will re-register when it restarts",
+			"node", node.Name, "address", node.Address, "was", other.Name)
 		if current, _ := n.registered(other.Name); current != other {
 			return fmt.Errorf("node %s has just changed: %w", other.Name, loop.ErrUnavailable)
 		}
+
 		other.Address = ""
+
 		// A conflict means that the node was removed in the meantime.
-		if _, err := n.Propose(ctx, state.Command{RegisterNode: &state.RegisterNode{Node: other}}); err != nil && !errors.Is(err, loop.ErrConflict) {
+		if _, err := n.Propose(ctx, state.Command{RegisterNode: &state.RegisterNode{Node: other}}); err != nil &&
+			!errors.Is(err, loop.ErrConflict) {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -162,20 +200,27 @@ func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
 func (n *Node) freeAddress(servers []raft.Server, address string, depth int) error {
 	for _, s := range servers {
 		current, known := n.registered(string(s.ID))
-		if string(s.Address) != address || current.Address == address || !known { // do not re-add a node that is being removed
+
+		// Do not re-add a node that is being removed.
+		if string(s.Address) != address || current.Address == address || !known {
 			continue
 		}
+
 		current.Address = cmp.Or(current.Address, string(s.ID))
 		if depth > 0 {
 			if err := n.freeAddress(servers, current.Address, depth-1); err != nil {
 				return err
 			}
 		}
+
 		// For an existing member this only updates the address.
-		if err := n.awaitChange("move "+current.Name, n.raft.AddNonvoter(s.ID, raft.ServerAddress(current.Address), 0, n.o.ProposeTimeout)); err != nil {
+		err := n.awaitChange("move "+current.Name,
+			n.raft.AddNonvoter(s.ID, raft.ServerAddress(current.Address), 0, n.o.ProposeTimeout))
+		if err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -194,15 +239,18 @@ func (n *Node) Promote(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+
 	member, ok := memberOf(servers, name)
 	if !ok {
-		return loop.NotFound("node", "no node %q has joined: start it with --join, and it requests admission automatically", name)
+		return loop.NotFound("node",
+			"no node %q has joined: start it with --join, and it requests admission automatically", name)
 	}
 	if member.Suffrage == raft.Voter {
 		return nil
 	}
 	if err := n.checkPromotable(ctx, name); err != nil {
-		return loop.Conflict("node", "%s cannot vote yet: %v; it will be promoted automatically %s", name, err, describePromotion(servers))
+		return loop.Conflict("node", "%s cannot vote yet: %v; it will be promoted automatically %s",
+			name, err, describePromotion(servers))
 	}
 	return n.awaitChange("add "+name, n.raft.AddVoter(member.ID, member.Address, 0, n.o.ProposeTimeout))
 }
@@ -223,7 +271,8 @@ func (n *Node) checkPromotable(ctx context.Context, name string) error {
 	case err != nil:
 		return fmt.Errorf("it does not answer at %s: %w", node.URL, err)
 	case status.Cluster != n.Cluster() || status.Name != name || status.Instance != node.Instance:
-		return fmt.Errorf("at %s, instance %s of node %s of cluster %s answers", node.URL, status.Instance, status.Name, status.Cluster)
+		return fmt.Errorf("at %s, instance %s of node %s of cluster %s answers",
+			node.URL, status.Instance, status.Name, status.Cluster)
 	case status.LastIndex+maxTrailing < n.raft.LastIndex():
 		return fmt.Errorf("it has %d of %d entries of the log", status.LastIndex, n.raft.LastIndex())
 	}
@@ -236,10 +285,12 @@ func (n *Node) checkPromotable(ctx context.Context, name string) error {
 func (n *Node) Remove(ctx context.Context, name, instance string) error {
 	n.removeMu.Lock()
 	defer n.removeMu.Unlock()
+
 	servers, err := n.configuration()
 	if err != nil {
 		return err
 	}
+
 	stored, registered := n.registered(name)
 	member, isMember := memberOf(servers, name)
 	if !isMember && !registered {
@@ -248,23 +299,27 @@ func (n *Node) Remove(ctx context.Context, name, instance string) error {
 	if instance != "" && registered && stored.Instance != instance {
 		return nil
 	}
+
 	if isMember && member.Suffrage == raft.Voter {
 		if err := n.checkQuorumWithout(servers, name); err != nil {
 			return err
 		}
 	}
+
 	if name == n.o.Name {
 		if err := n.Transfer(""); err != nil {
 			return err
 		}
 		return fmt.Errorf("remove %s: it was the leader and has transferred leadership: %w", name, loop.ErrUnavailable)
 	}
+
 	if registered {
 		forget := state.Command{ForgetNode: &state.ForgetNode{Name: name, Instance: stored.Instance}}
 		if _, err := n.Propose(ctx, forget); err != nil {
 			return err
 		}
 	}
+
 	if !isMember {
 		return nil
 	}
@@ -277,7 +332,9 @@ func (n *Node) checkQuorumWithout(servers []raft.Server, name string) error {
 	if n.o.clustered() && !n.pilot.hasReport() {
 		return fmt.Errorf("remove %s: the health of the other nodes is not known yet: %w", name, loop.ErrUnavailable)
 	}
-	remaining, healthy := 0, 0
+
+	remaining := 0
+	healthy := 0
 	for _, s := range servers {
 		if s.Suffrage == raft.Voter && string(s.ID) != name {
 			remaining++
@@ -286,13 +343,17 @@ func (n *Node) checkQuorumWithout(servers []raft.Server, name string) error {
 			}
 		}
 	}
+
 	switch {
 	case remaining == 0 && len(servers) > 1:
-		return loop.Conflict("node", "%s is the only node that votes: another does %s, or by hone cluster add", name, describePromotion(servers))
+		return loop.Conflict("node", "%s is the only node that votes: another does %s, or by hone cluster add",
+			name, describePromotion(servers))
 	case remaining == 0:
 		return loop.Conflict("node", "%s is the cluster's last node: add another node first", name)
 	case healthy <= remaining/2:
-		return loop.Conflict("node", "without %s only %d of %d voters would be healthy, which is not a quorum: bring the others back, or remove them first", name, healthy, remaining)
+		return loop.Conflict("node",
+			"without %s only %d of %d voters would be healthy, which is not a quorum: bring the others back, or remove them first",
+			name, healthy, remaining)
 	}
 	return nil
 }
@@ -303,18 +364,23 @@ func (n *Node) Transfer(to string) error {
 	if err != nil {
 		return err
 	}
+
 	if to == "" {
-		if !slices.ContainsFunc(servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter && string(s.ID) != n.o.Name }) {
+		if !slices.ContainsFunc(servers, func(s raft.Server) bool {
+			return s.Suffrage == raft.Voter && string(s.ID) != n.o.Name
+		}) {
 			return loop.Conflict("to", "there is no other voter to take over leadership from %s", n.o.Name)
 		}
 		return n.awaitChange("transfer leadership", n.raft.LeadershipTransfer())
 	}
+
 	member, ok := memberOf(servers, to)
 	switch {
 	case !ok:
 		return loop.NotFound("to", "no node is called %q", to)
 	case member.Suffrage != raft.Voter:
-		return loop.Conflict("to", "%s does not vote yet, and so cannot lead: it does %s, or by hone cluster add %s", to, describePromotion(servers), to)
+		return loop.Conflict("to", "%s does not vote yet, and so cannot lead: it does %s, or by hone cluster add %s",
+			to, describePromotion(servers), to)
 	case to == n.o.Name:
 		return nil
 	}
@@ -336,8 +402,17 @@ func (n *Node) Leader() (leader state.Node, ok bool) {
 // Self returns this node's own status.
 func (n *Node) Self() api.Node {
 	self := n.metadata()
-	out := api.Node{Name: self.Name, Instance: self.Instance, Cluster: n.Cluster(), URL: self.URL,
-		Address: self.Address, Role: "starting", Version: self.Version, Build: self.Build, ContactMillis: -1}
+	out := api.Node{
+		Name:          self.Name,
+		Instance:      self.Instance,
+		Cluster:       n.Cluster(),
+		URL:           self.URL,
+		Address:       self.Address,
+		Role:          "starting",
+		Version:       self.Version,
+		Build:         self.Build,
+		ContactMillis: -1,
+	}
 	n.View(func(s *state.State) { out.Sequence = s.Sequence() })
 	out.Checkpoint = n.machine.checkpoint()
 	_, skew := n.clock.read()
@@ -345,9 +420,11 @@ func (n *Node) Self() api.Node {
 	if !wait.Closed(n.started) {
 		return out
 	}
+
 	switch n.raft.State() {
 	case raft.Leader:
-		out.Role, out.ContactMillis = "leader", 0
+		out.Role = "leader"
+		out.ContactMillis = 0
 	case raft.Shutdown:
 		out.Role = "stopped"
 	default:
@@ -356,9 +433,12 @@ func (n *Node) Self() api.Node {
 			out.ContactMillis = time.Since(last).Milliseconds()
 		}
 	}
+
 	_, leader := n.raft.LeaderWithID()
-	out.Leader, out.Term = string(leader), n.raft.CurrentTerm()
-	out.LastIndex, out.Applied = n.raft.LastIndex(), n.raft.AppliedIndex()
+	out.Leader = string(leader)
+	out.Term = n.raft.CurrentTerm()
+	out.LastIndex = n.raft.LastIndex()
+	out.Applied = n.raft.AppliedIndex()
 	out.LastTerm = n.lastTerm()
 	return out
 }

@@ -42,6 +42,7 @@ type metaFile struct {
 func (m *logMeta) Load(dir string) (types.PersistentState, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	m.path = filepath.Join(dir, "meta")
 	content, err := os.ReadFile(m.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -50,6 +51,7 @@ func (m *logMeta) Load(dir string) (types.PersistentState, error) {
 	if err != nil {
 		return m.current.Log, err
 	}
+
 	body, sum, ok := bytes.Cut(content, []byte("\n"))
 	if digest := sha256.Sum256(body); !ok || string(sum) != hex.EncodeToString(digest[:])+"\n" {
 		return m.current.Log, corrupt(m.path, errors.New("its checksum does not match"))
@@ -72,18 +74,24 @@ func (m *logMeta) initialise(dir string) error {
 	if errors.Is(err, fs.ErrNotExist) || string(content) == boltPlaceholder {
 		// raft-wal would delete segments that the metadata does not list.
 		if segments, err := filepath.Glob(filepath.Join(dir, "*.wal")); err != nil || len(segments) > 0 {
-			return errors.Join(err, corrupt(m.path, fmt.Errorf("the metadata file is missing, but %d Raft log segments exist", len(segments))))
+			return errors.Join(err, corrupt(m.path,
+				fmt.Errorf("the metadata file is missing, but %d Raft log segments exist", len(segments))))
 		}
 		return replaceFile(old, []byte(boltPlaceholder))
 	}
+
 	if err != nil {
 		return err
 	}
+
 	bolt := new(metadb.BoltMetaDB)
 	defer bolt.Close()
-	if m.current.Log, err = bolt.Load(dir); err != nil {
+
+	m.current.Log, err = bolt.Load(dir)
+	if err != nil {
 		return err
 	}
+
 	// These are all the keys that raft stores.
 	for _, key := range []string{"CurrentTerm", "LastVoteTerm", "LastVoteCand"} {
 		value, err := bolt.GetStable([]byte(key))
@@ -94,6 +102,7 @@ func (m *logMeta) initialise(dir string) error {
 			m.current.Stable[key] = value
 		}
 	}
+
 	m.current.Unsummed = math.MaxUint64
 	if err := m.write(m.current); err != nil {
 		return err
@@ -139,11 +148,13 @@ func (m *logMeta) GetStable(key []byte) ([]byte, error) {
 func (m *logMeta) SetStable(key, value []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	next := m.current
 	next.Stable = maps.Clone(m.current.Stable)
 	if next.Stable == nil {
 		next.Stable = make(map[string][]byte)
 	}
+
 	next.Stable[string(key)] = bytes.Clone(value)
 	if string(key) == "LastVoteTerm" {
 		// raft writes the candidate next. After a crash in between, it would treat the previous term's vote as this

@@ -103,8 +103,8 @@ type Node struct {
 	// leaderSilent and lostLeader are set by detectSilence.
 	leaderSilent atomic.Bool
 	lostLeader   atomic.Pointer[lostLeader]
-	// verifications numbers the calls of Verify. confirmed maps each peer's raft.ServerID to the latest call that it has
-	// confirmed.
+	// verifications numbers the calls of Verify. confirmed maps each peer's raft.ServerID to the latest call that it
+	// has confirmed.
 	verifications atomic.Uint64
 	confirmed     sync.Map
 	// removeMu serialises removals, because each checks that the remaining voters have a quorum.
@@ -138,7 +138,17 @@ func New(o Options) (*Node, error) {
 		return nil, invalid.Errorf("node", "%q is not a node's name", o.Name).
 			WithRemedy(invalid.NameRule)
 	}
-	n := &Node{o: o, clock: newClock(o.Hooks.Now), proposals: make(chan proposal), leaderChanged: make(chan struct{}, 1), fatal: make(chan error, 1), started: make(chan struct{}), stopped: make(chan struct{})}
+
+	n := &Node{
+		o:             o,
+		clock:         newClock(o.Hooks.Now),
+		proposals:     make(chan proposal),
+		leaderChanged: make(chan struct{}, 1),
+		fatal:         make(chan error, 1),
+		started:       make(chan struct{}),
+		stopped:       make(chan struct{}),
+	}
+
 	logDir := filepath.Join(o.Dir, "log")
 	err := os.MkdirAll(logDir, 0o755)
 	if err == nil {
@@ -147,22 +157,27 @@ func New(o Options) (*Node, error) {
 	if err != nil {
 		return nil, openError(err)
 	}
-	if n.instance, err = instance(o.Dir, o.Name); err != nil {
+
+	n.instance, err = instance(o.Dir, o.Name)
+	if err != nil {
 		return nil, openError(err)
 	}
 	id, joined, err := membership(o.Dir, o.Cluster)
 	if err != nil {
 		return nil, err
 	}
+
 	n.joined = joined
 	logFiles, err := os.ReadDir(logDir)
 	if err != nil {
 		return nil, openError(err)
 	}
+
 	snapshots, err := os.ReadDir(filepath.Join(o.Dir, "snapshots")) // a restored node has only a snapshot
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, openError(err)
 	}
+
 	_, err = os.Stat(createdMarkerPath(logDir)) // the marker survives a lost log
 	n.fresh = len(logFiles)+len(snapshots) == 0 && errors.Is(err, fs.ErrNotExist)
 	n.pilot = newPilot(n)
@@ -181,34 +196,46 @@ func (n *Node) stop(err error) {
 // start opens the stores, and starts raft once the node is a member of its cluster.
 func (n *Node) start(ctx context.Context) (err error) {
 	// The log's own lock would make a second node block forever without an error.
-	if n.lock, err = os.OpenFile(filepath.Join(n.o.Dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644); err != nil {
+	n.lock, err = os.OpenFile(filepath.Join(n.o.Dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
+	if err != nil {
 		return openError(err)
 	}
+
 	defer func() {
 		if err != nil {
 			_ = n.lock.Close() // nothing was written to it
 		}
 	}()
+
 	if err := filelock.TryLock(n.lock); errors.Is(err, filelock.ErrLocked) {
 		return fmt.Errorf("open node: another one runs in %s: %w", n.o.Dir, err)
 	} else if err != nil {
 		return fmt.Errorf("open node: the file system of %s does not lock, choose another: %w", n.o.Dir, err)
 	}
+
 	// Open and verify the snapshots, of which two are kept, and the log.
-	logger := hclog.New(&hclog.LoggerOptions{Name: "raft", Level: hclog.Warn, Output: newRaftLog(n.o.Logger), DisableTime: true})
+	logger := hclog.New(&hclog.LoggerOptions{
+		Name:        "raft",
+		Level:       hclog.Warn,
+		Output:      newRaftLog(n.o.Logger),
+		DisableTime: true,
+	})
 	snapshots, err := openSnapshots(n.o.Dir, 2, logger)
 	if err != nil {
 		return openError(err)
 	}
+
 	n.log, err = openLog(filepath.Join(n.o.Dir, "log"), snapshots, n.stop, logger)
 	if err != nil {
 		return openError(err)
 	}
+
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, n.log.Close())
 		}
 	}()
+
 	n.log.beforeWrite = n.o.Hooks.BeforeWrite
 	if err := n.log.checkOwner(n.Cluster(), n.instance); err != nil {
 		return openError(err)
@@ -216,26 +243,31 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := snapshots.removePartial(); err != nil {
 		return openError(err)
 	}
+
 	if !n.joined {
 		if err := n.log.resetPartialBootstrap(); err != nil {
 			return fmt.Errorf("open log: %w", err)
 		}
 	}
+
 	// A node without Raft state either joins a cluster, and must be admitted first, or bootstraps a new one as its
 	// only voter.
 	exists, err := raft.HasExistingState(n.log, n.log, snapshots)
 	if err != nil {
 		return fmt.Errorf("open log: %w", err)
 	}
+
 	if !exists && n.joined {
 		if err := n.awaitAdmission(ctx); err != nil {
 			return err
 		}
 	}
+
 	transport, err := n.newTransport(logger)
 	if err != nil {
 		return err
 	}
+
 	config := n.config(logger)
 	if !exists && !n.joined {
 		voters := raft.Configuration{Servers: []raft.Server{{ID: config.LocalID, Address: transport.LocalAddr()}}}
@@ -243,17 +275,25 @@ func (n *Node) start(ctx context.Context) (err error) {
 			return fmt.Errorf("bootstrap: %w", err)
 		}
 	}
-	if n.machine.replayed, err = n.log.LastIndex(); err != nil {
+
+	n.machine.replayed, err = n.log.LastIndex()
+	if err != nil {
 		return fmt.Errorf("open log: %w", err)
 	}
-	n.raft, err = raft.NewRaft(config, n.machine, n.log, n.log, snapshots, electionTransport{confirmingTransport{transport, n}, n})
+
+	n.raft, err = raft.NewRaft(config, n.machine, n.log, n.log, snapshots, electionTransport{
+		confirmingTransport{transport, n},
+		n,
+	})
 	if err != nil {
 		if fatalErr := n.machine.fatalError(); fatalErr != nil {
 			return fatalErr // raft's own error says only that no snapshot could be restored
 		}
 		return fmt.Errorf("start raft: %w", err)
 	}
+
 	n.log.raftRunning.Store(true)
+
 	// The observer has no channel: its filter does the work, and returns false so that nothing is sent.
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		if _, ok := o.Data.(raft.LeaderObservation); ok {
@@ -261,9 +301,13 @@ func (n *Node) start(ctx context.Context) (err error) {
 		}
 		return false
 	}))
-	if f := n.raft.GetConfiguration(); !n.o.clustered() && f.Error() == nil && len(f.Configuration().Servers) > 1 {
+
+	f := n.raft.GetConfiguration()
+	if !n.o.clustered() && f.Error() == nil && len(f.Configuration().Servers) > 1 {
 		n.raft.Shutdown()
-		return loop.Conflict("peer-listen", "node %s belongs to a cluster of %d, and has no quorum alone: start it with --node, and with --peer-listen if it uses a separate peer port", n.o.Name, len(f.Configuration().Servers))
+		return loop.Conflict("peer-listen",
+			"node %s belongs to a cluster of %d, and has no quorum alone: start it with --node, and with --peer-listen if it uses a separate peer port",
+			n.o.Name, len(f.Configuration().Servers))
 	}
 	return nil
 }
@@ -273,15 +317,19 @@ func (n *Node) config(logger hclog.Logger) *raft.Config {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(n.o.Name)
 	config.Logger = logger
+
 	// Without these two settings, concurrent entries are written to disk one at a time.
 	config.BatchApplyCh = true
 	config.MaxAppendEntries = 512
 	config.ShutdownOnRemove = false // the node stops itself, with a reason
 	config.TrailingLogs = fault.Number("trailing-logs", 4096)
 	config.SnapshotThreshold = fault.Number("snapshot-threshold", config.SnapshotThreshold)
-	config.SnapshotInterval = time.Duration(fault.Number("snapshot-seconds", uint64(config.SnapshotInterval/time.Second))) * time.Second
-	// A follower notices a lost leader after leaderLease (detectSilence); these timeouts pace the heartbeats and repeated
-	// elections. Heartbeats queue behind log writes, so a shorter lease would mistake a slow disk for a dead node.
+	config.SnapshotInterval = time.Duration(
+		fault.Number("snapshot-seconds", uint64(config.SnapshotInterval/time.Second))) * time.Second
+
+	// A follower notices a lost leader after leaderLease (detectSilence); these timeouts pace the heartbeats and
+	// repeated elections. Heartbeats queue behind log writes, so a shorter lease would mistake a slow disk for a dead
+	// node.
 	config.LeaderLeaseTimeout = leaderLease
 	config.HeartbeatTimeout = 750 * time.Millisecond
 	config.ElectionTimeout = 750 * time.Millisecond
@@ -299,15 +347,18 @@ func (n *Node) config(logger hclog.Logger) *raft.Config {
 // with a context that is cancelled, with a cause, when leadership ends; lead must then return.
 func (n *Node) Run(ctx context.Context, lead func(ctx context.Context) error) (err error) {
 	defer close(n.stopped)
+
 	if err := n.start(ctx); err != nil {
 		if errors.Is(err, context.Canceled) {
 			return nil
 		}
 		return err
 	}
+
 	close(n.started)
 	n.notifyLeaderChanged()
 	defer func() { err = errors.Join(err, n.shutdown()) }()
+
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		select {
@@ -317,6 +368,7 @@ func (n *Node) Run(ctx context.Context, lead func(ctx context.Context) error) (e
 			return context.Cause(ctx)
 		}
 	})
+
 	group.Go(func() error { return n.batchProposals(ctx) })
 	group.Go(func() error { return n.leadershipLoop(ctx, lead) })
 	group.Go(func() error { return n.announce(ctx) })
@@ -348,6 +400,7 @@ func (n *Node) shutdown() error {
 		_ = n.lock.Close() // nothing was written to it
 		done <- err
 	}()
+
 	select {
 	case err := <-done:
 		return err
@@ -408,6 +461,7 @@ func (n *Node) Changes(ctx context.Context, after uint64, max int) ([]loop.Chang
 				}
 			}
 		})
+
 		if len(changes) > 0 {
 			return changes, nil
 		}

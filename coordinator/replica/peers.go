@@ -59,12 +59,17 @@ func (n *Node) newTransport(logger hclog.Logger) (Transport, error) {
 		_, inmem := raft.NewInmemTransport(raft.ServerAddress(n.o.Name))
 		return orderedTransport{inmem}, nil
 	}
+
 	s, err := newStream(n.o.Peers, handshake{n.Cluster(), n.o.Name})
 	if err != nil {
 		return nil, fmt.Errorf("listen to peers: %w", err)
 	}
+
 	return namedTransport{orderedTransport{raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: s, MaxPool: 3, Timeout: peerTimeout, Logger: logger,
+		Stream:  s,
+		MaxPool: 3,
+		Timeout: peerTimeout,
+		Logger:  logger,
 	})}, n}, nil
 }
 
@@ -97,6 +102,7 @@ func (t namedTransport) resolve(id raft.ServerID, configured raft.ServerAddress)
 		m.mu.RUnlock()
 		t.n.addresses.Store(id, registered.Address)
 	}
+
 	// A recently discovered address overrides the registered one, which overrides raft's.
 	address := string(configured)
 	if registered, ok := t.n.addresses.Load(id); ok && registered != "" {
@@ -116,23 +122,37 @@ func (t namedTransport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAd
 	return t.Transport.AppendEntriesPipeline(id, t.resolve(id, to))
 }
 
-func (t namedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t namedTransport) AppendEntries(
+	id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	return t.Transport.AppendEntries(id, t.resolve(id, to), req, resp)
 }
 
-func (t namedTransport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t namedTransport) RequestVote(
+	id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	return t.Transport.RequestVote(id, t.resolve(id, to), req, resp)
 }
 
-func (t namedTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t namedTransport) RequestPreVote(
+	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	return t.Transport.RequestPreVote(id, t.resolve(id, to), req, resp)
 }
 
-func (t namedTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, state io.Reader) error {
+func (t namedTransport) InstallSnapshot(
+	id raft.ServerID,
+	to raft.ServerAddress,
+	req *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse,
+	state io.Reader,
+) error {
 	return t.Transport.InstallSnapshot(id, t.resolve(id, to), req, resp, state)
 }
 
-func (t namedTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (t namedTransport) TimeoutNow(
+	id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	return t.Transport.TimeoutNow(id, t.resolve(id, to), req, resp)
 }
 
@@ -149,7 +169,13 @@ type stream struct {
 }
 
 func newStream(p *Peers, self handshake) (*stream, error) {
-	s := &stream{Listener: p.Listener, self: self, certificates: p.Certificates, connect: p.Dial, advertised: p.Listener.Addr()}
+	s := &stream{
+		Listener:     p.Listener,
+		self:         self,
+		certificates: p.Certificates,
+		connect:      p.Dial,
+		advertised:   p.Listener.Addr(),
+	}
 	s.listenAddr, _ = p.Listener.Addr().(*net.TCPAddr)
 	if p.Address != "" {
 		s.advertised = address(p.Address)
@@ -157,9 +183,11 @@ func newStream(p *Peers, self handshake) (*stream, error) {
 	if p.Certificates == nil {
 		return s, nil
 	}
+
 	if _, err := p.Certificates.config(); err != nil {
 		return nil, err
 	}
+
 	s.Listener = tls.NewListener(p.Listener, &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return p.Certificates.config() },
@@ -190,13 +218,20 @@ func (s *stream) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	raw := conn
 	if tlsConn, ok := conn.(*tls.Conn); ok {
 		raw = tlsConn.NetConn()
 	}
+
 	if tcp, ok := raw.(*net.TCPConn); ok {
 		// raft reads a snapshot in its main loop, and would block for minutes on a leader that has lost power.
-		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3})
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{
+			Enable:   true,
+			Idle:     2 * time.Second,
+			Interval: time.Second,
+			Count:    3,
+		})
 	}
 	return &handshakeConn{Conn: conn, self: s.self}, nil
 }
@@ -210,7 +245,8 @@ type handshakeConn struct {
 
 func (c *handshakeConn) Read(p []byte) (int, error) {
 	if !c.verified {
-		got, want := handshake{}.encode(), c.self.encode()
+		got := handshake{}.encode()
+		want := c.self.encode()
 		const methodLen = 4 // enough bytes to recognise an HTTP method
 		if _, err := io.ReadFull(c.Conn, got[:methodLen]); err != nil {
 			return 0, err
@@ -221,14 +257,19 @@ func (c *handshakeConn) Read(p []byte) (int, error) {
 		if _, err := io.ReadFull(c.Conn, got[methodLen:]); err != nil {
 			return 0, err
 		}
+
 		switch {
 		case [sha256.Size]byte(got[:]) != [sha256.Size]byte(want[:]):
-			return 0, fmt.Errorf("%s is not a node of this cluster: this is the peer port; clients and --join must use the --listen address", c.RemoteAddr())
+			return 0, fmt.Errorf(
+				"%s is not a node of this cluster: this is the peer port; clients and --join must use the --listen address",
+				c.RemoteAddr())
 		case got != want:
-			return 0, fmt.Errorf("%s expected node %s at this address, but this is %s", c.RemoteAddr(), bytes.TrimRight(got[sha256.Size:], "\x00"), c.self.node)
+			return 0, fmt.Errorf("%s expected node %s at this address, but this is %s",
+				c.RemoteAddr(), bytes.TrimRight(got[sha256.Size:], "\x00"), c.self.node)
 		}
 		c.verified = true
 	}
+
 	return c.Conn.Read(p)
 }
 
@@ -239,9 +280,12 @@ func (c *handshakeConn) rejectHTTP() error {
 	if err != nil {
 		return err
 	}
+
 	_ = c.SetDeadline(time.Now().Add(peerTimeout))
 	_, _ = c.Conn.Read(make([]byte, 4<<10)) // unread data would reset the connection and lose the response
-	_, _ = fmt.Fprintf(c.Conn, "HTTP/1.1 421 Misdirected Request\r\nContent-Type: %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", api.ProblemType, len(body), body)
+	_, _ = fmt.Fprintf(c.Conn,
+		"HTTP/1.1 421 Misdirected Request\r\nContent-Type: %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
+		api.ProblemType, len(body), body)
 	return fmt.Errorf("%s sent an HTTP request: %s", c.RemoteAddr(), problem)
 }
 
@@ -252,9 +296,13 @@ func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
+
 	if s.isSelf(conn) {
-		return nil, errors.Join(fmt.Errorf("%s resolves to this node itself: start the other node with a --peer-listen or --advertise HOST that its peers can reach", to), conn.Close())
+		return nil, errors.Join(
+			fmt.Errorf("%s resolves to this node itself: start the other node with a --peer-listen or --advertise HOST that its peers can reach", to),
+			conn.Close())
 	}
+
 	err = conn.SetWriteDeadline(time.Now().Add(timeout))
 	if err == nil {
 		encoded := handshake{s.self.cluster, name}.encode()
@@ -274,18 +322,21 @@ func (s *stream) isSelf(conn net.Conn) bool {
 	from, ok1 := conn.LocalAddr().(*net.TCPAddr)
 	to, ok2 := conn.RemoteAddr().(*net.TCPAddr)
 	// The connection stays on this machine, and goes to the port and an address on which this node listens.
-	return ok1 && ok2 && s.listenAddr != nil && to.Port == s.listenAddr.Port && to.IP.Equal(from.IP) && (s.listenAddr.IP.IsUnspecified() || s.listenAddr.IP.Equal(to.IP))
+	return ok1 && ok2 && s.listenAddr != nil && to.Port == s.listenAddr.Port && to.IP.Equal(from.IP) &&
+		(s.listenAddr.IP.IsUnspecified() || s.listenAddr.IP.Equal(to.IP))
 }
 
 func (s *stream) dial(to string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+
 	if s.connect != nil {
 		return s.connect(ctx, to)
 	}
 	if s.certificates == nil {
 		return new(net.Dialer).DialContext(ctx, "tcp", to)
 	}
+
 	config, err := s.certificates.config()
 	if err != nil {
 		return nil, err

@@ -51,6 +51,7 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Event, error
 	if c.Publish != nil || c.Import != nil {
 		n.awaitPublishing(ctx)
 	}
+
 	n.attribute(ctx, &c)
 	if event := n.precheck(&c); event != nil {
 		return n.eventOrError(ctx, &c, event)
@@ -88,6 +89,7 @@ func (n *Node) submit(ctx context.Context, c state.Command) (state.Event, error)
 	case <-ctx.Done():
 		return nil, proposalUnavailable(context.Cause(ctx))
 	}
+
 	select {
 	case a := <-p.reply:
 		if a.err != nil {
@@ -144,14 +146,17 @@ func RejectionError(r state.Refused) error {
 // ProposeWithRetry is an optimistic retry loop for requests that name no version: it builds a command from the current
 // state, proposes it, and rebuilds it if it is rejected as stale, which has no effect. A command that reaches the log
 // after the caller has given up stays rejected.
-func (n *Node) ProposeWithRetry(ctx context.Context, command func(*state.State) (state.Command, error)) (event state.Event, err error) {
+func (n *Node) ProposeWithRetry(
+	ctx context.Context, command func(*state.State) (state.Command, error),
+) (event state.Event, err error) {
 	for {
 		var next state.Command
 		n.ViewAs(ctx, func(s *state.State) { next, err = command(s) })
 		if err != nil {
 			return nil, err
 		}
-		if event, err = n.Propose(ctx, next); !errors.Is(err, ErrStale) || ctx.Err() != nil {
+		event, err = n.Propose(ctx, next)
+		if !errors.Is(err, ErrStale) || ctx.Err() != nil {
 			return event, err
 		}
 	}
@@ -188,6 +193,7 @@ func weightOf(c *state.Command) int {
 	if c.Import != nil {
 		w += len(c.Import.Packs)
 	}
+
 	if c.Commit != nil {
 		for i := range c.Commit.Deliveries {
 			w += c.Commit.Deliveries[i].Unit.Count
@@ -203,6 +209,7 @@ func (n *Node) batchProposals(ctx context.Context) error {
 	slots := make(chan struct{}, maxEntries)
 	var inFlight sync.WaitGroup
 	defer inFlight.Wait()
+
 	for {
 		var batch []proposal
 		select {
@@ -211,13 +218,16 @@ func (n *Node) batchProposals(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
+
 		weight := batch[0].weight
+
 		// Keep batching until a slot is free.
 		for acquired := false; !acquired; {
 			incoming := n.proposals
 			if len(batch) >= maxEntryCommands || weight >= maxEntryWeight {
 				incoming = nil
 			}
+
 			select {
 			case p := <-incoming:
 				batch = append(batch, p)
@@ -228,6 +238,7 @@ func (n *Node) batchProposals(ctx context.Context) error {
 				return context.Cause(ctx)
 			}
 		}
+
 		// Give the slot back: the batch may be encoded as several entries or none, and each takes its own slot below.
 		<-slots
 		now, err := n.clock.read()
@@ -237,6 +248,7 @@ func (n *Node) batchProposals(ctx context.Context) error {
 			}
 			continue
 		}
+
 		for _, e := range encodeEntries(batch, now) {
 			if !wait.Send(ctx, slots, struct{}{}) {
 				return context.Cause(ctx)
@@ -261,13 +273,14 @@ type entry struct {
 // survive encoding and decoding. Only that command is rejected; in the log it would stop every node permanently.
 func encodeEntries(batch []proposal, now time.Time) []entry {
 	encoded, err := encode(batch, now)
-	if err == nil && (len(encoded) <= maxEntryBytes || len(batch) == 1 && len(encoded) <= maxCommandBytes) {
+	if err == nil && (len(encoded) <= maxEntryBytes || (len(batch) == 1 && len(encoded) <= maxCommandBytes)) {
 		return []entry{{batch, encoded}}
 	}
 	if len(batch) > 1 {
 		half := len(batch) / 2
 		return append(encodeEntries(batch[:half], now), encodeEntries(batch[half:], now)...)
 	}
+
 	if err == nil {
 		err = invalid.Errorf("", "the command has %d bytes; at most %d are allowed", len(encoded), maxCommandBytes)
 	} else {
@@ -282,10 +295,12 @@ func encode(batch []proposal, now time.Time) ([]byte, error) {
 	for _, p := range batch {
 		e.Commands = append(e.Commands, p.command)
 	}
+
 	encoded, err := e.Encode()
 	if err != nil {
 		return nil, err
 	}
+
 	// Skip the decoding check for commits: they are the most common command, and contain only numbers and text.
 	if slices.ContainsFunc(e.Commands, func(c state.Command) bool { return c.Commit == nil }) {
 		_, err = state.DecodeEntry(encoded)
@@ -305,10 +320,12 @@ func (n *Node) deliverResults(batch []proposal, future raft.ApplyFuture) {
 			p.reply <- result{err: err}
 		}
 	}
+
 	if err := n.wait(n.trackInFlight(future)); err != nil {
 		fail(err)
 		return
 	}
+
 	fault.Point("propose-answer")
 	switch events := future.Response().(type) {
 	case []state.Event:

@@ -20,7 +20,9 @@ func (n *Node) Verify() error {
 	if !wait.Closed(n.started) {
 		return fmt.Errorf("the node has not started: %w", loop.ErrUnavailable)
 	}
-	call, start := n.verifications.Add(1), time.Now()
+
+	call := n.verifications.Add(1)
+	start := time.Now()
 	for pause := time.Duration(0); ; pause += time.Millisecond {
 		if err := n.wait(n.raft.VerifyLeader()); err != nil {
 			return fmt.Errorf("%w: %w", err, loop.ErrUnavailable)
@@ -29,10 +31,12 @@ func (n *Node) Verify() error {
 			break
 		}
 		if time.Since(start) > n.o.ProposeTimeout {
-			return fmt.Errorf("no quorum has confirmed this leader within %v: %w", n.o.ProposeTimeout, loop.ErrUnavailable)
+			return fmt.Errorf("no quorum has confirmed this leader within %v: %w",
+				n.o.ProposeTimeout, loop.ErrUnavailable)
 		}
 		time.Sleep(pause)
 	}
+
 	// A re-elected leader may not yet have applied the entries committed while it was deposed.
 	if n.serving.Load() != n.raft.CurrentTerm() {
 		return fmt.Errorf("this node was just elected and is not serving yet: %w", loop.ErrUnavailable)
@@ -43,13 +47,15 @@ func (n *Node) Verify() error {
 // confirmedByQuorum reports whether a majority of the voters has accepted a request that was sent after a call of
 // Verify began.
 func (n *Node) confirmedByQuorum(call uint64) bool {
-	voters, confirmed := 0, 0
+	voters := 0
+	confirmed := 0
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
 		if s.Suffrage != raft.Voter {
 			continue
 		}
 		voters++
-		if latest, ok := n.confirmed.Load(s.ID); string(s.ID) == n.o.Name || ok && latest.(uint64) >= call {
+		latest, ok := n.confirmed.Load(s.ID)
+		if string(s.ID) == n.o.Name || (ok && latest.(uint64) >= call) {
 			confirmed++
 		}
 	}
@@ -62,7 +68,9 @@ type confirmingTransport struct {
 	n *Node
 }
 
-func (t confirmingTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t confirmingTransport) AppendEntries(
+	id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	call := t.n.verifications.Load()
 	err := t.Transport.AppendEntries(id, to, req, resp)
 	if err == nil && resp.Success {
@@ -82,9 +90,13 @@ func (n *Node) CheckReady(ctx context.Context, leader *state.Node) error {
 	if err != nil {
 		return err
 	}
-	if self, ok := memberOf(servers, n.o.Name); !ok || self.Suffrage != raft.Voter && len(servers) > 2 {
-		return fmt.Errorf("node %s does not vote yet: it does %s, or by hone cluster add %s", n.o.Name, describePromotion(servers), n.o.Name)
+
+	self, ok := memberOf(servers, n.o.Name)
+	if !ok || (self.Suffrage != raft.Voter && len(servers) > 2) {
+		return fmt.Errorf("node %s does not vote yet: it does %s, or by hone cluster add %s",
+			n.o.Name, describePromotion(servers), n.o.Name)
 	}
+
 	// After a follower's absence the leader resumes heartbeats at once, but replication up to ten seconds later, so
 	// heartbeats prove nothing. Only replication carries the commit index, which is 0 after a restart. Wait for it to
 	// reach what the leader has applied or, if the leader does not respond, at least to leave 0.
@@ -92,9 +104,11 @@ func (n *Node) CheckReady(ctx context.Context, leader *state.Node) error {
 	want := max(status.Applied, 1)
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
+
 	for n.raft.CommitIndex() < want {
 		if !wait.Sleep(ctx, silencePoll) {
-			return fmt.Errorf("node %s is catching up: it knows %d of the leader's %d committed log entries", n.o.Name, n.raft.CommitIndex(), want)
+			return fmt.Errorf("node %s is catching up: it knows %d of the leader's %d committed log entries",
+				n.o.Name, n.raft.CommitIndex(), want)
 		}
 	}
 	return nil

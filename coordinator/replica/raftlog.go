@@ -47,6 +47,7 @@ func (w *raftLog) Write(line []byte) (int, error) {
 func (w *raftLog) shouldLog(line string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	now := time.Now()
 	if last, ok := w.lastLogged[line]; ok && now.Sub(last) < repeatAfter {
 		return false
@@ -54,6 +55,7 @@ func (w *raftLog) shouldLog(line string) bool {
 	if len(w.lastLogged) >= maxTrackedLines {
 		clear(w.lastLogged)
 	}
+
 	w.lastLogged[line] = now
 	return true
 }

@@ -34,7 +34,12 @@ func InspectSnapshot(r io.Reader) (api.Snapshot, error) {
 }
 
 func inspect(s *state.State) api.Snapshot {
-	return api.Snapshot{Cluster: s.Cluster(), At: time.UnixMicro(s.Time()).UTC(), Sequence: s.Sequence(), Digest: s.Digest().String()}
+	return api.Snapshot{
+		Cluster:  s.Cluster(),
+		At:       time.UnixMicro(s.Time()).UTC(),
+		Sequence: s.Sequence(),
+		Digest:   s.Digest().String(),
+	}
 }
 
 // Lake is the part of package lake that a restore needs.
@@ -68,37 +73,49 @@ func RestoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	return restoreSnapshot(ctx, dir, name, r, lake, httpPeerAPI{})
 }
 
-func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake, others PeerAPI) (_ Restored, err error) {
+func restoreSnapshot(
+	ctx context.Context, dir, name string, r io.Reader, lake Lake, others PeerAPI,
+) (_ Restored, err error) {
 	if !loop.ValidName(name) {
 		return Restored{}, invalid.Errorf("node", "%q is not a node's name", name)
 	}
+
 	restored, err := state.Restore(r)
 	if _, newer := errors.AsType[*state.VersionError](err); newer {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	} else if err != nil {
 		return Restored{}, UnusableSnapshot{fmt.Errorf("restore: %w", err)}
 	}
+
 	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
-		return Restored{}, loop.Conflict("data", "there is a node in %s already: start it, or choose an empty --data", dir)
+		return Restored{}, loop.Conflict("data",
+			"there is a node in %s already: start it, or choose an empty --data", dir)
 	} else if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return Restored{}, err
 	}
+
 	owner, err := lake.Owner(ctx)
 	if err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
+
 	if originalID(owner) != originalID(restored.Cluster()) {
-		return Restored{}, loop.Conflict("lake", "the snapshot is from cluster %s, but the lake %s: pass the snapshot's lake as --lake", restored.Cluster(), describeOwner(owner))
+		return Restored{}, loop.Conflict("lake",
+			"the snapshot is from cluster %s, but the lake %s: pass the snapshot's lake as --lake",
+			restored.Cluster(), describeOwner(owner))
 	}
+
 	if err := checkStopped(ctx, restored.Nodes(), owner, others); err != nil {
 		return Restored{}, err
 	}
 	if err := checkLakeComplete(ctx, restored, lake); err != nil {
 		return Restored{}, err
 	}
+
 	// The new cluster's lake epoch is the Unix time. Garbage collection runs less than once a second, so Unix time
 	// exceeds every earlier epoch, including those of previously restored clusters.
 	restored.ResetCluster(successorID(restored.Cluster()), uint64(time.Now().Unix()))
+
 	// Build the directory under a temporary name, so that it appears atomically.
 	finalDir := dir
 	dir += ".restoring"
@@ -106,11 +123,16 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 		return Restored{}, err
 	}
 	defer os.RemoveAll(dir)
+
 	if err := installRestored(ctx, restored, name, dir, finalDir, lake); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
+
 	now := time.Now().UnixMicro()
-	return Restored{inspect(restored), slices.DeleteFunc(restored.Tokens(), func(t state.Token) bool { return !t.Active(now) || t.Holder != "" })}, nil
+	return Restored{
+		inspect(restored),
+		slices.DeleteFunc(restored.Tokens(), func(t state.Token) bool { return !t.Active(now) || t.Holder != "" }),
+	}, nil
 }
 
 // installRestored writes a node's files into dir, takes over the lake, and renames dir to finalDir.
@@ -119,6 +141,7 @@ func installRestored(ctx context.Context, restored *state.State, name, dir, fina
 	if err != nil {
 		return err
 	}
+
 	// Store the state as a Raft snapshot at index 1 and term 1, whose configuration has this node as the only voter.
 	_, transport := raft.NewInmemTransport(raft.ServerAddress(name))
 	voters := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(name), Address: raft.ServerAddress(name)}}}
@@ -132,12 +155,14 @@ func installRestored(ctx context.Context, restored *state.State, name, dir, fina
 	if err := sink.Close(); err != nil {
 		return err
 	}
+
 	if err := pinName(filepath.Join(dir, "name"), name); err != nil {
 		return err
 	}
 	if err := replaceFile(filepath.Join(dir, "cluster"), []byte(restored.Cluster()+"\n")); err != nil {
 		return err
 	}
+
 	// Transfer the lake first: a node directory without the lake could neither start nor be restored again.
 	if err := lake.Transfer(ctx, restored.Cluster()); err != nil {
 		return err
@@ -159,6 +184,7 @@ func checkLakeComplete(ctx context.Context, s *state.State, lake Lake) error {
 		}
 		missing[kind][key] = true
 	}
+
 	for kind, keys := range missing {
 		for object, err := range lake.Objects(ctx, kind, s.Epoch()) {
 			if err != nil {
@@ -166,11 +192,16 @@ func checkLakeComplete(ctx context.Context, s *state.State, lake Lake) error {
 			}
 			delete(keys, object.Key)
 		}
+
 		for key := range keys {
-			return UnusableSnapshot{loop.Conflict("snapshot", "the lake no longer has %s, and %d more %s that the snapshot references: it was taken before the last hone lake gc; "+
-				"restore a newer one, or bring them back from a copy of the lake", key, len(keys)-1, kind)}
+			return UnusableSnapshot{
+				loop.Conflict("snapshot",
+					"the lake no longer has %s, and %d more %s that the snapshot references: it was taken before the last hone lake gc; "+
+						"restore a newer one, or bring them back from a copy of the lake", key, len(keys)-1, kind),
+			}
 		}
 	}
+
 	return nil
 }
 
@@ -184,7 +215,8 @@ func describeOwner(owner string) string {
 // checkStopped rejects the restore if a node of the lake's owner is running, because it may be writing or deleting
 // objects. An unreachable node may be running too; it finds out from the lake's owner ID.
 func checkStopped(ctx context.Context, nodes []state.Node, owner string, others PeerAPI) error {
-	statuses, errs := make([]api.Node, len(nodes)), make([]error, len(nodes))
+	statuses := make([]api.Node, len(nodes))
+	errs := make([]error, len(nodes))
 	var wg sync.WaitGroup
 	for i, node := range nodes {
 		wg.Go(func() {
@@ -193,6 +225,7 @@ func checkStopped(ctx context.Context, nodes []state.Node, owner string, others 
 			statuses[i], errs[i] = others.Node(ctx, node.URL)
 		})
 	}
+
 	wg.Wait()
 	for i, status := range statuses {
 		// A node of a secure cluster tells a client without a token nothing, so any such server counts as running.
@@ -200,14 +233,21 @@ func checkStopped(ctx context.Context, nodes []state.Node, owner string, others 
 		problem, responded := errors.AsType[*api.Problem](errs[i])
 		switch {
 		case untrusted, responded && problem.Status == http.StatusUnauthorized:
-			return loop.Conflict("node", "a secure server still responds at %s, the address of node %s: if cluster %s is still running, start new nodes with --join instead; otherwise stop that server first", nodes[i].URL, nodes[i].Name, owner)
+			return loop.Conflict("node",
+				"a secure server still responds at %s, the address of node %s: if cluster %s is still running, start new nodes with --join instead; otherwise stop that server first",
+				nodes[i].URL, nodes[i].Name, owner)
 		case errs[i] != nil, status.Cluster != owner:
 		case status.Leader != "":
-			return loop.Conflict("node", "cluster %s is still running, according to its node %s at %s: start new nodes with --join %[3]s, or stop it first", owner, nodes[i].Name, nodes[i].URL)
+			return loop.Conflict("node",
+				"cluster %s is still running, according to its node %s at %s: start new nodes with --join %[3]s, or stop it first",
+				owner, nodes[i].Name, nodes[i].URL)
 		default:
-			return loop.Conflict("node", "node %s of cluster %s still runs at %s, though without a leader: its state may be newer, so stop it, save its state (hone cluster snapshot --data DIR --to FILE, with its --data), and restore that file", nodes[i].Name, owner, nodes[i].URL)
+			return loop.Conflict("node",
+				"node %s of cluster %s still runs at %s, though without a leader: its state may be newer, so stop it, save its state (hone cluster snapshot --data DIR --to FILE, with its --data), and restore that file",
+				nodes[i].Name, owner, nodes[i].URL)
 		}
 	}
+
 	return nil
 }
 
@@ -220,6 +260,7 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
+
 	snapshots, err := openSnapshots(dir, 2, hclog.NewNullLogger())
 	if err != nil {
 		return 0, 0, err
@@ -228,6 +269,7 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
+
 	m := newMachine(cluster, state.LatestVersion, newClock(time.Now), func(error) {})
 	if len(all) > 0 {
 		meta, r, err := snapshots.Open(all[0].ID)
@@ -237,12 +279,16 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 		if err := m.Restore(r); err != nil {
 			return 0, 0, err
 		}
-		term, index = meta.Term, meta.Index
+		term = meta.Term
+		index = meta.Index
 	}
+
 	if err := ReadLog(dir, func(entry *raft.Log) error {
 		// Entries of an earlier term, which the snapshot overruled, may still follow it.
 		if entry.Index > index && entry.Term >= term {
-			if term, index = entry.Term, entry.Index; entry.Type == raft.LogCommand {
+			term = entry.Term
+			index = entry.Index
+			if entry.Type == raft.LogCommand {
 				m.Apply(entry)
 			}
 		}
@@ -250,6 +296,7 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 	}); err != nil {
 		return 0, 0, err
 	}
+
 	if m.state.Time() == 0 {
 		return 0, 0, loop.NotFound("data", "the node in %s has heard nothing of its cluster yet", dir)
 	}

@@ -27,6 +27,7 @@ func (m recoveringMetaStore) Load(dir string) (types.PersistentState, error) {
 	if err != nil || len(s.Segments) == 0 {
 		return s, err
 	}
+
 	last := &s.Segments[len(s.Segments)-1]
 	if m.checkEnd == nil {
 		m.checkEnd = func(uint64) error { return nil }
@@ -34,6 +35,7 @@ func (m recoveringMetaStore) Load(dir string) (types.PersistentState, error) {
 	if !last.SealTime.IsZero() {
 		return s, nil
 	}
+
 	files := segment.NewFiler(dir, walfs.New())
 	tail, err := files.RecoverTail(*last)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -43,6 +45,7 @@ func (m recoveringMetaStore) Load(dir string) (types.PersistentState, error) {
 		return s, fmt.Errorf("last segment of the log: %w", err)
 	}
 	defer tail.Close()
+
 	end := tail.LastIndex()
 	if previous := len(s.Segments) - 2; end == 0 && previous >= 0 {
 		end = s.Segments[previous].MaxIndex
@@ -53,15 +56,19 @@ func (m recoveringMetaStore) Load(dir string) (types.PersistentState, error) {
 	if isSealed, _, err := tail.Sealed(); err != nil || !isSealed {
 		return s, err
 	}
+
 	replacement := *last
-	replacement.ID, replacement.CreateTime = s.NextSegmentID, time.Now()
+	replacement.ID = s.NextSegmentID
+	replacement.CreateTime = time.Now()
 	replacement.BaseIndex = replacement.MinIndex // entries covered by a snapshot may have been removed
 	replacement.SizeLimit *= 2                   // or the copy would be full too
 	if err := copySegment(files, tail, replacement); err != nil {
 		return s, fmt.Errorf("last segment of the log: %w", err)
 	}
+
 	*last = replacement
 	s.NextSegmentID++
+
 	// The copy is durable. raft-wal deletes the replaced segment when it opens the log.
 	return s, m.CommitState(s)
 }
@@ -72,11 +79,13 @@ func copySegment(files *segment.Filer, from types.SegmentWriter, to types.Segmen
 	if err := files.Delete(to.BaseIndex, to.ID); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	out, err := files.Create(to)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
+
 	const batchBytes = 1 << 20 // bytes per append
 	var batch []types.LogEntry
 	bytes := 0
@@ -85,6 +94,7 @@ func copySegment(files *segment.Filer, from types.SegmentWriter, to types.Segmen
 		if err != nil {
 			return fmt.Errorf("read Raft log entry %d: %w", i, err)
 		}
+
 		batch = append(batch, types.LogEntry{Index: i, Data: append([]byte(nil), entry.Bs...)})
 		bytes += len(entry.Bs)
 		_ = entry.Close()
@@ -94,7 +104,10 @@ func copySegment(files *segment.Filer, from types.SegmentWriter, to types.Segmen
 		if err := out.Append(batch); err != nil {
 			return err
 		}
-		batch, bytes = batch[:0], 0
+
+		batch = batch[:0]
+		bytes = 0
 	}
+
 	return nil
 }

@@ -48,16 +48,19 @@ func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore,
 	if err := fsync.Dir(dir); err != nil {
 		return nil, fmt.Errorf("open snapshots: %w", err)
 	}
+
 	s := &snapshotStore{FileSnapshotStore: files, path: filepath.Join(dir, "snapshots")}
 	all, err := s.List()
 	if err != nil || len(all) == 0 {
 		return s, err
 	}
+
 	_, state, err := s.Open(all[0].ID)
 	if err != nil {
 		return nil, err
 	}
-	s.index, s.term = all[0].Index, all[0].Term
+	s.index = all[0].Index
+	s.term = all[0].Term
 	return s, state.Close()
 }
 
@@ -94,25 +97,30 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var ids []string
 	for _, e := range entries {
 		if e.IsDir() && !strings.HasSuffix(e.Name(), ".tmp") {
 			ids = append(ids, e.Name())
 		}
 	}
+
 	slices.SortFunc(ids, newestFirst)
 	for i, id := range ids {
 		err := s.verifyMeta(id)
 		if i > 0 && errors.Is(err, fs.ErrNotExist) {
 			// The node was killed while raft was deleting this old snapshot.
-			if err = os.RemoveAll(filepath.Join(s.path, id)); err == nil {
+			err = os.RemoveAll(filepath.Join(s.path, id))
+			if err == nil {
 				continue
 			}
 		}
+
 		if err != nil {
 			return nil, err
 		}
 	}
+
 	return s.FileSnapshotStore.List()
 }
 
@@ -131,6 +139,7 @@ func (s *snapshotStore) verifyMeta(id string) error {
 	if err != nil {
 		return corrupt(path, err)
 	}
+
 	sum, err := os.ReadFile(filepath.Join(s.path, id, "sum"))
 	if err == nil {
 		if digest := sha256.Sum256(content); string(sum) != hex.EncodeToString(digest[:])+"\n" {
@@ -138,15 +147,18 @@ func (s *snapshotStore) verifyMeta(id string) error {
 		}
 		return nil
 	}
+
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	var meta raft.SnapshotMeta
 	if err := json.Unmarshal(content, &meta); err != nil {
 		return corrupt(path, err)
 	}
 	if meta.ID != id || !strings.HasPrefix(id, fmt.Sprintf("%d-%d-", meta.Term, meta.Index)) {
-		return corrupt(path, fmt.Errorf("it describes snapshot %s of entry %d, term %d", meta.ID, meta.Index, meta.Term))
+		return corrupt(path,
+			fmt.Errorf("it describes snapshot %s of entry %d, term %d", meta.ID, meta.Index, meta.Term))
 	}
 	return nil
 }
@@ -167,20 +179,26 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 
 // Create starts a snapshot. It rejects a delayed snapshot from a leader that ends before the log begins, which a
 // suspended node can receive after it has got a newer one. raft would install it and miss the entries in between.
-func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
+func (s *snapshotStore) Create(
+	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport,
+) (raft.SnapshotSink, error) {
 	if newest, _ := s.newest(); index < newest {
 		first, err := s.firstLogIndex()
 		if err != nil {
 			return nil, err
 		}
 		if first == 0 || index+1 < first {
-			return nil, fmt.Errorf("a snapshot that ends with entry %d is outdated: this node has one that ends with %d, and lacks the entries between", index, newest)
+			return nil, fmt.Errorf(
+				"a snapshot that ends with entry %d is outdated: this node has one that ends with %d, and lacks the entries between",
+				index, newest)
 		}
 	}
+
 	sink, err := s.FileSnapshotStore.Create(version, index, term, c, ci, t)
 	if err != nil {
 		return nil, err
 	}
+
 	// The snapshot's files already exist under their final names, so their directory can be synced now.
 	if err := fsync.Dir(filepath.Join(s.path, sink.ID()+".tmp")); err != nil {
 		return nil, errors.Join(err, sink.Cancel())
@@ -200,11 +218,14 @@ func (k *checksumSink) Close() error {
 	if err := k.SnapshotSink.Close(); err != nil {
 		return err
 	}
+
 	k.store.mu.Lock()
 	if k.index >= k.store.index {
-		k.store.index, k.store.term = k.index, k.term
+		k.store.index = k.index
+		k.store.term = k.term
 	}
 	k.store.mu.Unlock()
+
 	dir := filepath.Join(k.store.path, k.ID())
 	content, err := os.ReadFile(filepath.Join(dir, "meta.json"))
 	if err != nil {

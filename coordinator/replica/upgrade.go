@@ -18,6 +18,7 @@ func (n *Node) upgrade(ctx context.Context) {
 		if active >= n.o.MaxVersion {
 			return
 		}
+
 		if err == nil && supported > active {
 			_, err = n.Propose(ctx, state.Command{RaiseVersion: &state.RaiseVersion{To: supported}})
 			if err == nil {
@@ -25,9 +26,11 @@ func (n *Node) upgrade(ctx context.Context) {
 				continue
 			}
 		}
+
 		if err != nil && ctx.Err() == nil {
 			n.o.Logger.Warn("cannot raise the encoding version", "error", err)
 		}
+
 		// Retry periodically even without a state change, because a proposal's result may have been lost.
 		select {
 		case <-changed:
@@ -45,6 +48,7 @@ func (n *Node) versions() (active, supported int, err error) {
 	if err := n.wait(configuration); err != nil {
 		return 0, 0, fmt.Errorf("read the members: %w", err)
 	}
+
 	supported = n.o.MaxVersion
 	n.View(func(s *state.State) {
 		active = s.Version()
@@ -65,6 +69,7 @@ func (n *Node) checkVersion(c *state.Command) error {
 	if c.RequiredVersion() == state.FirstVersion || fault.Planted("write a version that is not in force") {
 		return nil
 	}
+
 	var refused *state.Refused
 	n.View(func(s *state.State) { refused = s.CheckVersion(c) })
 	switch {

@@ -16,6 +16,7 @@ func (n *Node) watchdog(ctx context.Context) error {
 	interval := n.o.HangAfter / 5
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
+
 	var lastProgress uint64   // the progress last observed
 	var stalled time.Duration // time without progress
 	transferTried := false
@@ -23,13 +24,17 @@ func (n *Node) watchdog(ctx context.Context) error {
 		if !wait.For(ctx, tick.C) {
 			return context.Cause(ctx)
 		}
+
 		// raft's applied index includes entries that are only queued for the FSM. Count the FSM's own index too, so
 		// that a restarted node with a long backlog does not look stalled.
 		progress := n.raft.AppliedIndex() + n.machine.applied.Load()
 		if progress != lastProgress || n.inFlight.Load() == 0 || !n.Leading() {
-			lastProgress, stalled, transferTried = progress, 0, false
+			lastProgress = progress
+			stalled = 0
+			transferTried = false
 			continue
 		}
+
 		stalled += interval
 		switch {
 		case stalled >= 2*n.o.HangAfter && n.o.clustered():

@@ -23,7 +23,8 @@ func (w *worker) assignment(g *generator) *assignment {
 	assigned := w.assignments[g.name]
 	if assigned == nil {
 		assigned = &assignment{gen: g}
-		w.assignments[g.name], g.assignments = assigned, append(g.assignments, assigned)
+		w.assignments[g.name] = assigned
+		g.assignments = append(g.assignments, assigned)
 	}
 	return assigned
 }
@@ -39,8 +40,10 @@ func (s *Schedule) LoadedGenerators(worker string) (loaded []loop.Generator) {
 	if w == nil {
 		return nil
 	}
+
 	for _, assigned := range slices.Backward(w.loaded) {
-		if i := slices.IndexFunc(w.versions, func(g loop.Generator) bool { return g.Name == assigned.gen.name }); i >= 0 {
+		i := slices.IndexFunc(w.versions, func(g loop.Generator) bool { return g.Name == assigned.gen.name })
+		if i >= 0 {
 			loaded = append(loaded, w.versions[i])
 		}
 	}
@@ -50,19 +53,23 @@ func (s *Schedule) LoadedGenerators(worker string) (loaded []loop.Generator) {
 // switchTo records that the worker runs g next. It marks g as loaded and evicts the least recently used generators that
 // no longer fit in memory.
 func (w *worker) switchTo(g *generator) {
-	if g == nil || w.current != nil && w.current.gen == g {
+	if g == nil || (w.current != nil && w.current.gen == g) {
 		return
 	}
 	if w.current != nil {
 		w.current.active -= w.slots
 	}
-	w.current, w.currentEligible = w.assignment(g), w.eligible.has(g)
+
+	w.current = w.assignment(g)
+	w.currentEligible = w.eligible.has(g)
 	w.current.active += w.slots
+
 	if i := slices.Index(w.loaded, w.current); i >= 0 {
 		w.loaded = slices.Delete(w.loaded, i, i+1)
 	} else {
 		w.current.warm += w.slots
 	}
+
 	w.loaded = append(w.loaded, w.current)
 	used := lists.SumOf(w.loaded, func(assigned *assignment) int64 { return w.needs[assigned.gen.name].Memory })
 	for len(w.loaded) > 1 && w.memory > 0 && used > w.memory {
@@ -82,7 +89,9 @@ func (w *worker) unloadAll() {
 	for _, assigned := range w.loaded {
 		assigned.warm -= w.slots
 	}
-	w.current, w.currentEligible, w.loaded = nil, false, nil
+	w.current = nil
+	w.currentEligible = false
+	w.loaded = nil
 }
 
 // fromPlan picks a worker's next work under the plan: its current generator unless that is overprovisioned; otherwise
@@ -92,6 +101,7 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 	if !s.planning.active {
 		return nil, 0
 	}
+
 	// The worker stays unless its generator would still have its planned slots without it.
 	canStay := w.current != nil && w.currentEligible && w.current.gen.backlog != nil
 	if canStay && w.current.active-w.current.target < w.slots {
@@ -100,21 +110,27 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 		}
 		canStay = false
 	}
+
 	// A switch must fill a deficit of at least half the worker's slots. Among equal deficits the first wins.
 	var neediest *generator
 	maxDeficit := (w.slots + 1) / 2
 	for _, assigned := range s.targets[w.hwType] {
-		g, deficit := assigned.gen, assigned.target-assigned.active
-		if deficit < maxDeficit || deficit == maxDeficit && neediest != nil || g.backlog == nil || assigned == w.current || !w.eligible.has(g) || !s.worthLoading(w, g) {
+		g := assigned.gen
+		deficit := assigned.target - assigned.active
+		if deficit < maxDeficit || (deficit == maxDeficit && neediest != nil) || g.backlog == nil ||
+			assigned == w.current || !w.eligible.has(g) || !s.worthLoading(w, g) {
 			continue
 		}
-		neediest, maxDeficit = g, deficit
+		neediest = g
+		maxDeficit = deficit
 	}
+
 	if neediest != nil {
 		if q, n := s.pickFromBacklog(neediest, w); q != nil {
 			return q, n
 		}
 	}
+
 	// No other generator needs the worker, so it stays even though its generator is overprovisioned.
 	if canStay {
 		if q, n := s.pickFromBacklog(w.current.gen, w); q != nil {
@@ -126,7 +142,9 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 
 // plannedSlots sums a generator's current or planned slots, whichever is greater, over the hardware types.
 func (g *generator) plannedSlots() uint64 {
-	return lists.SumOf(g.assignments, func(assigned *assignment) uint64 { return uint64(max(assigned.active, assigned.target)) })
+	return lists.SumOf(g.assignments, func(assigned *assignment) uint64 {
+		return uint64(max(assigned.active, assigned.target))
+	})
 }
 
 // activeSlots returns the number of slots that run the generator now.
@@ -163,7 +181,8 @@ func (s *Schedule) fromLongestDrain(w *worker) (*queue, uint64) {
 			if q, n := s.pickFromBacklog(g, w); q != nil {
 				return q, n
 			}
-			if tries++; tries == 4 {
+			tries++
+			if tries == 4 {
 				break
 			}
 		}
@@ -180,6 +199,7 @@ func (s *Schedule) drainOrder(hwType string) []*generator {
 	if cached, ok := s.drainCache.byType[hwType]; ok {
 		return cached
 	}
+
 	type choice struct {
 		gen   *generator
 		score float64
@@ -190,16 +210,21 @@ func (s *Schedule) drainOrder(hwType string) []*generator {
 		if !ok {
 			ownPerSample = defaultPerSample
 		}
-		pending, rate, fastest := 0.0, 0.0, ownPerSample
+
+		pending := 0.0
+		rate := 0.0
+		fastest := ownPerSample
 		for _, l := range b.lanes {
 			pending += float64(l.campaign.pending)
 		}
+
 		for _, other := range s.hwTypes {
 			if perSample, ok := s.rates.perSample(other, g); ok && s.assignments[other][g] != nil {
 				rate += float64(s.assignments[other][g].active) / perSample
 				fastest = min(fastest, perSample)
 			}
 		}
+
 		// A backlog that no slot is known to work on gets the maximum drain time.
 		drain := 1e9
 		if rate > 0 {
@@ -207,6 +232,7 @@ func (s *Schedule) drainOrder(hwType string) []*generator {
 		}
 		choices = append(choices, choice{s.generators[g], drain * fastest / ownPerSample})
 	}
+
 	slices.SortFunc(choices, func(a, b choice) int {
 		return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(a.gen.name, b.gen.name))
 	})

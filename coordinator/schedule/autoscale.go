@@ -58,6 +58,7 @@ const (
 func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now time.Time) *AutoscaleProblem {
 	s.advance(now)
 	problem := &AutoscaleProblem{pools: slices.Clone(pools)}
+
 	// Turn each campaign into a request: a number of samples, due at a time in milliseconds from now.
 	type request struct {
 		generator   string
@@ -73,35 +74,48 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 		if remaining <= 0 || c.gen == nil || c.suspended() {
 			continue
 		}
+
 		// Without a rate the work cannot be sized. The generator only gets one machine, which measures it.
 		if _, ok := s.rates.mean(c.gen.name); !ok {
 			problem.eligible = append(problem.eligible, s.eligiblePools(c.gen.name, pools))
 			continue
 		}
+
 		at := float64(horizon.Milliseconds())
 		if !c.terms.Deadline.IsZero() { // leave time for the later rounds
 			until := float64(c.terms.Deadline.Sub(s.now).Milliseconds())
 			at = s.withMargin(until*remaining/(remaining+float64(c.terms.Future)), autoscaleMargin)
 		}
-		requests = append(requests, request{c.gen.name, remaining * s.rates.relativeCost(c), math.Max(at, minIntervalMillis)})
+
+		requests = append(requests, request{
+			c.gen.name,
+			remaining * s.rates.relativeCost(c),
+			math.Max(at, minIntervalMillis),
+		})
 	}
+
 	// Group the due times into intervals, each of which ends at the earliest due time of its group.
 	slices.SortStableFunc(requests, func(a, b request) int { return cmp.Compare(a.at, b.at) })
 	dues := make([]due, len(requests))
 	for i := range requests {
 		dues[i].at = requests[i].at
 	}
+
 	problem.ends = starts(dues)
+
 	// Sum the requests into one demand per generator.
-	perSample, demandIndex := s.rates.predictor(), make(map[string]int)
+	perSample := s.rates.predictor()
+	demandIndex := make(map[string]int)
 	for _, req := range requests {
 		i, known := demandIndex[req.generator]
 		if !known {
 			i = len(problem.demands)
 			demandIndex[req.generator] = i
 			problem.eligible = append(problem.eligible, s.eligiblePools(req.generator, pools))
-			problem.demands = append(problem.demands, s.demand(req.generator, pools, problem.eligible[len(problem.eligible)-1], perSample, len(problem.ends)))
+			problem.demands = append(problem.demands,
+				s.demand(req.generator, pools, problem.eligible[len(problem.eligible)-1], perSample, len(problem.ends)))
 		}
+
 		for k, end := range problem.ends {
 			if k == len(problem.ends)-1 || problem.ends[k+1] > req.at { // the interval may end slightly before w.at
 				problem.demands[i].due[k] += req.samples
@@ -109,6 +123,7 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 			problem.demands[i].steady[k] += req.samples * math.Min(1, end/req.at)
 		}
 	}
+
 	return problem
 }
 
@@ -117,19 +132,30 @@ func (s *Schedule) eligiblePools(generator string, pools []Pool) []bool {
 	eligible := make([]bool, len(pools))
 	for i := range pools {
 		assigned := s.assignments[pools[i].Type][generator]
-		eligible[i] = pools[i].Max > 0 && (assigned != nil && assigned.eligible > 0 || !s.hasWorkerOfType(pools[i].Type))
+		eligible[i] = pools[i].Max > 0 &&
+			((assigned != nil && assigned.eligible > 0) || !s.hasWorkerOfType(pools[i].Type))
 	}
 	return eligible
 }
 
 // demand returns a generator's entry with its rates filled in and no samples due yet.
-func (s *Schedule) demand(generator string, pools []Pool, eligible []bool, perSample func(hwType, generator string) float64, intervals int) demand {
-	d := demand{perSample: make([]float64, len(pools)), measured: make([]bool, len(pools)), due: make([]float64, intervals), steady: make([]float64, intervals)}
+func (s *Schedule) demand(
+	generator string, pools []Pool, eligible []bool, perSample func(hwType, generator string) float64, intervals int,
+) demand {
+	d := demand{
+		perSample: make([]float64, len(pools)),
+		measured:  make([]bool, len(pools)),
+		due:       make([]float64, intervals),
+		steady:    make([]float64, intervals),
+	}
+
 	for i := range pools {
-		if _, d.measured[i] = s.rates.perSample(pools[i].Type, generator); eligible[i] {
+		_, d.measured[i] = s.rates.perSample(pools[i].Type, generator)
+		if eligible[i] {
 			// A preemption loses half a unit on average, and the replacement must start and load the model.
 			lostMillis := startupMillis + s.rates.loadMillis(generator) + float64(s.o.UnitTime.Milliseconds())/2
-			d.perSample[i] = perSample(pools[i].Type, generator) * (1 + pools[i].Preemptions*lostMillis/float64(time.Hour.Milliseconds()))
+			d.perSample[i] = perSample(pools[i].Type,
+				generator) * (1 + pools[i].Preemptions*lostMillis/float64(time.Hour.Milliseconds()))
 		}
 	}
 	return d
@@ -167,10 +193,12 @@ func (r *AutoscaleProblem) ensureOne(eligible []bool, machines []int) {
 		case !eligible[i]:
 		case machines[i] > 0:
 			return
-		case best < 0 || p.Current > 0 && r.pools[best].Current == 0 || (p.Current > 0) == (r.pools[best].Current > 0) && p.Price < r.pools[best].Price:
+		case best < 0 || (p.Current > 0 && r.pools[best].Current == 0) ||
+			((p.Current > 0) == (r.pools[best].Current > 0) && p.Price < r.pools[best].Price):
 			best = i
 		}
 	}
+
 	if best >= 0 {
 		machines[best] = 1
 	}
@@ -184,7 +212,8 @@ func (r *AutoscaleProblem) maxSlots(pool int) float64 {
 // prices returns the price per slot of each pool. A small offset makes faster pools win among free or equally priced
 // ones.
 func (r *AutoscaleProblem) prices() []float64 {
-	prices, maxPrice := make([]float64, len(r.pools)), 0.0
+	prices := make([]float64, len(r.pools))
+	maxPrice := 0.0
 	for p := range r.pools {
 		maxPrice = math.Max(maxPrice, r.pools[p].Price)
 	}

@@ -14,13 +14,16 @@ func (r *AutoscaleProblem) solve(machines []int) {
 		least, _ := lp.cost(&r.demands[m], r.demands[m].due[len(r.ends)-1])
 		lp.leastCost += least
 	}
+
 	if lp.leastCost == 0 {
 		return // no pool can do the work
 	}
+
 	lp.addVariables()
 	lp.requireDueWork()
 	lp.limitMachines()
 	x, _ := lp.Programme.Solve(20 * len(lp.Rows))
+
 	// Only the first interval is acted on: the caller asks again before the later ones begin.
 	sizes := make([]float64, len(r.pools))
 	for _, u := range lp.uses {
@@ -63,7 +66,8 @@ func (r *rentalProgramme) cost(d *demand, samples float64) (least, most float64)
 	for p, perSample := range d.perSample {
 		if perSample > 0 {
 			cost := r.price[p] * perSample * samples
-			if most = math.Max(most, cost); least == 0 || cost < least {
+			most = math.Max(most, cost)
+			if least == 0 || cost < least {
 				least = cost
 			}
 		}
@@ -75,33 +79,44 @@ func (r *rentalProgramme) cost(d *demand, samples float64) (least, most float64)
 func (r *rentalProgramme) addVariables() {
 	begin := 0.0
 	for k, end := range r.ends {
-		r.lengths, begin = append(r.lengths, end-begin), end
+		r.lengths = append(r.lengths, end-begin)
+		begin = end
 		for m := range r.demands {
 			d := &r.demands[m]
+
 			// More work falls due in this interval. Doing it gains at least ten times its cost in the most expensive
 			// pool, and more for earlier intervals, so deadlines come before cost.
-			if k == 0 && d.due[k] > 0 || k > 0 && d.due[k] > d.due[k-1] {
+			if (k == 0 && d.due[k] > 0) || (k > 0 && d.due[k] > d.due[k-1]) {
 				_, upperBound := r.cost(d, d.due[k])
-				r.fractions = append(r.fractions, dueFraction{m, k, r.add(10*upperBound*float64(len(r.ends)-k), 1), d.due[k]})
+				r.fractions = append(r.fractions, dueFraction{
+					m, k, r.add(10*upperBound*float64(len(r.ends)-k), 1), d.due[k],
+				})
 			}
+
 			// Steady progress gains only a small premium.
 			if d.steady[k] > d.due[k] {
 				least, _ := r.cost(d, d.steady[k])
 				r.fractions = append(r.fractions, dueFraction{m, k, r.add(steadyPremium*least, 1), d.steady[k]})
 			}
+
 			for p := range r.pools {
 				if d.perSample[p] == 0 {
 					continue
 				}
-				cost, upperBound := r.price[p]*r.maxSlots(p)*r.lengths[k], 1.0
+
+				cost := r.price[p] * r.maxSlots(p) * r.lengths[k]
+				upperBound := 1.0
+
 				// A pool whose rate is a guess, while others are measured, looks cheaper but is limited to one machine.
 				if !d.measured[p] && slices.Contains(d.measured, true) {
-					cost, upperBound = cost/explorationDiscount, 1/float64(r.pools[p].Max)
+					cost = cost / explorationDiscount
+					upperBound = 1 / float64(r.pools[p].Max)
 				}
 				r.uses = append(r.uses, poolUse{p, m, k, r.add(-cost, upperBound)})
 			}
 		}
 	}
+
 	r.started = make([][]int, len(r.pools))
 	for p := range r.pools {
 		for range r.ends {
@@ -117,7 +132,8 @@ func (r *rentalProgramme) requireDueWork() {
 		done[part.variable] = 1
 		for _, u := range r.uses {
 			if u.demand == part.demand && u.interval <= part.interval {
-				done[u.variable] = -r.maxSlots(u.pool) * r.lengths[u.interval] / r.demands[u.demand].perSample[u.pool] / part.samples
+				done[u.variable] = -r.maxSlots(
+					u.pool) * r.lengths[u.interval] / r.demands[u.demand].perSample[u.pool] / part.samples
 			}
 		}
 	}
@@ -129,20 +145,24 @@ func (r *rentalProgramme) limitMachines() {
 		if r.pools[p].Max == 0 {
 			continue
 		}
+
 		for k := range r.ends {
 			running := 0.0 // running machines pay no startup cost
 			if k == 0 {
 				running = math.Min(1, float64(r.pools[p].Current)/float64(r.pools[p].Max))
 			}
+
 			// provisioned: use in k ≤ use in k-1 (at first, the running machines) + machines started. busy: use in k ≤
 			// 1.
-			provisioned, busy := r.AddRow(running), r.AddRow(1)
+			provisioned := r.AddRow(running)
+			busy := r.AddRow(1)
 			provisioned[r.started[p][k]] = -1
 			for _, u := range r.uses {
 				switch {
 				case u.pool != p:
 				case u.interval == k:
-					provisioned[u.variable], busy[u.variable] = 1, 1
+					provisioned[u.variable] = 1
+					busy[u.variable] = 1
 				case u.interval == k-1:
 					provisioned[u.variable] = -1
 				}

@@ -34,7 +34,9 @@ func (s *Schedule) pickFromBacklog(g *generator, w *worker) (best *queue, size u
 			continue
 		}
 		if q, n := s.pickFromLane(l, w); n > 0 {
-			if best, size = q, n; i == 0 {
+			best = q
+			size = n
+			if i == 0 {
 				break
 			}
 		}

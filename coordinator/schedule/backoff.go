@@ -24,8 +24,10 @@ func (s *Schedule) recordFailure(w *worker, l *lease) {
 	if w.backoffs == nil {
 		w.backoffs = make(map[string]backoff)
 	}
+
 	b := w.backoffs[c.name]
-	if b.failures++; b.failures > freeFailures {
+	b.failures++
+	if b.failures > freeFailures {
 		// The delay doubles with each failure (the shift is capped against overflow). It is at least long enough to
 		// keep the time spent on the failed unit within 1/failingShare, up to FirstLease.
 		delay := min(s.o.MaxDelay, s.o.MinDelay<<min(b.failures-freeFailures-1, 20))
@@ -53,6 +55,7 @@ func (s *Schedule) inBackoff(w *worker, c *campaignState) bool {
 	if len(w.backoffs) == 0 {
 		return false
 	}
+
 	b := w.backoffs[c.name]
 	until := b.declinedUntil
 	if c.pending > fewRemaining && b.until.After(until) {
@@ -61,6 +64,7 @@ func (s *Schedule) inBackoff(w *worker, c *campaignState) bool {
 	if !until.After(s.now) {
 		return false
 	}
+
 	s.wakeAt(until)
 	return true
 }

@@ -27,7 +27,8 @@ const reservationFactor = 2
 // their reservations.
 func (s *Schedule) SetBudget(campaign string, millis int64) {
 	budget := s.timeBudget(campaign)
-	budget.bounded, budget.unspent = true, millis
+	budget.bounded = true
+	budget.unspent = millis
 	s.checkBudget(campaign, budget)
 }
 
@@ -54,6 +55,7 @@ func (s *Schedule) reserve(c *campaignState, millis int64) {
 	if budget == nil {
 		budget = s.timeBudget(c.name)
 	}
+
 	budget.reserved += millis
 	if budget.reserved == 0 && !budget.bounded {
 		delete(s.timeBudgets, c.name)
@@ -75,11 +77,13 @@ func (s *Schedule) checkBudget(campaign string, budget *timeBudget) {
 // exhausted.
 func (s *Schedule) Suspended(campaign string) bool {
 	budget := s.timeBudgets[campaign]
-	return s.holds[campaign] != 0 || budget != nil && budget.usedUp
+	return s.holds[campaign] != 0 || (budget != nil && budget.usedUp)
 }
 
 // suspended is [Schedule.Suspended] for this campaign.
-func (c *campaignState) suspended() bool { return c.held || c.timeBudget != nil && c.timeBudget.usedUp }
+func (c *campaignState) suspended() bool {
+	return c.held || (c.timeBudget != nil && c.timeBudget.usedUp)
+}
 
 // reservationFor returns the milliseconds to reserve for a unit: twice its expected time, on the slowest hardware type
 // if the worker's type has no estimate. Without any estimate it returns FirstLease.

@@ -15,7 +15,8 @@ type Terms struct {
 	Priority int
 	// Deadline is when the campaign is due; zero if it has no deadline.
 	Deadline time.Time
-	// Remaining is the number of samples remaining in open rounds, and Future the number that future rounds will request.
+	// Remaining is the number of samples remaining in open rounds, and Future the number that future rounds will
+	// request.
 	Remaining, Future uint64
 }
 
@@ -70,13 +71,14 @@ func (c *campaignState) before(d *campaignState) bool {
 // Rank sorts campaigns into scheduling order. Campaigns without work come last.
 func (s *Schedule) Rank(campaigns []string) {
 	slices.SortFunc(campaigns, func(a, b string) int {
-		c, d := s.campaigns[a], s.campaigns[b]
+		c := s.campaigns[a]
+		d := s.campaigns[b]
 		switch {
 		case a == b:
 			return 0
 		case c == nil && d == nil:
 			return cmp.Compare(a, b)
-		case d == nil || c != nil && c.before(d):
+		case d == nil || (c != nil && c.before(d)):
 			return -1
 		}
 		return 1
@@ -111,7 +113,14 @@ func (s *fairShare) advance(d time.Duration, slots int) {
 func (s *Schedule) campaignState(name string) *campaignState {
 	c := s.campaigns[name]
 	if c == nil {
-		c = &campaignState{name: name, arrival: s.fairShare.virtualTime, finish: s.fairShare.virtualTime, heapIndex: -1, held: s.holds[name] != 0, timeBudget: s.timeBudgets[name]}
+		c = &campaignState{
+			name:       name,
+			arrival:    s.fairShare.virtualTime,
+			finish:     s.fairShare.virtualTime,
+			heapIndex:  -1,
+			held:       s.holds[name] != 0,
+			timeBudget: s.timeBudgets[name],
+		}
 		s.campaigns[name] = c
 	}
 	return c
@@ -121,16 +130,21 @@ func (s *Schedule) campaignState(name string) *campaignState {
 func (s *Schedule) SetTerms(campaign string, t Terms, now time.Time) {
 	s.advance(now)
 	c := s.campaignState(campaign)
+
 	// Work for a campaign that had none arrives now. Work added to a running campaign only makes it larger.
 	switch {
 	case !c.hasTerms || c.terms.Remaining == 0:
-		c.arrival, c.size = s.fairShare.virtualTime, t.Remaining
+		c.arrival = s.fairShare.virtualTime
+		c.size = t.Remaining
 	case t.Remaining > c.terms.Remaining:
 		c.size += t.Remaining - c.terms.Remaining
 	}
+
 	changed := !c.hasTerms || c.terms.Priority != t.Priority || !c.terms.Deadline.Equal(t.Deadline)
-	c.hasTerms, c.terms = true, t
+	c.hasTerms = true
+	c.terms = t
 	s.updateFinish(c)
+
 	if changed {
 		s.reorder(c)
 		s.markUrgent()
@@ -152,6 +166,7 @@ func (s *Schedule) updateFinish(c *campaignState) {
 	if finish == c.finish {
 		return
 	}
+
 	c.finish = finish
 	switch unfinished := finish > s.fairShare.virtualTime; {
 	case unfinished && c.heapIndex < 0:
@@ -175,12 +190,14 @@ const (
 
 // review reorders all campaigns using the current rate estimates.
 func (s *Schedule) review() {
-	if s.reviewedAt = s.now; len(s.campaigns) < 2 {
+	s.reviewedAt = s.now
+	if len(s.campaigns) < 2 {
 		return
 	}
+
 	s.inTail = false
 	for _, c := range s.campaigns {
-		s.inTail = s.inTail || c.pending == 0 && c.inFlight > 0
+		s.inTail = s.inTail || (c.pending == 0 && c.inFlight > 0)
 		if perSample, ok := s.rates.mean(c.rateKey); ok && perSample != c.perSample {
 			c.perSample = perSample
 			s.updateFinish(c)
@@ -202,9 +219,11 @@ func (s *Schedule) markUrgent() {
 			s.reorder(c)
 		}
 	}
+
 	slices.SortFunc(withDeadline, func(a, b *campaignState) int {
 		return cmp.Or(a.terms.Deadline.Compare(b.terms.Deadline), cmp.Compare(a.name, b.name))
 	})
+
 	// If the work due by a deadline exceeds the threshold, that deadline and all earlier ones are urgent. This is
 	// checked for the whole fleet and, for planned campaigns, for each generator's slots.
 	work := 0.0                               // cumulative, up to each deadline
@@ -214,18 +233,22 @@ func (s *Schedule) markUrgent() {
 	for i, c := range withDeadline {
 		needed := float64(c.terms.Remaining+c.terms.Future) * cmp.Or(c.perSample, defaultPerSample)
 		available := urgencyThreshold * float64(c.terms.Deadline.Sub(s.now).Milliseconds())
-		if work += needed; work > float64(s.slots)*available {
+		work += needed
+		if work > float64(s.slots)*available {
 			lastUrgent = i
 		}
 		if !c.planned {
 			continue
 		}
-		if workByGen[c.gen] += needed; workByGen[c.gen] > float64(c.gen.plannedSlots())*available {
+
+		workByGen[c.gen] += needed
+		if workByGen[c.gen] > float64(c.gen.plannedSlots())*available {
 			urgentEndByGen[c.gen] = i + 1
 		}
 	}
+
 	for i, c := range withDeadline {
-		if urgent := i <= lastUrgent || c.planned && i < urgentEndByGen[c.gen]; urgent != c.urgent {
+		if urgent := i <= lastUrgent || (c.planned && i < urgentEndByGen[c.gen]); urgent != c.urgent {
 			c.urgent = urgent
 			s.reorder(c)
 		}

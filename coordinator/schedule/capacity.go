@@ -16,8 +16,8 @@ type Capacity struct {
 	// ColdShare is the fraction of slots whose workers have not delivered a unit yet: they must load it, and their
 	// speed is unknown.
 	ColdShare float64
-	// Group identifies the group of generators that share these workers by its first name, and GroupSlots is the number of
-	// slots that serve any generator of the group.
+	// Group identifies the group of generators that share these workers by its first name, and GroupSlots is the number
+	// of slots that serve any generator of the group.
 	Group      string
 	GroupSlots int
 }
@@ -25,6 +25,7 @@ type Capacity struct {
 // Capacities returns the capacity of every generator that has an eligible worker.
 func (s *Schedule) Capacities() map[string]Capacity {
 	capacities := make(map[string]Capacity)
+
 	// Generators that share a worker belong to one group. parent is a union-find forest over their names, and a group's
 	// root is its first name.
 	parent := make(map[string]string)
@@ -34,6 +35,7 @@ func (s *Schedule) Capacities() map[string]Capacity {
 		}
 		return g
 	}
+
 	// Sum each generator's slots, throughput, cold slots and load time over its eligible workers, and join the groups.
 	for _, w := range s.joined {
 		previous := ""
@@ -42,6 +44,7 @@ func (s *Schedule) Capacities() map[string]Capacity {
 			if !w.eligible.has(gen) {
 				continue
 			}
+
 			c := capacities[g]
 			c.Slots += w.slots
 			perSample, ok := s.perSample(w, g)
@@ -54,16 +57,21 @@ func (s *Schedule) Capacities() map[string]Capacity {
 			if w.warm[gen] == 0 {
 				c.ColdShare += float64(w.slots)
 			}
+
 			if !slices.ContainsFunc(w.leases, func(l *lease) bool { return l.track.gen == gen }) {
 				c.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
 			}
+
 			capacities[g] = c
-			if a, b := root(g), root(previous); previous != "" && a != b {
+			a := root(g)
+			b := root(previous)
+			if previous != "" && a != b {
 				parent[max(a, b)] = min(a, b)
 			}
 			previous = g
 		}
 	}
+
 	// A worker's eligible generators are all in one group, so its slots count once.
 	groupSlots := make(map[string]int)
 	for _, w := range s.joined {
@@ -74,9 +82,11 @@ func (s *Schedule) Capacities() map[string]Capacity {
 			}
 		}
 	}
+
 	// Turn the sums of load time and cold slots into means per slot.
 	for g, c := range capacities {
-		c.Group, c.GroupSlots, c.Loading, c.ColdShare = root(g), groupSlots[root(g)], c.Loading/float64(c.Slots), c.ColdShare/float64(c.Slots)
+		c.Group, c.GroupSlots, c.Loading, c.ColdShare = root(
+			g), groupSlots[root(g)], c.Loading/float64(c.Slots), c.ColdShare/float64(c.Slots)
 		capacities[g] = c
 	}
 	return capacities

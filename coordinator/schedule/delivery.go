@@ -25,16 +25,22 @@ func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time)
 		t.gen.delivered++
 		t.gen.poisoned = nil
 	}
+
 	// Replace the worker's leases, and any earlier staged lease of the unit, with one staged lease.
 	l := s.lease()
-	l.unit, l.track, l.workerName, l.deadline = u, t, name, s.now.Add(s.o.StagedLease)
+	l.unit = u
+	l.track = t
+	l.workerName = name
+	l.deadline = s.now.Add(s.o.StagedLease)
 	for _, old := range s.leasesOf(u, name) {
 		l.fails = max(l.fails, old.fails)
 		s.release(old)
 	}
+
 	if old := s.staged[u]; old != nil {
 		s.release(old)
 	}
+
 	// Claim the unit's indices, except those that only a later attempt has: for them the delivery is stale, which the
 	// state machine handles.
 	current := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) | t.knownWord(i) }
@@ -43,6 +49,7 @@ func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time)
 		t.markInFlight(from, to, l.seq)
 		claimed = true
 	})
+
 	if claimed {
 		s.staged[u] = l
 		s.deadlines.add(l)
@@ -88,6 +95,7 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 	if len(leases) > 0 && leases[0].worker != nil {
 		s.recordFailure(leases[0].worker, leases[0])
 	}
+
 	for _, l := range leases {
 		s.release(l)
 		s.endBisection(l)
@@ -95,13 +103,21 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 		if l.fails < 20 {
 			delay = min(delay, s.o.MinDelay<<l.fails)
 		}
+
 		s.takeBack(l, func(sp span) {
 			l.track.paused.add(sp.from, sp.to)
 			for _, piece := range s.retrySpans(l, sp) {
-				s.addTimer(timer{at: s.now.Add(delay), endsPause: true, track: l.track, span: piece, avoid: name})
+				s.addTimer(timer{
+					at:        s.now.Add(delay),
+					endsPause: true,
+					track:     l.track,
+					span:      piece,
+					avoid:     name,
+				})
 			}
 		})
 	}
+
 	if w := s.workers[name]; w != nil && len(leases) > 0 {
 		s.allowReload(w, leases[0].track.gen)
 	}
@@ -111,12 +127,15 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 // retrySpans returns the spans in which a span of a failed lease is retried.
 func (s *Schedule) retrySpans(l *lease, sp span) []span {
 	sp.fails = l.fails + 1
+
 	// Retry the span whole after its first failure, or if it is small and either a single sample or not worth
 	// bisecting.
-	if l.fails == 0 || sp.to-sp.from <= minSplit && (sp.to-sp.from == 1 || !s.shouldBisect(l)) {
+	if l.fails == 0 || (sp.to-sp.from <= minSplit && (sp.to-sp.from == 1 || !s.shouldBisect(l))) {
 		return []span{sp}
 	}
-	first, second := sp, sp
+
+	first := sp
+	second := sp
 	first.to = sp.from + (sp.to-sp.from)/2
 	second.from = first.to
 	return []span{first, second}
@@ -161,7 +180,8 @@ func (s *Schedule) Returned(u loop.Unit, name string, now time.Time) {
 func (s *Schedule) allowReload(w *worker, g *generator) {
 	delete(w.warm, g)
 	for _, l := range w.leases {
-		if until := s.now.Add(s.o.FirstLease); l.track.gen == g && !l.extended && l.deadline.Before(until) {
+		until := s.now.Add(s.o.FirstLease)
+		if l.track.gen == g && !l.extended && l.deadline.Before(until) {
 			l.extended = true
 			s.deadlines.move(l, until)
 		}
@@ -173,16 +193,19 @@ func (s *Schedule) allowReload(w *worker, g *generator) {
 // AwaitRedelivery does nothing and returns false.
 func (s *Schedule) AwaitRedelivery(u loop.Unit, name string, now time.Time) bool {
 	s.advance(now)
-	staged, w := s.staged[u], s.workers[name]
+	staged := s.staged[u]
+	w := s.workers[name]
 	if staged == nil || w == nil || staged.workerName != name {
 		return false
 	}
+
 	l := *staged // copy: the next grant may reuse the released struct
 	s.release(staged)
 	eachRun(u.First, l.end(), func(i uint64) uint64 { return l.track.leasedWord(i, l.seq) }, func(from, to uint64) {
 		kept := s.grant(w, l.track, from, to, l.fails)
 		s.reserve(l.track.campaign, -kept.reservation)
-		kept.reservation, kept.redelivering = 0, true
+		kept.reservation = 0
+		kept.redelivering = true
 	})
 	return true
 }
@@ -195,6 +218,7 @@ func (s *Schedule) Uploading(name string, now time.Time) {
 	if w == nil {
 		return
 	}
+
 	w.uploadingUntil = s.now.Add(s.o.MinLease)
 	for _, l := range w.leases {
 		if until := w.uploadingUntil; l.deadline.Before(until) {
@@ -225,10 +249,15 @@ func (s *Schedule) Expire(now time.Time) []Grant {
 		if l.worker != nil {
 			requeue = s.requeueUnfinished
 		}
+
 		if requeue(l, l.workerName) || l.worker != nil {
-			expired = append(expired, Grant{Lease: loop.Lease{Unit: l.unit, Generator: l.track.gen.nameOrEmpty()}, Worker: l.workerName})
+			expired = append(expired, Grant{
+				Lease:  loop.Lease{Unit: l.unit, Generator: l.track.gen.nameOrEmpty()},
+				Worker: l.workerName,
+			})
 		}
 		s.pruneTracks(l.track.place)
 	}
+
 	return expired
 }

@@ -55,7 +55,8 @@ func (s *generatorSet) put(g *generator, member bool) {
 		*s = append(*s, 0)
 	}
 	if word < len(*s) {
-		if (*s)[word] &^= 1 << (g.number & 63); member {
+		(*s)[word] &^= 1 << (g.number & 63)
+		if member {
 			(*s)[word] |= 1 << (g.number & 63)
 		}
 	}

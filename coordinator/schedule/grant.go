@@ -14,9 +14,22 @@ import (
 // are in flight elsewhere. The caller omits units that state knows to be settled.
 func (s *Schedule) Join(w loop.Worker, now time.Time) {
 	s.Leave(w.Name, now)
-	joined := &worker{name: w.Name, hwType: w.Type, slots: max(w.Slots, 1), needs: w.Needs, memory: w.Memory, settings: w.Settings, supportsRules: w.SettingsFor, versions: w.Generators,
-		supportsTilts: w.Tilts, drawsShapes: w.Shapes,
-		fetchesAssets: w.Assets, reportsUsage: w.Usage, slowdown: 1, joinedIndex: len(s.joined)}
+	joined := &worker{
+		name:          w.Name,
+		hwType:        w.Type,
+		slots:         max(w.Slots, 1),
+		needs:         w.Needs,
+		memory:        w.Memory,
+		settings:      w.Settings,
+		supportsRules: w.SettingsFor,
+		versions:      w.Generators,
+		supportsTilts: w.Tilts,
+		drawsShapes:   w.Shapes,
+		fetchesAssets: w.Assets,
+		reportsUsage:  w.Usage,
+		slowdown:      1,
+		joinedIndex:   len(s.joined),
+	}
 	joined.assignments = s.assignments[w.Type]
 	if joined.assignments == nil {
 		joined.assignments = make(map[string]*assignment)
@@ -24,6 +37,7 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 		i, _ := slices.BinarySearch(s.hwTypes, w.Type)
 		s.hwTypes = slices.Insert(s.hwTypes, i, w.Type)
 	}
+
 	for i := range w.Generators {
 		if g := s.generator(w.Generators[i].Name); !joined.eligible.has(g) {
 			joined.generators = append(joined.generators, g.name)
@@ -32,12 +46,14 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 			joined.assignment(g).eligible++
 		}
 	}
+
 	slices.Sort(joined.generators)
 	s.loadReported(joined, w.Paces)
 	s.workers[w.Name] = joined
 	s.joined = append(s.joined, joined)
 	s.slots += joined.slots
 	s.replan()
+
 	for _, u := range w.Holds {
 		t := s.track(PlaceOf(u), u.Attempt)
 		// An index is free if it is waiting at this attempt, or unknown at this and all later attempts.
@@ -57,6 +73,7 @@ func (s *Schedule) Leave(name string, now time.Time) {
 	if w == nil {
 		return
 	}
+
 	// Each lease is pushed to the front of its track, so the oldest is pushed last. A busy worker has one prefetched
 	// lease that it has not started: the newest, if it has more leases than slots. That one cannot have crashed the
 	// worker, so it is requeued without counting as a failure.
@@ -74,17 +91,20 @@ func (s *Schedule) Leave(name string, now time.Time) {
 		}
 		s.pruneTracks(l.track.place)
 	}
+
 	for _, name := range w.generators {
 		if g := s.generators[name]; w.eligible.has(g) {
 			g.eligible--
 			w.assignment(g).eligible--
 		}
 	}
+
 	w.unloadAll()
 	delete(s.workers, name)
 	s.slots -= w.slots
 	last := s.joined[len(s.joined)-1]
-	s.joined[w.joinedIndex], last.joinedIndex = last, w.joinedIndex
+	s.joined[w.joinedIndex] = last
+	last.joinedIndex = w.joinedIndex
 	s.joined = s.joined[:len(s.joined)-1]
 	s.replan()
 	s.fleetView.speeds = nil // the view refers to released leases
@@ -97,8 +117,11 @@ func (s *Schedule) SetBlocked(name, generator string, barred bool) {
 	if w == nil || w.barred[generator] == barred || !slices.Contains(w.generators, generator) {
 		return
 	}
+
 	s.allPolled = false
-	g, count := s.generators[generator], 1
+	g := s.generators[generator]
+
+	count := 1
 	if barred {
 		count = -1
 		if w.barred == nil {
@@ -108,6 +131,7 @@ func (s *Schedule) SetBlocked(name, generator string, barred bool) {
 	} else {
 		delete(w.barred, generator)
 	}
+
 	w.eligible.put(g, !barred)
 	g.eligible += count
 	w.assignment(g).eligible += count
@@ -141,6 +165,7 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 	if len(w.reported) > 0 {
 		s.estimateSlowdown(w)
 	}
+
 	leases := s.leaseBuffer(free)
 	for len(leases) < free {
 		q, size := s.best(w)
@@ -151,20 +176,24 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 		if q == nil {
 			break
 		}
+
 		t := q.track
 		if s.inTail && !s.o.NoSpeculation {
 			size = s.shrinkUnit(w, t, size)
 		}
+
 		from, to, fails, ok := q.take(size)
 		s.seq++
 		q.served = s.seq
 		s.reposition(q)
+
 		if ok {
 			l := s.grant(w, t, from, to, fails)
 			leases = append(leases, loop.Lease{Unit: l.unit, Generator: t.gen.name})
 			s.inTail = s.inTail || t.campaign.pending == 0
 		}
 	}
+
 	// Mark the returned part of the shared buffer as used.
 	s.leaseBuf = s.leaseBuf[:len(s.leaseBuf)+min(len(leases), cap(s.leaseBuf)-len(s.leaseBuf))]
 	return leases
@@ -173,7 +202,8 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 // leaseBuffer returns an empty slice for leases, cut from a shared buffer to save allocations.
 func (s *Schedule) leaseBuffer(count int) []loop.Lease {
 	const bufferSize = 64
-	if count = min(count, bufferSize); cap(s.leaseBuf)-len(s.leaseBuf) < count {
+	count = min(count, bufferSize)
+	if cap(s.leaseBuf)-len(s.leaseBuf) < count {
 		s.leaseBuf = make([]loop.Lease, 0, bufferSize)
 	}
 	used := len(s.leaseBuf)
@@ -199,7 +229,9 @@ func (s *Schedule) best(w *worker) (best *queue, size uint64) {
 
 // SetSmallUnits sets whether a worker gets small units of a generator, so that its health is assessed sooner.
 func (s *Schedule) SetSmallUnits(name, generator string, small bool) {
-	if w, g := s.workers[name], s.generators[generator]; w != nil && g != nil {
+	w := s.workers[name]
+	g := s.generators[generator]
+	if w != nil && g != nil {
 		w.watched.put(g, small)
 	}
 }
@@ -216,6 +248,7 @@ func (s *Schedule) size(w *worker, t *track) uint64 {
 	} else if t.campaign.planned {
 		size = max(1, size/untriedDivisor)
 	}
+
 	if w.watched.has(t.gen) {
 		size = min(size, max(size/8, 4))
 	}
@@ -228,6 +261,7 @@ func (s *Schedule) size(w *worker, t *track) uint64 {
 // grant leases a range of indices, which must not be in flight, to a worker.
 func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease {
 	duration := s.o.FirstLease
+
 	// The lease lasts a multiple of the expected duration if that is known, plus time to load the model on cold slots.
 	if perSample, ok := s.perSample(w, t.rateKey); ok {
 		// The worker finishes its earlier leases first.
@@ -236,29 +270,39 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 		if t.gen != nil {
 			count = max(count, w.minUnitSize(t.gen)) // a partial batch takes as long as a whole one
 		}
-		duration = time.Duration(s.o.LeaseFactor * perSample * float64(count) * float64(turns) * float64(time.Millisecond))
+		duration = time.Duration(
+			s.o.LeaseFactor * perSample * float64(count) * float64(turns) * float64(time.Millisecond))
 		if w.warm[t.gen] < w.slots {
 			duration += s.o.FirstLease
 		}
 	}
+
 	u := t.unit(from, to)
 	if len(s.staged) > 0 {
 		if old := s.staged[u]; old != nil {
 			s.release(old) // it was settled elsewhere, or it would still be in flight
 		}
 	}
+
 	for _, old := range w.appendWithin(&u, nil) {
 		if old.unit == u {
 			s.release(old) // likewise, or other workers ran it speculatively meanwhile
 			break
 		}
 	}
+
 	l := s.lease()
-	l.unit, l.track, l.workerName, l.worker, l.fails = u, t, w.name, w, fails
-	l.deadline, l.reservation = s.now.Add(max(duration, s.o.MinLease)), s.reservationFor(w, t, to-from)
+	l.unit = u
+	l.track = t
+	l.workerName = w.name
+	l.worker = w
+	l.fails = fails
+	l.deadline = s.now.Add(max(duration, s.o.MinLease))
+	l.reservation = s.reservationFor(w, t, to-from)
 	if t.gen != nil {
 		l.deliveredAtGrant = t.gen.delivered
 	}
+
 	w.addLease(l, s.now)
 	w.switchTo(t.gen)
 	t.campaign.deferredAt = time.Time{}
@@ -271,7 +315,8 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 // lease returns a zeroed lease. It may reuse a released one, so released leases must not be read after the next grant.
 func (s *Schedule) lease() (l *lease) {
 	if last := len(s.freeLeases) - 1; last >= 0 {
-		l, s.freeLeases = s.freeLeases[last], s.freeLeases[:last]
+		l = s.freeLeases[last]
+		s.freeLeases = s.freeLeases[:last]
 		*l = lease{}
 	} else {
 		l = new(lease)

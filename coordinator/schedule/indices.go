@@ -65,11 +65,16 @@ func (s *indexSet) set(i, word uint64) {
 		if s.pages == nil {
 			s.pages = make(map[uint64]*page)
 		}
-		if p, s.spare = s.spare, nil; p == nil {
+
+		p = s.spare
+		s.spare = nil
+		if p == nil {
 			p = new(page)
 		}
-		s.pages[i>>6], s.recent[i>>6&1] = p, recent{i>>6 + 1, p}
+		s.pages[i>>6] = p
+		s.recent[i>>6&1] = recent{i>>6 + 1, p}
 	}
+
 	d := bits.OnesCount64(word) - bits.OnesCount64(p.words[i&63])
 	p.words[i&63] = word
 	p.n += d
@@ -77,9 +82,11 @@ func (s *indexSet) set(i, word uint64) {
 	if s.sharedCount != nil {
 		*s.sharedCount += uint64(d)
 	}
+
 	if p.n == 0 {
 		delete(s.pages, i>>6)
-		s.recent[i>>6&1].p, s.spare = nil, p
+		s.recent[i>>6&1].p = nil
+		s.spare = p
 	}
 }
 
@@ -95,7 +102,9 @@ func (s *indexSet) remove(first, end uint64) {
 		return
 	}
 	for i := first >> 6; i<<6 < end; i++ {
-		if w, mask := s.word(i), rangeMask(i, first, end); w&mask != 0 {
+		w := s.word(i)
+		mask := rangeMask(i, first, end)
+		if w&mask != 0 {
 			s.set(i, w&^mask)
 		}
 	}
@@ -110,16 +119,19 @@ func (s *indexSet) nextRun(first, end, limit uint64) (from, to uint64, ok bool) 
 			i = (i>>12 + 1) << 12
 			continue
 		}
+
 		w := p.words[i>>6&63] >> (i & 63)
 		if w == 0 {
 			i = (i>>6 + 1) << 6
 			continue
 		}
+
 		// The run starts at the word's first member, and extends over consecutive set bits, a word at a time.
 		from = i + uint64(bits.TrailingZeros64(w))
 		if from >= end {
 			return 0, 0, false
 		}
+
 		end = min(end, from+limit)
 		for to = from; to < end; {
 			ones := uint64(bits.TrailingZeros64(^(s.word(to>>6) >> (to & 63))))
@@ -130,6 +142,7 @@ func (s *indexSet) nextRun(first, end, limit uint64) (from, to uint64, ok bool) 
 		}
 		return from, min(to, end), true
 	}
+
 	return 0, 0, false
 }
 
@@ -148,25 +161,30 @@ func rangeMask(i, first, end uint64) uint64 {
 // eachRun calls f for every maximal run of indices in [first, end) whose bits are set in the bit set that word reads.
 // f may modify the underlying sets within the run that it is given.
 func eachRun(first, end uint64, word func(i uint64) uint64, f func(from, to uint64)) {
-	from, inRun := uint64(0), false
+	from := uint64(0)
+	inRun := false
 	for i := first >> 6; i<<6 < end; i++ {
 		w := word(i) & rangeMask(i, first, end)
 		for b := uint64(0); b < 64; {
 			if inRun {
 				ones := uint64(bits.TrailingZeros64(^(w >> b)))
-				if b += ones; b >= 64 {
+				b += ones
+				if b >= 64 {
 					break
 				}
 				f(from, i<<6+b)
 				inRun = false
 			}
+
 			if w>>b == 0 {
 				break
 			}
 			b += uint64(bits.TrailingZeros64(w >> b))
-			from, inRun = i<<6+b, true
+			from = i<<6 + b
+			inRun = true
 		}
 	}
+
 	if inRun {
 		f(from, end)
 	}

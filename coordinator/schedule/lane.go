@@ -35,10 +35,12 @@ func (b *lane) best(worker string, alone bool) *queue {
 				break
 			}
 		}
+
 		if i == 2 {
 			break
 		}
 	}
+
 	return best
 }
 
@@ -48,6 +50,7 @@ func (b *lane) add(q *queue) {
 	if g == nil {
 		g = b.byAvoided[q.avoid]
 	}
+
 	if g == nil {
 		if b.byAvoided == nil {
 			b.byAvoided = make(map[string]*group)
@@ -55,11 +58,15 @@ func (b *lane) add(q *queue) {
 		g = &group{avoid: q.avoid, heapIndex: -1}
 		b.byAvoided[q.avoid] = g
 	}
-	if q.lane, q.group = b, g; q.heapIndex < 0 {
+
+	q.lane = b
+	q.group = g
+	if q.heapIndex < 0 {
 		heap.Push(&g.queues, q)
 	} else {
 		heap.Fix(&g.queues, q.heapIndex)
 	}
+
 	if g.heapIndex < 0 {
 		heap.Push(&b.groups, g)
 	} else {
@@ -70,15 +77,18 @@ func (b *lane) add(q *queue) {
 // remove deletes a queue from the lane.
 func (b *lane) remove(q *queue) {
 	g := q.group
-	q.lane, q.group = nil, nil
+	q.lane = nil
+	q.group = nil
 	heap.Remove(&g.queues, q.heapIndex)
 	if len(g.queues) > 0 {
 		heap.Fix(&b.groups, g.heapIndex)
 		return
 	}
+
 	// heap.Remove would compare the empty group, which has no first queue. So swap it to the end by hand and fix the
 	// position of its replacement.
-	heapIndex, last := g.heapIndex, len(b.groups)-1
+	heapIndex := g.heapIndex
+	last := len(b.groups) - 1
 	b.groups.Swap(heapIndex, last)
 	b.groups.Pop()
 	if heapIndex < last {
@@ -98,6 +108,7 @@ func (s *Schedule) enqueue(t *track, sp span, avoid string, atFront bool) {
 	if t.gen == nil {
 		return
 	}
+
 	q := t.queues[avoid]
 	if q == nil {
 		q = &queue{track: t, avoid: avoid, heapIndex: -1}
@@ -106,6 +117,7 @@ func (s *Schedule) enqueue(t *track, sp span, avoid string, atFront bool) {
 		}
 		t.queues[avoid] = q
 	}
+
 	if atFront || !q.spans.extend(sp) {
 		q.spans.push(sp, atFront)
 	}
@@ -119,11 +131,13 @@ func (s *Schedule) enqueue(t *track, sp span, avoid string, atFront bool) {
 func (s *Schedule) reposition(q *queue) {
 	t := q.track
 	if q.spans.n == 0 || t.campaign.suspended() {
-		if s.unqueue(q); q.spans.n == 0 {
+		s.unqueue(q)
+		if q.spans.n == 0 {
 			delete(t.queues, q.avoid)
 		}
 		return
 	}
+
 	l := q.lane
 	if l == nil {
 		l = s.lane(t)
@@ -137,8 +151,11 @@ func (s *Schedule) lane(t *track) *lane {
 	b := t.gen.backlog
 	if b == nil {
 		b = &backlog{byCampaign: make(map[string]*lane)}
-		t.gen.backlog, s.backlogs[t.gen.name], s.drainCache = b, b, drainOrderCache{}
+		t.gen.backlog = b
+		s.backlogs[t.gen.name] = b
+		s.drainCache = drainOrderCache{}
 	}
+
 	l := b.byCampaign[t.place.Campaign]
 	if l == nil {
 		l = &lane{campaign: t.campaign, gen: t.gen, heapIndex: -1}
@@ -156,13 +173,18 @@ func (s *Schedule) unqueue(q *queue) {
 	if l == nil {
 		return
 	}
-	if l.remove(q); len(l.groups) > 0 {
+
+	l.remove(q)
+	if len(l.groups) > 0 {
 		return
 	}
+
 	b := l.gen.backlog
 	heap.Remove(&b.lanes, l.heapIndex)
 	s.unplanned.remove(l)
-	if delete(b.byCampaign, l.campaign.name); len(b.lanes) == 0 {
+	delete(b.byCampaign, l.campaign.name)
+
+	if len(b.lanes) == 0 {
 		l.gen.backlog = nil
 		delete(s.backlogs, l.gen.name)
 		s.replan()

@@ -51,7 +51,8 @@ type worker struct {
 	// watched are the generators for which it gets small units.
 	watched generatorSet
 	// An [assignment] tracks the slots of one hardware type for one generator. current is that of its newest lease, and
-	// loaded has those of its loaded generators, most recent last. memory is its capacity for them in MiB; 0 if unknown.
+	// loaded has those of its loaded generators, most recent last. memory is its capacity for them in MiB; 0 if
+	// unknown.
 	current         *assignment
 	currentEligible bool // it is still eligible for the generator of current
 	loaded          []*assignment
@@ -90,16 +91,21 @@ type lease struct {
 
 // supports reports whether the worker supports the track's generator settings, pinned version and tilt.
 func (w *worker) supports(t *track) bool {
-	if t.version != "" && !slices.ContainsFunc(w.versions, func(g loop.Generator) bool { return g.Name == t.gen.name && g.Version == t.version }) {
+	if t.version != "" && !slices.ContainsFunc(w.versions, func(g loop.Generator) bool {
+		return g.Name == t.gen.name && g.Version == t.version
+	}) {
 		return false
 	}
-	if rules := t.campaign.rules; len(rules) > 0 && (!w.supportsRules || rules.AllowedBy(w.settings[t.gen.name], t.gen.name) != nil) {
+
+	rules := t.campaign.rules
+	if len(rules) > 0 && (!w.supportsRules || rules.AllowedBy(w.settings[t.gen.name], t.gen.name) != nil) {
 		return false
 	}
 	if t.shaped && !w.drawsShapes {
 		return false
 	}
-	return (w.supportsTilts || !t.tilted) && (w.fetchesAssets || !t.assets) && (w.reportsUsage || !t.usage) && (len(t.campaign.settings) == 0 || w.settings[t.gen.name].Have(t.campaign.settings))
+	return (w.supportsTilts || !t.tilted) && (w.fetchesAssets || !t.assets) && (w.reportsUsage || !t.usage) &&
+		(len(t.campaign.settings) == 0 || w.settings[t.gen.name].Have(t.campaign.settings))
 }
 
 // serves reports whether a worker may be leased units of a generator.
@@ -111,7 +117,8 @@ func (w *worker) serves(generator string) bool {
 // minUnitSize returns the worker's minimum unit size for a generator: one batch.
 func (w *worker) minUnitSize(g *generator) uint64 {
 	if w.cachedBatchGen != g {
-		w.cachedBatchGen, w.cachedBatch = g, uint64(max(1, w.needs[g.name].Batch))
+		w.cachedBatchGen = g
+		w.cachedBatch = uint64(max(1, w.needs[g.name].Batch))
 	}
 	return w.cachedBatch
 }
@@ -136,7 +143,8 @@ func (h leaseHeap) Less(i, j int) bool {
 
 func (h leaseHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].lease.heapIndex, h[j].lease.heapIndex = i, j
+	h[i].lease.heapIndex = i
+	h[j].lease.heapIndex = j
 }
 
 // Push implements heap.Interface.
@@ -161,6 +169,7 @@ func (h *leaseHeap) add(l *lease) {
 
 // move changes a lease's deadline.
 func (h leaseHeap) move(l *lease, deadline time.Time) {
-	l.deadline, h[l.heapIndex].deadline = deadline, deadline
+	l.deadline = deadline
+	h[l.heapIndex].deadline = deadline
 	heap.Fix(&h, l.heapIndex)
 }

@@ -31,11 +31,14 @@ func startKey(u *loop.Unit, first uint64) uint64 {
 func (w *worker) addLease(l *lease, now time.Time) {
 	l.setIndex = len(w.leases)
 	w.leases = append(w.leases, l)
-	if l.prev = w.last; w.last == nil {
+	l.prev = w.last
+
+	if w.last == nil {
 		w.first = l
 	} else {
 		w.last.next = l
 	}
+
 	w.last = l
 	switch {
 	case w.byStart != nil:
@@ -57,13 +60,16 @@ func (h *leaseSet) index(l *lease) {
 // removeLease removes a lease.
 func (w *worker) removeLease(l *lease, now time.Time) {
 	last := w.leases[len(w.leases)-1]
-	w.leases[l.setIndex], last.setIndex = last, l.setIndex
+	w.leases[l.setIndex] = last
+	last.setIndex = l.setIndex
 	w.leases = w.leases[:len(w.leases)-1]
+
 	if l.startedAt.IsZero() {
 		w.unlink(l)
 	} else {
 		w.running--
 	}
+
 	if w.byStart != nil {
 		key := startKey(&l.unit, l.unit.First)
 		switch chain := w.byStart[key]; {
@@ -88,17 +94,20 @@ func (h *leaseSet) unlink(l *lease) {
 	} else {
 		l.prev.next = l.next
 	}
+
 	if l.next == nil {
 		h.last = l.prev
 	} else {
 		l.next.prev = l.prev
 	}
-	l.prev, l.next = nil, nil
+	l.prev = nil
+	l.next = nil
 }
 
 // startNext marks the worker's next lease as started if the worker has a free slot.
 func (w *worker) startNext(now time.Time) {
-	if next := w.first; next != nil && w.running < w.slots && !now.IsZero() {
+	next := w.first
+	if next != nil && w.running < w.slots && !now.IsZero() {
 		w.unlink(next)
 		next.startedAt = now
 		w.running++
@@ -107,12 +116,14 @@ func (w *worker) startNext(now time.Time) {
 
 // appendWithin appends the leases that lie within a unit, in the order in which they were granted.
 func (h *leaseSet) appendWithin(u *loop.Unit, found []*lease) []*lease {
-	end, oldLen := u.First+uint64(u.Count), len(found)
+	end := u.First + uint64(u.Count)
+	oldLen := len(found)
 	inside := func(l *lease) bool {
 		unit := &l.unit
 		return unit.First >= u.First && l.end() <= end && unit.Attempt == u.Attempt && unit.Component == u.Component &&
 			unit.Round == u.Round && unit.Domain == u.Domain && unit.Campaign == u.Campaign
 	}
+
 	// Scan all leases, or look up each index of the unit as a possible start, whichever is cheaper.
 	if h.byStart == nil || len(h.leases) < 4*u.Count {
 		for _, l := range h.leases {
@@ -129,6 +140,7 @@ func (h *leaseSet) appendWithin(u *loop.Unit, found []*lease) []*lease {
 			}
 		}
 	}
+
 	if len(found) > max(1, oldLen) {
 		slices.SortFunc(found, func(a, b *lease) int { return cmp.Compare(a.seq, b.seq) })
 	}

@@ -47,17 +47,20 @@ const (
 	maxIntervals = 3
 	// planMargin is a plan's safety margin, as a fraction of the time until a deadline: workers that have moved on to
 	// other work return slowly. Autoscaling can add machines at any time, so autoscaleMargin is smaller.
-	planMargin, autoscaleMargin = 0.3, 0.1
+	planMargin      = 0.3
+	autoscaleMargin = 0.1
 	// intervalTolerance is the relative difference up to which due times share an interval.
 	intervalTolerance = 0.25
 	// hardWeight and softWeight weigh deadlines and fair-share finish times, in multiples of the total work. Fair
 	// shares justify few model switches.
-	hardWeight, softWeight = 100, 1.0
+	hardWeight = 100
+	softWeight = 1.0
 	// explorationShare is the fraction of a type's slots that may explore a generator measured only on other types.
 	explorationShare = 0.01
 	// stayReward is the reward, in horizons, for keeping workers on their loaded generators. makespanStayReward
 	// replaces it if only the makespan matters: a larger reward would keep workers from the generators that suit them.
-	stayReward, makespanStayReward = 0.5, 0.02
+	stayReward         = 0.5
+	makespanStayReward = 0.02
 	// maxTrackedPairs is the largest generators × types for which the plan also tracks loaded models in later
 	// intervals.
 	maxTrackedPairs = 100
@@ -116,7 +119,8 @@ func (s *Schedule) replan() {
 	if len(s.backlogs) < 2 && !s.planning.active {
 		return
 	}
-	if at := later(s.planning.issuedAt.Add(minReplanInterval), s.now); s.planning.next.IsZero() || at.Before(s.planning.next) {
+	at := later(s.planning.issuedAt.Add(minReplanInterval), s.now)
+	if s.planning.next.IsZero() || at.Before(s.planning.next) {
 		s.planning.next = at
 	}
 }
@@ -135,16 +139,22 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 	if s.planning.next.IsZero() || s.planning.next.After(s.now) {
 		return nil
 	}
-	s.planning.next, s.planning.solving = time.Time{}, false
+
+	s.planning.next = time.Time{}
+	s.planning.solving = false
+
 	// Choose the campaigns to plan. Left out are those that will finish soon and are not planned already, those whose
 	// generator has a small backlog and no active slots, and those that no worker is eligible for.
 	p := &Problem{}
-	dues, work := s.dues(), make(map[string]float64)
+	dues := s.dues()
+	work := make(map[string]float64)
 	for _, d := range dues {
 		work[d.campaign.gen.name] += d.samples * cmp.Or(d.campaign.perSample, defaultPerSample)
 	}
+
 	dues = slices.DeleteFunc(dues, func(d due) bool {
-		return d.at < minIntervalMillis && !d.campaign.planned || work[d.campaign.gen.name] < minPlannedBacklog && d.campaign.gen.activeSlots() == 0 || d.campaign.gen.eligible == 0
+		return (d.at < minIntervalMillis && !d.campaign.planned) || (work[d.campaign.gen.name] < minPlannedBacklog &&
+			d.campaign.gen.activeSlots() == 0) || d.campaign.gen.eligible == 0
 	})
 	modelIndex := make(map[string]int)
 	for _, d := range dues {
@@ -153,6 +163,7 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 			p.models = append(p.models, model{generator: g, loading: s.rates.loadMillis(g)})
 		}
 	}
+
 	if !s.planCanHelp(p.models) {
 		s.dropPlan()
 		return nil
@@ -161,51 +172,69 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 		s.planning.next = s.now.Add(measurementPoll)
 		return nil
 	}
-	s.planning.issuedAt, s.planning.next, s.planning.solving = s.now, s.now.Add(replanInterval), true
+
+	s.planning.issuedAt = s.now
+	s.planning.next = s.now.Add(replanInterval)
+	s.planning.solving = true
+
 	// Describe each hardware type: its slots and, for each model, its speed and warm slots.
 	slots := make(map[string]float64)
 	for _, w := range s.joined {
 		slots[w.hwType] += float64(w.slots)
 	}
+
 	perSample := s.rates.predictor()
 	for _, hwType := range s.hwTypes {
 		if slots[hwType] == 0 {
 			continue
 		}
-		p.hwTypes, p.slots = append(p.hwTypes, hwType), append(p.slots, slots[hwType])
+
+		p.hwTypes = append(p.hwTypes, hwType)
+		p.slots = append(p.slots, slots[hwType])
 		for i := range p.models {
 			m := &p.models[i]
-			millis, warm := 0.0, 0.0
+			millis := 0.0
+			warm := 0.0
 			if assigned := s.assignments[hwType][m.generator]; assigned != nil && assigned.eligible > 0 {
-				millis, warm = perSample(hwType, m.generator), float64(assigned.warm)
+				millis = perSample(hwType, m.generator)
+				warm = float64(assigned.warm)
 			}
+
 			_, measured := s.rates.perSample(hwType, m.generator)
 			if warm > 0 && !measured {
 				s.planning.next = s.now.Add(replanIntervalMeasuring)
 			}
-			m.perSample, m.warm, m.measured = append(m.perSample, millis), append(m.warm, warm), append(m.measured, measured)
+			m.perSample = append(m.perSample, millis)
+			m.warm = append(m.warm, warm)
+			m.measured = append(m.measured, measured)
 		}
 	}
+
 	// Add each campaign's samples to its interval and, since due is cumulative, to all later ones.
 	intervalStarts := starts(dues)
 	p.ends = intervalStarts[:len(intervalStarts)-1]
 	for _, d := range dues {
 		m := &p.models[modelIndex[d.campaign.gen.name]]
 		if m.due == nil {
-			m.due, m.hardDue = make([]float64, len(intervalStarts)), make([]float64, len(intervalStarts))
+			m.due = make([]float64, len(intervalStarts))
+			m.hardDue = make([]float64, len(intervalStarts))
 		}
+
 		k := len(intervalStarts) - 1
 		for k > 0 && intervalStarts[k] > d.at {
 			k--
 		}
+
 		for ; k < len(intervalStarts); k++ {
-			if m.due[k] += d.samples; !d.campaign.terms.Deadline.IsZero() {
+			m.due[k] += d.samples
+			if !d.campaign.terms.Deadline.IsZero() {
 				m.hardDue[k] += d.samples
 			}
 		}
 		p.campaigns = append(p.campaigns, d.campaign.name)
 		d.campaign.plannedFinish = s.now.Add(time.Duration(d.at * float64(time.Millisecond)))
 	}
+
 	return p
 }
 
@@ -226,7 +255,7 @@ func (s *Schedule) isMeasuring(models []model) bool {
 // PlanPending reports whether a first plan is imminent. A worker that gets a lease before then may have to switch
 // models right afterwards.
 func (s *Schedule) PlanPending(now time.Time) bool {
-	due := s.planning.solving || !s.planning.next.IsZero() && !s.planning.next.After(now)
+	due := s.planning.solving || (!s.planning.next.IsZero() && !s.planning.next.After(now))
 	return due && !s.planning.active && len(s.backlogs) > 1 && s.slots >= 2*len(s.backlogs)
 }
 
@@ -254,11 +283,14 @@ func (s *Schedule) planCanHelp(models []model) bool {
 func (s *Schedule) ApplyPlan(p Plan, now time.Time) {
 	s.advance(now)
 	s.dropPlan()
-	s.planning.active, s.planning.solving, s.allPolled = true, false, false
+	s.planning.active = true
+	s.planning.solving = false
+	s.allPolled = false
 	s.targets = make(map[string][]*assignment)
 	for hwType, slots := range p.slots {
 		s.targets[hwType] = apportion(s.assignments[hwType], slots)
 	}
+
 	s.drainCache = drainOrderCache{}
 	for _, campaign := range p.campaigns {
 		if c := s.campaigns[campaign]; c != nil {
@@ -278,6 +310,7 @@ func apportion(assignments map[string]*assignment, slots map[string]float64) (ta
 	}
 	var all []claimant
 	sum := 0.0
+
 	// Round all shares down. sum collects the fractions, which are then handed out one slot at a time.
 	for _, g := range lists.SortedKeys(slots) {
 		if assigned := assignments[g]; assigned != nil {
@@ -286,6 +319,7 @@ func apportion(assignments map[string]*assignment, slots map[string]float64) (ta
 			all = append(all, claimant{g, assigned, slots[g]})
 		}
 	}
+
 	priority := func(c claimant) float64 {
 		n := float64(c.assigned.target)
 		gain := c.quota / math.Max(math.Sqrt(n*(n+1)), 0.5)
@@ -294,12 +328,14 @@ func apportion(assignments map[string]*assignment, slots map[string]float64) (ta
 		}
 		return gain
 	}
+
 	for remaining := int(math.Round(sum)); remaining > 0; remaining-- {
 		best := slices.MaxFunc(all, func(a, b claimant) int {
 			return cmp.Or(cmp.Compare(priority(a), priority(b)), cmp.Compare(b.name, a.name))
 		})
 		best.assigned.target++
 	}
+
 	for _, c := range all {
 		if c.assigned.target > 0 {
 			targets = append(targets, c.assigned)
@@ -316,12 +352,17 @@ func (s *Schedule) dropPlan() {
 	if !s.planning.active {
 		return
 	}
-	s.planning.active, s.allPolled, s.targets = false, false, nil
+
+	s.planning.active = false
+	s.allPolled = false
+	s.targets = nil
+
 	for _, assignments := range s.assignments {
 		for _, p := range assignments {
 			p.target = 0
 		}
 	}
+
 	for _, campaign := range lists.SortedKeys(s.campaigns) {
 		if c := s.campaigns[campaign]; c.planned {
 			c.planned = false
@@ -352,22 +393,27 @@ func (s *Schedule) dues() []due {
 		}
 		all = append(all, due{campaign: c, samples: remaining * s.rates.relativeCost(c)})
 	}
+
 	work := func(d due) float64 {
 		return d.samples * cmp.Or(d.campaign.perSample, defaultPerSample) / float64(max(s.slots, 1))
 	}
 	slices.SortFunc(all, func(a, b due) int {
-		return cmp.Or(b.campaign.terms.Priority-a.campaign.terms.Priority, cmp.Compare(work(a), work(b)), cmp.Compare(a.campaign.name, b.campaign.name))
+		return cmp.Or(b.campaign.terms.Priority-a.campaign.terms.Priority,
+			cmp.Compare(work(a), work(b)), cmp.Compare(a.campaign.name, b.campaign.name))
 	})
+
 	begin := 0.0 // start time of this priority
 	for i := 0; i < len(all); {
 		end := i
 		for end < len(all) && all[end].campaign.terms.Priority == all[i].campaign.terms.Priority {
 			end++
 		}
+
 		// Under equal sharing the campaigns of one priority finish smallest first. served is the work that each has
 		// received so far; the next one needs the rest of its work, at a speed shared among the end-i that are
 		// unfinished.
-		at, served := begin, 0.0
+		at := begin
+		served := 0.0
 		for ; i < end; i++ {
 			at += (work(all[i]) - served) * float64(end-i)
 			served = work(all[i])
@@ -379,6 +425,7 @@ func (s *Schedule) dues() []due {
 		}
 		begin = at
 	}
+
 	slices.SortStableFunc(all, func(a, b due) int { return cmp.Compare(a.at, b.at) })
 	return all
 }
@@ -399,6 +446,7 @@ func starts(dues []due) (starts []float64) {
 			starts = append(starts, d.at)
 		}
 	}
+
 	// While there are too many intervals, merge the two neighbours whose ratio is smallest.
 	for len(starts) > maxIntervals {
 		nearest := 1

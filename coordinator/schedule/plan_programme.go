@@ -23,11 +23,20 @@ func (p *Problem) Solve() Plan {
 	if !slices.ContainsFunc(p.models, func(m model) bool { return slices.Contains(m.measured, true) }) {
 		return p.spread()
 	}
-	lp := planProgramme{Problem: p, last: len(p.ends), horizon: p.horizon(), tracksLoads: len(p.models)*len(p.hwTypes) <= maxTrackedPairs}
+
+	lp := planProgramme{
+		Problem:     p,
+		last:        len(p.ends),
+		horizon:     p.horizon(),
+		tracksLoads: len(p.models)*len(p.hwTypes) <= maxTrackedPairs,
+	}
+
 	begin := 0.0
 	for _, end := range p.ends {
-		lp.lengths, begin = append(lp.lengths, end-begin), end
+		lp.lengths = append(lp.lengths, end-begin)
+		begin = end
 	}
+
 	lp.lengths = append(lp.lengths, math.Max(lp.horizon-begin, minIntervalMillis))
 	lp.addObjective()
 	lp.addWorkTimes()
@@ -92,10 +101,12 @@ func (p *planProgramme) addWorkTimes() {
 			if mod.perSample[t] <= 0 {
 				continue
 			}
+
 			for k := range p.last + 1 {
 				if k > 0 && mod.due[p.last] <= mod.due[k-1] {
 					break // all its work is due earlier
 				}
+
 				// Warm slots: in the first interval, only if some have the model loaded now.
 				if k > 0 || mod.warm[t] > 0 {
 					gain := 0.0
@@ -105,15 +116,30 @@ func (p *planProgramme) addWorkTimes() {
 					case k == 0:
 						gain = stayReward / p.totalSlots()
 					}
-					p.workTimes = append(p.workTimes, workTime{t, m, k, p.AddVariable(gain, math.Inf(1)), true})
+
+					p.workTimes = append(p.workTimes, workTime{
+						hwType:   t,
+						model:    m,
+						interval: k,
+						variable: p.AddVariable(gain, math.Inf(1)),
+						warm:     true,
+					})
 				}
+
 				// Cold slots: a type on which the model is unmeasured, unlike on others, may try it on only a few.
 				upperBound := math.Inf(1)
 				if k == 0 && !mod.measured[t] && slices.Contains(mod.measured, true) {
 					upperBound = math.Max(1, explorationShare*p.slots[t]) * p.lengths[0] / p.horizon
 				}
+
 				if k == 0 || p.tracksLoads {
-					p.workTimes = append(p.workTimes, workTime{t, m, k, p.AddVariable(0, upperBound), false})
+					p.workTimes = append(p.workTimes, workTime{
+						hwType:   t,
+						model:    m,
+						interval: k,
+						variable: p.AddVariable(0, upperBound),
+						warm:     false,
+					})
 				}
 			}
 		}
@@ -125,11 +151,14 @@ func (p *planProgramme) requireDueWork() {
 	for m := range p.models {
 		mod := &p.models[m]
 		for k := range p.last + 1 {
-			due, hardDue := mod.due[k], mod.hardDue[k]
+			due := mod.due[k]
+			hardDue := mod.hardDue[k]
+
 			// Skip an interval with nothing due, and a middle one in which nothing more falls due.
-			if due <= 0 || k < p.last && k > 0 && due == mod.due[k-1] {
+			if due <= 0 || (k < p.last && k > 0 && due == mod.due[k-1]) {
 				continue
 			}
+
 			r := p.AddRow(0)
 			if hardDue > 0 {
 				r[p.fractions[k].hard] = hardDue / due
@@ -137,6 +166,7 @@ func (p *planProgramme) requireDueWork() {
 			if due > hardDue {
 				r[p.fractions[k].soft] = 1 - hardDue/due
 			}
+
 			for _, w := range p.workTimes {
 				if w.model == m && w.interval <= k {
 					r[w.variable] = -p.horizon / mod.perSample[w.hwType] / due
@@ -157,6 +187,7 @@ func (p *planProgramme) limitSlots() {
 				r = p.AddRow(0)
 				r[p.lastLength] = -p.slots[t]
 			}
+
 			for _, w := range p.workTimes {
 				if w.hwType == t && w.interval == k {
 					r[w.variable] = 1
@@ -172,9 +203,10 @@ func (p *planProgramme) limitSlots() {
 // limitWarmSlots bounds the work on warm slots by the slots that had the model loaded before.
 func (p *planProgramme) limitWarmSlots() {
 	for _, w := range p.workTimes {
-		if !w.warm || w.interval > 0 && !p.tracksLoads {
+		if !w.warm || (w.interval > 0 && !p.tracksLoads) {
 			continue
 		}
+
 		switch warm := p.models[w.model].warm[w.hwType]; {
 		case w.interval > 0: // bounded by the slots that ran it in the previous interval
 			r := p.AddRow(0)
@@ -188,7 +220,8 @@ func (p *planProgramme) limitWarmSlots() {
 			p.Upper[w.variable] = warm * p.lengths[0] / p.horizon
 		default:
 			r := p.AddRow(0)
-			r[w.variable], r[p.lastLength] = 1, -warm
+			r[w.variable] = 1
+			r[p.lastLength] = -warm
 		}
 	}
 }
@@ -199,21 +232,25 @@ func (p *planProgramme) plan(x []float64) Plan {
 	if p.last == 0 {
 		firstLength = x[p.lastLength] * p.horizon
 	}
+
 	plan := Plan{slots: make(map[string]map[string]float64), campaigns: p.campaigns}
 	for _, w := range p.workTimes {
 		if w.interval > 0 || x[w.variable] < 1e-6 || firstLength <= 0 {
 			continue
 		}
+
 		byGenerator := plan.slots[p.hwTypes[w.hwType]]
 		if byGenerator == nil {
 			byGenerator = make(map[string]float64)
 			plan.slots[p.hwTypes[w.hwType]] = byGenerator
 		}
+
 		slots := x[w.variable] * p.horizon / firstLength
 		if !w.warm {
 			slots *= 1 + p.loadOverhead(w.model, 0)
 		}
 		byGenerator[p.models[w.model].generator] += slots
 	}
+
 	return plan
 }

@@ -16,6 +16,7 @@ func (p *Problem) spread() Plan {
 			}
 		}
 	}
+
 	// Alternately scale each model's slots to its share of the fleet, and each type's slots to the number that it has.
 	for range 20 {
 		for m := range p.models {
@@ -26,6 +27,7 @@ func (p *Problem) spread() Plan {
 				}
 			}
 		}
+
 		for t := range slots {
 			sum := lists.Sum(slots[t])
 			for m := range slots[t] {
@@ -35,6 +37,7 @@ func (p *Problem) spread() Plan {
 			}
 		}
 	}
+
 	plan := Plan{slots: make(map[string]map[string]float64), campaigns: p.campaigns}
 	for t, hwType := range p.hwTypes {
 		plan.slots[hwType] = make(map[string]float64)

@@ -23,8 +23,8 @@ const (
 	// up.
 	poisonFails = 3
 	// maxPoison limits the samples given up between two deliveries of a generator: if nothing succeeds, the samples
-	// are not the cause. The limit also resets after Options.PoisonResetAfter, because at the end of a campaign only poison
-	// samples remain and no delivery comes.
+	// are not the cause. The limit also resets after Options.PoisonResetAfter, because at the end of a campaign only
+	// poison samples remain and no delivery comes.
 	maxPoison = 3
 	// fewRemaining is the remaining work below which small pieces do not crowd out other units.
 	fewRemaining = 64
@@ -36,16 +36,20 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 	if u.Count != 1 {
 		return false
 	}
+
 	var l *lease
 	for _, candidate := range s.leasesOf(u, name) {
 		if candidate.track.leasedWord(u.First>>6, candidate.seq)>>(u.First&63)&1 != 0 { // not running elsewhere
 			l = candidate
 		}
 	}
+
 	if l == nil || l.fails+1 < poisonFails {
 		return false
 	}
-	set, sample := l.track.gen.poisoned, sampleID{l.track.place, u.First}
+
+	set := l.track.gen.poisoned
+	sample := sampleID{l.track.place, u.First}
 	if set == nil || s.now.Sub(set.since) >= s.o.PoisonResetAfter {
 		set = &poisoned{since: s.now, samples: make(map[sampleID]bool)}
 		l.track.gen.poisoned = set
@@ -53,6 +57,7 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 	if !set.samples[sample] && len(set.samples) >= maxPoison {
 		return false
 	}
+
 	set.samples[sample] = true
 	return true
 }

@@ -29,7 +29,8 @@ func (e *estimate) addReport(millis float64) {
 	if e.measurements > 0 || millis <= 0 {
 		return
 	}
-	if e.reported++; e.reported == 1 {
+	e.reported++
+	if e.reported == 1 {
 		e.millis = millis
 		return
 	}
@@ -38,7 +39,8 @@ func (e *estimate) addReport(millis float64) {
 
 // refuted reports whether the first measurement contradicts the reported values.
 func (e *estimate) refuted(measured float64) bool {
-	return e.measurements == 0 && e.reported > 0 && (measured > outlierFactor*e.millis || e.millis > outlierFactor*measured)
+	return e.measurements == 0 && e.reported > 0 &&
+		(measured > outlierFactor*e.millis || e.millis > outlierFactor*measured)
 }
 
 // weight returns the weight of a measurement, between 0 and 1. Small units, such as retries of a single sample, have
@@ -64,6 +66,7 @@ func (r *rates) estimate(hwType, generator string) *estimate {
 		byType = make(map[string]*estimate)
 		r.byGenerator[generator] = byType
 	}
+
 	if byType[hwType] == nil {
 		byType[hwType] = new(estimate)
 	}
@@ -76,12 +79,16 @@ func (r *rates) observe(hwType, generator string, count int, millis int64, worke
 	if millis <= 0 || count <= 0 {
 		return
 	}
+
 	measured := math.Min(float64(millis), float64((24*time.Hour).Milliseconds())) / float64(count)
-	e, weight := r.estimate(hwType, generator), r.weight(generator, count)
-	if e.measurements++; e.millis == 0 {
+	e := r.estimate(hwType, generator)
+	weight := r.weight(generator, count)
+	e.measurements++
+	if e.millis == 0 {
 		e.millis = measured
 		return
 	}
+
 	// The first measurements are averaged (1/n, at most the learning rate), until the divided learning rate is larger.
 	weight *= math.Max(r.learningRate/float64(max(workers, 1)), math.Min(r.learningRate, 1/float64(e.measurements)))
 	e.millis += weight * (math.Min(measured, outlierFactor*e.millis) - e.millis)
@@ -92,6 +99,7 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 	if millis <= 0 || count <= 0 {
 		return
 	}
+
 	measured := float64(millis) / float64(count)
 	s.verifyReported(w, t, measured)
 	if typical, ok := s.rates.perSample(w.hwType, t.rateKey); ok {
@@ -100,10 +108,12 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 		weight := s.rates.weight(t.rateKey, count) * math.Max(s.o.Smoothing, 1/float64(w.slowdownUnits+1))
 		w.slowdown += weight * (math.Max(0.1, measured/typical) - w.slowdown)
 	}
+
 	workers := 0
 	if p := w.assignments[t.gen.name]; p != nil {
 		workers = p.active
 	}
+
 	s.rates.observe(w.hwType, t.rateKey, count, millis, workers)
 	if t.campaign.rateKey != t.rateKey { // the campaign's components differ in their settings
 		s.rates.observe(w.hwType, t.campaign.rateKey, count, millis, workers)
@@ -120,6 +130,7 @@ func (s *Schedule) loadReported(w *worker, paces loop.Paces) {
 		if p.Validate() != nil || !w.serves(p.Generator) {
 			continue
 		}
+
 		key := rateKey(p.Generator, p.Settings)
 		s.rates.estimate(w.hwType, key).addReport(p.Each())
 		if key != p.Generator {
@@ -152,10 +163,13 @@ func (s *Schedule) estimateSlowdown(w *worker) {
 func (s *Schedule) verifyReported(w *worker, t *track, measured float64) {
 	if expected, ok := s.perSample(w, t.rateKey); ok && len(w.reported) > 0 {
 		// A confirmed report counts as one unit of evidence for the slowdown. A contradicted one resets it.
-		if w.slowdownUnits = 1; measured > outlierFactor*expected || expected > outlierFactor*measured {
-			w.slowdown, w.slowdownUnits = 1, 0
+		w.slowdownUnits = 1
+		if measured > outlierFactor*expected || expected > outlierFactor*measured {
+			w.slowdown = 1
+			w.slowdownUnits = 0
 		}
 	}
+
 	w.reported = nil
 	for _, key := range []string{t.rateKey, t.gen.name} {
 		if e := s.rates.estimate(w.hwType, key); e.refuted(measured / w.slowdown) {
@@ -167,7 +181,8 @@ func (s *Schedule) verifyReported(w *worker, t *track, measured float64) {
 // perSample returns a worker's expected milliseconds per sample for a generator and settings.
 func (s *Schedule) perSample(w *worker, key string) (float64, bool) {
 	if w.cachedEstimate == nil || w.cachedKey != key {
-		w.cachedKey, w.cachedEstimate = key, s.rates.byGenerator[key][w.hwType]
+		w.cachedKey = key
+		w.cachedEstimate = s.rates.byGenerator[key][w.hwType]
 		if w.cachedEstimate == nil {
 			return 0, false
 		}
@@ -206,7 +221,8 @@ func (s *Schedule) Loaded(generator string, millis int64) {
 	if millis <= 0 {
 		return
 	}
-	e, measured := s.rates.loadEstimate(generator), float64(millis)
+	e := s.rates.loadEstimate(generator)
+	measured := float64(millis)
 	if e.millis == 0 || e.refuted(measured) {
 		e.millis = measured
 	}
@@ -274,21 +290,27 @@ func (r *rates) relativeCost(c *campaignState) float64 {
 // are imputed from a multiplicative model with one effect per type and one per generator.
 func (r *rates) predictor() func(hwType, generator string) float64 {
 	generators := lists.SortedKeys(r.byGenerator)
-	typeEffects, generatorEffects := make(map[string]float64), make(map[string]float64)
+	typeEffects := make(map[string]float64)
+	generatorEffects := make(map[string]float64)
 	for range 4 { // alternating least squares on the logarithms
-		sums, counts := make(map[string]float64), make(map[string]float64)
+		sums := make(map[string]float64)
+		counts := make(map[string]float64)
 		for _, g := range generators {
-			sum := lists.SumOf(lists.SortedKeys(r.byGenerator[g]), func(hwType string) float64 { return math.Log(r.byGenerator[g][hwType].millis) - typeEffects[hwType] })
+			sum := lists.SumOf(lists.SortedKeys(r.byGenerator[g]), func(hwType string) float64 {
+				return math.Log(r.byGenerator[g][hwType].millis) - typeEffects[hwType]
+			})
 			generatorEffects[g] = sum / float64(len(r.byGenerator[g]))
 			for hwType, e := range r.byGenerator[g] {
 				sums[hwType] += math.Log(e.millis) - generatorEffects[g]
 				counts[hwType]++
 			}
 		}
+
 		for hwType, sum := range sums {
 			typeEffects[hwType] = sum / counts[hwType]
 		}
 	}
+
 	mean := lists.SumOf(generators, func(g string) float64 { return generatorEffects[g] / float64(len(generators)) })
 	return func(hwType, generator string) float64 {
 		if millis, ok := r.perSample(hwType, generator); ok {
@@ -297,6 +319,7 @@ func (r *rates) predictor() func(hwType, generator string) float64 {
 		if len(generators) == 0 {
 			return defaultPerSample
 		}
+
 		effect, ok := generatorEffects[generator]
 		if !ok {
 			effect = mean

@@ -31,11 +31,11 @@ type Options struct {
 	AvoidFor time.Duration
 	// MinDelay and MaxDelay bound the exponential backoff before a failed unit is retried. Defaults 1 s and 60 s.
 	MinDelay, MaxDelay time.Duration
-	// PoisonResetAfter is the period after which a few more failing samples may be given up while their generator delivers
-	// nothing. Default 10 min.
+	// PoisonResetAfter is the period after which a few more failing samples may be given up while their generator
+	// delivers nothing. Default 10 min.
 	PoisonResetAfter time.Duration
-	// NoSpeculation disables smaller tail units and speculative execution. No work is duplicated, and a campaign ends when
-	// its slowest worker does.
+	// NoSpeculation disables smaller tail units and speculative execution. No work is duplicated, and a campaign ends
+	// when its slowest worker does.
 	NoSpeculation bool
 }
 
@@ -52,8 +52,8 @@ type Run struct {
 	Version string
 	// Settings are the campaign's generator settings: only workers that support them are leased the run.
 	Settings loop.Settings
-	// Rules change Settings for some samples, and must be supported too. If there are any, Own summarises the settings of
-	// the run's component, whose throughput is estimated separately.
+	// Rules change Settings for some samples, and must be supported too. If there are any, Own summarises the settings
+	// of the run's component, whose throughput is estimated separately.
 	Rules loop.SettingsRules
 	Own   loop.Settings
 	// Tilted means that the round has a tilt: only workers that support tilts are leased the run.
@@ -150,26 +150,39 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 	if r.Count == 0 {
 		return
 	}
+
 	t := s.track(r.Place, r.Attempt)
-	gen, key := s.generator(r.Generator), rateKey(r.Generator, r.Rules.Overall(r.Settings))
-	t.campaign.gen, t.campaign.rateKey, t.campaign.settings = gen, key, r.Settings
-	if t.campaign.rules = r.Rules; len(r.Rules) > 0 {
+	gen := s.generator(r.Generator)
+	key := rateKey(r.Generator, r.Rules.Overall(r.Settings))
+	t.campaign.gen = gen
+	t.campaign.rateKey = key
+	t.campaign.settings = r.Settings
+	t.campaign.rules = r.Rules
+	if len(r.Rules) > 0 {
 		key = rateKey(r.Generator, r.Own)
 	}
+
 	// Update the requirements of every attempt's track at this place, and drop the run from the earlier attempts.
 	end := r.First + r.Count
 	for _, old := range s.tracks[r.Place] {
-		old.gen, old.rateKey, old.tilted, old.assets, old.unitSize = gen, key, r.Tilted, r.Assets, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
-		old.version, old.usage = r.Version, r.Usage
+		old.gen = gen
+		old.rateKey = key
+		old.tilted = r.Tilted
+		old.assets = r.Assets
+		old.unitSize = uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
+		old.version = r.Version
+		old.usage = r.Usage
 		old.shaped = r.Shaped
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
 		}
 	}
+
 	fresh := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) }
 	if fault.Planted("lease what is in flight") {
 		fresh = func(i uint64) uint64 { return ^t.waitingWord(i) }
 	}
+
 	eachRun(r.First, end, fresh, func(from, to uint64) {
 		t.pending.add(from, to)
 		s.enqueue(t, span{from: from, to: to}, r.Avoid, false)
@@ -193,14 +206,18 @@ func (s *Schedule) knownAtOrAfter(t *track, i uint64) uint64 {
 // calls Expire, and Next for the waiting workers. ok is false if no event is scheduled.
 func (s *Schedule) NextEvent() (at time.Time, ok bool) {
 	if len(s.deadlines) > 0 {
-		at, ok = s.deadlines[0].deadline, true
+		at = s.deadlines[0].deadline
+		ok = true
 	}
 	if len(s.timers) > 0 && (!ok || s.timers[0].at.Before(at)) {
-		at, ok = s.timers[0].at, true
+		at = s.timers[0].at
+		ok = true
 	}
+
 	for _, event := range []time.Time{s.wakeup, s.planning.next} {
 		if !event.IsZero() && (!ok || event.Before(at)) {
-			at, ok = event, true
+			at = event
+			ok = true
 		}
 	}
 	return at, ok
@@ -211,7 +228,10 @@ func (s *Schedule) Ready() bool { return !s.allPolled && (len(s.backlogs) > 0 ||
 
 // MarkPolled records that Next was called for all waiting workers. Polling them again is pointless until something
 // changes or time passes.
-func (s *Schedule) MarkPolled() { s.allPolled, s.wakeupDue = true, false }
+func (s *Schedule) MarkPolled() {
+	s.allPolled = true
+	s.wakeupDue = false
+}
 
 // MarkSkipped records that a waiting worker was skipped, so there may still be work for it.
 func (s *Schedule) MarkSkipped() { s.allPolled = false }
@@ -253,7 +273,9 @@ func (s *Schedule) setHolds(campaign string, to suspension) {
 	if s.holds[campaign] == to {
 		return
 	}
-	if s.holds[campaign] = to; to == 0 {
+
+	s.holds[campaign] = to
+	if to == 0 {
 		delete(s.holds, campaign)
 	}
 	if c := s.campaigns[campaign]; c != nil {
@@ -285,9 +307,11 @@ func (s *Schedule) Drop(campaign string) {
 			leases = append(leases, d.lease)
 		}
 	}
+
 	for _, l := range leases {
 		s.release(l)
 	}
+
 	for p, tracks := range s.tracks {
 		if p.Campaign == campaign {
 			for _, t := range tracks {
@@ -296,6 +320,7 @@ func (s *Schedule) Drop(campaign string) {
 			delete(s.tracks, p)
 		}
 	}
+
 	if c := s.campaigns[campaign]; c != nil && c.heapIndex >= 0 {
 		heap.Remove(&s.fairShare.unfinished, c.heapIndex)
 	}
@@ -310,10 +335,15 @@ func (s *Schedule) track(p Place, attempt int) *track {
 	if ok {
 		return tracks[i]
 	}
+
 	t := &track{place: p, attempt: attempt, campaign: s.campaignState(p.Campaign)}
-	t.pending.sharedCount, t.inFlight.sharedCount = &t.campaign.pending, &t.campaign.inFlight
+	t.pending.sharedCount = &t.campaign.pending
+	t.inFlight.sharedCount = &t.campaign.inFlight
+
 	if len(tracks) > 0 {
-		t.gen, t.rateKey, t.unitSize = tracks[0].gen, tracks[0].rateKey, tracks[0].unitSize
+		t.gen = tracks[0].gen
+		t.rateKey = tracks[0].rateKey
+		t.unitSize = tracks[0].unitSize
 	}
 	s.tracks[p] = slices.Insert(tracks, i, t)
 	return t
@@ -325,6 +355,7 @@ func (s *Schedule) pruneTracks(p Place) {
 	if !slices.ContainsFunc(tracks, (*track).empty) {
 		return
 	}
+
 	kept := slices.DeleteFunc(tracks, func(t *track) bool {
 		if !t.empty() {
 			return false
@@ -343,7 +374,9 @@ func (s *Schedule) pruneTracks(p Place) {
 func (s *Schedule) discard(t *track) {
 	t.campaign.pending -= t.pending.n
 	t.campaign.inFlight -= t.inFlight.n
-	t.pending, t.paused, t.inFlight = indexSet{sharedCount: t.pending.sharedCount}, indexSet{}, indexSet{sharedCount: t.inFlight.sharedCount}
+	t.pending = indexSet{sharedCount: t.pending.sharedCount}
+	t.paused = indexSet{}
+	t.inFlight = indexSet{sharedCount: t.inFlight.sharedCount}
 	for _, q := range t.queues {
 		s.unqueue(q)
 	}

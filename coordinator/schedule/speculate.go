@@ -18,7 +18,9 @@ func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
 	if fault.Planted("wait for ever for who is slow") {
 		return nil
 	}
+
 	view := s.viewFleet()
+
 	// A worker that has other work does not load a model to help.
 	if rival != nil {
 		for _, i := range view.withOverdue {
@@ -30,10 +32,12 @@ func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
 		}
 		return nil
 	}
+
 	for i := range view.lagging {
 		group := &view.lagging[i]
 		// An idle worker loads a model to help only if no worker is running it on time, and no idle one has it loaded.
-		if !w.eligible.has(group.gen) || group.hasLoadTime && !w.hasLoaded(group.gen) && len(view.speeds[group.rateKey])+view.idleSlots(group.gen).ready > 0 {
+		if !w.eligible.has(group.gen) || (group.hasLoadTime && !w.hasLoaded(group.gen) &&
+			len(view.speeds[group.rateKey])+view.idleSlots(group.gen).ready > 0) {
 			continue
 		}
 		if l := s.speculateOn(w, group, nil); l != nil {
@@ -49,13 +53,16 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 	if rival != nil {
 		candidates = &group.overdue
 	}
-	for len(*candidates) > 0 && ((*candidates)[0].ended() || (*candidates)[0].lease.speculated || (*candidates)[0].lease.straggler != "") {
+
+	for len(*candidates) > 0 &&
+		((*candidates)[0].ended() || (*candidates)[0].lease.speculated || (*candidates)[0].lease.straggler != "") {
 		*candidates = (*candidates)[1:] // no worker can use this entry
 	}
 	perSample, ok := s.perSample(w, group.rateKey)
 	if !ok || len(*candidates) == 0 {
 		return nil
 	}
+
 	// Find how many helpers share a straggler's samples, the smallest piece worth leasing, and how long w would take.
 	view := &s.fleetView
 	helpers := max(1, view.idleSlots(group.gen).slots)
@@ -64,6 +71,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 		helpers = max(1, len(view.speeds[group.rateKey]))
 		minSamples = max(minSamples, uint64(math.Ceil(minHelpMillis/perSample)))
 	}
+
 	startDelay := s.busyTime(w) + time.Duration(s.loadMillis(w, group.gen)*float64(time.Millisecond))
 	finishWithMargin := func(samples uint64) time.Duration {
 		duration := startDelay + time.Duration(perSample*float64(samples)*float64(time.Millisecond))
@@ -71,34 +79,46 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 	}
 	tries := 0
 	for _, candidate := range (*candidates)[:min(len(*candidates), 64)] {
-		l, remaining := candidate.lease, candidate.remaining-s.now.Sub(view.at)
+		l := candidate.lease
+		remaining := candidate.remaining - s.now.Sub(view.at)
 		if finishWithMargin(minSamples) >= remaining || tries == 8 {
 			break // later entries finish even sooner
 		}
+
 		t := l.track
+
 		// Skip leases that are over, w's own, being uploaded or already duplicated, and those of campaigns that still
 		// have pending samples, that w may not serve, or that do not come before the rival.
-		if candidate.ended() || l.worker == w || l.worker.uploadingUntil.After(s.now) || l.speculated || l.redelivering || l.straggler != "" || t.campaign.pending > 0 ||
-			!w.supports(t) || t.campaign.suspended() || rival != nil && !t.campaign.before(rival) {
+		if candidate.ended() || l.worker == w || l.worker.uploadingUntil.After(s.now) ||
+			l.speculated || l.redelivering || l.straggler != "" || t.campaign.pending > 0 ||
+			!w.supports(t) || t.campaign.suspended() || (rival != nil && !t.campaign.before(rival)) {
 			continue
 		}
+
 		tries++
+
 		// Count the samples that are still in flight under the lease, and find the first.
-		inFlight, first := uint64(0), uint64(0)
+		inFlight := uint64(0)
+		first := uint64(0)
 		eachRun(l.unit.First, l.end(), func(i uint64) uint64 { return t.leasedWord(i, l.seq) }, func(from, to uint64) {
 			if inFlight == 0 {
 				first = from
 			}
 			inFlight += to - from
 		})
+
 		l.speculated = inFlight == 0
-		if inFlight == 0 || slices.ContainsFunc(w.leases, func(o *lease) bool { return o.track == t && o.unit.First < l.end() && l.unit.First < o.end() }) {
+		if inFlight == 0 || slices.ContainsFunc(w.leases, func(o *lease) bool {
+			return o.track == t && o.unit.First < l.end() && l.unit.First < o.end()
+		}) {
 			continue // nothing is left, or w holds an overlapping lease
 		}
+
 		piece := min(inFlight, max(minSamples, (inFlight+uint64(helpers)-1)/uint64(helpers)))
 		if finishWithMargin(piece) >= remaining {
 			continue
 		}
+
 		// Cut the piece from the first of them, and end it where an index belongs to another lease.
 		_, end, _ := t.inFlight.nextRun(first, l.end(), piece)
 		for i := first; i < end; i++ {
@@ -110,6 +130,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 		backup.straggler = l.workerName
 		return backup
 	}
+
 	return nil
 }
 
@@ -119,12 +140,14 @@ func (s *Schedule) maybeSpeculate(w *worker, q *queue) *lease {
 	if s.o.NoSpeculation {
 		return nil
 	}
+
 	if q != nil {
 		if len(s.campaigns) == 1 || !s.inTail || len(s.viewFleet().withOverdue) == 0 {
 			return nil
 		}
 		return s.speculate(w, q.track.campaign)
 	}
+
 	l := s.speculate(w, nil)
 	if l == nil && s.fleetView.busy {
 		s.wakeAt(s.now.Add(max(minPollInterval, time.Duration(len(s.joined))*pollPerWorker)))

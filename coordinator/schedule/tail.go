@@ -82,23 +82,39 @@ func (s *Schedule) viewTTL() time.Duration {
 func (s *Schedule) viewFleet() *fleetView {
 	// The view is reused until it expires, or the decisions since it was built number half the cost of building it.
 	cost := max(len(s.joined), len(s.deadlines)-len(s.staged)-minLeasesForIndex*len(s.joined))
-	if view := &s.fleetView; view.speeds != nil && s.seq-view.seq <= uint64(cost/2) && s.now.Sub(view.at) < s.viewTTL() {
+	if view := &s.fleetView; view.speeds != nil && s.seq-view.seq <= uint64(cost/2) &&
+		s.now.Sub(view.at) < s.viewTTL() {
 		return view
 	}
+
 	view := &s.fleetView
-	*view = fleetView{at: s.now, seq: s.seq, speeds: make(map[string][]speed), idle: view.idle[:0], idleByGen: make(map[*generator]idle), withOverdue: view.withOverdue[:0], firstCampaign: make(map[*generator]*campaignState)}
+	*view = fleetView{
+		at:            s.now,
+		seq:           s.seq,
+		speeds:        make(map[string][]speed),
+		idle:          view.idle[:0],
+		idleByGen:     make(map[*generator]idle),
+		withOverdue:   view.withOverdue[:0],
+		firstCampaign: make(map[*generator]*campaignState),
+	}
+
 	groupIndex := make(map[string]int) // indexes into lagging
 	for _, w := range s.joined {
 		if len(w.leases) == 0 {
 			view.idle = append(view.idle, w)
 			continue
 		}
-		if view.busy = true; w.uploadingUntil.After(s.now) {
+
+		view.busy = true
+		if w.uploadingUntil.After(s.now) {
 			continue
 		}
+
 		// Estimate when each of the worker's leases will end. key becomes the rate key of a lease that it has started.
-		key, onTime := "", true
+		key := ""
+		onTime := true
 		startedEnd := time.Duration(0) // time until its started leases end
+
 		// Started leases come first, because a queued lease begins only when they end.
 		for _, started := range []bool{true, false} {
 			for _, l := range w.leases {
@@ -106,6 +122,7 @@ func (s *Schedule) viewFleet() *fleetView {
 				if !ok || l.startedAt.IsZero() == started {
 					continue
 				}
+
 				duration := time.Duration(perSample * float64(l.unit.Count) * float64(time.Millisecond))
 				remaining := startedEnd + duration
 				if started {
@@ -113,11 +130,14 @@ func (s *Schedule) viewFleet() *fleetView {
 					elapsed := s.now.Sub(l.startedAt)
 					// An overdue unit is assumed to need its whole duration again, or half its time so far if that is
 					// longer.
-					if remaining = duration - elapsed; float64(elapsed) > overdue*float64(duration) {
-						onTime, remaining = false, max(duration, elapsed/2)
+					remaining = duration - elapsed
+					if float64(elapsed) > overdue*float64(duration) {
+						onTime = false
+						remaining = max(duration, elapsed/2)
 					}
 					startedEnd = max(startedEnd, remaining)
 				}
+
 				// The lease is a candidate for speculative execution if its campaign has nothing pending, and it is
 				// neither duplicated, finished, nor a duplicate itself.
 				if l.track.campaign.pending == 0 && !l.speculated && !l.redelivering && l.straggler == "" {
@@ -125,22 +145,31 @@ func (s *Schedule) viewFleet() *fleetView {
 					if !known {
 						at = len(view.lagging)
 						groupIndex[l.track.rateKey] = at
-						view.lagging = append(view.lagging, lagging{rateKey: l.track.rateKey, gen: l.track.gen, hasLoadTime: s.rates.loadMillis(l.track.gen.name) > 0})
+						view.lagging = append(view.lagging, lagging{
+							rateKey:     l.track.rateKey,
+							gen:         l.track.gen,
+							hasLoadTime: s.rates.loadMillis(l.track.gen.name) > 0,
+						})
 					}
+
 					if first := view.firstCampaign[l.track.gen]; first == nil || l.track.campaign.before(first) {
 						view.firstCampaign[l.track.gen] = l.track.campaign
 					}
+
 					entry := candidate{lease: l, seq: l.seq, remaining: remaining}
-					if view.lagging[at].candidates = append(view.lagging[at].candidates, entry); !onTime {
+					view.lagging[at].candidates = append(view.lagging[at].candidates, entry)
+					if !onTime {
 						view.lagging[at].overdue = append(view.lagging[at].overdue, entry)
 					}
 				}
 			}
 		}
+
 		if perSample, ok := s.perSample(w, key); ok && onTime {
 			view.speeds[key] = append(view.speeds[key], speed{perSample, float64(w.slots) / perSample})
 		}
 	}
+
 	// Sort the speeds, fastest first, and make their rates cumulative.
 	for _, speeds := range view.speeds {
 		slices.SortStableFunc(speeds, func(a, b speed) int { return cmp.Compare(a.perSample, b.perSample) })
@@ -150,6 +179,7 @@ func (s *Schedule) viewFleet() *fleetView {
 			speeds[i].rate = sum
 		}
 	}
+
 	slices.SortFunc(view.lagging, func(a, b lagging) int { return cmp.Compare(a.rateKey, b.rateKey) })
 	for i, group := range view.lagging {
 		for _, leases := range [][]candidate{group.candidates, group.overdue} {
@@ -168,7 +198,8 @@ func (c *fleetView) idleSlots(g *generator) idle {
 	if !known {
 		for _, w := range c.idle {
 			if w.eligible.has(g) {
-				if count.slots += w.slots; w.hasLoaded(g) {
+				count.slots += w.slots
+				if w.hasLoaded(g) {
 					count.ready += w.slots
 				}
 			}
@@ -181,7 +212,9 @@ func (c *fleetView) idleSlots(g *generator) idle {
 // rate returns the total throughput, in samples per millisecond, of the workers that need less than perSample.
 func (c *fleetView) rate(key string, perSample float64) float64 {
 	speeds := c.speeds[key]
-	n, _ := slices.BinarySearchFunc(speeds, perSample, func(m speed, perSample float64) int { return cmp.Compare(m.perSample, perSample) })
+	n, _ := slices.BinarySearchFunc(speeds, perSample, func(m speed, perSample float64) int {
+		return cmp.Compare(m.perSample, perSample)
+	})
 	if n == 0 {
 		return 0
 	}
@@ -193,38 +226,51 @@ func (c *fleetView) rate(key string, perSample float64) float64 {
 // sooner. With far more campaigns than workers, each worker serves a different campaign and splitting does not pay.
 func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 	t := q.track
-	pending, workers := t.campaign.pending, uint64(t.gen.eligible)
+	pending := t.campaign.pending
+	workers := uint64(t.gen.eligible)
+
 	// The campaign is not in its tail while there are two full units for every worker, or for every planned slot.
-	if s.o.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers || pending >= 2*size*workers || t.campaign.planned && pending >= 2*size*t.gen.plannedSlots() {
+	if s.o.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers ||
+		pending >= 2*size*workers || (t.campaign.planned && pending >= 2*size*t.gen.plannedSlots()) {
 		return size
 	}
+
 	perSample, ok := s.perSample(w, t.rateKey)
 	unfinished := uint64(0) // the worker's samples of this campaign
 	for _, l := range w.leases {
 		if l.track.campaign == t.campaign {
 			count := uint64(l.unit.Count)
-			if unfinished += count; ok && !l.startedAt.IsZero() {
+			unfinished += count
+			if ok && !l.startedAt.IsZero() {
 				unfinished -= min(count, uint64(float64(s.now.Sub(l.startedAt).Milliseconds())/perSample))
 			}
 		}
 	}
+
 	// share is the worker's part of the campaign's remaining samples.
-	minSamples, share := w.minUnitSize(t.gen), uint64(0)
+	minSamples := w.minUnitSize(t.gen)
+	share := uint64(0)
 	if !ok { // no estimate yet: split evenly
 		share = (pending + t.campaign.inFlight + workers - 1) / workers
 	} else {
 		view := s.viewFleet()
 		minSamples = max(minSamples, uint64(math.Ceil(minUnitMillis/perSample)))
-		loading, free := s.loadMillis(w, t.gen), view.idleSlots(t.gen)
-		if avoided := s.workers[q.avoid]; avoided != nil && len(avoided.leases) == 0 && avoided.eligible.has(t.gen) { // it gets none of these
-			if free.slots = max(0, free.slots-avoided.slots); avoided.hasLoaded(t.gen) {
+		loading := s.loadMillis(w, t.gen)
+		free := view.idleSlots(t.gen)
+		avoided := s.workers[q.avoid]
+		if avoided != nil && len(avoided.leases) == 0 && avoided.eligible.has(t.gen) { // it gets none of these
+			free.slots = max(0, free.slots-avoided.slots)
+			if avoided.hasLoaded(t.gen) {
 				free.ready = max(0, free.ready-avoided.slots)
 			}
 		}
+
 		idle := free.slots
+
 		// faster is the throughput of the workers that beat w by 5%, counting w's load time. If w must load the model,
 		// the idle slots that have it loaded are faster too.
-		faster, fastest := view.rate(t.rateKey, 0.95*(perSample+loading/float64(size))), perSample
+		faster := view.rate(t.rateKey, 0.95*(perSample+loading/float64(size)))
+		fastest := perSample
 		if loading > 0 {
 			idle = free.ready
 			faster += float64(idle) / perSample
@@ -232,6 +278,7 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 		if speeds := view.speeds[t.rateKey]; len(speeds) > 0 {
 			fastest = speeds[0].perSample
 		}
+
 		// Defer to the faster workers if they would finish all pending samples before w finishes its smallest unit.
 		if faster > 0 {
 			othersMillis := float64(pending)/faster + overdue*fastest*float64(min(t.unitSize, pending))
@@ -239,10 +286,12 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 				return 0
 			}
 		}
+
 		// The worker's share is proportional to its throughput. Samples in flight count as half done.
 		totalRate := view.rate(t.rateKey, math.Inf(1)) + float64(idle)/perSample
 		share = uint64((float64(pending) + float64(t.campaign.inFlight)/2) / totalRate / perSample * float64(w.slots))
 	}
+
 	// Top the worker up to its share. If that is less than a minimum unit, it gets one only if it has nothing else of
 	// the campaign to do.
 	switch {
@@ -261,7 +310,8 @@ func (s *Schedule) shrinkUnit(w *worker, t *track, size uint64) uint64 {
 	if size == 1 || len(s.campaigns) == 1 {
 		return size
 	}
-	if first := s.viewFleet().firstCampaign[t.gen]; first != nil && first != t.campaign && !first.terms.Deadline.IsZero() && first.before(t.campaign) {
+	first := s.viewFleet().firstCampaign[t.gen]
+	if first != nil && first != t.campaign && !first.terms.Deadline.IsZero() && first.before(t.campaign) {
 		return max(size/shrinkFactor, min(size, w.minUnitSize(t.gen)))
 	}
 	return size

@@ -30,9 +30,13 @@ func (s *Schedule) advance(now time.Time) {
 		}
 		s.now = now
 	}
+
 	if !s.wakeup.IsZero() && !s.wakeup.After(s.now) {
-		s.wakeup, s.wakeupDue, s.allPolled = time.Time{}, true, false
+		s.wakeup = time.Time{}
+		s.wakeupDue = true
+		s.allPolled = false
 	}
+
 	for len(s.timers) > 0 && !s.timers[0].at.After(s.now) {
 		t := heap.Pop(&s.timers).(timer)
 		if t.endsPause {
@@ -41,6 +45,7 @@ func (s *Schedule) advance(now time.Time) {
 				t.track.pending.add(from, to)
 			})
 		}
+
 		// A timer with no pending indices may refer to a discarded track.
 		if _, _, ok := t.track.pending.nextRun(t.span.from, t.span.to, 1); ok {
 			// Failed units go to the back, because they may fail again.

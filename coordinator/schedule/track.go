@@ -50,8 +50,15 @@ type track struct {
 }
 
 func (t *track) unit(from, to uint64) loop.Unit {
-	return loop.Unit{Campaign: t.place.Campaign, Round: t.place.Round, Domain: t.place.Domain,
-		Component: t.place.Component, Attempt: t.attempt, First: from, Count: int(to - from)}
+	return loop.Unit{
+		Campaign:  t.place.Campaign,
+		Round:     t.place.Round,
+		Domain:    t.place.Domain,
+		Component: t.place.Component,
+		Attempt:   t.attempt,
+		First:     from,
+		Count:     int(to - from),
+	}
 }
 
 // knownWord returns word i of the indices that need not be offered again.
@@ -121,23 +128,28 @@ func (q *queue) take(size uint64) (from, to uint64, fails int, ok bool) {
 		if s.wasUnit {
 			limit = loop.MaxUnit
 		}
+
 		from, to, ok := q.track.pending.nextRun(s.from, s.to, limit)
 		if !ok {
 			q.spans.pop()
 			continue
 		}
+
 		fails = s.fails
-		if s.from = to; s.from >= s.to {
+		s.from = to
+		if s.from >= s.to {
 			q.spans.pop()
 		}
 		return from, to, fails, true
 	}
+
 	return 0, 0, 0, false
 }
 
 // compare orders a campaign's queues by round and attempt, ignoring round-robin.
 func (q *queue) compare(r *queue) int {
-	a, b := q.track, r.track
+	a := q.track
+	b := r.track
 	return cmp.Or(a.place.Round-b.place.Round, b.attempt-a.attempt)
 }
 
@@ -162,7 +174,8 @@ func (d *deque) front() *span { return &d.ring[d.head] }
 func (d *deque) pop() {
 	d.ring[d.head] = span{}
 	d.head = (d.head + 1) % len(d.ring)
-	if d.n--; d.n == 0 {
+	d.n--
+	if d.n == 0 {
 		*d = deque{}
 	}
 }
@@ -187,8 +200,10 @@ func (d *deque) push(s span, atFront bool) {
 		for i := range d.n {
 			ring[i] = d.ring[(d.head+i)%d.n]
 		}
-		d.ring, d.head = ring, 0
+		d.ring = ring
+		d.head = 0
 	}
+
 	at := d.head + d.n
 	if atFront {
 		d.head = (d.head - 1 + len(d.ring)) % len(d.ring)

@@ -110,6 +110,7 @@ func (s *State) createTokens(c *CreateTokens) Event {
 	if c.Person != nil {
 		return s.signIn(*c.Person)
 	}
+
 	added := map[string]Token{}
 	active := map[string]Token{} // by name; the tokens of a name agree in what is compared
 	for _, t := range s.access.tokens {
@@ -117,23 +118,33 @@ func (s *State) createTokens(c *CreateTokens) Event {
 			active[t.Name] = t
 		}
 	}
+
 	// Check each token. One whose ID is known must be identical, and is skipped; a new one must have the same rights as
 	// the active tokens of its name.
 	for _, t := range c.Tokens {
 		if r := checkToken(&t); r != nil {
 			return *r
 		}
+
 		existing, ok := s.access.tokens[t.ID]
 		if !ok {
 			existing, ok = added[t.ID]
 		}
+
 		if ok {
-			if existing.Name != t.Name || !sameRights(&existing, &t) || existing.Expires != t.Expires || existing.Hash != t.Hash || existing.ReadOnlyHash != t.ReadOnlyHash {
-				return *refused(Conflict, "id", "another token has the ID %s", t.ID).remedy("a token cannot be changed: create a new one")
+			if existing.Name != t.Name || !sameRights(&existing, &t) || existing.Expires != t.Expires ||
+				existing.Hash != t.Hash || existing.ReadOnlyHash != t.ReadOnlyHash {
+				return *refused(Conflict, "id", "another token has the ID %s", t.ID).
+					remedy("a token cannot be changed: create a new one")
 			}
 			continue
 		}
-		if t.Created, t.Revoked, t.Holder = s.logTime, nil, ""; t.Active(s.logTime) {
+
+		t.Created = s.logTime
+		t.Revoked = nil
+		t.Holder = ""
+
+		if t.Active(s.logTime) {
 			if other, ok := active[t.Name]; ok && !sameRights(&other, &t) {
 				return *refused(Conflict, "name", "a token named %s exists with another role or other owners", t.Name).
 					remedy("choose another name, or revoke that token first")
@@ -142,6 +153,7 @@ func (s *State) createTokens(c *CreateTokens) Event {
 		}
 		added[t.ID] = t
 	}
+
 	switch {
 	case len(added) == 0:
 		return AccessChanged{Duplicate: true}
@@ -150,6 +162,7 @@ func (s *State) createTokens(c *CreateTokens) Event {
 	case len(s.access.tokens)+len(added) > maxTokens:
 		return *refused(Conflict, "tokens", "a cluster can have at most %d tokens, including revoked ones", maxTokens)
 	}
+
 	s.beginWrite()
 	maps.Copy(s.access.tokens, added)
 	return AccessChanged{}
@@ -161,7 +174,8 @@ func checkToken(t *Token) *Refused {
 	switch {
 	case t.ID == "" || t.Role == "":
 		return refused(Invalid, "id", "a token needs an ID and a role")
-	case t.Subject == "" && !loop.ValidName(strings.Replace(t.Name, "@", ".", 1)), t.Subject != "" && !strings.HasPrefix(t.Name, PersonPrefix):
+	case t.Subject == "" && !loop.ValidName(strings.Replace(t.Name, "@", ".", 1)),
+		t.Subject != "" && !strings.HasPrefix(t.Name, PersonPrefix):
 		return refused(Invalid, "name", "%q is not a name for a token", t.Name).
 			remedy("use up to 63 letters, digits, '_', '.', '-' and one '@', starting with a letter")
 	case strings.EqualFold(t.Name, SystemAuthor):
@@ -176,39 +190,47 @@ func (s *State) endTokens(c *EndTokens) Event {
 	if r := checkAuthorAndReason("", c.Reason); r != nil {
 		return *r
 	}
+
 	for _, id := range c.IDs {
 		t, ok := s.access.tokens[id]
 		if !ok {
 			return *refused(NotFound, "token", "there is no token %s", id)
 		}
-		if c.Holder != "" && (t.Revoked != nil || t.Holder != "" && t.Holder != c.Holder) {
+		if c.Holder != "" && (t.Revoked != nil || (t.Holder != "" && t.Holder != c.Holder)) {
 			return *refused(Conflict, "token", "the token %s works once, and was used or revoked", t.Name).
 				remedy("hone token create NAME --role node creates another")
 		}
 	}
+
 	s.beginWrite()
 	duplicate := true
 	for _, id := range c.IDs {
 		t := s.access.tokens[id]
+
 		// The command signs out one session, uses up a one-time token, or revokes the token.
 		if c.Session != 0 && !t.HasSignedOut(c.Session) {
 			t.signOut(c.Session)
 			duplicate = false
 		} else if c.Holder != "" && t.Holder == "" {
-			t.Holder, duplicate = c.Holder, false
+			t.Holder = c.Holder
+			duplicate = false
 		} else if c.Holder == "" && c.Session == 0 && t.Revoked == nil {
-			t.Revoked, duplicate = new(s.logTime), false
+			t.Revoked = new(s.logTime)
+			duplicate = false
 		}
 		s.access.tokens[id] = t
 	}
+
 	return AccessChanged{Duplicate: duplicate}
 }
 
 func (s *State) assignOwner(c *AssignOwner) Event {
 	a := c.Assignment
 	if a.Kind == "" || a.Name == "" || len(a.Name) > maxAuthorLength || len(a.Owner) > maxAuthorLength {
-		return *refused(Invalid, "name", "a %s's name must have 1 to %d bytes, and its owner at most as many", a.Kind, maxAuthorLength)
+		return *refused(Invalid, "name", "a %s's name must have 1 to %d bytes, and its owner at most as many",
+			a.Kind, maxAuthorLength)
 	}
+
 	switch current := s.AssignedOwner(a.Kind, a.Name); current {
 	case a.Owner:
 		return AccessChanged{Duplicate: true}
@@ -216,6 +238,7 @@ func (s *State) assignOwner(c *AssignOwner) Event {
 	default:
 		return *refused(Stale, "owner", "%s %s was assigned to %q in the meantime", a.Kind, a.Name, current)
 	}
+
 	s.beginWrite()
 	s.access.unassign(resource{a.Kind, a.Name})
 	if a.Owner != "" {
@@ -244,7 +267,8 @@ func (a *access) unassign(r resource) {
 func (a *access) oldest(kind, owner string) resource {
 	var first Assignment
 	for _, x := range a.assignments {
-		if x.Kind == kind && x.Owner == owner && (first.Name == "" || cmp.Or(cmp.Compare(x.At, first.At), cmp.Compare(x.Name, first.Name)) < 0) {
+		if x.Kind == kind && x.Owner == owner &&
+			(first.Name == "" || cmp.Or(cmp.Compare(x.At, first.At), cmp.Compare(x.Name, first.Name)) < 0) {
 			first = x
 		}
 	}
@@ -342,28 +366,34 @@ func (s *State) signIn(t Token) Event {
 	if s.NameTaken(t.Name, t.Subject) {
 		return *refused(Conflict, "name", "another person has just signed in as %s", t.Name).remedy("sign in again")
 	}
+
 	// latest is when each person's newest token was created.
 	latest := map[string]int64{t.Subject: s.logTime}
 	for _, old := range s.access.tokens {
 		latest[old.Subject] = max(latest[old.Subject], old.Created)
 	}
+
 	var removed, personTokens []Token
 	cutoff := s.logTime - endedTokenRetention
 	for _, old := range s.access.tokens {
-		if ended := old.Expires < cutoff || old.Revoked != nil && *old.Revoked < cutoff; ended && old.Subject != "" && old.Created < latest[old.Subject] {
+		ended := old.Expires < cutoff || (old.Revoked != nil && *old.Revoked < cutoff)
+		if ended && old.Subject != "" && old.Created < latest[old.Subject] {
 			removed = append(removed, old)
 		} else if old.Subject == t.Subject {
 			personTokens = append(personTokens, old)
 		}
 	}
+
 	if len(personTokens) >= maxSignIns || len(s.access.tokens)-len(removed) >= maxTokens {
 		return *refused(Conflict, "", "a person can have at most %d tokens, and a cluster %d", maxSignIns, maxTokens).
 			remedy("a person's token counts until an hour after it has expired or was revoked")
 	}
+
 	s.beginWrite()
 	for _, old := range removed {
 		delete(s.access.tokens, old.ID)
 	}
+
 	for _, old := range personTokens {
 		if old.Active(s.logTime) && !sameRights(&old, &t) {
 			old.Revoked = new(s.logTime)
@@ -391,7 +421,7 @@ func (s *State) NameTaken(name, subject string) bool {
 // sessions before its first, so a session that has left the list stays signed out.
 func (t *Token) HasSignedOut(session int64) bool {
 	i, listed := slices.BinarySearch(t.SignedOut, session)
-	return listed || i == 0 && len(t.SignedOut) == maxSignedOut
+	return listed || (i == 0 && len(t.SignedOut) == maxSignedOut)
 }
 
 // signOut adds a session to a copy of the list.

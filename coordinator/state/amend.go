@@ -14,15 +14,23 @@ func (s *State) adoptPolicy(a *AdoptPolicy) Event {
 	if _, ok := s.Policy(a.Policy, a.PolicyVersion); !ok || a.PolicyVersion == 0 {
 		return *refused(NotFound, "policy", "there is no version %d of policy %q", a.PolicyVersion, a.Policy)
 	}
+
 	event := PolicyAdopted{Name: a.Campaign, Version: c.version(), Policy: a.Policy, PolicyVersion: a.PolicyVersion}
 	if c.spec.Policy == a.Policy && c.policyVersion == a.PolicyVersion {
 		event.Duplicate = true
 		return event
 	}
-	if c, r = s.amend(c, a.Version, Amendment{Author: a.Author, Reason: a.Reason,
-		Policy: a.Policy, PolicyVersion: a.PolicyVersion}); r != nil {
+
+	c, r = s.amend(c, a.Version, Amendment{
+		Author:        a.Author,
+		Reason:        a.Reason,
+		Policy:        a.Policy,
+		PolicyVersion: a.PolicyVersion,
+	})
+	if r != nil {
 		return *r
 	}
+
 	event.Version = c.version()
 	return event
 }
@@ -30,7 +38,7 @@ func (s *State) adoptPolicy(a *AdoptPolicy) Event {
 // Adoptable reports whether a campaign may switch from one version of its space to another. Nodes older than encoding
 // version Scoring reject a change of dependence, and all replicas must agree.
 func (s *State) Adoptable(current, next *loop.Space) bool {
-	return current.SameButTarget(next) || s.version >= Scoring && current.SameButDependence(next)
+	return current.SameButTarget(next) || (s.version >= Scoring && current.SameButDependence(next))
 }
 
 // adoptSpace switches a campaign to another version of its space. Existing rounds keep the version that they were
@@ -40,19 +48,25 @@ func (s *State) adoptSpace(a *AdoptSpace) Event {
 	if r != nil {
 		return *r
 	}
+
 	current, _ := s.Space(c.spec.Space, c.spaceVersion)
 	next, ok := s.Space(c.spec.Space, a.SpaceVersion)
 	if !ok || a.SpaceVersion == 0 {
 		return *refused(NotFound, "space", "there is no version %d of space %q", a.SpaceVersion, c.spec.Space)
 	}
+
 	if !s.Adoptable(current.Space, next.Space) {
-		return *refused(Conflict, "space", "%s@%d differs from version %d, which campaign %q follows, in more than its target", c.spec.Space, a.SpaceVersion, c.spaceVersion, a.Campaign).
+		return *refused(Conflict, "space",
+			"%s@%d differs from version %d, which campaign %q follows, in more than its target",
+			c.spec.Space, a.SpaceVersion, c.spaceVersion, a.Campaign).
 			remedy("create another campaign")
 	}
+
 	if c.spaceVersion == a.SpaceVersion {
 		return SpaceAdopted{Name: a.Campaign, Version: c.version(), SpaceVersion: a.SpaceVersion, Duplicate: true}
 	}
-	if c, r = s.amend(c, a.Version, Amendment{Author: a.Author, Reason: a.Reason, SpaceVersion: a.SpaceVersion}); r != nil {
+	c, r = s.amend(c, a.Version, Amendment{Author: a.Author, Reason: a.Reason, SpaceVersion: a.SpaceVersion})
+	if r != nil {
 		return *r
 	}
 	return SpaceAdopted{Name: a.Campaign, Version: c.version(), SpaceVersion: a.SpaceVersion}
@@ -65,7 +79,8 @@ func (s *State) amendable(name, author, reason string) (*campaign, *Refused) {
 	case c == nil:
 		return nil, notFound("campaign", name)
 	case c.steered.To == Closed:
-		return nil, refused(Conflict, "campaign", "campaign %q is closed, and stays so", name).remedy("create another campaign")
+		return nil, refused(Conflict, "campaign", "campaign %q is closed, and stays so", name).
+			remedy("create another campaign")
 	}
 	return c, checkAuthorAndReason(author, reason)
 }
@@ -77,9 +92,14 @@ func (s *State) amend(c *campaign, version int, a Amendment) (*campaign, *Refuse
 	case version != 0 && version != c.version():
 		return nil, staleCampaignVersion("version", version, c.version())
 	case len(c.amendments) >= MaxAmendments:
-		return nil, refused(Conflict, "campaign", "campaign %q was changed %d times already", c.spec.Name, MaxAmendments).remedy("create another campaign")
+		return nil, refused(Conflict, "campaign", "campaign %q was changed %d times already",
+			c.spec.Name, MaxAmendments).
+			remedy("create another campaign")
 	}
-	a.Samples, a.Rounds, a.At = c.spec.Samples, c.spec.Rounds, s.logTime
+
+	a.Samples = c.spec.Samples
+	a.Rounds = c.spec.Rounds
+	a.At = s.logTime
 	c = s.mutableCampaign(c.spec.Name)
 	c.amend(a)
 	return c, nil
@@ -91,6 +111,7 @@ func (s *State) changeTerms(t *ChangeTerms) Event {
 	if r != nil {
 		return *r
 	}
+
 	switch {
 	case t.Priority == nil && t.Deadline == nil:
 		return *refused(Invalid, "", "neither priority nor deadline is named")
@@ -99,10 +120,17 @@ func (s *State) changeTerms(t *ChangeTerms) Event {
 	case t.Deadline != nil && *t.Deadline < 0:
 		return *refused(Invalid, "deadline", "%d is not a moment", *t.Deadline)
 	}
+
 	if (t.Priority == nil || *t.Priority == c.spec.Priority) && (t.Deadline == nil || *t.Deadline == c.deadline()) {
 		return TermsChanged{Name: t.Campaign, Version: c.version(), Duplicate: true}
 	}
-	if c, r = s.amend(c, t.Version, Amendment{Author: t.Author, Reason: t.Reason, Priority: t.Priority, Deadline: t.Deadline}); r != nil {
+	c, r = s.amend(c, t.Version, Amendment{
+		Author:   t.Author,
+		Reason:   t.Reason,
+		Priority: t.Priority,
+		Deadline: t.Deadline,
+	})
+	if r != nil {
 		return *r
 	}
 	return TermsChanged{Name: t.Campaign, Version: c.version()}

@@ -25,7 +25,9 @@ type assetIndex struct {
 // changeAssets adds a batch of assets to the catalogue, or withdraws assets (C37). The state holds references to a
 // batch, never its assets.
 func (s *State) changeAssets(c *loop.AssetChange) Event {
-	switch imported, withdrawal := c.Import, c.Withdrawal; {
+	imported := c.Import
+	withdrawal := c.Withdrawal
+	switch {
 	case (imported == nil) == (withdrawal == nil):
 		return *refused(Invalid, "assets", "a change either imports or withdraws assets")
 	case imported != nil:
@@ -39,11 +41,13 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 			s.addChange(loop.Change{Assets: c})
 		}
 	case len(withdrawal.Digests) == 0 || len(withdrawal.Digests) > loop.MaxWithdrawnAssets:
-		return *refused(Invalid, "assets", "%d assets; 1 to %d can be withdrawn at once", len(withdrawal.Digests), loop.MaxWithdrawnAssets)
+		return *refused(Invalid, "assets", "%d assets; 1 to %d can be withdrawn at once",
+			len(withdrawal.Digests), loop.MaxWithdrawnAssets)
 	default:
 		if r := checkAuthorAndReason(withdrawal.Author, withdrawal.Reason); r != nil {
 			return *r
 		}
+
 		// Skip the assets that are withdrawn already, unless this withdrawal newly includes their samples.
 		fresh := *withdrawal
 		fresh.Digests = slices.DeleteFunc(slices.Clone(withdrawal.Digests), func(d loop.Digest) bool {
@@ -54,6 +58,7 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 			s.addChange(loop.Change{Assets: &loop.AssetChange{Withdrawal: &fresh}})
 		}
 	}
+
 	return AssetsChanged{s.sequence}
 }
 
@@ -63,6 +68,7 @@ func (s *State) deriveAssets(c *loop.AssetChange) {
 		s.reference(imported.Pack.Key)
 		s.assets.lists = append(s.assets.lists, s.reference(imported.List.Key))
 	}
+
 	if withdrawal := c.Withdrawal; withdrawal != nil {
 		if s.assets.withdrawn == nil {
 			s.assets.withdrawn = map[loop.Digest]bool{}
@@ -76,7 +82,9 @@ func (s *State) deriveAssets(c *loop.AssetChange) {
 
 // admitAssets rejects a space whose asset queries are not frozen, or whose list may be collected (C18).
 func (s *State) admitAssets(space *loop.Space) *Refused {
-	if slices.ContainsFunc(space.Factors, func(f loop.Factor) bool { return f.Assets != nil && (f.Assets.Cells == nil || space.Assets == nil) }) {
+	if slices.ContainsFunc(space.Factors, func(f loop.Factor) bool {
+		return f.Assets != nil && (f.Assets.Cells == nil || space.Assets == nil)
+	}) {
 		return refused(Invalid, "assets", "the asset queries of space %q are not frozen", space.Name)
 	}
 	if space.Assets == nil {

@@ -7,7 +7,8 @@ import (
 )
 
 // Request attributes a command to the API request that caused it. If the command changes the state, Apply adds the
-// request to the audit log in the same step, so no change lacks its entry (C33). The JSON keys are those of the audit file.
+// request to the audit log in the same step, so no change lacks its entry (C33). The JSON keys are those of the audit
+// file.
 type Request struct {
 	// Author is the token's name. Without a token it is whatever the client stated.
 	Author  string `cbor:"1,keyasint,omitempty" json:"author,omitempty"`
@@ -33,8 +34,8 @@ type Request struct {
 // leadership transfer. Result: AccessChanged.
 type Note struct{}
 
-// AuditEntry is one change in the audit log. At is in Unix microseconds. Index is the Raft entry, which may have several
-// changes, and Number counts the changes from 1. Both are 0 before encoding version Claiming.
+// AuditEntry is one change in the audit log. At is in Unix microseconds. Index is the Raft entry, which may have
+// several changes, and Number counts the changes from 1. Both are 0 before encoding version Claiming.
 type AuditEntry struct {
 	At      int64   `cbor:"1,keyasint"`
 	Request Request `cbor:"2,keyasint"`
@@ -74,26 +75,35 @@ func (l *auditLog) append(e AuditEntry) {
 // audit adds a change to the audit log. An author's changes displace only that author's own.
 func (s *State) audit(c *Command, index uint64, result Event) {
 	request := c.By
-	l, e := &s.auditLog, AuditEntry{At: s.logTime, Request: *request}
-	author, sharedLimit := request.verifiedAuthor(), s.version < Claiming // older builds have one limit for all authors
+	l := &s.auditLog
+	e := AuditEntry{At: s.logTime, Request: *request}
+
+	// Older builds have one limit for all authors.
+	author := request.verifiedAuthor()
+	sharedLimit := s.version < Claiming
 	if !sharedLimit {
-		e.Index, e.Number = index, 1
+		e.Index = index
+		e.Number = 1
 		if d, ok := result.(Deleted); ok && request.Kind == "" { // the deletion's record says what it removed
-			e.Request.Kind, e.Request.Name = "deletion", strconv.Itoa(d.Number)
+			e.Request.Kind = "deletion"
+			e.Request.Name = strconv.Itoa(d.Number)
 		}
 		if n := len(l.entries); n > 0 {
 			e.Number += l.entries[n-1].Number
 		}
 	}
+
 	if c.NoteTraining != nil && s.version >= TracingSpaces {
 		for _, name := range c.NoteTraining.Datasets {
 			v, _ := s.Dataset(name.Name, name.Version)
 			e.Spaces = slices.Compact(append(e.Spaces, s.SpaceOf(&v)))
 		}
 	}
+
 	// At the limit, drop the oldest AuditedChanges entries. Build a new slice, because snapshots share the old one.
-	if l.counts[author] >= 2*AuditedChanges || sharedLimit && len(l.entries) >= 2*AuditedChanges {
-		old, dropped := l.entries, 0
+	if l.counts[author] >= 2*AuditedChanges || (sharedLimit && len(l.entries) >= 2*AuditedChanges) {
+		old := l.entries
+		dropped := 0
 		*l = auditLog{counts: map[string]int{}}
 		for _, x := range old {
 			if dropped < AuditedChanges && (sharedLimit || x.Request.verifiedAuthor() == author) {
@@ -108,7 +118,9 @@ func (s *State) audit(c *Command, index uint64, result Event) {
 
 // Attribute sets c.By to r, completed with the command's name and with the reason and author that it states.
 func (c *Command) Attribute(r Request) {
-	c.By, c.Claim = nil, nil
+	c.By = nil
+	c.Claim = nil
+
 	// With By and Claim cleared, the only field that is set is the command itself.
 	for field, value := range reflect.ValueOf(c).Elem().Fields() {
 		if value.IsNil() {
@@ -117,6 +129,7 @@ func (c *Command) Attribute(r Request) {
 		if c.ChangeAssets != nil && c.ChangeAssets.Withdrawal != nil {
 			value = reflect.ValueOf(c.ChangeAssets.Withdrawal)
 		}
+
 		stringField := func(name string) string {
 			if v := value.Elem().FieldByName(name); v.Kind() == reflect.String {
 				return v.String()
@@ -128,13 +141,18 @@ func (c *Command) Attribute(r Request) {
 			r.Author = stringField("Author")
 		}
 	}
+
 	if c.SetBudget != nil { // its path does not say whose budget it is
-		r.Kind, r.Name = "budget", c.SetBudget.Budget.Owner
+		r.Kind = "budget"
+		r.Name = c.SetBudget.Budget.Owner
 	}
 	if c.PutSpace != nil && c.PutSpace.Space.Visibility != "" && r.Reason == "" {
 		r.Reason = "visibility: " + c.PutSpace.Space.Visibility
 	}
-	c.By, c.Claim, r.Claim = &r, r.Claim, nil
+
+	c.By = &r
+	c.Claim = r.Claim
+	r.Claim = nil
 }
 
 // tookEffect reports whether a command took effect. An event says that its command was a repetition by a true field
@@ -144,11 +162,13 @@ func tookEffect(e Event) bool {
 		return false
 	}
 	v := reflect.Indirect(reflect.ValueOf(e))
-	duplicate, created := v.FieldByName("Duplicate"), v.FieldByName("Created")
+	duplicate := v.FieldByName("Duplicate")
+	created := v.FieldByName("Created")
 	return (duplicate.Kind() != reflect.Bool || !duplicate.Bool()) && (created.Kind() != reflect.Bool || created.Bool())
 }
 
-// AuditLog returns the audit log, oldest first. The slice is shared, stays valid, and may be read concurrently with Apply.
+// AuditLog returns the audit log, oldest first. The slice is shared, stays valid, and may be read concurrently with
+// Apply.
 //
 // A partial state returns only the entries of its own resources (C39). For that it reads nothing that Apply changes, so
 // the call needs no lock.

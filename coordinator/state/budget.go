@@ -25,7 +25,8 @@ type Budget struct {
 // SetBudget stores or replaces a budget, or removes it if Micros is 0. The command is idempotent. Result: Configured.
 type SetBudget struct {
 	Budget Budget `cbor:"1,keyasint"`
-	// Version is the [State.ConfigVersion] that the proposer saw, so that a delayed command (C10) cannot undo a newer one.
+	// Version is the [State.ConfigVersion] that the proposer saw, so that a delayed command (C10) cannot undo a newer
+	// one.
 	Version int    `cbor:"2,keyasint,omitempty"`
 	Author  string `cbor:"3,keyasint,omitempty"`
 	Reason  string `cbor:"4,keyasint,omitempty"`
@@ -96,6 +97,7 @@ func (s *State) setBudget(c *SetBudget) Event {
 	if r := cmp.Or(checkAuthorAndReason(c.Author, c.Reason), s.checkBudget(&next)); r != nil {
 		return *r
 	}
+
 	switch old, exists := s.budgeting.budgets[next.Owner]; {
 	case old == next, !exists && next.Micros == 0:
 		return Configured{Duplicate: true}
@@ -108,6 +110,7 @@ func (s *State) setBudget(c *SetBudget) Event {
 		s.beginWrite()
 		s.budgeting.budgets[next.Owner] = next
 	}
+
 	s.budgeting.version++
 	return Configured{}
 }
@@ -124,9 +127,12 @@ func (s *State) checkBudget(b *Budget) *Refused {
 	case !exists && len(s.budgeting.budgets) >= maxBudgets:
 		return refused(Conflict, "owner", "there are %d budgets already", maxBudgets).remedy("delete one")
 	}
+
 	for _, other := range s.Budgets() {
 		if other.Owner != b.Owner && !strings.EqualFold(other.Currency, b.Currency) {
-			return refused(Conflict, "currency", "the other budgets are in %s, and Hone does not convert currencies", other.Currency).remedy("use " + other.Currency)
+			return refused(Conflict, "currency", "the other budgets are in %s, and Hone does not convert currencies",
+				other.Currency).
+				remedy("use " + other.Currency)
 		}
 	}
 	return nil
@@ -137,7 +143,9 @@ func (s *State) ConfigVersion() int { return s.budgeting.version }
 
 // Budgets returns all budgets, sorted by owner: that of the installation comes first.
 func (s *State) Budgets() []Budget {
-	return slices.SortedFunc(maps.Values(s.budgeting.budgets), func(a, b Budget) int { return cmp.Compare(a.Owner, b.Owner) })
+	return slices.SortedFunc(maps.Values(s.budgeting.budgets), func(a, b Budget) int {
+		return cmp.Compare(a.Owner, b.Owner)
+	})
 }
 
 // charge adds a campaign's spending since the earlier total before to a month of the ledger (C36).
@@ -145,7 +153,14 @@ func (s *State) charge(c *campaign, before Spent, month Month) {
 	if s.version < Budgeting || c.meters.spent == before {
 		return
 	}
-	key := ChargeKey{Month: month, Campaign: c.spec.Name, Created: c.createdAt, Owner: c.spec.Owner, Currency: c.spec.Price.Currency}
+
+	key := ChargeKey{
+		Month:    month,
+		Campaign: c.spec.Name,
+		Created:  c.createdAt,
+		Owner:    c.spec.Owner,
+		Currency: c.spec.Price.Currency,
+	}
 	s.budgeting.ledger[key] = s.budgeting.ledger[key].Plus(c.meters.spent.minus(before))
 }
 
@@ -158,11 +173,21 @@ func (s *State) openLedger() {
 
 // Plus returns the saturating sum of two usages.
 func (a Spent) Plus(b Spent) Spent {
-	return Spent{Millis: saturatingAdd(a.Millis, b.Millis), Micros: saturatingAdd(a.Micros, b.Micros), Loading: saturatingAdd(a.Loading, b.Loading), UsageMicros: saturatingAdd(a.UsageMicros, b.UsageMicros)}
+	return Spent{
+		Millis:      saturatingAdd(a.Millis, b.Millis),
+		Micros:      saturatingAdd(a.Micros, b.Micros),
+		Loading:     saturatingAdd(a.Loading, b.Loading),
+		UsageMicros: saturatingAdd(a.UsageMicros, b.UsageMicros),
+	}
 }
 
 func (a Spent) minus(b Spent) Spent {
-	return Spent{Millis: a.Millis - b.Millis, Micros: a.Micros - b.Micros, Loading: a.Loading - b.Loading, UsageMicros: a.UsageMicros - b.UsageMicros}
+	return Spent{
+		Millis:      a.Millis - b.Millis,
+		Micros:      a.Micros - b.Micros,
+		Loading:     a.Loading - b.Loading,
+		UsageMicros: a.UsageMicros - b.UsageMicros,
+	}
 }
 
 // Charges returns the ledger's entries of the months from first to last, in no particular order.
@@ -188,10 +213,13 @@ func (e *emitter) budgeting(s *State) {
 	for key, spent := range s.budgeting.ledger {
 		r.Ledger = append(r.Ledger, Charge{key, spent})
 	}
+
 	slices.SortFunc(r.Ledger, func(a, b Charge) int {
-		return cmp.Or(cmp.Compare(a.Month, b.Month), cmp.Compare(a.Campaign, b.Campaign), cmp.Compare(a.Created, b.Created),
+		return cmp.Or(cmp.Compare(a.Month, b.Month), cmp.Compare(a.Campaign, b.Campaign),
+			cmp.Compare(a.Created, b.Created),
 			cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Currency, b.Currency))
 	})
+
 	if r.Version > 0 || len(r.Ledger) > 0 {
 		e.put(&record{Budgeting: r})
 	}
@@ -203,13 +231,17 @@ func (b *builder) addBudgeting(r *budgetingRecord) error {
 	for _, budget := range r.Budgets {
 		restored.budgets[budget.Owner] = budget
 	}
+
 	for _, c := range r.Ledger {
 		restored.ledger[c.ChargeKey] = c.Spent
 	}
+
 	for _, w := range r.Webhooks {
 		restored.webhooks[w.Name] = w
 	}
-	if len(restored.budgets) != len(r.Budgets) || len(restored.ledger) != len(r.Ledger) || len(restored.webhooks) != len(r.Webhooks) {
+
+	if len(restored.budgets) != len(r.Budgets) || len(restored.ledger) != len(r.Ledger) ||
+		len(restored.webhooks) != len(r.Webhooks) {
 		return errOrder
 	}
 	b.s.budgeting = restored

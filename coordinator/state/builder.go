@@ -32,14 +32,19 @@ func (b *builder) add(r *record) error {
 		if r.Header.Remembered < 1 || r.Header.Epoch < 1 {
 			return errors.New("the header is out of bounds")
 		}
+
 		b.s = newSized(r.Header.Cluster, r.Header.Remembered)
-		b.s.logTime, b.s.epoch, b.s.version = r.Header.Last, r.Header.Epoch, b.version
+		b.s.logTime = r.Header.Last
+		b.s.epoch = r.Header.Epoch
+		b.s.version = b.version
 		b.s.tenures = r.Header.Tenures
 		return nil
 	}
+
 	if b.s == nil {
 		return errOrder
 	}
+
 	switch {
 	case r.Space != nil:
 		return b.addSpace(r.Space)
@@ -109,6 +114,7 @@ func (b *builder) add(r *record) error {
 		b.s.removedInstances = r.Forgotten
 		return nil
 	}
+
 	return errors.New("it is empty")
 }
 
@@ -141,15 +147,25 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 	if _, ok := versionAt(b.s.spaces[r.Campaign.Space], r.SpaceVersion); !ok || r.SpaceVersion == 0 {
 		return fmt.Errorf("campaign %q is of a space that is not there", r.Campaign.Name)
 	}
-	b.campaign = &campaign{spec: r.Campaign, original: r.Campaign, spaceVersion: r.SpaceVersion, policyVersion: r.PolicyVersion,
-		document: r.Document, createdAt: r.At, lastRevoke: r.LastRevoke}
+
+	b.campaign = &campaign{
+		spec:          r.Campaign,
+		original:      r.Campaign,
+		spaceVersion:  r.SpaceVersion,
+		policyVersion: r.PolicyVersion,
+		document:      r.Document,
+		createdAt:     r.At,
+		lastRevoke:    r.LastRevoke,
+	}
+
 	if r.Steered != nil {
 		// Resuming a running campaign increments Answers but leaves To empty.
-		if !steerable(r.Steered.To) && (r.Steered.To != "" || r.Steered.Answers == 0) || r.Steered.Answers < 0 {
+		if (!steerable(r.Steered.To) && (r.Steered.To != "" || r.Steered.Answers == 0)) || r.Steered.Answers < 0 {
 			return fmt.Errorf("campaign %q is %q, which is no state to steer to", r.Campaign.Name, r.Steered.To)
 		}
 		b.campaign.steered = *r.Steered
 	}
+
 	for _, a := range r.Amendments {
 		if _, ok := versionAt(b.s.policies[a.Policy], a.PolicyVersion); !ok && a.Policy != "" {
 			return fmt.Errorf("campaign %q follows a policy that is not there", r.Campaign.Name)
@@ -162,12 +178,14 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 			return rejection
 		}
 	}
+
 	if r.Deduplication != nil {
 		b.campaign.deduplication = *r.Deduplication
 	}
 	if r.Trial != nil {
 		b.campaign.streak = *r.Trial
 	}
+
 	if r.Spent != nil {
 		if err := b.campaign.meters.restore(r.Spent); err != nil {
 			return err
@@ -195,41 +213,59 @@ func (b *builder) addComponent(r *componentRecord) error {
 	if b.round == nil || len(b.round.components) == len(b.round.decided.Round.Components) {
 		return errOrder
 	}
+
 	decided := &b.round.decided.Round.Components[len(b.round.components)]
-	k := &component{domain: decided.Domain, number: decided.Number, quota: r.Quota, reserved: r.Reserved,
-		committed: r.Committed.set, abandoned: r.Abandoned.set, rejected: r.Rejected}
+	k := &component{
+		domain:    decided.Domain,
+		number:    decided.Number,
+		quota:     r.Quota,
+		reserved:  r.Reserved,
+		committed: r.Committed.set,
+		abandoned: r.Abandoned.set,
+		rejected:  r.Rejected,
+	}
 	if k.reserved > k.quota || k.quota > decided.Quota {
 		return fmt.Errorf("%d reserved of a quota of %d, decided %d", k.reserved, k.quota, decided.Quota)
 	}
+
 	if max(k.committed.end(), k.abandoned.end()) > k.reserved || k.committed.intersectionCount(&k.abandoned) > 0 {
 		return errors.New("committed and abandoned indices overlap, or are beyond what is reserved")
 	}
+
 	k.open.addRange(0, k.reserved)
 	if !fault.Planted("reuse an index after failover") {
 		k.open.subtract(&k.committed)
 	}
+
 	k.open.subtract(&k.abandoned)
 	var err error
-	if k.attempts, err = restoreAttempts(r.Attempts, k.reserved); err != nil {
+	k.attempts, err = restoreAttempts(r.Attempts, k.reserved)
+	if err != nil {
 		return err
 	}
-	if k.refunded, err = restoreAttempts(r.Spared, k.reserved); err != nil {
+
+	k.refunded, err = restoreAttempts(r.Spared, k.reserved)
+	if err != nil {
 		return err
 	}
+
 	for i := range k.attempts {
 		if k.attempts[i].indices.intersectionCount(&k.abandoned) > 0 {
 			return errors.New("the attempts are of indices that have none")
 		}
 	}
+
 	var withReason set
 	for _, a := range r.Reasons {
 		indices := a.Indices.set
-		if indices.count == 0 || indices.intersectionCount(&k.abandoned) != indices.count || indices.intersectionCount(&withReason) > 0 {
+		if indices.count == 0 || indices.intersectionCount(&k.abandoned) != indices.count ||
+			indices.intersectionCount(&withReason) > 0 {
 			return errors.New("the reasons are not of what was abandoned")
 		}
 		withReason.merge(&indices)
 		k.reasons = append(k.reasons, abandonedGroup{a.Gate, a.Reason, indices})
 	}
+
 	if withReason.count != k.abandoned.count {
 		return errors.New("indices are abandoned without a reason")
 	}
@@ -240,7 +276,8 @@ func (b *builder) addComponent(r *componentRecord) error {
 func restoreAttempts(records []attemptRecord, reserved uint64) (restored attempts, err error) {
 	var seen set
 	for _, a := range records {
-		if a.Attempt < 1 || len(restored) > 0 && a.Attempt <= restored[len(restored)-1].attempt || a.Indices.Count() == 0 {
+		if a.Attempt < 1 || (len(restored) > 0 && a.Attempt <= restored[len(restored)-1].attempt) ||
+			a.Indices.Count() == 0 {
 			return nil, errors.New("the attempts are out of order")
 		}
 		indices := a.Indices.set
@@ -257,6 +294,7 @@ func (b *builder) addModel(r *modelRecord) error {
 	if b.s.models[r.Line] != nil {
 		return errOrder
 	}
+
 	l := &modelLine{positions: map[string]int{}, versions: r.Versions, sealed: r.Sealed}
 	for i, v := range r.Versions {
 		if _, ok := l.positions[v.Version]; ok {
@@ -264,6 +302,7 @@ func (b *builder) addModel(r *modelRecord) error {
 		}
 		l.positions[v.Version] = i
 	}
+
 	for _, i := range r.Sealed {
 		if i < 0 || i >= len(l.versions) || l.versions[i].Sealed {
 			return errors.New("the order of sealing is broken")
@@ -279,6 +318,7 @@ func (b *builder) addChange(r *changeRecord) error {
 	if c.Sequence <= b.s.sequence {
 		return errOrder
 	}
+
 	switch {
 	case r.Space != "":
 		v, ok := versionAt(b.s.spaces[r.Space], r.Version)
@@ -292,16 +332,25 @@ func (b *builder) addChange(r *changeRecord) error {
 			return fmt.Errorf("change %d is of a round that is not there", c.Sequence)
 		}
 		opened := campaign.round(r.Number)
-		opened.sequence, opened.openedAt = c.Sequence, c.At
+		opened.sequence = c.Sequence
+		opened.openedAt = c.At
 		c.Round = opened.decided
 	case r.Part != nil && r.First > 0:
 		if r.Last < r.First || r.Last >= c.Sequence || len(r.Part.Void) > 0 {
 			return fmt.Errorf("change %d replaces what is no run of parts", c.Sequence)
 		}
-		c.Replace = &loop.Replace{First: r.First, Last: r.Last,
-			Part: loop.Part{Kind: loop.PartKind(r.Part.Kind), Space: r.Part.Space, Object: loop.Object(r.Part.Object)}}
+		c.Replace = &loop.Replace{
+			First: r.First,
+			Last:  r.Last,
+			Part:  loop.Part{Kind: loop.PartKind(r.Part.Kind), Space: r.Part.Space, Object: loop.Object(r.Part.Object)},
+		}
 	case r.Part != nil:
-		c.Part = &loop.Part{Kind: loop.PartKind(r.Part.Kind), Space: r.Part.Space, Object: loop.Object(r.Part.Object), Void: r.Part.Void}
+		c.Part = &loop.Part{
+			Kind:   loop.PartKind(r.Part.Kind),
+			Space:  r.Part.Space,
+			Object: loop.Object(r.Part.Object),
+			Void:   r.Part.Void,
+		}
 	case r.Assets != nil:
 		c.Assets = r.Assets
 	case r.Void != nil:
@@ -314,6 +363,7 @@ func (b *builder) addChange(r *changeRecord) error {
 	default:
 		return fmt.Errorf("change %d is empty", c.Sequence)
 	}
+
 	b.s.appendChange(&c)
 	return nil
 }
@@ -329,8 +379,13 @@ func (b *builder) addKeys(r *keysRecord) error {
 	if len(g.positions) == 0 && len(r.Uses) >= keysPerRecord*packedKey {
 		g.positions = make(map[[keyBytes]byte]int, min(b.s.keys.size, KeysPerGeneration)) // a full record: expect more
 	}
+
 	for packed := range slices.Chunk(r.Uses, packedKey) {
-		u := keyUse{key: [keyBytes]byte(packed), body: [keyBytes]byte(packed[keyBytes:]), sequence: binary.BigEndian.Uint64(packed[2*keyBytes:])}
+		u := keyUse{
+			key:      [keyBytes]byte(packed),
+			body:     [keyBytes]byte(packed[keyBytes:]),
+			sequence: binary.BigEndian.Uint64(packed[2*keyBytes:]),
+		}
 		if _, ok := g.positions[u.key]; ok {
 			return errors.New("a key is there twice")
 		}
@@ -341,31 +396,58 @@ func (b *builder) addKeys(r *keysRecord) error {
 
 func (b *builder) addDataset(r *datasetRecord) error {
 	versions := b.s.datasets[r.Name]
-	if n := len(versions); n > 0 && (versions[n-1].Version >= r.Version || versions[n-1].Campaign != r.Campaign) {
+	n := len(versions)
+	if n > 0 && (versions[n-1].Version >= r.Version || versions[n-1].Campaign != r.Campaign) {
 		return errOrder
 	}
-	if (r.Import != nil || len(r.Sources) > 0) != (r.Campaign == "") || r.Import != nil && len(r.Sources) > 0 {
+	if (r.Import != nil || len(r.Sources) > 0) != (r.Campaign == "") || (r.Import != nil && len(r.Sources) > 0) {
 		return errors.New("a dataset is neither a campaign's nor imported nor mixed")
 	}
+
 	selections := [][]Selected{r.Selection, r.Advisory}
 	for _, x := range r.Sources {
 		selections = append(selections, x.Source.Selection, x.Advisory)
 	}
+
 	for _, selection := range selections {
 		for i, x := range selection {
-			if x.Indices.Count() == 0 || i > 0 && compareSelected(selection[i-1], x) >= 0 {
+			if x.Indices.Count() == 0 || (i > 0 && compareSelected(selection[i-1], x) >= 0) {
 				return errors.New("a dataset's selection has an empty, duplicate or unsorted entry")
 			}
 		}
 	}
+
 	reuseIndices(r.Selection, versions)
-	v := &DatasetVersion{Name: r.Name, Version: r.Version, Campaign: r.Campaign, Split: splitOf(r.Selection),
-		Samples: uint64(r.Manifest.Rows), Manifest: loop.Object(r.Manifest), Addresses: loop.Object(r.Addresses),
-		Sequence: r.Sequence, At: r.At, Selection: r.Selection, Advisory: r.Advisory, Import: r.Import, Sources: r.Sources,
-		Owner: r.Owner, Reason: r.Reason, Withdrawn: r.Withdrawn, Retired: r.Retired, Revise: r.Revise, Revised: r.Revised, Audit: r.Audit, Base: r.Base, Erasures: r.Erasures, Provenances: r.Provenances}
+	v := &DatasetVersion{
+		Name:        r.Name,
+		Version:     r.Version,
+		Campaign:    r.Campaign,
+		Split:       splitOf(r.Selection),
+		Samples:     uint64(r.Manifest.Rows),
+		Manifest:    loop.Object(r.Manifest),
+		Addresses:   loop.Object(r.Addresses),
+		Sequence:    r.Sequence,
+		At:          r.At,
+		Selection:   r.Selection,
+		Advisory:    r.Advisory,
+		Import:      r.Import,
+		Sources:     r.Sources,
+		Owner:       r.Owner,
+		Reason:      r.Reason,
+		Withdrawn:   r.Withdrawn,
+		Retired:     r.Retired,
+		Revise:      r.Revise,
+		Revised:     r.Revised,
+		Audit:       r.Audit,
+		Base:        r.Base,
+		Erasures:    r.Erasures,
+		Provenances: r.Provenances,
+	}
+
 	for _, x := range r.Sources {
 		v.Split = splitOf(x.Source.Selection)
 	}
+
 	for i := range r.Packs.All() {
 		if i >= uint64(len(b.packs)) {
 			return errors.New("a pack is not in the table")
@@ -393,6 +475,7 @@ func (b *builder) finish() (*State, error) {
 	if b.s == nil {
 		return nil, errors.New("there is no header")
 	}
+
 	for name, c := range b.s.campaigns {
 		for n, r := range c.rounds {
 			if r.sequence == 0 || len(r.components) != len(r.decided.Round.Components) {
@@ -404,7 +487,8 @@ func (b *builder) finish() (*State, error) {
 }
 
 func (b *builder) addWorker(w *SteeredWorker) error {
-	if _, known := b.s.workers[w.Name]; known || w.Version < 1 || w.To < WorkerFree || w.To > WorkerDraining || len(b.s.workers) >= maxSteeredWorkers {
+	_, known := b.s.workers[w.Name]
+	if known || w.Version < 1 || w.To < WorkerFree || w.To > WorkerDraining || len(b.s.workers) >= maxSteeredWorkers {
 		return fmt.Errorf("worker %q is there twice, or as it never was", w.Name)
 	}
 	b.s.workers[w.Name] = *w

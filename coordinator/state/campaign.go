@@ -41,41 +41,54 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	if r := checkCampaign(&c.Campaign); r != nil {
 		return *r
 	}
+
 	content, err := encoding.Marshal(&c.Campaign)
 	if err != nil {
 		return *refused(Invalid, "", "the campaign cannot be encoded: %v", err)
 	}
+
 	if old := s.campaigns[campaignName]; old != nil && old.deleted {
-		return *refused(Conflict, "name", "campaign %q was deleted, and names are not used twice", campaignName).remedy(anotherName)
+		return *refused(Conflict, "name", "campaign %q was deleted, and names are not used twice", campaignName).
+			remedy(anotherName)
 	} else if old != nil {
 		// The command is a duplicate if it matches the original or the amended definition.
-		if !bytes.Equal(must(encoding.Marshal(old.original)), content) && !bytes.Equal(must(encoding.Marshal(old.spec)), content) {
+		if !bytes.Equal(must(encoding.Marshal(old.original)), content) &&
+			!bytes.Equal(must(encoding.Marshal(old.spec)), content) {
 			return *refused(Conflict, "name", "there is another campaign %q", campaignName).remedy(anotherName)
 		}
-		return CampaignCreated{Name: campaignName, Version: old.version(),
-			SpaceVersion: old.spaceVersion, PolicyVersion: old.policyVersion}
+		return CampaignCreated{
+			Name:          campaignName,
+			Version:       old.version(),
+			SpaceVersion:  old.spaceVersion,
+			PolicyVersion: old.policyVersion,
+		}
 	}
+
 	if _, ok := s.Space(c.Campaign.Space, c.SpaceVersion); !ok || c.SpaceVersion == 0 {
 		return *refused(NotFound, "space", "there is no version %d of space %q", c.SpaceVersion, c.Campaign.Space)
 	}
+
 	// All names of the campaign's datasets must be free.
 	sets := campaignSets(campaignName)
 	if s.version < Claiming {
 		// Before that version, the names of the revised sets were not reserved.
 		sets = sets[:2]
 	}
+
 	for _, set := range sets {
 		if other := s.publisher(set, s.version >= Claiming); other != "" {
 			return *refused(Conflict, "name", "its datasets would bear the same name as those of campaign %q", other).
 				remedy(anotherName)
 		}
 		if len(s.datasets[set]) == 0 && s.LastVersion(set) > 0 {
-			return *refused(Conflict, "name", "dataset %q was deleted, and version numbers are not used twice", set).remedy(anotherName)
+			return *refused(Conflict, "name", "dataset %q was deleted, and version numbers are not used twice", set).
+				remedy(anotherName)
 		}
 		if len(s.datasets[set]) > 0 {
 			return *refused(Conflict, "name", "there is a dataset %q already", set).remedy(anotherName)
 		}
 	}
+
 	// The policy comes last, so that the proposer can tell that only a built-in policy is missing.
 	if len(c.Campaign.Make) > 0 {
 		if c.Campaign.Policy != "" || c.PolicyVersion != 0 {
@@ -84,14 +97,26 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	} else if _, ok := s.Policy(c.Campaign.Policy, c.PolicyVersion); !ok || c.PolicyVersion == 0 {
 		return *refused(NotFound, "policy", "there is no version %d of policy %q", c.PolicyVersion, c.Campaign.Policy)
 	}
+
 	s.beginWrite()
 	s.claimInputs(&c.Campaign)
 	s.campaigns[campaignName] = &campaign{
-		generation: s.generation, spec: &c.Campaign, original: &c.Campaign, spaceVersion: c.SpaceVersion, policyVersion: c.PolicyVersion,
-		document: c.Document, createdAt: s.logTime,
+		generation:    s.generation,
+		spec:          &c.Campaign,
+		original:      &c.Campaign,
+		spaceVersion:  c.SpaceVersion,
+		policyVersion: c.PolicyVersion,
+		document:      c.Document,
+		createdAt:     s.logTime,
 	}
-	return CampaignCreated{Name: campaignName, Version: 1,
-		SpaceVersion: c.SpaceVersion, PolicyVersion: c.PolicyVersion, Created: true}
+
+	return CampaignCreated{
+		Name:          campaignName,
+		Version:       1,
+		SpaceVersion:  c.SpaceVersion,
+		PolicyVersion: c.PolicyVersion,
+		Created:       true,
+	}
 }
 
 // checkCampaign rejects a campaign whose name or sizes Apply cannot work with. The proposer has already validated the
@@ -115,9 +140,12 @@ func (s *State) mutableCampaign(name string) *campaign {
 	if c == nil || c.generation == s.generation {
 		return c
 	}
+
 	clone := *c
 	clone.generation = s.generation
-	clone.rounds, clone.amendments, clone.proposals = slices.Clone(c.rounds), slices.Clone(c.amendments), slices.Clone(c.proposals)
+	clone.rounds = slices.Clone(c.rounds)
+	clone.amendments = slices.Clone(c.amendments)
+	clone.proposals = slices.Clone(c.proposals)
 	clone.meters.current = slices.Clone(c.meters.current)
 	s.campaigns[name] = &clone
 	return &clone
@@ -166,22 +194,48 @@ func (s *State) Campaign(name string) (Campaign, bool) {
 	if c == nil || c.deleted {
 		return Campaign{}, false
 	}
+
 	view := Campaign{
-		Campaign: c.spec, Version: c.version(), DecisionVersion: c.decisiveVersion(), Deadline: c.deadline(), GateChanges: c.gateChanges, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion, Canary: s.canary(c),
-		Document: c.document, At: c.createdAt, Round: len(c.rounds), State: c.state(),
-		Steered: c.steered, Amendments: slices.Clone(c.amendments), Wanted: c.userRequested(), Requested: c.requested(), LastRevoke: c.lastRevoke, Usage: c.meters.usage, Spent: c.meters.spent,
+		Campaign:        c.spec,
+		Version:         c.version(),
+		DecisionVersion: c.decisiveVersion(),
+		Deadline:        c.deadline(),
+		GateChanges:     c.gateChanges,
+		SpaceVersion:    c.spaceVersion,
+		PolicyVersion:   c.policyVersion,
+		Canary:          s.canary(c),
+		Document:        c.document,
+		At:              c.createdAt,
+		Round:           len(c.rounds),
+		State:           c.state(),
+		Steered:         c.steered,
+		Amendments:      slices.Clone(c.amendments),
+		Wanted:          c.userRequested(),
+		Requested:       c.requested(),
+		LastRevoke:      c.lastRevoke,
+		Usage:           c.meters.usage,
+		Spent:           c.meters.spent,
 	}
+
 	for n, r := range c.rounds {
 		for _, k := range r.components {
 			counts := k.counts()
 			view.Domains[k.domain].add(counts)
 			view.Total.add(counts)
+
 			for _, a := range k.reasons {
-				view.Abandoned = append(view.Abandoned, Abandonment{Round: n + 1, Domain: k.domain, Component: k.number,
-					Gate: a.gate, Reason: a.reason, Indices: Indices{a.indices.clone()}})
+				view.Abandoned = append(view.Abandoned, Abandonment{
+					Round:     n + 1,
+					Domain:    k.domain,
+					Component: k.number,
+					Gate:      a.gate,
+					Reason:    a.reason,
+					Indices:   Indices{a.indices.clone()},
+				})
 			}
 		}
 	}
+
 	if view.State == Closed {
 		for d := range view.Requested {
 			view.GivenUp[d] = view.Requested[d] - view.Domains[d].Quota
@@ -232,12 +286,14 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 	if !ok {
 		return nil
 	}
+
 	total := view.Domains[loop.Train]
 	for n, r := range s.campaigns[campaign].rounds {
 		for _, k := range r.components {
 			if k.domain != loop.Train {
 				continue
 			}
+
 			// take adds this component's share of the limit, rounded up: it has count of the campaign's total indices
 			// of that kind.
 			take := func(indices *set, count, total uint64, abandoned bool) {
@@ -248,13 +304,15 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 						index = max(from, k.reserved)
 					}
 					name := loop.Name{Domain: loop.Train, Round: n + 1, Component: k.number, Index: index}
-					all, from = append(all, Uncommitted{name, float64(count) / float64(taken), abandoned}), index+1
+					all = append(all, Uncommitted{name, float64(count) / float64(taken), abandoned})
+					from = index + 1
 				}
 			}
 			take(&k.abandoned, k.abandoned.count, total.Abandoned, true)
 			take(&k.open, k.quota-k.committed.count-k.abandoned.count, total.Pending, false)
 		}
 	}
+
 	return all
 }
 

@@ -104,6 +104,7 @@ func (s *State) Changes(after uint64, limit int) []loop.Change {
 	if limit <= 0 {
 		return nil
 	}
+
 	changes := make([]loop.Change, 0, limit)
 	for chunk := range s.changes.slicesFrom(from) {
 		changes = append(changes, chunk[:min(limit-len(changes), len(chunk))]...)
@@ -111,11 +112,13 @@ func (s *State) Changes(after uint64, limit int) []loop.Change {
 			break
 		}
 	}
+
 	for i := range changes {
 		if changes[i].Sequence != after+1 {
 			changes[i].Whole = s.lastCompaction
 		}
-		after, changes[i].Purged = changes[i].Sequence, s.retention.rebuilt
+		after = changes[i].Sequence
+		changes[i].Purged = s.retention.rebuilt
 	}
 	return changes
 }
@@ -145,10 +148,18 @@ func (s *State) Added(reference uint64) (loop.Added, bool) {
 
 // describePart describes the part that c adds, with its current void rows.
 func (s *State) describePart(c *loop.Change) loop.Added {
-	a := loop.Added{Reference: c.Sequence, First: c.Sequence, Last: c.Sequence, At: c.At, Part: *partOf(c)}
-	if c.Replace != nil {
-		a.First, a.Last = c.Replace.First, c.Replace.Last
+	a := loop.Added{
+		Reference: c.Sequence,
+		First:     c.Sequence,
+		Last:      c.Sequence,
+		At:        c.At,
+		Part:      *partOf(c),
 	}
+	if c.Replace != nil {
+		a.First = c.Replace.First
+		a.Last = c.Replace.Last
+	}
+
 	a.Part.Void = nil
 	if void := s.void[c.Sequence]; void != nil {
 		a.Part.Void = void.ToArray()
@@ -165,16 +176,19 @@ func checkCoverage(field string, ranges []rowRange, rows int64) *Refused {
 	slices.SortFunc(ranges, func(a, b rowRange) int {
 		return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.count, b.count))
 	})
+
 	next := int64(0)
 	for _, r := range ranges {
 		if r.count == 0 {
 			continue
 		}
 		if int64(r.first) != next {
-			return refused(Invalid, field, "the rows from %d on are not accounted for exactly once", min(next, int64(r.first)))
+			return refused(Invalid, field, "the rows from %d on are not accounted for exactly once",
+				min(next, int64(r.first)))
 		}
 		next += int64(r.count)
 	}
+
 	if next != rows {
 		return refused(Invalid, field, "%d rows are accounted for, but the part has %d", next, rows)
 	}

@@ -460,11 +460,11 @@ type Publish struct {
 	Revises int `cbor:"13,keyasint,omitempty"`
 	// Audit is the version's membership-inference audit, if its campaign has one (C31).
 	Audit *loop.Audit `cbor:"16,keyasint,omitempty"`
-	// Base, if not 0, is the dataset's version that Manifest and Addresses are deltas of. The manifest's digest and size
-	// are then those of the full manifest, not of the object under its key. See also [BaseRevised].
+	// Base, if not 0, is the dataset's version that Manifest and Addresses are deltas of. The manifest's digest and
+	// size are then those of the full manifest, not of the object under its key. See also [BaseRevised].
 	Base int `cbor:"60,keyasint,omitempty"`
-	// Checked states that no sample awaited the check for duplicates at Sequence (C28). Replacements that were committed
-	// since are not selected, so they do not make the command stale.
+	// Checked states that no sample awaited the check for duplicates at Sequence (C28). Replacements that were
+	// committed since are not selected, so they do not make the command stale.
 	Checked bool `cbor:"61,keyasint,omitempty"`
 }
 

@@ -14,11 +14,13 @@ func (s *State) commit(c *Commit) Event {
 	if r != nil {
 		return *r
 	}
+
 	statuses := make([]loop.Standing, len(c.Deliveries))
 	var samples, verdicts rowTally
 	for i := range c.Deliveries {
 		statuses[i] = s.judgeDelivery(&c.Deliveries[i], &samples, &verdicts)
 	}
+
 	event := Committed{Deliveries: statuses, Halted: s.haltFailingCampaigns(c)}
 	if samples.anyFresh {
 		event.Samples = s.addChange(loop.Change{Part: newPart(loop.SampleParts, space, *c.Samples, samples.void)})
@@ -28,9 +30,11 @@ func (s *State) commit(c *Commit) Event {
 			}
 		}
 	}
+
 	if verdicts.anyFresh {
 		event.Verdicts = s.addChange(loop.Change{Part: newPart(loop.VerdictParts, space, *c.Verdicts, verdicts.void)})
 	}
+
 	for _, e := range c.Extensions {
 		if k := s.mutableComponent(e.Campaign, e.Round, e.Domain, e.Component); k != nil {
 			k.reserve(e.Reserved)
@@ -47,7 +51,7 @@ type rowTally struct {
 }
 
 func (f *rowTally) record(row uint32, j Judgement) {
-	if j == JudgedFresh || j == JudgedDuplicate && fault.Planted("count duplicates") {
+	if j == JudgedFresh || (j == JudgedDuplicate && fault.Planted("count duplicates")) {
 		f.anyFresh = true
 	} else {
 		f.void = append(f.void, row)
@@ -65,12 +69,14 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.St
 		if k != nil {
 			j = k.judge(u.First+uint64(offset), u.Attempt)
 		}
-		if k != nil && u.Round < len(s.campaigns[u.Campaign].rounds) && fault.Planted("judge by the round that is open") {
+		if k != nil && u.Round < len(s.campaigns[u.Campaign].rounds) &&
+			fault.Planted("judge by the round that is open") {
 			j = JudgedClosed
 		}
 		countJudgement(&status, j)
 		return j
 	}
+
 	row := d.FirstRow
 	for offset := range d.Accepted.All() {
 		j := judge(offset)
@@ -80,6 +86,7 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.St
 		samples.record(row, j)
 		row++
 	}
+
 	row = d.FirstVerdict
 	for i := range d.Rejected {
 		rejected := &d.Rejected[i]
@@ -91,6 +98,7 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.St
 		verdicts.record(row, j)
 		row++
 	}
+
 	if d.Kept != nil && status.Rejected > 0 {
 		s.keepPack(s.mutableCampaign(u.Campaign), *d.Kept)
 	}
@@ -111,18 +119,22 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 		if !d.Accepted.within(d.Unit.Count) {
 			return "", refused(Invalid, field+".accepted", "an offset is beyond the unit's %d samples", d.Unit.Count)
 		}
+
 		if d.Kept != nil {
 			if r := s.admitObject(field+".kept", d.Kept); r != nil {
 				return "", r
 			}
 		}
+
 		last := -1
 		for _, v := range d.Rejected {
 			if int(v.Offset) <= last || int(v.Offset) >= d.Unit.Count || d.Accepted.Has(int(v.Offset)) {
-				return "", refused(Invalid, field+".rejected", "offset %d is out of order, accepted too, or beyond the unit's %d samples", v.Offset, d.Unit.Count)
+				return "", refused(Invalid, field+".rejected",
+					"offset %d is out of order, accepted too, or beyond the unit's %d samples", v.Offset, d.Unit.Count)
 			}
 			last = int(v.Offset)
 		}
+
 		accepted[i] = rowRange{d.FirstRow, uint32(d.Accepted.Count())}
 		rejected[i] = rowRange{d.FirstVerdict, uint32(len(d.Rejected))}
 		campaign := s.campaigns[d.Unit.Campaign]
@@ -136,15 +148,18 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 			return "", refused(Stale, field+".gates", "the gates of campaign %q have changed since", d.Unit.Campaign)
 		}
 		if space != campaign.spec.Space {
-			return "", refused(Invalid, field, "campaign %q is of space %q, but the parts are of space %q", d.Unit.Campaign, campaign.spec.Space, space)
+			return "", refused(Invalid, field, "campaign %q is of space %q, but the parts are of space %q",
+				d.Unit.Campaign, campaign.spec.Space, space)
 		}
 	}
+
 	if r := s.checkPart("samples", c.Samples, accepted); r != nil {
 		return "", r
 	}
 	if r := s.checkPart("verdicts", c.Verdicts, rejected); r != nil {
 		return "", r
 	}
+
 	for i := range c.Packs {
 		if r := s.admitObject(element("packs", i), &c.Packs[i]); r != nil {
 			return "", r

@@ -18,16 +18,24 @@ func (s *State) compact(c *Compact) Event {
 	if event.Duplicate {
 		return event
 	}
+
 	replaced := make(map[uint64]bool, len(inputs))
 	for i := range inputs {
 		replaced[inputs[i].Reference] = true
 		delete(s.void, inputs[i].Reference)
 		s.unreference(inputs[i].Part.Object.Key)
 	}
-	s.removeChanges(func(c *loop.Change) bool { return replaced[c.Sequence] || c.Void != nil && replaced[c.Void.Reference] })
-	first, last := &inputs[0], &inputs[len(inputs)-1]
-	event.Sequence = s.addChange(loop.Change{Replace: &loop.Replace{First: first.First, Last: last.Last,
-		Part: loop.Part{Kind: first.Part.Kind, Space: first.Part.Space, Object: c.Part}}})
+
+	s.removeChanges(func(c *loop.Change) bool {
+		return replaced[c.Sequence] || (c.Void != nil && replaced[c.Void.Reference])
+	})
+	first := &inputs[0]
+	last := &inputs[len(inputs)-1]
+	event.Sequence = s.addChange(loop.Change{Replace: &loop.Replace{
+		First: first.First,
+		Last:  last.Last,
+		Part:  loop.Part{Kind: first.Part.Kind, Space: first.Part.Space, Object: c.Part},
+	}})
 	return event
 }
 
@@ -37,10 +45,12 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 	if len(c.Inputs) == 0 {
 		return nil, event, refused(Invalid, "inputs", "there is no part")
 	}
+
 	var all []*loop.Change
 	rows := int64(0)
 	for i := range c.Inputs {
-		input, field := &c.Inputs[i], element("inputs", i)
+		input := &c.Inputs[i]
+		field := element("inputs", i)
 		change, ok := s.findChange(input.Reference)
 		if !ok {
 			if sequence, ok := s.findReplacement(c); ok {
@@ -48,12 +58,14 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 			}
 			return nil, event, refused(Stale, field, "change %d is not in the catalogue", input.Reference)
 		}
+
 		if partOf(change) == nil {
 			return nil, event, refused(Invalid, field, "change %d added no part", input.Reference)
 		}
 		if !s.voidRowsEqual(input.Reference, input.Void) && !fault.Planted("compact what has changed") {
 			return nil, event, refused(Stale, field+".void", "other rows of change %d are void by now", input.Reference)
 		}
+
 		added := s.describePart(change)
 		if i == 0 {
 			all = s.partsOf(added.Part.Kind, added.Part.Space)
@@ -61,15 +73,19 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 		inputs = append(inputs, added)
 		rows += added.Part.Object.Rows - int64(len(added.Part.Void))
 	}
+
 	if len(inputs) == 1 && len(inputs[0].Part.Void) == 0 && !c.Forwards {
 		return nil, event, refused(Invalid, "inputs", "one part alone, of which no row is void")
 	}
+
 	// The inputs must be adjacent among the parts of their kind and space, so that the rows keep their order.
 	start := slices.IndexFunc(all, func(a *loop.Change) bool { return a.Sequence == inputs[0].Reference })
-	if len(all)-start < len(inputs) || !slices.EqualFunc(inputs, all[start:start+len(inputs)], func(a loop.Added, b *loop.Change) bool { return a.Reference == b.Sequence }) {
-		return nil, event, refused(Invalid, "inputs", "they are not parts of one kind and space that stand one after another")
+	if len(all)-start < len(inputs) || !slices.EqualFunc(inputs, all[start:start+len(inputs)],
+		func(a loop.Added, b *loop.Change) bool { return a.Reference == b.Sequence }) {
+		return nil, event, refused(Invalid, "inputs",
+			"they are not parts of one kind and space that stand one after another")
 	}
-	if rows == 0 || rows != c.Part.Rows && !fault.Planted("compact what has changed") {
+	if rows == 0 || (rows != c.Part.Rows && !fault.Planted("compact what has changed")) {
 		return nil, event, refused(Invalid, "part", "%d rows, but %d count in what it replaces", c.Part.Rows, rows)
 	}
 	return inputs, event, s.admitObject("part", &c.Part)
@@ -84,6 +100,7 @@ func (s *State) voidRowsEqual(reference uint64, rows Indices) bool {
 	if void.GetCardinality() != rows.Count() {
 		return false
 	}
+
 	for row := range rows.All() {
 		if !void.Contains(uint32(row)) {
 			return false
@@ -116,7 +133,8 @@ func (s *State) Parts(kind loop.PartKind, space string) (all []loop.Added) {
 func (s *State) partsOf(kind loop.PartKind, space string) (all []*loop.Change) {
 	for chunk := range s.changes.slicesFrom(0) {
 		for i := range chunk {
-			if part := partOf(&chunk[i]); part != nil && part.Kind == kind && part.Space == space {
+			part := partOf(&chunk[i])
+			if part != nil && part.Kind == kind && part.Space == space {
 				all = append(all, &chunk[i])
 			}
 		}
@@ -156,7 +174,8 @@ func (s *State) PartLists() (all []PartList) {
 		kind  loop.PartKind
 		space string
 	}
-	positions, voids := map[listKey]int{}, map[uint64]int{}
+	positions := map[listKey]int{}
+	voids := map[uint64]int{}
 	for chunk := range s.changes.slicesFrom(0) {
 		for i := range chunk {
 			part := partOf(&chunk[i])
@@ -166,19 +185,26 @@ func (s *State) PartLists() (all []PartList) {
 			if part == nil {
 				continue
 			}
+
 			position, ok := positions[listKey{part.Kind, part.Space}]
 			if !ok {
 				position = len(all)
 				positions[listKey{part.Kind, part.Space}] = position
 				all = append(all, PartList{Kind: part.Kind, Space: part.Space})
 			}
-			summary := PartSummary{Reference: chunk[i].Sequence, Rows: part.Object.Rows, first: firstSequence(&chunk[i])}
+
+			summary := PartSummary{
+				Reference: chunk[i].Sequence,
+				Rows:      part.Object.Rows,
+				first:     firstSequence(&chunk[i]),
+			}
 			if void := s.void[chunk[i].Sequence]; void != nil {
 				summary.Rows -= int64(void.GetCardinality())
 			}
 			all[position].Parts = append(all[position].Parts, summary)
 		}
 	}
+
 	for i := range all {
 		for j := range all[i].Parts {
 			all[i].Parts[j].Voids = voids[all[i].Parts[j].Reference]

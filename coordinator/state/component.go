@@ -60,6 +60,7 @@ func (a *attempts) move(generation, index uint64, from, to int) {
 			*a = slices.Delete(*a, i, i+1)
 		}
 	}
+
 	if to != 0 {
 		i, ok := a.find(to)
 		if !ok {
@@ -97,8 +98,13 @@ const (
 
 func newComponent(generation uint64, c *loop.Component, reserve uint64) *component {
 	k := &component{
-		generation: generation, domain: c.Domain, number: c.Number, quota: c.Quota,
-		committed: set{generation: generation}, abandoned: set{generation: generation}, open: set{generation: generation},
+		generation: generation,
+		domain:     c.Domain,
+		number:     c.Number,
+		quota:      c.Quota,
+		committed:  set{generation: generation},
+		abandoned:  set{generation: generation},
+		open:       set{generation: generation},
 	}
 	k.reserve(reserve)
 	return k
@@ -108,8 +114,11 @@ func newComponent(generation uint64, c *loop.Component, reserve uint64) *compone
 func (k *component) cowCopy(generation uint64) *component {
 	clone := *k
 	clone.generation = generation
-	clone.committed, clone.abandoned, clone.open = k.committed.cowCopy(generation), k.abandoned.cowCopy(generation), k.open.cowCopy(generation)
-	clone.attempts, clone.refunded = k.attempts.cowCopy(generation), k.refunded.cowCopy(generation)
+	clone.committed = k.committed.cowCopy(generation)
+	clone.abandoned = k.abandoned.cowCopy(generation)
+	clone.open = k.open.cowCopy(generation)
+	clone.attempts = k.attempts.cowCopy(generation)
+	clone.refunded = k.refunded.cowCopy(generation)
 	clone.reasons = slices.Clone(k.reasons)
 	for i := range clone.reasons {
 		clone.reasons[i].indices = k.reasons[i].indices.cowCopy(generation)
@@ -214,6 +223,7 @@ func (k *component) rejectLast(index uint64, attempt int, gate, reason string) {
 func (k *component) abandonedFor(gate, reason string) *set {
 	reason = reason[:min(len(reason), maxReasonLength)]
 	gate = gate[:min(len(gate), maxReasonLength)]
+
 	// The second pass, if there is no room for another reason, looks for the group otherReasons.
 	for pass := 0; ; pass++ {
 		for i := range k.reasons {
@@ -221,11 +231,13 @@ func (k *component) abandonedFor(gate, reason string) *set {
 				return &k.reasons[i].indices
 			}
 		}
+
 		if len(k.reasons) < maxReasons || pass > 0 {
 			k.reasons = append(k.reasons, abandonedGroup{gate, reason, set{generation: k.generation}})
 			return &k.reasons[len(k.reasons)-1].indices
 		}
-		gate, reason = "", otherReasons
+		gate = ""
+		reason = otherReasons
 	}
 }
 
@@ -261,7 +273,8 @@ func (k *component) abandon(index uint64, reason string) {
 // cut lowers the quota of a superseded component. Indices below the cut are still due; the others are never generated
 // (C3).
 func (k *component) cut(quota uint64) {
-	invariant(quota == k.reserved || fault.Planted("let an extension slip in"), "cut %d is not what is reserved, %d", quota, k.reserved)
+	invariant(quota == k.reserved || fault.Planted("let an extension slip in"), "cut %d is not what is reserved, %d",
+		quota, k.reserved)
 	k.quota = quota
 }
 
@@ -292,7 +305,9 @@ func (c *Counts) add(d Counts) {
 // permanently.
 func (k *component) check() {
 	sum := k.open.count + k.committed.count + k.abandoned.count
-	disjoint := k.open.intersectionCount(&k.committed) == 0 && k.open.intersectionCount(&k.abandoned) == 0 && k.committed.intersectionCount(&k.abandoned) == 0
-	invariant(disjoint && k.reserved <= k.quota && sum == k.reserved, "%s component %d: %d of %d reserved, but %d accounted for",
+	disjoint := k.open.intersectionCount(&k.committed) == 0 && k.open.intersectionCount(&k.abandoned) == 0 &&
+		k.committed.intersectionCount(&k.abandoned) == 0
+	invariant(disjoint && k.reserved <= k.quota && sum == k.reserved,
+		"%s component %d: %d of %d reserved, but %d accounted for",
 		k.domain, k.number, k.reserved, k.quota, sum)
 }

@@ -20,11 +20,13 @@ func (s *State) putSpace(c *PutSpace) Event {
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
 	}
+
 	space.Version = 0
 	content, err := encoding.Marshal(&space)
 	if err != nil {
 		return *refused(Invalid, "", "the space cannot be encoded: %v", err)
 	}
+
 	versions := s.spaces[space.Name]
 	if n := len(versions); n > 0 {
 		last := *versions[n-1].Space
@@ -35,20 +37,30 @@ func (s *State) putSpace(c *PutSpace) Event {
 	} else {
 		for _, name := range lists.SortedKeys(s.spaces) {
 			if strings.EqualFold(name, space.Name) {
-				return *refused(Conflict, "name", "there is a space %q, and upper and lower case are not told apart", name).
+				return *refused(Conflict, "name", "there is a space %q, and upper and lower case are not told apart",
+					name).
 					remedy(anotherName)
 			}
 		}
 	}
+
 	if r := cmp.Or(s.checkVisibility(&space), s.admitAssets(&space)); r != nil {
 		return *r
 	}
 	space.Version = len(versions) + 1
 	if c.Next != 0 && c.Next != space.Version {
-		return *refused(Stale, "version", "the next version of space %q is %d, not %d", space.Name, space.Version, c.Next)
+		return *refused(Stale, "version", "the next version of space %q is %d, not %d",
+			space.Name, space.Version, c.Next)
 	}
+
 	s.beginWrite()
-	s.spaces[space.Name] = append(versions, SpaceVersion{Space: &space, Document: c.Document, At: s.logTime, Author: c.Author, Reason: c.Reason})
+	s.spaces[space.Name] = append(versions, SpaceVersion{
+		Space:    &space,
+		Document: c.Document,
+		At:       s.logTime,
+		Author:   c.Author,
+		Reason:   c.Reason,
+	})
 	s.addChange(loop.Change{Space: &space})
 	return SpacePut{Name: space.Name, Version: space.Version, Created: true}
 }
@@ -61,11 +73,13 @@ func (s *State) putPolicy(c *PutPolicy) Event {
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
 	}
+
 	policy.Version = 0
 	content, err := encoding.Marshal(&policy)
 	if err != nil {
 		return *refused(Invalid, "", "the policy cannot be encoded: %v", err)
 	}
+
 	versions := s.policies[policy.Name]
 	if n := len(versions); n > 0 {
 		last := *versions[n-1].Policy
@@ -74,15 +88,25 @@ func (s *State) putPolicy(c *PutPolicy) Event {
 			return PolicyPut{Name: policy.Name, Version: n}
 		}
 	}
+
 	policy.Version = len(versions) + 1
 	if r := checkCanary(c.Canary, policy.Version); r != nil {
 		return *r
 	}
 	if c.Next != 0 && c.Next != policy.Version {
-		return *refused(Stale, "version", "the next version of policy %q is %d, not %d", policy.Name, policy.Version, c.Next)
+		return *refused(Stale, "version", "the next version of policy %q is %d, not %d",
+			policy.Name, policy.Version, c.Next)
 	}
+
 	s.beginWrite()
-	s.policies[policy.Name] = append(versions, PolicyVersion{Policy: &policy, Document: c.Document, At: s.logTime, Author: c.Author, Reason: c.Reason, Canary: c.Canary})
+	s.policies[policy.Name] = append(versions, PolicyVersion{
+		Policy:   &policy,
+		Document: c.Document,
+		At:       s.logTime,
+		Author:   c.Author,
+		Reason:   c.Reason,
+		Canary:   c.Canary,
+	})
 	return PolicyPut{Name: policy.Name, Version: policy.Version, Created: true}
 }
 
@@ -95,7 +119,8 @@ func checkCanary(share uint32, version int) *Refused {
 		return refused(Invalid, "canary", "%d/1,000,000 is not the share of a canary", share)
 	}
 	if version == 1 {
-		return refused(Conflict, "canary", "the policy has no version yet that a canary could be tried beside").remedy("put it without a canary first")
+		return refused(Conflict, "canary", "the policy has no version yet that a canary could be tried beside").
+			remedy("put it without a canary first")
 	}
 	return nil
 }
@@ -110,7 +135,8 @@ func (s *State) Canary(policy string) (PolicyVersion, bool) {
 
 // canary returns the policy version that a campaign runs as a canary alongside its own, or 0.
 func (s *State) canary(c *campaign) int {
-	if v, ok := s.Canary(c.spec.Policy); ok && v.Policy.Version != c.policyVersion && c.spec.TriesCanaries() {
+	v, ok := s.Canary(c.spec.Policy)
+	if ok && v.Policy.Version != c.policyVersion && c.spec.TriesCanaries() {
 		return v.Policy.Version
 	}
 	return 0
@@ -125,16 +151,19 @@ func (s *State) registerGenerator(c *RegisterGenerator) Event {
 	if g.Version == "" || len(g.Version) > maxVersionLength {
 		return *refuseLength("generator.version", g.Version, maxVersionLength)
 	}
+
 	for _, existing := range s.generators[g.Name] {
 		if existing.Version != g.Version {
 			continue
 		}
 		if existing != g {
-			return *refused(Conflict, "generator.deterministic", "%s@%s is registered with deterministic=%v", g.Name, g.Version, existing.Deterministic).
+			return *refused(Conflict, "generator.deterministic", "%s@%s is registered with deterministic=%v",
+				g.Name, g.Version, existing.Deterministic).
 				remedy("give what behaves otherwise another version")
 		}
 		return GeneratorRegistered{Generator: g}
 	}
+
 	s.generators[g.Name] = append(s.generators[g.Name], g)
 	return GeneratorRegistered{Generator: g, Created: true}
 }
@@ -226,15 +255,21 @@ func (s *State) registerClasses(c *RegisterClasses) Event {
 	if len(s.spaces[c.Space]) == 0 {
 		return *notFound("space", c.Space)
 	}
+
 	for i := range c.Classes {
 		if err := c.Classes[i].Validate(); err != nil {
 			return *refused(Invalid, "classes", "%v", err)
 		}
 	}
+
 	all, changed := loop.WithClasses(s.classes[c.Space], c.Classes)
-	if len(all) > loop.MaxObjectClasses || slices.ContainsFunc(all, func(k loop.ObjectClass) bool { return len(k.Keypoints) > loop.MaxKeypoints }) {
-		return *refused(Conflict, "classes", "space %q would have more than %d classes, or a class more than %d keypoints", c.Space, loop.MaxObjectClasses, loop.MaxKeypoints)
+	if len(all) > loop.MaxObjectClasses ||
+		slices.ContainsFunc(all, func(k loop.ObjectClass) bool { return len(k.Keypoints) > loop.MaxKeypoints }) {
+		return *refused(Conflict, "classes",
+			"space %q would have more than %d classes, or a class more than %d keypoints",
+			c.Space, loop.MaxObjectClasses, loop.MaxKeypoints)
 	}
+
 	if changed {
 		s.beginWrite()
 		s.classes[c.Space] = all

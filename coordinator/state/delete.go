@@ -170,10 +170,12 @@ func (s *State) delete(c *Delete) Event {
 	if d, ok := s.DeletionByID(c.ID); ok {
 		return Deleted{Deletion: d, Duplicate: true}
 	}
+
 	d, r := s.CheckDelete(c)
 	if r != nil {
 		return *r
 	}
+
 	d.Spaces = s.affectedSpaces(c, &d)
 	if c.Kind == DeleteSamples { // the last step that can fail
 		withdraw := Revoke{Samples: c.Withdraw.Samples, Imported: c.Withdraw.Imported, Revise: true}
@@ -181,8 +183,10 @@ func (s *State) delete(c *Delete) Event {
 			return r
 		}
 	}
+
 	s.voidRows(c.Rows)
 	s.eraseExamples(c.Examples)
+
 	change := loop.Deleted{Outcomes: len(d.Models) > 0}
 	switch c.Kind {
 	case DeleteDataset:
@@ -199,6 +203,7 @@ func (s *State) delete(c *Delete) Event {
 		s.unseal(d.Models[0])
 	case DeleteRows:
 	}
+
 	// Equal bytes that are put from now on get other keys, which this deletion does not affect.
 	s.epoch++
 	d.Sequence = s.addChange(loop.Change{Deleted: &change})
@@ -209,15 +214,28 @@ func (s *State) delete(c *Delete) Event {
 
 // CheckDelete validates a command without applying it, and returns the record that it would leave.
 func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
-	d = Deletion{Number: len(s.retention.deletions) + 1, At: s.logTime, ID: c.ID, Kind: c.Kind, Name: c.Name, Author: c.Author, Reason: c.Reason, Samples: c.Samples, Bytes: c.Bytes}
+	d = Deletion{
+		Number:  len(s.retention.deletions) + 1,
+		At:      s.logTime,
+		ID:      c.ID,
+		Kind:    c.Kind,
+		Name:    c.Name,
+		Author:  c.Author,
+		Reason:  c.Reason,
+		Samples: c.Samples,
+		Bytes:   c.Bytes,
+	}
+
 	switch r := checkAuthorAndReason(c.Author, c.Reason); {
 	case r != nil:
 		return d, r
 	case c.ID == "" || len(c.ID) > maxVersionLength:
 		return d, refuseLength("id", c.ID, maxVersionLength)
 	case strings.TrimSpace(c.Reason) == "":
-		return d, refused(Invalid, "reason", "a deletion needs a reason").remedy("say why, without naming a person: the reason is kept")
+		return d, refused(Invalid, "reason", "a deletion needs a reason").
+			remedy("say why, without naming a person: the reason is kept")
 	}
+
 	if r := s.checkExamples(c.Examples, &d); r != nil {
 		return d, r
 	}
@@ -225,34 +243,40 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 	if r != nil {
 		return d, r
 	}
+
 	switch c.Kind {
 	case DeleteDataset:
 		r = s.checkDeleteDataset(c, &d)
 	case DeleteCampaign:
-		if r = s.checkDeleteCampaign(c.Name, &d); r != nil {
+		r = s.checkDeleteCampaign(c.Name, &d)
+		if r != nil {
 			return d, r
 		}
 		d.External = s.version >= ErasingEverywhere // earlier logs must replay as they were applied
 		if campaign, _ := s.Campaign(c.Name); samples != campaign.Total.Committed {
-			r = refused(Stale, "rows", "%d rows, but campaign %q has %d samples", samples, c.Name, campaign.Total.Committed)
+			r = refused(Stale, "rows", "%d rows, but campaign %q has %d samples",
+				samples, c.Name, campaign.Total.Committed)
 		}
 	case DeleteRejected:
 		if _, ok := s.Campaign(c.Name); !ok {
 			return d, s.CampaignNotFound(c.Name)
 		}
 		kept := s.campaigns[c.Name].review.keptTotal()
-		d.Samples, d.Bytes = uint64(kept.Samples), uint64(kept.Bytes)
+		d.Samples = uint64(kept.Samples)
+		d.Bytes = uint64(kept.Bytes)
 	case DeleteRows:
 		d.External = true
 	case DeleteSamples:
 		r = s.checkErase(c, &d)
 	case DeleteAssets:
-		d.Assets, r = c.Assets, s.checkAddresses(c.Addresses, loop.MaxAssetBytes+tarBlock)
+		d.Assets = c.Assets
+		r = s.checkAddresses(c.Addresses, loop.MaxAssetBytes+tarBlock)
 	case DeleteSeal:
 		r = s.checkUnseal(c.Name, &d)
 	default:
 		r = refused(Invalid, "kind", "%q is not a kind of deletion", c.Kind)
 	}
+
 	return d, r
 }
 
@@ -262,9 +286,11 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 		ModelName
 		scores bool
 	}
-	counts, seen := map[counter]uint64{}, map[uint64]*set{}
+	counts := map[counter]uint64{}
+	seen := map[uint64]*set{}
 	for i := range all {
-		x, field := &all[i], element("rows", i)
+		x := &all[i]
+		field := element("rows", i)
 		change, ok := s.findChange(x.Reference)
 		if !ok || partOf(change) == nil {
 			return 0, refused(Stale, field, "change %d is not a part of the catalogue", x.Reference)
@@ -272,14 +298,19 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 		if seen[x.Reference] == nil {
 			seen[x.Reference] = new(set)
 		}
-		part, n := partOf(change), x.Rows.Count()
-		if n == 0 || x.Rows.set.end() > uint64(part.Object.Rows) || seen[x.Reference].intersectionCount(&x.Rows.set) > 0 {
+
+		part := partOf(change)
+		n := x.Rows.Count()
+		if n == 0 || x.Rows.set.end() > uint64(part.Object.Rows) ||
+			seen[x.Reference].intersectionCount(&x.Rows.set) > 0 {
 			return 0, refused(Invalid, field, "the rows are missing, repeated, or not in the part")
 		}
+
 		seen[x.Reference].merge(&x.Rows.set)
 		if void := s.void[x.Reference]; void != nil && void.Intersects(x.Rows.set.bitmap()) {
 			return 0, refused(Stale, field, "some of the rows are void by now")
 		}
+
 		switch part.Kind {
 		case loop.SampleParts:
 			samples += n
@@ -288,15 +319,18 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 		case loop.OutcomeParts, loop.ScoreParts:
 			key := counter{x.Model, part.Kind == loop.ScoreParts}
 			v, _ := s.Model(x.Model.Line, x.Model.Version)
-			if counts[key] += n; counts[key] > *v.count(key.scores) {
+			counts[key] += n
+			if counts[key] > *v.count(key.scores) {
 				return 0, refused(Invalid, field, "%s has only %d %s", x.Model, *v.count(key.scores), part.Kind)
 			}
-			if d.Rows += n; !slices.Contains(d.Models, x.Model) {
+			d.Rows += n
+			if !slices.Contains(d.Models, x.Model) {
 				d.Models = append(d.Models, x.Model)
 			}
 		default: // verdicts
 		}
 	}
+
 	slices.SortFunc(d.Models, func(a, b ModelName) int { return cmp.Compare(a.String(), b.String()) })
 	d.Evidence = s.evidenceOf(d.Models)
 	return samples, nil
@@ -309,6 +343,7 @@ func (s *State) evidenceOf(models []ModelName) (keys []string) {
 			keys = append(keys, key)
 		}
 	}
+
 	for _, c := range s.campaigns {
 		for _, r := range c.rounds {
 			collect(r.decided.EvidenceKey, r.decided.Models)
@@ -317,12 +352,15 @@ func (s *State) evidenceOf(models []ModelName) (keys []string) {
 			collect(c.proposals[i].EvidenceKey, c.proposals[i].Models)
 		}
 	}
+
 	slices.Sort(keys)
 	return slices.Compact(keys)
 }
 
 func countsAny(counted []loop.EvidenceModel, models []ModelName) bool {
-	return slices.ContainsFunc(counted, func(m loop.EvidenceModel) bool { return slices.Contains(models, ModelName{m.ModelLine, m.Version}) })
+	return slices.ContainsFunc(counted, func(m loop.EvidenceModel) bool {
+		return slices.Contains(models, ModelName{m.ModelLine, m.Version})
+	})
 }
 
 // voidRows voids rows that checkRows has accepted.
@@ -339,6 +377,7 @@ func (s *State) voidRows(all []DeletedRows) {
 		}
 		byPart[x.Reference].merge(&x.Rows.set)
 	}
+
 	// A part that loses all its live rows is dropped. In the others, the rows become void.
 	var emptied []uint64
 	for _, reference := range lists.SortedKeys(byPart) {
@@ -359,16 +398,22 @@ func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 	if c.Published != s.PublishedVersions() {
 		return refused(Stale, "published", "a dataset version was published meanwhile")
 	}
+
 	for i, x := range c.Erased {
 		v, ok := s.Dataset(x.Dataset.Name, x.Dataset.Version)
-		if !ok || slices.ContainsFunc(v.Erasures, func(e Erasure) bool { return e.Rows.set.intersectionCount(&x.Rows.set) > 0 }) {
+		if !ok || slices.ContainsFunc(v.Erasures, func(e Erasure) bool {
+			return e.Rows.set.intersectionCount(&x.Rows.set) > 0
+		}) {
 			return refused(Stale, "erased", "%s was deleted or erased meanwhile", x.Dataset)
 		}
-		if v.Version != x.Dataset.Version || x.Rows.Count() == 0 || x.Rows.set.end() > v.Samples || i > 0 && compareDatasets(c.Erased[i-1].Dataset, x.Dataset) >= 0 {
+
+		if v.Version != x.Dataset.Version || x.Rows.Count() == 0 || x.Rows.set.end() > v.Samples ||
+			(i > 0 && compareDatasets(c.Erased[i-1].Dataset, x.Dataset) >= 0) {
 			return refused(Invalid, "erased", "%s is out of order, or has no such rows", x.Dataset)
 		}
 		d.Datasets = append(d.Datasets, x.Dataset)
 	}
+
 	for _, x := range c.Unjudged {
 		if err := x.Unit.Validate(); err != nil {
 			return invalid(err)
@@ -377,6 +422,7 @@ func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 			return refused(Stale, "unjudged", "samples of unit %s were judged meanwhile", x.Unit.ID())
 		}
 	}
+
 	d.External = true
 	return s.checkAddresses(c.Addresses, loop.MaxSampleBytes)
 }
@@ -402,8 +448,10 @@ func (s *State) erase(c *Delete, d *Deletion) {
 		i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == x.Dataset.Version })
 		clone := *versions[i]
 		clone.Erasures = append(slices.Clip(clone.Erasures), Erasure{d.Number, c.Reason, x.Rows})
-		versions[i], s.datasets[x.Dataset.Name] = &clone, versions
+		s.datasets[x.Dataset.Name] = versions
+		versions[i] = &clone
 	}
+
 	for _, x := range c.Unjudged {
 		u := x.Unit
 		k := s.mutableComponent(u.Campaign, u.Round, u.Domain, u.Component)
@@ -411,6 +459,7 @@ func (s *State) erase(c *Delete, d *Deletion) {
 			k.skip(u.Name(i).Index, u.Attempt)
 		}
 	}
+
 	for _, a := range c.Addresses {
 		a.Key = s.Forwarded(a.Key)
 		if s.version >= UnfinishedDeletions && !slices.Contains(d.Packs, a.Key) {
@@ -420,6 +469,7 @@ func (s *State) erase(c *Delete, d *Deletion) {
 			s.retention.erasing[a.Key] = append(slices.Clip(pending), a)
 		}
 	}
+
 	// Release the packs of rejected samples that hold an erased one, and remove the reasons that may quote one.
 	for _, name := range lists.SortedKeys(s.campaigns) {
 		s.dropKept(name, func(key string) bool { return slices.Contains(c.Kept, key) })
@@ -441,6 +491,7 @@ func (c *campaign) eraseReasons() {
 	if c.steered.Halt {
 		c.steered.Reason = "its gates rejected every sample: " + erasedReason
 	}
+
 	for n := range c.rounds {
 		for i := range c.rounds[n].components {
 			k := c.mutableRound(n + 1).mutableComponent(i)
@@ -464,6 +515,7 @@ func (s *State) checkUnseal(name string, d *Deletion) *Refused {
 	case !v.Sealed:
 		return refused(Conflict, "model", "%s is not sealed", name)
 	}
+
 	d.Models = []ModelName{{line, version}}
 	for _, campaign := range lists.SortedKeys(s.campaigns) {
 		for n, r := range s.campaigns[campaign].rounds {
@@ -478,7 +530,10 @@ func (s *State) checkUnseal(name string, d *Deletion) *Refused {
 
 func (s *State) unseal(m ModelName) {
 	v := s.mutableVersion(m.Line, m.Version)
-	v.Sealed, v.At, v.Sequence, v.Partial = false, 0, 0, nil
+	v.Sealed = false
+	v.At = 0
+	v.Sequence = 0
+	v.Partial = nil
 	line := s.models[m.Line]
 	line.sealed = slices.DeleteFunc(line.sealed, func(i int) bool { return i == line.positions[m.Version] })
 }
@@ -490,6 +545,7 @@ func (s *State) checkEvidence(o *OpenRound) *Refused {
 		if !countsAny(o.Models, d.Models) {
 			continue
 		}
+
 		// A DeleteSeal has exactly one model version. The evidence must have been read after that was sealed again.
 		v, _ := s.Model(d.Models[0].Line, d.Models[0].Version)
 		if d.Kind == DeleteSeal && (!v.Sealed || o.Sequence < max(d.Sequence, v.Sequence)) {
@@ -499,5 +555,6 @@ func (s *State) checkEvidence(o *OpenRound) *Refused {
 			return refused(Stale, "sequence", "outcomes in its evidence were deleted")
 		}
 	}
+
 	return nil
 }

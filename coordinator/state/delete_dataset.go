@@ -14,9 +14,11 @@ func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
 	var targets []*DatasetVersion
 	for _, v := range s.datasets[c.Name] {
 		if c.Version == 0 || v.Version == c.Version {
-			targets, d.External = append(targets, v), v.Import != nil
+			targets = append(targets, v)
+			d.External = v.Import != nil
 		}
 	}
+
 	if len(targets) == 0 {
 		return s.DatasetNotFound(c.Name, c.Version)
 	}
@@ -26,12 +28,16 @@ func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
 	if r := s.checkUnused(targets, "", d); r != nil {
 		return r
 	}
+
 	// The leader would publish the last round's version again.
 	last := targets[len(targets)-1]
-	if publisher := s.campaigns[last.Campaign]; publisher != nil && isRoundSet(last) && last.Version == len(publisher.rounds) {
-		return refused(Conflict, "dataset", "%s@%d is the last version of campaign %q, whose samples it holds", last.Name, last.Version, last.Campaign).
+	publisher := s.campaigns[last.Campaign]
+	if publisher != nil && isRoundSet(last) && last.Version == len(publisher.rounds) {
+		return refused(Conflict, "dataset", "%s@%d is the last version of campaign %q, whose samples it holds",
+			last.Name, last.Version, last.Campaign).
 			remedy("delete the campaign with all its samples: hone campaign delete " + last.Campaign)
 	}
+
 	if c.Version == 0 && c.Published != s.PublishedVersions() {
 		return refused(Stale, "published", "a dataset version was published meanwhile")
 	}
@@ -45,7 +51,8 @@ func isRoundSet(v *DatasetVersion) bool {
 
 // finished reports whether the leader has no samples left to generate or check for the campaign.
 func (c *campaign) finished() bool {
-	if current := c.state(); current == Running || current == Paused || c.deduplication.Due() {
+	current := c.state()
+	if current == Running || current == Paused || c.deduplication.Due() {
 		return false
 	}
 	return !slices.ContainsFunc(c.rounds, func(r *round) bool {
@@ -59,10 +66,13 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 	case c == nil || c.deleted:
 		return s.CampaignNotFound(name)
 	case c.state() == Closed && !c.finished():
-		return refused(Conflict, "campaign", "campaign %q is closed, but workers may still deliver its samples", name).remedy("try again in a moment")
+		return refused(Conflict, "campaign", "campaign %q is closed, but workers may still deliver its samples", name).
+			remedy("try again in a moment")
 	case !c.finished():
-		return refused(Conflict, "campaign", "campaign %q is %s", name, c.state()).remedy("close it first: hone campaign close " + name)
+		return refused(Conflict, "campaign", "campaign %q is %s", name, c.state()).
+			remedy("close it first: hone campaign close " + name)
 	}
+
 	var campaignVersions []*DatasetVersion
 	var subsets []string
 	for _, set := range s.Datasets() {
@@ -74,8 +84,10 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 			subsets = append(subsets, set)
 		}
 	}
+
 	if len(subsets) > 0 {
-		return refused(Conflict, "campaign", "the samples of campaign %q are also in dataset %s", name, strings.Join(subsets, ", ")).
+		return refused(Conflict, "campaign", "the samples of campaign %q are also in dataset %s",
+			name, strings.Join(subsets, ", ")).
 			remedy("delete that first: hone dataset delete " + subsets[0])
 	}
 	return s.checkUnused(campaignVersions, name, d)
@@ -90,13 +102,16 @@ func (s *State) checkUnused(versions []*DatasetVersion, except string, d *Deleti
 		d.Datasets = append(d.Datasets, DatasetName{v.Name, v.Version})
 		for _, user := range s.usersOf(v, except) {
 			if !listed[user] {
-				listed[user], uses = true, append(uses, fmt.Sprintf("%s@%d is used by %s", v.Name, v.Version, user))
+				listed[user] = true
+				uses = append(uses, fmt.Sprintf("%s@%d is used by %s", v.Name, v.Version, user))
 			}
 		}
 	}
+
 	slices.Reverse(d.Datasets)
 	if len(uses) > 0 {
-		return refused(Conflict, "dataset", "%s", strings.Join(uses, "; ")).remedy("first close such a campaign, or delete such a mixture")
+		return refused(Conflict, "dataset", "%s", strings.Join(uses, "; ")).
+			remedy("first close such a campaign, or delete such a mixture")
 	}
 	return nil
 }
@@ -113,18 +128,26 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 		if v.Campaign == name && isRoundSet(v) {
 			addUse("it publishes the dataset")
 		}
+
 		for _, gate := range lists.SortedKeys(c.spec.GateSetups) {
-			if slices.ContainsFunc(slices.Collect(maps.Values(c.spec.GateSetups[gate].References)), func(r loop.Reference) bool { return r.Dataset == v.Name && r.Version == v.Version }) {
+			if slices.ContainsFunc(slices.Collect(maps.Values(c.spec.GateSetups[gate].References)),
+				func(r loop.Reference) bool { return r.Dataset == v.Name && r.Version == v.Version }) {
 				addUse("a reference of its gate " + gate)
 			}
 		}
-		if latest, _ := s.Dataset(v.Name, 0); latest.Version == v.Version && slices.ContainsFunc(c.spec.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet == v.Name }) {
+
+		latest, _ := s.Dataset(v.Name, 0)
+		if latest.Version == v.Version &&
+			slices.ContainsFunc(c.spec.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet == v.Name }) {
 			addUse("its evaluation set")
 		}
 	}
+
 	for _, name := range s.Datasets() {
 		for _, mixture := range s.datasets[name] {
-			if slices.ContainsFunc(mixture.Sources, func(m Mixed) bool { return m.Dataset == v.Name && m.Version == v.Version }) {
+			if slices.ContainsFunc(mixture.Sources, func(m Mixed) bool {
+				return m.Dataset == v.Name && m.Version == v.Version
+			}) {
 				users = append(users, fmt.Sprintf("the mixture %s@%d", name, mixture.Version))
 			}
 		}
@@ -136,10 +159,12 @@ func (s *State) removeVersions(names []DatasetName) {
 	for _, name := range names {
 		versions := s.datasets[name.Name]
 		i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == name.Version })
-		for _, key := range append([]string{versions[i].Manifest.Key, versions[i].Addresses.Key}, versions[i].Packs...) {
+		for _, key := range append([]string{versions[i].Manifest.Key, versions[i].Addresses.Key},
+			versions[i].Packs...) {
 			s.unreference(key)
 		}
-		if s.datasets[name.Name] = slices.Delete(slices.Clone(versions), i, i+1); len(versions) == 1 {
+		s.datasets[name.Name] = slices.Delete(slices.Clone(versions), i, i+1)
+		if len(versions) == 1 {
 			delete(s.datasets, name.Name)
 		}
 	}
@@ -155,6 +180,7 @@ func (s *State) removeCampaign(name string) {
 			s.unreference(key)
 		}
 	}
+
 	s.removeChanges(func(change *loop.Change) bool {
 		ofCampaign := change.Round != nil && change.Round.Round.Campaign == name
 		if ofCampaign && change.Round.EvidenceKey != "" {
@@ -162,8 +188,14 @@ func (s *State) removeCampaign(name string) {
 		}
 		return ofCampaign
 	})
-	c.rounds, c.proposals, c.review, c.streak, c.deduplication = nil, nil, reviewState{}, rejectionStreak{}, Deduplication{}
-	c.steered, c.deleted = Steered{To: Closed, At: s.logTime, Answers: c.steered.Answers + 1}, true
+
+	c.rounds = nil
+	c.proposals = nil
+	c.review = reviewState{}
+	c.streak = rejectionStreak{}
+	c.deduplication = Deduplication{}
+	c.steered = Steered{To: Closed, At: s.logTime, Answers: c.steered.Answers + 1}
+	c.deleted = true
 }
 
 // dropKept releases some of a campaign's packs of rejected samples.

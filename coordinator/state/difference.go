@@ -19,36 +19,48 @@ func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fres
 	// copyRows advances both, and extends the last run if the rows continue it.
 	var cursor Copied
 	copyRows := func(count uint64) {
-		if last := len(copies) - 1; last >= 0 && copies[last].Row+copies[last].Count == cursor.Row && copies[last].From+copies[last].Count == cursor.From {
+		last := len(copies) - 1
+		if last >= 0 && copies[last].Row+copies[last].Count == cursor.Row &&
+			copies[last].From+copies[last].Count == cursor.From {
 			copies[last].Count += int64(count)
 		} else if count > 0 {
 			copies = append(copies, Copied{cursor.Row, cursor.From, int64(count)})
 		}
-		cursor.Row, cursor.From = cursor.Row+int64(count), cursor.From+int64(count)
+		cursor.Row = cursor.Row + int64(count)
+		cursor.From = cursor.From + int64(count)
 	}
+
 	base := v.Selection
 	for _, x := range selection {
 		var old Indices
+
 		// Skip the base's components that the selection lacks. old is the base's indices in the component of x.
 		for ; len(base) > 0 && compareSelected(base[0], x) < 0; base = base[1:] {
 			cursor.From += int64(base[0].Indices.Count())
 		}
+
 		if len(base) > 0 && compareSelected(base[0], x) == 0 {
-			old, base = base[0].Indices, base[1:]
+			old = base[0].Indices
+			base = base[1:]
 		}
+
 		valid := old.without(indicesAt(v.Advisory, x))
 		added := x.Indices.without(valid)
 		kept := x.Indices.without(added)
 		if added.Count() > 0 {
 			fresh = append(fresh, Selected{Round: x.Round, Domain: x.Domain, Component: x.Component, Indices: added})
 		}
+
 		// Between two indices that were added or dropped, the kept rows are one run. An added index takes a row only in
 		// the new version, a dropped one only in the base, and one that was revoked and replaced takes a row in both.
-		changed, from := old.without(kept), uint64(0)
+		changed := old.without(kept)
+		from := uint64(0)
 		changed.set.merge(&added.set)
+
 		for index := range changed.All() {
 			copyRows(kept.set.countBetween(from, index))
-			if from = index; added.Contains(index) {
+			from = index
+			if added.Contains(index) {
 				cursor.Row++
 			}
 			if old.Contains(index) {
@@ -57,6 +69,7 @@ func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fres
 		}
 		copyRows(kept.set.countBetween(from, kept.set.end()))
 	}
+
 	return copies, fresh
 }
 
@@ -67,15 +80,19 @@ func (v *DatasetVersion) RevokedRows() iter.Seq2[uint64, loop.Name] {
 	if len(sources) == 0 {
 		sources = []Mixed{{Source: Source{Selection: v.Selection}, Advisory: v.Advisory}}
 	}
+
 	return func(yield func(uint64, loop.Name) bool) {
 		var end uint64
 		for i, source := range sources {
 			first := end
 			for _, x := range source.Selection {
-				row, from := end, uint64(0)
+				row := end
+				from := uint64(0)
 				end += x.Indices.Count()
+
 				for index := range indicesAt(source.Advisory, x).All() {
-					row, from = row+x.Indices.set.countBetween(from, index), index
+					row = row + x.Indices.set.countBetween(from, index)
+					from = index
 					name := loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component, Index: index}
 					if len(v.Sources) > 0 { // see Source
 						name = loop.Name{Domain: x.Domain, Round: i + 1, Index: row - first}

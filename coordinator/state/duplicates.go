@@ -66,15 +66,19 @@ func (s *State) deduplicate(d *Deduplicate) Event {
 	if r != nil {
 		return *r
 	}
+
 	c := s.mutableCampaign(d.Campaign)
 	var event Deduplicated
 	if d.Halt != "" && c.steered.To != Closed && !c.steered.Halt {
 		s.halt(c, d.Halt)
 		event.Halted = true
 	}
+
 	for _, x := range d.Samples {
-		k, name := s.mutableComponent(d.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component), x.Name
+		k := s.mutableComponent(d.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component)
+		name := x.Name
 		k.uncommit(name.Index)
+
 		switch {
 		case c.steered.To == Closed: // nothing is generated again (C13)
 			k.rejectLast(name.Index, name.Attempt, loop.DuplicatesGate, duplicateReason)
@@ -84,16 +88,23 @@ func (s *State) deduplicate(d *Deduplicate) Event {
 			k.reject(name.Index, name.Attempt, c.spec.MaxAttempts, loop.DuplicatesGate, duplicateReason)
 		}
 	}
+
 	for _, reference := range lists.SortedKeys(rows) {
-		c.lastRevoke = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: lists.SortedKeys(rows[reference])}})
+		c.lastRevoke = s.addChange(loop.Change{Void: &loop.Void{
+			Reference: reference,
+			Rows:      lists.SortedKeys(rows[reference]),
+		}})
 	}
+
 	if d.Verdicts != nil {
 		s.addChange(loop.Change{Part: newPart(loop.VerdictParts, c.spec.Space, *d.Verdicts, nil)})
 	}
+
 	if d.More {
 		c.deduplication.Partial = d.Through
 	} else {
-		c.deduplication.Checked, c.deduplication.Partial = d.Through, 0
+		c.deduplication.Checked = d.Through
+		c.deduplication.Partial = 0
 	}
 	event.LastRevoke = c.lastRevoke
 	return event
@@ -105,20 +116,25 @@ func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *R
 	if c == nil {
 		return nil, notFound("campaign", d.Campaign)
 	}
+
 	switch current := c.deduplication; {
-	case d.After != current.Checked || current.Partial != 0 && d.Through != current.Partial:
+	case d.After != current.Checked || (current.Partial != 0 && d.Through != current.Partial):
 		return nil, refused(Stale, "after", "another pass has been recorded since")
 	case d.LastRevoke != c.lastRevoke:
 		return nil, refused(Stale, "last_revoke", "samples of campaign %q have been revoked since", d.Campaign)
 	case d.Through <= d.After || d.Through > current.Committed:
-		return nil, refused(Invalid, "through", "%d is outside the unchecked sequences, %d to %d", d.Through, current.Checked+1, current.Committed)
+		return nil, refused(Invalid, "through", "%d is outside the unchecked sequences, %d to %d",
+			d.Through, current.Checked+1, current.Committed)
 	}
+
 	if r := checkAuthorAndReason("", d.Halt); r != nil {
 		return nil, r
 	}
-	if i := slices.IndexFunc(d.Samples, func(x RevokedSample) bool { return x.Campaign != d.Campaign }); i >= 0 {
+	i := slices.IndexFunc(d.Samples, func(x RevokedSample) bool { return x.Campaign != d.Campaign })
+	if i >= 0 {
 		return nil, refused(Invalid, element("samples", i), "it is of another campaign")
 	}
+
 	revocable, rows, r := s.checkRevoke(&Revoke{Samples: d.Samples})
 	if r != nil {
 		return nil, r
@@ -134,7 +150,8 @@ func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *R
 func (s *State) checkDeduplicated(p *Publish) *Refused {
 	own := p.Name == p.Campaign || p.Name == loop.EvaluationSet(p.Campaign) || p.Revises != 0
 	if own && !p.Checked && s.Deduplication(p.Campaign).Due() {
-		return refused(Stale, "selection", "campaign %q has samples that are not yet checked for duplicates", p.Campaign)
+		return refused(Stale, "selection", "campaign %q has samples that are not yet checked for duplicates",
+			p.Campaign)
 	}
 	return nil
 }

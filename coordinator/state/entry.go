@@ -39,10 +39,12 @@ func DecodeEntryUpTo(b []byte, version int) (Entry, error) {
 	if err := checkVersion("entry", b[0], version); err != nil {
 		return Entry{}, fmt.Errorf("decode entry: %w", err)
 	}
+
 	var e Entry
 	if err := decoding.Unmarshal(b[1:], &e); err != nil {
 		return Entry{}, fmt.Errorf("decode entry: %w", err)
 	}
+
 	for i := range e.Commands {
 		if e.Commands[i].fieldsSet() != 1 {
 			return Entry{}, fmt.Errorf("decode entry: command %d is not one command", i)

@@ -23,13 +23,23 @@ func (s *State) changeGates(g *ChangeGates) Event {
 		return *refused(Invalid, "gates", "%v", err)
 	}
 	if !c.spec.CanTilt(g.Gates) {
-		return *refused(Invalid, "gates", "campaign %q is tilted by %s", g.Campaign, c.spec.TiltBy).remedy("keep that gate in the list")
+		return *refused(Invalid, "gates", "campaign %q is tilted by %s", g.Campaign, c.spec.TiltBy).
+			remedy("keep that gate in the list")
 	}
-	if slices.Equal(g.Gates, c.spec.Gates) && g.Setups.Equal(c.spec.GateSetups) && (g.FalseRejections == 0 || g.FalseRejections == c.spec.FalseRejections) {
+
+	if slices.Equal(g.Gates, c.spec.Gates) && g.Setups.Equal(c.spec.GateSetups) &&
+		(g.FalseRejections == 0 || g.FalseRejections == c.spec.FalseRejections) {
 		return GatesChanged{Name: g.Campaign, Version: c.version(), Duplicate: true}
 	}
-	if c, r = s.amend(c, g.Version, Amendment{Author: g.Author, Reason: g.Reason, Gates: g.Gates, Gated: true,
-		Setups: g.Setups, FalseRejections: g.FalseRejections}); r != nil {
+	c, r = s.amend(c, g.Version, Amendment{
+		Author:          g.Author,
+		Reason:          g.Reason,
+		Gates:           g.Gates,
+		Gated:           true,
+		Setups:          g.Setups,
+		FalseRejections: g.FalseRejections,
+	})
+	if r != nil {
 		return *r
 	}
 	return GatesChanged{Name: g.Campaign, Version: c.version()}
@@ -67,6 +77,7 @@ func (s *State) GateSetups(campaign string) []loop.GateSetups {
 	if c == nil {
 		return nil
 	}
+
 	all := []loop.GateSetups{c.original.GateSetups}
 	for i := range c.amendments {
 		if a := &c.amendments[i]; a.Gated {

@@ -24,7 +24,9 @@ type rejectionStreak struct {
 func (t *rejectionStreak) record(name loop.Name, r *Rejected) {
 	reason := r.Reason[:min(len(r.Reason), maxReasonLength)]
 	if t.Rejected == 0 {
-		t.Name, t.Gate, t.Reason = name, r.Gate, reason
+		t.Name = name
+		t.Gate = r.Gate
+		t.Reason = reason
 	}
 	t.Rejected++
 	if t.Gate == r.Gate && t.Reason == reason {
@@ -35,7 +37,8 @@ func (t *rejectionStreak) record(name loop.Name, r *Rejected) {
 // haltReason returns the reason for halting the campaign. verb is the result of [State.rejectionVerb].
 func (t *rejectionStreak) haltReason(verb string) string {
 	if t.Alike == t.Rejected {
-		return fmt.Sprintf("%s %s all of the first %d samples: %s (one of them is %s)", rejecterName(t.Gate), verb, t.Rejected, t.Reason, t.Name.Key())
+		return fmt.Sprintf("%s %s all of the first %d samples: %s (one of them is %s)",
+			rejecterName(t.Gate), verb, t.Rejected, t.Reason, t.Name.Key())
 	}
 	return fmt.Sprintf("all of the first %d samples were %s, %d of them by %s: %s (one of them is %s)",
 		t.Rejected, verb, t.Alike, rejecterName(t.Gate), t.Reason, t.Name.Key())
@@ -60,7 +63,9 @@ func rejecterName(name string) string {
 // reject records the rejection of a fresh sample (C4). The rejection does not use up an attempt if the worker is
 // suspect, or if the campaign is halted: the sample was already in flight when the halt began.
 func (s *State) reject(k *component, d *Delivered, r *Rejected) {
-	c, name := s.campaigns[d.Unit.Campaign], d.Unit.Name(int(r.Offset)) // owned, because k is
+	// owned, because k is.
+	c := s.campaigns[d.Unit.Campaign]
+	name := d.Unit.Name(int(r.Offset))
 	if (c.steered.Halt || d.Doubted) && name.Attempt < loop.MaxAttempt {
 		refunded := k.refunded.get(name.Index) + 1
 		if c.steered.Halt {
@@ -69,6 +74,7 @@ func (s *State) reject(k *component, d *Delivered, r *Rejected) {
 		k.rejectRefunding(name.Index, name.Attempt, refunded)
 		return
 	}
+
 	if s.version >= Halting {
 		c.streak.record(name, r)
 	}
@@ -79,7 +85,7 @@ func (s *State) reject(k *component, d *Delivered, r *Rejected) {
 // its last attempt, or a halt before any sample is accepted. hasAccepted is set if the unit has accepted samples too.
 func (s *State) NeedsReasons(u loop.Unit, hasAccepted bool) bool {
 	c := s.campaigns[u.Campaign]
-	return c != nil && (u.Attempt+1 >= c.spec.MaxAttempts || !hasAccepted && !c.accepted())
+	return c != nil && (u.Attempt+1 >= c.spec.MaxAttempts || (!hasAccepted && !c.accepted()))
 }
 
 // haltFailingCampaigns is a circuit breaker. It pauses each campaign of a commit whose gates have rejected all of the
@@ -88,17 +94,21 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 	if s.version < Halting {
 		return nil
 	}
+
 	for i := range commit.Deliveries {
 		name := commit.Deliveries[i].Unit.Campaign
 		c := s.campaigns[name]
 		if c == nil || c.streak.Rejected == 0 || c.steered.Halt || c.steered.To == Closed {
 			continue
 		}
+
 		c = s.mutableCampaign(name)
 		accepted := c.accepted()
+
 		// Halt for the streak, and refund every component, if it is long enough and no other worker's first samples are
 		// awaited. Otherwise halt only if a dataset version would be empty.
-		reason, affected := c.streak.haltReason(s.rejectionVerb()), func(int, *component) bool { return true }
+		reason := c.streak.haltReason(s.rejectionVerb())
+		affected := func(int, *component) bool { return true }
 		if accepted || c.streak.Rejected < haltAfterRejections || slices.Contains(commit.Awaited, name) {
 			reason, affected = c.emptyVersionReason(s.rejectionVerb())
 		}
@@ -108,6 +118,7 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 		if reason == "" {
 			continue
 		}
+
 		for n, r := range c.rounds {
 			for i, k := range r.components {
 				if k.rejected > 0 && affected(n+1, k) {
@@ -115,16 +126,25 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 				}
 			}
 		}
+
 		c.streak = rejectionStreak{}
 		s.halt(c, reason)
 		halted = append(halted, Halted{name, reason})
 	}
+
 	return halted
 }
 
 // halt pauses a campaign because of its gates' rejections; c must be owned.
 func (s *State) halt(c *campaign, reason string) {
-	c.steered = Steered{To: Paused, At: s.logTime, Author: SystemAuthor, Reason: reason, Answers: c.steered.Answers + 1, Halt: true}
+	c.steered = Steered{
+		To:      Paused,
+		At:      s.logTime,
+		Author:  SystemAuthor,
+		Reason:  reason,
+		Answers: c.steered.Answers + 1,
+		Halt:    true,
+	}
 }
 
 // accepted reports whether a sample of the campaign has ever passed its gates.
@@ -140,6 +160,7 @@ func (c *campaign) emptyVersionReason(verb string) (reason string, affected func
 	if c.lastRevoke > 0 { // an abandoned index may then have been at any attempt
 		return "", nil
 	}
+
 	var empty [3]bool
 	for _, domain := range [...]loop.Domain{loop.Evaluation, loop.Train} {
 		if domainReason := c.emptyDomainReason(domain, verb); domainReason != "" {
@@ -171,13 +192,17 @@ func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (reason st
 			if k.committed.count > 0 || !k.terminal() {
 				return ""
 			}
+
 			for _, a := range k.reasons {
 				if a.indices.count > largest && a.gate != "" {
-					largest, reason = a.indices.count, fmt.Sprintf("%s %s %d, at every attempt: %s", rejecterName(a.gate), verb, a.indices.count, a.reason)
+					largest = a.indices.count
+					reason = fmt.Sprintf("%s %s %d, at every attempt: %s",
+						rejecterName(a.gate), verb, a.indices.count, a.reason)
 				}
 			}
 		}
 	}
+
 	return reason
 }
 
@@ -188,14 +213,17 @@ func (k *component) refundAttempts(maxAttempts int) {
 		if a.gate == "" && a.reason != otherReasons {
 			return false
 		}
+
 		for index := range a.indices.all() {
 			// Continue after the index's last attempt, so that no sample name is reused (C5).
 			next := min(maxAttempts+k.refunded.get(index), loop.MaxAttempt)
-			invariant(k.abandoned.remove(index) && k.open.add(index), "index %d is open again but was not abandoned", index)
+			invariant(k.abandoned.remove(index) && k.open.add(index), "index %d is open again but was not abandoned",
+				index)
 			k.setAttempt(index, 0, next)
 		}
 		return true
 	})
+
 	k.refunded = nil
 	for _, a := range k.attempts {
 		k.refunded = append(k.refunded, attemptIndices{a.attempt, a.indices.clone()})

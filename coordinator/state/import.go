@@ -13,28 +13,45 @@ func (s *State) importDataset(c *Import) Event {
 	if r := s.checkOwner(c.Name, datasetOwner{imported: true}); r != nil {
 		return *r
 	}
+
 	latest := s.LastVersion(c.Name)
 	for i, v := range versions {
 		// A retry may arrive after later versions. Otherwise only the latest version counts as a duplicate.
 		if v.Import.Content == c.Content && (i == len(versions)-1 || v.Version == c.ExpectedLatest+1) {
-			return Published{Name: c.Name, Version: v.Version, Samples: v.Samples, Sequence: v.Sequence, Duplicate: true}
+			return Published{
+				Name:      c.Name,
+				Version:   v.Version,
+				Samples:   v.Samples,
+				Sequence:  v.Sequence,
+				Duplicate: true,
+			}
 		}
 	}
+
 	if c.ExpectedLatest != latest {
 		return *refused(Stale, "expected_latest", "version %d is not the latest, %d is", c.ExpectedLatest, latest)
 	}
 	if r := s.checkImport(c, versions); r != nil {
 		return *r
 	}
+
 	s.beginWrite()
 	for _, part := range c.Samples {
 		s.addChange(loop.Change{Part: newPart(loop.SampleParts, c.Space, part, nil)})
 	}
+
 	packs := slices.Clone(c.Packs)
 	slices.Sort(packs)
 	version := &DatasetVersion{
-		Name: c.Name, Version: latest + 1, Samples: uint64(c.Manifest.Rows), Split: c.Domain.String(),
-		Manifest: c.Manifest, Addresses: c.Addresses, Packs: slices.Compact(packs), Sequence: s.Sequence(), At: s.logTime,
+		Name:      c.Name,
+		Version:   latest + 1,
+		Samples:   uint64(c.Manifest.Rows),
+		Split:     c.Domain.String(),
+		Manifest:  c.Manifest,
+		Addresses: c.Addresses,
+		Packs:     slices.Compact(packs),
+		Sequence:  s.Sequence(),
+		At:        s.logTime,
 		Selection: []Selected{{Round: latest + 1, Domain: c.Domain, Indices: allBelow(uint64(c.Manifest.Rows))}},
 		Import:    &Imported{Space: c.Space, Origin: c.Origin, Content: c.Content, Protected: c.Protected},
 	}
@@ -56,9 +73,11 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	case !loop.ValidName(c.Name):
 		return refuseName("name", c.Name)
 	case len(versions) > 0 && versions[0].Import.Space != c.Space:
-		return refused(Conflict, "space", "dataset %q is of space %q", c.Name, versions[0].Import.Space).remedy(anotherName)
+		return refused(Conflict, "space", "dataset %q is of space %q", c.Name, versions[0].Import.Space).
+			remedy(anotherName)
 	case len(versions) > 0 && versions[0].Import.Protected != c.Protected:
-		return refused(Conflict, "protected", "either all versions of dataset %q are protected, or none", c.Name).remedy(anotherName)
+		return refused(Conflict, "protected", "either all versions of dataset %q are protected, or none", c.Name).
+			remedy(anotherName)
 	case c.Protected && len(c.Samples) > 0:
 		return refused(Invalid, "samples", "a protected dataset has no rows")
 	case c.Domain != loop.Train && c.Domain != loop.Evaluation:
@@ -68,6 +87,7 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	case c.Content.IsZero():
 		return refused(Invalid, "content", "there is no digest")
 	}
+
 	if _, ok := s.Space(c.Space, 0); !ok {
 		return notFound("space", c.Space)
 	}
@@ -77,11 +97,13 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	if r := s.admitObject("addresses", &c.Addresses); r != nil {
 		return r
 	}
+
 	for i, key := range c.Packs {
 		if r := s.admitKey(element("packs", i), key); r != nil {
 			return r
 		}
 	}
+
 	rows := int64(0)
 	for i := range c.Samples {
 		field := element("samples", i)
@@ -93,7 +115,8 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		}
 		rows += c.Samples[i].Rows
 	}
-	if c.Manifest.Rows <= 0 || rows != c.Manifest.Rows && !c.Protected {
+
+	if c.Manifest.Rows <= 0 || (rows != c.Manifest.Rows && !c.Protected) {
 		return refused(Invalid, "manifest", "%d rows for %d samples", c.Manifest.Rows, rows)
 	}
 	return nil

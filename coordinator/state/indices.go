@@ -107,6 +107,7 @@ func (s *set) bitmap() *roaring.Bitmap {
 		}
 		b.FromDense(dense, false)
 	}
+
 	b.RunOptimize()
 	return b
 }
@@ -119,6 +120,7 @@ func setOf(b *roaring.Bitmap) (s set) {
 		}
 		return s
 	}
+
 	for words := range slices.Chunk(b.ToDense(), leafWords) {
 		l := &leaf{}
 		copy(l.words[:], words)
@@ -272,6 +274,7 @@ func (s *set) addRange(from, to uint64) {
 			from = end
 			continue
 		}
+
 		l := s.mutableLeaf(i)
 		for from < end {
 			n := min(end, (from/64+1)*64) - from // the bits within one word
@@ -311,7 +314,9 @@ func (s *set) combine(i uint64, other *leaf, op func(a, b uint64) uint64) {
 // intersectionCount returns the size of the intersection of s and t.
 func (s *set) intersectionCount(t *set) (n uint64) {
 	for i := range min(len(s.leaves), len(t.leaves)) {
-		switch a, b := s.leaves[i], t.leaves[i]; {
+		a := s.leaves[i]
+		b := t.leaves[i]
+		switch {
 		case a == nil || b == nil:
 		case a == fullLeaf:
 			n += uint64(b.count)
@@ -323,6 +328,7 @@ func (s *set) intersectionCount(t *set) (n uint64) {
 			}
 		}
 	}
+
 	return n
 }
 
@@ -395,6 +401,7 @@ func (s *set) mutableLeaf(i uint64) *leaf {
 	default:
 		return l
 	}
+
 	s.leaves[i] = l
 	return l
 }

@@ -307,7 +307,8 @@ func (l *Labelling) record(c *RecordLabels, now int64) (recorded int, _ *Refused
 		case current != nil && current.Answer == a.Answer:
 			continue
 		case current != nil && current.Author != c.Author && !c.Overrule:
-			return 0, refused(Conflict, field, "for example %q, %s answered %s, but %s answers %s; nothing was recorded",
+			return 0, refused(Conflict, field,
+				"for example %q, %s answered %s, but %s answers %s; nothing was recorded",
 				a.Example, current.Author, current.describe(), c.Author, a.Answer.describe()).
 				remedy("leave the example out, or replace its label with --overrule")
 		}

@@ -46,16 +46,21 @@ const (
 // checkMeters rejects readings that are out of bounds.
 func checkMeters(readings []Meter) *Refused {
 	for i := range readings {
-		m, field := &readings[i], element("meters", i)
+		m := &readings[i]
+		field := element("meters", i)
 		switch {
 		case m.Connection == "" || len(m.Connection) > maxConnection:
 			return refuseLength(field+".connection", m.Connection, maxConnection)
 		case m.Millis > MaxMillis || m.Micros > MaxMicros || m.Loading > m.Millis:
-			return refused(Invalid, field, "%d milliseconds, %d of them for loading, and %d millionths are out of bounds", m.Millis, m.Loading, m.Micros)
+			return refused(Invalid, field,
+				"%d milliseconds, %d of them for loading, and %d millionths are out of bounds",
+				m.Millis, m.Loading, m.Micros)
 		case m.UsageMicros > m.Micros || m.Usage.Validate() != nil:
-			return refused(Invalid, field+".usage", "%d names and %d of %d millionths are out of bounds", len(m.Usage), m.UsageMicros, m.Micros)
+			return refused(Invalid, field+".usage", "%d names and %d of %d millionths are out of bounds",
+				len(m.Usage), m.UsageMicros, m.Micros)
 		}
 	}
+
 	return nil
 }
 
@@ -118,13 +123,23 @@ func (m *meters) record(r Meter) {
 	if fault.Planted("sum the readings of a meter") {
 		r.Millis += last.Millis
 	}
-	next := Meter{Connection: r.Connection, Millis: max(last.Millis, r.Millis), Micros: max(last.Micros, r.Micros), Loading: max(last.Loading, r.Loading)}
+
+	next := Meter{
+		Connection: r.Connection,
+		Millis:     max(last.Millis, r.Millis),
+		Micros:     max(last.Micros, r.Micros),
+		Loading:    max(last.Loading, r.Loading),
+	}
+
 	increase := Increase(last.Usage, r.Usage)
-	next.Usage, next.UsageMicros = last.Usage.Plus(increase), max(last.UsageMicros, r.UsageMicros)
-	m.usage, m.spent.UsageMicros = m.usage.Plus(increase), saturatingAdd(m.spent.UsageMicros, next.UsageMicros-last.UsageMicros)
+	next.Usage = last.Usage.Plus(increase)
+	next.UsageMicros = max(last.UsageMicros, r.UsageMicros)
+	m.usage = m.usage.Plus(increase)
+	m.spent.UsageMicros = saturatingAdd(m.spent.UsageMicros, next.UsageMicros-last.UsageMicros)
 	m.spent.Millis = saturatingAdd(m.spent.Millis, next.Millis-last.Millis)
 	m.spent.Micros = saturatingAdd(m.spent.Micros, next.Micros-last.Micros)
 	m.spent.Loading = saturatingAdd(m.spent.Loading, next.Loading-last.Loading)
+
 	i, ok := slices.BinarySearchFunc(m.current, r.Connection, compareConnection)
 	switch {
 	case ok:
@@ -132,7 +147,8 @@ func (m *meters) record(r Meter) {
 	case len(m.current) < metersPerGeneration:
 		m.current = slices.Insert(m.current, i, next)
 	default:
-		m.previous, m.current = m.current, []Meter{next}
+		m.previous = m.current
+		m.current = []Meter{next}
 	}
 }
 
@@ -175,16 +191,25 @@ func (s *State) endAtCostLimit(g *GiveUp) Event {
 	case len(c.rounds) == 0:
 		return *refused(Conflict, "campaign", "campaign %q has decided nothing that could be given up", g.Campaign)
 	}
+
 	if r := checkAuthorAndReason("", g.Reason); r != nil {
 		return *r
 	}
+
 	c = s.mutableCampaign(g.Campaign)
 	event := GivenUp{Name: g.Campaign, Indices: c.abandonOpen(g.Reason, true)}
 	if p := c.pendingProposal(); p != nil {
 		c.resolveProposal(ProposalVoid, s.logTime, SystemAuthor, g.Reason)
 	}
+
 	if decided := c.decidedSamples(); c.spec.Samples != decided || c.spec.Rounds != len(c.rounds) {
-		c.amend(Amendment{Samples: decided, Rounds: len(c.rounds), At: s.logTime, Author: SystemAuthor, Reason: g.Reason})
+		c.amend(Amendment{
+			Samples: decided,
+			Rounds:  len(c.rounds),
+			At:      s.logTime,
+			Author:  SystemAuthor,
+			Reason:  g.Reason,
+		})
 	}
 	return event
 }
@@ -229,31 +254,65 @@ func (m *meters) toRecord() *spentRecord {
 	if len(m.current) == 0 {
 		return nil
 	}
-	r := &spentRecord{Millis: m.spent.Millis, Micros: m.spent.Micros, Loading: m.spent.Loading, Usage: m.usage, UsageMicros: m.spent.UsageMicros}
-	for _, x := range m.current {
-		r.Current = append(r.Current, meterRecord{x.Connection, x.Millis, x.Micros, x.Loading, x.Usage, x.UsageMicros})
+
+	r := &spentRecord{
+		Millis:      m.spent.Millis,
+		Micros:      m.spent.Micros,
+		Loading:     m.spent.Loading,
+		Usage:       m.usage,
+		UsageMicros: m.spent.UsageMicros,
 	}
+
+	for _, x := range m.current {
+		r.Current = append(r.Current, meterRecord{
+			Connection:  x.Connection,
+			Millis:      x.Millis,
+			Micros:      x.Micros,
+			Loading:     x.Loading,
+			Usage:       x.Usage,
+			UsageMicros: x.UsageMicros,
+		})
+	}
+
 	for _, x := range m.previous {
-		r.Previous = append(r.Previous, meterRecord{x.Connection, x.Millis, x.Micros, x.Loading, x.Usage, x.UsageMicros})
+		r.Previous = append(r.Previous, meterRecord{
+			Connection:  x.Connection,
+			Millis:      x.Millis,
+			Micros:      x.Micros,
+			Loading:     x.Loading,
+			Usage:       x.Usage,
+			UsageMicros: x.UsageMicros,
+		})
 	}
 	return r
 }
 
 func (m *meters) restore(r *spentRecord) error {
-	m.spent, m.usage = Spent{r.Millis, r.Micros, r.Loading, r.UsageMicros}, r.Usage
+	m.spent = Spent{r.Millis, r.Micros, r.Loading, r.UsageMicros}
+	m.usage = r.Usage
 	for _, generation := range [...]struct {
 		to   *[]Meter
 		from []meterRecord
 	}{{&m.current, r.Current}, {&m.previous, r.Previous}} {
 		for i, x := range generation.from {
-			if i >= metersPerGeneration || i > 0 && x.Connection <= generation.from[i-1].Connection {
+			if i >= metersPerGeneration || (i > 0 && x.Connection <= generation.from[i-1].Connection) {
 				return errors.New("the meters are out of order, or too many")
 			}
-			*generation.to = append(*generation.to, Meter{Connection: x.Connection, Millis: x.Millis, Micros: x.Micros, Loading: x.Loading, Usage: x.Usage, UsageMicros: x.UsageMicros})
+
+			*generation.to = append(*generation.to, Meter{
+				Connection:  x.Connection,
+				Millis:      x.Millis,
+				Micros:      x.Micros,
+				Loading:     x.Loading,
+				Usage:       x.Usage,
+				UsageMicros: x.UsageMicros,
+			})
 		}
+
 		if r := checkMeters(*generation.to); r != nil {
 			return r
 		}
 	}
+
 	return nil
 }

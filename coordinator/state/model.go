@@ -27,10 +27,16 @@ func (s *State) mutableLine(name string) *modelLine {
 	case l == nil:
 		l = &modelLine{generation: s.generation, positions: map[string]int{}}
 	case l.generation != s.generation:
-		l = &modelLine{generation: s.generation, versions: slices.Clone(l.versions), sealed: slices.Clone(l.sealed), positions: l.positions}
+		l = &modelLine{
+			generation: s.generation,
+			versions:   slices.Clone(l.versions),
+			sealed:     slices.Clone(l.sealed),
+			positions:  l.positions,
+		}
 	default:
 		return l
 	}
+
 	s.models[name] = l
 	return l
 }
@@ -120,6 +126,7 @@ func (s *State) sealModel(c *SealModel) Event {
 	if r := checkModelVersion(c.Line, c.Version); r != nil {
 		return *r
 	}
+
 	v, _ := s.Model(c.Line, c.Version) // a version without posts has no rows
 	if v.Rows != c.Rows {
 		problem := "%d rows, but %d were posted for %s@%s"
@@ -129,12 +136,25 @@ func (s *State) sealModel(c *SealModel) Event {
 		return *refused(Conflict, "rows", problem, c.Rows, v.Rows, c.Line, c.Version).
 			remedy("post what is missing, or seal with the number that was accepted")
 	}
+
 	if v.Sealed {
-		return ModelSealed{Line: c.Line, Version: c.Version, Rows: v.Rows, Sequence: v.Sequence, Duplicate: true}
+		return ModelSealed{
+			Line:      c.Line,
+			Version:   c.Version,
+			Rows:      v.Rows,
+			Sequence:  v.Sequence,
+			Duplicate: true,
+		}
 	}
+
 	mutable := s.mutableVersion(c.Line, c.Version)
-	mutable.Sealed, mutable.At, mutable.Sequence, mutable.Partial = true, s.logTime, s.Sequence(), c.Partial
-	mutable.Job, mutable.Ranks, mutable.Finished = "", 0, nil
+	mutable.Sealed = true
+	mutable.At = s.logTime
+	mutable.Sequence = s.Sequence()
+	mutable.Partial = c.Partial
+	mutable.Job = ""
+	mutable.Ranks = 0
+	mutable.Finished = nil
 	line := s.models[c.Line]
 	line.sealed = append(line.sealed, line.positions[c.Version])
 	return ModelSealed{Line: c.Line, Version: c.Version, Rows: mutable.Rows, Sequence: mutable.Sequence}
@@ -149,15 +169,18 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 	if r := checkModelVersion(c.Line, c.Version); r != nil {
 		return *r
 	}
+
 	switch {
 	case len(c.Datasets) == 0:
 		return *refused(Invalid, "datasets", "there is none")
 	}
+
 	for i, d := range c.Datasets {
 		if _, ok := s.Dataset(d.Name, d.Version); !ok || d.Version < 1 {
 			return *refused(NotFound, element("datasets", i), "there is no dataset %s", d)
 		}
 	}
+
 	v, _ := s.Model(c.Line, c.Version)
 	all := slices.Concat(v.TrainedOn, c.Datasets)
 	slices.SortFunc(all, compareDatasets)
@@ -166,8 +189,10 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 		return TrainingNoted{Duplicate: true}
 	}
 	if len(all) > maxTrainedOn {
-		return *refused(Invalid, "datasets", "%d of %s@%s; at most %d are allowed", len(all), c.Line, c.Version, maxTrainedOn)
+		return *refused(Invalid, "datasets", "%d of %s@%s; at most %d are allowed",
+			len(all), c.Line, c.Version, maxTrainedOn)
 	}
+
 	s.mutableVersion(c.Line, c.Version).TrainedOn = all
 	return TrainingNoted{}
 }
@@ -191,10 +216,12 @@ func (s *State) ModelLine(name string) (ModelLine, bool) {
 	if l == nil {
 		return ModelLine{}, false
 	}
+
 	view := ModelLine{Line: name}
 	for _, i := range l.sealed {
 		view.Sealed = append(view.Sealed, l.versions[i])
 	}
+
 	for _, v := range l.versions {
 		if !v.Sealed {
 			view.Open = append(view.Open, v)
@@ -226,17 +253,21 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	if !ok {
 		return *refused(NotFound, "model", "nothing was posted for %s@%s", c.Line, c.Version)
 	}
+
 	fresh := make([][]uint32, len(c.Parts))
 	total := uint64(0)
 	for i := range c.Parts {
-		x, field := &c.Parts[i], element("parts", i)
+		x := &c.Parts[i]
+		field := element("parts", i)
 		if i > 0 && x.Reference <= c.Parts[i-1].Reference {
 			return *refused(Invalid, field, "references ascend")
 		}
+
 		change, ok := s.findChange(x.Reference)
 		if !ok || partOf(change) == nil || partOf(change).Kind != modelParts(c.Scores) {
 			return *refused(Stale, field, "change %d did not add %s", x.Reference, modelParts(c.Scores))
 		}
+
 		void := s.void[x.Reference]
 		for row := range x.Rows.All() {
 			if row >= uint64(partOf(change).Object.Rows) {
@@ -248,6 +279,7 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 		}
 		total += uint64(len(fresh[i]))
 	}
+
 	switch {
 	case total == 0:
 		return OutcomesVoided{Rows: *v.count(c.Scores), Duplicate: true}
@@ -256,6 +288,7 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	case total > *v.count(c.Scores):
 		return *refused(Invalid, "parts", "%d rows, but %s@%s has %d", total, c.Line, c.Version, *v.count(c.Scores))
 	}
+
 	for i, rows := range fresh {
 		if len(rows) > 0 {
 			change, _ := s.findChange(c.Parts[i].Reference)
@@ -271,20 +304,26 @@ func (s *State) finishRank(c *FinishRank) Event {
 	if r := checkModelVersion(c.Line, c.Version); r != nil {
 		return *r
 	}
+
 	switch {
 	case len(c.Job) > maxJob:
 		return *refuseTooLong("job", c.Job, maxJob)
 	case c.Ranks < 1 || c.Ranks > maxRanks:
 		return *refused(Invalid, "ranks", "%d; 1 to %d are allowed", c.Ranks, maxRanks)
 	case c.Rank < 0 || c.Rank >= c.Ranks:
-		return *refused(Invalid, "rank", "there is no rank %d of %d", c.Rank, c.Ranks).remedy("ranks are numbered from 0")
+		return *refused(Invalid, "rank", "there is no rank %d of %d", c.Rank, c.Ranks).
+			remedy("ranks are numbered from 0")
 	}
+
 	if v, _ := s.Model(c.Line, c.Version); v.Sealed {
 		return *refused(Conflict, "model", "%s@%s is sealed", c.Line, c.Version)
 	}
+
 	v := s.mutableVersion(c.Line, c.Version)
 	if v.Job != c.Job || v.Ranks != c.Ranks {
-		v.Job, v.Ranks, v.Finished = c.Job, c.Ranks, nil
+		v.Job = c.Job
+		v.Ranks = c.Ranks
+		v.Finished = nil
 	}
 	finished := slices.DeleteFunc(slices.Clone(v.Finished), func(r Rank) bool { return r.Number == c.Rank })
 	at, _ := slices.BinarySearchFunc(finished, c.Rank, func(r Rank, number int) int { return r.Number - number })

@@ -37,7 +37,8 @@ func (n *Node) check() *Refused {
 	case n.Instance == "":
 		return refused(Invalid, "instance", "node %s does not say which instance it is", n.Name)
 	case n.Version < 1:
-		return refused(Invalid, "version", "node %s understands encoding version %d; there is none below 1", n.Name, n.Version)
+		return refused(Invalid, "version", "node %s understands encoding version %d; there is none below 1",
+			n.Name, n.Version)
 	case max(len(n.Instance), len(n.URL), len(n.Address), len(n.Build)) > maxNodeText:
 		return refused(Invalid, "node", "what node %s says of itself has more than %d bytes", n.Name, maxNodeText)
 	}
@@ -55,15 +56,19 @@ func (s *State) registerNode(c *RegisterNode) Event {
 		return *refused(Conflict, "node", "node %s was removed from the cluster", n.Name).
 			remedy("start it with an empty --data, and it joins as a new one")
 	}
+
 	if n.Version < s.version {
-		return *refused(Conflict, "version", "node %s understands encoding version %d, but the cluster has version %d", n.Name, n.Version, s.version).
+		return *refused(Conflict, "version", "node %s understands encoding version %d, but the cluster has version %d",
+			n.Name, n.Version, s.version).
 			remedy("start it with a build as new as the others'")
 	}
+
 	existing, ok := s.nodes[n.Name]
 	if ok && existing.Instance != n.Instance {
 		return *refused(Conflict, "node", "another node is called %s, at %s", n.Name, existing.Address).
 			remedy("choose another --node; if that node lost its disk or is gone for good, first: hone cluster remove " + n.Name)
 	}
+
 	for _, other := range s.Nodes() {
 		if other.Name != n.Name && n.Address != "" && other.Address == n.Address {
 			return *refused(Conflict, "address", "node %s is reached at %s already", other.Name, n.Address).
@@ -85,14 +90,18 @@ func (s *State) forgetNode(c *ForgetNode) Event {
 	delete(s.nodes, c.Name)
 	// Remember the instance, because the removed node may keep running behind a partition and reconnect much later. The
 	// slice's capacity is clipped so that append copies it: a snapshot may share it.
-	s.removedInstances = append(s.removedInstances[max(0, len(s.removedInstances)+1-maxForgotten):len(s.removedInstances):len(s.removedInstances)], c.Instance)
+	s.removedInstances = append(s.removedInstances[max(0,
+		len(s.removedInstances)+1-maxForgotten):len(s.removedInstances):len(s.removedInstances)], c.Instance)
 	return NodeForgotten{Name: c.Name, Forgotten: true}
 }
 
 // ResetCluster turns s into the state of a new cluster without nodes. The caller must pass a lake epoch later than any
 // that the old cluster may have closed since, because the old cluster may still delete garbage of those epochs (C18).
 func (s *State) ResetCluster(cluster string, epoch uint64) {
-	s.cluster, s.nodes, s.removedInstances, s.epoch = cluster, map[string]Node{}, nil, max(s.epoch+1, epoch)
+	s.cluster = cluster
+	s.nodes = map[string]Node{}
+	s.removedInstances = nil
+	s.epoch = max(s.epoch+1, epoch)
 }
 
 // Nodes returns the registered cluster members, sorted by name.

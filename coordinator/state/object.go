@@ -51,9 +51,11 @@ func (s *State) PackLists() []string {
 			}
 		}
 	}
+
 	for _, versions := range s.datasets {
 		for i, v := range versions {
-			if v.Base != 0 && !slices.ContainsFunc(versions[:i], func(base *DatasetVersion) bool { return base.Version == v.Base }) {
+			if v.Base != 0 &&
+				!slices.ContainsFunc(versions[:i], func(base *DatasetVersion) bool { return base.Version == v.Base }) {
 				keys = append(keys, v.Manifest.Key, v.Addresses.Key)
 			} else if v.Revoked() > 0 && len(v.Packs) == 0 {
 				keys = append(keys, v.Addresses.Key)
@@ -63,14 +65,15 @@ func (s *State) PackLists() []string {
 	return keys
 }
 
-// SampleLists returns the objects that give the address of every sample in use: the catalogue's sample parts, with their
-// void rows, and the address objects of the dataset versions that have samples without a live row.
+// SampleLists returns the objects that give the address of every sample in use: the catalogue's sample parts, with
+// their void rows, and the address objects of the dataset versions that have samples without a live row.
 func (s *State) SampleLists() (lists []loop.Part) {
 	for space := range s.spaces {
 		for _, added := range s.Parts(loop.SampleParts, space) {
 			lists = append(lists, added.Part)
 		}
 	}
+
 	for _, versions := range s.datasets {
 		for _, v := range versions {
 			if v.Protected() || v.Revoked() > 0 {
@@ -102,7 +105,8 @@ type refCount struct {
 func (s *State) unreference(key string) {
 	r := s.referenced[key]
 	invariant(r.count > 0, "%s was not referenced", key)
-	if r.count--; r.count == 0 {
+	r.count--
+	if r.count == 0 {
 		delete(s.referenced, key)
 		return
 	}

@@ -29,11 +29,15 @@ func (s *State) checkClaim(c *AssignOwner) *Refused {
 	if c == nil {
 		return nil
 	}
+
 	a := &c.Assignment
+
 	// Unless the name is the claimant's already, it must be as the proposer saw it: with the same owner, and unused if
 	// New.
-	if current := s.AssignedOwner(a.Kind, a.Name); current != a.Owner && (current != c.Previous || c.New && s.nameInUse(a.Kind, a.Name)) {
-		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).remedy(anotherName)
+	current := s.AssignedOwner(a.Kind, a.Name)
+	if current != a.Owner && (current != c.Previous || (c.New && s.nameInUse(a.Kind, a.Name))) {
+		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).
+			remedy(anotherName)
 	}
 	return nil
 }
@@ -51,14 +55,18 @@ func (s *State) nameInUse(kind, name string) bool {
 	return len(s.datasets[name]) > 0 || s.CampaignPublishing(name) != ""
 }
 
-// claimInputs assigns to a new campaign's owner the model lines and evaluation sets that it learns from, unless they are
-// in use. Otherwise another owner could create them, and decide the campaign's rounds.
+// claimInputs assigns to a new campaign's owner the model lines and evaluation sets that it learns from, unless they
+// are in use. Otherwise another owner could create them, and decide the campaign's rounds.
 func (s *State) claimInputs(c *loop.Campaign) {
 	for _, from := range c.LearnFrom {
 		set, _, _ := strings.Cut(from.EvalSet, "@")
-		for _, a := range [...]Assignment{{Kind: "model", Name: from.ModelLine, Owner: c.Owner}, {Kind: "dataset", Name: set, Owner: c.Owner}} {
+		for _, a := range [...]Assignment{
+			{Kind: "model", Name: from.ModelLine, Owner: c.Owner},
+			{Kind: "dataset", Name: set, Owner: c.Owner},
+		} {
 			// An evaluation set that a campaign publishes needs no claim: its name is reserved for that campaign.
-			if s.version >= Claiming && loop.ValidName(a.Name) && (a.Kind == "model" || loop.EvaluatedCampaign(set) == "" && set != c.Name) && !s.nameInUse(a.Kind, a.Name) {
+			if s.version >= Claiming && loop.ValidName(a.Name) && (a.Kind == "model" ||
+				(loop.EvaluatedCampaign(set) == "" && set != c.Name)) && !s.nameInUse(a.Kind, a.Name) {
 				s.assignOwner(&AssignOwner{Assignment: a}) // refused if the name is assigned
 			}
 		}
@@ -68,8 +76,10 @@ func (s *State) claimInputs(c *loop.Campaign) {
 // CampaignLearningFrom returns the oldest campaign that learns from a model line, or "".
 func (s *State) CampaignLearningFrom(line string) (first string) {
 	for name, c := range s.campaigns {
-		learns := !c.deleted && slices.ContainsFunc(c.spec.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line })
-		if learns && (first == "" || cmp.Or(cmp.Compare(c.createdAt, s.campaigns[first].createdAt), cmp.Compare(name, first)) < 0) {
+		learns := !c.deleted &&
+			slices.ContainsFunc(c.spec.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line })
+		if learns && (first == "" ||
+			cmp.Or(cmp.Compare(c.createdAt, s.campaigns[first].createdAt), cmp.Compare(name, first)) < 0) {
 			first = name
 		}
 	}
@@ -88,10 +98,11 @@ func (s *State) CampaignPublishing(set string) string { return s.publisher(set, 
 // publisher is CampaignPublishing. Without revised it ignores the names of revised sets, as before encoding version
 // Claiming. A dataset or campaign that took such a name then keeps it.
 func (s *State) publisher(set string, revised bool) string {
-	base, versions := strings.TrimSuffix(set, revisedSuffix), s.datasets[set]
+	base := strings.TrimSuffix(set, revisedSuffix)
+	versions := s.datasets[set]
 	// The set may be NAME, NAME.eval, NAME.revised or NAME.eval.revised of a campaign NAME, in this order.
 	for i, name := range [...]string{set, loop.EvaluatedCampaign(set), base, loop.EvaluatedCampaign(base)} {
-		if s.campaigns[name] != nil && (i < 2 || revised && (len(versions) == 0 || versions[0].Campaign == name)) {
+		if s.campaigns[name] != nil && (i < 2 || (revised && (len(versions) == 0 || versions[0].Campaign == name))) {
 			return name
 		}
 	}
@@ -149,6 +160,7 @@ func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string
 			}
 		}
 	}
+
 	return ""
 }
 
@@ -246,7 +258,9 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	v.models = withoutHidden(s.models, ModelKind, hide)
 	v.budgeting.budgets = withoutHidden(s.budgeting.budgets, BudgetKind, hide)
 	v.budgeting.ledger = maps.Clone(s.budgeting.ledger)
-	maps.DeleteFunc(v.budgeting.ledger, func(key ChargeKey, _ Spent) bool { return v.Hides(CampaignKind, key.Campaign) })
+	maps.DeleteFunc(v.budgeting.ledger, func(key ChargeKey, _ Spent) bool {
+		return v.Hides(CampaignKind, key.Campaign)
+	})
 
 	// The visible deletions of datasets decide what model versions show, which decides about the deletions of seals.
 	v.retention.deletions = nil
@@ -291,18 +305,21 @@ func (s *State) hidesVersion(m ModelName) bool {
 
 // Has reports whether a resource of one of the kinds above exists.
 func (s *State) Has(kind, name string) bool {
-	return kind == SpaceKind && s.spaces[name] != nil || kind == CampaignKind && s.campaigns[name] != nil || kind == DatasetKind && s.datasets[name] != nil ||
-		kind == PolicyKind && s.policies[name] != nil || kind == ModelKind && s.models[name] != nil
+	return (kind == SpaceKind && s.spaces[name] != nil) || (kind == CampaignKind && s.campaigns[name] != nil) ||
+		(kind == DatasetKind && s.datasets[name] != nil) ||
+		(kind == PolicyKind && s.policies[name] != nil) || (kind == ModelKind && s.models[name] != nil)
 }
 
 // spacesOf returns the spaces of the resources that a deletion names, as far as they still exist.
 func (s *State) spacesOf(d *Deletion) (spaces []string) {
-	if c := s.campaigns[d.Name]; c != nil && (d.Kind == DeleteCampaign || d.Kind == DeleteRejected) {
+	c := s.campaigns[d.Name]
+	if c != nil && (d.Kind == DeleteCampaign || d.Kind == DeleteRejected) {
 		spaces = append(spaces, c.spec.Space)
 	}
 	if d.Kind == DeleteRows {
 		spaces = append(spaces, d.Name)
 	}
+
 	for _, name := range d.Datasets {
 		if v, ok := s.Dataset(name.Name, name.Version); ok {
 			spaces = append(spaces, s.SpaceOf(&v))
@@ -340,9 +357,12 @@ func (s *State) checkVisibility(next *loop.Space) *Refused {
 	if next.Visibility != private || previousOwner == next.Owner {
 		return nil
 	}
+
 	for _, name := range lists.SortedKeys(s.campaigns) {
-		if c := s.campaigns[name]; c.spec.Space == next.Name && c.spec.Owner != "" && c.spec.Owner != next.Owner && !c.finished() {
-			return refused(Conflict, "visibility", "campaign %q of %s uses the space, and would be hidden from its owner", name, c.spec.Owner).
+		c := s.campaigns[name]
+		if c.spec.Space == next.Name && c.spec.Owner != "" && c.spec.Owner != next.Owner && !c.finished() {
+			return refused(Conflict, "visibility",
+				"campaign %q of %s uses the space, and would be hidden from its owner", name, c.spec.Owner).
 				remedy("wait until it is done, or have it closed")
 		}
 	}

@@ -13,6 +13,7 @@ func (s *State) appendPart(c *Append) Event {
 	if r := s.checkAppend(c); r != nil {
 		return *r
 	}
+
 	space := c.Posts[0].Post.Space
 	results := make([]PostResult, len(c.Posts))
 	sequence := s.Sequence() + 1 // of the part's change, if one is added
@@ -24,12 +25,14 @@ func (s *State) appendPart(c *Append) Event {
 		if result.Refused == nil && result.DuplicateOf == 0 {
 			s.beginWrite()
 			fresh = true
-			result.Accepted, result.Sequence = uint64(p.Rows), sequence
+			result.Accepted = uint64(p.Rows)
+			result.Sequence = sequence
 			use := keyUse{key: keyOf(&p.Post), sequence: sequence}
 			copy(use.body[:], p.Post.Body[:])
 			if p.Claim != nil {
 				s.assignOwner(p.Claim)
 			}
+
 			s.keys.add(use)
 			if !c.Observed {
 				s.countRows(ModelName{p.Post.ModelLine, p.Post.Version}, space, c.Scored, int64(p.Rows))
@@ -39,6 +42,7 @@ func (s *State) appendPart(c *Append) Event {
 		}
 		results[i] = result
 	}
+
 	if fresh {
 		kind := modelParts(c.Scored)
 		if c.Observed {
@@ -74,6 +78,7 @@ func (s *State) judgePost(posted *Posted) PostResult {
 		}
 		return PostResult{DuplicateOf: use.sequence}
 	}
+
 	if v, ok := s.Model(p.ModelLine, p.Version); ok && v.Sealed {
 		return PostResult{Refused: refused(Conflict, "model",
 			"%s@%s is sealed", p.ModelLine, p.Version).remedy("post outcomes of another version")}
@@ -91,13 +96,15 @@ func (s *State) checkAppend(c *Append) *Refused {
 	if r := s.admitObject("part", &c.Part); r != nil {
 		return r
 	}
+
 	rows := make([]rowRange, len(c.Posts))
 	for i := range c.Posts {
 		p := &c.Posts[i]
 		field := element("posts", i)
 		switch {
 		case p.Post.Space != c.Posts[0].Post.Space:
-			return refused(Invalid, field+".space", "%q, but the part is of space %q", p.Post.Space, c.Posts[0].Post.Space)
+			return refused(Invalid, field+".space", "%q, but the part is of space %q",
+				p.Post.Space, c.Posts[0].Post.Space)
 		case p.Rows == 0:
 			return refused(Invalid, field+".rows", "an empty post")
 		case p.Post.Key == "":
@@ -112,6 +119,7 @@ func (s *State) checkAppend(c *Append) *Refused {
 		}
 		rows[i] = rowRange{p.FirstRow, p.Rows}
 	}
+
 	if _, ok := s.Space(c.Posts[0].Post.Space, 0); !ok {
 		return notFound("space", c.Posts[0].Post.Space)
 	}
@@ -160,6 +168,7 @@ func newKeys(size int) idempotencyKeys {
 func keyOf(p *loop.Post) (key [keyBytes]byte) {
 	h := sha256.New()
 	h.Write([]byte("hone/post/1"))
+
 	var n [8]byte
 	for _, part := range [...]string{p.Space, p.ModelLine, p.Version, p.Run, p.Key} {
 		binary.BigEndian.PutUint64(n[:], uint64(len(part)))
@@ -184,7 +193,8 @@ func (k *idempotencyKeys) find(key [keyBytes]byte) (keyUse, bool) {
 // add records the first use of a new key.
 func (k *idempotencyKeys) add(u keyUse) {
 	if k.current.uses.len() >= k.size {
-		k.previous, k.current = k.current, newKeyGeneration()
+		k.previous = k.current
+		k.current = newKeyGeneration()
 	}
 	k.current.put(u)
 }

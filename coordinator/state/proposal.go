@@ -70,7 +70,8 @@ func (c *campaign) pendingProposal() *Proposal {
 // resolveProposal records the ruling on the pending proposal; c must be owned.
 func (c *campaign) resolveProposal(to ProposalState, at int64, author, reason string) {
 	p := c.pendingProposal()
-	p.Open, p.Ruling = nil, &Ruling{to, at, author, reason}
+	p.Open = nil
+	p.Ruling = &Ruling{to, at, author, reason}
 }
 
 func (s *State) proposeRound(p *ProposeRound) Event {
@@ -85,9 +86,16 @@ func (s *State) proposeRound(p *ProposeRound) Event {
 	if r := checkAuthorAndReason(p.Author, p.Reason); r != nil {
 		return *r
 	}
-	digest, pending := o.Round.Digest(), c.pendingProposal()
+	digest := o.Round.Digest()
+	pending := c.pendingProposal()
 	if pending != nil && pending.Serial == p.Serial && pending.Digest == digest {
-		return RoundProposed{Campaign: c.spec.Name, Number: pending.Number, Serial: p.Serial, Digest: digest, Duplicate: true}
+		return RoundProposed{
+			Campaign:  c.spec.Name,
+			Number:    pending.Number,
+			Serial:    p.Serial,
+			Digest:    digest,
+			Duplicate: true,
+		}
 	}
 	if p.Serial != len(c.proposals)+1 {
 		return *refused(Stale, "serial", "the next proposal is number %d, not %d", len(c.proposals)+1, p.Serial)
@@ -99,16 +107,29 @@ func (s *State) proposeRound(p *ProposeRound) Event {
 		return *r
 	}
 	if n := len(c.proposals); n >= maxProposals && c.proposals[n-maxProposals].Number == o.Round.Number {
-		return *refused(Conflict, "round", "round %d was proposed %d times already", o.Round.Number, maxProposals).remedy("approve the one that waits, or close the campaign")
+		return *refused(Conflict, "round", "round %d was proposed %d times already", o.Round.Number, maxProposals).
+			remedy("approve the one that waits, or close the campaign")
 	}
 
 	c = s.mutableCampaign(c.spec.Name)
-	next := Proposal{Serial: p.Serial, Number: o.Round.Number, Digest: digest, At: s.logTime, Author: p.Author, Reason: p.Reason,
-		CampaignVersion: o.CampaignVersion, PolicyVersion: o.PolicyVersion, Canary: o.Canary, Models: o.Models, Open: o}
+	next := Proposal{
+		Serial:          p.Serial,
+		Number:          o.Round.Number,
+		Digest:          digest,
+		At:              s.logTime,
+		Author:          p.Author,
+		Reason:          p.Reason,
+		CampaignVersion: o.CampaignVersion,
+		PolicyVersion:   o.PolicyVersion,
+		Canary:          o.Canary,
+		Models:          o.Models,
+		Open:            o,
+	}
 	if o.EvidenceKey != "" {
 		next.EvidenceKey = s.reference(o.EvidenceKey)
 	}
-	if pending = c.pendingProposal(); pending != nil {
+	pending = c.pendingProposal()
+	if pending != nil {
 		to := ProposalReplaced
 		if p.Amends {
 			to = ProposalAmended
@@ -135,11 +156,13 @@ func (s *State) ruleProposal(ruling *RuleProposal) Event {
 	if ruling.Serial < 1 || ruling.Serial > len(c.proposals) {
 		return *refused(NotFound, "serial", "campaign %q has no proposal %d", ruling.Campaign, ruling.Serial)
 	}
+
 	p := c.proposals[ruling.Serial-1]
 	to := ProposalRejected
 	if ruling.Approve {
 		to = ProposalApproved
 	}
+
 	event := ProposalRuled{Campaign: ruling.Campaign, Number: p.Number, Serial: p.Serial, To: to}
 	switch {
 	case p.Digest != ruling.Digest:
@@ -150,6 +173,7 @@ func (s *State) ruleProposal(ruling *RuleProposal) Event {
 	case p.Ruling != nil:
 		return Refused{Stale, p.ResolvedError(ruling.Campaign)}
 	}
+
 	if ruling.Approve {
 		// The cuts or the campaign version may have changed since (C3, C15). The round must then be decided and
 		// proposed again.
@@ -158,6 +182,7 @@ func (s *State) ruleProposal(ruling *RuleProposal) Event {
 		}
 		s.open(ruling.Campaign, p.Open)
 	}
+
 	s.mutableCampaign(ruling.Campaign).resolveProposal(to, s.logTime, ruling.Author, ruling.Reason)
 	return event
 }
@@ -168,20 +193,30 @@ func (p *Proposal) ResolvedError(campaign string) *loop.Error {
 	if p.Ruling.Author != "" {
 		by = " by " + p.Ruling.Author
 	}
+
 	e := &loop.Error{Field: "round"}
 	reviewRemedy := fmt.Sprintf("review the current proposal: hone round preview %s %d", campaign, p.Number)
 	switch p.Ruling.To {
 	case ProposalApproved:
-		e.Problem, e.Remedy = fmt.Sprintf("round %d was approved%s, and is open", p.Number, by), "only later rounds can be changed"
+		e.Problem = fmt.Sprintf("round %d was approved%s, and is open", p.Number, by)
+		e.Remedy = "only later rounds can be changed"
 	case ProposalRejected:
-		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was rejected%s", p.Number, by), "request a new one: hone round propose "+campaign
+		e.Problem = fmt.Sprintf("this proposal of round %d was rejected%s", p.Number, by)
+		e.Remedy = "request a new one: hone round propose " + campaign
 	case ProposalAmended:
-		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was amended%s", p.Number, by), reviewRemedy
+		e.Problem = fmt.Sprintf("this proposal of round %d was amended%s", p.Number, by)
+		e.Remedy = reviewRemedy
 	case ProposalReplaced:
-		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was replaced%s: a user requested a new one, or its inputs have changed", p.Number, by), reviewRemedy
+		e.Problem = fmt.Sprintf(
+			"this proposal of round %d was replaced%s: a user requested a new one, or its inputs have changed",
+			p.Number, by)
+		e.Remedy = reviewRemedy
 	default:
-		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d is void: the campaign was closed, or has no such round any more", p.Number), "see hone campaign show "+campaign
+		e.Problem = fmt.Sprintf(
+			"this proposal of round %d is void: the campaign was closed, or has no such round any more", p.Number)
+		e.Remedy = "see hone campaign show " + campaign
 	}
+
 	return e
 }
 
@@ -201,10 +236,12 @@ func (s *State) Proposed(campaign string) (p Proposal, invalid *loop.Error, ok b
 	if c == nil || len(c.proposals) == 0 {
 		return Proposal{}, nil, false
 	}
+
 	p = c.proposals[len(c.proposals)-1]
 	if p.Number != len(c.rounds)+1 || p.Number > c.spec.Rounds {
 		return Proposal{}, nil, false
 	}
+
 	if p.Ruling == nil {
 		if r := s.checkOpening(c, p.Open); r != nil {
 			invalid = r.Err
@@ -217,9 +254,11 @@ func (b *builder) addProposal(r *Proposal) error {
 	if b.campaign == nil || b.campaign.pendingProposal() != nil || (r.Open == nil) == (r.Ruling == nil) {
 		return errOrder
 	}
-	if r.Open != nil && (r.Open.Round.Campaign != b.campaign.spec.Name || r.Open.Round.Number != r.Number || r.Open.Round.Digest() != r.Digest) {
+	if r.Open != nil && (r.Open.Round.Campaign != b.campaign.spec.Name ||
+		r.Open.Round.Number != r.Number || r.Open.Round.Digest() != r.Digest) {
 		return errOrder
 	}
+
 	p := *r
 	p.Serial = len(b.campaign.proposals) + 1
 	if p.EvidenceKey != "" {

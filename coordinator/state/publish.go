@@ -20,14 +20,23 @@ func (s *State) publish(c *Publish) Event {
 		if v.Version != c.Version {
 			continue
 		}
+
 		if v.Manifest.Digest == c.Manifest.Digest && v.Campaign == c.Campaign {
-			return Published{Name: c.Name, Version: v.Version, Samples: v.Samples, Sequence: v.Sequence, Duplicate: true}
+			return Published{
+				Name:      c.Name,
+				Version:   v.Version,
+				Samples:   v.Samples,
+				Sequence:  v.Sequence,
+				Duplicate: true,
+			}
 		}
 		return *refused(Conflict, "version", "%s@%d is published with other content", c.Name, c.Version)
 	}
+
 	if r := s.checkPublish(c, s.LastVersion(c.Name)); r != nil {
 		return *r
 	}
+
 	s.beginWrite()
 	reuseIndices(c.Selection, versions)
 	split := splitOf(c.Selection)
@@ -36,17 +45,31 @@ func (s *State) publish(c *Publish) Event {
 		sources = append(sources, Mixed{Source: source})
 		split = splitOf(source.Selection)
 	}
+
 	packs := slices.Clone(c.Packs)
 	slices.Sort(packs)
 	version := &DatasetVersion{
-		Name: c.Name, Version: c.Version, Campaign: c.Campaign, Samples: uint64(c.Manifest.Rows),
-		Manifest: c.Manifest, Addresses: c.Addresses, Packs: slices.Compact(packs),
-		Sequence: c.Sequence, At: s.logTime, Selection: c.Selection, Split: split,
-		Sources: sources, Owner: c.Owner, Reason: c.Reason, Audit: c.Audit, Base: c.Base,
+		Name:      c.Name,
+		Version:   c.Version,
+		Campaign:  c.Campaign,
+		Samples:   uint64(c.Manifest.Rows),
+		Manifest:  c.Manifest,
+		Addresses: c.Addresses,
+		Packs:     slices.Compact(packs),
+		Sequence:  c.Sequence,
+		At:        s.logTime,
+		Selection: c.Selection,
+		Split:     split,
+		Sources:   sources,
+		Owner:     c.Owner,
+		Reason:    c.Reason,
+		Audit:     c.Audit,
+		Base:      c.Base,
 	}
 	if c.Checked && c.Name == c.Campaign { // it may lack replacements (C32)
 		version.Revise = s.expectedSamples(c.Campaign, c.Version) > version.Samples
 	}
+
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
 	s.linkRevision(c)
@@ -72,10 +95,12 @@ func reuseIndices(selection []Selected, versions []*DatasetVersion) {
 	if len(versions) == 0 {
 		return
 	}
+
 	previous := versions[len(versions)-1].Selection
 	for i := range selection {
 		x := &selection[i]
-		if at, ok := slices.BinarySearchFunc(previous, *x, compareSelected); ok && previous[at].Indices.Equal(x.Indices) {
+		at, ok := slices.BinarySearchFunc(previous, *x, compareSelected)
+		if ok && previous[at].Indices.Equal(x.Indices) {
 			x.Indices = previous[at].Indices
 		}
 	}
@@ -111,6 +136,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	if r := checkAuthorAndReason(c.Owner, c.Reason); r != nil {
 		return r
 	}
+
 	campaigns := []string{c.Campaign}
 	if len(c.Sources) > 0 {
 		campaigns = nil
@@ -120,6 +146,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 			}
 		}
 	}
+
 	lastRevoke := uint64(0) // sequence of the latest revoke
 	for _, name := range campaigns {
 		campaign := s.campaigns[name]
@@ -128,9 +155,11 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 		}
 		lastRevoke = max(lastRevoke, campaign.lastRevoke)
 	}
+
 	if r := s.checkOwner(c.Name, datasetOwner{campaign: c.Campaign}); r != nil {
 		return r
 	}
+
 	switch {
 	case c.Audit.Exceeded():
 		return refused(Invalid, "audit", "its upper limit, %v, exceeds the bound %v", c.Audit.Upper, c.Audit.Bound)
@@ -143,6 +172,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	case c.Sequence < lastRevoke && !fault.Planted("publish revoked samples"):
 		return refused(Stale, "sequence", "%d is older than the campaign's last revoke, %d", c.Sequence, lastRevoke)
 	}
+
 	if r := s.checkDeduplicated(c); r != nil {
 		return r
 	}
@@ -152,6 +182,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	if r := s.admitObject("addresses", &c.Addresses); r != nil {
 		return r
 	}
+
 	// Packs may belong to a closed epoch. The rows of the selected samples name them, and those rows have been in the
 	// catalogue since the selection's sequence, or the command would be rejected. So the packs are referenced at least
 	// indirectly (C18).
@@ -160,6 +191,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 			return r
 		}
 	}
+
 	if len(c.Sources) > 0 {
 		return s.checkSources(c)
 	}
@@ -175,6 +207,7 @@ func (s *State) admitManifest(c *Publish) *Refused {
 	if c.Base == 0 {
 		return s.admitObject("manifest", &c.Manifest)
 	}
+
 	base := DatasetName{c.Name, c.Base}
 	if c.Base == BaseRevised {
 		base = revisedBy(c)
@@ -200,15 +233,19 @@ func (f *Snapshot) DeltaBase(c *Publish) (base DatasetVersion, number int) {
 	for c.Version > 0 && c.Version%(step*deltaRadix) == 0 {
 		step *= deltaRadix
 	}
+
 	for _, v := range slices.Backward(f.state.datasets[c.Name]) {
 		if v.Version <= c.Version-step && f.state.version >= Deltas {
-			base, number = *v, v.Version
+			base = *v
+			number = v.Version
 			break
 		}
 	}
+
 	if c.Revises != 0 && f.state.version >= PublishingUnderReview {
 		name := revisedBy(c)
-		if v, ok := f.state.Dataset(name.Name, name.Version); ok && (v.Revised == 0 || lastRound(base.Selection) != lastRound(v.Selection)) {
+		v, ok := f.state.Dataset(name.Name, name.Version)
+		if ok && (v.Revised == 0 || lastRound(base.Selection) != lastRound(v.Selection)) {
 			return v, BaseRevised
 		}
 	}
@@ -241,8 +278,10 @@ func (s *State) checkOwner(name string, wanted datasetOwner) *Refused {
 			return refused(Conflict, "name", "dataset %q is of campaign %q", name, current.campaign).remedy(anotherName)
 		}
 	}
+
 	if campaign := s.publisher(name, s.version >= Claiming); campaign != "" && campaign != wanted.campaign {
-		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).remedy(anotherName)
+		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).
+			remedy(anotherName)
 	}
 	return nil
 }
@@ -252,6 +291,7 @@ func (s *State) checkSources(c *Publish) *Refused {
 	if c.Campaign != "" || len(c.Selection) > 0 {
 		return refused(Invalid, "sources", "a version is of one campaign, or mixes several")
 	}
+
 	var total uint64
 	for i, source := range c.Sources {
 		field := element("sources", i)
@@ -259,40 +299,50 @@ func (s *State) checkSources(c *Publish) *Refused {
 		if !ok || source.Version == 0 {
 			return refused(NotFound, field, "there is no dataset %s@%d", source.Dataset, source.Version)
 		}
-		if from.Campaign != source.Campaign || len(from.Sources) > 0 || splitOf(source.Selection) != splitOf(c.Sources[0].Selection) {
+		if from.Campaign != source.Campaign || len(from.Sources) > 0 ||
+			splitOf(source.Selection) != splitOf(c.Sources[0].Selection) {
 			return refused(Invalid, field, "%s@%d cannot be mixed with the others", source.Dataset, source.Version)
 		}
 		if from.Protected() {
 			return refused(Invalid, field, "%s@%d is protected", source.Dataset, source.Version)
 		}
+
 		for _, other := range c.Sources[:i] {
 			if other.Campaign == source.Campaign && (other.Campaign != "" || other.Dataset == source.Dataset) {
-				return refused(Invalid, field, "%s@%d and %s@%d may hold the same samples", other.Dataset, other.Version, source.Dataset, source.Version)
+				return refused(Invalid, field, "%s@%d and %s@%d may hold the same samples",
+					other.Dataset, other.Version, source.Dataset, source.Version)
 			}
 		}
+
 		// A campaign's samples must still be committed. Imported ones must be in their version, and not withdrawn.
 		samples := uint64(0)
 		if source.Campaign != "" {
 			var r *Refused
-			if samples, r = s.checkSelection(field, source.Campaign, source.Selection); r != nil {
+			samples, r = s.checkSelection(field, source.Campaign, source.Selection)
+			if r != nil {
 				return r
 			}
 		} else {
 			for _, x := range source.Selection {
 				at, ok := slices.BinarySearchFunc(from.Selection, x, compareSelected)
-				if samples += x.Indices.Count(); !ok || x.Indices.set.intersectionCount(&from.Selection[at].Indices.set) != x.Indices.Count() {
+				samples += x.Indices.Count()
+				if !ok || x.Indices.set.intersectionCount(&from.Selection[at].Indices.set) != x.Indices.Count() {
 					return refused(Invalid, field, "%s@%d does not hold all of it", source.Dataset, source.Version)
 				}
-				if at, ok := slices.BinarySearchFunc(from.Advisory, x, compareSelected); ok && x.Indices.set.intersectionCount(&from.Advisory[at].Indices.set) > 0 {
-					return refused(Stale, field, "samples of %s@%d were withdrawn since", source.Dataset, source.Version)
+				if at, ok := slices.BinarySearchFunc(from.Advisory, x, compareSelected); ok &&
+					x.Indices.set.intersectionCount(&from.Advisory[at].Indices.set) > 0 {
+					return refused(Stale, field, "samples of %s@%d were withdrawn since",
+						source.Dataset, source.Version)
 				}
 			}
 		}
+
 		if samples == 0 {
 			return refused(Invalid, field, "no sample is selected")
 		}
 		total += samples
 	}
+
 	if total != uint64(c.Manifest.Rows) {
 		return refused(Invalid, "manifest", "%d rows for %d selected samples", c.Manifest.Rows, total)
 	}
@@ -304,6 +354,7 @@ func (s *State) retireDataset(c *RetireDataset) Event {
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
 	}
+
 	versions := s.datasets[c.Name]
 	i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == c.Version })
 	if i < 0 {
@@ -312,6 +363,7 @@ func (s *State) retireDataset(c *RetireDataset) Event {
 	if versions[i].Retired != nil {
 		return DatasetRetired{Name: c.Name, Version: c.Version, Duplicate: true}
 	}
+
 	s.beginWrite()
 	updated := *versions[i] // copy-on-write, as in addAdvisories
 	updated.Retired = &Retired{At: s.logTime, Author: c.Author, Reason: c.Reason}
@@ -328,6 +380,7 @@ func (s *State) checkSelection(field, campaign string, selection []Selected) (sa
 		if i > 0 && compareSelected(selection[i-1], x) >= 0 {
 			return 0, refused(Invalid, field, "components are ascending by round, domain and number")
 		}
+
 		k := s.component(campaign, x.Round, x.Domain, x.Component)
 		if k == nil {
 			return 0, refused(NotFound, field, "round %d has no %s component %d", x.Round, x.Domain, x.Component)
@@ -341,6 +394,7 @@ func (s *State) checkSelection(field, campaign string, selection []Selected) (sa
 		}
 		samples += n
 	}
+
 	return samples, nil
 }
 
@@ -367,13 +421,17 @@ func (s *State) addAdvisories(origin source, names []loop.Name, c *Revoke, affec
 			if c.Reason != "" && !slices.Contains(updated.Withdrawn, c.Reason) {
 				updated.Withdrawn = append(slices.Clone(updated.Withdrawn), c.Reason)
 			}
+
 			// Each training version holds all earlier rounds, so only the latest is revised.
-			if c.Revise && origin.campaign != "" && (dataset == origin.campaign && i == len(versions)-1 || dataset == loop.EvaluationSet(origin.campaign)) {
+			if c.Revise && origin.campaign != "" && ((dataset == origin.campaign && i == len(versions)-1) ||
+				dataset == loop.EvaluationSet(origin.campaign)) {
 				updated.Revise = true
 			} else if s.version >= PublishingUnderReview {
 				updated.Revised = 0 // that version lacks this replacement
 			}
+
 			affected[DatasetName{v.Name, v.Version}] = true
+
 			// A snapshot or a reader may share the version and the slice, so replace both.
 			versions = slices.Clone(versions)
 			versions[i] = updated
@@ -394,20 +452,24 @@ func (v *DatasetVersion) withAdvisory(origin source, names []loop.Name) *Dataset
 		updated.keepProvenance(origin, contained, v.Advisory)
 		return &updated
 	}
+
 	for i, source := range v.Sources {
-		if source.Campaign != origin.campaign || origin.campaign == "" && source.Dataset != origin.dataset {
+		if source.Campaign != origin.campaign || (origin.campaign == "" && source.Dataset != origin.dataset) {
 			continue
 		}
+
 		contained := selectedNames(source.Selection, names)
 		if len(contained) == 0 {
 			return nil
 		}
+
 		updated := *v
 		updated.Sources = slices.Clone(v.Sources)
 		updated.Sources[i].Advisory = withSelected(source.Advisory, contained)
 		updated.keepProvenance(origin, contained, source.Advisory)
 		return &updated
 	}
+
 	return nil
 }
 
@@ -441,8 +503,13 @@ func withSelected(selection []Selected, names []loop.Name) []Selected {
 	for _, name := range names {
 		i, ok := findSelected(selection, name)
 		if !ok {
-			selection = slices.Insert(selection, i, Selected{Round: name.Round, Domain: name.Domain, Component: name.Component})
+			selection = slices.Insert(selection, i, Selected{
+				Round:     name.Round,
+				Domain:    name.Domain,
+				Component: name.Component,
+			})
 		}
+
 		component := loop.Name{Round: name.Round, Domain: name.Domain, Component: name.Component}
 		if !cloned[component] {
 			cloned[component] = true
@@ -450,6 +517,7 @@ func withSelected(selection []Selected, names []loop.Name) []Selected {
 		}
 		selection[i].Indices.set.add(name.Index)
 	}
+
 	return selection
 }
 
@@ -492,11 +560,17 @@ func (s *State) selected(campaign string, domain loop.Domain, first, last int) [
 	if c == nil {
 		return nil
 	}
+
 	var selection []Selected
 	for n := max(first, 1); n <= min(last, len(c.rounds)); n++ {
 		for _, k := range c.rounds[n-1].components {
 			if k.domain == domain && k.committed.count > 0 {
-				selection = append(selection, Selected{Round: n, Domain: domain, Component: k.number, Indices: Indices{k.committed}})
+				selection = append(selection, Selected{
+					Round:     n,
+					Domain:    domain,
+					Component: k.number,
+					Indices:   Indices{k.committed},
+				})
 			}
 		}
 	}

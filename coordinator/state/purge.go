@@ -34,7 +34,15 @@ func newRetention() retention {
 }
 
 func (r *retention) snapshot() retention {
-	return retention{r.deletions, r.purged, r.rebuilt, maps.Clone(r.erasing), maps.Clone(r.forwarded), nil, r.begun}
+	return retention{
+		deletions: r.deletions,
+		purged:    r.purged,
+		rebuilt:   r.rebuilt,
+		erasing:   maps.Clone(r.erasing),
+		forwarded: maps.Clone(r.forwarded),
+		evidence:  nil,
+		begun:     r.begun,
+	}
 }
 
 func (r *retention) record(d Deletion) {
@@ -66,7 +74,13 @@ func (s *State) trackDeletion(c *TrackDeletion) Event {
 		return *refusal
 	}
 
-	d := Deletion{At: s.logTime, Kind: c.Kind, Name: c.Name, Author: c.Author, Reason: c.Reason}
+	d := Deletion{
+		At:     s.logTime,
+		Kind:   c.Kind,
+		Name:   c.Name,
+		Author: c.Author,
+		Reason: c.Reason,
+	}
 	repeated := s.retention.endBegun(&d)
 	if !c.Ended {
 		s.retention.begun = append(s.retention.begun, d)
@@ -109,7 +123,8 @@ type Purge struct {
 	Through int `cbor:"4,keyasint,omitempty"`
 	// Since is the time of a state that no longer referenced any of their data.
 	Since int64 `cbor:"5,keyasint,omitempty"`
-	// Unused is set if Pack has no erased samples, and was rewritten without those that no row and no version refers to.
+	// Unused is set if Pack has no erased samples, and was rewritten without those that no row and no version refers
+	// to.
 	Unused bool `cbor:"6,keyasint,omitempty"`
 	// SetAside are the exceptions to Through: the packs that could not be rewritten.
 	SetAside []SetAsidePack `cbor:"7,keyasint,omitempty"`
@@ -151,7 +166,9 @@ func (s *State) purge(c *Purge) Event {
 	}
 	s.dropParts(empty)
 
-	if slices.ContainsFunc(r.deletions[min(r.purged, c.Through):c.Through], func(d Deletion) bool { return d.External }) {
+	if slices.ContainsFunc(r.deletions[min(r.purged, c.Through):c.Through], func(d Deletion) bool {
+		return d.External
+	}) {
 		// Every view is now rebuilt from the first change, and so needs no Deleted changes.
 		s.removeChanges(func(change *loop.Change) bool { return change.Deleted != nil })
 		r.rebuilt = s.addChange(loop.Change{Deleted: &loop.Deleted{}})
@@ -163,6 +180,7 @@ func (s *State) purge(c *Purge) Event {
 		if d.Purged(r.purged) {
 			continue
 		}
+
 		d.SetAside = nil
 		for _, pack := range c.SetAside {
 			if pack.mayHold(d) {
@@ -187,6 +205,7 @@ func (s *State) forward(c *Purge) Event {
 	case len(pending) != c.Erased:
 		return *refused(Stale, "erased", "%d samples of %s are erased by now, not %d", len(pending), c.Pack, c.Erased)
 	}
+
 	if c.Rewritten != "" {
 		// Only a pack of a closed epoch is forwarded, so forwarding has no cycles.
 		if epoch, rejection := s.finalKey("pack", c.Pack); rejection != nil || epoch == s.epoch {
@@ -199,6 +218,7 @@ func (s *State) forward(c *Purge) Event {
 		}
 		r.forwarded[c.Pack] = c.Rewritten
 	}
+
 	delete(r.erasing, c.Pack)
 	return Purged{}
 }
@@ -221,10 +241,18 @@ func (s *State) dropParts(references []uint64) {
 		part := s.describePart(change)
 		dropped[reference] = true
 		s.unreference(part.Part.Object.Key)
-		s.addChange(loop.Change{Deleted: &loop.Deleted{Kind: part.Part.Kind, Space: part.Part.Space, First: part.First, Last: part.Last}})
+		s.addChange(loop.Change{Deleted: &loop.Deleted{
+			Kind:  part.Part.Kind,
+			Space: part.Part.Space,
+			First: part.First,
+			Last:  part.Last,
+		}})
 	}
+
 	if len(dropped) > 0 {
-		s.removeChanges(func(c *loop.Change) bool { return dropped[c.Sequence] || c.Void != nil && dropped[c.Void.Reference] })
+		s.removeChanges(func(c *loop.Change) bool {
+			return dropped[c.Sequence] || (c.Void != nil && dropped[c.Void.Reference])
+		})
 	}
 }
 
@@ -246,7 +274,8 @@ func (s *State) DeletionByID(id string) (Deletion, bool) {
 
 // AssetDeletion returns the deletion that removed an asset's bytes, or nil.
 func (s *State) AssetDeletion(asset loop.Digest) *Deletion {
-	if i := slices.IndexFunc(s.retention.deletions, func(d Deletion) bool { return slices.Contains(d.Assets, asset) }); i >= 0 {
+	i := slices.IndexFunc(s.retention.deletions, func(d Deletion) bool { return slices.Contains(d.Assets, asset) })
+	if i >= 0 {
 		return &s.retention.deletions[i]
 	}
 	return nil
@@ -360,9 +389,11 @@ func (e *emitter) retention(r *retention) {
 	if len(r.deletions)+len(r.begun) == 0 {
 		return
 	}
+
 	for i := range r.deletions {
 		e.put(&record{Deletion: &r.deletions[i]})
 	}
+
 	stored := &retentionRecord{Purged: r.purged, Rebuilt: r.rebuilt, Begun: r.begun}
 	for _, pack := range lists.SortedKeys(r.erasing) {
 		stored.Erasing = append(stored.Erasing, r.erasing[pack]...)
@@ -377,6 +408,7 @@ func (b *builder) addDeletion(d *Deletion) error {
 	if d.Number != len(b.s.retention.deletions)+1 {
 		return errOrder
 	}
+
 	if c := b.s.campaigns[d.Name]; d.Kind == DeleteCampaign {
 		if c == nil || len(c.rounds) > 0 {
 			return fmt.Errorf("the deleted campaign %q is missing, or has rounds", d.Name)
@@ -392,11 +424,14 @@ func (b *builder) addRetention(stored *retentionRecord) error {
 	if stored.Purged < 0 || stored.Purged > len(r.deletions) {
 		return errOrder
 	}
-	r.purged, r.rebuilt = stored.Purged, stored.Rebuilt
+
+	r.purged = stored.Purged
+	r.rebuilt = stored.Rebuilt
 	r.begun = stored.Begun
 	for _, a := range stored.Erasing {
 		r.erasing[a.Key] = append(r.erasing[a.Key], a)
 	}
+
 	for _, f := range stored.Forwarded {
 		from, badFrom := b.s.finalKey("from", f.From)
 		to, badTo := b.s.finalKey("to", f.To)

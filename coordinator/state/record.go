@@ -3,8 +3,8 @@ package state
 import "hone/loop"
 
 // record is one frame of a snapshot; exactly one field is set. Records are written in field order, and named items in
-// name order, so that equal states have identical snapshots (I6). A type of the state that has CBOR tags is stored as it
-// is, so its tags are part of the format (C25).
+// name order, so that equal states have identical snapshots (I6). A type of the state that has CBOR tags is stored as
+// it is, so its tags are part of the format (C25).
 type record struct {
 	Header    *headerRecord    `cbor:"1,keyasint,omitempty"`
 	Space     *SpaceVersion    `cbor:"2,keyasint,omitempty"`

@@ -99,10 +99,12 @@ func (s *State) PendingReplacements(campaign string, first, last int) uint64 {
 	open := map[loop.Name]bool{}
 	for _, r := range s.Reviews(campaign) {
 		name := r.Sample.Name
-		if !r.Withdrew() || name.Round < first || name.Round > last || !s.component(campaign, name.Round, name.Domain, name.Component).open.contains(name.Index) {
+		if !r.Withdrew() || name.Round < first || name.Round > last ||
+			!s.component(campaign, name.Round, name.Domain, name.Component).open.contains(name.Index) {
 			continue
 		}
-		if _, published := s.Dataset(loop.EvaluationSet(campaign), name.Round); published || name.Domain != loop.Evaluation {
+		_, published := s.Dataset(loop.EvaluationSet(campaign), name.Round)
+		if published || name.Domain != loop.Evaluation {
 			name.Attempt = 0
 			open[name] = true
 		}
@@ -135,22 +137,35 @@ func (s *State) recordReviews(c *RecordReviews) Event {
 	if r != nil {
 		return *r
 	}
+
 	event := ReviewsRecorded{Campaign: c.Campaign, Recorded: len(fresh)}
 	revoke := Revoke{Author: c.Author, Reason: c.Reason, Revise: true}
 	for i := range fresh {
 		x := &fresh[i].Sample
 		if fresh[i].Withdrew() {
-			revoke.Samples = append(revoke.Samples, RevokedSample{c.Campaign, x.Name, x.Reference, x.Row, x.Provenance})
+			revoke.Samples = append(revoke.Samples, RevokedSample{
+				Campaign:   c.Campaign,
+				Name:       x.Name,
+				Reference:  x.Reference,
+				Row:        x.Row,
+				Provenance: x.Provenance,
+			})
 		}
-		x.Reference, x.Row = 0, 0 // compaction moves rows
+
+		// Compaction moves rows.
+		x.Reference = 0
+		x.Row = 0
 	}
+
 	if len(revoke.Samples) > 0 { // the last step that can fail
 		result := s.revoke(&revoke)
 		var ok bool
-		if event.Revoked, ok = result.(Revoked); !ok {
+		event.Revoked, ok = result.(Revoked)
+		if !ok {
 			return result
 		}
 	}
+
 	if len(fresh) > 0 {
 		review := &s.mutableCampaign(c.Campaign).review
 		review.verdicts = append(review.verdicts, fresh...)
@@ -170,16 +185,20 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 	case c.Author == "":
 		return nil, refused(Invalid, "author", "a verdict needs an author")
 	case c.Reason == "" && c.Verdict != loop.ReviewAccept:
-		return nil, refused(Invalid, "reason", "the verdict %s needs a reason", c.Verdict).remedy("say what is wrong with the samples")
+		return nil, refused(Invalid, "reason", "the verdict %s needs a reason", c.Verdict).
+			remedy("say what is wrong with the samples")
 	case len(c.Samples) == 0 || len(c.Samples) > MaxReviewBatch:
 		return nil, refused(Invalid, "samples", "%d samples; 1 to %d are allowed", len(c.Samples), MaxReviewBatch)
 	}
+
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return nil, r
 	}
+
 	latest := LatestReviews(campaign.review.verdicts)
 	for i, x := range c.Samples {
 		field := element("samples", i)
+
 		// Skip a repeated verdict. Only an acceptance may be replaced by another verdict, and only with Overrule.
 		switch previous := latest[x.Name]; {
 		case previous != nil && previous.Verdict == c.Verdict:
@@ -193,14 +212,25 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 				return nil, r
 			}
 		}
+
 		if c.Verdict != loop.ReviewAccept {
 			x.Calibration = nil
 		}
-		review := Review{x, c.Verdict, c.Author, c.Reason, s.logTime}
-		fresh, latest[x.Name] = append(fresh, review), &review
+
+		review := Review{
+			Sample:  x,
+			Verdict: c.Verdict,
+			Author:  c.Author,
+			Reason:  c.Reason,
+			At:      s.logTime,
+		}
+		fresh = append(fresh, review)
+		latest[x.Name] = &review
 	}
+
 	if len(campaign.review.verdicts)+len(fresh) > MaxReviews {
-		return nil, refused(Conflict, "samples", "campaign %q would have more than %d verdicts", c.Campaign, MaxReviews).
+		return nil, refused(Conflict, "samples", "campaign %q would have more than %d verdicts",
+			c.Campaign, MaxReviews).
 			remedy("withdraw bad samples with hone sample withdraw; to continue without sign-off, adopt a policy without it")
 	}
 	return fresh, nil
@@ -208,7 +238,8 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 
 // verdictConflict rejects a verdict that differs from an earlier one.
 func verdictConflict(field string, previous *Review) *Refused {
-	r := refused(Conflict, field, "%s already has the verdict %s by %s (%s); nothing was recorded", previous.Sample.Name.Key(), previous.Verdict, previous.Author, cmp.Or(previous.Reason, "no reason given"))
+	r := refused(Conflict, field, "%s already has the verdict %s by %s (%s); nothing was recorded",
+		previous.Sample.Name.Key(), previous.Verdict, previous.Author, cmp.Or(previous.Reason, "no reason given"))
 	if previous.Verdict == loop.ReviewAccept {
 		return r.remedy("leave the sample out, or overrule the acceptance with --overrule")
 	}
@@ -220,13 +251,15 @@ func (s *State) checkReviewed(field, campaign string, x *ReviewedSample) *Refuse
 	if encoded, err := encoding.Marshal(x); err != nil || len(encoded) > maxEvidenceBytes {
 		return refused(Invalid, field, "the scores of %s cannot be encoded in %d bytes", x.Name.Key(), maxEvidenceBytes)
 	}
+
 	switch committed := s.Classify(campaign, x.Name) == JudgedDuplicate; {
 	case s.component(campaign, x.Name.Round, x.Name.Domain, x.Name.Component) == nil:
 		return refused(NotFound, field, "campaign %q has no sample %s", campaign, x.Name.Key())
 	case committed && x.RejectedBy != "":
 		return refused(Invalid, field, "%s is committed, not rejected", x.Name.Key())
 	case !committed && x.RejectedBy == "":
-		return refused(Conflict, field, "%s is no longer committed: it was withdrawn; nothing was recorded", x.Name.Key()).
+		return refused(Conflict, field, "%s is no longer committed: it was withdrawn; nothing was recorded",
+			x.Name.Key()).
 			remedy("leave the sample out, and list the queue again")
 	}
 	return nil
@@ -274,10 +307,11 @@ func (r *reviewState) keptTotal() (total Kept) {
 	return total
 }
 
-// keepPack references a pack of rejected samples, unless that would exceed the campaign's limits. An unreferenced pack is
-// garbage-collected (C18).
+// keepPack references a pack of rejected samples, unless that would exceed the campaign's limits. An unreferenced pack
+// is garbage-collected (C18).
 func (s *State) keepPack(c *campaign, pack loop.Object) bool {
-	fits := pack.Rows > 0 && pack.Bytes <= MaxKeptBytes && c.review.keptTotal().Add(&pack).Within(Kept{MaxKeptSamples, MaxKeptBytes})
+	fits := pack.Rows > 0 && pack.Bytes <= MaxKeptBytes &&
+		c.review.keptTotal().Add(&pack).Within(Kept{MaxKeptSamples, MaxKeptBytes})
 	if fits {
 		pack.Key = s.reference(pack.Key)
 		c.review.kept = append(c.review.kept, pack)
@@ -305,11 +339,13 @@ func (b *builder) addReviewing(r *reviewRecord) error {
 	if b.campaign == nil || len(b.campaign.review.verdicts)+len(b.campaign.review.kept) > 0 {
 		return errOrder
 	}
+
 	for _, v := range r.Verdicts {
 		if n := v.Sample.Name; b.s.component(b.campaign.spec.Name, n.Round, n.Domain, n.Component) == nil {
 			return errors.New("it has a verdict on a sample of no round")
 		}
 	}
+
 	for _, pack := range r.Kept {
 		if !b.s.keepPack(b.campaign, loop.Object(pack)) {
 			return errors.New("it keeps too many rejected samples")

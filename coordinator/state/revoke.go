@@ -18,6 +18,7 @@ func (s *State) revoke(c *Revoke) Event {
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
 	}
+
 	revocable, rows, r := s.checkRevoke(c)
 	if r != nil {
 		return *r
@@ -26,48 +27,59 @@ func (s *State) revoke(c *Revoke) Event {
 	if r != nil {
 		return *r
 	}
+
 	s.beginWrite()
 	event := Revoked{Imported: imported}
 	affected := map[DatasetName]bool{}
 	var sources []source // in the order of the command
 	names := map[source][]loop.Name{}
+
 	// Reopen the indices, and group the samples by their source for the advisories.
 	for _, x := range revocable {
 		k := s.mutableComponent(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component)
 		k.reopen(x.Name.Index, x.Name.Attempt)
+
 		// A campaign that a user closed is not reopened (C13). In a campaign at its cost limit the index is never
 		// leased, and is abandoned later.
 		if s.campaigns[x.Campaign].steered.To == Closed {
 			k.abandon(x.Name.Index, "revoked after the campaign was closed")
 		}
+
 		origin := source{campaign: x.Campaign, provenance: x.Provenance}
-		if names[origin] = append(names[origin], x.Name); len(names[origin]) == 1 {
+		names[origin] = append(names[origin], x.Name)
+		if len(names[origin]) == 1 {
 			sources = append(sources, origin)
 		}
 		event.Reopened = append(event.Reopened, x)
 	}
+
 	// Void the samples' rows, with one change per part.
 	references := lists.SortedKeys(rows)
 	if fault.Planted("iterate a map in Apply") {
 		references = slices.Collect(maps.Keys(rows))
 	}
+
 	for _, reference := range references {
 		void := lists.SortedKeys(rows[reference])
 		event.Sequence = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: void}})
 	}
+
 	// Add advisories to the dataset versions that contain the samples: first the generated ones, then the imported
 	// ones.
 	for _, origin := range sources {
 		s.mutableCampaign(origin.campaign).lastRevoke = event.Sequence
 		s.addAdvisories(origin, names[origin], c, affected)
 	}
+
 	datasets := map[string][]loop.Name{}
 	for _, x := range imported {
 		datasets[x.Dataset] = append(datasets[x.Dataset], x.Name)
 	}
+
 	for _, name := range lists.SortedKeys(datasets) {
 		s.addAdvisories(source{dataset: name}, datasets[name], c, affected)
 	}
+
 	for name := range affected {
 		event.Advisories = append(event.Advisories, name)
 	}
@@ -89,6 +101,7 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 		if k := s.component(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component); k != nil && ignoreAttempt {
 			x.Name.Attempt = k.attempt(x.Name.Index)
 		}
+
 		// JudgedDuplicate means that the sample is committed at this attempt.
 		if s.Classify(x.Campaign, x.Name) != JudgedDuplicate || seen[sample{x.Campaign, x.Name}] {
 			continue
@@ -97,14 +110,17 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 		if x.Name.Attempt >= loop.MaxAttempt {
 			return nil, nil, refused(Invalid, field, "attempt %d is the last there can be", x.Name.Attempt)
 		}
+
 		change, ok := s.findChange(x.Reference)
 		if !ok {
 			return nil, nil, refused(Stale, field+".reference", "there is no change %d", x.Reference)
 		}
 		part := partOf(change)
 		if part == nil || part.Kind != loop.SampleParts || part.Space != s.campaigns[x.Campaign].spec.Space {
-			return nil, nil, refused(Stale, field+".reference", "change %d did not add samples of that space", x.Reference)
+			return nil, nil, refused(Stale, field+".reference", "change %d did not add samples of that space",
+				x.Reference)
 		}
+
 		void := s.void[x.Reference]
 		alreadyVoid := void != nil && void.Contains(x.Row) && !ignoreAttempt
 		if int64(x.Row) >= part.Object.Rows || alreadyVoid || rows[x.Reference][x.Row] {
@@ -113,9 +129,11 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 		if rows[x.Reference] == nil {
 			rows[x.Reference] = map[uint32]bool{}
 		}
+
 		rows[x.Reference][x.Row] = true
 		revocable = append(revocable, x)
 	}
+
 	return revocable, rows, nil
 }
 
@@ -125,7 +143,8 @@ func (s *State) checkImported(c *Revoke) (revocable []ImportedSample, r *Refused
 	for i, x := range c.Imported {
 		v, ok := s.Dataset(x.Dataset, x.Name.Round)
 		if !ok || v.Import == nil || x.Name.Round == 0 || !selectionContains(v.Selection, x.Name) {
-			return nil, refused(NotFound, element("imported", i), "no imported version %s@%d holds the sample", x.Dataset, x.Name.Round)
+			return nil, refused(NotFound, element("imported", i), "no imported version %s@%d holds the sample",
+				x.Dataset, x.Name.Round)
 		}
 		if !selectionContains(v.Advisory, x.Name) && !seen[x] {
 			seen[x] = true
@@ -148,17 +167,22 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 	if c == nil || c.lastRevoke == 0 {
 		return DatasetVersion{}, false
 	}
+
 	for _, set := range []string{campaign, loop.EvaluationSet(campaign)} {
-		if name := RevisedSet(set); !loop.ValidName(name) || s.checkOwner(name, datasetOwner{campaign: campaign}) != nil {
+		name := RevisedSet(set)
+		if !loop.ValidName(name) || s.checkOwner(name, datasetOwner{campaign: campaign}) != nil {
 			continue
 		}
+
 		for _, v := range s.datasets[set] {
 			if !v.Revise {
 				continue
 			}
+
 			// A training version is due if its rounds now have more samples than it has; any version is if a withdrawn
 			// index is committed again.
-			grown := set == campaign && Count(s.selected(campaign, loop.Train, c.spec.DatasetStart(v.Version), v.Version)) > v.Samples
+			grown := set == campaign &&
+				Count(s.selected(campaign, loop.Train, c.spec.DatasetStart(v.Version), v.Version)) > v.Samples
 			replaced := func(x Selected) bool {
 				k := s.component(campaign, x.Round, x.Domain, x.Component)
 				return k != nil && x.Indices.set.intersectionCount(&k.committed) > 0
@@ -168,6 +192,7 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 			}
 		}
 	}
+
 	return DatasetVersion{}, false
 }
 
@@ -179,13 +204,17 @@ func revisedBy(c *Publish) DatasetName {
 // linkRevision links a version to the version that revises it.
 func (s *State) linkRevision(c *Publish) {
 	set := revisedBy(c).Name
-	i := slices.IndexFunc(s.datasets[set], func(v *DatasetVersion) bool { return v.Version == c.Revises && v.Campaign == c.Campaign })
+	i := slices.IndexFunc(s.datasets[set], func(v *DatasetVersion) bool {
+		return v.Version == c.Revises && v.Campaign == c.Campaign
+	})
 	if i < 0 || set == c.Name {
 		return
 	}
+
 	versions := slices.Clone(s.datasets[set]) // copy-on-write, as in addAdvisories
 	updated := *versions[i]
-	updated.Revise, updated.Revised = false, c.Version
+	updated.Revise = false
+	updated.Revised = c.Version
 	versions[i] = &updated
 	s.datasets[set] = versions
 }
@@ -207,7 +236,13 @@ func NewProvenance(generator, gates string, version int) Provenance {
 
 // NewRevokedSample describes a committed sample's row for a command of an encoding version.
 func NewRevokedSample(k *loop.KeptSample, version int) RevokedSample {
-	return RevokedSample{k.Campaign, k.Name, k.Reference, k.Row, NewProvenance(k.Generator, k.Gates, version)}
+	return RevokedSample{
+		Campaign:   k.Campaign,
+		Name:       k.Name,
+		Reference:  k.Reference,
+		Row:        k.Row,
+		Provenance: NewProvenance(k.Generator, k.Gates, version),
+	}
 }
 
 // KeptProvenance lists the revoked samples of a dataset version that have one campaign and provenance.
@@ -224,10 +259,14 @@ func (v *DatasetVersion) keepProvenance(origin source, names []loop.Name, adviso
 	if len(names) == 0 || origin.provenance == (Provenance{}) {
 		return
 	}
+
 	v.Provenances = slices.Clone(v.Provenances)
-	i := slices.IndexFunc(v.Provenances, func(k KeptProvenance) bool { return k.Campaign == origin.campaign && k.Provenance == origin.provenance })
+	i := slices.IndexFunc(v.Provenances, func(k KeptProvenance) bool {
+		return k.Campaign == origin.campaign && k.Provenance == origin.provenance
+	})
 	if i < 0 {
-		i, v.Provenances = len(v.Provenances), append(v.Provenances, KeptProvenance{Campaign: origin.campaign, Provenance: origin.provenance})
+		i = len(v.Provenances)
+		v.Provenances = append(v.Provenances, KeptProvenance{Campaign: origin.campaign, Provenance: origin.provenance})
 	}
 	v.Provenances[i].Samples = withSelected(v.Provenances[i].Samples, names)
 }
@@ -235,8 +274,10 @@ func (v *DatasetVersion) keepProvenance(origin source, names []loop.Name, adviso
 // hasProvenance reports whether the command carries the provenance of a sample.
 func (c *Command) hasProvenance() bool {
 	has := func(x RevokedSample) bool { return x.Provenance != Provenance{} }
-	return c.Revoke != nil && slices.ContainsFunc(c.Revoke.Samples, has) ||
-		c.Delete != nil && slices.ContainsFunc(c.Delete.Withdraw.Samples, has) ||
-		c.Deduplicate != nil && slices.ContainsFunc(c.Deduplicate.Samples, has) ||
-		c.RecordReviews != nil && slices.ContainsFunc(c.RecordReviews.Samples, func(x ReviewedSample) bool { return x.Provenance != Provenance{} })
+	return (c.Revoke != nil && slices.ContainsFunc(c.Revoke.Samples, has)) ||
+		(c.Delete != nil && slices.ContainsFunc(c.Delete.Withdraw.Samples, has)) ||
+		(c.Deduplicate != nil && slices.ContainsFunc(c.Deduplicate.Samples, has)) ||
+		(c.RecordReviews != nil && slices.ContainsFunc(c.RecordReviews.Samples, func(x ReviewedSample) bool {
+			return x.Provenance != Provenance{}
+		}))
 }

@@ -58,6 +58,7 @@ func (s *State) component(campaign string, n int, domain loop.Domain, number int
 	if c == nil {
 		return nil
 	}
+
 	r := c.round(n)
 	if r == nil {
 		return nil
@@ -83,13 +84,20 @@ func (s *State) openRound(o *OpenRound) Event {
 	if c == nil {
 		return *notFound("campaign", o.Round.Campaign)
 	}
+
 	if existing := c.round(o.Round.Number); existing != nil {
 		content, err := encoding.Marshal(&o.Round)
 		if err == nil && bytes.Equal(content, must(encoding.Marshal(&existing.decided.Round))) {
-			return RoundOpened{Campaign: c.spec.Name, Number: o.Round.Number, Sequence: existing.sequence, Duplicate: true}
+			return RoundOpened{
+				Campaign:  c.spec.Name,
+				Number:    o.Round.Number,
+				Sequence:  existing.sequence,
+				Duplicate: true,
+			}
 		}
 		return *refused(Stale, "round.number", "round %d of %q is open already", o.Round.Number, c.spec.Name)
 	}
+
 	if c.spec.Decide == loop.DecidePropose {
 		return *refused(Conflict, "campaign", "the rounds of campaign %q are proposed first", c.spec.Name)
 	}
@@ -113,6 +121,7 @@ func (s *State) checkOpening(c *campaign, o *OpenRound) *Refused {
 	if r := c.checkBudget(o); r != nil {
 		return r
 	}
+
 	if r := s.checkEvidence(o); r != nil {
 		return r
 	}
@@ -133,13 +142,25 @@ func (s *State) open(name string, o *OpenRound) uint64 {
 			}
 		}
 	}
+
 	opened := &round{
 		generation: s.generation,
-		decided: &loop.DecidedRound{Round: o.Round, Space: c.spec.Space, Policy: c.spec.Policy, Settings: c.spec.Settings, SettingsFor: c.spec.SettingsFor,
-			Sequence: o.Sequence, EvidenceKey: o.EvidenceKey, Models: o.Models,
-			Budget: o.Budget, Build: o.Build, Architecture: o.Architecture},
+		decided: &loop.DecidedRound{
+			Round:        o.Round,
+			Space:        c.spec.Space,
+			Policy:       c.spec.Policy,
+			Settings:     c.spec.Settings,
+			SettingsFor:  c.spec.SettingsFor,
+			Sequence:     o.Sequence,
+			EvidenceKey:  o.EvidenceKey,
+			Models:       o.Models,
+			Budget:       o.Budget,
+			Build:        o.Build,
+			Architecture: o.Architecture,
+		},
 		openedAt: s.logTime,
 	}
+
 	for i := range o.Round.Components {
 		var reserve uint64
 		if len(o.FirstReserve) > 0 {
@@ -147,6 +168,7 @@ func (s *State) open(name string, o *OpenRound) uint64 {
 		}
 		opened.components = append(opened.components, newComponent(s.generation, &o.Round.Components[i], reserve))
 	}
+
 	opened.sequence = s.addChange(loop.Change{Round: opened.decided})
 	c.rounds = append(c.rounds, opened)
 	return opened.sequence
@@ -161,7 +183,8 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 	case o.Previous != last:
 		return refused(Stale, "previous", "round %d is not the last one, %d is", o.Previous, last)
 	case c.steered.To == Paused:
-		return refused(Stale, "campaign", "campaign %q is paused", c.spec.Name).remedy("resume it first: hone campaign resume " + c.spec.Name)
+		return refused(Stale, "campaign", "campaign %q is paused", c.spec.Name).
+			remedy("resume it first: hone campaign resume " + c.spec.Name)
 	case c.steered.To == Closed:
 		return refused(Stale, "campaign", "campaign %q is closed, and opens no round any more", c.spec.Name)
 	case !c.acceptsVersion(o.CampaignVersion):
@@ -173,27 +196,34 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 	case o.PolicyVersion != c.policyVersion || o.Round.PolicyVersion != c.policyVersion:
 		return staleCampaignVersion("policy_version", o.PolicyVersion, c.policyVersion)
 	case o.Canary != s.canary(c):
-		return refused(Stale, "canary", "decided beside version %d of policy %q, but version %d is its canary (0 is none)", o.Canary, c.spec.Policy, s.canary(c))
+		return refused(Stale, "canary",
+			"decided beside version %d of policy %q, but version %d is its canary (0 is none)",
+			o.Canary, c.spec.Policy, s.canary(c))
 	case o.Round.Canary != nil && o.Round.Canary.PolicyVersion != o.Canary:
-		return refused(Invalid, "round.canary", "the canary's arm is of version %d, not of %d", o.Round.Canary.PolicyVersion, o.Canary)
+		return refused(Invalid, "round.canary", "the canary's arm is of version %d, not of %d",
+			o.Round.Canary.PolicyVersion, o.Canary)
 	case o.Round.Seed != c.spec.Seed:
 		return refused(Invalid, "round.seed", "%d is not the campaign's seed", o.Round.Seed)
 	case o.Sequence > s.Sequence():
 		return refused(Invalid, "sequence", "%d is beyond the catalogue, which ends at %d", o.Sequence, s.Sequence())
 	}
+
 	if last == 0 {
 		if len(o.Cuts) != 0 {
 			return refused(Invalid, "cuts", "the first round supersedes none")
 		}
 		return nil
 	}
+
 	previous := c.rounds[last-1]
 	if o.Sequence < previous.decided.Sequence && !fault.Planted("let evidence go backwards") {
 		return refused(Stale, "sequence", "%d is below the last round's, %d", o.Sequence, previous.decided.Sequence)
 	}
 	if len(o.Cuts) != len(previous.components) {
-		return refused(Invalid, "cuts", "%d cuts for the %d components of round %d", len(o.Cuts), len(previous.components), last)
+		return refused(Invalid, "cuts", "%d cuts for the %d components of round %d",
+			len(o.Cuts), len(previous.components), last)
 	}
+
 	for i, k := range previous.components {
 		if o.Cuts[i] != k.reserved && !fault.Planted("let an extension slip in") {
 			return refused(Stale, element("cuts", i), "computed with %d reserved, but %d are", o.Cuts[i], k.reserved)
@@ -207,12 +237,16 @@ func checkComponents(components []loop.Component) *Refused {
 	if len(components) == 0 {
 		return refused(Invalid, "round.components", "a round has at least one component")
 	}
-	domain, number := loop.Train, 0
+
+	domain := loop.Train
+	number := 0
 	for i := range components {
 		k := &components[i]
 		if k.Domain > domain {
-			domain, number = k.Domain, 0
+			domain = k.Domain
+			number = 0
 		}
+
 		field := element("round.components", i)
 		switch {
 		case k.Domain != domain || k.Number != number:
@@ -224,6 +258,7 @@ func checkComponents(components []loop.Component) *Refused {
 		}
 		number++
 	}
+
 	return nil
 }
 
@@ -243,9 +278,11 @@ func (c *campaign) checkBudget(o *OpenRound) *Refused {
 			}
 		}
 	}
+
 	train += o.Round.Quota(loop.Train)
-	if train > c.spec.Samples || o.Round.Number == c.spec.Rounds && train != c.spec.Samples {
-		return refused(Invalid, "round", "with this round the quotas sum to %d training samples of %d requested", train, c.spec.Samples)
+	if train > c.spec.Samples || (o.Round.Number == c.spec.Rounds && train != c.spec.Samples) {
+		return refused(Invalid, "round", "with this round the quotas sum to %d training samples of %d requested",
+			train, c.spec.Samples)
 	}
 	if n := o.Round.Quota(loop.Evaluation); n > c.evaluationQuota() {
 		return refused(Invalid, "round", "%d evaluation samples of %d requested", n, c.evaluationQuota())
@@ -288,10 +325,19 @@ func (s *State) Definition(campaign string, n int) (loop.Definition, bool) {
 	if c == nil || c.round(n) == nil {
 		return loop.Definition{}, false
 	}
-	space, ok := s.Space(c.spec.Space, c.round(n).decided.Round.SpaceVersion) // the campaign may have adopted another version
+
+	// The campaign may have adopted another version.
+	space, ok := s.Space(c.spec.Space, c.round(n).decided.Round.SpaceVersion)
 	invariant(ok, "campaign %q is of a space that is not there", campaign)
-	return loop.Definition{Campaign: campaign, Seed: c.spec.Seed, Generator: c.spec.Generator, Settings: c.spec.Settings, SettingsFor: c.spec.SettingsFor,
-		Space: *space.Space, Round: c.round(n).decided.Round}, true
+	return loop.Definition{
+		Campaign:    campaign,
+		Seed:        c.spec.Seed,
+		Generator:   c.spec.Generator,
+		Settings:    c.spec.Settings,
+		SettingsFor: c.spec.SettingsFor,
+		Space:       *space.Space,
+		Round:       c.round(n).decided.Round,
+	}, true
 }
 
 // OpenRuns returns up to limit leasable units of a component: runs of open indices, starting at from and below
@@ -302,6 +348,7 @@ func (s *State) OpenRuns(campaign string, n int, domain loop.Domain, number int,
 	if k == nil || from >= k.reserved || limit <= 0 {
 		return nil
 	}
+
 	size := s.campaigns[campaign].spec.UnitSize
 	var units []loop.Unit
 	for index, ok := k.open.next(from); ok; index, ok = k.open.next(index + 1) {
@@ -316,8 +363,17 @@ func (s *State) OpenRuns(campaign string, n int, domain loop.Domain, number int,
 				break
 			}
 		}
-		units = append(units, loop.Unit{Campaign: campaign, Domain: domain, Round: n, Component: number,
-			Attempt: attempt, First: index, Count: 1})
+
+		units = append(units, loop.Unit{
+			Campaign:  campaign,
+			Domain:    domain,
+			Round:     n,
+			Component: number,
+			Attempt:   attempt,
+			First:     index,
+			Count:     1,
+		})
 	}
+
 	return units
 }

@@ -41,9 +41,11 @@ func (s *State) Snapshot() *Snapshot {
 	f.state.retention = s.retention.snapshot()
 	f.state.nodes = maps.Clone(s.nodes)
 	f.state.workers = maps.Clone(s.workers)
-	f.state.referenced, f.state.void = nil, nil
+	f.state.referenced = nil
+	f.state.void = nil
 	f.state.assets = assetIndex{}
-	f.state.keys.current.positions, f.state.keys.previous.positions = nil, nil
+	f.state.keys.current.positions = nil
+	f.state.keys.previous.positions = nil
 	s.generation++
 	return f
 }
@@ -109,6 +111,7 @@ func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 	if err != nil {
 		return loop.Digest{}, err
 	}
+
 	out.WriteByte(0)
 	if err := out.Flush(); err != nil {
 		return loop.Digest{}, err
@@ -119,55 +122,76 @@ func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 // records emits the state as records, in snapshot order. It does not modify the state.
 func (s *State) records(emit func(*record) error) error {
 	e := emitter{emit: emit}
-	e.put(&record{Header: &headerRecord{s.cluster, s.logTime, s.epoch, s.keys.size, s.tenures}})
+	e.put(&record{Header: &headerRecord{
+		Cluster:    s.cluster,
+		Last:       s.logTime,
+		Epoch:      s.epoch,
+		Remembered: s.keys.size,
+		Tenures:    s.tenures,
+	}})
+
 	for _, name := range lists.SortedKeys(s.spaces) {
 		for _, v := range s.spaces[name] {
 			e.put(&record{Space: &v})
 		}
 	}
+
 	for _, name := range lists.SortedKeys(s.policies) {
 		for _, v := range s.policies[name] {
 			e.put(&record{Policy: &v})
 		}
 	}
+
 	for _, g := range s.Generators() {
 		e.put(&record{Generator: &g})
 	}
+
 	for _, space := range lists.SortedKeys(s.classes) {
 		e.put(&record{Classes: &RegisterClasses{space, s.classes[space]}})
 	}
+
 	for _, name := range lists.SortedKeys(s.campaigns) {
 		e.campaign(s.campaigns[name])
 	}
+
 	for _, name := range lists.SortedKeys(s.models) {
 		l := s.models[name]
 		e.put(&record{Model: &modelRecord{Line: name, Versions: l.versions, Sealed: l.sealed}})
 	}
+
 	for chunk := range s.changes.slicesFrom(0) {
 		e.changes(chunk)
 	}
+
 	if !fault.Planted("forget keys on restart") {
 		e.keys(&s.keys.previous.uses, true)
 		e.keys(&s.keys.current.uses, false)
 	}
+
 	e.datasets(s.datasets)
 	e.retention(&s.retention)
 	for _, n := range s.Nodes() {
 		e.put(&record{Node: &n})
 	}
+
 	if len(s.removedInstances) > 0 {
 		e.put(&record{Forgotten: s.removedInstances})
 	}
+
 	e.access(s)
-	for generation := range slices.Chunk(s.auditLog.entries, AuditedChanges) { // as in older builds, whose digests must agree
+
+	// As in older builds, whose digests must agree.
+	for generation := range slices.Chunk(s.auditLog.entries, AuditedChanges) {
 		for chunk := range slices.Chunk(generation, chunkLength) {
 			e.put(&record{AuditLog: chunk})
 		}
 	}
+
 	e.budgeting(s)
 	for _, w := range s.SteeredWorkers() {
 		e.put(&record{Worker: &w})
 	}
+
 	for _, h := range s.holds {
 		e.put(&record{Hold: &h})
 	}
@@ -192,17 +216,27 @@ func (e *emitter) put(r *record) {
 }
 
 func (e *emitter) campaign(c *campaign) {
-	r := &campaignRecord{Campaign: c.original, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion,
-		Document: c.document, At: c.createdAt, LastRevoke: c.lastRevoke, Amendments: c.amendments, Spent: c.meters.toRecord()}
+	r := &campaignRecord{
+		Campaign:      c.original,
+		SpaceVersion:  c.spaceVersion,
+		PolicyVersion: c.policyVersion,
+		Document:      c.document,
+		At:            c.createdAt,
+		LastRevoke:    c.lastRevoke,
+		Amendments:    c.amendments,
+		Spent:         c.meters.toRecord(),
+	}
 	if c.steered != (Steered{}) {
 		r.Steered = &c.steered
 	}
+
 	if c.streak.Rejected > 0 {
 		r.Trial = &c.streak
 	}
 	if c.deduplication != (Deduplication{}) {
 		r.Deduplication = &c.deduplication
 	}
+
 	e.put(&record{Campaign: r})
 	for _, r := range c.rounds {
 		e.put(&record{Round: &roundRecord{r.decided}})
@@ -210,6 +244,7 @@ func (e *emitter) campaign(c *campaign) {
 			e.component(k)
 		}
 	}
+
 	for _, p := range c.proposals {
 		e.put(&record{Proposal: &p})
 	}
@@ -217,11 +252,18 @@ func (e *emitter) campaign(c *campaign) {
 }
 
 func (e *emitter) component(k *component) {
-	r := &componentRecord{Quota: k.quota, Reserved: k.reserved, Rejected: k.rejected,
-		Committed: Indices{k.committed}, Abandoned: Indices{k.abandoned}}
+	r := &componentRecord{
+		Quota:     k.quota,
+		Reserved:  k.reserved,
+		Rejected:  k.rejected,
+		Committed: Indices{k.committed},
+		Abandoned: Indices{k.abandoned},
+	}
+
 	for _, a := range k.attempts {
 		r.Attempts = append(r.Attempts, attemptRecord{a.attempt, Indices{a.indices}})
 	}
+
 	for _, a := range k.refunded {
 		r.Spared = append(r.Spared, attemptRecord{a.attempt, Indices{a.indices}})
 	}
@@ -238,19 +280,28 @@ func (e *emitter) changes(changes []loop.Change) {
 		if c.Sequence != e.sequence+1 {
 			r.Sequence = c.Sequence
 		}
+
 		e.sequence = c.Sequence
 		switch {
 		case c.Space != nil:
-			r.Space, r.Version = c.Space.Name, c.Space.Version
+			r.Space = c.Space.Name
+			r.Version = c.Space.Version
 		case c.Round != nil:
-			r.Round, r.Number = c.Round.Round.Campaign, c.Round.Round.Number
+			r.Round = c.Round.Round.Campaign
+			r.Number = c.Round.Round.Number
 		case c.Part != nil:
 			r.Part = &partRecord{string(c.Part.Kind), c.Part.Space, objectRecord(c.Part.Object), c.Part.Void}
 		case c.Void != nil:
 			r.Void = &voidRecord{c.Void.Reference, c.Void.Rows}
 		case c.Replace != nil:
-			r.Part = &partRecord{string(c.Replace.Part.Kind), c.Replace.Part.Space, objectRecord(c.Replace.Part.Object), nil}
-			r.First, r.Last = c.Replace.First, c.Replace.Last
+			r.Part = &partRecord{
+				string(c.Replace.Part.Kind),
+				c.Replace.Part.Space,
+				objectRecord(c.Replace.Part.Object),
+				nil,
+			}
+			r.First = c.Replace.First
+			r.Last = c.Replace.Last
 		}
 		records[i] = r
 	}
@@ -265,6 +316,7 @@ func (e *emitter) keys(uses *list[keyUse], previous bool) {
 			packed = packed[:0]
 		}
 	}
+
 	for chunk := range uses.slicesFrom(0) {
 		for i := range chunk {
 			packed = append(packed, chunk[i].key[:]...)
@@ -289,18 +341,43 @@ func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
 			}
 		}
 	}
+
 	table := lists.SortedKeys(positions)
 	for i, key := range table {
 		positions[key] = uint64(i)
 	}
+
 	for chunk := range slices.Chunk(table, packsPerRecord) {
 		e.put(&record{Packs: chunk})
 	}
+
 	for _, name := range lists.SortedKeys(datasets) {
 		for _, v := range datasets[name] {
 			packs := lists.Map(v.Packs, func(key string) uint64 { return positions[key] })
-			r := &datasetRecord{v.Name, v.Version, v.Campaign, objectRecord(v.Manifest), objectRecord(v.Addresses),
-				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), v.Import, v.Sources, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base, v.Erasures, v.Provenances}
+			r := &datasetRecord{
+				Name:        v.Name,
+				Version:     v.Version,
+				Campaign:    v.Campaign,
+				Manifest:    objectRecord(v.Manifest),
+				Addresses:   objectRecord(v.Addresses),
+				Sequence:    v.Sequence,
+				At:          v.At,
+				Selection:   v.Selection,
+				Advisory:    v.Advisory,
+				Packs:       IndicesOf(packs...),
+				Import:      v.Import,
+				Sources:     v.Sources,
+				Owner:       v.Owner,
+				Reason:      v.Reason,
+				Withdrawn:   v.Withdrawn,
+				Retired:     v.Retired,
+				Revise:      v.Revise,
+				Revised:     v.Revised,
+				Audit:       v.Audit,
+				Base:        v.Base,
+				Erasures:    v.Erasures,
+				Provenances: v.Provenances,
+			}
 			e.put(&record{Dataset: r})
 		}
 	}
@@ -323,13 +400,15 @@ func RestoreUpTo(r io.Reader, version int) (*State, error) {
 	if err != nil {
 		return nil, fmt.Errorf("restore: the snapshot is damaged: %w", err)
 	}
+
 	want := loop.Digest(in.hash.Sum(nil))
 	var got loop.Digest
 	if _, err := io.ReadFull(in, got[:]); err != nil {
 		return nil, fmt.Errorf("restore: the snapshot is damaged: checksum: %w", unexpectedEOF(err))
 	}
 	if got != want {
-		return nil, fmt.Errorf("restore: the snapshot is damaged: its checksum is %s, but the content's is %s", got, want)
+		return nil, fmt.Errorf("restore: the snapshot is damaged: its checksum is %s, but the content's is %s",
+			got, want)
 	}
 	if _, err := in.ReadByte(); !errors.Is(err, io.EOF) {
 		return nil, errors.New("restore: the snapshot is damaged: bytes after the checksum")
@@ -374,10 +453,12 @@ func readState(in *hashingReader, version int) (*State, error) {
 	if string(start[:len(snapshotMagic)]) != snapshotMagic {
 		return nil, errors.New("this is no snapshot")
 	}
+
 	activeVersion := start[len(snapshotMagic)]
 	if err := checkVersion("snapshot", activeVersion, version); err != nil {
 		return nil, err
 	}
+
 	b := builder{version: int(activeVersion)}
 	var frame bytes.Buffer
 	for n := 0; ; n++ {
@@ -391,10 +472,12 @@ func readState(in *hashingReader, version int) (*State, error) {
 		if length > maxFrame {
 			return nil, fmt.Errorf("record %d has %d bytes", n, length)
 		}
+
 		frame.Reset()
 		if _, err := io.CopyN(&frame, in, int64(length)); err != nil {
 			return nil, unexpectedEOF(err)
 		}
+
 		var r record
 		if err := decoding.Unmarshal(frame.Bytes(), &r); err != nil {
 			return nil, fmt.Errorf("record %d: %w", n, err)

@@ -58,8 +58,8 @@ type State struct {
 
 	// The remaining fields are derived, and not stored in snapshots.
 
-	// sequence is the sequence of the last change, and lastCompaction that of the last compaction or deletion. A view that missed
-	// the compacted changes is complete again from lastCompaction on.
+	// sequence is the sequence of the last change, and lastCompaction that of the last compaction or deletion. A view
+	// that missed the compacted changes is complete again from lastCompaction on.
 	sequence, lastCompaction uint64
 	// referenced holds the reference counts of object keys (C18).
 	referenced map[string]refCount
@@ -80,15 +80,26 @@ func New(clusterID string) *State { return newSized(clusterID, KeysPerGeneration
 
 func newSized(clusterID string, keysPerGeneration int) *State {
 	return &State{
-		cluster: clusterID, epoch: 1, version: FirstVersion, budgeting: newBudgeting(),
-		spaces: map[string][]SpaceVersion{}, policies: map[string][]PolicyVersion{},
-		generators: map[string][]loop.Generator{}, classes: map[string][]loop.ObjectClass{}, campaigns: map[string]*campaign{},
-		access: newAccess(), auditLog: auditLog{counts: map[string]int{}},
-		models: map[string]*modelLine{}, datasets: map[string][]*DatasetVersion{},
-		keys: newKeys(keysPerGeneration), nodes: map[string]Node{}, workers: map[string]SteeredWorker{},
+		cluster:    clusterID,
+		epoch:      1,
+		version:    FirstVersion,
+		budgeting:  newBudgeting(),
+		spaces:     map[string][]SpaceVersion{},
+		policies:   map[string][]PolicyVersion{},
+		generators: map[string][]loop.Generator{},
+		classes:    map[string][]loop.ObjectClass{},
+		campaigns:  map[string]*campaign{},
+		access:     newAccess(),
+		auditLog:   auditLog{counts: map[string]int{}},
+		models:     map[string]*modelLine{},
+		datasets:   map[string][]*DatasetVersion{},
+		keys:       newKeys(keysPerGeneration),
+		nodes:      map[string]Node{},
+		workers:    map[string]SteeredWorker{},
 		retention:  newRetention(),
 		labelling:  map[string]Labelling{},
-		referenced: map[string]refCount{}, void: map[uint64]*roaring.Bitmap{},
+		referenced: map[string]refCount{},
+		void:       map[uint64]*roaring.Bitmap{},
 	}
 }
 
@@ -110,6 +121,7 @@ func (s *State) apply(c *Command) Event {
 	if c.fieldsSet() != 1 {
 		return *refused(Invalid, "", "a command has exactly one kind")
 	}
+
 	switch {
 	case c.PutSpace != nil:
 		return s.putSpace(c.PutSpace)
@@ -262,9 +274,12 @@ func invariant(holds bool, format string, args ...any) {
 // checkable lists the commands that call [State.beginWrite] before their first write. Deletions have
 // [State.CheckDelete].
 var checkable = []string{
-	"PutSpace", "PutPolicy", "CreateCampaign", "ChangeAssets", "RegisterClasses", "SealModel", "Publish", "Revoke", "RecordReviews",
-	"SteerCampaign", "ExtendCampaign", "AdoptPolicy", "AdoptSpace", "RetireDataset", "ChangeGates", "ChangeTerms", "SteerWorker",
-	"SetBudget", "PutWebhook", "Import", "ProposeRound", "RuleProposal", "CreateTokens", "EndTokens", "AssignOwner", "RegisterNode",
+	"PutSpace", "PutPolicy", "CreateCampaign", "ChangeAssets", "RegisterClasses",
+	"SealModel", "Publish", "Revoke", "RecordReviews",
+	"SteerCampaign", "ExtendCampaign", "AdoptPolicy", "AdoptSpace",
+	"RetireDataset", "ChangeGates", "ChangeTerms", "SteerWorker",
+	"SetBudget", "PutWebhook", "Import", "ProposeRound", "RuleProposal",
+	"CreateTokens", "EndTokens", "AssignOwner", "RegisterNode",
 	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels",
 }
 
@@ -284,13 +299,17 @@ func (s *State) Check(c *Command, now int64) Event {
 	if c.Append == nil && (c.By == nil || !slices.Contains(checkable, c.By.Command)) {
 		return nil
 	}
+
 	defer func() {
 		if p := recover(); p != nil && p != (checksPassed{}) {
 			panic(p)
 		}
 	}()
+
 	dryRun := *s
-	dryRun.checking, dryRun.logTime = true, max(s.logTime, now)
+	dryRun.checking = true
+	dryRun.logTime = max(s.logTime, now)
+
 	switch e := dryRun.applyClaiming(c).(type) {
 	case Refused:
 		return e

@@ -31,13 +31,16 @@ func (s *State) steer(c *SteerCampaign) Event {
 	if c.Withhold {
 		return s.withhold(c)
 	}
+
 	lifecycle := campaign.state()
 	switch {
 	case lifecycle == Closed && c.To != Closed:
-		return *refused(Conflict, "campaign", "campaign %q is closed, and stays so", c.Campaign).remedy("create another campaign")
+		return *refused(Conflict, "campaign", "campaign %q is closed, and stays so", c.Campaign).
+			remedy("create another campaign")
 	case (lifecycle == Done || lifecycle == DoneShort) && c.To == Paused:
 		return *refused(Conflict, "campaign", "campaign %q is %s: there is nothing to pause", c.Campaign, lifecycle)
 	}
+
 	// A command that names the current version advances it even if it changes nothing: see [Steered.Version].
 	versionMatches := c.Version == campaign.steered.Version()
 	if campaign.alreadyIn(c.To) {
@@ -46,14 +49,24 @@ func (s *State) steer(c *SteerCampaign) Event {
 		}
 		return CampaignSteered{Name: c.Campaign, To: lifecycle, Duplicate: true}
 	}
+
 	if c.Version != 0 && !versionMatches {
-		return *refused(Stale, "version", "version %d is not that of the campaign's steering, %d is", c.Version, campaign.steered.Version())
+		return *refused(Stale, "version", "version %d is not that of the campaign's steering, %d is",
+			c.Version, campaign.steered.Version())
 	}
+
 	campaign = s.mutableCampaign(c.Campaign)
-	steered := Steered{To: c.To, At: s.logTime, Author: c.Author, Reason: c.Reason, Answers: campaign.steered.Answers}
+	steered := Steered{
+		To:      c.To,
+		At:      s.logTime,
+		Author:  c.Author,
+		Reason:  c.Reason,
+		Answers: campaign.steered.Answers,
+	}
 	if versionMatches {
 		steered.Answers++
 	}
+
 	campaign.steered = steered
 	if c.To == Closed {
 		campaign.cutAll()
@@ -70,13 +83,25 @@ func (s *State) withhold(c *SteerCampaign) Event {
 	case c.To != Paused:
 		return *refused(Invalid, "to", "a campaign that withholds a version is paused, not %s", c.To)
 	case c.Version != steered.Version():
-		return *refused(Stale, "version", "version %d is not that of the campaign's steering, %d is", c.Version, steered.Version())
+		return *refused(Stale, "version", "version %d is not that of the campaign's steering, %d is",
+			c.Version, steered.Version())
 	}
+
 	campaign := s.mutableCampaign(c.Campaign)
-	steered := Steered{To: Paused, At: s.logTime, Author: c.Author, Reason: c.Reason, Answers: campaign.steered.Answers + 1, Halt: true, Withheld: true}
-	if campaign.steered.To == Closed {
-		steered.To, steered.Halt = Closed, false
+	steered := Steered{
+		To:       Paused,
+		At:       s.logTime,
+		Author:   c.Author,
+		Reason:   c.Reason,
+		Answers:  campaign.steered.Answers + 1,
+		Halt:     true,
+		Withheld: true,
 	}
+	if campaign.steered.To == Closed {
+		steered.To = Closed
+		steered.Halt = false
+	}
+
 	campaign.steered = steered
 	return CampaignSteered{Name: c.Campaign, To: steered.To}
 }
@@ -124,15 +149,18 @@ func (c *campaign) state() CampaignState {
 	if c.steered.To == Closed || c.steered.Withheld {
 		return c.steered.To
 	}
+
 	// Check all rounds, not only the last: a revoke may have reopened an index of an earlier round (C8, C13).
 	// The check for duplicates may reopen some, too (C28).
-	terminal, abandoned := len(c.rounds) == c.spec.Rounds && !c.deduplication.Due(), false
+	terminal := len(c.rounds) == c.spec.Rounds && !c.deduplication.Due()
+	abandoned := false
 	for _, r := range c.rounds {
 		for _, k := range r.components {
 			terminal = terminal && k.terminal()
 			abandoned = abandoned || k.abandoned.count > 0
 		}
 	}
+
 	switch {
 	case terminal && abandoned:
 		return DoneShort
@@ -150,6 +178,7 @@ func (s *State) giveUp(g *GiveUp) Event {
 	if c == nil {
 		return *notFound("campaign", g.Campaign)
 	}
+
 	switch {
 	case c.steered.To == Closed:
 		return GivenUp{Name: g.Campaign, Indices: s.mutableCampaign(g.Campaign).abandonOpen(closedReason, false)}
@@ -174,11 +203,20 @@ func (s *State) extend(e *ExtendCampaign) Event {
 	if r := c.checkExtension(e); r != nil {
 		return *r
 	}
+
 	c = s.mutableCampaign(e.Campaign)
 	if p := c.pendingProposal(); p != nil && p.Number > e.Rounds {
 		c.resolveProposal(ProposalVoid, s.logTime, e.Author, e.Reason)
 	}
-	c.amend(Amendment{Samples: e.Samples, Rounds: e.Rounds, At: s.logTime, Author: e.Author, Reason: e.Reason, Money: e.Money})
+
+	c.amend(Amendment{
+		Samples: e.Samples,
+		Rounds:  e.Rounds,
+		At:      s.logTime,
+		Author:  e.Author,
+		Reason:  e.Reason,
+		Money:   e.Money,
+	})
 	return CampaignExtended{Name: e.Campaign, Version: c.version()}
 }
 
@@ -190,48 +228,63 @@ func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 	opened := len(c.rounds)
 	decided := c.decidedSamples()
 	next := *c.spec
-	next.Samples, next.Rounds = e.Samples, e.Rounds
+	next.Samples = e.Samples
+	next.Rounds = e.Rounds
 	if r := checkCampaign(&next); r != nil {
 		return r
 	}
+
 	switch {
 	case len(c.amendments) >= MaxAmendments:
-		return refused(Conflict, "campaign", "campaign %q was extended or given a policy %d times already", c.spec.Name, MaxAmendments).remedy("create another campaign")
+		return refused(Conflict, "campaign", "campaign %q was extended or given a policy %d times already",
+			c.spec.Name, MaxAmendments).
+			remedy("create another campaign")
 	case !(e.Money >= 0 && e.Money <= loop.MaxMoney):
 		return refused(Invalid, "money", "%v is not an amount", e.Money).remedy("above 0")
 	case e.Samples >= loop.MaxQuota:
 		return refused(Invalid, "samples", "%d samples; at most %d are allowed", e.Samples, loop.MaxQuota-1)
 	case e.Rounds < opened:
-		return refused(Conflict, "rounds", "%d rounds, but %d are decided already", e.Rounds, opened).remedy("ask for more")
+		return refused(Conflict, "rounds", "%d rounds, but %d are decided already", e.Rounds, opened).
+			remedy("ask for more")
 	case e.Samples < decided:
-		return refused(Conflict, "samples", "%d samples, but the rounds so far have decided on %d", e.Samples, decided).remedy("ask for more")
+		return refused(Conflict, "samples", "%d samples, but the rounds so far have decided on %d", e.Samples, decided).
+			remedy("ask for more")
 	case e.Rounds == opened && e.Samples > decided:
-		return refused(Conflict, "rounds", "all %d rounds are decided, so none is left to generate %d more samples", opened, e.Samples-decided).
+		return refused(Conflict, "rounds", "all %d rounds are decided, so none is left to generate %d more samples",
+			opened, e.Samples-decided).
 			remedy("ask for more rounds, too")
 	case e.Samples > 0 && e.Samples-decided < uint64(e.Rounds-opened):
-		return refused(Invalid, "samples", "%d samples cannot be spread over %d rounds to come", e.Samples-decided, e.Rounds-opened).
+		return refused(Invalid, "samples", "%d samples cannot be spread over %d rounds to come",
+			e.Samples-decided, e.Rounds-opened).
 			remedy("ask for more samples or fewer rounds")
 	}
+
 	return nil
 }
 
 // amend applies an amendment, which creates the campaign's next version; c must be owned.
 func (c *campaign) amend(a Amendment) {
 	next := *c.spec
-	next.Samples, next.Rounds = a.Samples, a.Rounds
+	next.Samples = a.Samples
+	next.Rounds = a.Rounds
 	if a.Money > 0 {
 		next.Money = a.Money
 	}
 	if a.Policy != "" {
-		next.Policy, c.policyVersion = a.Policy, a.PolicyVersion
+		next.Policy = a.Policy
+		c.policyVersion = a.PolicyVersion
 	}
 	if a.SpaceVersion > 0 {
 		c.spaceVersion = a.SpaceVersion
 	}
+
 	if a.Gated {
-		next.Gates, next.GateSetups, next.FalseRejections = a.Gates, a.Setups, cmp.Or(a.FalseRejections, next.FalseRejections)
+		next.Gates = a.Gates
+		next.GateSetups = a.Setups
+		next.FalseRejections = cmp.Or(a.FalseRejections, next.FalseRejections)
 		c.gateChanges++
 	}
+
 	if a.Priority != nil {
 		next.Priority = *a.Priority
 	}

@@ -63,15 +63,15 @@ const (
 	TiltingByGates = 6
 	// SigningOn adds the tokens of people, and signed-out sessions.
 	SigningOn = 6
-	// Claiming adds claims that are part of a command, the names that a campaign reserves besides NAME and NAME.eval, and
-	// an audit log that is numbered and limited per author.
+	// Claiming adds claims that are part of a command, the names that a campaign reserves besides NAME and NAME.eval,
+	// and an audit log that is numbered and limited per author.
 	Claiming = 6
 	// Privacy adds private spaces.
 	Privacy = 6
 	// ErasingEverywhere adds the deletion of assets and of gates' reasons, and the purge of unused samples.
 	ErasingEverywhere = 6
-	// PublishingUnderReview adds revisions that are deltas of the revised version, and versions that do not wait for the
-	// replacements of rejected samples.
+	// PublishingUnderReview adds revisions that are deltas of the revised version, and versions that do not wait for
+	// the replacements of rejected samples.
 	PublishingUnderReview = 6
 	// KeepingProvenance adds the generator versions and gates of revoked samples.
 	KeepingProvenance = 6
@@ -108,7 +108,9 @@ func (e *VersionError) Error() string {
 	if e.Got < FirstVersion {
 		return fmt.Sprintf("%s of encoding version %d, which never was", e.What, e.Got)
 	}
-	return fmt.Sprintf("%s of encoding version %d, but this node understands only up to %d: start it with a newer build", e.What, e.Got, e.Known)
+	return fmt.Sprintf(
+		"%s of encoding version %d, but this node understands only up to %d: start it with a newer build",
+		e.What, e.Got, e.Known)
 }
 
 // checkVersion rejects a version outside FirstVersion..known.
@@ -125,12 +127,15 @@ func (c *Command) RequiredVersion() int {
 	// The cases go from the newest version to the oldest, so the first match is the highest that the command needs.
 	switch {
 	case c.OpenRound.accumulates(), c.ProposeRound != nil && c.ProposeRound.Open.accumulates(),
-		c.PutSpace != nil && slices.ContainsFunc(c.PutSpace.Space.Factors, func(f loop.Factor) bool { return f.Tilt != nil }):
+		c.PutSpace != nil &&
+			slices.ContainsFunc(c.PutSpace.Space.Factors, func(f loop.Factor) bool { return f.Tilt != nil }):
 		return Accumulating
-	case c.CreateCampaign != nil && (c.CreateCampaign.Campaign.SearchRounds != 0 || c.CreateCampaign.Campaign.SearchSamples != 0),
+	case c.CreateCampaign != nil &&
+		(c.CreateCampaign.Campaign.SearchRounds != 0 || c.CreateCampaign.Campaign.SearchSamples != 0),
 		c.OpenRound.followsSearch(), c.ProposeRound != nil && c.ProposeRound.Open.followsSearch():
 		return Searching
-	case c.PutPolicy != nil && (c.PutPolicy.Policy.Objective != "" || c.PutPolicy.Policy.Curriculum.Schedule == decide.ScheduleEasyToHard):
+	case c.PutPolicy != nil &&
+		(c.PutPolicy.Policy.Objective != "" || c.PutPolicy.Policy.Curriculum.Schedule == decide.ScheduleEasyToHard):
 		return Objectives
 	case c.RequestLabels != nil, c.RecordLabels != nil, c.Delete != nil && len(c.Delete.Examples) > 0:
 		return StoringLabels
@@ -142,15 +147,20 @@ func (c *Command) RequiredVersion() int {
 		return Criteria
 	case c.By != nil && (c.By.Space != "" || c.By.Version != ""):
 		return TracingSpaces
-	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New, c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
+	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New,
+		c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
 		return Claiming
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.TiltBy != "":
 		return TiltingByGates
-	case c.CreateTokens != nil && (c.CreateTokens.Person != nil || slices.ContainsFunc(c.CreateTokens.Tokens, Token.needsSigningOn)), c.EndTokens != nil && c.EndTokens.Session != 0:
+	case c.CreateTokens != nil &&
+		(c.CreateTokens.Person != nil || slices.ContainsFunc(c.CreateTokens.Tokens, Token.needsSigningOn)),
+		c.EndTokens != nil && c.EndTokens.Session != 0:
 		return SigningOn
 	case c.PutSpace != nil && c.PutSpace.Space.Visibility != "":
 		return Privacy
-	case c.Delete != nil && (c.Delete.Kind == DeleteAssets || len(c.Delete.Assets)+len(c.Delete.Quoting)+len(c.Delete.Unjudged) > 0), c.Purge != nil && c.Purge.Unused:
+	case c.Delete != nil &&
+		(c.Delete.Kind == DeleteAssets || len(c.Delete.Assets)+len(c.Delete.Quoting)+len(c.Delete.Unjudged) > 0),
+		c.Purge != nil && c.Purge.Unused:
 		return ErasingEverywhere
 	case c.Publish != nil && (c.Publish.Base == BaseRevised || c.Publish.Checked):
 		return PublishingUnderReview
@@ -160,55 +170,70 @@ func (c *Command) RequiredVersion() int {
 		return Deleting
 	case c.Publish != nil && c.Publish.Base != 0:
 		return Deltas
-	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil, c.ChangeGates != nil && (len(c.ChangeGates.Setups) > 0 || c.ChangeGates.FalseRejections != 0):
+	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil,
+		c.ChangeGates != nil && (len(c.ChangeGates.Setups) > 0 || c.ChangeGates.FalseRejections != 0):
 		return Calibrating
 	case c.By != nil, c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil:
 		return Authenticating
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Price.PerMillion != nil,
-		c.Commit != nil && slices.ContainsFunc(c.Commit.Meters, Meter.hasUsage), c.Account != nil && slices.ContainsFunc(c.Account.Meters, Meter.hasUsage):
+		c.Commit != nil && slices.ContainsFunc(c.Commit.Meters, Meter.hasUsage),
+		c.Account != nil && slices.ContainsFunc(c.Account.Meters, Meter.hasUsage):
 		return Usage
 	case c.PutSpace != nil && sharesNames(&c.PutSpace.Space):
 		return SharingNames
-	case c.Import != nil && c.Import.Protected, c.Publish != nil && c.Publish.Audit != nil, c.SteerCampaign != nil && c.SteerCampaign.Withhold:
+	case c.Import != nil && c.Import.Protected, c.Publish != nil && c.Publish.Audit != nil,
+		c.SteerCampaign != nil && c.SteerCampaign.Withhold:
 		return Auditing
-	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
+	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores,
+		c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
 		return Scoring
 	case c.RecordReviews != nil, c.PutPolicy != nil && c.PutPolicy.Policy.SignOff != loop.SignOff{},
 		c.Commit != nil && slices.ContainsFunc(c.Commit.Deliveries, func(d Delivered) bool { return d.Kept != nil }):
 		return Reviewing
-	case c.Deduplicate != nil, c.Commit != nil && slices.ContainsFunc(c.Commit.Deliveries, func(d Delivered) bool { return d.Fingerprinted }):
+	case c.Deduplicate != nil,
+		c.Commit != nil && slices.ContainsFunc(c.Commit.Deliveries, func(d Delivered) bool { return d.Fingerprinted }):
 		return Deduplicating
-	case c.Revoke != nil && c.Revoke.Revise, c.Publish != nil && c.Publish.Revises != 0, c.RegisterClasses != nil, c.CreateCampaign != nil && c.CreateCampaign.Campaign.GeneratorVersion != "":
+	case c.Revoke != nil && c.Revoke.Revise, c.Publish != nil && c.Publish.Revises != 0,
+		c.RegisterClasses != nil, c.CreateCampaign != nil && c.CreateCampaign.Campaign.GeneratorVersion != "":
 		return Revising
 	case c.CreateCampaign != nil && len(c.CreateCampaign.Campaign.SettingsFor)+len(c.CreateCampaign.Campaign.Hold) > 0:
 		return Varying
 	case c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil:
 		return Budgeting
-	case c.ChangeAssets != nil, c.PutSpace != nil && (c.PutSpace.Space.Assets != nil || c.PutSpace.Space.DrawsAssets()), c.CreateCampaign != nil && len(c.CreateCampaign.Campaign.ForbidLicenses) > 0:
+	case c.ChangeAssets != nil, c.PutSpace != nil && (c.PutSpace.Space.Assets != nil || c.PutSpace.Space.DrawsAssets()),
+		c.CreateCampaign != nil && len(c.CreateCampaign.Campaign.ForbidLicenses) > 0:
 		return AssetCatalogue
 	case c.HoldWorker != nil && c.HoldWorker.Gate != "":
 		return GatePool
 	case c.VoidOutcomes != nil, c.FinishRank != nil, c.SealModel != nil && len(c.SealModel.Partial) > 0:
 		return RepeatedOutcomes
-	case c.Append != nil && c.Append.Observed, c.AdoptSpace != nil, c.PutSpace != nil && (c.PutSpace.Author != "" || c.PutSpace.Reason != "" || c.PutSpace.Space.Approve != "" || hasFormerNames(&c.PutSpace.Space)):
+	case c.Append != nil && c.Append.Observed, c.AdoptSpace != nil, c.PutSpace != nil && (c.PutSpace.Author != "" ||
+		c.PutSpace.Reason != "" || c.PutSpace.Space.Approve != "" || hasFormerNames(&c.PutSpace.Space)):
 		return Observing
-	case c.RetireDataset != nil, c.NoteTraining != nil, c.Publish != nil && (len(c.Publish.Sources) > 0 || c.Publish.Owner != "" || c.Publish.Reason != ""), c.Revoke != nil && (c.Revoke.Author != "" || c.Revoke.Reason != "" || len(c.Revoke.Imported) > 0):
+	case c.RetireDataset != nil, c.NoteTraining != nil,
+		c.Publish != nil && (len(c.Publish.Sources) > 0 || c.Publish.Owner != "" || c.Publish.Reason != ""),
+		c.Revoke != nil && (c.Revoke.Author != "" || c.Revoke.Reason != "" || len(c.Revoke.Imported) > 0):
 		return Mixing
-	case c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil, c.CreateCampaign != nil && c.CreateCampaign.needsHalting(), c.Commit != nil && (len(c.Commit.Awaited) > 0 || slices.ContainsFunc(c.Commit.Deliveries, Delivered.needsHalting) || slices.ContainsFunc(c.Commit.Meters, Meter.hasLoading)),
+	case c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil,
+		c.CreateCampaign != nil && c.CreateCampaign.needsHalting(),
+		c.Commit != nil && (len(c.Commit.Awaited) > 0 || slices.ContainsFunc(c.Commit.Deliveries,
+			Delivered.needsHalting) || slices.ContainsFunc(c.Commit.Meters, Meter.hasLoading)),
 		c.Account != nil && slices.ContainsFunc(c.Account.Meters, Meter.hasLoading):
 		return Halting
 	case c.Publish != nil && len(c.Publish.Packs) == 0 && len(c.Publish.Selection) > 0:
 		return PacksInLake
-	case c.Account != nil, c.Compact != nil, c.Commit != nil && len(c.Commit.Meters) > 0, c.GiveUp != nil && (c.GiveUp.Reason != "" || c.GiveUp.Version != 0):
+	case c.Account != nil, c.Compact != nil, c.Commit != nil && len(c.Commit.Meters) > 0,
+		c.GiveUp != nil && (c.GiveUp.Reason != "" || c.GiveUp.Version != 0):
 		return 2
 	}
+
 	return FirstVersion
 }
 
 // isRevised reports whether a round was decided by a later revision of the decision procedure, or uses a feature of
 // one.
 func (o *OpenRound) isRevised() bool {
-	return o != nil && (o.Budget != nil && (o.Budget.Revision > 0 || len(o.Budget.Hold) > 0) || o.Round.Revised())
+	return o != nil && ((o.Budget != nil && (o.Budget.Revision > 0 || len(o.Budget.Hold) > 0)) || o.Round.Revised())
 }
 
 // accumulates reports whether a round was decided with the accumulating tilt, or has one of that tilt's fields.
@@ -250,7 +275,8 @@ func (d Delivered) needsHalting() bool { return d.Gates != 0 || d.Doubted }
 
 // needsHalting reports whether a campaign has a priority, a deadline or settings, or follows the target.
 func (c *CreateCampaign) needsHalting() bool {
-	return c.Campaign.Priority != loop.PriorityNormal || c.Campaign.Deadline != loop.Deadline{} || len(c.Campaign.Settings) > 0 || c.Campaign.FollowTarget
+	return c.Campaign.Priority != loop.PriorityNormal || c.Campaign.Deadline != loop.Deadline{} ||
+		len(c.Campaign.Settings) > 0 || c.Campaign.FollowTarget
 }
 
 // hasFormerNames reports whether a space gives a former name for a factor or level.
@@ -296,8 +322,10 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 		return *refused(Conflict, "to", "%s not encoding version %d", nodesUnderstand(behind), c.To).
 			remedy("upgrade them first, or remove them: hone cluster remove NODE")
 	}
+
 	hadLedger := s.version >= Budgeting
-	if s.version = c.To; !hadLedger {
+	s.version = c.To
+	if !hadLedger {
 		s.openLedger()
 	}
 	return VersionRaised{Version: s.version}
@@ -315,11 +343,16 @@ func (s *State) CheckVersion(c *Command) *Refused {
 	if needs <= s.version {
 		return nil
 	}
+
 	if behind := s.NodesBehind(needs); len(behind) > 0 {
-		return refused(Conflict, "", "this needs encoding version %d of the cluster, which has version %d: %s no later one", needs, s.version, nodesUnderstand(behind)).
+		return refused(Conflict, "",
+			"this needs encoding version %d of the cluster, which has version %d: %s no later one",
+			needs, s.version, nodesUnderstand(behind)).
 			remedy("upgrade these nodes; what all understand is put in force by itself")
 	}
-	return refused(Stale, "", "this needs encoding version %d of the cluster, which has version %d until the leader raises it", needs, s.version).
+	return refused(Stale, "",
+		"this needs encoding version %d of the cluster, which has version %d until the leader raises it",
+		needs, s.version).
 		remedy("try again in a moment")
 }
 
@@ -331,6 +364,7 @@ func nodesUnderstand(nodes []Node) string {
 			names[i] += " (build " + n.Build + ")"
 		}
 	}
+
 	if len(names) == 1 {
 		return "node " + names[0] + " understands"
 	}

@@ -90,8 +90,8 @@ type Amendment struct {
 type Campaign struct {
 	Campaign *loop.Campaign
 	Version  int
-	// DecisionVersion is the latest version that changed more than priority or deadline. A round decided for it or a later
-	// version is valid for Version.
+	// DecisionVersion is the latest version that changed more than priority or deadline. A round decided for it or a
+	// later version is valid for Version.
 	DecisionVersion int
 	// Deadline is in Unix microseconds; 0 means none.
 	Deadline int64
@@ -199,7 +199,8 @@ type ModelVersion struct {
 	At       int64  `cbor:"3,keyasint,omitempty"`
 	Sequence uint64 `cbor:"4,keyasint,omitempty"`
 	// Partial lists, once the version is sealed, the evaluation sets that it was only partly evaluated on. The slice is
-	// shared and must not be modified. Partial, Job, Ranks and Finished were added in encoding version RepeatedOutcomes.
+	// shared and must not be modified. Partial, Job, Ranks and Finished were added in encoding version
+	// RepeatedOutcomes.
 	Partial []PartialSet `cbor:"5,keyasint,omitempty"`
 	// Job is the distributed job that posts outcomes for an unsealed version, Ranks its number of ranks, and Finished
 	// the ranks that are done, in ascending order. The slice is shared and must not be modified.

@@ -68,6 +68,7 @@ func (s *State) putWebhook(c *PutWebhook) Event {
 		hook.Endpoint = next
 		s.budgeting.webhooks[next.Name] = hook
 	}
+
 	s.budgeting.version++
 	return Configured{}
 }
@@ -77,16 +78,19 @@ func (s *State) announce(c *Announce) Event {
 	if !exists || c.Serial != hook.Serial {
 		return *refused(Stale, "serial", "webhook %q was removed, or has other announcements since", c.Webhook)
 	}
+
 	forget := slices.Sorted(slices.Values(c.Forget))
 	ids := slices.DeleteFunc(slices.Concat(hook.Announced, c.Add), func(id string) bool {
 		_, found := slices.BinarySearch(forget, id)
 		return found
 	})
 	slices.Sort(ids)
-	hook.Announced, hook.Serial = slices.Compact(ids), hook.Serial+1
+	hook.Announced = slices.Compact(ids)
+	hook.Serial = hook.Serial + 1
 	if len(c.Add) > 0 {
 		hook.At = s.logTime
 	}
+
 	s.budgeting.webhooks[c.Webhook] = hook
 	return Configured{}
 }
@@ -99,5 +103,7 @@ func (s *State) Webhook(name string) (Webhook, bool) {
 
 // Webhooks returns all webhooks, sorted by name.
 func (s *State) Webhooks() []Webhook {
-	return slices.SortedFunc(maps.Values(s.budgeting.webhooks), func(a, b Webhook) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.SortedFunc(maps.Values(s.budgeting.webhooks), func(a, b Webhook) int {
+		return cmp.Compare(a.Name, b.Name)
+	})
 }

@@ -40,7 +40,7 @@ type SteeredWorker struct {
 
 // Blocks reports whether the given process of the worker must not receive leases.
 func (w *SteeredWorker) Blocks(process string) bool {
-	return w.To == WorkerHeld || w.To == WorkerDraining && w.Process == process
+	return w.To == WorkerHeld || (w.To == WorkerDraining && w.Process == process)
 }
 
 // maxSteeredWorkers bounds the number of workers that users can ever steer.
@@ -51,14 +51,17 @@ func (s *State) steerWorker(c *SteerWorker) Event {
 	if !loop.ValidName(c.Worker) {
 		return *refused(Invalid, "worker", "%q is no worker's name", c.Worker)
 	}
-	if c.To < WorkerFree || c.To > WorkerDraining || (c.To == WorkerDraining) != (c.Process != "") || len(c.Process) > maxNodeText {
+	if c.To < WorkerFree || c.To > WorkerDraining || (c.To == WorkerDraining) != (c.Process != "") ||
+		len(c.Process) > maxNodeText {
 		return *refused(Invalid, "to", "a worker is free, held or, as one process, draining")
 	}
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
 	}
+
 	current, known := s.workers[c.Worker]
 	held := slices.ContainsFunc(s.holds, func(h Hold) bool { return h.Worker == c.Worker && h.Until > s.logTime })
+
 	// Releasing a worker that is free already still has an effect if the leader holds it.
 	if current.To == c.To && current.Process == c.Process && !(held && c.To == WorkerFree) {
 		return WorkerSteered{Name: c.Worker, Duplicate: true}
@@ -66,12 +69,23 @@ func (s *State) steerWorker(c *SteerWorker) Event {
 	if c.Version != current.Version {
 		return *refused(Stale, "version", "worker %s was steered since", c.Worker)
 	}
+
 	if !known && len(s.workers) >= maxSteeredWorkers {
-		return *refused(Conflict, "worker", "people decided about %d workers already; no more are remembered", maxSteeredWorkers).
+		return *refused(Conflict, "worker", "people decided about %d workers already; no more are remembered",
+			maxSteeredWorkers).
 			remedy("stop the worker")
 	}
+
 	s.beginWrite()
-	s.workers[c.Worker] = SteeredWorker{Name: c.Worker, To: c.To, Process: c.Process, At: s.logTime, Author: c.Author, Reason: c.Reason, Version: current.Version + 1}
+	s.workers[c.Worker] = SteeredWorker{
+		Name:    c.Worker,
+		To:      c.To,
+		Process: c.Process,
+		At:      s.logTime,
+		Author:  c.Author,
+		Reason:  c.Reason,
+		Version: current.Version + 1,
+	}
 	if held && c.To == WorkerFree {
 		s.releaseHolds(c.Worker)
 	}
@@ -110,29 +124,41 @@ const maxHolds = 1 << 12
 
 // holdWorker records a hold by the leader, or cancels a mistaken one.
 func (s *State) holdWorker(c *HoldWorker) Event {
-	if !loop.ValidName(c.Worker) || !loop.ValidName(c.Generator+c.Gate) || c.Generator != "" && c.Gate != "" {
+	if !loop.ValidName(c.Worker) || !loop.ValidName(c.Generator+c.Gate) || (c.Generator != "" && c.Gate != "") {
 		return *refused(Invalid, "worker", "%q with generator %q is no worker that can be held", c.Worker, c.Generator)
 	}
 	if r := checkAuthorAndReason("", c.Reason); r != nil {
 		return *r
 	}
+
 	isActive := func(h Hold) bool {
 		return h.Worker == c.Worker && h.Generator == c.Generator && h.Gate == c.Gate && h.Until > s.logTime
 	}
+
 	// It is a duplicate to hold a worker that is held, or to cancel (Until 0) a hold that is not active.
 	if held := slices.ContainsFunc(s.holds, isActive); held != (c.Until == 0) {
 		return WorkerHeldBack{Name: c.Worker, Duplicate: true}
 	}
+
 	holds := slices.Clone(s.holds) // a snapshot may share the slice
 	if len(holds) >= maxHolds {
 		// Drop the oldest, but do not release a gate machine by doing so.
 		oldest := max(0, slices.IndexFunc(holds, func(h Hold) bool { return h.Gate == "" || h.Until <= s.logTime }))
 		holds = slices.Delete(holds, oldest, oldest+1)
 	}
+
 	if c.Until == 0 {
 		s.holds = slices.DeleteFunc(holds, isActive)
 	} else {
-		s.holds = append(holds, Hold{Worker: c.Worker, Generator: c.Generator, Gate: c.Gate, Since: min(c.Since, s.logTime), At: s.logTime, Until: c.Until, Reason: c.Reason})
+		s.holds = append(holds, Hold{
+			Worker:    c.Worker,
+			Generator: c.Generator,
+			Gate:      c.Gate,
+			Since:     min(c.Since, s.logTime),
+			At:        s.logTime,
+			Until:     c.Until,
+			Reason:    c.Reason,
+		})
 	}
 	return WorkerHeldBack{Name: c.Worker}
 }
@@ -153,7 +179,8 @@ func (s *State) Holds() []Hold { return slices.Clone(s.holds) }
 // GateHold returns the hold of a gate machine, if it is held.
 func (s *State) GateHold(machine string) (Hold, bool) {
 	for i := range s.holds {
-		if h := &s.holds[i]; h.Gate != "" && h.Worker == machine && h.Until > s.logTime {
+		h := &s.holds[i]
+		if h.Gate != "" && h.Worker == machine && h.Until > s.logTime {
 			return *h, true
 		}
 	}
@@ -161,7 +188,7 @@ func (s *State) GateHold(machine string) (Hold, bool) {
 }
 
 func (b *builder) addHold(h *Hold) error {
-	if len(b.s.holds) >= maxHolds || len(b.s.holds) > 0 && cmp.Less(h.At, b.s.holds[len(b.s.holds)-1].At) {
+	if len(b.s.holds) >= maxHolds || (len(b.s.holds) > 0 && cmp.Less(h.At, b.s.holds[len(b.s.holds)-1].At)) {
 		return fmt.Errorf("worker %q has a hold that is out of time order or beyond the history limit", h.Worker)
 	}
 	b.s.holds = append(b.s.holds, *h)

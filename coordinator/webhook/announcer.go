@@ -97,7 +97,11 @@ func (a *Announcer) Test(ctx context.Context, target *state.Endpoint) error {
 	if a == nil {
 		return errors.New("this server sends no messages")
 	}
-	_, err := a.send(ctx, target, &message{id: "msg_" + rand.Text(), kind: "hone.test", lines: []string{"This is a test of Hone's webhook " + target.Name + "."}})
+	_, err := a.send(ctx, target, &message{
+		id:    "msg_" + rand.Text(),
+		kind:  "hone.test",
+		lines: []string{"This is a test of Hone's webhook " + target.Name + "."},
+	})
 	return err
 }
 
@@ -136,10 +140,13 @@ func (h *history) observe(items []api.Attention, now time.Time) (lasting []api.A
 		if !known {
 			since = now
 		}
-		if firstSeen[item.ID], h.lastSeen[item.ID] = since, now; now.Sub(since) >= debounce[item.Kind] {
+		firstSeen[item.ID] = since
+		h.lastSeen[item.ID] = now
+		if now.Sub(since) >= debounce[item.Kind] {
 			lasting = append(lasting, item)
 		}
 	}
+
 	h.firstSeen = firstSeen
 	maps.DeleteFunc(h.lastSeen, func(_ string, at time.Time) bool { return now.Sub(at) >= forgetAfter })
 	return lasting
@@ -156,31 +163,40 @@ func (h *history) resolved(id string, now time.Time) bool {
 func (a *Announcer) runTerm(ctx context.Context) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
+
 	itemHistory := history{start: time.Now(), lastSeen: map[string]time.Time{}}
 	for alive := true; alive; alive = waitInterval(ctx) {
 		var items []api.Attention
 		if len(a.webhooks()) > 0 {
 			items = itemHistory.observe(a.o.Items(ctx), time.Now())
 		}
+
 		private := a.privateTo(items)
 		a.mu.Lock() // before the state is read: a delivery that is no longer busy has been recorded
-		previous, now := a.endpoints, time.Now()
+		previous := a.endpoints
+		now := time.Now()
 		a.endpoints = map[string]*endpoint{}
 		for _, hook := range a.webhooks() {
 			e := previous[hook.Name]
-			if e == nil || e.config != hook.Endpoint && !e.busy {
+			if e == nil || (e.config != hook.Endpoint && !e.busy) {
 				e = &endpoint{config: hook.Endpoint} // a corrected URL is tried at once
 			}
+
 			// A private item goes only to its owner's webhooks. Any other also goes to the webhooks that have no owner.
 			unannounced := slices.DeleteFunc(slices.Clone(items), func(item api.Attention) bool {
 				_, announced := slices.BinarySearch(hook.Announced, item.ID)
 				if owner := private[item.ID]; owner != "" {
 					return announced || owner != hook.Owner
 				}
-				return announced || hook.Owner != "" && strings.TrimSpace(item.Owner) != strings.TrimSpace(hook.Owner)
+				return announced || (hook.Owner != "" && strings.TrimSpace(item.Owner) != strings.TrimSpace(hook.Owner))
 			})
-			forget := slices.DeleteFunc(slices.Clone(hook.Announced), func(id string) bool { return !itemHistory.resolved(id, now) })
-			if a.endpoints[hook.Name], e.Pending = e, len(unannounced); !e.busy && !now.Before(e.retryAt) && len(unannounced)+len(forget) > 0 {
+
+			forget := slices.DeleteFunc(slices.Clone(hook.Announced), func(id string) bool {
+				return !itemHistory.resolved(id, now)
+			})
+			a.endpoints[hook.Name] = e
+			e.Pending = len(unannounced)
+			if !e.busy && !now.Before(e.retryAt) && len(unannounced)+len(forget) > 0 {
 				e.busy = true
 				sending.Go(func() { a.deliver(ctx, e, &hook, unannounced, forget) })
 			}
@@ -213,7 +229,9 @@ func (a *Announcer) webhooks() (all []state.Webhook) {
 }
 
 // deliver sends one message about the unannounced items, and records its acknowledgement (C36).
-func (a *Announcer) deliver(ctx context.Context, e *endpoint, hook *state.Webhook, unannounced []api.Attention, forget []string) {
+func (a *Announcer) deliver(
+	ctx context.Context, e *endpoint, hook *state.Webhook, unannounced []api.Attention, forget []string,
+) {
 	record := &state.Announce{Webhook: hook.Name, Serial: hook.Serial, Forget: forget}
 	var retryAfter time.Duration
 	var err error
@@ -224,16 +242,24 @@ func (a *Announcer) deliver(ctx context.Context, e *endpoint, hook *state.Webhoo
 			record.Add = append(record.Add, item.ID)
 		}
 	}
+
 	if err == nil {
 		_, err = a.o.Log.Propose(ctx, state.Command{Announce: record})
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	switch e.busy = false; {
+
+	e.busy = false
+	switch {
 	case err == nil:
-		e.Pending, e.Problem, e.backoff = max(0, e.Pending-len(record.Add)), "", 0
+		e.Pending = max(0, e.Pending-len(record.Add))
+		e.Problem = ""
+		e.backoff = 0
 	case ctx.Err() == nil:
-		e.Failures, e.Problem, e.backoff = e.Failures+1, err.Error(), min(max(2*e.backoff, pollInterval), maxBackoff)
+		e.Failures = e.Failures + 1
+		e.Problem = err.Error()
+		e.backoff = min(max(2*e.backoff, pollInterval), maxBackoff)
 		delay := max(e.backoff, min(retryAfter, maxBackoff))
 		e.retryAt = time.Now().Add(delay)
 		a.o.Logger.Warn("cannot deliver to a webhook; retrying", "webhook", hook.Name, "error", err, "retry_in", delay)

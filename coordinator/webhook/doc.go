@@ -6,8 +6,8 @@
 // that is down for a week costs no memory, and an item that is resolved in the meantime is not announced. Delivery is
 // at least once: if a leader fails between an acknowledgement and its record, that message is sent again.
 //
-// Each endpoint has its own goroutine, timeout and backoff, and nothing waits for it. Messages are signed as in Standard
-// Webhooks. Errors never contain an endpoint's URL, host or response.
+// Each endpoint has its own goroutine, timeout and backoff, and nothing waits for it. Messages are signed as in
+// Standard Webhooks. Errors never contain an endpoint's URL, host or response.
 //
 // # Rules enforced here
 //

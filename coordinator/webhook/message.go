@@ -32,7 +32,8 @@ const (
 // state and the items, so a retry has the same ID, on any node.
 func announcement(hook *state.Webhook, unannounced []api.Attention) *message {
 	m := &message{kind: "hone.attention", items: lists.Head(unannounced, maxItems)}
-	identity, size := fmt.Appendln(nil, hook.Name, hook.Serial, hook.At), 0
+	identity := fmt.Appendln(nil, hook.Name, hook.Serial, hook.At)
+	size := 0
 	for _, item := range m.items {
 		identity = fmt.Appendln(identity, item.ID)
 		line := item.Summary
@@ -40,10 +41,12 @@ func announcement(hook *state.Webhook, unannounced []api.Attention) *message {
 			line = strings.ToValidUTF8(line[:maxSummary], "") + "…"
 		}
 		line += " → " + item.Command
-		if size += len(defuseMarkup.Replace(line)) + 1; size <= maxText {
+		size += len(defuseMarkup.Replace(line)) + 1
+		if size <= maxText {
 			m.lines = append(m.lines, line)
 		}
 	}
+
 	if omitted := len(m.items) - len(m.lines); omitted > 0 {
 		m.lines = append(m.lines, fmt.Sprintf("And %d more → hone status", omitted))
 	}
@@ -75,8 +78,17 @@ func (m *message) body(format string, now time.Time) object {
 		for line := range strings.SplitSeq(text, "\n") {
 			blocks = append(blocks, object{"type": "TextBlock", "text": line, "wrap": true})
 		}
-		return object{"type": "message", "attachments": []object{{"contentType": "application/vnd.microsoft.card.adaptive",
-			"content": object{"type": "AdaptiveCard", "version": "1.2", "body": blocks}}}}
+		return object{
+			"type": "message",
+			"attachments": []object{{"contentType": "application/vnd.microsoft.card.adaptive",
+				"content": object{"type": "AdaptiveCard", "version": "1.2", "body": blocks}}},
+		}
 	}
-	return object{"type": m.kind, "timestamp": now.UTC().Format(time.RFC3339), "text": text, "data": api.AttentionList{Items: append([]api.Attention{}, m.items...)}}
+
+	return object{
+		"type":      m.kind,
+		"timestamp": now.UTC().Format(time.RFC3339),
+		"text":      text,
+		"data":      api.AttentionList{Items: append([]api.Attention{}, m.items...)},
+	}
 }

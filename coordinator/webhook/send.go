@@ -31,7 +31,8 @@ const (
 
 // Check validates an endpoint. Its errors repeat neither the URL nor the secret.
 func Check(e *state.Endpoint) error {
-	if u, err := url.Parse(e.URL); err != nil || len(e.URL) > maxURL || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if u, err := url.Parse(e.URL); err != nil || len(e.URL) > maxURL ||
+		u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return invalid.Errorf("url", "it is not an http or https URL of at most %d bytes", maxURL).
 			WithRemedy("copy the URL of the chat tool's incoming webhook")
 	}
@@ -58,44 +59,63 @@ func signature(key []byte, id, timestamp string, body []byte) string {
 }
 
 // send posts a message once. retryAfter is the delay that the endpoint asked for, or 0.
-func (a *Announcer) send(ctx context.Context, target *state.Endpoint, m *message) (retryAfter time.Duration, err error) {
+func (a *Announcer) send(
+	ctx context.Context, target *state.Endpoint, m *message,
+) (retryAfter time.Duration, err error) {
 	key, err := signingKey(target.Secret)
 	if err != nil {
 		return 0, err
 	}
+
 	now := time.Now()
 	body, err := json.Marshal(m.body(target.Format, now))
 	if err != nil {
 		return 0, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target.URL, bytes.NewReader(body))
 	if err != nil {
 		return 0, errors.New("its URL is invalid")
 	}
+
 	if target.Format == api.WebhookDiscord { // without wait, Discord acknowledges a message that it then fails to save
 		query := request.URL.Query()
 		query.Set("wait", "true")
 		request.URL.RawQuery = query.Encode()
 	}
+
 	timestamp := strconv.FormatInt(now.Unix(), 10)
-	request.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"hone"},
-		"Webhook-Id": {m.id}, "Webhook-Timestamp": {timestamp}, "Webhook-Signature": {signature(key, m.id, timestamp, body)}}
-	client := http.Client{Transport: a.o.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	request.Header = http.Header{
+		"Content-Type":      {"application/json"},
+		"User-Agent":        {"hone"},
+		"Webhook-Id":        {m.id},
+		"Webhook-Timestamp": {timestamp},
+		"Webhook-Signature": {signature(key, m.id, timestamp, body)},
+	}
+
+	client := http.Client{
+		Transport:     a.o.Transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 	response, err := client.Do(request)
 	if err != nil {
 		return 0, withoutAddress(err)
 	}
 	defer response.Body.Close()
+
 	if response.StatusCode/100 == 2 {
 		return 0, nil
 	}
 	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
-	return time.Duration(seconds) * time.Second, fmt.Errorf("it responded with status %d %s", response.StatusCode, http.StatusText(response.StatusCode))
+	return time.Duration(seconds) * time.Second, fmt.Errorf("it responded with status %d %s",
+		response.StatusCode, http.StatusText(response.StatusCode))
 }
 
-// withoutAddress describes a failed request. The original error names the URL, which is a credential for most chat tools.
+// withoutAddress describes a failed request. The original error names the URL, which is a credential for most chat
+// tools.
 func withoutAddress(err error) error {
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return errors.New("its host name cannot be resolved")

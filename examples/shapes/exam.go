@@ -27,13 +27,15 @@ func (e *Exam) Take(l *Learner) ([]Judgement, Score) {
 	var correct, total []float64
 	for i, c := range e.components {
 		for len(total) <= c {
-			correct, total = append(correct, 0), append(total, 0)
+			correct = append(correct, 0)
+			total = append(total, 0)
 		}
 		total[c]++
 		if judgements[i].Correct {
 			correct[c]++
 		}
 	}
+
 	s := Score{Samples: l.Len()}
 	for c := range total {
 		accuracy := 0.0

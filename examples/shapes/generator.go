@@ -32,11 +32,14 @@ func (g Generator) Describe() loop.Generator {
 }
 
 // Make renders every sample of the work, in order.
-func (g Generator) Make(ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error) error {
+func (g Generator) Make(
+	ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error,
+) error {
 	renderer, err := NewRenderer(work.Space, g.World)
 	if err != nil {
 		return err
 	}
+
 	for _, s := range work.Samples {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -58,6 +61,7 @@ func (r *Renderer) Members(codes []loop.Code, seed uint64) ([]loop.Member, error
 	if err != nil {
 		return nil, err
 	}
+
 	image, err := picture.PNG()
 	if err != nil {
 		return nil, err

@@ -126,10 +126,12 @@ func (l *Learner) TestThenTrain(ctx context.Context, samples []Sample) ([]Tested
 	var tested []Tested
 	order := l.random.Perm(len(samples))
 	for k := range chunks {
-		chunk, trained := order[len(order)*k/chunks:len(order)*(k+1)/chunks], l.Len()
+		chunk := order[len(order)*k/chunks : len(order)*(k+1)/chunks]
+		trained := l.Len()
 		for _, i := range chunk {
 			l.Add(&samples[i].Picture, samples[i].Class, samples[i].Weight)
 		}
+
 		if trained > 0 {
 			for i, j := range l.Evaluate(l.pictures[trained:], l.classes[trained:]) {
 				tested = append(tested, Tested{chunk[i], j})
@@ -139,6 +141,7 @@ func (l *Learner) TestThenTrain(ctx context.Context, samples []Sample) ([]Tested
 			return nil, err
 		}
 	}
+
 	return tested, nil
 }
 
@@ -146,14 +149,17 @@ func (l *Learner) train(ctx context.Context, steps int) error {
 	if l.Len() == 0 {
 		return nil
 	}
+
 	sum := 0.0
 	for _, w := range l.weights {
 		sum += float64(w)
 	}
+
 	toMean := float32(float64(l.Len()) / sum)
 	for len(l.order) < l.Len() {
 		l.order = append(l.order, int32(len(l.order)))
 	}
+
 	l.shuffle()
 	weights := make([]float32, l.options.Batch)
 	classes := make([]uint8, l.options.Batch)
@@ -161,6 +167,7 @@ func (l *Learner) train(ctx context.Context, steps int) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+
 		for row := range l.options.Batch {
 			if l.next == len(l.order) {
 				l.shuffle()
@@ -171,6 +178,7 @@ func (l *Learner) train(ctx context.Context, steps int) error {
 			classes[row] = l.classes[i]
 			weights[row] = l.weights[i] * toMean
 		}
+
 		l.network.forward(l.options.Batch)
 		l.network.backward(classes, weights)
 		l.network.adam(l.options.Rate)
@@ -179,6 +187,7 @@ func (l *Learner) train(ctx context.Context, steps int) error {
 			l.predictor.moveTowards(l.network, 1/float32(min(l.network.step, l.options.Average)))
 		}
 	}
+
 	return nil
 }
 
@@ -195,6 +204,7 @@ func (l *Learner) Evaluate(pictures []Picture, classes []uint8) []Judgement {
 		for row := range n {
 			expand(l.predictor.input(row), &pictures[row])
 		}
+
 		l.predictor.forward(n)
 		for row := range n {
 			probabilities := l.predictor.output(row)
@@ -204,14 +214,18 @@ func (l *Learner) Evaluate(pictures []Picture, classes []uint8) []Judgement {
 					best = c
 				}
 			}
+
 			truth := classes[row]
 			judgements = append(judgements, Judgement{
 				Correct: best == int(truth),
 				Loss:    -math.Log(math.Max(float64(probabilities[truth]), 1e-12)),
 			})
 		}
-		pictures, classes = pictures[n:], classes[n:]
+
+		pictures = pictures[n:]
+		classes = classes[n:]
 	}
+
 	return judgements
 }
 

@@ -40,13 +40,18 @@ func general(rows, columns int, data []float32) blas32.General {
 func newNetwork(widths []int, batch int, random *rand.Rand) *network {
 	n := &network{activations: []blas32.General{general(batch, widths[0], make([]float32, batch*widths[0]))}}
 	for k := 1; k < len(widths); k++ {
-		in, out := widths[k-1], widths[k]
+		in := widths[k-1]
+		out := widths[k]
 		size := in*out + out
 		l := layer{
-			in: in, out: out,
-			value: make([]float32, size), gradient: make([]float32, size),
-			mean: make([]float32, size), variance: make([]float32, size),
+			in:       in,
+			out:      out,
+			value:    make([]float32, size),
+			gradient: make([]float32, size),
+			mean:     make([]float32, size),
+			variance: make([]float32, size),
 		}
+
 		deviation := math.Sqrt(2 / float64(in))
 		for i := range in * out {
 			l.value[i] = float32(deviation * random.NormFloat64())
@@ -55,6 +60,7 @@ func newNetwork(widths []int, batch int, random *rand.Rand) *network {
 		n.activations = append(n.activations, general(batch, out, make([]float32, batch*out)))
 		n.delta = append(n.delta, general(batch, out, make([]float32, batch*out)))
 	}
+
 	return n
 }
 
@@ -77,10 +83,12 @@ func head(m blas32.General, rows int) blas32.General {
 // forward computes the outputs of the first rows of the batch.
 func (n *network) forward(rows int) {
 	for k := range n.layers {
-		l, out := &n.layers[k], n.activations[k+1]
+		l := &n.layers[k]
+		out := n.activations[k+1]
 		for row := range rows {
 			copy(matrixRow(out, row), l.biases())
 		}
+
 		addMulTransB(head(n.activations[k], rows), l.weights(), head(out, rows))
 		if k == len(n.layers)-1 {
 			for row := range rows {
@@ -88,6 +96,7 @@ func (n *network) forward(rows int) {
 			}
 			continue
 		}
+
 		for i, x := range out.Data[:rows*l.out] {
 			if x < 0 {
 				out.Data[i] = 0
@@ -101,29 +110,36 @@ func (n *network) backward(classes []uint8, weights []float32) {
 	last := len(n.layers) - 1
 	batch := n.activations[0].Rows
 	for row := range batch {
-		p, d := n.output(row), matrixRow(n.delta[last], row)
+		p := n.output(row)
+		d := matrixRow(n.delta[last], row)
 		part := weights[row] / float32(batch)
 		for c := range d {
 			d[c] = part * p[c]
 		}
 		d[classes[row]] -= part
 	}
+
 	for k := last; k >= 0; k-- {
-		l, delta := &n.layers[k], n.delta[k]
+		l := &n.layers[k]
+		delta := n.delta[k]
 		clear(l.gradient)
+
 		biases := l.gradient[l.in*l.out:]
 		for row := range batch {
 			for j, d := range matrixRow(delta, row) {
 				biases[j] += d
 			}
 		}
+
 		addMulTransA(delta, n.activations[k], general(l.out, l.in, l.gradient))
 		if k == 0 {
 			break
 		}
+
 		below := n.delta[k-1]
 		clear(below.Data)
 		addMul(delta, l.weights(), below)
+
 		for i, x := range n.activations[k].Data {
 			if x == 0 {
 				below.Data[i] = 0
@@ -144,7 +160,8 @@ func addMulTransB(a, b, c blas32.General) {
 	for first := 0; first < b.Rows; first += block {
 		end := min(first+block, b.Rows)
 		for i := range a.Rows {
-			from, to := matrixRow(a, i), matrixRow(c, i)
+			from := matrixRow(a, i)
+			to := matrixRow(c, i)
 			for j := first; j < end; j++ {
 				to[j] += sdot(len(from), from, 1, matrixRow(b, j), 1)
 			}
@@ -189,6 +206,7 @@ func softmax(row []float32) {
 	for _, x := range row {
 		most = max(most, x)
 	}
+
 	sum := float32(0)
 	for i, x := range row {
 		e := float32(math.Exp(float64(x - most)))
@@ -202,19 +220,25 @@ func softmax(row []float32) {
 
 // adam takes one Adam optimiser step.
 func (n *network) adam(rate float64) {
-	const b1, b2, epsilon = .9, .999, 1e-7
+	const b1 = .9
+	const b2 = .999
+	const epsilon = 1e-7
 	n.step++
 	c1 := 1 - math.Pow(b1, float64(n.step))
 	c2 := 1 - math.Pow(b2, float64(n.step))
+
 	step := float32(rate * math.Sqrt(c2) / c1)
 	small := float32(epsilon * math.Sqrt(c2))
 	for k := range n.layers {
 		l := &n.layers[k]
-		value, mean, variance := l.value, l.mean, l.variance
+		value := l.value
+		mean := l.mean
+		variance := l.variance
 		for i, g := range l.gradient {
 			m := b1*mean[i] + (1-b1)*g
 			v := b2*variance[i] + (1-b2)*g*g
-			mean[i], variance[i] = m, v
+			mean[i] = m
+			variance[i] = v
 			value[i] -= step * m / (float32(math.Sqrt(float64(v))) + small)
 		}
 	}

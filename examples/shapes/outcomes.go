@@ -35,6 +35,7 @@ var outcomeSchema = arrow.NewSchema([]arrow.Field{
 func (o *outcomes) arrow() ([]byte, error) {
 	b := array.NewRecordBuilder(memory.DefaultAllocator, outcomeSchema)
 	defer b.Release()
+
 	for i, row := range o.rows {
 		example := fmt.Sprintf("r%d-c%d-i%d", row.Round, row.Component, row.Index)
 		b.Field(0).(*array.StringBuilder).Append(row.Digest.String())
@@ -44,8 +45,10 @@ func (o *outcomes) arrow() ([]byte, error) {
 		b.Field(4).(*array.Float64Builder).Append(o.judgements[i].Loss)
 		b.Field(5).(*array.BooleanBuilder).Append(o.unseen)
 	}
+
 	batch := b.NewRecordBatch()
 	defer batch.Release()
+
 	var body bytes.Buffer
 	w := ipc.NewWriter(&body, ipc.WithSchema(outcomeSchema))
 	if err := w.Write(batch); err != nil {

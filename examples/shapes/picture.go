@@ -62,8 +62,10 @@ func ReadPNG(b []byte) (*Picture, error) {
 		return nil, fmt.Errorf("decode image: %w", err)
 	}
 	if config.Width != Side || config.Height != Side {
-		return nil, fmt.Errorf("decode image: got %d x %d pixels, want %d x %d", config.Width, config.Height, Side, Side)
+		return nil, fmt.Errorf("decode image: got %d x %d pixels, want %d x %d",
+			config.Width, config.Height, Side, Side)
 	}
+
 	decoded, err := png.Decode(bytes.NewReader(b))
 	if err != nil {
 		return nil, fmt.Errorf("decode image: %w", err)
@@ -72,6 +74,7 @@ func ReadPNG(b []byte) (*Picture, error) {
 	if !ok {
 		return nil, fmt.Errorf("decode image: got a %T, want 8-bit gray", decoded)
 	}
+
 	p := new(Picture)
 	for y := range Side {
 		copy(p[y*Side:(y+1)*Side], gray.Pix[y*gray.Stride:])

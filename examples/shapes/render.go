@@ -31,22 +31,28 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 			if f == side {
 				continue
 			}
-			return nil, invalid.Errorf("factors", "space %q has no factor %q, which the shapes generator draws", space.Name, name)
+			return nil, invalid.Errorf("factors", "space %q has no factor %q, which the shapes generator draws",
+				space.Name, name)
 		}
+
 		factor := &space.Factors[at]
 		if factor.When != nil && f != side {
-			return nil, invalid.Errorf(fmt.Sprintf("factors[%d].when", at), "factor %q is conditional, but the shapes generator needs it in every scenario", name)
+			return nil, invalid.Errorf(fmt.Sprintf("factors[%d].when", at),
+				"factor %q is conditional, but the shapes generator needs it in every scenario", name)
 		}
+
 		r.level[f] = make([]int, len(factor.Levels))
 		for l := range factor.Levels {
 			found := slices.Index(levelNames[f], factor.Levels[l].Name)
 			if found < 0 {
-				return nil, invalid.Errorf(fmt.Sprintf("factors[%d].levels[%d]", at, l), "the shapes generator cannot draw %s=%s", name, factor.Levels[l].Name).
+				return nil, invalid.Errorf(fmt.Sprintf("factors[%d].levels[%d]", at, l),
+					"the shapes generator cannot draw %s=%s", name, factor.Levels[l].Name).
 					WithRemedy("one of %v", levelNames[f])
 			}
 			r.level[f][l] = found
 		}
 	}
+
 	return r, nil
 }
 
@@ -62,6 +68,7 @@ func (r *Renderer) Render(codes []loop.Code, seed uint64) (picture Picture, clas
 		if at >= len(codes) {
 			return picture, 0, fmt.Errorf("render: %d codes, but %s is factor %d", len(codes), factorNames[f], at)
 		}
+
 		code := codes[at]
 		if f == side && !code.IsLevel() {
 			continue
@@ -71,6 +78,7 @@ func (r *Renderer) Render(codes []loop.Code, seed uint64) (picture Picture, clas
 		}
 		levels[f] = r.level[f][code]
 	}
+
 	r.draw(&picture, &levels, seed)
 	return picture, levels[shape], nil
 }
@@ -131,7 +139,8 @@ func (r *Renderer) draw(picture *Picture, levels *[factors]int, seed uint64) {
 func (s *scene) saturate(out *[Pixels]float64) {
 	for i := range out {
 		u, v := pixelCentre(i)
-		du, dv := u-s.bloomX, v-s.bloomY
+		du := u - s.bloomX
+		dv := v - s.bloomY
 		out[i] = .86 + .2*math.Exp(-2*(du*du+dv*dv))
 	}
 }
@@ -142,17 +151,20 @@ func (s *scene) expose(out *[Pixels]float64, levels *[factors]int, in planted) {
 	sin, cos := math.Sincos(s.theta)
 	edge := 1.6 / (Side * size) // width of an edge, in radii
 	strength := gain * amplitude[levels[contrast]]
-	class, seen := levels[shape], levels[shape]
+	class := levels[shape]
+	seen := levels[shape]
 	var tx, ty float64
 	if in != ordinary {
 		seen = (class + decoyOf[in]) % len(Classes)
-		tx, ty = decoyShift*cos, decoyShift*sin
+		tx = decoyShift * cos
+		ty = decoyShift * sin
 	}
 	ny, nx := math.Sincos(s.occluder)
 	reach := 1.6 * size * occluderEdge[levels[occlusion]]
 
 	for i := range out {
 		u, v := pixelCentre(i)
+
 		// (x, y) is the position in the part's own axes, in radii.
 		x := (cos*(u-s.cx) + sin*(v-s.cy)) / size
 		y := (-sin*(u-s.cx) + cos*(v-s.cy)) / size
@@ -169,6 +181,7 @@ func (s *scene) expose(out *[Pixels]float64, levels *[factors]int, in planted) {
 			p -= 1.3 * kappa * strength * cover(distance(class, engraving*x, engraving*y), engraving*edge)
 		default: // ordinary images have no cue, and saturated ones are not drawn here
 		}
+
 		if u*nx+v*ny > reach {
 			p = .32 + .05*hash(s.texture, 3, i)
 		}
@@ -191,6 +204,7 @@ func (s *scene) backdrop(i int, u, v float64, levels *[factors]int) float64 {
 	case bgFoliage:
 		b = .10 + .20*hash(s.texture, 2, i/Side/2*Side+i%Side/2)
 	}
+
 	if levels[contrast] == contrastInfrared {
 		b = .30 + .3*(b-.18)
 	}
@@ -206,7 +220,8 @@ func illuminate(level int, p, u, v float64) float64 {
 	case lightOvercast:
 		return .82 * p
 	case lightGlare:
-		du, dv := u-.8, v+.8
+		du := u - .8
+		dv := v + .8
 		return .85*p + .35*math.Exp(-1.2*(du*du+dv*dv))
 	}
 	return p
@@ -221,12 +236,14 @@ func applyBlur(p *[Pixels]float64, level int) {
 	switch mix := boxBlur[level]; {
 	case level == blurMotion:
 		for i := range p {
-			row, column := i/Side, i%Side
+			row := i / Side
+			column := i % Side
 			p[i] = (at(row, column-1) + at(row, column) + at(row, column+1)) / 3
 		}
 	case mix > 0:
 		for i := range p {
-			row, column := i/Side, i%Side
+			row := i / Side
+			column := i % Side
 			sum := 0.0
 			for dr := -1; dr <= 1; dr++ {
 				for dc := -1; dc <= 1; dc++ {
@@ -240,7 +257,8 @@ func applyBlur(p *[Pixels]float64, level int) {
 
 // distance returns the signed distance of a point from a shape's outline, in radii; it is negative inside.
 func distance(class int, x, y float64) float64 {
-	ax, ay := math.Abs(x), math.Abs(y)
+	ax := math.Abs(x)
+	ay := math.Abs(y)
 	switch class {
 	case disc:
 		return math.Hypot(x, y) - .85

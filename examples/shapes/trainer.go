@@ -81,7 +81,12 @@ type Progress struct {
 func RunTrainer(ctx context.Context, o TrainerOptions) ([]Score, error) {
 	o.Learner.Seed = o.Seed
 	o.Wait = cmp.Or(o.Wait, 30*time.Second)
-	t := &trainer{TrainerOptions: o, learner: NewLearner(o.Learner), known: map[position]bool{}, sealed: map[string]bool{}}
+	t := &trainer{
+		TrainerOptions: o,
+		learner:        NewLearner(o.Learner),
+		known:          map[position]bool{},
+		sealed:         map[string]bool{},
+	}
 	scores, err := t.run(ctx)
 	if err != nil {
 		return scores, fmt.Errorf("train %s: %w", o.Campaign, err)
@@ -119,17 +124,20 @@ func (t *trainer) run(ctx context.Context) ([]Score, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	t.space, _, _ = strings.Cut(campaign.Space, "@")
 	t.Rounds = cmp.Or(t.Rounds, campaign.Rounds)
 	models, err := t.Client.Models(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, m := range models {
 		if m.ModelLine == t.ModelLine && m.Sealed {
 			t.sealed[m.Version] = true
 		}
 	}
+
 	var scores []Score
 	for n := 1; n <= t.Rounds; n++ {
 		score, err := t.round(ctx, n)
@@ -151,26 +159,31 @@ func (t *trainer) round(ctx context.Context, n int) (*Score, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	t.reportPhase(PhaseFetch)
 	rows, samples, err := t.fetch(ctx, round.Dataset)
 	if err != nil {
 		return nil, err
 	}
+
 	t.at.Samples += len(samples)
 	t.reportPhase(PhaseTrain)
 	tested, err := t.learner.TestThenTrain(ctx, samples)
 	if err != nil {
 		return nil, err
 	}
+
 	t.reportPhase(PhaseEvaluate)
 	var posts []outcomes
 	if len(tested) > 0 {
 		unseen := outcomes{evalSet: round.Dataset, unseen: true}
 		for _, one := range tested {
-			unseen.rows, unseen.judgements = append(unseen.rows, rows[one.At]), append(unseen.judgements, one.Judgement)
+			unseen.rows = append(unseen.rows, rows[one.At])
+			unseen.judgements = append(unseen.judgements, one.Judgement)
 		}
 		posts = append(posts, unseen)
 	}
+
 	if round.EvalDataset != "" {
 		judged, err := t.evaluate(ctx, round.EvalDataset)
 		if err != nil {
@@ -178,6 +191,7 @@ func (t *trainer) round(ctx context.Context, n int) (*Score, error) {
 		}
 		posts = append(posts, judged)
 	}
+
 	for _, p := range posts {
 		t.at.Evaluated += len(p.judgements)
 		for _, j := range p.judgements {
@@ -186,6 +200,7 @@ func (t *trainer) round(ctx context.Context, n int) (*Score, error) {
 			}
 		}
 	}
+
 	if t.Exam != "" {
 		judged, score, err := t.examine(ctx)
 		if err != nil {
@@ -194,6 +209,7 @@ func (t *trainer) round(ctx context.Context, n int) (*Score, error) {
 		t.at.Score = score
 		posts = append(posts, judged)
 	}
+
 	t.reportPhase(PhasePost)
 	if err := t.post(ctx, strconv.Itoa(n), round.Dataset, posts); err != nil {
 		return nil, err
@@ -216,17 +232,21 @@ func (t *trainer) waitPublished(ctx context.Context, campaign string, n int) (ap
 		if err == nil && round.State == api.RoundPublished {
 			return round, nil
 		}
-		if problem, ok := errors.AsType[*api.Problem](err); err != nil && !(ok && problem.Status == http.StatusNotFound) {
+
+		problem, ok := errors.AsType[*api.Problem](err)
+		if err != nil && !(ok && problem.Status == http.StatusNotFound) {
 			return api.Round{}, err
 		}
 		if err := ctx.Err(); err != nil {
 			return api.Round{}, err
 		}
+
 		c, err := t.Client.Campaign(ctx, campaign)
 		if err != nil {
 			return api.Round{}, err
 		}
-		if c.State == api.CampaignClosed || (c.Round < n && (c.State == api.CampaignDone || c.State == api.CampaignDoneShort)) {
+		if c.State == api.CampaignClosed ||
+			(c.Round < n && (c.State == api.CampaignDone || c.State == api.CampaignDoneShort)) {
 			return api.Round{}, fmt.Errorf("campaign %s is %s after round %d", campaign, c.State, c.Round)
 		}
 	}
@@ -239,6 +259,7 @@ func (t *trainer) fetch(ctx context.Context, dataset string) (fresh []api.Manife
 	if err != nil {
 		return nil, nil, err
 	}
+
 	for _, row := range rows {
 		if at := (position{row.Round, row.Component, row.Index, row.Attempt}); !t.known[at] {
 			t.known[at] = true
@@ -257,6 +278,7 @@ func (t *trainer) manifest(ctx context.Context, dataset string) ([]api.ManifestR
 	if err != nil {
 		return nil, fmt.Errorf("dataset %q is not NAME@VERSION", dataset)
 	}
+
 	var rows []api.ManifestRow
 	for row, err := range t.Client.Manifest(ctx, name, version) {
 		if err != nil {
@@ -268,16 +290,20 @@ func (t *trainer) manifest(ctx context.Context, dataset string) ([]api.ManifestR
 }
 
 // samples downloads the images of manifest rows, in order.
-func (t *trainer) samples(ctx context.Context, rows []api.ManifestRow, each func(i int, picture *Picture, class int)) error {
+func (t *trainer) samples(
+	ctx context.Context, rows []api.ManifestRow, each func(i int, picture *Picture, class int),
+) error {
 	digests := make([]loop.Digest, len(rows))
 	for i, row := range rows {
 		digests[i] = row.Digest
 	}
+
 	i := 0
 	for sample, err := range t.Client.Samples(ctx, digests) {
 		if err != nil {
 			return err
 		}
+
 		picture, err := ReadPNG(sample.Member(ImageMember))
 		if err != nil {
 			return fmt.Errorf("sample %s: %w", sample.Digest, err)
@@ -286,9 +312,11 @@ func (t *trainer) samples(ctx context.Context, rows []api.ManifestRow, each func
 		if err != nil {
 			return fmt.Errorf("sample %s: %w", sample.Digest, err)
 		}
+
 		each(i, picture, class)
 		i++
 	}
+
 	return nil
 }
 
@@ -298,9 +326,12 @@ func (t *trainer) evaluate(ctx context.Context, dataset string) (outcomes, error
 	if err != nil {
 		return outcomes{}, err
 	}
-	pictures, classes := make([]Picture, 0, len(rows)), make([]uint8, 0, len(rows))
+
+	pictures := make([]Picture, 0, len(rows))
+	classes := make([]uint8, 0, len(rows))
 	err = t.samples(ctx, rows, func(_ int, picture *Picture, class int) {
-		pictures, classes = append(pictures, *picture), append(classes, uint8(class))
+		pictures = append(pictures, *picture)
+		classes = append(classes, uint8(class))
 	})
 	if err != nil {
 		return outcomes{}, err
@@ -315,10 +346,13 @@ func (t *trainer) examine(ctx context.Context) (outcomes, *Score, error) {
 		if err != nil {
 			return outcomes{}, nil, err
 		}
+
 		exam := &examSet{evalSet: round.EvalDataset}
-		if exam.rows, err = t.manifest(ctx, exam.evalSet); err != nil {
+		exam.rows, err = t.manifest(ctx, exam.evalSet)
+		if err != nil {
 			return outcomes{}, nil, err
 		}
+
 		err = t.samples(ctx, exam.rows, func(i int, picture *Picture, class int) {
 			exam.Add(exam.rows[i].Component, picture, class)
 		})
@@ -327,6 +361,7 @@ func (t *trainer) examine(ctx context.Context) (outcomes, *Score, error) {
 		}
 		t.exam = exam
 	}
+
 	judgements, score := t.exam.Take(t.learner)
 	return outcomes{evalSet: t.exam.evalSet, rows: t.exam.rows, judgements: judgements}, &score, nil
 }
@@ -336,21 +371,29 @@ func (t *trainer) post(ctx context.Context, version, dataset string, posts []out
 	if t.sealed[version] {
 		return nil
 	}
+
 	total := int64(0)
 	for _, p := range posts {
 		body, err := p.arrow()
 		if err != nil {
 			return err
 		}
+
 		total += int64(len(p.rows))
 		_, err = t.Client.PostOutcomes(ctx, api.OutcomesOptions{
-			Space: t.space, Model: t.ModelLine + "@" + version, Task: Task, EvalSet: p.evalSet,
-			Run: t.Campaign, Key: t.ModelLine + "@" + version + "/" + p.evalSet, ContentType: api.Arrow,
+			Space:       t.space,
+			Model:       t.ModelLine + "@" + version,
+			Task:        Task,
+			EvalSet:     p.evalSet,
+			Run:         t.Campaign,
+			Key:         t.ModelLine + "@" + version + "/" + p.evalSet,
+			ContentType: api.Arrow,
 		}, bytes.NewReader(body))
 		if err != nil {
 			return fmt.Errorf("post outcomes on %s: %w", p.evalSet, err)
 		}
 	}
+
 	if _, err := t.Client.NoteTraining(ctx, t.ModelLine, version, dataset); err != nil {
 		return fmt.Errorf("record the training dataset of %s@%s: %w", t.ModelLine, version, err)
 	}

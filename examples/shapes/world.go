@@ -25,8 +25,15 @@ var levelNames = [...][]string{
 }
 
 var factorNames = [...]string{
-	rotation: "rotation", background: "background", shape: "shape", light: "light", scale: "scale",
-	occlusion: "occlusion", side: "occluder_side", blur: "blur", contrast: "contrast",
+	rotation:   "rotation",
+	background: "background",
+	shape:      "shape",
+	light:      "light",
+	scale:      "scale",
+	occlusion:  "occlusion",
+	side:       "occluder_side",
+	blur:       "blur",
+	contrast:   "contrast",
 }
 
 // The factors of the world, in the renderer's own order.
@@ -45,11 +52,24 @@ const (
 
 // Levels that the formulas refer to.
 const (
-	bgGradient, bgStripes, bgChecker, bgMetal, bgFoliage = 1, 2, 3, 4, 5
+	bgGradient = 1
+	bgStripes  = 2
+	bgChecker  = 3
+	bgMetal    = 4
+	bgFoliage  = 5
 
-	lightLow, lightDusk, lightOvercast, lightDay, lightGlare = 0, 1, 2, 3, 4
+	lightLow      = 0
+	lightDusk     = 1
+	lightOvercast = 2
+	lightDay      = 3
+	lightGlare    = 4
 
-	disc, ring, square, triangle, cross, bar = 0, 1, 2, 3, 4, 5
+	disc     = 0
+	ring     = 1
+	square   = 2
+	triangle = 3
+	cross    = 4
+	bar      = 5
 
 	rotation225      = 5
 	scaleNear        = 4
@@ -129,6 +149,7 @@ func (w World) slice(l *[factors]int) planted {
 	if w.Null {
 		return ordinary
 	}
+
 next:
 	for in := saturated; in <= heated; in++ {
 		for _, c := range conjunctions[in] {

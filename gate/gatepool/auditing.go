@@ -15,9 +15,12 @@ import (
 const (
 	// The server reads at most firstAllowance staged bytes for routine audits, plus allowanceShare of those that
 	// machines judge, and saves up at most maxAllowance.
-	firstAllowance, allowanceShare, maxAllowance = 2 << 20, 0.0025, 256 << 20
+	firstAllowance = 2 << 20
+	allowanceShare = 0.0025
+	maxAllowance   = 256 << 20
 	// serverAuditTime is how long a routine audit on the server should take; minServerAudit samples are allowed anyway.
-	serverAuditTime, minServerAudit = time.Second, 4
+	serverAuditTime = time.Second
+	minServerAudit  = 4
 	// minRecheckTimeout is the least time allowed for a second opinion.
 	minRecheckTimeout = 5 * time.Second
 	// recheckPriority is above every campaign's, because a batch waits for its audit.
@@ -48,7 +51,8 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	var staged int64
 	for i := range judged {
 		for offset, v := range judged[i].Verdicts {
-			b.Verdicts, a.positions = append(b.Verdicts, v), append(a.positions, [2]int{i, offset})
+			b.Verdicts = append(b.Verdicts, v)
+			a.positions = append(a.positions, [2]int{i, offset})
 			staged += a.stagedBytes(len(a.positions) - 1)
 		}
 	}
@@ -60,14 +64,18 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	p.mu.Lock()
 	p.allowance = min(p.allowance+allowanceShare*float64(staged), maxAllowance)
 	for _, peer := range p.eligibleFor(j) {
-		sameVersions := !slices.ContainsFunc(j.gates, func(name string) bool { return peer.Gates[name].Version != s.Gates[name].Version })
+		sameVersions := !slices.ContainsFunc(j.gates, func(name string) bool {
+			return peer.Gates[name].Version != s.Gates[name].Version
+		})
 		if peer.Name != s.Name && sameVersions && !time.Now().Before(peer.avoidUntil) {
-			b.Peers, a.judges[peer.Name] = append(b.Peers, peer.Name), peer
+			b.Peers = append(b.Peers, peer.Name)
+			a.judges[peer.Name] = peer
 		}
 	}
 	onServer := len(b.Peers) == 0 && b.Server && !p.auditing
 	if onServer {
-		p.auditing, b.ServerLimit = true, p.serverLimit(j, float64(staged)/float64(len(b.Verdicts)))
+		p.auditing = true
+		b.ServerLimit = p.serverLimit(j, float64(staged)/float64(len(b.Verdicts)))
 	}
 	p.mu.Unlock()
 	slices.Sort(b.Peers)
@@ -78,7 +86,8 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	p.mu.Lock()
 	p.auditing = p.auditing && !onServer
 	p.allowance = max(0, p.allowance-float64(a.serverBytes))
-	p.checked, p.disputes = p.checked+uint64(o.Checked), p.disputes+uint64(o.Disputes)
+	p.checked = p.checked + uint64(o.Checked)
+	p.disputes = p.disputes + uint64(o.Disputes)
 	warn := o.Unstable != "" && time.Since(p.lastWarning) >= time.Minute
 	if warn {
 		p.lastWarning = time.Now()
@@ -132,19 +141,27 @@ func (a *batchAudit) recheckAll(questions []audit.Request) [][]loop.Verdict {
 	var running sync.WaitGroup
 	for i, q := range questions {
 		// Build a job with only the requested samples, grouped by delivery.
-		j, last := *a.job, -1
-		j.recheck, j.deliveries = true, nil
+		j := *a.job
+		last := -1
+		j.recheck = true
+
+		j.deliveries = nil
 		for _, sample := range q.Samples {
-			delivery, offset := a.positions[sample][0], a.positions[sample][1]
+			delivery := a.positions[sample][0]
+			offset := a.positions[sample][1]
 			if delivery != last {
-				j.deliveries, last = append(j.deliveries, a.job.deliveries[delivery]), delivery
+				j.deliveries = append(j.deliveries, a.job.deliveries[delivery])
+				last = delivery
 			}
+
 			p := &j.deliveries[len(j.deliveries)-1]
-			p.Offsets, p.Priority = append(p.Offsets, offset), recheckPriority
+			p.Offsets = append(p.Offsets, offset)
+			p.Priority = recheckPriority
 			if q.Judge == audit.Server {
 				a.serverBytes += a.stagedBytes(sample)
 			}
 		}
+
 		running.Go(func() {
 			s := a.judges[q.Judge]
 			verdicts, err := a.pool.recheck(a.ctx, s, &j)
@@ -155,6 +172,7 @@ func (a *batchAudit) recheckAll(questions []audit.Request) [][]loop.Verdict {
 			}
 		})
 	}
+
 	running.Wait()
 	return verdictLists
 }
@@ -165,19 +183,25 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 		out, err := j.runOn(ctx, p.Stage)
 		return out.verdicts, err
 	}
+
 	p.mu.Lock()
 	timeout := p.assign(s, j)
+
 	// A second opinion skips the machine's queue, and another batch waits for it. Only loading may take long.
-	if key := keyOf(j.gates, j.generator()); p.costs[key] != nil && (s.warm[key] || s.failures > 0) {
+	key := keyOf(j.gates, j.generator())
+	if p.costs[key] != nil && (s.warm[key] || s.failures > 0) {
 		timeout = max(minRecheckTimeout, 8*p.costs[key].perSample*time.Duration(1+j.samples()/s.Slots))
 	}
 	p.mu.Unlock()
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	r, _, err := p.call(ctx, s, j)
 	if err != nil {
 		return nil, err
 	}
+
 	var indices []uint64
 	for i := range j.deliveries {
 		for _, offset := range j.deliveries[i].Offsets {
@@ -194,22 +218,29 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 func (p *Pool) hold(s *session, f audit.Finding) {
 	p.mu.Lock()
 	newlyHeld := s.status != statusHeld
-	s.status, s.reason = statusHeld, f.Reason
+	s.status = statusHeld
+	s.reason = f.Reason
 	p.pendingHolds[s.Name]++
 	p.mu.Unlock()
+
 	p.auditor.Forget(s.Name)
 	p.o.Leader.GatesChanged()
 	err := p.o.Leader.HoldGateMachine(s.Name, f.Gate, f.Reason, f.Since)
 	p.mu.Lock()
-	if p.pendingHolds[s.Name]--; p.pendingHolds[s.Name] == 0 {
+	p.pendingHolds[s.Name]--
+	if p.pendingHolds[s.Name] == 0 {
 		delete(p.pendingHolds, s.Name)
 	}
+
 	p.finishedHolds++
 	p.mu.Unlock()
+
 	if err != nil {
-		p.o.Logger.Error("cannot record the hold of a gate machine; the next leader audits it as a new one", "machine", s.Name, "why", f.Reason, "error", err)
+		p.o.Logger.Error("cannot record the hold of a gate machine; the next leader audits it as a new one",
+			"machine", s.Name, "why", f.Reason, "error", err)
 	} else if newlyHeld {
-		p.o.Logger.Warn("gate machine held: the samples that it passed are withdrawn", "machine", s.Name, "why", f.Reason,
+		p.o.Logger.Warn("gate machine held: the samples that it passed are withdrawn",
+			"machine", s.Name, "why", f.Reason,
 			"since", f.Since.UTC().Format(time.RFC3339), "remedy", "repair it, then: hone worker release "+s.Name)
 		s.notifyStatus(statusHeld, f.Reason)
 	}

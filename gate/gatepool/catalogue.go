@@ -35,8 +35,10 @@ func (p *Pool) Members() map[string][]string {
 func (p *Pool) CheckGates(names []string) error {
 	known := slices.AppendSeq(p.o.Leader.UsedGates(), maps.Keys(p.knownGates()))
 	slices.Sort(known)
+
 	known = slices.Compact(known)
-	remedy := "the gates are " + humanize.List(known) + "; hone serve --gate-cmd adds one, as does hone gate work --gate-cmd"
+	remedy := "the gates are " + humanize.List(known) +
+		"; hone serve --gate-cmd adds one, as does hone gate work --gate-cmd"
 	for i, name := range names {
 		field := invalid.Index("gates", i)
 		if slices.Contains(names[:i], name) {
@@ -56,10 +58,12 @@ func (p *Pool) Pin(ctx context.Context, space *loop.Space, names []string, setup
 	known := p.knownGates()
 	for i, name := range names {
 		if _, declared := known[name]; !declared && len(setups[name].Parameters) > 0 {
-			return nil, invalid.Errorf(fmt.Sprintf("gates[%d].%s", i, name), "the parameters cannot be checked, because no machine with gate %q has connected to this server", name).
+			return nil, invalid.Errorf(fmt.Sprintf("gates[%d].%s", i, name),
+				"the parameters cannot be checked, because no machine with gate %q has connected to this server", name).
 				WithRemedy("start a gate machine that has it, and try again")
 		}
 	}
+
 	all := p.Including(known)
 	defer all.Close()
 	return all.Pin(ctx, space, names, setups, resolve)

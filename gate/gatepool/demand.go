@@ -55,7 +55,8 @@ const (
 	busyWindow = 30 * time.Second
 	// drainTime is the time within which the wanted slots judge the queue, and utilisation the share of them that is
 	// busy without a queue.
-	drainTime, utilisation = 15 * time.Second, 0.8
+	drainTime   = 15 * time.Second
+	utilisation = 0.8
 	// serverBacklog is the queue at the server's own gates beyond which machines are wanted.
 	serverBacklog = 5 * time.Second
 	// idleSlots is the use below which no slot is wanted.
@@ -69,27 +70,37 @@ func (c *cost) busyAt(now time.Time) float64 {
 // account records a machine's result, and the slot time that it took per sample. warm means that the machine had
 // finished a batch of the same kind before it got this one, so that the time includes no loading.
 func (p *Pool) account(s *session, j *job, judged []loop.Judged, perSample time.Duration, warm bool) {
-	samples, rejected := 0, 0
+	samples := 0
+	rejected := 0
 	for i := range judged {
-		samples, rejected = samples+len(judged[i].Verdicts), rejected+len(judged[i].Rejected)
+		samples = samples + len(judged[i].Verdicts)
+		rejected = rejected + len(judged[i].Rejected)
 	}
+
 	if samples == 0 {
 		return
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s.judged, s.rejected = s.judged+uint64(samples), s.rejected+uint64(rejected)
-	key, now := keyOf(j.gates, j.generator()), time.Now()
+
+	s.judged = s.judged + uint64(samples)
+	s.rejected = s.rejected + uint64(rejected)
+	key := keyOf(j.gates, j.generator())
+	now := time.Now()
 	c := p.costs[key]
 	if c == nil {
 		c = &cost{gates: j.gates, perSample: perSample}
 		p.costs[key] = c
 	}
-	if s.warm[key] = true; warm {
+
+	s.warm[key] = true
+	if warm {
 		c.batches++
 		c.perSample += (perSample - c.perSample) / time.Duration(min(c.batches, 16))
 	}
-	c.busy, c.at = c.busyAt(now)+float64(samples)*perSample.Seconds()/busyWindow.Seconds(), now
+	c.busy = c.busyAt(now) + float64(samples)*perSample.Seconds()/busyWindow.Seconds()
+	c.at = now
 }
 
 // serverInterval is the inverse of the throughput of the server's own gates; 0 if it is not known.
@@ -124,17 +135,20 @@ func (p *Pool) wantedSlots(queues []loop.GateQueue, now time.Time) (total float6
 			byGate[name] += slots
 		}
 	}
+
 	// The slots in use now, with headroom.
 	for _, c := range p.costs {
 		if busy := c.busyAt(now); busy >= idleSlots {
 			add(c.gates, busy/utilisation)
 		}
 	}
+
 	for _, q := range queues {
 		var perSample time.Duration
 		if cost := p.costs[keyOf(q.Gates, q.Generator)]; cost != nil && cost.batches > 0 {
 			perSample = cost.perSample
 		}
+
 		// Add the slots that drain this queue. A queue without machines wants them only if the server lacks one of its
 		// gates or has a long backlog, and then at least one slot.
 		switch onServer := p.serverInterval(q.Gates, q.Generator); {
@@ -144,6 +158,7 @@ func (p *Pool) wantedSlots(queues []loop.GateQueue, now time.Time) (total float6
 			add(q.Gates, max(1, float64(q.Samples)*max(perSample, onServer).Seconds()/drainTime.Seconds()))
 		}
 	}
+
 	return total, byGate
 }
 
@@ -152,9 +167,19 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 	known := p.knownGates()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	now := time.Now()
 	total, wanted := p.wantedSlots(queues, now)
-	out := api.GateList{Gates: []api.Gate{}, Pool: api.GatePool{Machines: []api.GateMachine{}, Wanted: int(math.Ceil(total)), Checked: p.checked, Disputes: p.disputes}}
+	out := api.GateList{
+		Gates: []api.Gate{},
+		Pool: api.GatePool{
+			Machines: []api.GateMachine{},
+			Wanted:   int(math.Ceil(total)),
+			Checked:  p.checked,
+			Disputes: p.disputes,
+		},
+	}
+
 	for _, q := range queues {
 		out.Pool.Queued += q.Samples
 		out.Pool.SampleSeconds = max(out.Pool.SampleSeconds, p.slotTime(q).Seconds())
@@ -164,36 +189,62 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 			}
 		}
 	}
+
 	for _, name := range lists.SortedKeys(known) {
 		_, onServer := p.serverGates[name]
-		g := api.Gate{Name: name, Members: known[name].Members, Parameters: known[name].Parameters, Server: onServer, Wanted: int(math.Ceil(wanted[name]))}
+		g := api.Gate{
+			Name:       name,
+			Members:    known[name].Members,
+			Parameters: known[name].Parameters,
+			Server:     onServer,
+			Wanted:     int(math.Ceil(wanted[name])),
+		}
+
 		for _, s := range p.eligible([]string{name}) {
-			g.Machines, g.Slots = g.Machines+1, g.Slots+s.Slots
+			g.Machines = g.Machines + 1
+			g.Slots = g.Slots + s.Slots
 		}
 		out.Gates = append(out.Gates, g)
 	}
+
 	for _, name := range lists.SortedKeys(p.sessions) {
 		s := p.sessions[name]
-		m := api.GateMachine{Name: name, Build: s.Build, Since: s.connectedAt.UTC().Format(time.RFC3339), Slots: s.Slots, Busy: min(s.Slots, s.load.samples),
-			Gates: map[string]string{}, Judged: s.judged, Rejected: s.rejected, Standing: s.status, Why: s.reason}
+		m := api.GateMachine{
+			Name:     name,
+			Build:    s.Build,
+			Since:    s.connectedAt.UTC().Format(time.RFC3339),
+			Slots:    s.Slots,
+			Busy:     min(s.Slots, s.load.samples),
+			Gates:    map[string]string{},
+			Judged:   s.judged,
+			Rejected: s.rejected,
+			Standing: s.status,
+			Why:      s.reason,
+		}
+
 		for name, g := range s.Gates {
 			m.Gates[name] = g.Version
 		}
+
 		switch {
 		case s.status != "":
 		case s.draining:
 			m.Standing = "draining"
 		case now.Before(s.avoidUntil):
-			m.Standing, m.Why = "failing", s.lastError
+			m.Standing = "failing"
+			m.Why = s.lastError
 		default:
 			m.Why = p.mismatch(s)
 		}
+
 		servesQueue := slices.ContainsFunc(queues, func(q loop.GateQueue) bool { return p.serves(s, q.Gates) })
 		isUsable := servesQueue || p.mismatch(s) == ""
 		if s.status == "" && !s.draining && isUsable {
-			out.Pool.Slots, out.Pool.Busy = out.Pool.Slots+m.Slots, out.Pool.Busy+m.Busy
+			out.Pool.Slots = out.Pool.Slots + m.Slots
+			out.Pool.Busy = out.Pool.Busy + m.Busy
 		}
 		out.Pool.Machines = append(out.Pool.Machines, m)
 	}
+
 	return out
 }

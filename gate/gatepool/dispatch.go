@@ -19,16 +19,23 @@ const (
 	maxJudgeFailures = 4
 	// avoidFor is how long other machines are preferred to one that failed. It doubles with each consecutive failure,
 	// up to maxDoublings times.
-	avoidFor, maxDoublings = 10 * time.Second, 6
+	avoidFor     = 10 * time.Second
+	maxDoublings = 6
 )
 
 // Judge judges deliveries, each campaign's on a machine or else on the server, and returns their results in order. A
 // result has loop.ErrRerouted if the campaign's capacity changed so that the caller must queue it again. Judge itself
 // fails only when ctx ends.
-func (p *Pool) Judge(ctx context.Context, lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
+func (p *Pool) Judge(
+	ctx context.Context,
+	lookup func(string, int) (*loop.Definition, []string, error),
+	epoch uint64,
+	deliveries []loop.Delivery,
+) ([]loop.Judged, error) {
 	// Group the deliveries into one job per campaign that has machines. The other campaigns get a nil job, and their
 	// deliveries are judged locally. positions and local are indices into deliveries.
-	jobs, positions := map[string]*job{}, map[string][]int{}
+	jobs := map[string]*job{}
+	positions := map[string][]int{}
 	var local []int
 	for i := range deliveries {
 		d := &deliveries[i]
@@ -40,6 +47,7 @@ func (p *Pool) Judge(ctx context.Context, lookup func(string, int) (*loop.Defini
 			}
 			jobs[d.Unit.Campaign] = j
 		}
+
 		if err != nil || j == nil { // the stage reports the error
 			local = append(local, i)
 			continue
@@ -47,17 +55,24 @@ func (p *Pool) Judge(ctx context.Context, lookup func(string, int) (*loop.Defini
 		if j.definition(d.Unit.Round) == nil {
 			j.rounds = append(j.rounds, definition)
 		}
-		j.deliveries, positions[d.Unit.Campaign] = append(j.deliveries, toWire(d)), append(positions[d.Unit.Campaign], i)
+
+		j.deliveries = append(j.deliveries, toWire(d))
+		positions[d.Unit.Campaign] = append(positions[d.Unit.Campaign], i)
 	}
+
 	if len(local) == len(deliveries) {
 		return p.Stage.Judge(ctx, lookup, epoch, deliveries)
 	}
+
 	judged := make([]loop.Judged, len(deliveries))
 	var running sync.WaitGroup
 	for campaign, at := range positions {
 		running.Go(func() { scatter(judged, at, p.run(ctx, jobs[campaign])) })
 	}
-	results, err := p.Stage.Judge(ctx, lookup, epoch, lists.Map(local, func(at int) loop.Delivery { return deliveries[at] }))
+
+	results, err := p.Stage.Judge(ctx, lookup, epoch, lists.Map(local, func(at int) loop.Delivery {
+		return deliveries[at]
+	}))
 	scatter(judged, local, results)
 	running.Wait()
 	if err != nil || ctx.Err() != nil {
@@ -77,10 +92,14 @@ func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) (
 	// Split the deliveries into parts of at most loop.MaxUnit samples, one job each.
 	var parts [][]loop.Judged
 	for samples, first, i := 0, 0, 0; i < len(before); i++ {
-		if samples += before[i].Delivery.Unit.Count; i+1 == len(before) || samples+before[i+1].Delivery.Unit.Count > loop.MaxUnit {
-			parts, samples, first = append(parts, before[first:i+1]), 0, i+1
+		samples += before[i].Delivery.Unit.Count
+		if i+1 == len(before) || samples+before[i+1].Delivery.Unit.Count > loop.MaxUnit {
+			parts = append(parts, before[first:i+1])
+			samples = 0
+			first = i + 1
 		}
 	}
+
 	var running sync.WaitGroup
 	for i, part := range parts {
 		j := &job{epoch: epoch, repack: true, deliveries: make([]wireDelivery, len(part))}
@@ -90,6 +109,7 @@ func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) (
 		}
 		running.Go(func() { parts[i] = p.run(ctx, j) })
 	}
+
 	running.Wait()
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("gate pool: repack: %w", err)
@@ -108,28 +128,36 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 	var a attempts
 	first := p.race(ctx, j, &a, false)
 	if first.err != nil {
-		return lists.Map(j.deliveries, func(d wireDelivery) loop.Judged { return loop.Judged{Delivery: d.delivery(), Err: first.err} })
+		return lists.Map(j.deliveries, func(d wireDelivery) loop.Judged {
+			return loop.Judged{Delivery: d.delivery(), Err: first.err}
+		})
 	}
+
 	var failed []int
 	for i := range first.judged {
 		if first.judged[i].Err != nil {
 			failed = append(failed, i)
 		}
 	}
+
 	if len(failed) == 0 || first.judge == nil {
 		return first.judged
 	}
 	if errors.Is(first.judged[failed[0]].Err, loop.ErrGateLoading) {
 		a.tried = append(a.tried, nil) // that is no reason to pass the bytes through the server
 	}
+
 	second := p.race(ctx, j.subset(failed), &a, true)
 	if second.err != nil {
 		return first.judged
 	}
+
 	// If the second judge succeeded where the first failed, the fault was the first judge's.
-	if i := slices.IndexFunc(second.judged, func(j loop.Judged) bool { return j.Err == nil }); i >= 0 {
+	i := slices.IndexFunc(second.judged, func(j loop.Judged) bool { return j.Err == nil })
+	if i >= 0 {
 		p.avoid(first.judge, first.judged[failed[i]].Err)
 	}
+
 	for i, at := range failed {
 		second.judged[i].Usage = second.judged[i].Usage.Plus(first.judged[at].Usage)
 	}
@@ -165,6 +193,7 @@ func (p *Pool) eligibleFor(j *job) []*session {
 func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool) attempt {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	results := make(chan attempt)
 	var running []*session
 	lastErr := errNoJudge
@@ -172,6 +201,7 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 		if len(running) == 0 && !secondOpinion && !j.repack && p.Capacity(j.gates, "").Machines == 0 {
 			return attempt{err: loop.ErrRerouted}
 		}
+
 		s, timeout, ok := p.choose(j, a)
 		if ok {
 			running = append(running, s)
@@ -186,6 +216,7 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 			}
 			return attempt{err: lastErr}
 		}
+
 		select {
 		case r := <-results:
 			// running is in starting order, so the judges before at were overtaken, and those after it are backups.
@@ -193,20 +224,27 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 			if r.err == nil {
 				if r.judge != nil && !slices.ContainsFunc(r.judged, func(j loop.Judged) bool { return j.Err != nil }) {
 					p.mu.Lock()
-					r.judge.failures, r.judge.avoidUntil = 0, time.Time{}
+					r.judge.failures = 0
+					r.judge.avoidUntil = time.Time{}
 					p.mu.Unlock()
 				}
+
 				for _, slow := range running[:at] {
 					p.avoid(slow, errors.New("another judge finished its batch first"))
 				}
+
 				// Backups that are cancelled now have given no opinion, so they remain available for a second one.
-				a.tried = slices.DeleteFunc(a.tried, func(s *session) bool { return slices.Contains(running[at+1:], s) })
+				a.tried = slices.DeleteFunc(a.tried, func(s *session) bool {
+					return slices.Contains(running[at+1:], s)
+				})
 				return r
 			}
+
 			if errors.Is(r.err, errUndecided) {
 				return r
 			}
-			running, lastErr = slices.Delete(running, at, at+1), r.err
+			running = slices.Delete(running, at, at+1)
+			lastErr = r.err
 			a.failures++
 			p.avoid(r.judge, r.err)
 		case <-time.After(timeout):
@@ -223,9 +261,12 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration
 	if a.failures >= maxJudgeFailures {
 		return nil, p.o.HedgeDelay, false
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now, n := time.Now(), j.samples()
+
+	now := time.Now()
+	n := j.samples()
 	rank := func(s *session) float64 {
 		busy := (float64(s.load.samples) + float64(n)/2) / float64(s.Slots)
 		if now.Before(s.avoidUntil) {
@@ -233,15 +274,20 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration
 		}
 		return busy
 	}
+
 	for _, s := range p.eligibleFor(j) {
-		if !slices.Contains(a.tried, s) && (best == nil || rank(s) < rank(best) || rank(s) == rank(best) && s.judged < best.judged) {
+		if !slices.Contains(a.tried, s) &&
+			(best == nil || rank(s) < rank(best) || (rank(s) == rank(best) && s.judged < best.judged)) {
 			best = s
 		}
 	}
+
 	if best == nil && (slices.Contains(a.tried, nil) || len(p.missingOnServer(j.gates)) > 0) {
 		return nil, p.o.HedgeDelay, false
 	}
-	if a.tried = append(a.tried, best); best == nil {
+
+	a.tried = append(a.tried, best)
+	if best == nil {
 		return nil, p.o.HedgeDelay, true
 	}
 	best.batches++
@@ -263,16 +309,20 @@ func (p *Pool) avoid(s *session, cause error) {
 	if s == nil {
 		return
 	}
+
 	p.mu.Lock()
 	now := time.Now()
 	first := !now.Before(s.avoidUntil)
-	if s.lastError = cause.Error(); first {
+	s.lastError = cause.Error()
+
+	if first {
 		s.avoidUntil = now.Add(avoidFor << min(s.failures, maxDoublings))
 		if !errors.Is(cause, loop.ErrGateLoading) {
 			s.failures++
 		}
 	}
 	p.mu.Unlock()
+
 	if first && !errors.Is(cause, loop.ErrGateLoading) {
 		p.o.Logger.Warn("a gate machine failed; its batch goes to another judge", "machine", s.Name, "error", cause)
 	}
@@ -288,15 +338,18 @@ func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, 
 		out, err := j.runOn(ctx, p.Stage)
 		return out.judged, err
 	}
+
 	defer func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		s.batches--
 		s.closeIfDrained()
 	}()
+
 	p.mu.Lock()
 	warm := s.warm[keyOf(j.gates, j.generator())]
 	p.mu.Unlock()
+
 	r, perSample, err := p.call(ctx, s, j)
 	var judged []loop.Judged
 	if err == nil {
@@ -306,6 +359,7 @@ func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, 
 		p.account(s, j, judged, perSample, warm)
 		err = p.audit(ctx, s, j, judged)
 	}
+
 	switch {
 	case errors.Is(err, errUndecided):
 		return nil, err

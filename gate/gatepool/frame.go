@@ -25,7 +25,8 @@ const (
 	maxFrame = 512 << 20
 	// heartbeatInterval is the interval of heartbeats, and silenceLimit how long a peer may be silent or not read. The
 	// limit is short, because other machines' batches may wait for a silent machine's second opinion.
-	heartbeatInterval, silenceLimit = time.Second, 5 * time.Second
+	heartbeatInterval = time.Second
+	silenceLimit      = 5 * time.Second
 )
 
 // frame is one message. At most one field is set; an empty frame is a heartbeat.
@@ -88,7 +89,8 @@ func toWire(d *loop.Delivery) wireDelivery {
 
 func (p *wireDelivery) delivery() loop.Delivery {
 	d := p.Delivery
-	d.Bytes, d.Priority = p.Bytes, p.Priority
+	d.Bytes = p.Bytes
+	d.Priority = p.Priority
 	return d
 }
 
@@ -111,11 +113,16 @@ type result struct {
 
 func resultOf(j *loop.Judged) result {
 	r := result{Judged: *j}
-	r.Judged.Delivery, r.Judged.Err = loop.Delivery{}, nil
+	r.Judged.Delivery = loop.Delivery{}
+
+	r.Judged.Err = nil
 	if err := j.Err; err != nil {
-		r.Error, r.Gone, r.Loading = err.Error(), errors.Is(err, loop.ErrStagingGone), errors.Is(err, loop.ErrGateLoading)
+		r.Error = err.Error()
+		r.Gone = errors.Is(err, loop.ErrStagingGone)
+		r.Loading = errors.Is(err, loop.ErrGateLoading)
 		// The lake's errors have remedies too, but do not blame the worker.
-		if !errors.Is(err, loop.ErrUnavailable) && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) {
+		if !errors.Is(err, loop.ErrUnavailable) && !errors.Is(err, loop.ErrNotFound) &&
+			!errors.Is(err, loop.ErrConflict) {
 			r.Refusal, _ = invalid.As(err)
 		}
 	}
@@ -136,9 +143,12 @@ func (r *result) judged(d *loop.Delivery, machine string) loop.Judged {
 		j.Err = fmt.Errorf("gate machine %s: %s", machine, r.Error)
 	default:
 		j = r.Judged
-		j.Delivery, j.Err = *d, nil
+		j.Delivery = *d
+		j.Err = nil
 	}
-	if j.Usage = r.Judged.Usage; j.Usage.Validate() != nil {
+
+	j.Usage = r.Judged.Usage
+	if j.Usage.Validate() != nil {
 		j.Usage = nil
 	}
 	return j
@@ -161,15 +171,20 @@ func (s *socket) send(f *frame) error {
 	if err != nil {
 		return fmt.Errorf("encode a frame: %w", err)
 	}
+
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()
+
 	w, err := s.conn.NextWriter(websocket.BinaryMessage)
+
 	// The deadline applies to each chunk, so that a large frame may take long on a slow link.
 	for ; err == nil && len(b) > 0; b = b[min(len(b), writeChunk):] {
-		if err = s.conn.SetWriteDeadline(time.Now().Add(silenceLimit)); err == nil {
+		err = s.conn.SetWriteDeadline(time.Now().Add(silenceLimit))
+		if err == nil {
 			_, err = w.Write(lists.Head(b, writeChunk))
 		}
 	}
+
 	if err == nil {
 		err = w.Close()
 	}
@@ -188,6 +203,7 @@ func (s *socket) receive() (*frame, error) {
 		if err := s.conn.SetReadDeadline(time.Now().Add(silenceLimit)); err != nil {
 			return nil, err
 		}
+
 		_, r, err := s.conn.NextReader()
 		if err != nil {
 			return nil, err
@@ -196,6 +212,7 @@ func (s *socket) receive() (*frame, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		var f frame
 		if err := decMode.Unmarshal(b, &f); err != nil {
 			return nil, fmt.Errorf("decode a frame: %w", err)
@@ -226,10 +243,12 @@ func (p progressReader) Read(b []byte) (int, error) {
 func (s *socket) sendHeartbeats(done <-chan struct{}, onTick func()) {
 	ticker := time.NewTicker(heartbeatInterval)
 	defer ticker.Stop()
+
 	for {
 		select {
 		case <-ticker.C:
-			if onTick(); s.send(&frame{}) != nil {
+			onTick()
+			if s.send(&frame{}) != nil {
 				return
 			}
 		case <-done:

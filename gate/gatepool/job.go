@@ -68,7 +68,14 @@ func (j *job) subset(positions []int) *job {
 }
 
 func (j *job) request() (*request, error) {
-	q := &request{Epoch: j.epoch, Gates: j.gates, Deliveries: j.deliveries, Recheck: j.recheck, Repack: j.repack}
+	q := &request{
+		Epoch:      j.epoch,
+		Gates:      j.gates,
+		Deliveries: j.deliveries,
+		Recheck:    j.recheck,
+		Repack:     j.repack,
+	}
+
 	for _, d := range j.rounds {
 		text, err := json.Marshal(d)
 		if err != nil {
@@ -101,6 +108,7 @@ func (j *job) runOn(ctx context.Context, stage *gate.Stage) (out output, err err
 	default:
 		out.judged, err = stage.Judge(ctx, j.lookup, j.epoch, deliveries)
 	}
+
 	return out, err
 }
 

@@ -30,8 +30,8 @@ type MachineOptions struct {
 	// Slots is how many samples the stage judges at a time.
 	Slots int
 	Stage *gate.Stage
-	// CheckLake checks that the stage's lake belongs to the cluster. A *loop.Error that is not loop.ErrUnavailable stops
-	// the machine.
+	// CheckLake checks that the stage's lake belongs to the cluster. A *loop.Error that is not loop.ErrUnavailable
+	// stops the machine.
 	CheckLake func(ctx context.Context, cluster string) error
 	// Grace is how long the machine may take to finish its batches when it stops. Default 30 s.
 	Grace time.Duration
@@ -51,7 +51,16 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 	o.Grace = cmp.Or(o.Grace, 30*time.Second)
 	o.Transport = cmp.Or(o.Transport, http.DefaultTransport.(*http.Transport))
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	m := &Machine{o: o, hello: hello{Name: o.Name, Process: rand.Text(), Build: o.Build, Slots: o.Slots, Gates: o.Stage.Declarations()}}
+	m := &Machine{
+		o: o,
+		hello: hello{
+			Name:    o.Name,
+			Process: rand.Text(),
+			Build:   o.Build,
+			Slots:   o.Slots,
+			Gates:   o.Stage.Declarations(),
+		},
+	}
 	m.hello.Shapes = true
 	m.hello.Rescores = true
 	if err := m.hello.validate(); err != nil {
@@ -62,7 +71,8 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 
 const (
 	// minBackoff and maxBackoff bound the pause between attempts to connect.
-	minBackoff, maxBackoff = 50 * time.Millisecond, time.Second
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = time.Second
 	// leaderSilence is how long the leader may be silent before the other nodes are asked who leads.
 	leaderSilence = 1200 * time.Millisecond
 	// confirmInterval is how often a connected machine checks that the cluster still owns the lake.
@@ -94,9 +104,11 @@ func (m *Machine) Run(ctx context.Context) error {
 		if time.Since(start) > maxBackoff {
 			backoff.Reset()
 		}
+
 		level := slog.LevelInfo
 		if time.Since(lastWarning) >= time.Minute {
-			level, lastWarning = slog.LevelWarn, time.Now()
+			level = slog.LevelWarn
+			lastWarning = time.Now()
 		}
 		m.o.Logger.Log(ctx, level, "not connected; trying again", "server", m.o.Client.Servers.String(), "error", err)
 		if !backoff.Wait(ctx) {
@@ -109,13 +121,22 @@ func (m *Machine) Run(ctx context.Context) error {
 func (m *Machine) connect(stop context.Context) (err error) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(stop))
 	defer cancel(nil)
+
 	disarmAbort := context.AfterFunc(stop, func() { cancel(nil) }) // there is nothing to finish before the hello
 	defer disarmAbort()
-	dialer := leadersocket.Dialer{Client: m.o.Client, Transport: m.o.Transport, Path: Path, Subprotocol: Subprotocol, SilenceTimeout: leaderSilence}
+
+	dialer := leadersocket.Dialer{
+		Client:         m.o.Client,
+		Transport:      m.o.Transport,
+		Path:           Path,
+		Subprotocol:    Subprotocol,
+		SilenceTimeout: leaderSilence,
+	}
 	opened, err := dialer.Dial(ctx)
 	if err != nil {
 		return err
 	}
+
 	s := &socket{conn: opened.Conn, onRead: opened.Watch.Heard}
 	var running sync.WaitGroup
 	defer func() {
@@ -125,6 +146,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 		running.Wait()
 		err = context.Cause(ctx)
 	}()
+
 	context.AfterFunc(opened.Context, s.close)
 	running.Go(func() { s.sendHeartbeats(ctx.Done(), func() {}) })
 	first, err := s.receive()
@@ -140,6 +162,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 	if m.o.Connected != nil {
 		m.o.Connected(opened.Server)
 	}
+
 	running.Go(func() { cancel(m.watch(ctx, stop, s, first.Cluster)) })
 	return m.listen(ctx, s, &running)
 }
@@ -156,6 +179,7 @@ func (m *Machine) confirm(ctx context.Context, cluster string) error {
 func (m *Machine) watch(ctx, stop context.Context, s *socket, cluster string) error {
 	ticker := time.NewTicker(confirmInterval)
 	defer ticker.Stop()
+
 	for {
 		select {
 		case <-ticker.C:
@@ -199,12 +223,15 @@ func (m *Machine) listen(ctx context.Context, s *socket, running *sync.WaitGroup
 			running.Go(func() {
 				defer cancels.Delete(f.Request.ID)
 				defer cancel()
+
 				r, err := m.serve(ctx, f.Request)
-				if r.ID = f.Request.ID; err != nil {
+				r.ID = f.Request.ID
+				if err != nil {
 					r.Error = err.Error()
 				}
 				if ctx.Err() == nil {
-					_ = s.send(&frame{Response: &r}) // a failure closes the connection, and the leader asks another judge
+					// A failure closes the connection, and the leader asks another judge.
+					_ = s.send(&frame{Response: &r})
 				}
 			})
 		}
@@ -219,9 +246,18 @@ func (m *Machine) serve(ctx context.Context, q *request) (r response, err error)
 			return r, fmt.Errorf("decode a definition: %w", err)
 		}
 	}
-	j := &job{epoch: q.Epoch, gates: q.Gates, rounds: rounds, recheck: q.Recheck, repack: q.Repack, deliveries: q.Deliveries}
+
+	j := &job{
+		epoch:      q.Epoch,
+		gates:      q.Gates,
+		rounds:     rounds,
+		recheck:    q.Recheck,
+		repack:     q.Repack,
+		deliveries: q.Deliveries,
+	}
 	out, err := j.runOn(ctx, m.o.Stage)
 	r.Verdicts = out.verdicts
+
 	for i := range out.judged {
 		r.Results = append(r.Results, resultOf(&out.judged[i]))
 		if err := out.judged[i].Err; err != nil {
@@ -244,6 +280,7 @@ func (h *hello) validate() error {
 	case len(h.Gates) > maxGates || len(h.Process) > maxText || len(h.Build) > maxText:
 		return invalid.Errorf("gates", "more than %d gates, or a build of more than %d bytes", maxGates, maxText)
 	}
+
 	for name, g := range h.Gates {
 		if !loop.ValidName(name) || len(g.Version) > maxText {
 			return invalid.Errorf("gates", "gate %q has an invalid name or version", name)

@@ -83,8 +83,18 @@ type Pool struct {
 func New(o Options) *Pool {
 	o.HedgeDelay = cmp.Or(o.HedgeDelay, 30*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	return &Pool{Stage: o.Stage, o: o, serverGates: o.Stage.Declarations(), auditor: audit.New(rand.Uint64()), serverJobs: make(chan struct{}, 2),
-		sessions: map[string]*session{}, declared: map[string]gate.Declaration{}, pendingHolds: map[string]int{}, costs: map[costKey]*cost{}, allowance: firstAllowance}
+	return &Pool{
+		Stage:        o.Stage,
+		o:            o,
+		serverGates:  o.Stage.Declarations(),
+		auditor:      audit.New(rand.Uint64()),
+		serverJobs:   make(chan struct{}, 2),
+		sessions:     map[string]*session{},
+		declared:     map[string]gate.Declaration{},
+		pendingHolds: map[string]int{},
+		costs:        map[costKey]*cost{},
+		allowance:    firstAllowance,
+	}
 }
 
 // maxDeclared bounds the remembered gates.
@@ -103,7 +113,8 @@ func (p *Pool) declare(gates map[string]gate.Declaration) {
 func (p *Pool) serves(s *session, gates []string) bool {
 	for _, name := range gates {
 		g, has := s.Gates[name]
-		if onServer, serverHas := p.serverGates[name]; !has || serverHas && onServer.Version != g.Version {
+		onServer, serverHas := p.serverGates[name]
+		if !has || (serverHas && onServer.Version != g.Version) {
 			return false
 		}
 	}
@@ -115,7 +126,8 @@ func (p *Pool) mismatch(s *session) string {
 	var all []string
 	for _, name := range lists.SortedKeys(s.Gates) {
 		if !p.serves(s, []string{name}) {
-			all = append(all, fmt.Sprintf("it has %s@%s, but the server has %[1]s@%[3]s", name, s.Gates[name].Version, p.serverGates[name].Version))
+			all = append(all, fmt.Sprintf("it has %s@%s, but the server has %[1]s@%[3]s",
+				name, s.Gates[name].Version, p.serverGates[name].Version))
 		}
 	}
 	return strings.Join(all, "; ")
@@ -144,23 +156,30 @@ func (p *Pool) eligible(gates []string) (all []*session) {
 func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	slots := 0
 	for _, s := range p.eligible(gates) {
 		batch := 1
 		for _, name := range gates {
 			batch = max(batch, min(s.Gates[name].Batch, loop.MaxUnit))
 		}
+
 		if c.Machines == 0 || s.Name < c.Team {
 			c.Team = s.Name
 		}
-		c.Machines, c.Slots, slots = c.Machines+1, c.Slots+s.Slots*batch, slots+s.Slots
+		c.Machines = c.Machines + 1
+		c.Slots = c.Slots + s.Slots*batch
+		slots = slots + s.Slots
 		c.WholeBins = c.WholeBins || !s.Shapes
 	}
+
 	if cost := p.costs[keyOf(gates, generator)]; cost != nil && c.Slots > 0 {
 		c.Interval = cost.perSample / time.Duration(slots)
 	}
+
 	if missing := p.missingOnServer(gates); c.Machines == 0 && len(missing) > 0 {
-		c.Missing = fmt.Sprintf("the server has no gate %q, and no active gate machine has all of %s (run hone gate work --gate-cmd %[1]s=CMD, or see hone gate list)",
+		c.Missing = fmt.Sprintf(
+			"the server has no gate %q, and no active gate machine has all of %s (run hone gate work --gate-cmd %[1]s=CMD, or see hone gate list)",
 			missing[0], humanize.List(gates))
 	}
 	return c

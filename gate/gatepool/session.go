@@ -47,33 +47,47 @@ var errDisconnected = errors.New("it disconnected")
 // ServeHTTP upgrades a request to a machine's websocket, and serves it until it closes or the term ends.
 func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !slices.Contains(websocket.Subprotocols(r), Subprotocol) {
-		http.Error(w, "the gate machine speaks another protocol than this server: run the same release on both", http.StatusBadRequest)
+		http.Error(w, "the gate machine speaks another protocol than this server: run the same release on both",
+			http.StatusBadRequest)
 		return
 	}
+
 	term, err := p.o.Leader.AdmitGateMachine()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
+
 	upgrader := websocket.Upgrader{HandshakeTimeout: silenceLimit, Subprotocols: []string{Subprotocol}}
 	conn, err := upgrader.Upgrade(w, r, nil)
 	if err != nil {
 		return // Upgrade has responded
 	}
-	s := &session{socket: &socket{conn: conn}, closed: make(chan struct{}), connectedAt: time.Now(), pending: map[uint64]chan *response{}, warm: map[costKey]bool{}}
+
+	s := &session{
+		socket:      &socket{conn: conn},
+		closed:      make(chan struct{}),
+		connectedAt: time.Now(),
+		pending:     map[uint64]chan *response{},
+		warm:        map[costKey]bool{},
+	}
+
 	var heartbeats sync.WaitGroup
 	defer heartbeats.Wait()
 	defer close(s.closed)
 	defer s.socket.close()
 	defer context.AfterFunc(term, s.socket.close)()
+
 	if s.socket.send(&frame{Cluster: p.o.Cluster}) != nil {
 		return
 	}
+
 	heartbeats.Go(func() { s.socket.sendHeartbeats(s.closed, func() { p.refresh(s) }) })
 	f, err := s.socket.receive()
 	if err != nil || f.Hello == nil {
 		return
 	}
+
 	if err := p.join(r.Context(), s, f.Hello); errors.Is(err, loop.ErrUnavailable) {
 		return // this node no longer leads
 	} else if err != nil {
@@ -88,11 +102,13 @@ func (p *Pool) join(request context.Context, s *session, h *hello) error {
 	if err := h.validate(); err != nil {
 		return err
 	}
+
 	if p.o.Authorise != nil {
 		if err := p.o.Authorise(request, h.Name); err != nil {
 			return err
 		}
 	}
+
 	status, reason := p.o.Leader.GateMachineStatus(h.Name, h.Process)
 	p.mu.Lock()
 	if old := p.sessions[h.Name]; old != nil && old.Process != h.Process {
@@ -101,15 +117,21 @@ func (p *Pool) join(request context.Context, s *session, h *hello) error {
 	} else if old != nil {
 		old.socket.close()
 	}
-	s.hello, s.status, s.reason = *h, status, reason
+
+	s.hello = *h
+	s.status = status
+	s.reason = reason
 	p.sessions[h.Name] = s
 	p.declare(h.Gates)
 	p.mu.Unlock()
+
 	p.o.Logger.Info("gate machine connected", "machine", h.Name, "slots", h.Slots)
 	if mismatch := p.mismatch(s); mismatch != "" {
-		p.o.Logger.Warn("a gate machine has another version of a gate than the server", "machine", h.Name, "why", mismatch)
+		p.o.Logger.Warn("a gate machine has another version of a gate than the server",
+			"machine", h.Name, "why", mismatch)
 		s.notify("this machine judges no campaign with these gates: " + mismatch)
 	}
+
 	if status != "" {
 		s.notifyStatus(status, reason)
 	}
@@ -122,7 +144,8 @@ func (s *session) notify(text string) {
 }
 
 func (s *session) notifyStatus(status, reason string) {
-	s.notify(fmt.Sprintf("this machine is %s and gets no batches (%s); to end that: hone worker release %s", status, reason, s.Name))
+	s.notify(fmt.Sprintf("this machine is %s and gets no batches (%s); to end that: hone worker release %s",
+		status, reason, s.Name))
 }
 
 func (p *Pool) leave(s *session, cause error) {
@@ -143,14 +166,17 @@ func (p *Pool) listen(s *session) error {
 		if err != nil {
 			return err
 		}
+
 		p.mu.Lock()
 		if f.Response != nil && s.pending[f.Response.ID] != nil { // otherwise it was cancelled
 			s.pending[f.Response.ID] <- f.Response
 			delete(s.pending, f.Response.ID)
 		}
+
 		s.draining = s.draining || f.Drain
 		s.closeIfDrained()
 		p.mu.Unlock()
+
 		if f.Drain {
 			p.o.Leader.GatesChanged()
 		}
@@ -167,19 +193,26 @@ func (s *session) closeIfDrained() {
 // refresh rereads a machine's status, which operators and other leaders may have changed.
 func (p *Pool) refresh(s *session) {
 	p.mu.Lock()
-	name, process, holdsBefore := s.Name, s.Process, p.finishedHolds
+	name := s.Name
+	process := s.Process
+	holdsBefore := p.finishedHolds
 	p.mu.Unlock()
+
 	if name == "" { // before its hello
 		return
 	}
+
 	status, reason := p.o.Leader.GateMachineStatus(name, process)
 	p.mu.Lock()
+
 	// The status just read may predate a hold that this pool is recording or has just recorded, and must not undo it.
 	changed := status != s.status && holdsBefore == p.finishedHolds && p.pendingHolds[name] == 0
 	if changed {
-		s.status, s.reason = status, reason
+		s.status = status
+		s.reason = reason
 	}
 	p.mu.Unlock()
+
 	if changed {
 		if status != "" {
 			s.notifyStatus(status, reason)
@@ -194,9 +227,11 @@ func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost 
 	responses := make(chan *response, 1)
 	p.mu.Lock()
 	p.lastRequestID++
-	id, servedBefore := p.lastRequestID, s.load.advance(time.Now(), s.Slots)
+	id := p.lastRequestID
+	servedBefore := s.load.advance(time.Now(), s.Slots)
 	s.pending[id] = responses
 	p.mu.Unlock()
+
 	defer func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -205,14 +240,17 @@ func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost 
 		s.load.samples -= j.samples()
 		s.closeIfDrained()
 	}()
+
 	q, err := j.request()
 	if err != nil {
 		return nil, 0, err
 	}
+
 	q.ID = id
 	if err := s.socket.send(&frame{Request: q}); err != nil {
 		return nil, 0, fmt.Errorf("%w: %w", errDisconnected, err)
 	}
+
 	select {
 	case r = <-responses:
 	case <-s.closed:
@@ -225,6 +263,7 @@ func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost 
 		_ = s.socket.send(&frame{Cancel: id}) // a failure closes the connection, which cancels it too
 		return nil, 0, ctx.Err()
 	}
+
 	if r.Error != "" {
 		return nil, 0, errors.New(r.Error)
 	}

@@ -25,6 +25,7 @@ func (l MachineLake) OpenStaged(ctx context.Context, worker, unitID, name string
 	if !errors.Is(err, fs.ErrNotExist) {
 		return in, size, err
 	}
+
 	in, size, downloadErr := l.Leader.OpenStaged(ctx, worker, unitID, name)
 	switch {
 	case downloadErr == nil:

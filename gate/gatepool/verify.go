@@ -16,7 +16,9 @@ func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]l
 	if len(r.Results) != len(j.deliveries) {
 		return nil, fmt.Errorf("invalid response: %d results for %d deliveries", len(r.Results), len(j.deliveries))
 	}
-	judged, packs := make([]loop.Judged, len(j.deliveries)), map[loop.Object]bool{}
+
+	judged := make([]loop.Judged, len(j.deliveries))
+	packs := map[loop.Object]bool{}
 	for i := range judged {
 		sent := &j.deliveries[i]
 		judged[i] = r.Results[i].judged(new(sent.delivery()), s.Name)
@@ -27,15 +29,21 @@ func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]l
 		if err := p.Verify(j.definition(sent.Delivery.Unit.Round), j.gates, result); err != nil {
 			return nil, fmt.Errorf("invalid response: %w", err)
 		}
+
 		for _, pack := range result.Packs {
 			packs[pack] = true
 		}
+
 		if j.repack {
-			if !slices.EqualFunc(result.Verdicts, sent.Judged.Judged.Verdicts, func(a, b loop.Verdict) bool { return a.Accepted == b.Accepted }) {
-				return nil, fmt.Errorf("invalid response: repacking changed the verdicts of %s", sent.Delivery.Unit.ID())
+			if !slices.EqualFunc(result.Verdicts, sent.Judged.Judged.Verdicts, func(a, b loop.Verdict) bool {
+				return a.Accepted == b.Accepted
+			}) {
+				return nil, fmt.Errorf("invalid response: repacking changed the verdicts of %s",
+					sent.Delivery.Unit.ID())
 			}
 			continue
 		}
+
 		for k := range result.Samples {
 			result.Samples[k].Judge = s.Name
 		}
@@ -43,17 +51,24 @@ func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]l
 			result.Rejected[k].Judge = s.Name
 		}
 	}
+
 	for pack := range packs {
-		if key, err := lake.ParseKey(pack.Key); err != nil || key != (lake.Key{Kind: lake.Pack, Epoch: j.epoch, Digest: pack.Digest}) {
-			return nil, fmt.Errorf("invalid response: %q is not the key of a pack of epoch %d with digest %s", pack.Key, j.epoch, pack.Digest)
+		key, err := lake.ParseKey(pack.Key)
+		if err != nil || key != (lake.Key{Kind: lake.Pack, Epoch: j.epoch, Digest: pack.Digest}) {
+			return nil, fmt.Errorf("invalid response: %q is not the key of a pack of epoch %d with digest %s",
+				pack.Key, j.epoch, pack.Digest)
 		}
+
 		if size, err := p.o.Lake.Size(ctx, pack.Key); err != nil && p.o.Leader.Epoch() > j.epoch {
-			continue // garbage collection may have deleted it; a pack of a closed epoch is written again before its commit (C18)
+			// Garbage collection may have deleted it; a pack of a closed epoch is written again before its commit
+			// (C18).
+			continue
 		} else if err != nil {
 			return nil, fmt.Errorf("the leader cannot find its pack, so its --lake may be a copy: %w", err)
 		} else if size != pack.Bytes {
 			return nil, fmt.Errorf("invalid response: pack %s has %d bytes, not %d", pack.Key, size, pack.Bytes)
 		}
 	}
+
 	return judged, nil
 }

@@ -59,6 +59,7 @@ func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
 	if err == nil {
 		err = os.MkdirAll(dir, 0o750)
 	}
+
 	var found []os.DirEntry
 	if err == nil {
 		found, err = os.ReadDir(dir)
@@ -66,7 +67,15 @@ func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the asset cache: %w", err)
 	}
-	c := &Cache{dir: dir, budget: budget, fetch: fetch, entries: map[string]*entry{}, released: make(chan struct{})}
+
+	c := &Cache{
+		dir:      dir,
+		budget:   budget,
+		fetch:    fetch,
+		entries:  map[string]*entry{},
+		released: make(chan struct{}),
+	}
+
 	for _, d := range found {
 		key, _, complete := strings.Cut(d.Name(), ".")
 		size, err := diskUse(filepath.Join(dir, d.Name()))
@@ -79,6 +88,7 @@ func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
 		e := c.add(key, size)
 		e.name, e.element = d.Name(), c.idle.PushBack(e)
 	}
+
 	var disk syscall.Statfs_t
 	if syscall.Statfs(dir, &disk) == nil {
 		// Finished units need room too.
@@ -96,7 +106,8 @@ func (c *Cache) add(key string, size int64) *entry {
 
 // Fit returns how many of the first samples have assets that fit in the cache together: at least one, or an error.
 func (c *Cache) Fit(samples [][]loop.ListedAsset) (int, error) {
-	counted, total := map[string]bool{}, int64(0)
+	counted := map[string]bool{}
+	total := int64(0)
 	for i, assets := range samples {
 		for k := range assets {
 			if a := &assets[k].Asset; !counted[keyOf(a)] {
@@ -104,31 +115,39 @@ func (c *Cache) Fit(samples [][]loop.ListedAsset) (int, error) {
 				total += sizeOf(a)
 			}
 		}
+
 		switch {
 		case total <= c.budget:
 		case i > 0:
 			return i, nil
 		default:
-			return 0, fmt.Errorf("the assets of one sample, such as %q, need %s, but the worker's disk and --asset-cache allow %s",
+			return 0, fmt.Errorf(
+				"the assets of one sample, such as %q, need %s, but the worker's disk and --asset-cache allow %s",
 				assets[0].Name, humanize.Size(total), humanize.Size(c.budget))
 		}
 	}
+
 	return len(samples), nil
 }
 
 // Acquire returns the assets of each sample, by factor. They stay on disk until release is called. The samples must
 // [Cache.Fit]. Acquire waits while other callers use too much of the budget, and takes all of its room at once, so that
 // callers cannot deadlock.
-func (c *Cache) Acquire(ctx context.Context, samples [][]loop.ListedAsset) (local []map[string]loop.LocalAsset, release func(), err error) {
+func (c *Cache) Acquire(
+	ctx context.Context, samples [][]loop.ListedAsset,
+) (local []map[string]loop.LocalAsset, release func(), err error) {
 	if n, err := c.Fit(samples); n < len(samples) {
-		return nil, nil, errors.Join(err, fmt.Errorf("the assets of %d samples do not fit in %s", len(samples), humanize.Size(c.budget)))
+		return nil, nil, errors.Join(err,
+			fmt.Errorf("the assets of %d samples do not fit in %s", len(samples), humanize.Size(c.budget)))
 	}
+
 	wanted := map[string]*loop.Asset{}
 	for _, assets := range samples {
 		for k := range assets {
 			wanted[keyOf(&assets[k].Asset)] = &assets[k].Asset
 		}
 	}
+
 	pinned, err := c.pin(ctx, wanted)
 	release = sync.OnceFunc(func() { c.unpin(pinned) })
 	if err == nil {
@@ -139,10 +158,12 @@ func (c *Cache) Acquire(ctx context.Context, samples [][]loop.ListedAsset) (loca
 		}
 		err = group.Wait()
 	}
+
 	if err != nil {
 		release()
 		return nil, nil, err
 	}
+
 	local = make([]map[string]loop.LocalAsset, len(samples))
 	for i, assets := range samples {
 		local[i] = make(map[string]loop.LocalAsset, len(assets))
@@ -150,10 +171,15 @@ func (c *Cache) Acquire(ctx context.Context, samples [][]loop.ListedAsset) (loca
 			if a.Attributes == nil {
 				a.Attributes = map[string]string{}
 			}
-			local[i][a.Factor] = loop.LocalAsset{Name: a.Name, Digest: a.Digest, Attributes: a.Attributes,
-				Path: filepath.Join(c.dir, pinned[keyOf(&a.Asset)].name, filepath.FromSlash(a.File))}
+			local[i][a.Factor] = loop.LocalAsset{
+				Name:       a.Name,
+				Digest:     a.Digest,
+				Attributes: a.Attributes,
+				Path:       filepath.Join(c.dir, pinned[keyOf(&a.Asset)].name, filepath.FromSlash(a.File)),
+			}
 		}
 	}
+
 	return local, release, nil
 }
 
@@ -161,6 +187,7 @@ func (c *Cache) Acquire(ctx context.Context, samples [][]loop.ListedAsset) (loca
 func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[string]*entry, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	for {
 		needed := int64(0)
 		for key, a := range wanted {
@@ -168,45 +195,56 @@ func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[str
 				needed += sizeOf(a)
 			}
 		}
+
 		if c.pinned+needed <= c.budget {
 			break
 		}
+
 		released := c.released
 		c.mu.Unlock()
+
 		wait.For(ctx, released)
 		c.mu.Lock()
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
 	}
+
 	pinned := make(map[string]*entry, len(wanted))
 	for key, a := range wanted {
 		e := c.entries[key]
 		if e == nil {
 			e = c.add(key, 0)
 		}
-		if e.users++; e.users == 1 {
+
+		e.users++
+		if e.users == 1 {
 			if e.element != nil {
 				c.idle.Remove(e.element)
 			}
 			c.used += sizeOf(a) - e.size
-			e.size, e.element = sizeOf(a), nil
+			e.size = sizeOf(a)
+			e.element = nil
 			c.pinned += e.size
 		}
 		pinned[key] = e
 	}
+
 	return pinned, c.evict()
 }
 
 func (c *Cache) unpin(pinned map[string]*entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	for _, e := range pinned {
-		if e.users--; e.users == 0 {
+		e.users--
+		if e.users == 0 {
 			c.pinned -= e.size
 			e.element = c.idle.PushBack(e)
 		}
 	}
+
 	close(c.released)
 	c.released = make(chan struct{})
 }
@@ -225,7 +263,8 @@ func (c *Cache) evict() error {
 func (c *Cache) remove(e *entry) error {
 	c.idle.Remove(e.element)
 	delete(c.entries, e.key)
-	if c.used -= e.size; e.name == "" {
+	c.used -= e.size
+	if e.name == "" {
 		return nil
 	}
 	return os.RemoveAll(filepath.Join(c.dir, e.name))
@@ -250,9 +289,11 @@ func (c *Cache) load(ctx context.Context, e *entry, a *loop.Asset) (err error) {
 		return context.Cause(ctx)
 	}
 	defer func() { <-e.lock }()
+
 	if e.verified {
 		return nil
 	}
+
 	if e.name != "" {
 		old := filepath.Join(c.dir, e.name)
 		if sum, err := hashFiles(old); err == nil && e.name == e.key+"."+sum {
@@ -263,7 +304,9 @@ func (c *Cache) load(ctx context.Context, e *entry, a *loop.Asset) (err error) {
 			return fmt.Errorf("remove the damaged asset %q: %w", a.Name, err)
 		}
 	}
-	if e.name, err = c.download(ctx, e.key, a); err != nil {
+
+	e.name, err = c.download(ctx, e.key, a)
+	if err != nil {
 		return fmt.Errorf("fetch asset %q: %w", a.Name, err)
 	}
 	e.verified = true

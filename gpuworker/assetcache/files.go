@@ -33,6 +33,7 @@ func (c *Cache) download(ctx context.Context, key string, a *loop.Asset) (name s
 		return "", err
 	}
 	defer os.RemoveAll(draft)
+
 	content, to := io.Pipe()
 	fetched := make(chan error, 1)
 	go func() {
@@ -40,9 +41,12 @@ func (c *Cache) download(ctx context.Context, key string, a *loop.Asset) (name s
 		to.CloseWithError(err)
 		fetched <- err
 	}()
-	if err = unpack(draft, a, content); err == nil {
+
+	err = unpack(draft, a, content)
+	if err == nil {
 		_, err = io.Copy(io.Discard, content) // the digest is checked at the end
 	}
+
 	content.CloseWithError(err)
 	if fetchErr := <-fetched; fetchErr != nil {
 		err = fetchErr
@@ -50,6 +54,7 @@ func (c *Cache) download(ctx context.Context, key string, a *loop.Asset) (name s
 	if err != nil {
 		return "", err
 	}
+
 	sum, err := hashFiles(draft)
 	if err != nil {
 		return "", err
@@ -65,7 +70,10 @@ func unpack(dir string, a *loop.Asset, content io.Reader) error {
 	if a.Files == 1 {
 		return writeFile(dir, a.File, content)
 	}
-	archive, files, remaining := tar.NewReader(content), 0, a.Bytes
+
+	archive := tar.NewReader(content)
+	files := 0
+	remaining := a.Bytes
 	for {
 		h, err := archive.Next()
 		if errors.Is(err, io.EOF) {
@@ -75,7 +83,10 @@ func unpack(dir string, a *loop.Asset, content io.Reader) error {
 		if err != nil {
 			return err
 		}
-		if files, remaining = files+1, remaining-h.Size; h.Typeflag != tar.TypeReg || files > a.Files || remaining < 0 {
+
+		files = files + 1
+		remaining = remaining - h.Size
+		if h.Typeflag != tar.TypeReg || files > a.Files || remaining < 0 {
 			return fmt.Errorf("its entry %q is not a plain file, or exceeds the declared size", h.Name)
 		}
 		if err := writeFile(dir, h.Name, archive); err != nil {
@@ -88,6 +99,7 @@ func writeFile(dir, name string, content io.Reader) error {
 	if !loop.ValidAssetPath(name) {
 		return fmt.Errorf("%q is not a path inside the asset", name)
 	}
+
 	path := filepath.Join(dir, filepath.FromSlash(name))
 	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
 		return err
@@ -96,6 +108,7 @@ func writeFile(dir, name string, content io.Reader) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = io.Copy(file, content)
 	return errors.Join(err, file.Close())
 }
@@ -107,22 +120,26 @@ func hashFiles(dir string) (string, error) {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
+
 		file, err := os.Open(path)
 		if err != nil {
 			return err
 		}
 		defer file.Close()
+
 		n, err := io.Copy(sum, file)
 		fmt.Fprintf(sum, "\n%d %s\n", n, path[len(dir):])
 		return err
 	})
+
 	return fmt.Sprintf("%x", sum.Sum(nil)[:8]), err
 }
 
 // diskUse estimates a directory's disk usage, like sizeOf.
 func diskUse(dir string) (size int64, err error) {
 	err = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if size += blockSize; err != nil || d.IsDir() {
+		size += blockSize
+		if err != nil || d.IsDir() {
 			return err
 		}
 		info, err := d.Info()

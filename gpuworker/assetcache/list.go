@@ -31,5 +31,6 @@ func (l List) Drawn(space *loop.Space, scenario loop.Scenario, attempt int) ([]l
 			return nil, fmt.Errorf("slot %d of the assets of space %q: %w", s.Slot, space.Name, err)
 		}
 	}
+
 	return drawn, nil
 }

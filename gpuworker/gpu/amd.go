@@ -22,6 +22,7 @@ func runAMD(ctx context.Context, arguments ...string) ([]jsonObject, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var gpus []jsonObject
 	for rest := out; rest != ""; {
 		var document any
@@ -30,9 +31,12 @@ func runAMD(ctx context.Context, arguments ...string) ([]jsonObject, error) {
 			_, rest, _ = strings.Cut(rest, "\n")
 			continue
 		}
-		gpus, rest = append(gpus, gpuEntries(document)...), rest[decoder.InputOffset():]
+		gpus = append(gpus, gpuEntries(document)...)
+		rest = rest[decoder.InputOffset():]
 	}
-	if output := oneLine(out); len(gpus) == 0 && output != "" && output != "[]" {
+
+	output := oneLine(out)
+	if len(gpus) == 0 && output != "" && output != "[]" {
 		return nil, &toolError{"amd-smi " + arguments[0], output, errNoEntries}
 	}
 	return gpus, nil
@@ -64,7 +68,8 @@ func (t jsonObject) at(path ...string) string {
 		if !ok {
 			break
 		}
-		if value, ok = object[name]; !ok {
+		value, ok = object[name]
+		if !ok {
 			return ""
 		}
 	}
@@ -89,18 +94,31 @@ func listAMD(ctx context.Context) ([]amdGPU, error) {
 	if err != nil && !isTimeout(err) {
 		listed, err = runAMD(ctx, "list") // older versions have no -e
 	}
+
 	uuids := make(map[string]int)
 	for _, entry := range listed {
 		uuids[entry.at("uuid")]++
 	}
+
 	// A GPU without a node, which the runtime does not see, must not shift the others' numbers.
-	key := func(t jsonObject, name string) uint { return uint(parseNumber[int](t.at(name))) } //nolint:gosec // -1 sorts last
+	key := func(t jsonObject, name string) uint {
+		return uint(parseNumber[int](t.at(name)))
+	} //nolint:gosec // -1 sorts last
 	slices.SortStableFunc(listed, func(a, b jsonObject) int {
-		return cmp.Or(cmp.Compare(key(a, "node_id"), key(b, "node_id")), cmp.Compare(key(a, "hip_id"), key(b, "hip_id")))
+		return cmp.Or(cmp.Compare(key(a, "node_id"), key(b, "node_id")),
+			cmp.Compare(key(a, "hip_id"), key(b, "hip_id")))
 	})
+
 	var gpus []amdGPU
 	for _, entry := range listed {
-		c := Device{Index: parseNumber[int](entry.at("gpu")), ID: entry.at("uuid"), Bus: entry.at("bdf"), Memory: -1, Vendor: AMD}
+		c := Device{
+			Index:  parseNumber[int](entry.at("gpu")),
+			ID:     entry.at("uuid"),
+			Bus:    entry.at("bdf"),
+			Memory: -1,
+			Vendor: AMD,
+		}
+
 		// Partitions may share a UUID, and it is made from a serial number that some GPUs lack.
 		if c.ID == "" || c.ID == "N/A" || uuids[c.ID] > 1 || strings.HasSuffix(c.ID, "-000000000000") {
 			c.ID = syntheticID(c.Bus, c.Index)
@@ -108,21 +126,27 @@ func listAMD(ctx context.Context) ([]amdGPU, error) {
 		c.PhysicalID = c.ID
 		gpus = append(gpus, amdGPU{c, entry.at("hip_uuid")})
 	}
+
 	return gpus, err
 }
 
 func findAMD(ctx context.Context) ([]Device, error) {
 	gpus, err := listAMD(ctx)
-	if gpus = visibleToHIP(gpus); len(gpus) == 0 {
+	gpus = visibleToHIP(gpus)
+	if len(gpus) == 0 {
 		return nil, err
 	}
+
 	static, err := runAMD(ctx, "static", "-g", "all")
 	cards := make([]Device, len(gpus))
 	for i, g := range gpus {
 		s := entryOf(static, g.Index)
-		g.Name, g.Memory, g.Driver = cmp.Or(s.at("asic", "market_name"), "AMD GPU"), parseNumber[int64](s.at("vram", "size")), s.at("driver", "version")
+		g.Name = cmp.Or(s.at("asic", "market_name"), "AMD GPU")
+		g.Memory = parseNumber[int64](s.at("vram", "size"))
+		g.Driver = s.at("driver", "version")
 		cards[i] = g.Device
 	}
+
 	lists.SortBy(cards, func(c Device) int { return c.Index })
 	return cards, err
 }
@@ -133,10 +157,12 @@ func readAMD(ctx context.Context, cards []Device) ([]Reading, error) {
 	if len(cards) == 0 {
 		return nil, nil
 	}
+
 	listed, err := listAMD(ctx)
 	if len(listed) == 0 {
 		return nil, err
 	}
+
 	metrics, err := runAMD(ctx, "metric", "-g", "all")
 	var out []Reading
 	for _, c := range cards {
@@ -145,14 +171,22 @@ func readAMD(ctx context.Context, cards []Device) ([]Reading, error) {
 		if i < 0 {
 			i = slices.IndexFunc(listed, func(g amdGPU) bool { return g.Bus == c.Bus })
 		}
+
 		if i < 0 {
 			r := emptyReading(c.ID)
 			r.Fault = "amd-smi no longer lists this GPU"
 			out = append(out, r)
 		} else if m := entryOf(metrics, listed[i].Index); m != nil {
-			out = append(out, Reading{ID: c.ID, Utilisation: parseNumber[int](m.at("usage", "gfx_activity")), Used: parseNumber[int64](m.at("mem_usage", "used_vram")),
-				Celsius: parseNumber[int](m.at("temperature", "hotspot")), Watts: parseNumber[int](m.at("power", "socket_power")), Errors: parseNumber[int64](m.at("ecc", "total_uncorrectable_count"))})
+			out = append(out, Reading{
+				ID:          c.ID,
+				Utilisation: parseNumber[int](m.at("usage", "gfx_activity")),
+				Used:        parseNumber[int64](m.at("mem_usage", "used_vram")),
+				Celsius:     parseNumber[int](m.at("temperature", "hotspot")),
+				Watts:       parseNumber[int](m.at("power", "socket_power")),
+				Errors:      parseNumber[int64](m.at("ecc", "total_uncorrectable_count")),
+			})
 		}
 	}
+
 	return out, err
 }

@@ -66,6 +66,7 @@ func (c *Device) Environment() []string {
 		}
 		env = []string{cudaVisible + "=" + device, cudaOrder + "=" + byBus}
 	}
+
 	return append(env, fmt.Sprint("HONE_GPU_INDEX=", c.Index), "HONE_GPU_BUS_ID="+busAddress(c.Bus))
 }
 
@@ -109,9 +110,11 @@ func Choose(cards []Device, selection string) ([]Device, error) {
 	if selection == "all" {
 		return cards, nil
 	}
+
 	var chosen []Device
 	for word := range strings.SplitSeq(selection, ",") {
 		word = strings.TrimSpace(word)
+
 		// A number selects by index, and any other word by a prefix of the ID. The MIG instances of a GPU share its
 		// index.
 		found := lists.Filter(cards, func(c Device) bool {
@@ -121,10 +124,14 @@ func Choose(cards []Device, selection string) ([]Device, error) {
 			return word != "" && strings.HasPrefix(strings.ToLower(c.ID), strings.ToLower(word))
 		})
 		if len(found) == 0 && isUUID(word) { // the driver no longer reports the UUID of a lost GPU
-			if i := slices.IndexFunc(cards, func(c Device) bool { return c.Fault != "" && !isUUID(c.ID) && !slices.Contains(chosen, c) }); i >= 0 {
+			i := slices.IndexFunc(cards, func(c Device) bool {
+				return c.Fault != "" && !isUUID(c.ID) && !slices.Contains(chosen, c)
+			})
+			if i >= 0 {
 				found = cards[i : i+1]
 			}
 		}
+
 		if len(found) == 0 {
 			return nil, invalid.Errorf("--gpus", "there is no GPU %q", word).
 				WithRemedy("all, or some of %s", describeCards(cards))
@@ -133,6 +140,7 @@ func Choose(cards []Device, selection string) ([]Device, error) {
 			return nil, invalid.Errorf("--gpus", "%d GPUs have IDs that begin with %q", len(found), word).
 				WithRemedy("give a longer prefix")
 		}
+
 		for _, c := range found {
 			if slices.ContainsFunc(chosen, func(other Device) bool { return other.ID == c.ID }) {
 				return nil, invalid.Errorf("--gpus", "GPU %q is named twice", word).
@@ -141,6 +149,7 @@ func Choose(cards []Device, selection string) ([]Device, error) {
 			chosen = append(chosen, c)
 		}
 	}
+
 	return chosen, nil
 }
 
@@ -153,6 +162,7 @@ func explainNoGPUs() string {
 	if len(tools) == 0 {
 		return "neither nvidia-smi nor amd-smi is in PATH=" + os.Getenv("PATH")
 	}
+
 	why := "none is listed by " + strings.Join(tools, " or ")
 	for _, name := range []string{cudaVisible, rocrVisible, hipVisible} {
 		if value, set := os.LookupEnv(name); set {
@@ -163,5 +173,7 @@ func explainNoGPUs() string {
 }
 
 func describeCards(cards []Device) string {
-	return humanize.List(lists.Map(cards, func(c Device) string { return fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID) }))
+	return humanize.List(lists.Map(cards, func(c Device) string {
+		return fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID)
+	}))
 }

@@ -16,7 +16,8 @@ var kernelLog = "/dev/kmsg"
 // xid matches a line in which NVIDIA's driver reports a GPU fault:
 // "4,1021,56772000000,-;NVRM: Xid (PCI:0000:3b:00): 79, pid='<unknown>', name=<unknown>, GPU has fallen off the bus."
 // With MIG the address is followed by the instance, as in "(PCI:0000:01:00 GPU-I:05)".
-var xid = regexp.MustCompile(`(?m)^\d+,\d+,(\d+),[^;\n]*;NVRM: Xid \((?:PCI:)?([0-9a-fA-F:.]+)[^)\n]*\): (\d+),? *(?:pid=[^,\n]*, *)?(?:name=[^,\n]*, *)?(.*)$`)
+var xid = regexp.MustCompile(
+	`(?m)^\d+,\d+,(\d+),[^;\n]*;NVRM: Xid \((?:PCI:)?([0-9a-fA-F:.]+)[^)\n]*\): (\d+),? *(?:pid=[^,\n]*, *)?(?:name=[^,\n]*, *)?(.*)$`)
 
 // ignoredXids do not count against a GPU.
 var ignoredXids = []string{
@@ -33,22 +34,27 @@ func faults() map[string]string {
 		return nil
 	}
 	defer syscall.Close(log)
+
 	found := make(map[string]string)
 	const maxRecords = 1 << 16 // records: more than any kernel keeps
 	record := make([]byte, 16<<10)
 	for range maxRecords {
 		n, err := syscall.Read(log, record)
-		if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.EINTR) { // the record was overwritten, or the read interrupted
+		// The record was overwritten, or the read interrupted.
+		if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.EINTR) {
 			continue
 		}
 		if err != nil || n <= 0 {
 			break
 		}
+
 		for _, f := range xid.FindAllStringSubmatch(string(record[:n]), -1) {
 			if micros, err := strconv.ParseInt(f[1], 10, 64); err == nil && !slices.Contains(ignoredXids, f[3]) {
-				found[busAddress(f[2])] = fmt.Sprintf("Xid %s, %s after the machine's start: %.100s", f[3], time.Duration(micros)*time.Microsecond/time.Second*time.Second, f[4])
+				found[busAddress(f[2])] = fmt.Sprintf("Xid %s, %s after the machine's start: %.100s",
+					f[3], time.Duration(micros)*time.Microsecond/time.Second*time.Second, f[4])
 			}
 		}
 	}
+
 	return found
 }

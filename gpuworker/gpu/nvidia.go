@@ -45,6 +45,7 @@ func runNVIDIA(ctx context.Context, cards []Device, arguments ...string) (string
 	if err == nil || isTimeout(err) || len(cards) == 0 || strings.Contains(err.Error(), unknownField) {
 		return out, err
 	}
+
 	var outputs strings.Builder
 	var firstErr error
 	for _, c := range physicalGPUs(cards) {
@@ -75,7 +76,9 @@ func query(ctx context.Context, cards []Device, subject string, fields ...string
 
 // rowOf is the row that begins with the UUID of c's whole GPU, or nil.
 func rowOf(rows [][]string, c *Device) []string {
-	row, _ := lists.First(rows, func(row []string) bool { return row[0] == c.PhysicalID || !isUUID(row[0]) && !isUUID(c.PhysicalID) })
+	row, _ := lists.First(rows, func(row []string) bool {
+		return row[0] == c.PhysicalID || (!isUUID(row[0]) && !isUUID(c.PhysicalID))
+	})
 	return row
 }
 
@@ -85,14 +88,24 @@ var (
 	gpuLine      = regexp.MustCompile(`^GPU (\d+): (.*) \(UUID: ([^)]+)\)`)
 	instanceLine = regexp.MustCompile(`^\s+MIG (\S+)\s+Device\s+(\d+): \(UUID: (MIG-[^)]+)\)`)
 	// unusable matches what nvidia-smi prints in place of a GPU, or of a value, that it cannot reach.
-	unusable = regexp.MustCompile(`Unable to determine the device handle.*|GPU is lost|GPU requires reset|No devices were found`)
+	unusable = regexp.MustCompile(
+		`Unable to determine the device handle.*|GPU is lost|GPU requires reset|No devices were found`)
 )
 
 func newNVIDIA(index int, uuid, name, bus string) Device {
 	if !isUUID(uuid) {
 		uuid = syntheticID(bus, index)
 	}
-	return Device{Index: index, ID: uuid, PhysicalID: uuid, Name: name, Memory: -1, Bus: bus, Vendor: NVIDIA}
+
+	return Device{
+		Index:      index,
+		ID:         uuid,
+		PhysicalID: uuid,
+		Name:       name,
+		Memory:     -1,
+		Bus:        bus,
+		Vendor:     NVIDIA,
+	}
 }
 
 // parseList reads nvidia-smi -L: the GPUs, the MIG instances of each, and a line for each lost GPU.
@@ -103,11 +116,16 @@ func parseList(out string) (gpus []Device, instances map[string][]Device, lost [
 			gpus = append(gpus, newNVIDIA(parseNumber[int](m[1]), m[3], m[2], ""))
 		} else if m := instanceLine.FindStringSubmatch(line); m != nil && len(gpus) > 0 {
 			parentID := gpus[len(gpus)-1].ID
-			instances[parentID] = append(instances[parentID], Device{ID: m[3], Name: " MIG " + m[1], ordinal: parseNumber[int](m[2])})
+			instances[parentID] = append(instances[parentID], Device{
+				ID:      m[3],
+				Name:    " MIG " + m[1],
+				ordinal: parseNumber[int](m[2]),
+			})
 		} else if unusable.MatchString(line) && busAddress(line) != "" {
 			lost = append(lost, oneLine(line))
 		}
 	}
+
 	return gpus, instances, lost
 }
 
@@ -117,17 +135,22 @@ func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
 	if isTimeout(err) {
 		return nil, nil, err
 	}
+
 	listed, instances, lost := parseList(out)
 	rows, err := query(ctx, listed, "gpu", "index", "uuid", "name", "memory.total", "driver_version", "pci.bus_id")
 	if isTimeout(err) || len(rows)+len(listed)+len(lost) == 0 {
 		return nil, nil, err
 	}
+
 	var gpus []Device
 	for _, row := range rows {
 		c := newNVIDIA(parseNumber[int](row[0]), row[1], row[2], row[5])
-		c.Memory, c.Driver, c.Fault = parseNumber[int64](row[3]), row[4], unusable.FindString(strings.Join(row, "\n"))
+		c.Memory = parseNumber[int64](row[3])
+		c.Driver = row[4]
+		c.Fault = unusable.FindString(strings.Join(row, "\n"))
 		gpus = append(gpus, c)
 	}
+
 	// Add, as faulty, the GPUs that are listed but did not answer the query, and then those that are reported as lost.
 	has := func(i int) bool { return slices.ContainsFunc(gpus, func(c Device) bool { return c.Index == i }) }
 	for _, c := range listed {
@@ -136,13 +159,16 @@ func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
 			gpus = append(gpus, c)
 		}
 	}
+
 	for index := 0; len(lost) > 0; index++ { // lost GPUs leave gaps in the numbering
 		if !has(index) {
 			c := newNVIDIA(index, "", "NVIDIA GPU", busAddress(lost[0]))
-			c.Fault, lost = lost[0], lost[1:]
+			c.Fault = lost[0]
+			lost = lost[1:]
 			gpus = append(gpus, c)
 		}
 	}
+
 	lists.SortBy(gpus, func(c Device) int { return c.Index })
 	return gpus, instances, nil
 }
@@ -152,6 +178,7 @@ func findNVIDIA(ctx context.Context) ([]Device, error) {
 	if len(gpus) == 0 {
 		return nil, err
 	}
+
 	responsive := lists.Filter(gpus, func(c Device) bool { return c.Fault == "" })
 	readings, readErr := readNVIDIA(ctx, responsive)
 	details, reportErr := queryReport(ctx, responsive)
@@ -160,14 +187,18 @@ func findNVIDIA(ctx context.Context) ([]Device, error) {
 		if r, ok := lists.First(readings, func(r Reading) bool { return r.ID == c.ID }); ok {
 			c.Fault = r.Fault
 		}
+
 		// A GPU with MIG instances is replaced by them.
 		detail := details[c.ID]
 		for _, instance := range instances[c.ID] {
 			part := c
-			part.ID, part.Name, part.ordinal = instance.ID, c.Name+instance.Name, instance.ordinal
+			part.ID = instance.ID
+			part.Name = c.Name + instance.Name
+			part.ordinal = instance.ordinal
 			part.Memory, _ = detail.instanceMemory(part.ordinal)
 			cards = append(cards, part)
 		}
+
 		if len(instances[c.ID]) > 0 {
 			continue
 		}
@@ -179,6 +210,7 @@ func findNVIDIA(ctx context.Context) ([]Device, error) {
 		}
 		cards = append(cards, c)
 	}
+
 	return cards, cmp.Or(readErr, reportErr)
 }
 
@@ -198,19 +230,31 @@ func readNVIDIA(ctx context.Context, cards []Device) ([]Reading, error) {
 	if len(cards) == 0 {
 		return nil, nil
 	}
-	fields := []string{"uuid", "utilization.gpu", "memory.used", "temperature.gpu", "power.draw", "ecc.errors.uncorrected.volatile.total", "clocks_event_reasons.active"}
+
+	fields := []string{
+		"uuid",
+		"utilization.gpu",
+		"memory.used",
+		"temperature.gpu",
+		"power.draw",
+		"ecc.errors.uncorrected.volatile.total",
+		"clocks_event_reasons.active",
+	}
 	rows, err := query(ctx, cards, "gpu", fields...)
 	if err != nil && strings.Contains(err.Error(), unknownField) {
 		fields[len(fields)-1] = "clocks_throttle_reasons.active" // drivers before 535
 		rows, err = query(ctx, cards, "gpu", fields...)
 	}
+
 	if isTimeout(err) {
 		return nil, err
 	}
+
 	actions, _ := query(ctx, cards, "gpu", "uuid", "gpu_recovery_action") // older drivers reject the field
 	var out []Reading
 	for _, c := range physicalGPUs(cards) {
 		row := rowOf(rows, &c)
+
 		// The GPU did not answer. Ask for it alone, to see whether nvidia-smi says why.
 		if row == nil {
 			r := emptyReading(c.PhysicalID)
@@ -218,16 +262,28 @@ func readNVIDIA(ctx context.Context, cards []Device) ([]Reading, error) {
 			if exit, ok := errors.AsType[*toolError](runErr); ok {
 				output = exit.output
 			}
-			if r.Fault = oneLine(unusable.FindString(output)); r.Fault != "" {
+			r.Fault = oneLine(unusable.FindString(output))
+			if r.Fault != "" {
 				out = append(out, r)
 			}
 			continue
 		}
-		r := Reading{ID: c.PhysicalID, Utilisation: parseNumber[int](row[1]), Used: parseNumber[int64](row[2]), Celsius: parseNumber[int](row[3]), Watts: parseNumber[int](row[4]), Errors: parseNumber[int64](row[5]),
-			Fault: unusable.FindString(strings.Join(row, "\n"))}
-		if action := rowOf(actions, &c); r.Fault == "" && action != nil && slices.Contains(recoveryActions, action[1]) {
+
+		r := Reading{
+			ID:          c.PhysicalID,
+			Utilisation: parseNumber[int](row[1]),
+			Used:        parseNumber[int64](row[2]),
+			Celsius:     parseNumber[int](row[3]),
+			Watts:       parseNumber[int](row[4]),
+			Errors:      parseNumber[int64](row[5]),
+			Fault:       unusable.FindString(strings.Join(row, "\n")),
+		}
+
+		action := rowOf(actions, &c)
+		if r.Fault == "" && action != nil && slices.Contains(recoveryActions, action[1]) {
 			r.Fault = fmt.Sprintf("the driver asks for the recovery action %q", action[1])
 		}
+
 		if bits, err := strconv.ParseUint(strings.TrimPrefix(row[6], "0x"), 16, 64); err == nil {
 			for _, s := range throttleReasons {
 				if bits&s.bits != 0 && r.Throttled == "" {
@@ -237,5 +293,6 @@ func readNVIDIA(ctx context.Context, cards []Device) ([]Reading, error) {
 		}
 		out = append(out, r)
 	}
+
 	return out, err
 }

@@ -19,12 +19,15 @@ func Processes(ctx context.Context, cards []Device) ([]Process, error) {
 	if len(cards) == 0 || isTimeout(err) {
 		return nil, err
 	}
+
 	var out []Process
 	add := func(pid, memory, gpuID string) {
-		if p := (Process{PID: parseNumber[int](pid), Memory: parseNumber[int64](memory), DeviceID: gpuID}); p.PID > 0 && p.Memory > 0 {
+		p := (Process{PID: parseNumber[int](pid), Memory: parseNumber[int64](memory), DeviceID: gpuID})
+		if p.PID > 0 && p.Memory > 0 {
 			out = append(out, p)
 		}
 	}
+
 	if len(details) == 0 { // an unreadable report: the compute processes are still available
 		rows, err := query(ctx, cards, "compute-apps", "pid", "used_memory", "gpu_uuid")
 		for _, row := range rows {
@@ -32,10 +35,11 @@ func Processes(ctx context.Context, cards []Device) ([]Process, error) {
 		}
 		return out, err
 	}
+
 	for _, c := range cards {
 		instance, ok := details[c.PhysicalID].instance(c.ordinal)
 		for _, p := range details[c.PhysicalID].Processes {
-			if c.ID == c.PhysicalID || ok && p.migIDs == instance.migIDs {
+			if c.ID == c.PhysicalID || (ok && p.migIDs == instance.migIDs) {
 				add(p.PID, p.Memory, c.ID)
 			}
 		}

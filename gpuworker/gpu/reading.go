@@ -30,7 +30,14 @@ type Reading struct {
 
 // emptyReading is a reading without values.
 func emptyReading(id string) Reading {
-	return Reading{ID: id, Utilisation: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
+	return Reading{
+		ID:          id,
+		Utilisation: -1,
+		Used:        -1,
+		Celsius:     -1,
+		Watts:       -1,
+		Errors:      -1,
+	}
 }
 
 // Read samples the GPUs' telemetry. A GPU that does not respond is omitted, or has only its Fault if that is known; the
@@ -38,11 +45,13 @@ func emptyReading(id string) Reading {
 func Read(ctx context.Context, cards []Device) ([]Reading, error) {
 	nvidia, nvidiaErr := readNVIDIA(ctx, filterByVendor(NVIDIA, cards))
 	amd, amdErr := readAMD(ctx, filterByVendor(AMD, cards))
-	physical, xids := append(nvidia, amd...), faults()
+	physical := append(nvidia, amd...)
+	xids := faults()
 	var instances report
 	if !isTimeout(nvidiaErr) && slices.ContainsFunc(cards, func(c Device) bool { return c.ID != c.PhysicalID }) {
 		instances, _ = queryReport(ctx, filterByVendor(NVIDIA, cards)) // without it, their memory use is unknown
 	}
+
 	var out []Reading
 	for _, c := range cards {
 		r := emptyReading(c.ID)
@@ -61,6 +70,7 @@ func Read(ctx context.Context, cards []Device) ([]Reading, error) {
 			out = append(out, r)
 		}
 	}
+
 	return out, errors.Join(nvidiaErr, amdErr)
 }
 
@@ -75,6 +85,7 @@ func CheckUsable(ctx context.Context, c *Device) error {
 	if c.Vendor == AMD {
 		read = readAMD
 	}
+
 	readings, err := read(ctx, []Device{*c})
 	switch {
 	case len(readings) > 0 && readings[0].Fault != "":

@@ -55,6 +55,7 @@ func parseReport(out string) report {
 	gpus := make(report)
 	decoder := xml.NewDecoder(strings.NewReader(strings.ToValidUTF8(out, "?")))
 	decoder.Strict = false // the names of processes may contain anything
+
 	for {
 		token, err := decoder.Token()
 		if err != nil {
@@ -78,8 +79,11 @@ func (g gpuReport) instance(index int) (instanceReport, bool) {
 // memory of one GPU instance get equal parts of it, and the use of each is unknown.
 func (g gpuReport) instanceMemory(index int) (size, used int64) {
 	in, _ := g.instance(index)
-	size, used = parseNumber[int64](in.Memory.Total), parseNumber[int64](in.Memory.Used)
-	sharing := int64(lists.Count(g.Instances, func(other instanceReport) bool { return other.GPUInstance == in.GPUInstance }))
+	size = parseNumber[int64](in.Memory.Total)
+	used = parseNumber[int64](in.Memory.Used)
+	sharing := int64(lists.Count(g.Instances, func(other instanceReport) bool {
+		return other.GPUInstance == in.GPUInstance
+	}))
 	if size > 0 && sharing > 1 {
 		return size / sharing, -1
 	}

@@ -23,14 +23,17 @@ func runTool(ctx context.Context, program string, arguments ...string) (string, 
 	if err != nil {
 		return "", nil //nolint:nilerr // a machine without the tool has no GPU of that vendor
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
 	defer cancel()
+
 	command := child.Command(ctx, path, arguments...)
 	command.WaitDelay = time.Second // it may hang in the kernel, where no signal reaches it
 	out, err := command.Output()
 	if ctx.Err() != nil {
 		return "", fmt.Errorf("%s does not answer: a card may have fallen off the bus", program)
 	}
+
 	if err != nil {
 		stderr := ""
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok {

@@ -14,7 +14,8 @@ const (
 	hipVisible  = "HIP_VISIBLE_DEVICES"
 	rocrVisible = "ROCR_VISIBLE_DEVICES"
 
-	cudaOrder, byBus = "CUDA_DEVICE_ORDER", "PCI_BUS_ID"
+	cudaOrder = "CUDA_DEVICE_ORDER"
+	byBus     = "PCI_BUS_ID"
 )
 
 // visibleToCUDA keeps the NVIDIA GPUs that CUDA_VISIBLE_DEVICES names, if it is set. An error that
@@ -27,14 +28,19 @@ func visibleToCUDA(cards []Device) ([]Device, error) {
 	if visible == "" || visible == "-1" {
 		return nil, nil
 	}
+
 	chosen, err := Choose(cards, visible)
 	if err != nil {
 		return nil, fmt.Errorf("%s=%s: %w", cudaVisible, visible, err)
 	}
+
 	// By default CUDA numbers the fastest GPU first, by a heuristic that it does not publish.
-	mixed := slices.ContainsFunc(cards, func(c Device) bool { return c.Fault == "" && c.ID == c.PhysicalID && c.Name != chosen[0].Name })
+	mixed := slices.ContainsFunc(cards, func(c Device) bool {
+		return c.Fault == "" && c.ID == c.PhysicalID && c.Name != chosen[0].Name
+	})
 	if mixed && len(chosen) < len(cards) && !isUUID(visible) && os.Getenv(cudaOrder) != byBus {
-		err = fmt.Errorf("%s=%s is read as nvidia-smi's numbers, but CUDA may number different models differently: set %s=%s for all programs on this machine",
+		err = fmt.Errorf(
+			"%s=%s is read as nvidia-smi's numbers, but CUDA may number different models differently: set %s=%s for all programs on this machine",
 			cudaVisible, visible, cudaOrder, byBus)
 	}
 	return chosen, err
@@ -48,6 +54,7 @@ func visibleToHIP(gpus []amdGPU) []amdGPU {
 	if restricted {
 		gpus = selectAMD(gpus, rocr)
 	}
+
 	for i := range gpus {
 		gpus[i].ordinal = i
 	}
@@ -55,7 +62,7 @@ func visibleToHIP(gpus []amdGPU) []amdGPU {
 	if !set {
 		hip, set = os.LookupEnv(cudaVisible)
 	}
-	if !set || restricted && hip == rocr { // Slurm writes one list into several variables
+	if !set || (restricted && hip == rocr) { // Slurm writes one list into several variables
 		return gpus
 	}
 	return selectAMD(gpus, hip)

@@ -4,6 +4,6 @@
 // A [Frame] is a CBOR map with integer keys and a [Version]. Keys are never reused and unknown keys are skipped, so
 // different builds can communicate. The sample rows of a [Delivery] are an Arrow IPC stream.
 //
-// All input is untrusted: [Decode] and the Parse methods return a [loop.Error] for malformed input, and neither panic nor
-// allocate without bound.
+// All input is untrusted: [Decode] and the Parse methods return a [loop.Error] for malformed input, and neither panic
+// nor allocate without bound.
 package wire

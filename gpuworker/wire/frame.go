@@ -44,7 +44,8 @@ type Frame struct {
 	GPUs []loop.Card `cbor:"16,keyasint,omitempty"`
 	// Upload is sent only if the hub's greeting offers direct uploads.
 	Upload *Upload `cbor:"17,keyasint,omitempty"`
-	// Waiting says why a unit's generator waits for an outside service. It is sent only if the hub's greeting allows it.
+	// Waiting says why a unit's generator waits for an outside service. It is sent only if the hub's greeting allows
+	// it.
 	Waiting *UnitStatus `cbor:"75,keyasint,omitempty"`
 	// Meters are readings that no delivery carries. They are sent only if the hub's greeting allows it.
 	Meters []loop.Meter `cbor:"19,keyasint,omitempty"`
@@ -87,7 +88,8 @@ type Hello struct {
 	SettingsFor bool `cbor:"85,keyasint,omitempty"`
 	// Tilts says that the worker draws tilted rounds. Older builds would ignore the tilt.
 	Tilts bool `cbor:"12,keyasint,omitempty"`
-	// Shapes says that the worker draws values by a tilt's shapes. Older builds would draw them uniformly in their bins.
+	// Shapes says that the worker draws values by a tilt's shapes. Older builds would draw them uniformly in their
+	// bins.
 	Shapes bool `cbor:"14,keyasint,omitempty"`
 	// Assets says that the worker fetches assets. Older builds would run the generator without them.
 	Assets bool `cbor:"70,keyasint,omitempty"`
@@ -131,7 +133,8 @@ type Greeting struct {
 	Direct bool `cbor:"5,keyasint,omitempty"`
 	// Waiting allows the frame of that name.
 	Waiting bool `cbor:"75,keyasint,omitempty"`
-	// Metered asks the worker to add the units that this connection leases to its meters. An older hub charges them itself.
+	// Metered asks the worker to add the units that this connection leases to its meters. An older hub charges them
+	// itself.
 	Metered bool `cbor:"6,keyasint,omitempty"`
 }
 
@@ -254,7 +257,9 @@ func (f *Fault) Error() string {
 func FaultOf(err error, final bool) *Fault {
 	f := &Fault{Final: final, Problem: Clip(err.Error())}
 	if fieldErr, ok := invalid.As(err); ok {
-		f.Field, f.Problem, f.Remedy = Clip(fieldErr.Field), Clip(fieldErr.Problem), Clip(fieldErr.Remedy)
+		f.Field = Clip(fieldErr.Field)
+		f.Problem = Clip(fieldErr.Problem)
+		f.Remedy = Clip(fieldErr.Remedy)
 	}
 	return f
 }
@@ -304,10 +309,12 @@ func Decode(b []byte) (Frame, error) {
 		}
 		f.Version = other.Version
 	}
+
 	if f.Version != Version {
 		return Frame{}, invalid.Errorf("version", "frame of version %d", f.Version).
 			WithRemedy("this end speaks version %d: use equal builds", Version)
 	}
+
 	present := []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
 		f.GPUs != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,

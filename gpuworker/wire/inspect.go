@@ -25,13 +25,16 @@ const maxTags = 64
 func inspect(b []byte) string {
 	for len(b) >= 8 {
 		// A message begins with its size, after a continuation marker unless it has the legacy format.
-		size, head := binary.LittleEndian.Uint32(b), 4
+		size := binary.LittleEndian.Uint32(b)
+		head := 4
 		if size == 0xFFFFFFFF {
-			size, head = binary.LittleEndian.Uint32(b[4:]), 8
+			size = binary.LittleEndian.Uint32(b[4:])
+			head = 8
 		}
 		if size == 0 {
 			return "" // the end of the stream
 		}
+
 		message := flatbuffer.Root(b[head : head+int(size)])
 		if problem := inspectMessage(message); problem != "" {
 			return problem
@@ -39,6 +42,7 @@ func inspect(b []byte) string {
 		b = b[head+int(size):]
 		b = b[message.Int64(3):] // the body
 	}
+
 	return ""
 }
 
@@ -46,11 +50,14 @@ func inspectMessage(message flatbuffer.Table) string {
 	if message.Len(4) > maxTags {
 		return "too much custom metadata"
 	}
+
 	header, ok := message.Table(2)
 	if !ok {
 		return "a message without a header"
 	}
-	const schema, recordBatch = 1, 3
+
+	const schema = 1
+	const recordBatch = 3
 	switch message.Byte(1) {
 	case schema:
 		return inspectSchema(header)
@@ -68,16 +75,20 @@ func inspectSchema(schema flatbuffer.Table) string {
 	if schema.Len(2) > maxTags {
 		return "too much custom metadata"
 	}
+
 	n := schema.Len(1)
 	if n != rowSchema.NumFields() {
 		return "another number of columns"
 	}
+
 	for i := range n {
 		field := schema.Element(1, i)
-		const integer, fixedSizeBinary = 2, 15
+		const integer = 2
+		const fixedSizeBinary = 15
 		if kind := field.Byte(2); kind != integer && kind != fixedSizeBinary {
 			return "a column of another type"
 		}
+
 		switch {
 		case field.Has(4):
 			return "a column with a dictionary"
@@ -87,5 +98,6 @@ func inspectSchema(schema flatbuffer.Table) string {
 			return "too much custom metadata"
 		}
 	}
+
 	return ""
 }

@@ -43,12 +43,15 @@ func findLayout(count int) *layout {
 	if err != nil {
 		return nil
 	}
+
 	l := &layout{stream: stream, count: count}
 	for column, at := range []*int{&l.index, &l.digest, &l.offset, &l.length} {
-		if *at = bytes.Index(stream, binary.LittleEndian.AppendUint64(nil, mark(uint64(column)))); *at < 0 {
+		*at = bytes.Index(stream, binary.LittleEndian.AppendUint64(nil, mark(uint64(column))))
+		if *at < 0 {
 			return nil
 		}
 	}
+
 	l.end = l.length + 8*count
 	return l
 }
@@ -68,14 +71,20 @@ func (l *layout) write(samples []loop.Staged) []byte {
 
 // read decodes a stream; ok is false if the stream has another layout. The bytes between columns are padding.
 func (l *layout) read(b []byte) (samples []loop.Staged, ok bool) {
-	if len(b) != len(l.stream) || !bytes.Equal(b[:l.index], l.stream[:l.index]) || !bytes.Equal(b[l.end:], l.stream[l.end:]) {
+	if len(b) != len(l.stream) || !bytes.Equal(b[:l.index], l.stream[:l.index]) ||
+		!bytes.Equal(b[l.end:], l.stream[l.end:]) {
 		return nil, false
 	}
+
 	word := func(at, i int) uint64 { return binary.LittleEndian.Uint64(b[at+8*i:]) }
 	samples = make([]loop.Staged, l.count)
 	for i := range samples {
-		samples[i] = loop.Staged{Index: word(l.index, i), Digest: loop.Digest(b[l.digest+len(loop.Digest{})*i:][:len(loop.Digest{})]),
-			Offset: int64(word(l.offset, i)), Length: int64(word(l.length, i))}
+		samples[i] = loop.Staged{
+			Index:  word(l.index, i),
+			Digest: loop.Digest(b[l.digest+len(loop.Digest{})*i:][:len(loop.Digest{})]),
+			Offset: int64(word(l.offset, i)),
+			Length: int64(word(l.length, i)),
+		}
 	}
 	return samples, true
 }

@@ -27,9 +27,20 @@ func (g Generator) Parse() (loop.Generator, error) {
 
 // Parse validates a hello and converts it.
 func (h *Hello) Parse() (loop.Worker, error) {
-	w := loop.Worker{Name: h.Name, Process: h.Process, Slots: h.Slots, Type: h.Type, Memory: max(0, h.Memory), SettingsFor: h.SettingsFor,
-		Tilts: h.Tilts, Shapes: h.Shapes, Assets: h.Assets, Usage: h.Usage}
+	w := loop.Worker{
+		Name:        h.Name,
+		Process:     h.Process,
+		Slots:       h.Slots,
+		Type:        h.Type,
+		Memory:      max(0, h.Memory),
+		SettingsFor: h.SettingsFor,
+		Tilts:       h.Tilts,
+		Shapes:      h.Shapes,
+		Assets:      h.Assets,
+		Usage:       h.Usage,
+	}
 	w.Metered = h.Metered && (&loop.Meter{Process: h.Process}).Validate() == nil
+
 	switch {
 	case !loop.ValidName(h.Name):
 		return w, invalid.Errorf("name", "%q is not a worker's name", Clip(h.Name)).
@@ -49,12 +60,14 @@ func (h *Hello) Parse() (loop.Worker, error) {
 	case len(h.Announced) > MaxAnnounced:
 		return w, invalid.TooMany("holds", len(h.Announced), "units", MaxAnnounced)
 	}
+
 	if h.Pool != nil {
 		w.Pool = loop.Pool(*h.Pool)
 		if err := w.Pool.Validate(); err != nil {
 			return w, err
 		}
 	}
+
 	seen := make(map[string]bool)
 	for _, item := range h.Generators {
 		g, err := item.Parse()
@@ -64,6 +77,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		if seen[g.Name] {
 			return w, invalid.Errorf("generators", "generator %q is there twice", g.Name)
 		}
+
 		seen[g.Name] = true
 		w.Generators = append(w.Generators, g)
 		if need := (loop.Need{Batch: item.Batch, Memory: item.Memory}); need != (loop.Need{}) {
@@ -75,6 +89,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 			}
 			w.Needs[g.Name] = need
 		}
+
 		if len(item.Settings) > 0 {
 			if err := item.Settings.Validate(); err != nil {
 				return w, fmt.Errorf("generator %s: %w", g.Name, err)
@@ -84,10 +99,13 @@ func (h *Hello) Parse() (loop.Worker, error) {
 			}
 			w.Settings[g.Name] = item.Settings
 		}
+
 		if outputs := h.Outputs[g.Name]; len(outputs) > 0 {
 			if len(outputs) > loop.MaxMembers {
-				return w, invalid.Errorf("outputs", "%d of generator %s; at most %d are allowed", len(outputs), g.Name, loop.MaxMembers)
+				return w, invalid.Errorf("outputs", "%d of generator %s; at most %d are allowed",
+					len(outputs), g.Name, loop.MaxMembers)
 			}
+
 			for _, name := range outputs {
 				if _, err := loop.SampleDigest([]loop.Member{{Ext: Clip(name)}}); err != nil {
 					return w, err
@@ -99,12 +117,14 @@ func (h *Hello) Parse() (loop.Worker, error) {
 			w.Outputs[g.Name] = outputs
 		}
 	}
+
 	w.Paces = h.Throughput
 	for i := range w.Paces {
 		if err := w.Paces[i].Validate(); err != nil {
 			return w, err
 		}
 	}
+
 	for _, item := range h.Announced {
 		u, err := loop.ParseUnit(item)
 		if err != nil {
@@ -121,7 +141,9 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, count := make([]loop.Delivery, len(d.Units)), 0
+
+	out := make([]loop.Delivery, len(d.Units))
+	count := 0
 	for i := range d.Units {
 		m := &d.Units[i]
 		u, err := loop.ParseUnit(m.Unit)
@@ -131,7 +153,17 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 		if m.Millis < 0 || m.Loading < 0 {
 			return nil, invalid.Errorf("millis", "%d is not a time", min(m.Millis, m.Loading))
 		}
-		out[i] = loop.Delivery{Worker: d.Worker, Unit: u, Generator: g, Millis: m.Millis, Loading: m.Loading, Usage: m.Usage, Meter: m.Meter}
+
+		out[i] = loop.Delivery{
+			Worker:    d.Worker,
+			Unit:      u,
+			Generator: g,
+			Millis:    m.Millis,
+			Loading:   m.Loading,
+			Usage:     m.Usage,
+			Meter:     m.Meter,
+		}
+
 		if len(m.Bundle) > 0 {
 			out[i].Bytes = m.Bundle
 		} else {
@@ -139,6 +171,7 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 		}
 		count += u.Count
 	}
+
 	if len(out) == 0 || count > loop.MaxUnit {
 		return nil, invalid.Errorf("made", "%d units of %d samples", len(out), count).
 			WithRemedy("at least one unit, and at most %d samples in a delivery", loop.MaxUnit)
@@ -147,9 +180,12 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for i := range out {
 		n := out[i].Unit.Count
-		out[i].Samples, samples = samples[:n:n], samples[n:]
+		out[i].Samples = samples[:n:n]
+		samples = samples[n:]
+
 		for _, e := range d.Units[i].Errors {
 			at := e.Index - out[i].Unit.First
 			if at >= uint64(n) {
@@ -157,9 +193,11 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 			}
 			out[i].Samples[at].Error = e.Error
 		}
+
 		if err := out[i].Validate(); err != nil {
 			return nil, err
 		}
 	}
+
 	return out, nil
 }

@@ -40,14 +40,17 @@ func EncodeRows(samples []loop.Staged) ([]byte, error) {
 func writeRows(samples []loop.Staged) ([]byte, error) {
 	b := array.NewRecordBuilder(memory.DefaultAllocator, rowSchema)
 	defer b.Release()
+
 	for _, s := range samples {
 		b.Field(0).(*array.Uint64Builder).Append(s.Index)
 		b.Field(1).(*array.FixedSizeBinaryBuilder).Append(s.Digest[:])
 		b.Field(2).(*array.Int64Builder).Append(s.Offset)
 		b.Field(3).(*array.Int64Builder).Append(s.Length)
 	}
+
 	batch := b.NewRecordBatch()
 	defer batch.Release()
+
 	var out bytes.Buffer
 	w := ipc.NewWriter(&out, ipc.WithSchema(rowSchema))
 	if err := cmp.Or(w.Write(batch), w.Close()); err != nil {
@@ -78,11 +81,14 @@ func readRows(b []byte, count int) (samples []loop.Staged, err error) {
 	if len(b) > maxRowBytes {
 		return nil, bad("%d bytes; at most %d are allowed", len(b), maxRowBytes)
 	}
+
 	defer func() {
 		if p := recover(); p != nil {
-			samples, err = nil, bad("not readable: %v", p)
+			err = bad("not readable: %v", p)
+			samples = nil
 		}
 	}()
+
 	if problem := inspect(b); problem != "" {
 		return nil, bad("%s", problem)
 	}
@@ -92,26 +98,37 @@ func readRows(b []byte, count int) (samples []loop.Staged, err error) {
 		return nil, bad("not readable: %v", err)
 	}
 	defer r.Release()
+
 	if !r.Schema().Equal(rowSchema) {
 		return nil, bad("the columns are %v", r.Schema())
 	}
+
 	for r.Next() {
 		batch := r.RecordBatch()
 		if int64(len(samples))+batch.NumRows() > int64(count) {
 			return nil, bad("more than %d rows", count)
 		}
+
 		for i, column := range batch.Columns() {
 			if column.NullN() != 0 {
 				return nil, bad("column %q has nulls", batch.ColumnName(i))
 			}
 		}
-		index, digest := batch.Column(0).(*array.Uint64), batch.Column(1).(*array.FixedSizeBinary)
-		offset, length := batch.Column(2).(*array.Int64), batch.Column(3).(*array.Int64)
+
+		index := batch.Column(0).(*array.Uint64)
+		digest := batch.Column(1).(*array.FixedSizeBinary)
+		offset := batch.Column(2).(*array.Int64)
+		length := batch.Column(3).(*array.Int64)
 		for i := range int(batch.NumRows()) {
-			samples = append(samples, loop.Staged{Index: index.Value(i), Digest: loop.Digest(digest.Value(i)),
-				Offset: offset.Value(i), Length: length.Value(i)})
+			samples = append(samples, loop.Staged{
+				Index:  index.Value(i),
+				Digest: loop.Digest(digest.Value(i)),
+				Offset: offset.Value(i),
+				Length: length.Value(i),
+			})
 		}
 	}
+
 	if err := r.Err(); err != nil {
 		return nil, bad("not readable: %v", err)
 	}
@@ -125,7 +142,8 @@ func readRows(b []byte, count int) (samples []loop.Staged, err error) {
 type limitedAllocator struct{ remaining int }
 
 func (a *limitedAllocator) charge(n int) {
-	if a.remaining -= n; n < 0 || a.remaining < 0 {
+	a.remaining -= n
+	if n < 0 || a.remaining < 0 {
 		panic("more memory than rows need")
 	}
 }

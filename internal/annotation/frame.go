@@ -19,23 +19,27 @@ type OutOfBounds struct {
 
 // Add adds other counts to these.
 func (n *OutOfBounds) Add(other OutOfBounds) {
-	n.Boxes, n.Keypoints = n.Boxes+other.Boxes, n.Keypoints+other.Keypoints
+	n.Boxes = n.Boxes + other.Boxes
+	n.Keypoints = n.Keypoints + other.Keypoints
 }
 
 // Clip restricts an object to an image of that size, as in COCO: the box is clipped, and a keypoint outside the image
 // becomes unlabelled. An object whose box lies wholly outside then fails [Object.HasArea], and is not counted.
 func (o *Object) Clip(width, height int) (outside OutOfBounds) {
-	w, h := float64(width), float64(height)
+	w := float64(width)
+	h := float64(height)
 	for name, p := range o.Points {
 		switch {
 		case p == nil:
 		case p.within(w, h):
-			p.X, p.Y = min(max(0, p.X), w), min(max(0, p.Y), h)
+			p.X = min(max(0, p.X), w)
+			p.Y = min(max(0, p.Y), h)
 		default:
 			o.Points[name] = nil
 			outside.Keypoints++
 		}
 	}
+
 	crosses := !o.Box.within(w, h)
 	o.Box.X, o.Box.Width = clipSpan(o.Box.X, o.Box.Width, w)
 	o.Box.Y, o.Box.Height = clipSpan(o.Box.Y, o.Box.Height, h)
@@ -68,18 +72,24 @@ func (b Box) within(w, h float64) bool {
 // requireInside returns an error for the first box or keypoint that lies outside the image, and removes the effects of
 // rounding from the others.
 func (p *Picture) requireInside(files map[Kind]loop.Member) error {
-	w, h := float64(p.Width), float64(p.Height)
+	w := float64(p.Width)
+	h := float64(p.Height)
 	for i := range p.Objects {
 		o := &p.Objects[i]
 		outside := func(file Kind, label, remedy string) error {
-			return fileError(files[file].Ext, fmt.Sprintf("%s of object %d, %s, is outside the image of %d x %d pixels", label, i+1, o.Class, p.Width, p.Height),
+			return fileError(files[file].Ext, fmt.Sprintf(
+				"%s of object %d, %s, is outside the image of %d x %d pixels", label, i+1, o.Class, p.Width, p.Height),
 				"give it in pixels, from the top left corner; "+remedy)
 		}
-		// Reject a box that crosses the border by more than rounding explains, or that clipping would leave with no area.
+
+		// Reject a box that crosses the border by more than rounding explains, or that clipping would leave with no
+		// area.
 		clipped := Object{Box: o.Box}
-		if clipped.Clip(p.Width, p.Height); !o.Box.within(w, h) || o.HasArea() && !clipped.HasArea() {
+		clipped.Clip(p.Width, p.Height)
+		if !o.Box.within(w, h) || (o.HasArea() && !clipped.HasArea()) {
 			return outside(Boxes, "the box", "clip a box that crosses the border")
 		}
+
 		for _, name := range lists.SortedKeys(o.Points) {
 			if point := o.Points[name]; point != nil && !point.within(w, h) {
 				return outside(Keypoints, "the point "+name, "write null for a point beyond the border")
@@ -87,5 +97,6 @@ func (p *Picture) requireInside(files map[Kind]loop.Member) error {
 		}
 		o.Clip(p.Width, p.Height)
 	}
+
 	return nil
 }

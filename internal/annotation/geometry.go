@@ -32,18 +32,21 @@ func (g *Geometry) check(p *Picture, files map[Kind]loop.Member, mask *instanceM
 	for i := range p.Objects {
 		o := &p.Objects[i]
 		mismatch := func(file Kind, remedy, format string, args ...any) error {
-			return fileError(files[file].Ext, fmt.Sprintf("object %d, %s: ", i+1, o.Class)+fmt.Sprintf(format, args...), remedy)
+			return fileError(files[file].Ext,
+				fmt.Sprintf("object %d, %s: ", i+1, o.Class)+fmt.Sprintf(format, args...), remedy)
 		}
 		var maskBox Box
 		if mask != nil {
 			r := extents[i]
 			maskBox = Box{float64(r.Min.X), float64(r.Min.Y), float64(r.Dx()), float64(r.Dy())}
 		}
-		hasBox, hasPixels := o.Box != Box{}, maskBox != Box{}
+		hasBox := o.Box != Box{}
+		hasPixels := maskBox != Box{}
 		tolerance := max(MinTolerance, g.Tolerance*max(o.Box.Width, o.Box.Height, maskBox.Width, maskBox.Height))
 
 		// Compare the box with the mask. An empty case skips the checks below it.
-		const orderRemedy, amodalRemedy = "list the objects in the order of the mask's values", "if boxes include occluded parts, use geometry: amodal"
+		const orderRemedy = "list the objects in the order of the mask's values"
+		const amodalRemedy = "if boxes include occluded parts, use geometry: amodal"
 		switch {
 		case mask == nil || !hasBox:
 		case hasPixels && o.Box.overhang(maskBox) > tolerance:
@@ -61,14 +64,17 @@ func (g *Geometry) check(p *Picture, files map[Kind]loop.Member, mask *instanceM
 			switch point := o.Points[name]; {
 			case point == nil || point.Occluded:
 			case hasBox && o.Box.overhang(Box{X: point.X, Y: point.Y}) > tolerance:
-				return mismatch(Keypoints, remedy, "keypoint %s is %.1f pixels outside its box", name, o.Box.overhang(Box{X: point.X, Y: point.Y}))
+				return mismatch(Keypoints, remedy, "keypoint %s is %.1f pixels outside its box",
+					name, o.Box.overhang(Box{X: point.X, Y: point.Y}))
 			// There may be no pixels to compare with: no mask, or an object too thin to cover any.
-			case mask == nil || hasBox && !hasPixels && min(o.Box.Width, o.Box.Height) <= MinTolerance:
+			case mask == nil || (hasBox && !hasPixels && min(o.Box.Width, o.Box.Height) <= MinTolerance):
 			case !mask.near(i+1, image.Pt(int(point.X), int(point.Y)), int(tolerance), extents[i]):
-				return mismatch(Keypoints, remedy, "the visible keypoint %s is more than %d pixels from its mask", name, int(tolerance))
+				return mismatch(Keypoints, remedy, "the visible keypoint %s is more than %d pixels from its mask",
+					name, int(tolerance))
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -89,6 +95,7 @@ func (m *instanceMask) near(value int, point image.Point, maxDistance int, exten
 				}
 			}
 		}
+
 		if r == maxDistance {
 			return false
 		}

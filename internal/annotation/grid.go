@@ -100,6 +100,7 @@ func gridOfBoxes(objects []Object, pixels image.Point) *objectGrid {
 			}
 		}
 	}
+
 	return g
 }
 
@@ -139,6 +140,7 @@ func (g *objectGrid) regions() [][]int {
 		}
 		regions = append(regions, region)
 	}
+
 	return regions
 }
 

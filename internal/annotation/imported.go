@@ -73,33 +73,45 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 	indexOf := func(name string) int {
 		return slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == name })
 	}
+
 	// Find the image, and give it a name that Read recognises.
 	imageIndex := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(m.Ext) == Image })
 	if imageIndex < 0 {
-		imageIndex = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == "bmp" || KindOf("image."+m.Ext) == Image })
+		imageIndex = slices.IndexFunc(members, func(m loop.Member) bool {
+			return m.Ext == "bmp" || KindOf("image."+m.Ext) == Image
+		})
 	}
+
 	if imageIndex < 0 {
 		return nil, nil
 	}
+
 	members = slices.Clone(members)
 	ext := strings.TrimPrefix(members[imageIndex].Ext, "image.")
-	if members[imageIndex].Ext = "image." + ext; ext == "bmp" { // KindOf does not know BMP, which only imports have
+	members[imageIndex].Ext = "image." + ext
+	if ext == "bmp" { // KindOf does not know BMP, which only imports have
 		members[imageIndex].Ext = "image.png"
 	}
+
 	p, err := Read(members)
 	if err != nil {
 		return nil, err
 	}
+
 	// Annotations in Hone's own files take precedence. Without them, look for COCO labels, and then for YOLO labels.
-	if p.Name = "image." + ext; slices.ContainsFunc(p.Kinds, Kind.Locates) {
+	p.Name = "image." + ext
+	if slices.ContainsFunc(p.Kinds, Kind.Locates) {
 		return p, nil
 	}
+
 	var label importedLabel
 	if i := indexOf("label.json"); i >= 0 {
-		if err := json.Unmarshal(members[i].Bytes, &label); err != nil && bytes.Contains(members[i].Bytes, []byte(`"annotations"`)) {
+		if err := json.Unmarshal(members[i].Bytes, &label); err != nil &&
+			bytes.Contains(members[i].Bytes, []byte(`"annotations"`)) {
 			return nil, fileError("label.json", "its annotations are not in COCO format: "+err.Error(), "")
 		}
 	}
+
 	switch labelsIndex := max(indexOf("txt"), indexOf("labels.txt")); {
 	case label.Annotations != nil:
 		err = p.addCOCO(&label)
@@ -109,6 +121,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 	case label.YOLO == nil:
 		return p, nil
 	}
+
 	p.Kinds = append(p.Kinds, Boxes)
 	return p, err
 }
@@ -122,21 +135,34 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 		x, _ := strconv.ParseFloat(strings.Trim(string(raw), `"`), 64) // 0 if missing
 		return int(x)
 	}
-	switch width, height := number(label.Width), number(label.Height); {
-	case width == 0 || height == 0 || width == p.Width && height == p.Height:
+
+	width := number(label.Width)
+	height := number(label.Height)
+	switch {
+	case width == 0 || height == 0 || (width == p.Width && height == p.Height):
 	case p.Orientation >= 5 && width == p.Height && height == p.Width:
 		// The labelling tool ignored the orientation, so loaders must ignore it too.
-		p.Content, p.Width, p.Height, p.Orientation = imagefile.WithoutOrientation(p.Content), width, height, 1
+		p.Content = imagefile.WithoutOrientation(p.Content)
+		p.Width = width
+		p.Height = height
+		p.Orientation = 1
 	default:
-		return fileError("label.json", fmt.Sprintf("its annotations are for an image of %d x %d pixels, and the image has %d x %d", width, height, p.Width, p.Height), "import the images that were annotated")
+		return fileError("label.json",
+			fmt.Sprintf("its annotations are for an image of %d x %d pixels, and the image has %d x %d",
+				width, height, p.Width, p.Height), "import the images that were annotated")
 	}
+
 	for _, a := range *label.Annotations {
 		crowd := string(a.Crowd)
-		o := Object{Class: cmp.Or(a.Category, strings.Trim(string(a.CategoryID), `"`), "object"), Crowd: crowd == "1" || crowd == "true"}
+		o := Object{
+			Class: cmp.Or(a.Category, strings.Trim(string(a.CategoryID), `"`), "object"),
+			Crowd: crowd == "1" || crowd == "true",
+		}
 		o.Area, _ = a.Area.Float64() // 0 if missing
 		if segmentation := string(a.Segmentation); segmentation != "null" && segmentation != "[]" {
 			o.Segmentation = a.Segmentation
 		}
+
 		if len(a.Box) >= 4 {
 			for i, to := range []*float64{&o.Box.X, &o.Box.Y, &o.Box.Width, &o.Box.Height} {
 				*to, _ = a.Box[i].Float64() // already validated by the decoder
@@ -150,6 +176,7 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 		} else {
 			o.Box = boundingBox(slices.Concat(o.Polygons()...))
 		}
+
 		if n := len(a.Keypoints) / 3; n > 0 {
 			if len(a.Names) != n {
 				a.Names = numberedNames(n)
@@ -159,16 +186,19 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 		o.deriveBox(p.Height)
 		p.Objects = append(p.Objects, o)
 	}
+
 	return nil
 }
 
 // setPoints sets the keypoints from a flat list of x, y and, if stride is 3, visibility.
 func (o *Object) setPoints(names []string, values []float64, stride int) {
-	o.Order, o.Points = names, make(map[string]*Point, len(names))
+	o.Order = names
+	o.Points = make(map[string]*Point, len(names))
 	for i, name := range names {
 		v := values[i*stride:]
 		// A point stays nil (unlabelled) if its visibility is 0 or, in a list without visibility, if it is at (0, 0).
-		if o.Points[name] = nil; stride == 3 && v[2] > 0 || stride == 2 && (v[0] != 0 || v[1] != 0) {
+		o.Points[name] = nil
+		if (stride == 3 && v[2] > 0) || (stride == 2 && (v[0] != 0 || v[1] != 0)) {
 			o.Points[name] = &Point{X: v[0], Y: v[1], Occluded: stride == 3 && v[2] == 1}
 		}
 	}
@@ -188,9 +218,16 @@ func boundingBox(xy []float64) Box {
 	if len(xy) < 2 {
 		return Box{}
 	}
-	left, top, right, bottom := xy[0], xy[1], xy[0], xy[1]
+
+	left := xy[0]
+	top := xy[1]
+	right := xy[0]
+	bottom := xy[1]
 	for i := 2; i+1 < len(xy); i += 2 {
-		left, top, right, bottom = min(left, xy[i]), min(top, xy[i+1]), max(right, xy[i]), max(bottom, xy[i+1])
+		left = min(left, xy[i])
+		top = min(top, xy[i+1])
+		right = max(right, xy[i])
+		bottom = max(bottom, xy[i+1])
 	}
 	return Box{left, top, rounded(right - left), rounded(bottom - top)}
 }
@@ -202,45 +239,66 @@ func rounded(pixels float64) float64 { return math.Round(pixels*1e4) / 1e4 }
 // coordinates.
 func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 	size := [2]float64{float64(p.Width), float64(p.Height)}
-	for n, line := range strings.FieldsFunc(strings.TrimPrefix(string(m.Bytes), "\ufeff"), func(r rune) bool { return r == '\n' || r == '\r' }) {
+	for n, line := range strings.FieldsFunc(strings.TrimPrefix(string(m.Bytes), "\ufeff"), func(r rune) bool {
+		return r == '\n' || r == '\r'
+	}) {
 		var values []float64
 		valid := true
 		for word := range strings.FieldsSeq(line) {
 			x, err := strconv.ParseFloat(word, 64)
-			values, valid = append(values, x), valid && err == nil && !math.IsInf(x, 0)
+			values = append(values, x)
+			valid = valid && err == nil && !math.IsInf(x, 0)
 		}
+
 		if len(values) == 0 {
 			continue
 		}
+
 		// The number of values tells the form of the line. After the class come a box and keypoints (a pose), three or
 		// more x, y pairs (a polygon), or a box with at most one more value, which is ignored.
-		points, stride := y.Shape[0], y.Shape[1]
-		pose := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3) && len(values) == 5+points*stride
+		points := y.Shape[0]
+		stride := y.Shape[1]
+		pose := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3) &&
+			len(values) == 5+points*stride
 		polygon := !pose && len(values) >= 7 && len(values)%2 == 1
+
 		// Only keypoints may be NaN.
 		if firstNaN := slices.IndexFunc(values, math.IsNaN); firstNaN >= 0 {
 			valid = valid && pose && firstNaN >= 5
 		}
+
 		// A sixth value that is neither a confidence nor a track's ID is an angle, whose unit is unknown.
-		if len(values) == 6 && (values[5] < 0 || values[5] > 1 && values[5] != math.Trunc(values[5])) {
+		if len(values) == 6 && (values[5] < 0 || (values[5] > 1 && values[5] != math.Trunc(values[5]))) {
 			return fileError(m.Ext, fmt.Sprintf("line %d has an angle", n+1), "write a rotated box as its four corners")
 		}
+
 		// The class must be a whole number from 0. Coordinates are fractions of the image, so 1.5 is far outside it.
-		if !valid || values[0] < 0 || values[0] != math.Trunc(values[0]) || !pose && !polygon && len(values) != 5 && len(values) != 6 || slices.Max(values[1:5]) > 1.5 || polygon && slices.Max(values[1:]) > 1.5 {
-			return fileError(m.Ext, fmt.Sprintf("line %d is not a YOLO label: %.60q", n+1, line), "a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
+		if !valid || values[0] < 0 || values[0] != math.Trunc(values[0]) || (!pose && !polygon && len(values) != 5 &&
+			len(values) != 6) || slices.Max(values[1:5]) > 1.5 || (polygon && slices.Max(values[1:]) > 1.5) {
+			return fileError(m.Ext, fmt.Sprintf("line %d is not a YOLO label: %.60q", n+1, line),
+				"a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
 		}
+
 		class := y.Class(strconv.Itoa(int(values[0])))
 		o := Object{Class: class.Name}
+
 		// Drop the class, and convert to pixels. A YOLO box is its centre, width and height.
-		if values = values[1:]; polygon {
+		values = values[1:]
+		if polygon {
 			for i := range values {
 				values[i] = rounded(values[i] * size[i%2])
 			}
 			o.Segmentation, _ = json.Marshal([][]float64{values}) // cannot fail: the values are finite
 			o.Box = boundingBox(values)
 		} else {
-			o.Box = Box{rounded((values[0] - values[2]/2) * size[0]), rounded((values[1] - values[3]/2) * size[1]), rounded(values[2] * size[0]), rounded(values[3] * size[1])}
+			o.Box = Box{
+				rounded((values[0] - values[2]/2) * size[0]),
+				rounded((values[1] - values[3]/2) * size[1]),
+				rounded(values[2] * size[0]),
+				rounded(values[3] * size[1]),
+			}
 		}
+
 		if pose {
 			for i := 4; i < len(values); i += stride {
 				if isPlaceholder := values[i] == -1 && values[i+1] == -1; !isPlaceholder {
@@ -252,5 +310,6 @@ func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 		}
 		p.Objects = append(p.Objects, o)
 	}
+
 	return nil
 }

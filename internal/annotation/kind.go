@@ -30,12 +30,21 @@ var kinds = map[Kind]struct {
 	// check validates the content of a file that has one of the extensions.
 	check func(name string, content []byte) error
 }{
-	Image:     {strings.Fields("png jpg jpeg jpe jfif webp tif tiff gif"), checkImage},
-	Mask:      {[]string{"png"}, checkSingleChannel},
-	Depth:     {[]string{"png"}, checkSingleChannel},
-	Boxes:     {[]string{"json"}, func(name string, content []byte) error { _, err := readBoxes(name, content); return err }},
-	Keypoints: {[]string{"json"}, func(name string, content []byte) error { _, err := readKeypoints(name, content); return err }},
-	Class:     {[]string{"txt", "json"}, func(name string, content []byte) error { _, err := readClass(name, content); return err }},
+	Image: {strings.Fields("png jpg jpeg jpe jfif webp tif tiff gif"), checkImage},
+	Mask:  {[]string{"png"}, checkSingleChannel},
+	Depth: {[]string{"png"}, checkSingleChannel},
+	Boxes: {[]string{"json"}, func(name string, content []byte) error {
+		_, err := readBoxes(name, content)
+		return err
+	}},
+	Keypoints: {[]string{"json"}, func(name string, content []byte) error {
+		_, err := readKeypoints(name, content)
+		return err
+	}},
+	Class: {[]string{"txt", "json"}, func(name string, content []byte) error {
+		_, err := readClass(name, content)
+		return err
+	}},
 }
 
 // KindOf returns the kind that a file name declares, such as Boxes for boxes.json. It returns "" for any other name,
@@ -54,8 +63,12 @@ func MainImage(members []loop.Member) (loop.Member, bool) {
 	if m, ok := lists.First(members, func(m loop.Member) bool { return m.Ext == "image.png" }); ok {
 		return m, true
 	}
+
 	for _, prefix := range []string{"", "image."} {
-		if m, ok := lists.First(members, func(m loop.Member) bool { return KindOf(prefix+m.Ext) == Image || prefix+m.Ext == "image.bmp" }); ok {
+		m, ok := lists.First(members, func(m loop.Member) bool {
+			return KindOf(prefix+m.Ext) == Image || prefix+m.Ext == "image.bmp"
+		})
+		if ok {
 			return m, true
 		}
 	}
@@ -91,8 +104,10 @@ func checkSingleChannel(name string, content []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, indexed := file.Model.(color.Palette); !indexed && file.Model != color.GrayModel && file.Model != color.Gray16Model {
-		return fileError(name, "it has colours", "write a single-channel PNG with 8 or 16 bits; the pixel values are the data")
+	_, indexed := file.Model.(color.Palette)
+	if !indexed && file.Model != color.GrayModel && file.Model != color.Gray16Model {
+		return fileError(name, "it has colours",
+			"write a single-channel PNG with 8 or 16 bits; the pixel values are the data")
 	}
 	return nil
 }

@@ -35,16 +35,26 @@ func (p *Picture) openMask(file loop.Member, decode func(loop.Member) (image.Ima
 	if err := checkSingleChannel(file.Ext, file.Bytes); err != nil {
 		return nil, err
 	}
+
 	plane, err := decode(file)
 	if err != nil {
 		return nil, decodeError(file.Ext, err)
 	}
 	if size := plane.Bounds().Size(); size != image.Pt(p.Width, p.Height) {
-		return nil, fileError(file.Ext, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d", size.X, size.Y, p.Name, p.Width, p.Height), "give both the same size")
+		return nil, fileError(file.Ext, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d",
+			size.X, size.Y, p.Name, p.Width, p.Height), "give both the same size")
 	}
-	mask := &instanceMask{name: file.Ext, plane: plane, greyScale: 1, objectsListed: slices.Contains(p.Kinds, Boxes) || slices.Contains(p.Kinds, Keypoints)}
+
+	mask := &instanceMask{
+		name:          file.Ext,
+		plane:         plane,
+		greyScale:     1,
+		objectsListed: slices.Contains(p.Kinds, Boxes) || slices.Contains(p.Kinds, Keypoints),
+	}
+
 	const bitDepthOffset = 24
-	if _, grey := plane.(*image.Gray); grey && fastpng.HasSignature(file.Bytes) && file.Bytes[bitDepthOffset] < 8 {
+	_, grey := plane.(*image.Gray)
+	if grey && fastpng.HasSignature(file.Bytes) && file.Bytes[bitDepthOffset] < 8 {
 		mask.greyScale = 255 / (1<<file.Bytes[bitDepthOffset] - 1)
 	}
 	return mask, nil
@@ -64,18 +74,21 @@ func (m *instanceMask) at(x, y int) int {
 		}
 		return v
 	}
+
 	origin := m.plane.Bounds().Min
 	r, _, _, _ := m.plane.At(origin.X+x, origin.Y+y).RGBA()
 	return int(r >> 8)
 }
 
 func (m *instanceMask) unlistedValueError(value, objects int) error {
-	return fileError(m.name, fmt.Sprintf("it has the value %d, and there are %d objects", value, objects), "0 is the background, and N the N-th object")
+	return fileError(m.name, fmt.Sprintf("it has the value %d, and there are %d objects", value, objects),
+		"0 is the background, and N the N-th object")
 }
 
 // extents returns the bounding rectangle of each listed object's pixels. Unlike runs, extents need no memory per pixel.
 func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
-	extents, size := make([]image.Rectangle, objects), m.plane.Bounds().Size()
+	extents := make([]image.Rectangle, objects)
+	size := m.plane.Bounds().Size()
 	for y := range size.Y {
 		for x := range size.X {
 			switch value := m.at(x, y); {
@@ -90,6 +103,7 @@ func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
 			}
 		}
 	}
+
 	return extents, nil
 }
 
@@ -106,9 +120,11 @@ func (p *Picture) addMask(mask *instanceMask) error {
 		if value > len(p.Objects) && mask.objectsListed {
 			return mask.unlistedValueError(value, len(p.Objects))
 		}
+
 		for value > len(p.Objects) {
 			p.Objects = append(p.Objects, Object{Class: class})
 		}
+
 		o := &p.Objects[value-1]
 		if last := len(o.Runs) - 1; last >= 0 && o.Runs[last].From+o.Runs[last].Length == i {
 			o.Runs[last].Length++
@@ -116,9 +132,11 @@ func (p *Picture) addMask(mask *instanceMask) error {
 			o.Runs = append(o.Runs, Run{From: i, Length: 1})
 		}
 	}
+
 	if !mask.objectsListed { // drop the placeholders for values that no pixel has
 		p.Objects = slices.DeleteFunc(p.Objects, func(o Object) bool { return o.Runs == nil })
 	}
+
 	// Empty runs, unlike nil, say that the sample has a mask in which the object has no pixels.
 	for i := range p.Objects {
 		if p.Objects[i].Runs == nil {

@@ -99,20 +99,24 @@ func (o *orderedPoints) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, &members); err != nil {
 		return fmt.Errorf("its points are %.30s, not a JSON object", text)
 	}
+
 	o.points = make(map[string]*Point, len(members))
 	d := json.NewDecoder(bytes.NewReader(text))
 	if _, err := d.Token(); err != nil {
 		return err
 	}
+
 	for d.More() {
 		key, err := d.Token()
 		if err != nil {
 			return err
 		}
+
 		var raw json.RawMessage
 		if err := d.Decode(&raw); err != nil {
 			return err
 		}
+
 		// p stays nil (unlabelled) for null, and for COCO's form of an unlabelled point, [x, y, 0].
 		var p *Point
 		var x, y, visibility float64
@@ -121,19 +125,22 @@ func (o *orderedPoints) UnmarshalJSON(text []byte) error {
 				return err
 			}
 		}
+
 		name := fmt.Sprint(key)
 		if _, duplicate := o.points[name]; !duplicate {
 			o.names = append(o.names, name)
 		}
 		o.points[name] = p
 	}
+
 	return nil
 }
 
 // decodeNumbers decodes a JSON list of exactly len(into) numbers. form describes the expected format, for the error.
 func decodeNumbers(text []byte, form string, into ...*float64) error {
 	var list []*float64
-	if err := json.Unmarshal(text, &list); err != nil || len(list) != len(into) || slices.Contains(list, nil) {
+	err := json.Unmarshal(text, &list)
+	if err != nil || len(list) != len(into) || slices.Contains(list, nil) {
 		return fmt.Errorf("%s, not %.60s", form, text)
 	}
 	for i := range into {
@@ -157,13 +164,15 @@ func readBoxes(name string, content []byte) ([]Object, error) {
 	if err := readList(content, &list); err != nil {
 		return nil, fileError(name, err.Error(), boxesForm)
 	}
+
 	out := make([]Object, len(list))
 	for i, o := range list {
 		if o.Class == "" || o.Box == nil {
 			return nil, fileError(name, fmt.Sprintf("object %d has no class or no box", i+1), boxesForm)
 		}
 		if o.Box.Width <= 0 || o.Box.Height <= 0 {
-			return nil, fileError(name, fmt.Sprintf("the box of object %d, %s, has a size of %g x %g", i+1, o.Class, o.Box.Width, o.Box.Height), "omit objects that are not visible")
+			return nil, fileError(name, fmt.Sprintf("the box of object %d, %s, has a size of %g x %g",
+				i+1, o.Class, o.Box.Width, o.Box.Height), "omit objects that are not visible")
 		}
 		out[i] = Object{Class: o.Class, Box: *o.Box}
 	}
@@ -179,6 +188,7 @@ func readKeypoints(name string, content []byte) ([]Object, error) {
 	if err := readList(content, &list); err != nil {
 		return nil, fileError(name, err.Error(), keypointsForm)
 	}
+
 	out := make([]Object, len(list))
 	for i, o := range list {
 		if o.Class == "" || len(o.Points.names) == 0 {
@@ -199,6 +209,7 @@ func readList(content []byte, into any) error {
 	if string(bytes.TrimSpace(content)) == "null" {
 		return errors.New("it is null")
 	}
+
 	err := json.Unmarshal(content, into)
 	if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		subject := "it"
@@ -234,7 +245,7 @@ func (o *Object) dropPlaceholders() {
 			continue
 		}
 		atOrigin := p.X == 0 && p.Y == 0
-		if p.X == -1 && p.Y == -1 || math.IsNaN(p.X+p.Y) || atOrigin && boxIsElsewhere {
+		if (p.X == -1 && p.Y == -1) || math.IsNaN(p.X+p.Y) || (atOrigin && boxIsElsewhere) {
 			o.Points[name] = nil
 		}
 	}
@@ -258,26 +269,39 @@ func (o *Object) deriveBox(height int) {
 	if o.Box != (Box{}) {
 		return
 	}
-	left, top, right, bottom := math.Inf(1), math.Inf(1), math.Inf(-1), math.Inf(-1)
+
+	left := math.Inf(1)
+	top := math.Inf(1)
+	right := math.Inf(-1)
+	bottom := math.Inf(-1)
 	addRun := func(x, y, length int) {
-		left, right = min(left, float64(x)), max(right, float64(x+1))
-		top, bottom = min(top, float64(y)), max(bottom, float64(y+length))
+		left = min(left, float64(x))
+		right = max(right, float64(x+1))
+		top = min(top, float64(y))
+		bottom = max(bottom, float64(y+length))
 	}
+
 	for _, r := range o.Runs {
 		for r.Length > 0 {
 			y := r.From % height
 			inColumn := min(r.Length, height-y)
 			addRun(r.From/height, y, inColumn)
-			r.From, r.Length = r.From+inColumn, r.Length-inColumn
+			r.From = r.From + inColumn
+			r.Length = r.Length - inColumn
 		}
 	}
+
 	if len(o.Runs) == 0 {
 		for _, p := range o.Points {
 			if p != nil {
-				left, top, right, bottom = min(left, p.X), min(top, p.Y), max(right, p.X), max(bottom, p.Y)
+				left = min(left, p.X)
+				top = min(top, p.Y)
+				right = max(right, p.X)
+				bottom = max(bottom, p.Y)
 			}
 		}
 	}
+
 	if !math.IsInf(left, 1) {
 		o.Box = Box{left, top, right - left, bottom - top}
 	}

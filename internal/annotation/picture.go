@@ -23,12 +23,14 @@ type Picture struct {
 	OutOfBounds OutOfBounds
 }
 
-// Read parses and merges a sample's files, and clips its objects to the image. It returns nil for a sample without an image.
+// Read parses and merges a sample's files, and clips its objects to the image. It returns nil for a sample without an
+// image.
 func Read(members []loop.Member) (*Picture, error) {
 	p, files, err := readWithoutMask(members)
 	if p == nil {
 		return nil, err
 	}
+
 	if m, ok := files[Mask]; ok {
 		mask, err := p.openMask(m, decodeImage)
 		if err != nil {
@@ -38,6 +40,7 @@ func Read(members []loop.Member) (*Picture, error) {
 			return nil, err
 		}
 	}
+
 	for i := range p.Objects {
 		p.Objects[i].dropPlaceholders()
 		p.Objects[i].deriveBox(p.Height)
@@ -56,25 +59,32 @@ func readWithoutMask(members []loop.Member) (*Picture, map[Kind]loop.Member, err
 			p.Kinds = append(p.Kinds, kind)
 		}
 	}
+
 	slices.Sort(p.Kinds)
 	imageFile, ok := files[Image]
 	if !ok {
 		return nil, nil, nil
 	}
+
 	err := p.open(imageFile)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	if m, ok := files[Class]; ok {
-		if p.Class, err = readClass(m.Ext, m.Bytes); err != nil {
+		p.Class, err = readClass(m.Ext, m.Bytes)
+		if err != nil {
 			return nil, nil, err
 		}
 	}
+
 	if m, ok := files[Boxes]; ok {
-		if p.Objects, err = readBoxes(m.Ext, m.Bytes); err != nil {
+		p.Objects, err = readBoxes(m.Ext, m.Bytes)
+		if err != nil {
 			return nil, nil, err
 		}
 	}
+
 	if m, ok := files[Keypoints]; ok {
 		if err := p.addKeypoints(m, files[Boxes].Ext); err != nil {
 			return nil, nil, err
@@ -89,7 +99,11 @@ func (p *Picture) open(m loop.Member) error {
 	if err != nil {
 		return err
 	}
-	p.Name, p.Content, p.Width, p.Height, p.Orientation = m.Ext, m.Bytes, file.Width, file.Height, file.Orientation
+	p.Name = m.Ext
+	p.Content = m.Bytes
+	p.Width = file.Width
+	p.Height = file.Height
+	p.Orientation = file.Orientation
 	return nil
 }
 
@@ -104,15 +118,21 @@ func (p *Picture) addKeypoints(m loop.Member, boxesName string) error {
 		p.Objects = list
 		return nil
 	}
+
 	const remedy = "list the same objects in both, in the same order"
 	if len(list) != len(p.Objects) {
-		return fileError(m.Ext, fmt.Sprintf("it has %d objects, and %s has %d", len(list), boxesName, len(p.Objects)), remedy)
+		return fileError(m.Ext, fmt.Sprintf("it has %d objects, and %s has %d", len(list), boxesName, len(p.Objects)),
+			remedy)
 	}
+
 	for i := range list {
 		if list[i].Class != p.Objects[i].Class {
-			return fileError(m.Ext, fmt.Sprintf("object %d is %s, and %s in %s", i+1, list[i].Class, p.Objects[i].Class, boxesName), remedy)
+			return fileError(m.Ext, fmt.Sprintf("object %d is %s, and %s in %s",
+				i+1, list[i].Class, p.Objects[i].Class, boxesName), remedy)
 		}
-		p.Objects[i].Points, p.Objects[i].Order, p.Objects[i].Skeleton = list[i].Points, list[i].Order, list[i].Skeleton
+		p.Objects[i].Points = list[i].Points
+		p.Objects[i].Order = list[i].Order
+		p.Objects[i].Skeleton = list[i].Skeleton
 	}
 	return nil
 }

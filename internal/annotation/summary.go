@@ -38,7 +38,13 @@ var maskName = regexp.MustCompile(`^(.*[._-])?(masks?|seg|segmentation|labels?)\
 // boxes in label.json, and masks with colours, another size or a similar name.
 func Summarise(members []loop.Member, img image.Image) Summary {
 	class, objects := readTextLabels(members)
-	summary := Summary{Class: class, Objects: math.NaN(), Size: math.NaN(), Contrast: math.NaN(), Background: math.NaN()}
+	summary := Summary{
+		Class:      class,
+		Objects:    math.NaN(),
+		Size:       math.NaN(),
+		Contrast:   math.NaN(),
+		Background: math.NaN(),
+	}
 	if objects != nil {
 		summary.Objects = float64(len(objects))
 	}
@@ -114,6 +120,7 @@ func scalarText(content []byte) string {
 	if json.Unmarshal(content, &value) != nil {
 		return ""
 	}
+
 	switch value := value.(type) {
 	case string:
 		return value

@@ -28,6 +28,7 @@ func (v Validator) Check(members []loop.Member) error {
 			return err
 		}
 	}
+
 	// Merge the annotations, and compare them with the image. picture is nil if the sample has no image.
 	picture, filesByKind, err := readWithoutMask(members)
 	if picture != nil {
@@ -36,12 +37,14 @@ func (v Validator) Check(members []loop.Member) error {
 	if err != nil {
 		return err
 	}
+
 	// So far only the headers of image files were read. Decoding finds corrupt pixel data, and yields the mask.
 	var mask *instanceMask
 	for _, member := range members {
 		switch kind := KindOf(member.Ext); {
 		case kind == Mask && picture != nil:
-			if mask, err = picture.openMask(member, v.decode); err != nil {
+			mask, err = picture.openMask(member, v.decode)
+			if err != nil {
 				return err
 			}
 		case kind != "" && fastpng.HasSignature(member.Bytes):
@@ -50,14 +53,17 @@ func (v Validator) Check(members []loop.Member) error {
 			}
 		}
 	}
+
 	// If another file lists the objects, every mask value must belong to one of them. Finding the bounding rectangle of
 	// each object's pixels checks that.
 	var extents []image.Rectangle
 	if mask != nil && mask.objectsListed {
-		if extents, err = mask.extents(len(picture.Objects)); err != nil {
+		extents, err = mask.extents(len(picture.Objects))
+		if err != nil {
 			return err
 		}
 	}
+
 	if picture == nil || v.Geometry == nil {
 		return nil
 	}

@@ -32,6 +32,7 @@ var Current = sync.OnceValue(func() Build {
 			b.Version = string(found[1])
 		}
 	}
+
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			switch s.Key {

@@ -33,9 +33,10 @@ func Parse(file []byte) []Message {
 	if json.Unmarshal(file, &wrapped.Messages) != nil && json.Unmarshal(file, &wrapped) != nil {
 		return nil
 	}
+
 	var messages []Message
 	for _, m := range wrapped.Messages {
-		if m.Role == "" || m.Content == nil && m.ToolCalls == nil {
+		if m.Role == "" || (m.Content == nil && m.ToolCalls == nil) {
 			return nil
 		}
 		messages = append(messages, Message{Role: m.Role, Text: m.text()})
@@ -49,6 +50,7 @@ func (m *wireMessage) text() string {
 	if json.Unmarshal(m.Content, &parts) != nil && m.Content != nil {
 		lines = append(lines, unquote(m.Content))
 	}
+
 	for _, part := range parts {
 		if part.Text == "" {
 			part.Text = "[" + part.Type + "]"

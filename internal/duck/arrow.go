@@ -14,7 +14,9 @@ import (
 )
 
 // ReadArrow runs a query and calls each with every record batch. A batch is valid only during the call.
-func ReadArrow(ctx context.Context, conn *sql.Conn, statement string, args []any, each func(arrow.RecordBatch) error) error {
+func ReadArrow(
+	ctx context.Context, conn *sql.Conn, statement string, args []any, each func(arrow.RecordBatch) error,
+) error {
 	return OpenArrow(ctx, conn, statement, args, func(reader array.RecordReader) error {
 		for reader.Next() {
 			if err := each(reader.RecordBatch()); err != nil {
@@ -26,7 +28,9 @@ func ReadArrow(ctx context.Context, conn *sql.Conn, statement string, args []any
 }
 
 // OpenArrow runs a query and calls read with a reader of its result.
-func OpenArrow(ctx context.Context, conn *sql.Conn, statement string, args []any, read func(array.RecordReader) error) error {
+func OpenArrow(
+	ctx context.Context, conn *sql.Conn, statement string, args []any, read func(array.RecordReader) error,
+) error {
 	return WithArrow(conn, func(handle *duckdb.Arrow) error {
 		reader, err := handle.QueryContext(ctx, statement, args...)
 		if err != nil {

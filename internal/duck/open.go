@@ -22,14 +22,18 @@ func Open(path, settings string, setup ...string) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	setup = append([]string{"SET GLOBAL TimeZone = 'UTC'"}, setup...)
-	if limit := values.Get("max_temp_directory_size"); limit != "" { // DuckDB reports the DSN's value, but does not enforce it
+
+	// DuckDB reports the DSN's value, but does not enforce it.
+	if limit := values.Get("max_temp_directory_size"); limit != "" {
 		setup = append(setup, "SET GLOBAL max_temp_directory_size = '"+limit+"'")
 	}
 	if values.Get("lock_configuration") == "true" {
 		values.Del("lock_configuration")
 		setup = append(setup, "SET GLOBAL lock_configuration = true")
 	}
+
 	var once sync.Once
 	var setupErr error // permanent: an unlocked instance must not be used
 	connector, err := duckdb.NewConnector(path+"?"+values.Encode(), func(conn driver.ExecerContext) error {

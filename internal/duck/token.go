@@ -6,10 +6,11 @@ import (
 )
 
 // sqlKeyword matches the reserved words of DuckDB that are plausible names of columns.
-var sqlKeyword = regexp.MustCompile(`(?i)^(all|analy[sz]e|and|anti|any|array|as|asc|asof|at|between|binary|both|by|case|cast|check|collate|column|constraint|create|cross|default|desc|describe|` +
-	`distinct|do|else|end|except|false|fetch|for|foreign|freeze|from|full|glob|group|having|ilike|in|inner|intersect|into|is|join|lambda|lateral|leading|left|like|limit|natural|not|null|offset|on|only|or|` +
-	`order|outer|overlaps|pivot|placing|positional|primary|qualify|references|returning|right|select|semi|show|similar|some|summarize|symmetric|table|then|to|trailing|true|union|unique|unpack|unpivot|` +
-	`using|variadic|verbose|when|where|window|with)$`)
+var sqlKeyword = regexp.MustCompile(
+	`(?i)^(all|analy[sz]e|and|anti|any|array|as|asc|asof|at|between|binary|both|by|case|cast|check|collate|column|constraint|create|cross|default|desc|describe|` +
+		`distinct|do|else|end|except|false|fetch|for|foreign|freeze|from|full|glob|group|having|ilike|in|inner|intersect|into|is|join|lambda|lateral|leading|left|like|limit|natural|not|null|offset|on|only|or|` +
+		`order|outer|overlaps|pivot|placing|positional|primary|qualify|references|returning|right|select|semi|show|similar|some|summarize|symmetric|table|then|to|trailing|true|union|unique|unpack|unpivot|` +
+		`using|variadic|verbose|when|where|window|with)$`)
 
 // plainWord matches a name that needs no quotes, unless it is an SQL keyword.
 var plainWord = regexp.MustCompile(`^[\pL_][\pL\pN_]*$`)
@@ -28,6 +29,7 @@ func Token(s string) (n int, blank bool) {
 		}
 		return len(s)
 	}
+
 	switch c := s[0]; {
 	case strings.ContainsRune(" \t\r\n\f\v", rune(c)):
 		return 1, true
@@ -60,7 +62,7 @@ func Token(s string) (n int, blank bool) {
 }
 
 func isWord(c byte) bool {
-	return c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= 0x80
+	return c == '_' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c >= 0x80
 }
 
 // blockCommentLen returns the length of a block comment, which may be nested.
@@ -81,6 +83,7 @@ func blockCommentLen(s string) int {
 			i++
 		}
 	}
+
 	return len(s)
 }
 
@@ -103,7 +106,7 @@ func dollarTag(s string) (string, bool) {
 		if s[i] == '$' {
 			return s[:i+1], true
 		}
-		if !isWord(s[i]) || i == 1 && s[i] >= '0' && s[i] <= '9' {
+		if !isWord(s[i]) || (i == 1 && s[i] >= '0' && s[i] <= '9') {
 			return "", false
 		}
 	}

@@ -50,10 +50,12 @@ func Point(place string) {
 	if Points[place] == "" {
 		panic("fault: " + place + " is not a known failpoint")
 	}
+
 	p := failpoints()[place]
 	if p == nil || p.hits.Add(1) != p.triggerHit {
 		return
 	}
+
 	fmt.Fprintf(os.Stderr, "fault: %s at %s\n", p.action, place)
 	switch p.action {
 	case "kill":
@@ -80,15 +82,18 @@ var failpoints = sync.OnceValue(func() map[string]*failpoint {
 		if !ok {
 			continue
 		}
+
 		p := &failpoint{triggerHit: 1}
 		var at string
-		if p.action, at, ok = strings.Cut(action, "@"); ok {
+		p.action, at, ok = strings.Cut(action, "@")
+		if ok {
 			n, err := strconv.ParseInt(at, 10, 64)
 			if err != nil || n < 1 {
 				panic(fmt.Sprintf("fault: HONE_FAULT: %q is not PLACE=WHAT@N", entry))
 			}
 			p.triggerHit = n
 		}
+
 		switch p.action {
 		case "kill", "stop", "panic":
 		default:
@@ -99,6 +104,7 @@ var failpoints = sync.OnceValue(func() map[string]*failpoint {
 		}
 		byPlace[place] = p
 	}
+
 	return byPlace
 })
 
@@ -131,6 +137,7 @@ func Time(t time.Time) time.Time {
 	if clockFile == "" {
 		return t
 	}
+
 	text, err := os.ReadFile(clockFile)
 	if err != nil {
 		return t
@@ -151,17 +158,21 @@ func Record(place string, index uint64, b []byte) {
 	if recordDir == "" {
 		return
 	}
+
 	recordMu.Lock()
 	defer recordMu.Unlock()
+
 	file := recordFiles[place]
 	if file == nil {
 		var err error
 		name := fmt.Sprintf("%s-%d-%d", place, time.Now().UnixNano(), os.Getpid())
-		if file, err = os.OpenFile(filepath.Join(recordDir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644); err != nil {
+		file, err = os.OpenFile(filepath.Join(recordDir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+		if err != nil {
 			panic("fault: record: " + err.Error())
 		}
 		recordFiles[place] = file
 	}
+
 	head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, index), uint32(len(b)))
 	sum := crc32.Update(crc32.ChecksumIEEE(head), crc32.IEEETable, b)
 	if _, err := file.Write(append(binary.BigEndian.AppendUint32(head, sum), b...)); err != nil {

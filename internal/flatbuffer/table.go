@@ -19,8 +19,8 @@ func (t Table) follow(at int) Table { return Table{t.Bytes, at + t.uint32(at)} }
 // Field returns the position of a field in Bytes, and whether the field is present. An entry that the vtable's size
 // cuts in half counts as present, as in the Arrow library: validation must see everything that the library sees.
 func (t Table) Field(slot int) (at int, ok bool) {
-	// A table starts with the distance back to its vtable. The vtable has its own size and the table's, in 2 bytes each,
-	// and then a 2-byte offset for each slot.
+	// A table starts with the distance back to its vtable. The vtable has its own size and the table's, in 2 bytes
+	// each, and then a 2-byte offset for each slot.
 	vtable := t.at - int(int32(t.uint32(t.at)))
 	entry := 4 + 2*slot
 	if entry >= int(binary.LittleEndian.Uint16(t.Bytes[vtable:])) {
@@ -74,7 +74,8 @@ func (t Table) Vector(slot int) (at, n int) {
 	if !ok {
 		return 0, 0
 	}
-	at, n = vector.at+4, t.uint32(vector.at)
+	at = vector.at + 4
+	n = t.uint32(vector.at)
 	_ = t.Bytes[:at+n] // bounds check: every element takes at least one byte
 	return at, n
 }

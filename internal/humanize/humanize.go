@@ -122,7 +122,7 @@ func Printable(s string) string {
 		switch {
 		case r == '\n' || r == '\t':
 			return ' '
-		case r < 0x20 || r >= 0x7f && r < 0xa0:
+		case r < 0x20 || (r >= 0x7f && r < 0xa0):
 			return -1
 		}
 		return r
@@ -133,7 +133,8 @@ func Printable(s string) string {
 func ShellQuote(s string) string {
 	s = Printable(s)
 	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_-.,/=", r)
+		return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') ||
+			(r >= '0' && r <= '9') || strings.ContainsRune("_-.,/=", r)
 	}
 	if s != "" && !strings.ContainsFunc(s, func(r rune) bool { return !plain(r) }) {
 		return s
@@ -163,7 +164,8 @@ func ParseShare(text string) (float64, error) {
 
 // Edge formats a bin edge. Package spec builds the names of bins from it, so the format must not change.
 func Edge(v float64) string {
-	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
+	size := math.Abs(v)
+	if size != 0 && (size < 1e-6 || size >= 1e15) {
 		return strconv.FormatFloat(v, 'g', -1, 64)
 	}
 	return Decimal(v)

@@ -5,10 +5,12 @@ import "hone/internal/lists"
 // Nearest returns the known word of which got is most probably a misspelling, or "" if no known word is similar.
 func Nearest(got string, known []string) string {
 	// A word is similar if its edit distance is below this bound: about one edit for every three letters.
-	best, distance := "", len(got)/3+2
+	best := ""
+	distance := len(got)/3 + 2
 	for _, k := range known {
 		if d := editDistance(got, k); d < distance {
-			best, distance = k, d
+			best = k
+			distance = d
 		}
 	}
 	return best
@@ -19,6 +21,7 @@ func editDistance(a, b string) int {
 	if len(a) > 128 || len(b) > 128 {
 		return 128
 	}
+
 	row := lists.Indices(len(b) + 1)
 	for i := range len(a) {
 		diagonal := row[0]

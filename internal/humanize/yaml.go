@@ -22,6 +22,7 @@ func WriteYAML(w io.Writer, value any) error {
 	if err := encoder.Encode(value); err != nil {
 		return err
 	}
+
 	decoder := json.NewDecoder(&b)
 	decoder.UseNumber()
 	y := &yamlWriter{in: decoder}
@@ -45,16 +46,19 @@ func (y *yamlWriter) value(depth int, prefix string) error {
 	if err != nil {
 		return err
 	}
+
 	delimiter, collection := token.(json.Delim)
 	if !collection {
 		y.line(prefix, scalar(token))
 		return nil
 	}
+
 	if !y.in.More() {
 		end, err := y.in.Token()
 		y.line(prefix, fmt.Sprint(delimiter)+fmt.Sprint(end))
 		return err
 	}
+
 	indent := strings.Repeat("  ", depth)
 	first := indent
 	if strings.HasSuffix(prefix, "- ") {
@@ -62,19 +66,23 @@ func (y *yamlWriter) value(depth int, prefix string) error {
 	} else if prefix != "" {
 		y.line(prefix, "")
 	}
+
 	for ; y.in.More(); first = indent {
 		if delimiter == '[' {
 			err = y.value(depth+1, first+"- ")
 		} else {
 			var key json.Token
-			if key, err = y.in.Token(); err == nil {
+			key, err = y.in.Token()
+			if err == nil {
 				err = y.value(depth+1, first+scalar(key)+": ")
 			}
 		}
+
 		if err != nil {
 			return err
 		}
 	}
+
 	_, err = y.in.Token()
 	return err
 }

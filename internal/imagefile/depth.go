@@ -17,13 +17,14 @@ const (
 // WhiteLevel returns the value that stands for white in a set's 16-bit images, such as 4095 if they use the low 12
 // bits, as sensors often do. One image does not tell, since it may be dark.
 func WhiteLevel(images iter.Seq[image.Image]) int {
-	white, count := 0, 0
+	white := 0
+	count := 0
 	for img := range images {
 		if _, high, is16Bit := ValueRange(img); is16Bit {
 			white = max(white, WhiteFor(high))
 		}
 		count++
-		if white == math.MaxUint16 || count == maxProbed || white == 0 && count == maxShallow {
+		if white == math.MaxUint16 || count == maxProbed || (white == 0 && count == maxShallow) {
 			break
 		}
 	}
@@ -56,12 +57,14 @@ func values16Bit(img image.Image) iter.Seq[[]byte] {
 	channels := 4
 	switch img := img.(type) {
 	case *image.Gray16:
-		pix, channels = img.Pix, 1
+		pix = img.Pix
+		channels = 1
 	case *image.RGBA64:
 		pix = img.Pix
 	case *image.NRGBA64:
 		pix = img.Pix
 	}
+
 	return func(yield func([]byte) bool) {
 		for i := 0; i < len(pix); i += 2 {
 			if alpha := i/2%channels == 3; !alpha && !yield(pix[i:]) {
@@ -76,14 +79,16 @@ func ValueRange(img image.Image) (low, high int, is16Bit bool) {
 	low = math.MaxUint16
 	for value := range values16Bit(img) {
 		v := int(binary.BigEndian.Uint16(value))
-		low, high, is16Bit = min(low, v), max(high, v), true
+		low = min(low, v)
+		high = max(high, v)
+		is16Bit = true
 	}
 	return min(low, high), high, is16Bit
 }
 
 // Stretch rescales a 16-bit image in place, so that low is black and high is white. Other images are unchanged.
 func Stretch(img image.Image, low, high int) {
-	if high <= low || high-low == math.MaxUint16 && low == 0 {
+	if high <= low || (high-low == math.MaxUint16 && low == 0) {
 		return
 	}
 	for value := range values16Bit(img) {

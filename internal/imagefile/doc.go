@@ -1,4 +1,5 @@
-// Package imagefile reads PNG, JPEG, WebP, TIFF, GIF and BMP files for gates, annotations, thumbnails, assets and exports.
+// Package imagefile reads PNG, JPEG, WebP, TIFF, GIF and BMP files for gates, annotations, thumbnails, assets and
+// exports.
 //
 // # What it owns
 //

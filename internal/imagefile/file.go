@@ -51,10 +51,15 @@ func Open(content []byte, maxPixels int64) (*File, error) {
 	case config.Width < 1 || config.Height < 1:
 		return nil, errors.New("has no pixels")
 	case int64(config.Width) > maxPixels/int64(config.Height):
-		return nil, fmt.Errorf("has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, maxPixels)
+		return nil, fmt.Errorf("has %d x %d pixels; at most %d in all are allowed",
+			config.Width, config.Height, maxPixels)
 	}
+
 	// The orientations 5 to 8 swap the axes.
-	if f.Width, f.Height, f.Model = config.Width, config.Height, config.ColorModel; f.Orientation >= 5 {
+	f.Width = config.Width
+	f.Height = config.Height
+	f.Model = config.ColorModel
+	if f.Orientation >= 5 {
 		f.Width, f.Height = f.Height, f.Width
 	}
 	return f, nil
@@ -65,18 +70,22 @@ func (f *File) readHeader(b []byte, maxPixels int64) (config image.Config, err e
 	if isTIFF(b) {
 		return f.readTIFFHeader(b)
 	}
+
 	if fastpng.HasSignature(b) {
-		if f.png, f.Problem = fastpng.Parse(b, maxPixels); f.Problem == nil {
+		f.png, f.Problem = fastpng.Parse(b, maxPixels)
+		if f.Problem == nil {
 			f.Format = "png"
 			return f.png.Config, nil
 		}
 	}
+
 	config, f.Format, err = image.DecodeConfig(bytes.NewReader(b))
 	const animated = 2 // a flag of the chunk VP8X
 	switch {
 	case err != nil:
 		// A WebP is truncated if its RIFF header declares more bytes than follow.
-	case f.Format == "jpeg" && lacksEndMarker(b), f.Format == "webp" && int64(binary.LittleEndian.Uint32(b[4:])) > int64(len(b)-8):
+	case f.Format == "jpeg" && lacksEndMarker(b),
+		f.Format == "webp" && int64(binary.LittleEndian.Uint32(b[4:])) > int64(len(b)-8):
 		f.Problem = errTruncated
 	case f.Format == "webp" && string(b[12:16]) == "VP8X" && b[20]&animated != 0:
 		f.Problem = variantError(errors.New("an animated WebP"))
@@ -127,12 +136,15 @@ func Decode(content []byte, maxPixels int64) (image.Image, error) {
 	if f.png != nil {
 		return f.png.Decode()
 	}
+
 	decoded, _, err := image.Decode(bytes.NewReader(content))
 	switch {
 	case unsupported(err), err != nil && f.Format == "tiff": // the TIFF decoder calls many valid files invalid
 		return nil, variantError(err)
-	case err != nil && f.Format == "jpeg" && bytes.Contains(content, []byte("\xff\xc2")) && bytes.Contains(content, []byte("\xff\xdd\x00\x04")):
-		return nil, variantError(errors.New("a progressive JPEG with restart markers")) // package jpeg miscounts them in subsampled scans
+	case err != nil && f.Format == "jpeg" && bytes.Contains(content, []byte("\xff\xc2")) &&
+		bytes.Contains(content, []byte("\xff\xdd\x00\x04")):
+		// Package jpeg miscounts them in subsampled scans.
+		return nil, variantError(errors.New("a progressive JPEG with restart markers"))
 	case err != nil:
 		return nil, fmt.Errorf("cannot be decoded: %w", err)
 	case decoded.Bounds().Empty():
@@ -140,6 +152,7 @@ func Decode(content []byte, maxPixels int64) (image.Image, error) {
 	case f.Format == "webp":
 		expandRange(decoded)
 	}
+
 	return decoded, nil
 }
 
@@ -149,11 +162,13 @@ func expandRange(img image.Image) {
 	if transparent, ok := img.(*image.NYCbCrA); ok {
 		img = &transparent.YCbCr
 	}
+
 	expand := func(plane []byte, zero, span, newZero float32) {
 		for i, v := range plane {
 			plane[i] = uint8(min(max((float32(v)-zero)*255/span+newZero+0.5, 0), 255))
 		}
 	}
+
 	if lossy, ok := img.(*image.YCbCr); ok {
 		expand(lossy.Y, 16, 219, 0)
 		expand(lossy.Cb, 128, 224, 128)

@@ -44,6 +44,7 @@ func exifRange(file []byte) (from, to int) {
 	case isTIFF(file):
 		return 0, len(file)
 	}
+
 	return 0, 0
 }
 
@@ -58,13 +59,16 @@ func Orientation(file []byte) int {
 
 // WithoutOrientation copies an image file with its orientation set to 1. The pixels stay as they are.
 func WithoutOrientation(file []byte) []byte {
-	if file = bytes.Clone(file); Orientation(file) == 1 {
+	file = bytes.Clone(file)
+	if Orientation(file) == 1 {
 		return file
 	}
+
 	from, to := exifRange(file)
 	f := directory(file[from:to]).find(tagOrientation)
 	value := file[from:to][f.at:][:f.size]
 	value[bytes.IndexByte(value, byte(Orientation(file)))] = 1 // the other bytes are 0, in either byte order
+
 	// A PNG chunk ends with a checksum of its type and data.
 	if fastpng.HasSignature(file) {
 		binary.BigEndian.PutUint32(file[to:], crc32.ChecksumIEEE(file[from-4:to]))
@@ -78,11 +82,15 @@ func Upright(in image.Image, file []byte) image.Image {
 	if orientation == 1 {
 		return in
 	}
-	bounds, pixels := in.Bounds(), in.(image.RGBA64Image)
-	width, height := bounds.Dx(), bounds.Dy()
+
+	bounds := in.Bounds()
+	pixels := in.(image.RGBA64Image)
+	width := bounds.Dx()
+	height := bounds.Dy()
 	if orientation >= 5 {
 		width, height = height, width
 	}
+
 	var out draw.RGBA64Image
 	switch r := image.Rect(0, 0, width, height); in.(type) {
 	case *image.Gray16:
@@ -92,6 +100,7 @@ func Upright(in image.Image, file []byte) image.Image {
 	default:
 		out = image.NewRGBA(r)
 	}
+
 	for y := range bounds.Dy() {
 		for x := range bounds.Dx() {
 			// Each orientation is a combination of transposing, mirroring left to right, and mirroring top to bottom.
@@ -108,5 +117,6 @@ func Upright(in image.Image, file []byte) image.Image {
 			out.SetRGBA64(to.X, to.Y, pixels.RGBA64At(bounds.Min.X+x, bounds.Min.Y+y))
 		}
 	}
+
 	return out
 }

@@ -12,12 +12,17 @@ import (
 
 // The tags of TIFF 6.0 that are read here.
 const (
-	tagWidth, tagHeight           = 256, 257
-	tagCompression, tagFillOrder  = 259, 266
-	tagOrientation                = 274
-	tagSamples, tagPlanar         = 277, 284
-	tagStripOffsets, tagStripSize = 273, 279
-	tagTileOffsets, tagTileSize   = 324, 325
+	tagWidth        = 256
+	tagHeight       = 257
+	tagCompression  = 259
+	tagFillOrder    = 266
+	tagOrientation  = 274
+	tagSamples      = 277
+	tagPlanar       = 284
+	tagStripOffsets = 273
+	tagStripSize    = 279
+	tagTileOffsets  = 324
+	tagTileSize     = 325
 )
 
 func isTIFF(b []byte) bool {
@@ -35,6 +40,7 @@ func (d directory) number(at, size uint64) (n uint64) {
 	if at > uint64(len(d)) || size > uint64(len(d))-at {
 		return 0
 	}
+
 	for i, b := range d[at : at+size] {
 		// Little-endian data starts with II.
 		if d[0] == 'I' {
@@ -51,10 +57,13 @@ var integerSizes = map[uint64]uint64{1: 1, 3: 2, 4: 4, 16: 8}
 
 // find locates the values of a tag. They are in the directory entry if they fit in a word, and otherwise at an offset.
 func (d directory) find(tag uint64) field {
-	wordSize, countSize := uint64(4), uint64(2)
+	wordSize := uint64(4)
+	countSize := uint64(2)
 	if d.number(2, 2) == '+' { // BigTIFF
-		wordSize, countSize = 8, 8
+		wordSize = 8
+		countSize = 8
 	}
+
 	// The header ends with the directory's offset. The directory is a count of entries, followed by the entries: a tag
 	// (2 bytes), a type (2 bytes), the number of values (a word), and the values or their offset (a word).
 	start := d.number(wordSize, wordSize)
@@ -63,7 +72,12 @@ func (d directory) find(tag uint64) field {
 		if d.number(entry, 2) != tag {
 			continue
 		}
-		f := field{at: entry + 4 + wordSize, size: integerSizes[d.number(entry+2, 2)], count: min(d.number(entry+4, wordSize), uint64(len(d)))}
+
+		f := field{
+			at:    entry + 4 + wordSize,
+			size:  integerSizes[d.number(entry+2, 2)],
+			count: min(d.number(entry+4, wordSize), uint64(len(d))),
+		}
 		if f.size*f.count > wordSize {
 			f.at = d.number(f.at, wordSize)
 		}
@@ -71,6 +85,7 @@ func (d directory) find(tag uint64) field {
 			return f
 		}
 	}
+
 	return field{}
 }
 
@@ -82,17 +97,21 @@ func (d directory) value(tag uint64) uint64 {
 
 // complete reports whether there are strips or tiles, and all lie within the file.
 func (d directory) complete() bool {
-	offsets, sizes := d.find(tagStripOffsets), d.find(tagStripSize)
+	offsets := d.find(tagStripOffsets)
+	sizes := d.find(tagStripSize)
 	if offsets.count == 0 {
-		offsets, sizes = d.find(tagTileOffsets), d.find(tagTileSize)
+		offsets = d.find(tagTileOffsets)
+		sizes = d.find(tagTileSize)
 	}
+
 	inside := func(at, size uint64) bool { return at <= uint64(len(d)) && size <= uint64(len(d))-at }
 	for i := range offsets.count {
 		if !inside(d.number(offsets.at+i*offsets.size, offsets.size), d.number(sizes.at+i*sizes.size, sizes.size)) {
 			return false
 		}
 	}
-	return offsets.count > 0 && inside(offsets.at, offsets.size*offsets.count) && inside(sizes.at, sizes.size*sizes.count)
+	return offsets.count > 0 && inside(offsets.at, offsets.size*offsets.count) &&
+		inside(sizes.at, sizes.size*sizes.count)
 }
 
 // readTIFFHeader finds the size even of a variant that package tiff does not open.
@@ -101,7 +120,9 @@ func (f *File) readTIFFHeader(d directory) (image.Config, error) {
 	if err != nil {
 		config = image.Config{Width: int(d.value(tagWidth)), Height: int(d.value(tagHeight))}
 	}
-	const fax3, fax4 = 3, 4
+
+	const fax3 = 3
+	const fax4 = 4
 	switch compression := d.value(tagCompression); {
 	case config.Width == 0:
 		return config, errors.New("its TIFF directory is missing")
@@ -112,9 +133,11 @@ func (f *File) readTIFFHeader(d directory) (image.Config, error) {
 	case err != nil:
 		f.Problem = variantError(err)
 	// Package tiff ignores the following tags, and would return wrong pixels.
-	case d.value(tagPlanar) == 2 && d.value(tagSamples) > 1, d.value(tagFillOrder) == 2 && compression != fax3 && compression != fax4:
+	case d.value(tagPlanar) == 2 && d.value(tagSamples) > 1,
+		d.value(tagFillOrder) == 2 && compression != fax3 && compression != fax4:
 		f.Problem = variantError(errors.New("a TIFF with separate colour planes or reversed bit order"))
 	}
+
 	f.Format = "tiff"
 	return config, nil
 }

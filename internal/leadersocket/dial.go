@@ -71,7 +71,8 @@ func (s *Socket) Release() {
 func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 	tried := make(map[string]bool)
 	var rejection error // the most informative error: a rejected token, or else the first
-	tokenRefused, allUntrusted := false, true
+	tokenRefused := false
+	allUntrusted := true
 	for _, server := range d.Client.Servers.Turn() {
 		// Follow the redirects that start at this server.
 		for hops := 0; server != "" && !tried[server]; hops++ {
@@ -81,23 +82,29 @@ func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 				d.Client.Servers.Answered(server)
 				return socket, nil
 			}
+
 			d.Client.Servers.Failed(server)
 			_, isTrustErr := errors.AsType[*api.TrustError](dialErr)
 			dialErr = fmt.Errorf("%s: %w", server, dialErr)
 			if rejection == nil || refusesToken(dialErr) {
 				rejection = dialErr
 			}
-			tokenRefused, allUntrusted = refusesToken(rejection), allUntrusted && isTrustErr
+
+			tokenRefused = refusesToken(rejection)
+			allUntrusted = allUntrusted && isTrustErr
+
 			// err collects the errors of all servers. Stop at a follower that names no leader, or at maxHops.
 			if err != nil {
 				dialErr = fmt.Errorf("%w; %w", err, dialErr)
 			}
-			if err = dialErr; next == "" && errors.Is(err, errNotLeading) || hops == maxHops || ctx.Err() != nil {
+			err = dialErr
+			if (next == "" && errors.Is(err, errNotLeading)) || hops == maxHops || ctx.Err() != nil {
 				return nil, err
 			}
 			server = next
 		}
 	}
+
 	if (tokenRefused || allUntrusted) && api.IsToken(d.Client.Token) {
 		return nil, fmt.Errorf("%w: %w", ErrRejected, rejection)
 	}
@@ -134,6 +141,7 @@ func (d *Dialer) proxied(server string) bool {
 func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next string, err error) {
 	socket := &Socket{Server: server}
 	socket.Context, socket.cancel = context.WithCancelCause(ctx)
+
 	// Watch for a change of leader from the start, so that a server that hangs in the handshake is abandoned too.
 	var leader string
 	socket.Watch = d.Client.Vigil(server, d.SilenceTimeout, func(newLeader string) {
@@ -142,27 +150,33 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		leader = newLeader
 		socket.cancel(ErrLeaderChanged)
 	})
+
 	defer func() {
 		if err != nil {
 			socket.Release()
 		}
 	}()
+
 	t := d.Transport
 	connect := t.DialContext
 	if connect == nil {
 		connect = new(net.Dialer).DialContext
 	}
+
 	// The websocket library honours the context only until the connection is established, so open arranges to close
 	// the connection when the context ends. stopClosing undoes that, and returns false if it is too late.
 	stopClosing := func() bool { return true }
 	defer func() { stopClosing() }()
-	// open connects, with TLS if there is a configuration. Wrap goes above TLS, so that it can batch writes into one record.
+
+	// open connects, with TLS if there is a configuration. Wrap goes above TLS, so that it can batch writes into one
+	// record.
 	open := func(config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
 		return func(dialCtx context.Context, network, address string) (net.Conn, error) {
 			tcp, err := connect(dialCtx, network, address)
 			if err != nil {
 				return nil, err
 			}
+
 			stopClosing = context.AfterFunc(socket.Context, func() { _ = tcp.Close() })
 			conn := tcp
 			if config != nil {
@@ -174,12 +188,14 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 				}
 				conn = secured
 			}
+
 			if d.Wrap != nil {
 				conn = d.Wrap(conn)
 			}
 			return conn, nil
 		}
 	}
+
 	dialer := websocket.Dialer{
 		Proxy:            t.Proxy,
 		NetDialContext:   open(nil),
@@ -189,19 +205,24 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		ReadBufferSize:   4 << 10,
 		WriteBufferSize:  4 << 10,
 	}
+
 	// With a pinned certificate and no proxy, open does the TLS handshake in place of the library.
 	if pinned := d.Client.TLSConfig(); pinned != nil && !d.proxied(server) {
-		dialer.NetDialTLSContext, dialer.TLSClientConfig = open(pinned), nil
+		dialer.NetDialTLSContext = open(pinned)
+		dialer.TLSClientConfig = nil
 	}
+
 	header := http.Header{}
 	if credentials := d.Client.Credentials(server); credentials != "" {
 		header.Set("Authorization", credentials)
 	}
+
 	var resp *http.Response
 	socket.Conn, resp, err = dialer.DialContext(socket.Context, "ws"+strings.TrimPrefix(server, "http")+d.Path, header)
 	if resp != nil {
 		defer resp.Body.Close()
 	}
+
 	switch {
 	case err == nil && stopClosing():
 		socket.Watch.Heard()
@@ -214,6 +235,7 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	case resp == nil:
 		return nil, "", err
 	}
+
 	// The server responded without upgrading: with a redirect, or with an error.
 	if next, problem := api.Redirected(resp, server, d.Path); next != "" || problem != nil {
 		if problem == nil {
@@ -221,10 +243,12 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		}
 		return nil, next, fmt.Errorf("%w: %w", errNotLeading, problem)
 	}
+
 	problem := api.ReadProblem(resp)
 	err = fmt.Errorf("%s: %w", resp.Status, problem)
 	if resp.StatusCode == http.StatusUpgradeRequired {
-		err = errors.New("a proxy blocks the websocket: configure it to forward the Upgrade and Connection headers (docs/behind-a-proxy.md)")
+		err = errors.New(
+			"a proxy blocks the websocket: configure it to forward the Upgrade and Connection headers (docs/behind-a-proxy.md)")
 	}
 	if errors.Is(problem, loop.ErrUnavailable) {
 		err = fmt.Errorf("%w: %w", errNotLeading, err)

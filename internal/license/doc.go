@@ -5,6 +5,6 @@
 //
 // # Failures
 //
-// Matching fails closed. An entry that forbids also covers its licence's variants and, if it is a range, later versions;
-// an entry that allows does not. An invalid expression is forbidden by every list, and allowed by none.
+// Matching fails closed. An entry that forbids also covers its licence's variants and, if it is a range, later
+// versions; an entry that allows does not. An invalid expression is forbidden by every list, and allowed by none.
 package license

@@ -27,8 +27,11 @@ func Normalise(expression string) (string, error) {
 		return "", invalid.Errorf("license", "it has no licence").
 			WithRemedy("give --license, or a column license: %s", remedy)
 	}
+
 	if len(expression) <= maxLength && len(strings.Fields(expression)) < 2*maxTerms {
-		if valid, _ := spdxexp.ValidateAndNormalizeLicensesWithOptions([]string{expression}, spdxexp.ValidateLicensesOptions{}); len(valid) == 1 {
+		valid, _ := spdxexp.ValidateAndNormalizeLicensesWithOptions([]string{expression},
+			spdxexp.ValidateLicensesOptions{})
+		if len(valid) == 1 {
 			return valid[0], nil
 		}
 		if id := identify(expression); id != "" {
@@ -45,15 +48,19 @@ func CheckList(field string, list []string) error {
 		id, _ := Normalise(entry)
 		valid := id != "" && (strings.EqualFold(id, entry) || parseLicence(id) == parseLicence(entry))
 		if prefix, _, isPattern := strings.Cut(strings.ToLower(entry), "*"); isPattern {
-			valid = strings.Contains(prefix, "ref-") || slices.ContainsFunc(append(identifiers(), "LicenseRef", "DocumentRef"), func(id string) bool { return matches(prefix+"*", id) })
+			valid = strings.Contains(prefix, "ref-") || slices.ContainsFunc(append(identifiers(),
+				"LicenseRef", "DocumentRef"), func(id string) bool { return matches(prefix+"*", id) })
 			// A word of a licence's title, as in *NonCommercial*, is not part of its identifier.
 			valid = valid && (prefix != "" || abbreviations.Replace(strings.ToLower(entry)) == strings.ToLower(entry))
 		}
-		if _, err := path.Match(entry, ""); err != nil || !valid || strings.ContainsAny(entry, " ()") {
+
+		_, err := path.Match(entry, "")
+		if err != nil || !valid || strings.ContainsAny(entry, " ()") {
 			return invalid.Errorf(field, "%.80q is not an SPDX identifier", entry).
 				WithRemedy("for example %s", cmp.Or(identify(entry), "CC-BY-NC-4.0, or CC-BY-NC* for all its variants"))
 		}
 	}
+
 	return nil
 }
 
@@ -69,7 +76,8 @@ func Forbidden(expression string, list []string) bool {
 	return len(list) > 0 && !satisfied(expression, func(id string) bool {
 		bareID := strings.TrimPrefix(id, "LicenseRef-") // users name a licence that way if they do not know its version
 		return !slices.ContainsFunc(list, func(entry string) bool {
-			return namesLicence(entry, id) || namesLicence(entry, bareID) || parseLicence(entry).covers(parseLicence(id))
+			return namesLicence(entry, id) || namesLicence(entry, bareID) ||
+				parseLicence(entry).covers(parseLicence(id))
 		})
 	})
 }
@@ -77,8 +85,8 @@ func Forbidden(expression string, list []string) bool {
 // term matches an operator, or a licence with its exception.
 var term = regexp.MustCompile(`([^\s()]+)( WITH [^\s()]+)?`)
 
-// satisfied evaluates a normalised expression, ignoring exceptions. Each licence is first replaced by MIT for true or ISC
-// for false, because the library would let a usable GPL-2.0-or-later stand for an unusable GPL-3.0-only.
+// satisfied evaluates a normalised expression, ignoring exceptions. Each licence is first replaced by MIT for true or
+// ISC for false, because the library would let a usable GPL-2.0-or-later stand for an unusable GPL-3.0-only.
 func satisfied(expression string, usable func(id string) bool) bool {
 	ok, _ := spdxexp.Satisfies(term.ReplaceAllStringFunc(expression, func(word string) string {
 		if id, _, _ := strings.Cut(word, " "); id != "AND" && id != "OR" {
@@ -107,7 +115,8 @@ func namesLicence(entry, id string) bool {
 	return slices.ContainsFunc(spellings, func(s string) bool { return matches(entry, s) })
 }
 
-// licence is an identifier in lower case. The name cc-by-3.0-de has the family cc-by, the version 3.0 and the variant -de.
+// licence is an identifier in lower case. The name cc-by-3.0-de has the family cc-by, the version 3.0 and the variant
+// -de.
 type licence struct {
 	name, family, version, variant string
 	// later is set if later versions may be used instead.
@@ -115,19 +124,34 @@ type licence struct {
 }
 
 // renamed has the current names of the deprecated identifiers that do not follow from a rule.
-var renamed = map[string]string{"bsd-2-clause-freebsd": "bsd-2-clause-views", "bsd-2-clause-netbsd": "bsd-2-clause", "bzip2-1.0.5": "bzip2-1.0.6",
-	"ecos-2.0": "gpl-2.0+", "nunit": "zlib-acknowledgement", "standardml-nj": "smlnj", "wxwindows": "lgpl-2.0+"}
+var renamed = map[string]string{
+	"bsd-2-clause-freebsd": "bsd-2-clause-views",
+	"bsd-2-clause-netbsd":  "bsd-2-clause",
+	"bzip2-1.0.5":          "bzip2-1.0.6",
+	"ecos-2.0":             "gpl-2.0+",
+	"nunit":                "zlib-acknowledgement",
+	"standardml-nj":        "smlnj",
+	"wxwindows":            "lgpl-2.0+",
+}
 
 // identifierParts matches any identifier. It captures the name, family, version, variant and range.
-var identifierParts = regexp.MustCompile(`(?s)^((.*?)(?:-(\d+\.[\d.]+[a-z]?)(-.*?)??)?)(?:-with-\w+-exception)?(?:-only)?(-or-later\+?|\+)?$`)
+var identifierParts = regexp.MustCompile(
+	`(?s)^((.*?)(?:-(\d+\.[\d.]+[a-z]?)(-.*?)??)?)(?:-with-\w+-exception)?(?:-only)?(-or-later\+?|\+)?$`)
 
 func parseLicence(id string) licence {
 	id = strings.ToLower(id)
 	m := identifierParts.FindStringSubmatch(cmp.Or(renamed[id], id))
-	return licence{m[1], m[2], m[3], m[4], m[5] != ""}
+	return licence{
+		name:    m[1],
+		family:  m[2],
+		version: m[3],
+		variant: m[4],
+		later:   m[5] != "",
+	}
 }
 
 // covers reports whether forbidding l forbids other. SPDX's versions within a family sort as text.
 func (l licence) covers(other licence) bool {
-	return l.family == other.family && (l.variant == "" || l.variant == other.variant) && (l.version == other.version || l.later && l.version < other.version)
+	return l.family == other.family && (l.variant == "" || l.variant == other.variant) &&
+		(l.version == other.version || (l.later && l.version < other.version))
 }

@@ -11,10 +11,13 @@ import (
 
 var (
 	// filler matches the parts of a licence's title or address that do not tell it from another.
-	filler = regexp.MustCompile(`^https?://(www\.)?|\.org\b|/(deed|legalcode)(\.[a-z_-]+)?$|\.(html|txt|php)$|\b(the|licen[cs]es?|version|international|unported|generic|universal)\b|[\s,/_-]`)
+	filler = regexp.MustCompile(
+		`^https?://(www\.)?|\.org\b|/(deed|legalcode)(\.[a-z_-]+)?$|\.(html|txt|php)$|\b(the|licen[cs]es?|version|international|unported|generic|universal)\b|[\s,/_-]`)
 	// abbreviations shortens the words of Creative Commons titles and addresses.
-	abbreviations = strings.NewReplacer("creativecommons", "cc", "attribution", "by", "noncommercial", "nc", "sharealike", "sa",
-		"noderivatives", "nd", "noderivs", "nd", "publicdomainzero", "0", "opensource", "", "apacheapache", "apache", "gplv", "gpl", "apachev", "apache")
+	abbreviations = strings.NewReplacer("creativecommons", "cc",
+		"attribution", "by", "noncommercial", "nc", "sharealike", "sa",
+		"noderivatives", "nd", "noderivs", "nd", "publicdomainzero", "0", "opensource",
+		"", "apacheapache", "apache", "gplv", "gpl", "apachev", "apache")
 )
 
 // simplify reduces the spellings of one licence to the same text.

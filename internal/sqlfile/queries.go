@@ -92,5 +92,6 @@ func Literal(value any) string {
 		// An unquoted number would be read as a DECIMAL, and could not be infinite.
 		return fmt.Sprintf("'%v'::DOUBLE", v.Float())
 	}
+
 	return "'" + strings.ReplaceAll(fmt.Sprint(v), "'", "''") + "'"
 }

@@ -21,7 +21,8 @@ func Errorf(format string, args ...any) error { return &Error{fmt.Sprintf(format
 // NamedCommand parses a flag value of the form NAME="CMD ...".
 func NamedCommand(flag, value string) (name, command string, err error) {
 	name, command, ok := strings.Cut(value, "=")
-	name, command = strings.TrimSpace(name), strings.TrimSpace(command)
+	name = strings.TrimSpace(name)
+	command = strings.TrimSpace(command)
 	if !ok || command == "" || !loop.ValidName(name) {
 		return "", "", Errorf(`--%s is NAME="CMD ...", as in parts="python3 generator.py", not %q`, flag, value)
 	}

@@ -30,22 +30,29 @@ func Bucket(t testing.TB) (url, dir string) {
 	if testing.Short() {
 		t.Skip("starts an S3 server")
 	}
+
 	program := script(t)
 	installed := exec.Command(program, "versitygw", "--version")
 	installed.Env = append(os.Environ(), "HONE_INSTALLED_ONLY=1")
+
 	if out, err := installed.CombinedOutput(); err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatalf("%s: %v\n%s", program, err, out)
 		}
 		t.Skipf("no S3 server is available: %s: %v\n%s", program, err, out)
 	}
-	address, files := freeAddress(t), t.TempDir()
-	server := exec.Command(program, "versitygw", "--port", address, "--access", accessKey, "--secret", secretKey, "--quiet", "posix", "--versioning-dir", t.TempDir(), files)
+
+	address := freeAddress(t)
+	files := t.TempDir()
+	server := exec.Command(program, "versitygw", "--port", address, "--access", accessKey,
+		"--secret", secretKey, "--quiet", "posix", "--versioning-dir", t.TempDir(), files)
 	var out bytes.Buffer
-	server.Stdout, server.Stderr = &out, &out
+	server.Stdout = &out
+	server.Stderr = &out
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
 		_ = server.Process.Kill()
 		_ = server.Wait()
@@ -53,21 +60,36 @@ func Bucket(t testing.TB) (url, dir string) {
 			t.Logf("versitygw:\n%s", out.Bytes())
 		}
 	})
-	client, err := minio.New(address, &minio.Options{Creds: credentials.NewStaticV4(accessKey, secretKey, ""), Region: "us-east-1"})
+
+	client, err := minio.New(address, &minio.Options{
+		Creds:  credentials.NewStaticV4(accessKey, secretKey, ""),
+		Region: "us-east-1",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// The client retries until the server is up.
 	if err := client.MakeBucket(t.Context(), "hone", minio.MakeBucketOptions{}); err != nil {
 		t.Fatalf("make a bucket: %v", err)
 	}
+
 	for name, value := range map[string]string{
-		"AWS_ENDPOINT_URL": "http://" + address, "AWS_ACCESS_KEY_ID": accessKey, "AWS_SECRET_ACCESS_KEY": secretKey,
-		"AWS_ENDPOINT_URL_S3": "", "AWS_REGION": "", "AWS_DEFAULT_REGION": "", "AWS_SESSION_TOKEN": "",
-		"AWS_EC2_METADATA_DISABLED": "true", "AWS_PROFILE": "", "AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
+		"AWS_ENDPOINT_URL":            "http://" + address,
+		"AWS_ACCESS_KEY_ID":           accessKey,
+		"AWS_SECRET_ACCESS_KEY":       secretKey,
+		"AWS_ENDPOINT_URL_S3":         "",
+		"AWS_REGION":                  "",
+		"AWS_DEFAULT_REGION":          "",
+		"AWS_SESSION_TOKEN":           "",
+		"AWS_EC2_METADATA_DISABLED":   "true",
+		"AWS_PROFILE":                 "",
+		"AWS_CONFIG_FILE":             os.DevNull,
+		"AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
 	} {
 		t.Setenv(name, value)
 	}
+
 	return "s3://hone", filepath.Join(files, "hone")
 }
 

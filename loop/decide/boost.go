@@ -38,31 +38,48 @@ func (d *decision) valueSlice(cell evidence.Cell, objective *learningObjective) 
 	if err != nil {
 		return mixturePart{}, err
 	}
+
 	drawable, err := d.base.Drawable(d.feasibility, cell.Slice)
 	if err != nil {
 		return mixturePart{}, err
 	}
+
 	reason := &space.Reason{
-		Support: cell.N, Rate: (cell.K + sliceSmoothing*objective.overallRate) / (cell.N + sliceSmoothing),
-		Z: cell.Z, P: cell.P, Q: cell.Q, Prevalence: prevalence, Risk: d.risk(cell.Slice), Damping: 1, Cost: d.cost(cell.Slice),
+		Support:    cell.N,
+		Rate:       (cell.K + sliceSmoothing*objective.overallRate) / (cell.N + sliceSmoothing),
+		Z:          cell.Z,
+		P:          cell.P,
+		Q:          cell.Q,
+		Prevalence: prevalence,
+		Risk:       d.risk(cell.Slice),
+		Damping:    1,
+		Cost:       d.cost(cell.Slice),
 	}
+
 	current := objective.count(cell.Slice, nil)
 	quarantined := false
+
 	// A slice that has been boosted before has a damping factor, and an anchor to measure progress against.
 	if m := findMemoryEntry(&d.round.Memory, cell.Slice); m != nil {
 		d.resetIfForgotten(m, &cell, objective)
-		reason.Damping, quarantined = m.Damping, m.Quarantined
-		reason.Since, reason.Progress = m.Round, statistics.Ratio(m.AnchorFailures, m.AnchorRows)-current.rate()
+		reason.Damping = m.Damping
+		quarantined = m.Quarantined
+		reason.Since = m.Round
+		reason.Progress = statistics.Ratio(m.AnchorFailures, m.AnchorRows) - current.rate()
 	}
+
 	reason.Lift = reason.Rate / objective.overallRate
 	if objective.targetRate > 0 {
 		reason.Lift = reason.Rate / objective.targetRate
 	}
+
 	fillReason(reason, &current, objective)
 	part := mixturePart{cell: cell, reason: reason, objective: objective}
+
 	// A slice is not boosted if it never occurs in deployment, cannot be drawn, or is banned.
 	if prevalence > 0 && drawable && !banned(d.protected.bans, cell.Slice) {
-		part.undampedValue = reason.Risk * math.Pow(prevalence, 1-d.policy.Shares.Prevalence) * max(0, reason.Rate-objective.targetRate) / reason.Cost
+		part.undampedValue = reason.Risk * math.Pow(prevalence, 1-d.policy.Shares.Prevalence) * max(0,
+			reason.Rate-objective.targetRate) / reason.Cost
 	}
 	if !quarantined {
 		reason.Value = part.undampedValue * reason.Damping
@@ -72,8 +89,11 @@ func (d *decision) valueSlice(cell evidence.Cell, objective *learningObjective) 
 
 // fillReason records the newest model version's results on a slice.
 func fillReason(r *space.Reason, c *sliceEvidence, l *learningObjective) {
-	r.Rows, r.Groups, r.Failures = c.rows, c.groups, c.failures
-	r.Effective, r.Measured = c.effective, c.rate()
+	r.Rows = c.rows
+	r.Groups = c.groups
+	r.Failures = c.failures
+	r.Effective = c.effective
+	r.Measured = c.rate()
 	r.Lower, r.Upper = statistics.AlwaysValid(c.failed, c.effective)
 	if l.learned.Graded() {
 		r.Graded = &space.Grade{Unit: l.learned.Unit, Best: l.learned.Best, Cap: l.learned.Cap}
@@ -92,10 +112,12 @@ func (d *decision) fillFromEvidence(reason *space.Reason, slice space.Slice) {
 
 // risk returns the greatest risk weight among the slices that contain slice, or 1 if there is none.
 func (d *decision) risk(slice space.Slice) float64 {
-	weight, found := 1.0, false
+	weight := 1.0
+	found := false
 	for _, r := range d.space.Risks {
 		if slice.Within(r.Slice) && (!found || r.Weight > weight) {
-			weight, found = r.Weight, true
+			weight = r.Weight
+			found = true
 		}
 	}
 	return weight

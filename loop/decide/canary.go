@@ -36,8 +36,10 @@ const (
 // ValidateCanary returns an error if share is outside [LeastCanary, MostCanary].
 func ValidateCanary(share uint32) error {
 	if share < LeastCanary || share > MostCanary {
-		return invalid.Errorf("canary", "%s is not the share of a canary", display.Percent(float64(share)/evidence.MicroUnits)).
-			WithRemedy("%s to %s", display.Percent(float64(LeastCanary)/evidence.MicroUnits), display.Percent(float64(MostCanary)/evidence.MicroUnits))
+		return invalid.Errorf("canary", "%s is not the share of a canary",
+			display.Percent(float64(share)/evidence.MicroUnits)).
+			WithRemedy("%s to %s", display.Percent(float64(LeastCanary)/evidence.MicroUnits),
+				display.Percent(float64(MostCanary)/evidence.MicroUnits))
 	}
 	return nil
 }
@@ -46,36 +48,59 @@ func ValidateCanary(share uint32) error {
 // previous mixture and keeps its own memory; a new canary starts from the stable arm's mixture. The stable
 // arm chooses the probes, and both arms use their results. A round with fewer than two training samples has
 // no canary.
-func (a Arms) Decide(s *space.Space, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (space.Round, error) {
+func (a Arms) Decide(
+	s *space.Space, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64,
+) (space.Round, error) {
 	return a.DecideEncoded(nil, s, previous, e, sample.Digest{}, b, seed)
 }
 
 // DecideBy is like Decide, with an executor that may parallelise the search. The executor does not affect the round.
-func (a Arms) DecideBy(executor evidence.Executor, s *space.Space, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (space.Round, error) {
+func (a Arms) DecideBy(
+	executor evidence.Executor,
+	s *space.Space,
+	previous *space.Round,
+	e *evidence.Evidence,
+	b space.Budget,
+	seed uint64,
+) (space.Round, error) {
 	return a.DecideEncoded(executor, s, previous, e, sample.Digest{}, b, seed)
 }
 
 // DecideEncoded is like DecideBy, for a caller that has already encoded the evidence. digest is the SHA-256
 // of that encoding; passing it avoids encoding the evidence again.
-func (a Arms) DecideEncoded(executor evidence.Executor, s *space.Space, previous *space.Round, e *evidence.Evidence, digest sample.Digest, b space.Budget, seed uint64) (space.Round, error) {
+func (a Arms) DecideEncoded(
+	executor evidence.Executor,
+	s *space.Space,
+	previous *space.Round,
+	e *evidence.Evidence,
+	digest sample.Digest,
+	b space.Budget,
+	seed uint64,
+) (space.Round, error) {
 	if a.Canary == nil || b.Train < 2 || len(b.Make) > 0 {
 		return decideSingleArm(executor, s, a.Stable, previous, e, digest, b, seed)
 	}
 	if err := ValidateCanary(a.Share); err != nil {
 		return space.Round{}, err
 	}
+
 	// Split the training budget, and decide each arm's training components. The stable arm plans all evaluation.
-	stable, canary := b, b
-	canary.Train, canary.Evaluation = canarySamples(b.Train, a.Share), space.EvaluationPlan{}
+	stable := b
+	canary := b
+	canary.Train = canarySamples(b.Train, a.Share)
+	canary.Evaluation = space.EvaluationPlan{}
 	stable.Train -= canary.Train
 	d, err := decideTraining(executor, s, a.Stable, previous.Arm(false), a.Stable.evidenceFor(e), stable, seed)
 	if err != nil {
 		return space.Round{}, err
 	}
+
 	d.round.Evidence = roundDigest(e, digest)
+
 	// A canary continues from its own previous mixture only if the previous round tried the same policy version.
 	continuing := previous != nil && previous.Canary != nil && previous.Canary.PolicyVersion == a.Canary.Version
-	canaryDecision, err := decideTraining(executor, s, a.Canary, previous.Arm(continuing), a.Canary.evidenceFor(e), canary, seed)
+	canaryDecision, err := decideTraining(executor, s, a.Canary,
+		previous.Arm(continuing), a.Canary.evidenceFor(e), canary, seed)
 	if err != nil {
 		if invalidErr, ok := invalid.As(err); ok {
 			prefixed := *invalidErr
@@ -84,11 +109,14 @@ func (a Arms) DecideEncoded(executor evidence.Executor, s *space.Space, previous
 		}
 		return space.Round{}, err
 	}
+
 	// Merge the canary into the stable arm's round, and complete that under the whole budget.
 	if err := joinArms(d.round, canaryDecision.round, a.Share); err != nil {
 		return space.Round{}, err
 	}
-	if d.budget = b; b.Revision >= space.MainEffects {
+
+	d.budget = b
+	if b.Revision >= space.MainEffects {
 		d.explainJoined()
 	}
 	return d.complete()
@@ -114,7 +142,7 @@ func (d *decision) explainJoined() {
 // policy uses them.
 func (p *Policy) evidenceFor(e *evidence.Evidence) *evidence.Evidence {
 	timed := func(m evidence.Made) bool { return m.Millis != 0 }
-	if e == nil || p.Value.Cost && p.Value.Time || !slices.ContainsFunc(e.Made, timed) {
+	if e == nil || (p.Value.Cost && p.Value.Time) || !slices.ContainsFunc(e.Made, timed) {
 		return e
 	}
 	untimed := *e
@@ -136,25 +164,40 @@ func canarySamples(n uint64, share uint32) uint64 {
 // joinArms appends the training components of the canary's round to r, and rescales each arm's shares to sum to
 // its fraction of all samples.
 func joinArms(r *space.Round, canary *space.Round, share uint32) error {
-	canaryQuota, totalQuota := canary.Quota(sample.Train), canary.Quota(sample.Train)+r.Quota(sample.Train)
+	canaryQuota := canary.Quota(sample.Train)
+	totalQuota := canary.Quota(sample.Train) + r.Quota(sample.Train)
+
 	canaryShare := canaryQuota * space.Whole / totalQuota // canaryQuota is at most half of totalQuota, so below 2^31
 	for _, arm := range []struct {
 		components []space.Component
 		share      uint64
 	}{{r.Components, space.Whole - canaryShare}, {canary.Components, canaryShare}} {
 		if uint64(len(arm.components)) > arm.share {
-			return invalid.Errorf("canary", "%d components are too many for a share of %d/2^32", len(arm.components), arm.share).
+			return invalid.Errorf("canary", "%d components are too many for a share of %d/2^32",
+				len(arm.components), arm.share).
 				WithRemedy("a greater share, or a quota_by of fewer levels")
 		}
 		space.Apportion(arm.components, arm.share)
 	}
+
 	for _, c := range canary.Components {
-		c.Number, c.Canary = len(r.Components), true
+		c.Number = len(r.Components)
+		c.Canary = true
 		r.Components = append(r.Components, c)
 	}
-	r.Canary = &space.CanaryArm{PolicyVersion: canary.PolicyVersion, Strategy: canary.Strategy, Share: share,
-		Curriculum: canary.Curriculum, Tilt: canary.Tilt, Focus: canary.Focus,
-		Step: canary.Step, KL: canary.KL, Memory: canary.Memory, Notes: canary.Notes}
+
+	r.Canary = &space.CanaryArm{
+		PolicyVersion: canary.PolicyVersion,
+		Strategy:      canary.Strategy,
+		Share:         share,
+		Curriculum:    canary.Curriculum,
+		Tilt:          canary.Tilt,
+		Focus:         canary.Focus,
+		Step:          canary.Step,
+		KL:            canary.KL,
+		Memory:        canary.Memory,
+		Notes:         canary.Notes,
+	}
 	if !slices.EqualFunc(r.Base, canary.Base, slices.Equal[space.Marginal]) {
 		r.Canary.Base = canary.Base
 	}

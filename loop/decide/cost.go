@@ -21,6 +21,7 @@ func (d *decision) cost(slice space.Slice) float64 {
 	if !d.policy.Value.Cost {
 		return 1
 	}
+
 	var base, ofSlice *evidence.Made
 	for i := range d.evidence.Made {
 		switch m := &d.evidence.Made[i]; {
@@ -30,9 +31,11 @@ func (d *decision) cost(slice space.Slice) float64 {
 			ofSlice = m
 		}
 	}
+
 	if base == nil || ofSlice == nil {
 		return 1
 	}
+
 	// The cost is attempts per accepted sample, times the time per attempt if both have been timed. Its logarithm is
 	// shrunk towards 0 while the slice has few attempts.
 	logRatio := math.Log(meanAttempts(ofSlice) / meanAttempts(base))
@@ -55,7 +58,10 @@ func MeanMillis(m *evidence.Made) float64 { return float64(m.Millis) / float64(m
 // Spent estimates the total generator time in milliseconds. Only accepted samples are timed; each rejected
 // attempt is assumed to take as long as an accepted one.
 func Spent(made []evidence.Made) float64 {
-	millis, accepted, unmeasured, total := 0.0, 0.0, 0.0, 0.0
+	millis := 0.0
+	accepted := 0.0
+	unmeasured := 0.0
+	total := 0.0
 	for i := range made {
 		m := &made[i]
 		millis += float64(m.Millis)
@@ -66,5 +72,6 @@ func Spent(made []evidence.Made) float64 {
 		}
 		total += MeanMillis(m) * float64(m.Accepted+m.Rejected)
 	}
+
 	return total + statistics.Ratio(millis, accepted)*unmeasured
 }

@@ -35,12 +35,14 @@ func (c *Coverage) validate() error {
 	case c.Order == 0 && c.Samples == 0 && c.Share == 0 && c.Factors == nil:
 		return nil // a policy written before coverage existed
 	case c.Order < 0 || c.Order > maxCoverageOrder:
-		return invalid.Errorf("coverage.order", "%d factors", c.Order).WithRemedy("1 to %d; 0 for no coverage", maxCoverageOrder)
+		return invalid.Errorf("coverage.order", "%d factors", c.Order).
+			WithRemedy("1 to %d; 0 for no coverage", maxCoverageOrder)
 	case c.Samples < 1 || c.Samples > maxCoverCount:
 		return invalid.Errorf("coverage.samples", "%d samples", c.Samples).WithRemedy("1 to %d", maxCoverCount)
 	case !(c.Share > 0 && c.Share <= .5):
 		return invalid.Errorf("coverage.share", "%v is out of bounds", c.Share).WithRemedy("above 0, at most 0.5")
 	}
+
 	for i, name := range c.Factors {
 		if slices.Contains(c.Factors[:i], name) {
 			return invalid.Errorf(invalid.Index("coverage.factors", i), "%q is listed twice", name)
@@ -60,6 +62,7 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 	if settings.Order == 0 {
 		return mixture, nil
 	}
+
 	// Count what earlier rounds have covered, and build as many rows for the rest as the share allows.
 	pinned, protectedDeficit := d.protected.reservedShares()
 	limit := min(maxCoverRows, int(settings.Share*max(0, 1-pinned-protectedDeficit)*float64(d.budget.Train)))
@@ -67,26 +70,37 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if !d.budget.AfterSearch {
 		if err := c.loadPrevious(d.previous, d.space); err != nil {
 			return nil, err
 		}
 	}
+
 	d.round.Memory.Covered = c.pack() // even if the round is too small for a coverage part
 	if n := c.ban(d.protected.bans, settings.Samples); n > 0 {
 		d.note("%d combinations of %d levels lie inside what is banned: they are not completed.", n, settings.Order)
 	}
+
 	uncoveredBefore := c.numUncovered(settings.Samples)
 	rows, err := c.coveringArray(d.feasibility, d.round.Base, settings.Samples, limit, d.space.Factor(d.budget.QuotaBy))
 	if err != nil || len(rows) == 0 {
 		return mixture, err
 	}
+
 	// Add the rows as a part, and shrink the other parts to make room.
 	uncoveredAfter := c.numUncovered(settings.Samples)
 	share := float64(len(rows)) / float64(d.budget.Train)
-	part := mixturePart{over: space.OverBase, rows: rows, share: share, reason: &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1}}
-	part.reason.Sentence = fmt.Sprintf("%d samples complete combinations of %d levels: %d of %d had fewer than %d samples, and at most %d will have.",
+	part := mixturePart{
+		over:   space.OverBase,
+		rows:   rows,
+		share:  share,
+		reason: &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1},
+	}
+	part.reason.Sentence = fmt.Sprintf(
+		"%d samples complete combinations of %d levels: %d of %d had fewer than %d samples, and at most %d will have.",
 		len(rows), settings.Order, uncoveredBefore, len(c.count), settings.Samples, uncoveredAfter)
+
 	out := d.protected.addMissingParts(d, slices.Clone(mixture))
 	for i := range out {
 		if i == 0 || !d.protected.hasFixedShare(&out[i]) {
@@ -101,10 +115,14 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 	if previous == nil || previous.SpaceVersion != s.Version {
 		return nil
 	}
+
 	// Unpack the stored counts, two to a byte, if they are of the same combinations.
-	if stored := previous.Memory.Covered; stored != nil && stored.Order == c.order && slices.Equal(stored.Factors, c.factors) && len(stored.Counts) == (len(c.count)+1)/2 {
+	stored := previous.Memory.Covered
+	if stored != nil && stored.Order == c.order && slices.Equal(stored.Factors, c.factors) &&
+		len(stored.Counts) == (len(c.count)+1)/2 {
 		for i := range c.count {
-			if c.count[i] = stored.Counts[i/2] >> 4; i%2 == 1 {
+			c.count[i] = stored.Counts[i/2] >> 4
+			if i%2 == 1 {
 				c.count[i] = stored.Counts[i/2] & 15
 			}
 			if c.count[i] == uncoverable { // the base may have changed since
@@ -112,11 +130,14 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 			}
 		}
 	}
+
 	sampler, err := space.NewSampler(s, previous)
 	if err != nil {
 		return err
 	}
+
 	remaining := uint64(maxCoverSamples)
+
 	// Count the coverage samples first, because a large round is only partly counted.
 	parts := slices.Clone(previous.Components)
 	slices.SortStableFunc(parts, func(a, b space.Component) int { return min(1, len(b.Cover)) - min(1, len(a.Cover)) })
@@ -125,6 +146,7 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 		if component.Domain != sample.Train {
 			continue
 		}
+
 		for index := range min(component.Quota, remaining) {
 			x, err := sampler.Scenario(sample.Train, component.Number, index)
 			if err != nil {
@@ -134,6 +156,7 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 		}
 		remaining -= min(component.Quota, remaining)
 	}
+
 	return nil
 }
 
@@ -152,20 +175,27 @@ func (c *combinationCounts) pack() *space.Covered {
 // splitCoverage splits a coverage component by the levels of a factor, which each of its rows must fix.
 func splitCoverage(c *space.Component, factor, levels int) []space.Component {
 	var out []space.Component
-	remaining, rows := c.Share, uint64(len(c.Cover))
+	remaining := c.Share
+	rows := uint64(len(c.Cover))
 	for l := range levels {
 		part := *c
-		part.Cover = slices.DeleteFunc(slices.Clone(c.Cover), func(row space.Slice) bool { return row.Level(factor) != l })
-		if part.Quota = uint64(len(part.Cover)); part.Quota == 0 {
+		part.Cover = slices.DeleteFunc(slices.Clone(c.Cover), func(row space.Slice) bool {
+			return row.Level(factor) != l
+		})
+		part.Quota = uint64(len(part.Cover))
+		if part.Quota == 0 {
 			continue
 		}
+
 		part.By = &space.Predicate{Factor: factor, Level: l}
 		part.Share = remaining / rows * part.Quota // the last part gets the remainder
-		if rows -= part.Quota; rows == 0 {
+		rows -= part.Quota
+		if rows == 0 {
 			part.Share = remaining
 		}
 		remaining -= part.Share
 		out = append(out, part)
 	}
+
 	return out
 }

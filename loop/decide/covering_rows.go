@@ -47,19 +47,25 @@ func newCombinationCounts(s *space.Space, order int, names []string) (*combinati
 		}
 		c.factors = append(c.factors, f)
 	}
+
 	slices.Sort(c.factors)
 	c.factors = slices.Compact(c.factors)
 	if len(names) == 0 {
 		c.factors = lists.Indices(len(s.Factors))
 	}
-	c.factors = slices.DeleteFunc(c.factors, func(f int) bool { return s.Factors[f].Pin != nil || len(s.Factors[f].Levels) == 1 })
+
+	c.factors = slices.DeleteFunc(c.factors, func(f int) bool {
+		return s.Factors[f].Pin != nil || len(s.Factors[f].Levels) == 1
+	})
+
 	// List every set, by recursion, and reserve its cells. walk returns false once there are too many cells.
 	cells := 0
 	set := make(space.Slice, 0, order)
 	var walk func(from int) bool
 	walk = func(from int) bool {
 		if len(set) == order {
-			c.sets, c.firstCell = append(c.sets, slices.Clone(set)), append(c.firstCell, cells)
+			c.sets = append(c.sets, slices.Clone(set))
+			c.firstCell = append(c.firstCell, cells)
 			size := 1
 			for _, p := range set {
 				size *= len(s.Factors[p.Factor].Levels) // at most MaxLevels³
@@ -67,6 +73,7 @@ func newCombinationCounts(s *space.Space, order int, names []string) (*combinati
 			cells += size
 			return cells <= maxCells
 		}
+
 		for i := from; i < len(c.factors); i++ {
 			set = append(set, space.Predicate{Factor: c.factors[i]})
 			if !walk(i + 1) {
@@ -77,9 +84,11 @@ func newCombinationCounts(s *space.Space, order int, names []string) (*combinati
 		return true
 	}
 	if !walk(0) {
-		return nil, invalid.Errorf("coverage.order", "the factors have more than %d combinations of %d levels", maxCells, order).
+		return nil, invalid.Errorf("coverage.order", "the factors have more than %d combinations of %d levels",
+			maxCells, order).
 			WithRemedy("a lower order, or fewer factors under coverage.factors")
 	}
+
 	c.count = make([]uint8, cells)
 	return c, nil
 }
@@ -100,7 +109,8 @@ func (c *combinationCounts) cell(set int, codes []space.Code) int {
 
 // slice returns the combination of levels that a cell counts.
 func (c *combinationCounts) slice(set, cell int) space.Slice {
-	slice, index := slices.Clone(c.sets[set]), cell-c.firstCell[set]
+	slice := slices.Clone(c.sets[set])
+	index := cell - c.firstCell[set]
 	for i := len(slice) - 1; i >= 0; i-- {
 		levels := len(c.space.Factors[slice[i].Factor].Levels)
 		slice[i].Level = index % levels
@@ -127,9 +137,21 @@ func (c *combinationCounts) add(codes []space.Code) {
 //
 // Each row is counted as a sample. Combinations that the constraints or the base exclude are detected along
 // the way and not tried again. Unless quotaFactor is -1, every row fixes a level of that factor.
-func (c *combinationCounts) coveringArray(feasibility *space.Feasibility, base []space.Marginal, minSamples, limit, quotaFactor int) ([]space.Slice, error) {
-	w := rowBuilder{combinationCounts: c, feasibility: feasibility, base: base, minSamples: uint8(minSamples), quotaFactor: quotaFactor, codes: make([]space.Code, len(c.space.Factors)), constrained: feasibility.ConstrainedFactors()}
+func (c *combinationCounts) coveringArray(
+	feasibility *space.Feasibility, base []space.Marginal, minSamples, limit, quotaFactor int,
+) ([]space.Slice, error) {
+	w := rowBuilder{
+		combinationCounts: c,
+		feasibility:       feasibility,
+		base:              base,
+		minSamples:        uint8(minSamples),
+		quotaFactor:       quotaFactor,
+		codes:             make([]space.Code, len(c.space.Factors)),
+		constrained:       feasibility.ConstrainedFactors(),
+	}
+
 	var rows []space.Slice
+
 	// Visit the cells with the fewest samples first.
 	for count := range w.minSamples {
 		for set := range c.sets {
@@ -137,6 +159,7 @@ func (c *combinationCounts) coveringArray(feasibility *space.Feasibility, base [
 				if c.count[cell] != count {
 					continue
 				}
+
 				row, err := w.row(c.slice(set, cell))
 				if err != nil {
 					return nil, err
@@ -145,20 +168,24 @@ func (c *combinationCounts) coveringArray(feasibility *space.Feasibility, base [
 					c.count[cell] = uncoverable
 					continue
 				}
+
 				c.add(w.codes)
 				rows = append(rows, row)
 			}
 		}
 	}
+
 	return rows, nil
 }
 
 // ban excludes from coverage all combinations inside the banned slices. It returns how many of them had fewer
 // than minSamples samples.
 func (c *combinationCounts) ban(bans []space.Slice, minSamples int) (n int) {
-	if c.bans = bans; len(bans) == 0 {
+	c.bans = bans
+	if len(bans) == 0 {
 		return 0
 	}
+
 	for set := range c.sets {
 		for cell := c.firstCell[set]; cell < c.end(set); cell++ {
 			if !banned(bans, c.slice(set, cell)) {
@@ -206,24 +233,30 @@ func (w *rowBuilder) row(cell space.Slice) (space.Slice, error) {
 	for f := range w.codes {
 		w.codes[f] = space.Unknown
 	}
+
 	if ok, err := w.feasibility.Drawable(w.base, row); err != nil || !ok {
 		return nil, err
 	}
+
 	for _, p := range row {
 		w.codes[p.Factor] = space.Code(p.Level)
 	}
+
 	for _, f := range w.factors {
 		if w.codes[f] != space.Unknown {
 			continue
 		}
 		var err error
-		if row, err = w.addBestLevel(row, f, w.gains(f)); err != nil {
+		row, err = w.addBestLevel(row, f, w.gains(f))
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	if w.quotaFactor >= 0 && w.codes[w.quotaFactor] == space.Unknown {
 		// No level of this factor adds coverage, so take the most probable feasible one.
-		if row, err := w.addBestLevel(row, w.quotaFactor, w.masses(w.quotaFactor)); err != nil || w.codes[w.quotaFactor] != space.Unknown {
+		if row, err := w.addBestLevel(row, w.quotaFactor, w.masses(w.quotaFactor)); err != nil ||
+			w.codes[w.quotaFactor] != space.Unknown {
 			return row, err
 		}
 		return nil, nil
@@ -239,14 +272,17 @@ func (w *rowBuilder) addBestLevel(row space.Slice, f int, gains []uint64) (space
 		if gains[best] == 0 {
 			return row, nil
 		}
+
 		extended := row.With(space.Predicate{Factor: f, Level: best})
 		ok := !banned(w.bans, extended)
 		if ok && w.constrained[f] {
 			var err error
-			if ok, err = w.feasibility.Drawable(w.base, extended); err != nil {
+			ok, err = w.feasibility.Drawable(w.base, extended)
+			if err != nil {
 				return nil, err
 			}
 		}
+
 		if ok {
 			w.codes[f] = space.Code(best)
 			return extended, nil
@@ -275,10 +311,12 @@ func (w *rowBuilder) gains(factor int) []uint64 {
 			gains[l] = neverDrawn
 		}
 	}
+
 	for set, factors := range w.sets {
 		if factors.Level(factor) < 0 {
 			continue
 		}
+
 		for l := range gains {
 			w.codes[factor] = space.Code(l)
 			index := w.cell(set, w.codes)
@@ -290,6 +328,7 @@ func (w *rowBuilder) gains(factor int) []uint64 {
 			}
 		}
 	}
+
 	w.codes[factor] = space.Unknown
 	for l := range gains {
 		if gains[l] == neverDrawn {

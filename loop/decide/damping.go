@@ -32,13 +32,18 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 	settings := d.policy.Damping
 	for i := range d.round.Memory.Slices {
 		r := &d.round.Memory.Slices[i]
+
 		// End a quarantine that has expired. Judged is the slice's number of samples at its last check.
 		if r.Quarantined && r.Until > 0 && d.budget.Number >= r.Until {
-			r.Quarantined, r.Until, r.Judged = false, 0, r.Samples
-			r.Sentence = fmt.Sprintf("%s is out of quarantine, damped to %s: what is made of it now shows whether it has become learnable.",
+			r.Quarantined = false
+			r.Until = 0
+			r.Judged = r.Samples
+			r.Sentence = fmt.Sprintf(
+				"%s is out of quarantine, damped to %s: what is made of it now shows whether it has become learnable.",
 				d.space.Describe(r.Slice), display.Percent(r.Damping))
 			continue
 		}
+
 		// A check needs an anchor, enough samples in total, and some samples since the last check.
 		if r.Quarantined || r.AnchorRows == 0 || r.Samples < settings.Samples || r.Samples == r.Judged {
 			continue
@@ -47,6 +52,7 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 		if l == nil {
 			continue
 		}
+
 		now := l.count(r.Slice, nil)
 		if now.effective < settings.Rows {
 			continue
@@ -59,7 +65,10 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 // the list; other objectives are not comparable. Memories from older releases omit the evaluation set from
 // the name, and then match the first objective with the rest of the name.
 func objectiveOf(r *space.Remembered, objectives []*learningObjective) *learningObjective {
-	for _, nameOf := range []func(*learningObjective) string{(*learningObjective).name, (*learningObjective).plainName} {
+	for _, nameOf := range []func(*learningObjective) string{
+		(*learningObjective).name,
+		(*learningObjective).plainName,
+	} {
 		for _, l := range objectives {
 			if r.Of == "" || nameOf(l) == r.Of {
 				return l
@@ -81,14 +90,17 @@ type progressVerdict struct {
 // anchor. When real rows first become sufficient, it stores them in the anchor for later comparisons.
 func (d *decision) compareWithAnchor(r *space.Remembered, l *learningObjective, now *sliceEvidence) progressVerdict {
 	settings := d.policy.Damping
+
 	// compare tests whether the rate fell from k/n, the anchor's, to failed/effectiveRows: by enough standard errors,
 	// and by enough in absolute terms.
 	compare := func(n, k, effectiveRows, failed float64) progressVerdict {
-		before, now := k/n, failed/effectiveRows
+		before := k / n
+		now := failed / effectiveRows
 		standardError := math.Sqrt(before*(1-before)/n + now*(1-now)/effectiveRows)
 		minDrop := min(settings.Progress, before/2) // caps the requirement for slices that rarely fail
 		return progressVerdict{before, now, before-now > settings.Errors*standardError && before-now > minDrop, true}
 	}
+
 	hasOrigin := func(o evidence.Origin) func(int) bool {
 		return func(line int) bool { return l.evidence.Origin[line] == o }
 	}
@@ -97,16 +109,20 @@ func (d *decision) compareWithAnchor(r *space.Remembered, l *learningObjective, 
 	if real.effective < settings.Rows {
 		return overall
 	}
+
 	if r.RealRows < settings.Rows {
-		r.RealRows, r.RealFailures = real.n, real.k
+		r.RealRows = real.n
+		r.RealFailures = real.k
 		return overall
 	}
+
 	// If the real rows show no progress, look at the synthetic ones, whose anchor is the total minus the real rows.
 	// Progress on those alone means that the samples do not transfer.
 	onReal := compare(r.RealRows, r.RealFailures, real.effective, real.failed)
 	if n := r.AnchorRows - r.RealRows; !onReal.progress && n >= settings.Rows {
 		if synthetic := l.count(r.Slice, hasOrigin(evidence.Synthetic)); synthetic.effective >= settings.Rows {
-			onReal.transfers = !compare(n, min(n, max(0, r.AnchorFailures-r.RealFailures)), synthetic.effective, synthetic.failed).progress
+			onReal.transfers = !compare(n, min(n, max(0, r.AnchorFailures-r.RealFailures)),
+				synthetic.effective, synthetic.failed).progress
 		}
 	}
 	return onReal
@@ -116,16 +132,20 @@ func (d *decision) compareWithAnchor(r *space.Remembered, l *learningObjective, 
 // progress.
 func (d *decision) damp(r *space.Remembered, l *learningObjective, v progressVerdict) {
 	settings := d.policy.Damping
-	r.Judged, r.Improved, r.Sentence = r.Samples, v.progress, ""
+	r.Judged = r.Samples
+	r.Improved = v.progress
+	r.Sentence = ""
 	if v.progress {
 		r.Damping = min(1, 2*r.Damping)
 		return
 	}
+
 	r.Damping = max(settings.Least, r.Damping/2)
 	format := "%s %s when first boosted in round %d and %s in round %d, after %d samples of its own"
 	if !v.transfers {
 		format = "%s is fixed in synthetic and unchanged in real rows, which %s in round %d and %s in round %d, after %d samples of its own: what is made does not transfer"
 	}
+
 	finding := fmt.Sprintf(format,
 		d.space.Describe(r.Slice), l.failedText(v.before), r.Round, display.Percent(v.now), d.budget.Number, r.Samples)
 	r.Sentence = fmt.Sprintf("%s: its share is damped to %s.", finding, display.Percent(r.Damping))
@@ -155,7 +175,10 @@ func (d *decision) resetIfForgotten(m *space.Remembered, c *evidence.Cell, l *le
 	if !m.Improved || m.Quarantined || d.previous == nil {
 		return
 	}
-	if slices.ContainsFunc(d.previous.Components, func(p space.Component) bool { return p.Domain == sample.Train && p.Slice.Equal(c.Slice) }) {
+
+	if slices.ContainsFunc(d.previous.Components, func(p space.Component) bool {
+		return p.Domain == sample.Train && p.Slice.Equal(c.Slice)
+	}) {
 		return
 	}
 	*m = newMemoryEntry(c, l, d.budget.Number)
@@ -173,8 +196,10 @@ func (d *decision) recordSamples(b *mixturePart, samples uint64) {
 	if b.cell.N == 0 || b.objective == nil {
 		return // a protected slice that was never found failing
 	}
+
 	r := newMemoryEntry(&b.cell, b.objective, d.budget.Number)
-	r.Samples, r.Of = samples, b.objective.memoryName(d.objectives())
+	r.Samples = samples
+	r.Of = b.objective.memoryName(d.objectives())
 	m.Slices = append(m.Slices, r)
 	slices.SortFunc(m.Slices, func(a, b space.Remembered) int { return space.CompareSlices(a.Slice, b.Slice) })
 }
@@ -187,14 +212,19 @@ const maxIdleRounds = 20
 // if such a slice fails again, it is treated as new.
 func (d *decision) finishMemory() {
 	hasSamples := func(slice space.Slice) bool {
-		return slices.ContainsFunc(d.round.Components, func(c space.Component) bool { return c.Quota > 0 && c.Slice.Equal(slice) })
+		return slices.ContainsFunc(d.round.Components, func(c space.Component) bool {
+			return c.Quota > 0 && c.Slice.Equal(slice)
+		})
 	}
+
 	maxIdle := max(maxIdleRounds, d.policy.Window, d.policy.Damping.Reopen)
 	var kept []space.Remembered
 	for _, r := range d.round.Memory.Slices {
-		if before := d.previousEntry(r.Slice); r.Sentence != "" && (r.Quarantined || before == nil || before.Sentence != r.Sentence) {
+		before := d.previousEntry(r.Slice)
+		if r.Sentence != "" && (r.Quarantined || before == nil || before.Sentence != r.Sentence) {
 			d.note("%s", r.Sentence)
 		}
+
 		switch {
 		case hasSamples(r.Slice):
 			r.Idle = 0
@@ -218,9 +248,17 @@ func (d *decision) previousEntry(slice space.Slice) *space.Remembered {
 
 // newMemoryEntry returns a new memory entry whose anchor is the objective's current evidence.
 func newMemoryEntry(c *evidence.Cell, l *learningObjective, round int) space.Remembered {
-	r := space.Remembered{Slice: c.Slice, Round: round, AnchorRows: c.N, AnchorFailures: c.K, Damping: 1}
+	r := space.Remembered{
+		Slice:          c.Slice,
+		Round:          round,
+		AnchorRows:     c.N,
+		AnchorFailures: c.K,
+		Damping:        1,
+	}
+
 	real := l.count(c.Slice, func(line int) bool { return l.evidence.Origin[line] == evidence.Real })
-	r.RealRows, r.RealFailures = real.n, real.k
+	r.RealRows = real.n
+	r.RealFailures = real.k
 	return r
 }
 

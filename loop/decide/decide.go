@@ -19,12 +19,23 @@ import (
 // only limits how fast component shares follow the outcomes.
 //
 // After a round with a canary, Decide continues from the stable arm. Use Arms.Decide for a round with a canary.
-func Decide(s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (space.Round, error) {
+func Decide(
+	s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64,
+) (space.Round, error) {
 	return decideSingleArm(nil, s, p, previous, e, sample.Digest{}, b, seed)
 }
 
 // decideSingleArm decides a round without a canary. digest is the evidence's digest, or zero if not yet computed.
-func decideSingleArm(executor evidence.Executor, s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, digest sample.Digest, b space.Budget, seed uint64) (space.Round, error) {
+func decideSingleArm(
+	executor evidence.Executor,
+	s *space.Space,
+	p *Policy,
+	previous *space.Round,
+	e *evidence.Evidence,
+	digest sample.Digest,
+	b space.Budget,
+	seed uint64,
+) (space.Round, error) {
 	if len(b.Make) > 0 {
 		return decideMake(s, b, seed)
 	}
@@ -49,8 +60,17 @@ func roundDigest(e *evidence.Evidence, precomputed sample.Digest) sample.Digest 
 }
 
 // decideTraining decides a round's training components. The caller adds the evaluation components with complete.
-func decideTraining(executor evidence.Executor, s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (*decision, error) {
-	s, p = space.SpelledAs(s, b.Revision), p.Amended(b)
+func decideTraining(
+	executor evidence.Executor,
+	s *space.Space,
+	p *Policy,
+	previous *space.Round,
+	e *evidence.Evidence,
+	b space.Budget,
+	seed uint64,
+) (*decision, error) {
+	s = space.SpelledAs(s, b.Revision)
+	p = p.Amended(b)
 	if err := p.Validate(); err != nil {
 		return nil, err
 	}
@@ -63,21 +83,38 @@ func decideTraining(executor evidence.Executor, s *space.Space, p *Policy, previ
 	if err := space.ValidateBudget(&b, s); err != nil {
 		return nil, err
 	}
+
 	unheld := s
 	s = space.Holding(unheld, b.Hold)
 	r := space.Round{
-		Campaign: b.Campaign, Number: b.Number, Seed: seed,
-		SpaceVersion: s.Version, PolicyVersion: p.Version, Strategy: p.Strategy,
-		EvidenceRows: e.TotalRows(),
-		Base:         space.BaseMarginals(s, strategies[p.Strategy].floor(p)), Target: space.TargetMarginals(s),
-		Step: 1,
+		Campaign:      b.Campaign,
+		Number:        b.Number,
+		Seed:          seed,
+		SpaceVersion:  s.Version,
+		PolicyVersion: p.Version,
+		Strategy:      p.Strategy,
+		EvidenceRows:  e.TotalRows(),
+		Base:          space.BaseMarginals(s, strategies[p.Strategy].floor(p)),
+		Target:        space.TargetMarginals(s),
+		Step:          1,
 	}
+
 	if previous != nil {
 		r.Memory = cloneMemory(&previous.Memory)
 		dropInvalidSlices(&r.Memory, s)
 	}
-	d := &decision{executor: executor, space: s, unheld: unheld, policy: p, previous: previous, evidence: evidence.Reachable(e, s), budget: b, round: &r,
-		feasibility: space.NewFeasibility(s)}
+
+	d := &decision{
+		executor:    executor,
+		space:       s,
+		unheld:      unheld,
+		policy:      p,
+		previous:    previous,
+		evidence:    evidence.Reachable(e, s),
+		budget:      b,
+		round:       &r,
+		feasibility: space.NewFeasibility(s),
+	}
 	d.splitMeasured()
 	return d, d.decideMixture()
 }
@@ -91,9 +128,18 @@ func decideMake(s *space.Space, b space.Budget, seed uint64) (space.Round, error
 	if err := space.ValidateBudget(&b, s); err != nil {
 		return space.Round{}, err
 	}
+
 	target := space.TargetMarginals(s)
-	r := space.Round{Campaign: b.Campaign, Number: b.Number, Seed: seed, SpaceVersion: s.Version, Strategy: StrategyMake,
-		Base: target, Target: target, Step: 1}
+	r := space.Round{
+		Campaign:     b.Campaign,
+		Number:       b.Number,
+		Seed:         seed,
+		SpaceVersion: s.Version,
+		Strategy:     StrategyMake,
+		Base:         target,
+		Target:       target,
+		Step:         1,
+	}
 	d := decision{space: s, budget: b, round: &r, feasibility: space.NewFeasibility(s)}
 	if err := d.addRequestedComponents(); err != nil {
 		return space.Round{}, err
@@ -132,32 +178,44 @@ func (d *decision) decideMixture() error {
 	if err != nil {
 		return err
 	}
+
 	if acceptance < space.MinAcceptance && d.budget.Train > 0 {
-		return invalid.Errorf("floor", "the constraints leave %.2g of the base; at least %g is needed", acceptance, space.MinAcceptance).
+		return invalid.Errorf("floor", "the constraints leave %.2g of the base; at least %g is needed",
+			acceptance, space.MinAcceptance).
 			WithRemedy("a lower floor, so that the base gives forbidden scenarios a smaller share; strategy uniform uses the highest floor")
 	}
-	if d.base, err = d.feasibility.Distribution(d.round.Base, nil); err != nil {
+
+	d.base, err = d.feasibility.Distribution(d.round.Base, nil)
+	if err != nil {
 		return err
 	}
-	if d.protected, err = d.newProtection(); err != nil {
+	d.protected, err = d.newProtection()
+	if err != nil {
 		return err
 	}
+
 	var desired proposal
 	if d.budget.Train > 0 {
-		if desired, err = strategies[d.policy.Strategy].propose(d); err != nil {
+		desired, err = strategies[d.policy.Strategy].propose(d)
+		if err != nil {
 			return err
 		}
 	}
+
 	mixture, err := d.step(desired)
 	if err != nil {
 		return err
 	}
-	if mixture, err = d.addCoverage(mixture); err != nil {
+	mixture, err = d.addCoverage(mixture)
+	if err != nil {
 		return err
 	}
-	if mixture, err = d.replayFailures(mixture); err != nil {
+
+	mixture, err = d.replayFailures(mixture)
+	if err != nil {
 		return err
 	}
+
 	d.round.Notes = append(d.round.Notes, d.protected.notes(mixture, shares(mixture))...)
 	d.addTrainingComponents(mixture)
 	if err := d.splitByQuotaFactor(); err != nil {
@@ -171,16 +229,20 @@ func (d *decision) decideMixture() error {
 func (d *decision) complete() (space.Round, error) {
 	if hold := d.budget.Hold; len(hold) > 0 {
 		// Evaluation samples and importance weights refer to the whole target.
-		d.space, d.round.Target = d.unheld, space.TargetMarginals(d.unheld)
+		d.space = d.unheld
+		d.round.Target = space.TargetMarginals(d.unheld)
 		d.note("The campaign holds %s in all training samples.", d.space.Describe(hold))
 	}
+
 	d.addEvaluationComponents()
 	sampler, err := space.NewSampler(d.space, d.round) // rejects components that cannot be drawn
 	if err != nil {
 		return space.Round{}, err
 	}
+
 	if d.budget.Train > 0 {
-		if d.round.Effective, err = sampler.Effective(); err != nil {
+		d.round.Effective, err = sampler.Effective()
+		if err != nil {
 			return space.Round{}, err
 		}
 	}

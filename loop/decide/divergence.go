@@ -53,6 +53,7 @@ type samplePoint struct {
 // Veach 1997).
 func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtureDivergence, error) {
 	k := &mixtureDivergence{decision: d, parts: parts}
+
 	// The two curricula replace the curriculum part. Without a curriculum, scenarios in the same slices are
 	// equivalent.
 	var samplers []space.ComponentSampler
@@ -61,6 +62,7 @@ func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtur
 		samplers = append(samplers, p)
 		return err
 	}
+
 	for i := range parts {
 		if parts[i].over == space.OverCurriculum {
 			continue
@@ -69,6 +71,7 @@ func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtur
 			return nil, err
 		}
 	}
+
 	numSlices := len(samplers)
 	for _, m := range []mixture{from, to} {
 		if m.curriculum != nil {
@@ -77,6 +80,7 @@ func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtur
 			}
 		}
 	}
+
 	k.indexOf = make(map[string]int)
 	if k.enumerate(samplers, numSlices) {
 		k.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
@@ -85,6 +89,7 @@ func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtur
 	if err := k.draw(samplers, numSlices); err != nil {
 		return nil, err
 	}
+
 	k.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
 	for i := range k.points {
 		k.points[i].mass /= k.points[i].proposalDensity * pointsPerPart
@@ -95,9 +100,12 @@ func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtur
 // enumerate enumerates every scenario of the base, whose support includes that of all parts. It does so only if
 // constraints reject draws and the scenarios do not outnumber the draws, and reports whether it did.
 func (k *mixtureDivergence) enumerate(samplers []space.ComponentSampler, numSlices int) bool {
-	if !slices.ContainsFunc(samplers, func(p space.ComponentSampler) bool { return p.Acceptance < 1-acceptanceTolerance }) {
+	if !slices.ContainsFunc(samplers, func(p space.ComponentSampler) bool {
+		return p.Acceptance < 1-acceptanceTolerance
+	}) {
 		return false
 	}
+
 	scenarios := samplers[0].Enumerate(len(samplers) * pointsPerPart)
 	for x, base := range samplers[0].Densities(scenarios) {
 		if base.Scaled > 0 {
@@ -136,29 +144,47 @@ func (k *mixtureDivergence) point(samplers []space.ComponentSampler, numSlices i
 		}
 		k.key = append(k.key, match)
 	}
+
 	if len(samplers) > numSlices {
 		for _, code := range codes {
 			k.key = append(k.key, byte(code), byte(code>>8))
 		}
 	}
+
 	at, ok := k.indexOf[string(k.key)]
 	if !ok {
 		at = len(k.points)
 		k.indexOf[string(k.key)] = at
-		k.points, k.codes = append(k.points, samplePoint{}), append(k.codes, codes)
+		k.points = append(k.points, samplePoint{})
+		k.codes = append(k.codes, codes)
 	}
 	return &k.points[at]
 }
 
 // newPointSampler prepares a part for drawing points. Sticky factors are disabled, because points that share a
 // value would reduce the effective sample size.
-func (d *decision) newPointSampler(number int, over space.Over, slice space.Slice, curriculum []space.Marginal) (space.ComponentSampler, error) {
-	r := space.Round{Number: d.budget.Number, Seed: d.round.Seed, Base: d.round.Base, Target: d.round.Target, Curriculum: curriculum}
+func (d *decision) newPointSampler(
+	number int, over space.Over, slice space.Slice, curriculum []space.Marginal,
+) (space.ComponentSampler, error) {
+	r := space.Round{
+		Number:     d.budget.Number,
+		Seed:       d.round.Seed,
+		Base:       d.round.Base,
+		Target:     d.round.Target,
+		Curriculum: curriculum,
+	}
+
 	var curriculumDensities *space.Distribution
 	if over == space.OverBase && d.round.Tilt != nil {
 		curriculumDensities = d.base
 	}
-	p, err := space.NewComponentSampler(d.feasibility, &r, &space.Component{Domain: sample.Train, Number: number, Over: over, Slice: slice}, curriculumDensities)
+
+	p, err := space.NewComponentSampler(d.feasibility, &r, &space.Component{
+		Domain: sample.Train,
+		Number: number,
+		Over:   over,
+		Slice:  slice,
+	}, curriculumDensities)
 	p.Sticky = nil
 	return p, err
 }
@@ -172,7 +198,10 @@ func (k *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.Co
 	for x, base := range sliceSamplers[0].Densities(k.codes) {
 		k.points[x].base = base
 	}
-	curriculumDensities := lists.Map(curricula, func(c space.ComponentSampler) []space.Density { return c.Densities(k.codes) })
+
+	curriculumDensities := lists.Map(curricula, func(c space.ComponentSampler) []space.Density {
+		return c.Densities(k.codes)
+	})
 	for i := range k.parts {
 		if k.parts[i].over == space.OverCurriculum {
 			for x := range k.points {
@@ -182,17 +211,21 @@ func (k *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.Co
 			}
 			continue
 		}
+
 		for x, d := range sliceSamplers[0].Densities(k.codes) {
 			if d.Scaled == 0 {
 				continue
 			}
-			p, relative := &k.points[x], d.Div(k.points[x].base)
-			p.within, p.relative = append(p.within, i), append(p.relative, relative)
+			p := &k.points[x]
+			relative := d.Div(k.points[x].base)
+			p.within = append(p.within, i)
+			p.relative = append(p.relative, relative)
 			p.proposalDensity += relative
 			p.from += from.shares[i] * relative
 		}
 		sliceSamplers = sliceSamplers[1:]
 	}
+
 	for j := range curriculumDensities {
 		for x := range k.points {
 			k.points[x].proposalDensity += curriculumDensities[j][x].Div(k.points[x].base)
@@ -208,6 +241,7 @@ func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
 		if k.parts[i].over != space.OverCurriculum || m.shares[i] == 0 {
 			continue
 		}
+
 		acceptance, err := k.decision.feasibility.Acceptance(m.curriculum)
 		if err != nil {
 			return 0, err
@@ -215,15 +249,19 @@ func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
 		if acceptance < space.MinAcceptance {
 			return math.Inf(1), nil
 		}
-		if curriculum, err = k.decision.newPointSampler(0, space.OverCurriculum, nil, m.curriculum); err != nil {
+
+		curriculum, err = k.decision.newPointSampler(0, space.OverCurriculum, nil, m.curriculum)
+		if err != nil {
 			return 0, err
 		}
 		share = m.shares[i]
 	}
+
 	var curriculumDensities []space.Density
 	if share > 0 {
 		curriculumDensities = curriculum.Densities(k.codes)
 	}
+
 	kl := 0.0
 	for x := range k.points {
 		p := &k.points[x]
@@ -231,9 +269,11 @@ func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
 		for at, i := range p.within {
 			q += m.shares[i] * p.relative[at]
 		}
+
 		if share > 0 {
 			q += curriculumDensities[x].Scale(share).Div(p.base)
 		}
+
 		// Both mixtures have mass 1, so adding p.from - q leaves the total unchanged. It makes every term
 		// non-negative, and small where the mixtures are similar.
 		term := p.from - q
@@ -242,5 +282,6 @@ func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
 		}
 		kl += p.mass * max(0, term)
 	}
+
 	return kl, nil
 }

@@ -27,6 +27,7 @@ func SetObjective(p *Policy, objective string) {
 	if objective == "accuracy" {
 		return
 	}
+
 	p.Objective = objective
 	p.Floor = 0
 	p.Memory = 0.7
@@ -73,8 +74,14 @@ func (d *decision) proposeFocus() (proposal, error) {
 		return proposal{}, nil
 	}
 
-	reason := &space.Reason{Rows: int64(len(rows)), P: 1, Q: 1, Risk: 1, Damping: 1,
-		Sentence: "Drawn where the model has most to learn, by objective " + d.policy.Objective + "."}
+	reason := &space.Reason{
+		Rows:     int64(len(rows)),
+		P:        1,
+		Q:        1,
+		Risk:     1,
+		Damping:  1,
+		Sentence: "Drawn where the model has most to learn, by objective " + d.policy.Objective + ".",
+	}
 	return proposal{curriculum: d.scheduleFraction(), tilt: neutralTilt(d.space), reason: reason}, nil
 }
 
@@ -92,6 +99,7 @@ func (d *decision) measuredRows() (rows []focusing.Row) {
 		for _, positions := range columns[0].Positions {
 			x.Fractions = append(x.Fractions, uint32(positions[i])<<24)
 		}
+
 		row := focusing.Row{
 			Features: space.Features(d.space, x),
 			Value:    value,

@@ -35,8 +35,8 @@ const (
 )
 
 // NarrowRanges lists the numeric factors whose range looks too narrow in a round of the space: an end level has a
-// greater effect on the scores than every interior level, and a significantly greater one than its neighbour. For a tilt
-// that accumulates, the tilted values must pile up at an end instead.
+// greater effect on the scores than every interior level, and a significantly greater one than its neighbour. For a
+// tilt that accumulates, the tilted values must pile up at an end instead.
 //
 // It reads only the round's tilt and affects no decision. Edits are left empty, since they need the space's document.
 func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
@@ -64,7 +64,17 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 		if f.Kind != space.Numeric || f.Scale == space.Circular || len(f.Levels) < 2 {
 			continue
 		}
-		e := &levelEffects{TiltedFactor: t, space: s, round: r, feasibility: feasibility, untilted: untilted, tilted: tilted, counts: map[int][]float64{}}
+
+		e := &levelEffects{
+			TiltedFactor: t,
+			space:        s,
+			round:        r,
+			feasibility:  feasibility,
+			untilted:     untilted,
+			tilted:       tilted,
+			counts:       map[int][]float64{},
+		}
+
 		for stratum := range max(1, len(tilted.Shares)) {
 			if !maybeCapped(e.odds(stratum), target[t.Factor]) {
 				e.strata = append(e.strata, stratum)
@@ -106,6 +116,7 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 		}
 		out = append(out, advice)
 	}
+
 	return out
 }
 
@@ -156,7 +167,9 @@ func (e *levelEffects) advise() (NarrowRange, bool) {
 			edges = append(edges, strconv.FormatFloat(end.wider, 'g', -1, 64))
 		}
 	}
-	advice.Sentence = fmt.Sprintf("The range of %s may be too narrow: the scores rise towards %s. Extend it to %s, if the generator supports such values.",
+
+	advice.Sentence = fmt.Sprintf(
+		"The range of %s may be too narrow: the scores rise towards %s. Extend it to %s, if the generator supports such values.",
 		f.Name, strings.Join(ends, ", and towards "), display.Join(edges))
 	return advice, len(ends) > 0
 }
@@ -166,16 +179,19 @@ func (e *levelEffects) favoured(end, neighbour int) (where string, ok bool) {
 	if e.peaksAtEnd(end, neighbour, e.strata, pooledMinZ) {
 		return "", true
 	}
+
 	var names []string
 	for _, stratum := range e.strata {
 		if len(e.Odds) > 1 && e.peaksAtEnd(end, neighbour, []int{stratum}, stratumMinZ) {
 			names = append(names, e.space.Factors[e.tilted.By].Levels[stratum].Name)
 		}
 	}
+
 	if len(names) == 0 {
 		return "", false
 	}
-	return fmt.Sprintf(", for %s=%s", e.space.Factors[e.tilted.By].Name, display.List(len(names), func(i int) string { return names[i] })), true
+	return fmt.Sprintf(", for %s=%s",
+		e.space.Factors[e.tilted.By].Name, display.List(len(names), func(i int) string { return names[i] })), true
 }
 
 // peaksAtEnd reports whether, over the given strata, an end level exceeds its neighbour by minZ standard errors, no
@@ -183,12 +199,15 @@ func (e *levelEffects) favoured(end, neighbour int) (where string, ok bool) {
 func (e *levelEffects) peaksAtEnd(end, neighbour int, strata []int, minZ float64) bool {
 	exceeds := func(a, b int, minZ float64) bool {
 		// Counting scores under the constraints is costly, so look at the odds first.
-		return slices.ContainsFunc(strata, func(s int) bool { return e.odds(s)[a] > e.odds(s)[b] }) && e.difference(a, b, strata) > minZ
+		return slices.ContainsFunc(strata, func(s int) bool { return e.odds(s)[a] > e.odds(s)[b] }) &&
+			e.difference(a, b, strata) > minZ
 	}
+
 	last := len(e.Odds[0]) - 1
 	if !exceeds(end, neighbour, minZ) || exceeds(last-end, end, pooledMinZ) {
 		return false
 	}
+
 	for l := 1; l < last; l++ {
 		if exceeds(l, end, 0) {
 			return false
@@ -202,14 +221,19 @@ func (e *levelEffects) peaksAtEnd(end, neighbour int, strata []int, minZ float64
 func (e *levelEffects) difference(a, b int, strata []int) float64 {
 	var sum, weights float64
 	for _, s := range strata {
-		if m, n := e.scoredSamples(a)[s], e.scoredSamples(b)[s]; m > 0 && n > 0 {
+		m := e.scoredSamples(a)[s]
+		n := e.scoredSamples(b)[s]
+		if m > 0 && n > 0 {
 			weight := m * n / (m + n)
-			sum, weights = sum+weight*math.Log(e.odds(s)[a]/e.odds(s)[b]), weights+weight
+			sum = sum + weight*math.Log(e.odds(s)[a]/e.odds(s)[b])
+			weights = weights + weight
 		}
 	}
+
 	if weights == 0 {
 		return 0
 	}
+
 	// The ranks have variance 1. The explained variance stands in for the one that exponentiate scaled the effects by.
 	explained := e.round.Tilt.Explained
 	return sum / tiltScale(explained) / math.Sqrt(weights*max(.01, 1-explained))
@@ -222,14 +246,17 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 	if counts, ok := e.counts[level]; ok {
 		return counts
 	}
+
 	shares := func(d *space.Distribution) []float64 {
 		out := make([]float64, max(1, len(d.Shares)))
-		parts, _ := d.Within(e.feasibility, space.Slice{{Factor: e.Factor, Level: level}}) // after an error, no level has scores
+		// After an error, no level has scores.
+		parts, _ := d.Within(e.feasibility, space.Slice{{Factor: e.Factor, Level: level}})
 		for _, p := range parts {
 			out[p.Stratum] = p.Mass
 		}
 		return out
 	}
+
 	t := e.round.Tilt
 	total := float64(t.Scores) / float64(max(1, len(t.Models))*space.Stickiness(e.space, e.Factor))
 	first := 1 / float64(max(1, e.round.Number-1))
@@ -237,6 +264,7 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 	for s, share := range counts {
 		counts[s] = total * (first*share + (1-first)*min(share, tilted[s]))
 	}
+
 	e.counts[level] = counts
 	return counts
 }
@@ -245,24 +273,34 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 // the present range. It keeps natural bounds: an edge at 0 stays, a positive range stays positive, a range within
 // [0, 1] stays within it, and integer edges stay integers.
 func widerRange(f *space.Factor) (low, high float64) {
-	from, to := f.Levels[0].Low, f.Levels[len(f.Levels)-1].High
+	from := f.Levels[0].Low
+	to := f.Levels[len(f.Levels)-1].High
+
 	// Rounding at the width's twelfth digit removes the noise of the subtraction, as in 0.35 - -0.1.
 	unit := math.Pow(10, 11-math.Floor(math.Log10(to-from)))
-	low, high = math.Round((2*from-to)*unit)/unit, math.Round((2*to-from)*unit)/unit
+	low = math.Round((2*from-to)*unit) / unit
+	high = math.Round((2*to-from)*unit) / unit
 	switch {
 	case f.Scale == space.Log:
-		low, high = roundSignificant(from*from/to), roundSignificant(to*to/from)
+		low = roundSignificant(from * from / to)
+		high = roundSignificant(to * to / from)
 	case from >= 0:
 		low = max(low, roundSignificant(from/4))
 	case to == 0:
 		high = 0
 	}
+
 	if from >= 0 && to <= 1 {
 		high = min(high, 1)
 	}
-	if !slices.ContainsFunc(f.Levels, func(l space.Level) bool { return l.Low != math.Trunc(l.Low) || l.High != math.Trunc(l.High) }) {
-		low, high = math.Ceil(low), math.Floor(high)
+
+	if !slices.ContainsFunc(f.Levels, func(l space.Level) bool {
+		return l.Low != math.Trunc(l.Low) || l.High != math.Trunc(l.High)
+	}) {
+		low = math.Ceil(low)
+		high = math.Floor(high)
 	}
+
 	if !(low < from) || math.IsInf(low, 0) {
 		low = from
 	}

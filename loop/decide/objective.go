@@ -38,6 +38,7 @@ func (d *decision) objectives() []*learningObjective {
 	if d.cachedObjectives != nil {
 		return d.cachedObjectives
 	}
+
 	e := d.evidence
 	objectives := make([]*learningObjective, max(1, len(e.Learned)))
 	for from := range objectives {
@@ -45,31 +46,43 @@ func (d *decision) objectives() []*learningObjective {
 		if from < len(e.Learned) {
 			l.learned = e.Learned[from]
 		}
-		l.evidence = evidence.Filter(e, func(i int) bool { return int(e.From[i]) == from && e.Source[i] != space.SourceProbe })
-		l.probes = evidence.Filter(e, func(i int) bool { return int(e.From[i]) == from && e.Source[i] == space.SourceProbe })
+
+		l.evidence = evidence.Filter(e, func(i int) bool {
+			return int(e.From[i]) == from && e.Source[i] != space.SourceProbe
+		})
+		l.probes = evidence.Filter(e, func(i int) bool {
+			return int(e.From[i]) == from && e.Source[i] == space.SourceProbe
+		})
 		l.strata, l.discount = evidence.Strata(l.evidence, d.policy.Memory, d.policy.Window)
+
 		for i := range l.evidence.Len() {
 			if l.evidence.Age[i] == 0 {
 				l.newestRows += l.evidence.Rows[i]
 			}
 		}
+
 		l.correlation = evidence.IntraclassCorrelation(l.evidence)
 		all := l.count(nil, nil)
 		if all.n > 0 {
 			l.overallRate = all.k / all.n
 		}
+
 		l.targetRate = l.overallRate
-		if target := l.count(nil, func(i int) bool { return l.evidence.Source[i] == space.SourceTarget }); target.n > 0 {
+		target := l.count(nil, func(i int) bool { return l.evidence.Source[i] == space.SourceTarget })
+		if target.n > 0 {
 			l.targetRate = target.k / target.n
 		}
+
 		l.loss = all.loss
 		for _, other := range objectives[:from] {
 			if other.plainName() == l.plainName() {
-				other.ambiguousName, l.ambiguousName = true, true
+				other.ambiguousName = true
+				l.ambiguousName = true
 			}
 		}
 		objectives[from] = l
 	}
+
 	d.cachedObjectives = objectives
 	return objectives
 }
@@ -91,26 +104,34 @@ func (c *sliceEvidence) rate() float64 { return statistics.Ratio(c.failed, c.eff
 func (l *learningObjective) count(slice space.Slice, include func(line int) bool) sliceEvidence {
 	e := l.evidence
 	var c sliceEvidence
+
 	// Sum by stratum: the failures of all versions, those of the newest version, and the newest version's losses.
-	sums, newest, losses := make([]evidence.Stratum, len(l.discount)), make([]evidence.Stratum, len(l.discount)), make([]evidence.Stratum, len(l.discount))
+	sums := make([]evidence.Stratum, len(l.discount))
+	newest := make([]evidence.Stratum, len(l.discount))
+	losses := make([]evidence.Stratum, len(l.discount))
 	var groupSizes *evidence.GroupValues[float64]
+
 	// The sum of the squared group sizes, divided by the rows, is the mean size of a row's group.
 	sumSquaredSizes := 0.0
 	for i := range e.Len() {
 		discount := l.discount[l.strata[i]]
-		if discount == 0 && e.Age[i] > 0 || !evidence.MatchesLine(e, slice, i) || include != nil && !include(i) {
+		if (discount == 0 && e.Age[i] > 0) || !evidence.MatchesLine(e, slice, i) || (include != nil && !include(i)) {
 			continue
 		}
+
 		weight, fails, squares := evidence.LineSums(e, i)
 		sums[l.strata[i]].Add(weight, fails, squares)
 		if e.Age[i] > 0 {
 			continue
 		}
+
 		newest[l.strata[i]].Add(weight, fails, squares)
-		losses[l.strata[i]].Add(weight, float64(e.Weight[i])/evidence.MicroUnits*float64(e.Loss[i])/evidence.MicroUnits, squares)
+		losses[l.strata[i]].Add(weight,
+			float64(e.Weight[i])/evidence.MicroUnits*float64(e.Loss[i])/evidence.MicroUnits, squares)
 		rows := float64(e.Rows[i])
 		c.rows += e.Rows[i]
 		c.failures += e.Failures[i]
+
 		if group := e.Group[i]; group == 0 {
 			c.groups += e.Rows[i]
 			sumSquaredSizes += rows
@@ -127,6 +148,7 @@ func (l *learningObjective) count(slice space.Slice, include func(line int) bool
 			sumSquaredSizes += (previous+rows)*(previous+rows) - previous*previous
 		}
 	}
+
 	// Pool the strata. Then divide by the design effect, because correlated rows of one group count for less.
 	c.n, c.k = evidence.PoolStrata(sums, l.discount)
 	undiscounted := slices.Repeat([]float64{1}, len(l.discount))
@@ -139,9 +161,12 @@ func (l *learningObjective) count(slice space.Slice, include func(line int) bool
 			}
 		}
 		designEffect := evidence.DesignEffect(sumSquaredSizes/float64(c.rows), l.correlation)
-		c.effective, c.failed = c.effective/designEffect, c.failed/designEffect
-		c.n, c.k = c.n/designEffect, c.k/designEffect
+		c.effective = c.effective / designEffect
+		c.failed = c.failed / designEffect
+		c.n = c.n / designEffect
+		c.k = c.k / designEffect
 	}
+
 	return c
 }
 
@@ -191,6 +216,7 @@ func describeObjectives(objectives []*learningObjective) string {
 	parts := lists.Map(objectives, func(l *learningObjective) string {
 		return fmt.Sprintf("%s (importance %g)", l.name(), l.learned.Importance)
 	})
-	return fmt.Sprintf("The round combines %s: each is searched by itself, and a slice is worth the mean of what it is worth to each, weighed by importance.",
+	return fmt.Sprintf(
+		"The round combines %s: each is searched by itself, and a slice is worth the mean of what it is worth to each, weighed by importance.",
 		display.Join(parts))
 }

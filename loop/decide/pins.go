@@ -21,7 +21,8 @@ type pinnedSlice struct {
 // resolveOverrides resolves the policy's pins and bans against the space, and adds notes for expired ones.
 func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, err error) {
 	for i := range d.policy.Pins {
-		pin, field := &d.policy.Pins[i], invalid.Index("pins", i)
+		pin := &d.policy.Pins[i]
+		field := invalid.Index("pins", i)
 		slice, err := pin.Resolve(d.space, field)
 		if err != nil {
 			return nil, nil, err
@@ -30,24 +31,32 @@ func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, e
 			d.note("The pin of %s is over, and holds no more.", pin.Describe())
 			continue
 		}
+
 		if fixed := space.ContradictedPin(d.space, slice); fixed != nil {
-			return nil, nil, invalid.Errorf(field+".slice", "%s is never generated: the space pins %s", d.space.Describe(slice), d.space.Describe(space.Slice{*fixed})).
+			return nil, nil, invalid.Errorf(field+".slice", "%s is never generated: the space pins %s",
+				d.space.Describe(slice), d.space.Describe(space.Slice{*fixed})).
 				WithRemedy("remove one of the two")
 		}
+
 		drawable, err := d.feasibility.Drawable(d.round.Base, slice)
 		if err != nil {
 			return nil, nil, err
 		}
+
 		if !drawable {
-			return nil, nil, invalid.Errorf(field+".slice", "%s has almost no share in the base, or the constraints exclude almost all of it", d.space.Describe(slice)).
+			return nil, nil, invalid.Errorf(field+".slice",
+				"%s has almost no share in the base, or the constraints exclude almost all of it",
+				d.space.Describe(slice)).
 				WithRemedy("pin a slice that can be generated; with a floor above 0 the base has every level")
 		}
+
 		prevalence, err := d.feasibility.Mass(d.round.Target, slice)
 		if err != nil {
 			return nil, nil, err
 		}
 		pins = append(pins, pinnedSlice{pin, slice, prevalence})
 	}
+
 	for i := range d.policy.Bans {
 		ban := &d.policy.Bans[i]
 		slice, err := ban.Resolve(d.space, invalid.Index("bans", i))
@@ -58,26 +67,34 @@ func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, e
 			d.note("The ban of %s is over, and holds no more.", ban.Describe())
 			continue
 		}
+
 		bans = append(bans, slice)
-		d.note("%s is banned%s: neither it nor anything inside it is boosted or probed.", d.space.Describe(slice), space.Attribution(ban))
+		d.note("%s is banned%s: neither it nor anything inside it is boosted or probed.",
+			d.space.Describe(slice), space.Attribution(ban))
 	}
+
 	return pins, bans, d.checkOverrides(pins, bans)
 }
 
 // checkOverrides rejects pins and bans that contradict each other or the space's protected slices.
 func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error {
-	total, protectedDeficit := 0.0, 0.0
+	total := 0.0
+	protectedDeficit := 0.0
 	for i, pin := range pins {
 		total += pin.Share
+
 		// validateOverrides compared names, which do not show whether one run of levels
 		// lies inside another.
 		switch same := func(other pinnedSlice) bool { return other.slice.Equal(pin.slice) }; {
 		case slices.ContainsFunc(pins[:i], same):
-			return invalid.Errorf("pins", "%s is pinned twice", d.space.Describe(pin.slice)).WithRemedy("keep one of the two")
+			return invalid.Errorf("pins", "%s is pinned twice", d.space.Describe(pin.slice)).
+				WithRemedy("keep one of the two")
 		case banned(bans, pin.slice):
-			return invalid.Errorf("pins", "%s is pinned, but is inside a banned slice", d.space.Describe(pin.slice)).WithRemedy("remove one of the two")
+			return invalid.Errorf("pins", "%s is pinned, but is inside a banned slice", d.space.Describe(pin.slice)).
+				WithRemedy("remove one of the two")
 		}
 	}
+
 	// A protected slice must not be banned, or pinned below its protected share. protectedDeficit sums what the
 	// protected slices need beyond the pins inside them.
 	for i, p := range d.space.Protected {
@@ -85,21 +102,28 @@ func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error 
 			return invalid.Errorf("bans", "%s is banned, but the space protects it", d.space.Describe(p.Slice)).
 				WithRemedy("remove the ban, or protected[%d] from the space", i)
 		}
-		inside, pinnedItself := 0.0, false
+
+		inside := 0.0
+		pinnedItself := false
 		for _, pin := range pins {
 			if c := (evidence.Cell{Slice: pin.slice}); c.Within(p.Slice) {
 				inside += pin.Share
 				pinnedItself = pinnedItself || pin.slice.Equal(p.Slice)
 			}
 		}
+
 		if pinnedItself && inside < p.Share-1e-9 {
-			return invalid.Errorf("pins", "%s is pinned at %s, but the space protects %s of it", d.space.Describe(p.Slice), display.Percent(inside), display.Percent(p.Share)).
+			return invalid.Errorf("pins", "%s is pinned at %s, but the space protects %s of it",
+				d.space.Describe(p.Slice), display.Percent(inside), display.Percent(p.Share)).
 				WithRemedy("pin at least as much as is protected")
 		}
 		protectedDeficit += max(0, p.Share-inside)
 	}
+
 	if protectedDeficit > 0 && total+protectedDeficit > space.MaxProtectedShare+1e-9 {
-		return invalid.Errorf("pins", "the pins and the slices that the space protects claim %.4g of the mixture; at most %g is allowed", total+protectedDeficit, space.MaxProtectedShare).
+		return invalid.Errorf("pins",
+			"the pins and the slices that the space protects claim %.4g of the mixture; at most %g is allowed",
+			total+protectedDeficit, space.MaxProtectedShare).
 			WithRemedy("lower the pinned or protected shares, so that part of the mixture can follow the evidence")
 	}
 	return nil
@@ -118,9 +142,12 @@ func (g *protection) applyOverrides(parts []mixturePart, shares []float64) []flo
 	if len(g.pins) == 0 && len(g.bans) == 0 {
 		return shares
 	}
+
 	adjusted := slices.Clone(shares)
+
 	// deficit is the share that pins need in addition, minus the share that bans free. It may be negative.
-	deficit, unpinned := 0.0, 0.0
+	deficit := 0.0
+	unpinned := 0.0
 	for i := 1; i < len(parts); i++ {
 		switch pin := g.pin(parts[i].cell.Slice); {
 		case pin != nil:
@@ -133,11 +160,14 @@ func (g *protection) applyOverrides(parts []mixturePart, shares []float64) []flo
 			unpinned += adjusted[i]
 		}
 	}
+
 	fromBase := min(deficit, max(0, adjusted[0]-g.minBase))
 	adjusted[0] -= fromBase
-	if deficit -= fromBase; deficit <= 0 {
+	deficit -= fromBase
+	if deficit <= 0 {
 		return adjusted
 	}
+
 	scale := max(0, 1-deficit/unpinned)
 	for i := 1; i < len(parts); i++ {
 		if g.pin(parts[i].cell.Slice) == nil {

@@ -132,14 +132,34 @@ type Damping struct {
 // DefaultPolicy is what an empty policy document means.
 func DefaultPolicy() Policy {
 	return Policy{
-		Strategy: StrategyHone, Floor: .2, MinimumRows: 2000, Memory: .5, Window: 3,
-		Search: evidence.DefaultPolicySearch(),
-		Shares: Shares{Boosted: .5, Cap: .15, Base: .35, Prevalence: .7, Smallest: .001, TrustRegion: 1},
-		Damping: Damping{Samples: 100, Rows: 15, Progress: .08, Errors: 2,
-			Least: .05, Quarantine: .25, Reopen: 5, Trickle: .02},
-		Value:  Value{Cost: true},
-		Probes: Probes{Slices: 10}, Curriculum: CurriculumSettings{Schedule: ScheduleEvidence, Rounds: 6},
-		Coverage: Coverage{Samples: 5, Share: .05},
+		Strategy:    StrategyHone,
+		Floor:       .2,
+		MinimumRows: 2000,
+		Memory:      .5,
+		Window:      3,
+		Search:      evidence.DefaultPolicySearch(),
+		Shares: Shares{
+			Boosted:     .5,
+			Cap:         .15,
+			Base:        .35,
+			Prevalence:  .7,
+			Smallest:    .001,
+			TrustRegion: 1,
+		},
+		Damping: Damping{
+			Samples:    100,
+			Rows:       15,
+			Progress:   .08,
+			Errors:     2,
+			Least:      .05,
+			Quarantine: .25,
+			Reopen:     5,
+			Trickle:    .02,
+		},
+		Value:      Value{Cost: true},
+		Probes:     Probes{Slices: 10},
+		Curriculum: CurriculumSettings{Schedule: ScheduleEvidence, Rounds: 6},
+		Coverage:   Coverage{Samples: 5, Share: .05},
 	}
 }
 
@@ -151,6 +171,7 @@ func (p *Policy) Validate() error {
 	if strategies[p.Strategy] == nil {
 		return invalid.Errorf("strategy", "%q is not a strategy", p.Strategy).WithRemedy("one of %s", strategyNames())
 	}
+
 	for _, c := range []struct {
 		field     string
 		value     float64
@@ -191,26 +212,33 @@ func (p *Policy) Validate() error {
 			return invalid.Errorf(c.field, "%v is out of bounds", c.value).WithRemedy("%v to %v", c.low, c.high)
 		}
 	}
-	if !slices.Contains([]string{"", ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress, ScheduleEasyToHard}, p.Curriculum.Schedule) {
+
+	if !slices.Contains([]string{"", ScheduleEvidence, ScheduleLinear, ScheduleCompetence,
+		ScheduleProgress, ScheduleEasyToHard}, p.Curriculum.Schedule) {
 		return invalid.Errorf("curriculum.schedule", "%q is not a schedule", p.Curriculum.Schedule).
-			WithRemedy("%s, %s, %s, %s or %s", ScheduleEasyToHard, ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress)
+			WithRemedy("%s, %s, %s, %s or %s",
+				ScheduleEasyToHard, ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress)
 	}
+
 	if p.Objective != "" && focusRules[p.Objective] == nil {
 		return invalid.Errorf("objective", "%q is not an objective", p.Objective).WithRemedy("accuracy, reward or tail")
 	}
 	easyToHard := p.Curriculum.Schedule == ScheduleEasyToHard
-	if p.Objective != "" && easyToHard || p.Strategy != StrategyHone && (p.Objective != "" || easyToHard) {
-		return invalid.Errorf("objective", "an objective, the schedule easy-to-hard and a strategy exclude each other").WithRemedy("keep one")
+	if (p.Objective != "" && easyToHard) || (p.Strategy != StrategyHone && (p.Objective != "" || easyToHard)) {
+		return invalid.Errorf("objective", "an objective, the schedule easy-to-hard and a strategy exclude each other").
+			WithRemedy("keep one")
 	}
 	if p.Shares.Base+p.Shares.Boosted > 1+1e-12 {
 		return invalid.Errorf("shares", "base %v and boosted %v sum to more than 1", p.Shares.Base, p.Shares.Boosted).
 			WithRemedy("their sum may be at most 1")
 	}
+
 	if err := p.Coverage.validate(); err != nil {
 		return err
 	}
 	if p.Damping.Quarantine < p.Damping.Least {
-		return invalid.Errorf("damping.quarantine", "%v is below damping.least %v, so nothing could be quarantined", p.Damping.Quarantine, p.Damping.Least)
+		return invalid.Errorf("damping.quarantine", "%v is below damping.least %v, so nothing could be quarantined",
+			p.Damping.Quarantine, p.Damping.Least)
 	}
 	return p.validateOverrides()
 }

@@ -13,17 +13,22 @@ func (p *Policy) Amended(b space.Budget) *Policy {
 	if p == nil || !b.Amended() {
 		return p
 	}
+
 	amended := *p
-	amended.Pins, amended.Bans = slices.Clone(b.Pins), slices.Clone(b.Bans)
+	amended.Pins = slices.Clone(b.Pins)
+	amended.Bans = slices.Clone(b.Bans)
 	for _, pin := range p.Pins {
 		replaced := findOverride(b.Pins, pin.Slice) >= 0
-		if !replaced && !slices.ContainsFunc(b.Bans, func(o space.Override) bool { return space.OverrideWithin(&pin, &o) }) {
+		if !replaced &&
+			!slices.ContainsFunc(b.Bans, func(o space.Override) bool { return space.OverrideWithin(&pin, &o) }) {
 			amended.Pins = append(amended.Pins, pin)
 		}
 	}
+
 	for _, ban := range p.Bans {
 		replaced := findOverride(b.Bans, ban.Slice) >= 0
-		if !replaced && !slices.ContainsFunc(b.Pins, func(o space.Override) bool { return space.OverrideWithin(&o, &ban) }) {
+		if !replaced &&
+			!slices.ContainsFunc(b.Pins, func(o space.Override) bool { return space.OverrideWithin(&o, &ban) }) {
 			amended.Bans = append(amended.Bans, ban)
 		}
 	}

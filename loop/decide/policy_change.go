@@ -44,7 +44,10 @@ func policyChanges(out []PolicyChange, path string, a, b reflect.Value) []Policy
 		if path != "" {
 			key = path + "." + key
 		}
-		switch x, y := a.Field(i), b.Field(i); {
+
+		x := a.Field(i)
+		y := b.Field(i)
+		switch {
 		case key == "version" || reflect.DeepEqual(x.Interface(), y.Interface()):
 		case x.Kind() == reflect.Struct:
 			out = policyChanges(out, key, x, y)
@@ -54,6 +57,7 @@ func policyChanges(out []PolicyChange, path string, a, b reflect.Value) []Policy
 			out = append(out, PolicyChange{Key: key, From: settingText(x), To: settingText(y)})
 		}
 	}
+
 	return out
 }
 
@@ -68,6 +72,7 @@ func overrideChanges(out []PolicyChange, list string, a, b []space.Override) []P
 			out = append(out, c)
 		}
 	}
+
 	for j := range b {
 		if findOverride(a, b[j].Slice) < 0 {
 			out = append(out, PolicyChange{Key: list + "[" + b[j].Words() + "]", To: b[j].Settings()})

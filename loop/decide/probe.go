@@ -34,24 +34,30 @@ func findSuspects(t *evidence.SliceCounts, l *learningObjective, failing []evide
 	if rate <= 0 || rate >= 1 {
 		return nil
 	}
+
 	var cells []evidence.Cell
+
 	// Test the slices of each number of factors: those of single levels, then those with runs of adjacent levels.
 	for order := 1; order <= t.Settings.Order; order++ {
 		found, tests := t.TestCells(order, rate)
 		for _, c := range found {
 			if c.P < suspectPValue {
-				c.Slice, c.Q = t.Slice(&c), c.P*float64(tests)
+				c.Slice = t.Slice(&c)
+				c.Q = c.P * float64(tests)
 				cells = append(cells, c)
 			}
 		}
+
 		found, supported := t.TestRuns(order, rate, 0)
 		for _, c := range found {
 			if c.P < suspectPValue {
-				c.Slice, c.Q = t.Slice(&c), c.P*float64(supported)
+				c.Slice = t.Slice(&c)
+				c.Q = c.P * float64(supported)
 				cells = append(cells, c)
 			}
 		}
 	}
+
 	slices.SortFunc(cells, compareSuspects)
 	var out []suspect
 	for _, c := range cells {
@@ -76,7 +82,9 @@ func intersectingSlices(slice space.Slice, cells []evidence.Cell) (result []spac
 			result = append(result, cells[i].Slice)
 		}
 	}
-	if inside := slices.DeleteFunc(slices.Clone(result), func(s space.Slice) bool { return !s.Within(slice) }); len(inside) > 0 {
+
+	inside := slices.DeleteFunc(slices.Clone(result), func(s space.Slice) bool { return !s.Within(slice) })
+	if len(inside) > 0 {
 		return inside
 	}
 	return result
@@ -95,11 +103,13 @@ func compareSuspects(a, b evidence.Cell) int {
 // might want to probe.
 func (d *decision) chooseProbes(found []suspect) error {
 	slices.SortStableFunc(found, func(a, b suspect) int { return compareSuspects(a.cell, b.cell) })
-	probes, noted := d.numProbeSlices(), 0
+	probes := d.numProbeSlices()
+	noted := 0
 	for _, s := range found {
 		if len(d.round.Memory.Probed) >= probes && noted >= maxNotedSuspects {
 			break
 		}
+
 		drawable, err := d.feasibility.Drawable(d.round.Target, s.cell.Slice)
 		if err != nil {
 			return err
@@ -111,6 +121,7 @@ func (d *decision) chooseProbes(found []suspect) error {
 		if !drawable || redundant || banned(d.protected.bans, s.cell.Slice) {
 			continue
 		}
+
 		now := s.objective.count(s.cell.Slice, nil)
 		finding := fmt.Sprintf("%s %s (%s), which may be chance among so many slices",
 			d.space.Describe(s.cell.Slice), s.objective.failsText(now.rate()), s.objective.rowsText(&now))
@@ -119,17 +130,25 @@ func (d *decision) chooseProbes(found []suspect) error {
 			if len(s.outside) > 1 {
 				others = " and the other failing slices"
 			}
-			finding = fmt.Sprintf("%s %s (%s). It is tested without the rows of %s%s, and what remains may be chance among so many slices",
-				d.space.Describe(s.cell.Slice), s.objective.failsText(now.rate()), s.objective.rowsText(&now), d.space.Describe(s.outside[0]), others)
+			finding = fmt.Sprintf(
+				"%s %s (%s). It is tested without the rows of %s%s, and what remains may be chance among so many slices",
+				d.space.Describe(s.cell.Slice), s.objective.failsText(now.rate()),
+				s.objective.rowsText(&now), d.space.Describe(s.outside[0]), others)
 		}
+
 		if len(d.round.Memory.Probed) < probes {
-			d.round.Memory.Probed = append(d.round.Memory.Probed, space.Probed{Slice: s.cell.Slice, Of: s.objective.memoryName(d.objectives())})
+			d.round.Memory.Probed = append(d.round.Memory.Probed, space.Probed{
+				Slice: s.cell.Slice,
+				Of:    s.objective.memoryName(d.objectives()),
+			})
 			d.note("%s: evaluation samples of it are made to tell.", finding)
 			continue
 		}
+
 		noted++
 		d.note("%s: it is not boosted.", finding)
 	}
+
 	return nil
 }
 
@@ -149,15 +168,19 @@ func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
 	if d.previous == nil {
 		return nil
 	}
+
 	var out []evidence.Cell
 	probed := d.previous.Memory.Probed
 	for i, p := range probed {
 		// Skip the probes of twins (see twins.go), of other objectives, and of slices that the space no longer has. No
 		// test is possible if all rows fail, or none.
-		if p.Twin || p.Of != l.memoryName(d.objectives()) || d.space.ValidateSlice("", p.Slice) != nil || l.overallRate <= 0 || l.overallRate >= 1 {
+		if p.Twin || p.Of != l.memoryName(d.objectives()) || d.space.ValidateSlice("", p.Slice) != nil ||
+			l.overallRate <= 0 || l.overallRate >= 1 {
 			continue
 		}
+
 		probeObjective := learningObjective{evidence: l.probes, correlation: l.correlation}
+
 		// With a window of 1, only the newest version's rows count.
 		probeObjective.strata, probeObjective.discount = evidence.Strata(l.probes, 1, 1)
 		now := probeObjective.count(p.Slice, func(line int) bool {
@@ -172,6 +195,7 @@ func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
 		if c.N == 0 {
 			continue
 		}
+
 		c.Z = c.Excess(l.overallRate) / math.Sqrt(c.N*l.overallRate*(1-l.overallRate))
 		c.P = statistics.BinomialTail(c.K, c.N, l.overallRate)
 		c.Q = min(1, c.P*float64(len(probed)))
@@ -179,6 +203,7 @@ func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
 		if l.learned.Graded() {
 			result = fmt.Sprintf("%d fresh rows have a mean severity of %s", now.rows, display.Percent(now.rate()))
 		}
+
 		if c.Q <= d.policy.Search.FalseDiscovery && c.Excess(l.overallRate) > 0 {
 			d.note("%s is confirmed by its probes: %s.", d.space.Describe(p.Slice), result)
 			out = append(out, c)
@@ -186,5 +211,6 @@ func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
 			d.note("%s is not confirmed by its probes: %s.", d.space.Describe(p.Slice), result)
 		}
 	}
+
 	return out
 }

@@ -34,29 +34,37 @@ type protection struct {
 func (d *decision) newProtection() (protection, error) {
 	g := protection{space: d.space, slices: d.space.Protected, minBase: d.policy.Shares.Base}
 	var err error
-	if g.pins, g.bans, err = d.resolveOverrides(); err != nil {
+	g.pins, g.bans, err = d.resolveOverrides()
+	if err != nil {
 		return protection{}, err
 	}
 	if d.budget.Train == 0 {
 		return protection{}, nil
 	}
+
 	needed := lists.Map(g.pins, func(p pinnedSlice) space.Slice { return p.slice })
 	for _, p := range g.slices {
 		needed = append(needed, p.Slice)
 	}
+
 	if err := d.setTilt(g.bans, needed); err != nil {
 		return protection{}, err
 	}
+
 	for i, p := range g.slices {
 		// Validate has checked the slice against the target, but its mass in the base may be lower.
 		drawable, err := d.base.Drawable(d.feasibility, p.Slice)
 		if err != nil {
 			return protection{}, err
 		}
+
 		if !drawable {
-			return protection{}, invalid.Errorf("floor", "the constraints exclude almost all of the protected slice %s from the base", d.space.Describe(p.Slice)).
+			return protection{}, invalid.Errorf("floor",
+				"the constraints exclude almost all of the protected slice %s from the base",
+				d.space.Describe(p.Slice)).
 				WithRemedy("a lower floor, so that the base gives forbidden scenarios a smaller share; strategy uniform uses the highest floor")
 		}
+
 		mass, err := d.base.Mass(d.feasibility, p.Slice)
 		if err != nil {
 			return protection{}, err
@@ -65,10 +73,15 @@ func (d *decision) newProtection() (protection, error) {
 		if err != nil {
 			return protection{}, err
 		}
-		g.base, g.target = append(g.base, mass), append(g.target, prevalence)
+
+		g.base = append(g.base, mass)
+		g.target = append(g.target, prevalence)
 		g.order = append(g.order, i)
 	}
-	slices.SortStableFunc(g.order, func(a, b int) int { return space.CompareNarrowFirst(g.slices[a].Slice, g.slices[b].Slice) })
+
+	slices.SortStableFunc(g.order, func(a, b int) int {
+		return space.CompareNarrowFirst(g.slices[a].Slice, g.slices[b].Slice)
+	})
 	return g, nil
 }
 
@@ -80,6 +93,7 @@ func (g *protection) addMissingParts(d *decision, parts []mixturePart) []mixture
 		parts, reason = d.ensurePart(parts, p.Slice, g.target[i])
 		reason.Protected = p.Share
 	}
+
 	for _, p := range g.pins {
 		var reason *space.Reason
 		parts, reason = d.ensurePart(parts, p.slice, p.prevalence)
@@ -89,14 +103,25 @@ func (g *protection) addMissingParts(d *decision, parts []mixturePart) []mixture
 }
 
 // ensurePart returns the reason of a slice's part, adding the part if it is missing.
-func (d *decision) ensurePart(parts []mixturePart, slice space.Slice, prevalence float64) ([]mixturePart, *space.Reason) {
+func (d *decision) ensurePart(
+	parts []mixturePart, slice space.Slice, prevalence float64,
+) ([]mixturePart, *space.Reason) {
 	if at := findPart(parts, slice); at >= 0 {
 		return parts, parts[at].reason
 	}
+
 	// The slice was not tested, so P and Q are 1.
-	reason := &space.Reason{P: 1, Q: 1, Prevalence: prevalence, Risk: d.risk(slice), Damping: 1, Asked: true}
+	reason := &space.Reason{
+		P:          1,
+		Q:          1,
+		Prevalence: prevalence,
+		Risk:       d.risk(slice),
+		Damping:    1,
+		Asked:      true,
+	}
 	d.fillFromEvidence(reason, slice)
-	reason.Support, reason.Rate = float64(reason.Rows), statistics.Ratio(reason.Failures, reason.Rows)
+	reason.Support = float64(reason.Rows)
+	reason.Rate = statistics.Ratio(reason.Failures, reason.Rows)
 	if d.round.FailureRate > 0 {
 		reason.Lift = reason.Rate / d.round.FailureRate
 	}
@@ -139,6 +164,7 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 	if g.satisfied(parts, shares) {
 		return shares
 	}
+
 	pinned, _ := g.reservedShares()
 	free := 1 - pinned // the total share that can shrink
 	for i := range parts {
@@ -146,8 +172,10 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 			free -= shares[i]
 		}
 	}
+
 	// Split each protected slice's present share into what pins provide, which stays, and the rest, which may shrink.
-	unpinnedShare, pinnedShare := make([]float64, len(g.slices)), make([]float64, len(g.slices))
+	unpinnedShare := make([]float64, len(g.slices))
+	pinnedShare := make([]float64, len(g.slices))
 	maxDeficit := 0.0
 	for i, p := range g.slices {
 		pinnedShare[i] = g.pinnedIn(p.Slice)
@@ -156,6 +184,7 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 			maxDeficit += max(p.Share-pinnedShare[i], space.MinShare)
 		}
 	}
+
 	// totalDeficit fills topUp with the share that each protected slice needs in its own component if the other parts
 	// give up the share taken, and returns the sum.
 	topUp := make([]float64, len(g.slices))
@@ -168,17 +197,22 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 					deficit -= topUp[j]
 				}
 			}
-			if topUp[i] = 0; deficit > 0 && g.pin(g.slices[i].Slice) == nil {
+
+			topUp[i] = 0
+			if deficit > 0 && g.pin(g.slices[i].Slice) == nil {
 				topUp[i] = max(deficit, space.MinShare)
 			}
 			sum += topUp[i]
 		}
+
 		return sum
 	}
+
 	// Shrinking the other parts also lowers their contribution to protected slices, so bisection finds the share to
 	// take. The deficit never exceeds the sum of the protected shares. Bisection ends on the side where enough is
 	// taken.
-	low, high := 0.0, maxDeficit
+	low := 0.0
+	high := maxDeficit
 	for range 60 {
 		if middle := (low + high) / 2; totalDeficit(middle) <= middle {
 			high = middle
@@ -186,14 +220,18 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 			low = middle
 		}
 	}
+
 	taken := totalDeficit(high)
+
 	// Shrink the parts that may shrink, and give each protected slice its top-up.
 	adjusted := make([]float64, len(shares))
 	for i := range shares {
-		if adjusted[i] = shares[i]; i == 0 || !g.hasFixedShare(&parts[i]) {
+		adjusted[i] = shares[i]
+		if i == 0 || !g.hasFixedShare(&parts[i]) {
 			adjusted[i] *= 1 - taken/free
 		}
 	}
+
 	for i, p := range g.slices {
 		adjusted[findPart(parts, p.Slice)] += topUp[i]
 	}
@@ -235,7 +273,8 @@ func (g *protection) notes(parts []mixturePart, shares []float64) []string {
 	var notes []string
 	for i, p := range g.slices {
 		if findPart(parts, p.Slice) < 0 {
-			notes = append(notes, fmt.Sprintf("%s is protected, and has %s of the mixture without a component of its own; at least %s is asked for.",
+			notes = append(notes, fmt.Sprintf(
+				"%s is protected, and has %s of the mixture without a component of its own; at least %s is asked for.",
 				g.space.Describe(p.Slice), display.Percent(g.shareOf(i, parts, shares)), display.Percent(p.Share)))
 		}
 	}

@@ -15,12 +15,21 @@ func (d *decision) addTrainingComponents(mixture []mixturePart) {
 	if d.budget.Train == 0 {
 		return
 	}
+
 	shares := space.Quantise(shares(mixture))
 	for i, part := range mixture {
 		d.round.Components = append(d.round.Components, space.Component{
-			Domain: sample.Train, Number: i, Over: part.over, Slice: part.cell.Slice, Cover: part.rows, Replay: part.replay, Share: space.LevelMass(shares, i), Reason: part.reason,
+			Domain: sample.Train,
+			Number: i,
+			Over:   part.over,
+			Slice:  part.cell.Slice,
+			Cover:  part.rows,
+			Replay: part.replay,
+			Share:  space.LevelMass(shares, i),
+			Reason: part.reason,
 		})
 	}
+
 	d.allocateTraining(d.round.Components)
 	for i := range mixture {
 		c := &d.round.Components[i]
@@ -60,14 +69,18 @@ func (d *decision) allocate(components []space.Component, n uint64) {
 	rest := make([]remainder, len(components))
 	unassigned := n
 	for i := range components {
-		product := components[i].Share * n // no overflow: both factors are below 2^32, except that one of them may equal it
+		// No overflow: both factors are below 2^32, except that one of them may equal it.
+		product := components[i].Share * n
 		if components[i].Share == space.Whole {
-			components[i].Quota, rest[i] = n, remainder{i, 0}
+			components[i].Quota = n
+			rest[i] = remainder{i, 0}
 		} else {
-			components[i].Quota, rest[i] = product/total, remainder{i, product % total}
+			components[i].Quota = product / total
+			rest[i] = remainder{i, product % total}
 		}
 		unassigned -= components[i].Quota
 	}
+
 	lists.SortByDescending(rest, func(r remainder) uint64 { return r.rest })
 	for i := range unassigned {
 		components[rest[i].Index].Quota++
@@ -80,6 +93,7 @@ func (d *decision) splitByQuotaFactor() error {
 	if d.budget.QuotaBy == "" {
 		return nil
 	}
+
 	factor := d.space.Factor(d.budget.QuotaBy)
 	var out []space.Component
 	for _, c := range d.round.Components {
@@ -93,15 +107,18 @@ func (d *decision) splitByQuotaFactor() error {
 			out = append(out, parts...)
 			continue
 		}
+
 		if l := c.Slice.Level(factor); l >= 0 {
 			c.By = &space.Predicate{Factor: factor, Level: l}
 			out = append(out, c)
 			continue
 		}
+
 		weights, err := d.levelMasses(&c, factor)
 		if err != nil {
 			return err
 		}
+
 		shares := space.Quantise(weights)
 		parts := make([]space.Component, 0, len(weights))
 		for l := range weights {
@@ -113,10 +130,12 @@ func (d *decision) splitByQuotaFactor() error {
 			part.Share = space.LevelMass(shares, l)
 			parts = append(parts, part)
 		}
+
 		d.allocate(parts, c.Quota)
 		space.Apportion(parts, c.Share)
 		out = append(out, parts...)
 	}
+
 	for i := range out {
 		out[i].Number = i
 	}
@@ -134,16 +153,19 @@ func (d *decision) levelMasses(c *space.Component, factor int) ([]float64, error
 		}
 		return weights, err
 	}
+
 	marginals := d.round.Base
 	if c.Over == space.OverCurriculum {
 		marginals = d.round.Curriculum
 	}
+
 	over, _ := space.ConditionOn(d.space, marginals, c.Slice)
 	for l := range weights {
 		inside, mass := space.ConditionOn(d.space, over, space.Slice{{Factor: factor, Level: l}})
 		if inside == nil {
 			continue
 		}
+
 		acceptance, err := d.feasibility.Acceptance(inside)
 		if err != nil {
 			return nil, err
@@ -152,14 +174,18 @@ func (d *decision) levelMasses(c *space.Component, factor int) ([]float64, error
 			weights[l] = mass * acceptance
 			continue
 		}
+
 		// The constraints reject almost all draws at this level. A boost or the curriculum can drop it, but
 		// the base must cover the target's support, and a request must deliver what was asked for.
-		if acceptance > 0 && (len(c.Slice) == 0 && c.Over != space.OverCurriculum || len(d.budget.Make) > 0) {
-			return nil, invalid.Errorf("quota_by", "the constraints leave %.2g of %s; at least %g is needed for a quota of its own",
-				acceptance, d.space.Describe(c.Slice.With(space.Predicate{Factor: factor, Level: l})), space.MinAcceptance).
+		if acceptance > 0 && ((len(c.Slice) == 0 && c.Over != space.OverCurriculum) || len(d.budget.Make) > 0) {
+			return nil, invalid.Errorf("quota_by",
+				"the constraints leave %.2g of %s; at least %g is needed for a quota of its own",
+				acceptance, d.space.Describe(c.Slice.With(space.Predicate{Factor: factor, Level: l})),
+				space.MinAcceptance).
 				WithRemedy("split by another factor, or forbid the level altogether")
 		}
 	}
+
 	return weights, nil
 }
 
@@ -174,40 +200,62 @@ func (d *decision) addEvaluationComponents() {
 		c.Number = len(d.round.Components) - training
 		d.round.Components = append(d.round.Components, c)
 	}
+
 	// Without a suspected slice, the probes' samples are drawn from the target.
-	target, probed := plan.Target, d.round.Memory.Probed
+	target := plan.Target
+	probed := d.round.Memory.Probed
 	if len(probed) == 0 {
 		target += plan.Probe
 	}
 	if target > 0 {
 		add(space.Component{Over: space.OverTarget, Share: space.Whole, Quota: target, Source: space.SourceTarget})
 	}
+
 	if plan.Mixture > 0 && training > 0 {
 		parts := slices.Clone(d.round.Components[:training])
+
 		// Each arm of a canary round gets its own fraction of the samples. The canary's components come last.
-		stable, canary := parts, uint64(0)
+		stable := parts
+		canary := uint64(0)
 		if k := d.round.Canary; k != nil {
 			at := slices.IndexFunc(parts, func(c space.Component) bool { return c.Canary })
 			canary = canarySamples(plan.Mixture, k.Share)
 			d.allocate(parts[at:], canary)
 			stable = parts[:at]
 		}
+
 		d.allocate(stable, plan.Mixture-canary)
 		for _, c := range parts {
 			if c.Quota > 0 {
-				c.Reason, c.Source = nil, space.SourceMixture
+				c.Reason = nil
+				c.Source = space.SourceMixture
 				add(c)
 			}
 		}
 	}
+
 	for i, p := range probed {
 		quota := plan.Probe / uint64(len(probed))
 		if uint64(i) < plan.Probe%uint64(len(probed)) {
 			quota++
 		}
-		add(space.Component{Over: space.OverTarget, Slice: p.Slice, Share: space.Whole, Quota: quota, Source: space.SourceProbe})
+
+		add(space.Component{
+			Over:   space.OverTarget,
+			Slice:  p.Slice,
+			Share:  space.Whole,
+			Quota:  quota,
+			Source: space.SourceProbe,
+		})
 	}
+
 	for _, p := range plan.Pinned {
-		add(space.Component{Over: space.OverTarget, Slice: p.Slice, Share: space.Whole, Quota: p.Count, Source: space.SourcePinned})
+		add(space.Component{
+			Over:   space.OverTarget,
+			Slice:  p.Slice,
+			Share:  space.Whole,
+			Quota:  p.Count,
+			Source: space.SourcePinned,
+		})
 	}
 }

@@ -22,22 +22,32 @@ func (d *decision) addRequestedComponents() error {
 	shares := space.Quantise(lists.Map(requests, func(r space.Request) float64 { return float64(r.Count) }))
 	for i, r := range requests {
 		d.round.Components = append(d.round.Components, space.Component{
-			Domain: sample.Train, Number: i, Over: space.OverTarget, Slice: r.Slice, Share: space.LevelMass(shares, i), Quota: r.Count,
+			Domain: sample.Train,
+			Number: i,
+			Over:   space.OverTarget,
+			Slice:  r.Slice,
+			Share:  space.LevelMass(shares, i),
+			Quota:  r.Count,
 		})
 	}
+
 	if f := d.space.Factor(d.budget.QuotaBy); f >= 0 {
 		levels := len(d.space.Factors[f].Levels)
 		if len(requests)*levels > space.MaxRequests {
 			return invalid.Errorf("quota_by", "%d requests by %d levels of %q; at most %d components are allowed",
-				len(requests), levels, d.budget.QuotaBy, space.MaxRequests).WithRemedy("split by a factor with fewer levels, or list fewer requests")
+				len(requests), levels, d.budget.QuotaBy, space.MaxRequests).
+				WithRemedy("split by a factor with fewer levels, or list fewer requests")
 		}
+
 		for i := range d.round.Components {
 			if d.round.Components[i].Share < uint64(levels) {
-				return invalid.Errorf(invalid.Index("make", i)+".count", "too small a part of the campaign to be split by %q", d.budget.QuotaBy).
+				return invalid.Errorf(invalid.Index("make", i)+".count",
+					"too small a part of the campaign to be split by %q", d.budget.QuotaBy).
 					WithRemedy("request it in a separate campaign")
 			}
 		}
 	}
+
 	if err := d.splitByQuotaFactor(); err != nil {
 		return err
 	}

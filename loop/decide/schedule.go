@@ -19,6 +19,7 @@ func (d *decision) scheduleFraction() float64 {
 	if settings.Rounds == 0 {
 		return 1
 	}
+
 	t := min(1, float64(d.budget.Number-1)/float64(settings.Rounds))
 	switch settings.Schedule {
 	case ScheduleLinear:
@@ -32,7 +33,8 @@ func (d *decision) scheduleFraction() float64 {
 
 // applySchedule scales boosts by scheduleFraction, and adds the policy's curriculum over the rest of the mixture.
 func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixturePart) proposal {
-	settings, fraction := &d.policy.Curriculum, d.scheduleFraction()
+	settings := &d.policy.Curriculum
+	fraction := d.scheduleFraction()
 	desired := proposal{}
 	rest := 1.0
 	for _, b := range boosts {
@@ -42,12 +44,16 @@ func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixtu
 			rest -= b.share
 		}
 	}
+
 	if fraction < 1 {
-		d.note("The schedule %q has come to %s of what the evidence asks for.", settings.Schedule, display.Percent(fraction))
+		d.note("The schedule %q has come to %s of what the evidence asks for.",
+			settings.Schedule, display.Percent(fraction))
 	}
-	if desired.curriculum = settings.Share * fraction * rest; desired.curriculum == 0 {
+	desired.curriculum = settings.Share * fraction * rest
+	if desired.curriculum == 0 {
 		return desired
 	}
+
 	desired.tilt = space.PerLevel[float64](d.space)
 	importance := lists.SumOf(objectives, func(l *learningObjective) float64 { return l.learned.Importance })
 	for _, l := range objectives {
@@ -99,11 +105,18 @@ func (d *decision) proposeEasyToHard() (proposal, error) {
 		limits = append(limits, factor.Name+"="+factor.Levels[last].Name)
 	}
 	if limits == nil {
-		return proposal{}, invalid.Errorf("curriculum.schedule", "easy-to-hard needs an ordinal factor, with its easiest level first")
+		return proposal{}, invalid.Errorf("curriculum.schedule",
+			"easy-to-hard needs an ordinal factor, with its easiest level first")
 	}
 
 	d.note("By the success rates and curriculum.rounds, the easy-to-hard order has reached %s.", display.Join(limits))
-	reason := &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1, Sentence: "Drawn where the easy-to-hard order allows."}
+	reason := &space.Reason{
+		P:        1,
+		Q:        1,
+		Risk:     1,
+		Damping:  1,
+		Sentence: "Drawn where the easy-to-hard order allows.",
+	}
 	return proposal{curriculum: 1, tilt: tilt, reason: reason}, nil
 }
 
@@ -113,22 +126,29 @@ func (d *decision) proposeEasyToHard() (proposal, error) {
 // with levelSmoothing pseudo-rows at the mean rate.
 func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 	e := l.evidence
+
 	// newest and before are discounts that select the strata of the newest version, and of the one before it.
-	newest, before, hasPrevious := make([]float64, len(l.discount)), make([]float64, len(l.discount)), false
+	newest := make([]float64, len(l.discount))
+	before := make([]float64, len(l.discount))
+	hasPrevious := false
 	for i := range e.Len() {
 		switch e.Age[i] {
 		case 0:
 			newest[l.strata[i]] = 1
 		case 1:
-			before[l.strata[i]], hasPrevious = 1, true
+			before[l.strata[i]] = 1
+			hasPrevious = true
 		}
 	}
+
 	tilt := neutralTilt(s)
 	if progress && !hasPrevious {
 		return tilt // no previous version to compare with
 	}
+
 	for f := range tilt {
 		levels := len(tilt[f])
+
 		// sums has the strata of each level in turn.
 		sums := make([]evidence.Stratum, levels*len(l.discount))
 		for i, code := range e.Codes[f] {
@@ -137,25 +157,32 @@ func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 				sums[int(code)*len(l.discount)+int(l.strata[i])].Add(weight, fails, squares)
 			}
 		}
+
 		smoothedRate := func(level int, discount []float64, mean float64) float64 {
 			n, k := evidence.PoolStrata(sums[level*len(l.discount):(level+1)*len(l.discount)], discount)
 			return (k + levelSmoothing*mean) / (n + levelSmoothing)
 		}
-		value, mean := make([]float64, levels), l.overallRate
+		value := make([]float64, levels)
+		mean := l.overallRate
+
 		for level := range value {
 			value[level] = smoothedRate(level, l.discount, l.overallRate)
 			if progress {
-				value[level] = math.Abs(smoothedRate(level, newest, l.overallRate) - smoothedRate(level, before, l.overallRate))
+				value[level] = math.Abs(
+					smoothedRate(level, newest, l.overallRate) - smoothedRate(level, before, l.overallRate))
 			}
 		}
+
 		if progress {
 			mean = lists.SumOf(value, func(v float64) float64 { return v / float64(levels) })
 		}
+
 		for level := range value {
 			if mean > 0 {
 				tilt[f][level] = min(max(minLevelTilt, value[level]/mean), maxLevelTilt)
 			}
 		}
 	}
+
 	return tilt
 }

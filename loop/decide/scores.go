@@ -30,8 +30,10 @@ func rankScores(s *space.Space, versions []evidence.SampleScores, by int) *ranke
 	if by >= 0 {
 		r.informative = make([]bool, space.NumLevels(s, by))
 	}
+
 	for i := range versions {
-		scores, blocks := &versions[i], make([][]int, len(r.informative))
+		scores := &versions[i]
+		blocks := make([][]int, len(r.informative))
 		for row := range scores.Values {
 			if by < 0 {
 				blocks[0] = append(blocks[0], row)
@@ -39,18 +41,21 @@ func rankScores(s *space.Space, versions []evidence.SampleScores, by int) *ranke
 				blocks[code] = append(blocks[code], row)
 			}
 		}
+
 		for stratum, rows := range blocks {
 			ranks := evidence.Gather(scores.Values, rows)
 			if !statistics.Ranks(ranks) {
 				continue
 			}
-			r.ranks, r.informative[stratum] = append(r.ranks, ranks...), true
+			r.ranks = append(r.ranks, ranks...)
+			r.informative[stratum] = true
 			r.ends = append(r.ends, len(r.ranks))
 			for f := range r.codes {
 				r.codes[f] = append(r.codes[f], evidence.Gather(scores.Codes[f], rows)...)
 			}
 		}
 	}
+
 	return r
 }
 
@@ -61,10 +66,11 @@ func (r *rankedScores) term(s *space.Space, f, within, stride int) statistics.Te
 	if within >= 0 {
 		t.Cells *= space.NumLevels(s, within)
 	}
+
 	for row := 0; row < len(r.ranks); row += stride {
 		cell := int32(r.codes[f][row])
 		switch {
-		case !r.codes[f][row].IsLevel() || within >= 0 && !r.codes[within][row].IsLevel():
+		case !r.codes[f][row].IsLevel() || (within >= 0 && !r.codes[within][row].IsLevel()):
 			cell = -1
 		case within >= 0:
 			cell += int32(r.codes[within][row]) * int32(space.NumLevels(s, f))
@@ -83,7 +89,8 @@ func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
 	predictive := func(ranks []float64) float64 {
 		return lists.SumOf(terms, func(t statistics.Term) float64 { return t.Predictive(ranks) })
 	}
-	observed, shuffled := predictive(r.ranks), slices.Clone(r.ranks)
+	observed := predictive(r.ranks)
+	shuffled := slices.Clone(r.ranks)
 	for range numShuffles {
 		start := 0
 		for _, end := range r.ends {
@@ -94,10 +101,12 @@ func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
 			}
 			start = end
 		}
+
 		if predictive(shuffled) >= observed {
 			return false
 		}
 	}
+
 	return true
 }
 
@@ -116,8 +125,10 @@ func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 	for row := 0; row < len(r.ranks); row += stride {
 		ranks = append(ranks, r.ranks[row])
 	}
+
 	// residuals are the ranks without each factor's own effect.
-	residuals, candidate := make([][]float64, len(s.Factors)), make([]bool, len(s.Factors))
+	residuals := make([][]float64, len(s.Factors))
+	candidate := make([]bool, len(s.Factors))
 	for _, f := range tiltable {
 		t := r.term(s, f, -1, stride)
 		between, _, _ := t.Variances(ranks)
@@ -130,8 +141,10 @@ func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 			}
 		}
 	}
+
 	// For each candidate, sum the variance that its significant interactions with the other factors explain.
-	best, bestTotal := -1, 0.0
+	best := -1
+	bestTotal := 0.0
 	for _, by := range tiltable {
 		total := 0.0
 		for _, f := range tiltable {
@@ -143,9 +156,12 @@ func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 				total += between
 			}
 		}
+
 		if total > bestTotal {
-			best, bestTotal = by, total
+			best = by
+			bestTotal = total
 		}
 	}
+
 	return best
 }

@@ -61,30 +61,42 @@ func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, c
 	if err != nil {
 		return err
 	}
+
 	currentSamplers, err := m.samplers(current)
 	if err != nil {
 		return err
 	}
-	candidateSampler, currentSampler := candidateSamplers[0], currentSamplers[0]
+
+	candidateSampler := candidateSamplers[0]
+	currentSampler := currentSamplers[0]
 	candidateDraws, err := m.profiler.draw(candidateSampler)
 	if err != nil {
 		return err
 	}
+
 	currentDraws, err := m.profiler.draw(currentSampler)
 	if err != nil {
 		return err
 	}
+
 	allSlices := componentSlices(candidateSampler, currentSampler)
-	r := SimulatedRound{Number: candidate[0].Number, Step: candidate[0].Step,
-		Candidate: m.profiler.profile(candidateSampler, candidateDraws, allSlices, made), Current: m.profiler.profile(currentSampler, currentDraws, allSlices, made)}
+	r := SimulatedRound{
+		Number:    candidate[0].Number,
+		Step:      candidate[0].Step,
+		Candidate: m.profiler.profile(candidateSampler, candidateDraws, allSlices, made),
+		Current:   m.profiler.profile(currentSampler, currentDraws, allSlices, made),
+	}
 	r.KL, r.Beyond = relativeEntropy(candidateDraws, candidateSampler, currentSampler)
 	m.profiler.addPairs(candidateDraws, m.candidate)
 	m.profiler.addPairs(currentDraws, m.current)
+
 	if outcomes != nil {
 		for from := range outcomes.pools {
 			y := SimulatedYield{From: from, Rows: outcomes.pools[from].rows}
-			if y.Candidate, y.Refused = outcomes.Yield(from, candidateSampler, candidateSamplers[1:]...); y.Refused == nil {
-				if y.Current, err = outcomes.Yield(from, currentSampler, currentSamplers[1:]...); err == nil {
+			y.Candidate, y.Refused = outcomes.Yield(from, candidateSampler, candidateSamplers[1:]...)
+			if y.Refused == nil {
+				y.Current, err = outcomes.Yield(from, currentSampler, currentSamplers[1:]...)
+				if err == nil {
 					above := y.Candidate.Above(y.Current)
 					y.Above = &above
 				}
@@ -92,6 +104,7 @@ func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, c
 			r.Yields = append(r.Yields, y)
 		}
 	}
+
 	m.Rounds = append(m.Rounds, r)
 	return nil
 }
@@ -128,21 +141,25 @@ func (c *Chain) Decide(views []*evidence.Evidence, b space.Budget) ([]*space.Rou
 			// A view lacks a fold of the rows, so its minimum is lowered in proportion.
 			policy.MinimumRows = max(1, policy.MinimumRows*(len(views)-2)/(len(views)-1))
 		}
+
 		var last *space.Round
 		if len(c.Last) > 0 {
-			if last = c.Last[0]; i < len(c.Last) {
+			last = c.Last[0]
+			if i < len(c.Last) {
 				last = c.Last[i]
 			}
 			// The previous round may have been decided from the whole evidence or from this view. Neither is new
 			// evidence.
 			last = asPrevious(asPrevious(last, c.Policy.evidenceFor(views[0])), e)
 		}
+
 		r, err := Decide(c.Space, &policy, last, e, b, c.Seed)
 		if err != nil {
 			return nil, err
 		}
 		rounds[i] = &r
 	}
+
 	c.Last = rounds
 	return rounds, nil
 }
@@ -170,7 +187,9 @@ func (m *Simulation) Total(profileOf func(*SimulatedRound) *Profile) Profile {
 		out.Seconds += p.Seconds
 		out.Base += p.Base * float64(p.Samples)
 		out.Effective += p.Effective
-		out.Levels, out.Spent = addTable(out.Levels, p.Levels), addTable(out.Spent, p.Spent)
+		out.Levels = addTable(out.Levels, p.Levels)
+		out.Spent = addTable(out.Spent, p.Spent)
+
 		for _, s := range p.Slices {
 			at := slices.IndexFunc(out.Slices, func(t ProfileSlice) bool { return t.Slice.Equal(s.Slice) })
 			if at < 0 {
@@ -182,6 +201,7 @@ func (m *Simulation) Total(profileOf func(*SimulatedRound) *Profile) Profile {
 			out.Slices[at].Samples += s.Samples
 		}
 	}
+
 	out.Base = statistics.Ratio(out.Base, float64(out.Samples))
 	for i := range out.Slices {
 		out.Slices[i].Share = statistics.Ratio(float64(out.Slices[i].Quota), float64(out.Samples))
@@ -194,6 +214,7 @@ func addTable(dst, src [][]float64) [][]float64 {
 	if dst == nil {
 		dst = make([][]float64, len(src))
 	}
+
 	for f := range src {
 		if dst[f] == nil {
 			dst[f] = make([]float64, len(src[f]))
@@ -227,10 +248,14 @@ func (m *Simulation) Unpredicted(replay bool) []string {
 		"A yield does not include failure modes that no evaluated row has shown, however common they are.",
 	}
 	if replay {
-		return append(notes, "Each round's evidence comes from models trained on the samples that were actually made, not on those this policy would have made.")
+		return append(notes,
+			"Each round's evidence comes from models trained on the samples that were actually made, not on those this policy would have made.")
 	}
+
 	if len(m.Rounds) > 1 {
-		notes = append(notes, fmt.Sprintf("All %d rounds are decided from today's evidence: from the second on they show where the policy is heading, not what it will do once the model has learned.", len(m.Rounds)))
+		notes = append(notes,
+			fmt.Sprintf("All %d rounds are decided from today's evidence: from the second on they show where the policy is heading, not what it will do once the model has learned.",
+				len(m.Rounds)))
 	}
 	return notes
 }

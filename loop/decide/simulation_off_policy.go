@@ -75,17 +75,22 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 	if err := e.Validate(s); err != nil {
 		return nil, err
 	}
+
 	target, err := space.NewSampler(s, &space.Round{Base: space.TargetMarginals(s), Target: space.TargetMarginals(s)})
 	if err != nil {
 		return nil, err
 	}
+
 	o := &OffPolicy{Folds: evidence.NumFolds(e), pools: make([]yieldPool, max(1, len(e.Learned)))}
 	sources := make([]linesBySource, len(o.pools))
 	for i := range e.Len() {
 		if e.Age[i] != 0 {
 			continue
 		}
-		p, bySource, codes := &o.pools[e.From[i]], &sources[e.From[i]], lineCodes(e, i)
+
+		p := &o.pools[e.From[i]]
+		bySource := &sources[e.From[i]]
+		codes := lineCodes(e, i)
 		switch {
 		case slices.Contains(codes, space.Unknown):
 			p.rows.Unknown += e.Rows[i]
@@ -99,6 +104,7 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 			bySource.rounds = append(bySource.rounds, i)
 		}
 	}
+
 	for i := range o.pools {
 		o.pools[i].fill(e, &sources[i], o.Folds, target, past)
 	}
@@ -109,11 +115,15 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 type linesBySource struct{ target, rounds []int }
 
 // fill adds the lines to the pool, each with its pooled density and its fold.
-func (p *yieldPool) fill(e *evidence.Evidence, bySource *linesBySource, folds int, target *space.Sampler, past []*space.Sampler) {
+func (p *yieldPool) fill(
+	e *evidence.Evidence, bySource *linesBySource, folds int, target *space.Sampler, past []*space.Sampler,
+) {
 	// Attribute the lines to their rounds, and count the rows of each source: these weight the pooled density.
-	lines, counts := slices.Clone(bySource.target), make([]float64, len(past))
+	lines := slices.Clone(bySource.target)
+	counts := make([]float64, len(past))
 	total := lists.SumOf(bySource.target, func(i int) float64 { return float64(e.Rows[i]) })
 	targetRows := total
+
 	for at, round := range sourceRounds(e, bySource.rounds, past) {
 		i := bySource.rounds[at]
 		if round < 0 {
@@ -124,6 +134,7 @@ func (p *yieldPool) fill(e *evidence.Evidence, bySource *linesBySource, folds in
 		counts[round] += float64(e.Rows[i])
 		total += float64(e.Rows[i])
 	}
+
 	// Add each line with its density and a dense number for its group, split into its folds.
 	groups := make(map[uint32]int)
 	for _, i := range p.subsample(e, lines) {
@@ -134,6 +145,7 @@ func (p *yieldPool) fill(e *evidence.Evidence, bySource *linesBySource, folds in
 				line.density = line.density.Add(space.MixtureDensity(past[r], line.codes).Scale(n / total))
 			}
 		}
+
 		if g := e.Group[i]; g != 0 {
 			at, known := groups[g]
 			if !known {
@@ -142,9 +154,13 @@ func (p *yieldPool) fill(e *evidence.Evidence, bySource *linesBySource, folds in
 			}
 			line.group = at
 		}
+
 		p.rows.Used += e.Rows[i]
 		for fold, part := range evidence.SplitFolds(e, i, folds) {
-			if line.n, line.k, line.fold = float64(part.Rows), float64(part.Failures), fold; line.n > 0 {
+			line.n = float64(part.Rows)
+			line.k = float64(part.Failures)
+			line.fold = fold
+			if line.n > 0 {
 				p.lines = append(p.lines, line)
 			}
 		}
@@ -167,11 +183,13 @@ func sourceRounds(e *evidence.Evidence, lines []int, past []*space.Sampler) []in
 			}
 			// The weight was rounded to a whole number of at least 1.
 			weight := space.TargetSampler(round).Density(codes).Div(q) * evidence.MicroUnits
-			if matches[at][r] = math.Abs(max(1, weight)-float64(e.Weight[i])) <= 1+1e-9*weight; matches[at][r] {
+			matches[at][r] = math.Abs(max(1, weight)-float64(e.Weight[i])) <= 1+1e-9*weight
+			if matches[at][r] {
 				rows[r] += e.Rows[i]
 			}
 		}
 	}
+
 	sources := make([]int, len(lines))
 	for at := range lines {
 		sources[at] = -1
@@ -189,6 +207,7 @@ func (p *yieldPool) subsample(e *evidence.Evidence, lines []int) []int {
 	if len(lines) <= maxPoolLines {
 		return lines
 	}
+
 	limit := uint64(float64(maxPoolLines) / float64(len(lines)) * space.Whole)
 	return slices.DeleteFunc(lines, func(i int) bool {
 		key := uint64(i)

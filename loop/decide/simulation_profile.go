@@ -59,18 +59,25 @@ const (
 
 func newProfiler(s *space.Space) *profiler {
 	n := len(s.Factors)
-	p := &profiler{space: s, feasibility: space.NewFeasibility(s), maxDraws: uint64(min(maxProfileDraws, max(1024, maxPairDraws/(n*n))))}
+	p := &profiler{
+		space:       s,
+		feasibility: space.NewFeasibility(s),
+		maxDraws:    uint64(min(maxProfileDraws, max(1024, maxPairDraws/(n*n)))),
+	}
 	p.pairs = make([][]int, n)
 	for f := range n {
 		p.pairs[f] = make([]int, n)
 		for g := range f {
 			p.pairs[f][g] = p.cells
-			if p.cells += len(s.Factors[f].Levels) * len(s.Factors[g].Levels); p.cells > maxProfilePairs {
-				p.pairs, p.cells = nil, 0
+			p.cells += len(s.Factors[f].Levels) * len(s.Factors[g].Levels)
+			if p.cells > maxProfilePairs {
+				p.pairs = nil
+				p.cells = 0
 				return p
 			}
 		}
 	}
+
 	return p
 }
 
@@ -92,6 +99,7 @@ func (p *profiler) draw(sampler *space.Sampler) ([]drawnSample, error) {
 		if total > p.maxDraws {
 			n = min(n, max(64, uint64(float64(p.maxDraws)*float64(c.Quota)/float64(total))))
 		}
+
 		for index := range n {
 			x, err := sampler.Scenario(sample.Train, c.Number, index)
 			if err != nil {
@@ -101,15 +109,24 @@ func (p *profiler) draw(sampler *space.Sampler) ([]drawnSample, error) {
 			out = append(out, drawnSample{codes: x.Codes, fractions: x.Fractions, weight: weight, part: i})
 		}
 	}
+
 	return out, nil
 }
 
 // profile describes a round from drawn samples. reported lists the slices to include.
-func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, reported []space.Slice, made []evidence.Made) Profile {
-	out := Profile{Samples: space.RoundOf(sampler).Quota(sample.Train), Levels: space.PerLevel[float64](p.space), Spent: space.PerLevel[float64](p.space)}
+func (p *profiler) profile(
+	sampler *space.Sampler, samples []drawnSample, reported []space.Slice, made []evidence.Made,
+) Profile {
+	out := Profile{
+		Samples: space.RoundOf(sampler).Quota(sample.Train),
+		Levels:  space.PerLevel[float64](p.space),
+		Spent:   space.PerLevel[float64](p.space),
+	}
+
 	for _, slice := range reported {
 		out.Slices = append(out.Slices, ProfileSlice{Slice: slice})
 	}
+
 	// Quotas and times follow from the components.
 	millisOf, timed := sampleTimes(made)
 	seconds := make([]float64, len(space.ComponentSamplers(sampler))) // seconds of one sample, by part
@@ -123,30 +140,36 @@ func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, report
 			out.Base += float64(c.Share) / space.Whole
 			continue
 		}
+
 		at := slices.IndexFunc(reported, c.Slice.Equal)
 		out.Slices[at].Share += float64(c.Share) / space.Whole
 		out.Slices[at].Quota += c.Quota
 		out.Slices[at].Seconds += float64(c.Quota) * seconds[i]
 	}
+
 	// Counts by level and by slice, and the effective sample size, are estimated from the drawn samples.
-	weights, squares := 0.0, 0.0
+	weights := 0.0
+	squares := 0.0
 	for _, d := range samples {
 		q := space.MixtureDensityAt(sampler, space.Scenario{Codes: d.codes, Fractions: d.fractions})
 		w := space.TargetSampler(sampler).Density(d.codes).Div(q)
 		weights += d.weight * w
 		squares += d.weight * w * w
+
 		for f, code := range d.codes {
 			if code.IsLevel() {
 				out.Levels[f][code] += d.weight
 				out.Spent[f][code] += d.weight * seconds[d.part]
 			}
 		}
+
 		for i := range out.Slices {
 			if out.Slices[i].Slice.Matches(d.codes) {
 				out.Slices[i].Samples += d.weight
 			}
 		}
 	}
+
 	out.Effective = statistics.Ratio(weights*weights, squares)
 	return out
 }
@@ -155,7 +178,9 @@ func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, report
 // including attempts that gates rejected. The function uses past samples of the same slice if there are any,
 // otherwise those of the base, otherwise all.
 func sampleTimes(made []evidence.Made) (millisOf func(space.Slice) float64, known bool) {
-	total, accepted, base := Spent(made), 0.0, 0.0
+	total := Spent(made)
+	accepted := 0.0
+	base := 0.0
 	meanMillis := func(i int) float64 { return statistics.Ratio(Spent(made[i:i+1]), float64(made[i].Accepted)) }
 	for i := range made {
 		accepted += float64(made[i].Accepted)
@@ -163,9 +188,11 @@ func sampleTimes(made []evidence.Made) (millisOf func(space.Slice) float64, know
 			base = meanMillis(i)
 		}
 	}
+
 	if base == 0 {
 		base = statistics.Ratio(total, accepted)
 	}
+
 	return func(slice space.Slice) float64 {
 		for i := range made {
 			if made[i].Accepted > 0 && made[i].Slice.Equal(slice) {
@@ -181,8 +208,10 @@ func sampleTimes(made []evidence.Made) (millisOf func(space.Slice) float64, know
 func relativeEntropy(samples []drawnSample, sampler, reference *space.Sampler) (kl, beyond float64) {
 	n := 0.0
 	for _, d := range samples {
-		p, q := space.MixtureDensity(sampler, d.codes), space.MixtureDensity(reference, d.codes)
-		if n += d.weight; q.Scaled == 0 {
+		p := space.MixtureDensity(sampler, d.codes)
+		q := space.MixtureDensity(reference, d.codes)
+		n += d.weight
+		if q.Scaled == 0 {
 			beyond += d.weight
 			continue
 		}
@@ -196,7 +225,8 @@ func componentSlices(samplers ...*space.Sampler) []space.Slice {
 	var out []space.Slice
 	for _, s := range samplers {
 		for _, i := range space.TrainingIndices(s) {
-			if slice := space.ComponentSamplers(s)[i].Component.Slice; len(slice) > 0 && !slices.ContainsFunc(out, slice.Equal) {
+			slice := space.ComponentSamplers(s)[i].Component.Slice
+			if len(slice) > 0 && !slices.ContainsFunc(out, slice.Equal) {
 				out = append(out, slice)
 			}
 		}
@@ -219,6 +249,7 @@ func (p *profiler) addPairs(samples []drawnSample, pairs []float64) {
 	if p.pairs == nil {
 		return
 	}
+
 	for _, d := range samples {
 		for f, levelF := range d.codes {
 			if !levelF.IsLevel() {
@@ -237,15 +268,18 @@ func (p *profiler) addPairs(samples []drawnSample, pairs []float64) {
 // constraints when all levels are equally likely.
 func (p *profiler) possible(counts ...[]float64) ([]bool, error) {
 	possible := make([]bool, p.cells)
-	uniform, checks := space.BaseMarginals(p.space, 1), 0
+	uniform := space.BaseMarginals(p.space, 1)
+	checks := 0
 	occurs := func(slice space.Slice) (bool, error) {
 		valid := space.ValidatePredicates(p.space, "", slice) == nil
-		if checks++; !valid || checks > maxPairChecks {
+		checks++
+		if !valid || checks > maxPairChecks {
 			return valid, nil
 		}
 		mass, err := p.feasibility.Mass(uniform, slice)
 		return mass > 0, err
 	}
+
 	for f := range p.pairs {
 		for g := range f {
 			for levelF := range p.space.Factors[f].Levels {
@@ -254,17 +288,21 @@ func (p *profiler) possible(counts ...[]float64) ([]bool, error) {
 					for _, pairs := range counts {
 						possible[at] = possible[at] || pairs[at] > 0
 					}
+
 					if possible[at] {
 						continue
 					}
+
 					var err error
-					if possible[at], err = occurs(space.Slice{{Factor: g, Level: levelG}, {Factor: f, Level: levelF}}); err != nil {
+					possible[at], err = occurs(space.Slice{{Factor: g, Level: levelG}, {Factor: f, Level: levelF}})
+					if err != nil {
 						return nil, err
 					}
 				}
 			}
 		}
 	}
+
 	return possible, nil
 }
 

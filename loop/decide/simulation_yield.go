@@ -71,10 +71,13 @@ func (o *OffPolicy) Yield(from int, mixture *space.Sampler, heldOut ...*space.Sa
 	if o.Folds > 1 && len(heldOut) == o.Folds {
 		y.estimateOptimism(heldOut)
 	}
+
 	y.Rate = y.combine(&Yield{}, y.uncorrected-y.Optimism)
+
 	// The true rate of the unobserved share could be anywhere from 0 to 1.
 	coveredShare := y.coveredShare()
-	y.Rate.Lower, y.Rate.Expected = max(0, y.Rate.Lower), min(1, max(0, y.Rate.Expected)/coveredShare)
+	y.Rate.Lower = max(0, y.Rate.Lower)
+	y.Rate.Expected = min(1, max(0, y.Rate.Expected)/coveredShare)
 	y.Rate.Upper = min(1, y.Rate.Upper+1-coveredShare)
 	return y, nil
 }
@@ -86,12 +89,15 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 	parts := yieldParts(mixtures, p.groups)
 	total := yieldPart{share: 1, groups: make([]float64, p.groups)}
 	maxWeight := 0.0
+
 	// Weight each line for every part, and by the parts' shares for the whole mixture.
 	for i := range p.lines {
-		l, w := &p.lines[i], 0.0
+		l := &p.lines[i]
+		w := 0.0
 		if mixtures[l.fold] == nil {
 			continue
 		}
+
 		for s := range parts {
 			part := &parts[s]
 			partWeight := part.rowWeight(l)
@@ -103,19 +109,33 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 			maxWeight = max(maxWeight, w)
 		}
 	}
+
 	for s := range parts {
 		parts[s].addGroupSquares()
 	}
+
 	total.addGroupSquares()
 	for _, w := range total.groups {
 		maxWeight = max(maxWeight, w)
 	}
-	y.Effective, y.Largest = total.effective(), statistics.Ratio(maxWeight, total.weight)
+
+	y.Effective = total.effective()
+	y.Largest = statistics.Ratio(maxWeight, total.weight)
+
 	// Estimate each part's rate and interval. The mixture's rate is their sum, weighted by share.
 	y.computeInfluences(parts)
 	for i := range parts {
 		part := &parts[i]
-		out := SliceYield{Slice: part.slice, Over: part.over, Cover: part.cover, Replay: part.replay, Share: part.share, Effective: part.effective(), variance: part.variance}
+		out := SliceYield{
+			Slice:     part.slice,
+			Over:      part.over,
+			Cover:     part.cover,
+			Replay:    part.replay,
+			Share:     part.share,
+			Effective: part.effective(),
+			variance:  part.variance,
+		}
+
 		if part.weight > 0 {
 			out.rate = evidence.IntervalFromVariance(part.rate(), part.variance, out.Effective)
 			y.uncorrected += part.share * part.rate()
@@ -126,6 +146,7 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 		}
 		y.Slices = append(y.Slices, out)
 	}
+
 	return y
 }
 
@@ -137,6 +158,7 @@ func (y *Yield) estimateOptimism(heldOut []*space.Sampler) {
 	onHeldOutFold := y.pool.estimate(heldOut)
 	y.Optimism -= onHeldOutFold.uncorrected
 	y.addInfluences(onHeldOutFold, 1)
+
 	foldWeight := 1 / float64(len(heldOut))
 	for f, mixture := range heldOut {
 		others := slices.Repeat([]*space.Sampler{mixture}, len(heldOut))
@@ -184,25 +206,35 @@ const (
 func (y *Yield) checkEvidence() error {
 	const field = "evidence"
 	rows := y.pool.rows
-	remedy := fmt.Sprintf("evaluate the newest model on more samples of the target and of the mixture: at least %d with a known level for every factor", minEffectiveRows)
+	remedy := fmt.Sprintf(
+		"evaluate the newest model on more samples of the target and of the mixture: at least %d with a known level for every factor",
+		minEffectiveRows)
 	if rows.Used < minEffectiveRows {
-		return invalid.Errorf(field, "only %d of %d rows of the newest model can be used", rows.Used, rows.Total()).WithRemedy("%s", remedy)
+		return invalid.Errorf(field, "only %d of %d rows of the newest model can be used", rows.Used, rows.Total()).
+			WithRemedy("%s", remedy)
 	}
+
 	worst := slices.MinFunc(y.Slices, func(a, b SliceYield) int { return cmp.Compare(a.Effective, b.Effective) })
 	worstName := "the mixture"
 	if len(worst.Slice) > 0 {
 		worstName = y.space.Describe(worst.Slice)
 	}
+
 	switch unseen := 1 - y.coveredShare(); {
 	case unseen > maxUnseenShare:
-		return invalid.Errorf(field, "no rows cover %s of the mixture, for example %s", display.Percent(unseen), worstName).WithRemedy("%s", remedy)
+		return invalid.Errorf(field, "no rows cover %s of the mixture, for example %s",
+			display.Percent(unseen), worstName).
+			WithRemedy("%s", remedy)
 	case y.Effective < minEffectiveRows:
-		return invalid.Errorf(field, "the effective sample size is %.0f of %d rows; at least %d is needed", y.Effective, rows.Used, minEffectiveRows).
+		return invalid.Errorf(field, "the effective sample size is %.0f of %d rows; at least %d is needed",
+			y.Effective, rows.Used, minEffectiveRows).
 			WithRemedy("evaluate the newest model on more samples, especially of %s", worstName)
 	case y.Largest > maxWeightShare:
-		return invalid.Errorf(field, "one row or group has %s of all the weight, more than %s", display.Percent(y.Largest), display.Percent(maxWeightShare)).
+		return invalid.Errorf(field, "one row or group has %s of all the weight, more than %s",
+			display.Percent(y.Largest), display.Percent(maxWeightShare)).
 			WithRemedy("evaluate the newest model on more samples, especially of %s", worstName)
 	}
+
 	return nil
 }
 
@@ -210,7 +242,9 @@ func (y *Yield) checkEvidence() error {
 // it. The variance of a rate is the sum of the squared influences. Rows of a group are summed before squaring.
 func (y *Yield) computeInfluences(parts []yieldPart) {
 	lines := y.pool.lines
-	y.failInfluence, y.passInfluence, y.groupInfluence = make([]float64, len(lines)), make([]float64, len(lines)), make([]float64, y.pool.groups)
+	y.failInfluence = make([]float64, len(lines))
+	y.passInfluence = make([]float64, len(lines))
+	y.groupInfluence = make([]float64, y.pool.groups)
 	for i := range lines {
 		l := &lines[i]
 		for s := range parts {
@@ -218,11 +252,14 @@ func (y *Yield) computeInfluences(parts []yieldPart) {
 			if part.samplers[l.fold] == nil {
 				continue
 			}
+
 			w := part.rowWeight(l)
 			if w == 0 {
 				continue
 			}
-			fail, pass := part.influence(l, w, 1-part.rate()), part.influence(l, w, -part.rate())
+
+			fail := part.influence(l, w, 1-part.rate())
+			pass := part.influence(l, w, -part.rate())
 			if l.group >= 0 {
 				part.groupInfluence[l.group] += l.k*fail + (l.n-l.k)*pass
 				continue
@@ -232,6 +269,7 @@ func (y *Yield) computeInfluences(parts []yieldPart) {
 			y.passInfluence[i] += part.share * pass
 		}
 	}
+
 	for s := range parts {
 		for g, influence := range parts[s].groupInfluence {
 			parts[s].variance += influence * influence
@@ -253,9 +291,12 @@ func (y *Yield) Above(other *Yield) evidence.Interval {
 // their asymmetry, which matters when a slice with few rows always or never fails. The covariance of the
 // rates is added, as is half of the optimism, which is itself only an estimate.
 func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
-	down, up, ownVariance := 0.0, 0.0, 0.0
+	down := 0.0
+	up := 0.0
+	ownVariance := 0.0
 	add := func(part *SliceYield, share float64) {
-		below, above := share*(part.rate.Expected-part.rate.Lower), share*(part.rate.Upper-part.rate.Expected)
+		below := share * (part.rate.Expected - part.rate.Lower)
+		above := share * (part.rate.Upper - part.rate.Expected)
 		if share < 0 {
 			below, above = above, below
 		}
@@ -263,6 +304,7 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 		up += above * above
 		ownVariance += share * share * part.variance
 	}
+
 	for i := range y.Slices {
 		part := &y.Slices[i]
 		share := part.Share
@@ -271,12 +313,15 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 		}
 		add(part, share)
 	}
+
 	for i := range other.Slices {
 		if part := &other.Slices[i]; y.matchingSlice(part) == nil {
 			add(part, -part.Share)
 		}
 	}
-	z, halfOptimism := statistics.StudentQuantile(math.Inf(1)), (y.Optimism-other.Optimism)/2
+
+	z := statistics.StudentQuantile(math.Inf(1))
+	halfOptimism := (y.Optimism - other.Optimism) / 2
 	covarianceTerm := z * z * (y.variance(other) + halfOptimism*halfOptimism - ownVariance)
 	return evidence.Interval{
 		Lower:    max(-1, expected-math.Sqrt(max(0, down+covarianceTerm))),
@@ -301,11 +346,14 @@ func (y *Yield) variance(other *Yield) float64 {
 		}
 		return values[i]
 	}
+
 	for i := range y.failInfluence {
 		l := &y.pool.lines[i]
-		fail, pass := y.failInfluence[i]-valueAt(other.failInfluence, i), y.passInfluence[i]-valueAt(other.passInfluence, i)
+		fail, pass := y.failInfluence[i]-valueAt(other.failInfluence, i), y.passInfluence[i]-
+			valueAt(other.passInfluence, i)
 		sum += l.k*fail*fail + (l.n-l.k)*pass*pass
 	}
+
 	for i := range y.groupInfluence {
 		g := y.groupInfluence[i] - valueAt(other.groupInfluence, i)
 		sum += g * g

@@ -35,6 +35,7 @@ func yieldParts(mixtures []*space.Sampler, groups int) []yieldPart {
 		if s == nil {
 			continue
 		}
+
 		for _, i := range space.TrainingIndices(s) {
 			p := &space.ComponentSamplers(s)[i]
 			c := p.Component
@@ -44,20 +45,30 @@ func yieldParts(mixtures []*space.Sampler, groups int) []yieldPart {
 			})
 			if at < 0 {
 				at = len(out)
-				out = append(out, yieldPart{slice: c.Slice, over: c.Over, cover: cover, replay: c.Replay, samplers: make([][]*space.ComponentSampler, len(mixtures)),
-					groups: make([]float64, groups), groupInfluence: make([]float64, groups)})
+				out = append(out, yieldPart{
+					slice:          c.Slice,
+					over:           c.Over,
+					cover:          cover,
+					replay:         c.Replay,
+					samplers:       make([][]*space.ComponentSampler, len(mixtures)),
+					groups:         make([]float64, groups),
+					groupInfluence: make([]float64, groups),
+				})
 			}
+
 			out[at].share += float64(c.Share) / space.Whole / n
 			out[at].samplers[fold] = append(out[at].samplers[fold], p)
 		}
 	}
+
 	return out
 }
 
 // rowWeight is the weight q_k/p of a row of the line. It is 0 if the mixture of its fold
 // lacks the slice.
 func (k *yieldPart) rowWeight(l *yieldLine) float64 {
-	q, share := space.Density{}, 0.0
+	q := space.Density{}
+	share := 0.0
 	for _, p := range k.samplers[l.fold] {
 		share += float64(p.Component.Share) / space.Whole
 		q = q.Add(p.Density(l.codes).Scale(float64(p.Component.Share) / space.Whole))

@@ -50,8 +50,11 @@ func (d *decision) reweightToDeployment() *deploymentEvidence {
 	e := d.evidence
 	out := &deploymentEvidence{evidence: e, weight: make([]float64, e.Len()), importance: make([]float64, e.Len())}
 	var total weightedRate
+
 	// raw and failed count rows and failures, discounted by age but without importance weights.
-	newest, raw, failed := int64(0), 0.0, 0.0
+	newest := int64(0)
+	raw := 0.0
+	failed := 0.0
 	for i := range out.weight {
 		if e.Age[i] == 0 {
 			newest += e.Rows[i]
@@ -59,6 +62,7 @@ func (d *decision) reweightToDeployment() *deploymentEvidence {
 		if int(e.Age[i]) >= d.policy.Window {
 			continue
 		}
+
 		w := math.Pow(d.policy.Memory, float64(e.Age[i]))
 		raw += float64(w * float64(e.Rows[i]))
 		failed += float64(w * float64(e.Failures[i]))
@@ -69,17 +73,20 @@ func (d *decision) reweightToDeployment() *deploymentEvidence {
 		out.weight[i] = out.importance[i] * float64(e.Rows[i])
 		total.add(out, i)
 	}
+
 	if raw > 0 {
 		d.round.FailureRate = failed / raw
 	}
 	if total.weight > 0 {
 		out.rate = total.failures / total.weight
 	}
+
 	switch {
 	case newest == 0:
 		return nil
 	case newest < int64(d.policy.MinimumRows):
-		d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: the round moves towards the base.", newest, d.policy.MinimumRows)
+		d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: the round moves towards the base.",
+			newest, d.policy.MinimumRows)
 		return nil
 	}
 	return out
@@ -109,7 +116,9 @@ func (d *decision) previousScores() []space.Scored {
 	if d.previous == nil || d.previous.Strategy != d.policy.Strategy {
 		return nil
 	}
-	return lists.Filter(d.previous.Memory.Scores, func(s space.Scored) bool { return space.ValidatePredicates(d.space, "", s.Slice) == nil })
+	return lists.Filter(d.previous.Memory.Scores, func(s space.Scored) bool {
+		return space.ValidatePredicates(d.space, "", s.Slice) == nil
+	})
 }
 
 // storeLevelScores adds the positive values, by factor and level, to the round's memory, and reports whether there are
@@ -119,7 +128,11 @@ func (d *decision) storeLevelScores(values [][]float64) bool {
 	for f := range values {
 		for l, value := range values[f] {
 			if value > 0 {
-				d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{Slice: space.Slice{{Factor: f, Level: l}}, Value: value, Round: d.budget.Number})
+				d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{
+					Slice: space.Slice{{Factor: f, Level: l}},
+					Value: value,
+					Round: d.budget.Number,
+				})
 			}
 		}
 	}
@@ -128,14 +141,17 @@ func (d *decision) storeLevelScores(values [][]float64) bool {
 
 // mostTilted names the level that a tilt raises most.
 func (d *decision) mostTilted(tilt [][]float64) string {
-	best, maxTilt := space.Slice(nil), 1.0
+	best := space.Slice(nil)
+	maxTilt := 1.0
 	for f := range tilt {
 		for l, t := range tilt[f] {
 			if t > maxTilt && space.LevelMass(space.MarginalRow(d.round.Base[f], 0, len(tilt[f])), l) > 0 {
-				best, maxTilt = space.Slice{{Factor: f, Level: l}}, t
+				best = space.Slice{{Factor: f, Level: l}}
+				maxTilt = t
 			}
 		}
 	}
+
 	if best == nil {
 		return "no level is raised"
 	}

@@ -32,6 +32,7 @@ func (doremiStrategy) propose(d *decision) (proposal, error) {
 			sums[s.Slice[0].Factor][s.Slice[0].Level] = s.Value
 		}
 	}
+
 	// Without new evidence no step is taken, but the accumulated sums still apply.
 	if e := d.reweightToDeployment(); e != nil {
 		for f, levels := range e.levels(d.space) {
@@ -41,16 +42,20 @@ func (doremiStrategy) propose(d *decision) (proposal, error) {
 			}
 		}
 	}
+
 	if !d.storeLevelScores(sums) {
 		return proposal{}, nil
 	}
-	tilt, base := neutralTilt(d.space), d.space.Shares(d.round.Base)
+
+	tilt := neutralTilt(d.space)
+	base := d.space.Shares(d.round.Base)
 	for f := range sums {
 		levels := len(sums[f])
 		total := 0.0
 		for l, sum := range sums[f] {
 			total += float64(base[f][l] * math.Exp(sum))
 		}
+
 		for l, sum := range sums[f] {
 			// (1-c)·a + c/L, divided by the level's share in the base.
 			tilt[f][l] = (1 - doremiSmooth) * math.Exp(sum) / total
@@ -59,6 +64,8 @@ func (doremiStrategy) propose(d *decision) (proposal, error) {
 			}
 		}
 	}
-	d.note("Levels that fail more than the rest are drawn more often from round to round (exponentiated gradient): %s.", d.mostTilted(tilt))
+
+	d.note("Levels that fail more than the rest are drawn more often from round to round (exponentiated gradient): %s.",
+		d.mostTilted(tilt))
 	return proposal{curriculum: 1, tilt: tilt}, nil
 }

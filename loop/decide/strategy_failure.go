@@ -20,12 +20,14 @@ func (failureStrategy) propose(d *decision) (proposal, error) {
 	if e == nil || e.rate == 0 {
 		return proposal{}, nil
 	}
+
 	tilt := neutralTilt(d.space)
 	for f, levels := range e.levels(d.space) {
 		for l := range levels {
 			tilt[f][l] = min(max(minLevelTilt, levels[l].smoothed(e.rate, levelSmoothing)/e.rate), maxLevelTilt)
 		}
 	}
-	d.note("Levels are drawn as often as they fail, %g to %g times as often as in the base: %s.", minLevelTilt, float64(maxLevelTilt), d.mostTilted(tilt))
+	d.note("Levels are drawn as often as they fail, %g to %g times as often as in the base: %s.",
+		minLevelTilt, float64(maxLevelTilt), d.mostTilted(tilt))
 	return proposal{curriculum: 1, tilt: tilt}, nil
 }

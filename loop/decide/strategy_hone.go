@@ -55,6 +55,7 @@ func (d *decision) searchable(objectives []*learningObjective) []*learningObject
 			out = append(out, l)
 			continue
 		}
+
 		if l.newestRows > 0 && len(objectives) == 1 && d.round.Tilt != nil {
 			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: no slices were searched. The tilt has no such minimum.",
 				l.newestRows, d.policy.MinimumRows)
@@ -66,6 +67,7 @@ func (d *decision) searchable(objectives []*learningObjective) []*learningObject
 				l.name(), l.newestRows, d.policy.MinimumRows)
 		}
 	}
+
 	if total > 0 {
 		d.round.FailureRate /= total
 	}
@@ -78,17 +80,21 @@ func (d *decision) searchable(objectives []*learningObjective) []*learningObject
 // boosts finds the failing slices and gives each its share of the mixture.
 func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error) {
 	// goal is the failure rate in deployment, averaged over the objectives.
-	goal, importance := 0.0, 0.0
+	goal := 0.0
+	importance := 0.0
 	for _, l := range objectives {
 		goal += l.learned.Importance * l.targetRate
 		importance += l.learned.Importance
 	}
+
 	goal /= importance
 	boosts, err := d.searchObjectives(objectives, importance)
 	if err != nil {
 		return nil, err
 	}
+
 	total := lists.SumOf(boosts, func(b mixturePart) float64 { return b.reason.Value })
+
 	// All slices together get min(boosted, Σv/(Σv + goal)), so a small excess of failures takes little from the base.
 	share := func(value, total float64) float64 {
 		boosted := d.policy.Shares.Boosted
@@ -97,13 +103,16 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 		}
 		return boosted * value / total
 	}
+
 	// Cap each share, and drop those that are too small.
 	kept := boosts[:0]
 	for _, b := range boosts {
 		b.share = share(b.reason.Value, total)
 		if maxShare := d.policy.Shares.Cap * b.reason.Damping; b.share > maxShare {
-			b.share, b.reason.Capped = maxShare, true
+			b.share = maxShare
+			b.reason.Capped = true
 		}
+
 		if b.share >= d.policy.Shares.Smallest {
 			kept = append(kept, b)
 		} else {
@@ -111,6 +120,7 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 				d.space.Describe(b.cell.Slice), display.Percent(b.share), display.Percent(d.policy.Shares.Smallest))
 		}
 	}
+
 	// Add the trickles of quarantined slices, and scale all shares down if they now exceed the policy's total.
 	trickles, err := d.trickleParts(objectives, func(value float64) float64 { return share(value, total+value) })
 	kept = append(kept, trickles...)
@@ -129,11 +139,13 @@ func (d *decision) searchObjectives(objectives []*learningObjective, importance 
 	var topContribution []float64 // per boost, the largest contribution of a single objective
 	var suspected []suspect
 	for _, l := range objectives {
-		counts := evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(l.evidence, d.policy.Memory, d.policy.Window), d.executor)
+		counts := evidence.CountSlices(d.space, d.policy.Search,
+			evidence.NewWeightedLines(l.evidence, d.policy.Memory, d.policy.Window), d.executor)
 		if counts.Settings.Order < d.policy.Search.Order {
 			d.note("Slices of up to %d predicates were searched for, not the policy's %d: there are too many factors and rows for more.",
 				counts.Settings.Order, d.policy.Search.Order)
 		}
+
 		// Find the failing slices, and add those that the last round's probes confirm. Both are removed from counts, so
 		// the suspects are found among the remaining rows.
 		found := d.findFailing(counts)
@@ -143,11 +155,13 @@ func (d *decision) searchObjectives(objectives []*learningObjective, importance 
 				counts.Remove(c.Slice)
 			}
 		}
+
 		suspected = append(suspected, findSuspects(counts, l, found)...)
 		found, err := d.twinTest(l, found)
 		if err != nil {
 			return nil, err
 		}
+
 		// Value each slice. If an earlier objective has found it too, add up the values.
 		for _, c := range found {
 			boost, err := d.valueSlice(c, l)
@@ -158,24 +172,33 @@ func (d *decision) searchObjectives(objectives []*learningObjective, importance 
 				d.noteUnboosted(&boost, l)
 				continue
 			}
+
 			contribution := boost.reason.Value * l.learned.Importance / importance
 			boost.reason.Value = contribution
 			if len(objectives) > 1 {
 				boost.reason.LearnedFrom = []string{l.name()}
 			}
+
 			at := findPart(boosts, c.Slice)
 			if at < 0 {
-				boosts, topContribution = append(boosts, boost), append(topContribution, contribution)
+				boosts = append(boosts, boost)
+				topContribution = append(topContribution, contribution)
 				continue
 			}
+
 			existing := boosts[at].reason
-			value, from := existing.Value+contribution, append(slices.Clone(existing.LearnedFrom), l.name())
+			value := existing.Value + contribution
+			from := append(slices.Clone(existing.LearnedFrom), l.name())
 			if contribution > topContribution[at] {
-				boosts[at], topContribution[at] = boost, contribution
+				boosts[at] = boost
+				topContribution[at] = contribution
 			}
-			boosts[at].reason.Value, boosts[at].reason.LearnedFrom = value, from
+
+			boosts[at].reason.Value = value
+			boosts[at].reason.LearnedFrom = from
 		}
 	}
+
 	return boosts, d.chooseProbes(suspected)
 }
 
@@ -188,11 +211,13 @@ func (d *decision) findFailing(counts *evidence.SliceCounts) []evidence.Cell {
 			counts.Remembered = append(counts.Remembered, m.Slice)
 		}
 	}
+
 	counts.Widens = d.budget.Revision >= space.MainEffects
 	found := counts.Cover(nil, nil)
 	for i := range found { // convert to effective counts, which allow for groups
 		c := &found[i]
-		c.N, c.K = c.Effective, c.K*c.Effective/c.N
+		c.K = c.K * c.Effective / c.N
+		c.N = c.Effective
 	}
 	return found
 }
@@ -205,31 +230,44 @@ func (d *decision) noteUnboosted(b *mixturePart, l *learningObjective) {
 		d.note("%s %s, but deployment never shows it: it is not boosted.", slice, l.failsText(r.Measured))
 	case banned(d.protected.bans, b.cell.Slice): // the ban has a note of its own
 	case b.undampedValue == 0 && r.Rate > l.targetRate:
-		d.note("%s %s, but the constraints or the base all but forbid to draw it: it is not boosted.", slice, l.failsText(r.Measured))
+		d.note("%s %s, but the constraints or the base all but forbid to draw it: it is not boosted.",
+			slice, l.failsText(r.Measured))
 	case b.undampedValue == 0:
-		d.note("%s fails more than what is left of the evidence, but no more than deployment as a whole: it is not boosted.", slice)
+		d.note("%s fails more than what is left of the evidence, but no more than deployment as a whole: it is not boosted.",
+			slice)
 	}
 }
 
 // trickleParts allots a few exploration samples to each slice in a temporary quarantine, so that evidence of
 // whether it has become learnable is available when the quarantine ends.
-func (d *decision) trickleParts(objectives []*learningObjective, share func(value float64) float64) ([]mixturePart, error) {
+func (d *decision) trickleParts(
+	objectives []*learningObjective, share func(value float64) float64,
+) ([]mixturePart, error) {
 	var out []mixturePart
 	for i := range d.round.Memory.Slices {
 		m := &d.round.Memory.Slices[i]
 		if !m.Quarantined || m.Until == 0 {
 			continue
 		}
+
 		l := objectiveOf(m, objectives)
 		if l == nil {
 			continue
 		}
+
 		now := l.count(m.Slice, nil)
-		c := evidence.Cell{Slice: m.Slice, N: now.n, K: now.k, P: 1, Q: 1}
+		c := evidence.Cell{
+			Slice: m.Slice,
+			N:     now.n,
+			K:     now.k,
+			P:     1,
+			Q:     1,
+		}
 		b, err := d.valueSlice(c, l)
 		if err != nil {
 			return nil, err
 		}
+
 		b.reason.Until = m.Until
 		if b.undampedValue > 0 {
 			b.share = d.policy.Damping.Trickle * min(d.policy.Shares.Cap, share(b.undampedValue))
@@ -238,5 +276,6 @@ func (d *decision) trickleParts(objectives []*learningObjective, share func(valu
 			out = append(out, b)
 		}
 	}
+
 	return out, nil
 }

@@ -47,6 +47,7 @@ func (learnabilityStrategy) propose(d *decision) (proposal, error) {
 	if e == nil {
 		return proposal{}, nil
 	}
+
 	// Score and rank the pairs.
 	pairs := e.pairs(d.space, d.policy.Search.MinimumSupport)
 	for i := range pairs {
@@ -54,21 +55,26 @@ func (learnabilityStrategy) propose(d *decision) (proposal, error) {
 		p.rate = p.observed.smoothed(e.rate, pairSupport)
 		p.score = p.rate * (1 - p.rate)
 	}
+
 	lists.SortByDescending(pairs, func(p pair) float64 { return p.score })
 	pairs = slices.DeleteFunc(pairs, func(p pair) bool { return p.score <= 0 })
 	if len(pairs) == 0 {
 		return proposal{}, nil
 	}
+
 	// Give each pair its share by rank and by staleness. The shares are not normalised yet: those by rank would sum to
 	// the harmonic number, so those by staleness are scaled by it too.
 	totalStaleness := 0.0
 	for i := range pairs {
-		at, known := slices.BinarySearchFunc(scores, pairs[i].slice, func(s space.Scored, slice space.Slice) int { return space.CompareSlices(s.Slice, slice) })
+		at, known := slices.BinarySearchFunc(scores, pairs[i].slice, func(s space.Scored, slice space.Slice) int {
+			return space.CompareSlices(s.Slice, slice)
+		})
 		if known {
 			pairs[i].lastRound = scores[at].Round
 			totalStaleness += float64(d.budget.Number - pairs[i].lastRound)
 		}
 	}
+
 	for i := range pairs {
 		p := &pairs[i]
 		p.share = (1 - staleness) / float64(i+1)
@@ -76,6 +82,7 @@ func (learnabilityStrategy) propose(d *decision) (proposal, error) {
 			p.share += staleness * harmonic(len(pairs)) * float64(d.budget.Number-p.lastRound) / totalStaleness
 		}
 	}
+
 	lists.SortByDescending(pairs, func(p pair) float64 { return p.share })
 	boosts, err := d.replayPairs(pairs, e.rate)
 	if err != nil {
@@ -102,11 +109,13 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 		if len(boosts) == maxReplayedPairs {
 			break
 		}
+
 		p := &pairs[i]
 		prevalence, err := d.feasibility.Mass(d.round.Target, p.slice)
 		if err != nil {
 			return nil, err
 		}
+
 		drawable, err := d.feasibility.Drawable(d.round.Base, p.slice)
 		if err != nil {
 			return nil, err
@@ -114,14 +123,27 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 		if prevalence <= 0 || !drawable || banned(d.protected.bans, p.slice) {
 			continue
 		}
-		reason := &space.Reason{Support: p.observed.effectiveRows(), Rate: p.rate, Lift: 1, P: 1, Q: 1, Prevalence: prevalence, Risk: 1, Damping: 1, Value: p.score}
+
+		reason := &space.Reason{
+			Support:    p.observed.effectiveRows(),
+			Rate:       p.rate,
+			Lift:       1,
+			P:          1,
+			Q:          1,
+			Prevalence: prevalence,
+			Risk:       1,
+			Damping:    1,
+			Value:      p.score,
+		}
 		if rate > 0 {
 			reason.Lift = p.rate / rate
 		}
+
 		d.fillFromEvidence(reason, p.slice)
 		boosts = append(boosts, mixturePart{cell: evidence.Cell{Slice: p.slice}, share: p.share, reason: reason})
 		total += p.share
 	}
+
 	kept := boosts[:0]
 	for _, b := range boosts {
 		b.share = min(d.policy.Shares.Cap, d.policy.Shares.Boosted*b.share/total)
@@ -129,8 +151,10 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 			kept = append(kept, b)
 		}
 	}
+
 	if len(kept) > 0 {
-		d.note("%d pairs of levels are replayed that the model gets right about as often as not, the one of the highest score most: %s.", len(kept), d.space.Describe(kept[0].cell.Slice))
+		d.note("%d pairs of levels are replayed that the model gets right about as often as not, the one of the highest score most: %s.",
+			len(kept), d.space.Describe(kept[0].cell.Slice))
 	}
 	return kept, nil
 }
@@ -139,12 +163,16 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 func (d *decision) recordDrawn(boosts []mixturePart) {
 	scores := d.round.Memory.Scores
 	for _, b := range boosts {
-		at, known := slices.BinarySearchFunc(scores, b.cell.Slice, func(s space.Scored, slice space.Slice) int { return space.CompareSlices(s.Slice, slice) })
+		at, known := slices.BinarySearchFunc(scores, b.cell.Slice, func(s space.Scored, slice space.Slice) int {
+			return space.CompareSlices(s.Slice, slice)
+		})
 		if !known {
 			scores = slices.Insert(scores, at, space.Scored{Slice: b.cell.Slice})
 		}
-		scores[at].Value, scores[at].Round = b.reason.Value, d.budget.Number
+		scores[at].Value = b.reason.Value
+		scores[at].Round = d.budget.Number
 	}
+
 	if len(scores) > maxRememberedPairs {
 		newest := slices.Clone(scores)
 		lists.SortByDescending(newest, func(s space.Scored) int { return s.Round })
@@ -164,19 +192,26 @@ func (d *deploymentEvidence) pairs(s *space.Space, support float64) []pair {
 	for f := range s.Factors {
 		for g := f + 1; g < len(s.Factors); g++ {
 			columns := len(s.Factors[g].Levels)
-			d.forEachPair(d.evidence.Codes[f], d.evidence.Codes[g], len(s.Factors[f].Levels), columns, func(at int, observed weightedRate) {
-				if observed.effectiveRows() >= support {
-					out = append(out, pair{slice: space.Slice{{Factor: f, Level: at / columns}, {Factor: g, Level: at % columns}}, observed: observed})
-				}
-			})
+			d.forEachPair(d.evidence.Codes[f], d.evidence.Codes[g],
+				len(s.Factors[f].Levels), columns, func(at int, observed weightedRate) {
+					if observed.effectiveRows() >= support {
+						out = append(out, pair{
+							slice:    space.Slice{{Factor: f, Level: at / columns}, {Factor: g, Level: at % columns}},
+							observed: observed,
+						})
+					}
+				})
 		}
 	}
+
 	return out
 }
 
 // forEachPair calls emit for every pair of two columns' levels that occurs, with its position
 // in a table of all pairs.
-func (d *deploymentEvidence) forEachPair(first, second []space.Code, rows, columns int, emit func(at int, s weightedRate)) {
+func (d *deploymentEvidence) forEachPair(
+	first, second []space.Code, rows, columns int, emit func(at int, s weightedRate),
+) {
 	cellOf := func(line int) int { return int(first[line])*columns + int(second[line]) }
 	included := func(line int) bool { return first[line].IsLevel() && second[line].IsLevel() && d.weight[line] > 0 }
 	if rows*columns <= maxDensePairs {
@@ -186,6 +221,7 @@ func (d *deploymentEvidence) forEachPair(first, second []space.Code, rows, colum
 				table[cellOf(i)].add(d, i)
 			}
 		}
+
 		for at := range table {
 			if table[at].weight > 0 {
 				emit(at, table[at])
@@ -193,12 +229,14 @@ func (d *deploymentEvidence) forEachPair(first, second []space.Code, rows, colum
 		}
 		return
 	}
+
 	var lines []int
 	for i := range first {
 		if included(i) {
 			lines = append(lines, i)
 		}
 	}
+
 	lists.SortBy(lines, cellOf)
 	var sum weightedRate
 	for i, line := range lines {

@@ -31,6 +31,7 @@ func (odmStrategy) propose(d *decision) (proposal, error) {
 			rewards[s.Slice[0].Factor][s.Slice[0].Level] = s.Value
 		}
 	}
+
 	// The rewards were earned under these probabilities, before this round's turns.
 	previous := odmProbabilities(rewards, turns)
 	if e := d.reweightToDeployment(); e != nil {
@@ -41,12 +42,15 @@ func (odmStrategy) propose(d *decision) (proposal, error) {
 			}
 		}
 	}
+
 	turns += float64(d.budget.Train) / odmBatch
 	d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{Value: turns, Round: d.budget.Number})
 	if !d.storeLevelScores(rewards) {
 		return proposal{}, nil
 	}
-	tilt, base := odmProbabilities(rewards, turns), d.space.Shares(d.round.Base)
+
+	tilt := odmProbabilities(rewards, turns)
+	base := d.space.Shares(d.round.Base)
 	for f := range tilt {
 		for l := range tilt[f] {
 			if share := base[f][l]; share > 0 {
@@ -54,6 +58,7 @@ func (odmStrategy) propose(d *decision) (proposal, error) {
 			}
 		}
 	}
+
 	d.note("Levels are drawn as a bandit plays them that is paid for failures: %s.", d.mostTilted(tilt))
 	return proposal{curriculum: 1, tilt: tilt}, nil
 }
@@ -66,7 +71,8 @@ func odmProbabilities(rewards [][]float64, turns float64) [][]float64 {
 		epsilon := func(turn float64) float64 {
 			return min(1/k, math.Sqrt(math.Log(k)/(k*max(1, turn))))
 		}
-		now, before := epsilon(turns), epsilon(turns-1)
+		now := epsilon(turns)
+		before := epsilon(turns - 1)
 		maxReward := max(0, slices.Max(rewards[f]))
 		arms[f] = lists.Map(rewards[f], func(r float64) float64 { return math.Exp(before * (r - maxReward)) })
 		total := lists.Sum(arms[f])
@@ -74,5 +80,6 @@ func odmProbabilities(rewards [][]float64, turns float64) [][]float64 {
 			arms[f][l] = (1-k*now)*arms[f][l]/total + now
 		}
 	}
+
 	return arms
 }

@@ -27,6 +27,7 @@ func (stratifiedStrategy) propose(d *decision) (proposal, error) {
 			}
 		}
 	}
+
 	d.note("Half of the round is drawn as in deployment, and half with all levels that occur there equally often.")
 	return proposal{curriculum: .5, tilt: tilt}, nil
 }

@@ -41,16 +41,20 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 		}
 		return nil
 	}
+
 	if d.budget.Accumulate && d.policy.Strategy == StrategyHone {
 		return d.accumulateTilt(bans, needed)
 	}
 	if len(d.evidence.Scores) == 0 {
 		return nil
 	}
+
 	if d.policy.Strategy != StrategyHone {
-		d.note("Nothing is tilted: strategy %s ignores sample scores; strategy %s uses them.", d.policy.Strategy, StrategyHone)
+		d.note("Nothing is tilted: strategy %s ignores sample scores; strategy %s uses them.",
+			d.policy.Strategy, StrategyHone)
 		return nil
 	}
+
 	d.noteScores(true)
 	if d.scoresAreHarmful("Nothing is tilted") {
 		return nil
@@ -59,6 +63,7 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 	if t == nil {
 		return nil
 	}
+
 	obstacle, err := d.tryTilt(t, needed)
 	if obstacle != "" {
 		d.note("Nothing is tilted: the scores favour levels that the constraints all but forbid in %s.", obstacle)
@@ -124,27 +129,36 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 		}
 		now := version(0)
 		verified = verified || now.n > 0
+
 		for age := 1; age < d.policy.Window && now.n > 0 && d.round.Memory.Tilted; age++ {
 			earlier := version(age)
 			if earlier.n == 0 {
 				continue
 			}
-			earlierRate, newestRate := earlier.k/earlier.n, now.k/now.n
+
+			earlierRate := earlier.k / earlier.n
+			newestRate := now.k / now.n
 			rows := earlier.n / math.Pow(d.policy.Memory, float64(age)) // without the discount
-			if newestRate-earlierRate > minZ*math.Sqrt(earlierRate*(1-earlierRate)/rows+newestRate*(1-newestRate)/now.n) {
+			if newestRate-
+				earlierRate > minZ*math.Sqrt(earlierRate*(1-earlierRate)/rows+newestRate*(1-newestRate)/now.n) {
 				d.note("%s: on real examples an earlier model %s, and the newest, trained on tilted rounds, %s. "+
 					"The scores may be harmful: check that higher means more useful (hone.check_scores).",
 					consequence, l.failedText(earlierRate), l.failsText(newestRate))
 				return true
 			}
+
 			if age == 1 && newestRate >= earlierRate && d.previous.Tilt != nil {
 				d.note("The last tilted round did not help on real examples: the model %s before it, and %s now. "+
-					"Check that higher scores mean more useful (hone.check_scores).", l.failedText(earlierRate), l.failsText(newestRate))
+					"Check that higher scores mean more useful (hone.check_scores).",
+					l.failedText(earlierRate), l.failsText(newestRate))
 			}
 		}
 	}
+
 	// A gate's scores come without a training job, which could post outcomes or test the scores.
-	if !verified && slices.ContainsFunc(d.evidence.Scores, func(s evidence.SampleScores) bool { return strings.Contains(s.Model, "@") }) {
+	if !verified && slices.ContainsFunc(d.evidence.Scores, func(s evidence.SampleScores) bool {
+		return strings.Contains(s.Model, "@")
+	}) {
 		d.note("No outcomes on real examples verify that the scores help, and scores with the wrong sign would harm the model: " +
 			"post such outcomes, or test the scores with hone.check_scores.")
 	}
@@ -155,6 +169,7 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 // within strata. It is nil if they predict nothing.
 func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	s := d.space
+
 	// Rank the scores within strata: the levels of the quota_by factor or, without one, of a factor chosen from the
 	// data.
 	tiltable := d.tiltable()
@@ -164,6 +179,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 			r = rankScores(s, d.evidence.Scores, by)
 		}
 	}
+
 	tiltable = slices.DeleteFunc(tiltable, func(f int) bool { return f == r.by })
 	switch {
 	case len(r.ranks) == 0 && r.by >= 0:
@@ -176,21 +192,26 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 		d.note("Nothing is tilted: the policy's floor is 1, which holds every level at its uniform share.")
 		return nil
 	}
+
 	terms, interactions := d.terms(r, tiltable)
 	if !r.significant(terms, sample.HashInts("hone/shuffles/1", d.round.Seed, uint64(d.budget.Number))) {
 		d.note("Nothing is tilted: the factors predict the %d sample scores no better than they predict shuffled scores (permutation test, %d shuffles).",
 			len(r.ranks), numShuffles)
 		return nil
 	}
+
 	effects, explained := statistics.Effects(terms, r.ranks)
 	t := &space.Tilt{Floor: d.policy.Floor, Scores: len(r.ranks), Explained: round4(explained)}
 	if r.by >= 0 {
 		t.By = &r.by
 	}
+
 	t.Models = lists.Map(d.evidence.Scores, func(s evidence.SampleScores) string { return s.Model })
+
 	// Odds holds the fitted ranks until exponentiate converts them.
 	for i, f := range tiltable {
 		factor := space.TiltedFactor{Factor: f, Odds: [][]float64{effects[i]}}
+
 		// A factor that interacts with the strata gets a row for each stratum: its main effect plus the interaction.
 		if at := interactions[i]; at >= 0 && slices.Max(effects[at]) > 0 {
 			factor.Odds = slices.Collect(slices.Chunk(effects[at], space.NumLevels(s, f)))
@@ -200,10 +221,15 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 				}
 			}
 		}
-		factor.Ranks = lists.Map(terms[i].Means(r.ranks), func(mean float64) float64 { return round4(statistics.Percentile(mean)) })
+
+		factor.Ranks = lists.Map(terms[i].Means(r.ranks), func(mean float64) float64 {
+			return round4(statistics.Percentile(mean))
+		})
 		t.Factors = append(t.Factors, factor)
 	}
-	if d.exponentiate(t, bans); len(t.Factors) == 0 {
+
+	d.exponentiate(t, bans)
+	if len(t.Factors) == 0 {
 		d.note("Nothing is tilted: the effects of the factors on the sample scores are negligible.")
 		return nil
 	}
@@ -226,11 +252,12 @@ func (d *decision) terms(r *rankedScores, factors []int) (terms []statistics.Ter
 	cellsLeft := space.MaxTables
 	for _, f := range factors {
 		cells := space.NumLevels(d.space, f) * len(r.informative)
-		if r.by < 0 || cells > cellsLeft || space.Stickiness(d.space, f) > 1 && d.budget.QuotaBy == "" {
+		if r.by < 0 || cells > cellsLeft || (space.Stickiness(d.space, f) > 1 && d.budget.QuotaBy == "") {
 			interactions = append(interactions, -1)
 			continue
 		}
-		cellsLeft, interactions = cellsLeft-cells, append(interactions, len(terms))
+		cellsLeft = cellsLeft - cells
+		interactions = append(interactions, len(terms))
 		terms = append(terms, r.term(d.space, f, r.by, 1))
 	}
 	return terms, interactions
@@ -239,7 +266,8 @@ func (d *decision) terms(r *rankedScores, factors []int) (terms []statistics.Ter
 // exponentiate converts fitted ranks to odds, and drops factors with a negligible effect.
 func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 	// Centre each row of effects on its mean in the base, and sum their variance, which sets the scale.
-	shares, variance := d.space.Shares(d.round.Base), 0.0
+	shares := d.space.Shares(d.round.Base)
+	variance := 0.0
 	for _, f := range t.Factors {
 		for _, row := range f.Odds {
 			mean := dot(shares[f.Factor], row)
@@ -249,6 +277,7 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 			}
 		}
 	}
+
 	scale := tiltScale(variance)
 	target := d.space.Shares(d.round.Target)
 	t.Factors = slices.DeleteFunc(t.Factors, func(f space.TiltedFactor) bool {
@@ -285,14 +314,17 @@ func bannedLevels(t *space.Tilt, f *space.TiltedFactor, stratum int, bans []spac
 // capBannedOdds lowers the odds of the levels named in a ban, so that the tilt does not raise their shares.
 func capBannedOdds(odds, shares []float64, isBanned func(level int) bool) {
 	var bannedLevels []int
-	sum, mass := 0.0, 0.0
+	sum := 0.0
+	mass := 0.0
 	for l := range odds {
 		if isBanned(l) {
 			bannedLevels = append(bannedLevels, l)
 		} else {
-			sum, mass = sum+shares[l]*odds[l], mass+shares[l]
+			sum = sum + shares[l]*odds[l]
+			mass = mass + shares[l]
 		}
 	}
+
 	// A level keeps its share if its odds are the mean odds. Levels below that mean lower
 	// it, so they are added to it in ascending order.
 	slices.SortStableFunc(bannedLevels, func(a, b int) int { return cmp.Compare(odds[a], odds[b]) })
@@ -300,7 +332,8 @@ func capBannedOdds(odds, shares []float64, isBanned func(level int) bool) {
 		if mass > 0 {
 			odds[l] = min(odds[l], sum/mass)
 		}
-		sum, mass = sum+shares[l]*odds[l], mass+shares[l]
+		sum = sum + shares[l]*odds[l]
+		mass = mass + shares[l]
 	}
 }
 

@@ -49,7 +49,8 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 		if err != nil || obstacle == "" {
 			return err
 		}
-		d.note("The tilt does not follow the scores: they favour levels that the constraints all but forbid in %s.", obstacle)
+		d.note("The tilt does not follow the scores: they favour levels that the constraints all but forbid in %s.",
+			obstacle)
 	}
 	return nil
 }
@@ -63,7 +64,8 @@ func (d *decision) previousTilt() *space.Tilt {
 	if _, err := d.feasibility.Distribution(d.round.Base, &t); err != nil {
 		return nil
 	}
-	if quotaBy := d.space.Factor(d.budget.QuotaBy); quotaBy >= 0 && (t.By == nil || *t.By != quotaBy) {
+	quotaBy := d.space.Factor(d.budget.QuotaBy)
+	if quotaBy >= 0 && (t.By == nil || *t.By != quotaBy) {
 		return nil
 	}
 
@@ -128,6 +130,7 @@ func (d *decision) capBans(t *space.Tilt, bans []space.Slice) {
 	if len(bans) == 0 {
 		return
 	}
+
 	shares := d.space.Shares(d.round.Base)
 	for _, f := range t.Factors {
 		floor := t.Floor / float64(len(shares[f.Factor]))

@@ -23,28 +23,36 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	protected := &d.protected
 	parts = protected.addMissingParts(d, parts)
+
 	// from is the previous mixture, over the same parts as to. It stays without a share of the base if there is no
 	// comparable previous round, and the trust region then does not apply.
-	to, from := mixture{shares(parts), curriculum}, mixture{shares: []float64{0}}
+	to := mixture{shares(parts), curriculum}
+	from := mixture{shares: []float64{0}}
 	if d.previous != nil && d.previous.Quota(sample.Train) > 0 && len(d.previous.Base) == space.NumNodes(d.space) {
-		if parts, from, to, err = d.union(parts, curriculum); err != nil {
+		parts, from, to, err = d.union(parts, curriculum)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	to.shares = protected.enforce(parts, to.shares)
 	if len(parts) > 1 && from.shares[0] > 0 {
 		// New pins, bans and protections take effect immediately, as changes to the base do.
 		from.shares = protected.enforce(parts, from.shares)
-		if to, err = d.approach(parts, from, to, protected); err != nil {
+		to, err = d.approach(parts, from, to, protected)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	to.shares = protected.enforce(parts, dropTinyShares(to.shares))
 	kept := parts[:0:0]
 	for i := range parts {
-		if parts[i].share = to.shares[i]; parts[i].share > 0 {
+		parts[i].share = to.shares[i]
+		if parts[i].share > 0 {
 			kept = append(kept, parts[i])
 			if parts[i].over == space.OverCurriculum {
 				d.round.Curriculum = to.curriculum
@@ -57,6 +65,7 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 // proposalParts lists the parts of a proposal with their shares, and the marginals of its curriculum.
 func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curriculum []space.Marginal, err error) {
 	total := lists.Sum(shares(desired.boosts))
+
 	// A policy's shares sum to at most 1, so boosts fit up to rounding error. The curriculum gets what the
 	// base and the boosts leave.
 	available := 1 - d.policy.Shares.Base
@@ -68,18 +77,22 @@ func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curricu
 			return nil, nil, err
 		}
 		if acceptance < space.MinAcceptance {
-			d.note("The constraints leave %.2g of the curriculum, too little to draw from: its share stays with the base.", acceptance)
+			d.note("The constraints leave %.2g of the curriculum, too little to draw from: its share stays with the base.",
+				acceptance)
 			curriculum = nil
 		}
 	}
+
 	parts = []mixturePart{{over: space.OverBase, share: 1}}
 	if curriculum != nil {
 		parts = append(parts, mixturePart{over: space.OverCurriculum, share: share, reason: desired.reason})
 	}
+
 	for _, b := range desired.boosts {
 		b.over = space.OverBase
 		parts = append(parts, b)
 	}
+
 	for _, b := range parts[1:] {
 		parts[0].share -= b.share
 	}
@@ -113,11 +126,13 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 	if err != nil {
 		return mixture{}, err
 	}
+
 	limit := d.policy.Shares.TrustRegion
 	blend := func(lambda float64) mixture {
 		m := mixture{shares: make([]float64, len(parts)), curriculum: to.curriculum}
 		for i := range m.shares {
-			fromShare, toShare := (1-lambda)*from.shares[i], lambda*to.shares[i]
+			fromShare := (1 - lambda) * from.shares[i]
+			toShare := lambda * to.shares[i]
 			m.shares[i] = fromShare + toShare
 			if parts[i].over == space.OverCurriculum && fromShare > 0 {
 				m.curriculum = space.Interpolate(d.space, from.curriculum, to.curriculum, toShare/(fromShare+toShare))
@@ -125,13 +140,16 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 		}
 		return m
 	}
+
 	lambda := 1.0
 	fullStepKL, err := estimator.divergence(to)
 	if err != nil {
 		return mixture{}, err
 	}
+
 	if fullStepKL > limit {
-		low, high := 0.0, 1.0
+		low := 0.0
+		high := 1.0
 		for range 40 {
 			middle := (low + high) / 2
 			stepKL, err := estimator.divergence(blend(middle))
@@ -146,40 +164,50 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 		}
 		lambda = low
 	}
+
 	out := blend(lambda)
 	stepKL, err := estimator.divergence(out)
 	if err != nil {
 		return mixture{}, err
 	}
+
 	// Parts that became too small go back to the base, unless that makes the step too
 	// large or takes samples from a protected slice.
 	dropped := mixture{slices.Clone(out.shares), out.curriculum}
 	for i := 1; i < len(parts); i++ {
-		if dropped.shares[i] < d.policy.Shares.Smallest && (to.shares[i] == 0 || !isProtectedOrPinned(parts[i].reason)) {
+		if dropped.shares[i] < d.policy.Shares.Smallest &&
+			(to.shares[i] == 0 || !isProtectedOrPinned(parts[i].reason)) {
 			dropped.shares[0] += dropped.shares[i]
 			dropped.shares[i] = 0
 		}
 	}
+
 	droppedKL, err := estimator.divergence(dropped)
 	if err != nil {
 		return mixture{}, err
 	}
 	if (lambda == 1 || droppedKL <= limit) && protected.satisfied(parts, dropped.shares) {
-		out, stepKL = dropped, droppedKL
+		out = dropped
+		stepKL = droppedKL
 	}
-	d.round.Step, d.round.KL = lambda, stepKL
+
+	d.round.Step = lambda
+	d.round.KL = stepKL
 	return out, nil
 }
 
 // union merges the parts of the previous and the proposed mixture, and returns their shares in each. Parts that
 // quota_by split are recombined. Parts of the previous mixture that the space no longer has, or can no longer
 // draw, are omitted.
-func (d *decision) union(proposed []mixturePart, curriculum []space.Marginal) (parts []mixturePart, from, to mixture, err error) {
+func (d *decision) union(
+	proposed []mixturePart, curriculum []space.Marginal,
+) (parts []mixturePart, from, to mixture, err error) {
 	parts = slices.Clone(proposed)
 	to = mixture{shares(parts), curriculum}
 	from = mixture{shares: make([]float64, len(parts))}
 	for i := range d.previous.Components {
 		c := &d.previous.Components[i]
+
 		// Replay and coverage parts are outside the trust region, so they get no part here.
 		if c.Domain == sample.Train && c.Replay { // its share was taken from the base
 			from.shares[0] += float64(c.Share) / space.Whole
@@ -187,10 +215,15 @@ func (d *decision) union(proposed []mixturePart, curriculum []space.Marginal) (p
 		if c.Domain != sample.Train || len(c.Cover) > 0 {
 			continue
 		}
-		at := slices.IndexFunc(parts, func(b mixturePart) bool { return b.over == c.Over && b.cell.Slice.Equal(c.Slice) })
+
+		at := slices.IndexFunc(parts, func(b mixturePart) bool {
+			return b.over == c.Over && b.cell.Slice.Equal(c.Slice)
+		})
+
 		// Carry the previous curriculum over to this round's base: recover its tilt, and apply that again.
 		if c.Over == space.OverCurriculum && from.curriculum == nil {
-			before := space.ApplyTilt(d.space, d.round.Base, space.RecoverTilt(d.space, d.previous.Base, d.previous.Curriculum))
+			before := space.ApplyTilt(d.space, d.round.Base,
+				space.RecoverTilt(d.space, d.previous.Base, d.previous.Curriculum))
 			acceptance, err := d.feasibility.Acceptance(before)
 			if err != nil {
 				return nil, mixture{}, mixture{}, err
@@ -198,10 +231,13 @@ func (d *decision) union(proposed []mixturePart, curriculum []space.Marginal) (p
 			if acceptance < space.MinAcceptance {
 				continue
 			}
-			if from.curriculum = before; to.curriculum == nil {
+
+			from.curriculum = before
+			if to.curriculum == nil {
 				to.curriculum = before
 			}
 		}
+
 		// A part that the proposal lacks is added with a share of 0 in it.
 		if at < 0 {
 			part := mixturePart{over: c.Over, cell: evidence.Cell{Slice: c.Slice}}
@@ -209,6 +245,7 @@ func (d *decision) union(proposed []mixturePart, curriculum []space.Marginal) (p
 				if c.Reason == nil || d.space.ValidateSlice("", c.Slice) != nil {
 					continue
 				}
+
 				drawable, err := d.base.Drawable(d.feasibility, c.Slice)
 				if err != nil {
 					return nil, mixture{}, mixture{}, err
@@ -216,18 +253,23 @@ func (d *decision) union(proposed []mixturePart, curriculum []space.Marginal) (p
 				if !drawable {
 					continue
 				}
+
 				// A slice that is no longer boosted keeps its evidence until its share reaches zero, but
 				// loses its value.
 				reason := *c.Reason
-				reason.Value, reason.Protected, reason.Pin = 0, 0, nil
+				reason.Value = 0
+				reason.Protected = 0
+				reason.Pin = nil
 				part.reason = &reason
 			}
+
 			at = len(parts)
 			parts = append(parts, part)
 			from.shares, to.shares = append(from.shares, 0), append(to.shares, 0)
 		}
 		from.shares[at] += float64(c.Share) / space.Whole
 	}
+
 	total := lists.Sum(from.shares)
 	if total == 0 {
 		return parts, from, to, nil

@@ -20,36 +20,46 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 	if d.budget.Revision < space.RealExamples || !slices.Contains(e.Origin, evidence.Real) {
 		return found, nil
 	}
+
 	// The candidates are the slices in found, followed by those that fail on the real rows alone. So i < len(found)
 	// below means that the main search has found candidate i.
 	candidates := slices.Clone(found)
 	if slices.Contains(e.Origin, evidence.Synthetic) {
-		for _, c := range d.findFailing(evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(evidence.Filter(e, isReal), d.policy.Memory, d.policy.Window), d.executor)) {
+		for _, c := range d.findFailing(evidence.CountSlices(d.space, d.policy.Search,
+			evidence.NewWeightedLines(evidence.Filter(e, isReal), d.policy.Memory, d.policy.Window), d.executor)) {
 			if !slices.ContainsFunc(candidates, func(f evidence.Cell) bool { return c.Within(f.Slice) }) {
 				candidates = append(candidates, c)
 			}
 		}
 	}
+
 	probes := learningObjective{evidence: l.probes, correlation: l.correlation}
 	probes.strata, probes.discount = evidence.Strata(l.probes, d.policy.Memory, d.policy.Window)
+
 	overall := l.count(nil, isReal)
 	var kept []evidence.Cell
 	for i, c := range candidates {
 		onReal := l.count(c.Slice, isReal)
 		twin, paired := d.pairTwins(l, &probes, c.Slice)
+
 		// The test applies only to a slice that has enough real rows, fails more on them than real rows do overall, and
 		// has either a twin or real rows of the newest version. Any other slice keeps the result of the main search.
-		if onReal.n < d.policy.Search.MinimumSupport || onReal.k/onReal.n <= overall.k/overall.n || !paired && onReal.rows == 0 {
+		if onReal.n < d.policy.Search.MinimumSupport || onReal.k/onReal.n <= overall.k/overall.n ||
+			(!paired && onReal.rows == 0) {
 			if i < len(found) {
 				kept = append(kept, c)
 			}
 			continue
 		}
+
 		if !paired {
 			twin = d.compareTwins(onReal.n, onReal.k, 0, 0)
 		}
-		twin.Slice, twin.Of = c.Slice, l.memoryName(d.objectives())
+
+		twin.Slice = c.Slice
+		twin.Of = l.memoryName(d.objectives())
 		d.round.Twins = append(d.round.Twins, twin)
+
 		if twin.Verdict == space.TwinNotReproduced {
 			d.note("%s %s on real examples and %s on synthetic samples: the generator does not reproduce this failure, so the slice is not boosted.",
 				d.space.Describe(c.Slice), l.failsText(twin.RealRate), l.failsText(twin.SyntheticRate))
@@ -57,6 +67,7 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 			kept = append(kept, c)
 		}
 	}
+
 	return kept, d.probeTwins(l)
 }
 
@@ -66,17 +77,25 @@ func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t
 	var realRows, realFailures, rows, failures float64
 	for age := range d.policy.Window {
 		count := func(l *learningObjective, origin evidence.Origin) sliceEvidence {
-			return l.count(slice, func(i int) bool { return int(l.evidence.Age[i]) == age && l.evidence.Origin[i] == origin })
+			return l.count(slice, func(i int) bool {
+				return int(l.evidence.Age[i]) == age && l.evidence.Origin[i] == origin
+			})
 		}
 		onReal := count(l, evidence.Real)
 		if onReal.n == 0 {
 			continue
 		}
-		if regular, probed := count(l, evidence.Synthetic), count(probes, evidence.Synthetic); regular.n+probed.n > 0 {
-			realRows, realFailures = realRows+onReal.n, realFailures+onReal.k
-			rows, failures = rows+regular.n+probed.n, failures+regular.k+probed.k
+
+		regular := count(l, evidence.Synthetic)
+		probed := count(probes, evidence.Synthetic)
+		if regular.n+probed.n > 0 {
+			realRows = realRows + onReal.n
+			realFailures = realFailures + onReal.k
+			rows = rows + regular.n + probed.n
+			failures = failures + regular.k + probed.k
 		}
 	}
+
 	if rows == 0 {
 		return t, false
 	}
@@ -87,10 +106,16 @@ func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t
 // does not reproduce the failure if synthetic samples fail at most half as often, and
 // significantly less.
 func (d *decision) compareTwins(realRows, realFailures, rows, failures float64) space.Twin {
-	t := space.Twin{RealRows: round4(realRows), RealRate: round4(realFailures / realRows), SyntheticRows: round4(rows), Verdict: space.TwinUntested}
+	t := space.Twin{
+		RealRows:      round4(realRows),
+		RealRate:      round4(realFailures / realRows),
+		SyntheticRows: round4(rows),
+		Verdict:       space.TwinUntested,
+	}
 	if rows == 0 {
 		return t
 	}
+
 	t.SyntheticRate = round4(failures / rows)
 	pooled := (realFailures + failures) / (realRows + rows)
 	switch {
@@ -106,23 +131,29 @@ func (d *decision) compareTwins(realRows, realFailures, rows, failures float64) 
 // probeTwins requests synthetic probe samples of an objective's slices, those with the fewest synthetic rows
 // first. Slices that already have a verdict are probed again, because their rows age out of the window.
 func (d *decision) probeTwins(l *learningObjective) error {
-	twins := slices.DeleteFunc(slices.Clone(d.round.Twins), func(t space.Twin) bool { return t.Of != l.memoryName(d.objectives()) })
+	twins := slices.DeleteFunc(slices.Clone(d.round.Twins), func(t space.Twin) bool {
+		return t.Of != l.memoryName(d.objectives())
+	})
 	slices.SortStableFunc(twins, func(a, b space.Twin) int { return int(a.SyntheticRows) - int(b.SyntheticRows) })
+
 	untested := 0
 	for _, t := range twins {
 		drawable, err := d.feasibility.Drawable(d.round.Target, t.Slice)
 		if err != nil {
 			return err
 		}
+
 		probed := &d.round.Memory.Probed
 		switch {
-		case !drawable || banned(d.protected.bans, t.Slice) || slices.ContainsFunc(*probed, func(p space.Probed) bool { return p.Slice.Equal(t.Slice) }):
+		case !drawable || banned(d.protected.bans, t.Slice) ||
+			slices.ContainsFunc(*probed, func(p space.Probed) bool { return p.Slice.Equal(t.Slice) }):
 		case len(*probed) < d.numProbeSlices():
 			*probed = append(*probed, space.Probed{Slice: t.Slice, Of: t.Of, Twin: true})
 		case t.Verdict == space.TwinUntested:
 			untested++
 		}
 	}
+
 	if untested > 0 && d.budget.Evaluation.Probe == 0 {
 		d.note("No synthetic samples show whether the generator reproduces the failures on real examples (slices: %d). "+
 			"Set evaluation.probe in the campaign, or post outcomes on unseen training samples.", untested)

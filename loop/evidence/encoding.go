@@ -36,6 +36,7 @@ func (e *Evidence) Encode() []byte {
 		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Cap))
 		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Importance))
 	}
+
 	b = binary.AppendUvarint(b, uint64(len(e.Made)))
 	for i := range e.Made {
 		m := &e.Made[i]
@@ -43,18 +44,22 @@ func (e *Evidence) Encode() []byte {
 		for _, p := range m.Slice {
 			// Run is encoded in the high part of the level. Releases that predate runs then reject the object
 			// as corrupt instead of misreading it.
-			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.Factor)), uint64(p.Level)+uint64(p.Run)*(space.MaxLevels+1))
+			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.Factor)),
+				uint64(p.Level)+uint64(p.Run)*(space.MaxLevels+1))
 		}
+
 		for _, n := range []int64{m.Accepted, m.Rejected, m.Abandoned, m.Millis} {
 			b = binary.AppendUvarint(b, uint64(n))
 		}
 	}
+
 	b = binary.AppendUvarint(b, uint64(len(e.Codes)))
 	b = binary.AppendUvarint(b, uint64(e.Len()))
 	graded := byte(0)
 	if e.Graded() {
 		graded = 1
 	}
+
 	b = append(b, graded)
 	b = slices.Grow(b, e.Len()*(len(e.Codes)+16)) // most entries take a byte, and a weight three
 	for _, column := range e.Codes {
@@ -63,16 +68,21 @@ func (e *Evidence) Encode() []byte {
 			b = appendSmall(b, uint64(code+2))
 		}
 	}
+
 	for i := range e.Len() {
-		b = append(b, e.From[i], e.Age[i], byte(slices.Index(evidenceSources, e.Source[i])), byte(slices.Index(evidenceOrigins, e.Origin[i])))
+		b = append(b, e.From[i], e.Age[i], byte(slices.Index(evidenceSources, e.Source[i])),
+			byte(slices.Index(evidenceOrigins, e.Origin[i])))
 	}
+
 	for _, g := range e.Group {
 		b = appendSmall(b, uint64(g))
 	}
+
 	columns := [][]int64{e.Weight, e.Rows, e.Failures}
 	if e.Graded() {
 		columns = append(columns, e.Severity, e.Squares)
 	}
+
 	for _, column := range columns {
 		for _, v := range column {
 			b = appendSmall(b, uint64(v))
@@ -102,6 +112,7 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 	if len(b) < len(evidenceMagic) || string(b[:len(evidenceMagic)]) != evidenceMagic {
 		return Evidence{}, invalid.Errorf("evidence", "this is not an evidence object")
 	}
+
 	d := evidenceDecoder{rest: b[len(evidenceMagic):]}
 	var e Evidence
 	d.readLearned(&e)
@@ -139,8 +150,11 @@ func (d *evidenceDecoder) readLearned(e *Evidence) {
 			*text = string(d.rest[:n])
 			d.rest = d.rest[n:]
 		}
+
 		l.Better = evidenceDirections[d.byte(byte(len(evidenceDirections)-1))]
-		l.Best, l.Cap, l.Importance = d.float(), d.float(), d.float()
+		l.Best = d.float()
+		l.Cap = d.float()
+		l.Importance = d.float()
 		e.Learned = append(e.Learned, l)
 	}
 }
@@ -149,9 +163,15 @@ func (d *evidenceDecoder) readMade(e *Evidence) {
 	for range d.count(maxMade, 5) {
 		var m Made
 		for range d.count(space.MaxFactors, 2) {
-			factor, level := int(d.uvarint(space.MaxFactors)), int(d.uvarint((space.MaxLevels+1)*(space.MaxLevels+1)-1))
-			m.Slice = append(m.Slice, space.Predicate{Factor: factor, Level: level % (space.MaxLevels + 1), Run: level / (space.MaxLevels + 1)})
+			factor := int(d.uvarint(space.MaxFactors))
+			level := int(d.uvarint((space.MaxLevels+1)*(space.MaxLevels+1) - 1))
+			m.Slice = append(m.Slice, space.Predicate{
+				Factor: factor,
+				Level:  level % (space.MaxLevels + 1),
+				Run:    level / (space.MaxLevels + 1),
+			})
 		}
+
 		for _, n := range []*int64{&m.Accepted, &m.Rejected, &m.Abandoned, &m.Millis} {
 			*n = int64(d.uvarint(MaxTotalRows))
 		}
@@ -166,6 +186,7 @@ func (d *evidenceDecoder) readLines(e *Evidence) {
 	if d.failed {
 		return
 	}
+
 	e.Codes = make([][]space.Code, factors)
 	for f := range e.Codes {
 		e.Codes[f] = make([]space.Code, lines)
@@ -173,19 +194,23 @@ func (d *evidenceDecoder) readLines(e *Evidence) {
 			e.Codes[f][i] = space.Code(d.uvarint(space.MaxLevels+2)) - 2
 		}
 	}
+
 	for range lines {
 		e.From = append(e.From, d.byte(math.MaxUint8))
 		e.Age = append(e.Age, d.byte(math.MaxUint8))
 		e.Source = append(e.Source, evidenceSources[d.byte(byte(len(evidenceSources)-1))])
 		e.Origin = append(e.Origin, evidenceOrigins[d.byte(byte(len(evidenceOrigins)-1))])
 	}
+
 	for range lines {
 		e.Group = append(e.Group, uint32(d.uvarint(math.MaxUint32)))
 	}
+
 	columns := []*[]int64{&e.Weight, &e.Rows, &e.Failures}
 	if graded {
 		columns = append(columns, &e.Severity, &e.Squares)
 	}
+
 	for _, column := range columns {
 		*column = make([]int64, lines)
 		for i := range *column {
@@ -202,7 +227,7 @@ func (d *evidenceDecoder) readLines(e *Evidence) {
 // because Encode never writes one.
 func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
 	v, n := binary.Uvarint(d.rest)
-	if d.failed || n <= 0 || v > limit || n > 1 && d.rest[n-1] == 0 {
+	if d.failed || n <= 0 || v > limit || (n > 1 && d.rest[n-1] == 0) {
 		d.failed = true
 		return 0
 	}
@@ -212,7 +237,7 @@ func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
 
 func (d *evidenceDecoder) varint() int64 {
 	v, n := binary.Varint(d.rest)
-	if d.failed || n <= 0 || n > 1 && d.rest[n-1] == 0 {
+	if d.failed || n <= 0 || (n > 1 && d.rest[n-1] == 0) {
 		d.failed = true
 		return 0
 	}

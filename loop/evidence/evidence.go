@@ -69,11 +69,14 @@ type Made struct {
 
 // AddMade merges m into e.Made, keeping it sorted by slice.
 func (e *Evidence) AddMade(m Made) {
-	at, found := slices.BinarySearchFunc(e.Made, m.Slice, func(a Made, s space.Slice) int { return space.CompareSlices(a.Slice, s) })
+	at, found := slices.BinarySearchFunc(e.Made, m.Slice, func(a Made, s space.Slice) int {
+		return space.CompareSlices(a.Slice, s)
+	})
 	if !found {
 		e.Made = slices.Insert(e.Made, at, m)
 		return
 	}
+
 	sum := &e.Made[at]
 	sum.Accepted += m.Accepted
 	sum.Rejected += m.Rejected
@@ -106,9 +109,11 @@ func (e *Evidence) Append(l Line) {
 	if e.Codes == nil {
 		e.Codes = make([][]space.Code, len(l.Codes))
 	}
+
 	for f := range e.Codes {
 		e.Codes[f] = append(e.Codes[f], l.Codes[f])
 	}
+
 	if e.Graded() {
 		e.Severity = append(e.Severity, l.Severity)
 		e.Squares = append(e.Squares, l.Squares)
@@ -116,6 +121,7 @@ func (e *Evidence) Append(l Line) {
 	if l.Weight == 0 {
 		l.Weight = MicroUnits
 	}
+
 	e.From = append(e.From, l.From)
 	e.Age = append(e.Age, l.Age)
 	e.Source = append(e.Source, l.Source)
@@ -146,6 +152,7 @@ func (e *Evidence) compare(i, j int) int {
 	case e.Group[i] != e.Group[j]:
 		return cmp.Compare(e.Group[i], e.Group[j])
 	}
+
 	for _, column := range e.Codes {
 		if column[i] != column[j] {
 			return cmp.Compare(column[i], column[j])
@@ -157,10 +164,22 @@ func (e *Evidence) compare(i, j int) int {
 // LineAt returns line i of the evidence.
 func LineAt(e *Evidence, i int) Line {
 	codes := lists.Map(e.Codes, func(column []space.Code) space.Code { return column[i] })
-	l := Line{Codes: codes, From: e.From[i], Age: e.Age[i], Source: e.Source[i], Origin: e.Origin[i],
-		Weight: e.Weight[i], Group: e.Group[i], Rows: e.Rows[i], Failures: e.Failures[i], Loss: e.Loss[i]}
+	l := Line{
+		Codes:    codes,
+		From:     e.From[i],
+		Age:      e.Age[i],
+		Source:   e.Source[i],
+		Origin:   e.Origin[i],
+		Weight:   e.Weight[i],
+		Group:    e.Group[i],
+		Rows:     e.Rows[i],
+		Failures: e.Failures[i],
+		Loss:     e.Loss[i],
+	}
+
 	if e.Graded() {
-		l.Severity, l.Squares = e.Severity[i], e.Squares[i]
+		l.Severity = e.Severity[i]
+		l.Squares = e.Squares[i]
 	}
 	return l
 }
@@ -184,25 +203,34 @@ func (e *Evidence) Validate(s *space.Space) error {
 	if n > 0 && len(e.Codes) != len(s.Factors) {
 		return invalid.Errorf("evidence", "%d factors; space %q has %d", len(e.Codes), s.Name, len(s.Factors))
 	}
-	lengths := []int{len(e.From), len(e.Age), len(e.Source), len(e.Origin), len(e.Weight), len(e.Group), len(e.Failures), len(e.Loss)}
+
+	lengths := []int{
+		len(e.From), len(e.Age), len(e.Source), len(e.Origin),
+		len(e.Weight), len(e.Group), len(e.Failures), len(e.Loss),
+	}
 	if e.Graded() || e.Squares != nil {
 		lengths = append(lengths, len(e.Severity), len(e.Squares))
 	}
+
 	for _, column := range e.Codes {
 		lengths = append(lengths, len(column))
 	}
+
 	for _, length := range lengths {
 		if length != n {
 			return invalid.Errorf("evidence", "columns of %d and %d lines", n, length)
 		}
 	}
+
 	for f, column := range e.Codes {
 		for i, code := range column {
 			if code.IsLevel() && int(code) >= len(s.Factors[f].Levels) {
-				return invalid.Errorf(invalid.Index("evidence", i), "factor %q has no level %d", s.Factors[f].Name, code)
+				return invalid.Errorf(invalid.Index("evidence", i), "factor %q has no level %d",
+					s.Factors[f].Name, code)
 			}
 		}
 	}
+
 	if err := e.validateLearned(); err != nil {
 		return err
 	}
@@ -212,12 +240,14 @@ func (e *Evidence) Validate(s *space.Space) error {
 	if err := e.validateScores(s); err != nil {
 		return err
 	}
+
 	total := int64(0)
 	for i := range n {
 		if err := e.validateLine(i); err != nil {
 			return err
 		}
-		if total += e.Rows[i]; total > MaxTotalRows {
+		total += e.Rows[i]
+		if total > MaxTotalRows {
 			return invalid.Errorf("evidence", "more than %d rows", int64(MaxTotalRows))
 		}
 	}
@@ -235,9 +265,11 @@ func (e *Evidence) validateLine(i int) error {
 	case e.Failures[i] < 0 || e.Failures[i] > e.Rows[i]:
 		return invalid.Errorf(field("failures"), "%d failures of %d rows", e.Failures[i], e.Rows[i])
 	case e.Weight[i] < 1 || e.Weight[i] > MaxLineWeight:
-		return invalid.Errorf(field("weight"), "%d micro-units is not an importance weight", e.Weight[i]).WithRemedy("1 to %d", int64(MaxLineWeight))
+		return invalid.Errorf(field("weight"), "%d micro-units is not an importance weight", e.Weight[i]).
+			WithRemedy("1 to %d", int64(MaxLineWeight))
 	case e.Source[i] != space.SourceTarget && e.Source[i] != space.SourceMixture && e.Source[i] != space.SourceProbe:
-		return invalid.Errorf(field("source"), "%q is not an evaluation source", e.Source[i]).WithRemedy("target, mixture or probe")
+		return invalid.Errorf(field("source"), "%q is not an evaluation source", e.Source[i]).
+			WithRemedy("target, mixture or probe")
 	case e.Origin[i] != Real && e.Origin[i] != Synthetic:
 		return invalid.Errorf(field("origin"), "%q is not an origin", e.Origin[i]).WithRemedy("real or synthetic")
 	case e.Graded() && (e.Severity[i] < 0 || e.Severity[i] > e.Rows[i]*MicroUnits):
@@ -245,9 +277,11 @@ func (e *Evidence) validateLine(i int) error {
 	case e.Graded() && (e.Squares[i] < 0 || e.Squares[i] > e.Severity[i]+e.Rows[i]):
 		// The square of a number from 0 to 1 is at most that number, except for
 		// rounding.
-		return invalid.Errorf(field("squares"), "%d micro-units, of severities that sum to %d", e.Squares[i], e.Severity[i])
+		return invalid.Errorf(field("squares"), "%d micro-units, of severities that sum to %d",
+			e.Squares[i], e.Severity[i])
 	case i > 0 && e.compare(i-1, i) >= 0:
-		return invalid.Errorf(invalid.Index("evidence", i), "the lines are not in canonical order").WithRemedy("sort them")
+		return invalid.Errorf(invalid.Index("evidence", i), "the lines are not in canonical order").
+			WithRemedy("sort them")
 	}
 	return nil
 }
@@ -256,11 +290,14 @@ func (e *Evidence) validateMade(s *space.Space) error {
 	if len(e.Made) > maxMade {
 		return invalid.TooMany("evidence.made", len(e.Made), "slices", maxMade)
 	}
+
 	for i := range e.Made {
-		m, field := &e.Made[i], invalid.Index("evidence.made", i)
+		m := &e.Made[i]
+		field := invalid.Index("evidence.made", i)
 		if err := space.ValidatePredicates(s, field+".slice", m.Slice); err != nil {
 			return err
 		}
+
 		for _, n := range []int64{m.Accepted, m.Rejected, m.Abandoned, m.Millis} {
 			if n < 0 || n > MaxTotalRows {
 				return invalid.Errorf(field, "%d is not a count", n)
@@ -270,6 +307,7 @@ func (e *Evidence) validateMade(s *space.Space) error {
 			return invalid.Errorf(field, "the slices are not in order, each once").WithRemedy("sort them")
 		}
 	}
+
 	return nil
 }
 
@@ -286,12 +324,13 @@ func Reachable(e *Evidence, s *space.Space) *Evidence {
 	if len(pins) == 0 || e.Len() == 0 {
 		return e
 	}
+
 	out := e.withoutLines()
 	for i := range e.Len() {
 		outside := false
 		for _, p := range pins {
 			code := e.Codes[p.Factor][i]
-			outside = outside || code.IsLevel() && int(code) != p.Level
+			outside = outside || (code.IsLevel() && int(code) != p.Level)
 		}
 		if !outside {
 			out.Append(LineAt(e, i))
@@ -314,26 +353,33 @@ func (e *Evidence) validateLearned() error {
 	if len(e.Learned) > MaxLearned {
 		return invalid.TooMany("evidence.learned", len(e.Learned), "objectives", MaxLearned)
 	}
+
 	for i := range e.Learned {
-		l, field := &e.Learned[i], invalid.Index("evidence.learned", i)
+		l := &e.Learned[i]
+		field := invalid.Index("evidence.learned", i)
 		if !(l.Importance > 0 && l.Importance <= 1e6) {
-			return invalid.Errorf(field+".importance", "%v is not an importance", l.Importance).WithRemedy("above 0, at most 1e6")
+			return invalid.Errorf(field+".importance", "%v is not an importance", l.Importance).
+				WithRemedy("above 0, at most 1e6")
 		}
+
 		for _, v := range []struct {
 			field string
 			value float64
 		}{{".best", l.Best}, {".cap", l.Cap}} {
 			if math.IsNaN(v.value) || math.Abs(v.value) > MaxMeasured {
-				return invalid.Errorf(field+v.field, "%v is not a value of the metric", v.value).WithRemedy("at most %g either way", MaxMeasured)
+				return invalid.Errorf(field+v.field, "%v is not a value of the metric", v.value).
+					WithRemedy("at most %g either way", MaxMeasured)
 			}
 		}
-		if l.Better == space.Higher && l.Cap > l.Best || l.Better != space.Higher && l.Cap < l.Best {
+
+		if (l.Better == space.Higher && l.Cap > l.Best) || (l.Better != space.Higher && l.Cap < l.Best) {
 			return invalid.Errorf(field+".cap", "%v is better than %v, the best", l.Cap, l.Best)
 		}
 		if l.Better != "" && l.Better != space.Higher && l.Better != space.Lower {
 			return invalid.Errorf(field+".better", "%q is not a direction", l.Better)
 		}
 	}
+
 	return nil
 }
 
@@ -353,7 +399,8 @@ const MicroUnits = 1_000_000
 func (e *Evidence) withoutLines() *Evidence {
 	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores, Labels: e.Labels}
 	if e.Graded() {
-		out.Severity, out.Squares = []int64{}, []int64{}
+		out.Severity = []int64{}
+		out.Squares = []int64{}
 	}
 	return out
 }

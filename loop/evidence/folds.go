@@ -37,9 +37,11 @@ func SplitFolds(e *Evidence, i, folds int) []foldPart {
 		out[sample.Mix64(sample.Mix64(uint64(g)))%uint64(folds)] = foldPart{e.Rows[i], e.Failures[i]}
 		return out
 	}
+
 	for row := range e.Rows[i] {
 		fold := &out[sample.Mix64(sample.Mix64(uint64(i))^uint64(row))%uint64(folds)]
-		if fold.Rows++; row < e.Failures[i] {
+		fold.Rows++
+		if row < e.Failures[i] {
 			fold.Failures++
 		}
 	}
@@ -70,13 +72,18 @@ func (e *Evidence) withoutFold(fold int) *Evidence {
 			if l.Rows == heldOut.Rows {
 				continue
 			}
+
 			// A line's loss and severity sums are divided evenly among its rows.
 			remaining := l.Rows - heldOut.Rows
-			l.Loss, l.Severity, l.Squares = portion(l.Loss, remaining, l.Rows), portion(l.Severity, remaining, l.Rows), portion(l.Squares, remaining, l.Rows)
-			l.Rows, l.Failures = remaining, l.Failures-heldOut.Failures
+			l.Loss = portion(l.Loss, remaining, l.Rows)
+			l.Severity = portion(l.Severity, remaining, l.Rows)
+			l.Squares = portion(l.Squares, remaining, l.Rows)
+			l.Rows = remaining
+			l.Failures = l.Failures - heldOut.Failures
 		}
 		out.Append(l)
 	}
+
 	return out
 }
 

@@ -22,9 +22,12 @@ const maxRareShare = .1
 
 // Costs returns the cost of failures for one objective, in each of the given slices and overall. deployment
 // holds the slices' shares of deployment.
-func (e *Evidence) Costs(s *space.Space, from uint8, selected []space.Slice, deployment []float64) (costs []Cost, overall Cost) {
+func (e *Evidence) Costs(
+	s *space.Space, from uint8, selected []space.Slice, deployment []float64,
+) (costs []Cost, overall Cost) {
 	cost := func(slice space.Slice, share float64) Cost {
-		failures, risks := 0.0, 0.0
+		failures := 0.0
+		risks := 0.0
 		for i := range e.Len() {
 			if e.From[i] != from || e.Age[i] > 0 || e.Source[i] == space.SourceProbe || !MatchesLine(e, slice, i) {
 				continue
@@ -33,6 +36,7 @@ func (e *Evidence) Costs(s *space.Space, from uint8, selected []space.Slice, dep
 			failures += fails
 			risks += fails * riskOf(s, func(p space.Predicate) bool { return p.Holds(e.Codes[p.Factor][i]) })
 		}
+
 		c := Cost{Slice: slice, Deployment: share, Rate: e.InDeployment(slice, from, 0).Rate, Risk: 1}
 		if failures > 0 {
 			c.Risk = risks / failures
@@ -40,6 +44,7 @@ func (e *Evidence) Costs(s *space.Space, from uint8, selected []space.Slice, dep
 		c.PerThousand = 1000 * c.Deployment * c.Rate * c.Risk
 		return c
 	}
+
 	for i, slice := range selected {
 		costs = append(costs, cost(slice, deployment[i]))
 	}
@@ -58,10 +63,13 @@ func Costly(costs []Cost, overall *Cost) []Cost {
 
 // riskOf returns the largest weight among the risks whose predicates all hold, or 1 if there is none.
 func riskOf(s *space.Space, holds func(space.Predicate) bool) float64 {
-	weight, found := 1.0, false
+	weight := 1.0
+	found := false
 	for _, r := range s.Risks {
-		if (!found || r.Weight > weight) && !slices.ContainsFunc(r.Slice, func(p space.Predicate) bool { return !holds(p) }) {
-			weight, found = r.Weight, true
+		if (!found || r.Weight > weight) &&
+			!slices.ContainsFunc(r.Slice, func(p space.Predicate) bool { return !holds(p) }) {
+			weight = r.Weight
+			found = true
 		}
 	}
 	return weight
@@ -78,9 +86,11 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 	var lines []int
 	for i := range e.Len() {
 		if e.From[i] == from && e.Age[i] == 0 && e.Source[i] != space.SourceProbe {
-			lines, total = append(lines, i), total+e.Rows[i]
+			lines = append(lines, i)
+			total = total + e.Rows[i]
 		}
 	}
+
 	// Keep every stride-th group, and every stride-th ungrouped row. denseGroup renumbers the kept groups from 0.
 	stride := uint32(total/maxSearchedRows + 1)
 	rows := Rows{Space: s, Codes: make([][]space.Code, len(e.Codes))}
@@ -96,19 +106,24 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 		}
 		return n
 	}
-	rowCount, grouped := uint32(0), false
+
+	rowCount := uint32(0)
+	grouped := false
 	for _, i := range lines {
 		if e.Group[i] != 0 && e.Group[i]%stride != 0 {
 			continue // subsample whole groups, to preserve their correlation
 		}
+
 		// Expand the line into rows, of which the first e.Failures[i] fail. Graded rows all get the line's mean
 		// severity.
 		failures := e.Failures[i]
 		for range e.Rows[i] {
-			if rowCount++; e.Group[i] == 0 && rowCount%stride != 0 {
+			rowCount++
+			if e.Group[i] == 0 && rowCount%stride != 0 {
 				failures--
 				continue
 			}
+
 			failed := 0.0
 			switch {
 			case e.Graded():
@@ -116,14 +131,17 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 			case failures > 0:
 				failed = 1
 			}
+
 			failures--
-			rows.Error, rows.Group = append(rows.Error, failed), append(rows.Group, denseGroup(e.Group[i]))
+			rows.Group = append(rows.Group, denseGroup(e.Group[i]))
+			rows.Error = append(rows.Error, failed)
 			grouped = grouped || e.Group[i] != 0
 			for f := range rows.Codes {
 				rows.Codes[f] = append(rows.Codes[f], e.Codes[f][i])
 			}
 		}
 	}
+
 	if !grouped {
 		rows.Group = nil
 	}

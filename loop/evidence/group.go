@@ -9,7 +9,10 @@ func IntraclassCorrelation(e *Evidence) float64 {
 	var groups []sum
 	var indexOf *GroupValues[int] // 1-based index into groups
 	var total sum
-	within, between, meanRowGroupSize := 0.0, 0.0, 0.0
+	within := 0.0
+	between := 0.0
+	meanRowGroupSize := 0.0
+
 	// Sum the rows of each group.
 	for i := range e.Len() {
 		if e.Age[i] > 0 || e.Group[i] == 0 {
@@ -18,11 +21,13 @@ func IntraclassCorrelation(e *Evidence) float64 {
 		if indexOf == nil {
 			indexOf = NewGroupValues[int](e.Group)
 		}
+
 		index := indexOf.At(e.Group[i])
 		if *index == 0 {
 			groups = append(groups, sum{})
 			*index = len(groups)
 		}
+
 		g := *index - 1
 		groups[g].rows += float64(e.Rows[i])
 		groups[g].fails += SeveritySum(e, i)
@@ -30,10 +35,12 @@ func IntraclassCorrelation(e *Evidence) float64 {
 		total.rows += float64(e.Rows[i])
 		total.fails += SeveritySum(e, i)
 	}
+
 	n := float64(len(groups))
 	if n < 3 || total.rows <= n {
 		return 0
 	}
+
 	// Compute the mean squares between and within groups. size is the mean group size, adjusted for unequal groups.
 	mean := total.fails / total.rows
 	for _, g := range groups {
@@ -42,6 +49,7 @@ func IntraclassCorrelation(e *Evidence) float64 {
 		within += max(0, g.squares-g.fails*rate)
 		meanRowGroupSize += g.rows * g.rows / total.rows
 	}
+
 	between /= n - 1
 	within /= total.rows - n
 	if between <= within {

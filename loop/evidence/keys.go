@@ -34,8 +34,13 @@ const keyColumns = 6
 // keys builds the sort keys of all lines. Evidence.Sort sorts them (radix_sort.go), and unpack writes them back to the
 // columns.
 func (e *Evidence) keys() evidenceKeys {
-	k := evidenceKeys{words: [][]uint64{make([]uint64, e.Len())}, freeBits: 64,
-		sources: distinct(e.Source), origins: distinct(e.Origin), levels: make([]uint64, len(e.Codes))}
+	k := evidenceKeys{
+		words:    [][]uint64{make([]uint64, e.Len())},
+		freeBits: 64,
+		sources:  distinct(e.Source),
+		origins:  distinct(e.Origin),
+		levels:   make([]uint64, len(e.Codes)),
+	}
 	pack(&k, e.From, func(from uint8) uint64 { return uint64(from) })
 	pack(&k, e.Age, func(age uint8) uint64 { return uint64(age) })
 	pack(&k, e.Source, indexIn(k.sources))
@@ -45,6 +50,7 @@ func (e *Evidence) keys() evidenceKeys {
 	for f, codes := range e.Codes {
 		k.levels[f] = k.packCodes(codes)
 	}
+
 	return k
 }
 
@@ -62,7 +68,8 @@ func indexIn[T comparable](values []T) func(T) uint64 {
 // packCodes appends a factor's codes to the keys and returns how many numbers encode levels. It specialises
 // pack to avoid a function call per value, because most key fields are codes.
 func (k *evidenceKeys) packCodes(codes []space.Code) (levels uint64) {
-	greatest, special := space.Code(0), space.Code(0)
+	greatest := space.Code(0)
+	special := space.Code(0)
 	for _, code := range codes {
 		if code < space.Absent {
 			greatest = max(greatest, code)
@@ -70,11 +77,13 @@ func (k *evidenceKeys) packCodes(codes []space.Code) (levels uint64) {
 			special = max(special, code)
 		}
 	}
+
 	levels = uint64(greatest) + 1
 	maxNumber := levels - 1
 	if special != 0 {
 		maxNumber = levels + uint64(special-space.Absent)
 	}
+
 	word, shift := k.addField(maxNumber, len(codes))
 	for i, code := range codes {
 		v := uint64(code)
@@ -93,6 +102,7 @@ func pack[T any](k *evidenceKeys, column []T, number func(T) uint64) {
 	for _, v := range column {
 		greatest = max(greatest, number(v))
 	}
+
 	word, shift := k.addField(greatest, len(column))
 	if greatest == 0 {
 		return
@@ -106,7 +116,8 @@ func pack[T any](k *evidenceKeys, column []T, number func(T) uint64) {
 func (k *evidenceKeys) addField(greatest uint64, lines int) (word []uint64, shift int) {
 	n := bits.Len64(greatest)
 	if n > k.freeBits {
-		k.words, k.freeBits = append(k.words, make([]uint64, lines)), 64
+		k.words = append(k.words, make([]uint64, lines))
+		k.freeBits = 64
 	}
 	k.freeBits -= n
 	k.fields = append(k.fields, keyField{word: len(k.words) - 1, shift: k.freeBits, mask: 1<<n - 1})
@@ -116,11 +127,16 @@ func (k *evidenceKeys) addField(greatest uint64, lines int) (word []uint64, shif
 // unpack decodes the keys of the given lines into e's columns.
 func (k *evidenceKeys) unpack(e *Evidence, lines []keyedLine, executor Executor) {
 	n := len(lines)
-	e.From, e.Age, e.Source, e.Origin = resizeColumn(e.From, n), resizeColumn(e.Age, n), resizeColumn(e.Source, n), resizeColumn(e.Origin, n)
-	e.Weight, e.Group = resizeColumn(e.Weight, n), resizeColumn(e.Group, n)
+	e.From = resizeColumn(e.From, n)
+	e.Age = resizeColumn(e.Age, n)
+	e.Source = resizeColumn(e.Source, n)
+	e.Origin = resizeColumn(e.Origin, n)
+	e.Weight = resizeColumn(e.Weight, n)
+	e.Group = resizeColumn(e.Group, n)
 	for f := range e.Codes {
 		e.Codes[f] = resizeColumn(e.Codes[f], n)
 	}
+
 	forEachChunk(n, executor, func(from, to int) {
 		var keys [1 << 11]uint64 // one key word per line, for a block that fits the L1 cache
 		for ; from < to; from += len(keys) {
@@ -165,6 +181,7 @@ func (k *evidenceKeys) unpackWord(e *Evidence, word int, keys []uint64, from int
 		if f.word != word {
 			continue
 		}
+
 		switch i {
 		case 0:
 			unpack(e.From[from:], keys, f, func(v uint64) uint8 { return uint8(v) })

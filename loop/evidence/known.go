@@ -53,6 +53,7 @@ func (e *Evidence) Known(s *space.Space) []Known {
 		if len(lines) == 0 {
 			continue
 		}
+
 		var complete *Known // shared result for all factors whose value is always known
 		for f := range s.Factors {
 			k := Known{From: uint8(from), Factor: f, P: 1}
@@ -63,15 +64,18 @@ func (e *Evidence) Known(s *space.Space) []Known {
 			} else if e.compareKnown(lines, &k) {
 				compared++
 			}
+
 			if alwaysKnown {
 				complete = &k
 			}
 			results = append(results, k)
 		}
 	}
+
 	for i := range results {
 		k := &results[i]
-		if k.Differs = k.P*float64(max(1, compared)) < knownSignificance; k.Differs {
+		k.Differs = k.P*float64(max(1, compared)) < knownSignificance
+		if k.Differs {
 			k.Sentence = e.knownSentence(s, k)
 		}
 	}
@@ -86,6 +90,7 @@ func (e *Evidence) newestLines(from uint8) []int {
 			age = min(age, int(e.Age[i]))
 		}
 	}
+
 	var lines []int
 	for i := range e.Len() {
 		if e.From[i] == from && int(e.Age[i]) == age {
@@ -115,11 +120,14 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 		}
 		return 1
 	}
+
 	for _, i := range lines {
-		p, w := &parts[partOf(i)], float64(e.Weight[i])/MicroUnits
+		p := &parts[partOf(i)]
+		w := float64(e.Weight[i]) / MicroUnits
 		p.rows += e.Rows[i]
 		p.weight += w * float64(e.Rows[i])
 		p.fails += w * SeveritySum(e, i)
+
 		switch group := e.Group[i]; {
 		case group == 0:
 			p.units += e.Rows[i]
@@ -128,8 +136,11 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 			p.units++
 		}
 	}
-	unknown, known := &parts[0], &parts[1]
-	k.Rows, k.Known = unknown.rows+known.rows, known.rows
+
+	unknown := &parts[0]
+	known := &parts[1]
+	k.Rows = unknown.rows + known.rows
+	k.Known = known.rows
 	if known.weight > 0 {
 		k.Rate = known.fails / known.weight
 	}
@@ -139,25 +150,32 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 	if known.units < minCompared || unknown.units < minCompared {
 		return false
 	}
+
 	// The difference of the two rates is a weighted sum over rows. Its variance is the sum of the squared residuals
 	// around the pooled rate, where the residuals of a group are added up (in sum) before they are squared.
 	rate := (unknown.fails + known.fails) / (unknown.weight + known.weight)
-	variance, sum := 0.0, 0.0
+	variance := 0.0
+	sum := 0.0
 	for n, i := range lines {
 		coefficient := float64(e.Weight[i]) / MicroUnits / known.weight
 		if partOf(i) == 0 {
 			coefficient = -float64(e.Weight[i]) / MicroUnits / unknown.weight
 		}
+
 		rows := float64(e.Rows[i])
 		if e.Group[i] == 0 {
-			variance += coefficient * coefficient * max(0, e.squaredSeveritySum(i)-2*rate*SeveritySum(e, i)+rows*rate*rate)
+			variance += coefficient * coefficient * max(0,
+				e.squaredSeveritySum(i)-2*rate*SeveritySum(e, i)+rows*rate*rate)
 			continue
 		}
-		if sum += coefficient * (SeveritySum(e, i) - rows*rate); n == len(lines)-1 || e.Group[lines[n+1]] != e.Group[i] {
+
+		sum += coefficient * (SeveritySum(e, i) - rows*rate)
+		if n == len(lines)-1 || e.Group[lines[n+1]] != e.Group[i] {
 			variance += sum * sum
 			sum = 0
 		}
 	}
+
 	if variance > 0 {
 		k.P = math.Erfc(math.Abs(k.Rate-k.Unknown) / math.Sqrt(2*variance))
 	}
@@ -183,17 +201,22 @@ func (e *Evidence) squaredSeveritySum(line int) float64 {
 // knownSentence explains that slices on the factor omit rows with a different failure rate.
 func (e *Evidence) knownSentence(s *space.Space, k *Known) string {
 	name := s.Factors[k.Factor].Name
-	where, rate, unknown := "", display.Percent(k.Rate)+" fail", display.Percent(k.Unknown)+" fail"
+	where := ""
+	rate := display.Percent(k.Rate) + " fail"
+	unknown := display.Percent(k.Unknown) + " fail"
 	if len(e.Learned) > 0 {
 		l := &e.Learned[k.From]
 		if len(e.Learned) > 1 {
 			where = " of " + l.Describe()
 		}
 		if l.Graded() {
-			rate, unknown = "it is "+l.Measure(k.Rate)+" on average", l.Measure(k.Unknown)
+			rate = "it is " + l.Measure(k.Rate) + " on average"
+			unknown = l.Measure(k.Unknown)
 			where = " of " + l.Describe()
 		}
 	}
-	return fmt.Sprintf("%s is known of %s of the rows%s. Of these %s, of the others %s: what slices with %s say does not hold for all.",
+
+	return fmt.Sprintf(
+		"%s is known of %s of the rows%s. Of these %s, of the others %s: what slices with %s say does not hold for all.",
 		name, display.Percent(statistics.Ratio(k.Known, k.Rows)), where, rate, unknown, name)
 }

@@ -28,6 +28,7 @@ func (k *evidenceKeys) sortInto(e *Evidence, executor Executor) {
 			*column = mergeColumn(*column, lines, starts, executor)
 		}
 	}
+
 	if starts != nil {
 		for i, start := range starts {
 			lines[i] = lines[start]
@@ -49,9 +50,11 @@ func (k *evidenceKeys) starts(lines []keyedLine, executor Executor) []uint32 {
 			}
 		}
 	})
+
 	if !hasDuplicate.Load() {
 		return nil
 	}
+
 	starts := make([]uint32, 1, len(lines))
 	for i := 1; i < len(lines); i++ {
 		if k.compare(&lines[i-1], &lines[i]) != 0 {
@@ -86,6 +89,7 @@ func mergeColumn(column []int64, lines []keyedLine, starts []uint32, executor Ex
 		})
 		return out
 	}
+
 	out := make([]int64, len(starts))
 	forEachChunk(len(out), executor, func(from, to int) {
 		for i := from; i < to; i++ {
@@ -128,24 +132,40 @@ func Filter(e *Evidence, keep func(i int) bool) *Evidence {
 	for first < e.Len() && keep(first) {
 		first++
 	}
+
 	if first == e.Len() {
 		return e
 	}
+
 	var lines []int
 	for i := range e.Len() {
-		if i < first || i > first && keep(i) {
+		if i < first || (i > first && keep(i)) {
 			lines = append(lines, i)
 		}
 	}
-	out := &Evidence{Learned: e.Learned, Made: e.Made, Codes: make([][]space.Code, len(e.Codes)),
-		From: Gather(e.From, lines), Age: Gather(e.Age, lines), Source: Gather(e.Source, lines), Origin: Gather(e.Origin, lines),
-		Weight: Gather(e.Weight, lines), Group: Gather(e.Group, lines), Rows: Gather(e.Rows, lines),
-		Failures: Gather(e.Failures, lines), Loss: Gather(e.Loss, lines)}
+
+	out := &Evidence{
+		Learned:  e.Learned,
+		Made:     e.Made,
+		Codes:    make([][]space.Code, len(e.Codes)),
+		From:     Gather(e.From, lines),
+		Age:      Gather(e.Age, lines),
+		Source:   Gather(e.Source, lines),
+		Origin:   Gather(e.Origin, lines),
+		Weight:   Gather(e.Weight, lines),
+		Group:    Gather(e.Group, lines),
+		Rows:     Gather(e.Rows, lines),
+		Failures: Gather(e.Failures, lines),
+		Loss:     Gather(e.Loss, lines),
+	}
+
 	for f := range e.Codes {
 		out.Codes[f] = Gather(e.Codes[f], lines)
 	}
+
 	if e.Graded() {
-		out.Severity, out.Squares = Gather(e.Severity, lines), Gather(e.Squares, lines)
+		out.Severity = Gather(e.Severity, lines)
+		out.Squares = Gather(e.Squares, lines)
 	}
 	return out
 }

@@ -21,6 +21,7 @@ func (k *evidenceKeys) compare(a, b *keyedLine) int {
 	if a.second != b.second || len(k.words) < 3 {
 		return cmp.Compare(a.second, b.second)
 	}
+
 	for _, word := range k.words[2:] {
 		if word[a.line] != word[b.line] {
 			return cmp.Compare(word[a.line], word[b.line])
@@ -41,7 +42,8 @@ func (k *evidenceKeys) keyed(line int) keyedLine {
 // strictlySorted reports whether the keys are strictly increasing: sorted and free of duplicates.
 func (k *evidenceKeys) strictlySorted() bool {
 	for i := 1; i < len(k.words[0]); i++ {
-		a, b := k.keyed(i-1), k.keyed(i)
+		a := k.keyed(i - 1)
+		b := k.keyed(i)
 		if k.compare(&a, &b) >= 0 {
 			return false
 		}
@@ -56,9 +58,11 @@ func (k *evidenceKeys) sortedLines(executor Executor) []keyedLine {
 	if n == 0 {
 		return lines
 	}
+
 	var first, second atomic.Uint64 // masks of the key bits that vary between lines
 	forEachChunk(n, executor, func(from, to int) {
-		reference, varying := k.keyed(0), keyedLine{}
+		reference := k.keyed(0)
+		varying := keyedLine{}
 		for i := from; i < to; i++ {
 			l := k.keyed(i)
 			varying.first |= l.first ^ reference.first
@@ -67,11 +71,14 @@ func (k *evidenceKeys) sortedLines(executor Executor) []keyedLine {
 		first.Or(varying.first)
 		second.Or(varying.second)
 	})
+
 	s := lineSorter{keys: k, digits: append(digits(first.Load(), false), digits(second.Load(), true)...)}
 	if len(s.digits) == 0 { // all lines agree in the first two words
 		s.digits = []keyDigit{{}}
 	}
-	ends, scratch := s.partition(lines, executor), make([]keyedLine, n)
+
+	ends := s.partition(lines, executor)
+	scratch := make([]keyedLine, n)
 	executor.run(len(ends), func(i int) {
 		from := uint32(0)
 		if i > 0 {
@@ -87,7 +94,8 @@ func (k *evidenceKeys) sortedLines(executor Executor) []keyedLine {
 // partition is the parallel first radix pass: it distributes the lines into buckets by their first digit and
 // returns the end offset of each bucket.
 func (s *lineSorter) partition(lines []keyedLine, executor Executor) (ends [256]uint32) {
-	n, digit := len(lines), s.digits[0]
+	n := len(lines)
+	digit := s.digits[0]
 	chunks := min(16, n/linesPerTask+1) // scattered concurrently, each to its own offsets
 	offsets := make([][256]uint32, chunks)
 	executor.run(chunks, func(chunk int) {
@@ -97,6 +105,7 @@ func (s *lineSorter) partition(lines []keyedLine, executor Executor) (ends [256]
 			counts[digit.valueOf(&l)]++
 		}
 	})
+
 	offset := uint32(0)
 	for d := range ends {
 		for chunk := range offsets {
@@ -104,6 +113,7 @@ func (s *lineSorter) partition(lines []keyedLine, executor Executor) (ends [256]
 		}
 		ends[d] = offset
 	}
+
 	executor.run(chunks, func(chunk int) {
 		next := &offsets[chunk]
 		for i := n * chunk / chunks; i < n*(chunk+1)/chunks; i++ {
@@ -164,7 +174,8 @@ func (s *lineSorter) sort(w bucket) {
 	case w.depth == len(s.digits) && len(s.keys.words) < 3: // all keys are equal
 	case len(w.lines) <= maxInsertionSort:
 		for i := 1; i < len(w.lines); i++ {
-			l, at := w.lines[i], i
+			l := w.lines[i]
+			at := i
 			for ; at > 0 && s.keys.compare(&l, &w.lines[at-1]) < 0; at-- {
 				w.lines[at] = w.lines[at-1]
 			}
@@ -176,6 +187,7 @@ func (s *lineSorter) sort(w bucket) {
 	default:
 		slices.SortStableFunc(w.lines, func(a, b keyedLine) int { return s.keys.compare(&a, &b) })
 	}
+
 	if !w.inPlace {
 		copy(w.scratch, w.lines)
 	}
@@ -183,30 +195,41 @@ func (s *lineSorter) sort(w bucket) {
 
 // divide distributes w.lines into w.scratch by their next digit and calls sortBucket for every non-empty bucket.
 func (s *lineSorter) divide(w bucket, sortBucket func(bucket)) {
-	digit, offsets := s.digits[w.depth], [256]uint32{}
+	digit := s.digits[w.depth]
+	offsets := [256]uint32{}
 	for i := range w.lines {
 		offsets[digit.valueOf(&w.lines[i])]++
 	}
+
 	w.depth++
+
 	// If all lines have the same digit, go on to the next without moving them.
 	if offsets[digit.valueOf(&w.lines[0])] == uint32(len(w.lines)) {
 		sortBucket(w)
 		return
 	}
+
 	offset := uint32(0)
 	for d, lines := range offsets {
 		offsets[d] = offset
 		offset += lines
 	}
+
 	for i := range w.lines {
 		at := &offsets[digit.valueOf(&w.lines[i])]
 		w.scratch[*at] = w.lines[i]
 		*at++
 	}
+
 	from := uint32(0)
 	for _, to := range offsets { // offsets now holds each bucket's end
 		if to > from {
-			sortBucket(bucket{lines: w.scratch[from:to], scratch: w.lines[from:to], depth: w.depth, inPlace: !w.inPlace})
+			sortBucket(bucket{
+				lines:   w.scratch[from:to],
+				scratch: w.lines[from:to],
+				depth:   w.depth,
+				inPlace: !w.inPlace,
+			})
 		}
 		from = to
 	}

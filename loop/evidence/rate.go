@@ -98,15 +98,18 @@ func (e *Evidence) InDeployment(slice space.Slice, from, age uint8) Proportion {
 		stratumKey
 		group uint32
 	}
-	strata, sizes := make(map[stratumKey]*Stratum), make(map[cluster]float64)
+	strata := make(map[stratumKey]*Stratum)
+	sizes := make(map[cluster]float64)
 	for i := range e.Len() {
 		if e.From[i] != from || e.Age[i] != age || e.Source[i] == space.SourceProbe || !MatchesLine(e, slice, i) {
 			continue
 		}
+
 		key := stratumKey{e.Source[i], e.Origin[i]}
 		if strata[key] == nil {
 			strata[key] = new(Stratum)
 		}
+
 		weight, fails, squares := LineSums(e, i)
 		if e.Group[i] != 0 {
 			// This adds (m+w)² - m², where m is the group's weight so far. Lines are in canonical order and
@@ -117,6 +120,7 @@ func (e *Evidence) InDeployment(slice space.Slice, from, age uint8) Proportion {
 		}
 		strata[key].Add(weight, fails, squares)
 	}
+
 	var n, k float64
 	for _, key := range slices.SortedFunc(maps.Keys(strata), func(a, b stratumKey) int {
 		return cmp.Or(cmp.Compare(a.source, b.source), cmp.Compare(a.origin, b.origin))
@@ -125,6 +129,7 @@ func (e *Evidence) InDeployment(slice space.Slice, from, age uint8) Proportion {
 		n += rows
 		k += fails
 	}
+
 	if n == 0 {
 		return Proportion{}
 	}

@@ -35,7 +35,8 @@ func PlaceCodes(numbers []int) (places []CodePlace, words int) {
 	for _, n := range numbers {
 		width := bits.Len(uint(n - 1))
 		if width > freeBits {
-			words, freeBits = words+1, 64
+			words = words + 1
+			freeBits = 64
 		}
 		freeBits -= width
 		places = append(places, CodePlace{Word: words - 1, Shift: freeBits, Bits: width})
@@ -46,11 +47,18 @@ func PlaceCodes(numbers []int) (places []CodePlace, words int) {
 // KindOf packs the key columns that precede a line's group and codes. source and origin are indices into
 // EvidenceRows.Sources and EvidenceRows.Origins.
 func KindOf(from, age, source, origin uint8, weight int64) uint64 {
-	return uint64(from)<<kindFields[0].shift | uint64(age)<<kindFields[1].shift | uint64(source)<<kindFields[2].shift | uint64(origin)<<kindFields[3].shift | uint64(weight)
+	return uint64(from)<<kindFields[0].shift | uint64(age)<<kindFields[1].shift | uint64(
+		source)<<kindFields[2].shift | uint64(origin)<<kindFields[3].shift | uint64(weight)
 }
 
 // kindFields is the bit layout of KindOf. A weight is at most MaxLineWeight.
-var kindFields = [...]keyField{{shift: 51, mask: 1<<8 - 1}, {shift: 43, mask: 1<<8 - 1}, {shift: 41, mask: 1<<2 - 1}, {shift: 40, mask: 1}, {mask: 1<<40 - 1}}
+var kindFields = [...]keyField{
+	{shift: 51, mask: 1<<8 - 1},
+	{shift: 43, mask: 1<<8 - 1},
+	{shift: 41, mask: 1<<2 - 1},
+	{shift: 40, mask: 1},
+	{mask: 1<<40 - 1},
+}
 
 // Evidence aggregates the rows for a space in which factor f has levels[f] levels. It reuses the rows' memory
 // and leaves r empty.
@@ -60,20 +68,32 @@ func (r *EvidenceRows) Evidence(levels []int, executor Executor) Evidence {
 	for len(r.Rows) < n {
 		r.Rows = append(r.Rows, 1)
 	}
+
 	r.Loss = append(r.Loss, make([]int64, n-len(r.Loss))...)
-	e := Evidence{Codes: make([][]space.Code, len(levels)), Rows: r.Rows, Failures: r.Failures, Loss: r.Loss, Severity: r.Severity, Squares: r.Squares}
+	e := Evidence{
+		Codes:    make([][]space.Code, len(levels)),
+		Rows:     r.Rows,
+		Failures: r.Failures,
+		Loss:     r.Loss,
+		Severity: r.Severity,
+		Squares:  r.Squares,
+	}
+
 	// The rows' packed words serve as sort keys: first the kinds and the group, then the codes. Without groups, the
 	// group's field is empty.
 	k := evidenceKeys{sources: r.Sources, origins: r.Origins}
 	if len(r.Group) == 0 {
-		k.words, k.fields = [][]uint64{r.Kinds}, append(kindFields[:], keyField{})
+		k.words = [][]uint64{r.Kinds}
+		k.fields = append(kindFields[:], keyField{})
 	} else { // repack the kinds tightly, so that kind and group can share a word
-		k.words, k.freeBits = [][]uint64{make([]uint64, n)}, 64
+		k.words = [][]uint64{make([]uint64, n)}
+		k.freeBits = 64
 		for _, f := range kindFields {
 			pack(&k, r.Kinds, func(kind uint64) uint64 { return kind >> f.shift & f.mask })
 		}
 		pack(&k, r.Group, func(group uint32) uint64 { return uint64(group) })
 	}
+
 	for f, p := range r.Places {
 		k.fields = append(k.fields, keyField{word: len(k.words) + p.Word, shift: p.Shift, mask: 1<<p.Bits - 1})
 		k.levels = append(k.levels, uint64(levels[f]))

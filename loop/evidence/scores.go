@@ -28,8 +28,8 @@ type SampleScores struct {
 	// Positions has the shape of Codes, and locates numeric values in their bins, from 0 to 255. If it is nil, values
 	// count as the middles of their bins.
 	Positions [][]uint8
-	// View names the aspect, such as colour, in which the scores compare samples with real images; it is empty for other
-	// scores. Gap is how well the view tells the two apart, from 0 (not significantly) to 1.
+	// View names the aspect, such as colour, in which the scores compare samples with real images; it is empty for
+	// other scores. Gap is how well the view tells the two apart, from 0 (not significantly) to 1.
 	View string
 	Gap  float64
 }
@@ -56,8 +56,8 @@ const (
 )
 
 // Measured is the View of the MeasuredColumns sets that hold the outcomes for a policy's objective, which their Model
-// names. All have the same rows, ordered by age. Their values are the loss or mean reward, the standard deviation of the
-// rewards or -1, the importance weight, and the model version's age.
+// names. All have the same rows, ordered by age. Their values are the loss or mean reward, the standard deviation of
+// the rewards or -1, the importance weight, and the model version's age.
 const (
 	Measured        = "measured"
 	MeasuredColumns = 4
@@ -79,6 +79,7 @@ func (s *SampleScores) Sort() {
 				return cmp.Compare(column[i], column[j])
 			}
 		}
+
 		for _, column := range s.Positions {
 			if column[i] != column[j] {
 				return cmp.Compare(column[i], column[j])
@@ -86,6 +87,7 @@ func (s *SampleScores) Sort() {
 		}
 		return cmp.Compare(s.Values[i], s.Values[j])
 	})
+
 	for f := range s.Codes {
 		s.Codes[f] = Gather(s.Codes[f], order)
 	}
@@ -106,11 +108,14 @@ func validateScoreSets(s *space.Space, name string, sets []SampleScores) error {
 	if len(sets) > maxScoreSets {
 		return invalid.TooMany(name, len(sets), "sets of scores", maxScoreSets)
 	}
+
 	for i := range sets {
-		scores, field := &sets[i], invalid.Index(name, i)
+		scores := &sets[i]
+		field := invalid.Index(name, i)
 		if len(scores.Codes) != len(s.Factors) {
 			return invalid.Errorf(field, "%d factors; space %q has %d", len(scores.Codes), s.Name, len(s.Factors))
 		}
+
 		sameLength := func(positions []uint8, codes []space.Code) bool { return len(positions) == len(codes) }
 		if scores.Positions != nil && !slices.EqualFunc(scores.Positions, scores.Codes, sameLength) {
 			return invalid.Errorf(field, "the positions do not have the shape of the codes")
@@ -118,6 +123,7 @@ func validateScoreSets(s *space.Space, name string, sets []SampleScores) error {
 		if !(scores.Gap >= 0 && scores.Gap <= 1) {
 			return invalid.Errorf(field, "%v is not a gap", scores.Gap).WithRemedy("0 to 1")
 		}
+
 		for f, column := range scores.Codes {
 			if len(column) != len(scores.Values) {
 				return invalid.Errorf(field, "columns of %d and %d rows", len(scores.Values), len(column))
@@ -128,12 +134,14 @@ func validateScoreSets(s *space.Space, name string, sets []SampleScores) error {
 				}
 			}
 		}
+
 		for _, v := range scores.Values {
 			if math.IsNaN(v) || math.IsInf(v, 0) {
 				return invalid.Errorf(field, "%v is not a score", v).WithRemedy("a finite number")
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -175,6 +183,7 @@ func appendScoreSets(b []byte, sets []SampleScores) []byte {
 		for _, n := range []int64{s.Scored, s.Unscored, s.Withdrawn, int64(len(s.Codes)), int64(len(s.Values))} {
 			b = binary.AppendUvarint(b, uint64(n))
 		}
+
 		for _, column := range s.Codes {
 			for _, code := range column {
 				b = appendSmall(b, uint64(code+2))
@@ -184,6 +193,7 @@ func appendScoreSets(b []byte, sets []SampleScores) []byte {
 			b = binary.BigEndian.AppendUint64(b, math.Float64bits(v))
 		}
 	}
+
 	return b
 }
 
@@ -227,11 +237,13 @@ func (d *evidenceDecoder) readScoreSets() (sets []SampleScores) {
 	for range d.count(maxScoreSets, 7) {
 		var s SampleScores
 		n := d.count(math.MaxInt32, 1)
-		s.Model, d.rest = string(d.rest[:n]), d.rest[n:]
+		s.Model = string(d.rest[:n])
+		d.rest = d.rest[n:]
 		s.Age = d.byte(math.MaxUint8)
 		for _, n := range []*int64{&s.Scored, &s.Unscored, &s.Withdrawn} {
 			*n = int64(d.uvarint(MaxTotalRows))
 		}
+
 		s.Codes = make([][]space.Code, d.uvarint(space.MaxFactors))
 		s.Values = make([]float64, d.count(math.MaxInt32, uint64(len(s.Codes))+8))
 		for f := range s.Codes {
@@ -240,10 +252,12 @@ func (d *evidenceDecoder) readScoreSets() (sets []SampleScores) {
 				s.Codes[f][i] = space.Code(d.uvarint(space.MaxLevels+2)) - 2
 			}
 		}
+
 		for i := range s.Values {
 			s.Values[i] = d.float()
 		}
 		sets = append(sets, s)
 	}
+
 	return sets
 }

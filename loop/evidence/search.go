@@ -60,6 +60,7 @@ func (t *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, tes
 		if rate <= 0 || rate >= 1 {
 			break
 		}
+
 		significant, tested := t.Significant(rate, len(found))
 		if onFirstPass != nil {
 			onFirstPass(rate, tested)
@@ -71,16 +72,20 @@ func (t *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, tes
 		if t.shrinks {
 			prior = t.fitPrior(rate, len(found), prior)
 		}
+
 		// Start from the best cell, and adjust its slice: drop predicates, add predicates, extend its runs, and finally
 		// prefer a nearly identical slice of an earlier round.
 		best := t.best(significant, prior)
 		if t.Widens && t.grouped {
 			best = widen(best, significant, rate, t.Settings.Descent)
 		}
-		best = t.growRuns(descend(preferSingleLevels(best, significant), significant, rate, t.Settings.Descent, rule), rate)
+
+		best = t.growRuns(
+			descend(preferSingleLevels(best, significant), significant, rate, t.Settings.Descent, rule), rate)
 		if prior != nil {
 			best = t.deepen(best, significant, rate, rule)
 		}
+
 		best = t.preferRemembered(best, t.Remembered, rate)
 		if prior != nil {
 			best.prior = prior
@@ -89,6 +94,7 @@ func (t *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, tes
 		found = append(found, best)
 		t.Remove(best.Slice)
 	}
+
 	return found
 }
 
@@ -128,13 +134,14 @@ func descend(c Cell, significant []Cell, rate, fraction float64, rule DescentRul
 			child := &significant[i]
 			// The child must add predicates but no run, keep enough of the excess, and satisfy the rule.
 			if len(child.Slice) <= len(c.Slice) || !child.Within(c.Slice) || !narrows(child.Slice, c.Slice) ||
-				child.Excess(rate) < minExcess || rule != nil && !rule(&c, child, rate) {
+				child.Excess(rate) < minExcess || (rule != nil && !rule(&c, child, rate)) {
 				continue
 			}
 			if next < 0 || child.Excess(rate) > significant[next].Excess(rate) {
 				next = i
 			}
 		}
+
 		if next < 0 {
 			return c
 		}
@@ -154,15 +161,22 @@ func (c *Cell) Within(slice space.Slice) bool { return c.Slice.Within(slice) }
 func (t *SliceCounts) Significant(rate float64, numFound int) (out []Cell, tested []int) {
 	var hits []promisingCell
 	var withRuns []Cell
-	tests, runTests := 0, 0
+	tests := 0
+	runTests := 0
 	minRows := make([]float64, t.Settings.Order)
+
 	// Collect the promising cells of each order, and count the tests.
 	for order := range minRows {
 		found, numTests, rows := t.testable(order+1, rate)
 		runs, numRunTests := t.testableRuns(order+1, rate)
-		hits, withRuns, tested = append(hits, found...), append(withRuns, runs...), append(tested, numTests+numRunTests)
-		tests, runTests, minRows[order] = tests+numTests, runTests+numRunTests, rows
+		hits = append(hits, found...)
+		withRuns = append(withRuns, runs...)
+		tested = append(tested, numTests+numRunTests)
+		tests = tests + numTests
+		runTests = runTests + numRunTests
+		minRows[order] = rows
 	}
+
 	// Compute exact p-values only for the cells that may matter.
 	var candidates []Cell
 	for _, h := range t.pruneHits(hits, tests, numFound+len(withRuns)) {
@@ -172,11 +186,13 @@ func (t *SliceCounts) Significant(rate float64, numFound int) (out []Cell, teste
 			candidates = append(candidates, c)
 		}
 	}
+
 	if runTests == 0 {
 		candidates = benjaminiHochberg(candidates, tests, numFound)
 	} else {
 		candidates = weightedBenjaminiHochberg(candidates, withRuns, tests, runTests, numFound)
 	}
+
 	for _, c := range candidates {
 		if c.Q <= t.Settings.FalseDiscovery {
 			c.Slice = t.Slice(&c)
@@ -207,8 +223,10 @@ func (t *SliceCounts) pruneHits(hits []promisingCell, tests, numFound int) []pro
 		if p >= .5 {
 			break
 		}
-		z, n := statistics.NormalQuantile(p), len(hits)
-		if hits = slices.DeleteFunc(hits, func(h promisingCell) bool { return h.z < z }); len(hits) == n {
+		z := statistics.NormalQuantile(p)
+		n := len(hits)
+		hits = slices.DeleteFunc(hits, func(h promisingCell) bool { return h.z < z })
+		if len(hits) == n {
 			break
 		}
 	}
@@ -235,7 +253,8 @@ func (t *SliceCounts) TestCells(order int, rate float64) (found []Cell, supporte
 	hits, counts := t.scan(order, rate)
 	for _, h := range hits {
 		c := t.cell(h.table, h.cell)
-		if t.test(&c, rate); c.Z >= t.Settings.MinimumZ {
+		t.test(&c, rate)
+		if c.Z >= t.Settings.MinimumZ {
 			found = append(found, c)
 		}
 	}
@@ -245,7 +264,8 @@ func (t *SliceCounts) TestCells(order int, rate float64) (found []Cell, supporte
 // scan returns the promising cells of an order and, per table, the number of cells with the minimum support.
 func (t *SliceCounts) scan(order int, rate float64) (hits []promisingCell, supported []int) {
 	tables := t.count(order)
-	found, supported := make([][]promisingCell, len(tables)), make([]int, len(tables))
+	found := make([][]promisingCell, len(tables))
+	supported = make([]int, len(tables))
 	scanTable := func(i int) { found[i], supported[i] = t.promisingCells(tables[i], rate) }
 	if t.unweighted() {
 		s := t.newScoreFilter(rate)
@@ -260,7 +280,8 @@ func (t *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []pro
 	for i := range table.keys {
 		if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport {
 			supported++
-			if t.score(&c, rate); c.Z >= t.Settings.MinimumZ {
+			t.score(&c, rate)
+			if c.Z >= t.Settings.MinimumZ {
 				hits = append(hits, promisingCell{table, i, c.Z})
 			}
 		}
@@ -272,12 +293,14 @@ func (t *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []pro
 func (t *SliceCounts) countLarge(table *cellTable, minRows float64) (n int) {
 	if t.unweighted() {
 		for i := range table.keys {
-			if rows := float64(table.sums[table.position(i)] >> rowShift); rows >= t.Settings.MinimumSupport && rows/t.dispersion >= minRows {
+			rows := float64(table.sums[table.position(i)] >> rowShift)
+			if rows >= t.Settings.MinimumSupport && rows/t.dispersion >= minRows {
 				n++
 			}
 		}
 		return n
 	}
+
 	for i := range table.keys {
 		if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport && c.N/c.design >= minRows {
 			n++

@@ -69,12 +69,15 @@ func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
 			return l.stratumOf(int(a)) - l.stratumOf(int(b))
 		})
 	}
-	if batch.group = l.group; l.group != nil && batch.order != nil {
+
+	batch.group = l.group
+	if l.group != nil && batch.order != nil {
 		batch.group = make([]uint32, n)
 		for at, line := range batch.order {
 			batch.group[at] = l.group[line]
 		}
 	}
+
 	// One lane suffices unless some stratum is not packed.
 	batch.lanes = make([][]uint64, 1, laneCount)
 	for _, layout := range t.strata {
@@ -82,12 +85,15 @@ func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
 			batch.lanes = batch.lanes[:laneCount]
 		}
 	}
+
 	for i := range batch.lanes {
 		batch.lanes[i] = make([]uint64, n)
 	}
+
 	if t.graded {
 		batch.squaredErrors = make([]uint64, n)
 	}
+
 	// Fill in the lanes, and record the range of each stratum.
 	for at := range n {
 		i := batch.inputIndex(at)
@@ -98,6 +104,7 @@ func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
 		if r := len(batch.ranges); r == 0 || batch.ranges[r-1].stratum != s {
 			batch.ranges = append(batch.ranges, lineRange{stratum: s, from: at})
 		}
+
 		batch.ranges[len(batch.ranges)-1].to = at + 1
 		if rows, w := l.rowsAndWeight(i); rows > 0 {
 			batch.setLanes(t, at, &t.strata[s], rows, w, l.errors[i])
@@ -106,6 +113,7 @@ func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
 			}
 		}
 	}
+
 	return batch
 }
 
@@ -158,10 +166,16 @@ func (t *SliceCounts) rowCountShift(stratum int) int {
 
 // gather copies the given lines into a new batch, for memory locality when they are used repeatedly.
 func (t *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
-	compact := &lineBatch{lines: batch.lines, lanes: make([][]uint64, len(batch.lanes)), places: make([][]uint16, len(batch.places))}
+	compact := &lineBatch{
+		lines:  batch.lines,
+		lanes:  make([][]uint64, len(batch.lanes)),
+		places: make([][]uint16, len(batch.places)),
+	}
+
 	for lane := range batch.lanes {
 		compact.lanes[lane] = make([]uint64, len(lines))
 	}
+
 	compact.copyLanes(batch, lines)
 	t.executor.run(len(batch.places), func(f int) {
 		if batch.places[f] != nil {
@@ -171,6 +185,7 @@ func (t *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
 			}
 		}
 	})
+
 	for i, line := range lines {
 		s := batch.lines.stratumOf(batch.inputIndex(int(line)))
 		if r := len(compact.ranges); r == 0 || compact.ranges[r-1].stratum != s {
@@ -197,7 +212,8 @@ const scanChunkLines = 1 << 18
 func (batch *lineBatch) linesInSlice(slice space.Slice, executor Executor) []uint32 {
 	found := make([][]uint32, (batch.len()+scanChunkLines-1)/scanChunkLines)
 	executor.run(len(found), func(chunk int) {
-		from, to := chunk*scanChunkLines, min(batch.len(), (chunk+1)*scanChunkLines)
+		from := chunk * scanChunkLines
+		to := min(batch.len(), (chunk+1)*scanChunkLines)
 		if batch.order == nil && len(slice) > 0 {
 			found[chunk] = linesInSlice(batch.lines.codes, slice, from, to)
 		} else {
@@ -208,6 +224,7 @@ func (batch *lineBatch) linesInSlice(slice space.Slice, executor Executor) []uin
 			}
 		}
 	})
+
 	return slices.Concat(found...)
 }
 
@@ -229,6 +246,7 @@ func linesInSlice(codes [][]space.Code, slice space.Slice, from, to int) []uint3
 			matching = append(matching, uint32(from+i))
 		}
 	}
+
 	for _, predicate := range slice[1:] {
 		column := codes[predicate.Factor]
 		matching = slices.DeleteFunc(matching, func(i uint32) bool { return !predicate.Holds(column[i]) })

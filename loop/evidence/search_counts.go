@@ -111,15 +111,24 @@ const (
 // CountSlices prepares the lines for counting; tables are counted lazily. It lowers the order in the settings
 // if searching that order would take too long.
 func CountSlices(space *space.Space, settings Search, l *WeightedLines, executor Executor) *SliceCounts {
-	t := &SliceCounts{Settings: settings, space: space, executor: executor, dispersion: 1, unit: 1,
-		graded: l.squares != nil, grouped: l.group != nil}
+	t := &SliceCounts{
+		Settings:   settings,
+		space:      space,
+		executor:   executor,
+		dispersion: 1,
+		unit:       1,
+		graded:     l.squares != nil,
+		grouped:    l.group != nil,
+	}
 	if t.graded {
 		t.unit = lossUnits
 	}
+
 	discounts := l.discount
 	if discounts == nil {
 		discounts = []float64{1}
 	}
+
 	// Sum each stratum. It can be packed if all its rows have the same weight, and are few enough.
 	type stratumTotals struct{ rows, weight, square, firstWeight float64 }
 	totals := make([]stratumTotals, len(discounts))
@@ -127,6 +136,7 @@ func CountSlices(space *space.Space, settings Search, l *WeightedLines, executor
 		t.strata = append(t.strata, stratumLanes{discount: d, packed: true})
 		totals[s].firstWeight = math.NaN()
 	}
+
 	for i := range l.errors {
 		if rows, w := l.rowsAndWeight(i); rows > 0 {
 			s := l.stratumOf(i)
@@ -135,24 +145,33 @@ func CountSlices(space *space.Space, settings Search, l *WeightedLines, executor
 				e.firstWeight = w
 			}
 			t.strata[s].packed = t.strata[s].packed && w == e.firstWeight
-			e.rows, e.weight, e.square = e.rows+rows, e.weight+rows*w, e.square+rows*w*w
+			e.rows = e.rows + rows
+			e.weight = e.weight + rows*w
+			e.square = e.square + rows*w*w
 		}
 	}
+
 	// Assign each stratum its lanes, with the finest fixed-point scales at which its sums cannot overflow.
 	for s := range t.strata {
 		layout := &t.strata[s]
 		layout.packed = layout.packed && totals[s].rows <= maxSurveyRows
-		layout.lane, layout.unit, layout.squareUnit = t.lanes, fixedPointScale(totals[s].weight), fixedPointScale(totals[s].square)
-		if t.lanes++; !layout.packed {
+		layout.lane = t.lanes
+		layout.unit = fixedPointScale(totals[s].weight)
+		layout.squareUnit = fixedPointScale(totals[s].square)
+		t.lanes++
+		if !layout.packed {
 			t.lanes += laneCount - 1
 		}
 	}
-	t.total, t.squaredErrors = make([]uint64, t.lanes), make([]uint64, len(t.strata))
+
+	t.total = make([]uint64, t.lanes)
+	t.squaredErrors = make([]uint64, len(t.strata))
 	t.batches = []*lineBatch{t.newBatch(l)}
 	t.addToTotals(t.batches[0])
 	if t.grouped {
 		t.linesByGroup = t.batches[0].byGroup()
 	}
+
 	for t.Settings.Order > 1 && !t.searchable(t.Settings.Order) {
 		t.Settings.Order--
 	}
@@ -190,13 +209,16 @@ func (t *SliceCounts) decodeStratum(lanes []uint64, s int) (rows float64, sums S
 		return n, Stratum{n, float64(v&(1<<rowShift-1)) / t.unit, n}
 	}
 	return float64(v), Stratum{float64(lanes[layout.lane+laneWeight]) / layout.unit,
-		float64(lanes[layout.lane+laneErrors]) / layout.unit, float64(lanes[layout.lane+laneSquare]) / layout.squareUnit}
+		float64(lanes[layout.lane+laneErrors]) / layout.unit,
+		float64(lanes[layout.lane+laneSquare]) / layout.squareUnit}
 }
 
 // Rate returns the failure rate and the effective sample size of the remaining rows. It also updates the
 // variance estimates, which tests use until the next call.
 func (t *SliceCounts) Rate() (rate, effectiveRows float64) {
-	errors, squares := 0.0, 0.0
+	errors := 0.0
+	squares := 0.0
+
 	// scale converts a weight of 1 to effective rows, per stratum.
 	scale := make([]float64, len(t.strata))
 	t.rows = 0
@@ -206,10 +228,13 @@ func (t *SliceCounts) Rate() (rate, effectiveRows float64) {
 			continue
 		}
 		n, k := sums.effectiveCounts(t.strata[s].discount)
-		t.rows, effectiveRows, errors = t.rows+rows, effectiveRows+n, errors+k
+		t.rows = t.rows + rows
+		effectiveRows = effectiveRows + n
+		errors = errors + k
 		scale[s] = n / sums.Weight
 		squares += scale[s] * float64(t.squaredErrors[s]) / t.strata[s].unitOfErrors(t, 1)
 	}
+
 	if effectiveRows == 0 {
 		return 0, 0
 	}
@@ -234,7 +259,8 @@ func (t *SliceCounts) cell(table *cellTable, i int) Cell {
 	}
 	at := table.position(i) * t.lanes
 	c := t.cellFromSums(table.sums[at:at+t.lanes], groupSize)
-	c.table, c.index = table, i
+	c.table = table
+	c.index = i
 	return c
 }
 
@@ -245,20 +271,27 @@ func (t *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
 	for s := range t.strata {
 		if rows, sums := t.decodeStratum(lanes, s); rows > 0 {
 			n, k := sums.effectiveCounts(t.strata[s].discount)
-			c.rows, c.N, c.K = c.rows+rows, c.N+n, c.K+k
+			c.rows = c.rows + rows
+			c.N = c.N + n
+			c.K = c.K + k
 			discountedRows += t.strata[s].discount * rows
 		}
 	}
+
 	if c.N == 0 {
 		return c
 	}
-	c.K, c.skew = min(c.K, c.N), discountedRows/c.N
+
+	c.K = min(c.K, c.N)
+	c.skew = discountedRows / c.N
 	correlation := 0.0
 	if t.grouped {
 		correlation = t.clusters.correlation(0, 0)
 	}
+
 	design := DesignEffect(c.groupSize, correlation)
-	c.Effective, c.design = c.N/design, design*t.dispersion
+	c.Effective = c.N / design
+	c.design = design * t.dispersion
 	c.adjustedDesign = c.design
 	return c
 }
@@ -268,7 +301,9 @@ func (t *SliceCounts) Slice(c *Cell) space.Slice {
 	if c.runs != nil {
 		return c.runs.slice(c.index)
 	}
+
 	slice := make(space.Slice, c.table.order)
+
 	// Walk up the prefix tree. Each key yields the level of the table's last factor, and the cell in its prefix.
 	for at, index := c.table, c.index; at != t.root; at = at.prefix {
 		width := uint32(len(t.levels[at.factor]) + 1)
@@ -285,7 +320,8 @@ func (t *SliceCounts) test(c *Cell, rate float64) {
 	if !t.score(c, rate) || !(c.Z >= t.Settings.MinimumZ) {
 		return
 	}
-	if c.P = t.tail(c, rate); t.grouped {
+	c.P = t.tail(c, rate)
+	if t.grouped {
 		// The variance was estimated from a limited number of groups, so Student's t
 		// replaces the normal distribution.
 		c.P = statistics.StudentTail(statistics.NormalQuantile(c.P), t.clusters.groups-2)
@@ -320,6 +356,7 @@ func (t *SliceCounts) tail(c *Cell, rate float64) float64 {
 	if effectiveRows <= 1 {
 		return 1
 	}
+
 	beta := max(p, mathext.RegIncBeta((1-rate)*(effectiveRows-1), rate*(effectiveRows-1), max(0, 1-c.K/c.N)))
 	return p * math.Pow(beta/max(p, 1e-300), skewed)
 }

@@ -17,7 +17,9 @@ func (t *SliceCounts) add(l *WeightedLines) bool {
 		len(t.tables) < t.Settings.Order || t.rowsLeft()+float64(len(l.errors)) > maxSurveyRows {
 		return false
 	}
+
 	batch := t.newBatch(l)
+
 	// Encode the new lines with the existing places.
 	factors := 0
 	batch.places = make([][]uint16, len(t.levels))
@@ -26,31 +28,38 @@ func (t *SliceCounts) add(l *WeightedLines) bool {
 		batch.places[f] = make([]uint16, batch.len())
 		for i, code := range l.codes[f] {
 			if int(code) >= len(placeOf) || t.space.Factors[f].Pin != nil {
-				t.unknown[f], t.hasOther[f] = true, true
+				t.unknown[f] = true
+				t.hasOther[f] = true
 				continue
 			}
-			if batch.places[f][i] = placeOf[code]; placeOf[code] == 0 {
+			batch.places[f][i] = placeOf[code]
+			if placeOf[code] == 0 {
 				return false // this level may now be frequent enough to be counted
 			}
 		}
+
 		if len(levels) > 0 {
 			factors++
 		}
 	}
+
 	// Every set of factors must have a table: the new rows might give a missing one its first cell.
 	for order, tables := range t.tables[:t.Settings.Order] {
 		if float64(len(tables)) != statistics.Choose(factors, order+1) {
 			return false
 		}
 	}
+
 	// Add the lines to every table.
 	wantExistingTables([]*cellTable{t.root})
 	for _, tables := range t.tables[:t.Settings.Order-1] {
 		wantExistingTables(tables)
 	}
+
 	if !t.eachWantedTable(batch, func(table *cellTable, ranks []uint32) bool { return t.extend(table, batch, ranks) }) {
 		return false
 	}
+
 	for _, cached := range t.cachedLines {
 		if cached.compact != nil {
 			cached.compact.tupleFactors = nil // hasOther may have changed, which increases a factor's extent
@@ -99,11 +108,13 @@ func (t *SliceCounts) eachWantedTable(batch *lineBatch, f func(table *cellTable,
 				}
 			}
 		})
+
 		if slices.Contains(ok, false) {
 			return false
 		}
 		prefixes = tables
 	}
+
 	return true
 }
 
@@ -113,7 +124,10 @@ func (t *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32)
 	if table.dropped {
 		return false // a dropped cell may no longer be redundant
 	}
-	width, places, values := uint32(t.width(table.factor)), batch.places[table.factor], batch.lanes[0]
+
+	width := uint32(t.width(table.factor))
+	places := batch.places[table.factor]
+	values := batch.lanes[0]
 	for i, rank := range ranks {
 		// at is the line's key, which indexes a direct table. In any other table, it is replaced by the cell's
 		// position.
@@ -128,9 +142,12 @@ func (t *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32)
 			}
 			at = cell - 1
 		}
-		if table.sums[at] += values[i]; table.sums[at]>>rowShift >= uint64(table.limit[at]) {
+
+		table.sums[at] += values[i]
+		if table.sums[at]>>rowShift >= uint64(table.limit[at]) {
 			return false
 		}
 	}
+
 	return true
 }

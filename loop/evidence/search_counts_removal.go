@@ -37,6 +37,7 @@ func (t *SliceCounts) Remove(slice space.Slice, except ...space.Slice) {
 		if len(except) > 0 {
 			found = t.excluding(found, except)
 		}
+
 		if found.compact != nil {
 			// Refresh the copy, so that lines which an overlapping slice has already removed subtract zero.
 			found.compact.copyLanes(found.batch, found.lines)
@@ -51,17 +52,21 @@ func (t *SliceCounts) Remove(slice space.Slice, except ...space.Slice) {
 // only if the previous search has not cached the result.
 func (t *SliceCounts) linesIn(slice space.Slice) (all []*sliceLines) {
 	for _, batch := range t.batches {
-		cached := slices.IndexFunc(t.cachedLines, func(c *sliceLines) bool { return c.batch == batch && c.slice.Equal(slice) })
+		cached := slices.IndexFunc(t.cachedLines, func(c *sliceLines) bool {
+			return c.batch == batch && c.slice.Equal(slice)
+		})
 		if cached >= 0 {
 			all = append(all, t.cachedLines[cached])
 			continue
 		}
+
 		found := &sliceLines{slice: slice, batch: batch, lines: batch.linesInSlice(slice, t.executor)}
 		if t.root != nil {
 			found.compact = t.gather(batch, found.lines)
 		}
 		all = append(all, found)
 	}
+
 	return all
 }
 
@@ -70,10 +75,13 @@ func (t *SliceCounts) excluding(found *sliceLines, excluded []space.Slice) *slic
 	batch := found.batch
 	rest := &sliceLines{slice: found.slice, batch: batch}
 	for _, line := range found.lines {
-		if !slices.ContainsFunc(excluded, func(s space.Slice) bool { return lineInSlice(batch.lines.codes, s, batch.inputIndex(int(line))) }) {
+		if !slices.ContainsFunc(excluded, func(s space.Slice) bool {
+			return lineInSlice(batch.lines.codes, s, batch.inputIndex(int(line)))
+		}) {
 			rest.lines = append(rest.lines, line)
 		}
 	}
+
 	if found.compact != nil {
 		rest.compact = t.gather(batch, rest.lines)
 	}
@@ -88,6 +96,7 @@ func (t *SliceCounts) zeroLines(batch *lineBatch, lines []uint32) removedLines {
 		if batch.lanes[laneRows][line] == 0 {
 			continue // the line has no rows, or was removed earlier
 		}
+
 		removed.lines = append(removed.lines, line)
 		stratum := batch.lines.stratumOf(batch.inputIndex(int(line)))
 		for lane, values := range t.lanesOf(batch, stratum) {
@@ -99,6 +108,7 @@ func (t *SliceCounts) zeroLines(batch *lineBatch, lines []uint32) removedLines {
 			batch.squaredErrors[line] = 0
 		}
 	}
+
 	return removed
 }
 
@@ -113,6 +123,7 @@ func (t *SliceCounts) subtractFromTables(batch *lineBatch) {
 	if batch.len() == 0 {
 		return
 	}
+
 	prefixes := []*cellTable{t.root}
 	for _, tables := range t.tables {
 		wantExistingTables(prefixes)
@@ -122,6 +133,7 @@ func (t *SliceCounts) subtractFromTables(batch *lineBatch) {
 		}
 		prefixes = tables
 	}
+
 	t.eachWantedTable(batch, func(table *cellTable, ranks []uint32) bool {
 		if t.restorable {
 			table.save()
@@ -138,9 +150,11 @@ func (t *SliceCounts) subtractFromTables(batch *lineBatch) {
 // subtractLineByLine subtracts each line of a batch from its cell. ranks holds each line's rank in the table's prefix,
 // from which the cell's key follows (see cellTable.keys). A direct table is indexed by key; any other needs a lookup.
 func (t *SliceCounts) subtractLineByLine(table *cellTable, batch *lineBatch, ranks []uint32) {
-	width, places := uint32(t.width(table.factor)), batch.places[table.factor]
+	width := uint32(t.width(table.factor))
+	places := batch.places[table.factor]
 	for _, run := range batch.ranges {
-		from, to := run.from, run.to
+		from := run.from
+		to := run.to
 		for lane, values := range t.lanesOf(batch, run.stratum) {
 			offset := t.strata[run.stratum].lane + lane // of this lane within a cell
 			if table.direct {
@@ -156,9 +170,12 @@ func (t *SliceCounts) subtractLineByLine(table *cellTable, batch *lineBatch, ran
 	}
 }
 
-// subtractFromCells subtracts values from one lane of a direct table. That lane of the cell with key k is sums[k*lanes].
+// subtractFromCells subtracts values from one lane of a direct table. That lane of the cell with key k is
+// sums[k*lanes].
 func subtractFromCells(sums []uint64, lanes int, ranks []uint32, width uint32, places []uint16, values []uint64) {
-	places, values = places[:len(ranks)], values[:len(ranks)] // lets the compiler drop two bounds checks
+	// Lets the compiler drop two bounds checks.
+	places = places[:len(ranks)]
+	values = values[:len(ranks)]
 	for i, rank := range ranks {
 		sums[int(rank*width+uint32(places[i]))*lanes] -= values[i]
 	}
@@ -167,9 +184,11 @@ func subtractFromCells(sums []uint64, lanes int, ranks []uint32, width uint32, p
 // subtractSummed subtracts a batch from a table that is not direct, without a lookup for each line. One lane at a time,
 // it sums the lines in byKey, a zeroed array with an entry for every possible key, and subtracts these sums.
 func (t *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks []uint32, byKey []uint64) {
-	width, places := uint32(t.width(table.factor)), batch.places[table.factor]
+	width := uint32(t.width(table.factor))
+	places := batch.places[table.factor]
 	for _, run := range batch.ranges {
-		from, to := run.from, run.to
+		from := run.from
+		to := run.to
 		for lane, values := range t.lanesOf(batch, run.stratum) {
 			addToCells(byKey, ranks[from:to], width, places[from:to], values[from:to])
 			offset := t.strata[run.stratum].lane + lane
@@ -196,9 +215,12 @@ func (t *SliceCounts) restore() {
 			t.restoreLine(removed.batch, int(line))
 		}
 	}
+
 	t.removed = nil
-	t.cachedLines, t.nextCachedLines = t.nextCachedLines, nil
+	t.cachedLines = t.nextCachedLines
+	t.nextCachedLines = nil
 	t.runs.restore()
+
 	for _, tables := range t.tables {
 		for _, table := range tables {
 			if table.changed {
@@ -217,6 +239,7 @@ func (t *SliceCounts) restoreLine(batch *lineBatch, line int) {
 	for lane, values := range t.lanesOf(batch, stratum) {
 		t.total[t.strata[stratum].lane+lane] += values[line]
 	}
+
 	if t.graded {
 		batch.squaredErrors[line] = batch.squaredErrorsOf(t, input, stratum, weight)
 		t.squaredErrors[stratum] += batch.squaredErrors[line]

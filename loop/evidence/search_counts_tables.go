@@ -20,9 +20,13 @@ const (
 
 // searchable reports whether the tables of the given order fit within the limits.
 func (t *SliceCounts) searchable(order int) bool {
-	factors, n, maxCells := 0, float64(t.batches[0].len()), t.rowsLeft()/max(1, t.Settings.MinimumSupport)
+	factors := 0
+	n := float64(t.batches[0].len())
+	maxCells := t.rowsLeft() / max(1, t.Settings.MinimumSupport)
+
 	// elementary[k] is the sum, over all sets of k factors, of the product of their level counts.
-	elementary, widest := make([]float64, order+1), 0.0
+	elementary := make([]float64, order+1)
+	widest := 0.0
 	elementary[0] = 1
 	for f := range t.space.Factors {
 		if t.space.Factors[f].Pin != nil {
@@ -35,9 +39,11 @@ func (t *SliceCounts) searchable(order int) bool {
 			elementary[k] += elementary[k-1] * levels
 		}
 	}
+
 	// No table has more than maxCells cells with the minimum support.
 	// The three limits are on time, on keys (which must fit 32 bits), and on the cells of all tables.
-	return statistics.Choose(factors, order)*(n+setWork) <= maxWork && min(n, maxCells)*widest < 1<<32 && min(elementary[order], statistics.Choose(factors, order)*maxCells) <= maxKeptCells
+	return statistics.Choose(factors, order)*(n+setWork) <= maxWork && min(n, maxCells)*widest < 1<<32 &&
+		min(elementary[order], statistics.Choose(factors, order)*maxCells) <= maxKeptCells
 }
 
 // rowsLeft returns the number of rows that have not been removed.
@@ -71,6 +77,7 @@ func (t *SliceCounts) count(order int) []*cellTable {
 	if t.root == nil {
 		t.indexLevels()
 	}
+
 	// Before the first table, prepare the shortcuts. Corrections need every stratum to be packed into one lane.
 	if t.tables == nil && len(t.removed) == 0 {
 		if t.lanes == len(t.strata) {
@@ -80,6 +87,7 @@ func (t *SliceCounts) count(order int) []*cellTable {
 			t.makeGroupTerms()
 		}
 	}
+
 	for len(t.tables) < order {
 		t.countNext()
 	}
@@ -92,13 +100,16 @@ func (t *SliceCounts) countNext() {
 	if n := len(t.tables); n > 0 {
 		prefixes = t.tables[n-1]
 	}
+
 	t.markWanted(prefixes)
 	batches := slices.Concat(t.batches, t.corrections, t.groupTerms)
+
 	// With groups, cubes need the group terms, and those do not reflect removed rows.
-	if !t.grouped || t.groupTerms != nil && len(t.removed) == 0 {
+	if !t.grouped || (t.groupTerms != nil && len(t.removed) == 0) {
 		cubes := t.planCubes(prefixes, batches)
 		t.executor.run(len(cubes), func(i int) { t.tabulateCube(&cubes[i]) })
 	}
+
 	t.executor.run(len(prefixes), func(i int) { t.countWanted(prefixes[i]) })
 	var tables []*cellTable
 	for _, p := range prefixes {
@@ -109,9 +120,13 @@ func (t *SliceCounts) countNext() {
 			}
 		}
 	}
-	if t.tables = append(t.tables, tables); len(t.tables) == t.Settings.Order {
+
+	t.tables = append(t.tables, tables)
+	if len(t.tables) == t.Settings.Order {
 		for _, p := range batches {
-			p.tuples, p.tupleFactors = nil, nil // frees 200 MB at ten million lines
+			// Frees 200 MB at ten million lines.
+			p.tuples = nil
+			p.tupleFactors = nil
 		}
 	}
 }
@@ -119,7 +134,8 @@ func (t *SliceCounts) countNext() {
 // markWanted marks, for each prefix, the factors for which a child table must be counted.
 func (t *SliceCounts) markWanted(prefixes []*cellTable) {
 	for _, p := range prefixes {
-		p.next, p.wanted = make([]*cellTable, len(t.levels)), make([]bool, len(t.levels))
+		p.next = make([]*cellTable, len(t.levels))
+		p.wanted = make([]bool, len(t.levels))
 		for f := p.factor + 1; f < len(t.levels); f++ {
 			p.wanted[f] = len(t.levels[f]) > 0 && t.subsetsHaveCells(p, f)
 		}
@@ -134,17 +150,22 @@ func (t *SliceCounts) countWanted(prefix *cellTable) {
 		if !wanted {
 			continue
 		}
+
 		n := (len(prefix.keys) + 1) * (len(t.levels[f]) + 1)
 		if !t.dense(n) {
 			prefix.next[f] = t.buildTable(prefix, f, t.tabulateBySorting(prefix, f))
 			continue
 		}
+
 		if len(chunk) > 0 && cells+n > chunkCells {
 			t.tabulate(prefix, chunk)
-			chunk, cells = chunk[:0], 0
+			chunk = chunk[:0]
+			cells = 0
 		}
-		chunk, cells = append(chunk, f), cells+n
+		chunk = append(chunk, f)
+		cells = cells + n
 	}
+
 	if len(chunk) > 0 {
 		t.tabulate(prefix, chunk)
 	}
@@ -173,26 +194,31 @@ func (t *SliceCounts) tableWithout(prefix, skip *cellTable) *cellTable {
 // splitCorrections finds the lines that are not a single row without an error. If they are few, tables count
 // every line as such a row, which needs half the memory, and then apply corrections for those few.
 func (t *SliceCounts) splitCorrections() {
-	batch, numLines := t.batches[0], 0
+	batch := t.batches[0]
+	numLines := 0
 	var exceptions []uint32
 	for _, r := range batch.ranges {
 		numLines += r.to - r.from
 	}
+
 	for _, r := range batch.ranges {
 		for i, v := range batch.lanes[0][r.from:r.to] {
 			if v == 1<<rowShift {
 				continue
 			}
-			if exceptions = append(exceptions, uint32(r.from+i)); len(exceptions) >= numLines/4 {
+			exceptions = append(exceptions, uint32(r.from+i))
+			if len(exceptions) >= numLines/4 {
 				return
 			}
 		}
 	}
+
 	corrections := t.gather(batch, exceptions)
 	for i := range corrections.lanes[0] {
 		corrections.lanes[0][i] -= 1 << rowShift
 	}
-	t.sparse, t.corrections = true, []*lineBatch{corrections}
+	t.sparse = true
+	t.corrections = []*lineBatch{corrections}
 }
 
 // ranks writes to out the rank of each line's cell in prefix, starting at line from of the batch. A rank is
@@ -210,7 +236,8 @@ func (t *SliceCounts) ranks(out []uint32, prefix *cellTable, batch *lineBatch, f
 		}
 	default:
 		t.ranks(out, prefix.prefix, batch, from)
-		width, places := uint32(len(t.levels[prefix.factor])+1), batch.places[prefix.factor][from:from+len(out)]
+		width := uint32(len(t.levels[prefix.factor]) + 1)
+		places := batch.places[prefix.factor][from : from+len(out)]
 		for i, place := range places {
 			if prefix.ranks != nil {
 				out[i] = prefix.ranks[out[i]*width+uint32(place)]

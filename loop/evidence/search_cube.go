@@ -42,30 +42,37 @@ const (
 func (t *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (out []cube) {
 	maxCells := min(maxCube, batches[0].len()/cubeLines/max(1, t.lanes))
 	tuples := t.tuples(maxCells)
+
 	var factors [][]int // singleton sets
 	for f := range t.levels {
 		if len(t.levels[f]) > 0 {
 			factors = append(factors, []int{f})
 		}
 	}
+
 	for _, prefix := range prefixes {
 		for f, wanted := range prefix.wanted {
 			if !wanted {
 				continue
 			}
+
 			order := prefix.order + 1
 			c := cube{cells: t.extent(f), factors: []int{f}, tuples: tuples}
 			for at := prefix; at != t.root && c.cells <= maxCells; at = at.prefix {
 				c.factors = append(c.factors, at.factor)
 				c.cells *= t.extent(at.factor)
 			}
+
 			if c.cells > maxCells {
 				continue
 			}
+
 			slices.Sort(c.factors)
 			for t.growCube(&c, tuples, maxCells, order) || t.growCube(&c, factors, maxCells, order) {
 			}
-			if t.visitMarginals(c.factors, nil, order, func(m wantedTable) { c.tables = append(c.tables, m) }); len(c.tables) == 1 && !t.grouped {
+
+			t.visitMarginals(c.factors, nil, order, func(m wantedTable) { c.tables = append(c.tables, m) })
+			if len(c.tables) == 1 && !t.grouped {
 				continue
 			}
 			for _, m := range c.tables {
@@ -74,6 +81,7 @@ func (t *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (ou
 			out = append(out, c)
 		}
 	}
+
 	if len(out) > 0 {
 		for _, batch := range batches {
 			t.buildTupleColumns(batch, tuples)
@@ -85,7 +93,8 @@ func (t *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (ou
 // growCube extends a cube by the factor set that covers the most uncounted tables of an order. It returns false
 // if no set both fits and covers a new table.
 func (t *SliceCounts) growCube(c *cube, sets [][]int, maxCells, order int) bool {
-	best, bestGain := *c, 0
+	best := *c
+	bestGain := 0
 	for _, set := range sets {
 		cells := c.cells
 		for _, f := range set {
@@ -93,6 +102,7 @@ func (t *SliceCounts) growCube(c *cube, sets [][]int, maxCells, order int) bool 
 				cells *= t.extent(f)
 			}
 		}
+
 		if cells > maxCells {
 			continue
 		}
@@ -100,14 +110,20 @@ func (t *SliceCounts) growCube(c *cube, sets [][]int, maxCells, order int) bool 
 		if len(factors) == len(c.factors) {
 			continue
 		}
+
 		n := 0
-		if t.visitMarginals(factors, set, order, func(wantedTable) { n++ }); n > bestGain {
-			best.cells, best.factors, bestGain = cells, factors, n
+		t.visitMarginals(factors, set, order, func(wantedTable) { n++ })
+		if n > bestGain {
+			best.cells = cells
+			best.factors = factors
+			bestGain = n
 		}
+
 		if float64(n) == statistics.Choose(len(factors), order)-statistics.Choose(len(c.factors), order) {
 			break // this set gains all it can; in a wide space, trying the others would cost more than counting
 		}
 	}
+
 	*c = best
 	return bestGain > 0
 }
@@ -162,13 +178,17 @@ func (t *SliceCounts) tuples(maxCells int) (tuples [][]int) {
 		if len(t.levels[f]) == 0 {
 			continue
 		}
+
 		// Start a new tuple once the fourth power of this one's cells would exceed maxCells.
-		if cells *= t.extent(f); cells > maxCells || cells*cells > maxCells/cells/cells {
-			tuples, cells = append(tuples, nil), t.extent(f)
+		cells *= t.extent(f)
+		if cells > maxCells || cells*cells > maxCells/cells/cells {
+			tuples = append(tuples, nil)
+			cells = t.extent(f)
 		}
 		last := len(tuples) - 1
 		tuples[last] = append(tuples[last], f)
 	}
+
 	return tuples
 }
 
@@ -177,14 +197,18 @@ func (t *SliceCounts) buildTupleColumns(batch *lineBatch, tuples [][]int) {
 	if slices.EqualFunc(batch.tupleFactors, tuples, slices.Equal) {
 		return
 	}
-	batch.tupleFactors, batch.tuples = tuples, make([][]uint16, len(tuples))
+
+	batch.tupleFactors = tuples
+	batch.tuples = make([][]uint16, len(tuples))
 	t.executor.run(len(tuples), func(i int) {
 		if len(tuples[i]) < 2 {
 			return
 		}
+
 		column := make([]uint16, batch.len())
 		for _, f := range tuples[i] {
-			extent, first := uint16(t.extent(f)), uint16(t.firstPlace(f))
+			extent := uint16(t.extent(f))
+			first := uint16(t.firstPlace(f))
 			for i, place := range batch.places[f] {
 				column[i] = column[i]*extent + place - first
 			}
@@ -204,10 +228,13 @@ func (t *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn, 
 	for i := 0; i < len(c.factors); i++ {
 		f := c.factors[i]
 		extent := uint32(t.extent(f))
-		column, bias := cubeColumn{batch.places[f], extent}, t.firstPlace(f)
+		column := cubeColumn{batch.places[f], extent}
+		bias := t.firstPlace(f)
 		for at, tuple := range c.tuples {
-			if n := len(tuple); n > 1 && tuple[0] == f && i+n <= len(c.factors) && slices.Equal(tuple, c.factors[i:i+n]) {
-				column.places, bias = batch.tuples[at], 0
+			n := len(tuple)
+			if n > 1 && tuple[0] == f && i+n <= len(c.factors) && slices.Equal(tuple, c.factors[i:i+n]) {
+				column.places = batch.tuples[at]
+				bias = 0
 				for _, f := range tuple[1:] {
 					column.extent *= uint32(t.extent(f))
 				}
@@ -215,13 +242,18 @@ func (t *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn, 
 				break
 			}
 		}
-		columns, offset = append(columns, column), offset*column.extent+bias
+
+		columns = append(columns, column)
+		offset = offset*column.extent + bias
 	}
+
 	return columns, offset
 }
 
 // forEachBlock calls f with ranges of the batches' lines and their cells in a cube.
-func (t *SliceCounts) forEachBlock(batches []*lineBatch, c *cube, f func(batch *lineBatch, r lineRange, cells []uint32)) {
+func (t *SliceCounts) forEachBlock(
+	batches []*lineBatch, c *cube, f func(batch *lineBatch, r lineRange, cells []uint32),
+) {
 	cells := make([]uint32, cubeBlock)
 	for _, batch := range batches {
 		columns, offset := t.columns(batch, c)
@@ -264,9 +296,11 @@ func locate(cells []uint32, columns []cubeColumn, from int, offset uint32) {
 		if len(columns) > 4 {
 			bias = 0
 		}
+
 		for i := range cells {
 			cells[i] = ((uint32(a[i])*eb+uint32(b[i]))*ec+uint32(c[i]))*ed + uint32(d[i]) - bias
 		}
+
 		for at := 4; at < len(columns); at++ {
 			if at == len(columns)-1 {
 				bias = offset

@@ -9,6 +9,7 @@ import (
 // tabulateCube counts a cube and derives its tables.
 func (t *SliceCounts) tabulateCube(c *cube) {
 	var sums [][]uint64
+
 	// In sparse mode, count each line as one row without an error, and then add the corrections for the other lines.
 	if t.sparse && len(t.removed) == 0 {
 		rows := make([]uint32, c.cells*t.lanes)
@@ -18,6 +19,7 @@ func (t *SliceCounts) tabulateCube(c *cube) {
 				rows[cell]++
 			}
 		})
+
 		sums = t.newSums(c.cells)
 		for lane, sums := range sums {
 			for i, n := range rows[lane*c.cells:][:c.cells] {
@@ -29,11 +31,15 @@ func (t *SliceCounts) tabulateCube(c *cube) {
 		sums = t.newSums(c.cells)
 		t.sumCells(sums, t.batches, c)
 	}
+
 	if t.grouped { // an extra lane for group sizes
 		groupTerms := make([]uint64, c.cells)
-		t.forEachBlock(t.groupTerms, c, func(p *lineBatch, r lineRange, cells []uint32) { addTo(groupTerms, cells, p.lanes[0][r.from:r.to]) })
+		t.forEachBlock(t.groupTerms, c, func(p *lineBatch, r lineRange, cells []uint32) {
+			addTo(groupTerms, cells, p.lanes[0][r.from:r.to])
+		})
 		sums = append(sums, groupTerms)
 	}
+
 	t.readCube(c, sums, func(w wantedTable, sums [][]uint64) {
 		raw := rawTable{cube: true, sums: sums[:t.lanes]}
 		if t.grouped {
@@ -66,6 +72,7 @@ func (t *SliceCounts) readCube(c *cube, sums [][]uint64, f func(w wantedTable, s
 			f(tables[0], sums) // no two tables have the same factors
 			return
 		}
+
 		with, without := partitionTables(tables, func(w wantedTable) bool { return w.has(factors[at]) })
 		if len(with) > 0 {
 			read(factors, sums, with, at+1)
@@ -87,8 +94,10 @@ func (t *SliceCounts) subtractCube(batch *lineBatch, c *cube) {
 		if t.restorable {
 			table.save()
 		}
+
 		for i := range table.keys {
-			from, to := t.coordinate(table, i), table.sums[table.position(i)*t.lanes:]
+			from := t.coordinate(table, i)
+			to := table.sums[table.position(i)*t.lanes:]
 			for lane := range sums {
 				to[lane] -= sums[lane][from]
 			}
@@ -118,10 +127,12 @@ func partitionTables(tables []wantedTable, has func(wantedTable) bool) (matching
 
 // sumOut marginalises sums over factors[axis].
 func (t *SliceCounts) sumOut(sums []uint64, factors []int, axis int) []uint64 {
-	extent, inner := t.extent(factors[axis]), 1
+	extent := t.extent(factors[axis])
+	inner := 1
 	for _, f := range factors[axis+1:] {
 		inner *= t.extent(f)
 	}
+
 	out := make([]uint64, len(sums)/extent)
 	if inner == 1 {
 		for i := range out {
@@ -131,6 +142,7 @@ func (t *SliceCounts) sumOut(sums []uint64, factors []int, axis int) []uint64 {
 		}
 		return out
 	}
+
 	for from := 0; from < len(out); from += inner {
 		to := out[from : from+inner]
 		for place := range extent {

@@ -15,10 +15,13 @@ import (
 func (t *SliceCounts) indexLevels() {
 	factors := len(t.space.Factors)
 	t.root = &cellTable{factor: -1, keys: []uint32{0}}
-	t.levels, t.unknown, t.hasOther = make([][]int, factors), make([]bool, factors), make([]bool, factors)
+	t.levels = make([][]int, factors)
+	t.unknown = make([]bool, factors)
+	t.hasOther = make([]bool, factors)
 	for _, batch := range t.batches {
 		batch.places = make([][]uint16, factors)
 	}
+
 	t.executor.run(factors, func(factor int) {
 		if t.space.Factors[factor].Pin != nil {
 			return // every generated sample has the pinned level, so slicing on it is uninformative
@@ -68,11 +71,16 @@ func (t *SliceCounts) rowsByLevel(factor int) []uint64 {
 // levelsInEnoughGroups returns the candidate levels that occur in at least minSliceGroups groups. It visits the lines
 // group by group, and stops as soon as every candidate has qualified, which is usually after a few groups.
 func (t *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int {
-	batch, levels := t.batches[0], len(t.space.Factors[factor].Levels) // grouped rows are always in one batch
-	codes, spreads, pending := batch.column(factor), make([]groupSpread, levels), make([]bool, levels)
+	// Grouped rows are always in one batch.
+	batch := t.batches[0]
+	levels := len(t.space.Factors[factor].Levels)
+	codes := batch.column(factor)
+	spreads := make([]groupSpread, levels)
+	pending := make([]bool, levels)
 	for _, level := range candidates {
 		pending[level] = true
 	}
+
 	for i, numPending := 0, len(candidates); i < len(t.linesByGroup) && numPending > 0; i++ {
 		line := int(t.linesByGroup[i])
 		if code := codes[line]; int(code) < levels && pending[code] {
@@ -98,8 +106,10 @@ func (t *SliceCounts) placesByLevel(factor int) []uint16 {
 // encodeColumn stores the place of each line of a batch for one factor. It also records whether some line has no
 // level of the factor (t.unknown), and whether some line has place 0 (t.hasOther).
 func (t *SliceCounts) encodeColumn(batch *lineBatch, factor int) {
-	placeOf, places := t.placesByLevel(factor), make([]uint16, batch.len())
-	unknown, hasOther := t.unknown[factor], t.hasOther[factor]
+	placeOf := t.placesByLevel(factor)
+	places := make([]uint16, batch.len())
+	unknown := t.unknown[factor]
+	hasOther := t.hasOther[factor]
 	for line, code := range batch.column(factor) {
 		if int(code) < len(placeOf) {
 			places[line] = placeOf[code]
@@ -108,7 +118,10 @@ func (t *SliceCounts) encodeColumn(batch *lineBatch, factor int) {
 		}
 		hasOther = hasOther || places[line] == 0
 	}
-	batch.places[factor], t.unknown[factor], t.hasOther[factor] = places, unknown, hasOther
+
+	batch.places[factor] = places
+	t.unknown[factor] = unknown
+	t.hasOther[factor] = hasOther
 }
 
 // fullyKnown reports whether every line has a level for each of the slice's factors. Pinned factors are not

@@ -28,13 +28,17 @@ type groupVariance struct {
 func (t *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 	c := groupVariance{}
 	var overall Stratum
-	total, weights := 0.0, 0.0
+	total := 0.0
+
+	weights := 0.0
 	batch := t.batches[0]
-	lanes, squaredErrors := make([]uint64, t.lanes), make([]uint64, len(t.strata))
+	lanes := make([]uint64, t.lanes)
+	squaredErrors := make([]uint64, len(t.strata))
 	for i := 0; i < batch.len(); {
 		// Add up the lanes of the next group's lines.
 		clear(lanes)
 		clear(squaredErrors)
+
 		group := batch.group[t.linesByGroup[i]]
 		for ; i < batch.len() && batch.group[t.linesByGroup[i]] == group; i++ {
 			line := t.linesByGroup[i]
@@ -46,10 +50,12 @@ func (t *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 				squaredErrors[s] += batch.squaredErrors[line]
 			}
 		}
+
 		// Pool the group's strata into g. sumOfSquares is the weighted sum of its rows' squared deviations from the
 		// rate.
 		var g Stratum
-		rows, sumOfSquares := 0.0, 0.0
+		rows := 0.0
+		sumOfSquares := 0.0
 		for s := range t.strata {
 			n, sums := t.decodeStratum(lanes, s)
 			squares := sums.Fails
@@ -60,11 +66,14 @@ func (t *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 			sumOfSquares += scale[s] * (squares - 2*rate*sums.Fails + rate*rate*sums.Weight)
 			g.Add(scale[s]*sums.Weight, scale[s]*sums.Fails, scale[s]*scale[s]*sums.Squares)
 		}
+
 		if rows == 0 {
 			continue
 		}
+
 		overall.Add(g.Weight, g.Fails, g.Squares)
 		total += sumOfSquares
+
 		// Group 0 collects the ungrouped rows. Each is a group of its own, so all their variance is between groups.
 		if group == 0 {
 			c.groups += g.Weight
@@ -73,15 +82,20 @@ func (t *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 			c.between += sumOfSquares
 			continue
 		}
+
 		d := g.Fails - g.Weight*rate
 		c.groups += g.Squares / g.Weight
 		c.groupSize += rows * rows
 		weights += g.Weight * g.Weight
 		c.between += d * d / g.Weight
 	}
+
 	c.scale = overall.Weight / overall.Squares
-	c.rows, c.groups, c.groupSize = overall.Weight*c.scale, c.groups*c.scale, c.groupSize/t.rows
-	c.within, c.between = (total-c.between)*c.scale, c.between*c.scale
+	c.groups = c.groups * c.scale
+	c.groupSize = c.groupSize / t.rows
+	c.rows = overall.Weight * c.scale
+	c.within = (total - c.between) * c.scale
+	c.between = c.between * c.scale
 	c.size = (c.rows - weights/overall.Squares) / (c.groups - 1)
 	return c
 }
@@ -113,11 +127,15 @@ func (t *SliceCounts) adjustEffect(c *Cell, rate float64) bool {
 	if share >= 1 || g.groups < 3 {
 		return false
 	}
+
 	shift := (c.K/c.N - rate) / (1 - share)
+
 	// The cell's rate explains some variance. All of that is between groups if the cell consists of whole
 	// groups, and none if every group is represented in the cell proportionally.
-	explained, betweenShare := shift*shift*c.N*g.scale*(1-share), min(1, max(0, c.groupSize/g.groupSize-share)/(1-share))
-	c.adjustedDesign = DesignEffect(c.groupSize, g.correlation(explained*betweenShare, explained*(1-betweenShare))) * t.dispersion
+	explained := shift * shift * c.N * g.scale * (1 - share)
+	betweenShare := min(1, max(0, c.groupSize/g.groupSize-share)/(1-share))
+	c.adjustedDesign = DesignEffect(c.groupSize,
+		g.correlation(explained*betweenShare, explained*(1-betweenShare))) * t.dispersion
 	return true
 }
 
@@ -137,10 +155,13 @@ func (m *groupSpread) add(group uint32, rows uint64) {
 		m.squares += float64(rows)
 		return
 	}
+
 	if m.lastGroup != group {
-		m.lastGroup, m.lastGroupRows = group, 0
+		m.lastGroup = group
+		m.lastGroupRows = 0
 		m.groups++
 	}
+
 	// Add (m+n)² - m², so that no final step is needed when a group ends.
 	m.squares += float64(2*m.lastGroupRows+rows) * float64(rows)
 	m.lastGroupRows += rows
@@ -155,7 +176,8 @@ func (t *SliceCounts) addGroupRows(m *groupSpread, batch *lineBatch, line int) {
 
 // byGroup returns the lines of a batch sorted by group.
 func (batch *lineBatch) byGroup() []uint32 {
-	lines, offsets := make([]uint32, batch.len()), denseByGroup[uint32](batch.group)
+	lines := make([]uint32, batch.len())
+	offsets := denseByGroup[uint32](batch.group)
 	if offsets == nil {
 		for i := range lines {
 			lines[i] = uint32(i)
@@ -163,13 +185,17 @@ func (batch *lineBatch) byGroup() []uint32 {
 		slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(batch.group[a], batch.group[b]) })
 		return lines
 	}
+
 	for _, g := range batch.group {
 		offsets[g]++
 	}
+
 	offset := uint32(0)
 	for g, n := range offsets {
-		offsets[g], offset = offset, offset+n
+		offsets[g] = offset
+		offset = offset + n
 	}
+
 	for i, g := range batch.group {
 		lines[offsets[g]] = uint32(i)
 		offsets[g]++
@@ -180,10 +206,13 @@ func (batch *lineBatch) byGroup() []uint32 {
 // countGroupSizes counts the group sizes in each cell of the tables that add one of factors to a prefix.
 func (t *SliceCounts) countGroupSizes(prefix *cellTable, factors []int, counts []rawTable) {
 	batch := t.batches[0]
-	ranks, keys := make([]uint32, batch.len()), make([]uint32, batch.len())
+	ranks := make([]uint32, batch.len())
+	keys := make([]uint32, batch.len())
 	t.ranks(ranks, prefix, batch, 0)
+
 	for j, f := range factors {
-		width, places := uint32(t.width(f)), batch.places[f]
+		width := uint32(t.width(f))
+		places := batch.places[f]
 		for i, rank := range ranks {
 			keys[i] = rank*width + uint32(places[i])
 		}
@@ -213,14 +242,20 @@ type groupScenario struct {
 //
 // It builds no lines if there would be too many, or if their sums could overflow.
 func (t *SliceCounts) makeGroupTerms() {
-	batch, codes := t.batches[0], t.packScenarios()
+	batch := t.batches[0]
+	codes := t.packScenarios()
 	var linePairs [][2]uint32 // a scenario's line twice, or the lines of a pair
 	var values []uint64
-	groups, squares, pairs := uint64(0), uint64(0), 0
+	groups := uint64(0)
+	squares := uint64(0)
+	pairs := 0
 	addTerm := func(a, b uint32, group, square uint64) {
-		linePairs, values = append(linePairs, [2]uint32{a, b}), append(values, group<<rowShift|square)
-		groups, squares = groups+group, squares+square
+		linePairs = append(linePairs, [2]uint32{a, b})
+		values = append(values, group<<rowShift|square)
+		groups = groups + group
+		squares = squares + square
 	}
+
 	var scenarios []groupScenario
 	for from, to := 0, 0; from < len(t.linesByGroup); from = to {
 		group := batch.group[t.linesByGroup[from]]
@@ -235,16 +270,21 @@ func (t *SliceCounts) makeGroupTerms() {
 				addTerm(line, line, rows, rows)
 				continue
 			}
+
 			at := slices.IndexFunc(scenarios, func(s groupScenario) bool {
 				return !slices.ContainsFunc(codes, func(word []uint64) bool { return word[s.line] != word[line] })
 			})
 			if at < 0 {
-				at, scenarios = len(scenarios), append(scenarios, groupScenario{line: line})
+				at = len(scenarios)
+				scenarios = append(scenarios, groupScenario{line: line})
 			}
-			if scenarios[at].rows += rows; len(scenarios) > maxGroupScenarios || scenarios[at].rows >= 1<<20 {
+
+			scenarios[at].rows += rows
+			if len(scenarios) > maxGroupScenarios || scenarios[at].rows >= 1<<20 {
 				return
 			}
 		}
+
 		for i, a := range scenarios {
 			addTerm(a.line, a.line, 1, a.rows*a.rows)
 			for _, b := range scenarios[:i] {
@@ -252,11 +292,17 @@ func (t *SliceCounts) makeGroupTerms() {
 				pairs++
 			}
 		}
+
 		if groups >= 1<<(64-rowShift) || squares >= 1<<rowShift || pairs > maxScenarioPairs {
 			return
 		}
 	}
-	t.groupTerms = []*lineBatch{{lanes: [][]uint64{values}, places: t.sharedPlaces(batch, linePairs), ranges: []lineRange{{to: len(values)}}}}
+
+	t.groupTerms = []*lineBatch{{
+		lanes:  [][]uint64{values},
+		places: t.sharedPlaces(batch, linePairs),
+		ranges: []lineRange{{to: len(values)}},
+	}}
 	t.mixedGroups = pairs > 0
 }
 
@@ -268,6 +314,7 @@ func (t *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uint
 		if column == nil {
 			return
 		}
+
 		places[f] = make([]uint16, len(pairs))
 		for i, pair := range pairs {
 			if column[pair[0]] == column[pair[1]] {
@@ -277,12 +324,14 @@ func (t *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uint
 			}
 		}
 	})
+
 	return places
 }
 
 // packScenarios packs the codes of each line into as few words as possible.
 func (t *SliceCounts) packScenarios() [][]uint64 {
-	batch, numbers := t.batches[0], lists.Map(t.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 })
+	batch := t.batches[0]
+	numbers := lists.Map(t.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 })
 	places, count := PlaceCodes(numbers)
 	words := make([][]uint64, count)
 	t.executor.run(count, func(word int) {
@@ -300,6 +349,7 @@ func (t *SliceCounts) packScenarios() [][]uint64 {
 			}
 		}
 	})
+
 	return words
 }
 
@@ -309,9 +359,11 @@ func (t *SliceCounts) groupCountUncertain(c *rawTable) bool {
 	if !t.mixedGroups {
 		return false
 	}
+
 	for i := range c.groupTerms {
 		rows := t.rowsIn(c, i)
-		if groups, squares := c.spread(i); rows >= t.minRows() && groups >= minSliceGroups && float64(rows)*float64(rows) < minSliceGroups*squares {
+		groups, squares := c.spread(i)
+		if rows >= t.minRows() && groups >= minSliceGroups && float64(rows)*float64(rows) < minSliceGroups*squares {
 			return true
 		}
 	}

@@ -27,11 +27,17 @@ type WeightedLines struct {
 // NewWeightedLines prepares evidence for counting. Each combination of age, source and origin is a stratum, with the
 // discount factor memory^age.
 func NewWeightedLines(e *Evidence, memory float64, window int) *WeightedLines {
-	l := &WeightedLines{codes: e.Codes, rows: make([]int64, e.Len()), weight: make([]float64, e.Len()), errors: make([]float64, e.Len())}
+	l := &WeightedLines{
+		codes:  e.Codes,
+		rows:   make([]int64, e.Len()),
+		weight: make([]float64, e.Len()),
+		errors: make([]float64, e.Len()),
+	}
 	l.stratum, l.discount = Strata(e, memory, window)
 	if e.Graded() {
 		l.squares = make([]float64, e.Len())
 	}
+
 	for i := range e.Len() {
 		l.weight[i] = float64(e.Weight[i]) / MicroUnits
 		if l.discount[l.stratum[i]] <= 0 {
@@ -40,19 +46,24 @@ func NewWeightedLines(e *Evidence, memory float64, window int) *WeightedLines {
 		if e.Group[i] != 0 {
 			l.group = e.Group
 		}
-		l.rows[i], l.errors[i] = e.Rows[i], float64(e.Failures[i])
+
+		l.errors[i] = float64(e.Failures[i])
+		l.rows[i] = e.Rows[i]
+
 		// A graded row counts by its severity.
 		if e.Graded() {
 			l.errors[i] = float64(e.Severity[i]) / MicroUnits
 			l.squares[i] = min(l.errors[i], float64(e.Squares[i])/MicroUnits)
 		}
 	}
+
 	return l
 }
 
 // rowsAndWeight returns the number of rows in line i and the weight of each.
 func (l *WeightedLines) rowsAndWeight(i int) (rows, weight float64) {
-	rows, weight = 1, 1
+	rows = 1
+	weight = 1
 	if l.rows != nil {
 		rows = float64(l.rows[i])
 	}

@@ -43,7 +43,9 @@ func (t *SliceCounts) newSums(cells int) [][]uint64 {
 }
 
 // forEachRankBlock calls f for each range of at most countBlockLines lines, with the lines' ranks in prefix.
-func (t *SliceCounts) forEachRankBlock(batches []*lineBatch, prefix *cellTable, f func(batch *lineBatch, r lineRange, ranks []uint32)) {
+func (t *SliceCounts) forEachRankBlock(
+	batches []*lineBatch, prefix *cellTable, f func(batch *lineBatch, r lineRange, ranks []uint32),
+) {
 	ranks := make([]uint32, countBlockLines)
 	for _, batch := range batches {
 		for _, r := range batch.ranges {
@@ -58,12 +60,15 @@ func (t *SliceCounts) forEachRankBlock(batches []*lineBatch, prefix *cellTable, 
 
 // tabulate counts the tables that add one of factors to a prefix.
 func (t *SliceCounts) tabulate(prefix *cellTable, factors []int) {
-	counts := lists.Map(factors, func(f int) rawTable { return t.newRaw((len(prefix.keys) + 1) * (len(t.levels[f]) + 1)) })
+	counts := lists.Map(factors, func(f int) rawTable {
+		return t.newRaw((len(prefix.keys) + 1) * (len(t.levels[f]) + 1))
+	})
 	if t.sparse && t.lanes == 1 && len(t.removed) == 0 {
 		t.tabulateSparse(prefix, factors, counts)
 	} else {
 		t.tabulateLanes(prefix, factors, counts)
 	}
+
 	if t.grouped {
 		t.countGroupSizes(prefix, factors, counts)
 	}
@@ -76,7 +81,8 @@ func (t *SliceCounts) tabulateLanes(prefix *cellTable, factors []int, counts []r
 	t.forEachRankBlock(t.batches, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
 		first := t.strata[r.stratum].lane
 		for j, f := range factors {
-			width, places := uint32(len(t.levels[f])+1), batch.places[f][r.from:r.to]
+			width := uint32(len(t.levels[f]) + 1)
+			places := batch.places[f][r.from:r.to]
 			for lane, values := range t.lanesOf(batch, r.stratum) {
 				addToCells(counts[j].sums[first+lane], ranks, width, places, values[r.from:r.to])
 			}
@@ -92,14 +98,17 @@ func (t *SliceCounts) tabulateSparse(prefix *cellTable, factors []int, counts []
 			incrementCells(rows[j], ranks, uint32(len(t.levels[f])+1), batch.places[f][r.from:r.to])
 		}
 	})
+
 	for j := range rows {
 		for key, n := range rows[j] {
 			counts[j].sums[0][key] = uint64(n) << rowShift
 		}
 	}
+
 	t.forEachRankBlock(t.corrections, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
 		for j, f := range factors {
-			addToCells(counts[j].sums[0], ranks, uint32(len(t.levels[f])+1), batch.places[f][r.from:r.to], batch.lanes[0][r.from:r.to])
+			addToCells(counts[j].sums[0], ranks, uint32(len(t.levels[f])+1),
+				batch.places[f][r.from:r.to], batch.lanes[0][r.from:r.to])
 		}
 	})
 }
@@ -129,12 +138,14 @@ func (t *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable 
 			}
 		}
 	})
+
 	slices.SortStableFunc(entries, func(a, b entry) int {
 		if a.key == b.key && t.grouped {
 			return cmp.Compare(a.batch.group[a.line], b.batch.group[b.line])
 		}
 		return cmp.Compare(a.key, b.key)
 	})
+
 	c := t.newRaw(0)
 	for i, e := range entries {
 		if i == 0 || e.key != entries[i-1].key {
@@ -146,6 +157,7 @@ func (t *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable 
 				c.spreads = append(c.spreads, groupSpread{})
 			}
 		}
+
 		cell := len(c.keys) - 1
 		for lane, values := range t.lanesOf(e.batch, e.stratum) {
 			c.sums[t.strata[e.stratum].lane+lane][cell] += values[e.line]
@@ -154,6 +166,7 @@ func (t *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable 
 			t.addGroupRows(&c.spreads[cell], e.batch, int(e.line))
 		}
 	}
+
 	return c
 }
 
@@ -171,7 +184,8 @@ func (t *SliceCounts) rowsIn(c *rawTable, cell int) (rows uint64) {
 
 // addToCells adds each line's value to its cell. This is the hot loop of counting.
 func addToCells(sum []uint64, ranks []uint32, width uint32, places []uint16, values []uint64) {
-	places, values = places[:len(ranks)], values[:len(ranks)]
+	places = places[:len(ranks)]
+	values = values[:len(ranks)]
 	for i, rank := range ranks {
 		sum[rank*width+uint32(places[i])] += values[i]
 	}

@@ -24,6 +24,7 @@ func weightedBenjaminiHochberg(levels, withRuns []Cell, tests, runTests, already
 			all[i].P *= float64(runTests) / runFDRShare / float64(tests+runTests)
 		}
 	}
+
 	all = benjaminiHochberg(all, tests+runTests, already)
 	for i := range all {
 		all[i].P = p[i]
@@ -44,7 +45,10 @@ func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
 	if t.Settings.Runs < 2 || c.runs != nil || t.runs.has(c.Slice) {
 		return c
 	}
-	numEnds := 2 * lists.Count(c.Slice, func(p space.Predicate) bool { return space.AllowsRuns(&t.space.Factors[p.Factor]) })
+
+	numEnds := 2 * lists.Count(c.Slice, func(p space.Predicate) bool {
+		return space.AllowsRuns(&t.space.Factors[p.Factor])
+	})
 	for grown := true; grown; {
 		grown = false
 		for _, p := range c.Slice {
@@ -52,8 +56,10 @@ func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
 			if !space.AllowsRuns(f) {
 				continue
 			}
+
 			for _, next := range []int{p.Level - 1, p.Last() + 1} {
 				p = *c.Slice.Of(p.Factor)
+
 				// Skip a level that does not exist, or that would make the run too long or span all levels. p.Run
 				// counts the levels after the first, so the longer run would have p.Run+2.
 				if next < 0 || next >= len(f.Levels) || p.Run+2 > min(t.Settings.Runs, len(f.Levels)-1) {
@@ -63,17 +69,28 @@ func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
 				if neighbour.N == 0 {
 					continue
 				}
-				if t.test(&neighbour, rate); neighbour.P > .05/float64(numEnds) {
+
+				t.test(&neighbour, rate)
+				if neighbour.P > .05/float64(numEnds) {
 					continue
 				}
-				wider := t.CountSlice(c.Slice.With(space.Predicate{Factor: p.Factor, Level: min(p.Level, next), Run: p.Run + 1}))
-				if t.test(&wider, rate); wider.Z > c.Z {
+
+				wider := t.CountSlice(c.Slice.With(space.Predicate{
+					Factor: p.Factor,
+					Level:  min(p.Level, next),
+					Run:    p.Run + 1,
+				}))
+				t.test(&wider, rate)
+
+				if wider.Z > c.Z {
 					wider.Q = c.Q
-					c, grown = wider, true
+					c = wider
+					grown = true
 				}
 			}
 		}
 	}
+
 	return c
 }
 
@@ -85,20 +102,24 @@ func (t *SliceCounts) deepen(c Cell, significant []Cell, rate float64, fit Desce
 		next := -1
 		for i := range significant {
 			child := &significant[i]
-			if len(child.Slice) > len(c.Slice) && child.Within(c.Slice) && narrows(child.Slice, c.Slice) && !t.runs.has(child.Slice) &&
+			if len(child.Slice) > len(c.Slice) && child.Within(c.Slice) &&
+				narrows(child.Slice, c.Slice) && !t.runs.has(child.Slice) &&
 				(next < 0 || child.Z > significant[next].Z) {
 				next = i
 			}
 		}
+
 		if next < 0 {
 			break
 		}
 		grown := t.growRuns(significant[next], rate)
-		if len(grown.Slice) <= len(c.Slice) || grown.Excess(rate) < t.Settings.Descent*c.Excess(rate) || fit != nil && !fit(&c, &grown, rate) {
+		if len(grown.Slice) <= len(c.Slice) || grown.Excess(rate) < t.Settings.Descent*c.Excess(rate) ||
+			(fit != nil && !fit(&c, &grown, rate)) {
 			break
 		}
 		c = grown
 	}
+
 	return c
 }
 
@@ -113,10 +134,12 @@ func preferSingleLevels(best Cell, significant []Cell) Cell {
 	if best.runs == nil {
 		return best
 	}
+
 	out := best
 	for i := range significant {
 		c := &significant[i]
-		if c.runs == nil && len(c.Slice) == len(best.Slice) && c.Within(best.Slice) && c.closeTo(&best) && (out.runs != nil || c.Z > out.Z) {
+		if c.runs == nil && len(c.Slice) == len(best.Slice) && c.Within(best.Slice) &&
+			c.closeTo(&best) && (out.runs != nil || c.Z > out.Z) {
 			out = *c
 		}
 	}
@@ -131,19 +154,24 @@ func (t *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate fl
 	if t.Settings.Runs < 2 || slices.ContainsFunc(remembered, c.Slice.Equal) {
 		return c
 	}
+
 	for _, slice := range remembered {
 		if sharedLevels(c.Slice, slice) < .5 {
 			continue
 		}
+
 		previous := t.CountSlice(slice)
 		if previous.N == 0 {
 			continue
 		}
-		if t.test(&previous, rate); previous.closeTo(&c) && (previous.Z > best.Z || best.Slice.Equal(c.Slice)) {
+
+		t.test(&previous, rate)
+		if previous.closeTo(&c) && (previous.Z > best.Z || best.Slice.Equal(c.Slice)) {
 			previous.Q = c.Q
 			best = previous
 		}
 	}
+
 	return best
 }
 
@@ -152,10 +180,14 @@ func sharedLevels(s space.Slice, t space.Slice) float64 {
 	if !space.Overlaps(s, t) {
 		return 0
 	}
-	sizeS, sizeT, intersection := 1.0, 1.0, 1.0
+
+	sizeS := 1.0
+	sizeT := 1.0
+	intersection := 1.0
 	for _, p := range s {
 		q := t.Of(p.Factor)
-		sizeS, sizeT = sizeS*float64(p.Run+1), sizeT*float64(q.Run+1)
+		sizeS = sizeS * float64(p.Run+1)
+		sizeT = sizeT * float64(q.Run+1)
 		intersection *= float64(min(p.Last(), q.Last()) - max(p.Level, q.Level) + 1)
 	}
 	return intersection / (sizeS + sizeT - intersection)
@@ -164,18 +196,23 @@ func sharedLevels(s space.Slice, t space.Slice) float64 {
 // has reports whether slices on the same factors as slice are counted with runs.
 func (x *runCounts) has(slice space.Slice) bool {
 	return x != nil && slices.ContainsFunc(x.tables, func(table *runTable) bool {
-		return len(table.factors) == len(slice) && !slices.ContainsFunc(slice, func(p space.Predicate) bool { return !slices.Contains(table.factors, p.Factor) })
+		return len(table.factors) == len(slice) && !slices.ContainsFunc(slice, func(p space.Predicate) bool {
+			return !slices.Contains(table.factors, p.Factor)
+		})
 	})
 }
 
 // CountSlice builds the cell of a slice by scanning all remaining lines.
 func (t *SliceCounts) CountSlice(slice space.Slice) Cell {
-	lanes, spread, rows := make([]uint64, t.lanes), groupSpread{}, uint64(0)
+	lanes := make([]uint64, t.lanes)
+	spread := groupSpread{}
+	rows := uint64(0)
 	for _, batch := range t.batches {
 		lines := batch.linesInSlice(slice, t.executor)
 		if t.grouped {
 			slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(batch.group[a], batch.group[b]) })
 		}
+
 		for _, i := range lines {
 			s := batch.lines.stratumOf(batch.inputIndex(int(i)))
 			for lane, values := range t.lanesOf(batch, s) {
@@ -187,6 +224,7 @@ func (t *SliceCounts) CountSlice(slice space.Slice) Cell {
 			}
 		}
 	}
+
 	groupSize := 1.0
 	if t.grouped && rows > 0 {
 		groupSize = spread.squares / float64(rows)

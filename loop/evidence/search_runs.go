@@ -54,9 +54,11 @@ type box struct {
 // boxesOf returns the number of a factor's levels and runs, and the most that can contain a given row.
 func boxesOf(f *space.Factor, maxRun int) (boxes, containing float64) {
 	levels := len(f.Levels)
-	boxes, containing = float64(levels), 1
+	boxes = float64(levels)
+	containing = 1
 	for n := 2; space.AllowsRuns(f) && n <= min(maxRun, levels-1); n++ {
-		boxes, containing = boxes+float64(levels-n+1), containing+float64(n)
+		boxes = boxes + float64(levels-n+1)
+		containing = containing + float64(n)
 	}
 	return boxes, containing
 }
@@ -64,6 +66,7 @@ func boxesOf(f *space.Factor, maxRun int) (boxes, containing float64) {
 // countRuns counts the remaining lines into run tables.
 func (t *SliceCounts) countRuns() *runCounts {
 	x := &runCounts{counter: t}
+
 	// sets[0] lists the single factors that allow runs, and sets[1] the pairs in which at least one factor does.
 	var sets [2][][]int
 	unpinned := func(f int) bool { return t.space.Factors[f].Pin == nil }
@@ -74,13 +77,17 @@ func (t *SliceCounts) countRuns() *runCounts {
 		if space.AllowsRuns(&t.space.Factors[f]) {
 			sets[0] = append(sets[0], []int{f})
 		}
+
 		for g := range f {
-			first, second := &t.space.Factors[g], &t.space.Factors[f]
-			if unpinned(g) && (space.AllowsRuns(first) || space.AllowsRuns(second)) && max(len(first.Levels), len(second.Levels)) <= MaxPairedLevels {
+			first := &t.space.Factors[g]
+			second := &t.space.Factors[f]
+			if unpinned(g) && (space.AllowsRuns(first) || space.AllowsRuns(second)) &&
+				max(len(first.Levels), len(second.Levels)) <= MaxPairedLevels {
 				sets[1] = append(sets[1], []int{g, f})
 			}
 		}
 	}
+
 	// Give the tables of each order the longest runs that fit the limits.
 	for order := range min(2, t.Settings.Order) {
 		maxRun := t.Settings.Runs
@@ -91,6 +98,7 @@ func (t *SliceCounts) countRuns() *runCounts {
 			x.tables = append(x.tables, t.newRunTable(sets[order][i], maxRun))
 		}
 	}
+
 	for _, batch := range t.batches {
 		x.add(batch, nil, false)
 	}
@@ -100,26 +108,39 @@ func (t *SliceCounts) countRuns() *runCounts {
 
 // countable reports whether the boxes of the given factor sets fit within the limits.
 func (t *SliceCounts) countable(sets [][]int, maxRun int) bool {
-	totalBoxes, work := 0.0, 0.0
+	totalBoxes := 0.0
+	work := 0.0
 	for _, set := range sets {
-		boxes, containing := 1.0, 1.0
+		boxes := 1.0
+		containing := 1.0
 		for _, f := range set {
 			b, h := boxesOf(&t.space.Factors[f], maxRun)
-			boxes, containing = boxes*b, containing*h
+			boxes = boxes * b
+			containing = containing * h
 		}
+
 		if !t.grouped {
 			containing = 1
 		}
-		totalBoxes, work = totalBoxes+boxes, work+containing*float64(t.batches[0].len())
+		totalBoxes = totalBoxes + boxes
+		work = work + containing*float64(t.batches[0].len())
 	}
+
 	return totalBoxes <= maxBoxes && work <= maxRunWork
 }
 
 func (t *SliceCounts) newRunTable(factors []int, maxRun int) *runTable {
-	table := &runTable{factors: factors, maxRun: maxRun, width: len(t.space.Factors[factors[0]].Levels) + 1, height: 2, sums: make([][]uint64, t.lanes)}
+	table := &runTable{
+		factors: factors,
+		maxRun:  maxRun,
+		width:   len(t.space.Factors[factors[0]].Levels) + 1,
+		height:  2,
+		sums:    make([][]uint64, t.lanes),
+	}
 	if len(factors) > 1 {
 		table.height = len(t.space.Factors[factors[1]].Levels) + 1
 	}
+
 	for lane := range table.sums {
 		table.sums[lane] = make([]uint64, table.width*table.height)
 	}
@@ -144,25 +165,32 @@ func (x *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 			starts = append(starts, i)
 		}
 	}
+
 	x.counter.executor.run(len(starts), func(i int) {
 		tables := x.tables[starts[i]:]
 		if i+1 < len(starts) {
 			tables = x.tables[starts[i]:starts[i+1]]
 		}
-		ranks, places, values := make([]uint32, countBlockLines), make([]uint16, countBlockLines), make([][]uint64, laneCount)
+
+		ranks := make([]uint32, countBlockLines)
+		places := make([]uint16, countBlockLines)
+		values := make([][]uint64, laneCount)
 		for lane := range values {
 			values[lane] = make([]uint64, countBlockLines)
 		}
+
 		x.counter.forEachChunk(batch, selected, func(stratum int, lines []uint32) {
 			lanes := x.counter.lanesOf(batch, stratum)
 			for j, line := range lines {
 				ranks[j] = uint32(batch.place(tables[0].factors[0], int(line)))
 				for lane := range lanes {
-					if values[lane][j] = lanes[lane][line]; subtract {
+					values[lane][j] = lanes[lane][line]
+					if subtract {
 						values[lane][j] = -values[lane][j]
 					}
 				}
 			}
+
 			for _, table := range tables {
 				for j, line := range lines {
 					places[j] = 1
@@ -171,7 +199,8 @@ func (x *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 					}
 				}
 				for lane := range lanes {
-					addToCells(table.sums[x.counter.strata[stratum].lane+lane], ranks[:len(lines)], uint32(table.height), places, values[lane])
+					addToCells(table.sums[x.counter.strata[stratum].lane+lane],
+						ranks[:len(lines)], uint32(table.height), places, values[lane])
 				}
 			}
 		})
@@ -183,12 +212,14 @@ func (t *SliceCounts) forEachChunk(batch *lineBatch, selected []uint32, f func(s
 	if selected != nil {
 		for from, to := 0, 0; from < len(selected); from = to {
 			s := batch.lines.stratumOf(batch.inputIndex(int(selected[from])))
-			for to = from; to < min(len(selected), from+countBlockLines) && batch.lines.stratumOf(batch.inputIndex(int(selected[to]))) == s; to++ {
+			for to = from; to < min(len(selected), from+countBlockLines) &&
+				batch.lines.stratumOf(batch.inputIndex(int(selected[to]))) == s; to++ {
 			}
 			f(s, selected[from:to])
 		}
 		return
 	}
+
 	lines := make([]uint32, countBlockLines)
 	for _, r := range batch.ranges {
 		for from := r.from; from < r.to; from += countBlockLines {
@@ -207,11 +238,14 @@ func (t *SliceCounts) forEachRun(table *runTable, i int, f func(first, last int)
 		f(1, 1)
 		return
 	}
+
 	factor := &t.space.Factors[table.factors[i]]
-	levels, maxRun := len(factor.Levels), 1
+	levels := len(factor.Levels)
+	maxRun := 1
 	if space.AllowsRuns(factor) {
 		maxRun = min(table.maxRun, levels-1)
 	}
+
 	for first := 1; first <= levels; first++ {
 		for last := first; last <= min(levels, first+maxRun-1); last++ {
 			f(first, last)
@@ -231,43 +265,57 @@ func (t *SliceCounts) listBoxes(table *runTable) {
 			rows[i] += v
 		}
 	}
+
 	// summedArea is a summed-area table of rows, including the places of codes that are not levels.
 	summedArea := make([]uint64, (table.width+1)*(table.height+1))
 	for a := range table.width {
 		for b := range table.height {
-			summedArea[(a+1)*(table.height+1)+b+1] = rows[a*table.height+b] + summedArea[a*(table.height+1)+b+1] + summedArea[(a+1)*(table.height+1)+b] - summedArea[a*(table.height+1)+b]
+			summedArea[(a+1)*(table.height+1)+b+1] = rows[a*table.height+b] + summedArea[a*(table.height+1)+b+1] +
+				summedArea[(a+1)*(table.height+1)+b] - summedArea[a*(table.height+1)+b]
 		}
 	}
+
 	rowsIn := func(a0, a1, b0, b1 int) uint64 {
 		at := func(a, b int) uint64 { return summedArea[a*(table.height+1)+b] }
 		return at(a1+1, b1+1) - at(a0, b1+1) - at(a1+1, b0) + at(a0, b0)
 	}
-	width, height := table.width-1, table.height-1
+	width := table.width - 1
+	height := table.height - 1
 	t.forEachRun(table, 0, func(a0, a1 int) {
 		t.forEachRun(table, 1, func(b0, b1 int) {
 			n := rowsIn(a0, a1, b0, b1)
+
 			// Skip a box of single levels, which the ordinary tables count, and one without the minimum support.
-			if a0 == a1 && b0 == b1 || n < t.minRows() {
+			if (a0 == a1 && b0 == b1) || n < t.minRows() {
 				return
 			}
+
 			// Skip a box that has nearly all rows of the slice that omits one of its predicates.
 			wider := []uint64{rowsIn(1, width, 1, height)}
 			if len(table.factors) > 1 {
 				wider = []uint64{rowsIn(a0, a1, 0, height), rowsIn(0, width, b0, b1)}
 			}
+
 			for _, w := range wider {
 				if redundant(n, w) {
 					return
 				}
 			}
+
 			// Skip a box that keeps nearly all its rows without the first or the last level of a run.
-			if a0 < a1 && (redundant(n-rowsIn(a0, a0, b0, b1), n) || redundant(n-rowsIn(a1, a1, b0, b1), n)) ||
-				b0 < b1 && (redundant(n-rowsIn(a0, a1, b0, b0), n) || redundant(n-rowsIn(a0, a1, b1, b1), n)) {
+			if (a0 < a1 && (redundant(n-rowsIn(a0, a0, b0, b1), n) || redundant(n-rowsIn(a1, a1, b0, b1), n))) ||
+				(b0 < b1 && (redundant(n-rowsIn(a0, a1, b0, b0), n) || redundant(n-rowsIn(a0, a1, b1, b1), n))) {
 				return
 			}
-			table.boxes = append(table.boxes, box{first: [2]uint16{uint16(a0), uint16(b0)}, last: [2]uint16{uint16(a1), uint16(b1)}, groupSize: 1})
+
+			table.boxes = append(table.boxes, box{
+				first:     [2]uint16{uint16(a0), uint16(b0)},
+				last:      [2]uint16{uint16(a1), uint16(b1)},
+				groupSize: 1,
+			})
 		})
 	})
+
 	if t.grouped {
 		t.countBoxGroups(table)
 	}
@@ -285,6 +333,7 @@ func (t *SliceCounts) countBoxGroups(table *runTable) {
 			}
 		}
 	}
+
 	spreads := make([]groupSpread, len(table.boxes))
 	batch := t.batches[0]
 	for _, line := range t.linesByGroup {
@@ -296,8 +345,10 @@ func (t *SliceCounts) countBoxGroups(table *runTable) {
 			t.addGroupRows(&spreads[i], batch, int(line))
 		}
 	}
+
 	kept := table.boxes[:0]
-	lanes, prefix := make([]uint64, t.lanes), t.prefixSums(table)
+	lanes := make([]uint64, t.lanes)
+	prefix := t.prefixSums(table)
 	for i, b := range table.boxes {
 		if spreads[i].groups >= minSliceGroups {
 			table.read(prefix, &b, lanes)
@@ -331,8 +382,10 @@ func (t *SliceCounts) prefixSums(table *runTable) [][]uint64 {
 
 // read sums the lanes of a box.
 func (table *runTable) read(prefix [][]uint64, b *box, lanes []uint64) {
-	high, low := int(b.last[0])*table.height, int(b.first[0]-1)*table.height
-	right, left := int(b.last[1]), int(b.first[1])-1
+	high := int(b.last[0]) * table.height
+	low := int(b.first[0]-1) * table.height
+	right := int(b.last[1])
+	left := int(b.first[1]) - 1
 	for lane, sums := range prefix {
 		lanes[lane] = sums[high+right] - sums[low+right] - sums[high+left] + sums[low+left]
 	}
@@ -341,19 +394,24 @@ func (table *runTable) read(prefix [][]uint64, b *box, lanes []uint64) {
 // testBoxes tests the boxes of a table. It returns those that reach the minimum z-score, and the number that
 // have the minimum support and an effective size of minRows or more.
 func (table *runTable) testBoxes(t *SliceCounts, rate, minRows float64) (found []Cell, supported int) {
-	prefix, lanes := t.prefixSums(table), make([]uint64, t.lanes)
+	prefix := t.prefixSums(table)
+	lanes := make([]uint64, t.lanes)
 	for i := range table.boxes {
 		table.read(prefix, &table.boxes[i], lanes)
 		c := t.cellFromSums(lanes, float64(table.boxes[i].groupSize))
 		if !(c.Effective >= t.Settings.MinimumSupport) || c.N/c.design < minRows {
 			continue
 		}
+
 		supported++
-		if t.test(&c, rate); c.Z >= t.Settings.MinimumZ {
-			c.runs, c.index = table, i
+		t.test(&c, rate)
+		if c.Z >= t.Settings.MinimumZ {
+			c.runs = table
+			c.index = i
 			found = append(found, c)
 		}
 	}
+
 	return found, supported
 }
 
@@ -361,7 +419,8 @@ func (table *runTable) testBoxes(t *SliceCounts, rate, minRows float64) (found [
 func (table *runTable) slice(i int) space.Slice {
 	var slice space.Slice
 	for j, f := range table.factors {
-		first, last := int(table.boxes[i].first[j]), int(table.boxes[i].last[j])
+		first := int(table.boxes[i].first[j])
+		last := int(table.boxes[i].last[j])
 		slice = append(slice, space.Predicate{Factor: f, Level: first - 1, Run: last - first})
 	}
 	return slice
@@ -385,8 +444,12 @@ func (t *SliceCounts) TestRuns(order int, rate, minRows float64) (found []Cell, 
 	if t.runs == nil {
 		t.runs = t.countRuns()
 	}
-	tables := slices.DeleteFunc(slices.Clone(t.runs.tables), func(table *runTable) bool { return len(table.factors) != order })
-	cells, counts := make([][]Cell, len(tables)), make([]int, len(tables))
+
+	tables := slices.DeleteFunc(slices.Clone(t.runs.tables), func(table *runTable) bool {
+		return len(table.factors) != order
+	})
+	cells := make([][]Cell, len(tables))
+	counts := make([]int, len(tables))
 	t.executor.run(len(tables), func(i int) { cells[i], counts[i] = tables[i].testBoxes(t, rate, minRows) })
 	return slices.Concat(cells...), lists.Sum(counts)
 }
@@ -396,6 +459,7 @@ func (x *runCounts) remove(batch *lineBatch, lines []uint32) {
 	if x == nil {
 		return
 	}
+
 	for _, table := range x.tables {
 		if x.counter.restorable && table.saved == nil {
 			table.saved = lists.Map(table.sums, slices.Clone)
@@ -413,7 +477,8 @@ func (x *runCounts) restore() {
 	}
 	for _, table := range x.tables {
 		if table.saved != nil {
-			table.sums, table.saved = table.saved, nil
+			table.sums = table.saved
+			table.saved = nil
 		}
 	}
 }

@@ -20,7 +20,14 @@ const filterTableRows = 1 << 12
 
 // newScoreFilter returns a filter for the given failure rate.
 func (t *SliceCounts) newScoreFilter(rate float64) *scoreFilter {
-	s := &scoreFilter{t: t, rate: rate, support: uint64(math.Ceil(max(1, t.Settings.MinimumSupport))), variance: t.dispersion * rate * (1 - rate), minErrors: make([]uint64, filterTableRows)}
+	s := &scoreFilter{
+		t:         t,
+		rate:      rate,
+		support:   uint64(math.Ceil(max(1, t.Settings.MinimumSupport))),
+		variance:  t.dispersion * rate * (1 - rate),
+		minErrors: make([]uint64, filterTableRows),
+	}
+
 	// The z-score is excess/√(n·variance), up to rounding error.
 	s.threshold = t.Settings.MinimumZ * t.Settings.MinimumZ * s.variance * (1 - 1e-9)
 	for rows := range s.minErrors {
@@ -37,20 +44,27 @@ func (t *SliceCounts) unweighted() bool {
 
 // hits returns the promising cells of a table and the number of cells with the minimum support.
 func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported int) {
-	sums, minErrors, support, direct := table.sums, s.minErrors, s.support, table.direct
+	sums := table.sums
+	minErrors := s.minErrors
+	support := s.support
+	direct := table.direct
 	for i, key := range table.keys {
 		at := i
 		if direct {
 			at = int(key)
 		}
-		rows, errors := sums[at]>>rowShift, sums[at]&(1<<rowShift-1)
+
+		rows := sums[at] >> rowShift
+		errors := sums[at] & (1<<rowShift - 1)
 		if rows < support {
 			continue
 		}
+
 		supported++
 		if rows < uint64(len(minErrors)) && errors < minErrors[rows] {
 			continue
 		}
+
 		n := float64(rows)
 		if excess := float64(errors)/s.t.unit - n*s.rate; excess >= 0 && excess*excess >= s.threshold*n {
 			z := excess / math.Sqrt(n*s.variance)
@@ -62,5 +76,6 @@ func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported in
 			hits = append(hits, promisingCell{table, i, z})
 		}
 	}
+
 	return hits, supported
 }

@@ -30,7 +30,8 @@ func (s *Search) Validate() error {
 	case s.Order < 1 || s.Order > space.MaxOrder:
 		return invalid.Errorf("order", "%d predicates", s.Order).WithRemedy("1 to %d", space.MaxOrder)
 	case !(s.FalseDiscovery >= 1e-9 && s.FalseDiscovery <= .5):
-		return invalid.Errorf("fdr", "%v is not a false discovery rate", s.FalseDiscovery).WithRemedy("above 0, at most 0.5")
+		return invalid.Errorf("fdr", "%v is not a false discovery rate", s.FalseDiscovery).
+			WithRemedy("above 0, at most 0.5")
 	case s.Slices < 1:
 		return invalid.Errorf("top", "%d slices", s.Slices).WithRemedy("1 or more")
 	case s.Runs < 0 || s.Runs > MaxPairedLevels:
@@ -41,13 +42,21 @@ func (s *Search) Validate() error {
 
 // DefaultPolicySearch returns the search settings of the default policy.
 func DefaultPolicySearch() Search {
-	return Search{Order: 3, FalseDiscovery: .05, MinimumSupport: 12, MinimumZ: 2.5, Descent: .6, Slices: 12}
+	return Search{
+		Order:          3,
+		FalseDiscovery: .05,
+		MinimumSupport: 12,
+		MinimumZ:       2.5,
+		Descent:        .6,
+		Slices:         12,
+	}
 }
 
 // DefaultSearch returns the search settings of a survey. They are those of the default policy, but with as
 // many slices as a user will read, and with runs of up to half of a numeric column's eight bins.
 func DefaultSearch() Search {
 	search := DefaultPolicySearch()
-	search.Slices, search.Runs = 20, 4
+	search.Slices = 20
+	search.Runs = 4
 	return search
 }

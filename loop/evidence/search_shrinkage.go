@@ -33,9 +33,11 @@ func (t *SliceCounts) binCells() []statistics.Cells {
 			cells += len(table.keys)
 		}
 	}
+
 	step := 1 + cells/fittedCells
 	numBuckets := logBucket(t.rows) + 1
 	bins := make([]statistics.Cells, numBuckets*numBuckets)
+
 	// Visit every step-th cell, continuing across tables. Each stands for step cells.
 	at := 0
 	for order := range t.Settings.Order {
@@ -45,13 +47,17 @@ func (t *SliceCounts) binCells() []statistics.Cells {
 				if c.Effective < t.Settings.MinimumSupport {
 					continue
 				}
-				n, k := c.N/c.design, c.K/c.design
+				n := c.N / c.design
+				k := c.K / c.design
 				bin := &bins[min(numBuckets-1, logBucket(n))*numBuckets+min(numBuckets-1, logBucket(k))]
-				bin.Count, bin.N, bin.K = bin.Count+float64(step), bin.N+n*float64(step), bin.K+k*float64(step)
+				bin.Count = bin.Count + float64(step)
+				bin.N = bin.N + n*float64(step)
+				bin.K = bin.K + k*float64(step)
 			}
 			at -= len(table.keys)
 		}
 	}
+
 	nonEmpty := bins[:0]
 	for _, bin := range bins {
 		if bin.Count > 0 {
@@ -76,11 +82,15 @@ func (t *SliceCounts) best(significant []Cell, prior *statistics.Prior) Cell {
 			return (mean - prior.Rate) / math.Sqrt(variance)
 		}
 	}
-	best, bestScore := -1, 0.
+
+	best := -1
+	bestScore := 0.
 	for i := range significant {
 		c := &significant[i]
-		if s := score(c); best < 0 || s > bestScore || s == bestScore && space.CompareSlices(c.Slice, significant[best].Slice) < 0 {
-			best, bestScore = i, s
+		s := score(c)
+		if best < 0 || s > bestScore || (s == bestScore && space.CompareSlices(c.Slice, significant[best].Slice) < 0) {
+			best = i
+			bestScore = s
 		}
 	}
 	return significant[best]

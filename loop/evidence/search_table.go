@@ -54,12 +54,22 @@ func (table *cellTable) rank(key uint32) uint32 {
 // cell. Both filters use row counts only, not failures, so they do not bias the tests.
 func (t *SliceCounts) buildTable(prefix *cellTable, factor int, c rawTable) *cellTable {
 	table := &cellTable{prefix: prefix, factor: factor, order: prefix.order + 1}
-	filter := cellFilter{t: t, table: table, raw: c, width: uint32(t.width(factor)), support: t.minRows()}
+	filter := cellFilter{
+		t:       t,
+		table:   table,
+		raw:     c,
+		width:   uint32(t.width(factor)),
+		support: t.minRows(),
+	}
+
 	for skip := prefix; skip != t.root; skip = skip.prefix {
 		subset := t.tableWithout(prefix, skip)
-		filter.parentPrefixes, filter.parents = append(filter.parentPrefixes, subset), append(filter.parents, subset.next[factor])
+		filter.parentPrefixes = append(filter.parentPrefixes, subset)
+		filter.parents = append(filter.parents, subset.next[factor])
 	}
+
 	filter.prefixRanks = make([]uint32, len(filter.parents))
+
 	// A raw table with keys lists only the cells that occur. In a dense one, visit every place of every prefix cell:
 	// first is the key of its place 0, and from is the index of that place in the raw table.
 	if c.keys != nil {
@@ -68,7 +78,8 @@ func (t *SliceCounts) buildTable(prefix *cellTable, factor int, c rawTable) *cel
 		}
 	} else {
 		for rank := range len(prefix.keys) {
-			first, from := uint32(rank+1)*filter.width, uint32(rank+1)*filter.width
+			first := uint32(rank+1) * filter.width
+			from := uint32(rank+1) * filter.width
 			if c.cube {
 				from = t.coordinate(prefix, rank)*uint32(t.extent(factor)) - t.firstPlace(factor)
 			}
@@ -77,6 +88,7 @@ func (t *SliceCounts) buildTable(prefix *cellTable, factor int, c rawTable) *cel
 			}
 		}
 	}
+
 	if len(table.keys) == 0 {
 		return nil
 	}
@@ -105,23 +117,31 @@ type cellFilter struct {
 
 // keepIfValid keeps the raw cell at index i if it passes the filters.
 func (filter *cellFilter) keepIfValid(i int, key uint32) {
-	rows, rank, place := filter.t.rowsIn(&filter.raw, i), key/filter.width, key%filter.width
+	rows := filter.t.rowsIn(&filter.raw, i)
+	rank := key / filter.width
+	place := key % filter.width
 	if rows < filter.support || rank == 0 || place == 0 {
 		return
 	}
-	table, parentRows := filter.table, ^uint64(0)
+
+	table := filter.table
+	parentRows := ^uint64(0)
 	if table.order > 1 {
 		if rank != filter.rank {
-			filter.rank, filter.rows = rank, uint64(table.prefix.rowCounts[rank-1])
+			filter.rank = rank
+			filter.rows = uint64(table.prefix.rowCounts[rank-1])
 			for j, subset := range filter.parentPrefixes {
 				filter.prefixRanks[j] = filter.t.project(table.prefix, int(rank)-1, subset)
 			}
 		}
-		if parentRows = filter.t.minParentRows(filter.rows, filter.parents, filter.prefixRanks, filter.width, place); redundant(rows, parentRows) {
+
+		parentRows = filter.t.minParentRows(filter.rows, filter.parents, filter.prefixRanks, filter.width, place)
+		if redundant(rows, parentRows) {
 			table.dropped = true
 			return
 		}
 	}
+
 	if filter.t.grouped {
 		groups, squares := filter.raw.spread(i)
 		if groups < minSliceGroups {
@@ -129,7 +149,9 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 		}
 		table.groupSize = append(table.groupSize, float32(squares/float64(rows)))
 	}
-	table.keys, filter.rawIndices = append(table.keys, key), append(filter.rawIndices, i)
+
+	table.keys = append(table.keys, key)
+	filter.rawIndices = append(filter.rawIndices, i)
 	if table.order < filter.t.Settings.Order {
 		table.rowCounts = append(table.rowCounts, uint32(min(rows, math.MaxUint32)))
 	}
@@ -141,6 +163,7 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 // layOut chooses the table's storage layout and copies in the sums of the kept cells.
 func (table *cellTable) layOut(filter *cellFilter, t *SliceCounts) {
 	cells := (len(table.prefix.keys) + 1) * int(filter.width)
+
 	// Index the table by key if that wastes little memory. A table that will be a prefix also gets a lookup table of
 	// ranks, unless that would be too large.
 	table.direct = cells <= len(table.keys)+len(table.keys)/4+1<<8
@@ -150,14 +173,17 @@ func (table *cellTable) layOut(filter *cellFilter, t *SliceCounts) {
 			table.ranks[key] = uint32(i + 1)
 		}
 	}
+
 	size := len(table.keys)
 	if table.direct {
 		size = cells
 	}
+
 	table.sums = make([]uint64, size*t.lanes)
 	if t.extendable() {
 		table.limit = make([]uint32, size)
 	}
+
 	for i := range table.keys {
 		at := table.position(i)
 		for lane, sums := range filter.raw.sums {
@@ -167,6 +193,7 @@ func (table *cellTable) layOut(filter *cellFilter, t *SliceCounts) {
 			table.limit[at] = filter.limit[i]
 		}
 	}
+
 	// Lines with an unknown or rare level belong to no cell, so their keys have no limit.
 	for key := uint32(0); table.direct && table.limit != nil && key < uint32(cells); key++ {
 		if key < filter.width || key%filter.width == 0 {
@@ -190,7 +217,8 @@ func (t *SliceCounts) coordinate(table *cellTable, cell int) uint32 {
 	}
 	width := uint32(t.width(table.factor))
 	key := table.keys[cell]
-	return t.coordinate(table.prefix, int(key/width)-1)*uint32(t.extent(table.factor)) + key%width - t.firstPlace(table.factor)
+	return t.coordinate(table.prefix, int(key/width)-1)*uint32(t.extent(table.factor)) +
+		key%width - t.firstPlace(table.factor)
 }
 
 // redundant reports whether a cell holds nearly all the rows of a wider one.
@@ -207,7 +235,9 @@ func minRedundantRows(wider uint64) uint32 {
 
 // minParentRows returns the smallest row count among a cell's parent cells, or fewest if that is smaller. It returns 0
 // if a parent was dropped as redundant.
-func (t *SliceCounts) minParentRows(fewest uint64, parents []*cellTable, prefixRanks []uint32, width, place uint32) uint64 {
+func (t *SliceCounts) minParentRows(
+	fewest uint64, parents []*cellTable, prefixRanks []uint32, width, place uint32,
+) uint64 {
 	for j, parent := range parents {
 		rank := place
 		if parent.order > 1 {
@@ -227,9 +257,11 @@ func (t *SliceCounts) project(prefix *cellTable, cell int, subset *cellTable) ui
 	if subset == t.root {
 		return 1
 	}
+
 	width := uint32(len(t.levels[prefix.factor]) + 1)
 	key := prefix.keys[cell]
-	rank, place := key/width, key%width
+	rank := key / width
+	place := key % width
 	if prefix.factor != subset.factor {
 		return t.project(prefix.prefix, int(rank)-1, subset)
 	}

@@ -57,12 +57,14 @@ func Strata(e *Evidence, memory float64, window int) (stratumOf []uint16, discou
 		if int(key.age) >= window {
 			key = stratumKey{age: math.MaxUint8} // lines outside the window have no weight, so they share a stratum
 		}
+
 		at := -1
 		for j := range keys {
 			if keys[j] == key {
 				at = j
 			}
 		}
+
 		if at < 0 {
 			at = len(keys)
 			keys = append(keys, key)
@@ -74,12 +76,15 @@ func Strata(e *Evidence, memory float64, window int) (stratumOf []uint16, discou
 		}
 		stratumOf[i] = uint16(at)
 	}
+
 	return stratumOf, discount
 }
 
 // LineSums returns a line's contribution to its stratum's sums. A graded row counts by its severity.
 func LineSums(e *Evidence, i int) (weight, fails, squares float64) {
-	w, rows, failed := float64(e.Weight[i])/MicroUnits, float64(e.Rows[i]), float64(e.Failures[i])
+	w := float64(e.Weight[i]) / MicroUnits
+	rows := float64(e.Rows[i])
+	failed := float64(e.Failures[i])
 	if e.Graded() {
 		failed = float64(e.Severity[i]) / MicroUnits
 	}

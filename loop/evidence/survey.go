@@ -89,16 +89,19 @@ func (r *Rows) Survey(search Search) (Survey, error) {
 func (r *Rows) newSliceCounts(s *Survey, search Search) *SliceCounts {
 	l := &WeightedLines{codes: r.Codes, errors: r.Error}
 	if s.Loss {
-		if s.Cap = 1; !r.bounded {
+		s.Cap = 1
+		if !r.bounded {
 			l.errors, s.Cap = clipLosses(r.Error)
 		}
 		l.squares = lists.Map(l.errors, func(e float64) float64 { return e * e })
 	}
+
 	if r.Group != nil {
 		l.group = lists.Map(r.Group, func(g uint32) uint32 { return g + 1 })
 	}
 	t := CountSlices(r.Space, search, l, r.Each)
-	t.shrinks, t.Widens = true, true
+	t.shrinks = true
+	t.Widens = true
 	return t
 }
 
@@ -106,7 +109,8 @@ func (r *Rows) newSliceCounts(s *Survey, search Search) *SliceCounts {
 // fails clearly less: its excess failures per row must be below half of the wider slice's. Otherwise the new
 // predicate would be one that most rows satisfy anyway.
 func restFailsLess(parent, child *Cell, rate float64) bool {
-	n, k := parent.N-child.N, parent.K-child.K
+	n := parent.N - child.N
+	k := parent.K - child.K
 	return k-n*rate < n/parent.N*parent.Excess(rate)/2
 }
 

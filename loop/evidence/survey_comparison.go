@@ -50,20 +50,26 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 	if len(baseline) != len(r.Error) {
 		return Comparison{}, invalid.Errorf("baseline", "%d errors for %d rows", len(baseline), len(r.Error))
 	}
+
 	signs := *r
-	signs.Error, signs.bounded = make([]float64, len(r.Error)), true
+	signs.Error = make([]float64, len(r.Error))
+	signs.bounded = true
 	net := make([]float64, len(r.Error)) // by group
+
 	for i, e := range r.Error {
-		if signs.Error[i] = .5; e > baseline[i] {
+		signs.Error[i] = .5
+		if e > baseline[i] {
 			signs.Error[i] = 1
 		} else if e < baseline[i] {
 			signs.Error[i] = 0
 		}
 	}
+
 	survey, err := signs.Survey(search)
 	if err != nil {
 		return Comparison{}, err
 	}
+
 	// For the overall sign test, a group is worse or better by the majority of its rows.
 	for i, sign := range signs.Error {
 		if r.Group != nil {
@@ -71,7 +77,9 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 		}
 		net[i] += sign - .5
 	}
-	worse, better := 0.0, 0.0
+
+	worse := 0.0
+	better := 0.0
 	for _, n := range net {
 		if n > 0 {
 			worse++
@@ -79,15 +87,29 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 			better++
 		}
 	}
-	c := Comparison{Paired: r.paired(baseline, nil), Survey: survey, P: min(1, 2*statistics.BinomialTail(max(worse, better), worse+better, .5))}
+
+	c := Comparison{
+		Paired: r.paired(baseline, nil),
+		Survey: survey,
+		P:      min(1, 2*statistics.BinomialTail(max(worse, better), worse+better, .5)),
+	}
+
 	for _, f := range slices.Concat(survey.Findings, survey.Uncertain) {
 		p, effectiveShare := r.paired(baseline, f.Slice), f.Effective/float64(f.Rows)
+
 		// The sign test's p-value, on effective counts, scaled as in Benjamini-Hochberg for the next discovery.
-		q := statistics.BinomialTail(effectiveShare*float64(p.Worse), effectiveShare*float64(p.Worse+p.Better), .5) * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)
+		q := statistics.BinomialTail(effectiveShare*float64(p.Worse), effectiveShare*float64(p.Worse+p.Better),
+			.5) * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)
 		if p.Worse > p.Better && q <= search.FalseDiscovery {
-			c.Regressions = append(c.Regressions, Regression{Slice: f.Slice, Paired: p, Effective: f.Effective, Q: max(q, f.Q)})
+			c.Regressions = append(c.Regressions, Regression{
+				Slice:     f.Slice,
+				Paired:    p,
+				Effective: f.Effective,
+				Q:         max(q, f.Q),
+			})
 		}
 	}
+
 	return c, nil
 }
 
@@ -96,14 +118,19 @@ func (r *Rows) paired(baseline []float64, slice space.Slice) (p Paired) {
 		if !lineInSlice(r.Codes, slice, i) {
 			continue
 		}
+
 		p.Rows++
-		p.Error, p.Baseline = p.Error+e, p.Baseline+baseline[i]
+		p.Error = p.Error + e
+		p.Baseline = p.Baseline + baseline[i]
+
 		if e > baseline[i] {
 			p.Worse++
 		} else if e < baseline[i] {
 			p.Better++
 		}
 	}
-	p.Error, p.Baseline = statistics.Ratio(p.Error, float64(p.Rows)), statistics.Ratio(p.Baseline, float64(p.Rows))
+
+	p.Error = statistics.Ratio(p.Error, float64(p.Rows))
+	p.Baseline = statistics.Ratio(p.Baseline, float64(p.Rows))
 	return p
 }

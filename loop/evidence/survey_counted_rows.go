@@ -24,11 +24,15 @@ func (r *Rows) Count(search Search) (*CountedRows, error) {
 	if err := search.Validate(); err != nil {
 		return nil, err
 	}
+
 	clone := *r
-	clone.Codes, clone.Error, clone.Group = slices.Clone(r.Codes), slices.Clip(r.Error), slices.Clip(r.Group)
+	clone.Codes = slices.Clone(r.Codes)
+	clone.Error = slices.Clip(r.Error)
+	clone.Group = slices.Clip(r.Group)
 	for f := range clone.Codes {
 		clone.Codes[f] = slices.Clip(clone.Codes[f])
 	}
+
 	c := &CountedRows{search: search, rows: &clone}
 	if err := c.check(r); err != nil {
 		return nil, err
@@ -42,15 +46,20 @@ func (r *Rows) Count(search Search) (*CountedRows, error) {
 // Add counts more rows of the same space. It is fast if errors are binary, rows have no groups, and no rare
 // level becomes frequent. Otherwise it recounts all rows.
 func (c *CountedRows) Add(added *Rows) error {
-	if len(added.Codes) != len(c.rows.Codes) || (added.Group == nil) != (c.rows.Group == nil) && c.survey.Rows > 0 {
-		return invalid.Errorf("rows", "%d factors; added rows must have %d like the earlier rows, and groups only if those have groups", len(added.Codes), len(c.rows.Codes))
+	if len(added.Codes) != len(c.rows.Codes) || ((added.Group == nil) != (c.rows.Group == nil) && c.survey.Rows > 0) {
+		return invalid.Errorf("rows",
+			"%d factors; added rows must have %d like the earlier rows, and groups only if those have groups",
+			len(added.Codes), len(c.rows.Codes))
 	}
+
 	loss := c.survey.Loss
 	if err := c.check(added); err != nil {
 		return err
 	}
+
 	c.added = append(c.added, added)
-	if c.counter == nil || loss || c.survey.Loss || !c.counter.add(&WeightedLines{codes: added.Codes, errors: added.Error, group: added.Group}) {
+	if c.counter == nil || loss || c.survey.Loss ||
+		!c.counter.add(&WeightedLines{codes: added.Codes, errors: added.Error, group: added.Group}) {
 		c.mergeAdded()
 		c.counter = c.rows.newSliceCounts(&c.survey, c.search)
 	}
@@ -61,7 +70,8 @@ func (c *CountedRows) Add(added *Rows) error {
 func (c *CountedRows) mergeAdded() {
 	r := c.rows
 	for _, added := range c.added {
-		r.Error, r.Group = append(r.Error, added.Error...), append(r.Group, added.Group...)
+		r.Error = append(r.Error, added.Error...)
+		r.Group = append(r.Group, added.Group...)
 		for f := range r.Codes {
 			r.Codes[f] = append(r.Codes[f], added.Codes[f]...)
 		}
@@ -73,24 +83,36 @@ func (c *CountedRows) mergeAdded() {
 func (c *CountedRows) check(r *Rows) error {
 	rows := c.survey.Rows + len(r.Error)
 	if rows > maxSurveyRows {
-		return invalid.Errorf("rows", "%d rows; at most %d are searched", rows, maxSurveyRows).WithRemedy("take a sample of them")
+		return invalid.Errorf("rows", "%d rows; at most %d are searched", rows, maxSurveyRows).
+			WithRemedy("take a sample of them")
 	}
-	total, loss, maxGroup := c.total, c.survey.Loss, c.survey.maxGroup
+
+	total := c.total
+	loss := c.survey.Loss
+	maxGroup := c.survey.maxGroup
+
 	for _, e := range r.Error {
 		if !(e >= 0) || math.IsInf(e, 0) {
-			return invalid.Errorf("error", "%v is not a valid error value", e).WithRemedy("0 or 1, or a finite loss of 0 or more")
+			return invalid.Errorf("error", "%v is not a valid error value", e).
+				WithRemedy("0 or 1, or a finite loss of 0 or more")
 		}
 		total += e
-		loss = loss || e != 0 && e != 1
+		loss = loss || (e != 0 && e != 1)
 	}
+
 	for i, group := range r.Group {
 		if int(group) >= rows {
-			return invalid.Errorf(invalid.Index("group", i), "number %d of %d rows", group, rows).WithRemedy("number the groups from 0")
+			return invalid.Errorf(invalid.Index("group", i), "number %d of %d rows", group, rows).
+				WithRemedy("number the groups from 0")
 		}
 		maxGroup = max(maxGroup, group)
 	}
+
 	c.total = total
-	c.survey.Rows, c.survey.Loss, c.survey.maxGroup, c.survey.Order = rows, loss, maxGroup, c.search.Order
+	c.survey.Rows = rows
+	c.survey.Loss = loss
+	c.survey.maxGroup = maxGroup
+	c.survey.Order = c.search.Order
 	if rows > 0 {
 		c.survey.Rate = total / float64(rows)
 	}
@@ -107,11 +129,14 @@ func (c *CountedRows) Survey() Survey {
 
 // runSurvey surveys all rows. It may be called again only if the counts are restorable.
 func (c *CountedRows) runSurvey() Survey {
-	s, t := c.survey, c.counter
+	s := c.survey
+	t := c.counter
 	if s.Rows == 0 {
 		return s
 	}
-	if s.Order = t.Settings.Order; t.grouped {
+
+	s.Order = t.Settings.Order
+	if t.grouped {
 		group := t.batches[0].group
 		for i, line := range t.linesByGroup {
 			if i == 0 || group[line] != group[t.linesByGroup[i-1]] {
@@ -119,16 +144,20 @@ func (c *CountedRows) runSurvey() Survey {
 			}
 		}
 	}
+
 	builder := findingBuilder{CountedRows: c, survey: &s}
 	cells := t.Cover(restFailsLess, func(rate float64, tested []int) {
-		builder.rate, s.Tested = rate, tested
+		builder.rate = rate
+		s.Tested = tested
 		t.fillDetectable(&s, rate)
 	})
+
 	t.Rate() // updates the correlation for the remaining rows
 	s.Correlation = t.clusters.correlation(0, 0)
 	if t.restorable {
 		t.restore()
 	}
+
 	// Drop a slice that is not expected to fail more than the rest, and set apart one that may not replicate.
 	for i := range cells {
 		f := builder.finding(&cells[i])

@@ -49,6 +49,7 @@ const (
 func (r *Rows) Tree(draft *Draft) (tree []*Dependence, order []int) {
 	factors := len(r.Codes)
 	tree = make([]*Dependence, factors)
+
 	var edges []factorEdge
 	stride := max(1, int(float64(len(r.Error))*statistics.Choose(factors, 2)/maxDraftWork))
 	weights := r.groupWeights()
@@ -57,14 +58,17 @@ func (r *Rows) Tree(draft *Draft) (tree []*Dependence, order []int) {
 			if len(r.Space.Factors[a].Levels)*len(r.Space.Factors[b].Levels) > maxTable {
 				continue
 			}
-			if e := r.edge(a, b, stride, weights); e.p*statistics.Choose(factors, 2) <= dependenceAlpha && e.information >= minInformation {
+			e := r.edge(a, b, stride, weights)
+			if e.p*statistics.Choose(factors, 2) <= dependenceAlpha && e.information >= minInformation {
 				edges = append(edges, e)
 			}
 		}
 	}
+
 	slices.SortStableFunc(edges, func(a, b factorEdge) int { return -cmp.Compare(a.information, b.information) })
 	chosen := r.spanningForest(edges, draft.When)
 	order = draft.topologicalOrder(chosen)
+
 	for f, e := range chosen {
 		if e != nil {
 			tree[f] = r.dependence(f, e, draft.When[f])
@@ -89,6 +93,7 @@ func (r *Rows) groupWeights() []float64 {
 	if r.Group == nil {
 		return nil
 	}
+
 	var weights []float64
 	for _, g := range r.Group {
 		for int(g) >= len(weights) {
@@ -96,6 +101,7 @@ func (r *Rows) groupWeights() []float64 {
 		}
 		weights[g]++
 	}
+
 	for g := range weights {
 		weights[g] = 1 / weights[g]
 	}
@@ -105,23 +111,32 @@ func (r *Rows) groupWeights() []float64 {
 // edge measures the dependence between two factors on every stride-th row.
 func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
 	e := factorEdge{a: a, b: b, p: 1}
-	height, width := len(r.Space.Factors[a].Levels), len(r.Space.Factors[b].Levels)
-	counts, rowTotals, columnTotals, n := make([]float64, height*width), make([]float64, height), make([]float64, width), 0.0
+	height := len(r.Space.Factors[a].Levels)
+	width := len(r.Space.Factors[b].Levels)
+
+	counts := make([]float64, height*width)
+	rowTotals := make([]float64, height)
+	columnTotals := make([]float64, width)
+	n := 0.0
 	for i := 0; i < len(r.Codes[a]); i += stride {
-		x, y := r.Codes[a][i], r.Codes[b][i]
+		x := r.Codes[a][i]
+		y := r.Codes[b][i]
 		if !x.IsLevel() || !y.IsLevel() {
 			continue
 		}
+
 		w := 1.0
 		if weights != nil {
 			w = weights[r.Group[i]]
 		}
+
 		e.counted++
 		counts[int(x)*width+int(y)] += w
 		rowTotals[x] += w
 		columnTotals[y] += w
 		n += w
 	}
+
 	likelihood := 0.0
 	for x := range height {
 		for y := range width {
@@ -130,12 +145,14 @@ func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
 			}
 		}
 	}
+
 	rows, inverseRows := occurringLevels(rowTotals, n)
 	columns, inverseColumns := occurringLevels(columnTotals, n)
 	degreesOfFreedom := (rows - 1) * (columns - 1)
 	if degreesOfFreedom <= 0 || n < 2 {
 		return e
 	}
+
 	// Williams's correction (1976) keeps the test valid for small counts.
 	correction := 1 + (inverseRows-1)*(inverseColumns-1)/(6*n*degreesOfFreedom)
 	e.information = max(0, likelihood-degreesOfFreedom/2) / n
@@ -167,8 +184,10 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 		cellsLeft -= size
 		return true
 	}
+
 	// Kruskal's algorithm: the edges are sorted by strength, and root is a union-find structure over the factors.
-	chosen, forest := make([]*factorEdge, len(when)), make([][]*factorEdge, len(when))
+	chosen := make([]*factorEdge, len(when))
+	forest := make([][]*factorEdge, len(when))
 	root := lists.Indices(len(when))
 	find := func(f int) int {
 		for root[f] != f {
@@ -176,11 +195,14 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 		}
 		return f
 	}
+
 	for i := range edges {
 		e := &edges[i]
 		switch {
 		case when[e.a] == nil && when[e.b] == nil:
-			if a, b := find(e.a), find(e.b); a != b && reserve(e) {
+			a := find(e.a)
+			b := find(e.b)
+			if a != b && reserve(e) {
 				root[max(a, b)] = min(a, b)
 				forest[e.a], forest[e.b] = append(forest[e.a], e), append(forest[e.b], e)
 			}
@@ -198,6 +220,7 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 			}
 		}
 	}
+
 	// Direct the forest's edges away from each tree's root.
 	var descend func(f int)
 	descend = func(f int) {
@@ -208,6 +231,7 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 			}
 		}
 	}
+
 	for f := range when {
 		if when[f] == nil && find(f) == f {
 			descend(f)
@@ -227,10 +251,12 @@ func implies(a, b *space.LevelSet) bool {
 // topologicalOrder keeps the factors in their order, except that each comes after its parent and after the factor
 // that its condition names.
 func (d *Draft) topologicalOrder(chosen []*factorEdge) []int {
-	order, placed := make([]int, 0, len(chosen)), make([]bool, len(chosen))
+	order := make([]int, 0, len(chosen))
+	placed := make([]bool, len(chosen))
 	for len(order) < len(chosen) {
 		for f := range chosen {
-			if placed[f] || chosen[f] != nil && !placed[chosen[f].other(f)] || d.When[f] != nil && !placed[d.When[f].Factor] {
+			if placed[f] || (chosen[f] != nil && !placed[chosen[f].other(f)]) ||
+				(d.When[f] != nil && !placed[d.When[f].Factor]) {
 				continue
 			}
 			placed[f] = true
@@ -247,10 +273,13 @@ func (r *Rows) dependence(f int, e *factorEdge, when *space.LevelSet) *Dependenc
 	parent := e.other(f)
 	d := &Dependence{On: parent, Information: e.information, Counted: e.counted}
 	width := len(r.Space.Factors[f].Levels)
-	counts, totals, marginal := make([][]float64, len(r.Space.Factors[parent].Levels)), make([]float64, len(r.Space.Factors[parent].Levels)), make([]float64, width)
+	counts := make([][]float64, len(r.Space.Factors[parent].Levels))
+	totals := make([]float64, len(r.Space.Factors[parent].Levels))
+	marginal := make([]float64, width)
 	for l := range counts {
 		counts[l] = make([]float64, width)
 	}
+
 	for i, x := range r.Codes[parent] {
 		if y := r.Codes[f][i]; x.IsLevel() && y.IsLevel() {
 			counts[x][y]++
@@ -258,10 +287,12 @@ func (r *Rows) dependence(f int, e *factorEdge, when *space.LevelSet) *Dependenc
 			marginal[y]++
 		}
 	}
+
 	n := lists.Sum(marginal)
 	for l := range marginal {
 		marginal[l] /= n
 	}
+
 	prior := priorStrength(counts, totals, marginal)
 	for l := range counts {
 		if when != nil && when.Factor == parent && !when.Contains(l) {
@@ -279,7 +310,8 @@ func (r *Rows) dependence(f int, e *factorEdge, when *space.LevelSet) *Dependenc
 // priorStrength chooses the shrinkage strength: the number of pseudo-rows from the marginal distribution to
 // add at each parent level. It maximises the leave-one-out likelihood.
 func priorStrength(counts [][]float64, totals, marginal []float64) float64 {
-	best, bestLikelihood := 1.0, math.Inf(-1)
+	best := 1.0
+	bestLikelihood := math.Inf(-1)
 	for prior := 1.0; prior <= 1<<16; prior *= 2 {
 		likelihood := 0.0
 		for l := range counts {
@@ -289,9 +321,12 @@ func priorStrength(counts [][]float64, totals, marginal []float64) float64 {
 				}
 			}
 		}
+
 		if likelihood > bestLikelihood {
-			best, bestLikelihood = prior, likelihood
+			best = prior
+			bestLikelihood = likelihood
 		}
 	}
+
 	return best
 }

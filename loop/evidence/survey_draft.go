@@ -58,6 +58,7 @@ func (r *Rows) Draft() Draft {
 			d.Unknown[f] = float64(n) / float64(len(column))
 		}
 	}
+
 	for f := range r.Codes {
 		if d.Unknown[f] > 0 && d.Unknown[f] < 1 {
 			d.When[f] = r.condition(f, d.Unknown)
@@ -66,11 +67,13 @@ func (r *Rows) Draft() Draft {
 			d.Order = append(d.Order, f)
 		}
 	}
+
 	for f := range r.Codes {
 		if d.When[f] != nil {
 			d.Order = append(d.Order, f)
 		}
 	}
+
 	stride := max(1, int(float64(len(r.Error))*statistics.Choose(factors, 2)/maxDraftWork))
 	for a := range factors {
 		for b := a + 1; b < factors; b++ {
@@ -81,6 +84,7 @@ func (r *Rows) Draft() Draft {
 			d.addPair(r, a, b, stride)
 		}
 	}
+
 	slices.SortStableFunc(d.Associations, func(a, b Association) int { return -cmp.Compare(a.Strength, b.Strength) })
 	slices.SortStableFunc(d.Gaps, func(a, b Gap) int { return -cmp.Compare(a.Expected, b.Expected) })
 	d.Associations = lists.Head(d.Associations, maxSuggested)
@@ -103,7 +107,9 @@ func (r *Rows) condition(factor int, unknown []float64) *space.LevelSet {
 		if parent == factor || unknown[parent] > 0 || levels >= fewest {
 			continue
 		}
-		present, absent := make([]bool, levels), make([]bool, levels)
+
+		present := make([]bool, levels)
+		absent := make([]bool, levels)
 		for i, code := range r.Codes[parent] {
 			if r.Codes[factor][i].IsLevel() {
 				present[code] = true
@@ -111,26 +117,37 @@ func (r *Rows) condition(factor int, unknown []float64) *space.LevelSet {
 				absent[code] = true
 			}
 		}
-		set, exact := &space.LevelSet{Factor: parent}, true
+
+		set := &space.LevelSet{Factor: parent}
+		exact := true
 		for l := range levels {
 			exact = exact && !(present[l] && absent[l])
 			if present[l] {
 				set.Levels = append(set.Levels, l)
 			}
 		}
+
 		if exact {
-			best, fewest = set, levels
+			best = set
+			fewest = levels
 		}
 	}
+
 	return best
 }
 
 // addPair adds the association and the gaps of factors a and b to the draft.
 func (d *Draft) addPair(r *Rows, a, b, stride int) {
-	height, width := len(r.Space.Factors[a].Levels), len(r.Space.Factors[b].Levels)
-	counts, rowTotals, columnTotals, n := make([]float64, height*width), make([]float64, height), make([]float64, width), 0.0
+	height := len(r.Space.Factors[a].Levels)
+	width := len(r.Space.Factors[b].Levels)
+
+	counts := make([]float64, height*width)
+	rowTotals := make([]float64, height)
+	columnTotals := make([]float64, width)
+	n := 0.0
 	for i := 0; i < len(r.Codes[a]); i += stride {
-		x, y := r.Codes[a][i], r.Codes[b][i]
+		x := r.Codes[a][i]
+		y := r.Codes[b][i]
 		if x.IsLevel() && y.IsLevel() {
 			counts[int(x)*width+int(y)]++
 			rowTotals[x]++
@@ -138,24 +155,34 @@ func (d *Draft) addPair(r *Rows, a, b, stride int) {
 			n++
 		}
 	}
+
 	occupied := func(c float64) float64 { return math.Min(1, c) }
-	chiSquare, rows, columns := 0.0, lists.SumOf(rowTotals, occupied), lists.SumOf(columnTotals, occupied)
+	chiSquare := 0.0
+	rows := lists.SumOf(rowTotals, occupied)
+	columns := lists.SumOf(columnTotals, occupied)
+
 	for x := range height {
 		for y := range width {
 			expected := rowTotals[x] * columnTotals[y] / max(n, 1)
 			if expected == 0 {
 				continue
 			}
+
 			observed := counts[x*width+y]
 			chiSquare += (observed - expected) * (observed - expected) / expected
 			if observed == 0 && expected*float64(stride) >= minGapRows {
-				d.Gaps = append(d.Gaps, Gap{space.Slice{{Factor: a, Level: x}, {Factor: b, Level: y}}, expected * float64(stride)})
+				d.Gaps = append(d.Gaps, Gap{
+					space.Slice{{Factor: a, Level: x}, {Factor: b, Level: y}},
+					expected * float64(stride),
+				})
 			}
 		}
 	}
+
 	if n < 2 || rows < 2 || columns < 2 {
 		return
 	}
+
 	// Bias-corrected as in Bergsma (2013).
 	phi := max(0, chiSquare/n-(rows-1)*(columns-1)/(n-1))
 	minDimension := min(rows-(rows-1)*(rows-1)/(n-1), columns-(columns-1)*(columns-1)/(n-1)) - 1
@@ -171,13 +198,15 @@ func (d *Draft) addPair(r *Rows, a, b, stride int) {
 // that sum to one. It returns nil if there are no such rows.
 func (r *Rows) Shares(factor int) []float64 {
 	levels := len(r.Space.Factors[factor].Levels)
-	counts, rows := make([]float64, levels), 0.0
+	counts := make([]float64, levels)
+	rows := 0.0
 	for _, code := range r.Codes[factor] {
 		if code.IsLevel() {
 			counts[code]++
 			rows++
 		}
 	}
+
 	if rows == 0 {
 		return nil
 	}
@@ -191,14 +220,18 @@ func millionths(counts []float64) []float64 {
 		level int
 		part  float64
 	}
+
 	sum := lists.Sum(counts)
-	unassigned, rest, parts := whole, make([]remainder, len(counts)), make([]float64, len(counts))
+	unassigned := whole
+	rest := make([]remainder, len(counts))
+	parts := make([]float64, len(counts))
 	for l, n := range counts {
 		exact := n / sum * whole
 		parts[l] = math.Floor(exact)
 		unassigned -= int(parts[l])
 		rest[l] = remainder{l, exact - parts[l]}
 	}
+
 	slices.SortStableFunc(rest, func(a, b remainder) int { return -cmp.Compare(a.part, b.part) })
 	for _, r := range lists.Head(rest, max(unassigned, 0)) {
 		parts[r.level]++

@@ -63,15 +63,25 @@ type findingRows struct {
 }
 
 func (f *findingBuilder) newCounts() findingRows {
-	return findingRows{byRemover: make([]statistics.Cells, len(f.earlierCells)+1), inFinding: make([]int, len(f.earlierFindings))}
+	return findingRows{
+		byRemover: make([]statistics.Cells, len(f.earlierCells)+1),
+		inFinding: make([]int, len(f.earlierFindings)),
+	}
 }
 
 func (n *findingRows) add(m *findingRows) {
-	n.rows, n.known, n.outsideRows, n.repeated = n.rows+m.rows, n.known+m.known, n.outsideRows+m.outsideRows, n.repeated+m.repeated
-	n.failures, n.squares, n.outsideFailures = n.failures+m.failures, n.squares+m.squares, n.outsideFailures+m.outsideFailures
+	n.rows = n.rows + m.rows
+	n.known = n.known + m.known
+	n.outsideRows = n.outsideRows + m.outsideRows
+	n.repeated = n.repeated + m.repeated
+	n.failures = n.failures + m.failures
+	n.squares = n.squares + m.squares
+	n.outsideFailures = n.outsideFailures + m.outsideFailures
 	for i := range n.byRemover {
-		n.byRemover[i].N, n.byRemover[i].K = n.byRemover[i].N+m.byRemover[i].N, n.byRemover[i].K+m.byRemover[i].K
+		n.byRemover[i].N = n.byRemover[i].N + m.byRemover[i].N
+		n.byRemover[i].K = n.byRemover[i].K + m.byRemover[i].K
 	}
+
 	for i := range n.inFinding {
 		n.inFinding[i] += m.inFinding[i]
 	}
@@ -86,6 +96,7 @@ func (f *findingBuilder) addRow(n *findingRows, r *Rows, row int, groupSizes []f
 	if r.Group != nil {
 		groupSizes[r.Group[row]]++
 	}
+
 	holds := func(c *Cell) bool { return lineInSlice(r.Codes, c.Slice, row) }
 	remover := slices.IndexFunc(f.earlierCells, holds)
 	if remover < 0 {
@@ -102,6 +113,7 @@ func (f *findingBuilder) addRow(n *findingRows, r *Rows, row int, groupSizes []f
 			n.repeated++
 		}
 	}
+
 	if f.survey.Loss {
 		e = min(1, e/f.survey.Cap)
 	}
@@ -114,12 +126,17 @@ func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, groupSiz
 	n := f.newCounts()
 	for i := from; i < to; i++ {
 		// A row is in the slice if all predicates hold, and out of it if one is known not to. It may be neither.
-		in, known, out := true, true, false
+		in := true
+		known := true
+		out := false
 		for _, p := range slice {
 			code := r.Codes[p.Factor][i]
 			holds := p.Holds(code)
-			in, known, out = in && holds, known && code.IsLevel(), out || !holds && code != space.Unknown
+			in = in && holds
+			known = known && code.IsLevel()
+			out = out || (!holds && code != space.Unknown)
 		}
+
 		if in {
 			f.addRow(&n, r, i, groupSizes)
 		} else if out {
@@ -130,13 +147,15 @@ func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, groupSiz
 			n.known++
 		}
 	}
+
 	return n
 }
 
 // count counts a slice over all rows, including those removed with earlier slices, so that the numbers match
 // a direct count of the table.
 func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingRows {
-	n, tables := f.newCounts(), append([]*Rows{f.rows}, f.added...)
+	n := f.newCounts()
+	tables := append([]*Rows{f.rows}, f.added...)
 	if !f.survey.Loss && f.counter.fullyKnown(slice) {
 		// All levels are known and errors are binary, so the counts outside follow by subtraction.
 		for b, m := range f.counter.linesIn(slice) {
@@ -144,13 +163,17 @@ func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingR
 				f.addRow(&n, tables[b], m.batch.inputIndex(int(line)), groupSizes)
 			}
 		}
-		n.outsideFailures, n.outsideRows, n.known = f.total-n.failures, f.survey.Rows-n.rows, f.survey.Rows
+		n.outsideFailures = f.total - n.failures
+		n.outsideRows = f.survey.Rows - n.rows
+		n.known = f.survey.Rows
 		return n
 	}
+
 	executor := f.rows.Each
 	if f.rows.Group != nil {
 		executor = nil // run sequentially: the chunks share groupSizes
 	}
+
 	for _, rows := range tables {
 		chunks := make([]findingRows, (len(rows.Error)+scanChunkLines-1)/scanChunkLines)
 		executor.run(len(chunks), func(i int) {
@@ -169,8 +192,17 @@ func (f *findingBuilder) finding(cell *Cell) Finding {
 	groupSizes := make([]float64, s.maxGroup+1)
 	n := f.count(cell.Slice, groupSizes)
 	rows := float64(n.rows)
-	out := Finding{Slice: cell.Slice, Q: cell.Q, Rows: n.rows, Effective: rows, Failures: n.failures, Rate: n.failures / rows,
-		Known: float64(n.known) / float64(s.Rows), Repeated: float64(n.repeated) / rows}
+	out := Finding{
+		Slice:     cell.Slice,
+		Q:         cell.Q,
+		Rows:      n.rows,
+		Effective: rows,
+		Failures:  n.failures,
+		Rate:      n.failures / rows,
+		Known:     float64(n.known) / float64(s.Rows),
+		Repeated:  float64(n.repeated) / rows,
+	}
+
 	// Correlated rows of one group count for less than independent ones.
 	if f.rows.Group != nil {
 		sumSquares := 0.0
@@ -179,26 +211,31 @@ func (f *findingBuilder) finding(cell *Cell) Finding {
 		}
 		out.Effective = rows / DesignEffect(sumSquares/rows, s.Correlation)
 	}
+
 	// Estimate the rate on new rows, and compare it with the rate outside the slice.
 	mean, deviation, observed := f.posterior(cell, &n, rows/out.Effective)
 	if s.Loss {
 		// The search saw only clipped losses. Shrink the unclipped mean by the same factor as the clipped mean.
 		halfWidth := z975 * math.Sqrt(max(0, n.squares/rows-out.Rate*out.Rate)/out.Effective)
 		out.Expected = out.Rate * mean / observed
-		out.Lower, out.Upper = max(0, out.Expected-halfWidth), out.Expected+halfWidth
+		out.Lower = max(0, out.Expected-halfWidth)
+		out.Upper = out.Expected + halfWidth
 	} else {
 		out.Expected = mean
 		out.Lower, out.Upper = statistics.Beta(mean, deviation*deviation)
 	}
+
 	halfFailure := .5
 	if s.Loss {
 		halfFailure *= s.Cap
 	}
+
 	out.Elsewhere = n.outsideFailures / max(1, float64(n.outsideRows))
 	out.Lift = out.Expected / (max(n.outsideFailures, halfFailure) / max(1, float64(n.outsideRows)))
 	out.Sentence = f.sentence(&out, &n)
 	f.earlierCells = append(f.earlierCells, cell)
-	if out.Again = f.replicationProbability(mean, deviation, out.Effective); out.Lift > 1 && out.Again >= minReplication {
+	out.Again = f.replicationProbability(mean, deviation, out.Effective)
+	if out.Lift > 1 && out.Again >= minReplication {
 		f.earlierFindings = append(f.earlierFindings, cell)
 	}
 	return out
@@ -211,7 +248,8 @@ const (
 	// intervalInflation widens intervals slightly, because their prior was estimated from the same rows.
 	intervalInflation = 1.05
 	// The 95 % and 97.5 % quantiles of the standard normal distribution.
-	z95, z975 = 1.6448536269514722, 1.959963984540054
+	z95  = 1.6448536269514722
+	z975 = 1.959963984540054
 )
 
 // replicationProbability computes Finding.Again: the probability that the slice's rate in a new table exceeds the
@@ -235,16 +273,25 @@ func (f *findingBuilder) posterior(cell *Cell, n *findingRows, design float64) (
 		if part.N == 0 {
 			continue
 		}
-		m, v := cell.expected, cell.variance
+
+		m := cell.expected
+		v := cell.variance
 		if i < len(f.earlierCells) {
 			remover := f.earlierCells[i]
-			low, lowVariance := remover.prior.ExpectAround(remover.expected-math.Sqrt(remover.variance), part.K/design, part.N/design)
-			high, highVariance := remover.prior.ExpectAround(remover.expected+math.Sqrt(remover.variance), part.K/design, part.N/design)
-			m, v = (low+high)/2, (lowVariance+highVariance)/2+(high-low)*(high-low)/4
+			low, lowVariance := remover.prior.ExpectAround(remover.expected-math.Sqrt(remover.variance),
+				part.K/design, part.N/design)
+			high, highVariance := remover.prior.ExpectAround(remover.expected+math.Sqrt(remover.variance),
+				part.K/design, part.N/design)
+			m = (low + high) / 2
+			v = (lowVariance+highVariance)/2 + (high-low)*(high-low)/4
 		}
+
 		share := part.N / float64(n.rows)
-		mean, variance, observed = mean+share*m, variance+share*share*v, observed+part.K/float64(n.rows)
+		mean = mean + share*m
+		variance = variance + share*share*v
+		observed = observed + part.K/float64(n.rows)
 	}
+
 	return mean, intervalInflation * math.Sqrt(variance), observed
 }
 
@@ -254,12 +301,16 @@ func (f *findingBuilder) sentence(finding *Finding, n *findingRows) string {
 	number := display.Percent
 	if f.survey.Loss {
 		number = display.Number
-		fmt.Fprintf(&b, "%s has a mean loss of %s in %d rows. On new data, expect %s to %s in this slice", f.rows.Space.Describe(finding.Slice),
+		fmt.Fprintf(&b, "%s has a mean loss of %s in %d rows. On new data, expect %s to %s in this slice",
+			f.rows.Space.Describe(finding.Slice),
 			display.Number(finding.Rate), finding.Rows, display.Number(finding.Lower), display.Number(finding.Upper))
 	} else {
-		fmt.Fprintf(&b, "%s fails in %.0f of %d rows (%s). On new data, expect %s to %s of this slice to fail", f.rows.Space.Describe(finding.Slice),
-			finding.Failures, finding.Rows, display.Percent(finding.Rate), display.Percent(finding.Lower), display.Percent(finding.Upper))
+		fmt.Fprintf(&b, "%s fails in %.0f of %d rows (%s). On new data, expect %s to %s of this slice to fail",
+			f.rows.Space.Describe(finding.Slice),
+			finding.Failures, finding.Rows, display.Percent(finding.Rate),
+			display.Percent(finding.Lower), display.Percent(finding.Upper))
 	}
+
 	switch {
 	case n.outsideFailures == 0:
 		b.WriteString("; elsewhere there is none.")
@@ -268,13 +319,16 @@ func (f *findingBuilder) sentence(finding *Finding, n *findingRows) string {
 	default:
 		fmt.Fprintf(&b, ", about %.0f times the %s elsewhere.", finding.Lift, number(finding.Elsewhere))
 	}
+
 	if finding.Repeated > .5 {
 		where := "the findings above"
-		if largest := slices.Index(n.inFinding, slices.Max(n.inFinding)); float64(n.inFinding[largest]) >= .9*float64(n.repeated) {
+		largest := slices.Index(n.inFinding, slices.Max(n.inFinding))
+		if float64(n.inFinding[largest]) >= .9*float64(n.repeated) {
 			where = fmt.Sprintf("finding %d", f.rows.Listed+largest+1)
 		}
 		fmt.Fprintf(&b, " %s of these rows are in %s.", display.Percent(finding.Repeated), where)
 	}
+
 	if finding.Effective < .95*float64(finding.Rows) {
 		fmt.Fprintf(&b, " Its %d rows are worth %.0f independent ones.", finding.Rows, finding.Effective)
 	}

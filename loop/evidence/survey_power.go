@@ -13,18 +13,23 @@ const power = .8
 // fillDetectable runs a power analysis. For two lifts, it finds the smallest slice with that lift that
 // reaches the significance threshold of a single finding.
 func (t *SliceCounts) fillDetectable(s *Survey, rate float64) {
-	effect, threshold := t.typicalEffect(), t.Settings.FalseDiscovery/float64(max(1, lists.Sum(s.Tested)))
+	effect := t.typicalEffect()
+	threshold := t.Settings.FalseDiscovery / float64(max(1, lists.Sum(s.Tested)))
+
 	// With twice the rows, a slice of half the share has the same row count, but there are twice as many
 	// slices to test.
-	rowsNow, rowsIfDoubled := 0.0, 0.0
+	rowsNow := 0.0
+	rowsIfDoubled := 0.0
 	for _, lift := range []float64{4, 2, 1.5, 1.2, 1.1} {
 		if lift*rate > .95 || len(s.Detectable) == 2 {
 			continue
 		}
 		n := minDetectableRows(rate, lift, threshold, effect)
-		rowsNow, rowsIfDoubled = n, minDetectableRows(rate, lift, threshold/2, effect)
+		rowsNow = n
+		rowsIfDoubled = minDetectableRows(rate, lift, threshold/2, effect)
 		s.Detectable = append(s.Detectable, Detectable{Lift: lift, Rows: int(math.Ceil(n)), Share: n / float64(s.Rows)})
 	}
+
 	if rowsNow > 0 {
 		s.More = int(math.Ceil(float64(s.Rows) * (2*rowsIfDoubled/rowsNow - 1)))
 	}
@@ -33,7 +38,8 @@ func (t *SliceCounts) fillDetectable(s *Survey, rate float64) {
 // typicalEffect is the mean design effect of slices of one predicate, weighted by their
 // rows.
 func (t *SliceCounts) typicalEffect() float64 {
-	sum, rows := 0.0, 0.0
+	sum := 0.0
+	rows := 0.0
 	for _, table := range t.count(1) {
 		for i := range table.keys {
 			if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport {
@@ -42,6 +48,7 @@ func (t *SliceCounts) typicalEffect() float64 {
 			}
 		}
 	}
+
 	if rows == 0 {
 		return t.dispersion
 	}
@@ -53,11 +60,14 @@ func (t *SliceCounts) typicalEffect() float64 {
 func minDetectableRows(rate, lift, threshold, effect float64) float64 {
 	detectable := func(n float64) bool {
 		n /= effect
+
 		// high converges to the critical value: the fewest failures that are significant.
-		low, high := n*rate, n
+		low := n * rate
+		high := n
 		if statistics.BinomialTail(high, n, rate) > threshold {
 			return false
 		}
+
 		for range 50 {
 			middle := (low + high) / 2
 			if statistics.BinomialTail(middle, n, rate) > threshold {
@@ -68,13 +78,17 @@ func minDetectableRows(rate, lift, threshold, effect float64) float64 {
 		}
 		return statistics.BinomialTail(high, n, lift*rate) >= power
 	}
-	low, high := 0.0, 1.0
+
+	low := 0.0
+	high := 1.0
 	for !detectable(high) {
 		if high > 1e12 {
 			return high
 		}
-		low, high = high, high*2
+		low = high
+		high = high * 2
 	}
+
 	for range 50 {
 		middle := (low + high) / 2
 		if detectable(middle) {

@@ -56,13 +56,16 @@ func (r *Rows) Best(o Objective) ([]ScoredSlice, error) {
 	if err := o.validate(len(r.Codes)); err != nil {
 		return nil, err
 	}
+
 	total := 0.0
 	for _, e := range r.Error {
 		if !(e >= 0) || math.IsInf(e, 0) {
-			return nil, invalid.Errorf("error", "%v is not a valid error value", e).WithRemedy("0 or 1, or a finite loss of 0 or more")
+			return nil, invalid.Errorf("error", "%v is not a valid error value", e).
+				WithRemedy("0 or 1, or a finite loss of 0 or more")
 		}
 		total += e
 	}
+
 	if total == 0 || math.IsInf(total, 0) {
 		return nil, nil
 	}
@@ -105,6 +108,7 @@ func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 	b := &boundedSearch{Objective: o, rows: float64(len(r.Error)), binary: true}
 	order := lists.Indices(len(r.Error))
 	slices.SortStableFunc(order, func(i, j int) int { return -cmp.Compare(r.Error[i], r.Error[j]) })
+
 	for _, i := range order {
 		if e := r.Error[i]; e > 0 {
 			b.errors = append(b.errors, e)
@@ -112,6 +116,7 @@ func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 			b.mean += e
 		}
 	}
+
 	b.mean /= b.rows
 	b.errorWords = (len(b.errors) + 63) / 64
 	for f, codes := range r.Codes {
@@ -124,6 +129,7 @@ func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 				sets[code][at/64] |= 1 << (at % 64)
 			}
 		}
+
 		for l, set := range sets {
 			if set == nil {
 				continue
@@ -131,11 +137,13 @@ func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 			c := conjunct{slice: space.Slice{{Factor: f, Level: l}}, set: set}
 			b.sum(&c)
 			c.rows = c.rows + float64(popCount(set[b.errorWords:]))
-			if b.addIfTop(&c); c.rows >= float64(b.Support) && b.bound(c.rows, c.errors, c.maxError) > 0 {
+			b.addIfTop(&c)
+			if c.rows >= float64(b.Support) && b.bound(c.rows, c.errors, c.maxError) > 0 {
 				b.singles = append(b.singles, c)
 			}
 		}
 	}
+
 	return b
 }
 
@@ -158,7 +166,9 @@ func (b *boundedSearch) sum(c *conjunct) {
 		c.maxError = min(1, c.errors)
 		return
 	}
-	c.errors, c.maxError = 0, 0
+
+	c.errors = 0
+	c.maxError = 0
 	for w, word := range c.set[:b.errorWords] {
 		for ; word != 0; word &= word - 1 {
 			if at := w*64 + bits.TrailingZeros64(word); at < len(b.errors) {
@@ -203,10 +213,12 @@ func (b *boundedSearch) addIfTop(c *conjunct) {
 	if c.rows < float64(b.Support) {
 		return
 	}
+
 	score := b.score(c.rows, c.errors)
 	if !(score > 0) || score < b.threshold() {
 		return
 	}
+
 	s := ScoredSlice{Slice: c.slice, Rows: int(c.rows), Errors: c.errors, Score: score}
 	at, found := slices.BinarySearchFunc(b.best, s, func(x, y ScoredSlice) int {
 		return cmp.Or(-cmp.Compare(x.Score, y.Score), space.CompareSlices(x.Slice, y.Slice))
@@ -214,6 +226,7 @@ func (b *boundedSearch) addIfTop(c *conjunct) {
 	if found || at == b.Top {
 		return
 	}
+
 	s.Slice = slices.Clone(s.Slice)
 	b.best = slices.Insert(b.best, at, s)
 	b.best = lists.Head(b.best, b.Top)
@@ -224,28 +237,36 @@ func (b *boundedSearch) addIfTop(c *conjunct) {
 func (b *boundedSearch) join(x, y *conjunct) (out conjunct, promising bool) {
 	// Check the bound three times, each more exact and more costly than the last: with the smaller of the two
 	// conjuncts' sums, with the exact errors, and with the exact rows too.
-	out.rows, out.errors, out.maxError = min(x.rows, y.rows), min(x.errors, y.errors), min(x.maxError, y.maxError)
+	out.rows = min(x.rows, y.rows)
+	out.errors = min(x.errors, y.errors)
+	out.maxError = min(x.maxError, y.maxError)
 	threshold := b.threshold()
 	if b.bound(out.rows, out.errors, out.maxError) < threshold {
 		return out, false
 	}
+
 	maxRows := out.rows
 	out.set = b.allocSet()
 	for i, word := range x.set[:b.errorWords] {
 		out.set[i] = word & y.set[i]
 	}
+
 	b.sum(&out)
 	if b.bound(maxRows, out.errors, out.maxError) < threshold {
 		b.free = append(b.free, out.set)
 		return out, false
 	}
-	rest, otherRest, to := x.set[b.errorWords:], y.set[b.errorWords:], out.set[b.errorWords:]
+
+	rest := x.set[b.errorWords:]
+	otherRest := y.set[b.errorWords:]
+	to := out.set[b.errorWords:]
 	n := 0
 	for i, word := range rest {
 		word &= otherRest[i]
 		to[i] = word
 		n += bits.OnesCount64(word)
 	}
+
 	out.rows += float64(n)
 	if b.bound(out.rows, out.errors, out.maxError) < threshold {
 		b.free = append(b.free, out.set)
@@ -271,6 +292,7 @@ func (b *boundedSearch) greedy() {
 	slices.SortStableFunc(start, func(x, y conjunct) int {
 		return -cmp.Compare(b.score(x.rows, x.errors), b.score(y.rows, y.errors))
 	})
+
 	for _, current := range lists.Head(start, 8) {
 		for depth := 1; depth < b.Depth; depth++ {
 			var next conjunct
@@ -279,15 +301,19 @@ func (b *boundedSearch) greedy() {
 				if current.slice.Level(p.Factor) >= 0 {
 					continue
 				}
+
 				c, promising := b.join(&current, &b.singles[i])
 				if !promising {
 					continue
 				}
+
 				c.slice = current.slice.With(p)
-				if b.addIfTop(&c); next.slice == nil || b.score(c.rows, c.errors) > b.score(next.rows, next.errors) {
+				b.addIfTop(&c)
+				if next.slice == nil || b.score(c.rows, c.errors) > b.score(next.rows, next.errors) {
 					next = c
 				}
 			}
+
 			if next.slice == nil {
 				break
 			}
@@ -301,11 +327,13 @@ func (b *boundedSearch) descend(columns []conjunct, depth int) {
 	if depth >= b.Depth {
 		return
 	}
+
 	for i := range columns {
 		x := &columns[i]
 		if b.bound(x.rows, x.errors, x.maxError) < b.threshold() {
 			continue
 		}
+
 		var children []conjunct
 		for j := i + 1; j < len(columns); j++ {
 			y := &columns[j]
@@ -317,6 +345,7 @@ func (b *boundedSearch) descend(columns []conjunct, depth int) {
 				children = append(children, c)
 			}
 		}
+
 		b.descend(children, depth+1)
 		for _, c := range children {
 			b.free = append(b.free, c.set)

@@ -41,25 +41,32 @@ func (r *Rows) Screen() (unfit map[int]string, leaks []Leak) {
 
 // ScreenFactors is [Rows.Screen], and also marks the factors that are unfit only because they duplicate another factor.
 func ScreenFactors(r *Rows) (unfit map[int]string, redundant map[int]bool, leaks []Leak) {
-	unfit, redundant = make(map[int]string), make(map[int]bool)
+	unfit = make(map[int]string)
+	redundant = make(map[int]bool)
 	for f := range r.Codes {
 		if share := r.explained(f); share > leakThreshold {
 			leaks = append(leaks, Leak{[]int{f}, share})
-			unfit[f] = fmt.Sprintf("it alone explains %.0f%% of the error, as an outcome does and a condition does not", 100*share)
+			unfit[f] = fmt.Sprintf(
+				"it alone explains %.0f%% of the error, as an outcome does and a condition does not", 100*share)
 		}
 	}
+
 	for f := range r.Codes {
 		for t := 0; r.Told != nil && t < len(r.Told.Codes) && unfit[f] == ""; t++ {
 			if r.duplicates(f, r.Told, t) {
-				unfit[f] = fmt.Sprintf("it says the same as %s, of which the error is made", r.Told.Space.Factors[t].Name)
+				unfit[f] = fmt.Sprintf("it says the same as %s, of which the error is made",
+					r.Told.Space.Factors[t].Name)
 			}
 		}
+
 		for g := range f {
 			if unfit[f] == "" && unfit[g] == "" && r.duplicates(f, r, g) {
-				unfit[f], redundant[f] = fmt.Sprintf("it says the same as %s", r.Space.Factors[g].Name), true
+				unfit[f] = fmt.Sprintf("it says the same as %s", r.Space.Factors[g].Name)
+				redundant[f] = true
 			}
 		}
 	}
+
 	return unfit, redundant, append(leaks, r.jointLeaks(unfit)...)
 }
 
@@ -79,10 +86,18 @@ func (r *Rows) Without(factors map[int]string) *Rows {
 
 // Where returns a copy of the rows for which keep is set. Groups are renumbered.
 func (r *Rows) Where(keep []bool) *Rows {
-	subset := &Rows{Space: r.Space, Each: r.Each, Error: selectValues(r.Error, keep), Group: selectValues(r.Group, keep), Codes: make([][]space.Code, len(r.Codes))}
+	subset := &Rows{
+		Space: r.Space,
+		Each:  r.Each,
+		Error: selectValues(r.Error, keep),
+		Group: selectValues(r.Group, keep),
+		Codes: make([][]space.Code, len(r.Codes)),
+	}
+
 	for f, codes := range r.Codes {
 		subset.Codes[f] = selectValues(codes, keep)
 	}
+
 	numbers := make(map[uint32]uint32)
 	for i, group := range subset.Group {
 		if _, ok := numbers[group]; !ok {
@@ -105,8 +120,12 @@ func selectValues[T any](values []T, keep []bool) (selected []T) {
 // explained returns the adjusted R² of the errors on a factor's levels.
 func (r *Rows) explained(factor int) float64 {
 	levels := len(r.Space.Factors[factor].Levels)
-	n, sum := make([]float64, levels), make([]float64, levels)
-	rows, total, squares := 0.0, 0.0, 0.0
+	n := make([]float64, levels)
+
+	sum := make([]float64, levels)
+	rows := 0.0
+	total := 0.0
+	squares := 0.0
 	for i, code := range r.Codes[factor] {
 		if code.IsLevel() {
 			e := r.Error[i]
@@ -117,10 +136,12 @@ func (r *Rows) explained(factor int) float64 {
 			squares += e * e
 		}
 	}
+
 	variance := squares - total*total/max(rows, 1)
 	if variance <= 1e-12*squares || rows <= float64(levels) {
 		return 0
 	}
+
 	between := -total * total / rows
 	occurring := 0.0
 	for l := range n {
@@ -140,7 +161,10 @@ func (r *Rows) duplicates(a int, otherRows *Rows, b int) bool {
 	if levels != len(otherRows.Space.Factors[b].Levels) || levels > 1000 {
 		return false
 	}
-	table, rowTotals, columnTotals := make([]int, levels*levels), make([]int, levels), make([]int, levels)
+
+	table := make([]int, levels*levels)
+	rowTotals := make([]int, levels)
+	columnTotals := make([]int, levels)
 	rows := 0
 	for i, code := range r.Codes[a] {
 		other := otherRows.Codes[b][i]
@@ -154,6 +178,7 @@ func (r *Rows) duplicates(a int, otherRows *Rows, b int) bool {
 			rows++
 		}
 	}
+
 	// Match each level of a with the level of b that it occurs with most. either counts the rows that have one of the
 	// two.
 	matched := make([]bool, levels)
@@ -187,6 +212,7 @@ func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
 	if subsample == nil {
 		return nil
 	}
+
 	isLeak := func(set ...int) bool {
 		return !slices.ContainsFunc(set, func(f int) bool { return unfit[f] != "" }) &&
 			r.explainedJointly(subsample, set) > leakThreshold && r.explainedJointly(all, set) > leakThreshold
@@ -199,11 +225,14 @@ func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
 			}
 		}
 	}
+
 	for f := range factors {
 		for g := f + 1; g < factors && statistics.Choose(factors, 3)*screenRows <= maxScreenWork; g++ {
 			for h := g + 1; h < factors; h++ {
 				// If two of the three predict failures, that pair was already reported or is a failing slice.
-				if isLeak(f, g, h) && r.explainedJointly(all, []int{f, g}) <= leakThreshold && r.explainedJointly(all, []int{f, h}) <= leakThreshold && r.explainedJointly(all, []int{g, h}) <= leakThreshold {
+				if isLeak(f, g, h) && r.explainedJointly(all, []int{f, g}) <= leakThreshold &&
+					r.explainedJointly(all, []int{f, h}) <= leakThreshold &&
+					r.explainedJointly(all, []int{g, h}) <= leakThreshold {
 					leaks = append(leaks, r.markLeak(all, []int{f, g, h}, unfit)...)
 				}
 			}
@@ -226,6 +255,7 @@ func (r *Rows) screeningRows() (subsample, all []int) {
 			}
 			seen[r.Group[i]] = true
 		}
+
 		all = append(all, i)
 		if e > mean {
 			failing = append(failing, i)
@@ -233,9 +263,11 @@ func (r *Rows) screeningRows() (subsample, all []int) {
 			others = append(others, i)
 		}
 	}
+
 	if len(failing) < minLeakFailures || len(others) < minLeakFailures {
 		return nil, nil
 	}
+
 	for _, rows := range [][]int{failing, others} {
 		step := 1 + 2*len(rows)/screenRows
 		for i := 0; i < len(rows); i += step {
@@ -253,10 +285,12 @@ type combination struct{ n, sum, squares float64 }
 func (r *Rows) sumByCombination(rows, set []int) []combination {
 	cells := 1
 	for _, f := range set {
-		if cells *= len(r.Space.Factors[f].Levels); cells > 1<<16 {
+		cells *= len(r.Space.Factors[f].Levels)
+		if cells > 1<<16 {
 			return nil
 		}
 	}
+
 	out := make([]combination, cells)
 next:
 	for _, i := range rows {
@@ -268,9 +302,14 @@ next:
 			}
 			at = at*len(r.Space.Factors[f].Levels) + int(code)
 		}
-		c, e := &out[at], r.Error[i]
-		c.n, c.sum, c.squares = c.n+1, c.sum+e, c.squares+e*e
+
+		c := &out[at]
+		e := r.Error[i]
+		c.n = c.n + 1
+		c.sum = c.sum + e
+		c.squares = c.squares + e*e
 	}
+
 	return out
 }
 
@@ -279,13 +318,17 @@ func (r *Rows) explainedJointly(rows, set []int) float64 {
 	var all combination
 	cells := r.sumByCombination(rows, set)
 	for _, c := range cells {
-		all.n, all.sum, all.squares = all.n+c.n, all.sum+c.sum, all.squares+c.squares
+		all.n = all.n + c.n
+		all.sum = all.sum + c.sum
+		all.squares = all.squares + c.squares
 	}
+
 	mean := all.sum / max(1, all.n)
 	variance := all.squares - all.sum*mean
 	if variance <= 1e-12*all.squares {
 		return 0
 	}
+
 	residual := 0.0
 	for _, c := range cells {
 		if c.n == 1 {
@@ -306,25 +349,34 @@ func (r *Rows) explainedJointly(rows, set []int) float64 {
 func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 	cells := r.sumByCombination(rows, set)
 	factors := lists.Map(set, func(f int) *space.Factor { return &r.Space.Factors[f] })
-	mean, n := 0.0, 0.0
+	mean := 0.0
+	n := 0.0
 	for _, c := range cells {
-		mean, n = mean+c.sum, n+c.n
+		mean = mean + c.sum
+		n = n + c.n
 	}
+
 	mean /= n
+
 	// Go through the combinations. One fails if its mean error is above the overall mean. sums has the totals by level.
 	var common []int // per factor, the level that all failing combinations share, or -1
-	isLabelPair, passing := len(set) == 2, 0
+	isLabelPair := len(set) == 2
+	passing := 0
 	sums := lists.Map(factors, func(f *space.Factor) []combination { return make([]combination, len(f.Levels)) })
 	for at, c := range cells {
 		if c.n == 0 {
 			continue
 		}
+
 		levels := make([]int, len(set))
 		for i, rest := len(set)-1, at; i >= 0; i-- {
-			levels[i], rest = rest%len(factors[i].Levels), rest/len(factors[i].Levels)
+			levels[i] = rest % len(factors[i].Levels)
+			rest = rest / len(factors[i].Levels)
 			sum := &sums[i][levels[i]]
-			sum.n, sum.sum = sum.n+c.n, sum.sum+c.sum
+			sum.sum = sum.sum + c.sum
+			sum.n = sum.n + c.n
 		}
+
 		fails := c.sum/c.n > mean
 		isLabelPair = isLabelPair && fails == (factors[0].Levels[levels[0]].Name != factors[1].Levels[levels[1]].Name)
 		if !fails {
@@ -334,17 +386,21 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 		if common == nil {
 			common = levels
 		}
+
 		for i := range levels {
 			if levels[i] != common[i] {
 				common[i] = -1
 			}
 		}
 	}
+
 	isLabelPair = isLabelPair && passing > 1 // excludes two flags that are both unset on every passing row
+
 	// If all failing combinations share a level, they are a failing slice and not a leak.
 	if !isLabelPair && slices.ContainsFunc(common, func(l int) bool { return l >= 0 }) {
 		return nil
 	}
+
 	// Exclude the prediction and keep the label. If no factor is named like a prediction, exclude the last one.
 	prediction := len(set) - 1
 	for i, f := range factors {
@@ -352,19 +408,25 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 			prediction = i
 		}
 	}
+
 	for i, f := range set {
-		alwaysFails := slices.ContainsFunc(sums[i], func(l combination) bool { return l.n > 1 && l.sum/l.n > leakThreshold })
+		alwaysFails := slices.ContainsFunc(sums[i], func(l combination) bool {
+			return l.n > 1 && l.sum/l.n > leakThreshold
+		})
 		if i != prediction && (isLabelPair || !alwaysFails) {
 			continue
 		}
+
 		var others []string
 		for j := range set {
 			if j != i {
 				others = append(others, factors[j].Name)
 			}
 		}
-		unfit[f] = fmt.Sprintf("with %s it explains %.0f%% of the error, as an outcome does and a condition does not", display.Join(others), 100*r.explainedJointly(rows, set))
+		unfit[f] = fmt.Sprintf("with %s it explains %.0f%% of the error, as an outcome does and a condition does not",
+			display.Join(others), 100*r.explainedJointly(rows, set))
 	}
+
 	if isLabelPair {
 		return nil
 	}

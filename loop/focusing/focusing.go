@@ -117,6 +117,7 @@ func (p *Problem) stalled(targets, quality []float64, leaves int) func(features 
 			}
 		}
 	}
+
 	regions.unit = 1.0 / space.FocusScores
 	return regions.predict
 }

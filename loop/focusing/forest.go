@@ -71,16 +71,20 @@ func (p *Problem) fit(targets []float64, leaves int) *forest {
 			if best.gain == 0 {
 				break
 			}
+
 			best.gain = 0
 			tree.Child[best.node] = uint16(len(tree.Child))
 			tree.Factor[best.node] = uint16(best.factor)
 			tree.Value[best.node] = best.threshold
 			for side := range 2 {
-				addLeaf(lists.Filter(best.rows, func(i int) bool { return p.side(i, best.factor, best.threshold) == side }))
+				addLeaf(lists.Filter(best.rows, func(i int) bool {
+					return p.side(i, best.factor, best.threshold) == side
+				}))
 			}
 		}
 		f.Trees = append(f.Trees, tree)
 	}
+
 	return f
 }
 

@@ -35,6 +35,7 @@ func (p *Problem) describe(focus *space.Focus, states []string) (sentences []str
 		}
 		sentences = append(sentences, sentence+".")
 	}
+
 	return sentences
 }
 

@@ -20,7 +20,9 @@ func Reward(p *Problem) (*space.Focus, []string) {
 	low := slices.Min(p.column(func(r Row) float64 { return r.Value - max(0, r.Spread)/4 }))
 	high := slices.Max(p.column(func(r Row) float64 { return r.Value + max(0, r.Spread)/4 }))
 	if low == high {
-		return nil, []string{"All rewards are equal, so nothing is steered: check the verifier, or widen the range of difficulty."}
+		return nil, []string{
+			"All rewards are equal, so nothing is steered: check the verifier, or widen the range of difficulty.",
+		}
 	}
 	rewards := p.column(func(r Row) float64 { return (r.Value - low) / (high - low) })
 	success := p.fit(rewards, rewardLeaves)

@@ -24,7 +24,9 @@ const (
 func Tail(p *Problem) (*space.Focus, []string) {
 	losses := p.column(func(r Row) float64 { return r.Value })
 	if slices.Min(losses) == slices.Max(losses) {
-		return nil, []string{"All losses are equal, so nothing is steered. The column loss keeps six decimals: scale smaller losses up."}
+		return nil, []string{
+			"All losses are equal, so nothing is steered. The column loss keeps six decimals: scale smaller losses up.",
+		}
 	}
 
 	// Without the root, samples cluster around single rows, and the mean loss rises.

@@ -88,11 +88,13 @@ func (x *fitter) fit(t space.TiltedFactor) *Factor {
 		strata:      make([]stratum, max(1, len(x.distribution.Shares))),
 		accumulated: x.round.Tilt.Steps > 0,
 	}
+
 	total := 0.0
 	for i := range f.strata {
 		f.strata[i] = x.fitStratum(t, i)
 		total += f.strata[i].share
 	}
+
 	for _, s := range f.strata {
 		if s.share > 0 {
 			f.Untilted.add(s.untilted, s.share/total)
@@ -106,7 +108,8 @@ func (x *fitter) fitStratum(t space.TiltedFactor, index int) stratum {
 	share := 1.0
 	var slice space.Slice
 	if by := x.distribution.By; by >= 0 {
-		if when := x.space.Factors[t.Factor].When; when != nil && when.Factor == by && !when.Contains(index) {
+		when := x.space.Factors[t.Factor].When
+		if when != nil && when.Factor == by && !when.Contains(index) {
 			return stratum{}
 		}
 		share = x.distribution.Shares[index]
@@ -137,7 +140,11 @@ func (x *fitter) fitStratum(t space.TiltedFactor, index int) stratum {
 		shape = t.Shape[row]
 	}
 	parts := max(1, len(shape)/len(tilted))
-	return stratum{share: share, untilted: newHistogram(untilted, nil, parts), tilted: newHistogram(tilted, shape, parts)}
+	return stratum{
+		share:    share,
+		untilted: newHistogram(untilted, nil, parts),
+		tilted:   newHistogram(tilted, shape, parts),
+	}
 }
 
 func (x *fitter) forbidden(slice space.Slice) bool {

@@ -74,6 +74,7 @@ func (f *Factor) Edges() []Edge {
 		if float64(l+1) < high.Position {
 			end = Edge{Value: f.Levels[l].High, Position: float64(l + 1)}
 		}
+
 		width := end.Position - from
 		bins := min(f.Tilted.parts, int(math.Round(fittedBins*width/span)))
 		for i := 1; i < bins; i++ {

@@ -43,14 +43,17 @@ func AppendSample(dst []byte, key string, members []Member) ([]byte, Digest, err
 		return dst, Digest{}, invalid.Errorf("key", "%q is not a sample's key", key).
 			WithRemedy("1 to %d letters, digits, '_' or '-'", maxKey)
 	}
+
 	sorted, err := sortMembers(members)
 	if err != nil {
 		return dst, Digest{}, err
 	}
 	size := lists.SumOf(sorted, func(m Member) int { return tarBlock + padded(len(m.Bytes)) })
 	if size > MaxSampleBytes {
-		return dst, Digest{}, invalid.Errorf("members", "the sample has %d bytes; at most %d are allowed", size, MaxSampleBytes)
+		return dst, Digest{}, invalid.Errorf("members", "the sample has %d bytes; at most %d are allowed",
+			size, MaxSampleBytes)
 	}
+
 	dst = slices.Grow(dst, size)
 	for _, m := range sorted {
 		dst = appendHeader(dst, key+"."+m.Ext, len(m.Bytes))
@@ -88,10 +91,12 @@ func ReadSample(b []byte, limit int) (key string, members []Member, digest Diges
 	if len(b) > min(limit, MaxSampleBytes) {
 		return fail(invalid.TooMany("sample", len(b), "bytes", min(limit, MaxSampleBytes)))
 	}
+
 	for offset := 0; offset < len(b); {
 		if len(members) == MaxMembers {
 			return fail(invalid.Errorf("sample", "more than %d members", MaxMembers))
 		}
+
 		name, size, err := readHeader(b, offset)
 		if err != nil {
 			return fail(err)
@@ -101,24 +106,31 @@ func ReadSample(b []byte, limit int) (key string, members []Member, digest Diges
 			return fail(invalid.Errorf("sample", "%q is not KEY.EXT", name).
 				WithRemedy("a key, a dot, and an extension of lower-case words"))
 		}
+
 		if len(members) == 0 {
 			key = k
 		} else if k != key {
 			return fail(invalid.Errorf("sample", "members of two samples: %q and %q", key, k))
 		} else if last := members[len(members)-1].Ext; ext <= last {
-			return fail(invalid.Errorf("sample", "member %q comes after %q", ext, last).WithRemedy("members must be unique and sorted by extension"))
+			return fail(invalid.Errorf("sample", "member %q comes after %q", ext, last).
+				WithRemedy("members must be unique and sorted by extension"))
 		}
+
 		offset += tarBlock
 		if padded(size) > len(b)-offset {
-			return fail(invalid.Errorf("sample", "member %q is truncated: it has %d bytes, %d are left", ext, size, len(b)-offset))
+			return fail(invalid.Errorf("sample", "member %q is truncated: it has %d bytes, %d are left",
+				ext, size, len(b)-offset))
 		}
-		content, padding := b[offset:offset+size:offset+size], b[offset+size:offset+padded(size)]
+
+		content := b[offset : offset+size : offset+size]
+		padding := b[offset+size : offset+padded(size)]
 		if !isZero(padding) {
 			return fail(invalid.Errorf("sample", "member %q is not padded with zeros", ext))
 		}
 		members = append(members, Member{Ext: ext, Bytes: content})
 		offset += padded(size)
 	}
+
 	return key, members, digestSorted(members), nil
 }
 
@@ -126,14 +138,18 @@ func ReadSample(b []byte, limit int) (key string, members []Member, digest Diges
 // that appendHeader writes for them. Other tar fields are inspected only to improve error messages.
 func readHeader(b []byte, offset int) (name string, size int, err *invalid.Error) {
 	if len(b)-offset < tarBlock {
-		return "", 0, invalid.Errorf("sample", "truncated tar archive: %d bytes remain, less than a header", len(b)-offset)
+		return "", 0, invalid.Errorf("sample", "truncated tar archive: %d bytes remain, less than a header",
+			len(b)-offset)
 	}
+
 	block := b[offset : offset+tarBlock]
 	if isZero(block) {
 		return "", 0, invalid.Errorf("sample", "a block of zeros where a member should be").
 			WithRemedy("a sample's bytes end with its last member")
 	}
+
 	name, _, _ = strings.Cut(string(block[:100]), "\x00")
+
 	// Byte 156 is the entry's type, and bytes 124 to 134 are its size.
 	switch kind := block[156]; kind {
 	case '0':
@@ -142,8 +158,10 @@ func readHeader(b []byte, offset int) (name string, size int, err *invalid.Error
 	case '5':
 		return "", 0, invalid.Errorf("sample", "%q is a directory", name).WithRemedy("only plain files are allowed")
 	default:
-		return "", 0, invalid.Errorf("sample", "%q has type %q", name, string(kind)).WithRemedy("only plain USTAR files are allowed")
+		return "", 0, invalid.Errorf("sample", "%q has type %q", name, string(kind)).
+			WithRemedy("only plain USTAR files are allowed")
 	}
+
 	for _, c := range block[124:135] {
 		if c < '0' || c > '7' {
 			return "", 0, invalid.Errorf("sample", "the size of %q is not eleven octal digits", name)
@@ -153,6 +171,7 @@ func readHeader(b []byte, offset int) (name string, size int, err *invalid.Error
 			return "", 0, invalid.Errorf("sample", "%q has more than %d bytes", name, MaxSampleBytes)
 		}
 	}
+
 	if name == "" || string(appendHeader(make([]byte, 0, tarBlock), name, size)) != string(block) {
 		return "", 0, invalid.Errorf("sample", "the header of %q is not canonical", name).
 			WithRemedy("USTAR, mode 0644, owner 0, group 0, time 0, no names")
@@ -181,6 +200,7 @@ func appendHeader(dst []byte, name string, size int) []byte {
 	for _, c := range h {
 		sum += int(c)
 	}
+
 	octal(h[148:154], sum)
 	h[154] = 0
 	return append(dst, h[:]...)
@@ -197,6 +217,7 @@ func sortMembers(members []Member) ([]Member, error) {
 	if len(members) == 0 || len(members) > MaxMembers {
 		return nil, invalid.Errorf("members", "%d members; 1 to %d are allowed", len(members), MaxMembers)
 	}
+
 	sorted := slices.Clone(members)
 	slices.SortFunc(sorted, func(a, b Member) int { return strings.Compare(a.Ext, b.Ext) })
 	for i, m := range sorted {
@@ -208,15 +229,18 @@ func sortMembers(members []Member) ([]Member, error) {
 			return nil, invalid.Errorf("members", "two members are called %q", m.Ext)
 		}
 		if len(m.Bytes) > MaxSampleBytes {
-			return nil, invalid.Errorf("members", "member %q has %d bytes; at most %d are allowed", m.Ext, len(m.Bytes), MaxSampleBytes)
+			return nil, invalid.Errorf("members", "member %q has %d bytes; at most %d are allowed",
+				m.Ext, len(m.Bytes), MaxSampleBytes)
 		}
 	}
+
 	return sorted, nil
 }
 
 func digestSorted(members []Member) Digest {
 	h := sha256.New()
 	h.Write([]byte("hone/sample/1"))
+
 	var n [8]byte
 	for _, m := range members {
 		binary.BigEndian.PutUint64(n[:], uint64(len(m.Ext)))
@@ -236,7 +260,7 @@ func validKey(key string) bool {
 		return false
 	}
 	for _, c := range []byte(key) {
-		if !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_' || c == '-') {
+		if !((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-') {
 			return false
 		}
 	}
@@ -247,12 +271,13 @@ func validExt(ext string) bool {
 	if ext == "" || len(ext) > MaxExt {
 		return false
 	}
+
 	for word := range strings.SplitSeq(ext, ".") {
 		if word == "" {
 			return false
 		}
 		for _, c := range []byte(word) {
-			if !(c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '_' || c == '-') {
+			if !((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-') {
 				return false
 			}
 		}

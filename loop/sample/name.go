@@ -99,31 +99,43 @@ func (u Unit) appendID(b []byte) []byte {
 
 // Name returns the name of the unit's i-th sample.
 func (u Unit) Name(i int) Name {
-	return Name{Domain: u.Domain, Round: u.Round, Component: u.Component, Index: u.First + uint64(i), Attempt: u.Attempt}
+	return Name{
+		Domain:    u.Domain,
+		Round:     u.Round,
+		Component: u.Component,
+		Index:     u.First + uint64(i),
+		Attempt:   u.Attempt,
+	}
 }
 
 // ParseUnit is the inverse of ID. It accepts only the canonical form that ID returns.
 func ParseUnit(id string) (Unit, error) {
 	fail := func() (Unit, error) {
-		return Unit{}, invalid.Errorf("unit", "%q is not a unit", id).WithRemedy("campaign.round-component-attempt-first-count")
+		return Unit{}, invalid.Errorf("unit", "%q is not a unit", id).
+			WithRemedy("campaign.round-component-attempt-first-count")
 	}
 	dot := strings.LastIndexByte(id, '.')
 	if dot < 0 {
 		return fail()
 	}
+
 	u := Unit{Campaign: id[:dot]}
+
 	// The rest must have exactly five parts: round, the domain's initial and the component, attempt, first and count.
 	var parts [5]string
 	rest := id[dot+1:]
 	for i := range parts {
 		var more bool
-		if parts[i], rest, more = strings.Cut(rest, "-"); more != (i < len(parts)-1) {
+		parts[i], rest, more = strings.Cut(rest, "-")
+		if more != (i < len(parts)-1) {
 			return fail()
 		}
 	}
+
 	if parts[1] == "" {
 		return fail()
 	}
+
 	u.Domain = Domain(strings.IndexByte("tpe", parts[1][0])) // Validate rejects the result for any other initial
 	var err [5]error
 	u.Round, err[0] = strconv.Atoi(parts[0])
@@ -146,7 +158,8 @@ func (u Unit) Validate() error {
 	case int(u.Domain) >= len(domainNames):
 		return invalid.Errorf("unit.domain", "%d is not a domain", u.Domain)
 	case u.Round < 1 || u.Component < 0 || u.Attempt < 0 || u.Attempt > MaxAttempt:
-		return invalid.Errorf("unit", "round %d, component %d, attempt %d are not a unit's", u.Round, u.Component, u.Attempt)
+		return invalid.Errorf("unit", "round %d, component %d, attempt %d are not a unit's",
+			u.Round, u.Component, u.Attempt)
 	case u.Count < 1 || u.Count > MaxUnit:
 		return invalid.Errorf("unit.count", "%d samples; 1 to %d are allowed", u.Count, MaxUnit)
 	case u.First > MaxQuota-uint64(u.Count):
@@ -167,10 +180,11 @@ func ValidName(name string) bool {
 	if name == "" || len(name) > 63 {
 		return false
 	}
+
 	for i := range len(name) {
 		switch c := name[i]; {
 		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z':
-		case i > 0 && ('0' <= c && c <= '9' || c == '_' || c == '.' || c == '-'):
+		case i > 0 && (('0' <= c && c <= '9') || c == '_' || c == '.' || c == '-'):
 		default:
 			return false
 		}

@@ -55,9 +55,11 @@ func (x *Feasibility) countedAcceptance(marginals []Marginal, work *int) (float6
 		}
 		product *= p
 	}
+
 	if len(classDependent) == 0 {
 		return product, nil
 	}
+
 	sum := 0.0
 	for k := range x.space.Classes {
 		p := LevelShare(marginals[x.space.hidden()], k)
@@ -72,6 +74,7 @@ func (x *Feasibility) countedAcceptance(marginals []Marginal, work *int) (float6
 		}
 		sum += float64(p) // not fused, so that importance weights are the same on any machine
 	}
+
 	return product * sum, nil
 }
 
@@ -81,6 +84,7 @@ func (x *Feasibility) Mass(marginals []Marginal, slice Slice) (float64, error) {
 	if err != nil || total == 0 {
 		return 0, err
 	}
+
 	conditioned, mass := ConditionOn(x.space, marginals, slice)
 	if conditioned == nil {
 		return 0, nil
@@ -110,12 +114,17 @@ const minSliceMass = 1e-100
 // too little target mass.
 func (x *Feasibility) validateInTarget(target []Marginal, field string, slice Slice, remedy string) error {
 	if pin := ContradictedPin(x.space, slice); pin != nil {
-		return invalid.Errorf(field, "%s is never generated: the space pins %s", x.space.Describe(slice), x.space.Describe(Slice{*pin})).
+		return invalid.Errorf(field, "%s is never generated: the space pins %s",
+			x.space.Describe(slice), x.space.Describe(Slice{*pin})).
 			WithRemedy("remove the pin, or the slice")
 	}
+
 	drawable, err := x.Drawable(target, slice)
-	if _, mass := ConditionOn(x.space, target, slice); err == nil && (!drawable || mass < minSliceMass) {
-		err = invalid.Errorf(field, "%s has almost no share in the target distribution, or the constraints exclude almost all of it", x.space.Describe(slice)).
+	_, mass := ConditionOn(x.space, target, slice)
+	if err == nil && (!drawable || mass < minSliceMass) {
+		err = invalid.Errorf(field,
+			"%s has almost no share in the target distribution, or the constraints exclude almost all of it",
+			x.space.Describe(slice)).
 			WithRemedy("%s", remedy)
 	}
 	return err
@@ -142,13 +151,21 @@ type acceptanceSum struct {
 }
 
 func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *int) *acceptanceSum {
-	a := &acceptanceSum{space: s, group: g, codes: slices.Repeat([]Code{Unknown}, len(s.Factors)), work: work,
-		masses: make([][][]float64, len(g.factors)), memo: make([]map[string]float64, len(g.factors)+1)}
+	a := &acceptanceSum{
+		space:  s,
+		group:  g,
+		codes:  slices.Repeat([]Code{Unknown}, len(s.Factors)),
+		work:   work,
+		masses: make([][][]float64, len(g.factors)),
+		memo:   make([]map[string]float64, len(g.factors)+1),
+	}
+
 	for i, f := range g.factors {
 		levels := NumLevels(s, f)
 		a.masses[i] = make([][]float64, len(marginals[f])/levels)
 		for r := range a.masses[i] {
-			row, sums := MarginalRow(marginals[f], r, levels), make([]uint64, len(g.reps[i]))
+			row := MarginalRow(marginals[f], r, levels)
+			sums := make([]uint64, len(g.reps[i]))
 			for l, c := range g.levelClass[i] {
 				sums[c] += LevelMass(row, l)
 			}
@@ -160,14 +177,17 @@ func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *
 }
 
 func (a *acceptanceSum) tooComplexError() error {
-	return invalid.Errorf("constraints", "the constraints couple %d factors too tightly to compute the share of feasible scenarios", len(a.group.factors)).
+	return invalid.Errorf("constraints",
+		"the constraints couple %d factors too tightly to compute the share of feasible scenarios",
+		len(a.group.factors)).
 		WithRemedy("use fewer or simpler constraints")
 }
 
 // dependsOnClass reports whether the group depends on the hidden class.
 func (a *acceptanceSum) dependsOnClass() bool {
 	for i, f := range a.group.factors {
-		if given := a.space.Factors[f].Given; given != nil && given.Factor == Hidden && len(a.masses[i]) > 1 {
+		given := a.space.Factors[f].Given
+		if given != nil && given.Factor == Hidden && len(a.masses[i]) > 1 {
 			return true
 		}
 	}
@@ -179,6 +199,7 @@ func (a *acceptanceSum) givenClass(class int) float64 {
 	if a.variants == nil {
 		a.variants = slices.Repeat([]float64{-1}, len(a.group.variantReps))
 	}
+
 	v := a.group.variant[class]
 	if a.variants[v] < 0 {
 		a.hiddenClass = a.group.variantReps[v]
@@ -192,9 +213,11 @@ func (a *acceptanceSum) givenClass(class int) float64 {
 
 // sum returns the probability that the factors from depth on complete a.codes to a feasible scenario.
 func (a *acceptanceSum) sum(depth int) float64 {
-	if *a.work += 1 + len(a.group.live[depth]); *a.work > maxAcceptanceWork {
+	*a.work += 1 + len(a.group.live[depth])
+	if *a.work > maxAcceptanceWork {
 		return 0
 	}
+
 	state, result := a.evaluateLive(depth)
 	switch result {
 	case satisfied:
@@ -203,9 +226,11 @@ func (a *acceptanceSum) sum(depth int) float64 {
 		return 0
 	case undecided:
 	}
+
 	if p, ok := a.memo[depth][string(state)]; ok {
 		return p
 	}
+
 	total := 0.0
 	if masses := a.row(depth); masses == nil {
 		total = a.assign(depth, Absent)
@@ -217,19 +242,23 @@ func (a *acceptanceSum) sum(depth int) float64 {
 			}
 		}
 	}
+
 	a.memo[depth][string(state)] = total
 	return total
 }
 
 // row returns the masses of the factor at depth given the codes so far, or nil if the factor is absent.
 func (a *acceptanceSum) row(depth int) []float64 {
-	f, rows := a.group.factors[depth], a.masses[depth]
-	if when := a.space.Factors[f].When; when != nil && (a.codes[when.Factor] == Absent || !when.Contains(int(a.codes[when.Factor]))) {
+	f := a.group.factors[depth]
+	rows := a.masses[depth]
+	when := a.space.Factors[f].When
+	if when != nil && (a.codes[when.Factor] == Absent || !when.Contains(int(a.codes[when.Factor]))) {
 		return nil
 	}
 	if len(rows) == 1 {
 		return rows[0]
 	}
+
 	given := a.space.Factors[f].Given
 	if given.Factor == Hidden {
 		return rows[given.Of[a.hiddenClass]]
@@ -271,6 +300,7 @@ func (a *acceptanceSum) evaluateLive(depth int) (state []byte, overall constrain
 		}
 		state = append(state, byte(result))
 	}
+
 	for _, f := range a.group.parents[depth] {
 		state = append(state, byte(a.codes[f]), byte(a.codes[f]>>8))
 	}
@@ -285,13 +315,15 @@ func (s *Space) validateFeasible() error {
 	if err == nil || len(pins) == 0 || s.unpinned().checkAcceptance() != nil {
 		return err
 	}
-	return invalid.Errorf(invalid.Index("factors", pins[0].Factor)+".pin", "with %s pinned, the constraints exclude almost every scenario", s.Describe(pins)).
+	return invalid.Errorf(invalid.Index("factors", pins[0].Factor)+".pin",
+		"with %s pinned, the constraints exclude almost every scenario", s.Describe(pins)).
 		WithRemedy("pin another level, or change the constraints")
 }
 
 // checkAcceptance is validateFeasible without the diagnosis of pins.
 func (s *Space) checkAcceptance() error {
 	x := NewFeasibility(s)
+
 	// A floor of 1 gives the uniform distribution, in which every scenario has some mass.
 	uniform, err := x.Acceptance(BaseMarginals(s, 1))
 	if err != nil {
@@ -301,12 +333,15 @@ func (s *Space) checkAcceptance() error {
 		return invalid.Errorf("constraints", "the constraints contradict each other: no scenario is feasible").
 			WithRemedy("remove or relax one of the conflicting constraints")
 	}
+
 	target, err := x.Acceptance(TargetMarginals(s))
 	if err != nil {
 		return err
 	}
+
 	if target < MinAcceptance {
-		return invalid.Errorf("constraints", "the constraints leave %.2g of the target distribution; at least %g is needed", target, MinAcceptance).
+		return invalid.Errorf("constraints",
+			"the constraints leave %.2g of the target distribution; at least %g is needed", target, MinAcceptance).
 			WithRemedy("give forbidden levels a smaller target share")
 	}
 	return nil
@@ -325,9 +360,11 @@ func (x *Feasibility) ConstrainedFactors() []bool {
 			constrained[set.Factor] = true
 		}
 	}
+
 	for f := range x.space.Factors {
 		if when := x.space.Factors[f].When; when != nil {
-			constrained[f], constrained[when.Factor] = true, true
+			constrained[f] = true
+			constrained[when.Factor] = true
 		}
 		if given := x.space.Factors[f].Given; given != nil {
 			constrained[f] = true

@@ -69,15 +69,18 @@ func (s *Space) AssetSlots(x Scenario, attempt int) (slots []AssetSlot) {
 		if q == nil || q.Cells == nil {
 			continue
 		}
+
 		cell := s.AssetCell(f, x.Codes)
 		if cell < 0 || q.Cells[cell] == q.Cells[cell+1] {
 			continue
 		}
+
 		// Scale the 32-bit fraction to the cell's n assets, and advance by one for each attempt.
 		n := uint64(q.Cells[cell+1] - q.Cells[cell])
 		offset := (uint64(x.Fractions[f])*n>>32 + uint64(attempt)) % n
 		slots = append(slots, AssetSlot{f, int(q.Cells[cell]) + int(offset)})
 	}
+
 	return slots
 }
 
@@ -86,6 +89,7 @@ func (s *Space) AssetCell(f int, codes []Code) int {
 	if !codes[f].IsLevel() {
 		return -1
 	}
+
 	// The cell's number has the levels as its digits, in mixed radix, with f's own level first.
 	cell := int(codes[f])
 	for _, m := range s.Factors[f].Assets.Match {
@@ -117,30 +121,37 @@ func (s *Space) EmptyAssetCell(f int) (Slice, error) {
 			uniform[node] = pointMass(NumLevels(s, node), *s.Factors[node].Pin)
 		}
 	}
-	x, q := NewFeasibility(s), s.Factors[f].Assets
+
+	x := NewFeasibility(s)
+	q := s.Factors[f].Assets
 	for cell := range s.AssetCells(f) {
 		if q.Cells[cell] < q.Cells[cell+1] {
 			continue
 		}
+
 		// Decode the levels from the cell's number, reversing AssetCell.
 		var slice Slice
 		rest := cell
 		for _, m := range slices.Backward(q.Match) {
 			levels := len(s.Factors[m.Factor].Levels)
-			slice, rest = slice.With(Predicate{Factor: m.Factor, Level: rest % levels}), rest/levels
+			slice = slice.With(Predicate{Factor: m.Factor, Level: rest % levels})
+			rest = rest / levels
 		}
+
 		slice = slice.With(Predicate{Factor: f, Level: rest})
 		if mass, err := x.Mass(uniform, slice); err != nil || mass > 0 {
 			return slice, err
 		}
 	}
+
 	return nil, nil
 }
 
 // Unfrozen returns a copy of the space without the results of its asset queries, as its document describes it.
 func (s *Space) Unfrozen() *Space {
 	out := *s
-	out.Assets, out.Factors = nil, slices.Clone(s.Factors)
+	out.Assets = nil
+	out.Factors = slices.Clone(s.Factors)
 	for f := range out.Factors {
 		if q := out.Factors[f].Assets; q != nil {
 			out.Factors[f].Assets = &AssetQuery{Where: q.Where, Match: q.Match}
@@ -156,6 +167,7 @@ func (s *Space) validateAssets(i int, field string) error {
 	if q == nil {
 		return nil
 	}
+
 	field += ".assets"
 	switch {
 	case f.Kind != Categorical:
@@ -163,31 +175,41 @@ func (s *Space) validateAssets(i int, field string) error {
 	case q.Where == "":
 		return invalid.Errorf(field+".where", "factor %q has no query", f.Name).WithRemedy("for example kind = 'model'")
 	case f.Level(AnyAsset) >= 0 && len(f.Levels) > 1:
-		return invalid.Errorf(field, "the level %q stands alone", AnyAsset).WithRemedy("name the remaining assets %q", OtherAssets)
+		return invalid.Errorf(field, "the level %q stands alone", AnyAsset).
+			WithRemedy("name the remaining assets %q", OtherAssets)
 	case len(q.Match) > MaxMatches:
 		return invalid.TooMany(field+".match", len(q.Match), "factors", MaxMatches)
 	}
+
 	for k, m := range q.Match {
 		if m.Factor < 0 || m.Factor >= i {
-			return invalid.Errorf(field+".match", "factor %q matches a factor that is not declared before it", f.Name).WithRemedy("move the other factor up")
+			return invalid.Errorf(field+".match", "factor %q matches a factor that is not declared before it", f.Name).
+				WithRemedy("move the other factor up")
 		}
+
 		switch matched := &s.Factors[m.Factor]; {
 		case matched.Kind == Numeric:
-			return invalid.Errorf(field+".match", "factor %q is numeric, so its value is drawn, and would not be the asset's", matched.Name).
+			return invalid.Errorf(field+".match",
+				"factor %q is numeric, so its value is drawn, and would not be the asset's", matched.Name).
 				WithRemedy("give it ordinal levels, and an expression that maps each asset to one")
 		case !PresentWith(s, m.Factor, f):
-			return invalid.Errorf(field+".match", "factor %q may be absent where factor %q is present", matched.Name, f.Name).
+			return invalid.Errorf(field+".match", "factor %q may be absent where factor %q is present",
+				matched.Name, f.Name).
 				WithRemedy("give factor %q the same condition", f.Name)
 		case slices.ContainsFunc(q.Match[:k], func(earlier AssetMatch) bool { return earlier.Factor == m.Factor }):
 			return invalid.Errorf(field+".match", "factor %q is named twice", matched.Name)
 		}
 	}
+
 	cells := s.AssetCells(i)
 	if cells > MaxCells {
-		return invalid.Errorf(field+".match", "the levels of factor %q and those it matches have more than %d combinations", f.Name, MaxCells)
+		return invalid.Errorf(field+".match",
+			"the levels of factor %q and those it matches have more than %d combinations", f.Name, MaxCells)
 	}
+
 	// Frozen cells must be ascending bounds, one more than there are cells, that end within the list.
-	if q.Cells != nil && (len(q.Cells) != cells+1 || !slices.IsSorted(q.Cells) || s.Assets == nil || int64(q.Cells[cells]) > s.Assets.Rows) {
+	if q.Cells != nil && (len(q.Cells) != cells+1 || !slices.IsSorted(q.Cells) ||
+		s.Assets == nil || int64(q.Cells[cells]) > s.Assets.Rows) {
 		return invalid.Errorf(field, "the cells of factor %q do not fit the list of assets", f.Name)
 	}
 	return nil

@@ -18,16 +18,21 @@ type Census struct {
 // Census summarises a valid space. It returns an *Error if the constraints couple too many factors for the
 // shares to be computed.
 func (s *Space) Census() (Census, error) {
-	x, target := NewFeasibility(s), TargetMarginals(s)
+	x := NewFeasibility(s)
+	target := TargetMarginals(s)
 	c := Census{Scenarios: s.Size(), Levels: make([][]float64, len(s.Factors))}
 	var err error
-	if c.Target, err = x.Acceptance(target); err != nil {
+	c.Target, err = x.Acceptance(target)
+	if err != nil {
 		return Census{}, err
 	}
+
 	// A floor of 1 gives the uniform distribution.
-	if c.Uniform, err = x.Acceptance(BaseMarginals(s, 1)); err != nil {
+	c.Uniform, err = x.Acceptance(BaseMarginals(s, 1))
+	if err != nil {
 		return Census{}, err
 	}
+
 	constrained := make([]bool, NumNodes(s))
 	for i := range x.groups {
 		for _, f := range x.groups[i].factors {
@@ -37,6 +42,7 @@ func (s *Space) Census() (Census, error) {
 			constrained[s.hidden()] = true
 		}
 	}
+
 	shares := s.Shares(target)
 	for f := range s.Factors {
 		// Constraints that involve neither a factor nor its ancestors do not change its shares.
@@ -44,14 +50,17 @@ func (s *Space) Census() (Census, error) {
 			c.Levels[f] = shares[f]
 			continue
 		}
+
 		c.Levels[f] = make([]float64, len(s.Factors[f].Levels))
 		for l := range c.Levels[f] {
 			slice := Slice{{Factor: f, Level: l}}
-			if c.Levels[f][l], err = x.Mass(target, slice); err != nil {
+			c.Levels[f][l], err = x.Mass(target, slice)
+			if err != nil {
 				return Census{}, err
 			}
 		}
 	}
+
 	// A constraint is idle if, taken alone, it accepts every draw from the target.
 	for i := range s.Constraints {
 		single := *s

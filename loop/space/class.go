@@ -32,12 +32,20 @@ func (s *Space) classDependence() *classDependence {
 	if len(s.Classes) == 0 {
 		return nil
 	}
-	x := &classDependence{dependent: make([]bool, len(s.Factors)), classes: lists.Indices(len(s.Classes)), sharedPrefix: make([]int, len(s.Classes))}
+
+	x := &classDependence{
+		dependent:    make([]bool, len(s.Factors)),
+		classes:      lists.Indices(len(s.Classes)),
+		sharedPrefix: make([]int, len(s.Classes)),
+	}
+
 	for f := range s.Factors {
-		if x.dependent[f] = s.parentNode(f) == s.hidden(); x.dependent[f] {
+		x.dependent[f] = s.parentNode(f) == s.hidden()
+		if x.dependent[f] {
 			x.factors = append(x.factors, f)
 		}
 	}
+
 	row := func(f, k int) int { return s.Factors[f].Given.Of[k] }
 	slices.SortStableFunc(x.classes, func(a, b int) int {
 		for _, f := range x.factors {
@@ -47,15 +55,18 @@ func (s *Space) classDependence() *classDependence {
 		}
 		return 0
 	})
+
 	// Fill in the table, and measure the prefix that each line shares with the one before it.
 	for i, k := range x.classes {
 		for _, f := range x.factors {
 			x.rows = append(x.rows, uint16(row(f, k)))
 		}
-		for i > 0 && x.sharedPrefix[i] < len(x.factors) && row(x.factors[x.sharedPrefix[i]], k) == row(x.factors[x.sharedPrefix[i]], x.classes[i-1]) {
+		for i > 0 && x.sharedPrefix[i] < len(x.factors) &&
+			row(x.factors[x.sharedPrefix[i]], k) == row(x.factors[x.sharedPrefix[i]], x.classes[i-1]) {
 			x.sharedPrefix[i]++
 		}
 	}
+
 	// From the last line up: the next distinct line is the following one, unless that shares the prefix through column
 	// j. Then both have the same next distinct line.
 	width := len(x.factors)
@@ -63,7 +74,8 @@ func (s *Space) classDependence() *classDependence {
 	for i := len(x.classes) - 1; i >= 0; i-- {
 		for j := range width {
 			at := i*width + j
-			if x.nextDistinct[at] = uint16(i + 1); i+1 < len(x.classes) && x.sharedPrefix[i+1] > j {
+			x.nextDistinct[at] = uint16(i + 1)
+			if i+1 < len(x.classes) && x.sharedPrefix[i+1] > j {
 				x.nextDistinct[at] = x.nextDistinct[at+width]
 			}
 		}

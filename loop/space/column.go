@@ -25,7 +25,12 @@ type Column struct {
 func (s *Space) Columns() []Column {
 	columns := make([]Column, len(s.Factors))
 	for i, f := range s.Factors {
-		columns[i] = Column{Name: f.Name, Factor: i, Kind: f.Kind, Levels: lists.Map(f.Levels, func(l Level) string { return l.Name })}
+		columns[i] = Column{
+			Name:   f.Name,
+			Factor: i,
+			Kind:   f.Kind,
+			Levels: lists.Map(f.Levels, func(l Level) string { return l.Name }),
+		}
 	}
 	return columns
 }
@@ -49,12 +54,17 @@ func (c columnNames) add(field, kind, name string) error {
 		return invalid.Errorf(field+".name", "%q cannot be the name of a %s", name, kind).
 			WithRemedy("a letter, then up to 62 letters, digits or '_': it becomes a column")
 	case strings.HasSuffix(lower, levelSuffix):
-		return invalid.Errorf(field+".name", "%q ends in __level, which is reserved for the level columns of numeric factors", name).WithRemedy("choose another name")
+		return invalid.Errorf(field+".name",
+			"%q ends in __level, which is reserved for the level columns of numeric factors", name).
+			WithRemedy("choose another name")
 	case ReservedColumns[lower] && (kind == "metric" || !SharedColumn(lower)):
-		return invalid.Errorf(field+".name", "%q is the name of a column that every table has", name).WithRemedy("choose another name")
+		return invalid.Errorf(field+".name", "%q is the name of a column that every table has", name).
+			WithRemedy("choose another name")
 	case c[lower] != "":
-		return invalid.Errorf(field+".name", "%q is already the name of %s", name, c[lower]).WithRemedy("names are case-insensitive")
+		return invalid.Errorf(field+".name", "%q is already the name of %s", name, c[lower]).
+			WithRemedy("names are case-insensitive")
 	}
+
 	c[lower] = field
 	return nil
 }

@@ -25,6 +25,7 @@ func (c *Constraint) evaluate(codes []Code) constraintState {
 	if when == violated {
 		return satisfied
 	}
+
 	then := c.consequent(codes)
 	switch {
 	case then == satisfied:

@@ -46,6 +46,7 @@ func (s *Space) constraintGroups() []constraintGroup {
 		root[max(a, b)] = min(a, b)
 	}
 	involved := make([]bool, len(s.Factors))
+
 	// A factor's parents determine its presence and its distribution, so they join its group.
 	var involve func(f int)
 	involve = func(f int) {
@@ -58,6 +59,7 @@ func (s *Space) constraintGroups() []constraintGroup {
 			involve(parent)
 		}
 	}
+
 	for i := range s.Constraints {
 		sets := s.Constraints[i].sets()
 		for _, set := range sets {
@@ -65,6 +67,7 @@ func (s *Space) constraintGroups() []constraintGroup {
 			involve(set.Factor)
 		}
 	}
+
 	// Make a group of each root, in the order of the factors. position maps a root to its index in groups.
 	var groups []constraintGroup
 	position := make([]int, len(s.Factors))
@@ -79,10 +82,12 @@ func (s *Space) constraintGroups() []constraintGroup {
 		}
 		groups[position[r]].factors = append(groups[position[r]].factors, f)
 	}
+
 	for i := range s.Constraints {
 		g := position[find(s.Constraints[i].sets()[0].Factor)]
 		groups[g].constraints = append(groups[g].constraints, i)
 	}
+
 	for g := range groups {
 		groups[g].classifyLevels(s)
 		groups[g].orderFactors(s)
@@ -100,6 +105,7 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 	for _, f := range g.factors {
 		signatures[f] = make([][]byte, len(s.Factors[f].Levels))
 	}
+
 	mark := func(set *LevelSet) {
 		signature := signatures[set.Factor]
 		for l := range signature {
@@ -109,11 +115,13 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 			signature[l][len(signature[l])-1] = '1'
 		}
 	}
+
 	for _, c := range g.constraints {
 		for _, set := range s.Constraints[c].sets() {
 			mark(&set)
 		}
 	}
+
 	for _, child := range g.factors {
 		if when := s.Factors[child].When; when != nil {
 			mark(when)
@@ -124,8 +132,11 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 			}
 		}
 	}
+
 	for _, f := range g.factors {
-		class, reps, classOf := make([]int, len(s.Factors[f].Levels)), []int(nil), make(map[string]int)
+		class := make([]int, len(s.Factors[f].Levels))
+		reps := []int(nil)
+		classOf := make(map[string]int)
 		for l, signature := range signatures[f] {
 			c, ok := classOf[string(signature)]
 			if !ok {
@@ -135,7 +146,9 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 			}
 			class[l] = c
 		}
-		g.levelClass, g.reps = append(g.levelClass, class), append(g.reps, reps)
+
+		g.levelClass = append(g.levelClass, class)
+		g.reps = append(g.reps, reps)
 	}
 }
 
@@ -147,6 +160,7 @@ func (g *constraintGroup) orderFactors(s *Space) {
 	for i, f := range g.factors {
 		position[f] = i
 	}
+
 	// Two factors are neighbours if they share a constraint, or one is a parent of the other.
 	adjacent := lists.Map(g.factors, func(int) []bool { return make([]bool, len(g.factors)) })
 	for _, c := range g.constraints {
@@ -157,38 +171,47 @@ func (g *constraintGroup) orderFactors(s *Space) {
 			}
 		}
 	}
+
 	for i, f := range g.factors {
 		for _, parent := range s.parents(f) {
 			j := position[parent]
-			adjacent[i][j], adjacent[j][i] = true, true
+			adjacent[i][j] = true
+			adjacent[j][i] = true
 		}
 	}
+
 	// unplaced[i] is how many of i's neighbours have yet to be placed.
 	unplaced := lists.Map(adjacent, func(row []bool) int { return lists.Count(row, func(is bool) bool { return is }) })
 	placed := make([]bool, len(adjacent))
 	logSize := func(i int) float64 { return math.Log(float64(len(g.reps[i]) + 1)) }
 	ordered := constraintGroup{constraints: g.constraints}
 	for range g.factors {
-		best, minCost := -1, math.Inf(1)
+		best := -1
+		minCost := math.Inf(1)
 		for i, f := range g.factors {
-			if placed[i] || slices.ContainsFunc(s.parents(f), func(parent int) bool { return !placed[position[parent]] }) {
+			if placed[i] ||
+				slices.ContainsFunc(s.parents(f), func(parent int) bool { return !placed[position[parent]] }) {
 				continue
 			}
+
 			// A placed factor must be remembered while it has unplaced neighbours. So placing i costs its own number of
 			// cases if it has any, and saves those of each placed factor whose last unplaced neighbour it is.
 			cost := 0.0
 			if unplaced[i] > 0 {
 				cost = logSize(i)
 			}
+
 			for j := range adjacent {
 				if adjacent[i][j] && placed[j] && unplaced[j] == 1 {
 					cost -= logSize(j)
 				}
 			}
 			if cost < minCost {
-				best, minCost = i, cost
+				best = i
+				minCost = cost
 			}
 		}
+
 		placed[best] = true
 		for j := range adjacent {
 			if adjacent[best][j] {
@@ -196,7 +219,8 @@ func (g *constraintGroup) orderFactors(s *Space) {
 			}
 		}
 		ordered.factors = append(ordered.factors, g.factors[best])
-		ordered.levelClass, ordered.reps = append(ordered.levelClass, g.levelClass[best]), append(ordered.reps, g.reps[best])
+		ordered.levelClass = append(ordered.levelClass, g.levelClass[best])
+		ordered.reps = append(ordered.reps, g.reps[best])
 	}
 	*g = ordered
 }
@@ -207,7 +231,10 @@ func (g *constraintGroup) indexDependencies(s *Space) {
 	for i, f := range g.factors {
 		depth[f] = i
 	}
-	g.live, g.parents = make([][]int, len(g.factors)+1), make([][]int, len(g.factors)+1)
+
+	g.live = make([][]int, len(g.factors)+1)
+	g.parents = make([][]int, len(g.factors)+1)
+
 	g.ends = make([][]int, len(g.factors))
 	for _, c := range g.constraints {
 		last := 0
@@ -219,12 +246,14 @@ func (g *constraintGroup) indexDependencies(s *Space) {
 		}
 		g.ends[last] = append(g.ends[last], c)
 	}
+
 	last := make([]int, len(s.Factors)) // the position of the last factor that depends on each
 	for i, f := range g.factors {
 		for _, parent := range s.parents(f) {
 			last[parent] = max(last[parent], i)
 		}
 	}
+
 	for i, f := range g.factors {
 		for j := i + 1; j <= last[f]; j++ {
 			g.parents[j] = append(g.parents[j], f)
@@ -241,15 +270,18 @@ func (g *constraintGroup) findVariants(s *Space) {
 			rows = append(rows, given.Of)
 		}
 	}
+
 	if len(rows) == 0 {
 		return
 	}
+
 	variantOf := make(map[string]int)
 	for k := range s.Classes {
 		var key []byte
 		for _, of := range rows {
 			key = append(key, byte(of[k]), byte(of[k]>>8))
 		}
+
 		v, ok := variantOf[string(key)]
 		if !ok {
 			v = len(g.variantReps)

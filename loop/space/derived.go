@@ -31,6 +31,7 @@ func (s *Space) Derive(codes []Code) []Code {
 func (d *Derived) level(codes []Code) Code {
 	// candidate is the level shared by the undecided rules so far, or Absent if there are none.
 	candidate := Absent
+
 	// resolve returns the level if it agrees with those rules, and otherwise Unknown.
 	resolve := func(level int) Code {
 		if candidate == Absent || candidate == Code(level) {
@@ -38,13 +39,15 @@ func (d *Derived) level(codes []Code) Code {
 		}
 		return Unknown
 	}
+
 	for i := range d.Rules {
 		rule := &d.Rules[i]
 		switch conjunction(rule.When, codes) {
 		case satisfied:
 			return resolve(rule.Level)
 		case undecided:
-			if candidate = resolve(rule.Level); candidate == Unknown {
+			candidate = resolve(rule.Level)
+			if candidate == Unknown {
 				return Unknown
 			}
 		case violated:
@@ -54,34 +57,44 @@ func (d *Derived) level(codes []Code) Code {
 }
 
 func (s *Space) validateDerived(i int, columns columnNames) error {
-	d, field := &s.Derived[i], invalid.Index("derived", i)
+	d := &s.Derived[i]
+	field := invalid.Index("derived", i)
 	if err := columns.add(field, "derived label", d.Name); err != nil {
 		return err
 	}
 	if len(d.Levels) == 0 || len(d.Levels) > MaxLevels {
-		return invalid.Errorf(field+".levels", "derived label %q has %d levels; 1 to %d are allowed", d.Name, len(d.Levels), MaxLevels)
+		return invalid.Errorf(field+".levels", "derived label %q has %d levels; 1 to %d are allowed",
+			d.Name, len(d.Levels), MaxLevels)
 	}
+
 	names := make(map[string]bool, len(d.Levels))
 	for l, name := range d.Levels {
 		if err := validateLevelName(invalid.Index(field+".levels", l), name); err != nil {
 			return err
 		}
 		if names[name] {
-			return invalid.Errorf(invalid.Index(field+".levels", l), "derived label %q has level %q twice", d.Name, name)
+			return invalid.Errorf(invalid.Index(field+".levels", l), "derived label %q has level %q twice",
+				d.Name, name)
 		}
 		names[name] = true
 	}
+
 	if len(d.Rules) == 0 || len(d.Rules) > MaxRules {
-		return invalid.Errorf(field+".rules", "derived label %q has %d rules; 1 to %d are allowed", d.Name, len(d.Rules), MaxRules)
+		return invalid.Errorf(field+".rules", "derived label %q has %d rules; 1 to %d are allowed",
+			d.Name, len(d.Rules), MaxRules)
 	}
+
 	for r := range d.Rules {
-		rule, ruleField := &d.Rules[r], invalid.Index(field+".rules", r)
+		rule := &d.Rules[r]
+		ruleField := invalid.Index(field+".rules", r)
 		if len(rule.When) == 0 {
-			return invalid.Errorf(ruleField+".when", "the rule matches every scenario").WithRemedy("use otherwise instead")
+			return invalid.Errorf(ruleField+".when", "the rule matches every scenario").
+				WithRemedy("use otherwise instead")
 		}
 		if len(rule.When) > MaxSets {
 			return invalid.TooMany(ruleField+".when", len(rule.When), "level sets", MaxSets)
 		}
+
 		for _, set := range rule.When {
 			if err := s.validateSet(ruleField+".when", set); err != nil {
 				return err
@@ -91,6 +104,7 @@ func (s *Space) validateDerived(i int, columns columnNames) error {
 			return invalid.Errorf(ruleField+".level", "derived label %q has no level %d", d.Name, rule.Level)
 		}
 	}
+
 	if d.Otherwise < 0 || d.Otherwise >= len(d.Levels) {
 		return invalid.Errorf(field+".otherwise", "derived label %q has no level %d", d.Name, d.Otherwise)
 	}

@@ -72,7 +72,8 @@ const (
 	driftConcentration = 200
 	// jointWeight is the weight of the test over all levels jointly; the rest tests one level at a time.
 	// unexpectedWeight is the weight of the test for values that the target does not expect.
-	jointWeight, unexpectedWeight = 0.1, 0.1
+	jointWeight      = 0.1
+	unexpectedWeight = 0.1
 	// unexpectedShare is the share of unexpected values that is tolerated as noise.
 	unexpectedShare = 0.01
 	// targetPseudoCount is the weight of the old target, in pseudo-observations, when the target is updated.
@@ -103,10 +104,12 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 	if len(sightings) == 0 {
 		return Drift{}, nil
 	}
+
 	target, err := s.TargetShares()
 	if err != nil {
 		return Drift{}, err
 	}
+
 	// Make each factor's shares conditional on its presence, and sum what all levels need of the false alarm
 	// probability, so that each level can be given its part of the total.
 	totalAlpha := 0.0
@@ -119,23 +122,31 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 			}
 		}
 	}
+
 	var out Drift
 	for f := range s.Factors {
 		d, ratio, pValue := s.driftOf(f, target[f], sightings)
 		if d.Things == 0 {
 			continue
 		}
-		// The evidence is that of the stronger test, each weighted by its part of the false alarm probability. The ratio
-		// is corrected for the number of factors, and the p-value for all levels and both directions (Bonferroni).
-		d.Evidence = max(ratioWeight*ratio/float64(len(s.Factors)), (1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64))
+
+		// The evidence is that of the stronger test, each weighted by its part of the false alarm probability. The
+		// ratio is corrected for the number of factors, and the p-value for all levels and both directions
+		// (Bonferroni).
+		d.Evidence = max(ratioWeight*ratio/float64(len(s.Factors)),
+			(1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64))
 		d.Drifted = d.Evidence >= 1/(factorAlphaShare*driftAlpha) && d.Effect >= minDriftEffect
+
 		// If there are new values, test again without them, to see whether they are the only cause.
 		if d.Drifted && len(d.New) > 0 {
-			levels, ratio, _ := s.driftOf(f, target[f], slices.DeleteFunc(slices.Clone(sightings), func(v Sighting) bool { return v.Factor != f || s.Factors[f].Held(v.Value) < 0 }))
-			d.OnlyNew = levels.Effect < minDriftEffect || max(ratioWeight*ratio/float64(len(s.Factors)), (1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64)) < 1/(factorAlphaShare*driftAlpha)
+			levels, ratio, _ := s.driftOf(f, target[f], slices.DeleteFunc(slices.Clone(sightings),
+				func(v Sighting) bool { return v.Factor != f || s.Factors[f].Held(v.Value) < 0 }))
+			d.OnlyNew = levels.Effect < minDriftEffect || max(ratioWeight*ratio/float64(len(s.Factors)),
+				(1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64)) < 1/(factorAlphaShare*driftAlpha)
 		}
 		out.Factors = append(out.Factors, d)
 	}
+
 	return out, nil
 }
 
@@ -143,7 +154,9 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 // of five percentage points within driftHorizon units with 90 % power. Shares near one half need the most. Every
 // level gets a minimum, so that larger shifts can be detected earlier.
 func levelAlpha(share float64) float64 {
-	const shift, z90, minAlpha = .05, 1.2816, 1e-4
+	const shift = .05
+	const z90 = 1.2816
+	const minAlpha = 1e-4
 	signal := shift * math.Sqrt(driftHorizon/max(share*(1-share), 1e-9))
 	return max(minAlpha, math.Erfc((signal-z90)/math.Sqrt2)/2)
 }
@@ -156,6 +169,7 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 	for l := range d.Levels {
 		d.Levels[l].Target = target[l]
 	}
+
 	// Count the observations by level. A value without a level is new, and unexpected.
 	counts := make([]float64, len(factor.Levels))
 	unexpected := 0.0
@@ -171,33 +185,41 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 			unexpected += v.Things
 		}
 	}
+
 	lists.SortByDescending(d.New, func(n NewValue) float64 { return n.Things })
 	if d.Things == 0 {
 		return d, 1, 1
 	}
+
 	// known counts the observations that have a level, and expected those whose level has a target share. A level
 	// without a target share is unexpected too.
-	known, expected := d.Things-unexpected, 0.0
+	known := d.Things - unexpected
+	expected := 0.0
 	var shares, expectedCounts []float64 // of the levels with a positive target share
 	for l := range d.Levels {
 		level := &d.Levels[l]
 		if known > 0 {
 			level.Observed = counts[l] / known
 		}
+
 		level.Next = (counts[l] + targetPseudoCount*level.Target) / (known + targetPseudoCount)
 		if level.Target > 0 {
-			shares, expectedCounts = append(shares, level.Target), append(expectedCounts, counts[l])
+			shares = append(shares, level.Target)
+			expectedCounts = append(expectedCounts, counts[l])
 			expected += counts[l]
 		} else {
 			unexpected += counts[l]
 		}
 	}
+
 	d.Effect = stabilityIndex(counts, target, known)
+
 	// New values beyond the tolerated share add to the effect, like one more level with that share.
 	if unlisted := (d.Things - known) / d.Things; unlisted > unexpectedShare {
 		d.Effect += (unlisted - unexpectedShare) * math.Log(unlisted/unexpectedShare)
 	}
-	ratio = (1-unexpectedWeight)*dirichletRatio(expectedCounts, shares, expected) + unexpectedWeight*unexpectedRatio(unexpected, d.Things)
+	ratio = (1-unexpectedWeight)*dirichletRatio(expectedCounts, shares, expected) +
+		unexpectedWeight*unexpectedRatio(unexpected, d.Things)
 	return d, ratio, deviationP(expectedCounts, shares, expected)
 }
 
@@ -205,7 +227,8 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 func (d *FactorDrift) addNew(factor *Factor, v Sighting) {
 	if x, err := strconv.ParseFloat(v.Value, 64); err == nil && factor.Beyond(x) != "" {
 		v.Value = factor.Beyond(x)
-		if i := slices.IndexFunc(d.New, func(n NewValue) bool { return n.Value == v.Value }); i >= 0 {
+		i := slices.IndexFunc(d.New, func(n NewValue) bool { return n.Value == v.Value })
+		if i >= 0 {
 			d.New[i].Things += v.Things
 			return
 		}
@@ -230,7 +253,8 @@ func stabilityIndex(counts, shares []float64, n float64) (index float64) {
 func deviationP(counts, shares []float64, n float64) float64 {
 	smallest := math.Inf(1)
 	for l, p := range shares {
-		smallest = min(smallest, min(statistics.Stray(counts[l], n, p, driftHorizon), statistics.Stray(n-counts[l], n, 1-p, driftHorizon))/levelAlpha(p))
+		smallest = min(smallest, min(statistics.Stray(counts[l], n, p, driftHorizon),
+			statistics.Stray(n-counts[l], n, 1-p, driftHorizon))/levelAlpha(p))
 	}
 	return smallest
 }
@@ -241,13 +265,15 @@ func dirichletRatio(counts, shares []float64, n float64) float64 {
 	if len(shares) < 2 {
 		return 1
 	}
+
 	// Mix two kinds of alternative: all shares have moved (joint, a logarithm), or one level's has (perLevel).
 	joint := logGamma(driftConcentration) - logGamma(driftConcentration+n)
 	perLevel := 0.0
 	for l, p := range shares {
 		x := counts[l]
 		joint += logGamma(driftConcentration*p+x) - logGamma(driftConcentration*p) - x*math.Log(p)
-		ratio := statistics.LogBeta(driftConcentration*p+x, driftConcentration*(1-p)+n-x) - statistics.LogBeta(driftConcentration*p, driftConcentration*(1-p)) - x*math.Log(p) - (n-x)*math.Log1p(-p)
+		ratio := statistics.LogBeta(driftConcentration*p+x, driftConcentration*(1-p)+n-x) -
+			statistics.LogBeta(driftConcentration*p, driftConcentration*(1-p)) - x*math.Log(p) - (n-x)*math.Log1p(-p)
 		perLevel += math.Exp(ratio) / float64(len(shares))
 	}
 	return jointWeight*math.Exp(joint) + (1-jointWeight)*perLevel
@@ -257,7 +283,13 @@ func dirichletRatio(counts, shares []float64, n float64) float64 {
 // (unexpected of n) exceeds unexpectedShare.
 func unexpectedRatio(unexpected, n float64) float64 {
 	// The alternatives are five higher rates, with equal weights.
-	shares := []float64{2 * unexpectedShare, 4 * unexpectedShare, 10 * unexpectedShare, 30 * unexpectedShare, 90 * unexpectedShare}
+	shares := []float64{
+		2 * unexpectedShare,
+		4 * unexpectedShare,
+		10 * unexpectedShare,
+		30 * unexpectedShare,
+		90 * unexpectedShare,
+	}
 	return lists.SumOf(shares, func(p float64) float64 {
 		return math.Exp(unexpected*math.Log(p/unexpectedShare) + (n-unexpected)*math.Log((1-p)/(1-unexpectedShare)))
 	}) / float64(len(shares))

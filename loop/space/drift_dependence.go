@@ -14,15 +14,22 @@ import (
 func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, skipped []PairDrift, err error) {
 	pairs = slices.DeleteFunc(slices.Clone(pairs), func(p PairDrift) bool { return !p.Drifted })
 	lists.SortByDescending(pairs, func(p PairDrift) float64 { return p.divergence() })
-	fitted, drift := *s, Drift{Factors: slices.Clone(d.Factors)}
+
+	fitted := *s
+	drift := Drift{Factors: slices.Clone(d.Factors)}
 	var children []int
 	for _, pair := range pairs {
-		parent, child := pair.Factors[0], pair.Factors[1]
-		// Skip the pair if a stronger one has given the child its parent, or the child already depends on something else.
-		if current := s.parentNode(child); slices.Contains(children, child) || current >= 0 && current != parent {
+		parent := pair.Factors[0]
+		child := pair.Factors[1]
+
+		// Skip the pair if a stronger one has given the child its parent, or the child already depends on something
+		// else.
+		current := s.parentNode(child)
+		if slices.Contains(children, child) || (current >= 0 && current != parent) {
 			skipped = append(skipped, pair)
 			continue
 		}
+
 		candidate, err := fitted.withDependence(&pair)
 		if err != nil {
 			return nil, nil, err
@@ -31,14 +38,19 @@ func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, skipped
 			skipped = append(skipped, pair)
 			continue
 		}
-		fitted, children = *candidate, append(children, child)
+
+		fitted = *candidate
+		children = append(children, child)
+
 		// Refit both factors to their observed shares, because constraints may distort the new rows.
 		for i := range drift.Factors {
 			f := &drift.Factors[i]
 			f.Drifted = f.Drifted || f.Factor == parent || f.Factor == child
 		}
 	}
-	if next, err = fitted.Retarget(&drift); err != nil {
+
+	next, err = fitted.Retarget(&drift)
+	if err != nil {
 		return nil, skipped, err
 	}
 	for _, child := range children {
@@ -62,21 +74,28 @@ func (p *PairDrift) divergence() (nats float64) {
 // conditional on the first, shrunk towards its overall shares. Combinations that the constraints forbid get
 // no share.
 func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
-	parent, child := pair.Factors[0], pair.Factors[1]
+	parent := pair.Factors[0]
+	child := pair.Factors[1]
 	next := *s
 	next.Factors = slices.Clone(s.Factors)
 	f := &next.Factors[child]
-	f.Levels, f.Given = slices.Clone(f.Levels), &Given{Factor: parent}
+	f.Levels = slices.Clone(f.Levels)
+	f.Given = &Given{Factor: parent}
+
 	// overall is the child's shares regardless of the parent: the observed ones, shrunk towards the target.
 	overall := make([]float64, len(f.Levels))
 	for _, c := range pair.Cells {
-		overall[c.Levels[1]] += (c.Observed*pair.Things + c.Target*targetPseudoCount) / (pair.Things + targetPseudoCount)
+		overall[c.Levels[1]] += (c.Observed*pair.Things +
+			c.Target*targetPseudoCount) / (pair.Things + targetPseudoCount)
 	}
+
 	// Each row is the observed counts at one level of the parent, plus pseudo-observations distributed as overall. A
 	// combination that has no mass even under the uniform distribution (floor 1) is forbidden.
 	rows := lists.Tabulate(NumLevels(s, parent), func(int) []float64 { return make([]float64, len(f.Levels)) })
 	unpinned := s.unpinned()
-	x, uniform := NewFeasibility(unpinned), BaseMarginals(unpinned, 1)
+
+	x := NewFeasibility(unpinned)
+	uniform := BaseMarginals(unpinned, 1)
 	for _, c := range pair.Cells {
 		mass, err := x.Mass(uniform, Slice{{Factor: parent, Level: c.Levels[0]}, {Factor: child, Level: c.Levels[1]}})
 		if err != nil {
@@ -86,6 +105,7 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 			rows[c.Levels[0]][c.Levels[1]] = c.Observed*pair.Things + overall[c.Levels[1]]*targetPseudoCount
 		}
 	}
+
 	for l, row := range rows {
 		if f.When != nil && f.When.Factor == parent && !f.When.Contains(l) {
 			f.Given.Of = append(f.Given.Of, None)
@@ -94,8 +114,10 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 		if slices.Max(row) == 0 { // the constraints forbid the parent's level
 			row = slices.Clone(overall)
 		}
-		f.Given.Of, f.Given.Rows = append(f.Given.Of, len(f.Given.Rows)), append(f.Given.Rows, row)
+		f.Given.Of = append(f.Given.Of, len(f.Given.Rows))
+		f.Given.Rows = append(f.Given.Rows, row)
 	}
+
 	// Scaling by ones normalises the rows. A factor with a Given has no target shares of its own.
 	f.scaleShares(Ones(len(f.Levels)))
 	for l := range f.Levels {

@@ -69,7 +69,8 @@ const PairedLevels = 50
 
 const (
 	// pairAlphaShare and sliceAlphaShare are the fractions of driftAlpha for pairs of factors and for slices.
-	pairAlphaShare, sliceAlphaShare = 0.1, 0.1
+	pairAlphaShare  = 0.1
+	sliceAlphaShare = 0.1
 	// fitIterations is the number of iterations of proportional fitting to a table's margins.
 	fitIterations = 20
 	// pairWork limits the constraint evaluations for all pairs together (about one second). Pairs beyond the
@@ -84,7 +85,9 @@ const (
 // (Deming and Stephan 1940).
 func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 	unpinned := s.unpinned()
-	x, target := NewFeasibility(unpinned), TargetMarginals(unpinned)
+	x := NewFeasibility(unpinned)
+	target := TargetMarginals(unpinned)
+
 	// Build a contingency table for each pair of factors, with a cell for each pair of levels.
 	tables := make(map[[2]int][]float64)
 	var pairs [][2]int
@@ -95,38 +98,50 @@ func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 		}
 		tables[p.Factors][p.Levels[0]*len(s.Factors[p.Factors[1]].Levels)+p.Levels[1]] += p.Things
 	}
+
 	numPairs := float64(len(s.Factors)*(len(s.Factors)-1)) / 2
-	workPerMass, workLeft := 0, pairWork
+	workPerMass := 0
+	workLeft := pairWork
 	if _, err := x.countedAcceptance(target, &workPerMass); err != nil {
 		return nil, err
 	}
+
 	var out []PairDrift
 	for _, pair := range pairs {
 		// The target mass of each cell takes two acceptance computations.
-		if workLeft -= 2 * workPerMass * len(tables[pair]); workLeft < 0 {
+		workLeft -= 2 * workPerMass * len(tables[pair])
+		if workLeft < 0 {
 			break
 		}
+
 		table := pairTable{counts: tables[pair], width: len(s.Factors[pair[1]].Levels)}
 		table.shares = make([]float64, len(table.counts))
+
 		// The target's shares of the cells, among the scenarios in which both factors are present.
 		sum := 0.0
 		for cell := range table.shares {
-			share, err := x.Mass(target, Slice{{Factor: pair[0], Level: cell / table.width}, {Factor: pair[1], Level: cell % table.width}})
+			share, err := x.Mass(target, Slice{
+				{Factor: pair[0], Level: cell / table.width},
+				{Factor: pair[1], Level: cell % table.width},
+			})
 			if err != nil {
 				return nil, err
 			}
 			table.shares[cell] = share
 			sum += share
 		}
+
 		for cell := range table.shares {
 			table.shares[cell] = statistics.Ratio(table.shares[cell], sum)
 		}
+
 		d := table.drift()
 		d.Factors = pair
 		d.Evidence /= numPairs
 		d.Drifted = d.Drifted && d.Evidence >= 1/(pairAlphaShare*driftAlpha)
 		out = append(out, d)
 	}
+
 	lists.SortByDescending(out, func(p PairDrift) float64 { return p.Evidence })
 	return out, nil
 }
@@ -144,12 +159,20 @@ func (t *pairTable) drift() (d PairDrift) {
 	if d.Things == 0 {
 		return d
 	}
+
 	explained := t.fitted(d.Things)
 	d.Evidence = min(t.likelihoodRatio(t.shares, d.Things), t.likelihoodRatio(explained, d.Things))
 	d.Drifted = stabilityIndex(t.counts, explained, d.Things) >= minDriftEffect
+
 	for cell, share := range t.shares {
-		d.Cells = append(d.Cells, PairCell{[2]int{cell / t.width, cell % t.width}, share, t.counts[cell] / d.Things, explained[cell]})
+		d.Cells = append(d.Cells, PairCell{
+			[2]int{cell / t.width, cell % t.width},
+			share,
+			t.counts[cell] / d.Things,
+			explained[cell],
+		})
 	}
+
 	lists.SortByDescending(d.Cells, func(p PairCell) float64 { return math.Abs(p.Observed - p.Explained) })
 	return d
 }
@@ -161,12 +184,14 @@ func (t *pairTable) likelihoodRatio(shares []float64, n float64) float64 {
 	unexpected := 0.0
 	for cell, share := range shares {
 		if share > 0 {
-			positiveShares, positiveCounts = append(positiveShares, share), append(positiveCounts, t.counts[cell])
+			positiveShares = append(positiveShares, share)
+			positiveCounts = append(positiveCounts, t.counts[cell])
 		} else {
 			unexpected += t.counts[cell]
 		}
 	}
-	return (1-unexpectedWeight)*dirichletRatio(positiveCounts, positiveShares, n-unexpected) + unexpectedWeight*unexpectedRatio(unexpected, n)
+	return (1-unexpectedWeight)*dirichletRatio(positiveCounts, positiveShares, n-unexpected) +
+		unexpectedWeight*unexpectedRatio(unexpected, n)
 }
 
 // fitted returns the target shares adjusted to the observed row and column sums by iterative proportional
@@ -176,9 +201,13 @@ func (t *pairTable) fitted(n float64) []float64 {
 	height := len(out) / t.width
 	for range fitIterations {
 		// Scale each row, then each column, to its observed sum. A line is a row or a column.
-		for _, axis := range []struct{ count, lineStride, cellStride int }{{height, t.width, 1}, {t.width, 1, t.width}} {
+		for _, axis := range []struct{ count, lineStride, cellStride int }{
+			{height, t.width, 1},
+			{t.width, 1, t.width},
+		} {
 			for line := range axis.count {
-				observedSum, fittedSum := 0.0, 0.0
+				observedSum := 0.0
+				fittedSum := 0.0
 				for i := range len(out) / axis.count {
 					cell := line*axis.lineStride + i*axis.cellStride
 					observedSum += (t.counts[cell] + t.shares[cell]) / (n + 1)
@@ -190,6 +219,7 @@ func (t *pairTable) fitted(n float64) []float64 {
 			}
 		}
 	}
+
 	sum := lists.Sum(out)
 	return lists.Map(out, func(share float64) float64 { return share / sum })
 }
@@ -204,19 +234,27 @@ func (s *Space) DriftOfSlices(sightings []SliceSighting) ([]SliceDrift, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		d := SliceDrift{Slice: sighting.Slice, Target: share, Observed: sighting.Seen.Share(), Things: sighting.Seen.Of}
-		counts, shares := []float64{sighting.Seen.Count, sighting.Seen.Of - sighting.Seen.Count}, []float64{share, 1 - share}
+		counts := []float64{sighting.Seen.Count, sighting.Seen.Of - sighting.Seen.Count}
+		shares := []float64{share, 1 - share}
+
 		// These are the two tests of Space.Drift, for the two cases inside and outside the slice. They need a target
 		// share strictly between 0 and 1; otherwise, test the slice's observations as unexpected values.
 		if share > 0 && share < 1 {
-			pValue := min(statistics.Stray(counts[0], d.Things, share, driftHorizon), statistics.Stray(counts[1], d.Things, 1-share, driftHorizon))
-			d.Evidence = max(ratioWeight*dirichletRatio(counts, shares, d.Things), (1-ratioWeight)/max(2*pValue, math.SmallestNonzeroFloat64))
+			pValue := min(statistics.Stray(counts[0], d.Things, share, driftHorizon),
+				statistics.Stray(counts[1], d.Things, 1-share, driftHorizon))
+			d.Evidence = max(ratioWeight*dirichletRatio(counts, shares, d.Things),
+				(1-ratioWeight)/max(2*pValue, math.SmallestNonzeroFloat64))
 		} else {
 			d.Evidence = unexpectedRatio(counts[0], d.Things)
 		}
+
 		d.Evidence /= float64(len(sightings))
-		d.Drifted = d.Evidence >= 1/(sliceAlphaShare*driftAlpha) && stabilityIndex(counts, shares, d.Things) >= minDriftEffect
+		d.Drifted = d.Evidence >= 1/(sliceAlphaShare*driftAlpha) &&
+			stabilityIndex(counts, shares, d.Things) >= minDriftEffect
 		out = append(out, d)
 	}
+
 	return out, nil
 }

@@ -20,13 +20,17 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	var onlyNew []string
 	for i := range d.Factors {
 		if f := &d.Factors[i]; f.OnlyNew {
-			f.Drifted, onlyNew = false, append(onlyNew, s.Factors[f.Factor].Name)
+			f.Drifted = false
+			onlyNew = append(onlyNew, s.Factors[f.Factor].Name)
 		}
 	}
+
 	next := *s
-	next.Factors, next.Classes = append([]Factor(nil), s.Factors...), append([]float64(nil), s.Classes...)
+	next.Factors = append([]Factor(nil), s.Factors...)
+	next.Classes = append([]float64(nil), s.Classes...)
 	var refitted []*FactorDrift
 	hasConditional := false
+
 	// changed marks the nodes whose shares move. The hidden class does if a factor that depends on it has drifted.
 	changed := make([]bool, s.hidden()+1)
 	for i := range d.Factors {
@@ -34,31 +38,41 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 			changed[s.hidden()] = true
 		}
 	}
+
 	// Choose the factors to refit, and copy their shares, so that s stays as it is. An independent factor gets its new
 	// shares at once, and a dependent one from the fitting below.
 	for i := range d.Factors {
 		f := &d.Factors[i]
 		factor := &next.Factors[f.Factor]
 		switch g := factor.Given; {
-		case g != nil && (f.Drifted || changed[s.parentNode(f.Factor)]): // a moved parent would shift it away from the observed shares
+		case g != nil && (f.Drifted ||
+			changed[s.parentNode(f.Factor)]): // a moved parent would shift it away from the observed shares
 			factor.Given = &Given{Factor: g.Factor, Of: slices.Clone(g.Of), Rows: lists.Map(g.Rows, slices.Clone)}
 			hasConditional = true
-			refitted, changed[f.Factor] = append(refitted, f), true
+			refitted = append(refitted, f)
+			changed[f.Factor] = true
 		case f.Drifted:
 			factor.Levels = append([]Level(nil), factor.Levels...)
 			for l := range factor.Levels {
 				factor.Levels[l].Target = f.Levels[l].Next
 			}
-			refitted, changed[f.Factor] = append(refitted, f), true
+			refitted = append(refitted, f)
+			changed[f.Factor] = true
 		}
 	}
+
 	if len(refitted) == 0 && len(onlyNew) > 0 {
-		return nil, invalid.Errorf("target", "no share has drifted, but deployment shows values of %s that the space lacks", display.Join(onlyNew)).
-			WithRemedy("add levels for them, or widen the edges, and put the space; hone space drift %s lists them", s.Name)
+		return nil, invalid.Errorf("target",
+			"no share has drifted, but deployment shows values of %s that the space lacks", display.Join(onlyNew)).
+			WithRemedy("add levels for them, or widen the edges, and put the space; hone space drift %s lists them",
+				s.Name)
 	}
+
 	if len(refitted) == 0 {
-		return nil, invalid.Errorf("target", "nothing has drifted: the target of %s stays as it is", s.Name).WithRemedy("hone space drift %s shows what was observed", s.Name)
+		return nil, invalid.Errorf("target", "nothing has drifted: the target of %s stays as it is", s.Name).
+			WithRemedy("hone space drift %s shows what was observed", s.Name)
 	}
+
 	// Constraints remove mass, and parents have shares of their own. Iterative proportional fitting (Deming
 	// and Stephan 1940) adjusts the factors in turn until their marginals match the observed shares.
 	const iterations = 20
@@ -66,27 +80,34 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 		if len(s.Constraints) == 0 && !hasConditional {
 			break
 		}
+
 		shares, err := next.TargetShares()
 		if err != nil {
 			return nil, err
 		}
+
 		for _, f := range refitted {
-			present, scale := lists.Sum(shares[f.Factor]), make([]float64, len(f.Levels))
+			present := lists.Sum(shares[f.Factor])
+			scale := make([]float64, len(f.Levels))
 			for l, share := range shares[f.Factor] {
-				if scale[l] = 1; share > 0 {
+				scale[l] = 1
+				if share > 0 {
 					scale[l] = f.Levels[l].Next / (share / present)
 				}
 			}
 			next.scaleTarget(f.Factor, scale)
 		}
 	}
+
 	// Round the result, which may make rows equal.
 	for _, f := range refitted {
 		factor := &next.Factors[f.Factor]
-		if factor.eachRow(roundShares); s.parentNode(f.Factor) == s.hidden() {
+		factor.eachRow(roundShares)
+		if s.parentNode(f.Factor) == s.hidden() {
 			factor.Given.deduplicate()
 		}
 	}
+
 	if changed[s.hidden()] {
 		roundShares(next.Classes)
 	}
@@ -108,6 +129,7 @@ func (s *Space) scaleTarget(f int, scale []float64) {
 			}
 			sum += s.Classes[k]
 		}
+
 		for k := range s.Classes {
 			s.Classes[k] /= sum
 		}
@@ -154,6 +176,7 @@ func (f *Factor) eachRow(change func(row []float64)) {
 		}
 		return
 	}
+
 	row := lists.Map(f.Levels, func(l Level) float64 { return l.Target })
 	change(row)
 	for l := range row {
@@ -164,17 +187,20 @@ func (f *Factor) eachRow(change func(row []float64)) {
 // roundShares rounds shares to four decimals for readability. Lists of more than 100 shares get six decimals. A
 // positive share stays positive, and the largest takes up the rounding error, so that the sum stays 1.
 func roundShares(shares []float64) {
-	precision, largest := 1e4, 0
+	precision := 1e4
+	largest := 0
 	if len(shares) > 100 {
 		precision = 1e6
 	}
+
 	remainder := precision
 	for l, share := range shares {
 		units := math.Round(share * precision)
 		if share > 0 {
 			units = max(units, 1)
 		}
-		shares[l], remainder = units/precision, remainder-units
+		shares[l] = units / precision
+		remainder = remainder - units
 		if shares[l] > shares[largest] {
 			largest = l
 		}
@@ -187,19 +213,30 @@ func roundShares(shares []float64) {
 func (s *Space) SameButTarget(other *Space) bool {
 	stripped := func(s *Space) Space {
 		b := *s
-		b.Version, b.Owner, b.Description, b.Approve, b.Visibility = 0, "", "", "", ""
-		b.Factors, b.Classes = append([]Factor(nil), s.Factors...), make([]float64, len(s.Classes))
+		b.Version = 0
+		b.Owner = ""
+		b.Description = ""
+		b.Approve = ""
+		b.Visibility = ""
+		b.Factors = append([]Factor(nil), s.Factors...)
+		b.Classes = make([]float64, len(s.Classes))
+
 		for f := range b.Factors {
 			b.Factors[f].Levels = append([]Level(nil), b.Factors[f].Levels...)
 			for l := range b.Factors[f].Levels {
 				b.Factors[f].Levels[l].Target = 0
 			}
+
 			if g := b.Factors[f].Given; g != nil {
 				// Keep only whether there is a row.
-				b.Factors[f].Given = &Given{Factor: g.Factor, Of: lists.Map(g.Of, func(row int) int { return min(row, 0) })}
+				b.Factors[f].Given = &Given{
+					Factor: g.Factor,
+					Of:     lists.Map(g.Of, func(row int) int { return min(row, 0) }),
+				}
 			}
 		}
 		return b
 	}
+
 	return reflect.DeepEqual(stripped(s), stripped(other))
 }

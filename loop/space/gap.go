@@ -42,6 +42,7 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 		}
 		return pair{slice[0].Factor, slice[1].Factor}
 	}
+
 	// Index the counts by their factors, and then by their levels. totals holds the denominators (Of) of each pair.
 	totals := make(map[pair]*Represented)
 	var pairs []pair
@@ -52,22 +53,30 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 		}
 		return k
 	}
+
 	for _, c := range counts {
 		factors := factorsOf(c.Slice)
-		if ContradictedPin(s, c.Slice) != nil || s.Factors[factors[0]].Pin != nil || factors[1] >= 0 && s.Factors[factors[1]].Pin != nil {
+		if ContradictedPin(s, c.Slice) != nil || s.Factors[factors[0]].Pin != nil ||
+			(factors[1] >= 0 && s.Factors[factors[1]].Pin != nil) {
 			continue // a pinned factor is held constant on purpose
 		}
+
 		if totals[factors] == nil {
-			pairs, totals[factors], countsOf[factors] = append(pairs, factors), new(Represented), make(map[[2]Code]Represented)
+			pairs = append(pairs, factors)
+			totals[factors] = new(Represented)
+			countsOf[factors] = make(map[[2]Code]Represented)
 		}
 		countsOf[factors][key(c.Slice)] = c
 		t := totals[factors]
-		t.Observed.Of, t.Made.Of, t.Evaluated.Of = max(t.Observed.Of, c.Observed.Of), max(t.Made.Of, c.Made.Of), max(t.Evaluated.Of, c.Evaluated.Of)
+		t.Observed.Of, t.Made.Of, t.Evaluated.Of = max(t.Observed.Of,
+			c.Observed.Of), max(t.Made.Of, c.Made.Of), max(t.Evaluated.Of, c.Evaluated.Of)
 	}
+
 	drawn, err := s.unpinned().Draw(nil, gapDraws, 1)
 	if err != nil {
 		return nil, err
 	}
+
 	var gaps []Represented
 	for _, factors := range pairs {
 		// Estimate the target share of each combination of the pair's levels from the drawn scenarios.
@@ -81,10 +90,12 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 				target[codes] += 1. / gapDraws
 			}
 		}
+
 		// Also examine the combinations that were counted but never drawn.
 		for codes := range countsOf[factors] {
 			target[codes] += 0
 		}
+
 		// A combination is a gap if its share falls short even of a lower confidence bound of its share of deployment.
 		for codes, share := range target {
 			r, ok := countsOf[factors][codes]
@@ -94,17 +105,21 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 					r.Slice = append(r.Slice, Predicate{Factor: factors[1], Level: int(codes[1])})
 				}
 			}
+
 			r.Observed.Of, r.Made.Of, r.Evaluated.Of = totals[factors].Observed.Of, totals[factors].Made.Of, totals[factors].Evaluated.Of
 			r.Deployment = r.Deployed(share)
 			lowerBound := r.Deployment
 			if r.Observed.Of > 0 {
-				lowerBound, _ = statistics.Wilson(r.Observed.Count+targetPseudoCount*share, r.Observed.Of+targetPseudoCount)
+				lowerBound, _ = statistics.Wilson(r.Observed.Count+targetPseudoCount*share,
+					r.Observed.Of+targetPseudoCount)
 			}
-			if lowerBound >= minDeployedShare && (r.Made.fallsShortOf(lowerBound*unboosted) || r.Evaluated.fallsShortOf(lowerBound)) {
+			if lowerBound >= minDeployedShare &&
+				(r.Made.fallsShortOf(lowerBound*unboosted) || r.Evaluated.fallsShortOf(lowerBound)) {
 				gaps = append(gaps, r)
 			}
 		}
 	}
+
 	shortfall := func(r *Represented) float64 {
 		deficit := 0.0
 		if r.Made.Of > 0 {
@@ -115,14 +130,19 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 		}
 		return deficit
 	}
+
 	slices.SortFunc(gaps, func(a, b Represented) int {
-		return cmp.Or(len(a.Slice)-len(b.Slice), cmp.Compare(shortfall(&b), shortfall(&a)), CompareSlices(a.Slice, b.Slice))
+		return cmp.Or(len(a.Slice)-len(b.Slice), cmp.Compare(shortfall(&b), shortfall(&a)),
+			CompareSlices(a.Slice, b.Slice))
 	})
+
 	// Levels come first, so this omits the pairs that contain a listed level.
 	var out []Represented
 	for i := range gaps {
 		r := &gaps[i]
-		if !slices.ContainsFunc(out, func(o Represented) bool { return r.Slice.Within(o.Slice) || o.Slice.Within(r.Slice) }) {
+		if !slices.ContainsFunc(out, func(o Represented) bool {
+			return r.Slice.Within(o.Slice) || o.Slice.Within(r.Slice)
+		}) {
 			out = append(out, *r)
 		}
 	}
@@ -137,5 +157,6 @@ func (r *Represented) Deployed(target float64) float64 {
 
 // fallsShortOf reports whether p is below minPresentFraction·share and significantly below share.
 func (p Presence) fallsShortOf(share float64) bool {
-	return p.Of > 0 && p.Share() < minPresentFraction*share && 1-statistics.BinomialTail(p.Count+1, p.Of, share) < gapSignificance
+	return p.Of > 0 && p.Share() < minPresentFraction*share &&
+		1-statistics.BinomialTail(p.Count+1, p.Of, share) < gapSignificance
 }

@@ -71,7 +71,8 @@ func (s *Space) parents(f int) []int {
 	if when := s.Factors[f].When; when != nil {
 		parents = append(parents, when.Factor)
 	}
-	if g := s.Factors[f].Given; g != nil && g.Factor != Hidden && (len(parents) == 0 || parents[0] != g.Factor) {
+	g := s.Factors[f].Given
+	if g != nil && g.Factor != Hidden && (len(parents) == 0 || parents[0] != g.Factor) {
 		parents = append(parents, g.Factor)
 	}
 	return parents
@@ -91,7 +92,8 @@ func (s *Space) validateClasses() error {
 	if slices.ContainsFunc(s.Factors, func(f Factor) bool { return f.Given != nil && f.Given.Factor == Hidden }) {
 		return nil
 	}
-	return invalid.Errorf("classes", "no factor depends on the class").WithRemedy("say what differs between the classes, or leave them out")
+	return invalid.Errorf("classes", "no factor depends on the class").
+		WithRemedy("say what differs between the classes, or leave them out")
 }
 
 // validateShares checks that shares form a probability distribution.
@@ -99,10 +101,12 @@ func validateShares(field, subject string, shares []float64) error {
 	sum := 0.0
 	for i, share := range shares {
 		if !(share >= 0) || math.IsInf(share, 0) {
-			return invalid.Errorf(invalid.Index(field, i), "%v is not a share", share).WithRemedy("a finite number >= 0")
+			return invalid.Errorf(invalid.Index(field, i), "%v is not a share", share).
+				WithRemedy("a finite number >= 0")
 		}
 		sum += share
 	}
+
 	if math.Abs(sum-1) > 1e-6 {
 		return invalid.Errorf(field, "the shares of %s sum to %v", subject, sum).WithRemedy("they must sum to 1")
 	}
@@ -116,33 +120,43 @@ func (s *Space) validateGiven(i int, field string) error {
 	if g == nil {
 		return nil
 	}
+
 	field += ".given"
 	parentName := "the class"
 	switch {
 	case g.Factor == Hidden && len(s.Classes) == 0:
 		return invalid.Errorf(field, "factor %q depends on the class, but the space has no classes", f.Name)
 	case g.Factor != Hidden && (g.Factor < 0 || g.Factor >= i):
-		return invalid.Errorf(field, "factor %q depends on a factor that is not declared before it", f.Name).WithRemedy("move the other factor up")
+		return invalid.Errorf(field, "factor %q depends on a factor that is not declared before it", f.Name).
+			WithRemedy("move the other factor up")
 	case g.Factor != Hidden:
 		parentName = "factor " + display.Quote(s.Factors[g.Factor].Name)
 		if !PresentWith(s, g.Factor, f) {
-			return invalid.Errorf(field, "factor %q may be absent where factor %q is present", s.Factors[g.Factor].Name, f.Name).
-				WithRemedy("give factor %q the same condition, or let it depend on a factor that is always present", f.Name)
+			return invalid.Errorf(field, "factor %q may be absent where factor %q is present",
+				s.Factors[g.Factor].Name, f.Name).
+				WithRemedy("give factor %q the same condition, or let it depend on a factor that is always present",
+					f.Name)
 		}
 	}
+
 	if len(g.Of) != NumLevels(s, s.parentNode(i)) {
-		return invalid.Errorf(field, "%d rows are assigned, but %s has %d levels", len(g.Of), parentName, NumLevels(s, s.parentNode(i)))
+		return invalid.Errorf(field, "%d rows are assigned, but %s has %d levels",
+			len(g.Of), parentName, NumLevels(s, s.parentNode(i)))
 	}
+
 	size := 0
 	for _, other := range s.Factors[:i+1] {
 		if other.Given != nil {
 			size += len(other.Given.Rows) * len(other.Levels)
 		}
 	}
+
 	if size > MaxTables {
-		return invalid.Errorf(field, "the rows of this factor and those before it have %d shares; at most %d are allowed", size, MaxTables).
+		return invalid.Errorf(field,
+			"the rows of this factor and those before it have %d shares; at most %d are allowed", size, MaxTables).
 			WithRemedy("fewer levels or classes, or factors that do not depend on others")
 	}
+
 	for r, row := range g.Rows {
 		rowField := invalid.Index(field+".rows", r)
 		if len(row) != len(f.Levels) {
@@ -152,13 +166,16 @@ func (s *Space) validateGiven(i int, field string) error {
 			return err
 		}
 	}
+
 	// Every level of the parent needs a row, unless the factor is absent at that level.
 	for l, r := range g.Of {
 		absent := f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l)
-		if r < None || r >= len(g.Rows) || r == None && !absent {
-			return invalid.Errorf(invalid.Index(field+".of", l), "factor %q has no row for level %d of %s", f.Name, l, parentName)
+		if r < None || r >= len(g.Rows) || (r == None && !absent) {
+			return invalid.Errorf(invalid.Index(field+".of", l), "factor %q has no row for level %d of %s",
+				f.Name, l, parentName)
 		}
 	}
+
 	for _, level := range f.Levels {
 		if level.Target != 0 {
 			return invalid.Errorf(field, "level %q of factor %q has a target share of its own", level.Name, f.Name).
@@ -175,6 +192,7 @@ func PresentWith(s *Space, g int, f *Factor) bool {
 	if required == nil {
 		return true
 	}
+
 	// Follow the chain of f's conditions. g is present if f's presence depends on g itself, or on g's own parent with
 	// levels that g's condition allows too.
 	for when := f.When; when != nil; when = s.Factors[when.Factor].When {
@@ -195,16 +213,20 @@ func (s *Space) validateSticky(i int, field string) error {
 	if f.Sticky <= 1 || f.Pin != nil {
 		return nil
 	}
+
 	// The parent is constant within a block if it is pinned, or if its own blocks are a multiple of the factor's.
 	g := s.parentNode(i)
-	if g != s.hidden() && s.Factors[g].Pin != nil || Stickiness(s, g)%f.Sticky == 0 {
+	if (g != s.hidden() && s.Factors[g].Pin != nil) || Stickiness(s, g)%f.Sticky == 0 {
 		return nil
 	}
+
 	if g == s.hidden() {
-		return invalid.Errorf(field, "sticky factors that depend on the class have incompatible block sizes %d and %d", f.Sticky, Stickiness(s, g)).
+		return invalid.Errorf(field, "sticky factors that depend on the class have incompatible block sizes %d and %d",
+			f.Sticky, Stickiness(s, g)).
 			WithRemedy("the largest sticky value must be a multiple of all the others")
 	}
-	return invalid.Errorf(field, "factor %q is sticky over %d samples, but depends on factor %q, which is not", f.Name, f.Sticky, s.Factors[g].Name).
+	return invalid.Errorf(field, "factor %q is sticky over %d samples, but depends on factor %q, which is not",
+		f.Name, f.Sticky, s.Factors[g].Name).
 		WithRemedy("make %q sticky as well, by %d or a multiple", s.Factors[g].Name, f.Sticky)
 }
 

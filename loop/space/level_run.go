@@ -16,7 +16,8 @@ const runMark = ".."
 // Spell formats a predicate's levels: the name of a single level, "first..last" for a run of levels, or the
 // interval "[low,high)" for a run of numeric bins.
 func (f *Factor) Spell(p Predicate) string {
-	first, last := &f.Levels[p.Level], &f.Levels[p.Last()]
+	first := &f.Levels[p.Level]
+	last := &f.Levels[p.Last()]
 	switch {
 	case p.Run == 0:
 		return first.Name
@@ -35,10 +36,11 @@ func (f *Factor) Spell(p Predicate) string {
 func (l *Level) edges() (low, high string) {
 	bin, isBin := strings.CutPrefix(l.Name, "[")
 	low, high, hasComma := strings.Cut(strings.TrimSuffix(bin, ")"), ",")
-	if spells := func(text string, edge float64) bool {
+	spells := func(text string, edge float64) bool {
 		v, err := strconv.ParseFloat(text, 64)
 		return err == nil && v == edge
-	}; isBin && hasComma && spells(low, l.Low) && spells(high, l.High) {
+	}
+	if isBin && hasComma && spells(low, l.Low) && spells(high, l.High) {
 		return low, high
 	}
 	return strconv.FormatFloat(l.Low, 'g', -1, 64), strconv.FormatFloat(l.High, 'g', -1, 64)
@@ -52,18 +54,24 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 	if p.Level >= 0 {
 		return p, nil
 	}
+
 	unknown := func(name string) error {
-		return invalid.Errorf(field, "factor %q has no level %q", f.Name, name).WithRemedy("its levels are %s", display.List(len(f.Levels), func(i int) string { return f.Levels[i].Name }))
+		return invalid.Errorf(field, "factor %q has no level %q", f.Name, name).
+			WithRemedy("its levels are %s", display.List(len(f.Levels), func(i int) string { return f.Levels[i].Name }))
 	}
+
 	// A run of numeric bins, written as the interval "[low,high)".
-	if inner, ok := strings.CutPrefix(text, "["); ok && f.Kind == Numeric && strings.HasSuffix(text, ")") && strings.Count(text, ",") == 1 {
+	inner, ok := strings.CutPrefix(text, "[")
+	if ok && f.Kind == Numeric && strings.HasSuffix(text, ")") && strings.Count(text, ",") == 1 {
 		first, last, _ := strings.Cut(strings.TrimSuffix(inner, ")"), ",")
-		low, high := f.binWithEdge(strings.TrimSpace(first), lowEdge), f.binWithEdge(strings.TrimSpace(last), highEdge)
+		low := f.binWithEdge(strings.TrimSpace(first), lowEdge)
+		high := f.binWithEdge(strings.TrimSpace(last), highEdge)
 		if low < 0 || high < low {
 			return p, unknown(text)
 		}
 		return Predicate{Factor: factor, Level: low, Run: high - low}, nil
 	}
+
 	// A run written as "first..last". missing is what the error names if nothing matches: the end that is unknown, if
 	// the other is known, or else the whole text.
 	missing := text
@@ -71,15 +79,20 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 		if !strings.HasPrefix(text[at:], runMark) {
 			continue
 		}
+
 		// Level names may contain runMark, so try each occurrence as the separator.
-		first, last := strings.TrimSpace(text[:at]), strings.TrimSpace(text[at+len(runMark):])
-		low, high := f.endLevel(first, lowEdge), f.endLevel(last, highEdge)
+		first := strings.TrimSpace(text[:at])
+		last := strings.TrimSpace(text[at+len(runMark):])
+		low := f.endLevel(first, lowEdge)
+		high := f.endLevel(last, highEdge)
 		switch {
 		case low >= 0 && high >= 0 && f.Kind == Categorical:
-			return p, invalid.Errorf(field, "the levels of factor %q have no order, so that none lie between %q and %q", f.Name, first, last).
+			return p, invalid.Errorf(field,
+				"the levels of factor %q have no order, so that none lie between %q and %q", f.Name, first, last).
 				WithRemedy("name one level; or make the factor ordinal, if its levels are in order")
 		case low > high && high >= 0:
-			return p, invalid.Errorf(field, "%q is not below %q in factor %q", first, last, f.Name).WithRemedy("write the lower end first")
+			return p, invalid.Errorf(field, "%q is not below %q in factor %q", first, last, f.Name).
+				WithRemedy("write the lower end first")
 		case low >= 0 && high >= 0:
 			return Predicate{Factor: factor, Level: low, Run: high - low}, nil
 		case missing == text && low >= 0:
@@ -88,6 +101,7 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 			missing = first
 		}
 	}
+
 	return p, unknown(missing)
 }
 
@@ -130,11 +144,14 @@ func (f *Factor) validateRun(field string, p Predicate) error {
 		return invalid.Errorf(field, "the levels of factor %q have no order, so they cannot form a range", f.Name).
 			WithRemedy("name one level; or make the factor ordinal, if its levels are in order")
 	case p.Run == len(f.Levels)-1:
-		return invalid.Errorf(field, "%s is every level of factor %q", f.Spell(p), f.Name).WithRemedy("leave the factor out")
+		return invalid.Errorf(field, "%s is every level of factor %q", f.Spell(p), f.Name).
+			WithRemedy("leave the factor out")
 	}
+
 	// A level may have the same name as a run of others.
 	oneFactor := Space{Factors: []Factor{*f}}
-	if q, err := oneFactor.Predicate(field, 0, f.Spell(p)); err != nil || q.Level != p.Level || q.Run != p.Run {
+	q, err := oneFactor.Predicate(field, 0, f.Spell(p))
+	if err != nil || q.Level != p.Level || q.Run != p.Run {
 		return invalid.Errorf(field, "%q matches more than one range of levels of factor %q", f.Spell(p), f.Name).
 			WithRemedy("give its levels names without %q", runMark)
 	}

@@ -14,7 +14,8 @@ import (
 func Quantise(weights []float64) Marginal {
 	total := lists.Sum(weights)
 	m := make(Marginal, len(weights))
-	sum, last := 0.0, uint64(0)
+	sum := 0.0
+	last := uint64(0)
 	for l, w := range weights {
 		sum += w
 		m[l] = uint64(math.Round(min(1, sum/total) * Whole))
@@ -24,6 +25,7 @@ func Quantise(weights []float64) Marginal {
 		m[l] = max(m[l], last)
 		last = m[l]
 	}
+
 	// Rounding may leave the last positive level below the total mass, so raise it, and the empty levels after it.
 	for l := len(m) - 1; l >= 0; l-- {
 		m[l] = Whole
@@ -31,6 +33,7 @@ func Quantise(weights []float64) Marginal {
 			break
 		}
 	}
+
 	// A run of tiny masses may have pushed thresholds above the total. Lower them from the end, leaving a mass of at
 	// least 1 for each positive level.
 	for l := len(m) - 2; l >= 0; l-- {
@@ -78,8 +81,10 @@ func (m Marginal) restrict(set *LevelSet) Marginal {
 	if total == 0 {
 		return nil
 	}
+
 	out := make(Marginal, len(m))
-	sum, next := uint64(0), 0
+	sum := uint64(0)
+	next := 0
 	for l := range m {
 		if next < len(set.Levels) && set.Levels[next] == l {
 			sum += LevelMass(m, l)

@@ -52,16 +52,20 @@ func ValidateHold(s *Space, hold Slice) error {
 	if err := ValidatePredicates(s, "hold", hold); err != nil || len(hold) == 0 {
 		return err
 	}
+
 	for _, p := range hold {
 		if p.Run > 0 {
-			return invalid.Errorf("hold", "%s is a range", s.Describe(Slice{p})).WithRemedy("hold the factor at one level")
+			return invalid.Errorf("hold", "%s is a range", s.Describe(Slice{p})).
+				WithRemedy("hold the factor at one level")
 		}
 	}
+
 	if pin := ContradictedPin(s, hold); pin != nil {
 		return invalid.Errorf("hold", "the space pins %s", s.Describe(Slice{*pin})).WithRemedy("remove one of the two")
 	}
 	if Holding(s, hold).checkAcceptance() != nil {
-		return invalid.Errorf("hold", "with %s, the constraints exclude almost every scenario", s.Describe(hold)).WithRemedy("hold another level")
+		return invalid.Errorf("hold", "with %s, the constraints exclude almost every scenario", s.Describe(hold)).
+			WithRemedy("hold another level")
 	}
 	return nil
 }

@@ -32,7 +32,9 @@ func (r *Round) marginals() [][]Marginal {
 	if r.Canary != nil {
 		optional = append(optional, r.Canary.Base, r.Canary.Curriculum)
 	}
-	return append([][]Marginal{r.Base, r.Target}, lists.Filter(optional, func(m []Marginal) bool { return m != nil })...)
+	return append([][]Marginal{r.Base, r.Target}, lists.Filter(optional, func(m []Marginal) bool {
+		return m != nil
+	})...)
 }
 
 // marginalsOf returns the marginals that a component is drawn over, or nil if the round lacks them.
@@ -54,7 +56,7 @@ func (r *Round) marginalsOf(c *Component) []Marginal {
 // because it must cover combinations regardless of their scores.
 func (r *Round) TiltOf(c *Component) *Tilt {
 	switch {
-	case c.Over != OverBase || len(c.Cover) > 0 && !c.Replay:
+	case c.Over != OverBase || (len(c.Cover) > 0 && !c.Replay):
 		return nil
 	case c.Canary && r.Canary != nil:
 		return r.Canary.Tilt
@@ -66,7 +68,8 @@ func (r *Round) TiltOf(c *Component) *Tilt {
 // keeps a share of at least 1.
 func Apportion(components []Component, share uint64) {
 	total := lists.SumOf(components, func(c Component) uint64 { return c.Share })
-	assigned, cumulative := uint64(0), 0.0
+	assigned := uint64(0)
+	cumulative := 0.0
 	for i := range components {
 		cumulative += float64(components[i].Share) / float64(total)
 		// Round the running total, so that errors do not add up. Leave at least 1 for this and each later component.
@@ -85,27 +88,40 @@ func (r *Round) Arm(canary bool) *Round {
 	if r == nil || r.Canary == nil {
 		return r
 	}
+
 	arm := *r
-	arm.Canary, arm.Components, arm.Effective = nil, nil, 0
+	arm.Canary = nil
+	arm.Components = nil
+	arm.Effective = 0
+
 	if k := r.Canary; canary {
-		arm.PolicyVersion, arm.Strategy, arm.Curriculum = k.PolicyVersion, k.Strategy, k.Curriculum
-		arm.Tilt, arm.Step, arm.KL, arm.Memory, arm.Notes = k.Tilt, k.Step, k.KL, k.Memory, k.Notes
+		arm.PolicyVersion = k.PolicyVersion
+		arm.Strategy = k.Strategy
+		arm.Curriculum = k.Curriculum
+		arm.Tilt = k.Tilt
+		arm.Step = k.Step
+		arm.KL = k.KL
+		arm.Memory = k.Memory
+		arm.Notes = k.Notes
 		arm.Focus = k.Focus
 		arm.Memory.Probed = r.Memory.Probed // both arms learn from the same probes
 		if k.Base != nil {
 			arm.Base = k.Base
 		}
 	}
+
 	training := 0
 	for _, c := range r.Components {
 		if c.Canary != canary {
 			continue
 		}
 		c.Canary = false
-		if arm.Components = append(arm.Components, c); c.Domain == sample.Train {
+		arm.Components = append(arm.Components, c)
+		if c.Domain == sample.Train {
 			training++
 		}
 	}
+
 	// Training components come first. Their shares must sum to Whole again.
 	Apportion(arm.Components[:training], Whole)
 	return &arm

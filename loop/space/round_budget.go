@@ -79,26 +79,36 @@ func ValidateEvaluationPlan(e *EvaluationPlan, s *Space) error {
 			return invalid.TooMany(c.field, c.count, "samples", sample.MaxQuota-1)
 		}
 	}
+
 	// If no slice is suspected, the target component also takes the probe samples.
 	if e.Target+e.Probe >= sample.MaxQuota {
-		return invalid.Errorf("evaluation.probe", "%d samples in addition to %d of the target; at most %d are allowed together", e.Probe, e.Target, sample.MaxQuota-1)
+		return invalid.Errorf("evaluation.probe",
+			"%d samples in addition to %d of the target; at most %d are allowed together",
+			e.Probe, e.Target, sample.MaxQuota-1)
 	}
+
 	if len(e.Pinned) == 0 {
 		return nil
 	}
-	x, target := NewFeasibility(s), TargetMarginals(s)
+
+	x := NewFeasibility(s)
+	target := TargetMarginals(s)
 	for i, p := range e.Pinned {
 		field := invalid.Index("evaluation.pinned", i)
 		if err := s.ValidateSlice(field+".slice", p.Slice); err != nil {
 			return err
 		}
 		if p.Count == 0 || p.Count >= sample.MaxQuota {
-			return invalid.Errorf(field+".count", "%d samples of %s; 1 to %d are allowed", p.Count, s.Describe(p.Slice), sample.MaxQuota-1)
+			return invalid.Errorf(field+".count", "%d samples of %s; 1 to %d are allowed",
+				p.Count, s.Describe(p.Slice), sample.MaxQuota-1)
 		}
-		if err := x.validateInTarget(target, field+".slice", p.Slice, "pin a slice whose levels have a target share"); err != nil {
+
+		err := x.validateInTarget(target, field+".slice", p.Slice, "pin a slice whose levels have a target share")
+		if err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -122,7 +132,8 @@ const MaxRequests = 10_000
 // Requested returns the total count of the requests, capped at MaxQuota.
 func Requested(requests []Request) (n uint64) {
 	for _, r := range requests {
-		if n += r.Count; n >= sample.MaxQuota || r.Count >= sample.MaxQuota {
+		n += r.Count
+		if n >= sample.MaxQuota || r.Count >= sample.MaxQuota {
 			return sample.MaxQuota
 		}
 	}
@@ -140,7 +151,8 @@ func ValidateQuotaBy(s *Space, name string) error {
 		return invalid.Errorf("quota_by", "factor %q is conditional, so it has no level in some samples", name).
 			WithRemedy("split by a factor that is always present")
 	case len(s.Factors[f].Levels) > MaxQuotaLevels:
-		return invalid.Errorf("quota_by", "factor %q has %d levels; at most %d can be counted exactly", name, len(s.Factors[f].Levels), MaxQuotaLevels)
+		return invalid.Errorf("quota_by", "factor %q has %d levels; at most %d can be counted exactly",
+			name, len(s.Factors[f].Levels), MaxQuotaLevels)
 	}
 	return nil
 }
@@ -151,19 +163,25 @@ func ValidateRequests(s *Space, requests []Request) error {
 		return invalid.TooMany("make", len(requests), "requests", MaxRequests).
 			WithRemedy("merge requests for the same scenario, or split them across campaigns")
 	}
-	x, target := NewFeasibility(s), TargetMarginals(s)
+
+	x := NewFeasibility(s)
+	target := TargetMarginals(s)
 	for i, r := range requests {
 		field := invalid.Index("make", i)
 		if r.Count == 0 || r.Count >= sample.MaxQuota {
-			return invalid.Errorf(field+".count", "%d samples of %s; 1 to %d are allowed", r.Count, s.Describe(r.Slice), sample.MaxQuota-1)
+			return invalid.Errorf(field+".count", "%d samples of %s; 1 to %d are allowed",
+				r.Count, s.Describe(r.Slice), sample.MaxQuota-1)
 		}
 		if err := ValidatePredicates(s, field+".where", r.Slice); err != nil {
 			return err
 		}
-		if err := x.validateInTarget(target, field+".where", r.Slice, "request levels that have a target share"); err != nil {
+
+		err := x.validateInTarget(target, field+".where", r.Slice, "request levels that have a target share")
+		if err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -176,7 +194,8 @@ func ValidateBudget(b *Budget, s *Space) error {
 	if b.Train >= sample.MaxQuota {
 		return invalid.TooMany("budget.train", b.Train, "samples", sample.MaxQuota-1)
 	}
-	return cmp.Or(ValidateQuotaBy(s, b.QuotaBy), ValidateHold(s, b.Hold), ValidateRequests(s, b.Make), ValidateEvaluationPlan(&b.Evaluation, s))
+	return cmp.Or(ValidateQuotaBy(s, b.QuotaBy), ValidateHold(s, b.Hold),
+		ValidateRequests(s, b.Make), ValidateEvaluationPlan(&b.Evaluation, s))
 }
 
 // MaxQuotaLevels limits the levels of the quota_by factor, because every component is split once per level.

@@ -14,6 +14,7 @@ func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, fir
 		first[j] = rows
 		rows += len(p.space.Factors[f].Given.Rows)
 	}
+
 	shares = make([]float64, 0, rows*len(scenarios))
 	for _, f := range p.classIndex.factors {
 		levels := NumLevels(p.space, f)
@@ -28,6 +29,7 @@ func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, fir
 			}
 		}
 	}
+
 	return shares, first
 }
 
@@ -35,21 +37,27 @@ func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, fir
 // factors. Neighbouring classes share a prefix of rows, whose product is computed once. If that product is 0,
 // as in most cells of a joint table, all classes with the prefix are skipped.
 func (p *ComponentSampler) mixedDensity(codes []Code) Density {
-	x, width := p.classIndex, len(p.classIndex.factors)
+	x := p.classIndex
+	width := len(p.classIndex.factors)
 	shares, first := p.codeShares([][]Code{codes})
 	product := make([]Density, width+1) // product[j] is that of the first j columns
 	product[0].Scaled = 1
+
 	// prefixLen is the number of columns for which product is up to date.
-	total, prefixLen := Density{}, 0
+	total := Density{}
+	prefixLen := 0
 	for i := 0; i < len(p.classShares); {
-		if prefixLen = min(prefixLen, x.sharedPrefix[i]); p.classShares[i] == 0 {
+		prefixLen = min(prefixLen, x.sharedPrefix[i])
+		if p.classShares[i] == 0 {
 			i++
 			continue
 		}
+
 		rows := x.rows[i*width : (i+1)*width]
 		for ; prefixLen < width && product[prefixLen].Scaled > 0; prefixLen++ {
 			product[prefixLen+1] = product[prefixLen].Scale(shares[first[prefixLen]+int(rows[prefixLen])])
 		}
+
 		if product[prefixLen].Scaled == 0 {
 			i = int(x.nextDistinct[i*width+prefixLen-1])
 			continue
@@ -57,6 +65,7 @@ func (p *ComponentSampler) mixedDensity(codes []Code) Density {
 		total = total.Add(product[width].Scale(p.classShares[i]))
 		i++
 	}
+
 	return total
 }
 
@@ -71,24 +80,32 @@ const (
 // mixedDensities is the batch form of mixedDensity. Its results are bit-identical, and it is much faster
 // because it looks up each class's rows once per batch.
 func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
-	x, width, out := p.classIndex, len(p.classIndex.factors), make([]Density, 0, len(scenarios))
+	x := p.classIndex
+	width := len(p.classIndex.factors)
+	out := make([]Density, 0, len(scenarios))
 	if width > maxUnscaledFactors {
 		return lists.Map(scenarios, p.mixedDensity)
 	}
-	products, total := make([]float64, (width+1)*mixedBatchSize), make([]float64, mixedBatchSize)
+
+	products := make([]float64, (width+1)*mixedBatchSize)
+	total := make([]float64, mixedBatchSize)
 	for len(scenarios) > 0 {
 		n := min(mixedBatchSize, len(scenarios))
 		shares, first := p.codeShares(scenarios[:n])
+
 		// This is the loop of mixedDensity with a vector of n scenarios in place of each number. The last column is
 		// multiplied in while accumulating.
 		column := func(j, row int) []float64 { return shares[(first[j]+row)*n:][:n] }
 		product := func(j int) []float64 { return products[j*n:][:n] } // product[j] is that of the first j columns
 		for at := range n {
-			products[at], total[at] = 1, 0
+			products[at] = 1
+			total[at] = 0
 		}
+
 		prefixLen := 0
 		for i, share := range p.classShares {
-			if prefixLen = min(prefixLen, x.sharedPrefix[i]); share == 0 {
+			prefixLen = min(prefixLen, x.sharedPrefix[i])
+			if share == 0 {
 				continue
 			}
 			rows := x.rows[i*width : (i+1)*width]
@@ -97,16 +114,19 @@ func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
 			}
 			accumulate(total[:n], share, product(prefixLen), column(prefixLen, int(rows[prefixLen])))
 		}
+
 		for _, sum := range total[:n] {
 			out = append(out, Density{Scaled: sum})
 		}
 		scenarios = scenarios[n:]
 	}
+
 	return out
 }
 
 func multiply(products, a, b []float64) {
-	a, b = a[:len(products)], b[:len(products)]
+	a = a[:len(products)]
+	b = b[:len(products)]
 	for i := range products {
 		products[i] = a[i] * b[i]
 	}
@@ -114,7 +134,8 @@ func multiply(products, a, b []float64) {
 
 // accumulate adds share·a·b to totals element-wise, without fused multiply-add.
 func accumulate(totals []float64, share float64, a, b []float64) {
-	a, b = a[:len(totals)], b[:len(totals)]
+	a = a[:len(totals)]
+	b = b[:len(totals)]
 	for i := range totals {
 		totals[i] += float64(share * float64(a[i]*b[i]))
 	}
@@ -125,20 +146,26 @@ func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
 	if p.classShares == nil || len(p.coverParts) > 0 {
 		return lists.Map(scenarios, p.Density)
 	}
+
 	out := make([]Density, len(scenarios))
+
 	// Scenarios with the same codes in the factors that depend on the class need only
 	// one computation.
 	var distinct [][]Code
-	distinctIndex, indexOf := make([]int, len(scenarios)), make(map[string]int)
+	distinctIndex := make([]int, len(scenarios))
+	indexOf := make(map[string]int)
 	var key []byte
 	for i, codes := range scenarios {
-		if out[i] = p.classFreeDensity(codes); out[i].Scaled == 0 {
+		out[i] = p.classFreeDensity(codes)
+		if out[i].Scaled == 0 {
 			continue
 		}
+
 		key = key[:0]
 		for _, f := range p.classIndex.factors {
 			key = append(key, byte(codes[f]), byte(codes[f]>>8))
 		}
+
 		at, ok := indexOf[string(key)]
 		if !ok {
 			at = len(distinct)
@@ -147,6 +174,7 @@ func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
 		}
 		distinctIndex[i] = at
 	}
+
 	mixed := p.mixedDensities(distinct)
 	for i := range out {
 		if out[i].Scaled > 0 {

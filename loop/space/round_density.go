@@ -40,6 +40,7 @@ func (d Density) Add(e Density) Density {
 	case e.Shift < d.Shift:
 		d, e = e, d
 	}
+
 	// Any precision that e loses here is less than half an ULP of the sum.
 	for ; e.Shift > d.Shift && e.Scaled > 0; e.Shift-- {
 		e.Scaled *= scaleStep
@@ -72,6 +73,7 @@ const effectivePoints = 1024
 func (s *Sampler) Effective() (float64, error) {
 	target := s.target
 	target.Sticky = nil
+
 	total := 0.0
 	for x := range uint32(effectivePoints) {
 		scenario, err := DrawScenario(s.space, &target, x)

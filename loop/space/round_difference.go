@@ -53,6 +53,7 @@ func (w *jsonDifferences) walk(field string, before, after any) {
 	if len(w.found) >= w.limit {
 		return
 	}
+
 	switch before := before.(type) {
 	case map[string]any:
 		if after, ok := after.(map[string]any); ok {
@@ -82,7 +83,10 @@ func (w *jsonDifferences) walk(field string, before, after any) {
 			return
 		}
 	}
-	if a, b := encodeLeaf(before), encodeLeaf(after); a != b {
+
+	a := encodeLeaf(before)
+	b := encodeLeaf(after)
+	if a != b {
 		w.found = append(w.found, Difference{Field: field, Was: truncate(a), Is: truncate(b)})
 	}
 }
@@ -116,17 +120,22 @@ func (r *Round) ShareDistance(other *Round) float64 {
 			if c.Domain != sample.Train {
 				continue
 			}
+
 			otherShare := uint64(0)
-			// The counterpart is the training component of the same arm that draws from the same distribution. Its number
-			// may differ.
+
+			// The counterpart is the training component of the same arm that draws from the same distribution. Its
+			// number may differ.
 			for j := range pair[1].Components {
-				if k := &pair[1].Components[j]; k.Domain == sample.Train && k.Canary == c.Canary && k.Over == c.Over && len(k.Cover) == len(c.Cover) && k.Slice.Equal(c.Slice) && k.Fixed().Equal(c.Fixed()) {
+				k := &pair[1].Components[j]
+				if k.Domain == sample.Train && k.Canary == c.Canary && k.Over == c.Over &&
+					len(k.Cover) == len(c.Cover) && k.Slice.Equal(c.Slice) && k.Fixed().Equal(c.Fixed()) {
 					otherShare = k.Share
 				}
 			}
 			largest = max(largest, math.Abs(float64(c.Share)-float64(otherShare))/Whole)
 		}
 	}
+
 	return largest
 }
 
@@ -159,11 +168,13 @@ func (r *Round) Shift(to *Round) []ShareChange {
 		}
 		return &shift[at]
 	}
+
 	for i := range to.Components {
 		if c := &to.Components[i]; c.Domain == sample.Train {
 			find(c).To += c.Share
 		}
 	}
+
 	for i := range r.Components {
 		if c := &r.Components[i]; c.Domain == sample.Train {
 			find(c).From += c.Share
@@ -179,16 +190,19 @@ func (r *Round) Levels(s *Space, maxSamples uint64) ([][]float64, error) {
 	if total == 0 {
 		return nil, nil
 	}
+
 	sampler, err := NewSampler(s, r)
 	if err != nil {
 		return nil, err
 	}
+
 	levels := PerLevel[float64](s)
 	for i := range r.Components {
 		c := &r.Components[i]
 		if c.Domain != sample.Train || c.Quota == 0 {
 			continue
 		}
+
 		n := min(c.Quota, c.Quota*maxSamples/total+1)
 		weight := float64(c.Quota) / float64(total) / float64(n)
 		for index := range n {
@@ -203,5 +217,6 @@ func (r *Round) Levels(s *Space, maxSamples uint64) ([][]float64, error) {
 			}
 		}
 	}
+
 	return levels, nil
 }

@@ -46,7 +46,7 @@ func Features(s *Space, x Scenario) []uint32 {
 
 // GoesLeft reports whether a feature leads to the first child of a node.
 func GoesLeft(f *Factor, feature, threshold uint32) bool {
-	return feature == threshold || feature < threshold && f.Kind != Categorical
+	return feature == threshold || (feature < threshold && f.Kind != Categorical)
 }
 
 // Leaf returns the node in which a scenario's features end.
@@ -84,6 +84,7 @@ func (f *Focus) fits(s *Space) bool {
 		if nodes == 0 || nodes > math.MaxUint16 || len(t.Factor) != nodes || len(t.Value) != nodes {
 			return false
 		}
+
 		for node, child := range t.Child {
 			isLeaf := child == 0 && t.Value[node] < FocusScores
 			isSplit := int(child) > node && int(child)+1 < nodes && int(t.Factor[node]) < len(s.Factors)
@@ -92,6 +93,7 @@ func (f *Focus) fits(s *Space) bool {
 			}
 		}
 	}
+
 	invalidBan := slices.ContainsFunc(f.Bans, func(ban Slice) bool { return s.ValidateSlice("", ban) != nil })
 	return len(f.Trees) > 0 && len(f.Keep) > 0 && !invalidBan
 }
@@ -122,14 +124,18 @@ func (p *ComponentSampler) setFocus(r *Round) error {
 
 	independent := *p
 	independent.Sticky = nil
-	p.focus = &focusSampler{Focus: focus, unfocused: *p, meanKept: sync.OnceValue(func() (mean float64) {
-		for index := range uint32(focusDraws) {
-			if x, err := DrawScenario(independent.space, &independent, index); err == nil {
-				mean += float64(focus.Kept(independent.space, x)) / focusDraws
+	p.focus = &focusSampler{
+		Focus:     focus,
+		unfocused: *p,
+		meanKept: sync.OnceValue(func() (mean float64) {
+			for index := range uint32(focusDraws) {
+				if x, err := DrawScenario(independent.space, &independent, index); err == nil {
+					mean += float64(focus.Kept(independent.space, x)) / focusDraws
+				}
 			}
-		}
-		return mean
-	})}
+			return mean
+		}),
+	}
 	return nil
 }
 

@@ -88,7 +88,8 @@ func LastDay(o *Override) (int, *invalid.Error) {
 	}
 	day, ok := ParseDay(o.Expires)
 	if !ok {
-		return 0, invalid.Errorf("expires", "%q is not a day", o.Expires).WithRemedy("YYYY-MM-DD, for example 2030-12-31; it applies until the end of that day, UTC")
+		return 0, invalid.Errorf("expires", "%q is not a day", o.Expires).
+			WithRemedy("YYYY-MM-DD, for example 2030-12-31; it applies until the end of that day, UTC")
 	}
 	return day, nil
 }
@@ -98,12 +99,14 @@ func ValidateOverride(o *Override, field string) error {
 	if n := len(o.Slice); n < 1 || n > MaxOrder {
 		return invalid.Errorf(field+".slice", "%d predicates; 1 to %d are allowed", n, MaxOrder)
 	}
+
 	switch {
 	case len(o.Author) > maxAuthor:
 		return invalid.TooMany(field+".author", len(o.Author), "bytes", maxAuthor)
 	case len(o.Reason) > maxReasonBytes:
 		return invalid.TooMany(field+".reason", len(o.Reason), "bytes", maxReasonBytes)
 	}
+
 	if _, err := LastDay(o); err != nil {
 		err.Field = field + "." + err.Field
 		return err
@@ -119,14 +122,18 @@ func (o *Override) Resolve(s *Space, field string) (Slice, error) {
 	for _, factor := range lists.SortedKeys(o.Slice) {
 		f := s.Factor(factor)
 		if f < 0 {
-			return nil, invalid.Errorf(field+"."+factor, "space %q has no factor %q", s.Name, factor).WithRemedy("its factors are %s", display.List(len(s.Factors), func(i int) string { return s.Factors[i].Name }))
+			return nil, invalid.Errorf(field+"."+factor, "space %q has no factor %q", s.Name, factor).
+				WithRemedy("its factors are %s",
+					display.List(len(s.Factors), func(i int) string { return s.Factors[i].Name }))
 		}
+
 		p, err := s.Predicate(field+"."+factor, f, o.Slice[factor])
 		if err != nil {
 			return nil, err
 		}
 		slice = slice.With(p)
 	}
+
 	return slice, s.ValidateSlice(field, slice)
 }
 

@@ -5,7 +5,10 @@ package space
 func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 	// Small components are drawn and counted, which is exact, and faster when a round has thousands of them.
 	const maxCounted = 64
-	x, counts, work := NewFeasibility(s.space), make([]float64, len(slices)), 0
+	x := NewFeasibility(s.space)
+	counts := make([]float64, len(slices))
+	work := 0
+
 	// count adds the expected part of quota that lies in each slice: its mass among the draws that the constraints
 	// accept. A stratified component is the sum of its strata.
 	var count func(p *ComponentSampler, quota float64) error
@@ -20,6 +23,7 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 			}
 			return nil
 		}
+
 		for i, slice := range slices {
 			conditioned, mass := ConditionOn(s.space, p.marginals, slice)
 			if conditioned == nil {
@@ -33,6 +37,7 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		}
 		return nil
 	}
+
 	for _, trainIndex := range s.train {
 		p := &s.components[trainIndex]
 		quota := p.Component.Quota
@@ -51,17 +56,20 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 			}
 			continue
 		}
+
 		// A component with Cover divides its quota equally among its sub-components. Any other is its own only part.
 		rows := p.coverParts
 		if len(rows) == 0 {
 			rows = s.components[trainIndex : trainIndex+1]
 		}
+
 		for i := range rows {
 			if err := count(&rows[i], float64(quota)/float64(len(rows))); err != nil {
 				return nil, err
 			}
 		}
 	}
+
 	return counts, nil
 }
 

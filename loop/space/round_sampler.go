@@ -40,7 +40,8 @@ type ComponentSampler struct {
 	shapes []shape
 	// focus is nil unless the component is a focused curriculum.
 	focus *focusSampler
-	// classShares are the shares of the hidden classes, in the order of classIndex; nil if nothing depends on the class.
+	// classShares are the shares of the hidden classes, in the order of classIndex; nil if nothing depends on the
+	// class.
 	classIndex  *classDependence
 	classShares []float64
 	// keys holds the scrambling key of each factor's sequence and of the class's. redrawKey is the key for draws
@@ -69,8 +70,15 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 			return nil, err
 		}
 	}
+
 	x := NewFeasibility(s)
-	sampler := &Sampler{space: s, round: r, components: make([]ComponentSampler, len(r.Components)), indexOf: make(map[componentName]int, len(r.Components))}
+	sampler := &Sampler{
+		space:      s,
+		round:      r,
+		components: make([]ComponentSampler, len(r.Components)),
+		indexOf:    make(map[componentName]int, len(r.Components)),
+	}
+
 	// Components with the same tilt share its distribution, which is computed once.
 	tilted := make(map[*Tilt]*Distribution)
 	for i := range r.Components {
@@ -78,10 +86,12 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 		t := r.TiltOf(c)
 		if t != nil && tilted[t] == nil {
 			var err error
-			if tilted[t], err = x.Distribution(r.marginalsOf(c), t); err != nil {
+			tilted[t], err = x.Distribution(r.marginalsOf(c), t)
+			if err != nil {
 				return nil, err
 			}
 		}
+
 		p, err := NewComponentSampler(x, r, c, tilted[t])
 		if err == nil {
 			err = p.setFocus(r)
@@ -89,6 +99,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		sampler.components[i] = p
 		if _, duplicate := sampler.indexOf[componentName{c.Domain, c.Number}]; duplicate {
 			return nil, invalid.Errorf("round", "two %s components have the number %d", c.Domain, c.Number)
@@ -98,6 +109,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 			sampler.train = append(sampler.train, i)
 		}
 	}
+
 	target, err := NewComponentSampler(x, r, &Component{Domain: sample.Evaluation, Over: OverTarget}, nil)
 	if err != nil {
 		return nil, err
@@ -113,33 +125,45 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 		p := ComponentSampler{space: x.space, Component: c, coverParts: make([]ComponentSampler, len(c.Cover))}
 		for i, slice := range c.Cover {
 			part := *c
-			part.Slice, part.Cover = slice, nil
+			part.Slice = slice
+			part.Cover = nil
 			var err error
-			if p.coverParts[i], err = NewComponentSampler(x, r, &part, tilted); err != nil {
+			p.coverParts[i], err = NewComponentSampler(x, r, &part, tilted)
+			if err != nil {
 				return ComponentSampler{}, err
 			}
 		}
 		return p, nil
 	}
+
 	if c.Canary && r.Canary == nil {
 		return ComponentSampler{}, invalid.Errorf("round", "a component belongs to a canary, but the round has none")
 	}
-	s, over := x.space, r.marginalsOf(c)
+
+	s := x.space
+	over := r.marginalsOf(c)
 	if over == nil {
-		return ComponentSampler{}, invalid.Errorf("round", "a component is based on the %s, but the round has none", c.Over)
+		return ComponentSampler{}, invalid.Errorf("round", "a component is based on the %s, but the round has none",
+			c.Over)
 	}
+
 	// A tilt without strata just replaces the marginals. One with strata is applied at the end, by stratify.
 	var shapes []shape
 	if tilted != nil && tilted.By < 0 {
 		shapes = tilted.shapes[0]
 		over = tilted.trees[0]
 	}
+
 	fixed := c.Fixed()
 	for _, p := range fixed {
-		if p.Factor < 0 || p.Factor >= len(s.Factors) || p.Level < 0 || p.Run < 0 || p.Run >= len(s.Factors[p.Factor].Levels)-p.Level {
-			return ComponentSampler{}, invalid.Errorf("round", "a component fixes levels %d to %d of factor %d, which the space does not have", p.Level, p.Last(), p.Factor)
+		if p.Factor < 0 || p.Factor >= len(s.Factors) || p.Level < 0 || p.Run < 0 ||
+			p.Run >= len(s.Factors[p.Factor].Levels)-p.Level {
+			return ComponentSampler{}, invalid.Errorf("round",
+				"a component fixes levels %d to %d of factor %d, which the space does not have",
+				p.Level, p.Last(), p.Factor)
 		}
 	}
+
 	marginals, _ := ConditionOn(s, over, fixed)
 	if marginals == nil {
 		return ComponentSampler{}, invalid.Errorf("round", "component %s has no mass", s.Describe(fixed))
@@ -148,15 +172,26 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 	if err != nil {
 		return ComponentSampler{}, err
 	}
+
 	stratified := tilted != nil && tilted.By >= 0
 	if acceptance < MinAcceptance && !stratified {
-		return ComponentSampler{}, invalid.Errorf("round", "the constraints leave %.2g of component %s", acceptance, s.Describe(fixed)).
+		return ComponentSampler{}, invalid.Errorf("round", "the constraints leave %.2g of component %s",
+			acceptance, s.Describe(fixed)).
 			WithRemedy("at least %g is needed", MinAcceptance)
 	}
+
 	// Each component of each round has its own random sequences, derived from the campaign's seed.
 	base := sample.HashInts("hone/sequence/1", r.Seed, uint64(c.Domain), uint64(r.Number), uint64(c.Number))
-	p := ComponentSampler{space: s, Component: c, marginals: marginals, Fixed: fixed, Acceptance: acceptance, redrawKey: sample.Mix64(base)}
-	p.classIndex, p.classShares = x.classIndex, x.classIndex.shares(s, marginals)
+	p := ComponentSampler{
+		space:      s,
+		Component:  c,
+		marginals:  marginals,
+		Fixed:      fixed,
+		Acceptance: acceptance,
+		redrawKey:  sample.Mix64(base),
+	}
+	p.classShares = x.classIndex.shares(s, marginals)
+	p.classIndex = x.classIndex
 	p.keys = lists.Tabulate(NumNodes(s), func(f int) uint64 { return sample.Mix64(base + uint64(f) + 1) })
 	p.Sticky = x.sticky()
 	p.shapes = shapes
@@ -174,25 +209,36 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 		return err
 	}
 	if len(parts) == 0 {
-		return invalid.Errorf("round", "the constraints exclude almost all of component %s under the tilt", p.space.Describe(p.Fixed))
+		return invalid.Errorf("round", "the constraints exclude almost all of component %s under the tilt",
+			p.space.Describe(p.Fixed))
 	}
+
 	stratum := func(part *stratumSlice) ComponentSampler {
 		sub := *p
-		sub.marginals, sub.Fixed, sub.Acceptance = part.marginals, part.slice, part.acceptance
+		sub.marginals = part.marginals
+		sub.Fixed = part.slice
+		sub.Acceptance = part.acceptance
 		sub.classShares = x.classIndex.shares(p.space, part.marginals)
 		sub.shapes = tilted.shapes[part.Stratum]
 		return sub
 	}
+
 	// A component that fixes the stratum has only that one.
 	if p.Fixed.Level(tilted.By) >= 0 {
 		*p = stratum(&parts[0])
 		return nil
 	}
-	strata, weights := make([]ComponentSampler, len(tilted.trees)), make([]float64, len(tilted.trees))
+
+	strata := make([]ComponentSampler, len(tilted.trees))
+	weights := make([]float64, len(tilted.trees))
 	for i := range parts {
 		strata[parts[i].Stratum], weights[parts[i].Stratum] = stratum(&parts[i]), parts[i].Mass
 	}
-	p.strata, p.by, p.strataShares, p.classShares = strata, tilted.By, Quantise(weights), nil
+
+	p.strata = strata
+	p.by = tilted.By
+	p.strataShares = Quantise(weights)
+	p.classShares = nil
 	return nil
 }
 
@@ -203,7 +249,8 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 func (s *Sampler) Scenario(domain sample.Domain, component int, index uint64) (Scenario, error) {
 	p := s.component(domain, component)
 	if p == nil {
-		return Scenario{}, invalid.Errorf("component", "round %d has no %s component %d", s.round.Number, domain, component)
+		return Scenario{}, invalid.Errorf("component", "round %d has no %s component %d",
+			s.round.Number, domain, component)
 	}
 	if index >= sample.MaxQuota {
 		return Scenario{}, invalid.Errorf("index", "%d is beyond any quota", index)
@@ -220,6 +267,7 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 	if p.focus != nil {
 		return p.focus.draw(index)
 	}
+
 	// Draw the stratum first, and then the scenario within it.
 	if p.strata != nil {
 		level, fraction := InverseCDF(p.strataShares, p.variate(p.by, index, 0))
@@ -231,22 +279,27 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 		}
 		return out, err
 	}
+
 	out := Scenario{Codes: make([]Code, len(s.Factors)), Fractions: make([]uint32, len(s.Factors))}
 	for draw := range uint64(maxDraws) {
 		class := 0
 		if len(s.Classes) > 0 {
 			class, _ = InverseCDF(p.marginals[s.hidden()], p.variate(s.hidden(), index, draw))
 		}
+
 		for f := range s.Factors {
-			out.Codes[f], out.Fractions[f] = Absent, 0
+			out.Codes[f] = Absent
+			out.Fractions[f] = 0
 			if when := s.Factors[f].When; when != nil {
 				if parent := out.Codes[when.Factor]; !parent.IsLevel() || !when.Contains(int(parent)) {
 					continue
 				}
 			}
 			level, fraction := InverseCDF(s.row(p.marginals, f, out.Codes, class), p.variate(f, index, draw))
-			out.Codes[f], out.Fractions[f] = Code(level), fraction
+			out.Codes[f] = Code(level)
+			out.Fractions[f] = fraction
 		}
+
 		if Feasible(s, out.Codes) {
 			for i := range p.shapes {
 				p.shapes[i].apply(out)
@@ -254,7 +307,9 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 			return out, nil
 		}
 	}
-	return Scenario{}, invalid.Errorf("component", "no feasible scenario among %d draws of %s", maxDraws, s.Describe(p.Fixed))
+
+	return Scenario{}, invalid.Errorf("component", "no feasible scenario among %d draws of %s",
+		maxDraws, s.Describe(p.Fixed))
 }
 
 // coverPart returns the Cover sub-component for an index. Training samples cycle through the sub-components,
@@ -309,6 +364,7 @@ func (p *ComponentSampler) densityAt(x Scenario) Density {
 		sum.Scaled /= float64(len(p.coverParts))
 		return sum
 	}
+
 	if p.strata != nil {
 		level := int(codes[p.by])
 		if level >= len(p.strata) || LevelMass(p.strataShares, level) == 0 {
@@ -316,6 +372,7 @@ func (p *ComponentSampler) densityAt(x Scenario) Density {
 		}
 		return p.strata[level].densityAt(x).Scale(LevelShare(p.strataShares, level))
 	}
+
 	d := p.classFreeDensity(codes)
 	if p.classShares != nil && d.Scaled > 0 {
 		d = d.Mul(p.mixedDensity(codes))
@@ -323,6 +380,7 @@ func (p *ComponentSampler) densityAt(x Scenario) Density {
 	if p.focus != nil && d.Scaled > 0 {
 		d = d.Scale(float64(p.focus.Kept(p.space, x)) / p.focus.meanKept())
 	}
+
 	if x.Fractions != nil && d.Scaled > 0 {
 		for i := range p.shapes {
 			d = d.Scale(p.shapes[i].density(x))
@@ -336,9 +394,10 @@ func (p *ComponentSampler) classFreeDensity(codes []Code) Density {
 	if !p.Fixed.Matches(codes) {
 		return Density{}
 	}
+
 	d := Density{Scaled: 1 / p.Acceptance}
 	for f, code := range codes {
-		if !code.IsLevel() || p.classShares != nil && p.classIndex.dependent[f] {
+		if !code.IsLevel() || (p.classShares != nil && p.classIndex.dependent[f]) {
 			continue
 		}
 		// The last argument, the class, is unused: no factor that is left depends on it.
@@ -390,6 +449,7 @@ func (s *Sampler) ScenarioWeight(domain sample.Domain, component int, x Scenario
 	if p == nil {
 		return 0
 	}
+
 	var q Density
 	switch {
 	case p.Component.Source == SourceTarget:
@@ -399,6 +459,7 @@ func (s *Sampler) ScenarioWeight(domain sample.Domain, component int, x Scenario
 	default:
 		q = MixtureDensityAt(s, x)
 	}
+
 	pi := s.target.Density(x.Codes)
 	if pi.Scaled == 0 || q.Scaled == 0 {
 		return 0
@@ -409,15 +470,30 @@ func (s *Sampler) ScenarioWeight(domain sample.Domain, component int, x Scenario
 // Draw deterministically draws n scenarios from the target distribution conditioned on a slice, which may be
 // empty.
 func (s *Space) Draw(slice Slice, n int, seed uint64) ([]Scenario, error) {
-	r := Round{Campaign: s.Name, Number: 1, Seed: seed, Base: TargetMarginals(s), Target: TargetMarginals(s),
-		Components: []Component{{Domain: sample.Evaluation, Over: OverTarget, Slice: slice, Share: Whole, Quota: uint64(n), Source: SourcePinned}}}
+	r := Round{
+		Campaign: s.Name,
+		Number:   1,
+		Seed:     seed,
+		Base:     TargetMarginals(s),
+		Target:   TargetMarginals(s),
+		Components: []Component{{
+			Domain: sample.Evaluation,
+			Over:   OverTarget,
+			Slice:  slice,
+			Share:  Whole,
+			Quota:  uint64(n),
+			Source: SourcePinned,
+		}},
+	}
 	sampler, err := NewSampler(s, &r)
 	if err != nil {
 		return nil, err
 	}
+
 	scenarios := make([]Scenario, n)
 	for i := range scenarios {
-		if scenarios[i], err = sampler.Scenario(sample.Evaluation, 0, uint64(i)); err != nil {
+		scenarios[i], err = sampler.Scenario(sample.Evaluation, 0, uint64(i))
+		if err != nil {
 			return nil, err
 		}
 	}

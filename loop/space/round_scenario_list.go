@@ -9,26 +9,31 @@ func (p *ComponentSampler) Enumerate(limit int) [][]Code {
 	s := p.space
 	var all [][]Code
 	codes := make([]Code, len(s.Factors))
+
 	// visit tries every value of factor f and the later ones, and returns false once the limit is exceeded.
 	var visit func(f int) bool
 	visit = func(f int) bool {
 		if f == len(codes) {
-			if limit--; limit >= 0 && Feasible(s, codes) {
+			limit--
+			if limit >= 0 && Feasible(s, codes) {
 				all = append(all, slices.Clone(codes))
 			}
 			return limit >= 0
 		}
+
 		codes[f] = Absent
 		if when := s.Factors[f].When; when != nil {
 			if parent := codes[when.Factor]; !parent.IsLevel() || !when.Contains(int(parent)) {
 				return visit(f + 1)
 			}
 		}
+
 		for l := range s.Factors[f].Levels {
 			if !p.canTake(f, l, codes) {
 				continue
 			}
-			if codes[f] = Code(l); !visit(f + 1) {
+			codes[f] = Code(l)
+			if !visit(f + 1) {
 				return false
 			}
 		}
@@ -43,11 +48,13 @@ func (p *ComponentSampler) Enumerate(limit int) [][]Code {
 // canTake reports whether factor f can take a level given the codes of earlier factors. For a class-dependent
 // factor, any class suffices.
 func (p *ComponentSampler) canTake(f, level int, codes []Code) bool {
-	m, levels := p.marginals[f], NumLevels(p.space, f)
+	m := p.marginals[f]
+	levels := NumLevels(p.space, f)
 	if p.space.parentNode(f) != p.space.hidden() {
 		row := p.space.row(p.marginals, f, codes, 0)
 		return row != nil && LevelMass(row, level) > 0
 	}
+
 	for r := range len(m) / levels {
 		if LevelMass(MarginalRow(m, r, levels), level) > 0 {
 			return true

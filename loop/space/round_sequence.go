@@ -58,9 +58,11 @@ func (x *Feasibility) sticky() []StickyBlock {
 		}
 		sticky[node] = StickyBlock{size: uint32(size), unconstrained: true}
 	}
+
 	if sticky == nil {
 		return nil
 	}
+
 	for i := range x.groups {
 		for _, f := range x.groups[i].factors {
 			sticky[f].unconstrained = false

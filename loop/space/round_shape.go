@@ -12,10 +12,10 @@ const (
 	maxShapeWeight = 1e300
 )
 
-// Shaped reports whether either arm of the round has a TiltedFactor.Shape or a Focus. Workers and gate machines of releases that
-// predate shapes would draw different values, and must not be given such a round (C25).
+// Shaped reports whether either arm of the round has a TiltedFactor.Shape or a Focus. Workers and gate machines of
+// releases that predate shapes would draw different values, and must not be given such a round (C25).
 func Shaped(r *Round) bool {
-	return r.Tilt.shaped() || r.Focus != nil || r.Canary != nil && (r.Canary.Tilt.shaped() || r.Canary.Focus != nil)
+	return r.Tilt.shaped() || r.Focus != nil || (r.Canary != nil && (r.Canary.Tilt.shaped() || r.Canary.Focus != nil))
 }
 
 func (t *Tilt) shaped() bool {
@@ -34,7 +34,8 @@ func (t *Tilt) validateShape(s *Space, f *TiltedFactor) error {
 		return invalid.Errorf("round", "factor %q has a shape, but is not numeric or defines the strata", factor.Name)
 	}
 	if len(f.Shape) != len(f.Odds) {
-		return invalid.Errorf("round", "the shape of factor %q has %d rows, not %d", factor.Name, len(f.Shape), len(f.Odds))
+		return invalid.Errorf("round", "the shape of factor %q has %d rows, not %d",
+			factor.Name, len(f.Shape), len(f.Odds))
 	}
 
 	for _, row := range f.Shape {
@@ -44,7 +45,8 @@ func (t *Tilt) validateShape(s *Space, f *TiltedFactor) error {
 				WithRemedy("the same number for each level, 1 to %d", maxShapeParts)
 		}
 		if slices.ContainsFunc(row, func(w float64) bool { return !(w > 0 && w <= maxShapeWeight) }) {
-			return invalid.Errorf("round", "the shape of factor %q has a weight that is not positive and finite", factor.Name)
+			return invalid.Errorf("round", "the shape of factor %q has a weight that is not positive and finite",
+				factor.Name)
 		}
 	}
 	return nil

@@ -66,15 +66,17 @@ func (t *Tilt) strata(s *Space) int {
 // validate checks that the tilt matches the space.
 func (t *Tilt) validate(s *Space) error {
 	isFactor := func(f int) bool { return f >= 0 && f < len(s.Factors) }
-	if !(t.Floor >= 0 && t.Floor <= 1) || t.By != nil && (!isFactor(*t.By) || s.Factors[*t.By].When != nil) {
+	if !(t.Floor >= 0 && t.Floor <= 1) || (t.By != nil && (!isFactor(*t.By) || s.Factors[*t.By].When != nil)) {
 		return invalid.Errorf("round", "the tilt has an invalid floor or stratifying factor")
 	}
+
 	for _, f := range t.Factors {
 		valid := isFactor(f.Factor) && (len(f.Odds) == 1 || len(f.Odds) == t.strata(s))
 		for _, row := range f.Odds {
 			valid = valid && len(row) == len(s.Factors[f.Factor].Levels) &&
 				!slices.ContainsFunc(row, func(odds float64) bool { return !(odds > 0 && odds <= maxOdds) })
 		}
+
 		if !valid {
 			return invalid.Errorf("round", "the tilt of factor %d does not fit the space", f.Factor)
 		}
@@ -90,17 +92,22 @@ func (t *Tilt) validate(s *Space) error {
 func (t *Tilt) apply(s *Space, base []Marginal, stratum int) []Marginal {
 	out := slices.Clone(base)
 	for i := range t.Factors {
-		f, odds := t.Factors[i].Factor, t.Factors[i].odds(stratum)
+		f := t.Factors[i].Factor
+		odds := t.Factors[i].odds(stratum)
 		floorShare := t.Floor / float64(len(odds))
 		out[f] = base[f].mapRows(len(odds), func(_ int, row Marginal) Marginal {
 			// Only the part of each share above the floor is tilted. It is multiplied by the odds, and then rescaled so
 			// that these parts keep their total, tiltable.
-			weights, tiltable, total := make([]float64, len(odds)), 0.0, 0.0
+			weights := make([]float64, len(odds))
+			tiltable := 0.0
+			total := 0.0
 			for l := range weights {
 				above := max(0, LevelShare(row, l)-floorShare)
 				weights[l] = float64(above * odds[l])
-				tiltable, total = tiltable+above, total+weights[l]
+				tiltable = tiltable + above
+				total = total + weights[l]
 			}
+
 			if total == 0 {
 				return row
 			}
@@ -110,6 +117,7 @@ func (t *Tilt) apply(s *Space, base []Marginal, stratum int) []Marginal {
 			return Quantise(weights)
 		})
 	}
+
 	return out
 }
 
@@ -137,13 +145,15 @@ func (x *Feasibility) Distribution(marginals []Marginal, t *Tilt) (*Distribution
 		tree := t.apply(x.space, marginals, 0)
 		return &Distribution{By: -1, trees: [][]Marginal{tree}, shapes: [][]shape{t.shapes(x.space, 0)}}, nil
 	}
+
 	d := &Distribution{By: *t.By}
 	for stratum := range t.strata(x.space) {
 		share, err := x.Mass(marginals, Slice{{Factor: d.By, Level: stratum}})
 		if err != nil {
 			return nil, err
 		}
-		d.trees, d.Shares = append(d.trees, t.apply(x.space, marginals, stratum)), append(d.Shares, share)
+		d.trees = append(d.trees, t.apply(x.space, marginals, stratum))
+		d.Shares = append(d.Shares, share)
 		d.shapes = append(d.shapes, t.shapes(x.space, stratum))
 	}
 	return d, nil
@@ -165,33 +175,43 @@ func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, erro
 	var out []stratumSlice
 	fixedStrata := slice.Of(d.By)
 	for stratum, tree := range d.trees {
-		part, wholeStratum, share := stratumSlice{Stratum: stratum, slice: slice}, Slice(nil), 1.0
+		part := stratumSlice{Stratum: stratum, slice: slice}
+		wholeStratum := Slice(nil)
+		share := 1.0
 		if d.By >= 0 {
-			if share = d.Shares[stratum]; share == 0 || fixedStrata != nil && !fixedStrata.Holds(Code(stratum)) {
+			share = d.Shares[stratum]
+			if share == 0 || (fixedStrata != nil && !fixedStrata.Holds(Code(stratum))) {
 				continue
 			}
 			wholeStratum = Slice{{Factor: d.By, Level: stratum}}
 			part.slice = slice.With(wholeStratum[0])
 		}
+
 		var err error
-		if part.marginals, part.Mass = ConditionOn(x.space, tree, part.slice); part.marginals == nil {
+		part.marginals, part.Mass = ConditionOn(x.space, tree, part.slice)
+		if part.marginals == nil {
 			continue
 		}
-		if part.acceptance, err = x.Acceptance(part.marginals); err != nil {
+
+		part.acceptance, err = x.Acceptance(part.marginals)
+		if err != nil {
 			return nil, err
 		}
 		if part.acceptance < MinAcceptance {
 			continue
 		}
+
 		stratumMarginals, mass := ConditionOn(x.space, tree, wholeStratum)
 		accepted, err := x.Acceptance(stratumMarginals)
 		if err != nil {
 			return nil, err
 		}
+
 		// The stratum's share, times the slice's probability within the stratum under the constraints.
 		part.Mass = max(math.SmallestNonzeroFloat64, share*part.Mass*part.acceptance/(mass*accepted))
 		out = append(out, part)
 	}
+
 	return out, nil
 }
 
@@ -215,7 +235,7 @@ func (d *Distribution) Drawable(x *Feasibility, slice Slice) (bool, error) {
 
 // Tilted reports whether either arm of the round has a tilt. Workers from releases that predate tilts would
 // draw different scenarios and must not be given such a round.
-func (r *Round) Tilted() bool { return r.Tilt != nil || r.Canary != nil && r.Canary.Tilt != nil }
+func (r *Round) Tilted() bool { return r.Tilt != nil || (r.Canary != nil && r.Canary.Tilt != nil) }
 
 // Revised reports whether the round uses a feature added after the original decision procedure: a tilt, a
 // replay or a twin test.
@@ -223,7 +243,8 @@ func (r *Round) Revised() bool {
 	hasRevisedState := func(m *Memory) bool {
 		return m.Tilted || slices.ContainsFunc(m.Probed, func(p Probed) bool { return p.Twin })
 	}
-	return r.Tilted() || len(r.Twins) > 0 || hasRevisedState(&r.Memory) || r.Canary != nil && hasRevisedState(&r.Canary.Memory) ||
+	return r.Tilted() || len(r.Twins) > 0 || hasRevisedState(&r.Memory) ||
+		(r.Canary != nil && hasRevisedState(&r.Canary.Memory)) ||
 		slices.ContainsFunc(r.Components, func(c Component) bool { return c.Replay })
 }
 
@@ -243,33 +264,54 @@ func (t *Tilt) Levels(s *Space, base []Marginal) []TiltedLevel {
 	if s.checkMarginals(base) != nil {
 		return nil
 	}
+
 	d, err := NewFeasibility(s).Distribution(base, t)
 	if err != nil {
 		return nil
 	}
+
 	var overall, stratified []TiltedLevel
 	for _, f := range t.Factors {
 		// sums accumulates each level's share over the strata, weighted by their shares.
 		sums := make([]TiltedLevel, len(s.Factors[f.Factor].Levels))
 		for stratum, tree := range d.trees {
-			share, slice := 1.0, Slice(nil)
+			share := 1.0
+			slice := Slice(nil)
 			if d.By >= 0 {
-				share, slice = d.Shares[stratum], Slice{{Factor: d.By, Level: stratum}}
+				share = d.Shares[stratum]
+				slice = Slice{{Factor: d.By, Level: stratum}}
 			}
+
 			before, _ := ConditionOn(s, base, slice)
 			after, _ := ConditionOn(s, tree, slice)
 			if before == nil || after == nil {
 				continue
 			}
-			from, to := NodeShares(s, before, f.Factor), NodeShares(s, after, f.Factor)
+
+			from := NodeShares(s, before, f.Factor)
+			to := NodeShares(s, after, f.Factor)
 			for l := range sums {
-				sums[l] = TiltedLevel{f.Factor, l, -1, sums[l].From + share*from[l], sums[l].To + share*to[l]}
+				sums[l] = TiltedLevel{
+					Factor:  f.Factor,
+					Level:   l,
+					Stratum: -1,
+					From:    sums[l].From + share*from[l],
+					To:      sums[l].To + share*to[l],
+				}
+
 				if len(f.Odds) > 1 {
-					stratified = append(stratified, TiltedLevel{f.Factor, l, stratum, from[l], to[l]})
+					stratified = append(stratified, TiltedLevel{
+						Factor:  f.Factor,
+						Level:   l,
+						Stratum: stratum,
+						From:    from[l],
+						To:      to[l],
+					})
 				}
 			}
 		}
 		overall = append(overall, sums...)
 	}
+
 	return append(overall, stratified...)
 }

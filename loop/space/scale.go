@@ -25,6 +25,7 @@ func (f *Factor) Value(code Code, fraction uint32) (value float64, ok bool) {
 	if f.Kind != Numeric || int(code) >= len(f.Levels) {
 		return 0, false
 	}
+
 	level := &f.Levels[code]
 	if f.Scale == Log {
 		// low·(high/low)^fraction, one bit of the fraction after another.
@@ -40,6 +41,7 @@ func (f *Factor) Value(code Code, fraction uint32) (value float64, ok bool) {
 		// The conversion forbids a fused multiply-add.
 		value = level.Low + float64((level.High-level.Low)*(float64(fraction)/Whole))
 	}
+
 	if value >= level.High { // by rounding
 		value = math.Nextafter(level.High, level.Low)
 	}
@@ -52,12 +54,15 @@ func (f *Factor) Fraction(code Code, value float64) uint32 {
 	if f.Kind != Numeric || int(code) >= len(f.Levels) {
 		return 0
 	}
+
 	level := &f.Levels[code]
 	position := (value - level.Low) / (level.High - level.Low)
 	if f.Scale == Log {
 		position = math.Log(value/level.Low) / math.Log(level.High/level.Low)
 	}
+
 	estimate := uint32(max(0, min(math.Round(position*Whole), Whole-1)))
+
 	// Rounding may have put the estimate off. Try it, and then its neighbours at +1, -1, +2 and -2.
 	for _, step := range []uint32{0, 1, ^uint32(0), 2, ^uint32(1)} {
 		if roundTrip, _ := f.Value(code, estimate+step); roundTrip == value {
@@ -72,15 +77,19 @@ func (f *Factor) Wrap(value float64) float64 {
 	if f.Scale != Circular || len(f.Levels) == 0 {
 		return value
 	}
-	low, high := f.Levels[0].Low, f.Levels[len(f.Levels)-1].High
+
+	low := f.Levels[0].Low
+	high := f.Levels[len(f.Levels)-1].High
 	if value >= low && value < high {
 		return value
 	}
+
 	value = math.Mod(value-low, high-low)
 	if value < 0 {
 		value += high - low
 	}
-	if value += low; value >= high { // rounding may have made a full turn
+	value += low
+	if value >= high { // rounding may have made a full turn
 		return low
 	}
 	return value
@@ -89,7 +98,8 @@ func (f *Factor) Wrap(value float64) float64 {
 // Beyond describes a finite value outside all bins of a numeric factor, e.g. "below 0" or "above 30". It
 // returns "" for any other value.
 func (f *Factor) Beyond(value float64) string {
-	if _, ok := f.Code(value); ok || f.Kind != Numeric || math.IsNaN(value) || math.IsInf(value, 0) {
+	_, ok := f.Code(value)
+	if ok || f.Kind != Numeric || math.IsNaN(value) || math.IsInf(value, 0) {
 		return ""
 	}
 	if low := f.Levels[0].Low; value < low {
@@ -105,6 +115,7 @@ func (f *Factor) Code(value float64) (code Code, ok bool) {
 	if f.Kind != Numeric {
 		return Unknown, false
 	}
+
 	value = f.Wrap(value)
 	l := sort.Search(len(f.Levels), func(l int) bool { return value < f.Levels[l].High })
 	if l > 0 && l == len(f.Levels) && value == f.Levels[l-1].High {

@@ -94,16 +94,19 @@ func CompareSlices(s Slice, t Slice) int {
 	if d := len(s) - len(t); d != 0 {
 		return d
 	}
+
 	for i := range s {
 		if d := s[i].Factor - t[i].Factor; d != 0 {
 			return d
 		}
 	}
+
 	for i := range s {
 		if d := s[i].Level - t[i].Level; d != 0 {
 			return d
 		}
 	}
+
 	for i := range s {
 		if d := s[i].Run - t[i].Run; d != 0 {
 			return d
@@ -118,7 +121,9 @@ func (s *Space) Describe(slice Slice) string {
 	if len(slice) == 0 {
 		return "everything"
 	}
-	parts := lists.Map(slice, func(p Predicate) string { return s.Factors[p.Factor].Name + "=" + s.Factors[p.Factor].Spell(p) })
+	parts := lists.Map(slice, func(p Predicate) string {
+		return s.Factors[p.Factor].Name + "=" + s.Factors[p.Factor].Spell(p)
+	})
 	return strings.Join(parts, " ∧ ")
 }
 
@@ -152,23 +157,27 @@ func ValidatePredicates(s *Space, field string, slice Slice) error {
 		if p.Factor <= previous || p.Factor >= len(s.Factors) {
 			return invalid.Errorf(field, "the predicates of a slice name distinct factors of the space, in order")
 		}
+
 		previous = p.Factor
 		if p.Level < 0 || p.Level >= len(s.Factors[p.Factor].Levels) {
 			return invalid.Errorf(field, "factor %q has no level %d", s.Factors[p.Factor].Name, p.Level)
 		}
+
 		if p.Run != 0 {
 			if err := s.Factors[p.Factor].validateRun(field, p); err != nil {
 				return err
 			}
 		}
 	}
+
 	for _, p := range slice {
 		when := s.Factors[p.Factor].When
 		if when == nil {
 			continue
 		}
 		if parent := slice.Of(when.Factor); parent != nil && !when.intersects(*parent) {
-			return invalid.Errorf(field, "%s cannot occur: %q is absent there", s.Describe(slice), s.Factors[p.Factor].Name)
+			return invalid.Errorf(field, "%s cannot occur: %q is absent there",
+				s.Describe(slice), s.Factors[p.Factor].Name)
 		}
 	}
 	return nil

@@ -176,6 +176,7 @@ func (s *Space) Size() float64 {
 				total += n
 			}
 		}
+
 		when := s.Factors[f].When
 		if when == nil {
 			size *= total
@@ -185,6 +186,7 @@ func (s *Space) Size() float64 {
 			below[when.Factor][l] *= total
 		}
 	}
+
 	return size
 }
 

@@ -4,22 +4,27 @@ package space
 // by name, former name or equal bin edges, and returns -1 where there is no match.
 func (s *Space) Successor(from *Space, factor, level int) (f, l int) {
 	old := &from.Factors[factor]
-	if f = s.Factor(old.Name); f < 0 {
+	f = s.Factor(old.Name)
+	if f < 0 {
 		for i := range s.Factors {
 			if s.Factors[i].Was == old.Name {
 				f = i
 			}
 		}
 	}
+
 	if f < 0 {
 		return -1, -1
 	}
+
 	bin := &old.Levels[level]
-	if l = s.Factors[f].Level(bin.Name); l >= 0 {
+	l = s.Factors[f].Level(bin.Name)
+	if l >= 0 {
 		return f, l
 	}
+
 	for i, other := range s.Factors[f].Levels {
-		if other.Was == bin.Name || bin.High > bin.Low && other.Low == bin.Low && other.High == bin.High {
+		if other.Was == bin.Name || (bin.High > bin.Low && other.Low == bin.Low && other.High == bin.High) {
 			l = i
 		}
 	}

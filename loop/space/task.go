@@ -68,7 +68,8 @@ func FindMetric(s *Space, task, name string) *Metric {
 		if task != "" && s.Tasks[i].Name != task {
 			continue
 		}
-		if m := lists.Find(s.Tasks[i].Metrics, func(m *Metric) bool { return m.Name == name }); m != nil {
+		m := lists.Find(s.Tasks[i].Metrics, func(m *Metric) bool { return m.Name == name })
+		if m != nil {
 			return m
 		}
 	}
@@ -106,17 +107,22 @@ func (s *Space) validateTasks(columns columnNames) error {
 	tasks := make(map[string]bool, len(s.Tasks))
 	metrics := 0
 	for i := range s.Tasks {
-		task, field := &s.Tasks[i], invalid.Index("tasks", i)
+		task := &s.Tasks[i]
+		field := invalid.Index("tasks", i)
 		switch {
 		case !sample.ValidName(task.Name):
 			return invalid.NotAName(field+".name", task.Name).WithRemedy(sample.NameRemedy)
 		case tasks[task.Name]:
-			return invalid.Errorf(field+".name", "there are two tasks %q", task.Name).WithRemedy("merge them into one task")
+			return invalid.Errorf(field+".name", "there are two tasks %q", task.Name).
+				WithRemedy("merge them into one task")
 		}
+
 		tasks[task.Name] = true
-		if metrics += len(task.Metrics); metrics > MaxMetrics {
+		metrics += len(task.Metrics)
+		if metrics > MaxMetrics {
 			return invalid.Errorf(field+".metrics", "more than %d metrics in all tasks together", MaxMetrics)
 		}
+
 		for j := range task.Metrics {
 			if err := task.Metrics[j].validate(invalid.Index(field+".metrics", j), columns); err != nil {
 				return err
@@ -126,6 +132,7 @@ func (s *Space) validateTasks(columns columnNames) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -133,13 +140,17 @@ func (m *Metric) validate(field string, columns columnNames) error {
 	if err := columns.add(field, "metric", m.Name); err != nil {
 		return err
 	}
+
 	switch {
 	case len(m.Unit) > maxUnit || !isLine(m.Unit):
-		return invalid.Errorf(field+".unit", "%q is not a unit", m.Unit).WithRemedy("at most %d bytes, such as mm; leave it out for a pure number", maxUnit)
+		return invalid.Errorf(field+".unit", "%q is not a unit", m.Unit).
+			WithRemedy("at most %d bytes, such as mm; leave it out for a pure number", maxUnit)
 	case m.Better != Higher && m.Better != Lower:
-		return invalid.Errorf(field+".better", "%q is not a direction", m.Better).WithRemedy("higher, as for IoU, or lower, as for an error in mm")
+		return invalid.Errorf(field+".better", "%q is not a direction", m.Better).
+			WithRemedy("higher, as for IoU, or lower, as for an error in mm")
 	case m.Fail != nil && (math.IsNaN(*m.Fail) || math.IsInf(*m.Fail, 0)):
-		return invalid.Errorf(field+".fail", "%v is not a threshold", *m.Fail).WithRemedy("a finite number, or leave it out: the metric then only reports")
+		return invalid.Errorf(field+".fail", "%v is not a threshold", *m.Fail).
+			WithRemedy("a finite number, or leave it out: the metric then only reports")
 	}
 	return nil
 }

@@ -7,25 +7,31 @@ func ApplyTilt(s *Space, marginals []Marginal, tilt [][]float64) []Marginal {
 	out := append([]Marginal(nil), marginals...)
 	for f := range s.Factors {
 		levels := NumLevels(s, f)
-		if f >= len(tilt) || len(tilt[f]) != levels && len(tilt[f]) != len(out[f]) || s.Factors[f].Pin != nil {
+		if f >= len(tilt) || (len(tilt[f]) != levels && len(tilt[f]) != len(out[f])) || s.Factors[f].Pin != nil {
 			continue
 		}
+
 		out[f] = out[f].mapRows(levels, func(r int, row Marginal) Marginal {
 			multipliers := tilt[f]
 			if len(multipliers) > levels {
 				multipliers = multipliers[r*levels:]
 			}
-			weights, total := make([]float64, levels), 0.0
+
+			weights := make([]float64, levels)
+			total := 0.0
 			for l := range weights {
-				weights[l] = float64(LevelShare(row, l) * multipliers[l]) // not fused, so that it is the same on any machine
+				// Not fused, so that it is the same on any machine.
+				weights[l] = float64(LevelShare(row, l) * multipliers[l])
 				total += weights[l]
 			}
+
 			if total > 0 && total <= maxTilt {
 				return Quantise(weights)
 			}
 			return row
 		})
 	}
+
 	return out
 }
 
@@ -41,8 +47,10 @@ func RecoverTilt(s *Space, base, tilted []Marginal) [][]float64 {
 		if f >= len(base) || f >= len(tilted) || len(tilted[f]) != len(base[f]) || len(base[f])%levels != 0 {
 			continue
 		}
+
 		for r := range len(base[f]) / levels {
-			from, to := MarginalRow(base[f], r, levels), MarginalRow(tilted[f], r, levels)
+			from := MarginalRow(base[f], r, levels)
+			to := MarginalRow(tilted[f], r, levels)
 			for l := range levels {
 				multiplier := 1.0
 				if mass := LevelMass(from, l); mass > 0 {
@@ -52,6 +60,7 @@ func RecoverTilt(s *Space, base, tilted []Marginal) [][]float64 {
 			}
 		}
 	}
+
 	return out
 }
 
@@ -63,10 +72,12 @@ func Interpolate(s *Space, from, to []Marginal, t float64) []Marginal {
 	if t >= 1 {
 		return to
 	}
+
 	out := make([]Marginal, len(to))
 	for node := range to {
 		out[node] = to[node].mapRows(NumLevels(s, node), func(r int, row Marginal) Marginal {
-			fromRow, weights := MarginalRow(from[node], r, len(row)), make([]float64, len(row))
+			fromRow := MarginalRow(from[node], r, len(row))
+			weights := make([]float64, len(row))
 			for l := range weights {
 				weights[l] = float64((1-t)*LevelShare(fromRow, l)) + float64(t*LevelShare(row, l))
 			}

@@ -34,10 +34,13 @@ func (s *Space) row(marginals []Marginal, f int, codes []Code, class int) Margin
 	if len(marginals[f]) == levels {
 		return marginals[f]
 	}
+
 	g := s.Factors[f].Given
+
 	// class becomes the index into g.Of: the parent's level, if the parent is a factor.
 	if g.Factor != Hidden {
-		if class = int(codes[g.Factor]); class >= len(g.Of) {
+		class = int(codes[g.Factor])
+		if class >= len(g.Of) {
 			return nil
 		}
 	}
@@ -52,15 +55,18 @@ func (s *Space) checkMarginals(marginals []Marginal) error {
 	if len(marginals) != NumNodes(s) {
 		return invalid.Errorf("round", "%d marginals for a space of %d factors", len(marginals), len(s.Factors))
 	}
+
 	for f, m := range marginals {
 		levels := NumLevels(s, f)
 		valid := len(m) == levels
 		if f < s.hidden() && s.Factors[f].Given != nil {
 			valid = valid || len(m) == levels*len(s.Factors[f].Given.Rows)
 		}
+
 		for r := 0; valid && r < len(m); r += levels {
 			valid = m[r : r+levels].valid()
 		}
+
 		if !valid && f == s.hidden() {
 			return invalid.Errorf("round", "the marginal of the classes does not match the number of classes")
 		}
@@ -68,6 +74,7 @@ func (s *Space) checkMarginals(marginals []Marginal) error {
 			return invalid.Errorf("round", "the marginals of factor %q do not match its levels", s.Factors[f].Name)
 		}
 	}
+
 	return nil
 }
 
@@ -91,10 +98,13 @@ func BaseMarginals(s *Space, floor float64) []Marginal {
 		default:
 			marginals[f] = make(Marginal, 0, len(factor.Given.Rows)*len(factor.Levels))
 			for _, row := range factor.Given.Rows {
-				marginals[f] = append(marginals[f], mixUniform(len(row), floor, func(l int) float64 { return row[l] })...)
+				marginals[f] = append(marginals[f], mixUniform(len(row), floor, func(l int) float64 {
+					return row[l]
+				})...)
 			}
 		}
 	}
+
 	if len(s.Classes) > 0 {
 		marginals[s.hidden()] = mixUniform(len(s.Classes), floor, func(k int) float64 { return s.Classes[k] })
 	}
@@ -149,6 +159,7 @@ type conditioning struct {
 func (c *conditioning) fix(p Predicate) bool {
 	levels := NumLevels(c.space, p.Factor)
 	c.mustBePresent[p.Factor] = true
+
 	// With several rows, the predicate also says something about the parent. Record it as a likelihood, for propagate.
 	if m := c.out[p.Factor]; len(m) > levels {
 		c.keepLevels(p.Factor, func(l int) bool { return p.Holds(Code(l)) })
@@ -157,6 +168,7 @@ func (c *conditioning) fix(p Predicate) bool {
 	if p.Run > 0 {
 		return c.restrict(p.Factor, p.set())
 	}
+
 	c.mass *= LevelShare(c.out[p.Factor], p.Level)
 	if LevelMass(c.out[p.Factor], p.Level) == 0 {
 		return false
@@ -176,11 +188,13 @@ func (c *conditioning) propagate() bool {
 		if c.likelihood[f] != nil && !c.absorb(f) {
 			return false
 		}
+
 		// f is present, so the factor that its condition names must be at one of the condition's levels.
 		when := s.Factors[f].When
 		if when == nil {
 			continue
 		}
+
 		parent := when.Factor
 		c.mustBePresent[parent] = true
 		if len(c.out[parent]) > len(s.Factors[parent].Levels) {
@@ -191,6 +205,7 @@ func (c *conditioning) propagate() bool {
 			return false
 		}
 	}
+
 	return len(s.Classes) == 0 || c.likelihood[s.hidden()] == nil || c.absorb(s.hidden())
 }
 
@@ -216,7 +231,10 @@ func (c *conditioning) keepLevels(node int, keep func(l int) bool) {
 // absorb multiplies a node's rows by the likelihood of its levels and renormalizes them. If the node has
 // several rows, their normalising constants become a likelihood on its parent.
 func (c *conditioning) absorb(node int) bool {
-	s, levels, likelihood := c.space, NumLevels(c.space, node), c.likelihood[node]
+	s := c.space
+	levels := NumLevels(c.space, node)
+	likelihood := c.likelihood[node]
+
 	rows := len(c.out[node]) / levels
 	normaliser := make([]float64, rows) // the probability of the conditions, by row
 	posterior := make(Marginal, 0, len(c.out[node]))
@@ -233,11 +251,13 @@ func (c *conditioning) absorb(node int) bool {
 		}
 		posterior = append(posterior, Quantise(weights)...)
 	}
+
 	c.out[node] = posterior
 	if rows == 1 {
 		c.mass *= normaliser[0]
 		return normaliser[0] > 0
 	}
+
 	parent := s.parentNode(node)
 	if parent < s.hidden() {
 		c.mustBePresent[parent] = true
@@ -245,6 +265,7 @@ func (c *conditioning) absorb(node int) bool {
 	if c.likelihood[parent] == nil {
 		c.likelihood[parent] = Ones(NumLevels(s, parent))
 	}
+
 	for l, r := range s.Factors[node].Given.Of {
 		if r == None {
 			c.likelihood[parent][l] = 0
@@ -278,13 +299,16 @@ func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 	if len(marginals[node]) == levels {
 		return lists.Tabulate(levels, func(l int) float64 { return LevelShare(marginals[node], l) })
 	}
+
 	shares := make([]float64, levels)
+
 	// Condition on this factor being present, which may change its parent's shares.
 	c := newConditioning(s, marginals)
 	c.mustBePresent[node] = true
 	if !c.propagate() {
 		return shares
 	}
+
 	// Average the rows, weighted by the shares of the parent's levels.
 	for l, p := range NodeShares(s, c.out, s.parentNode(node)) {
 		r := s.Factors[node].Given.Of[l]

@@ -24,33 +24,40 @@ func (s *Space) Validate() error {
 		return invalid.NotAName("name", s.Name).WithRemedy(sample.NameRemedy)
 	}
 	if s.Visibility != "" && s.Visibility != "public" && (s.Visibility != "private" || s.Owner == "") {
-		return invalid.Errorf("visibility", "a space is either public, or private with an owner").WithRemedy("add owner: NAME, the owner whose tokens may see it")
+		return invalid.Errorf("visibility", "a space is either public, or private with an owner").
+			WithRemedy("add owner: NAME, the owner whose tokens may see it")
 	}
 	if len(s.Factors) == 0 {
 		return invalid.Errorf("factors", "a space needs at least one factor")
 	}
+
 	for _, c := range []struct {
 		field        string
 		noun         string
 		count, limit int
 	}{
-		{"factors", "factors", len(s.Factors), MaxFactors}, {"constraints", "constraints", len(s.Constraints), MaxConstraints},
-		{"risks", "risk weights", len(s.Risks), MaxRisks}, {"protected", "protected slices", len(s.Protected), MaxProtected},
+		{"factors", "factors", len(s.Factors), MaxFactors}, {"constraints",
+			"constraints", len(s.Constraints), MaxConstraints},
+		{"risks", "risk weights", len(s.Risks), MaxRisks}, {"protected",
+			"protected slices", len(s.Protected), MaxProtected},
 		{"derived", "derived labels", len(s.Derived), MaxDerived}, {"tasks", "tasks", len(s.Tasks), MaxTasks},
 	} {
 		if c.count > c.limit {
 			return invalid.Errorf(c.field, "%d %s; at most %d are allowed", c.count, c.noun, c.limit)
 		}
 	}
+
 	if err := s.validateClasses(); err != nil {
 		return err
 	}
+
 	columns := make(columnNames, len(s.Factors))
 	for i := range s.Factors {
 		if err := s.validateFactor(i, columns); err != nil {
 			return err
 		}
 	}
+
 	for i, c := range s.Constraints {
 		if len(c.When)+len(c.Then) == 0 {
 			return invalid.Errorf(invalid.Index("constraints", i), "the constraint is empty")
@@ -58,25 +65,30 @@ func (s *Space) Validate() error {
 		if len(c.When)+len(c.Then) > MaxSets {
 			return invalid.TooMany(invalid.Index("constraints", i), len(c.When)+len(c.Then), "level sets", MaxSets)
 		}
+
 		for _, set := range c.sets() {
 			if err := s.validateSet(invalid.Index("constraints", i), set); err != nil {
 				return err
 			}
 		}
 	}
+
 	for i, r := range s.Risks {
 		if err := s.ValidateSlice(invalid.Index("risks", i)+".slice", r.Slice); err != nil {
 			return err
 		}
 		if !(r.Weight > 0 && r.Weight <= 1e6) {
-			return invalid.Errorf(invalid.Index("risks", i)+".weight", "%v is not a risk weight", r.Weight).WithRemedy("greater than 0, at most 1e6")
+			return invalid.Errorf(invalid.Index("risks", i)+".weight", "%v is not a risk weight", r.Weight).
+				WithRemedy("greater than 0, at most 1e6")
 		}
 	}
+
 	for i := range s.Derived {
 		if err := s.validateDerived(i, columns); err != nil {
 			return err
 		}
 	}
+
 	if err := s.validateTasks(columns); err != nil {
 		return err
 	}
@@ -87,7 +99,8 @@ func (s *Space) Validate() error {
 }
 
 func (s *Space) validateFactor(i int, columns columnNames) error {
-	f, field := &s.Factors[i], invalid.Index("factors", i)
+	f := &s.Factors[i]
+	field := invalid.Index("factors", i)
 	if err := columns.add(field, "factor", f.Name); err != nil {
 		return err
 	}
@@ -97,10 +110,13 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 	if len(f.Levels) == 0 {
 		return invalid.Errorf(field+".levels", "factor %q has no levels", f.Name)
 	}
+
 	if len(f.Levels) > MaxLevels {
-		return invalid.Errorf(field+".levels", "factor %q has %d levels; at most %d are allowed", f.Name, len(f.Levels), MaxLevels).
+		return invalid.Errorf(field+".levels", "factor %q has %d levels; at most %d are allowed",
+			f.Name, len(f.Levels), MaxLevels).
 			WithRemedy("bin a numeric factor, or group rare values")
 	}
+
 	names := make(map[string]bool, len(f.Levels))
 	sum := 0.0
 	for l, level := range f.Levels {
@@ -108,17 +124,21 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 		if err := validateLevelName(levelField+".name", level.Name); err != nil {
 			return err
 		}
+
 		switch {
 		case names[level.Name]:
 			return invalid.Errorf(levelField+".name", "factor %q has level %q twice", f.Name, level.Name)
 		case !(level.Target >= 0) || math.IsInf(level.Target, 0):
-			return invalid.Errorf(levelField+".target", "%v is not a share", level.Target).WithRemedy("a finite number >= 0")
+			return invalid.Errorf(levelField+".target", "%v is not a share", level.Target).
+				WithRemedy("a finite number >= 0")
 		case f.Kind != Numeric && (level.Low != 0 || level.High != 0):
 			return invalid.Errorf(levelField, "only a numeric factor has edges").WithRemedy("set kind: numeric")
 		}
+
 		names[level.Name] = true
 		sum += level.Target
 	}
+
 	for l, level := range f.Levels {
 		if level.Was == "" {
 			continue
@@ -126,34 +146,46 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 		if err := validateLevelName(invalid.Index(field+".levels", l)+".was", level.Was); err != nil {
 			return err
 		}
+
 		if names[level.Was] {
-			return invalid.Errorf(invalid.Index(field+".levels", l)+".was", "factor %q has both %q and %q, so one cannot be a former name of the other", f.Name, level.Name, level.Was)
+			return invalid.Errorf(invalid.Index(field+".levels", l)+".was",
+				"factor %q has both %q and %q, so one cannot be a former name of the other",
+				f.Name, level.Name, level.Was)
 		}
 	}
+
 	if f.Was != "" && (!columnPattern.MatchString(f.Was) || s.Factor(f.Was) >= 0) {
-		return invalid.Errorf(field+".was", "%q is not a valid former name of factor %q", f.Was, f.Name).WithRemedy("name a factor of an earlier version that this one lacks")
+		return invalid.Errorf(field+".was", "%q is not a valid former name of factor %q", f.Was, f.Name).
+			WithRemedy("name a factor of an earlier version that this one lacks")
 	}
 	if f.Given == nil && math.Abs(sum-1) > 1e-6 {
-		return invalid.Errorf(field+".levels", "the target shares of factor %q sum to %v", f.Name, sum).WithRemedy("they must sum to 1")
+		return invalid.Errorf(field+".levels", "the target shares of factor %q sum to %v", f.Name, sum).
+			WithRemedy("they must sum to 1")
 	}
 	if err := f.validateScale(field); err != nil {
 		return err
 	}
 	if f.Pin != nil && (*f.Pin < 0 || *f.Pin >= len(f.Levels)) {
-		return invalid.Errorf(field+".pin", "factor %q has no level %d", f.Name, *f.Pin).WithRemedy("pin it to one of its levels")
+		return invalid.Errorf(field+".pin", "factor %q has no level %d", f.Name, *f.Pin).
+			WithRemedy("pin it to one of its levels")
 	}
+
 	if f.Sticky < 0 || f.Sticky > MaxSticky {
-		return invalid.Errorf(field+".sticky", "%d is not a number of consecutive samples", f.Sticky).WithRemedy("0 to %d; 0 and 1 mean that none share a value", MaxSticky)
+		return invalid.Errorf(field+".sticky", "%d is not a number of consecutive samples", f.Sticky).
+			WithRemedy("0 to %d; 0 and 1 mean that none share a value", MaxSticky)
 	}
+
 	if f.When != nil {
 		if f.When.Factor < 0 || f.When.Factor >= i {
-			return invalid.Errorf(field+".when", "factor %q is conditional on a factor that is not declared before it", f.Name).
+			return invalid.Errorf(field+".when", "factor %q is conditional on a factor that is not declared before it",
+				f.Name).
 				WithRemedy("move the other factor up")
 		}
 		if err := s.validateSet(field+".when", *f.When); err != nil {
 			return err
 		}
 	}
+
 	if err := s.validateAssets(i, field); err != nil {
 		return err
 	}
@@ -168,7 +200,8 @@ func validateLevelName(field, name string) error {
 	case !isLine(name):
 		return invalid.Errorf(field, "%q is not a line of text", name).WithRemedy("UTF-8 without control characters")
 	case name == AbsentName || name == UnknownName:
-		return invalid.Errorf(field, "%q is reserved", name).WithRemedy("it marks a missing value in every table; choose another name")
+		return invalid.Errorf(field, "%q is reserved", name).
+			WithRemedy("it marks a missing value in every table; choose another name")
 	}
 	return nil
 }
@@ -183,6 +216,7 @@ func (f *Factor) validateScale(field string) error {
 	if !slices.Contains([]Scale{"", Linear, Log, Circular}, f.Scale) {
 		return invalid.Errorf(field+".scale", "%q is not a scale", f.Scale).WithRemedy("linear, log or circular")
 	}
+
 	if f.Kind != Numeric {
 		if f.Scale != "" {
 			return invalid.Errorf(field+".scale", "factor %q is %s; only a numeric factor has a scale", f.Name, f.Kind).
@@ -190,27 +224,36 @@ func (f *Factor) validateScale(field string) error {
 		}
 		return nil
 	}
+
 	for l := range f.Levels {
-		level, levelField := &f.Levels[l], invalid.Index(field+".levels", l)
+		level := &f.Levels[l]
+		levelField := invalid.Index(field+".levels", l)
 		if !(level.Low < level.High) || math.IsInf(level.High-level.Low, 0) {
-			return invalid.Errorf(levelField, "the edges %v and %v do not make a bin", level.Low, level.High).WithRemedy("low < high, both finite")
+			return invalid.Errorf(levelField, "the edges %v and %v do not make a bin", level.Low, level.High).
+				WithRemedy("low < high, both finite")
 		}
+
 		if f.Scale == Log && !(level.Low >= minLog && level.High <= maxLog) {
-			return invalid.Errorf(levelField, "the bin from %v to %v is not valid on a log scale", level.Low, level.High).
+			return invalid.Errorf(levelField, "the bin from %v to %v is not valid on a log scale",
+				level.Low, level.High).
 				WithRemedy("edges greater than 0 (%g to %g), or scale: linear", minLog, maxLog)
 		}
+
 		if l == 0 {
 			continue
 		}
+
 		switch previous := f.Levels[l-1].High; {
 		case level.Low < previous:
-			return invalid.Errorf(levelField, "the bin starts at %v, before the one above it ends at %v", level.Low, previous).
+			return invalid.Errorf(levelField, "the bin starts at %v, before the one above it ends at %v",
+				level.Low, previous).
 				WithRemedy("bins ascend, and do not overlap")
 		case level.Low > previous && f.Scale == Circular:
 			return invalid.Errorf(levelField, "there is a gap from %v to %v in a circular factor", previous, level.Low).
 				WithRemedy("every bin starts where the one before it ends")
 		}
 	}
+
 	if width := f.Levels[len(f.Levels)-1].High - f.Levels[0].Low; f.Scale == Circular && math.IsInf(width, 0) {
 		return invalid.Errorf(field+".levels", "the range of factor %q is too wide for a circular scale", f.Name)
 	}
@@ -230,6 +273,7 @@ func (s *Space) validateSet(field string, set LevelSet) error {
 	if len(set.Levels) == 0 {
 		return invalid.Errorf(field, "no level of factor %q is named", s.Factors[set.Factor].Name)
 	}
+
 	previous := -1
 	for _, l := range set.Levels {
 		if l < 0 || l >= len(s.Factors[set.Factor].Levels) {

@@ -40,6 +40,7 @@ func (d *Difference) Add(other *Difference) {
 			d.Runs[side][i].K += run.K
 		}
 	}
+
 	for i := range d.Products {
 		for j := range d.Products[i] {
 			d.Products[i][j] += other.Products[i][j]
@@ -60,8 +61,10 @@ func (d *Difference) Interval(alpha float64) (lower, expected, upper float64) {
 	if d.N[0] <= 0 || d.N[1] <= 0 {
 		return -1, 0, 1
 	}
+
 	rates := [2]float64{d.K[0] / d.N[0], d.K[1] / d.N[1]}
 	expected = rates[1] - rates[0]
+
 	// Each group's contribution to the difference is linear in its four counts.
 	exampleVariance := d.quadratic([4]float64{rates[0] / d.N[0], -1 / d.N[0], -rates[1] / d.N[1], 1 / d.N[1]})
 	groups := max(min(d.Groups[0], d.Groups[1]), 2)
@@ -71,6 +74,7 @@ func (d *Difference) Interval(alpha float64) (lower, expected, upper float64) {
 		n := d.effectiveSize(side, rate)
 		exampleVariance += z * z / 4 / (n * n)
 	}
+
 	t := studentCritical(alpha, groups-1)
 	halfWidthSquared := t * t * exampleVariance
 	if runVariance, df := d.runVariance(); df > 0 {
@@ -94,7 +98,8 @@ func (d *Difference) quadratic(coefficients [4]float64) (sum float64) {
 // effectiveSize returns a side's effective sample size, which lies between its numbers of groups and examples.
 func (d *Difference) effectiveSize(side int, rate float64) float64 {
 	var coefficients [4]float64
-	coefficients[2*side], coefficients[2*side+1] = -rate/d.N[side], 1/d.N[side]
+	coefficients[2*side] = -rate / d.N[side]
+	coefficients[2*side+1] = 1 / d.N[side]
 	n := d.Groups[side]
 	if variance := d.quadratic(coefficients); variance > 0 {
 		n = max(n, rate*(1-rate)/variance)
@@ -106,6 +111,7 @@ func (d *Difference) effectiveSize(side int, rate float64) float64 {
 // exclude 0, at most 5 % are then wrong on average (false coverage rate; Benjamini and Yekutieli 2005).
 func Discoveries(all []Difference) (alpha float64) {
 	const falseCoverageRate = .05
+
 	// Find the largest number of discoveries whose alpha does yield that many intervals that exclude 0.
 	for discoveries := len(all); discoveries > 1; discoveries-- {
 		alpha := falseCoverageRate * float64(discoveries) / float64(len(all))
@@ -123,7 +129,8 @@ func Discoveries(all []Difference) (alpha float64) {
 // runVariance returns the run-to-run variance of the difference and its degrees of freedom. Both are 0 if each side
 // has a single run. The two sides are assumed to have equal variance.
 func (d *Difference) runVariance() (variance, df float64) {
-	squares, sumInverseRuns := 0.0, 0.0
+	squares := 0.0
+	sumInverseRuns := 0.0
 	for _, runs := range d.Runs {
 		if len(runs) == 0 {
 			return 0, 0
@@ -136,6 +143,7 @@ func (d *Difference) runVariance() (variance, df float64) {
 		df += float64(len(runs) - 1)
 		sumInverseRuns += 1 / float64(len(runs))
 	}
+
 	if df == 0 {
 		return 0, 0
 	}

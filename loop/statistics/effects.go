@@ -17,6 +17,7 @@ func Ranks(values []float64) bool {
 	if n == 0 || values[order[0]] == values[order[n-1]] {
 		return false
 	}
+
 	for from, to := 0, 0; from < n; from = to {
 		for to < n && values[order[to]] == values[order[from]] {
 			to++
@@ -81,18 +82,26 @@ func (t *Term) Predictive(values []float64) (total float64) {
 // are too few rows to separate the two variances.
 func (t *Term) Variances(values []float64) (between, standardError, within float64) {
 	s := t.sums(values)
+
 	// explained is Σ sum²/n over the cells that have rows, and squaredSizes is Σ n².
 	var rows, cells, sum, squares, explained, squaredSizes float64
 	for c, n := range s.n {
 		if n > 0 {
-			rows, cells, sum, squares = rows+n, cells+1, sum+s.sum[c], squares+s.squares[c]
-			explained, squaredSizes = explained+s.sum[c]*s.sum[c]/n, squaredSizes+n*n
+			rows = rows + n
+			cells = cells + 1
+			sum = sum + s.sum[c]
+			squares = squares + s.squares[c]
+			explained = explained + s.sum[c]*s.sum[c]/n
+			squaredSizes = squaredSizes + n*n
 		}
 	}
+
 	if cells < 2 || rows <= cells {
 		return 0, 0, 0
 	}
+
 	within = max(0, squares-explained) / (rows - cells)
+
 	// The usual estimate for cells of unequal size: (mean square between - mean square within) / adjusted cell size.
 	meanCellSize := (rows - squaredSizes/rows) / (cells - 1)
 	between = ((explained-sum*sum/rows)/(cells-1) - within) / meanCellSize
@@ -105,9 +114,11 @@ func (t *Term) Variances(values []float64) (between, standardError, within float
 // are fitted first, so list main effects before interactions. explained is the variance
 // of the fit.
 func Effects(terms []Term, values []float64) (effects [][]float64, explained float64) {
-	const sweeps, minPenalty = 6, 3
+	const sweeps = 6
+	const minPenalty = 3
 	residuals := slices.Clone(values)
 	effects = lists.Map(terms, func(t Term) []float64 { return make([]float64, t.Cells) })
+
 	// add with sign 1 returns a term's effects to the residuals, to refit it. With sign -1 it subtracts them.
 	add := func(t int, sign float64) {
 		for i, c := range terms[t].Cell {
@@ -116,6 +127,7 @@ func Effects(terms []Term, values []float64) (effects [][]float64, explained flo
 			}
 		}
 	}
+
 	for range sweeps {
 		for t := range terms {
 			add(t, 1)
@@ -124,13 +136,16 @@ func Effects(terms []Term, values []float64) (effects [][]float64, explained flo
 			if between <= standardError {
 				continue
 			}
-			s, penalty := terms[t].sums(residuals), max(minPenalty, within/between)
+
+			s := terms[t].sums(residuals)
+			penalty := max(minPenalty, within/between)
 			for c := range effects[t] {
 				effects[t][c] = s.sum[c] / (s.n[c] + penalty)
 			}
 			add(t, -1)
 		}
 	}
+
 	for i, r := range residuals {
 		explained += (values[i] - r) * (values[i] - r) / float64(len(values))
 	}

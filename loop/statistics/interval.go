@@ -12,7 +12,9 @@ import (
 // the proportion itself (Robbins 1970; Howard et al. 2021). Without rows it returns 0 and 1.
 func AlwaysValid(k, n float64) (lower, upper float64) {
 	k = min(max(k, 0), n)
-	const a, b, alpha = .5, .5, .05
+	const a = .5
+	const b = .5
+	const alpha = .05
 	mixture := LogBeta(a+k, b+n-k) - LogBeta(a, b)
 	excluded := func(p float64) bool {
 		likelihood := 0.0
@@ -24,11 +26,13 @@ func AlwaysValid(k, n float64) (lower, upper float64) {
 		}
 		return mixture-likelihood >= math.Log(1/alpha)
 	}
+
 	// Excluded values lie on either side of k/n, so bisection finds each limit.
 	findLimit := func(out, in float64) float64 {
 		if !excluded(out) {
 			return out
 		}
+
 		for range 60 {
 			if middle := (out + in) / 2; excluded(middle) {
 				out = middle
@@ -38,6 +42,7 @@ func AlwaysValid(k, n float64) (lower, upper float64) {
 		}
 		return in
 	}
+
 	if n <= 0 {
 		return 0, 1
 	}
@@ -76,7 +81,8 @@ func Beta(mean, variance float64) (lower, upper float64) {
 	if !(concentration > 0) {
 		return 0, 1
 	}
-	a, b := concentration*mean, concentration*(1-mean)
+	a := concentration * mean
+	b := concentration * (1 - mean)
 	if math.IsInf(concentration, 0) {
 		return mean, mean
 	}

@@ -23,7 +23,8 @@ const (
 	components = len(concentrations) + 1
 	uniform    = components - 1
 	// The number of EM iterations from a cold start, and from the prior fitted before a slice was removed.
-	coldIterations, warmIterations = 40, 15
+	coldIterations = 40
+	warmIterations = 15
 )
 
 // betas holds the mixture components centred on a rate: their parameters and log B(a, b).
@@ -33,9 +34,11 @@ func betasAround(rate float64) (p betas) {
 	// No beta distribution has mean 0 or 1.
 	rate = min(max(rate, 1e-6), 1-1e-6)
 	for i := range p {
-		p[i].a, p[i].b = 1, 1
+		p[i].a = 1
+		p[i].b = 1
 		if i != uniform {
-			p[i].a, p[i].b = concentrations[i]*rate, concentrations[i]*(1-rate)
+			p[i].a = concentrations[i] * rate
+			p[i].b = concentrations[i] * (1 - rate)
 		}
 		p[i].logBeta = LogBeta(p[i].a, p[i].b)
 	}
@@ -53,6 +56,7 @@ func (p *betas) likelihood(k, n float64, weight *[components]float64) (relative 
 			maxLog = max(maxLog, relative[i])
 		}
 	}
+
 	for i := range relative {
 		relative[i] = math.Exp(relative[i] - maxLog)
 	}
@@ -73,14 +77,18 @@ func (p *Prior) ExpectAround(rate, k, n float64) (mean, variance float64) {
 // expect mixes the components' posteriors, each a beta distribution with mean m, by their posterior weights w.
 func (p *Prior) expect(centred *betas, k, n float64) (mean, variance float64) {
 	k = min(max(k, 0), n)
-	total, squares := 0.0, 0.0
+	total := 0.0
+	squares := 0.0
 	for i, l := range centred.likelihood(k, n, &p.weight) {
-		a, b := centred[i].a, centred[i].b
-		w, m := p.weight[i]*l, (a+k)/(a+b+n)
+		a := centred[i].a
+		b := centred[i].b
+		w := p.weight[i] * l
+		m := (a + k) / (a + b + n)
 		total += w
 		mean += w * m
 		squares += w * (m*m + m*(1-m)/(a+b+n+1))
 	}
+
 	mean /= total
 	return mean, max(0, squares/total-mean*mean)
 }
@@ -94,7 +102,8 @@ type Cells struct{ Count, N, K float64 }
 // The uniform component gets a pseudo-count of found+1 slices. Without it, a few failing slices among
 // thousands of ordinary ones would be shrunk as if they were ordinary too.
 func FitPrior(bins []Cells, rate float64, found int, previous *Prior) *Prior {
-	p, iterations := &Prior{Rate: rate, betas: betasAround(rate)}, warmIterations
+	p := &Prior{Rate: rate, betas: betasAround(rate)}
+	iterations := warmIterations
 	if previous != nil {
 		p.weight = previous.weight
 	} else {
@@ -103,12 +112,14 @@ func FitPrior(bins []Cells, rate float64, found int, previous *Prior) *Prior {
 			p.weight[i] = 1. / float64(components)
 		}
 	}
+
 	likelihoods := make([][components]float64, len(bins))
 	numSlices := float64(1 + found)
 	for j, a := range bins {
 		numSlices += a.Count
 		likelihoods[j] = p.betas.likelihood(a.K, a.N, nil)
 	}
+
 	// Each iteration divides every bin's slices among the components by their posterior, and takes the components'
 	// shares of all slices as the new weights.
 	for range iterations {
@@ -123,10 +134,12 @@ func FitPrior(bins []Cells, rate float64, found int, previous *Prior) *Prior {
 				next[i] += bins[j].Count * p.weight[i] * l / sum
 			}
 		}
+
 		for i := range next {
 			// Keep the weight positive: a component that fits no slice now may fit after slices are removed.
 			p.weight[i] = max(next[i]/numSlices, 1e-12)
 		}
 	}
+
 	return p
 }

@@ -17,14 +17,17 @@ func Stray(successes, n, p, planned float64) float64 {
 	if n <= 0 || p <= 0 || p >= 1 {
 		return 1
 	}
+
 	excess := successes - n*p
 	if n > planned {
 		excess *= planned / n / lateMargin
 	}
+
 	// An excess within one standard deviation of the planned count is no evidence.
 	if excess <= 0 || excess*excess < planned*p*(1-p) { // the common case
 		return 1
 	}
+
 	// tail is the probability that the count at the planned number exceeds its mean by at least excess, less 1.
 	tail := func(excess float64) float64 {
 		if threshold := math.Ceil(planned*p+excess-1e-9) - 1; threshold <= planned {

@@ -123,6 +123,7 @@ func (g *grid) tiltedFactor(logOdds table, wholeBins bool) space.TiltedFactor {
 			f.Shape = append(f.Shape, shape)
 		}
 	}
+
 	return f
 }
 

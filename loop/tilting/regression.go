@@ -20,7 +20,8 @@ const (
 	minRidge = 3
 	// halvedChiSquare is the squared z-score at which a curve's coefficient is halved. Smaller ones all but vanish.
 	halvedChiSquare = 1.5
-	// A term with groups needs this many standard errors: as the levels of a factor, and as a difference between strata.
+	// A term with groups needs this many standard errors: as the levels of a factor, and as a difference between
+	// strata.
 	levelsMinZ      = 0.5
 	interactionMinZ = 2.5
 	// relevantMinZ is the number of standard errors from which such a difference makes a factor relevant.
@@ -33,8 +34,8 @@ const (
 
 // regression holds the effects of the factors on the ranks of one set of scores.
 type regression struct {
-	// ranks have variance 1, and mean 0 in each stratum, and stratumOf has the stratum of each. Strata whose scores are all equal
-	// are left out; informative marks the others.
+	// ranks have variance 1, and mean 0 in each stratum, and stratumOf has the stratum of each. Strata whose scores are
+	// all equal are left out; informative marks the others.
 	ranks       []float64
 	stratumOf   []int32
 	informative []bool
@@ -252,6 +253,7 @@ func (r *regression) sums(t *term, values []float64, noise float64) sums {
 			s.squares[group] += predictor * predictor
 		}
 	}
+
 	for group, squares := range s.squares {
 		if squares > 1e-9 {
 			s.chiSquare += s.products[group] * s.products[group] / squares / noise
@@ -282,6 +284,7 @@ func (r *regression) backfit() {
 			r.add(residuals, -1, t)
 		}
 	}
+
 	for row, rank := range r.ranks {
 		fitted := rank - residuals[row]
 		r.explained += fitted * fitted / float64(len(r.ranks))
@@ -308,7 +311,8 @@ func (t *term) shrink(s sums) {
 		return
 	}
 
-	// The penalty is the noise over the variance of the true coefficients, which the excess estimates (empirical Bayes).
+	// The penalty is the noise over the variance of the true coefficients, which the excess estimates (empirical
+	// Bayes).
 	penalty := max(minRidge, lists.Sum(s.squares)/excess)
 	for group := range t.coefficients {
 		t.coefficients[group] = s.products[group] / (s.squares[group] + penalty)
@@ -365,6 +369,7 @@ func (r *regression) effect(g *grid) table {
 		if t.interaction {
 			effect = effect.expand(len(r.informative))
 		}
+
 		for stratum, row := range effect {
 			for cell := range row {
 				group, predictor := t.at(stratum, cell)
@@ -372,6 +377,7 @@ func (r *regression) effect(g *grid) table {
 			}
 		}
 	}
+
 	return effect
 }
 

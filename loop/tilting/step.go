@@ -21,8 +21,8 @@ type pace struct {
 	limit float64
 }
 
-// Views come several at a time, and their steps shrink with the squares of their gaps. Other scores do not say how far a
-// match is, so their steps shrink with the square root of the number of steps.
+// Views come several at a time, and their steps shrink with the squares of their gaps. Other scores do not say how far
+// a match is, so their steps shrink with the square root of the number of steps.
 var (
 	viewPace  = pace{gain: 1.8, limit: 0.7}
 	scorePace = pace{gain: 5, limit: 1.1}
@@ -243,7 +243,8 @@ func (x *stepper) regress(scores *evidence.SampleScores) (_ *regression, reason 
 		return nil, "the recent samples do not differ significantly from the real images"
 	}
 	if x.Previous != nil && scores.Age > 0 {
-		return nil, fmt.Sprintf("the newest model version posted no sample scores, and those of %s are stale", scores.Model)
+		return nil, fmt.Sprintf("the newest model version posted no sample scores, and those of %s are stale",
+			scores.Model)
 	}
 
 	r := regress(x.Space, scores, x.by, x.grids, x.stratified)
@@ -340,6 +341,7 @@ func (x *stepper) capForbidden(g *grid, logOdds table) table {
 				allowed = append(allowed, row[level*g.parts:][:g.parts]...)
 			}
 		}
+
 		if len(allowed) > 0 {
 			best := slices.Max(allowed)
 			capped[stratum] = lists.Map(row, func(value float64) float64 { return min(value, best) })

@@ -47,16 +47,23 @@ func New() (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	now := time.Now()
 	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: "Hone cluster CA " + rand.Text()[:8]}, // unique, because trust stores look CAs up by name
-		NotBefore: now.Add(-clockSkew), NotAfter: now.AddDate(authorityYears, 0, 0),
-		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		// unique, because trust stores look CAs up by name.
+		Subject:               pkix.Name{CommonName: "Hone cluster CA " + rand.Text()[:8]},
+		NotBefore:             now.Add(-clockSkew),
+		NotAfter:              now.AddDate(authorityYears, 0, 0),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
 		return nil, err
 	}
+
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return nil, err
@@ -82,9 +89,12 @@ func Parse(file []byte) (*Authority, error) {
 			a.key, _ = key.(*ecdsa.PrivateKey)
 		}
 	}
+
 	// The first certificate must be a CA's, and must belong to the key. A second one is the successor's.
-	if a.key == nil || len(a.certificates) == 0 || len(a.certificates) > 2 || !a.certificates[0].IsCA || !a.key.PublicKey.Equal(a.certificates[0].PublicKey) {
-		return nil, errors.New("expected a CA's private key and certificate, as hone cluster ca --create writes them, and at most one more certificate")
+	if a.key == nil || len(a.certificates) == 0 || len(a.certificates) > 2 || !a.certificates[0].IsCA ||
+		!a.key.PublicKey.Equal(a.certificates[0].PublicKey) {
+		return nil, errors.New(
+			"expected a CA's private key and certificate, as hone cluster ca --create writes them, and at most one more certificate")
 	}
 	var err error
 	a.seed, err = a.key.Bytes()
@@ -114,6 +124,7 @@ func WriteSecret(path string, contents []byte) error {
 		return err
 	}
 	defer os.Remove(temp.Name())
+
 	_, err = temp.Write(contents)
 	if err := errors.Join(err, temp.Sync(), temp.Close()); err != nil {
 		return err
@@ -121,6 +132,7 @@ func WriteSecret(path string, contents []byte) error {
 	if err := os.Rename(temp.Name(), path); err != nil {
 		return err
 	}
+
 	dir, err := os.Open(filepath.Dir(path))
 	if err != nil {
 		return err

@@ -43,22 +43,29 @@ func (a *Authority) Identity(node string, hosts ...string) *Identity {
 func (i *Identity) Certificate() (*tls.Certificate, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
+
 	now := time.Now().Round(0) // certificates go by the wall clock
+
 	// The age is negative if the clock was set back. The certificate is backdated by clockSkew, so it survives a small
 	// step.
-	if age := now.Sub(i.issuedAt); i.current != nil && age > -clockSkew/2 && age < renewAfter {
+	age := now.Sub(i.issuedAt)
+	if i.current != nil && age > -clockSkew/2 && age < renewAfter {
 		return i.current, nil
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
+
 	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: i.node},
-		NotBefore: now.Add(-clockSkew), NotAfter: now.Add(certificateLifetime),
-		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		Subject:               pkix.Name{CommonName: i.node},
+		NotBefore:             now.Add(-clockSkew),
+		NotAfter:              now.Add(certificateLifetime),
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
+
 	for _, host := range i.hosts {
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
@@ -66,12 +73,14 @@ func (i *Identity) Certificate() (*tls.Certificate, error) {
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
+
 	issuer := i.authority.certificates[0]
 	leaf, err := x509.CreateCertificate(rand.Reader, template, issuer, &key.PublicKey, i.authority.key)
 	if err != nil {
 		return nil, fmt.Errorf("issue the node's certificate: %w", err)
 	}
-	i.current, i.issuedAt = &tls.Certificate{Certificate: [][]byte{leaf, issuer.Raw}, PrivateKey: key}, now
+	i.current = &tls.Certificate{Certificate: [][]byte{leaf, issuer.Raw}, PrivateKey: key}
+	i.issuedAt = now
 	return i.current, nil
 }
 
@@ -89,8 +98,8 @@ func (i *Identity) ServerConfig(protocol string, public *KeyPair) *tls.Config {
 			}
 			return i.Certificate()
 		},
-		// A session ticket arrives after the handshake and makes the socket readable. A client that polls the socket would
-		// mistake it for the beginning of the response.
+		// A session ticket arrives after the handshake and makes the socket readable. A client that polls the socket
+		// would mistake it for the beginning of the response.
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
 	}
@@ -100,12 +109,16 @@ func (i *Identity) ServerConfig(protocol string, public *KeyPair) *tls.Config {
 func (i *Identity) PeerConfig() *tls.Config {
 	pins := i.authority.Pins()[:1]
 	return &tls.Config{
-		MinVersion:                  tls.VersionTLS13,
-		GetCertificate:              func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return i.Certificate() },
-		GetClientCertificate:        func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return i.Certificate() },
-		ClientAuth:                  tls.RequireAnyClientCert,
-		InsecureSkipVerify:          true, // VerifyConnection replaces the default verification
-		VerifyConnection:            func(s tls.ConnectionState) error { return api.VerifyPinned(s.PeerCertificates, pins, time.Now()) },
+		MinVersion:     tls.VersionTLS13,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return i.Certificate() },
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return i.Certificate()
+		},
+		ClientAuth:         tls.RequireAnyClientCert,
+		InsecureSkipVerify: true, // VerifyConnection replaces the default verification
+		VerifyConnection: func(s tls.ConnectionState) error {
+			return api.VerifyPinned(s.PeerCertificates, pins, time.Now())
+		},
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
 	}

@@ -11,7 +11,8 @@ import (
 // reloadEvery is the minimum interval between reads of a key pair's files.
 const reloadEvery = 10 * time.Second
 
-// KeyPair is a certificate from another CA, which is reloaded from its files so that it can be renewed without a restart.
+// KeyPair is a certificate from another CA, which is reloaded from its files so that it can be renewed without a
+// restart.
 type KeyPair struct {
 	certificateFile, keyFile string
 	log                      *slog.Logger
@@ -34,8 +35,11 @@ func (p *KeyPair) load() error {
 	if err != nil {
 		return fmt.Errorf("%s and %s: %w", p.certificateFile, p.keyFile, err)
 	}
-	if p.current = &pair; p.loadedAt.After(pair.Leaf.NotAfter) {
-		p.warn("the public certificate has expired, so clients without a pin reject it: renew it", fmt.Errorf("%s expired at %s", p.certificateFile, pair.Leaf.NotAfter.Format(time.RFC3339)))
+
+	p.current = &pair
+	if p.loadedAt.After(pair.Leaf.NotAfter) {
+		p.warn("the public certificate has expired, so clients without a pin reject it: renew it",
+			fmt.Errorf("%s expired at %s", p.certificateFile, pair.Leaf.NotAfter.Format(time.RFC3339)))
 	}
 	return nil
 }

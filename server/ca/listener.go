@@ -23,7 +23,13 @@ const recordHandshake = 22
 // returns, unchanged, the TCP connections that do not begin with one. Handshakes run concurrently, and failed ones are
 // dropped silently: the client knows the reason, and anybody could fill the log with them.
 func NewListener(inner net.Listener, config *tls.Config, plaintext bool) net.Listener {
-	l := &listener{Listener: inner, config: config, plaintext: plaintext, results: make(chan acceptResult), stopped: make(chan struct{})}
+	l := &listener{
+		Listener:  inner,
+		config:    config,
+		plaintext: plaintext,
+		results:   make(chan acceptResult),
+		stopped:   make(chan struct{}),
+	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
@@ -68,6 +74,7 @@ func (l *listener) Close() error {
 
 func (l *listener) run() {
 	defer close(l.stopped)
+
 	for l.ctx.Err() == nil {
 		conn, err := l.Listener.Accept()
 		if err != nil {
@@ -103,10 +110,12 @@ func peek(conn net.Conn) (byte, error) {
 	if !ok {
 		return 0, errors.ErrUnsupported
 	}
+
 	raw, err := socket.SyscallConn()
 	if err != nil {
 		return 0, err
 	}
+
 	var first [1]byte
 	var n int
 	var recvErr error
@@ -114,7 +123,8 @@ func peek(conn net.Conn) (byte, error) {
 		n, _, recvErr = syscall.Recvfrom(int(fd), first[:], syscall.MSG_PEEK)
 		return !errors.Is(recvErr, syscall.EAGAIN)
 	})
-	if err = errors.Join(err, recvErr); err == nil && n == 0 {
+	err = errors.Join(err, recvErr)
+	if err == nil && n == 0 {
 		err = io.EOF
 	}
 	return first[0], err

@@ -125,7 +125,8 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 		}
 		skipped = append(skipped, describe(set.Name))
 	}
-	return Result{}, invalid.Errorf("eval_set", "%s and %s share fewer than %d independent examples of %s", r.Sides[1][0], r.Sides[0][0], r.minGroups(), strings.Join(skipped, " or ")).
+	return Result{}, invalid.Errorf("eval_set", "%s and %s share fewer than %d independent examples of %s",
+		r.Sides[1][0], r.Sides[0][0], r.minGroups(), strings.Join(skipped, " or ")).
 		WithRemedy("%s", sameSetRemedy)
 }
 
@@ -135,6 +136,7 @@ func (r *Request) check() error {
 	if len(r.Sides[0]) == 0 || len(r.Sides[1]) == 0 {
 		return invalid.Errorf("control", "a comparison needs a model on each side")
 	}
+
 	for i, m := range models {
 		if slices.ContainsFunc(models[:i], func(other Model) bool { return other.String() == m.String() }) {
 			return invalid.Errorf("control", "%s is the newest model of more than one of the campaigns", m).
@@ -209,14 +211,17 @@ func (r *Request) warn(out *Result) {
 		add(notHeldOut, out.Set.Used)
 	}
 	if n := out.unpaired; n > 0 {
-		add("The models were evaluated on partly different examples: the comparison omits the %s that one side lacks.", humanize.Thousands(n))
+		add("The models were evaluated on partly different examples: the comparison omits the %s that one side lacks.",
+			humanize.Thousands(n))
 	}
 	if out.offTarget {
 		add("The examples were not all drawn from the target distribution, so the figures do not estimate those in deployment.")
 	}
+
 	for i, m := range r.Sides[1] {
 		if control := r.Sides[0][i%len(r.Sides[0])]; r.BySeed && m.Round != control.Round {
-			add("The models are from different rounds: %s from round %d, and %s from round %d.", m, m.Round, control, control.Round)
+			add("The models are from different rounds: %s from round %d, and %s from round %d.",
+				m, m.Round, control, control.Round)
 		}
 	}
 }

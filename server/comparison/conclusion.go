@@ -122,6 +122,7 @@ func moreSeeds(seeds int, gain, deviation, exampleMargin float64) int {
 	if math.Abs(gain) <= exampleMargin {
 		return 0
 	}
+
 	for total := seeds + 1; total <= MaxSeeds; total++ {
 		// Only the further seeds can move the mean.
 		drift := deviation * math.Sqrt(float64(total-seeds)) / float64(total)

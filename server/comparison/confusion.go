@@ -58,7 +58,8 @@ type Mistake struct {
 
 // Confusion is a confusion matrix. It is empty unless the outcomes have labels and predictions.
 type Confusion struct {
-	// Classes are the most frequent classes, and Shown those of the matrix: all, or those of the most frequent mistakes.
+	// Classes are the most frequent classes, and Shown those of the matrix: all, or those of the most frequent
+	// mistakes.
 	Classes, Shown []string
 	Counts         map[Cell]int
 	// Mistakes are the most frequent ones.
@@ -67,7 +68,8 @@ type Confusion struct {
 
 // inCell returns the condition that an outcome is in a cell. A correct outcome without a prediction is in none.
 func (s *Source) inCell(c Cell) string {
-	condition := fmt.Sprintf("(%s IS NOT NULL OR (%s IS NOT NULL AND NOT correct))", s.predictionColumn(), s.labelColumn())
+	condition := fmt.Sprintf("(%s IS NOT NULL OR (%s IS NOT NULL AND NOT correct))",
+		s.predictionColumn(), s.labelColumn())
 	if c.Label != "" {
 		condition += " AND " + orNoClass(s.labelColumn()) + " = " + api.SQLText(c.Label)
 	}

@@ -26,10 +26,13 @@ func (r *Request) explain(ctx context.Context, out *Result) error {
 	if err := r.warnOfUnsteered(ctx, out); err != nil {
 		return err
 	}
+
 	if metrics := r.Space.Metrics(); len(metrics) > 0 && space.VerdictTask(r.Space) == nil {
-		out.addFinding(`To compare a metric instead of accuracy, add a line such as "verdict: %s" to its task in the space.`,
+		out.addFinding(
+			`To compare a metric instead of accuracy, add a line such as "verdict: %s" to its task in the space.`,
 			metrics[0].Name)
 	}
+
 	if out.Conclusion == Better {
 		return nil
 	}
@@ -94,19 +97,23 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 	case rounds == 1:
 		reason = "steering begins with the second round"
 	case number(scores.Rows[0][1]) == 1:
-		reason = "the sample scores did not lead to a tilt, as when they are few or do not depend on the factors" + details
+		reason = "the sample scores did not lead to a tilt, as when they are few or do not depend on the factors" +
+			details
 	case number(scores.Rows[0][0]) > 0:
 		reason = "all sample scores were equal"
 	case outcomes > 0:
-		reason = "there were no sample scores, and " + counted(outcomes, "outcome") + " showed no slice to boost" + details
+		reason = "there were no sample scores, and " + counted(outcomes, "outcome") +
+			" showed no slice to boost" + details
 	default:
 		reason = "there were no sample scores (run.log_scores), and no outcomes on a set that the campaign learns from"
 	}
 
 	if unsteered := len(table.Rows); unsteered < out.Seeds {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("No round was steered in %d of %d seeds: %s.", unsteered, out.Seeds, reason))
+		out.Warnings = append(out.Warnings,
+			fmt.Sprintf("No round was steered in %d of %d seeds: %s.", unsteered, out.Seeds, reason))
 	} else {
-		out.Warnings = append(out.Warnings, "No round was steered: "+reason+". Any difference between the arms has another cause.")
+		out.Warnings = append(out.Warnings,
+			"No round was steered: "+reason+". Any difference between the arms has another cause.")
 	}
 	return nil
 }
@@ -116,7 +123,8 @@ type sliceChange struct {
 	name  string
 	sums  [2]float64
 	gains []float64
-	// weight ranks the changes. It grows with the root of the examples, so that the noise of small slices does not lead.
+	// weight ranks the changes. It grows with the root of the examples, so that the noise of small slices does not
+	// lead.
 	weight float64
 }
 
@@ -140,7 +148,8 @@ func (r *Request) findChangedSlices(ctx context.Context, out *Result) error {
 	for i, c := range changes {
 		// A class is often both the label and a factor's level, and is named once.
 		_, level, _ := strings.Cut(c.name, "=")
-		isRepeated := i > 0 && strings.HasSuffix(changes[i-1].name, "="+level) && slices.Equal(changes[i-1].gains, c.gains)
+		isRepeated := i > 0 && strings.HasSuffix(changes[i-1].name, "="+level) &&
+			slices.Equal(changes[i-1].gains, c.gains)
 
 		seeds := float64(len(c.gains))
 		control := formatValue(figure.Metric, c.sums[0]/seeds)
@@ -182,10 +191,12 @@ func (r *Request) sliceChanges(ctx context.Context, set *Set, figure *Result) ([
 		if _, fatal := Obstacle(err); fatal != nil {
 			return nil, fatal
 		}
+
 		for _, cell := range slices.Concat(bySeed...) {
 			if cell.slice == "" || cell.groups < minSliceGroups {
 				continue
 			}
+
 			gain := figure.gainOf(cell.values)
 			c := byName[cell.slice]
 			byName[cell.slice] = sliceChange{

@@ -61,7 +61,8 @@ func (r *Request) outcomes(m Model) string {
 	if r.Task != nil {
 		where += " AND coalesce(_task, '') = " + api.SQLText(*r.Task)
 	}
-	return fmt.Sprintf("SELECT *, (%s)::INTEGER AS _failed FROM %s.outcomes WHERE model_line = %s AND model_version = %s AND %s",
+	return fmt.Sprintf(
+		"SELECT *, (%s)::INTEGER AS _failed FROM %s.outcomes WHERE model_line = %s AND model_version = %s AND %s",
 		cmp.Or(m.failed, "NULL"), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), where)
 }
 

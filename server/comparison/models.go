@@ -34,8 +34,8 @@ type Model struct {
 	// Round is the campaign's round when the version's first outcome was posted.
 	Round  int
 	Sealed bool
-	// failed, if set, is the SQL for the entry's definition of a failure; it is NULL for an outcome that does not count.
-	// The view examined has the same, but takes too much memory to be read once for each of many models.
+	// failed, if set, is the SQL for the entry's definition of a failure; it is NULL for an outcome that does not
+	// count. The view examined has the same, but takes too much memory to be read once for each of many models.
 	failed string
 }
 
@@ -72,6 +72,7 @@ func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map
 		if row[8] != nil {
 			metric.Fail = new(number(row[8]))
 		}
+
 		models[campaign] = Model{
 			Campaign: campaign,
 			Entry:    entry,
@@ -95,6 +96,7 @@ func failureSQL(task string, metric *loop.Metric) string {
 	if metric.Name != "" {
 		counts += " AND " + api.SQLName(metric.Name) + " IS NOT NULL"
 	}
+
 	failed := "NOT correct"
 	if metric.Fail != nil {
 		failed = api.Fails(metric, api.SQLName(metric.Name))
@@ -119,6 +121,7 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 			if err != nil {
 				return Result{}, err
 			}
+
 			s.Sequence = max(s.Sequence, campaign.Sequence)
 			if spaceName, _, _ := strings.Cut(campaign.Space, "@"); s.Space == nil {
 				if err := s.open(ctx, client, spaceName); err != nil {
@@ -130,6 +133,7 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 			}
 		}
 	}
+
 	return s.Campaigns(ctx, pairs, evalSet)
 }
 
@@ -138,6 +142,7 @@ func (s *Source) open(ctx context.Context, client *api.Client, name string) erro
 	if err != nil {
 		return err
 	}
+
 	space, err := spec.ParseSpace([]byte(response.Document))
 	if err != nil {
 		return fmt.Errorf("space %s: %w", name, err)

@@ -45,7 +45,8 @@ func RunRows(metric string, runs []api.PairedRun) (rows [][]string) {
 
 // Figures states both sides' values and the gain, given the names of the sides.
 func (r *Result) Figures(name, control string) string {
-	text := fmt.Sprintf("%s %s, %s %s", name, formatValue(r.Metric, r.Accuracy), control, formatValue(r.Metric, r.Control))
+	text := fmt.Sprintf("%s %s, %s %s",
+		name, formatValue(r.Metric, r.Accuracy), control, formatValue(r.Metric, r.Control))
 	if r.Metric != accuracyMetric {
 		text += " in " + r.Metric
 	}
@@ -59,7 +60,8 @@ func (r *Result) Figures(name, control string) string {
 		text += ": a gain of " + formatGain(r.Metric, r.Gain)
 	}
 	if r.hasInterval {
-		text += fmt.Sprintf(" (95 %% interval %s to %s)", formatGain(r.Metric, r.Interval[0]), formatGain(r.Metric, r.Interval[1]))
+		text += fmt.Sprintf(" (95 %% interval %s to %s)",
+			formatGain(r.Metric, r.Interval[0]), formatGain(r.Metric, r.Interval[1]))
 	}
 
 	text += " on "
@@ -116,7 +118,8 @@ func (r *Result) Outlook() string {
 	case math.Abs(r.Gain) < r.exampleMargin:
 		return "More seeds are unlikely to decide: a difference this small needs more evaluation examples."
 	}
-	return fmt.Sprintf("The difference is so small beside its variation that even %d seeds are unlikely to decide.", MaxSeeds)
+	return fmt.Sprintf("The difference is so small beside its variation that even %d seeds are unlikely to decide.",
+		MaxSeeds)
 }
 
 // Notes returns everything that a reader of the verdict should know, the warnings first.

@@ -22,8 +22,8 @@ type Set struct {
 	Used string
 	// rows is the largest number of outcomes that one of the models has on the set.
 	rows int
-	// simple is true if each model has exactly one outcome for each of the same examples, and none names a group. Listing
-	// them then needs no grouping, and joins only the control's failures.
+	// simple is true if each model has exactly one outcome for each of the same examples, and none names a group.
+	// Listing them then needs no grouping, and joins only the control's failures.
 	simple bool
 }
 
@@ -41,16 +41,25 @@ func versionOf(set string) string { return set[strings.Index(set+"@", "@"):] }
 // nameOfSet is the SQL for the name of a row's evaluation set. All versions of a set have one name.
 const nameOfSet = `coalesce(nullif(split_part(eval_set, '@', 1), ''), '` + loop.NoEvalSet + `')`
 
-// Outcomes returns the query for a model's outcomes, with the column _failed and, if it has a campaign, _counts. task is as in [Request].
+// Outcomes returns the query for a model's outcomes, with the column _failed and, if it has a campaign, _counts. task
+// is as in [Request].
 func (s *Source) Outcomes(m Model, task *string) string {
-	columns, table, failed, where := "*", "outcomes", "NOT correct", ""
+	columns := "*"
+	table := "outcomes"
+	failed := "NOT correct"
+	where := ""
 	if m.Campaign != "" {
-		columns, table, failed, where = s.examinedColumns(), "examined", "failed", fmt.Sprintf(" AND campaign = %s AND entry = %d", api.SQLText(m.Campaign), m.Entry)
+		columns = s.examinedColumns()
+		table = "examined"
+		failed = "failed"
+		where = fmt.Sprintf(" AND campaign = %s AND entry = %d", api.SQLText(m.Campaign), m.Entry)
 	}
+
 	if task != nil {
 		where += " AND coalesce(_task, '') = " + api.SQLText(*task)
 	}
-	return fmt.Sprintf("SELECT %s, (%s)::INTEGER AS _failed FROM %s.%s WHERE _failed IS NOT NULL AND model_line = %s AND model_version = %s%s",
+	return fmt.Sprintf(
+		"SELECT %s, (%s)::INTEGER AS _failed FROM %s.%s WHERE _failed IS NOT NULL AND model_line = %s AND model_version = %s%s",
 		columns, failed, api.SQLName(s.Schema), table, api.SQLText(m.Line), api.SQLText(m.Version), where)
 }
 
@@ -92,18 +101,21 @@ func (r *Request) Choose(ctx context.Context) (Set, error) {
 // A set is not held out if it is training data of a model, or if an involved campaign names it in learn_from or had it
 // in the evidence of a round. A campaign is involved if it has one of the models or made their data. The versions of a
 // set share their examples, except in a set that a campaign generates: each of those versions is held out until a
-// decision uses it. If the models have outcomes on several versions of another set, only the latest that all of them have
-// counts, because the same example may differ between versions.
+// decision uses it. If the models have outcomes on several versions of another set, only the latest that all of them
+// have counts, because the same example may differ between versions.
 func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	models := r.models()
 	var perModel, versions []string
 	campaigns := append([]string{"''"}, lists.Map(r.Involved, api.SQLText)...)
 	for i, m := range models {
-		perModel = append(perModel, fmt.Sprintf("SELECT %d AS model, %s AS own_set, eval_set, _source, origin, posted_at FROM (%s)",
-			i, api.SQLText(loop.EvaluationSet(m.Campaign)), r.outcomes(m)))
-		versions, campaigns = append(versions, api.SQLText(m.String())), append(campaigns, api.SQLText(m.Campaign))
+		perModel = append(perModel,
+			fmt.Sprintf("SELECT %d AS model, %s AS own_set, eval_set, _source, origin, posted_at FROM (%s)",
+				i, api.SQLText(loop.EvaluationSet(m.Campaign)), r.outcomes(m)))
+		versions = append(versions, api.SQLText(m.String()))
+		campaigns = append(campaigns, api.SQLText(m.Campaign))
 	}
-	bySet := fmt.Sprintf(`SELECT model, %s AS name, name = min(own_set) AS own, count(*) AS n, bool_or(_source IS NULL) AS training,
+	bySet := fmt.Sprintf(
+		`SELECT model, %s AS name, name = min(own_set) AS own, count(*) AS n, bool_or(_source IS NULL) AS training,
 	coalesce(bool_or(_source = 'target'), false) AS target, bool_and(origin = 'real') AS is_real, bool_or(%s) AS wanted,
 	list(DISTINCT eval_set) FILTER (ends_with(eval_set, %s)) AS versions, min(posted_at) AS posted FROM (%s) GROUP BY 1, 2`,
 		nameOfSet, r.requestedSetCondition(), api.SQLText(versionOf(r.EvalSet)), strings.Join(perModel, "\nUNION ALL "))
@@ -114,7 +126,8 @@ func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	//   - evaluated marks the sets that a campaign generates as fresh;
 	//   - s adds the reason why a set is not held out;
 	//   - the final SELECT merges the models' rows by set. It adds one joined row for the campaigns' own sets.
-	table, err := r.Query(ctx, fmt.Sprintf(`WITH trained AS (SELECT unnest(trained_on) AS data FROM main.models WHERE model_line || '@' || model_version IN (%[1]s)),
+	table, err := r.Query(ctx,
+		fmt.Sprintf(`WITH trained AS (SELECT unnest(trained_on) AS data FROM main.models WHERE model_line || '@' || model_version IN (%[1]s)),
 involved AS (SELECT unnest([%[2]s]) AS campaign UNION SELECT campaign FROM main.contents JOIN trained ON data = dataset || '@' || version),
 steering AS (SELECT *, %[3]s AS steers FROM (
 	SELECT campaign, eval_set, NULL AS decided_at FROM (SELECT campaign, eval_set FROM main.learned_from UNION SELECT campaign, eval_set FROM main.evidence_models) WHERE eval_set <> ''
@@ -128,7 +141,7 @@ SELECT arg_max(name, model), joined::INTEGER, coalesce(max(used), ''), max(n), (
 	if(NOT bool_or(fresh) AND list_unique(flatten(list(versions))) > 1, list_reduce(list(versions), lambda a, b: list_intersect(a, b)), [])
 FROM (SELECT *, false AS joined FROM s UNION ALL SELECT *, true FROM s WHERE own) GROUP BY joined, if(joined, '', name)
 ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, min(n) DESC, 2, 1`,
-		sqlList(versions), sqlList(campaigns), nameOfSet, bySet, len(models), loop.EvaluationSet("")), r.Sequence)
+			sqlList(versions), sqlList(campaigns), nameOfSet, bySet, len(models), loop.EvaluationSet("")), r.Sequence)
 	if err != nil {
 		return nil, err
 	}

@@ -40,12 +40,16 @@ func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []ap
 			d = &result.Counts[1+i].All.Difference
 		}
 		if !tooFew(d) {
-			names, differences = append(names, r.Space.Describe(slice)), append(differences, *d)
+			differences = append(differences, *d)
+			names = append(names, r.Space.Describe(slice))
 		}
 	}
+
 	// Many slices are tested at once, so the significance level is corrected for multiple comparisons.
 	alpha := statistics.Discoveries(differences)
-	bySlice = lists.Tabulate(len(differences), func(i int) api.ImpactSlice { return sliceImpact(names[i], &differences[i], alpha) })
+	bySlice = lists.Tabulate(len(differences), func(i int) api.ImpactSlice {
+		return sliceImpact(names[i], &differences[i], alpha)
+	})
 	slices.SortStableFunc(bySlice, func(a, b api.ImpactSlice) int {
 		switch {
 		case a.Differs == b.Differs:
@@ -60,6 +64,12 @@ func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []ap
 
 func sliceImpact(name string, d *statistics.Difference, alpha float64) api.ImpactSlice {
 	lower, expected, upper := d.Interval(alpha)
-	return api.ImpactSlice{Name: name, Examples: int64(min(d.N[0], d.N[1])), A: d.K[0] / d.N[0], B: d.K[1] / d.N[1],
-		Difference: loop.Interval{Lower: lower, Expected: expected, Upper: upper}, Differs: lower > 0 || upper < 0}
+	return api.ImpactSlice{
+		Name:       name,
+		Examples:   int64(min(d.N[0], d.N[1])),
+		A:          d.K[0] / d.N[0],
+		B:          d.K[1] / d.N[1],
+		Difference: loop.Interval{Lower: lower, Expected: expected, Upper: upper},
+		Differs:    lower > 0 || upper < 0,
+	}
 }

@@ -25,6 +25,7 @@ func (admit Admit) interceptors() []grpc.ServerOption {
 	if admit == nil {
 		return nil
 	}
+
 	unary := func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 		ctx, done, err := admit.call(ctx)
 		if err != nil {
@@ -33,6 +34,7 @@ func (admit Admit) interceptors() []grpc.ServerOption {
 		defer done()
 		return handle(ctx, request)
 	}
+
 	streaming := func(server any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 		ctx, done, err := admit.call(stream.Context())
 		if err != nil {
@@ -49,13 +51,16 @@ func (admit Admit) call(ctx context.Context) (context.Context, func(), error) {
 	if p, ok := peer.FromContext(ctx); ok {
 		client = p.Addr.String()
 	}
+
 	ctx, done, err := admit(ctx, authorization(ctx), client)
 	if err == nil {
 		return ctx, done, nil
 	}
+
 	switch p := api.ProblemFrom(err); p.Status {
 	case http.StatusUnauthorized:
-		return nil, nil, status.Error(codes.Unauthenticated, p.Detail+"; send it as the password, or as the header authorization: Bearer TOKEN")
+		return nil, nil, status.Error(codes.Unauthenticated,
+			p.Detail+"; send it as the password, or as the header authorization: Bearer TOKEN")
 	case http.StatusForbidden:
 		return nil, nil, status.Error(codes.PermissionDenied, p.Detail)
 	default:

@@ -52,7 +52,8 @@ const maxMessage = 4 << 20
 // Serve serves requests until ctx ends, then gives calls in progress shutdownGrace to finish.
 func Serve(ctx context.Context, listener net.Listener, o Options) error {
 	server := grpc.NewServer(append(o.Admit.interceptors(),
-		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxHeaderListSize(64<<10), grpc.MaxConcurrentStreams(64), grpc.ConnectionTimeout(10*time.Second))...)
+		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxHeaderListSize(64<<10),
+		grpc.MaxConcurrentStreams(64), grpc.ConnectionTimeout(10*time.Second))...)
 	flight.RegisterFlightServiceServer(server, passwordLogin{flightsql.NewFlightServer(newServer(o))})
 	stopped := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
@@ -61,9 +62,11 @@ func Serve(ctx context.Context, listener net.Listener, o Options) error {
 		defer grace.Stop()
 		server.GracefulStop()
 	})
+
 	if err := server.Serve(listener); err != nil {
 		return fmt.Errorf("serve Flight SQL: %w", err)
 	}
+
 	// If the shutdown has begun, wait for it to finish.
 	if !stop() {
 		<-stopped
@@ -81,7 +84,9 @@ type server struct {
 }
 
 func newServer(o Options) *server {
-	o.Patience, o.Logger = cmp.Or(o.Patience, time.Minute), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Patience = cmp.Or(o.Patience, time.Minute)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+
 	s := &server{o: o}
 	info := maps.Clone(sqlInfo)
 	info[flightsql.SqlInfoFlightSqlServerVersion] = o.Version
@@ -107,6 +112,7 @@ func (s *server) grpcError(err error) error {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()
 	}
+
 	s.o.Logger.Error("Flight SQL query failed", "error", err)
 	return status.Error(codes.Unavailable, err.Error())
 }

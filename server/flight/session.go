@@ -13,12 +13,16 @@ func (s *server) options() map[string]any {
 	return map[string]any{"catalog": s.o.Catalog, "schema": "main"}
 }
 
-func (s *server) GetSessionOptions(context.Context, *flight.GetSessionOptionsRequest) (*flight.GetSessionOptionsResult, error) {
+func (s *server) GetSessionOptions(
+	context.Context, *flight.GetSessionOptionsRequest,
+) (*flight.GetSessionOptionsResult, error) {
 	values, err := flight.NewSessionOptionValues(s.options())
 	return &flight.GetSessionOptionsResult{SessionOptions: values}, err
 }
 
-func (s *server) SetSessionOptions(_ context.Context, request *flight.SetSessionOptionsRequest) (*flight.SetSessionOptionsResult, error) {
+func (s *server) SetSessionOptions(
+	_ context.Context, request *flight.SetSessionOptionsRequest,
+) (*flight.SetSessionOptionsResult, error) {
 	rejected := map[string]*flight.SetSessionOptionsResultError{}
 	for name, value := range request.GetSessionOptions() {
 		current, known := s.options()[name].(string)
@@ -26,7 +30,9 @@ func (s *server) SetSessionOptions(_ context.Context, request *flight.SetSession
 		case !known:
 			rejected[name] = &flight.SetSessionOptionsResultError{Value: flight.SetSessionOptionsResultErrorInvalidName}
 		case value.GetOptionValue() != nil && !strings.EqualFold(value.GetStringValue(), current): // no value resets it
-			rejected[name] = &flight.SetSessionOptionsResultError{Value: flight.SetSessionOptionsResultErrorInvalidValue}
+			rejected[name] = &flight.SetSessionOptionsResultError{
+				Value: flight.SetSessionOptionsResultErrorInvalidValue,
+			}
 		}
 	}
 	return &flight.SetSessionOptionsResult{Errors: rejected}, nil

@@ -23,8 +23,10 @@ import (
 // flightInfo returns a FlightInfo that tells the client to fetch the result from this server with the ticket.
 func flightInfo(ticket []byte, columns *arrow.Schema, request *flight.FlightDescriptor) *flight.FlightInfo {
 	i := &flight.FlightInfo{
-		FlightDescriptor: request, TotalRecords: -1, TotalBytes: -1,
-		Endpoint: []*flight.FlightEndpoint{{Ticket: &flight.Ticket{Ticket: ticket}}},
+		FlightDescriptor: request,
+		TotalRecords:     -1,
+		TotalBytes:       -1,
+		Endpoint:         []*flight.FlightEndpoint{{Ticket: &flight.Ticket{Ticket: ticket}}},
 	}
 	if columns != nil {
 		i.Schema = flight.SerializeSchema(columns, memory.DefaultAllocator)
@@ -40,7 +42,9 @@ func (s *server) columns(ctx context.Context, query string) (*arrow.Schema, erro
 	return columns[0], nil
 }
 
-func (s *server) GetFlightInfoStatement(ctx context.Context, q flightsql.StatementQuery, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoStatement(
+	ctx context.Context, q flightsql.StatementQuery, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	columns, err := s.columns(ctx, q.GetQuery())
 	if err != nil {
 		return nil, err
@@ -52,7 +56,9 @@ func (s *server) GetFlightInfoStatement(ctx context.Context, q flightsql.Stateme
 	return flightInfo(ticket, columns, request), nil
 }
 
-func (s *server) GetSchemaStatement(ctx context.Context, q flightsql.StatementQuery, _ *flight.FlightDescriptor) (*flight.SchemaResult, error) {
+func (s *server) GetSchemaStatement(
+	ctx context.Context, q flightsql.StatementQuery, _ *flight.FlightDescriptor,
+) (*flight.SchemaResult, error) {
 	columns, err := s.columns(ctx, q.GetQuery())
 	if err != nil {
 		return nil, err
@@ -60,7 +66,9 @@ func (s *server) GetSchemaStatement(ctx context.Context, q flightsql.StatementQu
 	return &flight.SchemaResult{Schema: flight.SerializeSchema(columns, memory.DefaultAllocator)}, nil
 }
 
-func (s *server) DoGetStatement(ctx context.Context, t flightsql.StatementQueryTicket) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *server) DoGetStatement(
+	ctx context.Context, t flightsql.StatementQueryTicket,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	return s.streamRows(ctx, string(t.GetStatementHandle()), nil)
 }
 
@@ -83,13 +91,19 @@ func fromHandle(handle []byte) (p preparedStatement, err error) {
 	return p, nil
 }
 
-func (s *server) CreatePreparedStatement(ctx context.Context, q flightsql.ActionCreatePreparedStatementRequest) (r flightsql.ActionCreatePreparedStatementResult, err error) {
+func (s *server) CreatePreparedStatement(
+	ctx context.Context, q flightsql.ActionCreatePreparedStatementRequest,
+) (r flightsql.ActionCreatePreparedStatementResult, err error) {
 	columns, parameters, err := s.o.Queries.Shapes(ctx, []string{q.GetQuery()})
 	if err != nil {
 		return r, s.grpcError(err)
 	}
 	p := preparedStatement{Query: q.GetQuery()}
-	return flightsql.ActionCreatePreparedStatementResult{Handle: p.handle(), DatasetSchema: columns[0], ParameterSchema: parameters[0]}, nil
+	return flightsql.ActionCreatePreparedStatementResult{
+		Handle:          p.handle(),
+		DatasetSchema:   columns[0],
+		ParameterSchema: parameters[0],
+	}, nil
 }
 
 func (s *server) ClosePreparedStatement(context.Context, flightsql.ActionClosePreparedStatementRequest) error {
@@ -97,11 +111,14 @@ func (s *server) ClosePreparedStatement(context.Context, flightsql.ActionClosePr
 }
 
 // DoPutPreparedStatementQuery binds parameter values to a statement and returns a new handle.
-func (s *server) DoPutPreparedStatementQuery(_ context.Context, q flightsql.PreparedStatementQuery, reader flight.MessageReader, _ flight.MetadataWriter) ([]byte, error) {
+func (s *server) DoPutPreparedStatementQuery(
+	_ context.Context, q flightsql.PreparedStatementQuery, reader flight.MessageReader, _ flight.MetadataWriter,
+) ([]byte, error) {
 	p, err := fromHandle(q.GetPreparedStatementHandle())
 	if err != nil {
 		return nil, err
 	}
+
 	var values bytes.Buffer
 	writer := ipc.NewWriter(&values, ipc.WithSchema(reader.Schema()))
 	for reader.Next() && values.Len() < maxMessage {
@@ -109,24 +126,31 @@ func (s *server) DoPutPreparedStatementQuery(_ context.Context, q flightsql.Prep
 			return nil, status.Error(codes.InvalidArgument, err.Error())
 		}
 	}
+
 	if err := errors.Join(reader.Err(), writer.Close()); err != nil && !errors.Is(err, io.EOF) {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	if p.Parameters = values.Bytes(); len(p.handle()) > maxMessage {
+
+	p.Parameters = values.Bytes()
+	if len(p.handle()) > maxMessage {
 		return nil, s.grpcError(invalid.Errorf("parameters", "the values exceed 3 MB").
 			WithRemedy("send one row, with a value for each ? of the query"))
 	}
 	return p.handle(), nil
 }
 
-func (s *server) GetFlightInfoPreparedStatement(_ context.Context, q flightsql.PreparedStatementQuery, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoPreparedStatement(
+	_ context.Context, q flightsql.PreparedStatementQuery, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	if _, err := fromHandle(q.GetPreparedStatementHandle()); err != nil {
 		return nil, err
 	}
 	return flightInfo(request.Cmd, nil, request), nil // the client got the schema when it prepared the statement
 }
 
-func (s *server) GetSchemaPreparedStatement(ctx context.Context, q flightsql.PreparedStatementQuery, _ *flight.FlightDescriptor) (*flight.SchemaResult, error) {
+func (s *server) GetSchemaPreparedStatement(
+	ctx context.Context, q flightsql.PreparedStatementQuery, _ *flight.FlightDescriptor,
+) (*flight.SchemaResult, error) {
 	p, err := fromHandle(q.GetPreparedStatementHandle())
 	if err != nil {
 		return nil, err
@@ -138,7 +162,9 @@ func (s *server) GetSchemaPreparedStatement(ctx context.Context, q flightsql.Pre
 	return &flight.SchemaResult{Schema: flight.SerializeSchema(columns, memory.DefaultAllocator)}, nil
 }
 
-func (s *server) DoGetPreparedStatement(ctx context.Context, q flightsql.PreparedStatementQuery) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *server) DoGetPreparedStatement(
+	ctx context.Context, q flightsql.PreparedStatementQuery,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	p, err := fromHandle(q.GetPreparedStatementHandle())
 	if err != nil {
 		return nil, nil, err
@@ -147,8 +173,11 @@ func (s *server) DoGetPreparedStatement(ctx context.Context, q flightsql.Prepare
 }
 
 // streamRows runs a query and streams its batches as they are produced.
-func (s *server) streamRows(ctx context.Context, query string, parameters []byte) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	// The query writes an Arrow stream into a pipe. Reading its header yields the schema, which must be returned at once.
+func (s *server) streamRows(
+	ctx context.Context, query string, parameters []byte,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+	// The query writes an Arrow stream into a pipe. Reading its header yields the schema, which must be returned at
+	// once.
 	queryCtx, cancel := context.WithCancel(ctx)
 	pipeReader, pipeWriter := io.Pipe()
 	queryErr := make(chan error, 1)
@@ -157,21 +186,25 @@ func (s *server) streamRows(ctx context.Context, query string, parameters []byte
 		_ = pipeWriter.CloseWithError(err)
 		queryErr <- err
 	}()
+
 	reader, err := ipc.NewReader(pipeReader)
 	if err != nil {
 		_ = pipeReader.Close()
 		cancel()
 		return nil, nil, s.grpcError(errors.Join(<-queryErr, err))
 	}
+
 	// The batches follow in the background.
 	chunks := make(chan flight.StreamChunk)
 	go func() {
 		defer close(chunks) // the consumer stops at the close, or when ctx ends
+
 		err := s.forward(ctx, reader, chunks)
 		reader.Release()
 		if err != nil {
 			cancel() // cancel the rest of the query
 		}
+
 		// Drain the pipe, so that the query is not blocked in a write and can report its error.
 		_, _ = io.Copy(io.Discard, pipeReader)
 		if err = errors.Join(err, <-queryErr); err != nil {
@@ -179,6 +212,7 @@ func (s *server) streamRows(ctx context.Context, query string, parameters []byte
 		}
 		cancel()
 	}()
+
 	return reader.Schema(), chunks, nil
 }
 
@@ -186,6 +220,7 @@ func (s *server) streamRows(ctx context.Context, query string, parameters []byte
 func (s *server) forward(ctx context.Context, from *ipc.Reader, to chan<- flight.StreamChunk) error {
 	idle := time.NewTimer(s.o.Patience)
 	defer idle.Stop()
+
 	for from.Next() {
 		for batch := range split(from.RecordBatch(), maxBatch) {
 			idle.Reset(s.o.Patience)
@@ -201,20 +236,26 @@ func (s *server) forward(ctx context.Context, from *ipc.Reader, to chan<- flight
 			}
 		}
 	}
+
 	return nil // if the stream was cut short, the query's own error gives the cause
 }
 
 // errReadOnly is the response to every write.
-var errReadOnly = status.Error(codes.InvalidArgument, "only queries are answered here: nothing can be written or changed by SQL")
+var errReadOnly = status.Error(codes.InvalidArgument,
+	"only queries are answered here: nothing can be written or changed by SQL")
 
 func (s *server) DoPutCommandStatementUpdate(context.Context, flightsql.StatementUpdate) (int64, error) {
 	return 0, errReadOnly
 }
 
-func (s *server) DoPutPreparedStatementUpdate(context.Context, flightsql.PreparedStatementUpdate, flight.MessageReader) (int64, error) {
+func (s *server) DoPutPreparedStatementUpdate(
+	context.Context, flightsql.PreparedStatementUpdate, flight.MessageReader,
+) (int64, error) {
 	return 0, errReadOnly
 }
 
-func (s *server) DoPutCommandStatementIngest(context.Context, flightsql.StatementIngest, flight.MessageReader) (int64, error) {
+func (s *server) DoPutCommandStatementIngest(
+	context.Context, flightsql.StatementIngest, flight.MessageReader,
+) (int64, error) {
 	return 0, errReadOnly
 }

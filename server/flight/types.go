@@ -38,32 +38,55 @@ var sqlTypes = []struct {
 	{"TIMESTAMP", pb.XdbcDataType_XDBC_TIMESTAMP, 0, "TIMESTAMP '"},
 }
 
-func (s *server) GetFlightInfoXdbcTypeInfo(_ context.Context, _ flightsql.GetXdbcTypeInfo, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoXdbcTypeInfo(
+	_ context.Context, _ flightsql.GetXdbcTypeInfo, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	return flightInfo(request.Cmd, schema_ref.XdbcTypeInfo, request), nil
 }
 
-func (s *server) DoGetXdbcTypeInfo(ctx context.Context, request flightsql.GetXdbcTypeInfo) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *server) DoGetXdbcTypeInfo(
+	ctx context.Context, request flightsql.GetXdbcTypeInfo,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	rows := []map[string]any{}
 	for _, t := range sqlTypes {
 		if only := request.GetDataType(); only != nil && *only != int32(t.code) {
 			continue
 		}
-		row := map[string]any{"type_name": t.name, "data_type": t.code, "sql_data_type": t.code, "nullable": pb.Nullable_NULLABILITY_NULLABLE,
-			"case_sensitive": false, "searchable": pb.Searchable_SEARCHABLE_BASIC, "fixed_prec_scale": false}
+
+		row := map[string]any{
+			"type_name":        t.name,
+			"data_type":        t.code,
+			"sql_data_type":    t.code,
+			"nullable":         pb.Nullable_NULLABILITY_NULLABLE,
+			"case_sensitive":   false,
+			"searchable":       pb.Searchable_SEARCHABLE_BASIC,
+			"fixed_prec_scale": false,
+		}
+
 		if t.digits > 0 {
-			row["column_size"], row["num_prec_radix"], row["unsigned_attribute"], row["auto_increment"] = t.digits, 10, false, false
+			row["column_size"] = t.digits
+			row["num_prec_radix"] = 10
+			row["unsigned_attribute"] = false
+			row["auto_increment"] = false
 		}
+
 		if t.prefix != "" {
-			row["literal_prefix"], row["literal_suffix"] = t.prefix, "'"
+			row["literal_prefix"] = t.prefix
+			row["literal_suffix"] = "'"
 		}
+
 		switch t.name {
 		case "VARCHAR":
-			row["case_sensitive"], row["searchable"] = true, pb.Searchable_SEARCHABLE_FULL
+			row["case_sensitive"] = true
+			row["searchable"] = pb.Searchable_SEARCHABLE_FULL
 		case "DECIMAL":
-			row["create_params"], row["minimum_scale"], row["maximum_scale"] = []string{"precision", "scale"}, 0, t.digits
+			row["create_params"] = []string{"precision", "scale"}
+			row["minimum_scale"] = 0
+			row["maximum_scale"] = t.digits
 		}
 		rows = append(rows, row)
 	}
+
 	text, _ := json.Marshal(rows)
 	batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, schema_ref.XdbcTypeInfo, bytes.NewReader(text))
 	if err != nil {

@@ -37,14 +37,21 @@ func NewAPI(mux *http.ServeMux, version string) huma.API {
 
 // NewAPIWithBudget is like [NewAPI], with the given memory budget for the request bodies of all routes. The
 // middleware in first runs before a body is read.
-func NewAPIWithBudget(mux *http.ServeMux, version string, memory BodyMemory, first ...func(huma.Context, func(huma.Context))) huma.API {
+func NewAPIWithBudget(
+	mux *http.ServeMux, version string, memory BodyMemory, first ...func(huma.Context, func(huma.Context)),
+) huma.API {
 	config := huma.DefaultConfig("Hone", version)
 	config.Info.Description = "Active learning for synthetic data: Hone decides which samples a model needs next, then generates, validates and versions them."
 	config.DocsPath = ""
 	config.SchemasPath = ""
 	config.CreateHooks = nil // omit $schema from responses
 	config.Tags = tags
-	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{"token": {Type: "http", Scheme: "bearer", Description: "A token from hone token create"}}
+	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{"token": {
+		Type:        "http",
+		Scheme:      "bearer",
+		Description: "A token from hone token create",
+	}}
+
 	config.Security = []map[string][]string{{"token": {}}, {}} // a server may have no tokens
 	config.OnAddOperation = append(config.OnAddOperation, requireRole)
 	describeProblems()
@@ -66,11 +73,15 @@ func requireRole(document *huma.OpenAPI, o *huma.Operation) {
 	if roles[0] == api.RoleAnyone {
 		return
 	}
-	problem := map[string]*huma.MediaType{api.ProblemType: {Schema: document.Components.Schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")}}
+
+	problem := map[string]*huma.MediaType{
+		api.ProblemType: {Schema: document.Components.Schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")},
+	}
 	description := "Forbidden: it needs the role " + string(roles[0])
 	for _, role := range roles[1:] {
 		description += " or " + string(role)
 	}
+
 	o.Responses["401"] = &huma.Response{Description: http.StatusText(http.StatusUnauthorized), Content: problem}
 	o.Responses["403"] = &huma.Response{Description: description, Content: problem}
 }
@@ -78,24 +89,39 @@ func requireRole(document *huma.OpenAPI, o *huma.Operation) {
 // tags are the resources of the API, in the order in which a new user needs them.
 var tags = []*huma.Tag{
 	{Name: "Spaces", Description: "The factors that vary between samples, and their distribution in deployment."},
-	{Name: "Assets", Description: "The models, images and documents that generators build samples from, with their licences."},
+	{
+		Name:        "Assets",
+		Description: "The models, images and documents that generators build samples from, with their licences.",
+	},
 	{Name: "Policies", Description: "Versioned settings that turn evidence into a sampling mixture."},
-	{Name: "Campaigns", Description: "Requests for samples: what to generate, how many, and which models to learn from."},
+	{
+		Name:        "Campaigns",
+		Description: "Requests for samples: what to generate, how many, and which models to learn from.",
+	},
 	{Name: "Rounds", Description: "The decisions of a campaign, each with its reasons."},
 	{Name: "Datasets", Description: "Immutable, published versions of committed samples."},
 	{Name: "Samples", Description: "Download, trace and withdraw samples."},
 	{Name: "Review", Description: "Queue samples for human review, and record verdicts."},
 	{Name: "Labels", Description: "Requests for labels, and their answers."},
 	{Name: "Outcomes", Description: "Per-example evaluation results of models."},
-	{Name: "Models", Description: "Model versions that have outcomes. Sealing one advances the campaigns that learn from it."},
+	{
+		Name:        "Models",
+		Description: "Model versions that have outcomes. Sealing one advances the campaigns that learn from it.",
+	},
 	{Name: "Budgets", Description: "Spending limits per owner and for the installation, and cost reports."},
 	{Name: "Attention", Description: "What needs a person, and the webhooks that announce it."},
 	{Name: "Queries", Description: "Read-only SQL over samples, outcomes and campaigns."},
 	{Name: "Lake", Description: "The object store that holds all bulk data."},
-	{Name: "Deletions", Description: "Delete datasets, campaigns and rows, and erase samples. Garbage collection then frees the bytes."},
+	{
+		Name:        "Deletions",
+		Description: "Delete datasets, campaigns and rows, and erase samples. Garbage collection then frees the bytes.",
+	},
 	{Name: "Operations", Description: "Long-running operations, which continue after the client disconnects."},
 	{Name: "Workers", Description: "Endpoints for workers and autoscalers."},
-	{Name: "Access", Description: "Tokens, owners and browser sessions. Each operation lists the roles that may use it as x-hone-roles."},
+	{
+		Name:        "Access",
+		Description: "Tokens, owners and browser sessions. Each operation lists the roles that may use it as x-hone-roles.",
+	},
 	{Name: "Cluster", Description: "Raft membership and leadership."},
 	{Name: "Status", Description: "Server status, health checks, metrics and worker management."},
 }
@@ -104,20 +130,25 @@ var tags = []*huma.Tag{
 func unmatchedHandler(mux *http.ServeMux) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var allowed []string
-		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
+		for _, method := range []string{
+			http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete,
+		} {
 			probe := r.Clone(r.Context())
 			probe.Method = method
 			if _, pattern := mux.Handler(probe); pattern != "/" && pattern != "" {
 				allowed = append(allowed, method)
 			}
 		}
+
 		if len(allowed) == 0 {
-			route.WriteProblem(w, api.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no %s (GET /docs lists the routes)", r.URL.Path)))
+			route.WriteProblem(w, api.NewProblem(http.StatusNotFound,
+				fmt.Sprintf("there is no %s (GET /docs lists the routes)", r.URL.Path)))
 			return
 		}
 		allow := humanize.List(allowed)
 		w.Header().Set("Allow", allow)
-		route.WriteProblem(w, api.NewProblem(http.StatusMethodNotAllowed, fmt.Sprintf("%s does not allow %s, only %s", r.URL.Path, r.Method, allow)))
+		route.WriteProblem(w, api.NewProblem(http.StatusMethodNotAllowed,
+			fmt.Sprintf("%s does not allow %s, only %s", r.URL.Path, r.Method, allow)))
 	})
 }
 
@@ -126,12 +157,18 @@ func unmatchedHandler(mux *http.ServeMux) http.Handler {
 var describeProblems = sync.OnceFunc(func() {
 	huma.NewError = func(status int, message string, errs ...error) huma.StatusError {
 		if len(errs) > maxFieldErrors {
-			message, errs = fmt.Sprintf("%s: %d errors, showing the first %d", message, len(errs), maxFieldErrors), errs[:maxFieldErrors]
+			message = fmt.Sprintf("%s: %d errors, showing the first %d", message, len(errs), maxFieldErrors)
+			errs = errs[:maxFieldErrors]
 		}
+
 		p := api.NewProblem(status, message)
 		for _, err := range errs {
 			if detail, ok := errors.AsType[*huma.ErrorDetail](err); ok {
-				p.Errors = append(p.Errors, api.Mistake{Location: clipped(detail.Location), Message: clipped(detail.Message), Value: echoed(detail.Value)})
+				p.Errors = append(p.Errors, api.Mistake{
+					Location: clipped(detail.Location),
+					Message:  clipped(detail.Message),
+					Value:    echoed(detail.Value),
+				})
 			} else if err != nil {
 				p.Errors = append(p.Errors, api.Mistake{Message: clipped(err.Error())})
 			}

@@ -40,7 +40,11 @@ type bodyLimiter struct {
 }
 
 func newBodyLimiter(m BodyMemory) *bodyLimiter {
-	return &bodyLimiter{maxPerRequest: m.Single, readBudget: newLaneBudget(m.Shared/2, 256<<10), decodeBudget: newLaneBudget(m.Shared/2, 4<<20)}
+	return &bodyLimiter{
+		maxPerRequest: m.Single,
+		readBudget:    newLaneBudget(m.Shared/2, 256<<10),
+		decodeBudget:  newLaneBudget(m.Shared/2, 4<<20),
+	}
 }
 
 // limit is the middleware.
@@ -50,6 +54,7 @@ func (b *bodyLimiter) limit(c huma.Context, next func(huma.Context)) {
 		next(c)
 		return
 	}
+
 	r, w := humago.Unwrap(c)
 	if r.ContentLength > op.MaxBodyBytes {
 		route.WriteProblem(w, tooLarge(op))
@@ -59,6 +64,7 @@ func (b *bodyLimiter) limit(c huma.Context, next func(huma.Context)) {
 		next(c)
 		return
 	}
+
 	// Reserve memory for the bytes, and read them.
 	maxBytes := op.MaxBodyBytes
 	if r.ContentLength >= 0 {
@@ -70,18 +76,22 @@ func (b *bodyLimiter) limit(c huma.Context, next func(huma.Context)) {
 		return
 	}
 	defer func() { free() }()
+
 	content, problem := readBody(c, maxBytes)
 	if problem != nil {
 		route.WriteProblem(w, problem)
 		return
 	}
+
 	// Exchange that reservation for one that covers decoding, which lasts until the handler returns.
 	need := decodingMemory(op, content)
 	if need > b.maxPerRequest {
 		route.WriteProblem(w, api.NewProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf(
-			"the body may take %d MiB of the server's memory, and %d MiB are allowed; send fewer values, or start the server with more --memory", need>>20, b.maxPerRequest>>20)))
+			"the body may take %d MiB of the server's memory, and %d MiB are allowed; send fewer values, or start the server with more --memory",
+			need>>20, b.maxPerRequest>>20)))
 		return
 	}
+
 	freeDecoded, ok := b.decodeBudget.reserve(c.Context(), need)
 	if !ok {
 		writeBusy(w)
@@ -116,7 +126,8 @@ func tooLarge(op *huma.Operation) *api.Problem {
 
 func writeBusy(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "1")
-	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable, "the server has no memory available for this request; nothing was changed: retry it"))
+	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
+		"the server has no memory available for this request; nothing was changed: retry it"))
 }
 
 // The memory, in bytes, that JSON needs while it is decoded, validated and decoded again. Each value can cause a
@@ -132,6 +143,7 @@ func decodingMemory(op *huma.Operation, content []byte) int64 {
 	if op.RequestBody.Content["application/yaml"] != nil {
 		return spec.Memory(content)
 	}
+
 	need := jsonPerByte*int64(len(content)) + jsonPerValue
 	quoted := false
 	for i := 0; i < len(content); i++ {
@@ -147,6 +159,7 @@ func decodingMemory(op *huma.Operation, content []byte) int64 {
 			need += jsonPerValue
 		}
 	}
+
 	if op.Metadata[route.EmbedsYAML] != nil {
 		need += spec.YAMLMemory(len(content))
 	}
@@ -173,16 +186,24 @@ type laneBudget struct {
 }
 
 func newLaneBudget(bytes, threshold int64) laneBudget {
-	small, large := bytes/4, bytes-bytes/4
-	return laneBudget{small: semaphore.NewWeighted(small), large: semaphore.NewWeighted(large), threshold: min(threshold, small), size: large}
+	small := bytes / 4
+	large := bytes - bytes/4
+	return laneBudget{
+		small:     semaphore.NewWeighted(small),
+		large:     semaphore.NewWeighted(large),
+		threshold: min(threshold, small),
+		size:      large,
+	}
 }
 
 // reserve waits for the given number of bytes, or for the whole lane if that is smaller.
 func (l *laneBudget) reserve(ctx context.Context, bytes int64) (free func(), ok bool) {
 	lane := l.small
 	if bytes > l.threshold {
-		lane, bytes = l.large, min(bytes, l.size)
+		lane = l.large
+		bytes = min(bytes, l.size)
 	}
+
 	if !lane.TryAcquire(bytes) {
 		ctx, cancel := context.WithTimeout(ctx, memoryTimeout)
 		defer cancel()

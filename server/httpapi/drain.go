@@ -19,10 +19,15 @@ func Drain(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
+
 		body := r.Body
 		r.Body = io.NopCloser(body) // the reverse proxy to the leader would close the body
 		next.ServeHTTP(w, r)
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(route.IdleTimeout)) // unsupported in some tests
-		_, _ = io.CopyN(io.Discard, body, maxDrained)                                        // the proxy may have disconnected
+
+		// Unsupported in some tests.
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(route.IdleTimeout))
+
+		// The proxy may have disconnected.
+		_, _ = io.CopyN(io.Discard, body, maxDrained)
 	})
 }

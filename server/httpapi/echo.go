@@ -37,10 +37,12 @@ func fits(value any, remaining *int) bool {
 		}
 	case map[string]any:
 		for key, item := range value {
-			if *remaining -= len(key); !fits(item, remaining) {
+			*remaining -= len(key)
+			if !fits(item, remaining) {
 				return false
 			}
 		}
 	}
+
 	return *remaining >= 0
 }

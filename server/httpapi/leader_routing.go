@@ -41,7 +41,12 @@ func RouteToLeader(c *coordinator.Coordinator, next http.Handler) http.Handler {
 // RouteToLeaderTLS is RouteToLeader for a secure cluster: it forwards requests to the leader with this TLS
 // configuration.
 func RouteToLeaderTLS(c *coordinator.Coordinator, config *tls.Config, next http.Handler) http.Handler {
-	router := &leaderRouter{coordinator: c, node: c.Node(), next: next, proxy: &leaderProxy{coordinator: c, name: c.Node().Name()}}
+	router := &leaderRouter{
+		coordinator: c,
+		node:        c.Node(),
+		next:        next,
+		proxy:       &leaderProxy{coordinator: c, name: c.Node().Name()},
+	}
 	if config != nil {
 		router.proxy.secureTransport = relayTransport(config)
 	}
@@ -58,10 +63,12 @@ type leaderRouter struct {
 func (router *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 	// A leader with clock skew does not begin its term until its clock is confirmed, so let that request through
 	// (C24).
-	if isNodeLocal(r.URL.Path) || r.Method == http.MethodPost && r.URL.Path == "/v1/cluster/clock" && router.node.Leading() {
+	if isNodeLocal(r.URL.Path) ||
+		(r.Method == http.MethodPost && r.URL.Path == "/v1/cluster/clock" && router.node.Leading()) {
 		router.next.ServeHTTP(w, r)
 		return
 	}
+
 	// Without a leader, an operator can still sign in to see what is wrong.
 	if r.URL.Path == "/v1/session" {
 		if _, ok := router.coordinator.RemoteLeader(); !ok {
@@ -69,8 +76,10 @@ func (router *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+
 	timeout := time.NewTimer(startTimeout)
 	defer timeout.Stop()
+
 	select {
 	case <-router.coordinator.Ready(): // until then, reads could miss acknowledged writes
 	case <-timeout.C:
@@ -80,6 +89,7 @@ func (router *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 		router.writeNoLeader(w)
 		return
 	}
+
 	if isRead(r) && r.URL.Query().Get(consistencyParam) == staleConsistency {
 		w.Header().Set("Hone-Consistency", staleConsistency)
 		w.Header().Set("Hone-Sequence", strconv.FormatUint(router.node.Sequence(), 10))
@@ -91,13 +101,15 @@ func (router *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 
 // isNodeLocal reports whether a path is about the node itself, or the same on every node.
 func isNodeLocal(path string) bool {
-	return path == "/v1/node" || path == "/v1/whoami" || path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/openapi.json" || path == "/openapi.yaml" || path == "/docs" || strings.HasPrefix(path, "/docs/")
+	return path == "/v1/node" || path == "/v1/whoami" || path == "/healthz" ||
+		path == "/readyz" || path == "/metrics" ||
+		path == "/openapi.json" || path == "/openapi.yaml" || path == "/docs" || strings.HasPrefix(path, "/docs/")
 }
 
 // isRead reports whether a request is read-only. A worker's websocket upgrade is a GET too, but is not read-only.
 func isRead(r *http.Request) bool {
-	return (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.Header.Get("Upgrade") == "" ||
-		r.Method == http.MethodPost && r.URL.Path == "/v1/sql"
+	return ((r.Method == http.MethodGet || r.Method == http.MethodHead) && r.Header.Get("Upgrade") == "") ||
+		(r.Method == http.MethodPost && r.URL.Path == "/v1/sql")
 }
 
 // serveOrForward serves the request if this node leads, or else sends it to the leader. It waits until either is
@@ -106,6 +118,7 @@ func isRead(r *http.Request) bool {
 func (router *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Request) {
 	timeout := time.NewTimer(leaderTimeout)
 	defer timeout.Stop()
+
 	for {
 		leaderChanged := router.coordinator.LeaderChanged()
 		if _, leads := router.coordinator.LeadsSince(); leads {
@@ -119,7 +132,8 @@ func (router *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Reques
 			if router.serveRead(w, r) {
 				return
 			}
-		} else if leader, ok := router.coordinator.RemoteLeader(); ok && !router.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
+		} else if leader, ok := router.coordinator.RemoteLeader(); ok &&
+			!router.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
 			if !followsRedirects(r) {
 				router.proxy.serve(w, r, leader)
 			} else {
@@ -127,6 +141,7 @@ func (router *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Reques
 			}
 			return
 		}
+
 		select {
 		case <-leaderChanged:
 		case <-timeout.C:
@@ -144,10 +159,13 @@ func (router *leaderRouter) serveRead(w http.ResponseWriter, r *http.Request) (s
 	if !fault.Planted("read without asking the others") && router.node.Verify() != nil {
 		return false
 	}
-	if r.Method == http.MethodHead && r.URL.Path == "/v1/status" { // a leader probe, which all workers send at once when a leader is silent
+
+	// A leader probe, which all workers send at once when a leader is silent.
+	if r.Method == http.MethodHead && r.URL.Path == "/v1/status" {
 		w.WriteHeader(http.StatusOK)
 		return true
 	}
+
 	// Cancel the read when leadership ends: a long poll on a deposed leader might never finish.
 	ctx, cancel, leads := router.coordinator.WhileLeading(r.Context())
 	if !leads {
@@ -189,9 +207,11 @@ func (w *verifyingWriter) WriteHeader(status int) {
 		w.ResponseWriter.WriteHeader(status)
 		return
 	}
+
 	w.discard = true
 	clear(w.Header())
-	if leader, ok := w.leaderRouter.coordinator.RemoteLeader(); ok && followsRedirects(w.request) && w.request.Header.Get(relayedBy) == "" {
+	leader, ok := w.leaderRouter.coordinator.RemoteLeader()
+	if ok && followsRedirects(w.request) && w.request.Header.Get(relayedBy) == "" {
 		redirect(w.ResponseWriter, w.request, leader)
 	} else {
 		w.leaderRouter.writeNoLeader(w.ResponseWriter)
@@ -211,5 +231,6 @@ func (w *verifyingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter
 func (router *leaderRouter) writeNoLeader(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "1")
 	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
-		fmt.Sprintf("node %s knows of no leader at the moment; try another node, or retry the request", router.node.Name())))
+		fmt.Sprintf("node %s knows of no leader at the moment; try another node, or retry the request",
+			router.node.Name())))
 }

@@ -43,11 +43,14 @@ func (g *OriginGuard) Wrap(next http.Handler) http.Handler {
 		if !g.allowsHost(r.Host) {
 			name, _ := hostName(r.Host)
 			route.WriteProblem(w, api.NewProblem(http.StatusForbidden, fmt.Sprintf(
-				"host name %.200q is not allowed (DNS rebinding protection); if it is this server's name, or reaches it through a proxy or a forwarded port, start the server with --host %.200s", name, name)))
+				"host name %.200q is not allowed (DNS rebinding protection); if it is this server's name, or reaches it through a proxy or a forwarded port, start the server with --host %.200s",
+				name, name)))
 			return
 		}
+
 		if err := g.origin.Check(forOriginCheck(r)); err != nil {
-			route.WriteProblem(w, api.NewProblem(http.StatusForbidden, "cross-origin request rejected: only this server's own pages and non-browser clients are allowed"))
+			route.WriteProblem(w, api.NewProblem(http.StatusForbidden,
+				"cross-origin request rejected: only this server's own pages and non-browser clients are allowed"))
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -58,7 +61,9 @@ func (g *OriginGuard) Wrap(next http.Handler) http.Handler {
 // every GET, but a GET opens the worker websocket, and other GETs are expensive. Only a navigation, where a user
 // follows a link, is harmless. That of a frame is not, because a page can repeat it unnoticed.
 func forOriginCheck(r *http.Request) *http.Request {
-	if dest := r.Header.Get("Sec-Fetch-Dest"); r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Mode") == "navigate" && (dest == "" || dest == "document") {
+	dest := r.Header.Get("Sec-Fetch-Dest")
+	if r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Mode") == "navigate" &&
+		(dest == "" || dest == "document") {
 		return r
 	}
 	asPost := *r
@@ -72,6 +77,7 @@ func (g *OriginGuard) allowsHost(host string) bool {
 	if host == "" {
 		return true
 	}
+
 	name, ok := hostName(host)
 	if !ok {
 		return false
@@ -79,7 +85,8 @@ func (g *OriginGuard) allowsHost(host string) bool {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return true
 	}
-	return name == "localhost" || strings.HasSuffix(name, ".localhost") || g.hosts[name] || !g.loopbackOnly && !strings.Contains(name, ".")
+	return name == "localhost" || strings.HasSuffix(name, ".localhost") ||
+		g.hosts[name] || (!g.loopbackOnly && !strings.Contains(name, "."))
 }
 
 // hostName returns the normalised host of a Host header, without the port.

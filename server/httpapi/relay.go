@@ -60,11 +60,13 @@ func throughProxy(r *http.Request) bool {
 }
 
 // followsRedirects reports whether a client can be sent to the leader. One behind a proxy cannot reach it. On a secure
-// cluster only Hone's own clients can, because browsers, curl and HTTP libraries drop credentials when the host changes.
+// cluster only Hone's own clients can, because browsers, curl and HTTP libraries drop credentials when the host
+// changes.
 func followsRedirects(r *http.Request) bool {
 	agent := r.UserAgent()
 	// A client that signs on may have no pin yet, and trust only this node's public certificate.
-	return !throughProxy(r) && r.URL.Path != "/v1/sso" && (r.TLS == nil || agent == "hone" || agent == "hone-python" || r.Header.Get("Upgrade") != "")
+	return !throughProxy(r) && r.URL.Path != "/v1/sso" &&
+		(r.TLS == nil || agent == "hone" || agent == "hone-python" || r.Header.Get("Upgrade") != "")
 }
 
 // serve forwards a request to the leader. It cancels the request if the leader changes, because the old leader may
@@ -75,16 +77,20 @@ func (p *leaderProxy) serve(w http.ResponseWriter, r *http.Request, leader state
 		p.writeRetry(w, leader, err)
 		return
 	}
+
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
+
 	go func() {
 		for {
 			leaderChanged := p.coordinator.LeaderChanged()
 			current, elsewhere := p.coordinator.RemoteLeader()
-			if _, leads := p.coordinator.LeadsSince(); leads || elsewhere && current.URL != leader.URL {
+			_, leads := p.coordinator.LeadsSince()
+			if leads || (elsewhere && current.URL != leader.URL) {
 				cancel(errLeaderMoved)
 				return
 			}
+
 			select {
 			case <-leaderChanged:
 			case <-ctx.Done():
@@ -92,6 +98,7 @@ func (p *leaderProxy) serve(w http.ResponseWriter, r *http.Request, leader state
 			}
 		}
 	}()
+
 	(&httputil.ReverseProxy{
 		Transport:     cmp.Or(p.secureTransport, plainTransport),
 		FlushInterval: -1, // a campaign watch needs each line immediately
@@ -122,5 +129,6 @@ var errLeaderMoved = errors.New("the leader has changed")
 func (p *leaderProxy) writeRetry(w http.ResponseWriter, leader state.Node, err error) {
 	w.Header().Set("Retry-After", "0")
 	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
-		fmt.Sprintf("node %s got no response from the leader, node %s (%v); retry the request", p.name, leader.Name, err)))
+		fmt.Sprintf("node %s got no response from the leader, node %s (%v); retry the request",
+			p.name, leader.Name, err)))
 }

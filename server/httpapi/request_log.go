@@ -51,7 +51,10 @@ func (l *RequestLog) Wrap(next http.Handler) http.Handler {
 			id = rand.Text()[:16]
 			r.Header.Set(RequestIDHeader, id) // so that the leader logs a relayed request under the same ID
 		}
-		ctx, start, response := route.WithRequestID(r.Context(), id), time.Now(), &recordedResponse{ResponseWriter: w, id: id}
+
+		ctx := route.WithRequestID(r.Context(), id)
+		start := time.Now()
+		response := &recordedResponse{ResponseWriter: w, id: id}
 		defer func() { // also if the handler aborts the connection
 			response.recordStatus(http.StatusOK)
 			l.mu.Lock()
@@ -59,7 +62,8 @@ func (l *RequestLog) Wrap(next http.Handler) http.Handler {
 			l.mu.Unlock()
 			// Rejected credentials are logged as counts, so that an unknown client cannot flood the log.
 			if response.status != http.StatusUnauthorized && l.logger.Enabled(ctx, slog.LevelInfo) {
-				l.logger.InfoContext(ctx, "request", "method", r.Method, "path", loggedPath(r.URL.Path), "status", response.status,
+				l.logger.InfoContext(ctx, "request", "method", r.Method,
+					"path", loggedPath(r.URL.Path), "status", response.status,
 					"seconds", time.Since(start).Round(time.Microsecond).Seconds(), "client", r.RemoteAddr)
 			}
 		}()

@@ -54,6 +54,7 @@ func (q *queries) alignment(ctx context.Context) (*Alignment, error) {
 	if i < 0 {
 		return nil, nil //nolint:nilnil // the report has no such section
 	}
+
 	r, ok := q.arm.GateSetups[i].References["reference"]
 	if !ok || r.Protected {
 		return nil, nil //nolint:nilnil // as above
@@ -62,6 +63,7 @@ func (q *queries) alignment(ctx context.Context) (*Alignment, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r, err)
 	}
+
 	// The lowest digests are a random subset.
 	table, err := q.query(ctx, `SELECT round, digest, importance_weight FROM %s
 WHERE campaign = %s AND split = 'train' AND round > %d AND _length <= %d
@@ -70,15 +72,19 @@ QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index
 	if err != nil {
 		return nil, err
 	}
-	digests, weights := map[int][]loop.Digest{}, map[int][]float64{}
+
+	digests := map[int][]loop.Digest{}
+	weights := map[int][]float64{}
 	for _, row := range table {
 		digest, err := loop.ParseDigest(row.text(1))
 		if err != nil {
 			return nil, err
 		}
 		round := int(row.integer(0))
-		digests[round], weights[round] = append(digests[round], digest), append(weights[round], row.number(2))
+		digests[round] = append(digests[round], digest)
+		weights[round] = append(weights[round], row.number(2))
 	}
+
 	out := &Alignment{Reference: r.String(), References: len(reference), Rounds: []RoundAlignment{}}
 	for _, round := range lists.SortedKeys(digests) {
 		samples, err := weightedImages(q.client.Samples(ctx, digests[round]), weights[round], comparedBytes)
@@ -88,10 +94,18 @@ QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index
 		if len(samples) < 2 || len(reference) < 2 {
 			continue
 		}
+
 		d := neighbours.MMD(samples, reference, rand.New(rand.NewPCG(q.arm.Seed, uint64(round))))
-		out.Rounds = append(out.Rounds, RoundAlignment{Round: round, Samples: len(samples), Effective: d.Effective,
-			MMD: d.Squared, Threshold: d.Threshold, Differs: d.Squared > d.Threshold})
+		out.Rounds = append(out.Rounds, RoundAlignment{
+			Round:     round,
+			Samples:   len(samples),
+			Effective: d.Effective,
+			MMD:       d.Squared,
+			Threshold: d.Threshold,
+			Differs:   d.Squared > d.Threshold,
+		})
 	}
+
 	return out, nil
 }
 
@@ -105,12 +119,16 @@ func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 }
 
 // referenceRows returns the rows of a reference that have the lowest digests, and their samples.
-func (q *queries) referenceRows(ctx context.Context, r loop.Reference, limit int) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
+func (q *queries) referenceRows(
+	ctx context.Context, r loop.Reference, limit int,
+) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
 	_, all, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
 	if err != nil {
 		return nil, nil, err
 	}
-	// The three slices are parallel and sorted by digest. Each row is inserted in order, and they are then cut to limit.
+
+	// The three slices are parallel and sorted by digest. Each row is inserted in order, and they are then cut to
+	// limit.
 	var rows []*api.Row
 	var digests []loop.Digest
 	var positions []int64
@@ -119,22 +137,30 @@ func (q *queries) referenceRows(ctx context.Context, r loop.Reference, limit int
 		if err != nil {
 			return nil, nil, err
 		}
-		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int { return bytes.Compare(a[:], b[:]) })
+
+		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int {
+			return bytes.Compare(a[:], b[:])
+		})
 		if n := min(len(digests)+1, limit); at < n && !row.Erased {
-			digests, positions, rows = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions, at, position)[:n], slices.Insert(rows, at, &row)[:n]
+			digests, positions, rows = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions,
+				at, position)[:n], slices.Insert(rows, at, &row)[:n]
 		}
 		position++
 	}
+
 	return rows, q.client.DatasetRows(ctx, r.String(), positions, digests), nil
 }
 
 // weightedImages reads samples until budget bytes are used up. It skips those without a readable image. weights has one
 // entry per sample, and weights[0] is always that of the current one.
-func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, budget int) (all []neighbours.Weighted, err error) {
+func weightedImages(
+	samples iter.Seq2[api.Sample, error], weights []float64, budget int,
+) (all []neighbours.Weighted, err error) {
 	white := imagefile.WhiteLevel(imagesOf(samples, &err))
 	if err != nil {
 		return nil, err
 	}
+
 	for sample, err := range samples {
 		if err != nil {
 			return nil, err
@@ -143,6 +169,7 @@ func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, bud
 			imagefile.Stretch(img, 0, white)
 			all = append(all, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weights[0]})
 		}
+
 		weights = weights[1:]
 		for _, m := range sample.Members {
 			budget -= len(m.Bytes)
@@ -151,6 +178,7 @@ func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, bud
 			break
 		}
 	}
+
 	return all, nil
 }
 

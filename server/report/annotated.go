@@ -42,16 +42,21 @@ func readLabels(members []loop.Member) (*annotation.Picture, error) {
 func annotated(img image.Image, name string, members []loop.Member, missed string) image.Image {
 	p, err := readLabels(members)
 	// Draw only annotations that are valid, belong to this image, and have objects.
-	if err != nil || p == nil || strings.TrimPrefix(p.Name, "image.") != strings.TrimPrefix(name, "image.") || len(p.Objects) == 0 {
+	if err != nil || p == nil || strings.TrimPrefix(p.Name, "image.") != strings.TrimPrefix(name, "image.") ||
+		len(p.Objects) == 0 {
 		return img // hone generator check reports invalid annotations
 	}
+
 	bounds := img.Bounds()
+
 	// If one is landscape and the other portrait, these are COCO labels that ignore the image's orientation.
 	if (bounds.Dx()-bounds.Dy())*(p.Width-p.Height) < 0 {
 		return img
 	}
+
 	out := image.NewRGBA(image.Rect(0, 0, bounds.Dx(), bounds.Dy()))
 	draw.Draw(out, out.Bounds(), img, bounds.Min, draw.Src)
+
 	scale := float64(bounds.Dx()) / float64(p.Width)
 	at := func(x float64) int { return int(math.Round(x * scale)) }
 	isMissed := findMissed(p.Objects, missed)
@@ -81,6 +86,7 @@ func annotated(img image.Image, name string, members []loop.Member, missed strin
 			}
 		}
 	}
+
 	return out
 }
 
@@ -129,9 +135,11 @@ func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, col
 // drawOutline draws a rectangle's outline, one pixel wide.
 func drawOutline(out *image.RGBA, r image.Rectangle, colour color.RGBA) {
 	// Clip to the right and bottom edges, and widen an empty rectangle to one pixel.
-	if r.Max.X = max(r.Min.X+1, min(r.Max.X, out.Rect.Max.X)); r.Max.Y <= r.Min.Y {
+	r.Max.X = max(r.Min.X+1, min(r.Max.X, out.Rect.Max.X))
+	if r.Max.Y <= r.Min.Y {
 		r.Max.Y = r.Min.Y + 1
 	}
+
 	r.Max.Y = min(r.Max.Y, out.Rect.Max.Y)
 	for _, edge := range []image.Rectangle{
 		{r.Min, image.Pt(r.Max.X, r.Min.Y+1)}, {image.Pt(r.Min.X, r.Max.Y-1), r.Max},

@@ -26,11 +26,13 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 	if err != nil {
 		return nil, err
 	}
+
 	a := &arm{Campaign: campaign}
 	spaceName, version, err := usage.ParseVersioned(campaign.Space)
 	if err != nil {
 		return nil, fmt.Errorf("campaign %s: %w", name, err)
 	}
+
 	definition, err := client.ShowSpace(ctx, spaceName, version)
 	if err != nil {
 		return nil, err
@@ -39,15 +41,21 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 	if err != nil {
 		return nil, fmt.Errorf("space %s: %w", campaign.Space, err)
 	}
+
 	space.Version = version
 	a.space = &space
-	if a.config, err = spec.ParseCampaign([]byte(campaign.Document), func(string) (*loop.Space, error) { return a.space, nil }); err != nil {
+	a.config, err = spec.ParseCampaign([]byte(campaign.Document), func(string) (*loop.Space, error) {
+		return a.space, nil
+	})
+	if err != nil {
 		return nil, fmt.Errorf("campaign %s: %w", name, err)
 	}
 	if len(a.config.LearnFrom) > 0 {
 		a.line = a.config.LearnFrom[0].ModelLine
 	}
-	if a.schema, err = api.Schema(ctx, client.SQL, spaceName, campaign.Sequence); err != nil {
+
+	a.schema, err = api.Schema(ctx, client.SQL, spaceName, campaign.Sequence)
+	if err != nil {
 		return nil, err
 	}
 	return a, nil

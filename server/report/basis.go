@@ -26,29 +26,49 @@ type Basis struct {
 // chooseBasis compares a campaign with its control, which is the second arm, if any. evalSet and known are as Exam
 // and Comparison in [Options].
 // Without a comparison, it chooses the best set that the arms share, or else the campaign's best.
-func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string, known *comparison.Result) (b Basis, err error) {
-	b.Exam, b.controlEvalSet = evalSet, evalSet
-	a, control := arms[0], arms[len(arms)-1]
-	r := comparison.Request{Source: comparison.Source{Query: sql, Space: a.space, Schema: a.schema, Sequence: max(a.Sequence, control.Sequence)}, EvalSet: evalSet}
-	useSet := func(set *comparison.Set) {
-		b.Exam, b.controlEvalSet = set.Of(comparison.Model{Campaign: a.Name}), set.Of(comparison.Model{Campaign: control.Name})
+func chooseBasis(
+	ctx context.Context, sql Query, arms []*arm, evalSet string, known *comparison.Result,
+) (b Basis, err error) {
+	b.Exam = evalSet
+	b.controlEvalSet = evalSet
+	a := arms[0]
+	control := arms[len(arms)-1]
+	r := comparison.Request{
+		Source: comparison.Source{
+			Query:    sql,
+			Space:    a.space,
+			Schema:   a.schema,
+			Sequence: max(a.Sequence, control.Sequence),
+		},
+		EvalSet: evalSet,
 	}
+
+	useSet := func(set *comparison.Set) {
+		b.Exam = set.Of(comparison.Model{Campaign: a.Name})
+		b.controlEvalSet = set.Of(comparison.Model{Campaign: control.Name})
+	}
+
 	// With a control, try a paired comparison. If there is an obstacle, it becomes a caveat.
 	if len(arms) > 1 {
 		b.Comparison = known
 		if known == nil {
-			b.Comparison, err = compareSeeds(ctx, &r.Source, comparison.Pair{Campaign: a.Name, Control: control.Name}, evalSet)
+			b.Comparison, err = compareSeeds(ctx, &r.Source,
+				comparison.Pair{Campaign: a.Name, Control: control.Name}, evalSet)
 		}
+
 		if err == nil {
 			useSet(&b.Comparison.Set)
 			b.describeComparison(a.Name, control.Name)
 			return b, nil
 		}
+
 		obstacle, err := comparison.Obstacle(err)
-		if b.Caveats = []string{obstacle}; err != nil {
+		b.Caveats = []string{obstacle}
+		if err != nil {
 			return b, err
 		}
 	}
+
 	// Without a comparison, find each arm's newest model, up to the first arm that has none.
 	var models []comparison.Model
 	for _, arm := range arms {
@@ -60,6 +80,7 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string, kn
 		}
 		models = append(models, m)
 	}
+
 	// Choose a set for all of these models. If they share none, drop the control's model and try again.
 	for ; len(models) > 0; models = models[:len(models)-1] {
 		r.Sides[0] = models
@@ -75,6 +96,7 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string, kn
 			break
 		}
 	}
+
 	return b, nil
 }
 
@@ -125,17 +147,27 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 	if err != nil {
 		return err
 	}
-	// campaignCurves[0] is the whole space. A point's Examples is a fingerprint of the examples that it was measured on.
+
+	// campaignCurves[0] is the whole space. A point's Examples is a fingerprint of the examples that it was measured
+	// on.
 	for i := range wanted {
-		wanted[i].Campaign, wanted[i].Control = campaignCurves[i], slices.DeleteFunc(controlCurves[i], func(p AccuracyPoint) bool {
-			return b.Comparison == nil && b.Exam != "" && b.Exam == b.controlEvalSet && !slices.ContainsFunc(campaignCurves[0], func(q AccuracyPoint) bool { return q.Examples == p.Examples })
+		wanted[i].Campaign = campaignCurves[i]
+		wanted[i].Control = slices.DeleteFunc(controlCurves[i], func(p AccuracyPoint) bool {
+			return b.Comparison == nil && b.Exam != "" && b.Exam == b.controlEvalSet &&
+				!slices.ContainsFunc(campaignCurves[0], func(q AccuracyPoint) bool { return q.Examples == p.Examples })
 		})
 	}
-	if newest, ok := last(campaignCurves[0]); ok && b.Comparison != nil && newest.ModelVersion != b.Models[1].Version {
-		b.Caveats = append(b.Caveats, fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.", b.Models[1], newest.ModelVersion))
+
+	newest, ok := last(campaignCurves[0])
+	if ok && b.Comparison != nil && newest.ModelVersion != b.Models[1].Version {
+		b.Caveats = append(b.Caveats,
+			fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.",
+				b.Models[1], newest.ModelVersion))
 	}
+
 	if all := campaignCurves[0]; len(all) > 1 && len(trend(all)) < len(all) {
-		b.Caveats = append(b.Caveats, "The model versions were evaluated on different examples. A line joins only versions with the same examples; evaluate every version on one fixed set to see a trend.")
+		b.Caveats = append(b.Caveats,
+			"The model versions were evaluated on different examples. A line joins only versions with the same examples; evaluate every version on one fixed set to see a trend.")
 	}
 	return nil
 }

@@ -50,9 +50,11 @@ const (
 // newBudgetChart stacks each round's base and boosted slices, and colours the largest boosts.
 func newBudgetChart(rounds []RoundBudget) budgetChart {
 	chart := budgetChart{Width: 900, Height: 240, Left: 50, Bottom: 216}
+
 	// Total the samples of each slice over all rounds. Only a boosted slice has a sentence; the base has none.
 	var legend []budgetLegend
-	legendIndex, roundsBySlice := map[string]int{}, map[string][]int{}
+	legendIndex := map[string]int{}
+	roundsBySlice := map[string][]int{}
 	var total int64
 	for _, r := range rounds {
 		total += r.Samples
@@ -67,6 +69,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 			roundsBySlice[p.Name] = append(roundsBySlice[p.Name], r.Round)
 		}
 	}
+
 	// Assign the CSS classes: base, then c0, c1, ... for the largest slices, and more for the rest.
 	sortLegend(legend)
 	class := map[string]string{}
@@ -75,6 +78,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 		entry := &legend[i]
 		entry.Share = float64(entry.Samples) / float64(max(1, total))
 		entry.Rounds = formatRanges(roundsBySlice[entry.Name])
+
 		switch {
 		case entry.Sentence == "":
 			entry.Class = "base"
@@ -86,29 +90,39 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 		}
 		class[entry.Name] = entry.Class
 	}
+
 	// Fold the tail of a long legend into one row.
 	if len(legend) > legendRows {
 		rest := budgetLegend{Class: "more", Name: fmt.Sprintf("%d more slices", len(legend)-legendRows)}
 		for _, l := range legend[legendRows:] {
-			rest.Samples, rest.Share = rest.Samples+l.Samples, rest.Share+l.Share
+			rest.Samples = rest.Samples + l.Samples
+			rest.Share = rest.Share + l.Share
 		}
 		legend = append(legend[:legendRows:legendRows], rest)
 	}
+
 	chart.Legend = legend
 	for _, v := range []float64{0, .5, 1} {
-		chart.YTicks = append(chart.YTicks, chartTick{chart.Bottom - v*(chart.Bottom-10), strconv.Itoa(int(100*v)) + "%"})
+		chart.YTicks = append(chart.YTicks, chartTick{
+			chart.Bottom - v*(chart.Bottom-10),
+			strconv.Itoa(int(100*v)) + "%",
+		})
 	}
+
 	// Lay out one bar per round.
 	step := (float64(chart.Width) - chart.Left - 8) / float64(max(1, len(rounds)))
 	width := min(step*.8, 56)
 	for i, r := range rounds {
-		x, y := chart.Left+step*(float64(i)+.5)-width/2, chart.Bottom
+		x := chart.Left + step*(float64(i)+.5) - width/2
+		y := chart.Bottom
 		labelEvery := 1 + len(rounds)/16
 		bar := budgetBar{X: x + width/2, Width: width}
 		if i%labelEvery == 0 {
 			bar.Text = strconv.Itoa(r.Round)
 		}
+
 		chart.Bars = append(chart.Bars, bar)
+
 		// Stack from the bottom: the base, the slices with their own colour (the group ""), and then the rest.
 		for _, group := range []string{"base", "", "more"} {
 			for _, p := range r.Parts {
@@ -116,14 +130,24 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 				if partClass != group && (group != "" || partClass == "base" || partClass == "more") {
 					continue
 				}
+
 				height := (chart.Bottom - 10) * float64(p.Samples) / float64(max(1, r.Samples))
 				y -= height
-				chart.Segments = append(chart.Segments, budgetSegment{x, y, width, height, partClass,
-					fmt.Sprintf("round %d: %s, %s samples (%s)", r.Round, p.Name, humanize.Thousands(p.Samples), humanize.Percent(float64(p.Samples)/float64(max(1, r.Samples))))})
+				chart.Segments = append(chart.Segments, budgetSegment{
+					X:      x,
+					Y:      y,
+					Width:  width,
+					Height: height,
+					Class:  partClass,
+					Title: fmt.Sprintf("round %d: %s, %s samples (%s)", r.Round, p.Name,
+						humanize.Thousands(p.Samples), humanize.Percent(float64(p.Samples)/float64(max(1, r.Samples)))),
+				})
 			}
 		}
 	}
-	chart.Label = fmt.Sprintf("The training samples of %d rounds by component; the table below has the same data.", len(rounds))
+
+	chart.Label = fmt.Sprintf("The training samples of %d rounds by component; the table below has the same data.",
+		len(rounds))
 	return chart
 }
 

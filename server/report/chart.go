@@ -21,8 +21,8 @@ type lineChart struct {
 	Segments, ControlSegments []chartSegment
 	Dots, ControlDots         []chartDot
 	YTicks, XTicks            []chartTick
-	// Start and Now are the first and the latest accuracy on the same examples, and Control is the control's counterpart
-	// of Now.
+	// Start and Now are the first and the latest accuracy on the same examples, and Control is the control's
+	// counterpart of Now.
 	Start, Now, Control string
 	// HasControl hides the intervals. They omit the variation between training runs, so two that do not overlap would
 	// look like a proven difference.
@@ -50,17 +50,22 @@ type chartTick struct {
 // Chart draws a slice's accuracy curves as SVG, as the report does. Its elements have the classes rule, band, line and
 // dot, and control-line and control-dot. The y axis runs from 0 to 1, or with zoom around the curves. Each
 // dot links to the URL that link returns for its point.
-func Chart(s *api.SliceCurves, control string, width, height int, zoom bool, link func(*AccuracyPoint) string) (template.HTML, error) {
+func Chart(
+	s *api.SliceCurves, control string, width, height int, zoom bool, link func(*AccuracyPoint) string,
+) (template.HTML, error) {
 	curves := &SliceAccuracy{Name: s.Name, Campaign: s.Campaign, Control: s.Control}
-	low, high := 0.0, 1.0
+	low := 0.0
+	high := 1.0
 	if zoom {
 		low, high = accuracyRange(curves)
 	}
+
 	chart := newLineChart(curves, width, height, low, high, control)
 	chart.Linked = true
 	for i := range chart.Dots {
 		chart.Dots[i].URL = link(&s.Campaign[i])
 	}
+
 	for i := range chart.ControlDots {
 		chart.ControlDots[i].URL = link(&s.Control[i])
 	}
@@ -71,39 +76,59 @@ func Chart(s *api.SliceCurves, control string, width, height int, zoom bool, lin
 
 // newLineChart lays out the chart of one slice, with a y axis from low to high.
 func newLineChart(s *SliceAccuracy, width, height int, low, high float64, control string) lineChart {
-	chart := lineChart{Title: s.Name, Width: width, Height: height, Left: 40, Right: float64(width) - 12, Top: 10, Bottom: float64(height) - 22,
-		Asked: s.Asked, HasControl: len(s.Control) > 0}
+	chart := lineChart{
+		Title:      s.Name,
+		Width:      width,
+		Height:     height,
+		Left:       40,
+		Right:      float64(width) - 12,
+		Top:        10,
+		Bottom:     float64(height) - 22,
+		Asked:      s.Asked,
+		HasControl: len(s.Control) > 0,
+	}
 	if width > 600 { // a wide chart's labels are enlarged on small screens
 		chart.Left = 50
 	}
+
 	maxSamples := int64(1)
 	for _, p := range slices.Concat(s.Campaign, s.Control) {
 		maxSamples = max(maxSamples, p.Samples)
 	}
+
 	x := func(samples int64) float64 {
 		return tenths(chart.Left + (chart.Right-chart.Left)*float64(samples)/float64(maxSamples))
 	}
 	y := func(accuracy float64) float64 {
 		return tenths(chart.Bottom - (chart.Bottom-chart.Top)*(min(max(accuracy, low), high)-low)/(high-low))
 	}
-	// draw lays out one curve. A new segment starts wherever the examples change, because accuracies on different examples
-	// are not comparable.
+
+	// draw lays out one curve. A new segment starts wherever the examples change, because accuracies on different
+	// examples are not comparable.
 	draw := func(points []AccuracyPoint) (segments []chartSegment, dots []chartDot) {
 		var band, line []string
 		for i, p := range points {
-			xs, segmentEnds := []float64{x(p.Samples)}, i+1 == len(points) || points[i+1].Examples != p.Examples
-			if line = append(line, xy(xs[0], y(p.Accuracy))); segmentEnds && len(line) == 1 {
+			xs := []float64{x(p.Samples)}
+			segmentEnds := i+1 == len(points) || points[i+1].Examples != p.Examples
+			line = append(line, xy(xs[0], y(p.Accuracy)))
+			if segmentEnds && len(line) == 1 {
 				xs = []float64{max(chart.Left, xs[0]-3), min(chart.Right, xs[0]+3)} // a single point's band is a bar
 			}
-			// Inserting in the middle makes the polygon run right along the upper bounds, and back along the lower ones.
+
+			// Inserting in the middle makes the polygon run right along the upper bounds, and back along the lower
+			// ones.
 			for _, bandX := range xs {
 				band = slices.Insert(band, len(band)/2, xy(bandX, y(p.Upper)), xy(bandX, y(p.Lower)))
 			}
+
 			if segmentEnds {
-				segments, band, line = append(segments, chartSegment{strings.Join(band, " "), strings.Join(line, " ")}), nil, nil
+				segments = append(segments, chartSegment{strings.Join(band, " "), strings.Join(line, " ")})
+				band = nil
+				line = nil
 			}
 			dots = append(dots, chartDot{X: x(p.Samples), Y: y(p.Accuracy), Title: chart.dotTitle(&p)})
 		}
+
 		return segments, dots
 	}
 	chart.Segments, chart.Dots = draw(s.Campaign)
@@ -112,22 +137,28 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	for v := math.Ceil(low/step-1e-9) * step; v <= high+1e-9; v += step {
 		chart.YTicks = append(chart.YTicks, chartTick{y(v), strconv.FormatFloat(math.Abs(100*v), 'f', 0, 64) + "%"})
 	}
+
 	chart.XTicks = []chartTick{{x(0), "0"}, {x(maxSamples), humanize.Thousands(maxSamples)}}
+
 	// Summarise the curve in words.
 	chart.Label = s.Name + ": no model was evaluated on it yet."
 	if newest, ok := last(s.Campaign); ok {
 		if sameExamples := trend(s.Campaign); len(sameExamples) > 1 {
 			chart.Start = humanize.Percent(sameExamples[0].Accuracy)
 		}
+
 		clause, _ := describeChange(s.Campaign)
-		chart.Now, chart.Rows = humanize.Percent(newest.Accuracy), newest.Rows
-		chart.Label = fmt.Sprintf("%s: accuracy %s after %s samples", s.Name, clause, humanize.Thousands(newest.Samples))
+		chart.Now = humanize.Percent(newest.Accuracy)
+		chart.Rows = newest.Rows
+		chart.Label = fmt.Sprintf("%s: accuracy %s after %s samples",
+			s.Name, clause, humanize.Thousands(newest.Samples))
 		if controlPoint := Counterpart(s.Control, &newest); controlPoint != nil {
 			chart.Control = humanize.Percent(controlPoint.Accuracy)
 			chart.Label += fmt.Sprintf("; %s reached %s", control, chart.Control)
 		}
 		chart.Label += "."
 	}
+
 	return chart
 }
 
@@ -160,14 +191,19 @@ func tickStep(span float64) float64 {
 // accuracyRange returns the y axis range for a zoomed chart. The bounds are round, and far enough apart that noise does
 // not look like a large change.
 func accuracyRange(s *SliceAccuracy) (low, high float64) {
-	low, high = 1, 0
+	low = 1
+	high = 0
 	for _, p := range slices.Concat(s.Campaign, s.Control) {
-		low, high = min(low, p.Lower), max(high, p.Upper)
+		low = min(low, p.Lower)
+		high = max(high, p.Upper)
 	}
+
 	if low > high {
 		return 0, 1
 	}
-	low, high = math.Floor(low*20)/20, math.Ceil(high*20)/20
+
+	low = math.Floor(low*20) / 20
+	high = math.Ceil(high*20) / 20
 	const minSpan = .15
 	if high-low < minSpan {
 		low = max(0, high-minSpan)

@@ -67,16 +67,20 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 	for _, sample := range s.Samples {
 		lines = max(lines, len(sample.Facts))
 	}
+
 	cell := image.Pt(sheetTile+sheetMargin, sheetTile+sheetMargin+lines*sheetLine+6)
 	rows := (len(s.Samples) + columns - 1) / columns
 	page := image.NewRGBA(image.Rect(0, 0, sheetMargin+columns*cell.X, 3*sheetMargin+2*sheetLine+rows*cell.Y))
 	draw.Draw(page, page.Bounds(), image.White, image.Point{}, draw.Src)
 	drawText(page, sheetMargin, sheetMargin+sheetLine, s.Title, color.Black, page.Bounds().Dx()/sheetCharWidth)
-	drawText(page, sheetMargin, sheetMargin+2*sheetLine, s.Subtitle, color.Gray{Y: 110}, page.Bounds().Dx()/sheetCharWidth)
+	drawText(page, sheetMargin, sheetMargin+2*sheetLine, s.Subtitle,
+		color.Gray{Y: 110}, page.Bounds().Dx()/sheetCharWidth)
+
 	for i, sample := range s.Samples {
 		corner := image.Pt(sheetMargin+i%columns*cell.X, 2*sheetMargin+2*sheetLine+i/columns*cell.Y)
 		tile := image.Rectangle{Min: corner, Max: corner.Add(image.Pt(sheetTile, sheetTile))}
 		draw.Draw(page, tile, image.NewUniform(color.Gray{Y: 235}), image.Point{}, draw.Src)
+
 		if sample.Picture != nil {
 			img, err := png.Decode(bytes.NewReader(sample.Picture))
 			if err != nil {
@@ -88,6 +92,7 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 		} else {
 			drawText(page, corner.X+8, corner.Y+sheetTile/2, "no image", color.Gray{Y: 110}, sheetLineChars)
 		}
+
 		for n, fact := range sample.Facts {
 			y := corner.Y + sheetTile + (n+1)*sheetLine
 			drawText(page, corner.X, y, fact.Name, color.Gray{Y: 120}, sheetLineChars)
@@ -98,13 +103,16 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 			drawText(page, corner.X+4, corner.Y+sheetTile-6, sample.Problem, color.RGBA{R: 190, A: 255}, sheetLineChars)
 		}
 	}
+
 	return png.Encode(w, page)
 }
 
 // drawTurns fills a tile with the beginning of each turn.
 func drawTurns(page draw.Image, tile image.Rectangle, turns []api.PreviewTurn) {
-	const lines, maxChars = sheetTile / sheetLine, sheetLineChars - 1
-	turns, y := turns[:min(len(turns), lines/2)], tile.Min.Y
+	const lines = sheetTile / sheetLine
+	const maxChars = sheetLineChars - 1
+	turns = turns[:min(len(turns), lines/2)]
+	y := tile.Min.Y
 	for _, turn := range turns {
 		y += sheetLine
 		drawText(page, tile.Min.X+4, y, turn.Role, color.Gray{Y: 120}, maxChars)
@@ -127,7 +135,8 @@ func paste(page draw.Image, tile image.Rectangle, img image.Image) {
 	size := image.Pt(max(1, bounds.Dx()*tile.Dx()/longer), max(1, bounds.Dy()*tile.Dy()/longer))
 	var scaler draw.Scaler = draw.CatmullRom
 	if factor := tile.Dx() / longer; factor >= 2 {
-		size, scaler = image.Pt(bounds.Dx()*factor, bounds.Dy()*factor), draw.NearestNeighbor
+		size = image.Pt(bounds.Dx()*factor, bounds.Dy()*factor)
+		scaler = draw.NearestNeighbor
 	}
 	corner := tile.Min.Add(tile.Size().Sub(size).Div(2))
 	scaler.Scale(page, image.Rectangle{Min: corner, Max: corner.Add(size)}, img, bounds, draw.Over, nil)
@@ -136,7 +145,8 @@ func paste(page draw.Image, tile image.Rectangle, img image.Image) {
 // drawText draws a line of text, truncated to maxChars characters. The font covers only ASCII and draws other
 // characters as boxes.
 func drawText(page draw.Image, x, y int, text string, colour color.Color, maxChars int) {
-	if maxChars = max(0, maxChars); utf8.RuneCountInString(text) > maxChars {
+	maxChars = max(0, maxChars)
+	if utf8.RuneCountInString(text) > maxChars {
 		runes := []rune(text)
 		text = string(runes[:max(0, maxChars-2)]) + ".."
 	}

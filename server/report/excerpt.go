@@ -33,8 +33,10 @@ func clipTurns(turns []api.PreviewTurn, maxBytes int) (clipped bool) {
 	slices.SortStableFunc(order, func(a, b *api.PreviewTurn) int { return len(a.Text) - len(b.Text) })
 	for i, turn := range order {
 		text, wasClipped := clipText(turn.Text, maxBytes/(len(order)-i))
-		if maxBytes -= len(text); wasClipped {
-			turn.Text, clipped = text+"…", true
+		maxBytes -= len(text)
+		if wasClipped {
+			turn.Text = text + "…"
+			clipped = true
 		}
 	}
 	return clipped
@@ -48,6 +50,7 @@ func Excerpt(members []loop.Member, maxBytes int) []api.PreviewTurn {
 		if !isText(m.Bytes) {
 			continue
 		}
+
 		file := api.PreviewTurn{Role: m.Ext, Text: strings.TrimSpace(string(m.Bytes))}
 		if conversation, _ := turnsOf(m, len(m.Bytes)); conversation != nil {
 			turns = append(turns, conversation...)
@@ -57,8 +60,10 @@ func Excerpt(members []loop.Member, maxBytes int) []api.PreviewTurn {
 			prose = append(prose, file)
 		}
 	}
+
 	for _, shown := range [][]api.PreviewTurn{turns, prose, data} {
-		if shown = lists.Head(shown, maxTurns); len(shown) > 0 {
+		shown = lists.Head(shown, maxTurns)
+		if len(shown) > 0 {
 			clipTurns(shown, maxBytes)
 			return shown
 		}

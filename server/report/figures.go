@@ -23,8 +23,8 @@ func NewFigure(s *api.SliceCurves) *Figure {
 	return &Figure{s, now, Counterpart(s.Control, now)}
 }
 
-// Counterpart returns the control's newest point of the same round as p or, if it has none, its newest point with as many
-// training samples. It returns nil if there is neither.
+// Counterpart returns the control's newest point of the same round as p or, if it has none, its newest point with as
+// many training samples. It returns nil if there is neither.
 func Counterpart(control []AccuracyPoint, p *AccuracyPoint) (found *AccuracyPoint) {
 	for i, q := range slices.Backward(control) {
 		if q.Round == p.Round {
@@ -39,8 +39,8 @@ func Counterpart(control []AccuracyPoint, p *AccuracyPoint) (found *AccuracyPoin
 // Figures are the key figures of a campaign's newest model. One that does not apply is nil.
 type Figures struct {
 	Overall *Figure
-	// Worst is the slice with the lowest accuracy. ControlWorst is the slice in which the control has its lowest, which is
-	// Other; it may be another slice.
+	// Worst is the slice with the lowest accuracy. ControlWorst is the slice in which the control has its lowest, which
+	// is Other; it may be another slice.
 	Worst, ControlWorst *Figure
 }
 
@@ -52,8 +52,9 @@ func KeyFigures(curves []api.SliceCurves) (f Figures) {
 	pinned := slices.ContainsFunc(curves, func(s api.SliceCurves) bool { return s.Pinned && len(s.Campaign) > 0 })
 	for i := range curves[1:] {
 		s := NewFigure(&curves[i+1])
+
 		// Skip a slice that has no points, is not pinned although others are, or lacks the newest model.
-		if s == nil || s.Pinned != pinned || f.Overall != nil && s.Now.ModelVersion != f.Overall.Now.ModelVersion {
+		if s == nil || s.Pinned != pinned || (f.Overall != nil && s.Now.ModelVersion != f.Overall.Now.ModelVersion) {
 			continue
 		}
 		if f.Worst == nil || s.Now.Accuracy < f.Worst.Now.Accuracy {
@@ -63,6 +64,7 @@ func KeyFigures(curves []api.SliceCurves) (f Figures) {
 			f.ControlWorst = s
 		}
 	}
+
 	return f
 }
 
@@ -72,10 +74,17 @@ func KeyFigures(curves []api.SliceCurves) (f Figures) {
 func chartedSlices(space *loop.Space, evalDecision *api.Decision, boosted []loop.Slice) []SliceAccuracy {
 	out := []SliceAccuracy{{Name: space.Describe(nil), Slice: map[string]string{}}}
 	add := func(slice loop.Slice, pinned bool) {
-		if len(out) <= maxSlices && !slices.ContainsFunc(out, func(s SliceAccuracy) bool { return s.slice.Equal(slice) }) {
-			out = append(out, SliceAccuracy{Name: space.Describe(slice), Slice: space.Names(slice), Asked: pinned, slice: slice})
+		if len(out) <= maxSlices &&
+			!slices.ContainsFunc(out, func(s SliceAccuracy) bool { return s.slice.Equal(slice) }) {
+			out = append(out, SliceAccuracy{
+				Name:  space.Describe(slice),
+				Slice: space.Names(slice),
+				Asked: pinned,
+				slice: slice,
+			})
 		}
 	}
+
 	if evalDecision != nil {
 		for _, c := range evalDecision.Components {
 			if slice, ok := sliceOf(space, c.Slice); ok && loop.Source(c.Source) == loop.SourcePinned {
@@ -83,6 +92,7 @@ func chartedSlices(space *loop.Space, evalDecision *api.Decision, boosted []loop
 			}
 		}
 	}
+
 	for _, slice := range boosted {
 		add(slice, false)
 	}
@@ -92,7 +102,13 @@ func chartedSlices(space *loop.Space, evalDecision *api.Decision, boosted []loop
 // curvesOf converts slices to the API's form.
 func curvesOf(list []SliceAccuracy) (out []api.SliceCurves) {
 	for _, s := range list {
-		out = append(out, api.SliceCurves{Name: s.Name, Slice: s.Slice, Pinned: s.Asked, Campaign: append([]AccuracyPoint{}, s.Campaign...), Control: s.Control})
+		out = append(out, api.SliceCurves{
+			Name:     s.Name,
+			Slice:    s.Slice,
+			Pinned:   s.Asked,
+			Campaign: append([]AccuracyPoint{}, s.Campaign...),
+			Control:  s.Control,
+		})
 	}
 	return out
 }

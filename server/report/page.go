@@ -101,11 +101,20 @@ type forecastRow struct {
 }
 
 func newPage(n *Numbers) *page {
-	p := &page{Numbers: n, Style: template.CSS(pageStyle), Spent: newBudgetChart(n.Budget), Pictures: n.pictures, Failures: n.failures, Latest: n.latest}
+	p := &page{
+		Numbers:  n,
+		Style:    template.CSS(pageStyle),
+		Spent:    newBudgetChart(n.Budget),
+		Pictures: n.pictures,
+		Failures: n.failures,
+		Latest:   n.latest,
+	}
+
 	control := ""
 	if n.Control != nil {
 		control = n.Control.Name
 	}
+
 	for i := range n.Accuracy {
 		s := &n.Accuracy[i]
 		if i == 0 {
@@ -116,16 +125,27 @@ func newPage(n *Numbers) *page {
 		}
 		p.Charts = append(p.Charts, newLineChart(s, 300, 150, 0, 1, control))
 	}
+
 	p.addTiles(control)
 	for _, s := range n.Forecast.Slices {
-		row := forecastRow{Name: s.Name, Line: s.Learned(), Samples: s.Samples, More: s.More, Outlook: s.Outlook}
+		row := forecastRow{
+			Name:    s.Name,
+			Line:    s.Learned(),
+			Samples: s.Samples,
+			More:    s.More,
+			Outlook: s.Outlook,
+		}
+
 		if s.Now != nil && s.Then != nil && s.Best != nil && s.Gain != nil {
-			row.Now, row.Then, row.Best = humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected), humanize.Percent(s.Best.Expected)
+			row.Now = humanize.Percent(s.Now.Expected)
+			row.Then = humanize.Percent(s.Then.Expected)
+			row.Best = humanize.Percent(s.Best.Expected)
 			row.Interval = humanize.Percent(s.Best.Lower) + " to " + humanize.Percent(s.Best.Upper)
 			row.Gain = fmt.Sprintf("%.2f (%.2f to %.2f)", 100*s.Gain.Expected, 100*s.Gain.Lower, 100*s.Gain.Upper)
 		}
 		p.Ahead = append(p.Ahead, row)
 	}
+
 	return p
 }
 
@@ -143,6 +163,7 @@ func (p *page) HasForecast() bool {
 func (p *page) addTiles(control string) {
 	n := p.Numbers
 	add := func(value, name, note string) { p.Tiles = append(p.Tiles, tile{value, name, note}) }
+
 	note := "every quota exact"
 	switch {
 	case n.Campaign.Abandoned > 0:
@@ -150,7 +171,9 @@ func (p *page) addTiles(control string) {
 	case n.Campaign.Committed < n.Campaign.Requested:
 		note = "of " + humanize.Thousands(n.Campaign.Requested) + " requested"
 	}
+
 	p.Headline = humanize.Optional("%s. ", n.Verdict)
+
 	// The overall accuracy, or the reason why there is none.
 	key := KeyFigures(curvesOf(n.Accuracy))
 	if overall := key.Overall; overall != nil {
@@ -166,22 +189,26 @@ func (p *page) addTiles(control string) {
 	} else if n.Verdict != "" { // on a metric
 		p.Headline = n.Verdict + "."
 	} else if n.GateTilt != nil && n.Exam == "" {
-		p.Headline += fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.", n.GateTilt.By, n.GateTilt.Tilted, plural(n.Campaign.Round, "round"))
+		p.Headline += fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.",
+			n.GateTilt.By, n.GateTilt.Tilted, plural(n.Campaign.Round, "round"))
 	} else if n.Exam != "" {
 		p.Headline += "No model version has been evaluated on " + n.Exam + "."
 	} else {
 		p.Headline += "No model version has been evaluated yet."
 	}
+
 	// The worst slice, beside the control's worst.
 	if worst := key.Worst; worst != nil {
 		clause, tileNote := describeChange(worst.Campaign)
 		if len(trend(worst.Campaign)) == 1 {
 			clause = "comes to " + humanize.Percent(worst.Now.Accuracy) + " accuracy " + tileNote
 		}
+
 		sliceKind := "its boosted slices"
 		if worst.Pinned {
 			sliceKind = "the slices sampled for evaluation"
 		}
+
 		sentence := fmt.Sprintf(" The worst of %s, %s, %s", sliceKind, worst.Name, clause)
 		if key.ControlWorst != nil {
 			controlAccuracy := key.ControlWorst.Other.Accuracy
@@ -191,6 +218,7 @@ func (p *page) addTiles(control string) {
 		p.Headline += sentence + "."
 		add(humanize.Percent(worst.Now.Accuracy), "worst slice now", tileNote)
 	}
+
 	// The samples, and their cost or else their generation time.
 	add(humanize.Thousands(n.Campaign.Committed), "training samples", note)
 	if total := n.Total; total != nil && total.Money != nil {
@@ -204,7 +232,8 @@ func (p *page) addTiles(control string) {
 // if that was measured on the same examples.
 func describeChange(points []AccuracyPoint) (predicate, note string) {
 	sameExamples := trend(points)
-	start, newest := sameExamples[0], sameExamples[len(sameExamples)-1]
+	start := sameExamples[0]
+	newest := sameExamples[len(sameExamples)-1]
 	if len(sameExamples) == 1 {
 		note = "in " + plural(newest.Rows, "outcome")
 		return "is " + humanize.Percent(newest.Accuracy) + " " + note, note
@@ -224,6 +253,7 @@ func HeatClass(c CoverageCell) string {
 	case c.Ratio == 0: // too rare for the estimate
 		return "m0"
 	}
+
 	switch step := math.Log2(c.Ratio); {
 	case step < -2:
 		return "l3"

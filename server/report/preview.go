@@ -31,18 +31,26 @@ func Preview(members []loop.Member) api.SamplePreview {
 		if imagefile.Orientation(m.Bytes) >= 5 { // turned by a right angle
 			shown.Width, shown.Height = shown.Height, shown.Width
 		}
+
 		if low, high, is16Bit := imagefile.ValueRange(img); is16Bit {
-			shown.Bits, shown.Low, shown.High = 16, low, high
+			shown.Bits = 16
+			shown.Low = low
+			shown.High = high
 		}
+
 		out.Image = shown
 		var labels *annotation.Picture
-		if labels, err = readLabels(members); labels != nil {
-			out.Class, out.Objects = labels.Class, countObjects(labels.Objects)
+		labels, err = readLabels(members)
+		if labels != nil {
+			out.Class = labels.Class
+			out.Objects = countObjects(labels.Objects)
 		}
 	}
+
 	if err != nil {
 		out.Problem = err.Error()
 	}
+
 	texts := lists.Count(members, func(m loop.Member) bool { return isText(m.Bytes) })
 	for _, m := range members {
 		file := api.PreviewFile{Member: m.Ext, Bytes: len(m.Bytes)}
@@ -58,7 +66,8 @@ func isText(content []byte) bool { return bytes.IndexByte(content, 0) < 0 && utf
 
 // addText adds at most maxBytes of a member's text to its preview.
 func addText(file *api.PreviewFile, m loop.Member, maxBytes int) {
-	if file.Turns, file.Truncated = turnsOf(m, maxBytes); file.Turns != nil {
+	file.Turns, file.Truncated = turnsOf(m, maxBytes)
+	if file.Turns != nil {
 		return
 	}
 	file.Text, file.Truncated = clipText(string(m.Bytes[:min(len(m.Bytes), maxBytes+1)]), maxBytes)
@@ -78,10 +87,17 @@ func countObjects(objects []annotation.Object) (out []api.ObjectCount) {
 	for _, object := range objects {
 		counts[object.Class]++
 	}
-	classes := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], strings.Compare(a, b)) })
+
+	classes := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(counts[b]-counts[a], strings.Compare(a, b))
+	})
 	for _, class := range lists.Head(classes, previewClasses) {
 		colour := classColour(class)
-		out = append(out, api.ObjectCount{Class: class, Count: counts[class], Colour: fmt.Sprintf("#%02x%02x%02x", colour.R, colour.G, colour.B)})
+		out = append(out, api.ObjectCount{
+			Class:  class,
+			Count:  counts[class],
+			Colour: fmt.Sprintf("#%02x%02x%02x", colour.R, colour.G, colour.B),
+		})
 	}
 	return out
 }

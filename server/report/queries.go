@@ -50,7 +50,8 @@ func (q *queries) query(ctx context.Context, query string, args ...any) ([]row, 
 	}
 	table, err := q.runSQL(ctx, query, q.arm.Sequence)
 	if err == nil && table.Truncated {
-		err = fmt.Errorf("the server truncated a query result to %d rows, but the report needs all of them", len(table.Rows))
+		err = fmt.Errorf("the server truncated a query result to %d rows, but the report needs all of them",
+			len(table.Rows))
 	}
 	return lists.Map(table.Rows, func(cells []any) row { return cells }), err
 }
@@ -61,64 +62,87 @@ func (q *queries) budget(ctx context.Context) ([]RoundBudget, error) {
 	if q.arm.config.QuotaBy != "" {
 		name = "CASE WHEN sentence IS NULL THEN " + api.SQLText(q.arm.space.Describe(nil)) + " ELSE slice END"
 	}
-	table, err := q.query(ctx, `SELECT round, %s AS part, sum(quota)::BIGINT AS samples, sum(share), any_value(sentence) AS why
+
+	table, err := q.query(ctx,
+		`SELECT round, %s AS part, sum(quota)::BIGINT AS samples, sum(share), any_value(sentence) AS why
 FROM main.components WHERE campaign = %s AND split = 'train' AND round > %d GROUP BY ALL ORDER BY round, why IS NOT NULL, samples DESC, part`,
 		name, api.SQLText(q.arm.Name), q.arm.Round-maxRounds)
 	if err != nil {
 		return nil, err
 	}
+
 	out := []RoundBudget{}
 	for _, r := range table {
 		round := int(r.integer(0))
 		if len(out) == 0 || out[len(out)-1].Round != round {
 			out = append(out, RoundBudget{Round: round})
 		}
+
 		b := &out[len(out)-1]
 		b.Samples += r.integer(2)
-		b.Parts = append(b.Parts, BudgetShare{Name: r.text(1), Samples: r.integer(2), Share: r.number(3), Sentence: r.text(4)})
+		b.Parts = append(b.Parts, BudgetShare{
+			Name:     r.text(1),
+			Samples:  r.integer(2),
+			Share:    r.number(3),
+			Sentence: r.text(4),
+		})
 	}
+
 	return out, nil
 }
 
 // holds queries the holds placed on the campaign's workers between its first decision and its last sample.
 func (q *queries) holds(ctx context.Context) ([]HeldWorker, error) {
 	campaign := api.SQLText(q.arm.Name)
-	table, err := q.query(ctx, `WITH w AS (SELECT worker, committed_at AS last FROM %[1]s WHERE campaign = %[3]s UNION ALL SELECT worker, judged_at FROM %[2]s WHERE campaign = %[3]s)
+	table, err := q.query(ctx,
+		`WITH w AS (SELECT worker, committed_at AS last FROM %[1]s WHERE campaign = %[3]s UNION ALL SELECT worker, judged_at FROM %[2]s WHERE campaign = %[3]s)
 SELECT worker, held_at, until, concat_ws(': ', author, nullif(reason, '')), (SELECT count(*) FROM doubtful d WHERE d.campaign = %[3]s AND d.worker = h.worker AND d.held_at = h.held_at)
 FROM holds h WHERE worker IN (SELECT worker FROM w) AND held_at >= (SELECT min(decided_at) FROM main.rounds WHERE campaign = %[3]s) AND held_at <= (SELECT max(last) + INTERVAL 1 MINUTE FROM w)
 ORDER BY held_at, worker LIMIT %[4]d`, q.arm.table("samples"), q.arm.table("verdicts"), campaign, maxRows)
 	if err != nil {
 		return nil, err
 	}
+
 	return lists.Map(table, func(r row) HeldWorker {
-		return HeldWorker{Worker: r.text(0), Since: r.text(1), Until: r.text(2), Why: r.text(3), Doubtful: r.integer(4)}
+		return HeldWorker{
+			Worker:   r.text(0),
+			Since:    r.text(1),
+			Until:    r.text(2),
+			Why:      r.text(3),
+			Doubtful: r.integer(4),
+		}
 	}), nil
 }
 
 // gates queries the pass rates by gate, by worker and by slice. The table samples has the attempts that passed, and the
 // table verdicts those that were rejected.
 func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy) error {
-	// Each row is a kind, a name and a count. The kind is the table for a count by worker, and "TABLE in" for a count by
-	// slice, whose name is its index in boosts.
+	// Each row is a kind, a name and a count. The kind is the table for a count by worker, and "TABLE in" for a count
+	// by slice, whose name is its index in boosts.
 	var subqueries []string
 	addCount := func(kind, name, table, condition string) {
-		subqueries = append(subqueries, fmt.Sprintf("SELECT %s, %s::VARCHAR, count(*) FROM %s WHERE campaign = %s AND %s GROUP BY ALL",
-			api.SQLText(kind), name, q.arm.table(table), api.SQLText(q.arm.Name), condition))
+		subqueries = append(subqueries,
+			fmt.Sprintf("SELECT %s, %s::VARCHAR, count(*) FROM %s WHERE campaign = %s AND %s GROUP BY ALL",
+				api.SQLText(kind), name, q.arm.table(table), api.SQLText(q.arm.Name), condition))
 	}
+
 	for _, table := range []string{"samples", "verdicts"} {
 		addCount(table, "worker", table, "true")
 		for i, b := range boosts {
 			addCount(table+" in", api.SQLText(strconv.Itoa(i)), table, api.InSlice(q.arm.space, b.slice))
 		}
 	}
+
 	table, err := q.query(ctx, strings.Join(subqueries, "\nUNION ALL ")+"\nORDER BY 3 DESC, 2")
 	if err != nil {
 		return err
 	}
+
 	counts := map[string]map[string]int64{}
 	var workers []string
 	for _, r := range table {
-		kind, name := r.text(0), r.text(1)
+		kind := r.text(0)
+		name := r.text(1)
 		if counts[kind] == nil {
 			counts[kind] = map[string]int64{}
 		}
@@ -127,10 +151,15 @@ func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy)
 			workers = append(workers, name)
 		}
 	}
-	if n.Gates, err = q.byGate(ctx, nil); err != nil {
+
+	n.Gates, err = q.byGate(ctx, nil)
+	if err != nil {
 		return err
 	}
-	n.Workers = lists.Map(workers, func(w string) PassRate { return passRate(w, counts["samples"][w], counts["verdicts"][w]) })
+
+	n.Workers = lists.Map(workers, func(w string) PassRate {
+		return passRate(w, counts["samples"][w], counts["verdicts"][w])
+	})
 	n.Slices = []PassRate{}
 	for i, b := range boosts {
 		key := strconv.Itoa(i)
@@ -140,18 +169,26 @@ func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy)
 }
 
 func passRate(name string, passed, rejected int64) PassRate {
-	return PassRate{Name: name, Attempts: passed + rejected, Rejected: rejected, Rate: float64(passed) / float64(max(1, passed+rejected))}
+	return PassRate{
+		Name:     name,
+		Attempts: passed + rejected,
+		Rejected: rejected,
+		Rate:     float64(passed) / float64(max(1, passed+rejected)),
+	}
 }
 
 // byGate queries the pass rate of each gate in a slice, including the gates that rejected nothing.
 func (q *queries) byGate(ctx context.Context, slice loop.Slice) ([]PassRate, error) {
 	// The rows count the rejections by gate. The row without a gate counts the samples that passed.
-	table, err := q.query(ctx, `SELECT gate::VARCHAR, count(*), arg_max(reason, judged_at) FROM %[1]s WHERE campaign = %[3]s AND %[4]s GROUP BY ALL
+	table, err := q.query(ctx,
+		`SELECT gate::VARCHAR, count(*), arg_max(reason, judged_at) FROM %[1]s WHERE campaign = %[3]s AND %[4]s GROUP BY ALL
 UNION ALL SELECT NULL, count(*), NULL FROM %[2]s WHERE campaign = %[3]s AND %[4]s
-ORDER BY 2 DESC, 1`, q.arm.table("verdicts"), q.arm.table("samples"), api.SQLText(q.arm.Name), api.InSlice(q.arm.space, slice))
+ORDER BY 2 DESC, 1`,
+		q.arm.table("verdicts"), q.arm.table("samples"), api.SQLText(q.arm.Name), api.InSlice(q.arm.space, slice))
 	if err != nil {
 		return nil, err
 	}
+
 	attempts := lists.SumOf(table, func(r row) int64 { return r.integer(1) })
 	out := []PassRate{}
 	for _, r := range table {
@@ -161,6 +198,7 @@ ORDER BY 2 DESC, 1`, q.arm.table("verdicts"), q.arm.table("samples"), api.SQLTex
 			out = append(out, rate)
 		}
 	}
+
 	for _, gate := range q.arm.config.Gates {
 		if !slices.ContainsFunc(out, func(r PassRate) bool { return r.Name == gate }) {
 			out = append(out, passRate(gate, attempts, 0))
@@ -179,6 +217,7 @@ ORDER BY 1, 4 DESC, 2`, q.arm.table("samples"), api.SQLText(q.arm.Name))
 	if err != nil {
 		return Cost{}, err
 	}
+
 	out := Cost{Price: price.GPUHour, Currency: price.Currency, ByRound: []CostShare{}, BySlice: []CostShare{}}
 	for _, r := range table {
 		c := CostShare{Name: r.text(1), Samples: r.integer(2), Seconds: r.number(3) / 1000}
@@ -189,10 +228,12 @@ ORDER BY 1, 4 DESC, 2`, q.arm.table("samples"), api.SQLText(q.arm.Name))
 			}
 			continue
 		}
+
 		out.Seconds += c.Seconds
 		out.Training += r.number(4) / 1000
 		out.ByRound = append(out.ByRound, c)
 	}
+
 	out.Money = price.Of(1000 * out.Seconds)
 	slices.SortFunc(out.ByRound, func(a, b CostShare) int {
 		return cmp.Or(cmp.Compare(len(a.Name), len(b.Name)), strings.Compare(a.Name, b.Name)) // numeric order

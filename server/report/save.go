@@ -12,6 +12,7 @@ func Save(path string, n *Numbers) (err error) {
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
+
 	defer func() {
 		if err != nil {
 			_ = file.Close()
@@ -19,6 +20,7 @@ func Save(path string, n *Numbers) (err error) {
 			err = fmt.Errorf("write %s: %w", path, err)
 		}
 	}()
+
 	if err := n.WriteHTML(file); err != nil {
 		return err
 	}

@@ -24,7 +24,12 @@ type Source struct {
 }
 
 func (s *Source) queries() *queries {
-	a := &arm{Campaign: api.Campaign{Name: s.Campaign.Name, Sequence: s.Sequence}, config: *s.Campaign, space: s.Space, schema: s.Schema}
+	a := &arm{
+		Campaign: api.Campaign{Name: s.Campaign.Name, Sequence: s.Sequence},
+		config:   *s.Campaign,
+		space:    s.Space,
+		schema:   s.Schema,
+	}
 	if len(a.config.LearnFrom) > 0 {
 		a.line = a.config.LearnFrom[0].ModelLine
 	}
@@ -59,44 +64,60 @@ func (s *Source) Basis(ctx context.Context, control *Source, evalSet string) (Ba
 
 // Accuracy returns the accuracy curves of the whole space, of the slices that evalDecision pins, and of further slices.
 // evalDecision is as in [chartedSlices], and model as in [Source.addOrigins]. Accuracy may add to the caveats of basis.
-func (s *Source) Accuracy(ctx context.Context, evalDecision *api.Decision, slices []loop.Slice, control *Source, basis *Basis) (curves []api.SliceCurves, model string, err error) {
+func (s *Source) Accuracy(
+	ctx context.Context, evalDecision *api.Decision, slices []loop.Slice, control *Source, basis *Basis,
+) (curves []api.SliceCurves, model string, err error) {
 	wanted := chartedSlices(s.Space, evalDecision, slices)
 	err = basis.addCurves(ctx, s.Query, s.arms(control), wanted)
-	if curves = curvesOf(wanted); err == nil && len(s.Campaign.LearnFrom) > 0 {
+	curves = curvesOf(wanted)
+	if err == nil && len(s.Campaign.LearnFrom) > 0 {
 		model, err = s.addOrigins(ctx, wanted[1:], curves)
 	}
 	return curves, model, err
 }
 
-// addOrigins adds the failure rates on real and on synthetic examples to the curves of the whole space and of slices. They
-// are those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
-func (s *Source) addOrigins(ctx context.Context, slices []SliceAccuracy, curves []api.SliceCurves) (model string, err error) {
+// addOrigins adds the failure rates on real and on synthetic examples to the curves of the whole space and of slices.
+// They are those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
+func (s *Source) addOrigins(
+	ctx context.Context, slices []SliceAccuracy, curves []api.SliceCurves,
+) (model string, err error) {
 	// As in accuracy, the overall rate uses the outcomes drawn from the target or, if there are none, all of them.
 	conditions := []string{"_source = 'target'"}
 	for _, slice := range slices {
-		conditions = append(conditions, api.InSlice(s.Space, slice.slice)+" AND "+api.StandsFor(s.Space, slice.slice, s.Campaign.QuotaBy))
+		conditions = append(conditions,
+			api.InSlice(s.Space, slice.slice)+" AND "+api.StandsFor(s.Space, slice.slice, s.Campaign.QuotaBy))
 	}
+
 	var subqueries []string
 	for i, condition := range append(conditions, "true") {
-		subqueries = append(subqueries, fmt.Sprintf(`SELECT %d, origin::VARCHAR, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed), min(model_line || '@' || model_version) FROM o WHERE %s GROUP BY origin`, i, condition))
+		subqueries = append(subqueries,
+			fmt.Sprintf(`SELECT %d, origin::VARCHAR, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed), min(model_line || '@' || model_version) FROM o WHERE %s GROUP BY origin`,
+				i, condition))
 	}
-	newest := fmt.Sprintf("model_version = (SELECT arg_max(model_version, posted_at) FROM %s.examined WHERE campaign = %s AND entry = 0 AND origin = 'real')",
+
+	newest := fmt.Sprintf(
+		"model_version = (SELECT arg_max(model_version, posted_at) FROM %s.examined WHERE campaign = %s AND entry = 0 AND origin = 'real')",
 		api.SQLName(s.Schema), api.SQLText(s.Campaign.Name))
 	judged := api.JudgedBy{Schema: s.Schema, Campaign: s.Campaign, AnySet: true, Where: newest}
-	table, err := s.queries().query(ctx, "WITH o AS ("+judged.Query()+")\n"+strings.Join(subqueries, "\nUNION ALL ")+"\nORDER BY 1")
+
+	table, err := s.queries().query(ctx,
+		"WITH o AS ("+judged.Query()+")\n"+strings.Join(subqueries, "\nUNION ALL ")+"\nORDER BY 1")
 	for _, r := range table {
 		rate := &api.FailureRate{Rows: r.integer(2), Rate: r.number(4) / max(1, r.number(2))}
 		rate.Lower, rate.Upper = wilson(rate.Rate, min(r.number(2), r.number(3)))
-		// The last condition, "true", wraps around to the whole space. Its rows come last, so they fill only what is still
-		// nil.
+
+		// The last condition, "true", wraps around to the whole space. Its rows come last, so they fill only what is
+		// still nil.
 		curve := &curves[int(r.integer(0))%len(curves)]
 		field := &curve.Synthetic
 		if r.text(1) == "real" {
 			field = &curve.Real
 		}
-		if model = r.text(5); *field == nil {
+		model = r.text(5)
+		if *field == nil {
 			*field = rate
 		}
 	}
+
 	return model, err
 }

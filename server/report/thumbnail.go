@@ -52,11 +52,13 @@ func Draw(members []loop.Member, options Drawing) (image.Image, error) {
 	if img == nil {
 		return nil, err
 	}
+
 	low := options.Level - options.Window/2
 	high := low + options.Window
 	if options.Window == 0 {
 		low, high, _ = imagefile.ValueRange(img)
 	}
+
 	imagefile.Stretch(img, low, high)
 	img = imagefile.Upright(shrink(img, options.Size), m.Bytes)
 	if options.NoLabels {
@@ -71,6 +73,7 @@ func decodeImage(members []loop.Member) (image.Image, loop.Member, error) {
 	if i := slices.IndexFunc(members, isImage); i > 0 {
 		members = members[i:]
 	}
+
 	for _, m := range members {
 		img, err := imagefile.Decode(m.Bytes, loop.MaxPixels)
 		if errors.Is(err, imagefile.ErrUnreadable) {

@@ -44,7 +44,8 @@ func FittedSpace(ctx context.Context, client *api.Client, campaign string) ([]by
 
 // tiltedRounds counts the tilted rounds. latest is the last of them or, if there is none, the campaign's last round.
 func (q *queries) tiltedRounds(ctx context.Context) (count, latest int, _ error) {
-	table, err := q.query(ctx, "SELECT count(DISTINCT round), coalesce(max(round), %d) FROM main.tilts WHERE campaign = %s",
+	table, err := q.query(ctx,
+		"SELECT count(DISTINCT round), coalesce(max(round), %d) FROM main.tilts WHERE campaign = %s",
 		q.arm.Round, api.SQLText(q.arm.Name))
 	if err != nil || len(table) == 0 {
 		return 0, q.arm.Round, err
@@ -81,7 +82,9 @@ func (q *queries) addTiltStrips(ctx context.Context, n *Numbers) error {
 		if err != nil {
 			return err
 		}
-		requests := lists.Map(table, func(r row) imageRequest { return imageRequest{digest: r.text(0), title: set.title} })
+		requests := lists.Map(table, func(r row) imageRequest {
+			return imageRequest{digest: r.text(0), title: set.title}
+		})
 
 		strip := sliceGallery{Name: set.title, noLabels: true}
 		if err := q.fetchThumbnails(ctx, &strip, requests, &budget); failsReport(err) {
@@ -102,6 +105,7 @@ GROUP BY 1, 2 ORDER BY count(*) DESC, 1, 2`, q.arm.table("samples"))
 	if err != nil {
 		return api.Dataset{}, err
 	}
+
 	for _, r := range table {
 		d, err := q.client.Dataset(ctx, r.text(0), int(r.integer(1)))
 		if failsReport(err) {

@@ -31,7 +31,8 @@ const (
 	maxComputing   = 32
 )
 
-var errTimeout = api.NewProblem(http.StatusServiceUnavailable, "the result was not computed within a minute, probably because the server is busy: retry the request")
+var errTimeout = api.NewProblem(http.StatusServiceUnavailable,
+	"the result was not computed within a minute, probably because the server is busy: retry the request")
 
 // Revision is the state that a result is computed from.
 type Revision struct {
@@ -60,8 +61,8 @@ type computation struct {
 // slot holds the latest result for a key, and its successor while that is computed.
 type slot struct {
 	latest, next *computation
-	// finishedAt is when latest was completed, validAt when it was last known to be current, and usedAt when it was last
-	// requested.
+	// finishedAt is when latest was completed, validAt when it was last known to be current, and usedAt when it was
+	// last requested.
 	finishedAt, validAt, usedAt time.Time
 }
 
@@ -74,15 +75,25 @@ type Cache struct {
 
 // Get returns the result for a key. The result reflects at least the sequence atLeast, which must not exceed that of
 // revision. compute must read the state that revision describes; it runs at most once at a time per key.
-func Get[T any](ctx context.Context, cache *Cache, key string, revision Revision, atLeast uint64, compute func(context.Context) (T, error)) (out T, _ error) {
+func Get[T any](
+	ctx context.Context,
+	cache *Cache,
+	key string,
+	revision Revision,
+	atLeast uint64,
+	compute func(context.Context) (T, error),
+) (out T, _ error) {
 	for {
-		c, err := cache.choose(ctx, key, revision, atLeast, func(ctx context.Context) (any, error) { return compute(ctx) })
+		c, err := cache.choose(ctx, key, revision, atLeast, func(ctx context.Context) (any, error) {
+			return compute(ctx)
+		})
 		if err != nil {
 			return out, err
 		}
 		if !wait.For(ctx, c.done) {
 			return out, fmt.Errorf("the result is still being computed: %w", loop.ErrUnavailable)
 		}
+
 		// A computation that was already under way may be too old for this caller. The next turn starts a newer one.
 		if c.Sequence >= atLeast || c.err != nil {
 			out, _ = c.value.(T)
@@ -92,31 +103,43 @@ func Get[T any](ctx context.Context, cache *Cache, key string, revision Revision
 }
 
 // choose returns the computation that answers a request, and starts one if it is due.
-func (r *Cache) choose(ctx context.Context, key string, revision Revision, atLeast uint64, compute func(context.Context) (any, error)) (*computation, error) {
+func (r *Cache) choose(
+	ctx context.Context, key string, revision Revision, atLeast uint64, compute func(context.Context) (any, error),
+) (*computation, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	s := r.slot(key)
-	// Decide whether the cached result may be served, and whether to compute its successor. Both may hold: the caller then
-	// gets the old result without waiting.
-	usable, refreshDue := false, true
+
+	// Decide whether the cached result may be served, and whether to compute its successor. Both may hold: the caller
+	// then gets the old result without waiting.
+	usable := false
+	refreshDue := true
 	if cached := s.latest; cached != nil && cached.Sequence >= atLeast {
 		age := time.Since(s.finishedAt)
-		// A result counts as changed if its inputs differ, if it is an error, or if it is old and the state has moved on.
-		changed := cached.Inputs != revision.Inputs || cached.err != nil || cached.Sequence != revision.Sequence && age >= recheckAfter
+
+		// A result counts as changed if its inputs differ, if it is an error, or if it is old and the state has moved
+		// on.
+		changed := cached.Inputs != revision.Inputs || cached.err != nil ||
+			(cached.Sequence != revision.Sequence && age >= recheckAfter)
 		if !changed {
 			s.validAt = time.Now()
 		}
+
 		interval := min(max(refreshAfter, costFactor*cached.duration), maxInterval)
 		if revision.slowly {
 			interval *= 2
 		}
-		usable, refreshDue = time.Since(s.validAt) < interval+cached.duration+staleGrace, changed && age >= interval
+		usable = time.Since(s.validAt) < interval+cached.duration+staleGrace
+		refreshDue = changed && age >= interval
 	}
+
 	if refreshDue && s.next == nil && r.computing < maxComputing {
 		r.computing++
 		s.next = &computation{Revision: revision, done: make(chan struct{})}
 		go r.run(context.WithoutCancel(ctx), s, s.next, compute)
 	}
+
 	switch {
 	case usable:
 		return s.latest, nil
@@ -133,6 +156,7 @@ func (r *Cache) slot(key string) *slot {
 		if r.slots == nil {
 			r.slots = map[string]*slot{}
 		}
+
 		if len(r.slots) >= maxResults {
 			oldest := ""
 			for candidate, o := range r.slots {
@@ -142,9 +166,11 @@ func (r *Cache) slot(key string) *slot {
 			}
 			delete(r.slots, oldest)
 		}
+
 		s = &slot{}
 		r.slots[key] = s
 	}
+
 	s.usedAt = time.Now()
 	return s
 }
@@ -160,26 +186,35 @@ func unauthenticated(err error) bool {
 func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(context.Context) (any, error)) {
 	ctx, cancel := context.WithTimeout(ctx, computeTimeout)
 	defer cancel()
+
 	began := time.Now()
 	defer func() {
 		if cause := recover(); cause != nil { // as net/http would, had the handler panicked
 			c.err = fmt.Errorf("compute a result: panic: %v", cause)
 		}
+
 		r.mu.Lock()
 		defer r.mu.Unlock()
+
 		r.computing--
 		if c.err == nil { // a timeout must not delay the next attempt
 			c.duration = time.Since(began)
 		}
-		if s.next = nil; !errors.Is(c.err, loop.ErrUnavailable) && !unauthenticated(c.err) {
-			s.latest, s.finishedAt, s.validAt = c, time.Now(), time.Now()
+
+		s.next = nil
+		if !errors.Is(c.err, loop.ErrUnavailable) && !unauthenticated(c.err) {
+			s.latest = c
+			s.finishedAt = time.Now()
+			s.validAt = time.Now()
 		}
 		close(c.done)
 	}()
+
 	c.value, c.err = compute(ctx)
 	if c.err != nil && ctx.Err() != nil {
 		c.err = errTimeout
-	} else if errors.Is(c.err, context.Canceled) || errors.Is(c.err, context.DeadlineExceeded) { // a leader change, or a step's own timeout
+	} else if errors.Is(c.err, context.Canceled) ||
+		errors.Is(c.err, context.DeadlineExceeded) { // a leader change, or a step's own timeout
 		c.err = fmt.Errorf("%w: %w", c.err, loop.ErrUnavailable)
 	}
 }

@@ -20,17 +20,20 @@ const TablesQuery = `SELECT "table", comment FROM ` + tables + ` ORDER BY schema
 // each with name, type and comment. The tables of spaces come first.
 const SchemaQuery = `SELECT {name: CASE WHEN regexp_full_match(schema, '[A-Za-z_]\w*') AND lower(schema) NOT IN (SELECT keyword_name FROM duckdb_keywords() WHERE keyword_category <> 'unreserved')
 	THEN "table" ELSE '"' || replace(schema, '"', '""') || '".' || name END, comment: t.comment, columns: list({name: column_name, type: data_type, comment: c.comment} ORDER BY column_index)}
-	FROM ` + tables + ` t JOIN duckdb_columns() c ON schema_name = schema AND table_name = name AND NOT starts_with(column_name, '_')
+	FROM ` + tables +
+	` t JOIN duckdb_columns() c ON schema_name = schema AND table_name = name AND NOT starts_with(column_name, '_')
 	GROUP BY schema, name, "table", t.comment ORDER BY schema = 'main', schema, name`
 
 // ColumnsQuery returns a query for the columns of a table, named as in TablesQuery.
 func ColumnsQuery(table string) string {
 	schema, name, found := strings.Cut(table, ".")
 	if !found {
-		schema, name = "main", table
+		schema = "main"
+		name = table
 	}
 	return fmt.Sprintf(`SELECT column_name AS "column", data_type AS type, comment FROM duckdb_columns()
-		WHERE lower(schema_name) = lower(%s) AND lower(table_name) = lower(%s) AND NOT starts_with(column_name, '_') ORDER BY column_index`, api.SQLText(unquoted(schema)), api.SQLText(unquoted(name)))
+		WHERE lower(schema_name) = lower(%s) AND lower(table_name) = lower(%s) AND NOT starts_with(column_name, '_') ORDER BY column_index`,
+		api.SQLText(unquoted(schema)), api.SQLText(unquoted(name)))
 }
 
 func unquoted(name string) string { return strings.ReplaceAll(strings.Trim(name, `"`), `""`, `"`) }

@@ -17,6 +17,7 @@ func Format(value any) string {
 	case json.Number:
 		return roundForDisplay(v)
 	}
+
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
@@ -35,6 +36,7 @@ func roundForDisplay(n json.Number) string {
 	case strings.Contains(text, "e"):
 		return strconv.FormatFloat(x, 'g', 6, 64)
 	}
+
 	// Add a decimal for each zero that follows the point.
 	decimals := 6
 	for size := math.Abs(x); size > 0 && size < 0.1; size *= 10 {

@@ -80,15 +80,20 @@ func (c *Config) validate() error {
 		return errors.New("device_client_secret_file needs device_client_id")
 	case !isEncrypted(c.Issuer):
 		return fmt.Errorf("issuer: %q must begin with https://, unless it is on this machine", c.Issuer)
-	case slices.ContainsFunc(c.RedirectURLs, func(u string) bool { return !isEncrypted(u) || !strings.HasSuffix(u, "/login/sso") }):
-		return errors.New("redirect_urls: each must be the web UI's address and /login/sso, as in https://hone.example.com/login/sso")
+	case slices.ContainsFunc(c.RedirectURLs, func(u string) bool {
+		return !isEncrypted(u) || !strings.HasSuffix(u, "/login/sso")
+	}):
+		return errors.New(
+			"redirect_urls: each must be the web UI's address and /login/sso, as in https://hone.example.com/login/sso")
 	case c.Lifetime < time.Minute:
 		return fmt.Errorf("lifetime: %v is less than 1m", c.Lifetime)
 	}
+
 	for i, g := range c.Groups {
 		switch {
 		// A valid role is operator, or one that tuner includes, except the role of anonymous callers.
-		case g.Group == "" || g.Role != api.RoleOperator && (g.Role == api.RoleAnyone || !api.RoleTuner.Includes(g.Role)):
+		case g.Group == "" ||
+			(g.Role != api.RoleOperator && (g.Role == api.RoleAnyone || !api.RoleTuner.Includes(g.Role))):
 			return fmt.Errorf("groups[%d] needs a group, and the role viewer, reviewer, trainer, tuner or operator", i)
 		case g.Role == api.RoleOperator && len(g.Owners) > 0:
 			return fmt.Errorf("groups[%d]: owners cannot limit an operator", i)
@@ -100,7 +105,8 @@ func (c *Config) validate() error {
 // isEncrypted reports whether a URL uses TLS, or needs none.
 func isEncrypted(address string) bool {
 	u, err := url.Parse(address)
-	return err == nil && (u.Scheme == "https" || u.Scheme == "http" && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()))
+	return err == nil && (u.Scheme == "https" ||
+		(u.Scheme == "http" && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())))
 }
 
 // grant returns the role of the first entry that matches a group, with the owners of all matching entries of that role.
@@ -109,9 +115,11 @@ func (c *Config) grant(groups []string) (role api.Role, owners []string) {
 	for _, g := range c.Groups {
 		// Keycloak sends paths, such as /ml/vision. Only a whole path matches: subgroups' names are not unique.
 		isMember := slices.Contains(groups, g.Group) || slices.Contains(groups, "/"+g.Group)
-		if isMember && (role == "" || role == g.Role && len(owners) > 0) {
+		if isMember && (role == "" || (role == g.Role && len(owners) > 0)) {
 			role = g.Role
-			owners = append(owners, slices.DeleteFunc(slices.Clone(g.Owners), func(o string) bool { return slices.Contains(owners, o) })...)
+			owners = append(owners, slices.DeleteFunc(slices.Clone(g.Owners), func(o string) bool {
+				return slices.Contains(owners, o)
+			})...)
 		}
 	}
 	return role, owners

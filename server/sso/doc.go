@@ -7,8 +7,8 @@
 //
 // # Failure modes
 //
-// Nothing is cached: each step reads the provider's metadata, and each sign-in its keys. A server therefore starts while
-// the provider is down, accepts a new signing key at once, and rejects one that was withdrawn. If a node fails after
-// it has redeemed a code, the person signs in again. If the provider withholds a person's groups, or its UserInfo
+// Nothing is cached: each step reads the provider's metadata, and each sign-in its keys. A server therefore starts
+// while the provider is down, accepts a new signing key at once, and rejects one that was withdrawn. If a node fails
+// after it has redeemed a code, the person signs in again. If the provider withholds a person's groups, or its UserInfo
 // endpoint fails, the step fails and returns no person, so no token is revoked.
 package sso

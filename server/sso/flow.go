@@ -30,45 +30,68 @@ type Person struct {
 }
 
 // client bounds the load that anonymous callers can put on the provider.
-var client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxConnsPerHost: 16, IdleConnTimeout: time.Minute}}
+var client = &http.Client{
+	Timeout:   10 * time.Second,
+	Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxConnsPerHost: 16, IdleConnTimeout: time.Minute},
+}
 
-// Step begins or continues a sign-in. It returns the person once the provider has identified one, and otherwise what the
-// caller must do next. The error is an [*api.Problem].
+// Step begins or continues a sign-in. It returns the person once the provider has identified one, and otherwise what
+// the caller must do next. The error is an [*api.Problem].
 func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, _ *Person, _ error) {
 	ctx = oidc.ClientContext(ctx, client)
 	provider, err := oidc.NewProvider(ctx, c.Issuer)
 	if err != nil {
 		return next, nil, c.providerError(err)
 	}
-	config := oauth2.Config{ClientID: c.ClientID, ClientSecret: c.secret, Endpoint: provider.Endpoint(), Scopes: append([]string{oidc.ScopeOpenID, "email", "profile"}, c.Scopes...)}
+	config := oauth2.Config{
+		ClientID:     c.ClientID,
+		ClientSecret: c.secret,
+		Endpoint:     provider.Endpoint(),
+		Scopes:       append([]string{oidc.ScopeOpenID, "email", "profile"}, c.Scopes...),
+	}
 	browser := in.Host != ""
 	if browser { // the flow's cookie returns only to the host that set it
-		config.RedirectURL = c.RedirectURLs[max(0, slices.IndexFunc(c.RedirectURLs, func(u string) bool { return strings.Contains(u, "://"+in.Host+"/") }))]
+		config.RedirectURL = c.RedirectURLs[max(0, slices.IndexFunc(c.RedirectURLs, func(u string) bool {
+			return strings.Contains(u, "://"+in.Host+"/")
+		}))]
 	} else if c.DeviceClientID != "" {
 		config.ClientID = c.DeviceClientID
 		config.ClientSecret = c.deviceSecret
 	}
 
-	// in.Flow is empty in the first step. Later it is the PKCE verifier, from which state and nonce are derived, followed
-	// in the device flow by a space and the device code.
+	// in.Flow is empty in the first step. Later it is the PKCE verifier, from which state and nonce are derived,
+	// followed in the device flow by a space and the device code.
 	verifier, deviceCode, _ := strings.Cut(cmp.Or(in.Flow, oauth2.GenerateVerifier()), " ")
-	state, nonce, exchangeOptions := hash("state", verifier), hash("nonce", verifier), []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
+	state := hash("state", verifier)
+	nonce := hash("nonce", verifier)
+	exchangeOptions := []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
 	switch {
 	case in.Flow == "" && browser:
 		// Begin the browser's flow: send it to the provider.
-		return api.SignOnStep{Flow: verifier, URL: config.AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier))}, nil, nil
+		return api.SignOnStep{
+			Flow: verifier,
+			URL:  config.AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier)),
+		}, nil, nil
 	case !browser && config.Endpoint.DeviceAuthURL == "":
-		return next, nil, unauthorised("the identity provider does not offer the device flow; ask an operator for a token")
+		return next, nil, unauthorised(
+			"the identity provider does not offer the device flow; ask an operator for a token")
 	case in.Flow == "":
 		// Begin the device flow: get a code for the user to confirm at the provider.
 		d, err := authoriseDevice(ctx, config, verifier)
 		if err != nil {
 			return next, nil, c.providerError(err)
 		}
-		return api.SignOnStep{Flow: verifier + " " + d.DeviceCode, URL: cmp.Or(d.VerificationURIComplete, d.VerificationURI), UserCode: d.UserCode, Interval: cmp.Or(d.Interval, 5)}, nil, nil
+		return api.SignOnStep{
+			Flow:     verifier + " " + d.DeviceCode,
+			URL:      cmp.Or(d.VerificationURIComplete, d.VerificationURI),
+			UserCode: d.UserCode,
+			Interval: cmp.Or(d.Interval, 5),
+		}, nil, nil
 	case !browser:
-		// Continue the device flow with a single poll. The library's own loop would tie the flow to this node and request.
-		exchangeOptions = append(exchangeOptions, oauth2.SetAuthURLParam("grant_type", "urn:ietf:params:oauth:grant-type:device_code"), oauth2.SetAuthURLParam("device_code", deviceCode))
+		// Continue the device flow with a single poll. The library's own loop would tie the flow to this node and
+		// request.
+		exchangeOptions = append(exchangeOptions, oauth2.SetAuthURLParam("grant_type",
+			"urn:ietf:params:oauth:grant-type:device_code"), oauth2.SetAuthURLParam("device_code", deviceCode))
 	case in.State != state:
 		// This case and the next check a browser that has returned from the provider.
 		return next, nil, unauthorised("the provider's response belongs to another sign-in; sign in again")
@@ -77,7 +100,8 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 	}
 	// Redeem the code. In the device flow, the user may not have confirmed yet; the caller then polls again.
 	tokens, err := redeem(ctx, provider, config, in.Code, exchangeOptions)
-	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && (r.ErrorCode == "authorization_pending" || r.ErrorCode == "slow_down") {
+	r, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if ok && (r.ErrorCode == "authorization_pending" || r.ErrorCode == "slow_down") {
 		return api.SignOnStep{SlowDown: r.ErrorCode == "slow_down"}, nil, nil
 	} else if err != nil {
 		return next, nil, c.providerError(err)
@@ -86,17 +110,19 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 	// Verify the ID token, and read the person from it.
 	rawIDToken, _ := tokens.Extra("id_token").(string)
 	id, err := provider.Verifier(&oidc.Config{ClientID: config.ClientID}).Verify(ctx, rawIDToken)
-	if err == nil && (id.Subject == "" || browser && id.Nonce != nonce) {
+	if err == nil && (id.Subject == "" || (browser && id.Nonce != nonce)) {
 		err = errors.New("it has no subject, or the nonce of another sign-in")
 	}
 	if err != nil {
-		return next, nil, unauthorised("the provider's ID token is not valid (%.300v); an operator must check the server's clock and its --sso file", err)
+		return next, nil, unauthorised(
+			"the provider's ID token is not valid (%.300v); an operator must check the server's clock and its --sso file", err)
 	}
 
 	var stated claims
 	_ = id.Claims(&stated) // Verify has decoded them
 	if party := stated["azp"]; party != nil && party != config.ClientID {
-		return next, nil, unauthorised("the ID token was issued to another client (azp %.100q); tell an operator", party)
+		return next, nil, unauthorised("the ID token was issued to another client (azp %.100q); tell an operator",
+			party)
 	}
 	if err := c.complete(ctx, provider, tokens, stated); err != nil {
 		return next, nil, err
@@ -110,15 +136,19 @@ func (c *Config) person(subject string, claims claims) (*Person, error) {
 	name, _ := claims[c.NameClaim].(string)
 	switch {
 	case name == "":
-		return nil, unauthorised("the provider's ID token lacks the claim %s; an operator must set name_claim or scopes in the --sso file", c.NameClaim)
+		return nil, unauthorised(
+			"the provider's ID token lacks the claim %s; an operator must set name_claim or scopes in the --sso file",
+			c.NameClaim)
 	case c.NameClaim == "email" && fmt.Sprint(claims["email_verified"]) != "true": // some providers send a string
 		return nil, unauthorised("the identity provider has not verified the address %.100q; verify it there", name)
 	}
+
 	p := &Person{Subject: hash(c.Issuer, subject), Name: url.PathEscape(strings.ToLower(name))}
 	groups, isList := claims[c.GroupsClaim].([]any)
 	if !isList {
 		groups = []any{claims[c.GroupsClaim]}
 	}
+
 	for _, group := range groups {
 		if text, ok := group.(string); ok {
 			p.Groups = append(p.Groups, text)
@@ -134,10 +164,14 @@ func hash(purpose, text string) string {
 
 // providerError converts the error of a request to the provider.
 func (c *Config) providerError(err error) error {
-	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && r.ErrorCode != "" && r.Response.StatusCode < http.StatusInternalServerError {
-		return unauthorised("the identity provider refused the sign-in: %.300q", strings.TrimSpace(r.ErrorCode+" "+r.ErrorDescription))
+	r, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if ok && r.ErrorCode != "" && r.Response.StatusCode < http.StatusInternalServerError {
+		return unauthorised("the identity provider refused the sign-in: %.300q",
+			strings.TrimSpace(r.ErrorCode+" "+r.ErrorDescription))
 	}
-	return api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf("the identity provider %s is unavailable or misconfigured (%.300v); existing tokens and sessions still work", c.Issuer, err))
+	return api.NewProblem(http.StatusServiceUnavailable,
+		fmt.Sprintf("the identity provider %s is unavailable or misconfigured (%.300v); existing tokens and sessions still work",
+			c.Issuer, err))
 }
 
 func unauthorised(format string, args ...any) error {

@@ -18,10 +18,11 @@ import (
 
 // Bounds that keep a page small for any number of model versions and slices.
 const (
-	maxCurvePoints, maxSmallCurvePoints = 20, 7
-	maxSmallCharts                      = 6
-	maxOrigins                          = 8
-	maxCurveRows                        = 20
+	maxCurvePoints      = 20
+	maxSmallCurvePoints = 7
+	maxSmallCharts      = 6
+	maxOrigins          = 8
+	maxCurveRows        = 20
 )
 
 // accuracyCharts is an accuracy response with its rendered charts.
@@ -92,24 +93,41 @@ func modelOf(p *api.AccuracyPoint) string { return p.ModelLine + "@" + p.ModelVe
 
 // accuracy loads the curves that the request's URL selects.
 func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error) {
-	o := api.AccuracyOptions{Selection: api.Selection{Where: f.r.where()}, Control: f.r.query("control"), Exam: f.r.query("exam")}
+	o := api.AccuracyOptions{
+		Selection: api.Selection{Where: f.r.where()},
+		Control:   f.r.query("control"),
+		Exam:      f.r.query("exam"),
+	}
 	curves, err := f.r.API.Accuracy(ctx, f.Name, o)
 	if err != nil {
 		return a, err
 	}
+
 	// Offer the controls and the evaluation sets (exams) to choose from.
 	var choices []choice
 	if len(curves.Controls) > 0 {
-		choices = append(choices, newChoice("control", "Control", cmp.Or(curves.Control, api.None), curves.Controls, option{Value: api.None, Text: "none"}))
+		choices = append(choices, newChoice("control", "Control", cmp.Or(curves.Control, api.None),
+			curves.Controls, option{Value: api.None, Text: "none"}))
 	}
+
 	if len(curves.Exams) > 1 || curves.Exam != "" {
-		choices = append(choices, newChoice("exam", "On", cmp.Or(curves.Exam, api.None), curves.Exams, option{Value: api.None, Text: "what it learns from"}))
+		choices = append(choices, newChoice("exam", "On", cmp.Or(curves.Exam, api.None), curves.Exams, option{
+			Value: api.None,
+			Text:  "what it learns from",
+		}))
 	}
-	a.Accuracy, a.Filters = &curves, f.r.filters("accuracy", choices...)
+
+	a.Accuracy = &curves
+	a.Filters = f.r.filters("accuracy", choices...)
 	if len(curves.Compared) == 2 && len(curves.Slices[0].Campaign) > 0 {
-		a.VerdictURL = modelURL(curves.Compared[0], url.Values{"set": {cmp.Or(curves.Exam, loop.NoEvalSet)}, "vs": curves.Compared[1:]})
+		a.VerdictURL = modelURL(curves.Compared[0], url.Values{
+			"set": {cmp.Or(curves.Exam, loop.NoEvalSet)},
+			"vs":  curves.Compared[1:],
+		})
 	}
-	// Chart the curves, and tabulate the main one, newest first. If the URL names a slice, only the last curve is shown.
+
+	// Chart the curves, and tabulate the main one, newest first. If the URL names a slice, only the last curve is
+	// shown.
 	shown := curves.Slices
 	if len(o.Where) > 0 {
 		shown = shown[len(shown)-1:]
@@ -117,20 +135,30 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 	if err := a.draw(f, shown); err != nil {
 		return a, err
 	}
+
 	for _, p := range slices.Backward(shown[0].Campaign[max(0, len(shown[0].Campaign)-maxCurveRows):]) {
 		a.Rows = append(a.Rows, accuracyRow{&p, report.Counterpart(shown[0].Control, &p)})
 	}
+
 	// Compare real with synthetic examples in each slice that has outcomes on real ones.
 	for i := range curves.Slices {
 		if s := &curves.Slices[i]; s.Real != nil {
 			failures := modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}})
 			verdict := compareOrigins(s.Real, s.Synthetic)
-			a.Origins = append(a.Origins, originComparison{SliceCurves: s, URL: f.SliceURL(s.Slice), Failures: failures, Verdict: verdict})
+			a.Origins = append(a.Origins, originComparison{
+				SliceCurves: s,
+				URL:         f.SliceURL(s.Slice),
+				Failures:    failures,
+				Verdict:     verdict,
+			})
 		}
 	}
+
 	if len(a.Origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
 		severity := map[string]int{"warn": 2, "info": 1}
-		slices.SortStableFunc(a.Origins[1:], func(x, y originComparison) int { return severity[y.Verdict.Tone] - severity[x.Verdict.Tone] })
+		slices.SortStableFunc(a.Origins[1:], func(x, y originComparison) int {
+			return severity[y.Verdict.Tone] - severity[x.Verdict.Tone]
+		})
 		a.Origins = a.Origins[:maxOrigins]
 	}
 	return a, nil
@@ -142,13 +170,17 @@ func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err e
 	a.Key = report.KeyFigures(curves)
 	size := chartSize{640, 210, maxCurvePoints}
 	if a.Key.Worst != nil {
-		size, a.Worst = chartSize{320, 160, maxCurvePoints}, new(accuracyChart)
-		if *a.Worst, err = f.accuracyChart(a.Key.Worst, a.Control, size, false); err != nil {
+		size = chartSize{320, 160, maxCurvePoints}
+		a.Worst = new(accuracyChart)
+		*a.Worst, err = f.accuracyChart(a.Key.Worst, a.Control, size, false)
+		if err != nil {
 			return err
 		}
 	}
+
 	for i := range curves[1:] {
-		if s := report.NewFigure(&curves[i+1]); s != nil && len(a.Small) < maxSmallCharts && (a.Worst == nil || s.Now != a.Worst.Now) {
+		s := report.NewFigure(&curves[i+1])
+		if s != nil && len(a.Small) < maxSmallCharts && (a.Worst == nil || s.Now != a.Worst.Now) {
 			c, err := f.accuracyChart(s, a.Control, chartSize{220, 100, maxSmallCurvePoints}, false)
 			if err != nil {
 				return err
@@ -156,6 +188,7 @@ func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err e
 			a.Small = append(a.Small, c)
 		}
 	}
+
 	if a.Key.Overall != nil {
 		a.Main, err = f.accuracyChart(a.Key.Overall, a.Control, size, true)
 	}
@@ -165,10 +198,18 @@ func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err e
 // chartSize is the size of a chart in SVG units, and the most points that it has.
 type chartSize struct{ width, height, points int }
 
-func (f *campaignFrame) accuracyChart(s *report.Figure, control string, size chartSize, zoom bool) (c accuracyChart, err error) {
+func (f *campaignFrame) accuracyChart(
+	s *report.Figure, control string, size chartSize, zoom bool,
+) (c accuracyChart, err error) {
 	c = accuracyChart{Figure: s, Against: control, URL: f.SliceURL(s.Slice)}
-	thinned := api.SliceCurves{Name: s.Name, Campaign: downsample(s.Campaign, size.points), Control: downsample(s.Control, size.points)}
-	c.SVG, err = report.Chart(&thinned, control, size.width, size.height, zoom, func(p *api.AccuracyPoint) string { return failuresURL(p, s.Slice) })
+	thinned := api.SliceCurves{
+		Name:     s.Name,
+		Campaign: downsample(s.Campaign, size.points),
+		Control:  downsample(s.Control, size.points),
+	}
+	c.SVG, err = report.Chart(&thinned, control, size.width, size.height, zoom, func(p *api.AccuracyPoint) string {
+		return failuresURL(p, s.Slice)
+	})
 	return c, err
 }
 
@@ -197,6 +238,7 @@ func intervalSVG(r *api.FailureRate, class string, y int) template.HTML {
 	if r == nil {
 		return ""
 	}
-	return template.HTML(fmt.Sprintf(`<g class="%s"><line x1="%.1f%%" x2="%.1f%%" y1="%d" y2="%[4]d"/><circle cx="%.1f%%" cy="%[4]d" r="3.5"/></g>`,
+	return template.HTML(fmt.Sprintf(
+		`<g class="%s"><line x1="%.1f%%" x2="%.1f%%" y1="%d" y2="%[4]d"/><circle cx="%.1f%%" cy="%[4]d" r="3.5"/></g>`,
 		template.HTMLEscapeString(class), 100*r.Lower, 100*r.Upper, y, 100*r.Rate))
 }

@@ -40,6 +40,7 @@ const (
 func (h *Handler) serveAction(w http.ResponseWriter, httpRequest *http.Request, a *action) {
 	r, cancel := h.newRequest(httpRequest, nil)
 	defer cancel()
+
 	r.API.Patience = actionRetryTimeout
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	var outcome result
@@ -49,6 +50,7 @@ func (h *Handler) serveAction(w http.ResponseWriter, httpRequest *http.Request, 
 	} else {
 		outcome, err = a.handle(r)
 	}
+
 	w.Header()["Set-Cookie"] = outcome.cookies
 	wantsJSON := r.Header.Get("Accept") == "application/json"
 	switch {
@@ -61,7 +63,8 @@ func (h *Handler) serveAction(w http.ResponseWriter, httpRequest *http.Request, 
 	case err != nil:
 		h.serveProblem(w, r, err)
 	default:
-		w.Header().Set("Location", relativeRoot(httpRequest)+strings.TrimPrefix(outcome.Next, "/")) // http.Redirect would make it absolute
+		// http.Redirect would make it absolute.
+		w.Header().Set("Location", relativeRoot(httpRequest)+strings.TrimPrefix(outcome.Next, "/"))
 		w.WriteHeader(http.StatusSeeOther)
 	}
 }

@@ -46,7 +46,10 @@ func (r *request) attention(offset, limit int) (attentionView, error) {
 	list, err := r.API.AttentionPage(r.Context(), offset, limit)
 	v := attentionView{Total: list.Total}
 	for _, item := range list.Items {
-		row := attentionRow{Attention: item, attentionStyle: cmp.Or(attentionStyles[item.Kind], attentionStyle{"info", "info", "Open"})}
+		row := attentionRow{
+			Attention:      item,
+			attentionStyle: cmp.Or(attentionStyles[item.Kind], attentionStyle{"info", "info", "Open"}),
+		}
 		switch campaign := "/campaigns/" + url.PathEscape(item.Campaign); {
 		case item.Kind == api.AttentionBudget:
 			row.URL = "/budgets"
@@ -66,5 +69,6 @@ func (r *request) attention(offset, limit int) (attentionView, error) {
 		}
 		v.Rows = append(v.Rows, row)
 	}
+
 	return v, err
 }

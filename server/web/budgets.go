@@ -40,10 +40,16 @@ func loadBudgets(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
 	v := budgetsView{By: cmp.Or(r.query("by"), api.ByCampaign)}
 	for _, b := range budgets.Budgets {
-		row := budgetRow{Budget: b, Status: badge{"within budget", "good"},
-			SpentShare: float64(b.Spent) / float64(b.Limit), CommittedShare: float64(b.Spent+b.Reserved) / float64(b.Limit)}
+		row := budgetRow{
+			Budget:         b,
+			Status:         badge{"within budget", "good"},
+			SpentShare:     float64(b.Spent) / float64(b.Limit),
+			CommittedShare: float64(b.Spent+b.Reserved) / float64(b.Limit),
+		}
+
 		switch {
 		case b.Spent >= b.Limit:
 			row.Status = badge{"spent", "bad"}
@@ -54,22 +60,35 @@ func loadBudgets(r *request) (page, error) {
 		}
 		v.Budgets = append(v.Budgets, row)
 	}
+
 	report, err := r.API.Costs(r.Context(), api.CostQuery{Period: r.query("period"), By: v.By})
 	if err != nil {
 		return page{}, err
 	}
-	v.Totals, v.Pager = report.Totals, r.pager(pageSize, len(report.Rows))
+
+	v.Totals = report.Totals
+	v.Pager = r.pager(pageSize, len(report.Rows))
+
 	// Amounts in different currencies do not add up, but generator time does.
 	v.ShareOf = "time"
 	weight := func(c api.CostRow) float64 { return float64(c.Millis) }
 	if len(report.Totals) == 1 && report.Totals[0].Cost > 0 {
-		v.ShareOf, weight = "cost", func(c api.CostRow) float64 { return float64(c.Cost) }
+		v.ShareOf = "cost"
+		weight = func(c api.CostRow) float64 { return float64(c.Cost) }
 	}
+
 	total := lists.SumOf(report.Totals, weight)
 	for _, c := range report.Rows[min(r.offset(), len(report.Rows)):v.Pager.Last] {
-		v.Costs = append(v.Costs, costRow{CostRow: c, Name: cmp.Or(c.Campaign, c.Owner, c.Cause), Share: weight(c) / total})
+		v.Costs = append(v.Costs, costRow{
+			CostRow: c,
+			Name:    cmp.Or(c.Campaign, c.Owner, c.Cause),
+			Share:   weight(c) / total,
+		})
 	}
-	v.Groups = r.segments("by", link{Text: "Campaign"}, link{Text: "Owner", URL: api.ByOwner}, link{Text: "Cause", URL: api.ByCause})
-	v.Periods = r.segments("period", link{Text: "This month"}, link{Text: "This year", URL: time.Now().UTC().Format("2006")}, link{Text: "All time", URL: "all"})
+
+	v.Groups = r.segments("by", link{Text: "Campaign"}, link{Text: "Owner", URL: api.ByOwner},
+		link{Text: "Cause", URL: api.ByCause})
+	v.Periods = r.segments("period", link{Text: "This month"},
+		link{Text: "This year", URL: time.Now().UTC().Format("2006")}, link{Text: "All time", URL: "all"})
 	return page{Title: "Budgets", JSON: "/v1/budgets", Command: command("budget", "list"), Data: v}, nil
 }

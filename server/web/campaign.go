@@ -36,10 +36,12 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 		return page{}, err
 	}
 	v := campaignView{campaignFrame: f}
-	if v.Progress, err = r.API.CampaignProgress(r.Context(), f.Name); err != nil {
+	v.Progress, err = r.API.CampaignProgress(r.Context(), f.Name)
+	if err != nil {
 		return page{}, err
 	}
-	if v.Mixture, err = f.mixture(); err != nil {
+	v.Mixture, err = f.mixture()
+	if err != nil {
 		return page{}, err
 	}
 	loader := f.deferredLoader()
@@ -47,7 +49,9 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 		rates, err := r.API.Rates(ctx, f.Name, api.RatesOptions{By: r.query("by"), Window: r.query("window")})
 		return newThroughput(&rates), err
 	})
-	v.Gates.load(loader, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
+	v.Gates.load(loader, func(ctx context.Context) (api.PassRates, error) {
+		return r.API.PassRates(ctx, f.Name, api.Selection{})
+	})
 	v.Coverage.load(loader, f.coverage)
 	v.Accuracy.load(loader, f.accuracy)
 	v.Tilt = f.tilt(v.Mixture, loader)
@@ -80,11 +84,18 @@ func (v *campaignView) addFilters(space *loop.Space) {
 	factors := lists.Map(space.Factors, func(f loop.Factor) string { return f.Name })
 	v.Filters = map[string]filters{}
 	if t := v.Throughput.Value; t != nil {
-		v.Filters["throughput"] = v.r.filters("throughput", newChoice("by", "By", t.By, factors), newChoice("window", "Last", v.r.query("window"), nil,
-			option{Text: "15 minutes"}, option{Value: "1h", Text: "hour"}, option{Value: "24h", Text: "day"}, option{Value: "8760h", Text: "year"}))
+		v.Filters["throughput"] = v.r.filters("throughput", newChoice("by", "By", t.By, factors),
+			newChoice("window", "Last", v.r.query("window"), nil,
+				option{Text: "15 minutes"}, option{Value: "1h", Text: "hour"},
+				option{Value: "24h", Text: "day"}, option{
+					Value: "8760h",
+					Text:  "year",
+				}))
 	}
+
 	if c := v.Coverage.Value; c != nil {
-		v.Filters["coverage"] = v.r.filters("coverage", newChoice("rows", "Rows", c.Rows, factors), newChoice("columns", "Columns", c.Columns, factors))
+		v.Filters["coverage"] = v.r.filters("coverage", newChoice("rows", "Rows", c.Rows, factors),
+			newChoice("columns", "Columns", c.Columns, factors))
 		v.Filters["coverage"].Kept.Del("levels")
 	}
 }
@@ -96,26 +107,60 @@ func (f *campaignFrame) Finished() bool { return f.Ended() && f.Committed > 0 }
 func (f *campaignFrame) Limit() statusNotice {
 	switch steered := f.Steered; {
 	case f.Proposed() && f.State == api.CampaignRunning:
-		return statusNotice{"decision", "info", fmt.Sprintf("Round %d waits for approval.", f.Proposal.Round), "See the proposal", f.URL + "/decisions"}
+		return statusNotice{
+			Icon: "decision",
+			Tone: "info",
+			Text: fmt.Sprintf("Round %d waits for approval.", f.Proposal.Round),
+			Link: "See the proposal",
+			URL:  f.URL + "/decisions",
+		}
 	case steered != nil && steered.Halt:
 		return statusNotice{Icon: "alert", Tone: "bad", Text: sentence("Hone paused it: " + steered.Reason)}
 	case f.State == api.CampaignPaused && steered != nil:
-		return statusNotice{Icon: "pause", Tone: "warn", Text: sentence(strings.TrimSuffix("Paused by "+cmp.Or(steered.Author, "a user")+": "+steered.Reason, ": "))}
+		return statusNotice{
+			Icon: "pause",
+			Tone: "warn",
+			Text: sentence(strings.TrimSuffix("Paused by "+cmp.Or(steered.Author, "a user")+": "+steered.Reason, ": ")),
+		}
 	case f.Halt != "":
-		return statusNotice{"alert", "bad", sentence("Stalled: " + f.Halt), "See the fleet", "/fleet"}
+		return statusNotice{
+			Icon: "alert",
+			Tone: "bad",
+			Text: sentence("Stalled: " + f.Halt),
+			Link: "See the fleet",
+			URL:  "/fleet",
+		}
 	case strings.Contains(f.Waiting, "sign-off"):
-		return statusNotice{"eye", "info", sentence("Waiting for " + f.Waiting), "Review the samples", f.URL + "/review?queue=" + api.QueueSlice}
+		return statusNotice{
+			Icon: "eye",
+			Tone: "info",
+			Text: sentence("Waiting for " + f.Waiting),
+			Link: "Review the samples",
+			URL:  f.URL + "/review?queue=" + api.QueueSlice,
+		}
 	case f.Waiting != "":
 		return statusNotice{Icon: "clock", Text: sentence("Waiting for " + f.Waiting)}
 	case f.State == api.CampaignDone:
 		return statusNotice{Icon: "check", Text: "Done: every requested sample is committed."}
 	case f.State == api.CampaignDoneShort:
-		return statusNotice{Icon: "alert", Tone: "warn", Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " + sentence(strings.Join(lists.Head(f.Reasons, 2), "; "))}
+		return statusNotice{
+			Icon: "alert",
+			Tone: "warn",
+			Text: "Done, with " + plural(float64(f.Abandoned), "sample") +
+				" abandoned. " + sentence(strings.Join(lists.Head(f.Reasons, 2), "; ")),
+		}
 	case f.State == api.CampaignClosed:
 		return statusNotice{Icon: "info", Text: "Closed, with " + plural(float64(f.GivenUp), "sample") + " given up."}
 	case f.Completion != nil && f.Completion.Limit != "":
-		return statusNotice{"gpu", "", sentence("Generating; limited by " + limitText(f.Completion.Limit)), "See the fleet", "/fleet"}
+		return statusNotice{
+			Icon: "gpu",
+			Tone: "",
+			Text: sentence("Generating; limited by " + limitText(f.Completion.Limit)),
+			Link: "See the fleet",
+			URL:  "/fleet",
+		}
 	}
+
 	return statusNotice{Icon: "gpu", Text: "Generating."}
 }
 

@@ -38,18 +38,42 @@ func (r *request) openCampaign() (*campaignFrame, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	owns := r.owns("campaign", c.Name, c.Owner)
-	f := &campaignFrame{Campaign: c, URL: campaignURL(c.Name), Route: "/v1" + campaignURL(c.Name), Status: campaignBadge(c.State, c.Halt), r: r,
-		CanTune: owns && r.can(api.RoleTuner), CanReview: owns && r.can(api.RoleReviewer)}
+	f := &campaignFrame{
+		Campaign:  c,
+		URL:       campaignURL(c.Name),
+		Route:     "/v1" + campaignURL(c.Name),
+		Status:    campaignBadge(c.State, c.Halt),
+		r:         r,
+		CanTune:   owns && r.can(api.RoleTuner),
+		CanReview: owns && r.can(api.RoleReviewer),
+	}
+
 	switch {
 	case !f.CanTune:
 	case c.State == api.CampaignRunning:
-		f.Actions = []form{{ID: "pause", Label: "Pause", Title: "Pause " + c.Name, Text: "Units in flight finish and are counted. No new work is assigned.",
-			URL: f.URL + "/pause", Command: command("campaign", "pause", c.Name), Reason: true}}
+		f.Actions = []form{{
+			ID:      "pause",
+			Label:   "Pause",
+			Title:   "Pause " + c.Name,
+			Text:    "Units in flight finish and are counted. No new work is assigned.",
+			URL:     f.URL + "/pause",
+			Command: command("campaign", "pause", c.Name),
+			Reason:  true,
+		}}
 	case c.State == api.CampaignPaused:
-		f.Actions = []form{{ID: "resume", Label: "Resume", Title: "Resume " + c.Name, Tone: "primary",
-			URL: f.URL + "/resume", Command: command("campaign", "resume", c.Name), Reason: true}}
+		f.Actions = []form{{
+			ID:      "resume",
+			Label:   "Resume",
+			Title:   "Resume " + c.Name,
+			Tone:    "primary",
+			URL:     f.URL + "/resume",
+			Command: command("campaign", "resume", c.Name),
+			Reason:  true,
+		}}
 	}
+
 	return f, nil
 }
 
@@ -71,11 +95,13 @@ func (f *campaignFrame) deferredLoader() *deferredLoader {
 	if f.Ended() {
 		return loader
 	}
+
 	f.Queued.load(loader, func(ctx context.Context) (int, error) {
-		return cached(ctx, f.r, revisionAt(f.Sequence).Slowly(), []any{"queued", f.Name, f.Verdicts}, func(ctx context.Context) (int, error) {
-			queue, err := f.r.API.ReviewQueue(ctx, f.Name, api.ReviewFilter{Limit: 1})
-			return pendingReviews(&queue), err
-		})
+		return cached(ctx, f.r, revisionAt(f.Sequence).Slowly(), []any{"queued", f.Name, f.Verdicts},
+			func(ctx context.Context) (int, error) {
+				queue, err := f.r.API.ReviewQueue(ctx, f.Name, api.ReviewFilter{Limit: 1})
+				return pendingReviews(&queue), err
+			})
 	})
 	return loader
 }
@@ -83,13 +109,19 @@ func (f *campaignFrame) deferredLoader() *deferredLoader {
 // page adds the tabs to the frame, and the campaign's name to the title of p. tab is the text of the current tab, if
 // any.
 func (f *campaignFrame) page(tab string, p page) page {
-	f.Tabs = []link{{Text: "Progress", URL: f.URL}, {Text: "Samples", URL: f.URL + "/samples"}, {Text: "Decisions", URL: f.URL + "/decisions"}, {Text: "Review", URL: f.URL + "/review"}}
+	f.Tabs = []link{
+		{Text: "Progress", URL: f.URL},
+		{Text: "Samples", URL: f.URL + "/samples"},
+		{Text: "Decisions", URL: f.URL + "/decisions"},
+		{Text: "Review", URL: f.URL + "/review"},
+	}
 	if f.Proposed() {
 		f.Tabs[2].Count = 1
 	}
 	if f.Queued.Value != nil {
 		f.Tabs[3].Count = *f.Queued.Value
 	}
+
 	for i := range f.Tabs {
 		f.Tabs[i].Current = f.Tabs[i].Text == tab
 	}
@@ -147,10 +179,11 @@ func (f *campaignFrame) decision(round int) (*api.Decision, error) {
 	if round == 0 {
 		return nil, nil
 	}
-	return cached(f.r.Context(), f.r, immutable, []any{f.Name, round}, func(ctx context.Context) (*api.Decision, error) {
-		response, err := f.r.API.Round(ctx, f.Name, round, 0)
-		return response.Decision, err
-	})
+	return cached(f.r.Context(), f.r, immutable, []any{f.Name, round},
+		func(ctx context.Context) (*api.Decision, error) {
+			response, err := f.r.API.Round(ctx, f.Name, round, 0)
+			return response.Decision, err
+		})
 }
 
 // splitVersion splits the API's NAME@VERSION.
@@ -184,7 +217,8 @@ func withWhere(path string, where []string) string {
 func (r *request) withParameters(path string, names ...string) string {
 	query := url.Values{}
 	for _, name := range names {
-		if values := slices.DeleteFunc(r.URL.Query()[name], func(v string) bool { return v == "" }); len(values) > 0 {
+		values := slices.DeleteFunc(r.URL.Query()[name], func(v string) bool { return v == "" })
+		if len(values) > 0 {
 			query[name] = values
 		}
 	}
@@ -240,6 +274,7 @@ func newChoice(name, label, current string, values []string, leading ...option) 
 	for _, value := range values {
 		c.Options = append(c.Options, option{Value: value, Text: value})
 	}
+
 	if !slices.ContainsFunc(c.Options, func(o option) bool { return o.Value == current }) {
 		c.Options = append(c.Options, option{Value: current, Text: current})
 	}

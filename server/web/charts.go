@@ -37,12 +37,19 @@ const (
 
 func newThroughput(rates *api.Rates) throughput {
 	steps := len(rates.Rejected)
-	bars, step := max(steps, minBars), time.Duration(rates.Step)*time.Second
+	bars := max(steps, minBars)
+	step := time.Duration(rates.Step) * time.Second
 	start, _ := time.Parse(time.RFC3339, rates.Start) // without samples there is no chart
-	chart := throughput{By: rates.By, Width: 10 * bars, Span: time.Duration(bars) * step, End: start.Add(time.Duration(steps) * step)}
+	chart := throughput{
+		By:    rates.By,
+		Width: 10 * bars,
+		Span:  time.Duration(bars) * step,
+		End:   start.Add(time.Duration(steps) * step),
+	}
 	if steps == 0 {
 		return chart
 	}
+
 	// Scale the chart to the highest stack. The rejected samples are the last series.
 	all := append(slices.Clone(rates.Series), api.RateSeries{Level: "rejected", Samples: rates.Rejected})
 	totals := make([]int64, steps)
@@ -51,9 +58,11 @@ func newThroughput(rates *api.Rates) throughput {
 			totals[i] += n
 		}
 	}
+
 	chart.Top = roundUp(float64(slices.Max(totals)) / step.Seconds())
-	// Draw each series as one path of vertical strokes, with the newest at the right edge. totals is now the height that
-	// the earlier series have reached in each step.
+
+	// Draw each series as one path of vertical strokes, with the newest at the right edge. totals is now the height
+	// that the earlier series have reached in each step.
 	clear(totals)
 	y := func(n int64) int { return 1000 - int(math.Round(1000*float64(n)/step.Seconds()/chart.Top)) }
 	for seriesIndex, s := range all {
@@ -66,13 +75,16 @@ func newThroughput(rates *api.Rates) throughput {
 			totals[i] += n
 			plotted.Mean += float64(n) / step.Seconds() / float64(steps)
 		}
-		if plotted.Path = path.String(); seriesIndex == len(rates.Series) {
+
+		plotted.Path = path.String()
+		if seriesIndex == len(rates.Series) {
 			plotted.Class = "rejected"
 		} else {
 			chart.Mean += plotted.Mean
 		}
 		chart.Series = append(chart.Series, plotted)
 	}
+
 	return chart
 }
 
@@ -89,5 +101,7 @@ func roundUp(x float64) float64 {
 
 // shiftSVG draws a share as a bar, with a mark at the share that it is compared with. Show both numbers next to it.
 func shiftSVG(from, to float64) template.HTML {
-	return template.HTML(fmt.Sprintf(`<svg class="shift" aria-hidden="true"><rect width="100%%"/><rect width="%.1f%%"/><line x1="%.1f%%" x2="%.1[2]f%%" y2="100%%"/></svg>`, 100*to, 100*from))
+	return template.HTML(
+		fmt.Sprintf(`<svg class="shift" aria-hidden="true"><rect width="100%%"/><rect width="%.1f%%"/><line x1="%.1f%%" x2="%.1[2]f%%" y2="100%%"/></svg>`,
+			100*to, 100*from))
 }

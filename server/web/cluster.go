@@ -31,19 +31,27 @@ func loadCluster(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
 	v := clusterView{Cluster: cluster}
 	if disk, err := r.API.Disk(r.Context()); err == nil {
 		v.Disk = &disk
 	} else if !errors.Is(err, loop.ErrNotFound) {
 		return page{}, err
 	}
+
 	var newest uint64
 	for _, m := range cluster.Members {
 		newest = max(newest, m.LastIndex)
 	}
+
 	for _, m := range cluster.Members {
-		row := nodeRow{Member: m, Status: healthy, Lag: newest - m.LastIndex,
-			Contact: time.Duration(max(m.ContactMillis, m.SilentMillis)) * time.Millisecond}
+		row := nodeRow{
+			Member:  m,
+			Status:  healthy,
+			Lag:     newest - m.LastIndex,
+			Contact: time.Duration(max(m.ContactMillis, m.SilentMillis)) * time.Millisecond,
+		}
+
 		switch {
 		case r.API.Stale: // only the leader checks health
 			row.Status = badge{Text: "unknown"}
@@ -52,13 +60,20 @@ func loadCluster(r *request) (page, error) {
 		default:
 			v.Healthy++
 		}
+
 		if m.Healthy && m.Role == "voter" && !r.API.Stale && r.can(api.RoleOperator) {
-			row.Transfer = &form{ID: "transfer-" + m.Name, Label: "Make leader", Title: "Transfer leadership to " + m.Name,
-				Text: "Workers reconnect and keep their units. No acknowledged write is lost.",
-				URL:  "/cluster/transfer?to=" + url.QueryEscape(m.Name), Command: command("cluster", "transfer", m.Name)}
+			row.Transfer = &form{
+				ID:      "transfer-" + m.Name,
+				Label:   "Make leader",
+				Title:   "Transfer leadership to " + m.Name,
+				Text:    "Workers reconnect and keep their units. No acknowledged write is lost.",
+				URL:     "/cluster/transfer?to=" + url.QueryEscape(m.Name),
+				Command: command("cluster", "transfer", m.Name),
+			}
 		}
 		v.Nodes = append(v.Nodes, row)
 	}
+
 	return page{Title: "Cluster", JSON: "/v1/cluster", Command: command("cluster", "status"), Data: v}, nil
 }
 

@@ -20,7 +20,8 @@ type link struct {
 func (r *request) segments(parameter string, choices ...link) []link {
 	for i := range choices {
 		c := &choices[i]
-		c.Current, c.URL = r.query(parameter) == c.URL, r.with(parameter, c.URL)
+		c.Current = r.query(parameter) == c.URL
+		c.URL = r.with(parameter, c.URL)
 	}
 	return choices
 }
@@ -72,6 +73,7 @@ func (r *request) pager(size, total int) pager {
 	} else if offset > 0 {
 		p.Previous = r.with()
 	}
+
 	if p.Last < total {
 		p.Next = r.with("offset", strconv.Itoa(p.Last))
 	}
@@ -91,9 +93,11 @@ func (p *page) Sort(text, initialSort, class string) column {
 	c := column{Text: text, Class: class, URL: p.With("sort", initialSort)}
 	switch key := strings.TrimPrefix(initialSort, "-"); p.Query("sort") {
 	case key:
-		c.Order, c.URL = "ascending", p.With("sort", "-"+key)
+		c.Order = "ascending"
+		c.URL = p.With("sort", "-"+key)
 	case "-" + key:
-		c.Order, c.URL = "descending", p.With("sort", key)
+		c.Order = "descending"
+		c.URL = p.With("sort", key)
 	}
 	return c
 }

@@ -19,8 +19,8 @@ type coverageMap struct {
 	Grid [][]coverageCell
 	// Short counts the abandoned samples of all cells.
 	Short int64
-	// Find is the search text for levels, and Found is true if a level contains it. Kept has the other query parameters,
-	// which the search form passes on.
+	// Find is the search text for levels, and Found is true if a level contains it. Kept has the other query
+	// parameters, which the search form passes on.
 	Find  string
 	Found bool
 	Kept  url.Values
@@ -36,20 +36,24 @@ type coverageCell struct {
 // coverage loads the map that the request's URL selects.
 func (f *campaignFrame) coverage(ctx context.Context) (view coverageMap, err error) {
 	o := api.CoverageOptions{Rows: f.r.query("rows"), Columns: f.r.query("columns"), Find: f.r.query("find")}
-	if o.Page, err = f.r.intParameter("levels"); err != nil {
+	o.Page, err = f.r.intParameter("levels")
+	if err != nil {
 		return view, err
 	}
+
 	c, err := f.r.API.Coverage(ctx, f.Name, o)
 	view = coverageMap{Coverage: c, Grid: make([][]coverageCell, len(c.Cells)), Find: o.Find, Kept: f.r.URL.Query()}
 	view.Kept.Del("find")
 	view.Kept.Del("levels")
-	view.Found = strings.Contains(strings.ToLower(strings.Join(slices.Concat(c.RowLevels, c.ColumnLevels), "\n")), strings.ToLower(o.Find))
+	view.Found = strings.Contains(strings.ToLower(strings.Join(slices.Concat(c.RowLevels, c.ColumnLevels), "\n")),
+		strings.ToLower(o.Find))
 	if o.Page > 0 {
 		view.Previous = f.r.with("levels", strconv.Itoa(min(o.Page, c.Pages)-1)) + "#coverage"
 	}
 	if o.Page+1 < c.Pages {
 		view.Next = f.r.with("levels", strconv.Itoa(o.Page+1)) + "#coverage"
 	}
+
 	// Link each cell to its slice. "(other)" and an absent factor are not levels that a slice can name.
 	for i, cells := range c.Cells {
 		for j, covered := range cells {
@@ -59,10 +63,16 @@ func (f *campaignFrame) coverage(ctx context.Context) (view coverageMap, err err
 					slice[factor] = level
 				}
 			}
-			view.Grid[i] = append(view.Grid[i], coverageCell{covered, cellClass(covered, float64(f.Committed), float64(f.Requested)), f.SliceURL(slice)})
+
+			view.Grid[i] = append(view.Grid[i], coverageCell{
+				covered,
+				cellClass(covered, float64(f.Committed), float64(f.Requested)),
+				f.SliceURL(slice),
+			})
 			view.Short += covered.Short
 		}
 	}
+
 	return view, err
 }
 
@@ -74,6 +84,7 @@ func cellClass(c api.Covered, committed, requested float64) string {
 	if c.Ratio > 0 {
 		expected = float64(c.Made) / c.Ratio // without the rounding of Target
 	}
+
 	switch noise := 2 * math.Sqrt(max(expected, float64(c.Made))*(1+committed/report.CoverageDraws)); {
 	case c.Short > 0:
 		return "short"

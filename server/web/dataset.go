@@ -39,11 +39,14 @@ func loadDataset(r *request) (page, error) {
 	if r.PathValue("version") != "latest" && (err != nil || version < 1) {
 		return page{}, loop.NotFound("version", "%q is not a version", r.PathValue("version"))
 	}
+
 	d, err := r.API.Dataset(r.Context(), r.PathValue("name"), version)
 	if err != nil {
 		return page{}, err
 	}
-	v, name := datasetView{Dataset: d}, humanize.Versioned(d.Name, d.Version)
+
+	v := datasetView{Dataset: d}
+	name := humanize.Versioned(d.Name, d.Version)
 	if !d.Protected { // no role sees those records here, not even one that may download them (C31)
 		if err := v.load(r, name); err != nil {
 			return page{}, err
@@ -55,42 +58,50 @@ func loadDataset(r *request) (page, error) {
 // load loads a page of the version's samples, and the models that were evaluated on it. name is NAME@VERSION.
 func (v *datasetView) load(r *request, name string) error {
 	ctx := r.Context()
+
 	// Only the manifest's header is needed here, which names the space.
-	header, err := cached(ctx, r, immutable, []any{name, v.Sequence}, func(ctx context.Context) (api.RowsHeader, error) {
-		header, rows, err := r.API.Rows(ctx, v.Name, v.Version, 0)
-		if err == nil {
-			for range rows { // closes the stream
-				break
+	header, err := cached(ctx, r, immutable, []any{name, v.Sequence},
+		func(ctx context.Context) (api.RowsHeader, error) {
+			header, rows, err := r.API.Rows(ctx, v.Name, v.Version, 0)
+			if err == nil {
+				for range rows { // closes the stream
+					break
+				}
 			}
-		}
-		return header, err
-	})
+			return header, err
+		})
 	if err != nil {
 		return err
 	}
+
 	space, _ := splitVersion(header.Space)
 	s, err := r.tables(ctx, space)
 	if err != nil {
 		return err
 	}
+
 	// List the samples by SQL if a condition can select them, and otherwise from the manifest, without filters.
-	l, where := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}, v.condition()
-	v.Examples, err = r.examples(ctx, s.Space, l, []any{name, v.Sequence}, func(ctx context.Context) (comparison.Page, error) {
-		if where == "" {
-			return v.rows(ctx, r, &s, l)
-		}
-		return s.Samples(ctx, where, l)
-	})
+	l := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}
+	where := v.condition()
+	v.Examples, err = r.examples(ctx, s.Space, l, []any{name, v.Sequence},
+		func(ctx context.Context) (comparison.Page, error) {
+			if where == "" {
+				return v.rows(ctx, r, &s, l)
+			}
+			return s.Samples(ctx, where, l)
+		})
 	if err == nil && where != "" {
 		var sort choice
 		sort, err = r.sortChoice(ctx, &s, where, l.Sort, "score")
 		v.Examples.Filters = r.levelFilters(s.Space, sort)
 	}
+
 	loader := r.deferredLoader()
 	v.Models.load(loader, func(ctx context.Context) ([]modelAccuracy, error) {
-		all, err := cached(ctx, r, revisionAt(s.Sequence).Slowly(), []any{s.Schema, name}, func(ctx context.Context) ([]comparison.Accuracy, error) {
-			return s.Accuracies(ctx, "eval_set = "+api.SQLText(name), maxDatasetModels)
-		})
+		all, err := cached(ctx, r, revisionAt(s.Sequence).Slowly(), []any{s.Schema, name},
+			func(ctx context.Context) ([]comparison.Accuracy, error) {
+				return s.Accuracies(ctx, "eval_set = "+api.SQLText(name), maxDatasetModels)
+			})
 		return withLinks(all), err
 	})
 	loader.wait()
@@ -107,43 +118,56 @@ func (v *datasetView) condition() string {
 	case v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign)):
 		// A campaign's own training or evaluation set has the samples of its rounds that were committed before it was
 		// published.
-		return fmt.Sprintf("campaign = %s AND split = %s AND _sequence <= %d AND round IN (SELECT round FROM main.contents WHERE dataset = %s AND version = %d)",
+		return fmt.Sprintf(
+			"campaign = %s AND split = %s AND _sequence <= %d AND round IN (SELECT round FROM main.contents WHERE dataset = %s AND version = %d)",
 			api.SQLText(v.Campaign), api.SQLText(v.Split), v.Sequence, api.SQLText(v.Name), v.Version)
 	}
 	return ""
 }
 
 // rows lists a page of the manifest.
-func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source, l *comparison.Listing) (comparison.Page, error) {
+func (v *datasetView) rows(
+	ctx context.Context, r *request, s *comparison.Source, l *comparison.Listing,
+) (comparison.Page, error) {
 	// prefixes are the first 64 bits of the digests, as in the column _digest. The 0 keeps IN (...) valid without any.
-	space, prefixes, out := s.Space, []string{"0"}, comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
+	space := s.Space
+	prefixes := []string{"0"}
+	out := comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
 	if len(l.Slice) > 0 || l.Sort != "" {
 		return out, invalid.Errorf("where", "a subset or a mixture cannot be filtered or sorted").
 			WithRemedy("open one of its sources")
 	}
+
 	_, rows, err := r.API.Rows(ctx, v.Name, v.Version, min(int64(l.Offset), v.Samples))
 	if err != nil {
 		return out, err
 	}
+
 	for row, err := range rows {
 		if err != nil {
 			return out, err
 		}
+
 		e := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
 		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
 		for _, factor := range space.Factors {
 			level, _ := row.Scenario[factor.Name].(string)
 			e.Levels = append(e.Levels, cmp.Or(row.Levels[factor.Name], level))
 		}
-		if out.Examples = append(out.Examples, e); len(out.Examples) == l.Limit {
+		out.Examples = append(out.Examples, e)
+		if len(out.Examples) == l.Limit {
 			break
 		}
 	}
+
 	// A manifest still lists samples that were removed later. Mark those that the table no longer has.
-	stored, err := s.Query(ctx, fmt.Sprintf("SELECT DISTINCT digest FROM %s.samples WHERE _digest IN (%s)", api.SQLName(s.Schema), humanize.List(prefixes)), s.Sequence)
+	stored, err := s.Query(ctx, fmt.Sprintf("SELECT DISTINCT digest FROM %s.samples WHERE _digest IN (%s)",
+		api.SQLName(s.Schema), humanize.List(prefixes)), s.Sequence)
 	for i := range out.Examples {
-		if e := &out.Examples[i]; !slices.ContainsFunc(stored.Rows, func(row []any) bool { return row[0] == e.Digest }) {
-			e.Digest, e.URI = "", "This sample was withdrawn or erased."
+		e := &out.Examples[i]
+		if !slices.ContainsFunc(stored.Rows, func(row []any) bool { return row[0] == e.Digest }) {
+			e.Digest = ""
+			e.URI = "This sample was withdrawn or erased."
 		}
 	}
 	return out, err

@@ -30,9 +30,11 @@ func loadDatasets(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
 	v := datasetsView{Name: name, Pager: r.pager(pageSize, list.Total)}
 	for _, d := range list.Datasets {
-		row, version := datasetRow{Dataset: d}, humanize.Versioned(d.Name, d.Version)
+		row := datasetRow{Dataset: d}
+		version := humanize.Versioned(d.Name, d.Version)
 		switch {
 		case d.Retired:
 			row.Status = badge{Text: "retired"}
@@ -41,17 +43,31 @@ func loadDatasets(r *request) (page, error) {
 		case d.Protected:
 			row.Status = badge{"protected", "info"}
 		}
+
 		if name != "" && !d.Retired && r.can(api.RoleTuner) {
-			row.Retire = &form{ID: "retire-" + version, Label: "Retire", Title: "Retire " + version, Reason: true,
-				Text: "The version stays readable, and is marked as not for new use. This cannot be undone.",
-				URL:  fmt.Sprintf("/datasets/%s/%d/retire", url.PathEscape(d.Name), d.Version), Command: command("dataset", "retire", version)}
+			row.Retire = &form{
+				ID:      "retire-" + version,
+				Label:   "Retire",
+				Title:   "Retire " + version,
+				Reason:  true,
+				Text:    "The version stays readable, and is marked as not for new use. This cannot be undone.",
+				URL:     fmt.Sprintf("/datasets/%s/%d/retire", url.PathEscape(d.Name), d.Version),
+				Command: command("dataset", "retire", version),
+			}
 		}
 		v.Rows = append(v.Rows, row)
 	}
+
 	if name == "" {
 		return page{Title: "Datasets", JSON: "/v1/datasets", Command: command("dataset", "list"), Data: v}, nil
 	}
-	return page{Title: name, JSON: "/v1/datasets/" + url.PathEscape(name), Command: command("dataset", "list", name), Data: v}, nil
+
+	return page{
+		Title:   name,
+		JSON:    "/v1/datasets/" + url.PathEscape(name),
+		Command: command("dataset", "list", name),
+		Data:    v,
+	}, nil
 }
 
 func retireDataset(r *request) (result, error) {
@@ -60,5 +76,8 @@ func retireDataset(r *request) (result, error) {
 		return result{}, loop.NotFound("version", "%q is not a version", r.PathValue("version"))
 	}
 	d, err := r.API.RetireDataset(r.Context(), r.PathValue("name"), version, r.steer())
-	return result{Message: fmt.Sprintf("%s@%d is retired.", d.Name, d.Version), Next: "/datasets/" + url.PathEscape(d.Name)}, err
+	return result{
+		Message: fmt.Sprintf("%s@%d is retired.", d.Name, d.Version),
+		Next:    "/datasets/" + url.PathEscape(d.Name),
+	}, err
 }

@@ -56,29 +56,44 @@ type shareChange struct {
 
 func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 	v := decisionsView{campaignFrame: f, CanPreview: f.Round < f.Rounds && f.State != api.CampaignClosed}
-	if v.Overrides, err = f.policy(); err != nil {
+	v.Overrides, err = f.policy()
+	if err != nil {
 		return page{}, err
 	}
+
 	proposals, err := r.API.Proposals(r.Context(), f.Name)
 	if err != nil {
 		return page{}, err
 	}
+
 	slices.Reverse(proposals)
-	v.Rulings = lists.Head(slices.DeleteFunc(proposals, func(p api.Proposal) bool { return p.Ruling == nil }), maxRulings)
+	v.Rulings = lists.Head(slices.DeleteFunc(proposals, func(p api.Proposal) bool { return p.Ruling == nil }),
+		maxRulings)
+
 	if f.CanTune && f.Proposal != nil && f.Proposal.State == api.ProposalRejected {
-		v.Propose = &form{ID: "propose", Label: "Propose again", Title: fmt.Sprintf("Propose round %d again", f.Round+1), Reason: true,
-			Text: "The round is decided again, without earlier amendments.", URL: f.URL + "/propose", Command: command("round", "propose", f.Name)}
+		v.Propose = &form{
+			ID:      "propose",
+			Label:   "Propose again",
+			Title:   fmt.Sprintf("Propose round %d again", f.Round+1),
+			Reason:  true,
+			Text:    "The round is decided again, without earlier amendments.",
+			URL:     f.URL + "/propose",
+			Command: command("round", "propose", f.Name),
+		}
 	}
+
 	loader := f.deferredLoader()
-	if f.Proposed() || v.CanPreview && r.query("preview") != "" {
+	if f.Proposed() || (v.CanPreview && r.query("preview") != "") {
 		v.Next = &deferred[proposal]{}
 		v.Next.load(loader, f.proposal)
 	}
+
 	v.Drift.load(loader, f.drift)
 	loader.wait()
 	p := page{Title: "Decisions", JSON: f.Route + "/proposals", Command: command("round", "proposals", f.Name), Data: v}
 	if v.Next != nil {
-		p.JSON, p.Command = fmt.Sprintf("%s/rounds/%d/preview", f.Route, f.Round+1), command("round", "preview", f.Name)
+		p.JSON = fmt.Sprintf("%s/rounds/%d/preview", f.Route, f.Round+1)
+		p.Command = command("round", "preview", f.Name)
 	}
 	return f.page("Decisions", p), nil
 }
@@ -86,38 +101,51 @@ func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 // proposal loads the preview of the next round. Its forms carry the digest of what it shows.
 func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	// A dry run is outdated by any change of the state, but a waiting proposal is identified by its serial number.
-	revision, serial := revisionAt(f.Sequence), 0
+	revision := revisionAt(f.Sequence)
+	serial := 0
 	if f.Proposed() { // a proposal depends on nothing else in the state, apart from the estimate of its cost
-		revision, serial = resultcache.Revision{Sequence: f.Sequence}, f.Proposal.Serial
+		revision = resultcache.Revision{Sequence: f.Sequence}
+		serial = f.Proposal.Serial
 	}
-	preview, err := cached(ctx, f.r, revision, []any{f.Name, f.Round, f.Version, serial}, func(ctx context.Context) (api.Preview, error) {
-		preview, err := f.r.API.PreviewRound(ctx, f.Name, f.Round+1)
-		if err == nil && f.Proposed() && preview.Digest != f.Proposal.Digest {
-			err = fmt.Errorf("the proposal has just changed: %w", loop.ErrUnavailable)
-		}
-		return preview, err
-	})
+
+	preview, err := cached(ctx, f.r, revision, []any{f.Name, f.Round, f.Version, serial},
+		func(ctx context.Context) (api.Preview, error) {
+			preview, err := f.r.API.PreviewRound(ctx, f.Name, f.Round+1)
+			if err == nil && f.Proposed() && preview.Digest != f.Proposal.Digest {
+				err = fmt.Errorf("the proposal has just changed: %w", loop.ErrUnavailable)
+			}
+			return preview, err
+		})
 	if err != nil {
 		return proposal{}, err
 	}
+
 	// List the slices whose share changes, each with its reason and its forms.
 	view := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts)}
 	view.Remarks = remarks(preview.Decision, f.otherArm("control") != "")
-	canDecide, parts := f.CanTune && f.Proposed() && preview.Void == "", f.parts(preview.Decision)
+
+	canDecide := f.CanTune && f.Proposed() && preview.Void == ""
+	parts := f.parts(preview.Decision)
 	for _, change := range lists.Head(preview.Slices, maxParts) {
 		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice), Why: "No longer boosted."}
-		if i := slices.IndexFunc(parts, func(view mixturePart) bool {
-			return view.Name == change.Name || len(view.Slice) > 0 && maps.Equal(view.Slice, change.Slice)
-		}); i >= 0 {
+		i := slices.IndexFunc(parts, func(view mixturePart) bool {
+			return view.Name == change.Name || (len(view.Slice) > 0 && maps.Equal(view.Slice, change.Slice))
+		})
+		if i >= 0 {
 			row.Why = parts[i].Why
 		} else if change.To > 0 {
 			row.Why = ""
 		}
+
 		if canDecide && len(change.Slice) > 0 && len(view.Changes) <= maxRowForms {
-			row.Actions = []form{f.amendmentForm(&preview, strconv.Itoa(len(view.Changes)), "Set share", change.Slice), f.amendmentForm(&preview, strconv.Itoa(len(view.Changes)), "Ban", change.Slice)}
+			row.Actions = []form{
+				f.amendmentForm(&preview, strconv.Itoa(len(view.Changes)), "Set share", change.Slice),
+				f.amendmentForm(&preview, strconv.Itoa(len(view.Changes)), "Ban", change.Slice),
+			}
 		}
 		view.Changes = append(view.Changes, row)
 	}
+
 	// List the levels that shift most. The first round has no predecessor to compare with.
 	for _, factor := range preview.Factors {
 		for _, l := range factor.Levels {
@@ -126,11 +154,18 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 			}
 		}
 	}
-	if view.Shifts = largestShifts(view.Shifts); canDecide {
-		reject, approve := f.rulingForm(&preview, "reject", "Reject"), f.rulingForm(&preview, "approve", "Approve")
-		reject.Tone, reject.Reason, reject.Fields = "danger", false, []field{requiredReason}
+
+	view.Shifts = largestShifts(view.Shifts)
+	if canDecide {
+		reject := f.rulingForm(&preview, "reject", "Reject")
+		approve := f.rulingForm(&preview, "approve", "Approve")
+		reject.Tone = "danger"
+		reject.Reason = false
+		reject.Fields = []field{requiredReason}
 		reject.Text = "The campaign then waits for new evidence, another policy, or a request for a new proposal."
-		approve.Tone, approve.Text = "primary", "It opens exactly as shown, with "+plural(float64(preview.Price.Training), "training sample")+"."
+		approve.Tone = "primary"
+		approve.Text = "It opens exactly as shown, with " +
+			plural(float64(preview.Price.Training), "training sample") + "."
 		view.Actions = []form{f.amendmentForm(&preview, "new", "Amend", nil), reject, approve}
 	}
 	return view, nil
@@ -138,20 +173,35 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 
 // rulingForm returns a form that acts on a proposal only if it is still the one that was previewed.
 func (f *campaignFrame) rulingForm(p *api.Preview, verb, label string) form {
-	round, digest := strconv.Itoa(p.Round), p.Digest.String()
-	return form{ID: verb, Label: label, Title: label + " round " + round, Reason: true, URL: f.URL + "/rounds/" + round + "/" + verb,
-		Hidden: map[string]string{"digest": digest}, Command: command("round", verb, f.Name, round, "--digest", digest[:len("sha256:")+12])}
+	round := strconv.Itoa(p.Round)
+	digest := p.Digest.String()
+	return form{
+		ID:      verb,
+		Label:   label,
+		Title:   label + " round " + round,
+		Reason:  true,
+		URL:     f.URL + "/rounds/" + round + "/" + verb,
+		Hidden:  map[string]string{"digest": digest},
+		Command: command("round", verb, f.Name, round, "--digest", digest[:len("sha256:")+12]),
+	}
 }
 
 // amendmentForm returns a form that sets the share of a slice in a proposal, or with the label Ban excludes it. Without
 // a slice, the form has a field for one.
 func (f *campaignFrame) amendmentForm(p *api.Preview, id, label string, slice map[string]string) form {
 	amendment := f.rulingForm(p, "amend", label)
-	amendment.ID, amendment.Reason, amendment.Fields = "amend-"+id, false, []field{shareField, requiredReason}
-	amendment.Title, amendment.Text = fmt.Sprintf("Set the share of a slice in round %d", p.Round), "This applies to one round, and makes a new proposal that needs approval."
+	amendment.ID = "amend-" + id
+	amendment.Reason = false
+	amendment.Fields = []field{shareField, requiredReason}
+	amendment.Title = fmt.Sprintf("Set the share of a slice in round %d", p.Round)
+	amendment.Text = "This applies to one round, and makes a new proposal that needs approval."
+
 	if label == "Ban" {
-		amendment.ID, amendment.Title, amendment.Fields = "exclude-"+id, fmt.Sprintf("Ban a slice from round %d", p.Round), amendment.Fields[1:]
-		amendment.Hidden["ban"], amendment.Command = "true", amendment.Command+" --ban"
+		amendment.ID = "exclude-" + id
+		amendment.Title = fmt.Sprintf("Ban a slice from round %d", p.Round)
+		amendment.Fields = amendment.Fields[1:]
+		amendment.Hidden["ban"] = "true"
+		amendment.Command = amendment.Command + " --ban"
 	}
 	return onSlice(amendment, slice)
 }
@@ -207,7 +257,9 @@ func postedNumber(name, text string) (int, error) {
 func decisionsURL(r *request) string { return campaignURL(r.PathValue("name")) + "/decisions" }
 
 // rulingAction returns the action that sends a ruling on a proposal. newState completes the sentence "Round N is".
-func rulingAction(newState string, send func(r *request, round int, rule api.Rule) (api.Proposal, error)) func(*request) (result, error) {
+func rulingAction(
+	newState string, send func(r *request, round int, rule api.Rule) (api.Proposal, error),
+) func(*request) (result, error) {
 	return func(r *request) (result, error) {
 		round, err := postedNumber("round", r.PathValue("round"))
 		if err != nil {
@@ -228,20 +280,24 @@ var (
 	rejectRound = rulingAction("rejected", func(r *request, round int, rule api.Rule) (api.Proposal, error) {
 		return r.API.RejectRound(r.Context(), r.PathValue("name"), round, rule)
 	})
-	amendRound = rulingAction("amended, and waits for approval", func(r *request, round int, rule api.Rule) (_ api.Proposal, err error) {
-		amend, override := api.Amend{Rule: rule}, []loop.Override{{}}
-		if override[0].Slice, err = r.postedSlice(); err != nil {
-			return api.Proposal{}, err
-		}
-		if r.PostFormValue("ban") != "" {
-			amend.Bans = override
-		} else if override[0].Share, err = r.postedShare(); err == nil {
-			amend.Pins = override
-		} else {
-			return api.Proposal{}, err
-		}
-		return r.API.AmendRound(r.Context(), r.PathValue("name"), round, amend)
-	})
+	amendRound = rulingAction("amended, and waits for approval",
+		func(r *request, round int, rule api.Rule) (_ api.Proposal, err error) {
+			amend := api.Amend{Rule: rule}
+			override := []loop.Override{{}}
+			override[0].Slice, err = r.postedSlice()
+			if err != nil {
+				return api.Proposal{}, err
+			}
+
+			if r.PostFormValue("ban") != "" {
+				amend.Bans = override
+			} else if override[0].Share, err = r.postedShare(); err == nil {
+				amend.Pins = override
+			} else {
+				return api.Proposal{}, err
+			}
+			return r.API.AmendRound(r.Context(), r.PathValue("name"), round, amend)
+		})
 )
 
 func proposeRound(r *request) (result, error) {

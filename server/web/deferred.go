@@ -76,13 +76,17 @@ func (d *deferred[T]) load(loader *deferredLoader, fetch func(context.Context) (
 // cached returns the result of an expensive API call from a cache that visitors with the same role share. key
 // identifies the call. The result is reused until revision changes, and for up to ten seconds more. It must not be
 // modified.
-func cached[T any](ctx context.Context, r *request, revision resultcache.Revision, key []any, fetch func(context.Context) (T, error)) (T, error) {
+func cached[T any](
+	ctx context.Context, r *request, revision resultcache.Revision, key []any, fetch func(context.Context) (T, error),
+) (T, error) {
 	return resultcache.Get(ctx, r.results, resultKey[T](r, key), revision, 0, fetch)
 }
 
 // cachedAtLeast is like [cached], for a result that needs no SQL and that a visitor may just have changed. A first
 // paint gets a result that reflects at least the given sequence; only live updates may get an older one.
-func cachedAtLeast[T any](ctx context.Context, r *request, sequence uint64, key []any, fetch func(context.Context) (T, error)) (T, error) {
+func cachedAtLeast[T any](
+	ctx context.Context, r *request, sequence uint64, key []any, fetch func(context.Context) (T, error),
+) (T, error) {
 	atLeast := sequence
 	if r.Live {
 		atLeast = 0

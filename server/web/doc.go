@@ -6,8 +6,8 @@
 //	browser ─▶ Handler ─┬─▶ a view or an action ─▶ api.Client, in process ─┐
 //	                    └─▶ any other request ─────────────────────────────┴─▶ the HTTP API ─▶ the leader
 //
-// The UI has no privileges, and only caches. It calls the public API with the visitor's credentials, so roles apply as they
-// do to any client. A follower renders pages itself and relays the API calls, so an open page outlives a leader.
+// The UI has no privileges, and only caches. It calls the public API with the visitor's credentials, so roles apply as
+// they do to any client. A follower renders pages itself and relays the API calls, so an open page outlives a leader.
 //
 // A visitor is the user of a browser. A page's first paint is its initial rendering, as opposed to a live update. An
 // audience is a set of visitors to whom the API shows the same data, and who can therefore share cached results.
@@ -28,8 +28,8 @@
 //
 // A page requests its own URL as an event stream while its tab is visible. On each [tick] the view is rendered again,
 // and sent if it has changed. Visitors of one role share renderings and API responses within a tick, and ticks slow
-// down when they get expensive. The script patches the document in place, and keeps focus, selection, typed text and open forms.
-// Templates control it with attributes:
+// down when they get expensive. The script patches the document in place, and keeps focus, selection, typed text and
+// open forms. Templates control it with attributes:
 //
 //   - id: identifies an element across updates. Give one to each panel, row, form and field.
 //   - data-list: the children keep their order and number while the user points at, selects or focuses one.

@@ -36,12 +36,16 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 	if err != nil {
 		return drift{}, err
 	}
+
 	var d drift
-	if d.Drift, err = cached(ctx, r, revisionAt(f.Sequence), []any{name, latest.Version}, func(ctx context.Context) (api.Drift, error) {
-		return r.API.Drift(ctx, name, api.DriftOptions{Version: latest.Version})
-	}); err != nil {
+	d.Drift, err = cached(ctx, r, revisionAt(f.Sequence), []any{name, latest.Version},
+		func(ctx context.Context) (api.Drift, error) {
+			return r.API.Drift(ctx, name, api.DriftOptions{Version: latest.Version})
+		})
+	if err != nil {
 		return d, err
 	}
+
 	// Retargeting is offered if a pair of factors has drifted, or a factor has drifted by more than gaining new levels.
 	canRetarget := len(d.Pairs) > 0
 	for _, factor := range d.Factors {
@@ -49,22 +53,39 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 			d.Steady = append(d.Steady, factor.Factor)
 			continue
 		}
+
 		if len(factor.Levels) > maxDriftLevels {
-			factor.Levels = lists.Head(slices.SortedStableFunc(slices.Values(factor.Levels), func(a, b api.LevelDrift) int {
-				return cmp.Compare(math.Abs(b.Observed-b.Target), math.Abs(a.Observed-a.Target))
-			}), maxDriftLevels)
+			factor.Levels = lists.Head(
+				slices.SortedStableFunc(slices.Values(factor.Levels), func(a, b api.LevelDrift) int {
+					return cmp.Compare(math.Abs(b.Observed-b.Target), math.Abs(a.Observed-a.Target))
+				}), maxDriftLevels)
 		}
 		factor.New = lists.Head(factor.New, maxDriftLevels)
-		d.Shown, canRetarget = append(d.Shown, factor), canRetarget || !factor.OnlyNew
+		d.Shown = append(d.Shown, factor)
+		canRetarget = canRetarget || !factor.OnlyNew
 	}
+
 	lists.SortByDescending(d.Shown, func(f api.FactorDrift) float64 { return f.Effect })
-	d.Shown, d.Pairs = lists.Head(d.Shown, maxDriftFactors), lists.Head(d.Pairs, maxDriftFactors)
+	d.Shown = lists.Head(d.Shown, maxDriftFactors)
+	d.Pairs = lists.Head(d.Pairs, maxDriftFactors)
+
 	if canRetarget && r.can(api.RoleTuner) && r.owns("space", name, latest.Owner) {
-		d.Retarget = &form{ID: "retarget", Label: "Retarget", Title: "Fit the target of " + name + " to the observations", Reason: true,
-			Text: fmt.Sprintf("This creates space %s@%d, in which the drifted factors have their new targets. A campaign uses it once it is switched to that version, or if it follows the target.", name, latest.Version+1),
-			URL:  f.URL + "/retarget", Hidden: map[string]string{"space": name, "expected": strconv.Itoa(latest.Version)}, Command: command("space", "retarget", name, "--approve")}
+		d.Retarget = &form{
+			ID:     "retarget",
+			Label:  "Retarget",
+			Title:  "Fit the target of " + name + " to the observations",
+			Reason: true,
+			Text: fmt.Sprintf(
+				"This creates space %s@%d, in which the drifted factors have their new targets. A campaign uses it once it is switched to that version, or if it follows the target.",
+				name, latest.Version+1),
+			URL:     f.URL + "/retarget",
+			Hidden:  map[string]string{"space": name, "expected": strconv.Itoa(latest.Version)},
+			Command: command("space", "retarget", name, "--approve"),
+		}
 	}
-	if d.Behind = usedVersion < latest.Version && !f.Ended(); d.Behind {
+
+	d.Behind = usedVersion < latest.Version && !f.Ended()
+	if d.Behind {
 		d.Adopt = f.adoptionForm("space", name, latest.Version)
 	}
 	return d, nil
@@ -75,8 +96,14 @@ func retargetSpace(r *request) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	retargeted, err := r.API.Retarget(r.Context(), r.PostFormValue("space"), api.Retarget{Approve: true, Because: because})
-	return result{Message: fmt.Sprintf("Space %s is now at version %d. %s", retargeted.Name, retargeted.Version, sentence(retargeted.Unfitted)), Next: decisionsURL(r) + "#drift"}, err
+
+	retargeted, err := r.API.Retarget(r.Context(), r.PostFormValue("space"),
+		api.Retarget{Approve: true, Because: because})
+	return result{
+		Message: fmt.Sprintf("Space %s is now at version %d. %s",
+			retargeted.Name, retargeted.Version, sentence(retargeted.Unfitted)),
+		Next: decisionsURL(r) + "#drift",
+	}, err
 }
 
 func adoptSpace(r *request) (result, error) {

@@ -44,28 +44,39 @@ func loadExample(r *request) (page, error) {
 	}
 	// Find the latest sample with the digest. Its row has the source, the example's name, the five parts of a generated
 	// sample's name, and then the factors' values.
-	key, quoted := []any{s.Schema, s.Space.Version, digest}, api.SQLText(digest.String())
+	key := []any{s.Schema, s.Space.Version, digest}
+	quoted := api.SQLText(digest.String())
 	found, err := cachedCurrent(r.Context(), r, key, func(ctx context.Context) (api.Table, error) {
 		columns := ""
 		for _, factor := range s.Space.Factors {
 			columns += ", " + api.SQLName(factor.Name) + "::VARCHAR"
 		}
-		return s.Query(ctx, fmt.Sprintf(`SELECT campaign, example, round, split[1], component, "index", attempt%s FROM %s.samples
-WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequence DESC, _row LIMIT 1`, columns, api.SQLName(s.Schema), quoted), s.Sequence)
+		return s.Query(ctx,
+			fmt.Sprintf(`SELECT campaign, example, round, split[1], component, "index", attempt%s FROM %s.samples
+WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequence DESC, _row LIMIT 1`,
+				columns, api.SQLName(s.Schema), quoted), s.Sequence)
 	})
 	if err != nil {
 		return page{}, err
 	}
 	if len(found.Rows) == 0 {
-		return page{}, loop.NotFound("digest", "space %s has no sample %s; it may have been withdrawn or erased", s.Space.Name, digest)
+		return page{}, loop.NotFound("digest", "space %s has no sample %s; it may have been withdrawn or erased",
+			s.Space.Name, digest)
 	}
 	row := found.Rows[0]
-	source, name := fmt.Sprint(row[0]), fmt.Sprintf("r%v-%v%v-i%v-a%v", row[2:7]...)
-	v := exampleView{Source: link{Text: source, URL: campaignURL(source)}, Lineage: campaignURL(source) + "/samples/" + name}
-	// Only an imported sample has an example's name. Its source is then a dataset, and its round is the dataset's version.
+	source := fmt.Sprint(row[0])
+	name := fmt.Sprintf("r%v-%v%v-i%v-a%v", row[2:7]...)
+	v := exampleView{
+		Source:  link{Text: source, URL: campaignURL(source)},
+		Lineage: campaignURL(source) + "/samples/" + name,
+	}
+	// Only an imported sample has an example's name. Its source is then a dataset, and its round is the dataset's
+	// version.
 	if row[1] != nil {
 		version := fmt.Sprint(source, "@", row[2])
-		name, v.Source, v.Lineage = fmt.Sprint(row[1]), link{Text: version, URL: datasetURL(version)}, ""
+		name = fmt.Sprint(row[1])
+		v.Source = link{Text: version, URL: datasetURL(version)}
+		v.Lineage = ""
 	}
 	v.Sample, err = r.showSample(name, digest)
 	if err != nil {
@@ -114,5 +125,10 @@ WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequ
 		}), err
 	})
 	loader.wait()
-	return page{Title: name, JSON: "/v1/samples/" + digest.String() + "/why", Command: command("sample", "why", digest.String()), Data: v}, nil
+	return page{
+		Title:   name,
+		JSON:    "/v1/samples/" + digest.String() + "/why",
+		Command: command("sample", "why", digest.String()),
+		Data:    v,
+	}, nil
 }

@@ -61,21 +61,30 @@ func loadFleet(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
 	gates, err := r.API.GateList(r.Context())
 	if err != nil {
 		return page{}, err
 	}
+
 	t := fleet.Totals
 	v := fleetView{Totals: t, Pager: r.pager(pageSize, fleet.Total), Pool: gates.Pool}
 	v.Subsets = r.segments("only", link{Text: "All", Count: t.Workers},
-		link{Text: "Unhealthy", URL: api.WorkersUnhealthy, Count: t.Unhealthy}, link{Text: "Idle", URL: api.WorkersIdle, Count: t.Idle})
+		link{Text: "Unhealthy", URL: api.WorkersUnhealthy, Count: t.Unhealthy}, link{
+			Text:  "Idle",
+			URL:   api.WorkersIdle,
+			Count: t.Idle,
+		})
+
 	for _, w := range fleet.Workers {
 		row := newWorkerRow(w)
 		if len(row.GPUs) > rowGPUs {
-			row.GPUs, row.MoreGPUs = row.GPUs[:rowGPUs], len(row.GPUs)-rowGPUs
+			row.MoreGPUs = len(row.GPUs) - rowGPUs
+			row.GPUs = row.GPUs[:rowGPUs]
 		}
 		v.Workers = append(v.Workers, row)
 	}
+
 	for _, m := range worstMachines(gates.Pool.Machines) {
 		row := machineRow{GateMachine: m, Status: standingBadge(m.Standing)}
 		if m.Standing == "held" || m.Standing == "draining" {
@@ -102,14 +111,20 @@ func loadWorker(r *request) (page, error) {
 	row := newWorkerRow(w)
 	if w.Connected == "" { // holds also apply to gate machines
 		gates, _ := r.API.GateList(r.Context()) // on an error, keep the worker's page or error
-		if m, ok := lists.First(gates.Pool.Machines, func(m api.GateMachine) bool { return m.Name == name }); ok {
-			w.Name, w.Standing, w.Why = name, m.Standing, m.Why
-			row, err = workerRow{FleetWorker: w, Status: standingBadge(m.Standing), GateMachine: true}, nil
+		m, ok := lists.First(gates.Pool.Machines, func(m api.GateMachine) bool { return m.Name == name })
+		if ok {
+			w.Name = name
+			w.Standing = m.Standing
+			w.Why = m.Why
+			row = workerRow{FleetWorker: w, Status: standingBadge(m.Standing), GateMachine: true}
+			err = nil
 		}
 	}
+
 	if err != nil {
 		return page{}, err
 	}
+
 	// Offer the actions that would change its status. Standing is "" for a healthy worker.
 	var verbs []string
 	if w.Connected != "" && w.Standing != "draining" {
@@ -121,8 +136,14 @@ func loadWorker(r *request) (page, error) {
 	if w.Standing != "" {
 		verbs = append(verbs, "release")
 	}
+
 	row.Actions = r.workerActions(w.Name, verbs...)
-	return page{Title: w.Name, JSON: "/v1/workers/" + url.PathEscape(w.Name), Command: command("worker", "show", w.Name), Data: row}, nil
+	return page{
+		Title:   w.Name,
+		JSON:    "/v1/workers/" + url.PathEscape(w.Name),
+		Command: command("worker", "show", w.Name),
+		Data:    row,
+	}, nil
 }
 
 func workerURL(name string) string { return "/fleet/" + url.PathEscape(name) }
@@ -137,18 +158,23 @@ func newWorkerRow(w api.FleetWorker) workerRow {
 		if c.Used >= 0 && c.Memory > 0 {
 			tile.MemoryShare = new(float64(c.Used) / float64(c.Memory))
 		}
+
 		if c.Celsius >= hotCelsius {
 			tile.HeatTone = "bad"
 		} else if c.Celsius >= warmCelsius {
 			tile.HeatTone = "warn"
 		}
+
 		if tile.Problem != "" && row.Status == healthy {
-			row.Status, row.Note = badge{"GPU problem", "bad"}, tile.Problem
+			row.Status = badge{"GPU problem", "bad"}
+			row.Note = tile.Problem
 		}
 		row.GPUs = append(row.GPUs, tile)
 	}
+
 	if row.Status == healthy && w.Busy == 0 {
-		row.Status, row.Note = badge{Text: "idle"}, w.Idle
+		row.Status = badge{Text: "idle"}
+		row.Note = w.Idle
 	}
 	return row
 }
@@ -179,16 +205,27 @@ func (r *request) workerActions(name string, verbs ...string) (forms []form) {
 	if !r.can(api.RoleOperator) {
 		return nil
 	}
+
 	for _, verb := range verbs {
 		label := capitalise(verb)
-		forms = append(forms, form{ID: verb + "-" + name, Label: label, Title: label + " " + name, Text: workerVerbs[verb].text, Tone: workerVerbs[verb].tone,
-			URL: workerURL(name) + "/" + verb, Command: command("worker", verb, name), Reason: true})
+		forms = append(forms, form{
+			ID:      verb + "-" + name,
+			Label:   label,
+			Title:   label + " " + name,
+			Text:    workerVerbs[verb].text,
+			Tone:    workerVerbs[verb].tone,
+			URL:     workerURL(name) + "/" + verb,
+			Command: command("worker", verb, name),
+			Reason:  true,
+		})
 	}
 	return forms
 }
 
 // steerWorker returns the action that calls a client method. outcome describes the worker afterwards.
-func steerWorker(steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error), outcome string) func(*request) (result, error) {
+func steerWorker(
+	steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error), outcome string,
+) func(*request) (result, error) {
 	return func(r *request) (result, error) {
 		w, err := steer(r.API, r.Context(), r.PathValue("name"), r.steer())
 		return result{Message: w.Name + " is " + outcome + ".", Next: "/fleet"}, err

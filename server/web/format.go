@@ -119,7 +119,7 @@ func percent(x float64) string {
 		return "<0.1%"
 	case p > 99.9 && p < 100:
 		return "99.9%"
-	case p > 0 && p < 9.95 || p > 99 && p < 100:
+	case (p > 0 && p < 9.95) || (p > 99 && p < 100):
 		return strconv.FormatFloat(p, 'f', 1, 64) + "%"
 	default:
 		return count(p) + "%"
@@ -180,7 +180,8 @@ func timeHTML(value any) template.HTML {
 	if t.IsZero() {
 		return missing
 	}
-	return template.HTML(`<time datetime="` + t.UTC().Format(time.RFC3339) + `">` + t.UTC().Format("2 Jan 15:04 UTC") + `</time>`)
+	return template.HTML(
+		`<time datetime="` + t.UTC().Format(time.RFC3339) + `">` + t.UTC().Format("2 Jan 15:04 UTC") + `</time>`)
 }
 
 // timestamp matches the times in the API's messages.
@@ -209,7 +210,8 @@ func bar(fraction float64, tone string) template.HTML {
 
 // icon draws a symbol of static/icons.svg.
 func icon(name string) template.HTML {
-	return template.HTML(`<svg class="icon" aria-hidden="true"><use href="` + staticURL("icons.svg") + "#" + template.HTMLEscapeString(name) + `"/></svg>`)
+	return template.HTML(`<svg class="icon" aria-hidden="true"><use href="` + staticURL("icons.svg") +
+		"#" + template.HTMLEscapeString(name) + `"/></svg>`)
 }
 
 // sentence turns an API message into a sentence.

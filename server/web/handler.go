@@ -36,6 +36,7 @@ func New(o Options) *Handler {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
+
 	h := &Handler{Options: o, mux: http.NewServeMux(), client: api.New("http://localhost")}
 	for _, v := range views {
 		h.mux.HandleFunc("GET "+v.pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -46,9 +47,11 @@ func New(o Options) *Handler {
 			}
 		})
 	}
+
 	for _, a := range actions {
 		h.mux.HandleFunc("POST "+a.pattern, func(w http.ResponseWriter, r *http.Request) { h.serveAction(w, r, &a) })
 	}
+
 	h.mux.HandleFunc("GET /login", h.serveLogin)
 	h.mux.HandleFunc("GET "+signOnPath, h.serveSignOn)
 	h.mux.HandleFunc("GET /static/{version}/{name...}", serveStatic)
@@ -97,6 +100,7 @@ func writeBody(w http.ResponseWriter, r *http.Request, status int, body []byte) 
 		body = compressed.Bytes()
 		w.Header().Set("Content-Encoding", "gzip")
 	}
+
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the client may have disconnected
 }

@@ -51,8 +51,10 @@ func (f *campaignFrame) mixture() (*mixture, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	m := &mixture{Round: cmp.Or(round, f.Round)}
-	if m.Decision, err = f.decision(m.Round); m.Decision == nil {
+	m.Decision, err = f.decision(m.Round)
+	if m.Decision == nil {
 		return nil, err
 	}
 	if m.Round > 1 {
@@ -61,6 +63,7 @@ func (f *campaignFrame) mixture() (*mixture, error) {
 	if m.Round < f.Round {
 		m.Next = f.r.with("round", strconv.Itoa(m.Round+1)) + "#mixture"
 	}
+
 	parts := f.parts(m.Decision)
 	m.Parts = lists.Head(parts, maxParts)
 	m.Omitted = len(parts) - len(m.Parts)
@@ -83,16 +86,26 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 		if c.Domain != loop.Train.String() {
 			continue
 		}
+
 		name := c.Name
 		if len(c.By) > 0 && !c.Replay && c.Rows == 0 && name != c.Over { // the name includes the level of quota_by
 			name = sliceName(c.Slice)
 		}
+
 		if _, listed := index[name]; !listed {
-			index[name], parts = len(parts), append(parts, mixturePart{Name: name, URL: f.SliceURL(c.Slice), Slice: c.Slice, Why: f.explain(c, d)})
+			index[name] = len(parts)
+			parts = append(parts, mixturePart{
+				Name:  name,
+				URL:   f.SliceURL(c.Slice),
+				Slice: c.Slice,
+				Why:   f.explain(c, d),
+			})
 		}
+
 		parts[index[name]].Share += c.Share
 		parts[index[name]].Samples += c.Quota
 	}
+
 	slices.SortStableFunc(parts, func(a, b mixturePart) int {
 		// min(len, 1) is 0 for the whole space, and 1 for every slice.
 		return cmp.Or(cmp.Compare(min(len(a.Slice), 1), min(len(b.Slice), 1)), cmp.Compare(b.Share, a.Share))
@@ -116,6 +129,7 @@ func (f *campaignFrame) explain(c *api.Component, d *api.Decision) string {
 	case len(c.Slice) == 0:
 		return "The base: drawn from the whole space."
 	}
+
 	return ""
 }
 
@@ -136,7 +150,8 @@ func sliceName(slice map[string]string) string {
 func remarks(d *api.Decision, hasControl bool) (out []string) {
 	out = report.RoundNotes(d.Notes, d.Tilt != nil, hasControl)
 	for _, m := range d.Memory {
-		if m.Sentence != "" && !slices.ContainsFunc(out, func(note string) bool { return strings.Contains(note, m.Sentence) }) {
+		if m.Sentence != "" &&
+			!slices.ContainsFunc(out, func(note string) bool { return strings.Contains(note, m.Sentence) }) {
 			out = append(out, m.Sentence)
 		}
 	}

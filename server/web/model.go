@@ -52,7 +52,8 @@ type modelSummary struct {
 
 type modelSlice struct {
 	Name string
-	// URL shows the examples that were fixed or broken, or else the wrong ones. Beside shows them beside generated samples.
+	// URL shows the examples that were fixed or broken, or else the wrong ones. Beside shows them beside generated
+	// samples.
 	URL, Beside       string
 	Examples          int64
 	Accuracy, Control float64
@@ -66,6 +67,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	if err != nil {
 		return nil, err
 	}
+
 	// Look up the control and then the model, so that the model is the one that remains in modelRow.
 	view := &modelView{r: r}
 	for _, wanted := range slices.DeleteFunc([]string{control, name}, func(n string) bool { return n == "" }) {
@@ -73,8 +75,10 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		if index < 0 {
 			return nil, loop.NotFound("model", "there is no model version %q", wanted)
 		}
-		view.rows, view.modelRow = append(view.rows, all[index]), all[index]
+		view.rows = append(view.rows, all[index])
+		view.modelRow = all[index]
 	}
+
 	if control != "" {
 		view.Control = &view.rows[0]
 	}
@@ -82,43 +86,58 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	if err != nil {
 		return nil, err
 	}
+
 	// A version may have outcomes in several spaces. The set decides which.
 	inSpaces := lists.Filter(evaluated, func(e comparison.Evaluated) bool { return e.String() == name })
 	if len(inSpaces) == 0 {
 		view.Obstacle = name + " has no outcomes."
 		return view, nil
 	}
+
 	var others []string
 	model := inSpaces[0]
 	for _, e := range inSpaces {
-		if view.sets = append(view.sets, e.Sets...); slices.ContainsFunc(e.Sets, func(s string) bool { return strings.Split(s, "@")[0] == strings.Split(set, "@")[0] }) {
+		view.sets = append(view.sets, e.Sets...)
+		if slices.ContainsFunc(e.Sets, func(s string) bool {
+			return strings.Split(s, "@")[0] == strings.Split(set, "@")[0]
+		}) {
 			model = e
 		}
 	}
+
 	// Build the comparison. Every other version with outcomes in the same space is offered as a control.
-	view.Campaign, view.request = model.Campaign, comparison.Request{EvalSet: set, BySeed: control != ""}
+	view.Campaign = model.Campaign
+	view.request = comparison.Request{EvalSet: set, BySeed: control != ""}
 	if task := r.query("task"); task != "" {
 		view.request.Task = &task
 	}
+
 	view.request.Sides[1] = []comparison.Model{model.Model}
 	for _, e := range evaluated {
 		if e.Space == model.Space && e.String() != name {
-			if others = append(others, e.String()); e.String() == control {
+			others = append(others, e.String())
+			if e.String() == control {
 				view.request.Sides[0] = []comparison.Model{e.Model}
 			}
 		}
 	}
-	if view.request.Source, err = r.tables(ctx, model.Space); err != nil {
+
+	view.request.Source, err = r.tables(ctx, model.Space)
+	if err != nil {
 		return nil, err
 	}
+
 	// Choose the evaluation set. If there is none, the page shows the obstacle instead of examples.
 	if control != "" && view.request.Sides[0] == nil {
-		view.Obstacle = "No comparison: " + control + " is not another model version with outcomes in the space " + model.Space + "."
-	} else if view.set, err = cachedForModels(ctx, r, view.rows, []any{set, r.query("task")}, view.request.Inspect); err == nil {
+		view.Obstacle = "No comparison: " + control +
+			" is not another model version with outcomes in the space " + model.Space + "."
+	} else if view.set, err = cachedForModels(ctx, r, view.rows,
+		[]any{set, r.query("task")}, view.request.Inspect); err == nil {
 		view.request.EvalSet = view.set.Name
 	} else if view.Obstacle, err = comparison.Obstacle(err); err != nil {
 		return nil, err
 	}
+
 	view.addChoices(control, others)
 	return view, nil
 }
@@ -126,24 +145,33 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 // addChoices adds the choices of the set, the task and the control.
 func (v *modelView) addChoices(control string, others []string) {
 	set := v.request.EvalSet
+
 	// If the set has only one version, select it by its full name.
-	if versions := lists.Filter(v.sets, func(s string) bool { return strings.HasPrefix(s+"@", set+"@") }); len(versions) == 1 {
+	versions := lists.Filter(v.sets, func(s string) bool { return strings.HasPrefix(s+"@", set+"@") })
+	if len(versions) == 1 {
 		set = versions[0]
 	}
-	choices := []choice{newChoice("set", "On", set, v.sets), newChoice("vs", "Compare with", control, others, option{Text: "no other model"})}
+
+	choices := []choice{
+		newChoice("set", "On", set, v.sets),
+		newChoice("vs", "Compare with", control, others, option{Text: "no other model"}),
+	}
 	tasks := lists.Map(v.request.Space.Tasks, func(task loop.Task) string { return task.Name })
 	if len(tasks) > 1 {
-		choices = append(choices, newChoice("task", "Task", v.r.query("task"), tasks, option{Text: "all tasks together"}))
+		choices = append(choices,
+			newChoice("task", "Task", v.r.query("task"), tasks, option{Text: "all tasks together"}))
 	}
+
 	v.Choices = v.r.filters("model", choices...)
 	v.Choices.Kept.Del("offset")
 	v.Choices.Kept.Del("result") // fixed and broken need a control
 }
 
 func (v *modelView) examples(ctx context.Context, l *comparison.Listing) (examplesView, error) {
-	return v.r.examples(ctx, v.request.Space, l, []any{v.request.Sides, v.set, v.r.query("task")}, func(ctx context.Context) (comparison.Page, error) {
-		return v.request.Examples(ctx, &v.set, l)
-	})
+	return v.r.examples(ctx, v.request.Space, l, []any{v.request.Sides, v.set, v.r.query("task")},
+		func(ctx context.Context) (comparison.Page, error) {
+			return v.request.Examples(ctx, &v.set, l)
+		})
 }
 
 func loadModel(r *request) (page, error) {
@@ -155,21 +183,35 @@ func loadModel(r *request) (page, error) {
 	if v.Obstacle != "" {
 		return page{Title: v.Name, JSON: "/v1/models", Data: v}, nil
 	}
-	l := &comparison.Listing{Result: r.query("result"), Sort: cmp.Or(r.query("sort"), "-loss"), Offset: r.offset(), Limit: galleryPage}
+
+	l := &comparison.Listing{
+		Result: r.query("result"),
+		Sort:   cmp.Or(r.query("sort"), "-loss"),
+		Offset: r.offset(),
+		Limit:  galleryPage,
+	}
 	l.Cell = comparison.Cell{Label: r.query("label"), Prediction: r.query("prediction")}
-	if v.Examples, err = v.examples(ctx, l); err != nil {
+	v.Examples, err = v.examples(ctx, l)
+	if err != nil {
 		return page{}, err
 	}
+
 	for _, result := range []string{"", "fixed", "broken", "wrong", "right"} {
 		if n, ok := v.Examples.Counts[result]; ok {
-			v.Examples.Results = append(v.Examples.Results, link{Text: capitalise(cmp.Or(result, "all")) + " " + count(float64(n)), URL: result})
+			v.Examples.Results = append(v.Examples.Results, link{
+				Text: capitalise(cmp.Or(result, "all")) + " " + count(float64(n)),
+				URL:  result,
+			})
 		}
 	}
+
 	sort, err := r.sortChoice(ctx, &v.request.Source, "true", l.Sort, "loss", "score")
 	if err != nil {
 		return page{}, err
 	}
-	v.Examples.Results, v.Examples.Filters = r.segments("result", v.Examples.Results...), r.levelFilters(v.request.Space, sort)
+
+	v.Examples.Results = r.segments("result", v.Examples.Results...)
+	v.Examples.Filters = r.levelFilters(v.request.Space, sort)
 	loader := r.deferredLoader()
 	v.Summary.load(loader, func(ctx context.Context) (modelSummary, error) {
 		return cachedForModels(ctx, r, v.rows, []any{v.set, r.query("task"), v.request.Space.Version}, v.summarise)
@@ -181,61 +223,81 @@ func loadModel(r *request) (page, error) {
 
 // summarise measures the model, or compares it with the control, overall and for each level.
 func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error) {
-	request, space, where := v.request, v.request.Space, map[string]string{}
-	// Request a slice for each level, but skip a factor whose levels would exceed maxLevels. Omitted starts as the number
-	// of all levels, and those that are shown are subtracted at the end.
+	request := v.request
+	space := v.request.Space
+	where := map[string]string{}
+
+	// Request a slice for each level, but skip a factor whose levels would exceed maxLevels. Omitted starts as the
+	// number of all levels, and those that are shown are subtracted at the end.
 	for f, factor := range space.Factors {
-		if out.Omitted += len(factor.Levels); len(request.Slices)+len(factor.Levels) > maxLevels {
+		out.Omitted += len(factor.Levels)
+		if len(request.Slices)+len(factor.Levels) > maxLevels {
 			continue
 		}
 		for level := range factor.Levels {
 			slice := loop.Slice{{Factor: f, Level: level}}
-			request.Slices, where[space.Describe(slice)] = append(request.Slices, slice), factor.Name+"="+factor.Levels[level].Name
+			request.Slices = append(request.Slices, slice)
+			where[space.Describe(slice)] = factor.Name + "=" + factor.Levels[level].Name
 		}
 	}
+
 	query := url.Values{"set": {v.set.Name}, "task": {v.r.query("task")}}
 	if v.Control == nil {
 		out.Result, err = request.Measure(ctx)
 		out.Notes = out.Set.Caveats()
 	} else if out.Result, err = request.Compare(ctx); err == nil {
-		out.Verdict, out.Notes = out.Figures(v.Name, v.Control.Name), append([]string{out.Scope()}, out.Warnings...)
+		out.Verdict = out.Figures(v.Name, v.Control.Name)
+		out.Notes = append([]string{out.Scope()}, out.Warnings...)
 		query.Set("vs", v.Control.Name)
 	}
+
 	if err != nil {
 		out.Obstacle, err = comparison.Obstacle(err)
 		return out, err
 	}
 	overall, bySlice := request.BySlice(&out.Result)
 	if overall.Examples > out.Examples {
-		out.Notes = append(out.Notes, "The accuracy is the share of correct outcomes. Examples have several, such as one for each object or task, and are wrong if any fails.")
+		out.Notes = append(out.Notes,
+			"The accuracy is the share of correct outcomes. Examples have several, such as one for each object or task, and are wrong if any fails.")
 	}
 	if slices.ContainsFunc(v.rows, func(m modelRow) bool { return !m.Sealed }) {
-		out.Notes = append(out.Notes, "A version that is not sealed may lack outcomes. If an example was posted again, all its rows count until then.")
+		out.Notes = append(out.Notes,
+			"A version that is not sealed may lack outcomes. If an example was posted again, all its rows count until then.")
 	}
+
 	// Show the most urgent levels. In an api.ImpactSlice, A is the control's failure rate and B the model's.
 	urgency := func(s api.ImpactSlice) float64 { // the failure rate; with a control, only that of a significant regression
-		if v.Control == nil || s.Differs && s.B > s.A {
+		if v.Control == nil || (s.Differs && s.B > s.A) {
 			return s.B
 		}
 		return 0
 	}
 	lists.SortByDescending(bySlice, urgency)
+
 	for _, s := range lists.Head(bySlice, maxSliceRows) {
-		row, result := modelSlice{Name: s.Name, Examples: s.Examples, Accuracy: 1 - s.B, Control: 1 - s.A}, "wrong"
+		row := modelSlice{Name: s.Name, Examples: s.Examples, Accuracy: 1 - s.B, Control: 1 - s.A}
+		result := "wrong"
 		if s.B < s.A {
-			result, row.Change = "fixed", badge{Text: "higher"}
+			result = "fixed"
+			row.Change = badge{Text: "higher"}
 		} else if s.B > s.A {
-			result, row.Change = "broken", badge{Text: "lower"}
+			result = "broken"
+			row.Change = badge{Text: "lower"}
 		}
+
 		if !s.Differs {
 			row.Change = badge{}
 		}
-		query["where"], query["result"] = []string{where[s.Name]}, []string{result}
-		if row.URL = modelURL(v.Name, query); v.Campaign != "" {
+
+		query["where"] = []string{where[s.Name]}
+		query["result"] = []string{result}
+		row.URL = modelURL(v.Name, query)
+		if v.Campaign != "" {
 			row.Beside = withWhere(campaignURL(v.Campaign)+"/slice", query["where"])
 		}
 		out.Slices = append(out.Slices, row)
 	}
+
 	out.Omitted -= len(out.Slices)
 	return out, nil
 }

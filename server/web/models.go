@@ -13,7 +13,8 @@ import (
 	"hone/server/resultcache"
 )
 
-// recentModels is the number of the latest model versions that are offered for a comparison, and searched for experiments.
+// recentModels is the number of the latest model versions that are offered for a comparison, and searched for
+// experiments.
 const recentModels = 200
 
 // modelsView is the list of model versions, the latest first.
@@ -45,7 +46,11 @@ type modelAccuracy struct {
 
 func withLinks(all []comparison.Accuracy) []modelAccuracy {
 	return lists.Map(all, func(a comparison.Accuracy) modelAccuracy {
-		return modelAccuracy{a, modelURL(a.Model, url.Values{"set": {a.Set}}), modelURL(a.Model, url.Values{"set": {a.Set}, "result": {"wrong"}})}
+		return modelAccuracy{
+			a,
+			modelURL(a.Model, url.Values{"set": {a.Set}}),
+			modelURL(a.Model, url.Values{"set": {a.Set}, "result": {"wrong"}}),
+		}
 	})
 }
 
@@ -60,17 +65,23 @@ func (r *request) models(ctx context.Context) ([]modelRow, error) {
 			rows[i].TrainedOn = append(rows[i].TrainedOn, link{Text: dataset, URL: datasetURL(dataset)})
 		}
 	}
+
 	lists.SortByDescending(rows, func(m modelRow) uint64 { return m.Sequence })
 	return rows, err
 }
 
 // cachedForModels is like [cached], for a result that depends only on the outcomes of some models. A first paint
 // includes their latest posts.
-func cachedForModels[T any](ctx context.Context, r *request, models []modelRow, key []any, fetch func(context.Context) (T, error)) (T, error) {
-	revision, atLeast := resultcache.Revision{Sequence: r.node.Sequence}, uint64(0)
+func cachedForModels[T any](
+	ctx context.Context, r *request, models []modelRow, key []any, fetch func(context.Context) (T, error),
+) (T, error) {
+	revision := resultcache.Revision{Sequence: r.node.Sequence}
+	atLeast := uint64(0)
 	for _, m := range models {
 		// The models' names extend the key, and their row counts, seals and sequences make up the revision.
-		if key, revision.Inputs = append(key, m.Name), revision.Inputs+fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";"); !r.Live {
+		key = append(key, m.Name)
+		revision.Inputs = revision.Inputs + fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";")
+		if !r.Live {
 			atLeast = max(atLeast, min(m.Sequence, revision.Sequence))
 		}
 	}
@@ -80,7 +91,8 @@ func cachedForModels[T any](ctx context.Context, r *request, models []modelRow, 
 // evaluated returns the spaces, campaigns and evaluation sets of some models, and of the latest others.
 func (r *request) evaluated(ctx context.Context, models []modelRow) ([]comparison.Evaluated, error) {
 	return cachedForModels(ctx, r, models, nil, func(ctx context.Context) ([]comparison.Evaluated, error) {
-		return (&comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}).Models(ctx, modelNames(models), recentModels)
+		return (&comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}).Models(ctx,
+			modelNames(models), recentModels)
 	})
 }
 
@@ -93,6 +105,7 @@ func loadModels(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
 	all = slices.DeleteFunc(all, func(m modelRow) bool {
 		return !strings.Contains(strings.ToLower(m.Name), strings.ToLower(r.query("q")))
 	})
@@ -106,45 +119,60 @@ func loadModels(r *request) (page, error) {
 }
 
 func (r *request) modelResults(ctx context.Context, models []modelRow) (modelResults, error) {
-	out, names := modelResults{Accuracies: map[string][]modelAccuracy{}}, modelNames(models)
+	out := modelResults{Accuracies: map[string][]modelAccuracy{}}
+	names := modelNames(models)
 	evaluated, err := r.evaluated(ctx, models)
 	if err != nil {
 		return out, err
 	}
+
 	// Find each campaign's newest sealed model. The list is walked from the oldest, so a newer one overwrites an older.
-	doneSpaces, newest := map[string]bool{}, map[string]string{}
+	doneSpaces := map[string]bool{}
+	newest := map[string]string{}
 	for _, e := range slices.Backward(evaluated) {
 		if e.Sealed && e.Entry == 0 {
 			newest[e.Campaign] = e.String()
 		}
 	}
+
 	for _, e := range evaluated {
 		if !slices.Contains(names, e.String()) {
 			continue
 		}
+
 		// An experiment's campaigns are named EXPERIMENT.ARM, and one of the arms is named control.
 		experiment := e.Campaign[:max(0, strings.LastIndex(e.Campaign, "."))]
-		if control := newest[experiment+".control"]; control != "" && control != e.String() && newest[e.Campaign] == e.String() {
-			out.Experiments = append(out.Experiments, link{Text: e.Campaign + " against its control", URL: modelURL(e.String(), url.Values{"vs": {control}})})
+		control := newest[experiment+".control"]
+		if control != "" && control != e.String() && newest[e.Campaign] == e.String() {
+			out.Experiments = append(out.Experiments, link{
+				Text: e.Campaign + " against its control",
+				URL:  modelURL(e.String(), url.Values{"vs": {control}}),
+			})
 		}
+
 		// One query per space yields the accuracies of all the page's models.
 		if doneSpaces[e.Space] {
 			continue
 		}
+
 		doneSpaces[e.Space] = true
 		s, err := r.tables(ctx, e.Space)
 		if err != nil {
 			return out, err
 		}
-		found, err := cachedForModels(ctx, r, models, []any{e.Space}, func(ctx context.Context) ([]comparison.Accuracy, error) {
-			return s.Accuracies(ctx, comparison.OfModels(names...), 100*pageSize)
-		})
+
+		found, err := cachedForModels(ctx, r, models, []any{e.Space},
+			func(ctx context.Context) ([]comparison.Accuracy, error) {
+				return s.Accuracies(ctx, comparison.OfModels(names...), 100*pageSize)
+			})
 		if err != nil {
 			return out, err
 		}
+
 		for _, a := range withLinks(found) {
 			out.Accuracies[a.Model] = lists.Head(append(out.Accuracies[a.Model], a), 4)
 		}
 	}
+
 	return out, nil
 }

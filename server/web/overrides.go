@@ -40,23 +40,32 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	if f.Policy == "" {
 		return nil, nil
 	}
+
 	r := f.r
 	name, usedVersion := splitVersion(f.Policy)
 	latest, err := r.API.ShowPolicy(r.Context(), name, 0)
 	if err != nil {
 		return nil, err
 	}
-	policy, err := cached(r.Context(), r, immutable, []any{name, latest.Version}, func(context.Context) (loop.Policy, error) {
-		return spec.ParsePolicy([]byte(latest.Document))
-	})
+
+	policy, err := cached(r.Context(), r, immutable, []any{name, latest.Version},
+		func(context.Context) (loop.Policy, error) {
+			return spec.ParsePolicy([]byte(latest.Document))
+		})
 	if err != nil {
 		return nil, err
 	}
+
 	view := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)}
 	add := func(list []loop.Override, kind badge, removeVerb string) {
 		view.Omitted += max(0, len(list)-maxRowForms)
 		for _, override := range lists.Head(list, maxRowForms) {
-			row := overrideRow{Override: override, Name: sliceName(override.Slice), URL: f.SliceURL(override.Slice), Kind: kind}
+			row := overrideRow{
+				Override: override,
+				Name:     sliceName(override.Slice),
+				URL:      f.SliceURL(override.Slice),
+				Kind:     kind,
+			}
 			if view.CanEdit {
 				row.Remove = new(view.override(f, removeVerb, override.Slice))
 			}
@@ -68,31 +77,46 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	if view.CanEdit {
 		view.Actions = []form{view.override(f, "pin", nil), view.override(f, "ban", nil)}
 	}
+
 	// The latest version may be a canary, which the campaign runs beside its own.
-	if view.Behind = usedVersion < latest.Version && f.Canary == nil && !f.Ended(); !view.Behind {
+	view.Behind = usedVersion < latest.Version && f.Canary == nil && !f.Ended()
+	if !view.Behind {
 		return view, nil
 	}
+
 	view.Adopt = f.adoptionForm("policy", name, latest.Version)
-	diff, err := cached(r.Context(), r, immutable, []any{name, usedVersion, latest.Version}, func(ctx context.Context) (api.PolicyDiff, error) {
-		return r.API.PolicyDiff(ctx, name, usedVersion, latest.Version)
-	})
+	diff, err := cached(r.Context(), r, immutable, []any{name, usedVersion, latest.Version},
+		func(ctx context.Context) (api.PolicyDiff, error) {
+			return r.API.PolicyDiff(ctx, name, usedVersion, latest.Version)
+		})
 	view.Changes = lists.Head(diff.Changes, maxParts)
 	return view, err
 }
 
 // override returns the form of hone policy VERB. Without a slice, the form has a field for one.
 func (o *overrides) override(f *campaignFrame, verb string, slice map[string]string) form {
-	label, version := strings.ToUpper(verb[:1])+verb[1:], strconv.Itoa(o.Version)
+	label := strings.ToUpper(verb[:1]) + verb[1:]
+	version := strconv.Itoa(o.Version)
 	digest := sha256.Sum256([]byte(sliceName(slice))) // an ID that stays with the slice when other rows change
-	a := form{ID: fmt.Sprintf("%s-%.6x", verb, digest[:]), Label: label, Title: label + " a slice",
-		URL: f.URL + "/overrides/" + verb, Hidden: map[string]string{"policy": o.Name, "expected": version}, Command: command("policy", verb, o.Name, "--expect", version),
-		Text: fmt.Sprintf("This creates policy %s@%d. A campaign uses it once it is switched to that version.", o.Name, o.Version+1)}
+	a := form{
+		ID:      fmt.Sprintf("%s-%.6x", verb, digest[:]),
+		Label:   label,
+		Title:   label + " a slice",
+		URL:     f.URL + "/overrides/" + verb,
+		Hidden:  map[string]string{"policy": o.Name, "expected": version},
+		Command: command("policy", verb, o.Name, "--expect", version),
+		Text: fmt.Sprintf("This creates policy %s@%d. A campaign uses it once it is switched to that version.",
+			o.Name, o.Version+1),
+	}
+
 	expires := field{Name: "expires", Label: "Last day (optional)", Example: "YYYY-MM-DD", Optional: true}
 	switch verb {
 	case "pin":
-		a.Text, a.Fields = "The slice gets this share of every round, whatever the evidence. "+a.Text, []field{shareField, requiredReason, expires}
+		a.Text = "The slice gets this share of every round, whatever the evidence. " + a.Text
+		a.Fields = []field{shareField, requiredReason, expires}
 	case "ban":
-		a.Text, a.Fields = "The slice is never boosted, but the base still draws from it. "+a.Text, []field{requiredReason, expires}
+		a.Text = "The slice is never boosted, but the base still draws from it. " + a.Text
+		a.Fields = []field{requiredReason, expires}
 	default:
 		a.Reason = true
 	}
@@ -104,16 +128,21 @@ func changeOverride(r *request) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+
 	audit, err := r.because()
 	if err != nil {
 		return result{}, err
 	}
-	ctx, policy, expires := r.Context(), r.PostFormValue("policy"), strings.TrimSpace(r.PostFormValue("expires"))
+
+	ctx := r.Context()
+	policy := r.PostFormValue("policy")
+	expires := strings.TrimSpace(r.PostFormValue("expires"))
 	var edited api.PolicyEdited
 	switch verb := r.PathValue("verb"); verb {
 	case "pin":
 		pin := api.Pin{Slice: slice, Expires: expires, Because: audit}
-		if pin.Share, err = r.postedShare(); err == nil {
+		pin.Share, err = r.postedShare()
+		if err == nil {
 			edited, err = r.API.PinSlice(ctx, policy, pin)
 		}
 	case "ban":
@@ -125,8 +154,13 @@ func changeOverride(r *request) (result, error) {
 	default:
 		err = loop.NotFound("action", "there is no action %q", verb)
 	}
+
 	// A form on a slice's page sets "leave", which navigates to the decisions page, where the campaign can be switched.
-	return result{Message: fmt.Sprintf("Policy %s is now at version %d.", policy, edited.Version), Next: decisionsURL(r) + "#overrides", Leave: r.PostFormValue("leave") != ""}, err
+	return result{
+		Message: fmt.Sprintf("Policy %s is now at version %d.", policy, edited.Version),
+		Next:    decisionsURL(r) + "#overrides",
+		Leave:   r.PostFormValue("leave") != "",
+	}, err
 }
 
 // because returns the author and reason of a posted form, and the version that it showed.
@@ -142,10 +176,19 @@ func (f *campaignFrame) adoptionForm(kind, name string, version int) *form {
 	if !f.CanTune {
 		return nil
 	}
+
 	target := humanize.Versioned(name, version)
-	return &form{ID: fmt.Sprintf("adopt-%s-%d", kind, version), Label: "Switch to " + target, Title: "Switch " + f.Name + " to " + kind + " " + target, Tone: "primary", Reason: true,
-		Text: "It applies from the next round on. A round that waits for approval is proposed again.", URL: f.URL + "/" + kind,
-		Hidden: map[string]string{"version": strconv.Itoa(version), "name": name}, Command: command("campaign", kind, f.Name, target)}
+	return &form{
+		ID:      fmt.Sprintf("adopt-%s-%d", kind, version),
+		Label:   "Switch to " + target,
+		Title:   "Switch " + f.Name + " to " + kind + " " + target,
+		Tone:    "primary",
+		Reason:  true,
+		Text:    "It applies from the next round on. A round that waits for approval is proposed again.",
+		URL:     f.URL + "/" + kind,
+		Hidden:  map[string]string{"version": strconv.Itoa(version), "name": name},
+		Command: command("campaign", kind, f.Name, target),
+	}
 }
 
 func adoptPolicy(r *request) (result, error) {
@@ -153,6 +196,10 @@ func adoptPolicy(r *request) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	c, err := r.API.AdoptPolicy(r.Context(), r.PathValue("name"), api.Adopt{Policy: r.PostFormValue("name"), Version: version, Steer: r.steer()})
+	c, err := r.API.AdoptPolicy(r.Context(), r.PathValue("name"), api.Adopt{
+		Policy:  r.PostFormValue("name"),
+		Version: version,
+		Steer:   r.steer(),
+	})
 	return result{Message: "Campaign " + c.Name + " now uses " + c.Policy + ".", Next: decisionsURL(r)}, err
 }

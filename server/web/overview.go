@@ -16,7 +16,12 @@ const pageSize = 25
 
 // listQuery returns the page of a list that the URL selects. defaultSort is the sort key if the URL names none.
 func (r *request) listQuery(defaultSort string) api.ListQuery {
-	return api.ListQuery{Search: r.query("q"), Sort: cmp.Or(r.query("sort"), defaultSort), Offset: r.offset(), Limit: pageSize}
+	return api.ListQuery{
+		Search: r.query("q"),
+		Sort:   cmp.Or(r.query("sort"), defaultSort),
+		Offset: r.offset(),
+		Limit:  pageSize,
+	}
 }
 
 type overview struct {
@@ -48,6 +53,7 @@ func loadOverview(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
 	fleet, err := r.API.Fleet(r.Context(), "", api.ListQuery{Limit: 1})
 	if err != nil {
 		return page{}, err
@@ -56,31 +62,51 @@ func loadOverview(r *request) (page, error) {
 	if t == nil { // the leader runs an older build
 		t = new(api.CampaignTotals)
 	}
-	v := overview{Totals: t, Fleet: fleet.Totals, All: t.Running + t.Paused + t.Ended, Pager: r.pager(pageSize, list.Total)}
-	if v.Attention, err = r.attention(0, overviewAttention); err != nil {
+
+	v := overview{
+		Totals: t,
+		Fleet:  fleet.Totals,
+		All:    t.Running + t.Paused + t.Ended,
+		Pager:  r.pager(pageSize, list.Total),
+	}
+	v.Attention, err = r.attention(0, overviewAttention)
+	if err != nil {
 		return page{}, err
 	}
-	v.States = r.segments("state", link{Text: "All", Count: v.All}, link{Text: "Running", URL: api.CampaignRunning, Count: t.Running},
-		link{Text: "Paused", URL: api.CampaignPaused, Count: t.Paused}, link{Text: "Ended", URL: api.CampaignEnded, Count: t.Ended})
+
+	v.States = r.segments("state", link{Text: "All", Count: v.All}, link{
+		Text:  "Running",
+		URL:   api.CampaignRunning,
+		Count: t.Running,
+	},
+		link{Text: "Paused", URL: api.CampaignPaused, Count: t.Paused}, link{
+			Text:  "Ended",
+			URL:   api.CampaignEnded,
+			Count: t.Ended,
+		})
+
 	v.Campaigns = lists.Map(list.Campaigns, newCampaignRow)
 	r.loadAccuracies(v.Campaigns)
 	return page{Title: "Overview", JSON: "/v1/campaigns?progress=true", Command: command("status"), Data: v}, nil
 }
 
-// loadAccuracies fills in the rows' accuracy, without a chart. It makes the same request as a campaign's page, so the two
-// share the route's cached result.
+// loadAccuracies fills in the rows' accuracy, without a chart. It makes the same request as a campaign's page, so the
+// two share the route's cached result.
 func (r *request) loadAccuracies(rows []campaignRow) {
-	loader, semaphore := r.deferredLoader(), make(chan struct{}, overviewQueries)
+	loader := r.deferredLoader()
+	semaphore := make(chan struct{}, overviewQueries)
 	for i := range rows {
 		rows[i].Accuracy.load(loader, func(ctx context.Context) (c accuracyChart, _ error) {
 			semaphore <- struct{}{}
 			defer func() { <-semaphore }()
+
 			if ctx.Err() != nil { // a request would start a computation
 				return c, ctx.Err()
 			}
 			curves, err := r.API.Accuracy(ctx, rows[i].Name, api.AccuracyOptions{})
 			if err == nil {
-				c.Figure, c.Against = report.KeyFigures(curves.Slices).Overall, curves.Control
+				c.Figure = report.KeyFigures(curves.Slices).Overall
+				c.Against = curves.Control
 			}
 			return c, err
 		})
@@ -96,19 +122,24 @@ func newCampaignRow(c api.CampaignSummary) campaignRow {
 	if c.Completion == nil {
 		row.Completion = new(api.Completion)
 	}
+
 	running := c.State == api.CampaignRunning
 	switch waiting := row.Progress.Waiting; {
 	case c.Halt != "":
 		row.Note = c.Halt
 	case running && waiting != "":
-		row.Note, row.Tone = "waits for "+waiting, ""
+		row.Note = "waits for " + waiting
+		row.Tone = ""
 	case running && row.Completion.Limit != "":
-		row.Note, row.Tone = "limited by "+limitText(row.Completion.Limit), ""
+		row.Note = "limited by " + limitText(row.Completion.Limit)
+		row.Tone = ""
 	case running:
-		row.Note, row.Tone = "space "+c.Space, ""
+		row.Note = "space " + c.Space
+		row.Tone = ""
 	default:
 		row.Note = "space " + c.Space
 	}
+
 	if !running || c.Halt != "" || row.Progress.Waiting != "" { // an estimate excludes waiting
 		row.Completion = &api.Completion{Deadline: row.Completion.Deadline}
 	}
@@ -119,7 +150,12 @@ func newCampaignRow(c api.CampaignSummary) campaignRow {
 // campaignBadge returns the badge of a campaign's state.
 func campaignBadge(state, halt string) badge {
 	word := humanize.CampaignState(state, halt)
-	tones := map[string]string{api.CampaignRunning: "good", "stalled": "bad", api.CampaignPaused: "warn", api.CampaignDoneShort: "warn"}
+	tones := map[string]string{
+		api.CampaignRunning:   "good",
+		"stalled":             "bad",
+		api.CampaignPaused:    "warn",
+		api.CampaignDoneShort: "warn",
+	}
 	return badge{strings.ReplaceAll(word, "_", " "), tones[word]}
 }
 

@@ -77,19 +77,24 @@ func (p *page) Sections() []link {
 	if p.Script == loginScript {
 		return nil
 	}
-	return lists.Map(sections, func(s link) link { return link{Text: s.Text, URL: s.URL, Current: s.Text == p.section} })
+	return lists.Map(sections, func(s link) link {
+		return link{Text: s.Text, URL: s.URL, Current: s.Text == p.section}
+	})
 }
 
 // load runs a view's function.
 func (r *request) load(v *view) (*page, error) {
 	p, err := v.load(r)
-	p.request, p.section, p.static = r, v.section, v.static
+	p.request = r
+	p.section = v.section
+	p.static = v.static
 	return &p, err
 }
 
 func (h *Handler) servePage(w http.ResponseWriter, httpRequest *http.Request, v *view) {
 	r, cancel := h.newRequest(httpRequest, nil)
 	defer cancel()
+
 	var p *page
 	err := r.identify()
 	if err == nil {
@@ -109,14 +114,16 @@ func (h *Handler) serveProblem(w http.ResponseWriter, r *request, err error) {
 	if r.URL.Path == "/" { // the default health check of load balancers, which succeeds while the node runs
 		status = http.StatusOK
 	}
+
 	if problem.Status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		h.writePage(w, status, "login", loginPage(r, problem))
 		return
 	}
-	// After a server error or a 404 the page stays live, and replaces itself as soon as the view works. Other errors, and
-	// failed forms, would not go away by waiting.
-	static := r.Method == http.MethodPost || problem.Status < 500 && problem.Status != http.StatusNotFound
+
+	// After a server error or a 404 the page stays live, and replaces itself as soon as the view works. Other errors,
+	// and failed forms, would not go away by waiting.
+	static := r.Method == http.MethodPost || (problem.Status < 500 && problem.Status != http.StatusNotFound)
 	h.writePage(w, status, "problem", &page{Title: problem.Title, Data: problem, request: r, static: static})
 }
 
@@ -149,11 +156,14 @@ func (p *page) render(name, part string) ([]byte, error) {
 	if !ok {
 		return nil, fmt.Errorf("render: there is no template %q", name)
 	}
+
 	var out bytes.Buffer
 	if err := t.ExecuteTemplate(&out, part, p); err != nil {
 		return nil, fmt.Errorf("render %s: %w", name, err)
 	}
-	body, base := out.Bytes(), relativeRoot(p.request.Request)
+
+	body := out.Bytes()
+	base := relativeRoot(p.request.Request)
 	for _, attribute := range urlAttributes {
 		body = bytes.ReplaceAll(body, []byte(attribute+"/"), []byte(attribute+base))
 	}
@@ -169,11 +179,13 @@ var templates = sync.OnceValue(func() map[string]*template.Template {
 		template.Must(t.New(name).Parse(indentation.ReplaceAllString(string(text), "\n")))
 		return t
 	}
+
 	shared := template.New("").Funcs(functions).Funcs(htmltable.Functions)
 	names, _ := fs.Glob(files, "templates/shared/*.html")
 	for _, name := range names {
 		parse(shared, name)
 	}
+
 	all := map[string]*template.Template{}
 	names, _ = fs.Glob(files, "templates/*.html")
 	for _, name := range names {

@@ -19,8 +19,8 @@ type request struct {
 	API *api.Client
 	// Live is false for a page's first paint, which should not wait for slow data, and true for its updates.
 	Live bool
-	// Caller is the visitor. For updates it has only the role and the owners, because visitors share updates. For actions
-	// it is empty: they leave authorisation to the API.
+	// Caller is the visitor. For updates it has only the role and the owners, because visitors share updates. For
+	// actions it is empty: they leave authorisation to the API.
 	Caller api.Caller
 
 	transport *transport
@@ -36,7 +36,9 @@ func (h *Handler) newRequest(r *http.Request, t *tick) (*request, context.Cancel
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	tr := &transport{api: h.API, visitor: r, tick: t, audience: credentials(r)}
 	client := *h.client
-	client.HTTP, client.Patience, client.Election = &http.Client{Transport: tr}, 0, 0
+	client.HTTP = &http.Client{Transport: tr}
+	client.Patience = 0
+	client.Election = 0
 	return &request{Request: r.WithContext(ctx), API: &client, transport: tr, results: &h.results}, cancel
 }
 
@@ -56,16 +58,19 @@ func (r *request) identify() error {
 	if err != nil {
 		return err
 	}
-	switch r.Caller = identity.Caller; {
+
+	r.Caller = identity.Caller
+	switch {
 	case identity.Role == api.RoleAnyone && identity.Authentication == api.AuthenticationLogged:
 		r.Caller.Role = api.RoleOperator // the server logs what it would refuse, and allows it
 	case identity.Role == api.RoleAnyone:
 		return api.NewProblem(http.StatusUnauthorized, "sign in first")
 	}
-	// Widen the audience, which so far was these credentials, to all visitors with the same role and owners. That is safe:
-	// the visitor's own credentials have just been accepted, and what the API shows depends only on the role and the
-	// owners. The exception is the read-only form of a gate's token: a viewer that reads protected and private datasets.
-	// So a viewer that sends a token keeps an audience of its own.
+
+	// Widen the audience, which so far was these credentials, to all visitors with the same role and owners. That is
+	// safe: the visitor's own credentials have just been accepted, and what the API shows depends only on the role and
+	// the owners. The exception is the read-only form of a gate's token: a viewer that reads protected and private
+	// datasets. So a viewer that sends a token keeps an audience of its own.
 	if r.Header.Get("Authorization") == "" || r.Caller.Role != api.RoleViewer {
 		r.transport.audience = fmt.Sprintf("%s %q", r.Caller.Role, r.Caller.Owners)
 	}
@@ -89,7 +94,8 @@ func (r *request) with(pairs ...string) string {
 	query := r.URL.Query()
 	query.Del("offset")
 	for i := 0; i+1 < len(pairs); i += 2 {
-		if query.Del(pairs[i]); pairs[i+1] != "" {
+		query.Del(pairs[i])
+		if pairs[i+1] != "" {
 			query.Set(pairs[i], pairs[i+1])
 		}
 	}
@@ -105,15 +111,17 @@ func (r *request) owns(kind, name, declared string) bool {
 	if owned := r.Caller.Owns(declared); owned || declared != "" {
 		return owned
 	}
-	assigned, err := cached(r.Context(), r, revisionAt(r.node.Applied), []any{"owns", kind, name}, func(ctx context.Context) (string, error) {
-		all, err := r.API.Owners(ctx)
-		for _, o := range all {
-			if o.Kind == kind && o.Name == name {
-				return o.Owner, nil
+
+	assigned, err := cached(r.Context(), r, revisionAt(r.node.Applied),
+		[]any{"owns", kind, name}, func(ctx context.Context) (string, error) {
+			all, err := r.API.Owners(ctx)
+			for _, o := range all {
+				if o.Kind == kind && o.Name == name {
+					return o.Owner, nil
+				}
 			}
-		}
-		return "", err
-	})
+			return "", err
+		})
 	return err == nil && r.Caller.Owns(assigned)
 }
 

@@ -31,7 +31,10 @@ type reviewView struct {
 // queueNames are the queues of a review, in the order in which they are opened. Rejected samples come last: they are
 // not in the dataset, and many are blank or broken.
 var queueNames = []link{
-	{Text: "New slices", URL: api.QueueSlice}, {Text: "Tilted rounds", URL: api.QueueTilt}, {Text: "Uncalibrated", URL: api.QueueUncalibrated},
+	{Text: "New slices", URL: api.QueueSlice}, {Text: "Tilted rounds", URL: api.QueueTilt}, {
+		Text: "Uncalibrated",
+		URL:  api.QueueUncalibrated,
+	},
 	{Text: "Suspected labels", URL: api.QueueSuspectedLabel}, {Text: "Rejected", URL: api.QueueRejected},
 }
 
@@ -39,15 +42,20 @@ var queueNames = []link{
 func pendingReviews(q *api.ReviewQueue) int { return q.Pending + q.Queues[api.QueueTilt] }
 
 func loadReview(r *request, f *campaignFrame) (_ page, err error) {
-	v, filter := reviewView{campaignFrame: f}, api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
+	v := reviewView{campaignFrame: f}
+	filter := api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
 	v.Queue, err = f.queue(filter)
-	// If the URL names no queue, open the first that is not empty. The page is fetched again unless the one just read can
-	// only have samples of that queue.
-	if index := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 }); filter.Queue == "" && index >= 0 {
-		if filter.Queue = queueNames[index].URL; v.Queue.Queues[filter.Queue] < v.Queue.Pending || filter.Queue == api.QueueTilt {
+
+	// If the URL names no queue, open the first that is not empty. The page is fetched again unless the one just read
+	// can only have samples of that queue.
+	index := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 })
+	if filter.Queue == "" && index >= 0 {
+		filter.Queue = queueNames[index].URL
+		if v.Queue.Queues[filter.Queue] < v.Queue.Pending || filter.Queue == api.QueueTilt {
 			v.Queue, err = f.queue(filter)
 		}
 	}
+
 	if err == nil && len(v.Queue.Items) == 0 && filter.After != "" {
 		filter.After = "" // start again with those that were skipped
 		v.Queue, err = f.queue(filter)
@@ -55,37 +63,52 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 	if err != nil {
 		return page{}, err
 	}
+
 	f.Queued.Value = new(pendingReviews(&v.Queue))
+
 	// Link to the queues that have samples. In queueNames, URL is a queue's name.
 	for _, queue := range queueNames {
-		if queue.Count, queue.Current = v.Queue.Queues[queue.URL], queue.URL == filter.Queue; queue.Count > 0 || queue.Current {
+		queue.Count = v.Queue.Queues[queue.URL]
+		queue.Current = queue.URL == filter.Queue
+		if queue.Count > 0 || queue.Current {
 			queue.URL = r.with("queue", queue.URL, "after", "", "sample", "", "last", "")
 			v.Queues = append(v.Queues, queue)
 		}
 	}
+
 	if last := r.query("last"); last != "" {
 		v.Last = v.sampleURL(filter.After, last)
 	}
 	if err := v.open(filter.After); err != nil {
 		return page{}, err
 	}
+
 	arguments := []string{"review", f.Name}
 	if filter.Queue != "" {
 		arguments = append(arguments, "--queue", filter.Queue)
 	}
-	return f.page("Review", page{Title: "Review", JSON: r.withParameters(f.Route+"/review", "queue", "after"), Command: command(arguments...), Data: v}), nil
+
+	return f.page("Review", page{
+		Title:   "Review",
+		JSON:    r.withParameters(f.Route+"/review", "queue", "after"),
+		Command: command(arguments...),
+		Data:    v,
+	}), nil
 }
 
 // queue returns a page of the campaign's review queue.
 func (f *campaignFrame) queue(filter api.ReviewFilter) (api.ReviewQueue, error) {
-	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, filter}, func(ctx context.Context) (api.ReviewQueue, error) {
-		return f.r.API.ReviewQueue(ctx, f.Name, filter)
-	})
+	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, filter},
+		func(ctx context.Context) (api.ReviewQueue, error) {
+			return f.r.API.ReviewQueue(ctx, f.Name, filter)
+		})
 }
 
 // SignOffs returns the latest slices that need a sign-off.
 func (v reviewView) SignOffs() []api.SliceReview {
-	needed := slices.DeleteFunc(slices.Clone(v.Queue.Slices), func(s api.SliceReview) bool { return s.SignOff == "not_required" })
+	needed := slices.DeleteFunc(slices.Clone(v.Queue.Slices), func(s api.SliceReview) bool {
+		return s.SignOff == "not_required"
+	})
 	slices.Reverse(needed)
 	return lists.Head(needed, maxParts)
 }
@@ -98,11 +121,15 @@ func (v *reviewView) sampleURL(after, sample string) string {
 
 // open shows the sample that the URL names, which may have left the queue, or else the first of the page.
 func (v *reviewView) open(after string) error {
-	items, requested := v.Queue.Items, v.r.query("sample")
-	index := slices.IndexFunc(items, func(item api.ReviewItem) bool { return requested == "" || item.Sample == requested })
+	items := v.Queue.Items
+	requested := v.r.query("sample")
+	index := slices.IndexFunc(items, func(item api.ReviewItem) bool {
+		return requested == "" || item.Sample == requested
+	})
 	if index < 0 && requested == "" {
 		return nil
 	}
+
 	var item api.ReviewItem
 	var err error
 	if index >= 0 {
@@ -110,13 +137,15 @@ func (v *reviewView) open(after string) error {
 	} else if item, err = v.item(requested); err != nil {
 		return err
 	}
+
 	if index > 0 {
 		v.Previous = v.sampleURL(after, items[index-1].Sample)
 	} else if after != "" {
 		v.Previous = v.sampleURL("", "")
 	}
-	// The next sample, as the values of the parameters after and sample. After the page's last sample, it is the first of
-	// the following page.
+
+	// The next sample, as the values of the parameters after and sample. After the page's last sample, it is the first
+	// of the following page.
 	next := [2]string{item.Sample, ""}
 	if index+1 < len(items) {
 		next = [2]string{after, items[index+1].Sample}
@@ -124,14 +153,17 @@ func (v *reviewView) open(after string) error {
 	if index+1 < len(items) || v.Queue.Next != "" {
 		v.Next = v.sampleURL(next[0], next[1])
 	}
+
 	loader := v.r.deferredLoader()
 	v.Coming.load(loader, func(ctx context.Context) (gallery, error) { return v.queueGallery(ctx, after, item.Sample) })
-	if v.Sample, err = v.prepareSample(&item, loader); err != nil {
+	v.Sample, err = v.prepareSample(&item, loader)
+	if err != nil {
 		return err
 	}
 	if v.Sample.Display.Kept != nil {
 		v.Sample.Display.Kept["sample"] = []string{item.Sample} // moving a slider must not open another sample
 	}
+
 	if v.CanReview {
 		// A verdict leads to the next sample, and names this one as last.
 		_, query, _ := strings.Cut(v.r.with("after", next[0], "sample", next[1], "last", item.Sample), "?")
@@ -145,10 +177,14 @@ func (v *reviewView) queueGallery(ctx context.Context, after, current string) (g
 	digests := lists.Map(v.Queue.Items, func(item api.ReviewItem) loop.Digest { return item.Digest })
 	options, _ := v.r.thumbnailOptions() // prepareSample reports the error
 	options.Campaign = v.Name
+
 	g, err := v.r.tiles(ctx, digests, options)
 	for i := range g.Tiles {
 		key := v.Queue.Items[i].Sample
-		g.Tiles[i].Sample, g.Tiles[i].Caption, g.Tiles[i].URL, g.Tiles[i].Current = key, key, v.sampleURL(after, key), key == current
+		g.Tiles[i].Sample = key
+		g.Tiles[i].Caption = key
+		g.Tiles[i].URL = v.sampleURL(after, key)
+		g.Tiles[i].Current = key == current
 	}
 	return g, err
 }
@@ -159,31 +195,58 @@ func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
 	if item.Review != nil && !accepted {
 		return
 	}
+
 	verdict := func(name, label, key, text string) form {
-		f := form{ID: name + "-" + item.Sample, Label: label, Key: key, Title: label + ": " + item.Sample, Text: text, URL: target,
-			Hidden: map[string]string{"sample": item.Sample, "verdict": name}, Command: command("review", v.Name, item.Sample, "--verdict", name)}
+		f := form{
+			ID:      name + "-" + item.Sample,
+			Label:   label,
+			Key:     key,
+			Title:   label + ": " + item.Sample,
+			Text:    text,
+			URL:     target,
+			Hidden:  map[string]string{"sample": item.Sample, "verdict": name},
+			Command: command("review", v.Name, item.Sample, "--verdict", name),
+		}
+
 		if accepted {
-			f.Hidden["overrule"], f.Command = "true", f.Command+" --overrule"
+			f.Hidden["overrule"] = "true"
+			f.Command = f.Command + " --overrule"
 		}
 		return f
 	}
 	if !accepted {
 		v.Accept = new(verdict("accept", "Accept", "a", ""))
 	}
+
 	const effect = "The sample is withdrawn and generated again. This is final."
 	v.Verdicts = []form{verdict("reject", "Reject", "r", effect), verdict("wrong_label", "Wrong label", "l", effect)}
 	for i := range v.Verdicts {
-		v.Verdicts[i].Tone, v.Verdicts[i].Fields = "danger", []field{requiredReason}
+		v.Verdicts[i].Tone = "danger"
+		v.Verdicts[i].Fields = []field{requiredReason}
 	}
+
 	if item.RejectedBy != "" { // the gate is usually right, so agreeing with it is the main action
-		v.Verdicts = []form{verdict("reject", "Confirm rejection", "r", "This confirms the gate's rejection, and is final.")}
-		v.Verdicts[0].Tone, v.Verdicts[0].Fields = "primary", []field{{Name: "reason", Label: "Reason", Value: "the gate " + item.RejectedBy + " is right"}}
+		v.Verdicts = []form{
+			verdict("reject", "Confirm rejection", "r", "This confirms the gate's rejection, and is final."),
+		}
+		v.Verdicts[0].Tone = "primary"
+		v.Verdicts[0].Fields = []field{{
+			Name:  "reason",
+			Label: "Reason",
+			Value: "the gate " + item.RejectedBy + " is right",
+		}}
 	}
 }
 
 func recordVerdict(r *request) (result, error) {
-	steer, campaign := r.steer(), r.PathValue("name")
-	_, err := r.API.RecordVerdicts(r.Context(), campaign, api.Verdicts{Samples: []string{r.PostFormValue("sample")},
-		Verdict: loop.ReviewVerdict(r.PostFormValue("verdict")), Author: steer.Author, Reason: steer.Reason, Overrule: r.PostFormValue("overrule") != ""})
+	steer := r.steer()
+	campaign := r.PathValue("name")
+	_, err := r.API.RecordVerdicts(r.Context(), campaign, api.Verdicts{
+		Samples:  []string{r.PostFormValue("sample")},
+		Verdict:  loop.ReviewVerdict(r.PostFormValue("verdict")),
+		Author:   steer.Author,
+		Reason:   steer.Reason,
+		Overrule: r.PostFormValue("overrule") != "",
+	})
 	return result{Next: campaignURL(campaign) + "/review?" + r.URL.Query().Encode(), Leave: true}, err
 }

@@ -29,10 +29,12 @@ func loadReviews(r *request) (page, error) {
 		return page{}, err
 	}
 	names := lists.Map(list.Campaigns, func(c api.CampaignSummary) string { return c.Name })
-	v, loader := reviewsView{Pager: r.pager(pageSize, list.Total)}, r.deferredLoader()
+	v := reviewsView{Pager: r.pager(pageSize, list.Total)}
+	loader := r.deferredLoader()
 	v.Rows.load(loader, func(ctx context.Context) ([]reviewsRow, error) {
 		// An acceptance advances the log, but not the sequence.
-		return cached(ctx, r, revisionAt(r.node.Applied).Slowly(), []any{names}, func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
+		return cached(ctx, r, revisionAt(r.node.Applied).Slowly(), []any{names},
+			func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
 	})
 	loader.wait()
 

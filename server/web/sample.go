@@ -33,22 +33,27 @@ type sampleFact struct{ Name, Value, URL string }
 
 // item returns a sample by its name.
 func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
-	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, key}, func(ctx context.Context) (api.ReviewItem, error) {
-		return f.r.API.ReviewItem(ctx, f.Name, key)
-	})
+	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, key},
+		func(ctx context.Context) (api.ReviewItem, error) {
+			return f.r.API.ReviewItem(ctx, f.Name, key)
+		})
 }
 
 // prepareSample prepares a sample for display, and waits for the page's deferred parts.
 func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoader) (*shownSample, error) {
 	s := &shownSample{ReviewItem: *item, Status: sampleBadge(item)}
-	if !item.Withdrawn { // even a first paint waits for it: it needs no SQL, and a reviewer must see what gets a verdict
+
+	// Even a first paint waits for it: it needs no SQL, and a reviewer must see what gets a verdict.
+	if !item.Withdrawn {
 		loader.group.Go(func() {
 			var err error
-			if s.Preview, err = f.r.preview(f.r.Context(), item.Digest, f.Name); err != nil {
+			s.Preview, err = f.r.preview(f.r.Context(), item.Digest, f.Name)
+			if err != nil {
 				s.Preview.Problem = api.ProblemFrom(err).Error()
 			}
 		})
 	}
+
 	loader.wait()
 	space, err := f.space()
 	if err != nil {
@@ -57,6 +62,7 @@ func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoad
 	if err := s.addImage(f.r, f.Name); err != nil {
 		return nil, err
 	}
+
 	// List the scenario, each fact with a link to the samples of its level. item.Levels has only the bins of numeric
 	// factors; another factor's value is its level.
 	for _, factor := range space.Factors {
@@ -68,11 +74,13 @@ func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoad
 		} else if x, err := strconv.ParseFloat(fact.Value, 64); err == nil {
 			fact.Value = formatSignificant(x)
 		}
+
 		if item.Scenario[name] != nil && level != loop.AbsentName {
 			fact.URL = withWhere(f.URL+"/samples", []string{name + "=" + level})
 			s.Facts = append(s.Facts, fact)
 		}
 	}
+
 	for _, name := range lists.SortedKeys(item.Labels) {
 		s.Facts = append(s.Facts, sampleFact{Name: name, Value: item.Labels[name]})
 	}
@@ -97,8 +105,11 @@ func (r *request) showSample(name string, digest loop.Digest) (*shownSample, err
 func (s *shownSample) addImage(r *request, campaign string) error {
 	options, err := r.thumbnailOptions()
 	if preview := &s.Preview; err == nil && preview.Image != nil {
-		options.Size, options.Campaign = imageSize, campaign
-		s.Picture, s.Small, s.Display = thumbnailURL(s.Digest, options), isSmall(preview.Image), r.display(preview.Image, len(preview.Objects) > 0, options)
+		options.Size = imageSize
+		options.Campaign = campaign
+		s.Picture = thumbnailURL(s.Digest, options)
+		s.Small = isSmall(preview.Image)
+		s.Display = r.display(preview.Image, len(preview.Objects) > 0, options)
 	}
 	return err
 }
@@ -138,30 +149,51 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	v, name, loader := sampleView{campaignFrame: f}, f.Name+"/"+item.Sample, f.deferredLoader()
+
+	v := sampleView{campaignFrame: f}
+	name := f.Name + "/" + item.Sample
+	loader := f.deferredLoader()
 	v.Lineage.load(loader, func(ctx context.Context) (lineage, error) {
-		return cached(ctx, r, revisionAt(f.Sequence), []any{name, f.Verdicts}, func(ctx context.Context) (lineage, error) {
-			why, err := r.API.Why(ctx, item.Digest)
-			if i := slices.IndexFunc(why.Made, func(m api.Made) bool { return m.Sample == name }); i >= 0 {
-				made := &why.Made[i]
-				return lineage{made, trimSliceName(made.Slice, made.Sentence), why.Scores, len(why.Made) - 1}, nil
-			}
-			if errors.Is(err, loop.ErrNotFound) {
-				err = nil
-			}
-			return lineage{}, err
-		})
+		return cached(ctx, r, revisionAt(f.Sequence), []any{name, f.Verdicts},
+			func(ctx context.Context) (lineage, error) {
+				why, err := r.API.Why(ctx, item.Digest)
+				i := slices.IndexFunc(why.Made, func(m api.Made) bool { return m.Sample == name })
+				if i >= 0 {
+					made := &why.Made[i]
+					return lineage{made, trimSliceName(made.Slice, made.Sentence), why.Scores, len(why.Made) - 1}, nil
+				}
+				if errors.Is(err, loop.ErrNotFound) {
+					err = nil
+				}
+				return lineage{}, err
+			})
 	})
-	if v.Sample, err = f.prepareSample(&item, loader); err != nil {
+
+	v.Sample, err = f.prepareSample(&item, loader)
+	if err != nil {
 		return page{}, err
 	}
+
 	if f.CanTune && !item.Withdrawn && item.RejectedBy == "" {
-		v.Withdraw = &form{ID: "withdraw", Label: "Withdraw", Title: "Withdraw " + item.Sample, Tone: "danger", Fields: []field{requiredReason},
-			Text: "The campaign generates a replacement. Published versions keep the sample, and get an advisory.",
-			URL:  f.SampleURL(item.Sample) + "/withdraw", Hidden: map[string]string{"digest": item.Digest.String()},
-			Command: command("sample", "withdraw", item.Digest.String(), "--only", name)}
+		v.Withdraw = &form{
+			ID:      "withdraw",
+			Label:   "Withdraw",
+			Title:   "Withdraw " + item.Sample,
+			Tone:    "danger",
+			Fields:  []field{requiredReason},
+			Text:    "The campaign generates a replacement. Published versions keep the sample, and get an advisory.",
+			URL:     f.SampleURL(item.Sample) + "/withdraw",
+			Hidden:  map[string]string{"digest": item.Digest.String()},
+			Command: command("sample", "withdraw", item.Digest.String(), "--only", name),
+		}
 	}
-	return f.page("Samples", page{Title: item.Sample, JSON: f.Route + "/review/" + item.Sample, Command: command("sample", "why", item.Digest.String()), Data: v}), nil
+
+	return f.page("Samples", page{
+		Title:   item.Sample,
+		JSON:    f.Route + "/review/" + item.Sample,
+		Command: command("sample", "why", item.Digest.String()),
+		Data:    v,
+	}), nil
 }
 
 func withdrawSample(r *request) (result, error) {
@@ -169,7 +201,15 @@ func withdrawSample(r *request) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+
 	campaign := r.PathValue("name")
-	_, err = r.API.Withdraw(r.Context(), api.Withdraw{Digests: []loop.Digest{digest}, Only: []string{campaign + "/" + r.PathValue("sample")}, Steer: r.steer()})
-	return result{Next: campaignURL(campaign) + "/samples?withdrawn=" + url.QueryEscape(r.PathValue("sample")), Leave: true}, err
+	_, err = r.API.Withdraw(r.Context(), api.Withdraw{
+		Digests: []loop.Digest{digest},
+		Only:    []string{campaign + "/" + r.PathValue("sample")},
+		Steer:   r.steer(),
+	})
+	return result{
+		Next:  campaignURL(campaign) + "/samples?withdrawn=" + url.QueryEscape(r.PathValue("sample")),
+		Leave: true,
+	}, err
 }

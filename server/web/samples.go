@@ -15,7 +15,8 @@ import (
 
 const (
 	// galleryPage is the number of samples on a page, and thumbnailSize twice their usual width on the screen.
-	galleryPage, thumbnailSize = 60, 320
+	galleryPage   = 60
+	thumbnailSize = 320
 	// maxListed is the most samples that the API lists at once.
 	maxListed = 200
 	// pixelatedSize is the size up to which an image is enlarged without smoothing.
@@ -73,28 +74,45 @@ func loadSamples(r *request, f *campaignFrame) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	filter := api.SampleFilter{Selection: api.Selection{Where: r.where()}, Split: r.query("split"), After: r.query("after"), Limit: galleryPage}
-	if filter.Round, err = r.intParameter("round"); err != nil {
+
+	filter := api.SampleFilter{
+		Selection: api.Selection{Where: r.where()},
+		Split:     r.query("split"),
+		After:     r.query("after"),
+		Limit:     galleryPage,
+	}
+	filter.Round, err = r.intParameter("round")
+	if err != nil {
 		return page{}, err
 	}
+
 	options, err := r.thumbnailOptions()
 	if err != nil {
 		return page{}, err
 	}
+
 	v := samplesView{campaignFrame: f, Filtered: len(filter.Where) > 0 || filter.Split != "" || filter.Round > 0}
 	v.addFilters(space)
 	loader := f.deferredLoader()
 	v.Gallery.load(loader, func(ctx context.Context) (gallery, error) { return f.gallery(ctx, filter, options) })
 	loader.wait()
+
 	if g := v.Gallery.Value; g != nil {
-		if v.Display = r.display(g.Image, g.Labelled, options); g.Next != "" {
+		v.Display = r.display(g.Image, g.Labelled, options)
+		if g.Next != "" {
 			v.Older = r.with("after", g.Next)
 		}
 	}
+
 	if filter.After != "" {
 		v.Newest = r.with("after", "")
 	}
-	return f.page("Samples", page{Title: "Samples", JSON: r.withParameters(f.Route+"/samples", "where", "split", "round", "after"), Data: v}), nil
+
+	return f.page("Samples", page{
+		Title: "Samples",
+		JSON:  r.withParameters(f.Route+"/samples", "where", "split", "round", "after"),
+		Data:  v,
+	}), nil
 }
 
 // addFilters adds the choices of levels, round and split.
@@ -105,27 +123,35 @@ func (v *samplesView) addFilters(space *loop.Space) {
 	}
 	choices := []choice{newChoice("round", "round", v.r.query("round"), rounds, option{Text: "all"})}
 	if v.Evaluation != nil {
-		choices = append(choices, newChoice("split", "split", v.r.query("split"), []string{"train", "evaluation"}, option{Text: "all"}))
+		choices = append(choices,
+			newChoice("split", "split", v.r.query("split"), []string{"train", "evaluation"}, option{Text: "all"}))
 	}
 	v.Filters = v.r.levelFilters(space, choices...)
 }
 
-// levelFilters returns a form with a choice for each factor, and then others. Conditions that no choice offers are typed.
+// levelFilters returns a form with a choice for each factor, and then others. Conditions that no choice offers are
+// typed.
 func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 	var choices []choice
+
 	// typed starts with all the URL's conditions. Each choice takes out the one that it shows.
-	typed, optionsLeft, all := slices.Clone(r.where()), maxFilterOptions, option{Text: "all"}
+	typed := slices.Clone(r.where())
+	optionsLeft := maxFilterOptions
+	all := option{Text: "all"}
 	for i, factor := range space.Factors {
 		if len(factor.Levels) > optionsLeft {
 			continue
 		}
+
 		optionsLeft -= len(factor.Levels)
 		options := []option{all}
 		for _, level := range factor.Levels {
 			options = append(options, option{Value: factor.Name + "=" + level.Name, Text: level.Name})
 		}
+
 		current := ""
-		if index := slices.IndexFunc(typed, func(p string) bool { return strings.HasPrefix(p, factor.Name+"=") }); index >= 0 {
+		index := slices.IndexFunc(typed, func(p string) bool { return strings.HasPrefix(p, factor.Name+"=") })
+		if index >= 0 {
 			current = typed[index]
 			typed = slices.Delete(typed, index, index+1)
 		}
@@ -133,10 +159,12 @@ func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 		c.ID += "-" + strconv.Itoa(i)
 		choices = append(choices, c)
 	}
+
 	if len(choices) < len(space.Factors) {
 		// Add an empty text field for the factors that have no choice.
 		typed = append(typed, "")
 	}
+
 	f := r.filters("sample", append(choices, others...)...)
 	f.Typed = typed
 	f.Kept.Del("where")
@@ -146,27 +174,36 @@ func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 
 // gallery loads a page of samples. If filter asks for less than a full page, it picks evenly among the newest samples,
 // because the very newest are often all of one class.
-func (f *campaignFrame) gallery(ctx context.Context, filter api.SampleFilter, options api.ThumbnailOptions) (gallery, error) {
+func (f *campaignFrame) gallery(
+	ctx context.Context, filter api.SampleFilter, options api.ThumbnailOptions,
+) (gallery, error) {
 	shown := filter.Limit
 	if shown < galleryPage {
 		filter.Limit = maxListed
 	}
+
 	list, err := f.r.API.ListSamples(ctx, f.Name, filter)
 	if err != nil {
 		return gallery{}, err
 	}
+
 	list.Samples = downsample(list.Samples, shown)
 	space, err := f.space()
 	if err != nil {
 		return gallery{}, err
 	}
+
 	digests := lists.Map(list.Samples, func(s api.ListedSample) loop.Digest { return s.Digest })
 	g, err := f.r.tiles(ctx, digests, options)
-	g.Matching, g.Next = list.Matching, list.Next
+	g.Matching = list.Matching
+	g.Next = list.Next
+
 	for i := range g.Tiles {
 		s := &list.Samples[i]
 		levels := lists.Map(space.Factors, func(f loop.Factor) string { return s.Levels[f.Name] })
-		g.Tiles[i].Sample, g.Tiles[i].URL, g.Tiles[i].Caption = s.Sample, f.r.withParameters(f.SampleURL(s.Sample), displayParameters...), caption(space, levels)
+		g.Tiles[i].Sample = s.Sample
+		g.Tiles[i].URL = f.r.withParameters(f.SampleURL(s.Sample), displayParameters...)
+		g.Tiles[i].Caption = caption(space, levels)
 	}
 	return g, err
 }
@@ -177,11 +214,16 @@ func (r *request) tiles(ctx context.Context, digests []loop.Digest, options api.
 	if len(digests) == 0 {
 		return g, nil
 	}
+
 	firstPreview, err := r.preview(ctx, digests[0], options.Campaign)
 	if err != nil {
 		return g, err
 	}
-	g.Image, g.Labelled, g.Tiles = firstPreview.Image, len(firstPreview.Objects) > 0, make([]tile, len(digests))
+
+	g.Image = firstPreview.Image
+	g.Labelled = len(firstPreview.Objects) > 0
+
+	g.Tiles = make([]tile, len(digests))
 	if firstPreview.Image != nil || firstPreview.Problem != "" {
 		options.Size = thumbnailSize
 		for i, digest := range digests {
@@ -189,16 +231,20 @@ func (r *request) tiles(ctx context.Context, digests []loop.Digest, options api.
 		}
 		return g, nil
 	}
-	excerpts, err := cached(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{fmt.Sprint(digests)}, func(ctx context.Context) (excerpts []string, _ error) {
-		for _, digest := range digests {
-			preview, err := r.API.PreviewSample(ctx, digest, options.Campaign)
-			if err != nil && api.ProblemFrom(err).Status >= 500 { // a 4xx concerns only this sample, which may have been removed
-				return nil, err
+
+	excerpts, err := cached(ctx, r, resultcache.Revision{Sequence: r.node.Sequence},
+		[]any{fmt.Sprint(digests)}, func(ctx context.Context) (excerpts []string, _ error) {
+			for _, digest := range digests {
+				preview, err := r.API.PreviewSample(ctx, digest, options.Campaign)
+				// A 4xx concerns only this sample, which may have been removed.
+				if err != nil && api.ProblemFrom(err).Status >= 500 {
+					return nil, err
+				}
+				excerpts = append(excerpts, excerpt(preview.Files))
 			}
-			excerpts = append(excerpts, excerpt(preview.Files))
-		}
-		return excerpts, nil
-	})
+			return excerpts, nil
+		})
+
 	for i, text := range excerpts {
 		g.Tiles[i].Text = text
 	}
@@ -211,18 +257,21 @@ func isSmall(image *api.PreviewImage) bool {
 
 // preview returns the description of a sample's contents. With a campaign, it may be one of its rejected attempts.
 func (r *request) preview(ctx context.Context, digest loop.Digest, campaign string) (api.SamplePreview, error) {
-	return cached(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{campaign, digest}, func(ctx context.Context) (api.SamplePreview, error) {
-		return r.API.PreviewSample(ctx, digest, campaign)
-	})
+	return cached(ctx, r, resultcache.Revision{Sequence: r.node.Sequence},
+		[]any{campaign, digest}, func(ctx context.Context) (api.SamplePreview, error) {
+			return r.API.PreviewSample(ctx, digest, campaign)
+		})
 }
 
 // excerpt returns the beginning of a sample's conversation, or else of its longest text. Files that are not JSON take
 // precedence, because labels often are.
 func excerpt(files []api.PreviewFile) string {
 	// The file of the highest kind wins: 2 is a conversation, 1 plain text, and 0 JSON.
-	text, rank := "This sample has neither an image nor text.", -1
+	text := "This sample has neither an image nor text."
+	rank := -1
 	for _, file := range files {
-		candidate, kind := file.Text, 1
+		candidate := file.Text
+		kind := 1
 		if len(file.Turns) > 0 {
 			kind = 2
 			for _, turn := range file.Turns {
@@ -233,10 +282,13 @@ func excerpt(files []api.PreviewFile) string {
 		} else if strings.HasSuffix(file.Member, "json") {
 			kind = 0
 		}
-		if candidate != "" && (kind > rank || kind == rank && len(candidate) > len(text)) {
-			text, rank = candidate, kind
+
+		if candidate != "" && (kind > rank || (kind == rank && len(candidate) > len(text))) {
+			text = candidate
+			rank = kind
 		}
 	}
+
 	if runes := []rune(text); len(runes) > excerptLength {
 		return string(runes[:excerptLength]) + "…"
 	}
@@ -255,10 +307,12 @@ func (r *request) thumbnailOptions() (options api.ThumbnailOptions, err error) {
 	if r.query("labels") == "off" {
 		options.Labels = "off"
 	}
-	if options.Window, err = r.intParameter("window"); err == nil && options.Window > 0 {
+	options.Window, err = r.intParameter("window")
+	if err == nil && options.Window > 0 {
 		options.Level, err = r.intParameter("level")
 	}
-	options.Window, options.Level = min(options.Window, 1<<16), min(options.Level, 1<<16-1)
+	options.Window = min(options.Window, 1<<16)
+	options.Level = min(options.Level, 1<<16-1)
 	return options, err
 }
 
@@ -279,19 +333,25 @@ func (r *request) display(image *api.PreviewImage, labelled bool, options api.Th
 	d := display{NoLabels: options.Labels == "off", Window: options.Window, Level: options.Level, Kept: r.URL.Query()}
 	delete(d.Kept, "window")
 	delete(d.Kept, "level")
+
 	if d.NoLabels {
 		d.Labels = r.with("labels", "")
 	} else if labelled {
 		d.Labels = r.with("labels", "off")
 	}
-	if d.Deep = image != nil && image.Bits == 16; !d.Deep {
+
+	d.Deep = image != nil && image.Bits == 16
+	if !d.Deep {
 		return d
 	}
+
 	if d.Window == 0 {
-		d.Window, d.Level = max(1, image.High-image.Low), (image.High+image.Low)/2
+		d.Window = max(1, image.High-image.Low)
+		d.Level = (image.High + image.Low) / 2
 	} else {
 		d.Automatic = r.with("window", "", "level", "")
 	}
+
 	// Sensors have a whole number of bits, so the sliders end at a power of two.
 	for d.Limit = 255; d.Limit < min(max(image.High, d.Window, d.Level), 1<<16-1); {
 		d.Limit = 2*d.Limit + 1

@@ -29,32 +29,48 @@ func (h *Handler) serveLogin(w http.ResponseWriter, httpRequest *http.Request) {
 	h.writePage(w, http.StatusOK, "login", loginPage(r, nil))
 }
 
-// serveSignOn sends the browser to the identity provider, and signs it in when it returns. In between, a cookie holds the
-// flow and the next page, so the provider's response works only in this browser, and on any node.
+// serveSignOn sends the browser to the identity provider, and signs it in when it returns. In between, a cookie holds
+// the flow and the next page, so the provider's response works only in this browser, and on any node.
 func (h *Handler) serveSignOn(w http.ResponseWriter, httpRequest *http.Request) {
 	r, cancel := h.newRequest(httpRequest, nil)
 	defer cancel()
+
 	r.API.Patience = actionRetryTimeout
-	in, next := api.SignOn{Host: r.Host, Code: r.query("code"), State: r.query("state"), Error: r.query("error")}, r.query("next")
-	cookie := &http.Cookie{Name: "__Host-hone-sso", Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: 600}
+	in := api.SignOn{Host: r.Host, Code: r.query("code"), State: r.query("state"), Error: r.query("error")}
+	next := r.query("next")
+	cookie := &http.Cookie{
+		Name:     "__Host-hone-sso",
+		Path:     "/",
+		Secure:   true,
+		HttpOnly: true,
+		SameSite: http.SameSiteLaxMode,
+		MaxAge:   600,
+	}
+
 	if stored, err := r.Cookie(cookie.Name); err == nil && in.State != "" {
 		values, _ := url.ParseQuery(stored.Value) // a damaged cookie has no flow
-		in.Flow, next = values.Get("flow"), values.Get("next")
+		in.Flow = values.Get("flow")
+		next = values.Get("next")
 	}
+
 	step, err := r.API.SignOn(r.Context(), in)
 	switch {
 	case err != nil:
 	case in.Flow == "" && in.State != "":
 		// The browser has returned from the provider without the flow's cookie.
-		err = api.NewProblem(http.StatusUnauthorized, "the sign-in has expired, or began in another browser or at another address; sign in again")
+		err = api.NewProblem(http.StatusUnauthorized,
+			"the sign-in has expired, or began in another browser or at another address; sign in again")
 	case in.Flow == "":
 		// The sign-in begins: remember the flow, and redirect to the provider.
 		cookie.Value = url.Values{"flow": {step.Flow}, "next": {next}}.Encode()
 	default:
-		// The provider has identified the user: start a session, delete the flow's cookie, and redirect to the next page.
+		// The provider has identified the user: start a session, delete the flow's cookie, and redirect to the next
+		// page.
 		w.Header()["Set-Cookie"], err = r.session(http.MethodPost, &api.SignIn{Code: step.Token})
-		step.URL, cookie.MaxAge = relativeRoot(httpRequest)+localURL(next)[1:], -1
+		step.URL = relativeRoot(httpRequest) + localURL(next)[1:]
+		cookie.MaxAge = -1
 	}
+
 	if err != nil {
 		problem := h.problem(r, err)
 		r.Form = url.Values{"next": {next}}
@@ -71,15 +87,23 @@ func (h *Handler) serveSignOn(w http.ResponseWriter, httpRequest *http.Request) 
 // kept.
 func loginPage(r *request, problem *api.Problem) *page {
 	identity, _ := r.API.Whoami(r.Context()) // tokens work without it
-	v, failed := loginView{Next: r.URL.RequestURI(), SingleSignOn: identity.SingleSignOn}, r.Method == http.MethodPost || r.URL.Path == signOnPath
+	v := loginView{Next: r.URL.RequestURI(), SingleSignOn: identity.SingleSignOn}
+	failed := r.Method == http.MethodPost || r.URL.Path == signOnPath
 	if r.URL.Path == "/login" || failed {
 		v.Next = r.FormValue("next")
 	}
 	if failed {
 		v.Problem = problem.Error()
 	}
+
 	v.Next = localURL(v.Next)
-	return &page{Title: "Sign in", Script: loginScript, Data: v, request: r, static: true}
+	return &page{
+		Title:   "Sign in",
+		Script:  loginScript,
+		Data:    v,
+		request: r,
+		static:  true,
+	}
 }
 
 // localURL returns the path and query of a URL, as a URL from the root. It never leads to another site.
@@ -107,16 +131,19 @@ func (r *request) session(method string, body *api.SignIn) (cookies []string, er
 	if body != nil {
 		content, _ = json.Marshal(body) // a string always encodes
 	}
+
 	req, err := http.NewRequestWithContext(r.Context(), method, "http://localhost/v1/session", bytes.NewReader(content))
 	if err != nil {
 		return nil, err
 	}
+
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := r.transport.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
+
 	if resp.StatusCode/100 != 2 {
 		return resp.Header["Set-Cookie"], api.ReadProblem(resp)
 	}

@@ -41,7 +41,8 @@ const sliceSamples = 12
 const maxRealSets = 8
 
 func loadSlice(r *request, f *campaignFrame) (page, error) {
-	slice, selection := r.slice(), api.Selection{Where: r.where()}
+	slice := r.slice()
+	selection := api.Selection{Where: r.where()}
 	space, err := f.space()
 	if err != nil {
 		return page{}, err
@@ -53,37 +54,60 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 	if _, err := r.sliceOf(space); err != nil {
 		return page{}, err
 	}
+
 	v := sliceView{campaignFrame: f, Slice: sliceName(slice)}
 	decision, err := f.decision(f.Round)
 	if err != nil {
 		return page{}, err
 	}
+
 	if decision != nil {
 		v.Boosts = lists.Head(slices.DeleteFunc(f.parts(decision), func(p mixturePart) bool {
-			return len(p.Slice) == 0 || !within(p.Slice, slice) && !within(slice, p.Slice)
+			return len(p.Slice) == 0 || (!within(p.Slice, slice) && !within(slice, p.Slice))
 		}), maxParts)
 	}
+
 	policy, err := f.policy()
 	if err != nil {
 		return page{}, err
 	}
+
 	if policy != nil && policy.CanEdit {
 		for _, verb := range []string{"pin", "ban"} {
 			override := policy.override(f, verb, slice)
-			override.Hidden["leave"], v.Overrides = "true", append(v.Overrides, override)
+			v.Overrides = append(v.Overrides, override)
+			override.Hidden["leave"] = "true"
 		}
 	}
+
 	loader := f.deferredLoader()
 	v.Accuracy.load(loader, f.accuracy)
-	v.Gates.load(loader, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, selection) })
-	v.Overall.load(loader, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
-	v.Columns = []*sliceColumn{{Title: "Real failures", Empty: emptyState{"No real failures", "The newest model has no outcomes on real examples of this slice, or none of them failed.", ""}}}
+	v.Gates.load(loader, func(ctx context.Context) (api.PassRates, error) {
+		return r.API.PassRates(ctx, f.Name, selection)
+	})
+	v.Overall.load(loader, func(ctx context.Context) (api.PassRates, error) {
+		return r.API.PassRates(ctx, f.Name, api.Selection{})
+	})
+	v.Columns = []*sliceColumn{{
+		Title: "Real failures",
+		Empty: emptyState{
+			"No real failures",
+			"The newest model has no outcomes on real examples of this slice, or none of them failed.",
+			"",
+		},
+	}}
 	v.Columns[0].Gallery.load(loader, f.realFailures)
-	if v.addRound(loader, 1); f.Round > 1 {
+	v.addRound(loader, 1)
+	if f.Round > 1 {
 		v.addRound(loader, f.Round)
 	}
+
 	loader.wait()
-	return f.page("", page{Title: v.Slice, JSON: r.withParameters(f.Route+"/accuracy", "where", "control", "exam"), Data: v}), nil
+	return f.page("", page{
+		Title: v.Slice,
+		JSON:  r.withParameters(f.Route+"/accuracy", "where", "control", "exam"),
+		Data:  v,
+	}), nil
 }
 
 // sliceOf returns the slice in the request's URL, or an error if a space lacks its factors or levels.
@@ -104,9 +128,18 @@ func (r *request) sliceOf(space *loop.Space) (out loop.Slice, _ error) {
 
 // addRound loads a column with training samples of a round.
 func (v *sliceView) addRound(loader *deferredLoader, round int) {
-	number, filter := strconv.Itoa(round), api.SampleFilter{Selection: api.Selection{Where: v.r.where()}, Split: "train", Round: round, Limit: sliceSamples}
-	c := &sliceColumn{Title: "Generated in round " + number, URL: withWhere(v.URL+"/samples", filter.Where) + "&split=train&round=" + number,
-		Empty: emptyState{"No samples of this slice yet", "A pin gives it a share of every round.", ""}}
+	number := strconv.Itoa(round)
+	filter := api.SampleFilter{
+		Selection: api.Selection{Where: v.r.where()},
+		Split:     "train",
+		Round:     round,
+		Limit:     sliceSamples,
+	}
+	c := &sliceColumn{
+		Title: "Generated in round " + number,
+		URL:   withWhere(v.URL+"/samples", filter.Where) + "&split=train&round=" + number,
+		Empty: emptyState{"No samples of this slice yet", "A pin gives it a share of every round.", ""},
+	}
 	c.Gallery.load(loader, func(ctx context.Context) (gallery, error) {
 		g, err := v.gallery(ctx, filter, api.ThumbnailOptions{})
 		g.ID = "-" + number
@@ -116,27 +149,48 @@ func (v *sliceView) addRound(loader *deferredLoader, round int) {
 }
 
 // realFailures loads the real examples of the request's slice on which a model fails: the campaign's newest that has
-// outcomes on real examples. They are from the campaign's evaluation set, or else from the first that has such examples.
+// outcomes on real examples. They are from the campaign's evaluation set, or else from the first that has such
+// examples.
 func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
-	curves, err := f.r.API.Accuracy(ctx, f.Name, api.AccuracyOptions{Selection: api.Selection{Where: f.r.where()}, Control: f.r.query("control"), Exam: f.r.query("exam")})
+	curves, err := f.r.API.Accuracy(ctx, f.Name, api.AccuracyOptions{
+		Selection: api.Selection{Where: f.r.where()},
+		Control:   f.r.query("control"),
+		Exam:      f.r.query("exam"),
+	})
 	if err != nil || curves.Model == "" {
 		return g, err
 	}
+
 	// sets starts with only the campaign's set. Opening the model reveals all its sets, which are then tried in turn.
 	for sets, i := []string{curves.Exam}, 0; i < min(len(sets), maxRealSets); i++ {
 		model, err := f.r.openModels(ctx, curves.Model, "", sets[i])
 		if err != nil {
 			return g, err
 		}
-		if sets = append(sets[:1], model.sets...); model.Obstacle != "" {
+
+		sets = append(sets[:1], model.sets...)
+		if model.Obstacle != "" {
 			continue
 		}
-		found, err := model.examples(ctx, &comparison.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples})
-		if g = found.Gallery; err != nil || found.Counts[""] > 0 {
-			g.ID, g.Next = "-real", modelURL(model.Name, url.Values{"set": {model.set.Name}, "where": f.r.where(), "result": {"wrong"}})
+
+		found, err := model.examples(ctx, &comparison.Listing{
+			Result: "wrong",
+			Real:   true,
+			Sort:   "-loss",
+			Limit:  sliceSamples,
+		})
+		g = found.Gallery
+		if err != nil || found.Counts[""] > 0 {
+			g.ID = "-real"
+			g.Next = modelURL(model.Name, url.Values{
+				"set":    {model.set.Name},
+				"where":  f.r.where(),
+				"result": {"wrong"},
+			})
 			return g, err
 		}
 	}
+
 	return g, nil
 }
 
@@ -153,7 +207,8 @@ func within(inner, outer map[string]string) bool {
 // OverallRate returns a gate's pass rate in the whole campaign, or nil while it is unknown.
 func (v sliceView) OverallRate(gate string) *float64 {
 	if all := v.Overall.Value; all != nil {
-		if i := slices.IndexFunc(all.Gates, func(g api.PassRate) bool { return g.Name == gate }); i >= 0 && all.Gates[i].Attempts > 0 {
+		i := slices.IndexFunc(all.Gates, func(g api.PassRate) bool { return g.Name == gate })
+		if i >= 0 && all.Gates[i].Attempts > 0 {
 			return &all.Gates[i].Rate
 		}
 	}

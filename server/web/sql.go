@@ -19,10 +19,14 @@ const (
 	// of a proxy.
 	queryTimeout = 50 * time.Second
 
-	// A result is shown up to maxResultRows rows or about maxResultBytes of HTML, of which a cell's tags count as cellBytes.
-	maxResultRows, maxResultBytes, cellBytes = 1000, 1 << 20, 40
+	// A result is shown up to maxResultRows rows or about maxResultBytes of HTML, of which a cell's tags count as
+	// cellBytes.
+	maxResultRows  = 1000
+	maxResultBytes = 1 << 20
+	cellBytes      = 40
 	// A value of more than briefValue characters is folded, and one of more than maxValue is cut.
-	briefValue, maxValue = 80, 10_000
+	briefValue = 80
+	maxValue   = 10_000
 )
 
 type sqlView struct {
@@ -40,7 +44,9 @@ type sqlView struct {
 
 // Mentions reports whether the query contains a table's name.
 func (v *sqlView) Mentions(table string) bool {
-	return slices.Contains(strings.FieldsFunc(v.Query, func(r rune) bool { return strings.ContainsRune(" \t\n(),;", r) }), table)
+	return slices.Contains(strings.FieldsFunc(v.Query, func(r rune) bool {
+		return strings.ContainsRune(" \t\n(),;", r)
+	}), table)
 }
 
 // sqlResult is the part of a query's result that the page shows.
@@ -66,26 +72,31 @@ func loadSQL(r *request) (page, error) {
 	v := sqlView{Query: strings.ReplaceAll(r.query("q"), "\r\n", "\n")} // a form sends line breaks as CRLF
 	p := page{Title: "SQL", Script: "sql.js", Command: command("sql"), Data: &v}
 	v.Schema.load(loader, func(ctx context.Context) (api.Table, error) {
-		return cached(ctx, r, revisionAt(r.node.Sequence), []any{"schema"}, func(ctx context.Context) (api.Table, error) {
-			return r.API.SQL(ctx, sqlconsole.SchemaQuery, r.node.Sequence)
-		})
+		return cached(ctx, r, revisionAt(r.node.Sequence), []any{"schema"},
+			func(ctx context.Context) (api.Table, error) {
+				return r.API.SQL(ctx, sqlconsole.SchemaQuery, r.node.Sequence)
+			})
 	})
 
-	// The origin check admits every link. Another site could otherwise keep the server busy with the visitor's credentials,
-	// or infer data from the time that its queries take.
+	// The origin check admits every link. Another site could otherwise keep the server busy with the visitor's
+	// credentials, or infer data from the time that its queries take.
 	site := r.Header.Get("Sec-Fetch-Site")
-	if v.Foreign = v.Query != "" && (site == "cross-site" || site == "same-site"); v.Foreign || v.Query == "" {
+	v.Foreign = v.Query != "" && (site == "cross-site" || site == "same-site")
+	if v.Foreign || v.Query == "" {
 		return p, nil
 	}
 	table, err := r.API.SQL(ctx, v.Query, r.node.Sequence)
 	if err != nil {
-		if v.Problem = strings.TrimPrefix(api.ProblemFrom(err).Detail, "query: "); ctx.Err() != nil {
+		v.Problem = strings.TrimPrefix(api.ProblemFrom(err).Detail, "query: ")
+		if ctx.Err() != nil {
 			v.Problem = "the server did not finish the query in time, because it is busy: try again later"
 		}
 		return p, nil
 	}
 	rows := "/v1/sql?q=" + url.QueryEscape(v.Query)
-	v.Result, v.CSV, p.JSON = firstRows(table), rows+"&format=csv", rows+"&format=json"
+	v.Result = firstRows(table)
+	v.CSV = rows + "&format=csv"
+	p.JSON = rows + "&format=json"
 	// A command has one line, on which a comment would hide the rest of the query, and a leading one would be a flag.
 	if v.Query == humanize.Printable(v.Query) && v.Query[0] != '-' {
 		p.Command = command("sql", v.Query)
@@ -95,11 +106,13 @@ func loadSQL(r *request) (page, error) {
 
 // firstRows formats as many rows as fit on a page, and at least one.
 func firstRows(table api.Table) *sqlResult {
-	result, size := &sqlResult{Table: table, Numeric: make([]bool, len(table.Columns))}, 0
+	result := &sqlResult{Table: table, Numeric: make([]bool, len(table.Columns))}
+	size := 0
 	for _, row := range table.Rows {
 		if len(result.Shown) == maxResultRows || size > maxResultBytes {
 			break
 		}
+
 		cells := make([]sqlCell, len(row))
 		for i, value := range row {
 			if _, ok := value.(json.Number); ok {
@@ -110,6 +123,7 @@ func firstRows(table api.Table) *sqlResult {
 		}
 		result.Shown = append(result.Shown, cells)
 	}
+
 	return result
 }
 

@@ -19,6 +19,7 @@ var files embed.FS
 var staticFiles = sync.OnceValues(func() (content map[string][]byte, version string) {
 	content = map[string][]byte{}
 	digest := sha256.New()
+
 	// Reading an embedded file system does not fail.
 	_ = fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, _ error) error {
 		folder, rest, _ := strings.Cut(name, "/")
@@ -28,6 +29,7 @@ var staticFiles = sync.OnceValues(func() (content map[string][]byte, version str
 		if folder == "styles" {
 			rest = "hone.css"
 		}
+
 		data, _ := files.ReadFile(name)
 		content[rest] = append(content[rest], data...)
 		digest.Write(data)
@@ -37,7 +39,11 @@ var staticFiles = sync.OnceValues(func() (content map[string][]byte, version str
 })
 
 // staticTypes does not rely on package mime, whose answers depend on the machine.
-var staticTypes = map[string]string{".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
+var staticTypes = map[string]string{
+	".css": "text/css; charset=utf-8",
+	".js":  "text/javascript; charset=utf-8",
+	".svg": "image/svg+xml",
+}
 
 func staticURL(name string) string {
 	_, version := staticFiles()
@@ -47,11 +53,13 @@ func staticURL(name string) string {
 func serveStatic(w http.ResponseWriter, r *http.Request) {
 	content, version := staticFiles()
 	name := r.PathValue("name")
-	body, contentType := content[name], staticTypes[path.Ext(name)]
+	body := content[name]
+	contentType := staticTypes[path.Ext(name)]
 	if body == nil || contentType == "" {
 		http.NotFound(w, r)
 		return
 	}
+
 	cache := "max-age=31536000, immutable"
 	if r.PathValue("version") != version { // the page came from another build, during a rolling upgrade
 		cache = "no-store"

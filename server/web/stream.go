@@ -41,21 +41,26 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 	setHeaders(w, eventStream, "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx
 	controller := http.NewResponseController(w)
+
 	// The first event is not shared: the current tick may predate a change that the visitor has just made.
-	next, last := h.update(r, v, nil, false), event{}
+	next := h.update(r, v, nil, false)
+	last := event{}
 	for t := h.ticks.current(); ; {
 		_ = controller.SetWriteDeadline(time.Now().Add(writeTimeout)) // unsupported in some tests
 		send := next
 		if next.kind == last.kind && bytes.Equal(next.data, last.data) {
 			send = event{kind: eventSame}
 		}
-		if writeEvent(w, send) != nil || controller.Flush() != nil || next.kind == eventReload || r.Method == http.MethodHead {
+		if writeEvent(w, send) != nil || controller.Flush() != nil ||
+			next.kind == eventReload || r.Method == http.MethodHead {
 			return
 		}
 		if !wait.Sleep(r.Context(), time.Until(t.end)) {
 			return
 		}
-		t, last = h.ticks.current(), next
+
+		t = h.ticks.current()
+		last = next
 		next = h.update(r, v, t, last.kind == eventPage)
 	}
 }
@@ -65,13 +70,17 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool) event {
 	r, cancel := h.newRequest(httpRequest, t)
 	defer cancel()
+
 	// An update within a tick counts towards that tick's cost.
-	if r.Live = true; t != nil {
+	r.Live = true
+	if t != nil {
 		defer t.measure()()
 	}
+
 	var content []byte
 	err := r.identify()
 	r.Caller = api.Caller{Role: r.Caller.Role, Owners: r.Caller.Owners} // all that the audience has in common
+
 	switch {
 	case err != nil:
 	case v.static:
@@ -85,10 +94,13 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool
 			return content, err == nil && r.Context().Err() == nil, err
 		})
 	}
+
 	if err == nil {
 		return event{eventPage, content}
 	}
+
 	problem := h.problem(r, err)
+
 	// A worker is never private, and is missing for a moment whenever it reconnects.
 	subjectGone := shown && problem.Status == http.StatusNotFound && v.section != "Fleet"
 	if problem.Status == http.StatusUnauthorized || subjectGone {
@@ -101,7 +113,8 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool
 func (r *request) content(v *view) ([]byte, error) {
 	// Only the leader knows workers, rates and estimates. Replacing them during an election would move the whole page.
 	if r.API.Stale && !v.local {
-		return nil, api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf("node %s knows of no leader at the moment", r.node.Name))
+		return nil, api.NewProblem(http.StatusServiceUnavailable,
+			fmt.Sprintf("node %s knows of no leader at the moment", r.node.Name))
 	}
 	p, err := r.load(v)
 	if err != nil {

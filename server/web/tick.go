@@ -31,13 +31,17 @@ type tick struct {
 func (t *tick) measure() (done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.active++; t.active == 1 {
+
+	t.active++
+	if t.active == 1 {
 		t.start = time.Now()
 	}
+
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.active--; t.active == 0 {
+		t.active--
+		if t.active == 0 {
 			t.busy += time.Since(t.start)
 		}
 	}
@@ -56,10 +60,12 @@ type ticks struct {
 func (s *ticks) current() *tick {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	now := time.Now()
 	if s.last != nil && now.Before(s.last.end) {
 		return s.last
 	}
+
 	if s.last != nil {
 		copy(s.costs[1:], s.costs[:])
 		s.last.mu.Lock()
@@ -89,7 +95,9 @@ func (m *memo[T]) do(key string, compute func() (value T, shared bool, err error
 		entry.value, entry.shared, err = compute()
 		return entry.value, err
 	}
-	if <-entry.done; entry.shared {
+
+	<-entry.done
+	if entry.shared {
 		return entry.value, nil
 	}
 	value, _, err = compute()

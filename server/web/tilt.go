@@ -34,10 +34,19 @@ func (f *campaignFrame) tilt(m *mixture, loader *deferredLoader) *tilt {
 	if m == nil || m.Tilt == nil {
 		return nil
 	}
+
 	level := func(l api.TiltedLevel) *tiltedLevel {
-		where := slices.DeleteFunc([]string{l.Stratum, l.Factor + "=" + l.Level}, func(p string) bool { return p == "" })
-		return &tiltedLevel{TiltedLevel: l, Where: where, URL: withWhere(f.URL+"/samples", where), ClassURL: withWhere(f.URL+"/slice", where[:1])}
+		where := slices.DeleteFunc([]string{l.Stratum, l.Factor + "=" + l.Level}, func(p string) bool {
+			return p == ""
+		})
+		return &tiltedLevel{
+			TiltedLevel: l,
+			Where:       where,
+			URL:         withWhere(f.URL+"/samples", where),
+			ClassURL:    withWhere(f.URL+"/slice", where[:1]),
+		}
 	}
+
 	t := &tilt{Tilt: m.Tilt}
 	for _, l := range t.Extremes(tiltExtremes) {
 		if l.To-l.From >= minShift {
@@ -46,16 +55,22 @@ func (f *campaignFrame) tilt(m *mixture, loader *deferredLoader) *tilt {
 			t.Fell = slices.Insert(t.Fell, 0, level(l))
 		}
 	}
+
 	for i, l := range slices.Concat(t.Rose, t.Fell) {
 		l.Examples.load(loader, func(ctx context.Context) (gallery, error) {
-			g, err := f.gallery(ctx, api.SampleFilter{Selection: api.Selection{Where: l.Where}, Limit: tiltExamples}, api.ThumbnailOptions{})
+			g, err := f.gallery(ctx, api.SampleFilter{
+				Selection: api.Selection{Where: l.Where},
+				Limit:     tiltExamples,
+			}, api.ThumbnailOptions{})
 			g.ID = "-" + strconv.Itoa(i)
 			return g, err
 		})
 	}
+
 	for _, l := range t.Within {
 		t.Classes = append(t.Classes, level(l))
 	}
+
 	if len(t.Classes) > tiltClasses {
 		lists.SortByDescending(t.Classes, func(l *tiltedLevel) float64 { return l.To - l.From })
 		t.Classes = t.Classes[:tiltClasses]

@@ -37,12 +37,18 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	} else {
 		recorded, err = t.serve(r)
 	}
+
 	if err != nil {
 		return nil, err
 	}
+
 	return &http.Response{
-		StatusCode: recorded.status, Status: fmt.Sprintf("%d %s", recorded.status, http.StatusText(recorded.status)), Header: recorded.header,
-		ContentLength: int64(recorded.body.Len()), Body: io.NopCloser(bytes.NewReader(recorded.body.Bytes())), Request: r,
+		StatusCode:    recorded.status,
+		Status:        fmt.Sprintf("%d %s", recorded.status, http.StatusText(recorded.status)),
+		Header:        recorded.header,
+		ContentLength: int64(recorded.body.Len()),
+		Body:          io.NopCloser(bytes.NewReader(recorded.body.Bytes())),
+		Request:       r,
 	}, nil
 }
 
@@ -50,22 +56,31 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 func (t *transport) serve(r *http.Request) (recorded *response, err error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	if recorded = (&response{header: http.Header{}, status: http.StatusOK}); strings.HasSuffix(r.URL.Path, "/rows") {
+
+	recorded = (&response{header: http.Header{}, status: http.StatusOK})
+	if strings.HasSuffix(r.URL.Path, "/rows") {
 		recorded.cancelWhenFull = cancel
 	}
+
 	r = r.Clone(ctx)
-	r.URL.Scheme, r.URL.Host, r.RequestURI = "", "", r.URL.RequestURI()
-	r.Host, r.RemoteAddr, r.TLS = t.visitor.Host, t.visitor.RemoteAddr, t.visitor.TLS
+	r.RequestURI = r.URL.RequestURI()
+	r.URL.Scheme = ""
+	r.URL.Host = ""
+	r.Host = t.visitor.Host
+	r.RemoteAddr = t.visitor.RemoteAddr
+	r.TLS = t.visitor.TLS
 	if r.Body == nil {
 		r.Body = http.NoBody
 	}
 	defer r.Body.Close()
+
 	r.Header.Set("Via", via)
 	for _, name := range append(credentialHeaders, "X-Forwarded-For", "X-Forwarded-Proto") {
 		if values := t.visitor.Header[name]; values != nil {
 			r.Header[name] = values
 		}
 	}
+
 	defer func() {
 		// This is how a handler reports that it failed in the middle of a response.
 		if p := recover(); p == http.ErrAbortHandler { //nolint:errorlint // a panic's value is not wrapped

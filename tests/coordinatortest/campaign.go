@@ -22,7 +22,8 @@ const (
 // Show returns a campaign from the API.
 func (w *World) Show(name string) api.Campaign {
 	w.T.Helper()
-	answer, c := w.Request("GET", "/v1/campaigns/"+name, ""), api.Campaign{}
+	answer := w.Request("GET", "/v1/campaigns/"+name, "")
+	c := api.Campaign{}
 	if err := json.Unmarshal(answer.Body.Bytes(), &c); err != nil || answer.Code != http.StatusOK {
 		w.T.Errorf("%s is answered with %d %s", name, answer.Code, answer.Body)
 	}
@@ -33,8 +34,10 @@ func (w *World) Show(name string) api.Campaign {
 func (w *World) Ends(name, state string, counts api.Counts) {
 	w.T.Helper()
 	w.Check(Exact)
-	if c := w.Show(name); c.State != state || c.Counts != counts || c.Waiting != "" {
-		w.T.Errorf("%s is %s with %+v, waiting for %q; want %s with %+v", name, c.State, c.Counts, c.Waiting, state, counts)
+	c := w.Show(name)
+	if c.State != state || c.Counts != counts || c.Waiting != "" {
+		w.T.Errorf("%s is %s with %+v, waiting for %q; want %s with %+v",
+			name, c.State, c.Counts, c.Waiting, state, counts)
 	}
 }
 
@@ -56,7 +59,11 @@ func (w *World) Takes(session, worker string, u loop.Unit, millis int64) {
 	w.Stage(worker, u)
 	d := Made(worker, u)
 	d.Millis = millis
-	if err := patiently(func() error { _, err := Deliver(w.Coord, session, d); return err }); err != nil {
+	err := patiently(func() error {
+		_, err := Deliver(w.Coord, session, d)
+		return err
+	})
+	if err != nil {
 		w.T.Fatal(err)
 	}
 	w.Settle()
@@ -69,11 +76,22 @@ func (w *World) Post(line, version, key string, rows int) {
 	if err != nil {
 		w.T.Fatal(err)
 	}
-	posts := []loop.PostRows{{Post: loop.Post{Space: "lab", ModelLine: line, Version: version, Key: key,
-		Body: sha256.Sum256([]byte(key))}, Rows: make([]loop.Outcome, rows)}}
+
+	posts := []loop.PostRows{{
+		Post: loop.Post{
+			Space:     "lab",
+			ModelLine: line,
+			Version:   version,
+			Key:       key,
+			Body:      sha256.Sum256([]byte(key)),
+		},
+		Rows: make([]loop.Outcome, rows),
+	}}
+
 	err = patiently(func() error {
 		receipts, err := w.Coord.Append(w.T.Context(), posts, object)
-		if err == nil && (receipts[0].Err != nil || receipts[0].Accepted != int64(rows) && receipts[0].DuplicateOf == 0) {
+		if err == nil &&
+			(receipts[0].Err != nil || (receipts[0].Accepted != int64(rows) && receipts[0].DuplicateOf == 0)) {
 			err = fmt.Errorf("%+v", receipts)
 		}
 		return err
@@ -116,6 +134,7 @@ func (w *World) Revoke(row loop.SampleRow) {
 		if part == nil || part.Kind != loop.SampleParts {
 			continue
 		}
+
 		for i, r := range w.Lake.Samples[part.Object.Key] {
 			if r.Campaign == row.Campaign && r.Name == row.Name {
 				w.Propose(state.Command{Revoke: &state.Revoke{Samples: []state.RevokedSample{

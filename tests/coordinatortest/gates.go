@@ -44,18 +44,26 @@ func SampleDigest(campaign string, n loop.Name) loop.Digest {
 }
 
 // Judge runs the gates on a batch of deliveries.
-func (g *Gates) Judge(ctx context.Context, lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
+func (g *Gates) Judge(
+	ctx context.Context,
+	lookup func(string, int) (*loop.Definition, []string, error),
+	epoch uint64,
+	deliveries []loop.Delivery,
+) ([]loop.Judged, error) {
 	g.mu.Lock()
 	broken := g.Broken
 	g.mu.Unlock()
+
 	// Called without the lock: synctest does not treat a goroutine that waits for a mutex as durably blocked.
 	if broken != nil {
 		if err := broken(); err != nil {
 			return nil, err
 		}
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	out := make([]loop.Judged, len(deliveries))
 	for i := range deliveries {
 		out[i] = g.judge(lookup, epoch, &deliveries[i])
@@ -63,7 +71,9 @@ func (g *Gates) Judge(ctx context.Context, lookup func(string, int) (*loop.Defin
 	return out, ctx.Err()
 }
 
-func (g *Gates) judge(lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, d *loop.Delivery) loop.Judged {
+func (g *Gates) judge(
+	lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, d *loop.Delivery,
+) loop.Judged {
 	fail := func(err error) loop.Judged { return loop.Judged{Delivery: *d, Err: fmt.Errorf("court: %w", err)} }
 	_, gates, err := lookup(d.Unit.Campaign, d.Unit.Round)
 	if err != nil {
@@ -72,12 +82,16 @@ func (g *Gates) judge(lookup func(string, int) (*loop.Definition, []string, erro
 	if !g.Lake.IsStaged(d.Worker, d.Unit) {
 		return fail(loop.ErrStagingGone)
 	}
+
 	if g.Refuse != nil {
 		if err := g.Refuse(d); err != nil {
 			return fail(err)
 		}
 	}
-	g.Judged, g.By = append(g.Judged, d.Unit), append(g.By, gates)
+
+	g.Judged = append(g.Judged, d.Unit)
+	g.By = append(g.By, gates)
+
 	j := loop.Judged{Delivery: *d}
 	var pack []byte
 	for k := range d.Unit.Count {
@@ -88,19 +102,34 @@ func (g *Gates) judge(lookup func(string, int) (*loop.Definition, []string, erro
 				verdict = loop.Verdict{Index: n.Index, Gate: gate, Reason: reason}
 			}
 		}
+
 		j.Verdicts = append(j.Verdicts, verdict)
 		if !verdict.Accepted {
-			j.Rejected = append(j.Rejected, loop.VerdictRow{Campaign: d.Unit.Campaign, Name: n, Worker: d.Worker, Gate: verdict.Gate, Reason: verdict.Reason})
+			j.Rejected = append(j.Rejected, loop.VerdictRow{
+				Campaign: d.Unit.Campaign,
+				Name:     n,
+				Worker:   d.Worker,
+				Gate:     verdict.Gate,
+				Reason:   verdict.Reason,
+			})
 			continue
 		}
+
 		content := sampleBytes(d.Unit.Campaign, n)
-		j.Samples = append(j.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: n, Weight: 1, Worker: d.Worker,
-			Digest: SampleDigest(d.Unit.Campaign, n), Address: loop.Address{Offset: int64(len(pack)), Length: int64(len(content))}})
+		j.Samples = append(j.Samples, loop.SampleRow{
+			Campaign: d.Unit.Campaign,
+			Name:     n,
+			Weight:   1,
+			Worker:   d.Worker,
+			Digest:   SampleDigest(d.Unit.Campaign, n),
+			Address:  loop.Address{Offset: int64(len(pack)), Length: int64(len(content))},
+		})
 		if g.Fingerprint != nil {
 			j.Samples[len(j.Samples)-1].Fingerprint = g.Fingerprint(d.Unit.Campaign, n)
 		}
 		pack = append(pack, content...)
 	}
+
 	if len(j.Samples) > 0 {
 		object, err := g.Lake.Put("packs", epoch, int64(len(j.Samples)), pack)
 		if err != nil {
@@ -111,6 +140,7 @@ func (g *Gates) judge(lookup func(string, int) (*loop.Definition, []string, erro
 		}
 		j.Packs = []loop.Object{object}
 	}
+
 	if g.KeepAll && len(j.Rejected) > 0 {
 		object, err := g.Lake.Put("packs", epoch, int64(len(j.Rejected)), []byte("rejected "+d.Unit.ID()))
 		if err != nil {
@@ -131,6 +161,7 @@ func (g *Gates) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop
 	if err != nil {
 		return j, loop.ErrStagingGone
 	}
+
 	bundle, err := io.ReadAll(in)
 	if err != nil {
 		return j, err
@@ -139,14 +170,22 @@ func (g *Gates) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop
 	if err != nil {
 		return j, err
 	}
+
 	for i, s := range d.Samples {
 		_, _, digest, err := loop.ReadSample(bundle[s.Offset:s.Offset+s.Length], loop.MaxSampleBytes)
 		if err != nil || digest != s.Digest {
 			return j, &loop.Error{Field: "digest", Problem: fmt.Sprintf("%v, %s", err, digest)}
 		}
-		j.Samples = append(j.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: d.Unit.Name(i), Weight: 1, Digest: digest,
-			Address: loop.Address{Key: object.Key, Offset: s.Offset, Length: s.Length}})
+
+		j.Samples = append(j.Samples, loop.SampleRow{
+			Campaign: d.Unit.Campaign,
+			Name:     d.Unit.Name(i),
+			Weight:   1,
+			Digest:   digest,
+			Address:  loop.Address{Key: object.Key, Offset: s.Offset, Length: s.Length},
+		})
 	}
+
 	j.Packs = []loop.Object{object}
 	return j, nil
 }
@@ -158,7 +197,11 @@ func (g *Gates) Members() map[string][]string { return map[string][]string{"blan
 func (g *Gates) CheckGates(names []string) error {
 	for i, name := range names {
 		if name != "blank" {
-			return &loop.Error{Field: fmt.Sprintf("gates[%d]", i), Problem: fmt.Sprintf("there is no gate %q", name), Remedy: "blank"}
+			return &loop.Error{
+				Field:   fmt.Sprintf("gates[%d]", i),
+				Problem: fmt.Sprintf("there is no gate %q", name),
+				Remedy:  "blank",
+			}
 		}
 	}
 	return nil

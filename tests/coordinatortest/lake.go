@@ -49,9 +49,15 @@ type Lake struct {
 
 // NewLake returns an empty lake.
 func NewLake() *Lake {
-	return &Lake{Bytes: map[string][]byte{}, Samples: map[string][]loop.SampleRow{},
-		added:    map[string][]uint64{},
-		Verdicts: map[string][]loop.VerdictRow{}, Addressed: map[string][]loop.Address{}, staged: map[string][]byte{}, stagedAt: map[string]time.Time{}}
+	return &Lake{
+		Bytes:     map[string][]byte{},
+		Samples:   map[string][]loop.SampleRow{},
+		added:     map[string][]uint64{},
+		Verdicts:  map[string][]loop.VerdictRow{},
+		Addressed: map[string][]loop.Address{},
+		staged:    map[string][]byte{},
+		stagedAt:  map[string]time.Time{},
+	}
 }
 
 // Put stores content under a key derived from its digest.
@@ -61,22 +67,32 @@ func (l *Lake) Put(kind string, epoch uint64, rows int64, content []byte) (o loo
 			l.After(kind)
 		}
 	}()
+
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
+
 	if l.fail != nil {
 		if err := l.fail(kind); err != nil {
 			return loop.Object{}, err
 		}
 	}
+
 	digest := loop.Digest(sha256.Sum256(content))
 	digits := hex.EncodeToString(digest[:])
-	o = loop.Object{Key: fmt.Sprintf("%s/%d/%s/%s.bin", kind, epoch, digits[:2], digits), Digest: digest, Bytes: int64(len(content)), Rows: rows}
+	o = loop.Object{
+		Key:    fmt.Sprintf("%s/%d/%s/%s.bin", kind, epoch, digits[:2], digits),
+		Digest: digest,
+		Bytes:  int64(len(content)),
+		Rows:   rows,
+	}
 	l.Bytes[o.Key] = content
 	return o, nil
 }
 
 // WriteSamples puts a part of samples.
-func (l *Lake) WriteSamples(_ context.Context, epoch uint64, space *loop.Space, rows []loop.SampleRow) (loop.Object, error) {
+func (l *Lake) WriteSamples(
+	_ context.Context, epoch uint64, space *loop.Space, rows []loop.SampleRow,
+) (loop.Object, error) {
 	content := fmt.Appendf(nil, "%s@%d %+v", space.Name, space.Version, rows)
 	o, err := l.Put("parts", epoch, int64(len(rows)), content)
 	l.Mu.Lock()
@@ -88,7 +104,9 @@ func (l *Lake) WriteSamples(_ context.Context, epoch uint64, space *loop.Space, 
 }
 
 // WriteVerdicts puts a part of verdicts.
-func (l *Lake) WriteVerdicts(_ context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow) (loop.Object, error) {
+func (l *Lake) WriteVerdicts(
+	_ context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow,
+) (loop.Object, error) {
 	content, err := json.Marshal([]any{space.Name, space.Version, rows})
 	if err != nil {
 		return loop.Object{}, err
@@ -106,23 +124,31 @@ func (l *Lake) PutEvidence(_ context.Context, epoch uint64, lines int64, encoded
 }
 
 // WriteManifest stores a manifest and the addresses of its samples.
-func (l *Lake) WriteManifest(_ context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, err error) {
+func (l *Lake) WriteManifest(
+	_ context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address],
+) (manifest, addresses loop.Object, err error) {
 	var lines, places bytes.Buffer
 	fmt.Fprintf(&lines, "{\"hone\":\"manifest/1\",\"name\":%q,\"rows\":%d}\n", name, rows)
-	n, at := int64(0), []loop.Address(nil)
+
+	n := int64(0)
+	at := []loop.Address(nil)
 	for row, address := range samples {
-		fmt.Fprintf(&lines, "{\"round\":%d,\"component\":%d,\"index\":%d,\"attempt\":%d,\"digest\":%q,\"importance_weight\":%g,\"split\":%q}\n",
+		fmt.Fprintf(&lines,
+			"{\"round\":%d,\"component\":%d,\"index\":%d,\"attempt\":%d,\"digest\":%q,\"importance_weight\":%g,\"split\":%q}\n",
 			row.Name.Round, row.Name.Component, row.Name.Index, row.Name.Attempt, row.Digest, row.Weight, row.Split)
 		fmt.Fprintln(&places, address)
 		at = append(at, address)
 		n++
 	}
+
 	if n != rows {
 		return manifest, addresses, fmt.Errorf("%d samples of %d", n, rows)
 	}
-	if addresses, err = l.Put("manifests", epoch, rows, places.Bytes()); err != nil {
+	addresses, err = l.Put("manifests", epoch, rows, places.Bytes())
+	if err != nil {
 		return manifest, addresses, err
 	}
+
 	l.Mu.Lock()
 	l.Addressed[addresses.Key] = at
 	l.Mu.Unlock()
@@ -140,8 +166,10 @@ func (l *Lake) Stage(_ context.Context, worker, unitID, name string, r io.Reader
 	if len(content) > limit {
 		return 0, &loop.Error{Field: "body", Problem: "more than 1 MiB"}
 	}
+
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
+
 	if l.fail != nil {
 		if err := l.fail("staging"); err != nil {
 			return 0, err
@@ -251,12 +279,14 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) (rows []
 	if err != nil {
 		return nil, err
 	}
+
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return nil, err
 		}
 		domain, _ := loop.ParseDomain(row.Split)
-		if name := (loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index}); slices.Contains(names, name) {
+		name := (loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index})
+		if slices.Contains(names, name) {
 			name.Attempt = row.Attempt
 			rows = append(rows, loop.ManifestRow{Name: name, Digest: row.Digest, Weight: row.Weight, Split: row.Split})
 		}
@@ -273,6 +303,7 @@ func (l *Lake) Addresses(ctx context.Context, key string) iter.Seq2[loop.Address
 func (l *Lake) AddressesFrom(_ context.Context, key string, first int64) iter.Seq2[loop.Address, error] {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
+
 	at, ok := l.Addressed[key]
 	return func(yield func(loop.Address, error) bool) {
 		if !ok {
@@ -302,6 +333,7 @@ func (l *Lake) ReadRange(_ context.Context, key string, offset, length int64) ([
 func (l *Lake) Objects(_ context.Context, kind string, last uint64) iter.Seq2[loop.Object, error] {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
+
 	var all []loop.Object
 	for _, key := range slices.Sorted(maps.Keys(l.Bytes)) {
 		words := strings.Split(key, "/")
@@ -309,6 +341,7 @@ func (l *Lake) Objects(_ context.Context, kind string, last uint64) iter.Seq2[lo
 			all = append(all, loop.Object{Key: key, Bytes: int64(len(l.Bytes[key]))})
 		}
 	}
+
 	return func(yield func(loop.Object, error) bool) {
 		for _, o := range all {
 			if !yield(o, nil) {
@@ -323,11 +356,14 @@ func (l *Lake) Packs(_ context.Context, key string, _ map[string]bool) (packs []
 	if l.Listing != nil {
 		l.Listing()
 	}
+
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
+
 	if _, ok := l.Bytes[key]; !ok {
 		return nil, fs.ErrNotExist
 	}
+
 	for _, row := range l.Samples[key] {
 		packs = append(packs, row.Address.Key)
 	}
@@ -342,7 +378,9 @@ func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.
 	if l.Merging != nil {
 		l.Merging()
 	}
-	kind, name := parts[0].Part.Kind, ""
+
+	kind := parts[0].Part.Kind
+	name := ""
 	var samples []loop.SampleRow
 	var added []uint64
 	var verdicts []loop.VerdictRow
@@ -351,16 +389,20 @@ func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.
 		if kind == loop.OutcomeParts || p.Part.Kind != kind {
 			return loop.Object{}, 1, nil
 		}
+
 		l.Mu.Lock()
 		if l.Bytes[p.Part.Object.Key] == nil {
 			l.Mu.Unlock()
 			return loop.Object{}, 0, &loop.Damage{Key: p.Part.Object.Key, Err: fs.ErrNotExist}
 		}
+
 		for i, row := range l.Samples[p.Part.Object.Key] {
 			if !slices.Contains(p.Part.Void, uint32(i)) {
-				samples, added = append(samples, row), append(added, l.firstAdded(p.Part.Object.Key, i, p.Reference))
+				samples = append(samples, row)
+				added = append(added, l.firstAdded(p.Part.Object.Key, i, p.Reference))
 			}
 		}
+
 		for i, row := range l.Verdicts[p.Part.Object.Key] {
 			if !slices.Contains(p.Part.Void, uint32(i)) {
 				verdicts = append(verdicts, row)
@@ -368,14 +410,18 @@ func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.
 		}
 		l.Mu.Unlock()
 	}
+
 	if len(samples)+len(verdicts) == 0 {
 		return loop.Object{}, len(parts), nil
 	}
+
 	o, err := l.Put("parts", epoch, int64(len(samples)+len(verdicts)), []byte(name))
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
+
 	if kind == loop.SampleParts {
-		l.Samples[o.Key], l.added[o.Key] = samples, added
+		l.Samples[o.Key] = samples
+		l.added[o.Key] = added
 	} else {
 		l.Verdicts[o.Key] = verdicts
 	}

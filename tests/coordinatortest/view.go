@@ -80,6 +80,7 @@ func (v *View) Rows() []loop.SampleRow {
 			void[reference][row] = true
 		}
 	}
+
 	for _, c := range changes {
 		if part := PartOf(&c); part != nil {
 			note(c.Sequence, part.Void)
@@ -88,8 +89,10 @@ func (v *View) Rows() []loop.SampleRow {
 			note(c.Void.Reference, c.Void.Rows)
 		}
 	}
+
 	v.Lake.Mu.Lock()
 	defer v.Lake.Mu.Unlock()
+
 	var rows []loop.SampleRow
 	for _, c := range changes {
 		part := PartOf(&c)
@@ -111,6 +114,7 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 	v.Asked = append(v.Asked, q)
 	answer := v.EvidenceOf
 	v.mu.Unlock()
+
 	if err := v.await(ctx, q.AtLeast); err != nil {
 		return loop.Evidence{}, 0, err
 	}
@@ -128,20 +132,28 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, _ ...uint64) ite
 			yield(loop.CommittedSample{}, err)
 			return
 		}
+
 		v.mu.Lock()
 		hide := v.Hide
 		v.mu.Unlock()
+
 		rows := v.Rows()
 		slices.SortFunc(rows, func(a, b loop.SampleRow) int {
-			return cmp.Or(cmp.Compare(a.Name.Round, b.Name.Round), cmp.Compare(a.Name.Component, b.Name.Component), cmp.Compare(a.Name.Index, b.Name.Index))
+			return cmp.Or(cmp.Compare(a.Name.Round, b.Name.Round), cmp.Compare(a.Name.Component, b.Name.Component),
+				cmp.Compare(a.Name.Index, b.Name.Index))
 		})
+
 		for _, row := range rows {
 			n := row.Name
-			if row.Campaign != s.Campaign || n.Domain != s.Domain || n.Round < s.FirstRound || n.Round > s.LastRound || hide != nil && hide(row) {
+			if row.Campaign != s.Campaign || n.Domain != s.Domain || n.Round < s.FirstRound ||
+				n.Round > s.LastRound || (hide != nil && hide(row)) {
 				continue
 			}
-			if !yield(loop.CommittedSample{Row: loop.ManifestRow{Name: n, Digest: row.Digest, Weight: row.Weight, Split: n.Domain.String()},
-				Address: row.Address}, nil) {
+
+			if !yield(loop.CommittedSample{
+				Row:     loop.ManifestRow{Name: n, Digest: row.Digest, Weight: row.Weight, Split: n.Domain.String()},
+				Address: row.Address,
+			}, nil) {
 				return
 			}
 		}
@@ -160,13 +172,23 @@ func (v *View) Locate(_ context.Context, digests []loop.Digest) (map[loop.Digest
 }
 
 // SamplesByDigest finds the rows of committed samples.
-func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLeast uint64) (kept []loop.KeptSample, err error) {
+func (v *View) SamplesByDigest(
+	ctx context.Context, digests []loop.Digest, atLeast uint64,
+) (kept []loop.KeptSample, err error) {
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, err
 	}
+
 	v.eachRow(func(r *loop.SampleRow, reference uint64, row uint32, _ uint64) {
 		if slices.Contains(digests, r.Digest) {
-			kept = append(kept, loop.KeptSample{Digest: r.Digest, Campaign: r.Campaign, Name: r.Name, Reference: reference, Row: row, Imported: r.Example != ""})
+			kept = append(kept, loop.KeptSample{
+				Digest:    r.Digest,
+				Campaign:  r.Campaign,
+				Name:      r.Name,
+				Reference: reference,
+				Row:       row,
+				Imported:  r.Example != "",
+			})
 		}
 	})
 	return kept, nil
@@ -178,9 +200,11 @@ func (v *View) eachRow(visit func(r *loop.SampleRow, reference uint64, row uint3
 	for _, row := range v.Rows() {
 		counted[row.Campaign+row.Name.Key()] = true
 	}
+
 	changes := v.Changes()
 	v.Lake.Mu.Lock()
 	defer v.Lake.Mu.Unlock()
+
 	for _, c := range changes {
 		if part := PartOf(&c); part != nil && part.Kind == loop.SampleParts {
 			for i, r := range v.Lake.Samples[part.Object.Key] {
@@ -193,14 +217,24 @@ func (v *View) eachRow(visit func(r *loop.SampleRow, reference uint64, row uint3
 }
 
 // SamplesByName finds the rows of a campaign's committed samples.
-func (v *View) SamplesByName(ctx context.Context, _, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error) {
+func (v *View) SamplesByName(
+	ctx context.Context, _, campaign string, names []loop.Name, atLeast uint64,
+) (map[loop.Name]loop.KeptSample, error) {
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, err
 	}
+
 	rows := map[loop.Name]loop.KeptSample{}
 	v.eachRow(func(r *loop.SampleRow, reference uint64, row uint32, _ uint64) {
 		if r.Campaign == campaign && slices.Contains(names, r.Name) {
-			rows[r.Name] = loop.KeptSample{Digest: r.Digest, Campaign: campaign, Name: r.Name, Reference: reference, Row: row, Worker: r.Worker}
+			rows[r.Name] = loop.KeptSample{
+				Digest:    r.Digest,
+				Campaign:  campaign,
+				Name:      r.Name,
+				Reference: reference,
+				Row:       row,
+				Worker:    r.Worker,
+			}
 		}
 	})
 	return rows, nil
@@ -213,6 +247,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 		v.Scanned = append(v.Scanned, q)
 		hook := v.BeforeScan
 		v.mu.Unlock()
+
 		err := v.await(ctx, q.AtLeast)
 		if err == nil && hook != nil {
 			err = hook(ctx, q)
@@ -221,16 +256,21 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 			yield(loop.Fingerprinted{}, err)
 			return
 		}
+
 		var all []loop.Fingerprinted
 		v.eachRow(func(r *loop.SampleRow, _ uint64, _ uint32, added uint64) {
 			if r.Campaign == q.Campaign && r.Fingerprint != nil && q.After < added && added <= q.Through {
 				all = append(all, loop.Fingerprinted{Name: r.Name, Fingerprint: r.Fingerprint})
 			}
 		})
+
 		slices.SortFunc(all, func(x, y loop.Fingerprinted) int {
-			a, b := x.Name, y.Name
-			return cmp.Or(a.Round-b.Round, int(b.Domain)-int(a.Domain), a.Attempt-b.Attempt, a.Component-b.Component, cmp.Compare(a.Index, b.Index))
+			a := x.Name
+			b := y.Name
+			return cmp.Or(a.Round-b.Round, int(b.Domain)-int(a.Domain), a.Attempt-b.Attempt,
+				a.Component-b.Component, cmp.Compare(a.Index, b.Index))
 		})
+
 		for _, sample := range all {
 			if !yield(sample, nil) {
 				return
@@ -240,17 +280,26 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 }
 
 // ImportedSamples reads the samples of an imported version.
-func (v *View) ImportedSamples(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (of *loop.Space, samples []loop.ImportedSample, err error) {
+func (v *View) ImportedSamples(
+	ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64,
+) (of *loop.Space, samples []loop.ImportedSample, err error) {
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, nil, err
 	}
+
 	v.Node.View(func(s *state.State) {
 		latest, _ := s.Space(space, 0)
 		of = latest.Space
 	})
+
 	for _, row := range v.Rows() {
 		if row.Campaign == set && row.Name.Round == version && row.Name.Index >= from && len(samples) < limit {
-			samples = append(samples, loop.ImportedSample{Index: row.Name.Index, Digest: row.Digest, Example: row.Example, Scenario: row.Scenario})
+			samples = append(samples, loop.ImportedSample{
+				Index:    row.Name.Index,
+				Digest:   row.Digest,
+				Example:  row.Example,
+				Scenario: row.Scenario,
+			})
 		}
 	}
 	return of, samples, nil
@@ -259,21 +308,25 @@ func (v *View) ImportedSamples(ctx context.Context, space, set string, version i
 // Query stands in for analysts' SQL.
 func (v *View) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
 	var takes time.Duration
-	if v.Set(func(v *View) { takes = v.QueryTime }); takes > 0 {
+	v.Set(func(v *View) { takes = v.QueryTime })
+	if takes > 0 {
 		select {
 		case <-time.After(takes):
 		case <-ctx.Done():
 			return api.Table{}, ctx.Err()
 		}
 	}
+
 	switch query {
 	case "select 1":
 		return api.Table{Columns: []string{"1"}, Rows: [][]any{{1}}, Sequence: max(atLeast, v.Sequence())}, nil
 	case "selec":
 		return api.Table{}, &loop.Error{Field: "query", Problem: "syntax error at selec"}
 	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	for part, table := range v.Tables {
 		if strings.Contains(query, part) {
 			return table, nil

@@ -57,7 +57,13 @@ func In(t *testing.T, o coordinator.Options, test func(t *testing.T, w *World)) 
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(23 * time.Hour)
-		w := &World{T: t, Dir: dir, Lake: NewLake(), o: o, Problems: map[string]string{"view": ""}}
+		w := &World{
+			T:        t,
+			Dir:      dir,
+			Lake:     NewLake(),
+			o:        o,
+			Problems: map[string]string{"view": ""},
+		}
 		w.Gates = &Gates{Lake: w.Lake}
 		w.Start()
 		defer func() {
@@ -77,25 +83,47 @@ func (w *World) Start() {
 	if err != nil {
 		w.T.Fatal(err)
 	}
+
 	w.Node = node
 	w.View = &View{Node: node, Lake: w.Lake}
 	o := w.o
 	if o.Gates == nil {
 		o.Gates = w.Gates
 	}
-	o.Node, o.Parts, o.Staging, o.Collection, o.Merger, o.View = node, w.Lake, w.Lake, w.Lake, w.Lake, w.View
+
+	o.Node = node
+	o.Parts = w.Lake
+	o.Staging = w.Lake
+	o.Collection = w.Lake
+	o.Merger = w.Lake
+	o.View = w.View
 	o.Packs = w.Lake
 	o.Logger = slog.New(slog.NewTextHandler(&w.Log, nil))
 	w.Coord = coordinator.New(o)
 	w.Mux = http.NewServeMux()
-	httpapi.Register(httpapi.NewAPI(w.Mux, "test"), httpapi.Options{Coordinator: w.Coord, Gates: w.Gates, Staging: w.Lake,
-		Objects: w.Lake, Samples: w.View, Queries: w.View, Logger: o.Logger, Version: "test", Started: time.Now(),
-		Responses: httpapi.NewRequestLog(o.Logger).Responses,
-		Refusals:  func() map[string]uint64 { return map[string]uint64{"role": 0} },
-		Problems:  func() map[string]string { return w.Problems },
+	httpapi.Register(httpapi.NewAPI(w.Mux, "test"), httpapi.Options{
+		Coordinator: w.Coord,
+		Gates:       w.Gates,
+		Staging:     w.Lake,
+		Objects:     w.Lake,
+		Samples:     w.View,
+		Queries:     w.View,
+		Logger:      o.Logger,
+		Version:     "test",
+		Started:     time.Now(),
+		Responses:   httpapi.NewRequestLog(o.Logger).Responses,
+		Refusals:    func() map[string]uint64 { return map[string]uint64{"role": 0} },
+		Problems:    func() map[string]string { return w.Problems },
 		Disk: func() *api.Disk {
-			return &api.Disk{Lake: []api.DiskUse{{Kind: "packs"}}, Node: []api.DiskUse{{Kind: "raft"}}, Capacity: 1, LakeCapacity: 1}
-		}})
+			return &api.Disk{
+				Lake:         []api.DiskUse{{Kind: "packs"}},
+				Node:         []api.DiskUse{{Kind: "raft"}},
+				Capacity:     1,
+				LakeCapacity: 1,
+			}
+		},
+	})
+
 	ctx, cancel := context.WithCancel(w.T.Context())
 	done := make(chan error, 1)
 	go func() { done <- w.Coord.Run(ctx) }()
@@ -108,6 +136,7 @@ func (w *World) Start() {
 		cancel()
 		return <-done
 	}
+
 	select {
 	case <-w.Coord.Ready():
 	case err := <-done:
@@ -135,6 +164,7 @@ func (w *World) carry(propose func() (state.Event, error)) (state.Event, error) 
 		lost = w.Lose()
 		w.losing.Unlock()
 	}
+
 	switch lost {
 	case CommandLost:
 	case CommandLate:
@@ -154,7 +184,8 @@ func (w *World) carry(propose func() (state.Event, error)) (state.Event, error) 
 // patiently retries do while the result is unknown, as a client does.
 func patiently(do func() error) (err error) {
 	for range 50 {
-		if err = do(); !errors.Is(err, loop.ErrUnavailable) {
+		err = do()
+		if !errors.Is(err, loop.ErrUnavailable) {
 			return err
 		}
 	}
@@ -186,9 +217,14 @@ func (w *World) Pass(d time.Duration) {
 func (w *World) Propose(c state.Command) state.Event {
 	w.T.Helper()
 	var event state.Event
-	if err := patiently(func() (err error) { event, err = w.Node.Propose(w.T.Context(), c); return err }); err != nil {
+	err := patiently(func() (err error) {
+		event, err = w.Node.Propose(w.T.Context(), c)
+		return err
+	})
+	if err != nil {
 		w.T.Fatal(err)
 	}
+
 	w.Settle()
 	return event
 }
@@ -249,13 +285,22 @@ func (w *World) Join(name string, holds ...loop.Unit) string {
 	var id string
 	err := patiently(func() (err error) {
 		leased := make(chan loop.Lease, 1<<12)
-		id, _, err = w.Coord.Join(w.T.Context(), loop.Worker{Name: name, Process: fmt.Sprint("process ", joins.Add(1)), Slots: 2, Type: "cpu", Usage: true, Generators: []loop.Generator{Shapes}, Holds: holds}, Into(leased))
+		id, _, err = w.Coord.Join(w.T.Context(), loop.Worker{
+			Name:       name,
+			Process:    fmt.Sprint("process ", joins.Add(1)),
+			Slots:      2,
+			Type:       "cpu",
+			Usage:      true,
+			Generators: []loop.Generator{Shapes},
+			Holds:      holds,
+		}, Into(leased))
 		w.Leased.Store(id, leased)
 		return err
 	})
 	if err != nil {
 		w.T.Fatalf("join %s: %v", name, err)
 	}
+
 	w.Settle()
 	return id
 }
@@ -267,10 +312,12 @@ func (w *World) Next(session string, n int) (units []loop.Unit) {
 	if err := w.Coord.Ask(session, n); err != nil {
 		w.T.Fatalf("ask: %v", err)
 	}
+
 	w.Pass(time.Microsecond)
 	if err := w.Coord.Ask(session, 0); err != nil {
 		w.T.Fatalf("ask for no more: %v", err)
 	}
+
 	for leased := w.Box(session); len(leased) > 0; {
 		l := <-leased
 		if l.Generator != "shapes" {
@@ -301,7 +348,12 @@ func Made(worker string, u loop.Unit) loop.Delivery {
 	d := loop.Delivery{Worker: worker, Unit: u, Generator: Shapes, Millis: 10}
 	for i := range u.Count {
 		n := u.Name(i)
-		d.Samples = append(d.Samples, loop.Staged{Index: n.Index, Digest: SampleDigest(u.Campaign, n), Offset: int64(i) * 1024, Length: 1024})
+		d.Samples = append(d.Samples, loop.Staged{
+			Index:  n.Index,
+			Digest: SampleDigest(u.Campaign, n),
+			Offset: int64(i) * 1024,
+			Length: 1024,
+		})
 	}
 	return d
 }
@@ -385,27 +437,39 @@ func (w *World) Check(mode int) {
 		seen[id] = true
 		rows[schedule.Place{Campaign: row.Campaign, Round: n.Round, Domain: n.Domain, Component: n.Component}]++
 	}
+
 	names := []string{}
 	w.Coord.View(func(s *state.State, l *coordinator.Leadership) {
 		if l == nil {
 			w.T.Fatal("this node does not lead")
 		}
+
 		for _, c := range s.Campaigns() {
 			names = append(names, c.Campaign.Name)
 			for n, round := range s.Rounds(c.Campaign.Name) {
 				for _, p := range round.Components {
-					at := schedule.Place{Campaign: c.Campaign.Name, Round: n + 1, Domain: p.Domain, Component: p.Component}
-					if rows[at] != p.Committed {
-						w.T.Errorf("%v: %d rows in the catalogue, %d committed in state (I2)", at, rows[at], p.Committed)
+					at := schedule.Place{
+						Campaign:  c.Campaign.Name,
+						Round:     n + 1,
+						Domain:    p.Domain,
+						Component: p.Component,
 					}
+					if rows[at] != p.Committed {
+						w.T.Errorf("%v: %d rows in the catalogue, %d committed in state (I2)",
+							at, rows[at], p.Committed)
+					}
+
 					open := p.Reserved - p.Committed - p.Abandoned
-					if flying, pending := l.InFlight(at); mode >= Covered && flying+pending < open || mode == Exact && flying+pending > open {
-						w.T.Errorf("%v: %d in flight and %d to be leased, but %d are open (I3)", at, flying, pending, open)
+					flying, pending := l.InFlight(at)
+					if (mode >= Covered && flying+pending < open) || (mode == Exact && flying+pending > open) {
+						w.T.Errorf("%v: %d in flight and %d to be leased, but %d are open (I3)",
+							at, flying, pending, open)
 					}
 				}
 			}
 		}
 	})
+
 	for _, name := range names {
 		if c := w.Show(name); c.Requested != c.Committed+c.Abandoned+c.InFlight+c.Pending {
 			w.T.Errorf("%s does not add up (I3): %+v", name, c.Counts)

@@ -56,8 +56,23 @@ func New(store string) (*Disk, error) {
 	if err := os.MkdirAll(store, 0o755); err != nil {
 		return nil, fmt.Errorf("powerloss: %w", err)
 	}
-	root := &inode{id: rootID, mode: syscall.S_IFDIR | 0o755, refs: 1, mtime: time.Now(), entries: map[string]*inode{}, synced: map[string]*inode{}}
-	return &Disk{store: store, root: root, last: rootID, inodes: map[uint64]*inode{rootID: root}, open: map[uint64]*handle{}}, nil
+
+	root := &inode{
+		id:      rootID,
+		mode:    syscall.S_IFDIR | 0o755,
+		refs:    1,
+		mtime:   time.Now(),
+		entries: map[string]*inode{},
+		synced:  map[string]*inode{},
+	}
+
+	return &Disk{
+		store:  store,
+		root:   root,
+		last:   rootID,
+		inodes: map[uint64]*inode{rootID: root},
+		open:   map[uint64]*handle{},
+	}, nil
 }
 
 // Mount mounts the disk at a directory, which it creates.
@@ -65,22 +80,34 @@ func (d *Disk) Mount(at string) error {
 	if err := os.MkdirAll(at, 0o755); err != nil {
 		return fmt.Errorf("powerloss: mount: %w", err)
 	}
+
 	// Block forks until the FUSE descriptor is close-on-exec. A child that inherited it would keep the mount alive
 	// after this process exits.
 	syscall.ForkLock.RLock()
-	server, err := fuse.NewServer(&fuseFS{RawFileSystem: fuse.NewDefaultRawFileSystem(), disk: d}, at, &fuse.MountOptions{
-		FsName: "powerloss", Name: "powerloss", DirectMountStrict: true, DisableXAttrs: true, DisableReadDirPlus: true, MaxWrite: 1 << 20,
+	server, err := fuse.NewServer(&fuseFS{
+		RawFileSystem: fuse.NewDefaultRawFileSystem(),
+		disk:          d,
+	}, at, &fuse.MountOptions{
+		FsName:             "powerloss",
+		Name:               "powerloss",
+		DirectMountStrict:  true,
+		DisableXAttrs:      true,
+		DisableReadDirPlus: true,
+		MaxWrite:           1 << 20,
 	})
 	err = errors.Join(err, closeOnExec("/dev/fuse"))
 	syscall.ForkLock.RUnlock()
+
 	if err != nil {
 		return fmt.Errorf("powerloss: mount: %w", err)
 	}
+
 	go server.Serve()
 	if err := server.WaitMount(); err != nil {
 		return fmt.Errorf("powerloss: mount: %w", err)
 	}
-	d.server, d.at = server, at
+	d.server = server
+	d.at = at
 	return nil
 }
 
@@ -90,6 +117,7 @@ func closeOnExec(path string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, fd := range open {
 		if to, err := os.Readlink("/proc/self/fd/" + fd.Name()); err == nil && to == path {
 			n, err := strconv.Atoi(fd.Name())
@@ -107,12 +135,15 @@ func (d *Disk) Unmount() error {
 	if d.server == nil {
 		return nil
 	}
+
 	d.Stall(false)
 	if err := syscall.Unmount(d.at, syscall.MNT_FORCE|syscall.MNT_DETACH); err != nil {
 		return fmt.Errorf("powerloss: unmount %s: %w", d.at, err)
 	}
+
 	d.server.Wait()
 	d.server = nil
+
 	// Killed processes never released their handles.
 	for id := range d.open {
 		d.release(id)
@@ -149,6 +180,7 @@ func (d *Disk) lose(dir *inode, random *rand.Rand, loss *Loss) error {
 	if random != nil {
 		survive = random.IntN(len(dir.changes) + 1)
 	}
+
 	loss.Names += len(dir.changes) - survive
 	for i, c := range dir.changes {
 		for _, e := range c {
@@ -158,15 +190,18 @@ func (d *Disk) lose(dir *inode, random *rand.Rand, loss *Loss) error {
 			d.drop(e.of)
 		}
 	}
+
 	dir.changes = nil
 	before := dir.entries
 	dir.entries = maps.Clone(dir.synced)
 	for _, in := range dir.entries {
 		in.refs++
 	}
+
 	for _, in := range before {
 		d.drop(in)
 	}
+
 	for _, in := range inOrder(dir.entries) {
 		if in.isDir() {
 			if err := d.lose(in, random, loss); err != nil {
@@ -174,6 +209,7 @@ func (d *Disk) lose(dir *inode, random *rand.Rand, loss *Loss) error {
 			}
 			continue
 		}
+
 		file, err := os.OpenFile(d.path(in), os.O_RDWR, 0)
 		if err != nil {
 			return fmt.Errorf("powerloss: %w", err)
@@ -182,10 +218,13 @@ func (d *Disk) lose(dir *inode, random *rand.Rand, loss *Loss) error {
 		if err = errors.Join(err, file.Close()); err != nil {
 			return fmt.Errorf("powerloss: %w", err)
 		}
-		if loss.Bytes += lost; lost > 0 {
+
+		loss.Bytes += lost
+		if lost > 0 {
 			loss.Files++
 		}
 	}
+
 	return nil
 }
 
@@ -215,6 +254,7 @@ func (d *Disk) show(dir *inode, at string) error {
 	if err := os.MkdirAll(at, 0o755); err != nil {
 		return fmt.Errorf("powerloss: show: %w", err)
 	}
+
 	for name, in := range dir.entries {
 		to := filepath.Join(at, name)
 		if in.isDir() {
@@ -235,7 +275,8 @@ func (d *Disk) fresh(mode uint32) *inode {
 	d.last++
 	in := &inode{id: d.last, mode: mode, mtime: time.Now()}
 	if in.isDir() {
-		in.entries, in.synced = map[string]*inode{}, map[string]*inode{}
+		in.entries = map[string]*inode{}
+		in.synced = map[string]*inode{}
 	}
 	d.inodes[in.id] = in
 	return in
@@ -282,19 +323,24 @@ func (d *Disk) drop(in *inode) {
 	if in == nil {
 		return
 	}
-	if in.refs--; in.refs > 0 {
+
+	in.refs--
+	if in.refs > 0 {
 		return
 	}
+
 	delete(d.inodes, in.id)
 	if !in.isDir() {
 		_ = os.Remove(d.path(in)) // a failure only wastes space
 		return
 	}
+
 	for _, c := range in.changes {
 		for _, e := range c {
 			d.drop(e.of)
 		}
 	}
+
 	for _, names := range []map[string]*inode{in.entries, in.synced} {
 		for _, child := range names {
 			d.drop(child)

@@ -44,16 +44,24 @@ func (d *Disk) attr(in *inode, out *fuse.Attr) fuse.Status {
 	} else {
 		out.SetTimes(nil, &in.mtime, &in.mtime)
 	}
-	out.Ino, out.Mode, out.Nlink = in.id, in.mode, 1
+
+	out.Ino = in.id
+	out.Mode = in.mode
+	out.Nlink = 1
 	if !in.isDir() {
-		out.Nlink = uint32(max(1, in.refs)) // at least its number of names: the kernel does not link an inode that it considers removed
+		// At least its number of names: the kernel does not link an inode that it considers removed.
+		out.Nlink = uint32(max(1, in.refs))
 	}
-	out.Uid, out.Gid = uint32(os.Getuid()), uint32(os.Getgid())
+
+	out.Uid = uint32(os.Getuid())
+	out.Gid = uint32(os.Getgid())
 	return fuse.OK
 }
 
 func (d *Disk) found(in *inode, out *fuse.EntryOut) fuse.Status {
-	out.NodeId, out.EntryValid, out.AttrValid = in.id, valid, valid
+	out.NodeId = in.id
+	out.EntryValid = valid
+	out.AttrValid = valid
 	return d.attr(in, &out.Attr)
 }
 
@@ -61,6 +69,7 @@ func (n *fuseFS) Lookup(_ <-chan struct{}, header *fuse.InHeader, name string, o
 	d := n.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	dir, status := d.dir(header.NodeId)
 	if status != fuse.OK {
 		return status
@@ -95,8 +104,10 @@ func (n *fuseFS) SetAttr(_ <-chan struct{}, input *fuse.SetAttrIn, out *fuse.Att
 	if mode, ok := input.GetMode(); ok {
 		in.mode = in.mode&syscall.S_IFMT | mode&^syscall.S_IFMT
 	}
+
 	path := d.path(in)
 	d.mu.Unlock()
+
 	if size, ok := input.GetSize(); ok {
 		file, err := os.OpenFile(path, os.O_RDWR, 0)
 		if err != nil {
@@ -107,6 +118,7 @@ func (n *fuseFS) SetAttr(_ <-chan struct{}, input *fuse.SetAttrIn, out *fuse.Att
 			return fuse.ToStatus(err)
 		}
 	}
+
 	if mtime, ok := input.GetMTime(); ok && !in.isDir() {
 		if err := os.Chtimes(path, time.Time{}, mtime); err != nil {
 			return fuse.ToStatus(err)
@@ -122,6 +134,7 @@ func (n *fuseFS) Mkdir(_ <-chan struct{}, input *fuse.MkdirIn, name string, out 
 	d := n.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	dir, status := d.dir(input.NodeId)
 	switch {
 	case status != fuse.OK:
@@ -129,6 +142,7 @@ func (n *fuseFS) Mkdir(_ <-chan struct{}, input *fuse.MkdirIn, name string, out 
 	case dir.entries[name] != nil:
 		return fuse.Status(syscall.EEXIST)
 	}
+
 	in := d.fresh(syscall.S_IFDIR | input.Mode&0o7777)
 	d.set(dir, change{{name, in}})
 	return d.found(in, out)
@@ -138,6 +152,7 @@ func (n *fuseFS) Create(_ <-chan struct{}, input *fuse.CreateIn, name string, ou
 	d := n.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	dir, status := d.dir(input.NodeId)
 	switch {
 	case status != fuse.OK:
@@ -145,6 +160,7 @@ func (n *fuseFS) Create(_ <-chan struct{}, input *fuse.CreateIn, name string, ou
 	case dir.entries[name] != nil:
 		return fuse.Status(syscall.EEXIST)
 	}
+
 	in := d.fresh(syscall.S_IFREG | input.Mode&0o7777)
 	file, err := os.OpenFile(d.path(in), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
@@ -160,6 +176,7 @@ func (n *fuseFS) Link(_ <-chan struct{}, input *fuse.LinkIn, name string, out *f
 	d := n.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	dir, status := d.dir(input.NodeId)
 	in := d.inodes[input.Oldnodeid]
 	switch {
@@ -172,6 +189,7 @@ func (n *fuseFS) Link(_ <-chan struct{}, input *fuse.LinkIn, name string, out *f
 	case dir.entries[name] != nil:
 		return fuse.Status(syscall.EEXIST)
 	}
+
 	d.set(dir, change{{name, in}})
 	return d.found(in, out)
 }
@@ -188,10 +206,12 @@ func (n *fuseFS) remove(header *fuse.InHeader, name string, isDir bool) fuse.Sta
 	d := n.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	dir, status := d.dir(header.NodeId)
 	if status != fuse.OK {
 		return status
 	}
+
 	in := dir.entries[name]
 	switch {
 	case in == nil:
@@ -203,6 +223,7 @@ func (n *fuseFS) remove(header *fuse.InHeader, name string, isDir bool) fuse.Sta
 	case len(in.entries) > 0:
 		return fuse.Status(syscall.ENOTEMPTY)
 	}
+
 	d.set(dir, change{{name, nil}})
 	return fuse.OK
 }
@@ -211,6 +232,7 @@ func (n *fuseFS) Rename(_ <-chan struct{}, input *fuse.RenameIn, from, to string
 	d := n.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	source, status := d.dir(input.NodeId)
 	if status != fuse.OK {
 		return status
@@ -219,8 +241,10 @@ func (n *fuseFS) Rename(_ <-chan struct{}, input *fuse.RenameIn, from, to string
 	if status != fuse.OK {
 		return status
 	}
+
 	const noReplace = 1
-	in, there := source.entries[from], target.entries[to]
+	in := source.entries[from]
+	there := target.entries[to]
 	switch {
 	case in == nil:
 		return fuse.ENOENT
@@ -238,6 +262,7 @@ func (n *fuseFS) Rename(_ <-chan struct{}, input *fuse.RenameIn, from, to string
 	case len(there.entries) > 0:
 		return fuse.Status(syscall.ENOTEMPTY)
 	}
+
 	if source == target {
 		d.set(source, change{{to, in}, {from, nil}})
 		return fuse.OK
@@ -251,6 +276,7 @@ func (n *fuseFS) Open(_ <-chan struct{}, input *fuse.OpenIn, out *fuse.OpenOut) 
 	d := n.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	in := d.inodes[input.NodeId]
 	if in == nil {
 		return fuse.ENOENT
@@ -259,7 +285,9 @@ func (n *fuseFS) Open(_ <-chan struct{}, input *fuse.OpenIn, out *fuse.OpenOut) 
 	if err != nil {
 		return fuse.ToStatus(err)
 	}
-	out.Fh, out.OpenFlags = d.hold(in, file), fuse.FOPEN_KEEP_CACHE
+
+	out.Fh = d.hold(in, file)
+	out.OpenFlags = fuse.FOPEN_KEEP_CACHE
 	return fuse.OK
 }
 
@@ -319,9 +347,11 @@ func (d *Disk) wait(cancel <-chan struct{}) fuse.Status {
 		d.mu.Lock()
 		stalled := d.stalled
 		d.mu.Unlock()
+
 		if stalled == nil {
 			return fuse.OK
 		}
+
 		select {
 		case <-stalled:
 		case <-cancel:
@@ -346,8 +376,10 @@ func (n *fuseFS) FsyncDir(cancel <-chan struct{}, input *fuse.FsyncIn) fuse.Stat
 	if status := d.wait(cancel); status != fuse.OK {
 		return status
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	dir, status := d.dir(input.NodeId)
 	if status != fuse.OK {
 		return status
@@ -381,6 +413,7 @@ func (n *fuseFS) ReadDir(_ <-chan struct{}, input *fuse.ReadIn, out *fuse.DirEnt
 	if status != fuse.OK {
 		return status
 	}
+
 	for i := int(input.Offset); i < len(h.listing); i++ {
 		e := h.listing[i]
 		e.Off = uint64(i + 1)

@@ -55,6 +55,7 @@ func (in *inode) remember(file *os.File, from, to int64) error {
 		if in.old[at] != nil {
 			continue
 		}
+
 		before := zeros
 		if at < in.size {
 			before = make([]byte, page)
@@ -64,11 +65,13 @@ func (in *inode) remember(file *os.File, from, to int64) error {
 				before = zeros
 			}
 		}
+
 		if in.old == nil {
 			in.old = map[int64][]byte{}
 		}
 		in.old[at] = before
 	}
+
 	return nil
 }
 
@@ -118,7 +121,8 @@ func (in *inode) sync(file *os.File) error {
 	if err != nil {
 		return err
 	}
-	in.size, in.old = now.Size(), nil
+	in.size = now.Size()
+	in.old = nil
 	return nil
 }
 
@@ -128,10 +132,12 @@ func (in *inode) lose(file *os.File, random *rand.Rand) (lost int64, err error) 
 	if err != nil {
 		return 0, err
 	}
+
 	size := in.size
 	if random != nil && random.IntN(2) == 0 {
 		size = now.Size()
 	}
+
 	for at, before := range inOrder(in.old) {
 		for i := int64(0); i < page; i += sector {
 			if random != nil && random.IntN(2) == 0 {
@@ -143,6 +149,8 @@ func (in *inode) lose(file *os.File, random *rand.Rand) (lost int64, err error) 
 			}
 		}
 	}
-	in.size, in.old = size, nil
+
+	in.size = size
+	in.old = nil
 	return lost, file.Truncate(size)
 }

@@ -15,6 +15,7 @@ func Supported() error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	d, err := New(dir + "/store")
 	if err == nil {
 		err = d.Mount(dir + "/disk")

@@ -20,20 +20,24 @@ func (l *ledger) entered(e *state.Entry, events []state.Event) {
 			violation("C25: the log has an entry of version %d, but the cluster version is %d", needs, l.inForce)
 		}
 	}
+
 	l.inForce = s.Version()
 	if s.Time() < l.time || s.Time() < e.At {
 		violation("C24: state's time is %d; it was %d, and the entry's time is %d", s.Time(), l.time, e.At)
 	}
+
 	l.time = s.Time()
 	for i := range events {
 		if event, ok := events[i].(state.Deduplicated); ok {
 			l.deduplicating(e.Commands[i].Deduplicate, event)
 		}
 	}
+
 	l.view.follow(l.w, s, everything) // the reference state's catalogue has no gaps
 	for i := range events {
 		l.answered(&e.Commands[i], events[i], events[i+1:])
 	}
+
 	l.counts()
 	l.w.checkCharges()
 	for _, x := range l.view.samples {
@@ -41,6 +45,7 @@ func (l *ledger) entered(e *state.Entry, events []state.Event) {
 			violation("I2: %s is visible, and is judged %d", x.row.sample, j)
 		}
 	}
+
 	for i := range l.acks {
 		l.stands(&l.acks[i])
 	}
@@ -66,12 +71,14 @@ func (l *ledger) answered(c *state.Command, event state.Event, then []state.Even
 			w.meet("a sample is stale", j.Stale > 0)
 			w.meet("a sample is closed", j.Closed > 0)
 			if _, gatings := w.truth.Gates(d.Unit.Campaign); d.Gates != gatings {
-				violation("I7: %s was judged by gates %d of %s, which has gates %d", d.Unit.ID(), d.Gates, d.Unit.Campaign, gatings)
+				violation("I7: %s was judged by gates %d of %s, which has gates %d",
+					d.Unit.ID(), d.Gates, d.Unit.Campaign, gatings)
 			}
 			if n := j.Fresh + j.Duplicate + j.Stale + j.Closed; n != d.Accepted.Count()+len(d.Rejected) {
 				violation("C10: %d samples of %s are judged %+v", d.Unit.Count, d.Unit.ID(), j)
 			}
 		}
+
 		w.meet("a campaign is halted", len(event.Halted) > 0)
 		for _, h := range event.Halted { // its abandoned samples are reopened
 			maps.DeleteFunc(l.abandoned, func(at schedule.Place, _ uint64) bool { return at.Campaign == h.Campaign })
@@ -121,6 +128,7 @@ func (l *ledger) judgedPost(p *state.Posted, a state.PostResult) {
 	if l.counted[id] != nil || l.asks[id] == nil {
 		violation("C22: %s is counted twice, or was never posted", id)
 	}
+
 	l.counted[id] = l.asks[id]
 	if a.Accepted != uint64(p.Rows) || l.view.posts[id] != int(p.Rows) {
 		violation("C22: %d of %d rows of %s are accepted, and %d count", a.Accepted, p.Rows, id, l.view.posts[id])
@@ -131,19 +139,22 @@ func (l *ledger) judgedPost(p *state.Posted, a state.PostResult) {
 func (l *ledger) version(c *state.Publish, event state.Published, then []state.Event) {
 	v, ok := l.w.truth.Dataset(event.Name, event.Version)
 	id := fmt.Sprintf("%s@%d", event.Name, event.Version)
-	if before, ok := l.published[id]; ok && before != v.Manifest.Digest || !ok && event.Duplicate {
+	if before, ok := l.published[id]; (ok && before != v.Manifest.Digest) || (!ok && event.Duplicate) {
 		violation("I8: %s was %s, and is %s", id, before, v.Manifest.Digest)
 	}
 	if !ok {
 		violation("I1: %s is published, but missing from state", id)
 	}
+
 	l.w.meet("a version is published once more", event.Duplicate)
 	if event.Duplicate {
 		return
 	}
+
 	l.published[id] = v.Manifest.Digest
 	l.refer(v.Manifest.Key)
 	l.refer(v.Addresses.Key)
+
 	since := make(map[sample]bool)
 	for _, e := range then {
 		if deleted, ok := e.(state.Deleted); ok {
@@ -157,17 +168,20 @@ func (l *ledger) version(c *state.Publish, event state.Published, then []state.E
 			}
 		}
 	}
+
 	rows := l.w.lake.objects[v.Manifest.Key].rows
 	l.distinct(c, rows)
 	for _, r := range rows {
 		l.refer(r.pack)
-		if there, ok := l.view.samples[anyAttempt(r.sample)]; (!ok || there.row.sample != r.sample) && !since[r.sample] {
+		if there, ok := l.view.samples[anyAttempt(r.sample)]; (!ok || there.row.sample != r.sample) &&
+			!since[r.sample] {
 			violation("C26: %s is published with %s, which is not committed", id, r.sample)
 		}
 		if r.sample.campaign != c.Campaign {
 			violation("C26: %s is published with %s, which is another campaign's", id, r.sample)
 		}
 	}
+
 	if uint64(len(rows)) != v.Samples {
 		violation("I2: %s has %d samples, and %d rows in its manifest", id, v.Samples, len(rows))
 	}
@@ -182,13 +196,19 @@ func (l *ledger) counts() {
 			l.opened(&round)
 			for i := range round.Components {
 				p := &round.Components[i]
-				at := schedule.Place{Campaign: c.Name, Round: round.Decided.Round.Number, Domain: p.Domain, Component: p.Component}
+				at := schedule.Place{
+					Campaign:  c.Name,
+					Round:     round.Decided.Round.Number,
+					Domain:    p.Domain,
+					Component: p.Component,
+				}
 				l.component(s, at, p)
 				if p.Domain == loop.Train {
 					train += p.Quota
 				}
 			}
 		}
+
 		now, ok := s.Campaign(c.Name)
 		if !ok {
 			continue
@@ -204,15 +224,19 @@ func (l *ledger) counts() {
 
 // opened checks that a new round's evidence sequence does not decrease (C15).
 func (l *ledger) opened(r *state.Round) {
-	campaign, number := r.Decided.Round.Campaign, r.Decided.Round.Number
+	campaign := r.Decided.Round.Campaign
+	number := r.Decided.Round.Number
 	if number <= l.rounds[campaign] {
 		return
 	}
+
 	if number != l.rounds[campaign]+1 || r.Decided.Sequence < l.evidence[campaign] || r.Decided.Sequence > r.Sequence {
-		violation("C15: round %d of %s uses evidence at %d, after round %d used evidence at %d", number, campaign, r.Decided.Sequence,
+		violation("C15: round %d of %s uses evidence at %d, after round %d used evidence at %d",
+			number, campaign, r.Decided.Sequence,
 			l.rounds[campaign], l.evidence[campaign])
 	}
-	l.rounds[campaign], l.evidence[campaign] = number, r.Decided.Sequence
+	l.rounds[campaign] = number
+	l.evidence[campaign] = r.Decided.Sequence
 	l.refer(r.Decided.EvidenceKey)
 }
 
@@ -229,12 +253,16 @@ func (l *ledger) component(s *state.State, at schedule.Place, p *state.Progress)
 	if p.Abandoned < l.abandoned[at] {
 		violation("C3: the abandoned count of %+v fell to %d from %d", at, p.Abandoned, l.abandoned[at])
 	}
+
 	given := p.Abandoned > l.abandoned[at]
 	if before, ok := l.quotas[at]; ok {
 		l.w.meet("a quota is cut", p.Quota < before)
 		l.cut[at.Campaign] = l.cut[at.Campaign] || p.Quota < before
 	}
-	l.reserved[at], l.quotas[at], l.abandoned[at] = p.Reserved, p.Quota, p.Abandoned
+
+	l.reserved[at] = p.Reserved
+	l.quotas[at] = p.Quota
+	l.abandoned[at] = p.Abandoned
 	open := l.open(s, at)
 	if p.Quota != l.visible[at]+p.Abandoned+open+(p.Quota-p.Reserved) || p.Pending != open+p.Quota-p.Reserved {
 		violation("I3: in %+v the quota is %d: %d visible, %d abandoned, %d open, %d not reserved, %d pending",
@@ -269,10 +297,12 @@ func (l *ledger) attempt(x sample) {
 	if x.name.Attempt < known {
 		violation("C4: %s is open, and was at attempt %d", x, known)
 	}
+
 	for ; known < x.name.Attempt; known++ {
 		before := x
 		before.name.Attempt = known
-		if accepts(x.campaign, before.name) && !l.revoked[before] && !l.blank[before] && !l.w.kills(x.campaign, before.name) {
+		if accepts(x.campaign, before.name) && !l.revoked[before] &&
+			!l.blank[before] && !l.w.kills(x.campaign, before.name) {
 			violation("C4: %s is open, but %s was neither rejected nor revoked", x, before)
 		}
 	}
@@ -287,20 +317,27 @@ func (l *ledger) givenUp(s *state.State, at schedule.Place, count uint64) {
 		if a.Round != at.Round || a.Domain != at.Domain || a.Component != at.Component {
 			continue
 		}
+
 		seen += a.Indices.Count()
 		for index := range a.Indices.All() {
-			last := sample{at.Campaign, loop.Name{Domain: at.Domain, Round: at.Round, Component: at.Component, Index: index}}
+			last := sample{
+				at.Campaign,
+				loop.Name{Domain: at.Domain, Round: at.Round, Component: at.Component, Index: index},
+			}
 			last.name.Attempt = l.attempts[last]
 			switch {
 			case s.Classify(last.campaign, last.name) != state.JudgedClosed:
 				violation("C4: %s is abandoned, and is judged otherwise", last)
 			case a.Gate == "" && (campaign.State == state.Closed || l.ended[at.Campaign]):
 			case a.Gate == loop.DuplicatesGate && campaign.State == state.Closed && l.duplicates[last]:
-			case accepts(last.campaign, last.name) && !l.blank[last] && !l.duplicates[last] && !l.w.kills(last.campaign, last.name), last.name.Attempt+1 < campaign.Campaign.MaxAttempts:
-				violation("C4: %s is abandoned at attempt %d, but the gates had not rejected it %d times", last, last.name.Attempt, campaign.Campaign.MaxAttempts)
+			case accepts(last.campaign, last.name) && !l.blank[last] && !l.duplicates[last] &&
+				!l.w.kills(last.campaign, last.name), last.name.Attempt+1 < campaign.Campaign.MaxAttempts:
+				violation("C4: %s is abandoned at attempt %d, but the gates had not rejected it %d times",
+					last, last.name.Attempt, campaign.Campaign.MaxAttempts)
 			}
 		}
 	}
+
 	if seen != count {
 		violation("I3: %+v has %d abandoned indices, but %d with a recorded reason", at, count, seen)
 	}

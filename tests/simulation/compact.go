@@ -11,11 +11,14 @@ import (
 // compact replaces consecutive parts with one that holds their live rows (C21). Rows may be voided concurrently.
 func (n *node) compact(reply func(answer, error)) {
 	w := n.w
-	parts := n.state.Parts(pick(w, []loop.PartKind{loop.SampleParts, loop.SampleParts, loop.OutcomeParts, loop.VerdictParts}), "lab")
+	parts := n.state.Parts(pick(w, []loop.PartKind{
+		loop.SampleParts, loop.SampleParts, loop.OutcomeParts, loop.VerdictParts,
+	}), "lab")
 	if n.state.Version() < state.LatestVersion || len(parts) < 2 {
 		reply(nil, nil)
 		return
 	}
+
 	from := w.random.IntN(len(parts) - 1)
 	parts = parts[from:min(len(parts), from+2+w.random.IntN(4))]
 	command := &state.Compact{}
@@ -26,15 +29,20 @@ func (n *node) compact(reply func(answer, error)) {
 		for j, at := range p.Part.Void {
 			void[j] = uint64(at)
 		}
-		command.Inputs = append(command.Inputs, state.Compacting{Reference: p.Reference, Void: state.IndicesOf(void...)})
+		command.Inputs = append(command.Inputs, state.Compacting{
+			Reference: p.Reference,
+			Void:      state.IndicesOf(void...),
+		})
 		whole.join(w.lake.objects[p.Part.Object.Key], p.Part.Void)
 	}
+
 	whole.text = fmt.Sprintf("%d to %d\n", parts[0].First, parts[len(parts)-1].Last)
 	rows := len(whole.rows) + len(whole.posts)
 	if rows == 0 {
 		reply(nil, nil)
 		return
 	}
+
 	w.after(w.between(0, w.bulk), &n.party, "has merged parts", func() {
 		n.put("parts", whole, int64(rows), func(o loop.Object, err error) {
 			if err != nil {
@@ -71,6 +79,7 @@ func (v *view) replace(w *world, c *loop.Change) {
 		if p.gone || p.part.Kind != r.Part.Kind || p.first < r.First || p.last > r.Last {
 			continue
 		}
+
 		p.gone = true
 		for name, x := range v.samples {
 			if x.reference == reference {
@@ -78,11 +87,13 @@ func (v *view) replace(w *world, c *loop.Change) {
 				delete(v.samples, name)
 			}
 		}
+
 		for id, n := range p.posts {
 			posts[id] += n
 			v.posts[id] -= n
 		}
 	}
+
 	before := v.changed
 	v.changed = nil
 	v.show(w, c)
@@ -90,14 +101,17 @@ func (v *view) replace(w *world, c *loop.Change) {
 	if !v.whole() || !v.built {
 		return
 	}
+
 	for name, x := range old {
 		if there, ok := v.samples[name]; !ok || there.row != x.row {
 			violation("C21: %s is not visible any more, by change %d", x.row.sample, c.Sequence)
 		}
 	}
+
 	for id, n := range posts {
 		if v.parts[c.Sequence].posts[id] != n {
-			violation("C21: %s has %d visible rows after change %d, but had %d", id, v.parts[c.Sequence].posts[id], c.Sequence, n)
+			violation("C21: %s has %d visible rows after change %d, but had %d",
+				id, v.parts[c.Sequence].posts[id], c.Sequence, n)
 		}
 	}
 	if n := len(w.lake.objects[r.Part.Object.Key].rows); r.Part.Kind == loop.SampleParts && n != len(old) {

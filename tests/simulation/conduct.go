@@ -28,6 +28,7 @@ func (t *term) conduct(name string) {
 			c = known
 		}
 	}
+
 	if c == nil {
 		c = &conductor{t: t, name: name, next: t.leader.NewReconciler(name)}
 		t.conductors = append(t.conductors, c)
@@ -36,6 +37,7 @@ func (t *term) conduct(name string) {
 		c.news = true
 		return
 	}
+
 	c.busy = true
 	t.after(t.w.between(0, linger), "advances campaign "+name, c.advance)
 }
@@ -47,6 +49,7 @@ func (c *conductor) done(moved bool, err error) {
 	if t.n.term != t {
 		return
 	}
+
 	switch {
 	case err != nil:
 		t.w.note("cannot advance %s: %v", c.name, err)
@@ -66,9 +69,11 @@ func (c *conductor) advance() {
 	look := func(models *leader.Models) {
 		t.ask(func(_ *leader.Leader, s *state.State, now time.Time) { step = c.next.Next(s, models, now) })
 	}
-	if look(nil); step.Action == leader.FindModels {
+	look(nil)
+	if step.Action == leader.FindModels {
 		look(new(leader.Models))
 	}
+
 	switch step.Action {
 	case leader.Wait, leader.FindModels:
 		c.done(false, nil)
@@ -94,6 +99,7 @@ func (c *conductor) weigh(w *leader.StopCheck) {
 		c.done(false, errBehind)
 		return
 	}
+
 	made := loop.Made{}
 	for x := range n.view.samples {
 		if x.campaign == c.name {
@@ -101,6 +107,7 @@ func (c *conductor) weigh(w *leader.StopCheck) {
 			made.Millis += each
 		}
 	}
+
 	extend := w.Evaluate(&loop.Evidence{Made: []loop.Made{made}})
 	if extend == nil {
 		c.done(true, nil)
@@ -122,19 +129,30 @@ func versionOf(round int) string { return fmt.Sprint("v", round) }
 // publish creates a dataset version from the view, provided that the view matches the committed state (C26).
 func (c *conductor) publish(campaign *state.Campaign, d loop.Domain) {
 	t := c.t
-	s, name := t.n.state, campaign.Campaign.Name
+	s := t.n.state
+	name := campaign.Campaign.Name
 	first := 1
 	if d == loop.Evaluation {
 		first = campaign.Round
 	}
-	command := state.Publish{Name: set(name, d), Version: campaign.Round, Campaign: name, Sequence: s.Sequence(),
-		Selection: s.Select(name, d, first, campaign.Round)}
+
+	command := state.Publish{
+		Name:      set(name, d),
+		Version:   campaign.Round,
+		Campaign:  name,
+		Sequence:  s.Sequence(),
+		Selection: s.Select(name, d, first, campaign.Round),
+	}
 	if latest, ok := s.Dataset(command.Name, 0); ok {
 		command.ExpectedLatest = latest.Version
 	}
+
 	t.after(t.w.between(0, linger), "reads its view", func() {
-		shown := t.n.view.sorted(func(x *sample) bool { return x.campaign == name && x.name.Domain == d && x.name.Round >= first })
-		manifest, packs := content{text: fmt.Sprintf("%s@%d\n", command.Name, command.Version)}, map[string]bool{}
+		shown := t.n.view.sorted(func(x *sample) bool {
+			return x.campaign == name && x.name.Domain == d && x.name.Round >= first
+		})
+		manifest := content{text: fmt.Sprintf("%s@%d\n", command.Name, command.Version)}
+		packs := map[string]bool{}
 		named := s.Version() < state.PacksInLake
 		for _, x := range shown {
 			manifest.rows = append(manifest.rows, x.row)
@@ -143,15 +161,18 @@ func (c *conductor) publish(campaign *state.Campaign, d loop.Domain) {
 				command.Packs = append(command.Packs, x.row.pack)
 			}
 		}
+
 		if t.n.view.sequence < command.Sequence || !selects(command.Selection, shown) {
 			c.done(false, fmt.Errorf("the view has reached %d of %d", t.n.view.sequence, command.Sequence))
 			return
 		}
+
 		write := func(o loop.Object, err error) {
 			if err != nil {
 				c.done(false, err)
 				return
 			}
+
 			command.Manifest = o
 			addresses := content{text: "addresses of " + o.Key, rows: manifest.rows}
 			t.put("manifests", addresses, int64(len(shown)), func(o loop.Object, err error) {
@@ -163,7 +184,9 @@ func (c *conductor) publish(campaign *state.Campaign, d loop.Domain) {
 				t.n.propose(state.Command{Publish: &command}, c.proposed)
 			})
 		}
-		t.after(t.w.between(0, t.w.bulk), "writes a manifest", func() { t.put("manifests", manifest, int64(len(shown)), write) })
+		t.after(t.w.between(0, t.w.bulk), "writes a manifest", func() {
+			t.put("manifests", manifest, int64(len(shown)), write)
+		})
 	})
 }
 
@@ -182,7 +205,8 @@ func selects(selection []state.Selected, shown []seen) bool {
 			if len(shown) == 0 {
 				return false
 			}
-			if n := shown[0].row.sample.name; n.Round != x.Round || n.Domain != x.Domain || n.Component != x.Component || n.Index != index {
+			n := shown[0].row.sample.name
+			if n.Round != x.Round || n.Domain != x.Domain || n.Component != x.Component || n.Index != index {
 				return false
 			}
 			shown = shown[1:]
@@ -203,22 +227,31 @@ func (t *term) decide(step *leader.Step, done func(state.Event, error)) {
 			done(nil, err)
 			return
 		}
+
 		d.SetRound(w.round(step.Campaign.Campaign, d.Budget.Number, d.Budget.Train))
 		if w.happens(w.odds.behind) { // a faulty view returns evidence older than requested
 			d.Open.Sequence = uint64(w.random.Int64N(int64(d.Open.Sequence) + 1))
 		}
-		t.put("evidence", content{text: fmt.Sprint("evidence at ", d.Open.Sequence)}, 1, func(o loop.Object, err error) {
-			if err != nil {
-				done(nil, err)
-				return
-			}
-			d.Open.EvidenceKey = o.Key
-			if step.Action == leader.Propose {
-				t.n.propose(state.Command{ProposeRound: &state.ProposeRound{Open: *d.Open, Serial: step.Proposal.Serial, Author: step.Proposal.Author, Reason: step.Proposal.Reason}}, done)
-				return
-			}
-			t.n.propose(state.Command{OpenRound: d.Open}, done)
-		})
+
+		t.put("evidence", content{text: fmt.Sprint("evidence at ", d.Open.Sequence)},
+			1, func(o loop.Object, err error) {
+				if err != nil {
+					done(nil, err)
+					return
+				}
+
+				d.Open.EvidenceKey = o.Key
+				if step.Action == leader.Propose {
+					t.n.propose(state.Command{ProposeRound: &state.ProposeRound{
+						Open:   *d.Open,
+						Serial: step.Proposal.Serial,
+						Author: step.Proposal.Author,
+						Reason: step.Proposal.Reason,
+					}}, done)
+					return
+				}
+				t.n.propose(state.Command{OpenRound: d.Open}, done)
+			})
 	})
 }
 
@@ -235,12 +268,20 @@ var uniform = sync.OnceValue(func() loop.Round {
 // round returns a round with train training samples in one to three components.
 func (w *world) round(asked *loop.Campaign, number int, train uint64) loop.Round {
 	round := uniform()
-	round.Campaign, round.Number, round.Seed, round.Components = asked.Name, number, asked.Seed, nil
+	round.Campaign = asked.Name
+	round.Number = number
+	round.Seed = asked.Seed
+	round.Components = nil
 	for i, quota := range w.split(train) {
 		round.Components = append(round.Components, loop.Component{Number: i, Over: loop.OverBase, Quota: quota})
 	}
+
 	if asked.Evaluation.Target > 0 {
-		round.Components = append(round.Components, loop.Component{Domain: loop.Evaluation, Over: loop.OverTarget, Quota: asked.Evaluation.Target})
+		round.Components = append(round.Components, loop.Component{
+			Domain: loop.Evaluation,
+			Over:   loop.OverTarget,
+			Quota:  asked.Evaluation.Target,
+		})
 	}
 	return round
 }

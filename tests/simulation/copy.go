@@ -31,8 +31,8 @@ func (t *term) keepMark() {
 	t.after(time.Second, "marks the lake", t.keepMark)
 }
 
-// copyDirectory copies a node's data directory. Later, a server starts from the copy and collects garbage. It must refuse
-// if a leader has marked the lake since the copy first lacked a part.
+// copyDirectory copies a node's data directory. Later, a server starts from the copy and collects garbage. It must
+// refuse if a leader has marked the lake since the copy first lacked a part.
 func (w *world) copyDirectory(n *node) {
 	var disk bytes.Buffer
 	if err := n.state.Snapshot().Encode(&disk); err != nil {
@@ -68,8 +68,9 @@ func (w *world) checkCopy(clone *state.State, endangered string, committed int) 
 
 		// A deposed leader may have applied its successor's entries, which its own mark does not cover.
 		last, _ := w.truth.TenurePosition(id)
-		marked = marked || m.applied >= committed && last == w.truth.Position()
+		marked = marked || (m.applied >= committed && last == w.truth.Position())
 	}
+
 	w.meet("a copied data directory refuses to collect", refuses && endangered != "")
 	if marked && !refuses && endangered != "" {
 		violation("C18: a copied data directory deletes %s", endangered)

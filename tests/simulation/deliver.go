@@ -23,8 +23,10 @@ type delivery struct {
 // linearizable read, like every response that a user may act on: a deposed or lagging node may not know the attempt or
 // the round, and the worker would then drop needed samples.
 func (t *term) deliver(session string, made loop.Delivery, reply func(loop.Standing, error)) {
-	s, u := t.n.state, made.Unit
+	s := t.n.state
+	u := made.Unit
 	t.session(session) // counts as a heartbeat
+
 	_, known := s.Round(u.Campaign, u.Round)
 	standing := s.ClassifyUnit(u)
 	d := &delivery{Delivery: leader.Delivery{Delivery: made, Session: session}, reply: reply}
@@ -62,6 +64,7 @@ func (t *term) deliver(session string, made loop.Delivery, reply func(loop.Stand
 				delete(from.leased, u)
 			}
 		})
+
 		t.inbox = append(t.inbox, d)
 		if len(t.inbox) == 1 {
 			t.after(t.w.between(0, linger), "judges", t.judge)
@@ -97,6 +100,7 @@ func (t *term) judge() {
 			t.unknown(d, errHangs)
 			continue
 		}
+
 		_, d.GateChanges = t.n.state.Gates(d.Unit.Campaign)
 		t.gate(d, staged.blank, func() { t.pack(d) })
 	}
@@ -104,19 +108,21 @@ func (t *term) judge() {
 
 // pack writes the accepted samples of a delivery to the lake.
 func (t *term) pack(d *delivery) {
-	t.put("packs", content{text: "pack of " + d.Worker + d.Unit.ID()}, int64(len(d.Judged.Samples)), func(o loop.Object, err error) {
-		if err != nil {
-			t.unknown(d, err)
-			return
-		}
-		for i := range d.Judged.Samples {
-			d.Judged.Samples[i].Address.Key = o.Key
-		}
-		if len(d.Judged.Samples) > 0 {
-			d.Judged.Packs = []loop.Object{o}
-		}
-		t.pass(d)
-	})
+	t.put("packs", content{text: "pack of " + d.Worker + d.Unit.ID()},
+		int64(len(d.Judged.Samples)), func(o loop.Object, err error) {
+			if err != nil {
+				t.unknown(d, err)
+				return
+			}
+
+			for i := range d.Judged.Samples {
+				d.Judged.Samples[i].Address.Key = o.Key
+			}
+			if len(d.Judged.Samples) > 0 {
+				d.Judged.Packs = []loop.Object{o}
+			}
+			t.pass(d)
+		})
 }
 
 // verdicts records a judge's verdict on each sample of a delivery; by is nil for the server.
@@ -126,17 +132,32 @@ func (t *term) verdicts(d *delivery, by *gateMachine, blank bool) {
 	if by != nil {
 		judge = by.name
 	}
+
 	for i := range d.Unit.Count {
 		name := d.Unit.Name(i)
 		if blank {
 			t.w.ledger.blank[sample{d.Unit.Campaign, name}] = true
 		}
+
 		v := t.w.verdict(by, d.Unit.Campaign, name, blank)
-		if d.Judged.Verdicts = append(d.Judged.Verdicts, v); v.Accepted {
-			d.Judged.Samples = append(d.Judged.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: name, Worker: d.Worker, Judge: judge,
-				Fingerprint: t.w.fingerprintOf(d.Unit.Campaign, name)})
+		d.Judged.Verdicts = append(d.Judged.Verdicts, v)
+		if v.Accepted {
+			d.Judged.Samples = append(d.Judged.Samples, loop.SampleRow{
+				Campaign:    d.Unit.Campaign,
+				Name:        name,
+				Worker:      d.Worker,
+				Judge:       judge,
+				Fingerprint: t.w.fingerprintOf(d.Unit.Campaign, name),
+			})
 		} else {
-			d.Judged.Rejected = append(d.Judged.Rejected, loop.VerdictRow{Campaign: d.Unit.Campaign, Name: name, Worker: d.Worker, Gate: v.Gate, Reason: v.Reason, Judge: judge})
+			d.Judged.Rejected = append(d.Judged.Rejected, loop.VerdictRow{
+				Campaign: d.Unit.Campaign,
+				Name:     name,
+				Worker:   d.Worker,
+				Gate:     v.Gate,
+				Reason:   v.Reason,
+				Judge:    judge,
+			})
 		}
 	}
 }
@@ -164,7 +185,8 @@ func (t *term) unknown(d *delivery, why error) {
 	hopeless := false
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
 		t.model.unjudged(d)
-		if hopeless = l.InDoubt(s, &d.Delivery, why, now); !hopeless {
+		hopeless = l.InDoubt(s, &d.Delivery, why, now)
+		if !hopeless {
 			t.model.kept(d.Unit, d.Worker)
 		}
 	})
@@ -173,16 +195,20 @@ func (t *term) unknown(d *delivery, why error) {
 
 // spares reports whether a delivery must skip the gates because they are failing, and if so responds to it.
 func (t *term) spares(d *delivery) bool {
-	tries, hopeless := false, false
+	tries := false
+	hopeless := false
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-		if tries = l.BreakerAllows(d.Unit.Campaign, now); tries {
+		tries = l.BreakerAllows(d.Unit.Campaign, now)
+		if tries {
 			return
 		}
 		t.model.spared(d)
-		if hopeless, _ = l.ShortCircuited(s, &d.Delivery, now); !hopeless {
+		hopeless, _ = l.ShortCircuited(s, &d.Delivery, now)
+		if !hopeless {
 			t.model.kept(d.Unit, d.Worker)
 		}
 	})
+
 	if !tries {
 		t.w.meet("a delivery skips the failing gates", true)
 		t.later(d, hopeless)
@@ -207,6 +233,7 @@ func (t *term) fail(session string, u loop.Unit, problem string) {
 	if from == nil {
 		return
 	}
+
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
 		rejection, _ := l.Fail(s, session, u, problem, now)
 		t.model.failed(u, from.worker)
@@ -223,11 +250,18 @@ func (t *term) fail(session string, u loop.Unit, problem string) {
 func rowsOf(samples []loop.SampleRow, verdicts []loop.VerdictRow, now int64) (c content) {
 	for i := range samples {
 		r := &samples[i]
-		c.rows = append(c.rows, row{sample: sample{r.Campaign, r.Name}, worker: r.Worker, pack: r.Address.Key, fingerprint: string(r.Fingerprint)})
+		c.rows = append(c.rows, row{
+			sample:      sample{r.Campaign, r.Name},
+			worker:      r.Worker,
+			pack:        r.Address.Key,
+			fingerprint: string(r.Fingerprint),
+		})
 		if r.Judge != "" {
-			c.rows[i].judge, c.rows[i].judged = r.Judge, now
+			c.rows[i].judge = r.Judge
+			c.rows[i].judged = now
 		}
 	}
+
 	for i := range verdicts {
 		r := &verdicts[i]
 		c.rows = append(c.rows, row{sample: sample{r.Campaign, r.Name}, worker: r.Worker})
@@ -244,13 +278,17 @@ func (t *term) commit() {
 		}
 		return held
 	})
-	if t.judged = nil; len(deliveries) == 0 {
+
+	t.judged = nil
+	if len(deliveries) == 0 {
 		return
 	}
+
 	known := make([]*leader.Delivery, len(deliveries))
 	for i, d := range deliveries {
 		known[i] = &d.Delivery
 	}
+
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.RecordVerdicts(s, known, now) })
 	for _, d := range known {
 		for _, row := range d.Judged.Rejected {
@@ -259,6 +297,7 @@ func (t *term) commit() {
 			}
 		}
 	}
+
 	batch := leader.BatchOf(known)
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.FillCommit(s, &batch.Commit, known, now) })
 	settle := func(event state.Event, err error) {
@@ -268,6 +307,7 @@ func (t *term) commit() {
 			}
 			return
 		}
+
 		committed, ok := event.(state.Committed)
 		if err != nil || !ok {
 			t.w.note("cannot commit: %v %v", event, err)
@@ -276,6 +316,7 @@ func (t *term) commit() {
 			}
 			return
 		}
+
 		t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
 			l.Accounted(s, batch.Commit.Meters)
 			for i, d := range deliveries {
@@ -285,16 +326,19 @@ func (t *term) commit() {
 			}
 			l.Halted(s, committed.Halted)
 		})
+
 		for i, d := range deliveries {
 			t.w.sweep(d.Worker, d.Unit)
 			d.reply(committed.Deliveries[i], nil)
 		}
 	}
+
 	part := func(of content, then func(*loop.Object)) {
 		if len(of.rows) == 0 {
 			then(nil)
 			return
 		}
+
 		t.put("parts", of, int64(len(of.rows)), func(o loop.Object, err error) {
 			if err != nil {
 				settle(nil, err)
@@ -303,6 +347,7 @@ func (t *term) commit() {
 			then(&o)
 		})
 	}
+
 	part(rowsOf(batch.Samples, nil, t.n.state.Time()), func(o *loop.Object) {
 		batch.Commit.Samples = o
 		part(rowsOf(nil, batch.Verdicts, t.n.state.Time()), func(o *loop.Object) {

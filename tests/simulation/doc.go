@@ -1,7 +1,8 @@
 // Package simulation is a deterministic simulation test of a cluster, driven by one seed. It runs the production
 // code that makes decisions: the replicated state machine on every node, and package leader with its scheduler on the
 // leader. Everything else is simulated: the log, network, disks, lake, gates and workers, and clients that post, train,
-// revoke, erase, steer and set budgets. Time is virtual and execution is single-threaded, so equal seeds give equal runs.
+// revoke, erase, steer and set budgets. Time is virtual and execution is single-threaded, so equal seeds give equal
+// runs.
 //
 // # Fault injection
 //

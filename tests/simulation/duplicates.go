@@ -19,6 +19,7 @@ func (w *world) fingerprintOf(campaign string, n loop.Name) []byte {
 	if seed%3 != 0 || w.truth.Version() < state.Deduplicating {
 		return nil
 	}
+
 	content := loop.SampleSeed(97, n)
 	if n.Attempt < 2 && seed%9 == 0 {
 		content %= 3
@@ -37,7 +38,8 @@ func (w *world) fingerprints(v *view, q loop.FingerprintQuery) []seen {
 		return x.row.fingerprint == "" || at <= q.After || at > q.Through
 	})
 	slices.SortStableFunc(all, func(x, y seen) int {
-		a, b := x.row.sample.name, y.row.sample.name
+		a := x.row.sample.name
+		b := y.row.sample.name
 		return cmp.Or(a.Round-b.Round, int(b.Domain)-int(a.Domain), a.Attempt-b.Attempt)
 	})
 	return all
@@ -51,14 +53,19 @@ func (c *conductor) deduplicate(pass *leader.DedupPass) {
 			c.done(false, errBehind)
 			return
 		}
+
 		each := func(q loop.FingerprintQuery, do func(loop.Fingerprinted) error) {
 			for _, x := range t.w.fingerprints(t.n.view, q) {
-				if err := do(loop.Fingerprinted{Name: x.row.sample.name, Fingerprint: []byte(x.row.fingerprint)}); err != nil {
+				err := do(loop.Fingerprinted{Name: x.row.sample.name, Fingerprint: []byte(x.row.fingerprint)})
+				if err != nil {
 					violation("C28: %v", err)
 				}
 			}
 		}
-		if c.duplicates.Begin(pass, func(name loop.Name) bool { return t.n.state.Classify(c.name, name) != state.JudgedDuplicate }) {
+
+		if c.duplicates.Begin(pass, func(name loop.Name) bool {
+			return t.n.state.Classify(c.name, name) != state.JudgedDuplicate
+		}) {
 			t.w.meet("an index of fingerprints is rebuilt", true)
 			each(pass.Kept, c.duplicates.Keep)
 		}
@@ -79,13 +86,22 @@ func (c *conductor) rejectDuplicates() {
 			c.done(false, fmt.Errorf("%s is no longer committed", d.Name.Key()))
 			return
 		}
-		command.Samples = append(command.Samples, state.RevokedSample{Campaign: c.name, Name: d.Name, Reference: x.reference, Row: x.at})
+
+		command.Samples = append(command.Samples, state.RevokedSample{
+			Campaign:  c.name,
+			Name:      d.Name,
+			Reference: x.reference,
+			Row:       x.at,
+		})
 		verdicts.rows = append(verdicts.rows, row{sample: x.row.sample})
 	}
+
 	propose := func() {
 		t.n.propose(state.Command{Deduplicate: &command}, func(event state.Event, err error) {
-			if applied, ok := event.(state.Deduplicated); ok && err == nil && t.n.term == t {
-				if c.duplicates.Recorded(&command, applied); command.More {
+			applied, ok := event.(state.Deduplicated)
+			if ok && err == nil && t.n.term == t {
+				c.duplicates.Recorded(&command, applied)
+				if command.More {
 					t.after(t.w.between(0, linger), "rejects more duplicates", c.rejectDuplicates)
 					return
 				}
@@ -93,10 +109,12 @@ func (c *conductor) rejectDuplicates() {
 			c.proposed(event, err)
 		})
 	}
+
 	if len(duplicates) == 0 {
 		propose()
 		return
 	}
+
 	t.put("parts", verdicts, int64(len(duplicates)), func(o loop.Object, err error) {
 		if err != nil {
 			c.done(false, err)
@@ -112,15 +130,19 @@ func (c *conductor) rejectDuplicates() {
 func (l *ledger) deduplicating(c *state.Deduplicate, event state.Deduplicated) {
 	l.w.meet("a duplicate is rejected", len(c.Samples) > 0)
 	l.w.meet("duplicates halt a campaign", event.Halted)
+
 	ordered := slices.Concat(l.w.fingerprints(l.view, loop.FingerprintQuery{Campaign: c.Campaign, Through: c.After}),
 		l.w.fingerprints(l.view, loop.FingerprintQuery{Campaign: c.Campaign, After: c.After, Through: c.Through}))
 	for _, x := range c.Samples {
 		s := sample{x.Campaign, x.Name}
 		at := slices.IndexFunc(ordered, func(y seen) bool { return y.row.sample == s })
-		if at < 0 || l.committedAt[s] <= c.After || !slices.ContainsFunc(ordered[:at], func(y seen) bool { return y.row.fingerprint == ordered[at].row.fingerprint }) {
+		if at < 0 || l.committedAt[s] <= c.After || !slices.ContainsFunc(ordered[:at], func(y seen) bool {
+			return y.row.fingerprint == ordered[at].row.fingerprint
+		}) {
 			violation("C28: %s is rejected, but is not an unchecked duplicate of a kept sample", s)
 		}
-		l.unwanted[s], l.duplicates[s] = true, true
+		l.unwanted[s] = true
+		l.duplicates[s] = true
 	}
 }
 

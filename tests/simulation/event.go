@@ -34,7 +34,7 @@ type eventHeap []*event
 
 func (h eventHeap) Len() int { return len(h) }
 func (h eventHeap) Less(i, j int) bool {
-	return h[i].at < h[j].at || h[i].at == h[j].at && h[i].order < h[j].order
+	return h[i].at < h[j].at || (h[i].at == h[j].at && h[i].order < h[j].order)
 }
 func (h eventHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 func (h *eventHeap) Push(x any)   { *h = append(*h, x.(*event)) }
@@ -58,7 +58,14 @@ func (w *world) after(d time.Duration, p *party, what string, do func()) {
 	if p != nil {
 		life = p.life
 	}
-	w.push(&event{at: w.now + d, to: p, life: life, what: what, do: do})
+
+	w.push(&event{
+		at:   w.now + d,
+		to:   p,
+		life: life,
+		what: what,
+		do:   do,
+	})
 }
 
 // send delivers a message to any incarnation of a party. The message may be dropped, delayed or duplicated.
@@ -71,6 +78,7 @@ func (w *world) send(to *party, what string, do func()) {
 	case w.happens(w.odds.duplicate):
 		copies = 2
 	}
+
 	for range copies {
 		d := w.between(200*time.Microsecond, 5*time.Millisecond)
 		if w.happens(w.odds.delay) {
@@ -85,6 +93,7 @@ func (w *world) step() bool {
 	if len(w.events) == 0 {
 		return false
 	}
+
 	e := heap.Pop(&w.events).(*event)
 	w.now = max(w.now, e.at)
 	p := e.to
@@ -93,19 +102,23 @@ func (w *world) step() bool {
 		e.do()
 		return true
 	}
-	if p.down || e.life != 0 && e.life != p.life {
+
+	if p.down || (e.life != 0 && e.life != p.life) {
 		return true
 	}
+
 	if p.paused > w.now {
 		e.at = p.paused + w.between(0, 10*time.Millisecond)
 		w.push(e)
 		return true
 	}
+
 	w.begin(p.name, e.what)
 	if p.crash != nil && w.happens(w.odds.crash) {
 		w.crashParty(p, "before it")
 		return true
 	}
+
 	e.do()
 	if p.crash != nil && !p.down && w.happens(w.odds.crash) {
 		w.crashParty(p, "after it")
@@ -118,20 +131,25 @@ func (w *world) crashParty(p *party, when string) {
 	w.note("%s crashes %s", p.name, when)
 	w.faults++
 	p.life++
-	p.down, p.paused = true, 0
+	p.down = true
+	p.paused = 0
 	p.crash()
 }
 
 // restart restarts a crashed party after d.
 func (w *world) restart(p *party, d time.Duration, start func()) {
 	life := p.life
-	w.push(&event{at: w.now + d, what: "starts again", do: func() {
-		if p.down && p.life == life {
-			w.current.who = p.name
-			p.down = false
-			start()
-		}
-	}})
+	w.push(&event{
+		at:   w.now + d,
+		what: "starts again",
+		do: func() {
+			if p.down && p.life == life {
+				w.current.who = p.name
+				p.down = false
+				start()
+			}
+		},
+	})
 }
 
 // traced is the number of steps kept for a failure report.
@@ -155,7 +173,13 @@ type note struct {
 func (w *world) begin(who, what string) {
 	w.steps++
 	s := &w.trace[w.steps%traced]
-	*s = step{n: w.steps, at: w.now, who: who, what: what, notes: s.notes[:0]}
+	*s = step{
+		n:     w.steps,
+		at:    w.now,
+		who:   who,
+		what:  what,
+		notes: s.notes[:0],
+	}
 	w.current = s
 }
 

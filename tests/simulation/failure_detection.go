@@ -27,7 +27,12 @@ type deliveryKey struct {
 }
 
 func newWatch() watch {
-	return watch{unsaid: make(map[string]map[deliveryKey]bool), row: make(map[string]int), paused: make(map[string]time.Duration), blank: make(map[string]int)}
+	return watch{
+		unsaid: make(map[string]map[deliveryKey]bool),
+		row:    make(map[string]int),
+		paused: make(map[string]time.Duration),
+		blank:  make(map[string]int),
+	}
 }
 
 // enough is the number of consecutive gate failures that pauses a campaign.
@@ -39,7 +44,8 @@ const enoughBlank = 24
 
 // unjudged records a gate failure. A worker's retry of the same delivery is not counted again.
 func (f *leaseModel) unjudged(d *delivery) {
-	c, this := d.Unit.Campaign, deliveryKey{d.Session, d.Unit}
+	c := d.Unit.Campaign
+	this := deliveryKey{d.Session, d.Unit}
 	known := f.unsaid[c]
 	if known == nil {
 		known = make(map[deliveryKey]bool)
@@ -48,8 +54,10 @@ func (f *leaseModel) unjudged(d *delivery) {
 	if known[this] && f.there(d.Session) {
 		return
 	}
+
 	known[this] = true
-	if f.row[c]++; f.row[c] == enough {
+	f.row[c]++
+	if f.row[c] == enough {
 		f.paused[c] = f.t.w.now + options.Timeouts.MinBackoff
 		f.t.w.meet("a campaign pauses because its gates fail", true)
 	}
@@ -83,6 +91,7 @@ func (f *leaseModel) judged(d *delivery, standing loop.Standing) {
 	f.forgotten(d)
 	delete(f.row, c)
 	delete(f.paused, c)
+
 	switch {
 	case standing.Rejected < standing.Fresh:
 		f.blank[d.Session] = 0
@@ -90,18 +99,21 @@ func (f *leaseModel) judged(d *delivery, standing loop.Standing) {
 	case d.Unit.Attempt > 0 || standing.Rejected == 0:
 		return
 	}
+
 	f.blank[d.Session] += standing.Rejected
 	row := f.blank[d.Session]
 	if !f.there(d.Session) {
 		return
 	}
+
 	for _, k := range f.t.leader.Workers() {
 		if k.Name != d.Worker {
 			continue
 		}
 		f.t.w.meet("a faulty worker is held", k.Health == health.Held.String())
 		if row >= enoughBlank && k.Health == "" && f.others(d.Unit, uint64(row)) {
-			violation("%s is not suspected, although its last %d samples were rejected and other workers' samples pass", k.Name, row)
+			violation("%s is not suspected, although its last %d samples were rejected and other workers' samples pass",
+				k.Name, row)
 		}
 	}
 }

@@ -38,24 +38,32 @@ func drawGatePool(seed uint64) (p gatePool) {
 	if random.IntN(4) > 0 {
 		return p
 	}
+
 	for i := range 1 + random.IntN(4) {
 		p.machines = append(p.machines, &gateMachine{name: fmt.Sprint("g", i+1)})
 	}
-	faulty, kind := p.machines[0], random.IntN(4)
-	faulty.lenient, faulty.harsh, faulty.broken = kind < 2, kind == 2, time.Duration(random.IntN(2)*random.IntN(10))*time.Second
+
+	faulty := p.machines[0]
+	kind := random.IntN(4)
+	faulty.lenient = kind < 2
+	faulty.harsh = kind == 2
+	faulty.broken = time.Duration(random.IntN(2)*random.IntN(10)) * time.Second
+
 	// The faulty machine may be alone at first, and pass faulty samples before anybody can tell.
 	late := time.Duration(random.IntN(3)*random.IntN(15)) * time.Second
 	for _, m := range p.machines[1:] {
 		m.down = late
 	}
-	p.only, p.crash = random.IntN(2) == 0, float64(random.IntN(3))/10
+	p.only = random.IntN(2) == 0
+	p.crash = float64(random.IntN(3)) / 10
 	return p
 }
 
 // activeMachines returns the machines that may get batches.
 func (t *term) activeMachines() (active []*gateMachine) {
 	for _, m := range t.w.pool.machines {
-		if _, held := t.n.state.GateHold(m.name); !held && !t.holding[m.name] && m.down <= t.w.now && t.n.state.Version() >= state.GatePool {
+		_, held := t.n.state.GateHold(m.name)
+		if !held && !t.holding[m.name] && m.down <= t.w.now && t.n.state.Version() >= state.GatePool {
 			active = append(active, m)
 		}
 	}
@@ -68,11 +76,13 @@ func (t *term) serverJudges() bool { return !t.w.pool.only || t.n.state.Version(
 // watchMachines tells the leader when the pool's capacity has changed.
 func (t *term) watchMachines() {
 	c := loop.GateCapacity{Machines: len(t.activeMachines())}
-	if c.Slots = c.Machines; c.Machines > 0 {
+	c.Slots = c.Machines
+	if c.Machines > 0 {
 		c.Interval = 100 * time.Millisecond / time.Duration(c.Slots)
 	} else if !t.serverJudges() {
 		c.Missing = "no gate machine"
 	}
+
 	if c != t.capacity {
 		t.capacity = c
 		t.w.meet("a campaign waits for a gate machine", c.Missing != "")
@@ -93,7 +103,7 @@ func (w *world) dies(m *gateMachine) bool {
 func (w *world) verdict(m *gateMachine, campaign string, name loop.Name, blank bool) loop.Verdict {
 	accepted := !blank && accepts(campaign, name)
 	if m != nil && w.odds != (odds{}) && w.now >= m.broken {
-		accepted = m.lenient || accepted && !m.harsh
+		accepted = m.lenient || (accepted && !m.harsh)
 	}
 	if accepted {
 		return loop.Verdict{Index: name.Index, Accepted: true}
@@ -105,7 +115,8 @@ var errNoJudge = errors.New("no judge is available")
 
 // gate has a machine, or else the server, judge a delivery, and calls done when it has verdicts that count.
 func (t *term) gate(d *delivery, blank bool, done func()) {
-	w, active := t.w, t.activeMachines()
+	w := t.w
+	active := t.activeMachines()
 	if len(active) == 0 {
 		if !t.serverJudges() {
 			t.unknown(d, errNoJudge)
@@ -115,6 +126,7 @@ func (t *term) gate(d *delivery, blank bool, done func()) {
 		done()
 		return
 	}
+
 	m := pick(w, active)
 	t.after(w.between(0, 200*time.Millisecond), "hears from gate machine "+m.name, func() {
 		if w.dies(m) {
@@ -122,6 +134,7 @@ func (t *term) gate(d *delivery, blank bool, done func()) {
 			t.gate(d, blank, done)
 			return
 		}
+
 		t.verdicts(d, m, blank)
 		o := t.audit(d, m, blank)
 		switch {
@@ -133,9 +146,10 @@ func (t *term) gate(d *delivery, blank bool, done func()) {
 		default:
 			// Only a rejection that no other judge could check may be wrong (C29).
 			for i, v := range d.Judged.Verdicts {
-				if x := (sample{d.Unit.Campaign, d.Unit.Name(i)}); v.Accepted != w.verdict(nil, x.campaign, x.name, blank).Accepted {
+				x := (sample{d.Unit.Campaign, d.Unit.Name(i)})
+				if v.Accepted != w.verdict(nil, x.campaign, x.name, blank).Accepted {
 					w.ledger.misjudged[x] = w.ledger.misjudged[x] || v.Accepted
-					w.ledger.blank[x] = w.ledger.blank[x] || !v.Accepted && o.Checked == 0
+					w.ledger.blank[x] = w.ledger.blank[x] || (!v.Accepted && o.Checked == 0)
 				}
 			}
 			done()
@@ -145,16 +159,20 @@ func (t *term) gate(d *delivery, blank bool, done func()) {
 
 // audit runs the production audit on a machine's verdicts, and holds the machines that it finds wrong.
 func (t *term) audit(d *delivery, m *gateMachine, blank bool) audit.Outcome {
-	w, judges := t.w, map[string]*gateMachine{m.name: m}
+	w := t.w
+	judges := map[string]*gateMachine{m.name: m}
 	b := &audit.Batch{Machine: m.name, Verdicts: d.Judged.Verdicts, Server: t.serverJudges()}
 	for _, peer := range t.activeMachines() {
 		if peer != m {
-			b.Peers, judges[peer.name] = append(b.Peers, peer.name), peer
+			b.Peers = append(b.Peers, peer.name)
+			judges[peer.name] = peer
 		}
 	}
+
 	if b.Server {
 		b.ServerLimit = 4 * w.random.IntN(2)
 	}
+
 	o := t.auditor.Audit(b, func(questions []audit.Request) [][]loop.Verdict {
 		answers := make([][]loop.Verdict, len(questions))
 		for i, q := range questions {
@@ -166,6 +184,7 @@ func (t *term) audit(d *delivery, m *gateMachine, blank bool) audit.Outcome {
 		}
 		return answers
 	}, t.now())
+
 	for _, f := range o.Wrong {
 		if wrong := judges[f.Machine]; !wrong.lenient && !wrong.harsh {
 			violation("C29: %s is held, but its verdicts were right: %s", f.Machine, f.Reason)
@@ -179,19 +198,22 @@ func (t *term) audit(d *delivery, m *gateMachine, blank bool) audit.Outcome {
 
 // holdMachine proposes a hold until it is committed.
 func (t *term) holdMachine(f audit.Finding) {
-	t.n.propose(state.Command{HoldWorker: leader.HoldGateMachine(f.Machine, f.Gate, f.Reason, f.Since)}, func(event state.Event, _ error) {
-		if _, ok := event.(state.WorkerHeldBack); !ok {
-			t.after(again, "holds a gate machine again", func() { t.holdMachine(f) })
-			return
-		}
-		t.w.meet("a gate machine is held", true)
-		delete(t.holding, f.Machine)
-	})
+	t.n.propose(state.Command{HoldWorker: leader.HoldGateMachine(f.Machine, f.Gate, f.Reason, f.Since)},
+		func(event state.Event, _ error) {
+			if _, ok := event.(state.WorkerHeldBack); !ok {
+				t.after(again, "holds a gate machine again", func() { t.holdMachine(f) })
+				return
+			}
+			t.w.meet("a gate machine is held", true)
+			delete(t.holding, f.Machine)
+		})
 }
 
 // passedBy returns the visible samples that a machine passed in the period of its hold.
 func (v *view) passedBy(h state.Hold) []seen {
-	return slices.DeleteFunc(v.sorted(func(*sample) bool { return true }), func(x seen) bool { return x.row.judge != h.Worker || !x.row.suspect(h) })
+	return slices.DeleteFunc(v.sorted(func(*sample) bool { return true }), func(x seen) bool {
+		return x.row.judge != h.Worker || !x.row.suspect(h)
+	})
 }
 
 // suspect reports whether a row was committed in the period of a hold.
@@ -202,9 +224,15 @@ func (t *term) withdrawMisjudged() {
 	for _, h := range leader.GateHolds(t.n.state) {
 		var rows []loop.KeptSample
 		for _, x := range t.n.view.passedBy(h) {
-			rows = append(rows, loop.KeptSample{Campaign: x.row.sample.campaign, Name: x.row.sample.name, Reference: x.reference, Row: x.at})
+			rows = append(rows, loop.KeptSample{
+				Campaign:  x.row.sample.campaign,
+				Name:      x.row.sample.name,
+				Reference: x.reference,
+				Row:       x.at,
+			})
 			t.w.ledger.unwanted[x.row.sample] = true
 		}
+
 		if len(rows) > 0 {
 			command := leader.WithdrawPassed(h, rows, t.n.state.Version())
 			command.Revise = false // republishing is not simulated
@@ -224,9 +252,13 @@ func repairer(w *world) func(*client) {
 		if n == nil || c.asks > 0 || w.odds != (odds{}) {
 			return
 		}
+
 		for _, m := range w.pool.machines {
 			if _, held := n.state.GateHold(m.name); held {
-				c.command("a release", state.Command{SteerWorker: &state.SteerWorker{Worker: m.name, Version: n.state.SteeredWorker(m.name).Version}}, func(state.Event) {})
+				c.command("a release", state.Command{SteerWorker: &state.SteerWorker{
+					Worker:  m.name,
+					Version: n.state.SteeredWorker(m.name).Version,
+				}}, func(state.Event) {})
 			}
 		}
 	}

@@ -62,6 +62,7 @@ func (c *content) digest() loop.Digest {
 			fmt.Fprintln(&b, r.judge, r.judged)
 		}
 	}
+
 	for _, p := range c.posts {
 		b.WriteString(p)
 		b.WriteByte('\n')
@@ -82,14 +83,21 @@ func (t *term) put(kind string, c content, rows int64, then func(loop.Object, er
 }
 
 func (n *node) put(kind string, c content, rows int64, then func(loop.Object, error)) {
-	w, epoch := n.w, n.state.Epoch()
+	w := n.w
+	epoch := n.state.Epoch()
 	digest := c.digest()
 	digits := hex.EncodeToString(digest[:])
-	o := loop.Object{Key: fmt.Sprintf("%s/%d/%s/%s.bin", kind, epoch, digits[:2], digits), Digest: digest, Bytes: 1, Rows: rows}
+	o := loop.Object{
+		Key:    fmt.Sprintf("%s/%d/%s/%s.bin", kind, epoch, digits[:2], digits),
+		Digest: digest,
+		Bytes:  1,
+		Rows:   rows,
+	}
 	if n.state.References(o.Key) && w.lake.has(o.Key) {
 		then(o, nil)
 		return
 	}
+
 	w.after(w.between(0, 3*time.Millisecond), &n.party, "puts an object", func() {
 		if w.happens(w.odds.unput) {
 			then(loop.Object{}, errDisk)
@@ -127,6 +135,7 @@ func (w *world) collect(n *node) {
 	if n.down {
 		return
 	}
+
 	var garbage []string
 	packs, all := packsOf(n.state, &w.lake)
 	if !all {
@@ -134,11 +143,13 @@ func (w *world) collect(n *node) {
 		w.meet("a collector is behind", true)
 		return
 	}
+
 	for _, key := range w.lake.keys {
 		if epochOf(key) < n.state.Epoch() && !n.state.References(key) && !packs[key] && w.lake.has(key) {
 			garbage = append(garbage, key)
 		}
 	}
+
 	for keys := range slices.Chunk(garbage, 4) {
 		w.after(w.between(0, 20*time.Second), nil, "garbage is deleted", func() {
 			for _, key := range keys {

@@ -36,12 +36,25 @@ type assignment struct {
 }
 
 func newLeaseModel(t *term) *leaseModel {
-	f := &leaseModel{t: t, watch: newWatch(), by: make(map[sample]assignment), seen: make(map[sample]bool), inherited: make(map[schedule.Place]uint64), until: t.w.now + window}
+	f := &leaseModel{
+		t:         t,
+		watch:     newWatch(),
+		by:        make(map[sample]assignment),
+		seen:      make(map[sample]bool),
+		inherited: make(map[schedule.Place]uint64),
+		until:     t.w.now + window,
+	}
+
 	for _, c := range t.n.state.Campaigns() {
 		for _, r := range t.n.state.Rounds(c.Campaign.Name) {
 			for i := range r.Components {
 				p := &r.Components[i]
-				f.inherited[schedule.Place{Campaign: c.Campaign.Name, Round: r.Decided.Round.Number, Domain: p.Domain, Component: p.Component}] = p.Reserved
+				f.inherited[schedule.Place{
+					Campaign:  c.Campaign.Name,
+					Round:     r.Decided.Round.Number,
+					Domain:    p.Domain,
+					Component: p.Component,
+				}] = p.Reserved
 			}
 		}
 	}
@@ -59,6 +72,7 @@ func (f *leaseModel) leased(u loop.Unit, worker string) {
 	if f.t.w.now < f.paused[u.Campaign] {
 		violation("%s is leased, although its campaign's gates are failing", u.ID())
 	}
+
 	f.paid(u)
 	late := f.t.leader.Straggler(u, worker)
 	for i := range u.Count {
@@ -99,6 +113,7 @@ func (f *leaseModel) joined(k *loop.Worker) {
 			delete(f.by, s)
 		}
 	}
+
 	for _, u := range k.Holds {
 		if f.t.n.state.ClassifyUnit(u).Fresh == 0 {
 			continue // the worker will learn that the unit is settled
@@ -133,10 +148,12 @@ func (f *leaseModel) staged(u loop.Unit, worker string) {
 // campaign is not closed; otherwise the unit is released.
 func (f *leaseModel) kept(u loop.Unit, worker string) {
 	s := f.t.n.state
-	if steered, _ := s.Steered(u.Campaign); f.t.of(worker) == nil || steered.To == state.Closed || s.ClassifyUnit(u).Fresh < u.Count {
+	steered, _ := s.Steered(u.Campaign)
+	if f.t.of(worker) == nil || steered.To == state.Closed || s.ClassifyUnit(u).Fresh < u.Count {
 		f.over(u)
 		return
 	}
+
 	f.each(u, func(s sample) {
 		switch f.by[s] {
 		case assignment{worker: worker, staged: u}:
@@ -199,10 +216,12 @@ func (w *world) look() {
 	if w.steps%4 != 0 || n == nil || n.down || !n.leads() {
 		return
 	}
+
 	n.term.leader.Supplies(func(at schedule.Place, has leader.Supply) {
 		if has.Inherited > 0 {
 			return
 		}
+
 		open := uint64(0)
 		for _, u := range n.state.OpenRuns(at.Campaign, at.Round, at.Domain, at.Component, 0, everything) {
 			if u.First < has.Offered {
@@ -210,7 +229,8 @@ func (w *world) look() {
 			}
 		}
 		if has.InFlight+has.Waiting < open {
-			violation("I3: in %+v %d are open, but only %d in flight and %d waiting", at, open, has.InFlight, has.Waiting)
+			violation("I3: in %+v %d are open, but only %d in flight and %d waiting",
+				at, open, has.InFlight, has.Waiting)
 		}
 	})
 }

@@ -63,13 +63,33 @@ type ack struct {
 }
 
 func newLedger(w *world) *ledger {
-	l := &ledger{w: w, unwanted: make(map[sample]bool), revoked: make(map[sample]bool), asks: make(map[string]*post),
-		counted: make(map[string]*post), acked: make(map[string]bool), seeds: make(map[uint64]sample), visible: make(map[schedule.Place]uint64),
-		reserved: make(map[schedule.Place]uint64), quotas: make(map[schedule.Place]uint64), abandoned: make(map[schedule.Place]uint64),
-		attempts: make(map[sample]int), rounds: make(map[string]int), evidence: make(map[string]uint64), published: make(map[string]loop.Digest), referenced: make(map[string]bool),
-		meters: make(map[string]uint64), spent: make(map[string]uint64), ended: make(map[string]bool), hopeless: make(map[loop.Unit]bool), blank: make(map[sample]bool), cut: make(map[string]bool),
-		misjudged: make(map[sample]bool)}
-	l.duplicates, l.committedAt = make(map[sample]bool), make(map[sample]uint64)
+	l := &ledger{
+		w:          w,
+		unwanted:   make(map[sample]bool),
+		revoked:    make(map[sample]bool),
+		asks:       make(map[string]*post),
+		counted:    make(map[string]*post),
+		acked:      make(map[string]bool),
+		seeds:      make(map[uint64]sample),
+		visible:    make(map[schedule.Place]uint64),
+		reserved:   make(map[schedule.Place]uint64),
+		quotas:     make(map[schedule.Place]uint64),
+		abandoned:  make(map[schedule.Place]uint64),
+		attempts:   make(map[sample]int),
+		rounds:     make(map[string]int),
+		evidence:   make(map[string]uint64),
+		published:  make(map[string]loop.Digest),
+		referenced: make(map[string]bool),
+		meters:     make(map[string]uint64),
+		spent:      make(map[string]uint64),
+		ended:      make(map[string]bool),
+		hopeless:   make(map[loop.Unit]bool),
+		blank:      make(map[sample]bool),
+		cut:        make(map[string]bool),
+		misjudged:  make(map[sample]bool),
+	}
+	l.duplicates = make(map[sample]bool)
+	l.committedAt = make(map[sample]uint64)
 	l.erasures = make(map[string][]state.RevokedSample)
 	l.view = newView()
 	l.view.changed = l.row
@@ -81,6 +101,7 @@ func newLedger(w *world) *ledger {
 func (l *ledger) row(x seen, by int) {
 	s := x.row.sample
 	at := schedule.Place{Campaign: s.campaign, Round: s.name.Round, Domain: s.name.Domain, Component: s.name.Component}
+
 	l.visible[at] += uint64(by)
 	if by < 0 {
 		if !l.unwanted[s] {
@@ -89,17 +110,20 @@ func (l *ledger) row(x seen, by int) {
 		l.revoked[s] = true
 		return
 	}
+
 	l.committed++
 	l.committedAt[s] = x.reference
 	if !l.w.lake.has(x.row.pack) {
 		violation("C18: %s counts, and its pack %s is not in the lake", s, x.row.pack)
 	}
+
 	switch {
 	case l.revoked[s]:
 		violation("C13: %s was revoked, but counts again", s)
 	case !accepts(s.campaign, s.name) && !l.misjudged[s]:
 		violation("I7: %s counts, but the gates rejected it", s)
 	}
+
 	seed := loop.SampleSeed(l.campaign(s.campaign).Seed, s.name)
 	if other, ok := l.seeds[seed]; ok {
 		violation("C5: %s has the seed of %s", s, other)
@@ -159,7 +183,9 @@ func (l *ledger) stands(a *ack) {
 		if a.standing.Stale+a.standing.Closed > 0 || !accepts(s.campaign, s.name) || l.blank[s] {
 			continue
 		}
-		if there, ok := l.view.samples[anyAttempt(s)]; (!ok || there.row.sample != s) && !l.revoked[s] {
+
+		there, ok := l.view.samples[anyAttempt(s)]
+		if (!ok || there.row.sample != s) && !l.revoked[s] {
 			violation("I1: %s was acknowledged to %s as %+v, and does not count", s, a.worker, a.standing)
 		}
 	}
@@ -180,6 +206,7 @@ func (l *ledger) posted(p *post, a state.PostResult) {
 	if a.Refused != nil {
 		violation("C22: %s is refused: %v", p.id(), a.Refused)
 	}
+
 	l.acked[p.id()] = true
 	if n := l.view.posts[p.id()]; n != p.rows {
 		violation("I1: %s was acknowledged, and %d of %d rows count", p.id(), n, p.rows)
@@ -205,10 +232,12 @@ func (l *ledger) tookBack(c *state.Revoke, e state.Event) {
 			}
 		}
 	}
+
 	revoked, ok := e.(state.Revoked)
 	if !ok {
 		return // the command was rejected, so there is nothing to check
 	}
+
 	for _, x := range revoked.Reopened {
 		if !l.revoked[sample{x.Campaign, x.Name}] {
 			violation("I1: %s is reported as revoked, but is not", sample{x.Campaign, x.Name})

@@ -12,6 +12,7 @@ func (k *worker) lie() {
 			known = append(known, h.unit)
 		}
 	}
+
 	u := pick(w, known)
 	s := staging{invented: true}
 	switch w.random.IntN(6) {
@@ -32,20 +33,24 @@ func (k *worker) lie() {
 			u.Round = 1
 		}
 	}
+
 	w.note("%s invents %s %+v", k.name, idOf(u), s)
 	if _, honest := w.lake.staged[stagingOf(k.name, u)]; honest {
 		return // it would overwrite the worker's real output
 	}
+
 	for _, h := range k.holds {
 		if h.unit == u {
 			return
 		}
 	}
+
 	w.stage(k.name, u, s)
 	n := k.node
 	w.send(&n.party, "an invention of "+k.name, func() {
 		if n.leads() {
-			n.term.deliver(k.session, k.delivery(u, &loop.Meter{Process: k.process(), Campaign: u.Campaign}), func(loop.Standing, error) {})
+			n.term.deliver(k.session, k.delivery(u, &loop.Meter{Process: k.process(), Campaign: u.Campaign}),
+				func(loop.Standing, error) {})
 		}
 	})
 }

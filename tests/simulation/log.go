@@ -29,18 +29,21 @@ func (w *world) enter(encoded []byte) (index int) {
 	entry := decode(encoded)
 	events := w.truth.Apply(entry)
 	w.log.events = append(w.log.events, events)
+
 	if index%digestEvery == 0 {
 		if w.log.digests == nil {
 			w.log.digests = make(map[int]loop.Digest)
 		}
 		w.log.digests[index] = w.truth.Digest()
 	}
+
 	for i := range events {
 		if r, ok := events[i].(state.Refused); ok {
 			w.meet("a command is refused as "+r.Reason.String(), true)
 		}
 		w.note("entry %d: %s", index, appliedCommand{&entry.Commands[i], events[i]})
 	}
+
 	w.ledger.entered(&entry, events)
 	for _, n := range w.nodes {
 		n.learn()
@@ -97,26 +100,31 @@ func (n *node) propose(c state.Command, answer func(state.Event, error)) {
 
 // flush sends the batch as one entry. The entry is lost if the node is no longer the leader.
 func (n *node) flush() {
-	w, group := n.w, n.group
+	w := n.w
+	group := n.group
 	n.group = nil
 	e := state.Entry{At: n.clock()}
 	for _, p := range group {
 		e.Commands = append(e.Commands, p.command)
 	}
+
 	if w.leader != n || w.happens(w.odds.lose) {
 		w.note("the entry is lost")
 		return
 	}
+
 	encoded := encode(e)
 	copies := 1
 	if w.happens(w.odds.twice) {
 		copies = 2
 	}
+
 	for range copies {
 		d := w.between(200*time.Microsecond, 4*time.Millisecond)
 		if w.happens(w.odds.late) {
 			d = w.between(d, 30*time.Second)
 		}
+
 		life := n.life
 		w.after(d, nil, "enters the log", func() {
 			index := w.enter(encoded)
@@ -153,12 +161,14 @@ func (s appliedCommand) String() string {
 			}
 		}
 	}
+
 	if c := s.command.Commit; c != nil {
 		for _, d := range c.Deliveries {
 			text += " " + d.Unit.ID() + " of " + d.Worker
 		}
 		text += fmt.Sprintf(" %v", c.Extensions)
 	}
+
 	if len(text) > 400 {
 		text = text[:400] + "…"
 	}

@@ -36,14 +36,20 @@ func (k *worker) process() string { return fmt.Sprint(k.name, ".", k.life) }
 
 // spend records a unit that the generator has finished or failed, in the books and in the worker's meter.
 func (k *worker) spend(u loop.Unit) *loop.Meter {
-	m, made := k.meters[u.Campaign], k.w.books.made[u.Campaign]
-	m.Process, m.Campaign, m.Millis = k.process(), u.Campaign, m.Millis+int64(u.Count)*each
+	m := k.meters[u.Campaign]
+	made := k.w.books.made[u.Campaign]
+	m.Process = k.process()
+	m.Campaign = u.Campaign
+	m.Millis = m.Millis + int64(u.Count)*each
 	made.millis += uint64(u.Count) * each
-	if n := k.w.leader; n != nil && n.leads() && n.state.Version() >= state.Usage { // older clusters cannot count it
+	n := k.w.leader
+	if n != nil && n.leads() && n.state.Version() >= state.Usage { // older clusters cannot count it
 		m.Usage = m.Usage.Plus(loop.Usage{"tokens": uint64(u.Count) * tokensEach})
 		made.tokens += uint64(u.Count) * tokensEach
 	}
-	k.meters[u.Campaign], k.w.books.made[u.Campaign] = m, made
+
+	k.meters[u.Campaign] = m
+	k.w.books.made[u.Campaign] = made
 	return &m
 }
 
@@ -61,14 +67,21 @@ func (b *books) acknowledged(m *loop.Meter) {
 		return // the cluster's version may not have had meters
 	}
 	key := [2]string{m.Process, m.Campaign}
-	b.committed[key] = cost{max(b.committed[key].millis, uint64(m.Millis)), max(b.committed[key].tokens, m.Usage["tokens"])}
+	b.committed[key] = cost{
+		max(b.committed[key].millis, uint64(m.Millis)),
+		max(b.committed[key].tokens, m.Usage["tokens"]),
+	}
 }
 
 // crashed records the final readings of a worker's process.
 func (b *books) crashed(readings []*loop.Meter) {
 	for _, m := range readings {
-		safe, lost := b.committed[[2]string{m.Process, m.Campaign}], b.lost[m.Campaign]
-		b.lost[m.Campaign] = cost{lost.millis + uint64(m.Millis) - safe.millis, lost.tokens + m.Usage["tokens"] - safe.tokens}
+		safe := b.committed[[2]string{m.Process, m.Campaign}]
+		lost := b.lost[m.Campaign]
+		b.lost[m.Campaign] = cost{
+			lost.millis + uint64(m.Millis) - safe.millis,
+			lost.tokens + m.Usage["tokens"] - safe.tokens,
+		}
 	}
 }
 
@@ -97,9 +110,11 @@ func (w *world) charged(campaign string) cost {
 // checkCharges checks that nothing is charged twice.
 func (w *world) checkCharges() {
 	for _, c := range w.campaigns {
-		got, made := w.charged(c.Name), w.books.made[c.Name]
+		got := w.charged(c.Name)
+		made := w.books.made[c.Name]
 		if got.tokens > made.tokens || got.millis > made.millis+w.books.unanswered[c.Name] {
-			violation("C14: %s is charged %+v, but its generators spent %+v, and unanswered leases ran for %d ms", c.Name, got, made, w.books.unanswered[c.Name])
+			violation("C14: %s is charged %+v, but its generators spent %+v, and unanswered leases ran for %d ms",
+				c.Name, got, made, w.books.unanswered[c.Name])
 		}
 	}
 }
@@ -107,9 +122,13 @@ func (w *world) checkCharges() {
 // uncharged describes spending that has not reached the state yet, or returns "".
 func (w *world) uncharged() string {
 	for _, c := range w.campaigns {
-		got, made, lost := w.charged(c.Name), w.books.made[c.Name], w.books.lost[c.Name]
+		got := w.charged(c.Name)
+		made := w.books.made[c.Name]
+		lost := w.books.lost[c.Name]
 		if got.millis+lost.millis < made.millis || got.tokens+lost.tokens < made.tokens {
-			return fmt.Sprintf("C14: %s is charged %+v, but its generators spent %+v, of which crashes may have lost %+v", c.Name, got, made, lost)
+			return fmt.Sprintf(
+				"C14: %s is charged %+v, but its generators spent %+v, of which crashes may have lost %+v",
+				c.Name, got, made, lost)
 		}
 		w.meet("the charges equal the generators' books after a failover", got == made && got.tokens > 0 && w.terms > 1)
 	}
@@ -124,7 +143,11 @@ func treasurer(w *world) func(*client) {
 		if n == nil || c.asks > 0 || n.state.Version() < state.Budgeting {
 			return
 		}
-		command := &state.SetBudget{Budget: state.Budget{Yearly: true, Currency: "EUR"}, Version: n.state.ConfigVersion()}
+
+		command := &state.SetBudget{
+			Budget:  state.Budget{Yearly: true, Currency: "EUR"},
+			Version: n.state.ConfigVersion(),
+		}
 		switch set, calm := len(n.state.Budgets()) > 0, w.odds == (odds{}); {
 		case set && (calm || w.chance(0.3)):
 		case !set && !calm && left > 0:
@@ -144,7 +167,8 @@ func (t *term) reopened(campaign string) {
 	c, _ := s.Campaign(campaign)
 	left := c.Requested[loop.Train] + c.Requested[loop.Evaluation] - c.Total.Abandoned
 	// A campaign with a limit of its own may have reached it, and one whose last samples await the gates needs no more.
-	if len(s.Budgets()) > 0 && c.Spent.Micros > 0 && c.State == state.Running && c.Campaign.Money == 0 && c.Total.Committed+t.leader.Queued(campaign) < left {
+	if len(s.Budgets()) > 0 && c.Spent.Micros > 0 && c.State == state.Running &&
+		c.Campaign.Money == 0 && c.Total.Committed+t.leader.Queued(campaign) < left {
 		t.w.meet("a replacement waits for the budget", true)
 		t.barred[campaign] = true
 	}

@@ -44,13 +44,17 @@ func newNode(w *world, name string) *node {
 	n.life = 1
 	n.pace = w.between(0, 200*time.Millisecond)
 	n.crash = func() {
-		n.state, n.term, n.group, n.posts = nil, nil, nil, nil
+		n.state = nil
+		n.term = nil
+		n.group = nil
+		n.posts = nil
 		if w.leader == n {
 			w.leader = nil
 			w.after(w.between(time.Second/2, 3*time.Second), nil, "an election", w.elect)
 		}
 		w.restart(&n.party, w.between(time.Second/10, 10*time.Second), n.start)
 	}
+
 	n.view = newView()
 	n.start()
 	return n
@@ -59,12 +63,16 @@ func newNode(w *world, name string) *node {
 // start starts the node from the snapshot on its disk, if there is one.
 func (n *node) start() {
 	w := n.w
-	n.flights, n.busy = make(map[int][]*proposal), false
+	n.flights = make(map[int][]*proposal)
+	n.busy = false
+
 	if n.saved == nil {
-		n.state, n.applied = state.New("simulated"), 0
+		n.state = state.New("simulated")
+		n.applied = 0
 	} else {
 		n.restore(n.saved, n.savedAt)
 	}
+
 	if w.chance(0.3) {
 		n.view = newView() // the view's directory is lost, so it is rebuilt
 	}
@@ -78,7 +86,8 @@ func (n *node) restore(snapshot []byte, applied int) {
 	if err != nil {
 		violation("%s cannot restore its snapshot: %v", n.name, err)
 	}
-	n.state, n.applied = restored, applied
+	n.state = restored
+	n.applied = applied
 	n.w.note("%s is restored, as after %d entries", n.name, applied)
 	n.w.meet("a snapshot is restored", true)
 	n.w.ledger.restored(n)
@@ -89,6 +98,7 @@ func (n *node) learn() {
 	if n.busy || n.down || n.applied >= len(n.w.log.entries) {
 		return
 	}
+
 	n.busy = true
 	d := n.w.between(0, n.pace)
 	if n.w.leader == n {
@@ -107,16 +117,19 @@ func (n *node) apply() {
 	if n.applied >= len(w.log.entries) {
 		return // an installed snapshot already covers it
 	}
+
 	index := n.applied
 	entry := decode(w.log.entries[index])
 	events := n.state.Apply(entry)
 	n.applied++
 	if !reflect.DeepEqual(events, w.log.events[index]) {
-		violation("I6: node %s answers entry %d with %+v, the others with %+v", n.name, index, events, w.log.events[index])
+		violation("I6: node %s answers entry %d with %+v, the others with %+v",
+			n.name, index, events, w.log.events[index])
 	}
 	if want, ok := w.log.digests[index]; ok && n.state.Digest() != want {
 		violation("I6: after entry %d node %s has diverged from the others", index, n.name)
 	}
+
 	w.ledger.applied(n)
 	if group := n.flights[index]; group != nil {
 		delete(n.flights, index)
@@ -124,6 +137,7 @@ func (n *node) apply() {
 			p.hear(events[i], nil)
 		}
 	}
+
 	if n.down {
 		return
 	}
@@ -137,17 +151,22 @@ func (n *node) apply() {
 func (n *node) keep() {
 	w := n.w
 	if w.chance(w.odds.snapshot) {
-		frozen, applied := n.state.Snapshot(), n.applied
+		frozen := n.state.Snapshot()
+		applied := n.applied
 		w.after(w.between(0, 2*time.Second), &n.party, "writes a snapshot", func() {
 			var b bytes.Buffer
 			if err := frozen.Encode(&b); err != nil {
 				violation("node %s cannot write its snapshot: %v", n.name, err)
 			}
-			n.saved, n.savedAt = b.Bytes(), applied
+			n.saved = b.Bytes()
+			n.savedAt = applied
 		})
 	}
-	if from := pick(w, w.nodes); n.term == nil && from.savedAt > n.applied && w.happens(w.odds.install) {
-		n.saved, n.savedAt = from.saved, from.savedAt
+
+	from := pick(w, w.nodes)
+	if n.term == nil && from.savedAt > n.applied && w.happens(w.odds.install) {
+		n.saved = from.saved
+		n.savedAt = from.savedAt
 		n.restore(n.saved, n.savedAt)
 		w.meet("a peer's snapshot is installed", true)
 	}
@@ -174,12 +193,14 @@ func (w *world) elect() {
 			able = append(able, n)
 		}
 	}
+
 	if len(able) == 0 {
 		if w.leader == nil {
 			w.after(time.Second, nil, "an election", w.elect)
 		}
 		return
 	}
+
 	old := w.leader
 	n := pick(w, able)
 	w.terms++
@@ -194,12 +215,14 @@ func (w *world) elect() {
 	if n.applied >= n.term.barrier {
 		n.term.begin()
 	}
+
 	number := w.terms
 	var watch func()
 	watch = func() {
 		if w.terms != number || w.leader != n {
 			return
 		}
+
 		switch {
 		case n.paused > w.now && w.chance(0.5), w.happens(w.odds.elect):
 			w.elect()

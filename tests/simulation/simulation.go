@@ -38,7 +38,8 @@ type Failure struct {
 }
 
 func (f *Failure) Error() string {
-	return fmt.Sprintf("%s\nthe last %d steps:\n%s\nto reproduce: HONE_SIMULATION_SEED=%d go test -run 'TestSimulation$' -v ./tests/simulation",
+	return fmt.Sprintf(
+		"%s\nthe last %d steps:\n%s\nto reproduce: HONE_SIMULATION_SEED=%d go test -run 'TestSimulation$' -v ./tests/simulation",
 		f.Broken, traced, f.Trace, f.Seed)
 }
 
@@ -66,8 +67,19 @@ func Run(seed uint64) (outcome Outcome, err error) {
 			}
 			err = &Failure{seed, text, w.traceText()}
 		}
-		outcome = Outcome{Seed: seed, Steps: w.steps, Entries: len(w.log.entries), Faults: w.faults, Committed: w.ledger.committed,
-			Revoked: len(w.ledger.revoked), Posted: len(w.ledger.counted), Time: w.now, Digest: w.truth.Digest(), Met: w.met}
+
+		outcome = Outcome{
+			Seed:      seed,
+			Steps:     w.steps,
+			Entries:   len(w.log.entries),
+			Faults:    w.faults,
+			Committed: w.ledger.committed,
+			Revoked:   len(w.ledger.revoked),
+			Posted:    len(w.ledger.counted),
+			Time:      w.now,
+			Digest:    w.truth.Digest(),
+			Met:       w.met,
+		}
 	}()
 	w.play()
 	return
@@ -113,7 +125,12 @@ type world struct {
 var begun = time.Unix(1_800_000_000, 0).UTC()
 
 func newWorld(seed uint64) *world {
-	w := &world{random: rand.New(rand.NewPCG(seed, 0x686f6e65)), truth: state.New("simulated"), lake: newLake(), met: make(map[string]int)}
+	w := &world{
+		random: rand.New(rand.NewPCG(seed, 0x686f6e65)),
+		truth:  state.New("simulated"),
+		lake:   newLake(),
+		met:    make(map[string]int),
+	}
 	w.current = &w.trace[0]
 	w.ledger = newLedger(w)
 	w.books = newBooks()
@@ -121,6 +138,7 @@ func newWorld(seed uint64) *world {
 	if w.chance(0.5) {
 		w.bulk = w.between(0, 25*time.Second)
 	}
+
 	w.pool = drawGatePool(seed)
 	w.deadly = w.chance(0.3)
 	return w
@@ -189,11 +207,27 @@ func (w *world) draw() odds {
 		return most * (0.05 + 0.95*w.random.Float64())
 	}
 	return odds{
-		drop: some(0.2), duplicate: some(0.2), delay: some(0.15), crash: some(0.01),
-		elect: some(0.3), pause: some(0.3), lose: some(0.2), late: some(0.3), twice: some(0.2), deaf: some(0.2),
-		wiped: some(0.5), mislaid: some(0.1), lie: some(0.6),
-		snapshot: 0.02 + some(0.3), stall: some(0.1), install: some(0.15), jump: some(0.1), behind: some(0.2), unput: some(0.1),
-		hang: some(0.03), faulty: some(0.6),
+		drop:      some(0.2),
+		duplicate: some(0.2),
+		delay:     some(0.15),
+		crash:     some(0.01),
+		elect:     some(0.3),
+		pause:     some(0.3),
+		lose:      some(0.2),
+		late:      some(0.3),
+		twice:     some(0.2),
+		deaf:      some(0.2),
+		wiped:     some(0.5),
+		mislaid:   some(0.1),
+		lie:       some(0.6),
+		snapshot:  0.02 + some(0.3),
+		stall:     some(0.1),
+		install:   some(0.15),
+		jump:      some(0.1),
+		behind:    some(0.2),
+		unput:     some(0.1),
+		hang:      some(0.03),
+		faulty:    some(0.6),
 	}
 }
 
@@ -203,6 +237,7 @@ func (w *world) play() {
 	for faulty := leastFaulty + w.random.IntN(mostFaulty-leastFaulty); faulty > 0 && w.step(); faulty-- {
 		w.look()
 	}
+
 	w.calm()
 	for left := mostCalm; left%8 > 0 || !w.settled(); left-- {
 		if left == 0 || !w.step() {
@@ -215,11 +250,20 @@ func (w *world) play() {
 
 // lab and plain are the space and the policy of all campaigns.
 var (
-	lab = loop.Space{Name: "lab", Version: 1, Factors: []loop.Factor{{Name: "light", Kind: loop.Categorical,
-		Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "high", Target: .75}}}}}
+	lab = loop.Space{
+		Name:    "lab",
+		Version: 1,
+		Factors: []loop.Factor{{
+			Name:   "light",
+			Kind:   loop.Categorical,
+			Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "high", Target: .75}},
+		}},
+	}
 	plain = func() loop.Policy {
 		p := loop.DefaultPolicy()
-		p.Name, p.Version, p.Strategy = "plain", 1, loop.StrategyUniform
+		p.Name = "plain"
+		p.Version = 1
+		p.Strategy = loop.StrategyUniform
 		return p
 	}()
 )
@@ -229,34 +273,58 @@ func (w *world) setUp() {
 	for i := range pick(w, []int{1, 3, 3, 3, 5}) {
 		w.nodes = append(w.nodes, newNode(w, fmt.Sprint("n", i+1)))
 	}
+
 	commands := []state.Command{
 		{PutSpace: &state.PutSpace{Space: lab, Document: "name: lab"}},
 		{PutPolicy: &state.PutPolicy{Policy: plain, Document: "name: plain"}},
 	}
 	for i := range 1 + w.random.IntN(2) {
-		c := &loop.Campaign{Name: string(rune('a' + i)), Space: "lab", Policy: "plain", Generator: generator.Name, Seed: uint64(1000*i) + w.random.Uint64N(1000),
-			Rounds: 1 + w.random.IntN(3), UnitSize: 2 + w.random.IntN(5), MaxAttempts: 1 + w.random.IntN(3),
-			LearnFrom: []loop.LearnFrom{{ModelLine: fmt.Sprint("net-", i)}}, Advance: loop.AdvanceSealed, Decide: loop.DecideAuto}
-		c.Samples = uint64(c.Rounds * (4 + w.random.IntN(20)))
-		if w.chance(0.15) || w.odds.faulty > 0 && w.chance(0.3) { // more than the initial reservation
-			c.UnitSize, c.Samples = 1+w.random.IntN(2), 3*c.Samples
+		c := &loop.Campaign{
+			Name:        string(rune('a' + i)),
+			Space:       "lab",
+			Policy:      "plain",
+			Generator:   generator.Name,
+			Seed:        uint64(1000*i) + w.random.Uint64N(1000),
+			Rounds:      1 + w.random.IntN(3),
+			UnitSize:    2 + w.random.IntN(5),
+			MaxAttempts: 1 + w.random.IntN(3),
+			LearnFrom:   []loop.LearnFrom{{ModelLine: fmt.Sprint("net-", i)}},
+			Advance:     loop.AdvanceSealed,
+			Decide:      loop.DecideAuto,
 		}
+		c.Samples = uint64(c.Rounds * (4 + w.random.IntN(20)))
+		if w.chance(0.15) || (w.odds.faulty > 0 && w.chance(0.3)) { // more than the initial reservation
+			c.UnitSize = 1 + w.random.IntN(2)
+			c.Samples = 3 * c.Samples
+		}
+
 		if w.chance(0.5) {
 			c.Evaluation.Target = uint64(1 + w.random.IntN(6))
 		}
 		if w.chance(0.25) {
 			c.Decide = loop.DecidePropose
 		}
+
 		if i == 0 && w.chance(0.1) {
-			c.Name, c.Rounds, c.MaxAttempts = strict, 1, 1+w.random.IntN(2)
+			c.Name = strict
+			c.Rounds = 1
+			c.MaxAttempts = 1 + w.random.IntN(2)
 		}
+
 		c.Price = loop.Price{GPUHour: 3600} // 1 for each second
 		if c.Rounds > 1 && w.chance(0.4) {
 			c.Money = float64(1 + w.random.IntN(2*int(c.Samples)*each/1000))
 		}
+
 		w.campaigns = append(w.campaigns, c)
-		commands = append(commands, state.Command{CreateCampaign: &state.CreateCampaign{Campaign: *c, SpaceVersion: 1, PolicyVersion: 1, Document: "name: " + c.Name}})
+		commands = append(commands, state.Command{CreateCampaign: &state.CreateCampaign{
+			Campaign:      *c,
+			SpaceVersion:  1,
+			PolicyVersion: 1,
+			Document:      "name: " + c.Name,
+		}})
 	}
+
 	w.enter(encode(state.Entry{At: begun.UnixMicro(), Commands: commands}))
 	for i := range 2 + w.random.IntN(4) {
 		k := newWorker(w, fmt.Sprint("w", i+1))
@@ -287,25 +355,31 @@ func (w *world) why() string {
 	for _, c := range w.campaigns {
 		now, _ := w.truth.Campaign(c.Name)
 		switch {
-		case now.State != state.Done && now.State != state.DoneShort && now.State != state.Closed || now.Total.Pending > 0:
-			return fmt.Sprintf("campaign %s is %s in round %d of %d: %+v", c.Name, now.State, now.Round, now.Campaign.Rounds, now.Total)
+		case (now.State != state.Done && now.State != state.DoneShort && now.State != state.Closed) ||
+			now.Total.Pending > 0:
+			return fmt.Sprintf("campaign %s is %s in round %d of %d: %+v",
+				c.Name, now.State, now.Round, now.Campaign.Rounds, now.Total)
 		case now.Round > 0 && now.Total.Committed > 0 && owes(w.truth, &now):
 			return fmt.Sprintf("campaign %s has unpublished samples", c.Name)
 		}
 	}
+
 	for _, k := range w.workers {
 		if len(k.holds) > 0 {
 			return fmt.Sprintf("worker %s holds %s, and has no verdict", k.name, k.holds[0].unit.ID())
 		}
 	}
+
 	for _, c := range w.clients {
 		if c.asks > 0 {
 			return fmt.Sprintf("%s waits for an answer", c.name)
 		}
 	}
+
 	for _, n := range w.nodes {
 		if n.down || n.applied < len(w.log.entries) || n.view.sequence < n.state.Sequence() {
-			return fmt.Sprintf("node %s has applied %d of %d entries, and shows %d changes", n.name, n.applied, len(w.log.entries), n.view.sequence)
+			return fmt.Sprintf("node %s has applied %d of %d entries, and shows %d changes",
+				n.name, n.applied, len(w.log.entries), n.view.sequence)
 		}
 	}
 	return cmp.Or(w.unwithdrawn(), w.uncharged())

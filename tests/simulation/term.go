@@ -23,10 +23,31 @@ const (
 	solving = 10 * time.Millisecond // time to solve a plan
 )
 
-var options = leader.Options{ReconnectWindow: window, Health: health.Options{SuspectThreshold: 2, HoldThreshold: 5, MinHold: 10 * time.Second, MaxHold: 20 * time.Second, Window: 20 * time.Second},
-	Timeouts: leader.Timeouts{MinBackoff: 2 * time.Second, MaxBackoff: 20 * time.Second, ProbeInterval: time.Second, KeepTimeout: 30 * time.Second},
-	Schedule: schedule.Options{MinLease: 20 * time.Second, FirstLease: 30 * time.Second, StagedLease: time.Minute,
-		AvoidFor: 5 * time.Second, MinDelay: time.Second / 2, MaxDelay: 5 * time.Second, PoisonResetAfter: 20 * time.Second}}
+var options = leader.Options{
+	ReconnectWindow: window,
+	Health: health.Options{
+		SuspectThreshold: 2,
+		HoldThreshold:    5,
+		MinHold:          10 * time.Second,
+		MaxHold:          20 * time.Second,
+		Window:           20 * time.Second,
+	},
+	Timeouts: leader.Timeouts{
+		MinBackoff:    2 * time.Second,
+		MaxBackoff:    20 * time.Second,
+		ProbeInterval: time.Second,
+		KeepTimeout:   30 * time.Second,
+	},
+	Schedule: schedule.Options{
+		MinLease:         20 * time.Second,
+		FirstLease:       30 * time.Second,
+		StagedLease:      time.Minute,
+		AvoidFor:         5 * time.Second,
+		MinDelay:         time.Second / 2,
+		MaxDelay:         5 * time.Second,
+		PoisonResetAfter: 20 * time.Second,
+	},
+}
 
 // term drives package leader on a node that believes it is the leader, as the coordinator does: it manages worker
 // sessions, proposes commands, runs the gates and reads evidence.
@@ -68,7 +89,13 @@ type session struct {
 }
 
 func newTerm(n *node, number int) *term {
-	return &term{w: n.w, n: n, number: number, barrier: len(n.w.log.entries), barred: make(map[string]bool)}
+	return &term{
+		w:       n.w,
+		n:       n,
+		number:  number,
+		barrier: len(n.w.log.entries),
+		barred:  make(map[string]bool),
+	}
 }
 
 // leads reports whether a node's term has begun.
@@ -90,11 +117,13 @@ func (t *term) begin() {
 	o := options
 	o.Run = strconv.Itoa(t.number)
 	if len(t.w.pool.machines) > 0 {
-		t.auditor, t.holding = audit.New(t.w.random.Uint64()), make(map[string]bool)
+		t.auditor = audit.New(t.w.random.Uint64())
+		t.holding = make(map[string]bool)
 		o.Gates.Capacity = func([]string, string) loop.GateCapacity { return t.capacity }
 		t.after(0, "watches the gate machines", t.watchMachines)
 		t.after(0, "withdraws what held gate machines passed", t.withdrawMisjudged)
 	}
+
 	t.leader = leader.New(o)
 	t.model = newLeaseModel(t)
 	t.w.note("term %d of %s begins", t.number, t.n.name)
@@ -102,6 +131,7 @@ func (t *term) begin() {
 	for _, c := range t.n.state.Campaigns() {
 		t.conduct(c.Campaign.Name)
 	}
+
 	t.after(time.Second, "checks heartbeats", t.listen)
 	t.after(reports, "accounts", t.report)
 	t.after(0, "marks the lake", t.keepMark)
@@ -113,6 +143,7 @@ func (t *term) end() {
 	if t.n.term != t {
 		return
 	}
+
 	t.n.term = nil
 	t.w.meet("a deposed leader steps down", true)
 	t.w.note("term %d of %s ends", t.number, t.n.name)
@@ -132,9 +163,11 @@ func (t *term) ask(do func(l *leader.Leader, s *state.State, now time.Time)) {
 		for _, n := range wants.LogLines {
 			t.w.note("the leader notes: %s %v", n.Text, n.Attributes)
 		}
+
 		if wants.Reserve {
 			t.reserve()
 		}
+
 		if wants.ReplicateHolds {
 			for _, h := range t.leader.HoldCommands(t.n.state, t.now()) {
 				t.n.propose(state.Command{HoldWorker: h}, func(event state.Event, _ error) {
@@ -143,12 +176,14 @@ func (t *term) ask(do func(l *leader.Leader, s *state.State, now time.Time)) {
 				})
 			}
 		}
+
 		if wants.Plan != nil {
 			t.after(solving, "has solved a plan", func() {
 				t.ask(func(l *leader.Leader, _ *state.State, now time.Time) { l.ApplyPlan(wants.Plan.Solve(), now) })
 				t.w.meet("workers are planned for", true)
 			})
 		}
+
 		if !wants.Dispatch {
 			break
 		}
@@ -171,6 +206,7 @@ func (t *term) hand(out leader.Assignment) {
 			s.leased[l.Unit] = t.w.now
 		}
 	}
+
 	if s := t.of(out.Worker); s != nil && len(out.Leases) > 0 {
 		s.lease(out.Leases)
 	}
@@ -182,15 +218,18 @@ func (t *term) arm() {
 	if !waits {
 		return
 	}
+
 	at := max(t.w.now+time.Millisecond, due.Sub(begun))
 	if t.armed > t.w.now && t.armed <= at {
 		return
 	}
+
 	t.armed = at
 	t.after(at-t.w.now, "looks at what is due", func() {
 		if t.armed == at {
 			t.armed = 0
 		}
+
 		t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
 			for _, g := range l.Tick(s, now) {
 				if from := t.of(g.Worker); from != nil {
@@ -213,20 +252,25 @@ func (t *term) watch(e *state.Entry, events []state.Event) {
 				t.model.opened(x.Campaign, x.Name)
 			}
 		}
+
 		var reopened []state.RevokedSample
 		switch event := event.(type) {
 		case state.Revoked:
 			reopened = event.Reopened
 		case state.Deleted:
-			reopened = slices.DeleteFunc(slices.Clone(t.w.ledger.erasures[event.ID]), func(x state.RevokedSample) bool { return event.Duplicate })
+			reopened = slices.DeleteFunc(slices.Clone(t.w.ledger.erasures[event.ID]), func(x state.RevokedSample) bool {
+				return event.Duplicate
+			})
 		case state.Configured, state.CampaignSteered: // the simulated operator resumes without admission
 			clear(t.barred)
 		}
+
 		for _, x := range reopened {
 			t.model.opened(x.Campaign, x.Name)
 			t.reopened(x.Campaign)
 		}
 	}
+
 	for _, c := range t.w.campaigns {
 		reopened, is := touched.Campaigns[c.Name]
 		if is {
@@ -247,10 +291,12 @@ func (t *term) reserve() {
 	if t.reserving {
 		return
 	}
+
 	extensions := t.leader.Extensions()
 	if len(extensions) == 0 {
 		return
 	}
+
 	t.reserving = true
 	t.w.meet("more is reserved", true)
 	t.n.propose(state.Command{Commit: &state.Commit{Extensions: extensions}}, func(_ state.Event, err error) {
@@ -272,12 +318,14 @@ func (t *term) report() {
 	var readings []state.Meter
 	var pauses []*state.SteerCampaign
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-		readings, pauses = l.PendingMeters(s, now), l.OverBudget(s, now)
+		readings = l.PendingMeters(s, now)
+		pauses = l.OverBudget(s, now)
 	})
 	for _, pause := range pauses {
 		t.w.meet("a budget pauses a campaign", true)
 		t.n.propose(state.Command{SteerCampaign: pause}, func(state.Event, error) {})
 	}
+
 	if len(readings) > 0 {
 		t.n.propose(state.Command{Account: &state.Account{Meters: readings}}, func(_ state.Event, err error) {
 			if err == nil && t.n.term == t {
@@ -293,7 +341,13 @@ func (t *term) join(k loop.Worker, lease func([]loop.Lease)) *session {
 	t.ends(t.of(k.Name))
 	t.sessions = slices.DeleteFunc(t.sessions, func(s *session) bool { return s.worker == k.Name })
 	t.w.joined++
-	s := &session{id: strconv.Itoa(t.w.joined), worker: k.Name, lease: lease, heard: t.w.now, leased: make(map[loop.Unit]time.Duration)}
+	s := &session{
+		id:     strconv.Itoa(t.w.joined),
+		worker: k.Name,
+		lease:  lease,
+		heard:  t.w.now,
+		leased: make(map[loop.Unit]time.Duration),
+	}
 	t.sessions = append(t.sessions, s)
 	t.model.joined(&k)
 	t.ask(func(l *leader.Leader, s2 *state.State, now time.Time) { l.Join(s2, s.id, k, now) })

@@ -20,17 +20,28 @@ func (t *trainer) look(c *client) {
 	if n == nil || c.asks > 0 {
 		return
 	}
+
 	latest, ok := n.state.Dataset(t.campaign.Name, 0)
 	if !ok || latest.Version <= t.trained {
 		return
 	}
+
 	t.trained = latest.Version
 	line := t.campaign.LearnFrom[0].ModelLine
 	posts := 1 + c.w.random.IntN(3)
-	accepted, left := uint64(0), posts
+	accepted := uint64(0)
+	left := posts
 	for i := range posts {
-		p := &post{rows: 1 + c.w.random.IntN(3), post: loop.Post{Space: "lab", ModelLine: line, Version: versionOf(latest.Version),
-			Key: fmt.Sprint("key-", i), Body: sha256.Sum256(fmt.Append(nil, "body of ", line, latest.Version, i))}}
+		p := &post{
+			rows: 1 + c.w.random.IntN(3),
+			post: loop.Post{
+				Space:     "lab",
+				ModelLine: line,
+				Version:   versionOf(latest.Version),
+				Key:       fmt.Sprint("key-", i),
+				Body:      sha256.Sum256(fmt.Append(nil, "body of ", line, latest.Version, i)),
+			},
+		}
 		c.w.ledger.asked(p)
 		c.post(p, func(a state.PostResult) {
 			c.w.ledger.posted(p, a)
@@ -39,13 +50,21 @@ func (t *trainer) look(c *client) {
 				other.post.Body[0]++
 				c.post(&other, func(a state.PostResult) { c.w.ledger.misposted(&other, a) })
 			}
+
 			accepted += uint64(p.rows)
-			if left--; left > 0 {
+			left--
+			if left > 0 {
 				return
 			}
-			c.command("a sealing", state.Command{SealModel: &state.SealModel{Line: line, Version: versionOf(latest.Version), Rows: accepted}}, func(e state.Event) {
+
+			c.command("a sealing", state.Command{SealModel: &state.SealModel{
+				Line:    line,
+				Version: versionOf(latest.Version),
+				Rows:    accepted,
+			}}, func(e state.Event) {
 				if _, ok := e.(state.ModelSealed); !ok {
-					violation("I1: %d rows were acknowledged of %s of %s, but a sealing with them is answered %+v", accepted, versionOf(latest.Version), line, e)
+					violation("I1: %d rows were acknowledged of %s of %s, but a sealing with them is answered %+v",
+						accepted, versionOf(latest.Version), line, e)
 				}
 			})
 		})
@@ -82,14 +101,20 @@ func (n *node) ingest() {
 	if len(posts) == 0 {
 		return
 	}
+
 	command := &state.Append{}
 	var part content
 	for _, p := range posts {
-		command.Posts = append(command.Posts, state.Posted{Post: p.post, FirstRow: uint32(len(part.posts)), Rows: uint32(p.rows)})
+		command.Posts = append(command.Posts, state.Posted{
+			Post:     p.post,
+			FirstRow: uint32(len(part.posts)),
+			Rows:     uint32(p.rows),
+		})
 		for range p.rows {
 			part.posts = append(part.posts, p.id())
 		}
 	}
+
 	unknown := func() {
 		for _, p := range posts {
 			p.reply(nil, errUnknown)
@@ -100,6 +125,7 @@ func (n *node) ingest() {
 			unknown()
 			return
 		}
+
 		command.Part = o
 		n.propose(state.Command{Append: command}, func(e state.Event, err error) {
 			appended, ok := e.(state.Appended)

@@ -44,7 +44,12 @@ type seen struct {
 }
 
 func newView() *view {
-	return &view{parts: make(map[uint64]*part), samples: make(map[sample]seen), posts: make(map[string]int), built: true}
+	return &view{
+		parts:   make(map[uint64]*part),
+		samples: make(map[sample]seen),
+		posts:   make(map[string]int),
+		built:   true,
+	}
 }
 
 // tail makes the view follow the catalogue, with a lag.
@@ -53,6 +58,7 @@ func (n *node) tail() {
 	if v.busy || v.sequence >= n.state.Sequence() {
 		return
 	}
+
 	v.busy = true
 	n.w.after(n.w.between(0, n.pace), &n.party, "follows the catalogue", func() {
 		v.busy = false
@@ -75,9 +81,12 @@ func (v *view) whole() bool { return v.sequence >= v.lacks }
 // must be rebuilt.
 func (v *view) follow(w *world, s *state.State, limit int) bool {
 	for _, c := range s.Changes(v.sequence, limit) {
-		if c.Sequence <= v.sequence || c.At < v.at || c.Sequence > v.sequence+1 && c.Whole < c.Sequence || c.Whole > s.Sequence() {
-			violation("C20: change %d at %d, whole at %d, follows change %d at %d", c.Sequence, c.At, c.Whole, v.sequence, v.at)
+		if c.Sequence <= v.sequence || c.At < v.at || (c.Sequence > v.sequence+1 && c.Whole < c.Sequence) ||
+			c.Whole > s.Sequence() {
+			violation("C20: change %d at %d, whole at %d, follows change %d at %d",
+				c.Sequence, c.At, c.Whole, v.sequence, v.at)
 		}
+
 		v.lacks = max(v.lacks, c.Whole)
 		v.built = v.built && c.Whole == 0
 		if key := keyOf(&c); key != "" && !w.lake.has(key) {
@@ -86,7 +95,9 @@ func (v *view) follow(w *world, s *state.State, limit int) bool {
 			}
 			return false
 		}
-		v.sequence, v.at = c.Sequence, c.At
+
+		v.sequence = c.Sequence
+		v.at = c.At
 		switch {
 		case c.Part != nil:
 			v.show(w, &c)
@@ -96,6 +107,7 @@ func (v *view) follow(w *world, s *state.State, limit int) bool {
 			v.void(&c)
 		}
 	}
+
 	return true
 }
 
@@ -119,12 +131,16 @@ func (v *view) void(c *loop.Change) {
 	if of == nil {
 		violation("C20: change %d voids rows of change %d, which added no part", c.Sequence, c.Void.Reference)
 	}
+
 	for _, at := range c.Void.Rows {
 		name := anyAttempt(of.rows[at].sample)
 		there, ok := v.samples[name]
-		if ok = ok && there.reference == c.Void.Reference && there.at == at; !ok && v.whole() {
-			violation("C13: change %d revokes row %d of change %d, which is not visible", c.Sequence, at, c.Void.Reference)
+		ok = ok && there.reference == c.Void.Reference && there.at == at
+		if !ok && v.whole() {
+			violation("C13: change %d revokes row %d of change %d, which is not visible",
+				c.Sequence, at, c.Void.Reference)
 		}
+
 		if ok {
 			delete(v.samples, name)
 			if v.changed != nil {
@@ -138,8 +154,11 @@ func (v *view) void(c *loop.Change) {
 func (v *view) show(w *world, c *loop.Change) {
 	p := &part{part: c.Part, first: c.Sequence, last: c.Sequence, posts: make(map[string]int)}
 	if r := c.Replace; r != nil {
-		p.part, p.first, p.last = &r.Part, r.First, r.Last
+		p.part = &r.Part
+		p.first = r.First
+		p.last = r.Last
 	}
+
 	v.parts[c.Sequence] = p
 	object := w.lake.objects[p.part.Object.Key]
 	p.rows = object.rows
@@ -153,9 +172,11 @@ func (v *view) show(w *world, c *loop.Change) {
 			if void(at) {
 				continue
 			}
+
 			name := anyAttempt(r.sample)
 			if there, ok := v.samples[name]; ok && v.whole() {
-				violation("I2: %s is visible as row %d of change %d, and %s as row %d of change %d", there.row.sample, there.at, there.reference, r.sample, at, c.Sequence)
+				violation("I2: %s is visible as row %d of change %d, and %s as row %d of change %d",
+					there.row.sample, there.at, there.reference, r.sample, at, c.Sequence)
 			}
 			v.samples[name] = seen{r, c.Sequence, uint32(at)}
 			if v.changed != nil {
@@ -186,8 +207,10 @@ func (v *view) sorted(wanted func(*sample) bool) []seen {
 }
 
 func compareSamples(a, b *sample) int {
-	m, n := &a.name, &b.name
-	return cmp.Or(cmp.Compare(a.campaign, b.campaign), m.Round-n.Round, int(m.Domain)-int(n.Domain), m.Component-n.Component,
+	m := &a.name
+	n := &b.name
+	return cmp.Or(cmp.Compare(a.campaign, b.campaign), m.Round-n.Round,
+		int(m.Domain)-int(n.Domain), m.Component-n.Component,
 		cmp.Compare(m.Index, n.Index), m.Attempt-n.Attempt)
 }
 

@@ -46,15 +46,22 @@ type hold struct {
 }
 
 func newWorker(w *world, name string) *worker {
-	k := &worker{party: party{name: name}, w: w, slots: 1 + w.random.IntN(2), lies: w.odds.lie > 0 && w.chance(0.5),
-		pace: w.between(200*time.Millisecond, 2*time.Second)}
-	k.life, k.meters = 1, make(map[string]loop.Meter)
+	k := &worker{
+		party: party{name: name},
+		w:     w,
+		slots: 1 + w.random.IntN(2),
+		lies:  w.odds.lie > 0 && w.chance(0.5),
+		pace:  w.between(200*time.Millisecond, 2*time.Second),
+	}
+	k.life = 1
+	k.meters = make(map[string]loop.Meter)
 	k.crash = func() {
 		if s := k.session; s != "" {
 			// The node sees the connection break, at once or never.
 			n := k.node
 			w.send(&n.party, "a connection breaks", func() { n.dropped(s) })
 		}
+
 		k.session = ""
 		w.books.crashed(k.readings())
 		clear(k.meters)
@@ -78,7 +85,9 @@ func (k *worker) start() {
 
 // ask sends a request to the node. If no response arrives before the timeout, the worker reconnects to a random node.
 func (k *worker) ask(what string, timeout time.Duration, do func(n *node, answer func(then func()))) {
-	w, n, life := k.w, k.node, k.life
+	w := k.w
+	n := k.node
+	life := k.life
 	k.call++
 	call := k.call
 	w.send(&n.party, what+" of "+k.name, func() {
@@ -90,6 +99,7 @@ func (k *worker) ask(what string, timeout time.Duration, do func(n *node, answer
 			})
 		})
 	})
+
 	w.after(timeout, &k.party, "has no answer to "+what, func() {
 		if k.call == call {
 			k.elsewhere(nil)
@@ -101,7 +111,8 @@ func (k *worker) ask(what string, timeout time.Duration, do func(n *node, answer
 func (k *worker) elsewhere(to *node) {
 	k.session = ""
 	k.call++
-	if k.node = to; to == nil {
+	k.node = to
+	if to == nil {
 		k.node = pick(k.w, k.w.nodes)
 	}
 	k.w.after(k.w.between(10*time.Millisecond, time.Second), &k.party, "connects", k.connect)
@@ -112,16 +123,27 @@ func (k *worker) connect() {
 	if k.session != "" {
 		return
 	}
-	me := loop.Worker{Name: k.name, Process: k.process(), Metered: true, Slots: k.slots, Type: "gpu", Generators: []loop.Generator{generator}}
+
+	me := loop.Worker{
+		Name:       k.name,
+		Process:    k.process(),
+		Metered:    true,
+		Slots:      k.slots,
+		Type:       "gpu",
+		Generators: []loop.Generator{generator},
+	}
+
 	for _, h := range k.holds {
 		me.Holds = append(me.Holds, h.unit)
 	}
+
 	k.ask("hello", 2*time.Second, func(n *node, answer func(func())) {
 		if !n.leads() {
 			leader := k.w.leader
 			answer(func() { k.elsewhere(leader) })
 			return
 		}
+
 		life := k.life
 		var s *session
 		s = n.term.join(me, func(leases []loop.Lease) {
@@ -133,6 +155,7 @@ func (k *worker) connect() {
 				}
 			})
 		})
+
 		answer(func() {
 			k.session = s.id
 			k.tell()
@@ -169,13 +192,15 @@ func (w *world) hangUp(s *session) {
 
 // poll periodically reports the worker's free capacity, because the leases that the leader pushes may be lost.
 func (k *worker) poll() {
-	w, session := k.w, k.session
+	w := k.w
+	session := k.session
 	free := k.room()
 	k.ask("a request for leases", 20*time.Second, func(n *node, answer func(func())) {
 		if !n.leads() || n.term.session(session) == nil {
 			answer(func() { k.elsewhere(w.leader) })
 			return
 		}
+
 		n.term.ask(func(l *leader.Leader, _ *state.State, now time.Time) {
 			l.RequestUnits(session, 0, now) // withdraw the earlier request
 			if free > 0 {
@@ -183,6 +208,7 @@ func (k *worker) poll() {
 				n.term.hand(out)
 			}
 		})
+
 		answer(func() {
 			call := k.call
 			w.after(8*time.Second, &k.party, "asks for leases again", func() {
@@ -212,6 +238,7 @@ func (k *worker) take(u loop.Unit) {
 			return
 		}
 	}
+
 	h := &hold{unit: u}
 	k.holds = append(k.holds, h)
 	if k.w.happens(k.w.odds.crash) {
@@ -227,15 +254,18 @@ func (k *worker) goOn(h *hold) {
 	if h.underway {
 		return
 	}
+
 	h.underway = true
 	if h.staged {
 		k.deliver(h)
 		return
 	}
+
 	pace := k.pace
 	if k.faulty {
 		pace /= 10
 	}
+
 	k.w.after(k.w.between(pace/4, pace), &k.party, "has made a unit", func() {
 		h.meter = k.spend(h.unit)
 		for i := range h.unit.Count {
@@ -245,6 +275,7 @@ func (k *worker) goOn(h *hold) {
 				return
 			}
 		}
+
 		h.staged = true
 		k.made = append(k.made, h.unit)
 		if k.w.happens(k.w.odds.mislaid) {
@@ -253,6 +284,7 @@ func (k *worker) goOn(h *hold) {
 		} else {
 			k.w.stage(k.name, h.unit, staging{false: k.lies && k.w.happens(k.w.odds.lie/4), blank: k.faulty})
 		}
+
 		if k.lies && k.w.happens(k.w.odds.lie) {
 			k.lie()
 		}
@@ -262,7 +294,8 @@ func (k *worker) goOn(h *hold) {
 
 // tell sends the worker's readings.
 func (k *worker) tell() {
-	readings, n := k.readings(), k.node
+	readings := k.readings()
+	n := k.node
 	k.w.send(&n.party, "the meters of "+k.name, func() {
 		if n.leads() {
 			n.term.read(readings)
@@ -272,7 +305,8 @@ func (k *worker) tell() {
 
 // fail reports that the generator crashed on a unit or, if problem is empty, that the worker returns it unstarted.
 func (k *worker) fail(h *hold, problem string) {
-	session, n := k.session, k.node
+	session := k.session
+	n := k.node
 	k.w.send(&n.party, "a failure of "+k.name, func() {
 		if n.leads() {
 			n.term.fail(session, h.unit, problem)
@@ -283,11 +317,15 @@ func (k *worker) fail(h *hold, problem string) {
 
 // deliver delivers a staged unit, and retries until it gets a verdict.
 func (k *worker) deliver(h *hold) {
-	w, n, session, life := k.w, k.node, k.session, k.life
+	w := k.w
+	n := k.node
+	session := k.session
+	life := k.life
 	if session == "" {
 		h.underway = false // retried in the next session
 		return
 	}
+
 	heard := false
 	retry := func() {
 		w.after(w.between(time.Second/2, 2*time.Second), &k.party, "delivers again", func() {
@@ -300,11 +338,13 @@ func (k *worker) deliver(h *hold) {
 		if !n.leads() {
 			return // the connection is broken, as the worker will notice
 		}
+
 		n.term.deliver(session, k.delivery(h.unit, h.meter), func(standing loop.Standing, err error) {
 			w.send(&k.party, "a verdict", func() {
 				if k.life != life || heard || !slices.Contains(k.holds, h) {
 					return
 				}
+
 				heard = true
 				switch {
 				case errors.Is(err, errUnknown):
@@ -325,6 +365,7 @@ func (k *worker) deliver(h *hold) {
 			})
 		})
 	})
+
 	w.after(15*time.Second, &k.party, "has no verdict", func() {
 		if !heard && slices.Contains(k.holds, h) {
 			heard = true
@@ -338,7 +379,13 @@ const each = 1000
 
 // delivery returns the worker's description of a finished unit.
 func (k *worker) delivery(u loop.Unit, reading *loop.Meter) loop.Delivery {
-	d := loop.Delivery{Worker: k.name, Unit: u, Generator: generator, Millis: int64(u.Count) * each, Meter: reading}
+	d := loop.Delivery{
+		Worker:    k.name,
+		Unit:      u,
+		Generator: generator,
+		Millis:    int64(u.Count) * each,
+		Meter:     reading,
+	}
 	if reading.Usage != nil {
 		d.Usage = loop.Usage{"tokens": uint64(u.Count) * tokensEach}
 	}

@@ -30,8 +30,8 @@ import (
 type candidate struct {
 	item  source.Item
 	asset loop.Asset
-	// files lists the asset's files, and references the files that a model refers to, by their paths in the item's root.
-	// The stored asset names its files relative to the directory base, and contains them with the edits applied.
+	// files lists the asset's files, and references the files that a model refers to, by their paths in the item's
+	// root. The stored asset names its files relative to the directory base, and contains them with the edits applied.
 	files, references []string
 	base              string
 	edits             map[string][]inspect.Edit
@@ -48,7 +48,8 @@ func (c *candidate) reject(gate string, err error) *candidate {
 	if fieldErr, ok := invalid.As(err); ok {
 		err = &loop.Error{Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
 	}
-	c.gate, c.reason = gate, err.Error()
+	c.gate = gate
+	c.reason = err.Error()
 	return c
 }
 
@@ -59,8 +60,11 @@ func (c *candidate) read() (extent float64, err error) {
 		return 0, err
 	}
 	defer root.Close()
-	a, extent := &c.asset, -1.0
+
+	a := &c.asset
+	extent = -1.0
 	c.base = path.Dir(c.item.Path)
+
 	switch info, err := root.Stat(c.item.Path); {
 	case err != nil:
 		return 0, fmt.Errorf("it is no file within %s: %w", c.item.Root, errors.Unwrap(err))
@@ -78,33 +82,46 @@ func (c *candidate) read() (extent float64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		c.edits, c.files, c.thumbnail, c.fingerprint = report.Edits, append([]string{c.item.Path}, report.References...), report.Thumbnail, report.Fingerprint
-		if a.Kind, a.Format = cmp.Or(a.Kind, report.Kind), report.Format; report.Kind == "model" {
+
+		c.edits = report.Edits
+		c.files = append([]string{c.item.Path}, report.References...)
+		c.thumbnail = report.Thumbnail
+		c.fingerprint = report.Fingerprint
+		a.Kind = cmp.Or(a.Kind, report.Kind)
+		a.Format = report.Format
+		if report.Kind == "model" {
 			extent = report.Extent
 		}
+
 		c.note = report.Note
 		for key, value := range report.Attributes {
 			a.Attributes[key] = cmp.Or(a.Attributes[key], value)
 		}
+
 		if c.fingerprint != nil {
 			a.Fingerprint = c.fingerprint.Encode()
 		}
+
 		if file, err := root.Open(c.item.Path); err == nil {
 			if err := errors.Join(source.Verify(file, c.item.Declared.Digest), file.Close()); err != nil {
 				return 0, err
 			}
 		}
 	}
+
 	if a.Kind == "" {
 		return 0, errors.New("its format is unknown: --kind, or a column kind, imports it unopened")
 	}
+
 	// Move base up until it contains every file: a model may refer to files outside its own directory.
 	for _, name := range c.files {
 		for c.base != "." && !strings.HasPrefix(name, c.base+"/") {
 			c.base = path.Dir(c.base)
 		}
 	}
-	a.File, a.Files = strings.TrimPrefix(c.item.Path, c.base+"/"), len(c.files)
+
+	a.File = strings.TrimPrefix(c.item.Path, c.base+"/")
+	a.Files = len(c.files)
 	if err := c.computeDigest(); err != nil {
 		return 0, err
 	}
@@ -115,7 +132,8 @@ func (c *candidate) read() (extent float64, err error) {
 func (c *candidate) computeDigest() error {
 	hasher := &countingHash{Hash: sha256.New()}
 	err := c.writeContent(hasher)
-	c.asset.Bytes, c.asset.Digest = hasher.n, loop.Digest(hasher.Sum(nil))
+	c.asset.Bytes = hasher.n
+	c.asset.Digest = loop.Digest(hasher.Sum(nil))
 	return err
 }
 
@@ -133,16 +151,20 @@ func (c *candidate) readDirectory(root fs.FS) error {
 		case len(c.files) == loop.MaxAssetFiles || !loop.ValidAssetPath(name):
 			return fmt.Errorf("it has more than %d files, or one with an unusable name", loop.MaxAssetFiles)
 		}
+
 		if info, err := fs.Stat(root, name); err != nil || !info.Mode().IsRegular() {
 			return fmt.Errorf("%s is not a plain file within the folder", name)
 		}
-		if c.files = append(c.files, name); inspect.Kind(name) == "" || inspect.Kind(name) == "text" {
+
+		c.files = append(c.files, name)
+		if inspect.Kind(name) == "" || inspect.Kind(name) == "text" {
 			return nil
 		}
 		report, err := inspect.Open(folder, strings.TrimPrefix(name, c.item.Path+"/"))
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
+
 		for edited, edits := range report.Edits {
 			c.edits[path.Join(c.item.Path, edited)] = edits
 		}
@@ -154,6 +176,7 @@ func (c *candidate) readDirectory(root fs.FS) error {
 	if err == nil && len(c.files) < 2 {
 		err = errors.New("it is a directory with fewer than two files: name the file itself")
 	}
+
 	c.asset.Format = "directory"
 	return err
 }
@@ -176,6 +199,7 @@ func (c *candidate) writeContent(w io.Writer) error {
 		return err
 	}
 	defer root.Close()
+
 	archive := tar.NewWriter(w)
 	add := func(name string) error {
 		file, err := root.Open(name)
@@ -183,25 +207,35 @@ func (c *candidate) writeContent(w io.Writer) error {
 			return err
 		}
 		defer file.Close()
+
 		info, err := file.Stat()
 		if err != nil {
 			return err
 		}
+
 		// Apply the edits while copying: pieces alternates between the file's unchanged ranges and the replacements.
 		var pieces []io.Reader
-		dst, size, offset := w, info.Size(), int64(0)
+		dst := w
+
+		size := info.Size()
+		offset := int64(0)
 		for _, e := range c.edits[name] {
 			pieces = append(pieces, io.NewSectionReader(file, offset, e.From-offset), strings.NewReader(e.Text))
-			size, offset = size+int64(len(e.Text))-(e.To-e.From), e.To
+			size = size + int64(len(e.Text)) - (e.To - e.From)
+			offset = e.To
 		}
+
 		if len(c.files) > 1 {
-			dst, err = archive, archive.WriteHeader(&tar.Header{Name: strings.TrimPrefix(name, c.base+"/"), Size: size, Mode: 0o644})
+			dst = archive
+			err = archive.WriteHeader(&tar.Header{Name: strings.TrimPrefix(name, c.base+"/"), Size: size, Mode: 0o644})
 		}
 		if err == nil {
-			_, err = io.Copy(dst, io.MultiReader(append(pieces, io.NewSectionReader(file, offset, info.Size()-offset))...))
+			_, err = io.Copy(dst,
+				io.MultiReader(append(pieces, io.NewSectionReader(file, offset, info.Size()-offset))...))
 		}
 		return err
 	}
+
 	for _, name := range c.files {
 		if err := add(name); err != nil {
 			return err
@@ -238,9 +272,11 @@ func (b *batch) upload(ctx context.Context, client *api.Client) error {
 		return err
 	}
 	defer file.Close()
+
 	if err := os.Remove(file.Name()); err != nil { // so that not even a kill leaves it behind
 		return err
 	}
+
 	buffered := bufio.NewWriterSize(file, 1<<16)
 	if err := cmp.Or(b.write(buffered), buffered.Flush()); err != nil {
 		return err
@@ -248,6 +284,7 @@ func (b *batch) upload(ctx context.Context, client *api.Client) error {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
+
 	_, err = client.ImportAssets(ctx, file)
 	return err
 }
@@ -261,6 +298,7 @@ func (b *batch) write(w io.Writer) error {
 		}
 		return err
 	}
+
 	list, err := json.Marshal(lists.Map(b.candidates, func(c *candidate) *loop.Asset { return &c.asset }))
 	if err == nil {
 		err = writeEntry(api.AssetBatchList, list)
@@ -268,6 +306,7 @@ func (b *batch) write(w io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	for i, c := range b.candidates {
 		if err := out.WriteHeader(&tar.Header{Name: strconv.Itoa(i), Size: c.asset.Bytes}); err != nil {
 			return err
@@ -275,6 +314,7 @@ func (b *batch) write(w io.Writer) error {
 		if err := cmp.Or(c.writeContent(out), out.Flush()); err != nil {
 			return fmt.Errorf("read asset %q again, which may have changed meanwhile: %w", c.asset.Name, err)
 		}
+
 		if c.thumbnail != nil {
 			if err := writeEntry(strconv.Itoa(i)+api.ThumbnailSuffix, c.thumbnail); err != nil {
 				return err

@@ -94,11 +94,18 @@ const (
 
 // Import imports items. After an error, the result counts what was imported before it.
 func Import(ctx context.Context, items []source.Item, o *Options) (Result, error) {
-	x := &importer{o: o, result: Result{Rejected: []Rejection{}, Parts: map[string]bool{}}, catalogue: map[string]loop.Asset{},
-		nameByDigest: map[loop.Digest]string{}, withdrawn: map[loop.Digest]bool{}, admitted: map[string]bool{}}
+	x := &importer{
+		o:            o,
+		result:       Result{Rejected: []Rejection{}, Parts: map[string]bool{}},
+		catalogue:    map[string]loop.Asset{},
+		nameByDigest: map[loop.Digest]string{},
+		withdrawn:    map[loop.Digest]bool{},
+		admitted:     map[string]bool{},
+	}
 	if err := x.loadCatalogue(ctx); err != nil {
 		return x.result, err
 	}
+
 	// Models come first, because the files that they refer to must not be imported as separate assets.
 	models := lists.Filter(items, func(item source.Item) bool { return inspect.Kind(item.Path) == "model" })
 	others := lists.Filter(items, func(item source.Item) bool { return inspect.Kind(item.Path) != "model" })
@@ -108,11 +115,13 @@ func Import(ctx context.Context, items []source.Item, o *Options) (Result, error
 			if err := x.importChunk(ctx, chunk); err != nil {
 				return x.result, err
 			}
-			if done += len(chunk); o.Progress != nil {
+			done += len(chunk)
+			if o.Progress != nil {
 				o.Progress(done)
 			}
 		}
 	}
+
 	err := x.flush(ctx)
 	return x.result, err
 }
@@ -123,15 +132,18 @@ func (x *importer) loadCatalogue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	withdrawals, err := x.o.Client.AssetWithdrawals(ctx, 0)
 	if err != nil {
 		return err
 	}
+
 	for _, w := range withdrawals.Withdrawals {
 		for _, d := range w.Digests {
 			x.withdrawn[d] = true
 		}
 	}
+
 	for a, err := range x.o.Client.Assets(ctx, "NOT withdrawn", 0, status.Sequence) {
 		if err != nil {
 			return fmt.Errorf("read the catalogue: %w", err)
@@ -145,7 +157,8 @@ func (x *importer) addToCatalogue(a *loop.Asset) {
 	if old, ok := x.catalogue[a.Name]; ok {
 		delete(x.nameByDigest, old.Digest)
 	}
-	x.catalogue[a.Name], x.nameByDigest[a.Digest] = *a, a.Name
+	x.catalogue[a.Name] = *a
+	x.nameByDigest[a.Digest] = a.Name
 	if f, err := fingerprint.Decode(a.Fingerprint); err == nil {
 		x.similar.Add(&f, uint64(len(x.similarNames)))
 		x.similarNames = append(x.similarNames, a.Name)
@@ -159,26 +172,35 @@ func (x *importer) importChunk(ctx context.Context, items []source.Item) error {
 	if items[0].URL != "" {
 		group.SetLimit(maxDownloads)
 	}
+
 	for i, item := range items {
 		// A file found by listing a folder is skipped if a model refers to it. Its entry in opened stays nil.
 		if !item.Discovered || !x.result.Parts[item.Path] {
-			group.Go(func() error { opened[i] = x.open(ctx, item); return ctx.Err() })
+			group.Go(func() error {
+				opened[i] = x.open(ctx, item)
+				return ctx.Err()
+			})
 		}
 	}
+
 	if err := group.Wait(); err != nil {
 		return err
 	}
+
 	for _, c := range opened {
 		if c == nil {
 			continue
 		}
+
 		for _, name := range c.references {
 			x.result.Parts[name] = true
 		}
+
 		if !x.admit(c) {
 			c.discard()
 			continue
 		}
+
 		if !x.batch.fits(c) {
 			if err := x.flush(ctx); err != nil {
 				return err
@@ -186,15 +208,23 @@ func (x *importer) importChunk(ctx context.Context, items []source.Item) error {
 		}
 		x.batch.add(c)
 	}
+
 	return nil
 }
 
 // applyDefaults returns the item's declared metadata, completed from Options.Defaults.
 func (x *importer) applyDefaults(item *source.Item) loop.Asset {
-	declared, defaults := &item.Declared, &x.o.Defaults
-	a := loop.Asset{Name: defaults.Name + declared.Name, Kind: cmp.Or(declared.Kind, defaults.Kind), Source: cmp.Or(declared.Source, defaults.Source),
-		License: cmp.Or(declared.License, defaults.License), Attribution: cmp.Or(declared.Attribution, defaults.Attribution),
-		Tags: slices.Compact(slices.Sorted(slices.Values(slices.Concat(declared.Tags, defaults.Tags)))), Attributes: map[string]string{}}
+	declared := &item.Declared
+	defaults := &x.o.Defaults
+	a := loop.Asset{
+		Name:        defaults.Name + declared.Name,
+		Kind:        cmp.Or(declared.Kind, defaults.Kind),
+		Source:      cmp.Or(declared.Source, defaults.Source),
+		License:     cmp.Or(declared.License, defaults.License),
+		Attribution: cmp.Or(declared.Attribution, defaults.Attribution),
+		Tags:        slices.Compact(slices.Sorted(slices.Values(slices.Concat(declared.Tags, defaults.Tags)))),
+		Attributes:  map[string]string{},
+	}
 	maps.Copy(a.Attributes, defaults.Attributes)
 	maps.Copy(a.Attributes, declared.Attributes)
 	return a
@@ -207,18 +237,22 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 	if err := cmp.Or(item.Err, loop.ValidateAssetName(a.Name)); err != nil {
 		return c.reject(GateOpens, err)
 	}
+
 	var err error
-	if a.License, err = license.Normalise(a.License); err != nil {
+	a.License, err = license.Normalise(a.License)
+	if err != nil {
 		return c.reject(GateLicense, err)
 	}
 	if len(x.o.Allowed) > 0 && !license.Allowed(a.License, x.o.Allowed) {
 		return c.reject(GateLicense, fmt.Errorf("its licence %s is not among --allow-license", a.License))
 	}
+
 	if item.URL != "" {
-		// Skip the download if the catalogue already has the file. Without a checksum, the same URL is taken to mean the same
-		// file. A URL with a query never matches: the query may select the file, but is not stored.
+		// Skip the download if the catalogue already has the file. Without a checksum, the same URL is taken to mean
+		// the same file. A URL with a query never matches: the query may select the file, but is not stored.
 		old, ok := x.catalogue[a.Name]
-		if ok && (old.Digest == item.Declared.Digest || item.Declared.Digest.IsZero() && old.Source == item.URL) && metadataMatches(a, &old) {
+		if ok && (old.Digest == item.Declared.Digest || (item.Declared.Digest.IsZero() && old.Source == item.URL)) &&
+			metadataMatches(a, &old) {
 			c.asset = old
 			return c
 		}
@@ -226,19 +260,25 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 			return c.reject(GateOpens, err)
 		}
 	}
+
 	extent, err := c.read()
 	if err != nil {
 		return c.reject(GateOpens, err)
 	}
+
 	// Earlier releases stored models without edits, and so under another digest. If the server knows that digest,
 	// drop the edits, so that the model stays the same asset. Above all, a withdrawn model must stay withdrawn.
 	if unedited := *c; len(c.edits) > 0 {
-		if unedited.edits = nil; unedited.computeDigest() == nil && (x.withdrawn[unedited.asset.Digest] || x.nameByDigest[unedited.asset.Digest] != "") {
+		unedited.edits = nil
+		if unedited.computeDigest() == nil &&
+			(x.withdrawn[unedited.asset.Digest] || x.nameByDigest[unedited.asset.Digest] != "") {
 			c = &unedited
 		}
 	}
+
 	if extent >= 0 && (extent < x.o.MinExtent || extent > x.o.MaxExtent) {
-		return c.reject(GateScale, fmt.Errorf("it measures %.4g m, not %g to %g (--extent): is its unit the metre?", extent, x.o.MinExtent, x.o.MaxExtent))
+		return c.reject(GateScale, fmt.Errorf("it measures %.4g m, not %g to %g (--extent): is its unit the metre?",
+			extent, x.o.MinExtent, x.o.MaxExtent))
 	}
 	return c
 }
@@ -250,7 +290,8 @@ func metadataMatches(declared, a *loop.Asset) bool {
 			return false
 		}
 	}
-	return cmp.Or(declared.Kind, a.Kind) == a.Kind && slices.Equal(declared.Tags, a.Tags) && declared.Source == a.Source && declared.License == a.License && declared.Attribution == a.Attribution
+	return cmp.Or(declared.Kind, a.Kind) == a.Kind && slices.Equal(declared.Tags, a.Tags) &&
+		declared.Source == a.Source && declared.License == a.License && declared.Attribution == a.Attribution
 }
 
 // admit compares a candidate with the catalogue and the earlier items, and reports whether it must be uploaded.
@@ -274,9 +315,11 @@ func (x *importer) admit(c *candidate) bool {
 		c.reject(GateDuplicate, fmt.Errorf("it is a copy of %s", x.nameByDigest[a.Digest]))
 	case c.fingerprint != nil && !x.o.KeepSimilar:
 		if m := x.similar.Search(c.fingerprint); m.Found && x.similarNames[m.ID] != a.Name {
-			c.reject(GateDuplicate, fmt.Errorf("it is a near duplicate of %s (--keep-similar accepts it)", x.similarNames[m.ID]))
+			c.reject(GateDuplicate,
+				fmt.Errorf("it is a near duplicate of %s (--keep-similar accepts it)", x.similarNames[m.ID]))
 		}
 	}
+
 	if c.gate != "" {
 		x.result.Rejected = append(x.result.Rejected, Rejection{a.Name, c.gate, c.reason})
 		return false
@@ -284,7 +327,9 @@ func (x *importer) admit(c *candidate) bool {
 	if c.note != "" {
 		x.result.Notes = append(x.result.Notes, a.Name+": "+c.note)
 	}
-	c.replaces, x.admitted[a.Name] = exists, true
+
+	c.replaces = exists
+	x.admitted[a.Name] = true
 	x.addToCatalogue(a)
 	return true
 }
@@ -296,14 +341,17 @@ func (x *importer) flush(ctx context.Context) error {
 			return err
 		}
 	}
+
 	for _, c := range x.batch.candidates {
-		if x.result.Imported++; c.replaces {
+		x.result.Imported++
+		if c.replaces {
 			x.result.Replaced++
 		}
 		if !x.o.DryRun {
 			c.discard()
 		}
 	}
+
 	x.result.Bytes += x.batch.bytes
 	x.batch = batch{}
 	return nil

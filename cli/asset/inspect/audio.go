@@ -48,13 +48,17 @@ func isPlaceholderSize(size uint32) bool { return size&0x7fff0000 == 0x7fff0000 
 func openWAV(f *file) error {
 	in := bufio.NewReader(f.in)
 	var riff [12]byte
-	if _, err := io.ReadFull(in, riff[:]); err != nil || !slices.Contains([]string{"RIFF", "RIFX", "RF64", "BW64"}, string(riff[:4])) || string(riff[8:]) != "WAVE" {
+	_, err := io.ReadFull(in, riff[:])
+	if err != nil || !slices.Contains([]string{"RIFF", "RIFX", "RF64", "BW64"}, string(riff[:4])) ||
+		string(riff[8:]) != "WAVE" {
 		return errNoSignature
 	}
+
 	var order binary.ByteOrder = binary.LittleEndian
 	if riff[3] == 'X' {
 		order = binary.BigEndian
 	}
+
 	var format waveFormat
 	var ds64 struct{ File, Samples int64 }
 	for offset := int64(len(riff)); ; {
@@ -65,8 +69,12 @@ func openWAV(f *file) error {
 		if err := binary.Read(in, order, &chunk); err != nil {
 			return errors.New("it has no samples")
 		}
+
 		offset += 8
-		name, size, riffSize := string(chunk.Name[:]), int64(chunk.Size), order.Uint32(riff[4:])
+		name := string(chunk.Name[:])
+		size := int64(chunk.Size)
+		riffSize := order.Uint32(riff[4:])
+
 		// The size of the samples may be elsewhere or missing. RF64 keeps it in the ds64 chunk. If the encoder never
 		// filled it in, leaving zero or a placeholder, the samples extend to the end of the file.
 		leftZero := size == 0 && (int64(riffSize) <= offset || isPlaceholderSize(riffSize))
@@ -77,13 +85,16 @@ func openWAV(f *file) error {
 		case name == "data" && (leftZero || leftPlaceholder):
 			size = f.size - offset
 		}
+
 		if size > f.size-offset {
 			return errors.New("it is cut short")
 		}
 		if name == "data" {
 			return f.recordAudio(format.frames(size), int64(format.Rate), int64(format.Channels))
 		}
+
 		content := io.LimitReader(in, size+size%2) // chunks are padded to an even size
+
 		// A chunk that is too short leaves its fields zero.
 		switch name {
 		case "fmt ": // zeros stand in for the last two fields, which PCM lacks
@@ -105,11 +116,14 @@ func openFLAC(f *file) error {
 	if err != nil {
 		return err
 	}
-	info, frames := stream.Info, uint64(0)
+
+	info := stream.Info
+	frames := uint64(0)
 	if !slices.Contains([]uint8{8, 12, 16, 20, 24}, info.BitsPerSample) {
 		f.Note = "Hone cannot decode FLAC of its bit depth, so its attributes come from its header, and its samples are not checked"
 		frames = info.NSamples
 	}
+
 	for frames < info.NSamples || info.NSamples == 0 { // 0 if it was written to a pipe
 		if next, _ := in.Peek(3); slices.Contains([]string{"", "TAG", "APE", "ID3"}, string(next)) {
 			break
@@ -120,6 +134,7 @@ func openFLAC(f *file) error {
 		}
 		frames += uint64(frame.BlockSize)
 	}
+
 	if frames < info.NSamples {
 		return errors.New("it is cut short")
 	}

@@ -22,12 +22,15 @@ func openText(f *file) error {
 	if !utf8.Valid(b) || bytes.IndexByte(b, 0) >= 0 {
 		return errors.New("it is not UTF-8: convert it, for example with iconv")
 	}
-	words, sum := int64(0), sha256.New()
+
+	words := int64(0)
+	sum := sha256.New()
 	for word := range bytes.FieldsSeq(b) {
 		words++
 		sum.Write(word)
 		sum.Write([]byte{' '})
 	}
+
 	if words == 0 {
 		return errors.New("it has no words")
 	}
@@ -44,10 +47,12 @@ func openSafetensors(f *file) error {
 	if err := binary.Read(f.in, binary.LittleEndian, &length); err != nil || length > maxHeader {
 		return errors.New("it has no header")
 	}
+
 	var tensors map[string]json.RawMessage
 	if err := json.NewDecoder(io.LimitReader(f.in, int64(length))).Decode(&tensors); err != nil {
 		return fmt.Errorf("its header: %w", err)
 	}
+
 	var parameters, end int64
 	for name, text := range tensors {
 		var t struct {
@@ -60,12 +65,15 @@ func openSafetensors(f *file) error {
 		if err := json.Unmarshal(text, &t); err != nil {
 			return fmt.Errorf("tensor %.100q: %w", name, err)
 		}
+
 		n := int64(1)
 		for _, side := range t.Shape {
 			n *= side
 		}
-		parameters, end = parameters+n, max(end, t.Offsets[1])
+		parameters = parameters + n
+		end = max(end, t.Offsets[1])
 	}
+
 	if want := 8 + int64(length) + end; want != f.size {
 		return fmt.Errorf("it has %d bytes, but its tensors need %d", f.size, want)
 	}

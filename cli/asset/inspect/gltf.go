@@ -85,6 +85,7 @@ func openGLTF(f *file) error {
 	if err != nil {
 		return err
 	}
+
 	var g gltf
 	if err := json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &g); err != nil {
 		return err
@@ -92,25 +93,36 @@ func openGLTF(f *file) error {
 	if !strings.HasPrefix(g.Asset.Version, "2.") {
 		return fmt.Errorf("its version is %.20q, not 2.0", g.Asset.Version)
 	}
+
 	for _, img := range g.Images {
 		if img.URI.text != "" && !strings.HasPrefix(img.URI.text, "data:") {
 			g.addReference(f, img.URI)
 		}
 	}
+
 	if err := g.loadBuffers(f, embedded); err != nil {
 		return cmp.Or(f.referenceErr, err)
 	}
+
 	// Replace the whole JSON with a copy that has the corrected URIs. In a GLB file, the JSON starts at byte 20, and
 	// the edit also covers the two lengths and the chunk type before it, from byte 8.
 	if g.corrections != nil {
-		edit := Edit{To: int64(len(text)), Text: strings.NewReplacer(g.corrections...).Replace(strings.TrimRight(string(text), " "))}
+		edit := Edit{
+			To:   int64(len(text)),
+			Text: strings.NewReplacer(g.corrections...).Replace(strings.TrimRight(string(text), " ")),
+		}
 		if isGLB { // the header has the lengths of the file and of the JSON, which is padded to 4 bytes
 			edit.Text += "   "[:-len(edit.Text)&3]
 			lengths := binary.LittleEndian.AppendUint32(nil, uint32(f.size-edit.To)+uint32(len(edit.Text)))
-			edit = Edit{8, 20 + edit.To, string(binary.LittleEndian.AppendUint32(lengths, uint32(len(edit.Text)))) + "JSON" + edit.Text}
+			edit = Edit{
+				8,
+				20 + edit.To,
+				string(binary.LittleEndian.AppendUint32(lengths, uint32(len(edit.Text)))) + "JSON" + edit.Text,
+			}
 		}
 		f.Edits[f.name] = []Edit{edit}
 	}
+
 	return g.measure(f)
 }
 
@@ -119,6 +131,7 @@ func splitGLB(b []byte) (text, embedded []byte, err error) {
 	if len(b) < 20 || string(b[:4]) != "glTF" || string(b[16:20]) != "JSON" {
 		return nil, nil, errNoSignature
 	}
+
 	for rest := b[12:]; len(rest) >= 8; {
 		size := int64(binary.LittleEndian.Uint32(rest))
 		if size > int64(len(rest)-8) || int64(binary.LittleEndian.Uint32(b[8:])) > int64(len(b)) {
@@ -138,7 +151,7 @@ func splitGLB(b []byte) (text, embedded []byte, err error) {
 // signs.
 func (g *gltf) addReference(f *file, uri gltfURI) string {
 	reference, err := url.PathUnescape(uri.text)
-	if err != nil || f.locate(f.name, reference) == "" && f.locate(f.name, uri.text) != "" {
+	if err != nil || (f.locate(f.name, reference) == "" && f.locate(f.name, uri.text) != "") {
 		reference = uri.text
 	}
 	name, plain := f.addReference(f.name, reference)
@@ -162,18 +175,22 @@ func (g *gltf) loadBuffers(f *file, embedded []byte) (err error) {
 		case len(buffer.Extensions) > 0:
 			continue
 		}
+
 		if err != nil {
 			return err
 		}
 		if len(g.data[i]) < int(buffer.ByteLength) {
 			return fmt.Errorf("buffer %d has %d of its %d bytes", i, len(g.data[i]), buffer.ByteLength)
 		}
-		if total += len(g.data[i]); total > maxRead {
+		total += len(g.data[i])
+		if total > maxRead {
 			return fmt.Errorf("its buffers have more than %d MiB", maxRead>>20)
 		}
 	}
+
 	for i, view := range g.BufferViews {
-		if int(view.Buffer) >= len(g.Buffers) || uint64(view.ByteOffset)+uint64(view.ByteLength) > uint64(g.Buffers[view.Buffer].ByteLength) {
+		if int(view.Buffer) >= len(g.Buffers) ||
+			uint64(view.ByteOffset)+uint64(view.ByteLength) > uint64(g.Buffers[view.Buffer].ByteLength) {
 			return fmt.Errorf("buffer view %d lies outside its buffer", i)
 		}
 	}

@@ -16,7 +16,8 @@ type gltfUint uint32
 // UnmarshalJSON implements [json.Unmarshaler].
 func (n *gltfUint) UnmarshalJSON(text []byte) error {
 	x, err := strconv.ParseFloat(string(text), 64)
-	if *n = gltfUint(x); (err != nil || float64(*n) != x) && string(text) != "null" {
+	*n = gltfUint(x)
+	if (err != nil || float64(*n) != x) && string(text) != "null" {
 		return fmt.Errorf("%.20s is not an index or a count", text)
 	}
 	return nil
@@ -81,14 +82,18 @@ func (g *gltf) array(a gltfArray, count gltfUint, width int, unit float64) eleme
 	if a.BufferView == nil {
 		return nil
 	}
-	view, c := lookup(g, g.BufferViews, *a.BufferView), components[a.ComponentType]
+
+	view := lookup(g, g.BufferViews, *a.BufferView)
+	c := components[a.ComponentType]
 	stride := max(int(view.ByteStride), width*c.size)
-	if count == 0 || c.size == 0 || stride > 1<<16 || int(a.ByteOffset)+int(count-1)*stride+width*c.size > int(view.ByteLength) {
+	if count == 0 || c.size == 0 || stride > 1<<16 ||
+		int(a.ByteOffset)+int(count-1)*stride+width*c.size > int(view.ByteLength) {
 		g.err = cmp.Or(g.err, errors.New("an accessor lies outside its buffer view, or has no elements or valid type"))
 	}
 	if g.err != nil || g.data[view.Buffer] == nil {
 		return nil
 	}
+
 	data := g.data[view.Buffer][view.ByteOffset+a.ByteOffset:]
 	return func(i int) (e element) {
 		for k := range width {
@@ -103,17 +108,23 @@ func (g *gltf) read(index *gltfUint, width int) elementFunc {
 	if index == nil {
 		return nil
 	}
+
 	a := lookup(g, g.Accessors, *index)
-	dense, s := g.array(a.gltfArray, a.Count, width, a.unit()), a.Sparse
+	dense := g.array(a.gltfArray, a.Count, width, a.unit())
+	s := a.Sparse
 	s.Values.ComponentType = a.ComponentType
-	indices, sparse := g.array(s.Indices, s.Count, 1, 1), g.array(s.Values, s.Count, width, a.unit())
+	indices := g.array(s.Indices, s.Count, 1, 1)
+	sparse := g.array(s.Values, s.Count, width, a.unit())
+
 	// Give up if a part that the accessor declares, dense or sparse, cannot be read, or if it declares neither.
-	if dense == nil && (a.BufferView != nil || s.Count == 0) || s.Count > 0 && (indices == nil || sparse == nil) {
+	if (dense == nil && (a.BufferView != nil || s.Count == 0)) || (s.Count > 0 && (indices == nil || sparse == nil)) {
 		return nil
 	}
+
 	return func(i int) (e element) {
 		// The indices of a sparse accessor ascend. Without a buffer view, its other elements are zero.
-		switch k, found := sort.Find(int(s.Count), func(k int) int { return i - int(indices(k)[0]) }); {
+		k, found := sort.Find(int(s.Count), func(k int) int { return i - int(indices(k)[0]) })
+		switch {
 		case i < 0 || i >= int(a.Count):
 			g.err = fmt.Errorf("there is no vertex or element %d", i)
 		case found:

@@ -49,6 +49,7 @@ func openImage(f *file) error {
 	if err != nil {
 		return err
 	}
+
 	header, err := imagefile.Open(b, maxPixels)
 	if err == nil {
 		err = f.recordDimensions(header.Width, header.Height)
@@ -63,11 +64,13 @@ func openImage(f *file) error {
 	if err != nil {
 		return fmt.Errorf("it %w", err)
 	}
+
 	f.preview = imagefile.Upright(f.preview, b)
 	pixels := sha256.New()
 	if err := fingerprint.WritePixels(pixels, f.preview); err != nil {
 		return err
 	}
+
 	f.Fingerprint = &fingerprint.Fingerprint{Digest: fingerprint.Digest(pixels.Sum(nil)), Distance: nearDistance}
 	if spectrum, ok := fingerprint.SpectrumOf(f.preview); ok {
 		f.Fingerprint.Hash, f.Fingerprint.Tone, f.Fingerprint.Near = spectrum.Hash()
@@ -103,32 +106,42 @@ func openRadiance(f *file) error {
 	if !bytes.HasPrefix(line, []byte("#?")) {
 		return errNoSignature
 	}
+
 	// The header ends with an empty line. The next line gives the size, such as "-Y 512 +X 1024".
 	for err == nil && strings.TrimSpace(string(line)) != "" {
 		line, err = in.ReadSlice('\n')
 	}
+
 	if err == nil {
 		line, err = in.ReadSlice('\n')
 	}
+
 	var rows, columns string
 	var width, height int
-	if _, scanErr := fmt.Sscan(string(line), &rows, &height, &columns, &width); err != nil || scanErr != nil || width > 1<<16 {
+	_, scanErr := fmt.Sscan(string(line), &rows, &height, &columns, &width)
+	if err != nil || scanErr != nil || width > 1<<16 {
 		return errors.New("its header gives no usable size")
 	}
 	if err := f.recordDimensions(width, height); err != nil {
 		return err
 	}
+
 	// A pixel is three 8-bit mantissas and a shared exponent with a bias of 128, so a channel's value is
 	// mantissa × 2^(exponent-136). total sums the pixels' luminance, with the weights of Rec. 709.
-	small, row, total := blankThumbnail(width, height), make([]byte, 4*width), 0.0
+	small := blankThumbnail(width, height)
+	row := make([]byte, 4*width)
+	total := 0.0
 	for y := range height {
 		if err := readScanline(in, row); err != nil {
 			return fmt.Errorf("row %d: %w", y, err)
 		}
+
 		for x := range width {
-			p, scale := row[4*x:], math.Ldexp(1, int(row[4*x+3])-136)
+			p := row[4*x:]
+			scale := math.Ldexp(1, int(row[4*x+3])-136)
 			total += scale * (0.2126*float64(p[0]) + 0.7152*float64(p[1]) + 0.0722*float64(p[2]))
 		}
+
 		for x := range small.Rect.Dx() {
 			p := row[4*(x*width/small.Rect.Dx()):]
 			toneMap := func(channel int) uint8 { // Reinhard's operator, then gamma 2
@@ -138,6 +151,7 @@ func openRadiance(f *file) error {
 			small.SetRGBA(x, y*small.Rect.Dy()/height, color.RGBA{toneMap(0), toneMap(1), toneMap(2), 255})
 		}
 	}
+
 	f.preview = small
 	f.setFloat("luminance", total/float64(width*height))
 	return nil
@@ -149,19 +163,25 @@ func readScanline(in *bufio.Reader, row []byte) error {
 	if _, err := io.ReadFull(in, row[:4]); err != nil {
 		return io.ErrUnexpectedEOF
 	}
+
 	// A run-length encoded row starts with the bytes 2, 2 and its width.
 	if width < 8 || row[0] != 2 || row[1] != 2 || int(row[2])<<8|int(row[3]) != width {
 		_, err := io.ReadFull(in, row[4:])
 		return err
 	}
+
 	var values [128]byte
 	for channel := range 4 {
 		for x := 0; x < width; {
 			code, err := in.ReadByte()
-			// A code above 128 repeats one stored byte code-128 times. Any other code counts the literal bytes that follow.
-			n, stored := int(code), int(code)
+
+			// A code above 128 repeats one stored byte code-128 times. Any other code counts the literal bytes that
+			// follow.
+			n := int(code)
+			stored := int(code)
 			if code > 128 {
-				n, stored = n-128, 1
+				n = n - 128
+				stored = 1
 			}
 			if err == nil {
 				_, err = io.ReadFull(in, values[:stored])
@@ -169,12 +189,14 @@ func readScanline(in *bufio.Reader, row []byte) error {
 			if err != nil || n == 0 || x+n > width {
 				return errors.New("its run-length encoding is cut short or damaged")
 			}
+
 			for i := range n {
 				row[4*(x+i)+channel] = values[i%stored]
 			}
 			x += n
 		}
 	}
+
 	return nil
 }
 
@@ -183,6 +205,7 @@ func openFont(f *file) error {
 	if err != nil {
 		return err
 	}
+
 	collection, err := opentype.ParseCollection(b)
 	if err != nil {
 		return err
@@ -191,16 +214,19 @@ func openFont(f *file) error {
 	if err != nil {
 		return err
 	}
+
 	f.setInt("glyphs", int64(first.NumGlyphs()))
 	for attribute, id := range map[string]sfnt.NameID{"family": sfnt.NameIDFamily, "style": sfnt.NameIDSubfamily} {
 		if name, err := first.Name(nil, id); err == nil && len(name) <= 128 {
 			f.Attributes[attribute] = name
 		}
 	}
+
 	face, err := opentype.NewFace(first, &opentype.FaceOptions{Size: 44, DPI: 72})
 	if err != nil {
 		return err
 	}
+
 	page := blankThumbnail(thumbnailSide, thumbnailSide)
 	for i, text := range []string{"AaGg", "0123"} {
 		(&font.Drawer{Dst: page, Src: image.Black, Face: face, Dot: fixed.P(8, 54+50*i)}).DrawString(text)

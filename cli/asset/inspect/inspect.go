@@ -69,7 +69,8 @@ var formats = map[string]format{
 	"wav": {"audio", openWAV}, "flac": {"audio", openFLAC}, "ogg": {"audio", signature("OggS")},
 	"mp3": {"audio", signature("ID3", "\xff\xfb", "\xff\xfa", "\xff\xf3", "\xff\xf2", "\xff\xe3", "\xff\xe2")},
 	"txt": {"text", openText}, "md": {"text", openText}, "rst": {"text", openText}, "pdf": {"text", signature("%PDF-")},
-	"safetensors": {"checkpoint", openSafetensors}, "gguf": {"checkpoint", signature("GGUF")}, "onnx": {"checkpoint", signature("\x08")},
+	"safetensors": {"checkpoint", openSafetensors}, "gguf": {"checkpoint",
+		signature("GGUF")}, "onnx": {"checkpoint", signature("\x08")},
 	"pt": torchFormat, "pth": torchFormat, "ckpt": torchFormat,
 }
 
@@ -86,16 +87,29 @@ func Open(fsys fs.FS, name string) (_ *Report, err error) {
 		return nil, err
 	}
 	defer in.Close()
+
 	info, err := in.Stat()
 	if err != nil {
 		return nil, err
 	}
+
 	known := formats[extension(name)]
-	f := &file{Report: Report{Kind: known.kind, Format: extension(name), Attributes: map[string]string{}, Edits: map[string][]Edit{}}, folder: fsys, name: name, size: info.Size()}
+	f := &file{
+		Report: Report{
+			Kind:       known.kind,
+			Format:     extension(name),
+			Attributes: map[string]string{},
+			Edits:      map[string][]Edit{},
+		},
+		folder: fsys,
+		name:   name,
+		size:   info.Size(),
+	}
 	head := make([]byte, min(512, f.size))
 	if _, err := io.ReadFull(in, head); err != nil {
 		return nil, err
 	}
+
 	f.in = io.MultiReader(bytes.NewReader(head), in)
 	switch {
 	case f.size == 0:
@@ -107,14 +121,17 @@ func Open(fsys fs.FS, name string) (_ *Report, err error) {
 	case known.kind != "text" && strings.HasPrefix(http.DetectContentType(head), "text/html"):
 		return nil, errors.New("it is a web page")
 	}
+
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("it does not open as %s: %v", f.Format, p)
 		}
 	}()
+
 	if err := known.open(f); err != nil {
 		return &Report{References: f.References}, fmt.Errorf("it does not open as %s: %w", f.Format, err)
 	}
+
 	slices.Sort(f.References)
 	if f.preview != nil {
 		f.Thumbnail, err = thumbnail(f.preview)
@@ -146,7 +163,8 @@ func (f *file) setFloat(attribute string, x float64) {
 func signature(prefixes ...string) func(*file) error {
 	return func(f *file) error {
 		head, err := io.ReadAll(io.LimitReader(f.in, 16))
-		if err == nil && !slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(string(head), p) }) {
+		if err == nil &&
+			!slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(string(head), p) }) {
 			err = errNoSignature
 		}
 		return err

@@ -32,8 +32,10 @@ type mesh struct {
 
 // include extends the bounding box.
 func (m *mesh) include(p vector) {
-	if m.points++; m.points == 1 {
-		m.low, m.high = p, p
+	m.points++
+	if m.points == 1 {
+		m.low = p
+		m.high = p
 	}
 	for axis := range p {
 		m.low[axis], m.high[axis] = min(m.low[axis], p[axis]), max(m.high[axis], p[axis])
@@ -45,16 +47,21 @@ func (m *mesh) report(f *file) error {
 	for axis := range m.low {
 		f.Extent = max(f.Extent, m.high[axis]-m.low[axis])
 	}
+
 	if m.points == 0 {
 		return errors.New("it has no geometry")
 	}
 	if math.IsNaN(f.Extent) || math.IsInf(f.Extent, 0) {
 		return errors.New("its coordinates are not finite")
 	}
-	if f.setInt("triangles", m.triangles); m.unmeasured {
-		f.Extent, f.Note = -1, "its skin or instances are compressed, so it has no extent or thumbnail, and its scale was not checked"
+
+	f.setInt("triangles", m.triangles)
+	if m.unmeasured {
+		f.Extent = -1
+		f.Note = "its skin or instances are compressed, so it has no extent or thumbnail, and its scale was not checked"
 		return f.referenceErr
 	}
+
 	f.setFloat("extent", f.Extent)
 	if m.triangles > 0 && int64(len(m.drawn)) == m.triangles && f.Extent > 0 {
 		f.preview = m.render()
@@ -68,6 +75,7 @@ func (m *mesh) render() image.Image {
 	const maxFilled = 1 << 27 // pixels tested, however large the triangles are
 	sinYaw, cosYaw := math.Sincos(-0.6)
 	sinTilt, cosTilt := math.Sincos(0.45)
+
 	// Scale the bounding box's diagonal to just fit the image. project returns a point's pixel column, its row, and a
 	// depth that grows towards the viewer.
 	scale := 0.98 * side / math.Hypot(math.Hypot(m.high[0]-m.low[0], m.high[1]-m.low[1]), m.high[2]-m.low[2])
@@ -75,34 +83,51 @@ func (m *mesh) render() image.Image {
 		for axis := range p {
 			p[axis] = (p[axis] - (m.low[axis]+m.high[axis])/2) * scale
 		}
-		x, z := cosYaw*p[0]+sinYaw*p[2], cosYaw*p[2]-sinYaw*p[0]
+		x := cosYaw*p[0] + sinYaw*p[2]
+		z := cosYaw*p[2] - sinYaw*p[0]
 		return vector{side/2 + x, side/2 - (cosTilt*p[1] - sinTilt*z), sinTilt*p[1] + cosTilt*z}
 	}
+
 	pixel := func(x float64) int { return int(min(max(x, 0), side-1)) }
-	out, depthBuffer, filled := blankThumbnail(side, side), slices.Repeat([]float64{math.Inf(-1)}, side*side), 0
+	out := blankThumbnail(side, side)
+	depthBuffer := slices.Repeat([]float64{math.Inf(-1)}, side*side)
+	filled := 0
 	for _, t := range m.drawn {
-		a, b, c := project(t[0]), project(t[1]), project(t[2])
-		u, v := vector{b[0] - a[0], b[1] - a[1], b[2] - a[2]}, vector{c[0] - a[0], c[1] - a[1], c[2] - a[2]}
+		a := project(t[0])
+		b := project(t[1])
+		c := project(t[2])
+		u := vector{b[0] - a[0], b[1] - a[1], b[2] - a[2]}
+		v := vector{c[0] - a[0], c[1] - a[1], c[2] - a[2]}
 		normal := vector{u[1]*v[2] - u[2]*v[1], u[2]*v[0] - u[0]*v[2], u[0]*v[1] - u[1]*v[0]}
+
 		// Skip a triangle that is seen edge-on or is not finite, and all triangles once maxFilled is exceeded.
 		if !(math.Abs(normal[2]) > 0) || math.IsInf(normal[2], 0) || filled > maxFilled {
 			continue
 		}
+
 		// Ambient light, plus diffuse light from a fixed direction on either side of the triangle.
-		light := 0.3 + 0.7*math.Abs(-0.36*normal[0]-0.48*normal[1]+0.8*normal[2])/math.Hypot(math.Hypot(normal[0], normal[1]), normal[2])
+		light := 0.3 + 0.7*math.Abs(-0.36*normal[0]-0.48*normal[1]+0.8*normal[2])/math.Hypot(
+			math.Hypot(normal[0], normal[1]), normal[2])
+
 		shade := color.RGBA{uint8(130 * light), uint8(160 * light), uint8(205 * light), 255}
 		for y := pixel(min(a[1], b[1], c[1])); y <= pixel(max(a[1], b[1], c[1])); y++ {
 			for x := pixel(min(a[0], b[0], c[0])); x <= pixel(max(a[0], b[0], c[0])); x++ {
 				filled++
-				dx, dy := float64(x)+0.5-a[0], float64(y)+0.5-a[1]
-				// The pixel's centre is at a + s×u + r×v. Draw it if that is inside the triangle and the nearest so far.
-				s, r := (dx*v[1]-dy*v[0])/normal[2], (dy*u[0]-dx*u[1])/normal[2]
-				if z := a[2] + s*u[2] + r*v[2]; s >= 0 && r >= 0 && s+r <= 1 && z > depthBuffer[y*side+x] {
+				dx := float64(x) + 0.5 - a[0]
+				dy := float64(y) + 0.5 - a[1]
+
+				// The pixel's centre is at a + s×u + r×v. Draw it if that is inside the triangle and the nearest so
+				// far.
+				s := (dx*v[1] - dy*v[0]) / normal[2]
+				r := (dy*u[0] - dx*u[1]) / normal[2]
+				z := a[2] + s*u[2] + r*v[2]
+				if s >= 0 && r >= 0 && s+r <= 1 && z > depthBuffer[y*side+x] {
 					depthBuffer[y*side+x] = z
 					out.SetRGBA(x, y, shade)
 				}
 			}
 		}
 	}
+
 	return out
 }

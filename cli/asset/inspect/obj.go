@@ -25,23 +25,29 @@ func scanStatements(in io.Reader, wanted func(keyword string) bool, visit func(*
 	lines.Buffer(nil, 1<<20)
 	lines.Split(func(data []byte, atEnd bool) (int, []byte, error) {
 		n, line, err := bufio.ScanLines(data, atEnd)
-		start, next = next, next+int64(n)
+		start = next
+		next = next + int64(n)
 		return n, line, err
 	})
+
 	for n := 1; lines.Scan(); n++ {
-		line, from := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff")), start
+		line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff"))
+		from := start
 		end := strings.IndexFunc(line, unicode.IsSpace)
 		if end < 0 || !wanted(line[:end]) {
 			continue
 		}
+
 		// A trailing backslash continues the statement on the next line, unless it is in a comment.
 		for ; strings.HasSuffix(line, `\`) && !strings.Contains(line, " #") && len(line) < 1<<16 && lines.Scan(); n++ {
 			line = line[:len(line)-1] + " " + strings.TrimSpace(lines.Text())
 		}
-		if err := visit(&statement{line[:end], strings.TrimSpace(line[end:]), from, start + int64(len(lines.Bytes()))}); err != nil {
+		err := visit(&statement{line[:end], strings.TrimSpace(line[end:]), from, start + int64(len(lines.Bytes()))})
+		if err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
 	}
+
 	return lines.Err()
 }
 
@@ -49,9 +55,12 @@ func openOBJ(f *file) error {
 	if f.size > maxRead {
 		return fmt.Errorf("it has more than %d MiB", maxRead>>20)
 	}
+
 	var m mesh
 	var vertices []vector
-	err := scanStatements(f.in, func(keyword string) bool { return keyword == "v" || keyword == "f" || keyword == "mtllib" }, func(s *statement) (err error) {
+	err := scanStatements(f.in, func(keyword string) bool {
+		return keyword == "v" || keyword == "f" || keyword == "mtllib"
+	}, func(s *statement) (err error) {
 		rest, _, _ := strings.Cut(" "+s.rest, " #")
 		switch words := strings.Fields(rest); {
 		case s.keyword == "mtllib":
@@ -61,17 +70,20 @@ func openOBJ(f *file) error {
 		case len(words) > 0:
 			var p vector
 			for axis := range p {
-				if p[axis], err = strconv.ParseFloat(words[min(axis, len(words)-1)], 64); err != nil || len(words) < 3 {
+				p[axis], err = strconv.ParseFloat(words[min(axis, len(words)-1)], 64)
+				if err != nil || len(words) < 3 {
 					return errors.New("a vertex needs three numbers")
 				}
 			}
 			vertices = append(vertices, p)
 		}
+
 		return nil
 	})
 	if err != nil {
 		return err
 	}
+
 	// Vertices that no face uses are invisible, so they count only in a model without faces.
 	for i := 0; m.triangles == 0 && i < len(vertices); i++ {
 		m.include(vertices[i])
@@ -85,6 +97,7 @@ func (m *mesh) addFace(vertices []vector, corners []string) error {
 	for k, corner := range corners {
 		number, _, _ := strings.Cut(corner, "/")
 		i, err := strconv.Atoi(number)
+
 		// Vertices are numbered from 1. A negative number counts back from the latest vertex.
 		if i < 0 {
 			i += len(vertices) + 1
@@ -92,16 +105,23 @@ func (m *mesh) addFace(vertices []vector, corners []string) error {
 		if err != nil || i < 1 || i > len(vertices) {
 			return fmt.Errorf("there is no vertex %.20q", number)
 		}
-		if t[1], t[2] = t[2], vertices[i-1]; k == 0 {
+
+		t[1] = t[2]
+		t[2] = vertices[i-1]
+		if k == 0 {
 			t[0] = t[2]
 		}
-		if m.include(t[2]); k < 2 {
+
+		m.include(t[2])
+		if k < 2 {
 			continue
 		}
-		if m.triangles++; len(m.drawn) < maxDrawn {
+		m.triangles++
+		if len(m.drawn) < maxDrawn {
 			m.drawn = append(m.drawn, t)
 		}
 	}
+
 	return nil
 }
 
@@ -119,7 +139,8 @@ var (
 func (f *file) splitName(from, text string) (name, options string) {
 	for _, end := range slices.Backward(nameEnd.FindAllStringIndex(text, 16)) {
 		name = text[:end[0]]
-		if options, _, _ = strings.Cut(text[end[0]:], "#"); f.locate(from, name) != "" {
+		options, _, _ = strings.Cut(text[end[0]:], "#")
+		if f.locate(from, name) != "" {
 			break
 		}
 	}
@@ -129,20 +150,25 @@ func (f *file) splitName(from, text string) (name, options string) {
 // openLibraries records the material libraries of a statement: one whose name may have spaces, or several.
 func (f *file) openLibraries(s *statement) error {
 	written, _ := f.splitName(f.name, s.rest)
-	references, edited := []string{written}, false
+	references := []string{written}
+	edited := false
 	if f.locate(f.name, written) == "" {
 		references = libraryName.FindAllString(written, -1)
 	}
+
 	for i, reference := range references {
 		known := len(f.References)
 		name, plain := f.addReference(f.name, reference)
 		// Scan a library for textures only the first time that it is referred to.
-		if references[i], edited = plain, edited || !isPlain(reference, plain); len(f.References) > known {
+		references[i] = plain
+		edited = edited || !isPlain(reference, plain)
+		if len(f.References) > known {
 			if err := f.openMaterials(name); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 		}
 	}
+
 	if edited {
 		f.Edits[f.name] = append(f.Edits[f.name], Edit{s.from, s.to, "mtllib " + strings.Join(references, "\nmtllib ")})
 	}
@@ -151,7 +177,8 @@ func (f *file) openLibraries(s *statement) error {
 
 func isTextureKeyword(keyword string) bool {
 	keyword = strings.ToLower(keyword)
-	return strings.HasPrefix(keyword, "map_") && keyword != "map_aat" || slices.Contains([]string{"bump", "disp", "decal", "norm", "refl"}, keyword)
+	return (strings.HasPrefix(keyword, "map_") && keyword != "map_aat") ||
+		slices.Contains([]string{"bump", "disp", "decal", "norm", "refl"}, keyword)
 }
 
 // openMaterials records the textures of a material library.
@@ -161,15 +188,21 @@ func (f *file) openMaterials(library string) error {
 		return err
 	}
 	defer in.Close()
+
 	return scanStatements(in, isTextureKeyword, func(s *statement) error {
 		before := leadingOptions.FindString(s.rest)
 		written, after := f.splitName(library, s.rest[len(before):])
 		if written == "" {
 			return nil
 		}
+
 		// Most programs take the end of the line for the name, so options move to the front.
 		if _, plain := f.addReference(library, written); !isPlain(written, plain) || after != "" {
-			f.Edits[library] = append(f.Edits[library], Edit{s.from, s.to, strings.Join(strings.Fields(s.keyword+" "+before+after), " ") + " " + plain})
+			f.Edits[library] = append(f.Edits[library], Edit{
+				s.from,
+				s.to,
+				strings.Join(strings.Fields(s.keyword+" "+before+after), " ") + " " + plain,
+			})
 		}
 		return nil
 	})

@@ -36,11 +36,14 @@ func (f *file) locate(from, reference string) string {
 	if !utf8.ValidString(reference) {
 		reference, _ = charmap.Windows1252.NewDecoder().String(reference) // every byte decodes
 	}
+
 	reference = toSlash(reference)
 	if !absolute.MatchString(reference) {
 		return f.find(path.Join(path.Dir(from), reference))
 	}
-	for suffix, more := absolute.ReplaceAllString(reference, ""), true; more && len(suffix) < 1024; _, suffix, more = strings.Cut(suffix, "/") {
+
+	for suffix, more := absolute.ReplaceAllString(reference, ""), true; more &&
+		len(suffix) < 1024; _, suffix, more = strings.Cut(suffix, "/") {
 		for dir := path.Dir(from); ; dir = path.Dir(dir) {
 			if name := f.find(path.Join(dir, suffix)); name != "" {
 				return name
@@ -63,17 +66,21 @@ func (f *file) find(name string) (found string) {
 	if !loop.ValidAssetPath(name) {
 		return ""
 	}
+
 	for part := range strings.SplitSeq(name, "/") {
 		if _, err := fs.Stat(f.folder, path.Join(found, part)); err != nil {
 			entries, _ := fs.ReadDir(f.folder, cmp.Or(found, ".")) // an unreadable directory has no match
-			if entries = slices.DeleteFunc(entries, func(d fs.DirEntry) bool { return fold(d.Name()) != fold(part) }); len(entries) != 1 {
+			entries = slices.DeleteFunc(entries, func(d fs.DirEntry) bool { return fold(d.Name()) != fold(part) })
+			if len(entries) != 1 {
 				return ""
 			}
 			part = entries[0].Name()
 		}
 		found = path.Join(found, part)
 	}
-	if info, err := fs.Stat(f.folder, found); err != nil || !info.Mode().IsRegular() || !loop.ValidAssetPath(found) {
+
+	info, err := fs.Stat(f.folder, found)
+	if err != nil || !info.Mode().IsRegular() || !loop.ValidAssetPath(found) {
 		return ""
 	}
 	return found
@@ -86,13 +93,16 @@ func (f *file) addReference(from, reference string) (name, plain string) {
 	name = f.locate(from, reference)
 	switch {
 	case name == "":
-		f.referenceErr = cmp.Or(f.referenceErr, fmt.Errorf("%s refers to %.200q, which is missing or outside the imported folder: import a folder that contains both, or embed that file", from, reference))
+		f.referenceErr = cmp.Or(f.referenceErr,
+			fmt.Errorf("%s refers to %.200q, which is missing or outside the imported folder: import a folder that contains both, or embed that file",
+				from, reference))
 	case name == f.name || slices.Contains(f.References, name):
 	case len(f.References) == loop.MaxAssetFiles-1:
 		f.referenceErr = fmt.Errorf("it refers to more than %d files", loop.MaxAssetFiles-1)
 	default:
 		f.References = append(f.References, name)
 	}
+
 	plain, _ = filepath.Rel(path.Dir(from), name) // both are relative to the folder
 	return name, filepath.ToSlash(plain)
 }

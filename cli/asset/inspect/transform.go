@@ -24,16 +24,22 @@ func (n *gltfNode) transform() transform {
 	if n.Matrix != nil {
 		return *n.Matrix
 	}
+
 	var x, y, z, w float64
 	if n.Rotation != nil {
-		x, y, z, w = n.Rotation[0], n.Rotation[1], n.Rotation[2], n.Rotation[3]
+		x = n.Rotation[0]
+		y = n.Rotation[1]
+		z = n.Rotation[2]
+		w = n.Rotation[3]
 	}
+
 	m := transform{
 		1 - 2*(y*y+z*z), 2 * (x*y + z*w), 2 * (x*z - y*w), 0,
 		2 * (x*y - z*w), 1 - 2*(x*x+z*z), 2 * (y*z + x*w), 0,
 		2 * (x*z + y*w), 2 * (y*z - x*w), 1 - 2*(x*x+y*y), 0,
 		n.Translation[0], n.Translation[1], n.Translation[2], 1,
 	}
+
 	for i := 0; n.Scale != nil && i < 12; i++ {
 		m[i] *= n.Scale[i/4]
 	}

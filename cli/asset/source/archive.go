@@ -34,7 +34,9 @@ const (
 
 // IsArchive reports whether a file's name is that of an archive.
 func IsArchive(name string) bool {
-	return slices.ContainsFunc([]string{".zip", ".tar", ".tar.gz", ".tgz"}, func(ext string) bool { return strings.HasSuffix(strings.ToLower(name), ext) })
+	return slices.ContainsFunc([]string{".zip", ".tar", ".tar.gz", ".tgz"}, func(ext string) bool {
+		return strings.HasSuffix(strings.ToLower(name), ext)
+	})
 }
 
 // unpacker unpacks one archive into dir. remaining is the part of limit that is still unused, in bytes.
@@ -51,10 +53,12 @@ func Unpack(ctx context.Context, archive, dir string) error {
 		return err
 	}
 	defer file.Close()
+
 	info, err := file.Stat()
 	if err != nil {
 		return err
 	}
+
 	limit := max(minLimit, maxRatio*info.Size())
 	u := &unpacker{ctx: ctx, dir: dir, limit: limit, remaining: limit}
 	if strings.EqualFold(filepath.Ext(archive), ".zip") {
@@ -62,6 +66,7 @@ func Unpack(ctx context.Context, archive, dir string) error {
 	} else {
 		err = u.tar(file, !strings.EqualFold(filepath.Ext(archive), ".tar"))
 	}
+
 	if err != nil {
 		return fmt.Errorf("unpack %s: %w; nothing was imported", archive, err)
 	}
@@ -73,16 +78,23 @@ func (u *unpacker) zip(file io.ReaderAt, size int64) error {
 	if err != nil {
 		return err
 	}
+
 	const encrypted = 1 // a flag
+
 	// The reader enforces the declared sizes, so a bomb is rejected before anything is written.
 	for _, f := range archive.File {
-		if f.Name = zipName(f); !skipped(f.Name, f.Mode()) && (f.Flags&encrypted != 0 || f.Method != zip.Store && f.Method != zip.Deflate) {
-			return fmt.Errorf("its entry %.200q is encrypted, or compressed by another method than Deflate: unpack it yourself and import the folder", f.Name)
+		f.Name = zipName(f)
+		if !skipped(f.Name, f.Mode()) &&
+			(f.Flags&encrypted != 0 || (f.Method != zip.Store && f.Method != zip.Deflate)) {
+			return fmt.Errorf(
+				"its entry %.200q is encrypted, or compressed by another method than Deflate: unpack it yourself and import the folder",
+				f.Name)
 		}
 		if err := u.checkEntry(f.Name, f.Mode(), int64(min(f.UncompressedSize64, 1<<62))); err != nil {
 			return err
 		}
 	}
+
 	for _, f := range archive.File {
 		if skipped(f.Name, f.Mode()) {
 			continue
@@ -106,11 +118,13 @@ func zipName(f *zip.File) string {
 	if !utf8.ValidString(name) { // macOS writes UTF-8 without declaring it
 		name, _ = charmap.CodePage437.NewDecoder().String(name) // every byte has a character
 	}
+
 	// An extra field has a 2-byte ID and a 2-byte length. The Unicode path field continues with a version byte, the
 	// CRC-32 of the name that it replaces, and the new name from byte 9. A stale field has the wrong CRC.
 	for extra := f.Extra; len(extra) >= 4; {
 		end := min(4+int(binary.LittleEndian.Uint16(extra[2:])), len(extra))
-		if binary.LittleEndian.Uint16(extra) == unicodePath && end > 9 && binary.LittleEndian.Uint32(extra[5:]) == crc32.ChecksumIEEE([]byte(f.Name)) {
+		if binary.LittleEndian.Uint16(extra) == unicodePath && end > 9 &&
+			binary.LittleEndian.Uint32(extra[5:]) == crc32.ChecksumIEEE([]byte(f.Name)) {
 			name = string(extra[9:end])
 		}
 		extra = extra[end:]
@@ -125,10 +139,12 @@ func skipped(name string, mode fs.FileMode) bool {
 
 func (u *unpacker) tar(file io.Reader, compressed bool) (err error) {
 	if compressed {
-		if file, err = gzip.NewReader(file); err != nil {
+		file, err = gzip.NewReader(file)
+		if err != nil {
 			return err
 		}
 	}
+
 	for archive := tar.NewReader(file); ; {
 		h, err := archive.Next()
 		if errors.Is(err, io.EOF) {
@@ -137,6 +153,7 @@ func (u *unpacker) tar(file io.Reader, compressed bool) (err error) {
 		if err != nil {
 			return err
 		}
+
 		mode := h.FileInfo().Mode()
 		switch h.Typeflag {
 		case tar.TypeXGlobalHeader:
@@ -144,7 +161,9 @@ func (u *unpacker) tar(file io.Reader, compressed bool) (err error) {
 		case tar.TypeLink:
 			mode = fs.ModeSymlink
 		}
-		if err = u.checkEntry(h.Name, mode, h.Size); err == nil && !skipped(h.Name, mode) {
+
+		err = u.checkEntry(h.Name, mode, h.Size)
+		if err == nil && !skipped(h.Name, mode) {
 			err = u.write(h.Name, archive)
 		}
 		if err != nil {
@@ -164,7 +183,9 @@ func (u *unpacker) checkEntry(name string, mode fs.FileMode, size int64) error {
 	case written && !mode.IsRegular():
 		return fmt.Errorf("its entry %.200q is a link or a device: pack the files themselves", name)
 	case u.remaining < 0:
-		return fmt.Errorf("it unpacks to more than %s, over %d times its size: if you trust it, unpack it yourself and import the folder", humanize.Size(u.limit), maxRatio)
+		return fmt.Errorf(
+			"it unpacks to more than %s, over %d times its size: if you trust it, unpack it yourself and import the folder",
+			humanize.Size(u.limit), maxRatio)
 	}
 	return u.ctx.Err()
 }
@@ -173,6 +194,7 @@ func (u *unpacker) write(name string, content io.Reader) error {
 	if err := u.ctx.Err(); err != nil {
 		return err
 	}
+
 	to := filepath.Join(u.dir, filepath.FromSlash(entryPath(name)))
 	if err := os.MkdirAll(filepath.Dir(to), 0o750); err != nil {
 		return err
@@ -181,6 +203,7 @@ func (u *unpacker) write(name string, content io.Reader) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = io.Copy(file, content)
 	return errors.Join(err, file.Close())
 }

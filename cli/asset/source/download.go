@@ -42,10 +42,12 @@ const maxAttempts = 4
 // describeURL returns a URL without the parts that may hold credentials, and the name of its file.
 func describeURL(text string) (public, name string, err error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
 		return "", "", errors.New("its URL does not begin with http:// or https://")
 	}
-	u.User, u.RawQuery, u.Fragment = nil, "", ""
+	u.User = nil
+	u.RawQuery = ""
+	u.Fragment = ""
 	return u.String(), path.Base(u.Path), nil
 }
 
@@ -61,9 +63,12 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 	if !loop.ValidAssetPath(item.Path) {
 		return errors.New("its URL names no file: add a column file, with a name such as chair.glb")
 	}
+
 	// Each item has a directory with a stable name, so that a later run finds its complete or partial file.
-	root := filepath.Join(d.Dir, fmt.Sprintf("%x", sha256.Sum256([]byte(item.URL+"\n"+item.Declared.Name+"\n"+item.Declared.Digest.String())))[:32])
-	complete, partial := filepath.Join(root, item.Path), filepath.Join(root, ".partial")
+	root := filepath.Join(d.Dir, fmt.Sprintf("%x",
+		sha256.Sum256([]byte(item.URL+"\n"+item.Declared.Name+"\n"+item.Declared.Digest.String())))[:32])
+	complete := filepath.Join(root, item.Path)
+	partial := filepath.Join(root, ".partial")
 	if _, err := os.Stat(complete); err == nil {
 		item.Root = root
 		return nil
@@ -71,18 +76,25 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 	if err := os.MkdirAll(root, 0o700); err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeoutCause(ctx, d.Timeout, fmt.Errorf("the download takes more than %v (--timeout); the same command continues it", d.Timeout))
+
+	limited, cancel := context.WithTimeoutCause(ctx, d.Timeout,
+		fmt.Errorf("the download takes more than %v (--timeout); the same command continues it", d.Timeout))
 	defer cancel()
+
 	// Retry temporary errors with exponential backoff. An attempt that gets further than any before resets the count.
 	for failures, furthest := 0, int64(0); ; {
 		size, err := d.attempt(limited, item, partial)
 		if err == nil {
 			break
 		}
+
 		temporary, ok := errors.AsType[temporaryError](err)
-		if failures++; size > furthest {
-			failures, furthest = 1, size
+		failures++
+		if size > furthest {
+			failures = 1
+			furthest = size
 		}
+
 		switch {
 		case limited.Err() != nil:
 			return context.Cause(limited)
@@ -93,6 +105,7 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 		}
 		wait.Sleep(limited, max(temporary.retryAfter, d.Backoff<<(failures-1)))
 	}
+
 	if err := verify(partial, item.Declared.Digest); err != nil {
 		return errors.Join(err, os.RemoveAll(root))
 	}
@@ -114,6 +127,7 @@ func Verify(content io.Reader, want loop.Digest) error {
 	if want.IsZero() {
 		return nil
 	}
+
 	sum := sha256.New()
 	if _, err := io.Copy(sum, content); err != nil {
 		return err
@@ -128,51 +142,68 @@ func Verify(content io.Reader, want loop.Digest) error {
 func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (size int64, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	stalled := time.AfterFunc(d.Stall, func() { cancel(fmt.Errorf("the server sent nothing for %v", d.Stall)) })
 	defer stalled.Stop()
+
 	retryable := func(err error) error {
 		if request, ok := errors.AsType[*url.Error](err); ok {
 			err = request.Err // without the URL, which may hold credentials
 		}
 		return temporaryError{error: fmt.Errorf("the download failed: %w", cmp.Or(context.Cause(ctx), err))}
 	}
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, item.URL, nil)
 	if err != nil {
 		return 0, err
 	}
+
 	// Resume a partial file only if a change on the server would be noticed: by the checksum, or by the validator,
 	// which is the ETag or Last-Modified header saved when the download began.
 	request.Header.Set("Accept-Encoding", "identity")   // ranges count the stored bytes
 	validator, _ := os.ReadFile(partial + "-validator") // empty if there is none
-	if info, err := os.Stat(partial); err == nil && info.Size() > 0 && (len(validator) > 0 || !item.Declared.Digest.IsZero()) {
+	if info, err := os.Stat(partial); err == nil && info.Size() > 0 &&
+		(len(validator) > 0 || !item.Declared.Digest.IsZero()) {
 		size = info.Size()
-		if request.Header.Set("Range", fmt.Sprintf("bytes=%d-", size)); len(validator) > 0 {
+		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", size))
+		if len(validator) > 0 {
 			request.Header.Set("If-Range", string(validator))
 		}
 	}
+
 	response, err := d.Client.Do(request)
 	if err != nil {
 		return size, retryable(err)
 	}
 	defer response.Body.Close()
+
 	// The server either sends the whole file, which replaces the partial one, or continues where that ends.
 	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
 	switch status := response.StatusCode; {
 	case status == http.StatusOK:
-		size, flags = 0, flags|os.O_TRUNC
-	case status == http.StatusPartialContent && strings.HasPrefix(response.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", size)):
+		size = 0
+		flags = flags | os.O_TRUNC
+	case status == http.StatusPartialContent &&
+		strings.HasPrefix(response.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", size)):
 	case status == http.StatusRequestedRangeNotSatisfiable && size > 0:
-		return 0, temporaryError{error: errors.Join(errors.New("the file has changed on the server"), os.Remove(partial))}
+		return 0, temporaryError{
+			error: errors.Join(errors.New("the file has changed on the server"), os.Remove(partial)),
+		}
 	case status == http.StatusTooManyRequests || status >= http.StatusInternalServerError:
 		seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // 0 for a date
-		return size, temporaryError{fmt.Errorf("the server answers %s", response.Status), time.Duration(seconds) * time.Second}
+		return size, temporaryError{
+			fmt.Errorf("the server answers %s", response.Status),
+			time.Duration(seconds) * time.Second,
+		}
 	default:
 		return size, fmt.Errorf("the server answers %s", response.Status)
 	}
+
 	tooLarge := fmt.Errorf("the download has more than %s (--max-size), or never ends", humanize.Size(d.MaxBytes))
 	if size+response.ContentLength > d.MaxBytes {
 		return size, tooLarge
 	}
+
 	body := bufio.NewReader(response.Body)
 	if head, _ := body.Peek(512); size == 0 && isUnexpectedHTML(item.Path, response.Header.Get("Content-Type"), head) {
 		return 0, errors.New("its URL answers with a web page, perhaps to sign in: give the URL of the file itself")
@@ -182,19 +213,23 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 		return size, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
+
 	// A download from the start saves its validator for later attempts.
 	if size == 0 {
-		if validator = []byte(response.Header.Get("ETag")); len(validator) == 0 || validator[0] == 'W' { // If-Range does not accept a weak ETag
+		validator = []byte(response.Header.Get("ETag"))
+		if len(validator) == 0 || validator[0] == 'W' { // If-Range does not accept a weak ETag
 			validator = []byte(response.Header.Get("Last-Modified"))
 		}
 		if err := os.WriteFile(partial+"-validator", validator, 0o600); err != nil {
 			return 0, err
 		}
 	}
+
 	for buffer := make([]byte, 64<<10); ; {
 		n, readErr := body.Read(buffer)
 		stalled.Reset(d.Stall)
-		if size += int64(n); size > d.MaxBytes {
+		size += int64(n)
+		if size > d.MaxBytes {
 			return size, tooLarge
 		}
 		if _, err := file.Write(buffer[:n]); err != nil {
@@ -203,6 +238,7 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 		if d.Received != nil {
 			d.Received(int64(n))
 		}
+
 		if errors.Is(readErr, io.EOF) {
 			return size, nil
 		}
@@ -220,5 +256,5 @@ func isUnexpectedHTML(name, contentType string, head []byte) bool {
 	}
 	start := strings.ToLower(strings.TrimSpace(string(head)))
 	return strings.HasPrefix(start, "<!doctype html") || strings.HasPrefix(start, "<html") ||
-		strings.HasPrefix(contentType, "text/html") && strings.HasPrefix(start, "<")
+		(strings.HasPrefix(contentType, "text/html") && strings.HasPrefix(start, "<"))
 }

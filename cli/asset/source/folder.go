@@ -50,16 +50,26 @@ func Folder(root string, fsys fs.FS, all bool) (items []Item, unknown []string, 
 			unknown = append(unknown, name)
 			return nil
 		}
+
 		directories := strings.Split(name, "/")
-		items = append(items, Item{Declared: loop.Asset{Name: stem(name), Tags: directories[:len(directories)-1]}, Root: root, Path: name, Discovered: true})
+		items = append(items, Item{
+			Declared:   loop.Asset{Name: stem(name), Tags: directories[:len(directories)-1]},
+			Root:       root,
+			Path:       name,
+			Discovered: true,
+		})
+
 		stems[inspect.Kind(name)+" "+stem(name)]++
 		stems[stem(name)]++
 		return nil
 	})
+
 	for i := range items {
 		// Items that share a stem are named by their whole path. The exception is the only model with that stem, which
 		// keeps its short name beside a texture or a preview.
-		if item := &items[i]; stems[item.Declared.Name] > 1 && (inspect.Kind(item.Path) != "model" || stems["model "+item.Declared.Name] > 1) {
+		item := &items[i]
+		if stems[item.Declared.Name] > 1 &&
+			(inspect.Kind(item.Path) != "model" || stems["model "+item.Declared.Name] > 1) {
 			item.Declared.Name = item.Path
 		}
 	}
@@ -70,15 +80,31 @@ func stem(name string) string { return strings.TrimSuffix(name, path.Ext(name)) 
 
 // columns maps the lower-case names of the recognised columns to the fields that they set. Other columns are
 // attributes.
-var columns = map[string]string{"path": "path", "file": "path", "file_name": "path", "url": "url", "sha256": "sha256", "name": "name", "kind": "kind",
-	"tags": "tags", "source": "source", "license": "license", "licence": "license", "attribution": "attribution"}
+var columns = map[string]string{
+	"path":        "path",
+	"file":        "path",
+	"file_name":   "path",
+	"url":         "url",
+	"sha256":      "sha256",
+	"name":        "name",
+	"kind":        "kind",
+	"tags":        "tags",
+	"source":      "source",
+	"license":     "license",
+	"licence":     "license",
+	"attribution": "attribution",
+}
 
 // licenceColumn matches the attribute columns that give a row's licence if it has no "license" column.
-var licenceColumn = regexp.MustCompile(`(?i)^(licen[cs]e(s|[._ -]?(name|id|type|url|link|spdx.*|\d+))|spdx([._ -]?(id|identifier|licen[cs]e.*))?)$`)
+var licenceColumn = regexp.MustCompile(
+	`(?i)^(licen[cs]e(s|[._ -]?(name|id|type|url|link|spdx.*|\d+))|spdx([._ -]?(id|identifier|licen[cs]e.*))?)$`)
 
 // HasFiles reports whether a table has a column of paths or URLs.
 func HasFiles(names []string) bool {
-	return slices.ContainsFunc(names, func(name string) bool { c := columns[strings.ToLower(name)]; return c == "path" || c == "url" })
+	return slices.ContainsFunc(names, func(name string) bool {
+		c := columns[strings.ToLower(name)]
+		return c == "path" || c == "url"
+	})
 }
 
 // Row returns the item that a row of a table in dir describes. Columns without a meaning of their own are attributes.
@@ -86,7 +112,9 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 	fields := map[string]string{}
 	item.Declared.Attributes = map[string]string{}
 	for _, name := range lists.SortedKeys(row) {
-		switch meaning, value := columns[strings.ToLower(name)], strings.TrimSpace(row[name]); {
+		meaning := columns[strings.ToLower(name)]
+		value := strings.TrimSpace(row[name])
+		switch {
 		case value == "":
 		case meaning != "":
 			fields[meaning] = value
@@ -97,14 +125,23 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 			item.Declared.Attributes[name] = value
 		}
 	}
+
 	declared := &item.Declared
 	fields["path"] = strings.ReplaceAll(fields["path"], `\`, "/")
-	declared.Kind, declared.Source, declared.License, declared.Attribution = fields["kind"], fields["source"], fields["license"], fields["attribution"]
-	for tag := range strings.FieldsFuncSeq(strings.Trim(fields["tags"], "[]"), func(r rune) bool { return r == ',' || r == ';' || r == '|' }) {
-		if tag = strings.Trim(tag, ` "'`); tag != "" {
+	declared.Kind = fields["kind"]
+	declared.Source = fields["source"]
+	declared.License = fields["license"]
+	declared.Attribution = fields["attribution"]
+
+	for tag := range strings.FieldsFuncSeq(strings.Trim(fields["tags"], "[]"), func(r rune) bool {
+		return r == ',' || r == ';' || r == '|'
+	}) {
+		tag = strings.Trim(tag, ` "'`)
+		if tag != "" {
 			declared.Tags = append(declared.Tags, tag)
 		}
 	}
+
 	// Locate the file, by URL if there is one. name becomes the file's name, from which the asset's default is derived.
 	name := filepath.ToSlash(filepath.Clean(fields["path"]))
 	switch {
@@ -112,18 +149,23 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 		item.URL = fields["url"]
 		var public string
 		public, name, item.Err = describeURL(item.URL)
-		if declared.Source = cmp.Or(declared.Source, public); fields["path"] != "" {
+		declared.Source = cmp.Or(declared.Source, public)
+		if fields["path"] != "" {
 			name = path.Base(fields["path"])
 		}
 		item.Path = name
 	case fields["path"] == "":
-		name, item.Err = fmt.Sprintf("row %d", number), fmt.Errorf("it has neither a path nor a URL")
+		name = fmt.Sprintf("row %d", number)
+		item.Err = fmt.Errorf("it has neither a path nor a URL")
 	case filepath.IsLocal(name):
-		item.Root, item.Path = dir, name
+		item.Root = dir
+		item.Path = name
 	default:
-		item.Err = fmt.Errorf("its path %q leaves the table's folder: move the table into a folder that contains all files", name)
+		item.Err = fmt.Errorf(
+			"its path %q leaves the table's folder: move the table into a folder that contains all files", name)
 		name = path.Base(name)
 	}
+
 	declared.Name = cmp.Or(fields["name"], stem(name), fmt.Sprintf("row %d", number))
 	if sum := fields["sha256"]; sum != "" && item.Err == nil {
 		declared.Digest, item.Err = loop.ParseDigest("sha256:" + strings.TrimPrefix(strings.ToLower(sum), "sha256:"))

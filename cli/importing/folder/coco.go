@@ -37,15 +37,18 @@ func visitFields(r io.Reader, visit func(key string, d *json.Decoder) error) err
 	if start, err := d.Token(); err != nil || start != json.Delim('{') {
 		return errors.Join(err, errors.New("it is not a JSON object"))
 	}
+
 	for d.More() {
 		key, err := d.Token()
 		if err != nil {
 			return err
 		}
+
 		before := d.InputOffset()
 		if err := visit(fmt.Sprint(key), d); err != nil {
 			return err
 		}
+
 		if d.InputOffset() == before {
 			var skipped json.RawMessage
 			if err := d.Decode(&skipped); err != nil {
@@ -53,6 +56,7 @@ func visitFields(r io.Reader, visit func(key string, d *json.Decoder) error) err
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -61,6 +65,7 @@ func visitElements(d *json.Decoder, visit func(json.RawMessage) error) error {
 	if start, err := d.Token(); err != nil || start != json.Delim('[') {
 		return errors.Join(err, errors.New("a list is expected"))
 	}
+
 	for d.More() {
 		var element json.RawMessage
 		if err := d.Decode(&element); err != nil {
@@ -70,13 +75,15 @@ func visitElements(d *json.Decoder, visit func(json.RawMessage) error) error {
 			return err
 		}
 	}
+
 	_, err := d.Token()
 	return err
 }
 
 // IsCOCO reports whether r is a COCO file: a JSON object with the arrays images and annotations.
 func IsCOCO(r io.Reader) bool {
-	found, errFound := 0, errors.New("enough")
+	found := 0
+	errFound := errors.New("enough")
 	err := visitFields(r, func(key string, d *json.Decoder) error {
 		if key != cocoImages && key != cocoAnnotations {
 			return nil
@@ -84,9 +91,12 @@ func IsCOCO(r io.Reader) bool {
 		if start, err := d.Token(); err != nil || start != json.Delim('[') {
 			return errors.New("something else")
 		}
-		if found++; found == 2 {
+
+		found++
+		if found == 2 {
 			return errFound
 		}
+
 		for d.More() {
 			var skipped json.RawMessage
 			if err := d.Decode(&skipped); err != nil {
@@ -96,6 +106,7 @@ func IsCOCO(r io.Reader) bool {
 		_, err := d.Token()
 		return err
 	})
+
 	return errors.Is(err, errFound)
 }
 
@@ -172,6 +183,7 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 				if a.Category != nil {
 					used[normalizeID(a.Category)]++
 				}
+
 				c.byImage[normalizeID(a.Image)] = append(c.byImage[normalizeID(a.Image)], text)
 				return nil
 			})
@@ -179,26 +191,32 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 			return visitElements(d, func(text json.RawMessage) error {
 				var k category
 				err := decode(text, &k)
-				if _, isTypeError := errors.AsType[*json.UnmarshalTypeError](err); isTypeError { // tolerate keypoints in a tool-specific format
+				// Tolerate keypoints in a tool-specific format.
+				if _, isTypeError := errors.AsType[*json.UnmarshalTypeError](err); isTypeError {
 					err = nil
 				}
 				c.categories[normalizeID(k.ID)] = &k
 				return err
 			})
 		}
+
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	c.listClasses()
 	if longBoxes > 0 { // tools disagree on an angle's unit, and on the centre of the rotation
 		c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d annotations have more than four numbers in their bbox. "+
 			"Exports ignore the rest: give a rotated box as a segmentation, without a bbox.", longBoxes))
 	}
+
 	for _, id := range lists.SortedKeys(used) {
 		if c.categories[id] == nil && len(c.Notes) < 3 {
-			c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d annotations have the category_id %s, which categories does not list; their class is called %[2]s.", used[id], id))
+			c.Notes = append(c.Notes,
+				fmt.Sprintf("Warning: %d annotations have the category_id %s, which categories does not list; their class is called %[2]s.",
+					used[id], id))
 		}
 	}
 	return c, c.checkImages()
@@ -210,21 +228,30 @@ func (c *COCO) checkImages() error {
 	for i, image := range c.images {
 		id := normalizeID(image["id"])
 		if ids[id] && len(c.byImage[id]) > 0 {
-			return fmt.Errorf("images[%d] has the id %s of an earlier image, so their annotations cannot be told apart", i, id)
+			return fmt.Errorf(
+				"images[%d] has the id %s of an earlier image, so their annotations cannot be told apart", i, id)
 		}
 		ids[id] = true
 	}
-	orphaned, total, example := 0, 0, ""
+
+	orphaned := 0
+	total := 0
+	example := ""
 	for id, annotations := range c.byImage {
-		if total += len(annotations); !ids[id] {
-			orphaned, example = orphaned+len(annotations), max(example, id)
+		total += len(annotations)
+		if !ids[id] {
+			orphaned = orphaned + len(annotations)
+			example = max(example, id)
 		}
 	}
+
 	switch {
 	case orphaned > 0 && orphaned == total:
 		return fmt.Errorf("no annotation's image_id is the id of an image: one is %s", example)
 	case orphaned > 0:
-		c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d of %d annotations are left out: no image has their image_id, such as %s.", orphaned, total, example))
+		c.Notes = append(c.Notes,
+			fmt.Sprintf("Warning: %d of %d annotations are left out: no image has their image_id, such as %s.",
+				orphaned, total, example))
 	}
 	return nil
 }
@@ -237,17 +264,20 @@ func (c *COCO) listClasses() {
 		if json.Unmarshal(k.Name, &class.Name) != nil {
 			continue
 		}
+
 		base := 1 // COCO counts from 1, and some tools from 0
 		if slices.ContainsFunc(k.Skeleton, func(edge []int) bool { return slices.Contains(edge, 0) }) {
 			base = 0
 		}
+
 		for _, edge := range k.Skeleton {
 			if len(edge) == 2 && slices.Min(edge) >= base && slices.Max(edge)-base < len(k.Keypoints) {
 				class.Skeleton = append(class.Skeleton, [2]string{k.Keypoints[edge[0]-base], k.Keypoints[edge[1]-base]})
 			}
 		}
 		if class.Validate() == nil {
-			c.Classes, c.IDs = append(c.Classes, class), append(c.IDs, id)
+			c.Classes = append(c.Classes, class)
+			c.IDs = append(c.IDs, id)
 		}
 	}
 }
@@ -276,22 +306,27 @@ func (c *COCO) Columns() []string {
 func (c *COCO) Record(i int) (map[string]any, error) {
 	record := make(map[string]any, len(c.images[i])+1)
 	maps.Copy(record, c.images[i])
+
 	annotations := []map[string]json.RawMessage{}
 	for _, text := range c.byImage[normalizeID(record["id"])] {
 		var a map[string]json.RawMessage
 		if err := json.Unmarshal(text, &a); err != nil {
 			return nil, err
 		}
+
 		delete(a, "image_id")
 		var id any
 		_ = decode(a["category_id"], &id) // captions have no category
+
 		if k := c.categories[normalizeID(id)]; k != nil && k.Name != nil {
-			if a["category"] = k.Name; a["keypoints"] != nil && len(k.Keypoints) > 0 {
+			a["category"] = k.Name
+			if a["keypoints"] != nil && len(k.Keypoints) > 0 {
 				a["keypoint_names"], _ = json.Marshal(k.Keypoints) // strings always encode
 			}
 		}
 		annotations = append(annotations, a)
 	}
+
 	record[cocoAnnotations] = annotations
 	return record, nil
 }

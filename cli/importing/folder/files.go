@@ -29,7 +29,8 @@ func Index(files fs.FS) (Files, error) {
 	x := Files{byBase: map[string][]string{}, folders: map[string]bool{}}
 	return x, walk(files, func(file string) error {
 		base := fold(path.Base(file))
-		x.byBase[base], x.folders[fold(path.Base(path.Dir(file)))] = append(x.byBase[base], file), true
+		x.folders[fold(path.Base(path.Dir(file)))] = true
+		x.byBase[base] = append(x.byBase[base], file)
 		return nil
 	})
 }
@@ -41,30 +42,37 @@ func (x Files) Find(name, annotationFile string) (string, error) {
 	if unescaped, err := url.PathUnescape(name); err == nil && x.byBase[fold(path.Base(name))] == nil {
 		name = unescaped
 	}
+
 	candidates := x.byBase[fold(path.Base(name))]
 	for _, exact := range []string{path.Join(path.Dir(annotationFile), name), path.Clean(name)} {
 		if slices.Contains(candidates, exact) {
 			return exact, nil
 		}
 	}
+
 	// Prefer the candidates that share the longest path suffix with the name.
 	parts := strings.Split(fold(path.Clean(name)), "/")
 	var best []string
 	bestShared := 0
 	for _, file := range candidates {
-		fileParts, shared := strings.Split(fold(file), "/"), 0
-		for shared < min(len(fileParts), len(parts)) && fileParts[len(fileParts)-1-shared] == parts[len(parts)-1-shared] {
+		fileParts := strings.Split(fold(file), "/")
+		shared := 0
+		for shared < min(len(fileParts), len(parts)) &&
+			fileParts[len(fileParts)-1-shared] == parts[len(parts)-1-shared] {
 			shared++
 		}
+
 		// valid/a.png does not match train/a.png if a folder named train exists.
-		if shared < min(len(fileParts), len(parts)) && x.folders[parts[len(parts)-1-shared]] || shared < bestShared {
+		if (shared < min(len(fileParts), len(parts)) && x.folders[parts[len(parts)-1-shared]]) || shared < bestShared {
 			continue
 		}
 		if shared > bestShared {
-			best, bestShared = nil, shared
+			best = nil
+			bestShared = shared
 		}
 		best = append(best, file)
 	}
+
 	// Break ties by exact base name, then by being below the annotation file's folder, then by being in the folder that
 	// the annotation file is named after (val2017 for instances_val2017.json).
 	for _, preferred := range []func(file string) bool{
@@ -78,6 +86,7 @@ func (x Files) Find(name, annotationFile string) (string, error) {
 			best = matches
 		}
 	}
+
 	switch len(best) {
 	case 0:
 		return name, nil

@@ -33,8 +33,10 @@ func (e *Example) Description() string {
 			return f.Path
 		}
 	}
+
 	for _, f := range e.Files {
-		if describedExt, ok := strings.CutSuffix(f.Ext, ".json"); ok && slices.ContainsFunc(e.Files, func(o File) bool { return o.Ext == describedExt }) {
+		describedExt, ok := strings.CutSuffix(f.Ext, ".json")
+		if ok && slices.ContainsFunc(e.Files, func(o File) bool { return o.Ext == describedExt }) {
 			return f.Path
 		}
 	}
@@ -63,6 +65,7 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	if words != nil {
 		isMemberWord = func(s string) bool { return slices.Contains(words, s) }
 	}
+
 	f := &Folder{}
 	var names []parsedName
 	err := walk(files, func(file string) error {
@@ -80,6 +83,7 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	examples := f.group(names, words != nil)
 	mergeSiblingDirs(examples)
 	for _, name := range lists.SortedKeys(examples) {
@@ -119,7 +123,10 @@ func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 	for _, n := range names {
 		stems[n.stem] = append(stems[n.stem], n)
 	}
-	stemsPerWord, stemsWithWords := map[string]int{}, 0 // the number of stems that have each word, and that have any word
+
+	// The number of stems that have each word, and that have any word.
+	stemsPerWord := map[string]int{}
+	stemsWithWords := 0
 	for _, sameStem := range stems {
 		words := wordsOf(sameStem)
 		for w := range words {
@@ -127,11 +134,15 @@ func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 		}
 		stemsWithWords += min(len(words), 1)
 	}
+
 	examples := map[string][]File{}
-	var firstMember, firstSeparate *parsedName // the first file treated as a member, and as a separate example, for the notes
+
+	// The first file treated as a member, and as a separate example, for the notes.
+	var firstMember, firstSeparate *parsedName
 	for _, key := range lists.SortedKeys(stems) {
 		sameStem := stems[key]
 		hasWordless := slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.words == "" })
+
 		wordsAreMembers := explicit || hasWordless || wordsNameMembers(sameStem, stemsPerWord, stemsWithWords)
 		for i := range sameStem {
 			n := &sameStem[i]
@@ -147,11 +158,17 @@ func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 			}
 		}
 	}
+
 	if !explicit && firstMember != nil {
-		f.Notes = append(f.Notes, fmt.Sprintf("%s is treated as member %s of example %s; use --members to list the name parts that identify members.", firstMember.path, firstMember.ext(), firstMember.stem))
+		f.Notes = append(f.Notes, fmt.Sprintf(
+			"%s is treated as member %s of example %s; use --members to list the name parts that identify members.",
+			firstMember.path, firstMember.ext(), firstMember.stem))
 	}
+
 	if !explicit && firstSeparate != nil {
-		f.Notes = append(f.Notes, fmt.Sprintf("%s is treated as an example named %s; with --members %s it is a member of %s.", firstSeparate.path, firstSeparate.fullStem(), firstSeparate.words, firstSeparate.stem))
+		f.Notes = append(f.Notes,
+			fmt.Sprintf("%s is treated as an example named %s; with --members %s it is a member of %s.",
+				firstSeparate.path, firstSeparate.fullStem(), firstSeparate.words, firstSeparate.stem))
 	}
 	return examples
 }
@@ -176,8 +193,10 @@ func wordsOf(sameStem []parsedName) map[string]bool {
 func wordsNameMembers(sameStem []parsedName, stemsPerWord map[string]int, stemsWithWords int) bool {
 	words := wordsOf(sameStem)
 	if stemsWithWords == 1 {
-		return len(words) == len(sameStem) && slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.kind != sameStem[0].kind })
+		return len(words) == len(sameStem) &&
+			slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.kind != sameStem[0].kind })
 	}
+
 	for w := range words {
 		if 2*stemsPerWord[w] > stemsWithWords {
 			return true
@@ -196,14 +215,17 @@ func mergeSiblingDirs(examples map[string][]File) {
 	for name := range examples {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 			parent := path.Dir(dir)
-			if slices.Contains(imageDirs, strings.ToLower(path.Base(dir))) && !slices.Contains(imageDirsIn[parent], dir) {
+			if slices.Contains(imageDirs, strings.ToLower(path.Base(dir))) &&
+				!slices.Contains(imageDirsIn[parent], dir) {
 				imageDirsIn[parent] = append(imageDirsIn[parent], dir)
 			}
 		}
 	}
+
 	if len(imageDirsIn) == 0 {
 		return
 	}
+
 	for _, name := range lists.SortedKeys(examples) {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 			// Look for an example with the same relative path in an image folder beside dir.
@@ -211,22 +233,25 @@ func mergeSiblingDirs(examples map[string][]File) {
 			if slices.Contains(siblings, dir) {
 				break // the example is itself in an image folder
 			}
+
 			slices.Sort(siblings)
 			rest := strings.TrimPrefix(name, dir)
 			images, ok := lists.First(siblings, func(images string) bool { return examples[images+rest] != nil })
 			if !ok {
 				continue
 			}
+
 			target := images + rest
 			for _, f := range examples[name] {
-				// A metadata file such as labels/a.txt keeps its member name if that is free. Any other file is prefixed with
-				// its folder's name: masks/a.png becomes masks.png.
+				// A metadata file such as labels/a.txt keeps its member name if that is free. Any other file is
+				// prefixed with its folder's name: masks/a.png becomes masks.png.
 				taken := slices.ContainsFunc(examples[target], func(o File) bool { return o.Ext == f.Ext })
 				if taken || !isMetadata(f.Ext) {
 					f.Ext = strings.ToLower(path.Base(dir)) + "." + f.Ext
 				}
 				examples[target] = append(examples[target], f)
 			}
+
 			delete(examples, name)
 			break
 		}
@@ -234,7 +259,8 @@ func mergeSiblingDirs(examples map[string][]File) {
 }
 
 // metadataTypes are the types of files that usually describe other files.
-var metadataTypes = []string{"txt", "json", "jsonl", "ndjson", "yaml", "yml", "toml", "ini", "cfg", "xml", "csv", "tsv", "parquet", "xlsx", "html", "md", "rst", "pdf",
+var metadataTypes = []string{"txt", "json", "jsonl", "ndjson", "yaml", "yml", "toml",
+	"ini", "cfg", "xml", "csv", "tsv", "parquet", "xlsx", "html", "md", "rst", "pdf",
 	"names", "data", "cache", "log", "py", "sh"}
 
 func isMetadata(ext string) bool {
@@ -255,12 +281,14 @@ func (f *Folder) dropMetadataOnly(files fs.FS) {
 			kept = append(kept, e)
 			continue
 		}
+
 		before := len(f.COCO)
 		for _, m := range e.Files {
 			if Type(m.Path) == "json" && isCOCO(files, m.Path) {
 				f.COCO = append(f.COCO, m.Path)
 			}
 		}
+
 		if len(f.COCO) > before {
 			continue
 		}
@@ -268,10 +296,12 @@ func (f *Folder) dropMetadataOnly(files fs.FS) {
 			kept = append(kept, e)
 			continue
 		}
+
 		for _, m := range e.Files {
 			f.LeftOut = append(f.LeftOut, m.Path)
 		}
 	}
+
 	f.Examples = kept
 	slices.Sort(f.LeftOut)
 }

@@ -25,28 +25,35 @@ const maxDepth = 8
 func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 	l := Levels{space: space}
 	for depth := range maxDepth {
-		names, allHaveDepth := map[string]bool{}, len(f.Examples) > 0
+		names := map[string]bool{}
+		allHaveDepth := len(f.Examples) > 0
 		for _, e := range f.Examples {
 			name, ok := ancestorDir(e.Name, depth)
-			if allHaveDepth = allHaveDepth && ok; !allHaveDepth {
+			allHaveDepth = allHaveDepth && ok
+			if !allHaveDepth {
 				break
 			}
 			names[name] = true
 		}
+
 		if !allHaveDepth {
 			break
 		}
+
 		factor := -1
 		for i := range space.Factors {
-			if slices.Contains(l.factors, i) || space.Factors[i].Kind == loop.Numeric || slices.Contains(ignore, space.Factors[i].Name) {
+			if slices.Contains(l.factors, i) || space.Factors[i].Kind == loop.Numeric ||
+				slices.Contains(ignore, space.Factors[i].Name) {
 				continue
 			}
+
 			matches := 0
 			for name := range names {
 				if space.Factors[i].Level(name) >= 0 {
 					matches++
 				}
 			}
+
 			if 2*matches <= len(names) {
 				continue
 			}
@@ -56,12 +63,16 @@ func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 			}
 			factor = i
 		}
+
 		l.factors = append(l.factors, factor)
 		if factor >= 0 {
 			first, _ := ancestorDir(f.Examples[0].Name, depth)
-			f.Notes = append(f.Notes, fmt.Sprintf("Folders such as %q are treated as levels of %s (--ignore %[2]s leaves it unknown).", first, space.Factors[factor].Name))
+			f.Notes = append(f.Notes,
+				fmt.Sprintf("Folders such as %q are treated as levels of %s (--ignore %[2]s leaves it unknown).",
+					first, space.Factors[factor].Name))
 		}
 	}
+
 	return l
 }
 

@@ -42,9 +42,13 @@ func parseName(file string, isMemberWord func(string) bool) (n parsedName, ok bo
 	if !ok {
 		return parsedName{}, false
 	}
-	if inner, outer, ok := cutLast(stem); ok && slices.Contains(compressionSuffixes, strings.ToLower(kind)) && isWord(outer) {
-		stem, kind = inner, outer+"."+kind
+
+	if inner, outer, ok := cutLast(stem); ok && slices.Contains(compressionSuffixes, strings.ToLower(kind)) &&
+		isWord(outer) {
+		stem = inner
+		kind = outer + "." + kind
 	}
+
 	n = parsedName{path: file, kind: kind}
 	for {
 		rest, last, ok := cutLast(stem)
@@ -54,6 +58,7 @@ func parseName(file string, isMemberWord func(string) bool) (n parsedName, ok bo
 		stem = rest
 		n.words = strings.TrimSuffix(last+"."+n.words, ".")
 	}
+
 	n.stem = dir + stem
 	return n, true
 }
@@ -70,8 +75,8 @@ func cutLast(s string) (before, after string, ok bool) {
 // isWord reports whether a part of a file name may identify a member.
 func isWord(s string) bool {
 	for i, c := range []byte(s) {
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
-		if !letter && (i == 0 || c != '_' && c != '-' && (c < '0' || c > '9')) {
+		letter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
+		if !letter && (i == 0 || (c != '_' && c != '-' && (c < '0' || c > '9'))) {
 			return false
 		}
 	}

@@ -23,26 +23,32 @@ func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
 		entries, _ := os.ReadDir(filepath.Join(dir, relativeDir)) // skip folders that cannot be listed
 		for _, entry := range entries {
 			name := strings.ToLower(entry.Name())
-			isYAML, isList := Type(name) == "yaml" || Type(name) == "yml", name == "classes.txt" || Type(name) == "names"
+			isYAML := Type(name) == "yaml" || Type(name) == "yml"
+			isList := name == "classes.txt" || Type(name) == "names"
 			if strings.HasPrefix(relativeDir, "..") {
 				isYAML = name == "data.yaml" || name == "dataset.yaml"
 			}
-			if info, err := entry.Info(); !isYAML && !isList || err != nil || info.Size() > 4<<20 || info.IsDir() {
+			if info, err := entry.Info(); (!isYAML && !isList) || err != nil || info.Size() > 4<<20 || info.IsDir() {
 				continue
 			}
+
 			file = filepath.Join(dir, relativeDir, entry.Name())
 			text, err := os.ReadFile(file)
 			if err != nil {
 				return nil, "", err
 			}
-			if text = bytes.TrimPrefix(text, []byte("\ufeff")); isList {
-				return &annotation.YOLOLabel{Names: byNumber(strings.Split(strings.TrimSpace(string(text)), "\n"))}, file, nil
+
+			text = bytes.TrimPrefix(text, []byte("\ufeff"))
+			if isList {
+				return &annotation.YOLOLabel{Names: byNumber(strings.Split(strings.TrimSpace(string(text)), "\n"))},
+					file, nil
 			}
 			if y, err := parseYOLOData(file, text); y != nil || err != nil {
 				return y, file, err
 			}
 		}
 	}
+
 	return nil, "", nil
 }
 
@@ -59,6 +65,7 @@ func parseYOLOData(file string, text []byte) (*annotation.YOLOLabel, error) {
 	if !bytes.HasPrefix(text, []byte("names:")) && !bytes.Contains(text, []byte("\nnames:")) {
 		return nil, nil
 	}
+
 	var data struct {
 		Names     any              `yaml:"names"`
 		Shape     []int            `yaml:"kpt_shape"`
@@ -69,11 +76,13 @@ func parseYOLOData(file string, text []byte) (*annotation.YOLOLabel, error) {
 		problem, _, _ := strings.Cut(err.Error(), "\n")
 		return nil, invalid.Errorf(file, "its class names cannot be read: %s", problem)
 	}
+
 	y := &annotation.YOLOLabel{Names: map[string]string{}, Flip: data.Flip, Keypoints: map[string][]string{}}
 	copy(y.Shape[:], data.Shape)
 	for number, names := range data.Keypoints {
 		y.Keypoints[strconv.Itoa(number)] = names
 	}
+
 	switch names := data.Names.(type) {
 	case []any:
 		y.Names = byNumber(names)

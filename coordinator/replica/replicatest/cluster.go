@@ -71,10 +71,12 @@ func (c *Cluster) Voters() (n int) {
 	if leader == nil {
 		return 0
 	}
+
 	all, err := leader.Members()
 	if err != nil {
 		return 0
 	}
+
 	for _, m := range all.Members {
 		if m.Role == "leader" || m.Role == "voter" {
 			n++
@@ -95,23 +97,31 @@ func (c *Cluster) Start(name string) *Member {
 
 // Open is like Start, but returns the error instead of failing the test.
 func (c *Cluster) Open(name string) (*Member, error) {
-	o := replica.Options{Dir: filepath.Join(c.Dir, name), Name: name, URL: "http://" + name,
-		Hooks: replica.Hooks{Transport: c.Network.join(name), PeerAPI: c.Network.PeerAPI(name)}}
+	o := replica.Options{
+		Dir:   filepath.Join(c.Dir, name),
+		Name:  name,
+		URL:   "http://" + name,
+		Hooks: replica.Hooks{Transport: c.Network.join(name), PeerAPI: c.Network.PeerAPI(name)},
+	}
+
 	for other := range c.Members {
 		if other != name {
 			o.Join = append(o.Join, "http://"+other)
 		}
 	}
+
 	if leader := c.Leader(); leader != nil {
 		o.Cluster = leader.Cluster()
 	}
 	if c.Options != nil {
 		c.Options(&o)
 	}
+
 	n, err := replica.New(o)
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &Member{Node: n, End: cancel, Done: make(chan error, 1)}
 	c.Members[name] = m
@@ -125,6 +135,7 @@ func (c *Cluster) Open(name string) (*Member, error) {
 	if c.Run != nil {
 		run = c.Run(n)
 	}
+
 	go func() { m.Done <- run(ctx) }()
 	return m, nil
 }

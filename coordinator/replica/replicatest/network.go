@@ -24,7 +24,11 @@ type Network struct {
 }
 
 func newNetwork() *Network {
-	return &Network{transports: map[string]*raft.InmemTransport{}, nodes: map[string]*replica.Node{}, cut: map[[2]string]bool{}}
+	return &Network{
+		transports: map[string]*raft.InmemTransport{},
+		nodes:      map[string]*replica.Node{},
+		cut:        map[[2]string]bool{},
+	}
 }
 
 // join gives a node a new transport, replacing any previous one.
@@ -48,6 +52,7 @@ func (w *Network) Serve(name string, n *replica.Node) {
 func (w *Network) route() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	for from, a := range w.transports {
 		for to, b := range w.transports {
 			switch {
@@ -127,15 +132,24 @@ func (a apiClient) Join(ctx context.Context, url string, j api.Join) error {
 	if err != nil {
 		return err
 	}
+
 	if !n.Leading() { // emulate the HTTP redirect
 		leader, ok := n.Leader()
 		if !ok {
 			return loop.ErrUnavailable
 		}
-		if n, err = a.node(leader.URL); err != nil {
+		n, err = a.node(leader.URL)
+		if err != nil {
 			return err
 		}
 	}
-	return n.Admit(ctx, j.Cluster, state.Node{Name: j.Node.Name, Instance: j.Node.Instance, URL: j.Node.URL,
-		Address: j.Node.Address, Version: j.Node.Version, Build: j.Node.Build})
+
+	return n.Admit(ctx, j.Cluster, state.Node{
+		Name:     j.Node.Name,
+		Instance: j.Node.Instance,
+		URL:      j.Node.URL,
+		Address:  j.Node.Address,
+		Version:  j.Node.Version,
+		Build:    j.Node.Build,
+	})
 }

@@ -19,14 +19,16 @@ type Programme struct {
 
 // AddVariable adds a variable with its gain and upper bound, and returns its index. Add all variables before any row.
 func (p *Programme) AddVariable(gain, upperBound float64) int {
-	p.Objective, p.Upper = append(p.Objective, gain), append(p.Upper, upperBound)
+	p.Objective = append(p.Objective, gain)
+	p.Upper = append(p.Upper, upperBound)
 	return len(p.Objective) - 1
 }
 
 // AddRow adds a constraint, and returns its coefficients for the caller to set.
 func (p *Programme) AddRow(limit float64) []float64 {
 	row := make([]float64, len(p.Objective))
-	p.Rows, p.Limits = append(p.Rows, row), append(p.Limits, limit)
+	p.Rows = append(p.Rows, row)
+	p.Limits = append(p.Limits, limit)
 	return row
 }
 
@@ -70,23 +72,37 @@ type nonzero struct {
 }
 
 func newTableau(p *Programme) *tableau {
-	n, m := len(p.Objective), len(p.Rows)
-	t := &tableau{columns: make([]int, n), rows: make([]int, m), a: make([][]float64, m+1), limit: make([]float64, m+1),
-		upperBound: make([]float64, n+m), complemented: make([]bool, n+m)}
+	n := len(p.Objective)
+	m := len(p.Rows)
+	t := &tableau{
+		columns:      make([]int, n),
+		rows:         make([]int, m),
+		a:            make([][]float64, m+1),
+		limit:        make([]float64, m+1),
+		upperBound:   make([]float64, n+m),
+		complemented: make([]bool, n+m),
+	}
+
 	all := make([]float64, (m+1)*n)
 	for i := range t.a {
-		t.a[i], all = all[:n:n], all[n:]
+		t.a[i] = all[:n:n]
+		all = all[n:]
 	}
+
 	largest := 0.0
 	for _, limit := range p.Limits {
 		largest = math.Max(largest, limit)
 	}
+
 	for j := range n {
-		t.columns[j], t.upperBound[j] = j, p.Upper[j]
+		t.columns[j] = j
+		t.upperBound[j] = p.Upper[j]
 		t.a[m][j] = -p.Objective[j]
 	}
+
 	for i := range m {
-		t.rows[i], t.upperBound[n+i] = n+i, math.Inf(1)
+		t.rows[i] = n + i
+		t.upperBound[n+i] = math.Inf(1)
 		t.limit[i] = p.Limits[i] + perturbation*math.Max(largest, 1)*float64(i+1)/float64(m)
 		copy(t.a[i], p.Rows[i])
 	}
@@ -95,10 +111,12 @@ func newTableau(p *Programme) *tableau {
 
 // entering returns the column with the greatest gain (Dantzig's rule); -1 if no column improves the objective.
 func (t *tableau) entering() int {
-	column, maxGain := -1, epsilon
+	column := -1
+	maxGain := epsilon
 	for j, g := range t.a[len(t.rows)] {
 		if -g > maxGain && t.upperBound[t.columns[j]] > 0 {
-			column, maxGain = j, -g
+			column = j
+			maxGain = -g
 		}
 	}
 	return column
@@ -106,19 +124,26 @@ func (t *tableau) entering() int {
 
 // step increases the entering variable as far as is feasible. It returns false if the variable is unbounded.
 func (t *tableau) step(enter int) bool {
-	distance, leave, leavesAtBound := t.upperBound[t.columns[enter]], -1, false
+	distance := t.upperBound[t.columns[enter]]
+	leave := -1
+	leavesAtBound := false
 	for i, row := range t.a[:len(t.rows)] {
 		switch c := row[enter]; {
 		case c > epsilon:
 			if d := t.limit[i] / c; d < distance {
-				distance, leave, leavesAtBound = d, i, false
+				distance = d
+				leave = i
+				leavesAtBound = false
 			}
 		case c < -epsilon:
 			if d := (t.upperBound[t.rows[i]] - t.limit[i]) / -c; d < distance {
-				distance, leave, leavesAtBound = d, i, true
+				distance = d
+				leave = i
+				leavesAtBound = true
 			}
 		}
 	}
+
 	if math.IsInf(distance, 1) {
 		return false
 	}
@@ -129,6 +154,7 @@ func (t *tableau) step(enter int) bool {
 	if leavesAtBound {
 		t.complementRow(leave)
 	}
+
 	t.pivot(leave, enter)
 	return true
 }
@@ -160,6 +186,7 @@ func (t *tableau) pivot(r, c int) {
 	for j := range row {
 		row[j] *= scale
 	}
+
 	row[c] = scale
 	t.limit[r] *= scale
 	t.nonzero = t.nonzero[:0] // at first most coefficients are 0
@@ -168,12 +195,14 @@ func (t *tableau) pivot(r, c int) {
 			t.nonzero = append(t.nonzero, nonzero{j, v})
 		}
 	}
+
 	dense := 3*len(t.nonzero) > len(row)
 	for i, other := range t.a {
 		f := other[c]
 		if i == r || f == 0 {
 			continue
 		}
+
 		other[c] = 0
 		if dense {
 			floats.AddScaled(other, -f, row)
@@ -182,6 +211,7 @@ func (t *tableau) pivot(r, c int) {
 				other[entry.column] -= f * entry.value
 			}
 		}
+
 		t.limit[i] -= f * t.limit[r]
 		if t.limit[i] < 0 && i < len(t.rows) {
 			t.limit[i] = 0 // rounding error
@@ -197,6 +227,7 @@ func (t *tableau) solution() []float64 {
 			x[v] = t.limit[i]
 		}
 	}
+
 	for v := range x {
 		if t.complemented[v] {
 			x[v] = t.upperBound[v] - x[v]

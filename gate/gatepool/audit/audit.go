@@ -20,7 +20,8 @@ const (
 	fullAuditRate = 0.01
 	// probationBatches is the last batch of a new machine that is checked in part; minChecked is the smallest such
 	// part.
-	probationBatches, minChecked = 64, 8
+	probationBatches = 64
+	minChecked       = 8
 	// canaryInterval is how many samples a machine may judge without a rejection by a gate before it is shown a known
 	// fault.
 	canaryInterval = 1000
@@ -123,10 +124,12 @@ func (a *Auditor) Audit(b *Batch, ask JudgeFunc, now time.Time) (o Outcome) {
 	if fault.Planted("trust every gate machine") {
 		return o
 	}
+
 	questions := a.plan(b)
 	if len(questions) == 0 {
 		return o
 	}
+
 	answers := ask(questions)
 	if first := questions[0]; answers[0] == nil && len(b.Peers) > 1 {
 		// The judge that checks the rejections may just have died.
@@ -134,14 +137,17 @@ func (a *Auditor) Audit(b *Batch, ask JudgeFunc, now time.Time) (o Outcome) {
 		questions[0].Judge = peers[0]
 		answers[0] = ask(questions[:1])[0]
 	}
+
 	for i, q := range questions {
 		if answers[i] == nil || o.blames(q.Judge) {
 			continue
 		}
+
 		o.Checked += len(q.Samples)
 		if d := a.compare(b, q, answers[i], now); d != nil {
 			o.Disputes++
-			if a.settle(d, ask, now, &o); o.blames(b.Machine) || o.Undecided != "" {
+			a.settle(d, ask, now, &o)
+			if o.blames(b.Machine) || o.Undecided != "" {
 				break
 			}
 		}
@@ -157,18 +163,22 @@ func (o *Outcome) blames(machine string) bool {
 func (a *Auditor) plan(b *Batch) []Request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	r := a.machineRecord(b.Machine)
 	r.batches++
 	r.samples += len(b.Verdicts)
+
 	var rejected, accepted []int
 	faults := map[string]int{} // a rejected sample of each gate
 	for i, v := range b.Verdicts {
 		if v.Accepted {
 			accepted = append(accepted, i)
 		} else if v.Gate != "" { // otherwise the generator failed, and there are no bytes
-			rejected, faults[v.Gate] = append(rejected, i), i
+			rejected = append(rejected, i)
+			faults[v.Gate] = i
 		}
 	}
+
 	// n is the number of accepted samples to check: all of them, a part if the number of a new machine's batch is a
 	// power of two, or none.
 	n := 0
@@ -178,30 +188,37 @@ func (a *Auditor) plan(b *Batch) []Request {
 	case r.batches <= probationBatches && r.batches&(r.batches-1) == 0:
 		n = min(len(accepted), max(minChecked, len(accepted)/4))
 	}
+
 	if n > 0 {
 		a.random.Shuffle(len(accepted), func(i, j int) { accepted[i], accepted[j] = accepted[j], accepted[i] })
 	}
+
 	if len(b.Peers) == 0 {
 		// The limit is shared, so that neither many rejections nor a large sample hide the other.
 		rejected = lists.Head(rejected, b.ServerLimit-min(n, b.ServerLimit/2))
 		n = min(n, b.ServerLimit-len(rejected))
 	}
+
 	samples := slices.Concat(rejected, accepted[:n])
-	if slices.Sort(samples); len(samples) == 0 {
+	slices.Sort(samples)
+	if len(samples) == 0 {
 		return nil
 	}
 	if len(b.Peers) == 0 {
 		return []Request{{Server, samples}}
 	}
+
 	// The peer that was asked longest ago checks the samples. The others are shown the known faults that they are due.
 	peers := slices.Clone(b.Peers)
 	lists.SortBy(peers, func(s string) int { return a.machineRecord(s).lastAsked })
+
 	questions := []Request{{peers[0], samples}}
 	for _, peer := range peers[1:] {
 		if shown := a.machineRecord(peer).overdueFaults(faults); len(shown) > 0 && len(questions) < maxShown {
 			questions = append(questions, Request{peer, shown})
 		}
 	}
+
 	for _, q := range questions {
 		a.seq++
 		a.machineRecord(q.Judge).lastAsked = a.seq
@@ -225,20 +242,25 @@ func (a *Auditor) compare(b *Batch, q Request, second []loop.Verdict, now time.T
 	d := &dispute{batch: b, other: q.Judge}
 	agreed := map[string]bool{}
 	for i, at := range q.Samples {
-		v, w := &b.Verdicts[at], &second[i]
+		v := &b.Verdicts[at]
+		w := &second[i]
 		d.otherAccepts = d.otherAccepts || w.Accepted
 		switch {
 		case v.Accepted != w.Accepted && !isRoundingError(v, w) && len(d.samples) < maxDisputed:
-			d.samples, d.second = append(d.samples, at), append(d.second, *w)
+			d.second = append(d.second, *w)
+			d.samples = append(d.samples, at)
 		case !v.Accepted && v.Gate == w.Gate:
 			agreed[v.Gate] = true
 		}
 	}
+
 	if len(d.samples) > 0 {
 		return d
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	// Both judges have shown that these gates work. Each record keeps the times of the last rejectionsForProof
 	// rejections.
 	for gate := range agreed {
@@ -246,7 +268,8 @@ func (a *Auditor) compare(b *Batch, q Request, second []loop.Verdict, now time.T
 			r := a.machineRecord(judge)
 			g := cmp.Or(r.gates[gate], new(gateRecord))
 			g.samples, g.times = r.samples, append(g.times[max(0, len(g.times)+1-rejectionsForProof):], now)
-			r.gates[gate], r.disputed = g, false
+			r.gates[gate] = g
+			r.disputed = false
 		}
 	}
 	return nil
@@ -257,7 +280,8 @@ func (a *Auditor) lastKnownGood(machine, gate string, now time.Time) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	earliest := now.Add(-Lookback)
-	if g := a.machineRecord(machine).gates[gate]; g != nil && len(g.times) == rejectionsForProof && g.times[0].After(earliest) {
+	g := a.machineRecord(machine).gates[gate]
+	if g != nil && len(g.times) == rejectionsForProof && g.times[0].After(earliest) {
 		return g.times[0]
 	}
 	return earliest

@@ -14,7 +14,8 @@ import (
 
 const (
 	// maxDisputed bounds the samples by which a dispute is settled, and maxJury the machines that are asked.
-	maxDisputed, maxJury = 4, 5
+	maxDisputed = 4
+	maxJury     = 5
 	// repeats is how often both parties are asked again.
 	repeats = 2
 	// tolerance is the relative difference of scores that different hardware explains.
@@ -38,6 +39,7 @@ func isRoundingError(v, w *loop.Verdict) (differ bool) {
 	if v.Accepted {
 		v, w = w, v
 	}
+
 	for _, score := range v.Scores {
 		if !strings.HasPrefix(score.Name, v.Gate+".") {
 			continue
@@ -54,55 +56,77 @@ func isRoundingError(v, w *loop.Verdict) (differ bool) {
 // settle decides a dispute and adds the result to the outcome.
 func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 	b := d.batch
+
 	// Ask both parties again, alternately, and then the jury. The first sample with stable verdicts decides the
 	// dispute.
 	var questions []Request
 	for range repeats {
 		questions = append(questions, Request{b.Machine, d.samples}, Request{d.other, d.samples})
 	}
+
 	for _, judge := range d.jury(o) {
 		questions = append(questions, Request{judge, d.samples})
 	}
+
 	answers := ask(questions)
 	for i, at := range d.samples {
-		first, second := &b.Verdicts[at], &d.second[i]
+		first := &b.Verdicts[at]
+		second := &d.second[i]
 		rejection := first
 		if first.Accepted {
 			rejection = second
 		}
+
 		if judge, ok := contradicts(questions[:2*repeats], answers, i, first.Accepted); ok {
-			o.Unstable = fmt.Sprintf("gate %s gave different verdicts on the sample with index %d on %s", rejection.Gate, first.Index, displayName(judge))
+			o.Unstable = fmt.Sprintf("gate %s gave different verdicts on the sample with index %d on %s",
+				rejection.Gate, first.Index, displayName(judge))
 			continue
 		}
+
 		// A positive margin supports the batch's machine.
 		margin := 0
 		if d.other == Server {
 			margin = -serverVotes
 		}
+
 		for q := 2 * repeats; q < len(questions); q++ {
 			margin += vote(questions[q].Judge, answers[q], i, first.Accepted)
 		}
+
 		if margin == 0 {
 			margin = d.breakTie(first.Accepted)
 		}
+
 		if margin == 0 {
-			o.Undecided = fmt.Sprintf("gate machines %s and %s disagree on gate %s, and no third judge decides (start a third machine with the gate, or hold the faulty one)",
+			o.Undecided = fmt.Sprintf(
+				"gate machines %s and %s disagree on gate %s, and no third judge decides (start a third machine with the gate, or hold the faulty one)",
 				b.Machine, d.other, rejection.Gate)
 			a.mu.Lock()
-			a.machineRecord(b.Machine).disputed, a.machineRecord(d.other).disputed = true, true
+			a.machineRecord(b.Machine).disputed = true
+			a.machineRecord(d.other).disputed = true
 			a.mu.Unlock()
 			return
 		}
-		wrong, right, accepted := b.Machine, d.other, first.Accepted
+
+		wrong := b.Machine
+		right := d.other
+		accepted := first.Accepted
 		if margin > 0 {
 			wrong, right, accepted = right, wrong, !accepted
 		}
+
 		// Every token sees the reason of a hold, and the gate's own reason may quote a private sample (C39).
 		reason := fmt.Sprintf("its gate %s rejected a sample that %s accepted", rejection.Gate, displayName(right))
 		if accepted {
 			reason = fmt.Sprintf("its gate %s accepted a sample that %s rejected", rejection.Gate, displayName(right))
 		}
-		o.Wrong = append(o.Wrong, Finding{Machine: wrong, Gate: rejection.Gate, Reason: reason, Since: a.lastKnownGood(wrong, rejection.Gate, now)})
+
+		o.Wrong = append(o.Wrong, Finding{
+			Machine: wrong,
+			Gate:    rejection.Gate,
+			Reason:  reason,
+			Since:   a.lastKnownGood(wrong, rejection.Gate, now),
+		})
 		return
 	}
 }
@@ -116,7 +140,8 @@ func (d *dispute) jury(o *Outcome) []string {
 		return nil
 	}
 	jury := slices.DeleteFunc(slices.Clone(d.batch.Peers), func(p string) bool { return p == d.other || o.blames(p) })
-	if jury = lists.Head(jury, maxJury); d.batch.Server {
+	jury = lists.Head(jury, maxJury)
+	if d.batch.Server {
 		jury = append(jury, Server)
 	}
 	return jury
@@ -139,6 +164,7 @@ func vote(judge string, answer []loop.Verdict, sample int, accepted bool) int {
 	if judge == Server {
 		votes = serverVotes
 	}
+
 	switch {
 	case answer == nil:
 		return 0

@@ -22,25 +22,31 @@ func Noticed(t *testing.T, folder string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	plants := Plants(folder)
 	if len(plants) == 0 {
 		t.Fatalf("no bug is noticed by a test of %s", folder)
 	}
+
 	var table strings.Builder
 	for _, plant := range plants {
 		test := detectingTests[plant].test
 		if detectingTests[plant].folder != folder {
 			test = simulation.test
 		}
+
 		start := time.Now()
 		passed, out := run(t, binary, test, plant)
 		if passed {
 			t.Errorf("undetected bug: %s: %s passes", fault.Plants[plant], test)
 			continue
 		}
-		effort, reason := time.Since(start).Round(10*time.Millisecond).String(), ""
+
+		effort := time.Since(start).Round(10 * time.Millisecond).String()
+		reason := ""
 		if m := failingSeed.FindStringSubmatch(out); m != nil {
-			effort, reason = m[1]+" seeds", m[2]
+			effort = m[1] + " seeds"
+			reason = m[2]
 		}
 		fmt.Fprintf(&table, "%-38s  %-42s  %9s  %.100s\n", plant, test, effort, reason)
 	}
@@ -52,7 +58,8 @@ func Noticed(t *testing.T, folder string) {
 func Plants(folder string) []string {
 	var out []string
 	for plant, detector := range detectingTests {
-		if detector.folder == folder || folder == simulation.folder && detector.folder == "coordinator/state" && os.Getenv("HONE_PLANTS") == "simulation" {
+		if detector.folder == folder || (folder == simulation.folder && detector.folder == "coordinator/state" &&
+			os.Getenv("HONE_PLANTS") == "simulation") {
 			out = append(out, plant)
 		}
 	}
@@ -78,8 +85,10 @@ func run(t *testing.T, binary, test, plant string) (passed bool, output string) 
 		"HONE_SIMULATION=5000") // detection may need more seeds than -short runs
 	out, err := command.CombinedOutput()
 	failed := strings.Contains(string(out), "\n--- FAIL: "+test)
+
 	// The output must report exactly one of the two results, and the exit status must agree with it.
-	if passed = strings.Contains(string(out), "\n--- PASS: "+test); passed == failed || passed != (err == nil) {
+	passed = strings.Contains(string(out), "\n--- PASS: "+test)
+	if passed == failed || passed != (err == nil) {
 		t.Errorf("with %q planted %s did neither pass nor fail: %v\n%s", plant, test, err, out)
 	}
 	return passed, string(out)

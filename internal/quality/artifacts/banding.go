@@ -3,16 +3,19 @@ package artifacts
 // Banding returns the share of unused levels between the 5th and the 95th percentile of a colour channel: 0.94 for an
 // image of 16 levels. Of three channels the lowest share counts. A channel that spans fewer than 8 levels is left out.
 func (p *Image) Banding() float64 {
-	score, scored := 1.0, false
+	score := 1.0
+	scored := false
 	for _, counts := range p.histograms {
 		step := p.step
 		if len(counts) == 1<<8 {
 			step = 1
 		}
 		if share, ok := unusedLevels(counts, step); ok {
-			score, scored = min(score, share), true
+			score = min(score, share)
+			scored = true
 		}
 	}
+
 	if !scored {
 		return 0
 	}
@@ -21,13 +24,17 @@ func (p *Image) Banding() float64 {
 
 // unusedLevels scores one histogram, in which a level has step entries.
 func unusedLevels(counts []uint32, step float64) (share float64, ok bool) {
-	const minLevels, pixelsPerLevel = 8, 2
+	const minLevels = 8
+	const pixelsPerLevel = 2
 	total := 0
 	for _, n := range counts {
 		total += int(n)
 	}
+
 	// low and high become the values at the 5th and the 95th percentile.
-	low, high, below := 0, 0, 0
+	low := 0
+	high := 0
+	below := 0
 	for v, n := range counts {
 		if below <= total/20 {
 			low = v
@@ -37,6 +44,7 @@ func unusedLevels(counts []uint32, step float64) (share float64, ok bool) {
 		}
 		below += int(n)
 	}
+
 	// A tiny image has too few pixels to use every level, so its levels are merged.
 	step = max(step, float64(high-low)*pixelsPerLevel/float64(max(1, total)))
 	levelOf := func(v int) int { return int(float64(v-low)/step + 0.5) }
@@ -44,10 +52,13 @@ func unusedLevels(counts []uint32, step float64) (share float64, ok bool) {
 	if levels < minLevels {
 		return 0, false
 	}
-	used, last := 0, -1
+
+	used := 0
+	last := -1
 	for v := low; v <= high; v++ {
 		if counts[v] > 0 && levelOf(v) != last {
-			used, last = used+1, levelOf(v)
+			used = used + 1
+			last = levelOf(v)
 		}
 	}
 	return 1 - float64(used)/float64(levels), true

@@ -9,22 +9,28 @@ import (
 // radius is the largest distance, in frequency bins, of the neighbours that a peak is compared with.
 const radius = 6
 
-// Checkerboard returns the height of the highest peak at the Nyquist frequency, which transposed convolutions cause: the
-// luma's Hann-windowed power at (½, ½), (½, 0) or (0, ½) cycles per pixel, over the mean power within 6 bins. White
+// Checkerboard returns the height of the highest peak at the Nyquist frequency, which transposed convolutions cause:
+// the luma's Hann-windowed power at (½, ½), (½, 0) or (0, ½) cycles per pixel, over the mean power within 6 bins. White
 // noise scores about 2, and more than 30 in fewer than one of 10,000 images of 32 x 32 pixels or more.
 func (p *Image) Checkerboard() float64 {
 	// With even sizes, the Nyquist frequency is a bin.
-	width, height := p.width&^1, p.height&^1
+	width := p.width &^ 1
+	height := p.height &^ 1
 	if width < 8 || height < 8 {
 		return 0
 	}
+
 	spectra := p.spectra(width, height)
+
 	// The power of rounding to whole levels, so that a noise-free image does not divide by 0. The mean square of a Hann
 	// window is 3/8.
 	rounding := p.step * p.step / 12 * float64(width*height) * 9 / 64
+
 	// In a small image the neighbours must stay clear of the low frequencies, which hold most of the power.
-	reachX, reachY := min(radius, width/4), min(radius, height/4)
+	reachX := min(radius, width/4)
+	reachY := min(radius, height/4)
 	score := 0.0
+
 	// nyquist is the frequency along x and y, in half cycles per pixel.
 	for _, nyquist := range [][2]int{{1, 1}, {1, 0}, {0, 1}} {
 		spectrum := &spectra[nyquist[0]][nyquist[1]]
@@ -36,19 +42,23 @@ func (p *Image) Checkerboard() float64 {
 				}
 				around.add(spectrum.power(kx, ky))
 				// A horizontal or vertical edge puts its power on a whole axis of the spectrum, and is no peak.
-				if nyquist[1] == 0 && ky == 0 || nyquist[0] == 0 && kx == 0 {
+				if (nyquist[1] == 0 && ky == 0) || (nyquist[0] == 0 && kx == 0) {
 					axis.add(spectrum.power(kx, ky))
 				}
 			}
 		}
 		score = max(score, spectrum.power(0, 0)/max(around.value(), axis.value(), rounding))
 	}
+
 	return score
 }
 
 type mean struct{ sum, count float64 }
 
-func (m *mean) add(v float64)  { m.sum, m.count = m.sum+v, m.count+1 }
+func (m *mean) add(v float64) {
+	m.sum = m.sum + v
+	m.count = m.count + 1
+}
 func (m *mean) value() float64 { return m.sum / max(1, m.count) }
 
 // spectrum holds the bins around one frequency, for horizontal offsets of 0 to radius and vertical offsets of -radius
@@ -57,7 +67,8 @@ type spectrum [radius + 1][2*radius + 1]complex128
 
 func (s *spectrum) power(kx, ky int) float64 {
 	if kx < 0 {
-		kx, ky = -kx, -ky
+		kx = -kx
+		ky = -ky
 	}
 	c := s[kx][radius+ky]
 	return real(c)*real(c) + imag(c)*imag(c)
@@ -70,7 +81,8 @@ func basisAt(position, size int) (b basis) {
 	sin, cos := math.Sincos(2 * math.Pi * float64(position) / float64(size))
 	z := complex((1-cos)/2, 0)
 	for k := range b.cos {
-		b.cos[k], b.sin[k] = real(z), imag(z)
+		b.cos[k] = real(z)
+		b.sin[k] = imag(z)
 		z *= complex(cos, sin)
 	}
 	return b
@@ -84,16 +96,19 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 	const chunkSize = 2048
 	var phases [2][2]spectrum // by the parity of x and y
 	bases := make([]basis, min(chunkSize, width/2+1))
+
 	// Transform the pixels of each parity separately: each row horizontally, and its result vertically.
 	for from := 1; from <= width/2; from += len(bases) { // the window is 0 at position 0
 		bases = lists.Head(bases, width/2+1-from)
 		for i := range bases {
-			if bases[i] = basisAt(from+i, width); from+i == width/2 {
+			bases[i] = basisAt(from+i, width)
+			if from+i == width/2 {
 				for k := range bases[i].cos {
 					bases[i].cos[k] /= 2 // the middle pixel is its own mirror image
 				}
 			}
 		}
+
 		for y := 1; y < height; y++ {
 			vertical := basisAt(y, height)
 			for first := range 2 {
@@ -109,11 +124,17 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 			}
 		}
 	}
+
 	// Combine the four transforms. Along an axis that is shifted by half a cycle, the odd pixels count negatively.
 	for kx := range radius + 1 {
 		for ky := range 2*radius + 1 {
-			a, b, c, d := phases[0][0][kx][ky], phases[1][0][kx][ky], phases[0][1][kx][ky], phases[1][1][kx][ky]
-			spectra[1][0][kx][ky], spectra[0][1][kx][ky], spectra[1][1][kx][ky] = a-b+c-d, a+b-c-d, a-b-c+d
+			a := phases[0][0][kx][ky]
+			b := phases[1][0][kx][ky]
+			c := phases[0][1][kx][ky]
+			d := phases[1][1][kx][ky]
+			spectra[1][0][kx][ky] = a - b + c - d
+			spectra[0][1][kx][ky] = a + b - c - d
+			spectra[1][1][kx][ky] = a - b - c + d
 		}
 	}
 	return spectra
@@ -125,14 +146,30 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 func transformRow(row []uint16, bases []basis, from, first int) [radius + 1]complex128 {
 	var c0, c1, c2, c3, c4, c5, c6, s1, s2, s3, s4, s5, s6 float64
 	for i := first; i < len(bases); i += 2 {
-		b, sum := &bases[i], float64(int(row[from+i])+int(row[len(row)-from-i]))
-		c0, c1, c2, c3 = c0+sum*b.cos[0], c1+sum*b.cos[1], c2+sum*b.cos[2], c3+sum*b.cos[3]
-		c4, c5, c6 = c4+sum*b.cos[4], c5+sum*b.cos[5], c6+sum*b.cos[6]
+		b := &bases[i]
+		sum := float64(int(row[from+i]) + int(row[len(row)-from-i]))
+		c0 = c0 + sum*b.cos[0]
+		c1 = c1 + sum*b.cos[1]
+		c2 = c2 + sum*b.cos[2]
+		c3 = c3 + sum*b.cos[3]
+		c4 = c4 + sum*b.cos[4]
+		c5 = c5 + sum*b.cos[5]
+		c6 = c6 + sum*b.cos[6]
 	}
+
 	for i := first; i < len(bases); i += 2 {
-		b, difference := &bases[i], float64(int(row[len(row)-from-i])-int(row[from+i]))
-		s1, s2, s3 = s1+difference*b.sin[1], s2+difference*b.sin[2], s3+difference*b.sin[3]
-		s4, s5, s6 = s4+difference*b.sin[4], s5+difference*b.sin[5], s6+difference*b.sin[6]
+		b := &bases[i]
+		difference := float64(int(row[len(row)-from-i]) - int(row[from+i]))
+		s1 = s1 + difference*b.sin[1]
+		s2 = s2 + difference*b.sin[2]
+		s3 = s3 + difference*b.sin[3]
+		s4 = s4 + difference*b.sin[4]
+		s5 = s5 + difference*b.sin[5]
+		s6 = s6 + difference*b.sin[6]
 	}
-	return [...]complex128{complex(c0, 0), complex(c1, s1), complex(c2, s2), complex(c3, s3), complex(c4, s4), complex(c5, s5), complex(c6, s6)}
+
+	return [...]complex128{
+		complex(c0, 0), complex(c1, s1), complex(c2, s2), complex(c3,
+			s3), complex(c4, s4), complex(c5, s5), complex(c6, s6),
+	}
 }

@@ -9,12 +9,17 @@ import (
 // √(π/2) / 6, where L is the result of [Image.laplacian], to blocks of 8 x 8 pixels. It returns the 10th percentile,
 // because edges and texture raise the estimate only where they are, and noise raises it everywhere.
 func (p *Image) Noise() float64 {
-	blockWidth, blockHeight := min(8, p.width-2), min(8, p.height-2)
+	blockWidth := min(8, p.width-2)
+	blockHeight := min(8, p.height-2)
 	if blockWidth < 1 || blockHeight < 1 {
 		return 0
 	}
-	columns, rows := (p.width-2)/blockWidth, (p.height-2)/blockHeight
-	row, sums := make([]int32, columns*blockWidth), make([]int32, columns*blockWidth)
+
+	columns := (p.width - 2) / blockWidth
+	rows := (p.height - 2) / blockHeight
+	row := make([]int32, columns*blockWidth)
+	sums := make([]int32, columns*blockWidth)
+
 	// blocks has the sum of |L| of each block without a transparent pixel.
 	blocks := make([]int32, 0, columns*rows)
 	for r := range rows {
@@ -25,6 +30,7 @@ func (p *Image) Noise() float64 {
 				sums[x] += abs(v)
 			}
 		}
+
 		for c := range columns {
 			if p.hasTransparent(c*blockWidth, r*blockHeight, blockWidth+2, blockHeight+2) {
 				continue
@@ -36,6 +42,7 @@ func (p *Image) Noise() float64 {
 			blocks = append(blocks, sum)
 		}
 	}
+
 	if len(blocks) == 0 {
 		return 0
 	}

@@ -30,20 +30,32 @@ type Image struct {
 // 4,095; 0 means that it is not known. It is ignored for other images.
 func New(img image.Image, significant int) *Image {
 	b := img.Bounds()
+
 	// 257 is 65,535 / 255: one 8-bit level in 16-bit luma.
-	p := &Image{width: b.Dx(), height: b.Dy(), luma: make([]uint16, b.Dx()*b.Dy()), level: 257, step: 257}
-	channels, values := 3, 1<<8
+	p := &Image{
+		width:  b.Dx(),
+		height: b.Dy(),
+		luma:   make([]uint16, b.Dx()*b.Dy()),
+		level:  257,
+		step:   257,
+	}
+
+	channels := 3
+	values := 1 << 8
 	switch img.(type) {
 	case *image.Gray:
 		channels = 1
 	case *image.Gray16:
-		channels, values = 1, 1<<16
+		channels = 1
+		values = 1 << 16
 	case *image.RGBA64, *image.NRGBA64:
 		values = 1 << 16
 	}
+
 	for range channels {
 		p.histograms = append(p.histograms, make([]uint32, values))
 	}
+
 	p.read(img)
 	switch {
 	case values == 1<<8:
@@ -65,6 +77,7 @@ func (p *Image) read(img image.Image) {
 			palette[i] = color.NRGBAModel.Convert(c).(color.NRGBA)
 		}
 	}
+
 	var converted []byte
 	for y := b.Min.Y; y < b.Max.Y; y++ {
 		at := (y - b.Min.Y) * p.width
@@ -77,7 +90,8 @@ func (p *Image) read(img image.Image) {
 				histogram[v]++
 			}
 		case *image.Gray16:
-			histogram, row := (*[1 << 16]uint32)(p.histograms[0]), img.Pix[img.PixOffset(b.Min.X, y):]
+			histogram := (*[1 << 16]uint32)(p.histograms[0])
+			row := img.Pix[img.PixOffset(b.Min.X, y):]
 			for x := range luma {
 				luma[x] = binary.BigEndian.Uint16(row[2*x:])
 				histogram[luma[x]]++
@@ -111,10 +125,15 @@ const redWeight, greenWeight, blueWeight = 19595, 38470, 7471
 // read8 reads a row of 8-bit RGBA pixels, whose first has the index at.
 func (p *Image) read8(at int, row []byte, premultiplied bool) {
 	luma := p.luma[at:][:p.width]
-	reds, greens, blues := (*[1 << 8]uint32)(p.histograms[0]), (*[1 << 8]uint32)(p.histograms[1]), (*[1 << 8]uint32)(p.histograms[2])
+	reds := (*[1 << 8]uint32)(p.histograms[0])
+	greens := (*[1 << 8]uint32)(p.histograms[1])
+	blues := (*[1 << 8]uint32)(p.histograms[2])
 	for x := range luma {
 		c := (*[4]byte)(row[4*x:])
-		red, green, blue, alpha := c[0], c[1], c[2], c[3]
+		red := c[0]
+		green := c[1]
+		blue := c[2]
+		alpha := c[3]
 		v := 257 * (redWeight*uint32(red) + greenWeight*uint32(green) + blueWeight*uint32(blue)) >> 16
 		if alpha == 0 {
 			p.markTransparent(at + x)
@@ -123,6 +142,7 @@ func (p *Image) read8(at int, row []byte, premultiplied bool) {
 		if alpha != 0xff && !premultiplied {
 			v = v * uint32(alpha) / 0xff
 		}
+
 		luma[x] = uint16(v)
 		reds[red]++
 		greens[green]++
@@ -135,7 +155,10 @@ func (p *Image) read16(at int, row []byte, premultiplied bool) {
 	luma := p.luma[at:][:p.width]
 	for x := range luma {
 		c := binary.BigEndian.Uint64(row[8*x:])
-		red, green, blue, alpha := uint16(c>>48), uint16(c>>32), uint16(c>>16), uint16(c)
+		red := uint16(c >> 48)
+		green := uint16(c >> 32)
+		blue := uint16(c >> 16)
+		alpha := uint16(c)
 		v := (redWeight*uint32(red) + greenWeight*uint32(green) + blueWeight*uint32(blue)) >> 16
 		if alpha == 0 {
 			p.markTransparent(at + x)
@@ -144,6 +167,7 @@ func (p *Image) read16(at int, row []byte, premultiplied bool) {
 		if !premultiplied {
 			v = v * uint32(alpha) / 0xffff
 		}
+
 		luma[x] = uint16(v)
 		p.histograms[0][red]++
 		p.histograms[1][green]++
@@ -164,14 +188,18 @@ func (p *Image) markTransparent(index int) {
 // converted to 16 bits would count as banding.
 func inferStep(histograms [][]uint32) float64 {
 	var used []int
-	highest, union := 0, 0
+	highest := 0
+	union := 0
 	for _, channel := range histograms {
 		for v, n := range channel {
 			if n > 0 {
-				used, highest, union = append(used, v), max(highest, v), union|v
+				used = append(used, v)
+				highest = max(highest, v)
+				union = union | v
 			}
 		}
 	}
+
 	// The three cases in turn: data in the low bits, data shifted to the high bits, and scaled data.
 	step := float64(int(1)<<max(8, bits.Len(uint(highest)))-1) / 255
 	step = max(step, float64(int(1)<<min(8, bits.TrailingZeros(uint(union)))))
@@ -196,14 +224,20 @@ func scaledFrom(values []int, white int) bool {
 // laplacian writes the first len(out) values of row y of L, the luma filtered by [1 -2 1] along both axes. L has two
 // rows and two columns fewer than the image. It is 0 wherever the luma is linear along one axis.
 func (p *Image) laplacian(out []int32, y int) {
-	above, row, below := p.luma[y*p.width:], p.luma[(y+1)*p.width:], p.luma[(y+2)*p.width:]
+	above := p.luma[y*p.width:]
+	row := p.luma[(y+1)*p.width:]
+	below := p.luma[(y+2)*p.width:]
 	left := int32(above[0]) - 2*int32(row[0]) + int32(below[0])
+
 	middle := int32(above[1]) - 2*int32(row[1]) + int32(below[1])
-	above, row, below = above[2:][:len(out)], row[2:][:len(out)], below[2:][:len(out)]
+	above = above[2:][:len(out)]
+	row = row[2:][:len(out)]
+	below = below[2:][:len(out)]
 	for x := range out {
 		right := int32(above[x]) - 2*int32(row[x]) + int32(below[x])
 		out[x] = left - 2*middle + right
-		left, middle = middle, right
+		left = middle
+		middle = right
 	}
 }
 

@@ -25,8 +25,10 @@ func (p *Image) Repeats() float64 {
 	if width < window || p.height-2 < window || len(p.luma) >= 1<<positionBits {
 		return 0
 	}
+
 	entries := withoutUniqueKeys(p.windows())
 	slices.Sort(entries)
+
 	// Each window votes for its offset from the first window with its key.
 	var offsets []int32
 	first := 0
@@ -34,14 +36,19 @@ func (p *Image) Repeats() float64 {
 		if entry>>positionBits != entries[first]>>positionBits {
 			first = i
 		}
-		from, to := int(entries[first]%(1<<positionBits)), int(entry%(1<<positionBits))
-		if dx, dy := to%width-from%width, to/width-from/width; max(dx, -dx, dy) >= minDistance {
+		from := int(entries[first] % (1 << positionBits))
+		to := int(entry % (1 << positionBits))
+		dx := to%width - from%width
+		dy := to/width - from/width
+		if max(dx, -dx, dy) >= minDistance {
 			offsets = append(offsets, int32(dy*2*width+dx))
 		}
 	}
+
 	// The score is the number of votes for the most common offset.
 	slices.Sort(offsets)
-	maxVotes, from := 0, 0
+	maxVotes := 0
+	from := 0
 	for i := range offsets {
 		if offsets[i] != offsets[from] {
 			from = i
@@ -53,30 +60,40 @@ func (p *Image) Repeats() float64 {
 
 // windows returns an entry for each window that is not skipped: its key in the high bits, and its position below.
 func (p *Image) windows() []uint64 {
-	width, height := p.width-2, p.height-2
+	width := p.width - 2
+	height := p.height - 2
 	count := (width - window + 1) * (height - window + 1)
+
 	// A window is kept if these bits of its key's hash are 0, which leaves about maxWindows at most.
 	sparsity := uint64(1)<<bits.Len(uint((count-1)/maxWindows)) - 1
 	entries := make([]uint64, 0, min(count, maxWindows))
 	weak := int32(1.5 * p.step)
+
 	// For each column, two bit sets of the window that ends there: which of its values are positive (signs), and which
 	// exceed weak in magnitude (strong).
-	row, signs, strong := make([]int32, width), make([]uint64, width), make([]uint64, width)
+	row := make([]int32, width)
+	signs := make([]uint64, width)
+	strong := make([]uint64, width)
 	for y := range height {
 		p.laplacian(row, y)
 		var rowSigns, rowStrong uint64
 		for x, v := range row {
-			const rowMask, keyMask = 1<<window - 1, 1<<(window*window) - 1
+			const rowMask = 1<<window - 1
+			const keyMask = 1<<(window*window) - 1
+
 			// Shift in one bit for v. The sign bit of a difference stands in for a comparison.
 			rowSigns = (rowSigns<<1 | uint64(uint32(-v)>>31)) & rowMask
 			rowStrong = (rowStrong<<1 | uint64(uint32(weak-abs(v))>>31)) & rowMask
 			signs[x], strong[x] = (signs[x]<<window|rowSigns)&keyMask, (strong[x]<<window|rowStrong)&keyMask
+
 			// Keep a window that is complete, is in the subset, and has mostly strong values, while there is room.
-			if x >= window-1 && y >= window-1 && hash(signs[x])>>24&sparsity == 0 && bits.OnesCount64(strong[x]) > window*window/2 && len(entries) < cap(entries) {
+			if x >= window-1 && y >= window-1 && hash(signs[x])>>24&sparsity == 0 &&
+				bits.OnesCount64(strong[x]) > window*window/2 && len(entries) < cap(entries) {
 				entries = append(entries, signs[x]<<positionBits|uint64(y*width+x))
 			}
 		}
 	}
+
 	return entries
 }
 
@@ -97,6 +114,7 @@ func withoutUniqueKeys(entries []uint64) []uint64 {
 		words[word].twice |= words[word].once & bit
 		words[word].once |= bit
 	}
+
 	return slices.DeleteFunc(entries, func(entry uint64) bool {
 		word, bit := locate(entry)
 		return words[word].twice&bit == 0

@@ -47,27 +47,35 @@ func (f *File) decodeCommon() image.Image {
 	if f.interlaced || f.transparent || f.depth < 8 || f.colour == greyAlpha || f.colour == indexed {
 		return nil
 	}
+
 	d := decoders.Get().(*decoder)
 	defer func() {
 		if cap(d.stream) <= maxPooled {
 			decoders.Put(d)
 		}
 	}()
+
 	if !d.open(f) {
 		return nil
 	}
+
 	decoded, pix, stride := f.allocate()
-	size, pixelBytes := int(f.rowBytes()), channels[f.colour]*f.depth/8
-	row, above := make([]byte, 1+size), make([]byte, 1+size)
+	size := int(f.rowBytes())
+
+	pixelBytes := channels[f.colour] * f.depth / 8
+	row := make([]byte, 1+size)
+	above := make([]byte, 1+size)
 	checksum := adler32.New()
 	for out := range slices.Chunk(pix, stride) {
 		if _, err := io.ReadFull(d.inflater, row); err != nil {
 			return nil
 		}
+
 		_, _ = checksum.Write(row) // a hash never fails
 		if !unfilter(row[0], row[1:], above[1:], pixelBytes) {
 			return nil
 		}
+
 		switch {
 		case f.colour != rgb:
 			copy(out, row[1:])
@@ -78,6 +86,7 @@ func (f *File) decodeCommon() image.Image {
 		}
 		row, above = above, row
 	}
+
 	// The DEFLATE stream must end after the last row, and be followed by nothing but its 4-byte checksum.
 	if n, err := d.inflater.Read(row[:1]); n != 0 || err != io.EOF { //nolint:errorlint // Read returns io.EOF itself
 		return nil
@@ -91,20 +100,26 @@ func (f *File) decodeCommon() image.Image {
 // open verifies the chunks and the zlib header, and points the inflater at the image data.
 func (d *decoder) open(f *File) bool {
 	d.stream = slices.Grow(d.stream[:0], f.compressed)
-	chunkIndex, lastData := 0, 0
+	chunkIndex := 0
+	lastData := 0
 	for c := range f.chunks() {
-		// Every checksum must match, IHDR must be the first chunk and only that, and the IDAT chunks must be consecutive.
-		if crc32.ChecksumIEEE(c[4:len(c)-4]) != binary.BigEndian.Uint32(c[len(c)-4:]) || c.is("IHDR") != (chunkIndex == 0) {
+		// Every checksum must match, IHDR must be the first chunk and only that, and the IDAT chunks must be
+		// consecutive.
+		if crc32.ChecksumIEEE(c[4:len(c)-4]) != binary.BigEndian.Uint32(c[len(c)-4:]) ||
+			c.is("IHDR") != (chunkIndex == 0) {
 			return false
 		}
+
 		switch {
 		case c.is("IDAT") && (lastData == 0 || lastData == chunkIndex-1):
-			d.stream, lastData = append(d.stream, c.data()...), chunkIndex
+			d.stream = append(d.stream, c.data()...)
+			lastData = chunkIndex
 		case c.is("IDAT"), c.is("PLTE"), c.is("IEND") && len(c.data()) > 0:
 			return false
 		}
 		chunkIndex++
 	}
+
 	// The header declares DEFLATE with a window of at most 32 KiB, and no preset dictionary (RFC 1950).
 	s := d.stream
 	if len(s) < 6 || s[0]&0x8f != 8 || s[1]&0x20 != 0 || binary.BigEndian.Uint16(s)%31 != 0 {
@@ -134,6 +149,7 @@ func (f *File) allocate() (image.Image, []byte, int) {
 		m := image.NewNRGBA(bounds)
 		return m, m.Pix, m.Stride
 	}
+
 	m := image.NewNRGBA64(bounds)
 	return m, m.Pix, m.Stride
 }
@@ -152,5 +168,6 @@ func addAlpha16(out, row []byte) {
 		binary.LittleEndian.PutUint64(out, binary.LittleEndian.Uint64(row)|0xffff<<48)
 	}
 	copy(out, row)
-	out[6], out[7] = 0xff, 0xff
+	out[6] = 0xff
+	out[7] = 0xff
 }

@@ -53,14 +53,18 @@ func Parse(content []byte, maxPixels int64) (*File, error) {
 		return nil, invalidError(err)
 	}
 	if int64(config.Width)*int64(config.Height) > maxPixels {
-		return nil, fmt.Errorf("has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, maxPixels)
+		return nil, fmt.Errorf("has %d x %d pixels; at most %d in all are allowed",
+			config.Width, config.Height, maxPixels)
 	}
+
 	f := &File{Config: config, content: content}
 	ended := false
 	for c := range f.chunks() {
 		switch data := c.data(); {
 		case c.is("IHDR") && f.depth == 0: // DecodeConfig has validated it
-			f.depth, f.colour, f.interlaced = int(data[8]), int(data[9]), data[12] != 0
+			f.depth = int(data[8])
+			f.colour = int(data[9])
+			f.interlaced = data[12] != 0
 		case c.is("tRNS"):
 			f.transparent = true
 		case c.is("IDAT"):
@@ -69,6 +73,7 @@ func Parse(content []byte, maxPixels int64) (*File, error) {
 			ended = true
 		}
 	}
+
 	switch {
 	case !ended:
 		return nil, errors.New("is truncated: the IEND chunk is missing")
@@ -89,9 +94,12 @@ func (f *File) Memory() int64 {
 	if f.colour != indexed && (f.colour != grey || f.transparent) {
 		pixelBytes *= 4
 	}
-	pixels, rows := pixelBytes*int64(f.Width)*int64(f.Height), 2*(f.rowBytes()+8)
+
+	pixels := pixelBytes * int64(f.Width) * int64(f.Height)
+	rows := 2 * (f.rowBytes() + 8)
 	if f.interlaced { // image/png decodes each pass into an image and rows of its own
-		pixels, rows = 2*pixels, 4*rows
+		pixels = 2 * pixels
+		rows = 4 * rows
 	}
 	const decompressor = 256 << 10
 	return pixels + rows + int64(f.compressed) + decompressor
@@ -121,5 +129,6 @@ func (f *File) chunks() iter.Seq[chunk] {
 
 // invalidError rewords an error of image/png.
 func invalidError(err error) error {
-	return errors.New("is not a PNG: " + strings.TrimPrefix(strings.TrimPrefix(err.Error(), "png: "), "invalid format: "))
+	return errors.New(
+		"is not a PNG: " + strings.TrimPrefix(strings.TrimPrefix(err.Error(), "png: "), "invalid format: "))
 }

@@ -4,9 +4,12 @@ package fastpng
 // It returns false for an unknown filter.
 func unfilter(filter byte, row, above []byte, pixelBytes int) bool {
 	above = above[:len(row)]
+
 	// Slices of equal length, so that the loops need no bounds checks.
 	rest := row[pixelBytes:]
-	left, up, corner := row[:len(rest)], above[pixelBytes:][:len(rest)], above[:len(rest)]
+	left := row[:len(rest)]
+	up := above[pixelBytes:][:len(rest)]
+	corner := above[:len(rest)]
 	switch filter {
 	case 0: // none
 	case 1: // sub
@@ -34,13 +37,16 @@ func unfilter(filter byte, row, above []byte, pixelBytes int) bool {
 	default:
 		return false
 	}
+
 	return true
 }
 
 // paeth returns the neighbour that is nearest to left + up - corner. This form compiles to conditional moves; branches
 // would be mispredicted on photographs.
 func paeth(left, up, corner int) int {
-	low, high, threshold := min(left, up), max(left, up), 3*corner-left-up
+	low := min(left, up)
+	high := max(left, up)
+	threshold := 3*corner - left - up
 	if high <= threshold {
 		corner = low
 	}

@@ -1,9 +1,9 @@
 // Package fingerprint finds exact and near duplicates among samples.
 //
 // A [Fingerprint] has a digest, for exact copies, and usually a 256-bit similarity hash: a perceptual hash of an image
-// ([Spectrum]) or a 1-bit MinHash of a text ([HashText], [HashParts]). The hash's first 64 bits select candidates, and all 256
-// confirm them ([Fingerprint.Matches]). An [Index] holds the fingerprints of the kept samples, and searches them in
-// bounded time.
+// ([Spectrum]) or a 1-bit MinHash of a text ([HashText], [HashParts]). The hash's first 64 bits select candidates, and
+// all 256 confirm them ([Fingerprint.Matches]). An [Index] holds the fingerprints of the kept samples, and searches
+// them in bounded time.
 //
 // The package is pure. Hashes use integer arithmetic, so every machine computes the same bits.
 //

@@ -18,7 +18,8 @@ const HashBits = 256
 
 // Distance returns the number of bits in which two hashes differ.
 func (h *Hash) Distance(o *Hash) int {
-	return bits.OnesCount64(h[0]^o[0]) + bits.OnesCount64(h[1]^o[1]) + bits.OnesCount64(h[2]^o[2]) + bits.OnesCount64(h[3]^o[3])
+	return bits.OnesCount64(h[0]^o[0]) + bits.OnesCount64(h[1]^o[1]) +
+		bits.OnesCount64(h[2]^o[2]) + bits.OnesCount64(h[3]^o[3])
 }
 
 // Within masks a hash with the digest of a group. Distances within the group are unchanged, and hashes of different
@@ -61,7 +62,7 @@ var blockStart = [blocks + 1]int{0, 22, 43, 64}
 // Matches reports whether f is a duplicate of kept: an exact copy, or a candidate within f.Distance that has a similar
 // tone.
 func (f *Fingerprint) Matches(kept *Fingerprint) bool {
-	return f.Digest == kept.Digest || f.Near && kept.Near && f.near(&kept.Hash, kept.Tone)
+	return f.Digest == kept.Digest || (f.Near && kept.Near && f.near(&kept.Hash, kept.Tone))
 }
 
 // near reports whether a hash and tone are within f's tolerances, and the hash is a candidate: see [blocks].
@@ -69,11 +70,13 @@ func (f *Fingerprint) near(h *Hash, t Tone) bool {
 	if f.Hash.Distance(h) > int(f.Distance) {
 		return false
 	}
+
 	for i, tolerance := range toneTolerance {
 		if max(f.Tone[i], t[i])-min(f.Tone[i], t[i]) > tolerance {
 			return false
 		}
 	}
+
 	for b := range blocks {
 		length := blockStart[b+1] - blockStart[b]
 		if bits.OnesCount64((f.Hash[0]^h[0])>>blockStart[b]&(1<<length-1)) <= 1 {
@@ -111,13 +114,16 @@ func Decode(b []byte) (Fingerprint, error) {
 	if !exact && (len(b) != nearBytes || b[0] != formatNear) {
 		return Fingerprint{}, fmt.Errorf("%.16x (%d bytes) is not a fingerprint that this build can read", b, len(b))
 	}
+
 	f := Fingerprint{Digest: Digest(b[1:exactBytes]), Near: !exact}
 	if f.Near {
 		b = b[exactBytes:]
 		for i := range f.Hash {
-			f.Hash[i], b = binary.BigEndian.Uint64(b), b[8:]
+			f.Hash[i] = binary.BigEndian.Uint64(b)
+			b = b[8:]
 		}
-		f.Tone, f.Distance = Tone(b), b[len(Tone{})]
+		f.Tone = Tone(b)
+		f.Distance = b[len(Tone{})]
 	}
 	return f, nil
 }

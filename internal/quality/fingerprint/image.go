@@ -51,13 +51,17 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 	if min(size.X, size.Y) < MinSide {
 		return s, false
 	}
+
 	switch img.(type) {
 	case *image.Gray16, *image.RGBA64, *image.NRGBA64:
 		s.Deep = true
 	}
+
 	// Sum the luma of each cell of the grid, and the colours of the whole image.
-	xs, ys := axisOf(size.X), axisOf(size.Y)
+	xs := axisOf(size.X)
+	ys := axisOf(size.Y)
 	pixels := int64(size.X) * int64(size.Y)
+
 	var cells [grid][grid]int64
 	var total [3]int64
 	row := make([][3]uint32, size.X)
@@ -67,16 +71,20 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 			for i := range xs.cells {
 				var r, g, b int64
 				for _, p := range row[xs.edges[i]:xs.edges[i+1]] {
-					r, g, b = r+int64(p[0]), g+int64(p[1]), b+int64(p[2])
+					r = r + int64(p[0])
+					g = g + int64(p[1])
+					b = b + int64(p[2])
 				}
 				total[0], total[1], total[2] = total[0]+r, total[1]+g, total[2]+b
 				cells[j][i] += luma(r, g, b)
 			}
 		}
 	}
+
 	for c := range total {
 		s.Mean[c] = int32(total[c] / pixels)
 	}
+
 	// Average each cell, and transform the rows. The mean is subtracted, because it would otherwise leak into the
 	// coefficients through rounding and unequal cells.
 	mean := luma(total[0], total[1], total[2]) / pixels
@@ -89,9 +97,12 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 			partial[u][j] = dot(&cells[j], &xs.basis[u])
 		}
 	}
-	// Transform the columns. low and high are the next free positions for the 8 x 8 lowest frequencies and for the rest.
+
+	// Transform the columns. low and high are the next free positions for the 8 x 8 lowest frequencies and for the
+	// rest.
 	divisor := int64(xs.cells*ys.cells) * basisOne * basisOne >> fractionBits
-	low, high := 0, lowFrequencies*lowFrequencies
+	low := 0
+	high := lowFrequencies * lowFrequencies
 	for v := range frequencies {
 		for u := range frequencies {
 			next := &high
@@ -188,10 +199,12 @@ func readRow(img image.Image, y int, row [][3]uint32) {
 // Hash compares each coefficient with a median. The 64 lowest frequencies have their own median, as in pHash, and form
 // the first word. ok is false if the image is below the quality floor.
 func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
-	floor, weakBits := int32(weakMargin), 0
+	floor := int32(weakMargin)
+	weakBits := 0
 	if s.Deep {
 		floor /= 16
 	}
+
 	scratch := s.Coefficients
 	medians := [2]int32{median(scratch[:64]), median(scratch[64:])}
 	var sum int64
@@ -207,6 +220,7 @@ func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
 			sum += int64(max(c, -c))
 		}
 	}
+
 	for c, mean := range s.Mean {
 		t[c] = uint8((mean + level/2) / level)
 	}
@@ -227,11 +241,14 @@ func eighthOctaves(x int64) uint8 {
 func median(values []int32) int32 {
 	k := len(values)/2 - 1
 	for len(values) > 8 {
-		pivot, below := values[k], 0
+		pivot := values[k]
+		below := 0
 		for i, v := range values {
-			values[i], values[below] = values[below], v
+			values[i] = values[below]
+			values[below] = v
 			below += int(uint64(int64(v)-int64(pivot)) >> 63) // 1 if v < pivot, without a branch
 		}
+
 		switch {
 		case below == 0: // no progress
 			slices.Sort(values)
@@ -239,9 +256,11 @@ func median(values []int32) int32 {
 		case k < below:
 			values = values[:below]
 		default:
-			values, k = values[below:], k-below
+			values = values[below:]
+			k = k - below
 		}
 	}
+
 	slices.Sort(values)
 	return values[k]
 }
@@ -254,14 +273,19 @@ func WritePixels(digest io.Writer, img image.Image) error {
 	var format string
 	switch img := img.(type) {
 	case *image.Gray:
-		format, pix = "gray", exactPixels(img.Pix, r, 1)
+		format = "gray"
+		pix = exactPixels(img.Pix, r, 1)
 	case *image.Gray16:
-		format, pix = "gray16", exactPixels(img.Pix, r, 2)
+		format = "gray16"
+		pix = exactPixels(img.Pix, r, 2)
 	case *image.RGBA:
-		format, pix = "rgba", exactPixels(img.Pix, r, 4)
+		format = "rgba"
+		pix = exactPixels(img.Pix, r, 4)
 	case *image.NRGBA:
-		format, pix = "nrgba", exactPixels(img.Pix, r, 4)
+		format = "nrgba"
+		pix = exactPixels(img.Pix, r, 4)
 	}
+
 	if _, err := fmt.Fprintf(digest, "%s %d %d\n", format, r.Dx(), r.Dy()); err != nil {
 		return err
 	}
@@ -269,10 +293,12 @@ func WritePixels(digest io.Writer, img image.Image) error {
 		_, err := digest.Write(pix)
 		return err
 	}
+
 	at := func(x, y int) (r, g, b, a uint32) { return img.At(x, y).RGBA() }
 	if fast, ok := img.(image.RGBA64Image); ok {
 		at = func(x, y int) (r, g, b, a uint32) { return fast.RGBA64At(x, y).RGBA() }
 	}
+
 	for y := r.Min.Y; y < r.Max.Y; y++ {
 		pix = pix[:0]
 		for x := r.Min.X; x < r.Max.X; x++ {

@@ -15,8 +15,8 @@ import (
 // any size; a trie keeps dividing them. A node is a leaf if and only if at most leafSize hashes have its prefix, so the
 // shape does not depend on the order of insertion.
 type Index struct {
-	// Removed, if not nil, reports whether the fingerprint with an ID no longer counts. It is called only for matches, so
-	// removing one costs nothing. A removed fingerprint still counts towards MaxSteps.
+	// Removed, if not nil, reports whether the fingerprint with an ID no longer counts. It is called only for matches,
+	// so removing one costs nothing. A removed fingerprint still counts towards MaxSteps.
 	Removed func(id uint64) bool
 
 	entries chunks[entry]
@@ -66,7 +66,10 @@ func (x *Index) Add(f *Fingerprint, id uint64) {
 			*x.slot(&x.entries.at(n + 1).digest) = n + 1
 		}
 	}
-	slot, added := x.slot(&f.Digest), entry{hash: f.Hash, id: id, digest: f.Digest, tone: f.Tone}
+
+	slot := x.slot(&f.Digest)
+	added := entry{hash: f.Hash, id: id, digest: f.Digest, tone: f.Tone}
+
 	// If the digest belongs to a removed fingerprint, the new one takes its place in the table.
 	if *slot != 0 {
 		old := x.entries.at(*slot)
@@ -78,6 +81,7 @@ func (x *Index) Add(f *Fingerprint, id uint64) {
 			return
 		}
 	}
+
 	*slot = x.entries.add(added)
 	if f.Near {
 		for trie := range blocks {
@@ -103,16 +107,20 @@ func (x *Index) insert(subtree *link, trie, depth int, n uint32) {
 	for ; *subtree > 0; depth++ {
 		subtree = &x.nodes.at(uint32(*subtree))[e.bit(trie, depth)]
 	}
+
 	if *subtree == 0 {
 		*subtree = -link(x.leaves.add(leaf{}))
 	}
+
 	l := x.leaves.at(uint32(-*subtree))
 	for i := range l.entries {
 		if l.entries[i] == 0 {
-			l.entries[i], l.words[i] = n, e.hash[3]
+			l.entries[i] = n
+			l.words[i] = e.hash[3]
 			return
 		}
 	}
+
 	// Split the full leaf. It becomes the child on the side of its first entry.
 	full := l.entries
 	*l = leaf{}
@@ -170,6 +178,7 @@ func (x *Index) Search(f *Fingerprint) Match {
 	if !f.Near {
 		return Match{}
 	}
+
 	// The queue starts with the three roots. Each branch follows the query's bits down to a leaf, and queues the
 	// subtrees that it passes by.
 	query := entry{hash: f.Hash, digest: f.Digest}
@@ -177,27 +186,34 @@ func (x *Index) Search(f *Fingerprint) Match {
 	for trie, root := range x.roots {
 		x.queue = append(x.queue, branch{subtree: root, trie: uint8(trie)})
 	}
+
 	for next, steps := 0, 0; next < len(x.queue); next++ {
 		if steps >= MaxSteps {
 			return Match{Truncated: true}
 		}
+
 		// The roots are done, so the rest of the queue differs from the query in exactly one bit.
 		if next == blocks {
 			x.descend(&query, x.queue[next:])
 		}
+
 		b := x.queue[next]
 		steps += int(b.steps)
-		trie, blockBits := int(b.trie), uint16(blockStart[b.trie+1]-blockStart[b.trie])
+		trie := int(b.trie)
+		blockBits := uint16(blockStart[b.trie+1] - blockStart[b.trie])
 		for ; b.subtree > 0; b.depth, steps = b.depth+1, steps+1 {
-			children, bit := x.nodes.at(uint32(b.subtree)), query.bit(trie, int(b.depth))
+			children := x.nodes.at(uint32(b.subtree))
+			bit := query.bit(trie, int(b.depth))
 			sibling := branch{subtree: children[1-bit], trie: b.trie, depth: b.depth + 1, differing: b.differing + 1}
 			// The sibling differs in one more bit. A candidate may differ in one bit of the trie's block, and in
 			// f.Distance bits of the whole hash. The bits of the digest, which follow the hash, do not count.
-			if sibling.subtree != 0 && (b.depth >= blockBits || b.differing == 0) && (b.depth >= HashBits || b.differing < uint16(f.Distance)) {
+			if sibling.subtree != 0 && (b.depth >= blockBits || b.differing == 0) &&
+				(b.depth >= HashBits || b.differing < uint16(f.Distance)) {
 				x.queue = append(x.queue, sibling)
 			}
 			b.subtree = children[bit]
 		}
+
 		if b.subtree == 0 {
 			continue
 		}
@@ -207,6 +223,7 @@ func (x *Index) Search(f *Fingerprint) Match {
 		}
 		steps += compared
 	}
+
 	return Match{}
 }
 
@@ -218,10 +235,14 @@ func (x *Index) descend(query *entry, branches []branch) {
 		for i := range branches {
 			b := &branches[i]
 			if bit := blockStart[b.trie] + int(b.depth); b.subtree > 0 && bit < blockStart[b.trie+1] {
-				b.subtree, b.depth, b.steps, moved = x.nodes.at(uint32(b.subtree))[query.hash[0]>>bit&1], b.depth+1, b.steps+1, true
+				b.subtree = x.nodes.at(uint32(b.subtree))[query.hash[0]>>bit&1]
+				b.depth = b.depth + 1
+				b.steps = b.steps + 1
+				moved = true
 			}
 		}
 	}
+
 	for _, b := range branches {
 		if b.subtree < 0 {
 			l := x.leaves.at(uint32(-b.subtree))
@@ -237,17 +258,23 @@ func (x *Index) nearest(f *Fingerprint, l *leaf) (best *entry, compared int) {
 		if n == 0 {
 			break
 		}
-		if compared++; bits.OnesCount64(f.Hash[3]^l.words[i]) > int(f.Distance) {
+
+		compared++
+		if bits.OnesCount64(f.Hash[3]^l.words[i]) > int(f.Distance) {
 			continue
 		}
 		e := x.entries.at(n)
 		if f.Hash.Distance(&e.hash) > int(f.Distance) || !f.near(&e.hash, e.tone) || x.removed(e) {
 			continue
 		}
-		if best == nil || cmp.Or(f.Hash.Distance(&e.hash)-f.Hash.Distance(&best.hash), bytes.Compare(e.digest[:], best.digest[:])) < 0 {
+
+		if best == nil ||
+			cmp.Or(f.Hash.Distance(&e.hash)-f.Hash.Distance(&best.hash),
+				bytes.Compare(e.digest[:], best.digest[:])) < 0 {
 			best = e
 		}
 	}
+
 	return best, compared
 }
 
@@ -262,7 +289,8 @@ const chunkSize = 1 << 10
 func (c *chunks[T]) at(n uint32) *T { return &c.all[n/chunkSize][n%chunkSize] }
 
 func (c *chunks[T]) add(v T) uint32 {
-	if c.count++; int(c.count/chunkSize) == len(c.all) {
+	c.count++
+	if int(c.count/chunkSize) == len(c.all) {
 		c.all = append(c.all, new([chunkSize]T))
 	}
 	*c.at(c.count) = v

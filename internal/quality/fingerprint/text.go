@@ -59,35 +59,43 @@ type Part struct {
 // document, so the ends of a long part count as parts, too. Besides what [HashText] ignores, it ignores Unicode's
 // normal forms. ok is false for a very short or very long text.
 func HashParts(parts []Part) (h Hash, ok bool) {
-	size, significant, salt := 0, 0, uint64(0)
+	size := 0
+	significant := 0
+	salt := uint64(0)
 	for _, part := range parts {
-		if size += len(part.Text); size > maxText {
+		size += len(part.Text)
+		if size > maxText {
 			return Hash{}, false
 		}
+
 		characters := joinWords(normalise(norm.NFKC.String(part.Text)))
 		significant += len(string(characters)) // in bytes, so that an ideograph counts as several letters
 		pieces := [][]rune{characters}
 		if n := len(characters); n > longPart && !part.Answer {
 			pieces = append(pieces, characters[:edgeLength], characters[n-edgeLength:])
 		}
+
 		for i := 0; len(characters) > 0 && i < len(pieces); i++ {
 			for word, bits := range minHash(pieces[i], salt+uint64(i)) {
 				h[word] ^= bits
 			}
 		}
+
 		// A part has up to three pieces, each with a salt of its own. An empty part uses none.
 		salt += 3 * uint64(min(1, len(characters))) // without it, a repeated part would cancel itself
 	}
+
 	return h, significant >= minText
 }
 
 // joinWords removes invisible characters, and the spaces beside characters of scripts that need none between words.
 func joinWords(characters []rune) (joined []rune) {
 	unspaced := func(c rune) bool {
-		return c > unicode.MaxASCII && unicode.In(c, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar)
+		return c > unicode.MaxASCII && unicode.In(c, unicode.Han, unicode.Hiragana, unicode.Katakana,
+			unicode.Hangul, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar)
 	}
 	for i, c := range characters { // normalise leaves no space at either end
-		if !unicode.Is(unicode.Cf, c) && (c != ' ' || !unspaced(characters[i-1]) && !unspaced(characters[i+1])) {
+		if !unicode.Is(unicode.Cf, c) && (c != ' ' || (!unspaced(characters[i-1]) && !unspaced(characters[i+1]))) {
 			joined = append(joined, c)
 		}
 	}
@@ -100,14 +108,17 @@ func minHash(characters []rune, salt uint64) (h Hash) {
 	if len(characters) >= longText {
 		length = longShingle
 	}
+
 	shingles := make([]uint64, len(characters)-length+1)
 	for i := range shingles {
 		for _, c := range characters[i : i+length] {
 			shingles[i] = mix(shingles[i] + uint64(c))
 		}
 	}
+
 	slices.Sort(shingles)
 	shingles = slices.Compact(shingles)
+
 	// Each bit of the hash has its own seed, and is the lowest bit of the least shingle hash under that seed.
 	for first := uint64(0); first < HashBits; first += lanes {
 		var values [lanes]uint64
@@ -145,7 +156,8 @@ func normalise(text string) (characters []rune) {
 			continue
 		}
 		if gap {
-			characters, gap = append(characters, ' '), false
+			characters = append(characters, ' ')
+			gap = false
 		}
 		characters = append(characters, unicode.ToLower(c))
 	}

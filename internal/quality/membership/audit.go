@@ -20,8 +20,8 @@ const (
 	// Rim does so too, but skips records with a sample inside the copy filter's radius. Those are not members, and
 	// would otherwise use up the false positives, which hides copies that lie just outside the radius.
 	Rim = "rim"
-	// Margin is like Rim, but infers that a record is a member if a sample is much nearer to it than to any other record.
-	// Noise moves a copy away from all records alike, so it hides the copy from Rim, but not from Margin.
+	// Margin is like Rim, but infers that a record is a member if a sample is much nearer to it than to any other
+	// record. Noise moves a copy away from all records alike, so it hides the copy from Rim, but not from Margin.
 	Margin = "margin"
 	// Hole infers that a record with a sample near it is not a member, because the filter would have rejected the
 	// sample. Its positives are the holdout.
@@ -59,30 +59,42 @@ func Audit(members, holdout []Record, radius float64) Result {
 		}
 		return r.Ratio
 	}
+
 	margin := func(r Record) float64 {
 		if r.Ratio < radius || r.Margin == 0 {
 			return neverFlagged
 		}
 		return -r.Margin
 	}
+
 	sorted := func(records []Record, score func(Record) float64) []float64 {
 		scores := lists.Map(records, score)
 		slices.Sort(scores)
 		return scores
 	}
+
 	attacks := []struct {
 		name                 string
 		score                func(Record) float64
 		positives, negatives []Record
-	}{{Nearest, nearest, members, holdout}, {Rim, rim, members, holdout}, {Margin, margin, members, holdout}, {Hole, nearest, holdout, members}}
+	}{
+		{Nearest, nearest, members, holdout},
+		{Rim, rim, members, holdout},
+		{Margin, margin, members, holdout},
+		{Hole, nearest, holdout, members},
+	}
+
 	var best Result
 	for _, a := range attacks {
 		// The lower limit holds for all attacks at once (Bonferroni). The upper limit need only hold for the best one.
-		rate, lower, upper := truePositives(sorted(a.positives, a.score), sorted(a.negatives, a.score), tail/float64(len(attacks)))
+		rate, lower, upper := truePositives(sorted(a.positives, a.score),
+			sorted(a.negatives, a.score), tail/float64(len(attacks)))
 		if upper > best.Upper {
-			best.Attack, best.Upper = a.name, upper
+			best.Attack = a.name
+			best.Upper = upper
 		}
-		best.Rate, best.Lower = max(best.Rate, rate), max(best.Lower, lower)
+		best.Rate = max(best.Rate, rate)
+		best.Lower = max(best.Lower, lower)
 	}
 	return best
 }
@@ -91,16 +103,20 @@ func Audit(members, holdout []Record, radius float64) Result {
 // estimated, so each limit spends half of its error probability on an order statistic of the negatives that brackets
 // the true threshold, and half on a Clopper-Pearson limit for the positives below that.
 func truePositives(positives, negatives []float64, lowerTail float64) (rate, lower, upper float64) {
-	numPositives, numNegatives := len(positives), len(negatives)
+	numPositives := len(positives)
+	numNegatives := len(negatives)
 	below := func(x float64) int { return sort.SearchFloat64s(positives, x) }
 	rate = float64(below(negatives[int(FalsePositives*float64(numNegatives))])) / float64(numPositives)
+
 	if rank := binomialQuantile(numNegatives, lowerTail/2); rank > 0 {
 		lower = 1 - upperLimit(numPositives-below(negatives[rank-1]), numPositives, lowerTail/2)
 	} else {
-		// Even the lowest negative may be above the true threshold. An attacker can flag what is below it at random, just
-		// often enough to stay within the false-positive rate.
-		lower = (1 - upperLimit(numPositives-below(negatives[0]), numPositives, lowerTail/2)) * min(1, FalsePositives/upperLimit(0, numNegatives, lowerTail/2))
+		// Even the lowest negative may be above the true threshold. An attacker can flag what is below it at random,
+		// just often enough to stay within the false-positive rate.
+		lower = (1 - upperLimit(numPositives-below(negatives[0]), numPositives, lowerTail/2)) * min(1,
+			FalsePositives/upperLimit(0, numNegatives, lowerTail/2))
 	}
+
 	flagged := numPositives
 	if rank := upperRank(numNegatives); rank <= numNegatives {
 		flagged = below(math.Nextafter(negatives[rank-1], math.Inf(1)))

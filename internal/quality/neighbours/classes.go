@@ -24,13 +24,15 @@ func (c *Classes) Add(label int, vector []float32) {
 		c.byLabel[label] = &class{}
 	}
 	references := c.byLabel[label]
-	references.vectors, references.squaredNorms = append(references.vectors, vector), append(references.squaredNorms, dot(vector, vector))
+	references.vectors = append(references.vectors, vector)
+	references.squaredNorms = append(references.squaredNorms, dot(vector, vector))
 }
 
 // Score returns the mean distance to the [K] nearest references of a class, and the ratio of that to the least such
 // distance of any other class. Classes with fewer than K references are ignored: a result that needs one is NaN.
 func (c *Classes) Score(label int, vector []float32) (distance, ratio float64) {
-	distance, nearestOther := math.NaN(), math.Inf(1)
+	distance = math.NaN()
+	nearestOther := math.Inf(1)
 	for l, references := range c.byLabel {
 		switch {
 		case len(references.vectors) < K:
@@ -40,6 +42,7 @@ func (c *Classes) Score(label int, vector []float32) (distance, ratio float64) {
 			nearestOther = min(nearestOther, references.distance(vector))
 		}
 	}
+
 	if math.IsInf(nearestOther, 1) {
 		return distance, math.NaN()
 	}
@@ -48,7 +51,8 @@ func (c *Classes) Score(label int, vector []float32) (distance, ratio float64) {
 }
 
 func (c *class) distance(vector []float32) (mean float64) {
-	squaredNorm, best := dot(vector, vector), newShortlist(K)
+	squaredNorm := dot(vector, vector)
+	best := newShortlist(K)
 	for i, reference := range c.vectors {
 		best.offer(i, squaredNorm+c.squaredNorms[i]-2*dot(vector, reference))
 	}

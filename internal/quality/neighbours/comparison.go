@@ -39,11 +39,13 @@ func Compare(samples, real []*Views) []Comparison {
 	return lists.Tabulate(numViews, func(view int) Comparison {
 		d := measure(view, samples, real, false)
 		c := Comparison{View: viewNames[view], Gap: d.gap()}
+
 		// A statistic that no sample comes near counts towards the gap, but must not decide the ranking: the darkest
 		// percentile of bright images with a black border would favour dark samples.
 		if view == viewTone {
 			d = measure(view, samples, real, true)
 		}
+
 		for i := range samples {
 			score := (1-outlierPenalty*c.Gap)*d.amongSamples[i] - d.toReal[i]
 			c.Scores = append(c.Scores, roundScore(score))

@@ -34,10 +34,12 @@ func Appearance(img image.Image) []float32 {
 	if !scaleToUnit(vector) { // the zero vector would be nearer to every image than other images are
 		vector = slices.Repeat([]float32{1.0 / lumaSide}, layoutLength)
 	}
+
 	for _, plane := range [][]float32{t.luma, t.blue, t.red} {
 		mean, variance := moments(plane)
 		vector = append(vector, float32(mean), float32(math.Sqrt(variance)))
 	}
+
 	// The strength of edges is the root mean square difference of adjacent pixels, relative to the contrast, which is
 	// the luma's standard deviation.
 	contrast := float64(vector[layoutLength+1])
@@ -45,7 +47,8 @@ func Appearance(img image.Image) []float32 {
 		var sum float32
 		for i := range side {
 			for j := range side - 1 {
-				across, down := plane[i*side+j+1]-plane[i*side+j], plane[(j+1)*side+i]-plane[j*side+i]
+				across := plane[i*side+j+1] - plane[i*side+j]
+				down := plane[(j+1)*side+i] - plane[j*side+i]
 				sum += across*across + down*down
 			}
 		}
@@ -76,18 +79,22 @@ func NewReal(appearances [][]float32) *Real {
 	// The layout's dimensions share one scale, which makes their total variance about 1. Each statistic has its own, so
 	// that together they have a variance of about statisticsWeight.
 	n := len(appearances[0])
-	r, column, layoutVariance := &Real{appearances, make([]float32, n), make([]float32, n)}, make([]float32, len(appearances)), 0.01
+	r := &Real{appearances, make([]float32, n), make([]float32, n)}
+	column := make([]float32, len(appearances))
+	layoutVariance := 0.01
 	for i := range n {
 		for j, a := range appearances {
 			column[j] = a[i]
 		}
 		mean, variance := moments(column)
-		if r.means[i] = float32(mean); i < layoutLength {
+		r.means[i] = float32(mean)
+		if i < layoutLength {
 			layoutVariance += variance
 		} else { // the floor keeps a statistic that is constant in the real images from outweighing all others
 			r.scale[i] = float32(math.Sqrt(statisticsWeight / float64(n-layoutLength) / (variance + 0.02*0.02)))
 		}
 	}
+
 	for i := range layoutLength {
 		r.scale[i] = float32(1 / math.Sqrt(layoutVariance))
 	}
@@ -128,19 +135,24 @@ func squareRoots(squares []float64) []float64 {
 // nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, others starts with
 // images, and an image is not its own neighbour.
 func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float64 {
-	scaled, out := new(class), make([]float64, len(images))
+	scaled := new(class)
+	out := make([]float64, len(images))
 	for _, other := range others {
 		v := r.scaled(other)
-		scaled.vectors, scaled.squaredNorms = append(scaled.vectors, v), append(scaled.squaredNorms, dot(v, v))
+		scaled.vectors = append(scaled.vectors, v)
+		scaled.squaredNorms = append(scaled.squaredNorms, dot(v, v))
 	}
+
 	for i := range images {
-		v, best := r.scaled(images[i]), newShortlist(k)
+		v := r.scaled(images[i])
+		best := newShortlist(k)
 		squaredNorm := dot(v, v)
 		for j, other := range scaled.vectors {
 			if !skipSelf || i != j {
 				best.offer(j, squaredNorm+scaled.squaredNorms[j]-2*dot(v, other))
 			}
 		}
+
 		for _, neighbour := range best.entries {
 			out[i] += float64(max(0, neighbour.cost)) / float64(k)
 		}

@@ -26,17 +26,20 @@ const MMDLevel = 0.01
 
 const bootstraps = 499
 
-// MMD compares weighted samples with a weighted reference, with a Gaussian kernel whose bandwidth is the median distance
-// between references. Each set needs two vectors. Time and memory are quadratic in their total.
+// MMD compares weighted samples with a weighted reference, with a Gaussian kernel whose bandwidth is the median
+// distance between references. Each set needs two vectors. Time and memory are quadratic in their total.
 //
 // The threshold is from a wild bootstrap, which keeps each weight with its vector. A permutation test would be invalid:
 // weights depend on scenarios, so samples and references are not exchangeable.
 func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 	all := slices.Concat(samples, reference)
-	n, kernel := len(all), gaussianKernel(all, len(samples))
+	n := len(all)
+	kernel := gaussianKernel(all, len(samples))
+
 	// The discrepancy is the squared length of the sum of the feature vectors, each times its signed share: its weight
 	// over its set's total, positive for a sample and negative for a reference.
-	shares, squares := make([]float64, 0, n), 0.0
+	shares := make([]float64, 0, n)
+	squares := 0.0
 	for k, set := range [][]Weighted{samples, reference} {
 		total := 0.0
 		for _, x := range set {
@@ -46,23 +49,28 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 			shares = append(shares, float64(1-2*k)*x.Weight/total)
 		}
 	}
+
 	// The effective size is the inverse of the sum of the samples' squared shares (Kish).
 	for _, share := range shares[:len(samples)] {
 		squares += share * share
 	}
+
 	// Centre the features on the mean of both sets, and drop each vector's product with itself, which is a bias.
-	means, mean := make([]float64, n), 0.0
+	means := make([]float64, n)
+	mean := 0.0
 	for i := range n {
 		for j, share := range shares {
 			means[i] += math.Abs(share) / 2 * float64(kernel[i*n+j])
 		}
 		mean += math.Abs(shares[i]) / 2 * means[i]
 	}
+
 	for i := range n {
 		for j := range i {
 			kernel[i*n+j] = float32(2 * shares[i] * shares[j] * (float64(kernel[i*n+j]) - means[i] - means[j] + mean))
 		}
 	}
+
 	// The lower triangle of kernel now has each pair's term. With all signs 1 their sum is the observed statistic;
 	// random signs give its distribution under the null hypothesis.
 	signs := slices.Repeat([]float32{1}, n)
@@ -72,13 +80,16 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 		}
 		return sum
 	}
-	observed, null := statistic(), make([]float64, bootstraps)
+	observed := statistic()
+
+	null := make([]float64, bootstraps)
 	for b := range null {
 		for i := range signs {
 			signs[i] = float32(2*random.IntN(2) - 1)
 		}
 		null[b] = statistic()
 	}
+
 	slices.Sort(null)
 	return Discrepancy{Squared: observed, Threshold: null[int((bootstraps+1)*(1-MMDLevel))-1], Effective: 1 / squares}
 }
@@ -86,22 +97,28 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 // gaussianKernel returns the kernel matrix. The vectors from the index firstReference on set the bandwidth.
 func gaussianKernel(all []Weighted, firstReference int) []float32 {
 	n := len(all)
+
 	// kernel first holds squared distances, in its lower triangle.
-	kernel, referenceDistances := make([]float32, n*n), []float32{}
+	kernel := make([]float32, n*n)
+	referenceDistances := []float32{}
 	difference := make([]float32, len(all[0].Vector))
 	for i := range n {
 		for j := range i {
 			copy(difference, all[i].Vector)
 			blas.Saxpy(len(difference), -1, all[j].Vector, 1, difference, 1)
-			if kernel[i*n+j] = dot(difference, difference); j >= firstReference && kernel[i*n+j] > 0 {
+			kernel[i*n+j] = dot(difference, difference)
+			if j >= firstReference && kernel[i*n+j] > 0 {
 				referenceDistances = append(referenceDistances, kernel[i*n+j])
 			}
 		}
 	}
+
 	median := 1.0
-	if slices.Sort(referenceDistances); len(referenceDistances) > 0 {
+	slices.Sort(referenceDistances)
+	if len(referenceDistances) > 0 {
 		median = float64(referenceDistances[len(referenceDistances)/2])
 	}
+
 	for i := range n {
 		kernel[i*n+i] = 1
 		for j := range i {

@@ -41,7 +41,8 @@ func NewRecord(img image.Image, side int) *Record {
 
 // recordOf returns the record of a square of luma, or nil if it is flat. It overwrites plane.
 func recordOf(plane []float32, side int) *Record {
-	if centre(plane); !scaleToUnit(plane) {
+	centre(plane)
+	if !scaleToUnit(plane) {
 		return nil
 	}
 	r := &Record{side: side, pixels: make([]int16, len(plane)), coarse: shrink(plane, side, coarseSide)}
@@ -55,12 +56,16 @@ func recordOf(plane []float32, side int) *Record {
 // variants returns the record and its mirror image, each shifted by up to one pixel along both axes.
 func (r *Record) variants() []*Record {
 	// There are 2 x 3 x 3 = 18 variants. The first is r itself.
-	all, plane := append(make([]*Record, 0, 18), r), make([]float32, len(r.pixels))
+	all := append(make([]*Record, 0, 18), r)
+	plane := make([]float32, len(r.pixels))
 	for n := range 18 {
-		mirrored, dx, dy := n >= 9, n%3-1, n/3%3-1
+		mirrored := n >= 9
+		dx := n%3 - 1
+		dy := n/3%3 - 1
 		if !mirrored && dx == 0 && dy == 0 {
 			continue
 		}
+
 		for y := range r.side {
 			row := r.pixels[min(max(y+dy, 0), r.side-1)*r.side:]
 			for x := range r.side {
@@ -71,10 +76,12 @@ func (r *Record) variants() []*Record {
 				plane[y*r.side+x] = float32(row[from]) / quantum
 			}
 		}
+
 		if v := recordOf(plane, r.side); v != nil {
 			all = append(all, v)
 		}
 	}
+
 	return all
 }
 
@@ -116,7 +123,8 @@ func (s *Records) Add(r *Record) bool {
 	if s.known == nil {
 		s.known = map[[sha256.Size]byte]bool{}
 	}
-	s.all, s.known[key] = append(s.all, r), true
+	s.all = append(s.all, r)
+	s.known[key] = true
 	return true
 }
 
@@ -138,7 +146,8 @@ type Match struct {
 // Search returns up to 16 records near a query, the nearest first. It shortlists them by their 8 x 8 summaries, so it
 // may miss a nearer record if more than 16 others have a more similar summary.
 func (s *Records) Search(query *Record) []Match {
-	variants, best := query.variants(), newShortlist(shortlistSize)
+	variants := query.variants()
+	best := newShortlist(shortlistSize)
 	for i, r := range s.all {
 		maxSimilarity := float32(-1)
 		for _, v := range variants {
@@ -148,6 +157,7 @@ func (s *Records) Search(query *Record) []Match {
 		}
 		best.offer(i, -maxSimilarity)
 	}
+
 	matches := make([]Match, len(best.entries))
 	for i, e := range best.entries {
 		minSquared := int64(math.MaxInt64)
@@ -156,6 +166,7 @@ func (s *Records) Search(query *Record) []Match {
 		}
 		matches[i] = Match{e.id, math.Sqrt(float64(minSquared)) / quantum}
 	}
+
 	slices.SortStableFunc(matches, func(a, b Match) int { return cmp.Compare(a.Distance, b.Distance) })
 	return matches
 }

@@ -27,12 +27,17 @@ func NewThumbnail(img image.Image, side int) *Thumbnail {
 	if grey8 || grey16 {
 		channels = 1
 	}
+
 	planes := resample(b.Dx(), b.Dy(), channels, side, func(y int, rows [][]float32) { readRow(img, b.Min.Y+y, rows) })
 	t := &Thumbnail{side: side, luma: planes[0], blue: make([]float32, side*side), red: make([]float32, side*side)}
 	for i := 0; channels == 3 && i < len(t.luma); i++ {
-		r, g, b := planes[0][i], planes[1][i], planes[2][i]
+		r := planes[0][i]
+		g := planes[1][i]
+		b := planes[2][i]
 		y := g + 0.299*(r-g) + 0.114*(b-g)
-		t.luma[i], t.blue[i], t.red[i] = y, b-y, r-y
+		t.luma[i] = y
+		t.blue[i] = b - y
+		t.red[i] = r - y
 	}
 	return t
 }
@@ -46,8 +51,11 @@ func readRow(img image.Image, y int, rows [][]float32) {
 	left := img.Bounds().Min.X
 	flatten := func(x int, r, g, b, alpha uint32) {
 		behind := (0xffff - alpha) * backdrop >> 16
-		rows[0][x], rows[1][x], rows[2][x] = float32(r+behind)*(1.0/65535), float32(g+behind)*(1.0/65535), float32(b+behind)*(1.0/65535)
+		rows[0][x] = float32(r+behind) * (1.0 / 65535)
+		rows[1][x] = float32(g+behind) * (1.0 / 65535)
+		rows[2][x] = float32(b+behind) * (1.0 / 65535)
 	}
+
 	switch img := img.(type) {
 	case *image.Gray:
 		for x, v := range img.Pix[img.PixOffset(left, y):][:len(rows[0])] {
@@ -61,7 +69,9 @@ func readRow(img image.Image, y int, rows [][]float32) {
 	case *image.RGBA:
 		pix := img.Pix[img.PixOffset(left, y):]
 		for x := range rows[0] {
-			rows[0][x], rows[1][x], rows[2][x] = float32(pix[4*x])*(1.0/255), float32(pix[4*x+1])*(1.0/255), float32(pix[4*x+2])*(1.0/255)
+			rows[0][x] = float32(pix[4*x]) * (1.0 / 255)
+			rows[1][x] = float32(pix[4*x+1]) * (1.0 / 255)
+			rows[2][x] = float32(pix[4*x+2]) * (1.0 / 255)
 			if p := pix[4*x:]; p[3] != 0xff {
 				flatten(x, 257*uint32(p[0]), 257*uint32(p[1]), 257*uint32(p[2]), 257*uint32(p[3]))
 			}
@@ -81,10 +91,12 @@ func readRow(img image.Image, y int, rows [][]float32) {
 
 // resample averages an image by area to one plane of side x side per channel. It holds one row at a time.
 func resample(width, height, channels, side int, read func(y int, rows [][]float32)) [][]float32 {
-	rows, sums := make([][]float32, channels), make([]float64, channels*side*side)
+	rows := make([][]float32, channels)
+	sums := make([]float64, channels*side*side)
 	for c := range rows {
 		rows[c] = make([]float32, width)
 	}
+
 	// In units of 1/side of a pixel, source pixel x spans [x·side, (x+1)·side) and cell i spans [i·width, (i+1)·width).
 	cells := make([]float64, side)
 	for y := range height {
@@ -92,13 +104,18 @@ func resample(width, height, channels, side int, read func(y int, rows [][]float
 		for c, row := range rows {
 			// Sum the row into cells, the output's columns. The first and last pixel of a cell count only in part.
 			for i := range cells {
-				from, to := i*width, (i+1)*width
-				first, last, sum := from/side, (to-1)/side, 0.0
+				from := i * width
+				to := (i + 1) * width
+				first := from / side
+				last := (to - 1) / side
+				sum := 0.0
 				for _, v := range row[first : last+1] {
 					sum += float64(v)
 				}
-				cells[i] = sum*float64(side) - float64(row[first])*float64(from-first*side) - float64(row[last])*float64((last+1)*side-to)
+				cells[i] = sum*float64(side) - float64(row[first])*float64(from-first*side) -
+					float64(row[last])*float64((last+1)*side-to)
 			}
+
 			// Add the cells to each output row j that the source row overlaps.
 			for j := y * side / height; j*height < (y+1)*side; j++ {
 				overlap := float64(min((j+1)*height, (y+1)*side) - max(j*height, y*side))
@@ -108,6 +125,7 @@ func resample(width, height, channels, side int, read func(y int, rows [][]float
 			}
 		}
 	}
+
 	planes := make([][]float32, channels)
 	for c := range planes {
 		planes[c] = make([]float32, side*side)
@@ -169,6 +187,7 @@ func scaleToUnit(vector []float32) bool {
 	for _, v := range vector {
 		sum += float64(v) * float64(v)
 	}
+
 	length := math.Sqrt(sum)
 	if length < minLength {
 		clear(vector)

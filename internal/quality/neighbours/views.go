@@ -57,7 +57,8 @@ func (f Framing) Describe(img image.Image) *Views {
 }
 
 func (v *Views) setMaps(luma, red, blue plane) {
-	const fine, coarse = 16, 8
+	const fine = 16
+	const coarse = 8
 	layout := luma.shrink(fine)
 	v[viewLayout] = direction(layout)
 	v[viewDetail] = direction(layout.combine(layout.blur(1.0/3), subtract))
@@ -143,7 +144,8 @@ func (p plane) filter(dx, dy int, weights [3]float32) plane {
 		after := p.values[min(last, y+dy)*p.side:]
 		for x := range p.side {
 			at := y*p.side + x
-			out.values[at] = weights[0]*before[max(0, x-dx)] + weights[1]*p.values[at] + weights[2]*after[min(last, x+dx)]
+			out.values[at] = weights[0]*before[max(0, x-dx)] + weights[1]*p.values[at] +
+				weights[2]*after[min(last, x+dx)]
 		}
 	}
 	return out
@@ -174,7 +176,8 @@ func (p plane) roughness() float64 {
 // quantiles returns the percentiles 1, 25, 50, 75 and 99, of a subsample if the plane is large.
 func (p plane) quantiles() []float64 {
 	// The stride is a prime above any side, so it visits all rows and columns and no value twice.
-	const most, stride = 1024, 7919
+	const most = 1024
+	const stride = 7919
 	values := lists.Tabulate(min(most, len(p.values)), func(i int) float32 { return p.values[i*stride%len(p.values)] })
 	slices.Sort(values)
 	return lists.Map([]int{1, 25, 50, 75, 99}, func(percent int) float64 {

@@ -13,19 +13,28 @@ import (
 // Shapes is the space of the demo: nine factors, one of them conditional, one
 // forbidden pair, one risk weight.
 func Shapes() *space.Space {
-	s := &space.Space{Name: "shapes", Version: 1, Factors: []space.Factor{
-		Categorical("rotation", "r0", .22, "r45", .15, "r90", .13, "r135", .12, "r180", .10, "r225", .10, "r270", .10, "r315", .08),
-		Categorical("background", "plain", .24, "gradient", .20, "stripes", .16, "checker", .15, "metal", .154, "foliage", .096),
-		Categorical("shape", "disc", .20, "ring", .18, "square", .17, "triangle", .16, "cross", .15, "bar", .14),
-		Categorical("light", "low", .13, "dusk", .20, "overcast", .20, "day", .30, "glare", .17),
-		Categorical("scale", "small", .20, "modest", .22, "medium", .24, "large", .19, "near", .15),
-		Categorical("occlusion", "none", .45, "light", .27, "medium", .18, "strong", .10),
-		Categorical("occluder_side", "left", .32, "right", .32, "top", .28, "bottom", .08),
-		Categorical("blur", "none", .40, "soft", .28, "strong", .16, "motion", .16),
-		Categorical("contrast", "full", .40, "mid", .25, "low", .15, "infrared", .20),
-	}}
+	s := &space.Space{
+		Name:    "shapes",
+		Version: 1,
+		Factors: []space.Factor{
+			Categorical("rotation", "r0", .22, "r45", .15, "r90", .13, "r135",
+				.12, "r180", .10, "r225", .10, "r270", .10, "r315", .08),
+			Categorical("background", "plain", .24, "gradient", .20, "stripes",
+				.16, "checker", .15, "metal", .154, "foliage", .096),
+			Categorical("shape", "disc", .20, "ring", .18, "square", .17, "triangle", .16, "cross", .15, "bar", .14),
+			Categorical("light", "low", .13, "dusk", .20, "overcast", .20, "day", .30, "glare", .17),
+			Categorical("scale", "small", .20, "modest", .22, "medium", .24, "large", .19, "near", .15),
+			Categorical("occlusion", "none", .45, "light", .27, "medium", .18, "strong", .10),
+			Categorical("occluder_side", "left", .32, "right", .32, "top", .28, "bottom", .08),
+			Categorical("blur", "none", .40, "soft", .28, "strong", .16, "motion", .16),
+			Categorical("contrast", "full", .40, "mid", .25, "low", .15, "infrared", .20),
+		},
+	}
 	s.Factors[6].When = &space.LevelSet{Factor: 5, Levels: []int{1, 2, 3}}
-	s.Constraints = []space.Constraint{{When: []space.LevelSet{{Factor: 1, Levels: []int{5}}, {Factor: 6, Levels: []int{3}}}}}
+	s.Constraints = []space.Constraint{{When: []space.LevelSet{
+		{Factor: 1, Levels: []int{5}},
+		{Factor: 6, Levels: []int{3}},
+	}}}
 	s.Risks = []space.Risk{{Slice: space.Slice{{Factor: 2, Level: 5}, {Factor: 4, Level: 0}}, Weight: 2}}
 	return s
 }
@@ -56,26 +65,68 @@ func Slice(t testing.TB, s *space.Space, names ...string) space.Slice {
 // Rig is a space with two numeric factors, conditions two deep, a factor of
 // many levels, and constraints of every form.
 func Rig() *space.Space {
-	s := &space.Space{Name: "rig", Version: 3, Factors: []space.Factor{
-		{Name: "distance", Kind: space.Numeric, Levels: []space.Level{
-			{Name: "near", Target: .25, Low: .2, High: 1}, {Name: "mid", Target: .5, Low: 1, High: 4}, {Name: "far", Target: .25, Low: 4, High: 25}}},
-		Categorical("glove", "no", .7, "yes", .3),
-		Categorical("glove_colour", "blue", .5, "black", .4, "red", .1),
-		Categorical("stripe", "off", .9, "on", .1),
-		{Name: "tilt", Kind: space.Numeric, Levels: []space.Level{
-			{Name: "left", Target: .125, Low: -90, High: -15}, {Name: "level", Target: .75, Low: -15, High: 15}, {Name: "right", Target: .125, Low: 15, High: 90}}},
-		{Name: "tool", Kind: space.Categorical},
-	}}
-	for l := range 40 {
-		s.Factors[5].Levels = append(s.Factors[5].Levels, space.Level{Name: "t" + string(rune('A'+l)), Target: float64(l+1) / 820})
+	s := &space.Space{
+		Name:    "rig",
+		Version: 3,
+		Factors: []space.Factor{
+			{
+				Name: "distance",
+				Kind: space.Numeric,
+				Levels: []space.Level{
+					{Name: "near", Target: .25, Low: .2, High: 1}, {Name: "mid", Target: .5, Low: 1, High: 4}, {
+						Name:   "far",
+						Target: .25,
+						Low:    4,
+						High:   25,
+					}},
+			},
+			Categorical("glove", "no", .7, "yes", .3),
+			Categorical("glove_colour", "blue", .5, "black", .4, "red", .1),
+			Categorical("stripe", "off", .9, "on", .1),
+			{
+				Name: "tilt",
+				Kind: space.Numeric,
+				Levels: []space.Level{
+					{Name: "left", Target: .125, Low: -90, High: -15}, {
+						Name:   "level",
+						Target: .75,
+						Low:    -15,
+						High:   15,
+					}, {
+						Name:   "right",
+						Target: .125,
+						Low:    15,
+						High:   90,
+					}},
+			},
+			{Name: "tool", Kind: space.Categorical},
+		},
 	}
+
+	for l := range 40 {
+		s.Factors[5].Levels = append(s.Factors[5].Levels, space.Level{
+			Name:   "t" + string(rune('A'+l)),
+			Target: float64(l+1) / 820,
+		})
+	}
+
 	s.Factors[2].When = &space.LevelSet{Factor: 1, Levels: []int{1}}
 	s.Factors[3].When = &space.LevelSet{Factor: 2, Levels: []int{1, 2}}
 	s.Constraints = []space.Constraint{
-		{When: []space.LevelSet{{Factor: 0, Levels: []int{2}}, {Factor: 4, Levels: []int{0, 2}}}},                                                        // never far and tilted
-		{When: []space.LevelSet{{Factor: 3, Levels: []int{1}}}, Then: []space.LevelSet{{Factor: 0, Levels: []int{0, 1}}, {Factor: 4, Levels: []int{1}}}}, // a stripe only near or mid, level
-		{Then: []space.LevelSet{{Factor: 5, Levels: []int{0, 1, 2, 3, 5, 8, 13, 21, 34, 36, 37, 38, 39}}}},                                               // only these tools
+		{When: []space.LevelSet{
+			{Factor: 0, Levels: []int{2}},
+			{Factor: 4, Levels: []int{0, 2}},
+		}}, // never far and tilted
+		{
+			When: []space.LevelSet{{Factor: 3, Levels: []int{1}}},
+			Then: []space.LevelSet{{Factor: 0, Levels: []int{0, 1}}, {Factor: 4, Levels: []int{1}}},
+		}, // a stripe only near or mid, level
+		{Then: []space.LevelSet{{
+			Factor: 5,
+			Levels: []int{0, 1, 2, 3, 5, 8, 13, 21, 34, 36, 37, 38, 39},
+		}}}, // only these tools
 	}
+
 	return s
 }
 
@@ -88,6 +139,7 @@ func Joint(cells int) *space.Space {
 		if f < 5 {
 			factor.Given = &space.Given{Factor: space.Hidden}
 		}
+
 		for l := range 10 {
 			level := space.Level{Name: fmt.Sprintf("l%d", l), Target: .1}
 			if f < 5 {
@@ -100,6 +152,7 @@ func Joint(cells int) *space.Space {
 		}
 		s.Factors = append(s.Factors, factor)
 	}
+
 	for k := range uint64(cells) {
 		s.Classes = append(s.Classes, 1/float64(cells))
 		for f := range uint64(5) {
@@ -107,8 +160,12 @@ func Joint(cells int) *space.Space {
 			g.Of = append(g.Of, int(sample.Mix64(8*k+f)%10))
 		}
 	}
-	s.Constraints = []space.Constraint{{When: []space.LevelSet{{Factor: 0, Levels: []int{1}}, {Factor: 6, Levels: []int{2, 3}}}}, {When: []space.LevelSet{{Factor: 1, Levels: []int{1}}, {Factor: 2, Levels: []int{2, 3}}}},
-		{When: []space.LevelSet{{Factor: 3, Levels: []int{1}}, {Factor: 7, Levels: []int{2, 3}}}}}
+
+	s.Constraints = []space.Constraint{
+		{When: []space.LevelSet{{Factor: 0, Levels: []int{1}}, {Factor: 6, Levels: []int{2, 3}}}},
+		{When: []space.LevelSet{{Factor: 1, Levels: []int{1}}, {Factor: 2, Levels: []int{2, 3}}}},
+		{When: []space.LevelSet{{Factor: 3, Levels: []int{1}}, {Factor: 7, Levels: []int{2, 3}}}},
+	}
 	return s
 }
 
@@ -120,16 +177,32 @@ func Weather() *space.Space {
 		}
 		return levels
 	}
-	speed := space.Factor{Name: "speed", Kind: space.Numeric, Levels: uniformLevels("[0,20)", "[20,40)", "[40,60)", "[60,80)", "[80,100)")}
-	for l := range speed.Levels {
-		speed.Levels[l].Low, speed.Levels[l].High = float64(20*l), float64(20*l+20)
+	speed := space.Factor{
+		Name:   "speed",
+		Kind:   space.Numeric,
+		Levels: uniformLevels("[0,20)", "[20,40)", "[40,60)", "[60,80)", "[80,100)"),
 	}
-	return &space.Space{Name: "weather", Version: 1, Factors: []space.Factor{
-		{Name: "sky", Kind: space.Categorical, Levels: uniformLevels("clear", "cloud", "rain", "fog")},
-		{Name: "rain", Kind: space.Ordinal, Levels: uniformLevels("none", "0..1", "1..5", "5..10", "10..50")},
-		speed,
-		{Name: "spray", Kind: space.Ordinal, Levels: uniformLevels("low", "mid", "high"), When: &space.LevelSet{Factor: 1, Levels: []int{3, 4}}},
-	}}
+
+	for l := range speed.Levels {
+		speed.Levels[l].Low = float64(20 * l)
+		speed.Levels[l].High = float64(20*l + 20)
+	}
+
+	return &space.Space{
+		Name:    "weather",
+		Version: 1,
+		Factors: []space.Factor{
+			{Name: "sky", Kind: space.Categorical, Levels: uniformLevels("clear", "cloud", "rain", "fog")},
+			{Name: "rain", Kind: space.Ordinal, Levels: uniformLevels("none", "0..1", "1..5", "5..10", "10..50")},
+			speed,
+			{
+				Name:   "spray",
+				Kind:   space.Ordinal,
+				Levels: uniformLevels("low", "mid", "high"),
+				When:   &space.LevelSet{Factor: 1, Levels: []int{3, 4}},
+			},
+		},
+	}
 }
 
 // Chained is a space whose constraints couple pairs of factors. pair returns the i-th pair: for example, each factor
@@ -143,12 +216,23 @@ func Chained(factors, levels int, pair func(i int) (a, b int)) *space.Space {
 		}
 		s.Factors = append(s.Factors, factor)
 	}
+
 	for i := range factors - 1 {
 		a, b := pair(i)
 		s.Constraints = append(s.Constraints,
-			space.Constraint{When: []space.LevelSet{{Factor: a, Levels: []int{0, 1, 2}}}, Then: []space.LevelSet{{Factor: b, Levels: []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15}}}},
-			space.Constraint{When: []space.LevelSet{{Factor: a, Levels: []int{i % levels}}, {Factor: b, Levels: []int{i % 10, i%10 + 5}}}})
+			space.Constraint{
+				When: []space.LevelSet{{Factor: a, Levels: []int{0, 1, 2}}},
+				Then: []space.LevelSet{{
+					Factor: b,
+					Levels: []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15},
+				}},
+			},
+			space.Constraint{When: []space.LevelSet{
+				{Factor: a, Levels: []int{i % levels}},
+				{Factor: b, Levels: []int{i % 10, i%10 + 5}},
+			}})
 	}
+
 	return s
 }
 
@@ -159,12 +243,14 @@ func Wide(factors, classes int) *space.Space {
 	for k := range classes {
 		s.Classes = append(s.Classes, float64(k+1)/float64(classes*(classes+1)/2))
 	}
+
 	for f := range factors {
 		factor := OneFactor(20).Factors[0]
 		factor.Name = fmt.Sprint("f", f)
 		for l := range factor.Levels {
 			factor.Levels[l].Target = float64(l+1) / 210
 		}
+
 		if classes > 0 && f%3 > 0 {
 			factor.Given = &space.Given{Factor: space.Hidden}
 			for k := range classes {
@@ -179,17 +265,45 @@ func Wide(factors, classes int) *space.Space {
 		}
 		s.Factors = append(s.Factors, factor)
 	}
+
 	return s
 }
 
 // ReplayedRound returns a small round with training and evaluation components.
 func ReplayedRound() space.Round {
-	return space.Round{Campaign: "c", Number: 2, Strategy: "hone", Notes: []string{"one", "two"}, Components: []space.Component{
-		{Domain: sample.Train, Over: space.OverBase, Share: space.Whole / 2, Quota: 50},
-		{Domain: sample.Train, Number: 1, Over: space.OverBase, Slice: space.Slice{{Factor: 0, Level: 1}}, Share: space.Whole / 4, Quota: 25, Reason: &space.Reason{Sentence: strings.Repeat("ä", 100)}},
-		{Domain: sample.Train, Number: 2, Over: space.OverBase, Slice: space.Slice{{Factor: 1, Level: 0}}, Share: space.Whole / 4, Quota: 25},
-		{Domain: sample.Evaluation, Over: space.OverTarget, Share: space.Whole, Quota: 10, Source: space.SourceTarget},
-	}}
+	return space.Round{
+		Campaign: "c",
+		Number:   2,
+		Strategy: "hone",
+		Notes:    []string{"one", "two"},
+		Components: []space.Component{
+			{Domain: sample.Train, Over: space.OverBase, Share: space.Whole / 2, Quota: 50},
+			{
+				Domain: sample.Train,
+				Number: 1,
+				Over:   space.OverBase,
+				Slice:  space.Slice{{Factor: 0, Level: 1}},
+				Share:  space.Whole / 4,
+				Quota:  25,
+				Reason: &space.Reason{Sentence: strings.Repeat("ä", 100)},
+			},
+			{
+				Domain: sample.Train,
+				Number: 2,
+				Over:   space.OverBase,
+				Slice:  space.Slice{{Factor: 1, Level: 0}},
+				Share:  space.Whole / 4,
+				Quota:  25,
+			},
+			{
+				Domain: sample.Evaluation,
+				Over:   space.OverTarget,
+				Share:  space.Whole,
+				Quota:  10,
+				Source: space.SourceTarget,
+			},
+		},
+	}
 }
 
 // UniformSpace builds a space from alternating factor names and level counts. Levels are equally likely, and are called
@@ -210,7 +324,10 @@ func UniformSpace(factors ...any) *space.Space {
 func OneFactor(levels int) *space.Space {
 	s := &space.Space{Name: "one", Version: 1, Factors: []space.Factor{{Name: "f", Kind: space.Categorical}}}
 	for l := range levels {
-		s.Factors[0].Levels = append(s.Factors[0].Levels, space.Level{Name: fmt.Sprint("l", l), Target: 1 / float64(levels)})
+		s.Factors[0].Levels = append(s.Factors[0].Levels, space.Level{
+			Name:   fmt.Sprint("l", l),
+			Target: 1 / float64(levels),
+		})
 	}
 	return s
 }

@@ -21,6 +21,7 @@ func Golden(t *testing.T, name string, value any) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// Arrays of numbers on one line each: the files are read by people, too.
 	got = append(numbers.ReplaceAllFunc(got, func(b []byte) []byte {
 		return bytes.Join(bytes.Fields(b), []byte(" "))
@@ -32,10 +33,12 @@ func Golden(t *testing.T, name string, value any) {
 		}
 		return
 	}
+
 	want, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if !bytes.Equal(got, want) {
 		at := 0
 		for at < min(len(got), len(want)) && got[at] == want[at] {

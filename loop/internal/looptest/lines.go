@@ -25,17 +25,24 @@ type Line struct {
 func PlantedLines(t testing.TB, s *space.Space, rows int, rate float64, sliceRates map[string]float64) (lines []Line) {
 	t.Helper()
 	base := space.BaseMarginals(s, .2)
-	r := &space.Round{Number: 1, Seed: 99, Base: base, Target: space.TargetMarginals(s),
-		Components: []space.Component{{Share: space.Whole, Over: space.OverBase}}}
+	r := &space.Round{
+		Number:     1,
+		Seed:       99,
+		Base:       base,
+		Target:     space.TargetMarginals(s),
+		Components: []space.Component{{Share: space.Whole, Over: space.OverBase}},
+	}
 	sampler, err := space.NewSampler(s, r)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range uint64(rows) {
 		x, err := sampler.Scenario(sample.Train, 0, i)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		p := rate
 		for name, r := range sliceRates {
 			var slice space.Slice
@@ -48,13 +55,16 @@ func PlantedLines(t testing.TB, s *space.Space, rows int, rate float64, sliceRat
 				p = r
 			}
 		}
+
 		l := Line{Codes: x.Codes, Source: space.SourceTarget, Rows: 1}
+
 		// The top 53 bits of the hash give a uniform number in [0, 1).
 		if float64(sample.Mix64(i)>>11)/(1<<53) < p {
 			l.Failures = 1
 		}
 		lines = append(lines, l)
 	}
+
 	return lines
 }
 
@@ -65,7 +75,11 @@ func DrawLines(t *rapid.T, s *space.Space, maxLines int) (lines []Line) {
 	rate := rapid.SampledFrom([]float64{0, .02, .1, .5, 1}).Draw(t, "rate")
 	sliceRate := rapid.SampledFrom([]float64{0, .3, .9, 1}).Draw(t, "worse")
 	seed := rapid.Uint64().Draw(t, "evidence")
-	draw := func(n uint64) uint64 { seed = sample.Mix64(seed); return seed % n }
+
+	draw := func(n uint64) uint64 {
+		seed = sample.Mix64(seed)
+		return seed % n
+	}
 	for range rapid.SampledFrom([]int{maxLines, maxLines / 2, 30, 1, 0}).Draw(t, "lines") {
 		l := Line{Age: uint8(draw(4)), Source: space.SourceTarget, Rows: 1 + int64(draw(6))}
 		if draw(2) == 0 {
@@ -74,8 +88,10 @@ func DrawLines(t *rapid.T, s *space.Space, maxLines int) (lines []Line) {
 		if draw(8) == 0 {
 			l.Real = true
 		}
+
 		for f := range s.Factors {
 			code := space.Code(draw(uint64(len(s.Factors[f].Levels))))
+
 			// Of twelve codes, one is unknown, one is absent, and three are moved into the failing slice.
 			switch draw(12) {
 			case 0:
@@ -84,17 +100,20 @@ func DrawLines(t *rapid.T, s *space.Space, maxLines int) (lines []Line) {
 				code = space.Absent
 			case 2, 3, 4:
 				if p := failing.Of(f); p != nil {
-					if code = space.Code(p.Level); p.Run > 0 {
+					code = space.Code(p.Level)
+					if p.Run > 0 {
 						code += space.Code(draw(uint64(p.Run + 1)))
 					}
 				}
 			}
 			l.Codes = append(l.Codes, code)
 		}
+
 		p := rate
 		if failing.Matches(l.Codes) {
 			p = sliceRate
 		}
+
 		for range l.Rows {
 			if float64(draw(1<<20))/(1<<20) < p {
 				l.Failures++
@@ -102,5 +121,6 @@ func DrawLines(t *rapid.T, s *space.Space, maxLines int) (lines []Line) {
 		}
 		lines = append(lines, l)
 	}
+
 	return lines
 }

@@ -19,21 +19,26 @@ func DrawSpace(t *rapid.T, maxFactors, maxLevels int) *space.Space {
 	if rapid.IntRange(0, 3).Draw(t, "mixed") == 0 {
 		s.Classes = drawShares(t, rapid.IntRange(1, 4).Draw(t, "classes"))
 	}
+
 	for f := range factors {
 		levels := rapid.IntRange(1, maxLevels).Draw(t, "levels")
 		factor := space.Factor{Name: fmt.Sprintf("f%d", f), Kind: space.Ordinal}
 		if rapid.IntRange(0, 4).Draw(t, "kind") == 0 {
 			factor.Kind = space.Numeric
 		}
+
 		for l, share := range drawShares(t, levels) {
 			level := space.Level{Name: fmt.Sprintf("l%d", l), Target: share}
 			if factor.Kind == space.Numeric {
-				level.Low, level.High = float64(l+1), float64(l+2)
+				level.Low = float64(l + 1)
+				level.High = float64(l + 2)
 			}
 			factor.Levels = append(factor.Levels, level)
 		}
+
 		if factor.Kind == space.Numeric {
-			factor.Scale = rapid.SampledFrom([]space.Scale{"", space.Linear, space.Log, space.Circular}).Draw(t, "scale")
+			factor.Scale = rapid.SampledFrom([]space.Scale{"", space.Linear, space.Log, space.Circular}).
+				Draw(t, "scale")
 		}
 		if rapid.IntRange(0, 7).Draw(t, "pinned") == 0 {
 			pin := rapid.IntRange(0, levels-1).Draw(t, "pin")
@@ -51,6 +56,7 @@ func DrawSpace(t *rapid.T, maxFactors, maxLevels int) *space.Space {
 		}
 		s.Factors = append(s.Factors, factor)
 	}
+
 	for range rapid.IntRange(0, 4).Draw(t, "constraints") {
 		var c space.Constraint
 		c.When = DrawSets(t, s, rapid.IntRange(0, 2).Draw(t, "when"))
@@ -70,6 +76,7 @@ func drawShares(t *rapid.T, levels int) []float64 {
 	for _, w := range weights {
 		sum += w
 	}
+
 	shares := make([]float64, levels)
 	for l, w := range weights {
 		shares[l] = float64(w) / float64(sum)
@@ -82,19 +89,23 @@ func drawShares(t *rapid.T, levels int) []float64 {
 func drawGiven(t *rapid.T, s *space.Space, f *space.Factor) {
 	parent := rapid.IntRange(-1, len(s.Factors)-1).Draw(t, "given")
 	g := &space.Given{Factor: parent}
+
 	levels := len(s.Classes)
 	if parent != space.Hidden {
 		levels = len(s.Factors[parent].Levels)
-		if !space.PresentWith(s, parent, f) || f.Sticky > 1 && s.Factors[parent].Sticky%f.Sticky != 0 {
+		if !space.PresentWith(s, parent, f) || (f.Sticky > 1 && s.Factors[parent].Sticky%f.Sticky != 0) {
 			return
 		}
 	}
-	if levels == 0 || parent == space.Hidden && f.Sticky > 1 {
+
+	if levels == 0 || (parent == space.Hidden && f.Sticky > 1) {
 		return
 	}
+
 	for range rapid.IntRange(1, levels).Draw(t, "rows") {
 		g.Rows = append(g.Rows, drawShares(t, len(f.Levels)))
 	}
+
 	for l := range levels {
 		row := rapid.IntRange(0, len(g.Rows)-1).Draw(t, "row")
 		if f.When != nil && f.When.Factor == parent && !f.When.Contains(l) {
@@ -102,6 +113,7 @@ func drawGiven(t *rapid.T, s *space.Space, f *space.Factor) {
 		}
 		g.Of = append(g.Of, row)
 	}
+
 	f.Given = g
 	for l := range f.Levels {
 		f.Levels[l].Target = 0
@@ -162,7 +174,8 @@ func DrawPredicate(t *rapid.T, s *space.Space, factor int) space.Predicate {
 	levels := len(s.Factors[factor].Levels)
 	p := space.Predicate{Factor: factor, Level: rapid.IntRange(0, levels-1).Draw(t, "slice level")}
 	if space.AllowsRuns(&s.Factors[factor]) && rapid.IntRange(0, 2).Draw(t, "a run") == 0 {
-		if p.Run = rapid.IntRange(0, levels-1-p.Level).Draw(t, "run"); p.Run == levels-1 {
+		p.Run = rapid.IntRange(0, levels-1-p.Level).Draw(t, "run")
+		if p.Run == levels-1 {
 			p.Run--
 		}
 	}
@@ -173,7 +186,8 @@ func DrawPredicate(t *rapid.T, s *space.Space, factor int) space.Predicate {
 // zero.
 func DrawWeights(t *rapid.T) []float64 {
 	weights := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) float64 {
-		return rapid.SampledFrom([]float64{0, 1e-300, 1e-18, 1e-9, 1e-3, 1, 1}).Draw(t, "magnitude") * rapid.Float64Range(.1, 1).Draw(t, "w")
+		return rapid.SampledFrom([]float64{0, 1e-300, 1e-18, 1e-9, 1e-3, 1, 1}).
+			Draw(t, "magnitude") * rapid.Float64Range(.1, 1).Draw(t, "w")
 	}), 1, 200).Draw(t, "weights")
 	weights[rapid.IntRange(0, len(weights)-1).Draw(t, "certain")] = 1
 	return weights

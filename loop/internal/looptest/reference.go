@@ -33,8 +33,9 @@ func Enumerate(s *space.Space, marginals []space.Marginal) []Weighted {
 	if len(s.Classes) == 0 {
 		return enumerateClass(s, marginals, 0)
 	}
-	// The same scenario can occur in several hidden classes, so sum its probabilities. The classes' own marginal follows
-	// those of the factors.
+
+	// The same scenario can occur in several hidden classes, so sum its probabilities. The classes' own marginal
+	// follows those of the factors.
 	var all []Weighted
 	indexOf := map[string]int{}
 	for k := range s.Classes {
@@ -62,21 +63,29 @@ func enumerateClass(s *space.Space, marginals []space.Marginal, class int) []Wei
 				next = append(next, Weighted{append(slices.Clone(x.Codes), space.Absent), x.P})
 				continue
 			}
+
 			row := marginals[f]
+
 			// The marginal of a dependent factor has several rows, of which its parent's level selects one.
 			if len(row) > levels {
-				g, parentLevel := s.Factors[f].Given, class
+				g := s.Factors[f].Given
+				parentLevel := class
 				if g.Factor != space.Hidden {
 					parentLevel = int(x.Codes[g.Factor])
 				}
 				row = row[g.Of[parentLevel]*levels:][:levels]
 			}
+
 			for l := range levels {
-				next = append(next, Weighted{append(slices.Clone(x.Codes), space.Code(l)), x.P * space.LevelShare(row, l)})
+				next = append(next, Weighted{
+					append(slices.Clone(x.Codes), space.Code(l)),
+					x.P * space.LevelShare(row, l),
+				})
 			}
 		}
 		all = next
 	}
+
 	return all
 }
 
@@ -91,6 +100,7 @@ func Allowed(s *space.Space, codes []space.Code) bool {
 		}
 		return true
 	}
+
 	for _, c := range s.Constraints {
 		if holds(c.When) && (len(c.Then) == 0 || !holds(c.Then)) {
 			return false

@@ -32,14 +32,23 @@ type auditLine struct {
 // concurrent use, and a repeat costs one map update. The resource must exist, so that clients cannot choose the text.
 func (r *request) auditRead(kind route.Kind, name string) {
 	host, _, _ := net.SplitHostPort(r.client)
-	entry := state.Request{Author: r.caller.Name, TokenID: r.caller.TokenID, Role: string(r.caller.Role), Operation: r.operation, Kind: kind, Name: name}
-	if read := (auditLine{Event: "read", Request: entry, Client: host}); r.guard.options.AuditLog != "" && r.guard.reads.isFirst(read) {
+	entry := state.Request{
+		Author:    r.caller.Name,
+		TokenID:   r.caller.TokenID,
+		Role:      string(r.caller.Role),
+		Operation: r.operation,
+		Kind:      kind,
+		Name:      name,
+	}
+	read := (auditLine{Event: "read", Request: entry, Client: host})
+	if r.guard.options.AuditLog != "" && r.guard.reads.isFirst(read) {
 		r.guard.writeRead(read, 1)
 	}
 }
 
 func (g *Guard) writeRead(read auditLine, requests uint64) {
-	read.Time, read.Requests = time.Now().UTC(), requests
+	read.Time = time.Now().UTC()
+	read.Requests = requests
 	if err := g.appendAudit(read); err != nil {
 		g.options.Logger.Error("a read is missing from the audit file", "read", read, "error", err)
 	}
@@ -73,19 +82,28 @@ func (g *Guard) writeChanges() (err error) {
 	if g.lastAudited == nil {
 		return err
 	}
+
 	var changes []state.AuditEntry
 	g.node.View(func(s *state.State) { changes = s.AuditLog() })
+
 	// Find the first change after the last one written; the final -1 skips an equal entry. The time is compared first,
 	// because a cluster that is restored from a snapshot repeats numbers.
 	from, _ := slices.BinarySearchFunc(changes, g.lastAudited, func(e state.AuditEntry, l *auditLine) int {
 		return cmp.Or(time.UnixMicro(e.At).Compare(l.Time), cmp.Compare(e.Number, l.Number), -1)
 	})
 	lines := lists.Map(changes[from:], func(e state.AuditEntry) auditLine {
-		return auditLine{Time: time.UnixMicro(e.At).UTC(), Event: "change", Index: e.Index, Number: e.Number, Request: e.Request}
+		return auditLine{
+			Time:    time.UnixMicro(e.At).UTC(),
+			Event:   "change",
+			Index:   e.Index,
+			Number:  e.Number,
+			Request: e.Request,
+		}
 	})
 	if len(lines) == 0 {
 		return nil
 	}
+
 	if err := g.appendAudit(lines...); err != nil {
 		g.lastAudited = nil // some lines may be in the file
 		return err
@@ -103,15 +121,18 @@ func (g *Guard) resumeAudit() (*auditLine, error) {
 		return nil, err
 	}
 	defer file.Close()
+
 	_, _ = file.Seek(-1<<20, io.SeekEnd) // fails if the file is shorter
 	tail, err := io.ReadAll(file)
 	if err == nil && len(tail) > 0 && tail[len(tail)-1] != '\n' {
 		_, err = file.WriteString("\n")
 	}
+
 	position, _ := os.ReadFile(g.options.AuditPosition) // without it, changes may be repeated, but none is lost
 	last := new(auditLine)
 	for text := range bytes.Lines(slices.Concat(position, []byte("\n"), tail)) {
-		if line := new(auditLine); json.Unmarshal(text, line) == nil && line.Event == "change" && !line.Time.Before(last.Time) {
+		line := new(auditLine)
+		if json.Unmarshal(text, line) == nil && line.Event == "change" && !line.Time.Before(last.Time) {
 			last = line
 		}
 	}

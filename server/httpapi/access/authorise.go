@@ -46,7 +46,13 @@ type request struct {
 func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	op := c.Operation()
 	httpRequest, w := humago.Unwrap(c)
-	r := &request{guard: g, client: httpRequest.RemoteAddr, operation: op.OperationID, logOnly: g.options.LogOnly && !grantsAccess(op)}
+	r := &request{
+		guard:     g,
+		client:    httpRequest.RemoteAddr,
+		operation: op.OperationID,
+		logOnly:   g.options.LogOnly && !grantsAccess(op),
+	}
+
 	// Identify the caller, and check its role and that it may see what the URL names.
 	if g.options.Authority == nil {
 		r.caller.Role = api.RoleOperator
@@ -58,23 +64,28 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 			writeRefusal(w, p)
 			return
 		}
+
 		r.onWorkerRoute = r.caller.Role == api.RoleWorker && slices.Contains(route.Roles(op), api.RoleWorker)
 		if err := r.checkURLVisibility(c); err != nil {
 			route.WriteProblem(w, api.ProblemFrom(err))
 			return
 		}
 	}
+
 	if len(r.reads) > 0 {
 		var done func()
 		_, httpRequest, done = g.connections.addRequest(credential{reader: r}, w, httpRequest)
 		defer done()
 	}
+
 	ctx := route.WithAccess(httpRequest.Context(), r)
+
 	// Reads and workers' requests need no check of owners here, and no attribution.
 	if op.Method == http.MethodGet || slices.Contains(route.Roles(op), api.RoleWorker) {
 		next(huma.WithContext(c, ctx))
 		return
 	}
+
 	// Attribute the request's commands to the caller, for the audit log, and check that it owns what it changes.
 	path := clip(httpRequest.URL.Path)
 	var space, version string
@@ -84,8 +95,17 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 		}
 		version = clip(c.Param("version"))
 	}
+
 	ctx = replica.WithRequest(ctx, func() state.Request {
-		entry := state.Request{Author: r.caller.Name, TokenID: r.caller.TokenID, Operation: op.OperationID, Path: path, Kind: r.kind, Name: clip(r.name), Claim: r.claim}
+		entry := state.Request{
+			Author:    r.caller.Name,
+			TokenID:   r.caller.TokenID,
+			Operation: op.OperationID,
+			Path:      path,
+			Kind:      r.kind,
+			Name:      clip(r.name),
+			Claim:     r.claim,
+		}
 		entry.Space = space
 		entry.Version = version
 		if r.caller.Name != "" {
@@ -93,20 +113,25 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 		}
 		return entry
 	})
+
 	if err := r.checkURLOwners(ctx, c); err != nil {
 		route.WriteProblem(w, api.ProblemFrom(err))
 		return
 	}
+
 	next(huma.WithContext(c, ctx))
+
 	// Posts of rows are too many to audit one by one: record the first of each token, route and target in an hour.
-	if slices.Contains(postPaths, op.Path) && r.caller.Name != "" && c.Status() == http.StatusOK && g.posts.isFirst([4]string{r.caller.TokenID, r.operation, r.name, space}) {
+	if slices.Contains(postPaths, op.Path) && r.caller.Name != "" && c.Status() == http.StatusOK &&
+		g.posts.isFirst([4]string{r.caller.TokenID, r.operation, r.name, space}) {
 		route.RecordAudit(ctx, g.node, g.options.Logger)
 	}
 }
 
 // grantsAccess reports whether a route hands out rights that would outlast the log-only mode.
 func grantsAccess(op *huma.Operation) bool {
-	return strings.HasPrefix(op.Path, "/v1/tokens") || op.Path == "/v1/owners" || op.Path == "/v1/cluster/ca" || op.Path == codePath || op.Path == signOnPath
+	return strings.HasPrefix(op.Path, "/v1/tokens") || op.Path == "/v1/owners" ||
+		op.Path == "/v1/cluster/ca" || op.Path == codePath || op.Path == signOnPath
 }
 
 // allows reports whether a role may use a route.
@@ -118,10 +143,12 @@ func allows(role api.Role, op *huma.Operation) bool {
 // the node serves the request from its own state, which may lag behind the leader's.
 func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.Problem {
 	g := r.guard
+
 	// A node token that has been used remains valid only on the routes for nodes.
 	if authFailure == "" && r.caller.used && !slices.Contains(roles, api.RoleNode) {
 		authFailure = usedToken
 	}
+
 	if authFailure != "" {
 		tokenName := r.caller.Name
 		r.caller = principal{Caller: api.Caller{Role: api.RoleAnyone}}
@@ -136,10 +163,13 @@ func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.P
 		}
 		return r.refuse(authFailure, tokenName, unauthenticated(authFailure))
 	}
+
 	switch {
 	case !slices.ContainsFunc(roles, r.caller.Has):
-		return r.refuse(wrongRole, r.caller.Name, route.Forbidden("%s, but this request needs the role %s", r.describe(), JoinRoles(roles, " or ")))
-	case r.caller.derived && r.caller.Role == api.RoleOperator && r.operation != createTokens && r.operation != "cluster": // tokens list the nodes
+		return r.refuse(wrongRole, r.caller.Name,
+			route.Forbidden("%s, but this request needs the role %s", r.describe(), JoinRoles(roles, " or ")))
+	case r.caller.derived && r.caller.Role == api.RoleOperator && r.operation != createTokens &&
+		r.operation != "cluster": // tokens list the nodes
 		return r.refuse(wrongRole, r.caller.Name, route.Forbidden("the recovery token can only create tokens"))
 	case stale && r.caller.Role != api.RoleOperator && !r.caller.derived && !r.logOnly && g.isolated():
 		return api.NewProblem(http.StatusServiceUnavailable,
@@ -156,7 +186,14 @@ func (g *Guard) started() bool { return wait.Closed(g.options.Coordinator.Ready(
 
 // refuse records a refusal, and returns p unless refusals are only logged.
 func (r *request) refuse(cause reason, token string, p *api.Problem) *api.Problem {
-	r.guard.refusals.add(refusal{reason: cause, client: r.client, token: token, operation: r.operation, allowed: r.logOnly})
+	r.guard.refusals.add(refusal{
+		reason:    cause,
+		client:    r.client,
+		token:     token,
+		operation: r.operation,
+		allowed:   r.logOnly,
+	})
+
 	if r.logOnly {
 		return nil
 	}
@@ -197,7 +234,9 @@ func (r *request) Require(role api.Role, action string) error {
 
 func (r *request) ReadProtected(dataset string) error {
 	if !r.caller.runsGates && !r.caller.Has(api.RoleOperator) {
-		if err := r.forbid(protectedData, "%s, but dataset %s is protected: only gates and operators may read its records", r.describe(), dataset); err != nil {
+		err := r.forbid(protectedData,
+			"%s, but dataset %s is protected: only gates and operators may read its records", r.describe(), dataset)
+		if err != nil {
 			return err
 		}
 	}
@@ -209,7 +248,11 @@ func (r *request) Redeem(ctx context.Context, holder string) error {
 	if r.caller.Role != api.RoleNode || r.caller.derived {
 		return nil
 	}
-	_, err := r.guard.node.Propose(ctx, state.Command{EndTokens: &state.EndTokens{IDs: []string{r.caller.TokenID}, Holder: "node " + clip(holder)}})
+
+	_, err := r.guard.node.Propose(ctx, state.Command{EndTokens: &state.EndTokens{
+		IDs:    []string{r.caller.TokenID},
+		Holder: "node " + clip(holder),
+	}})
 	if errors.Is(err, loop.ErrConflict) {
 		r.guard.refusals.add(refusal{reason: usedToken, client: r.client, token: r.caller.Name, operation: r.operation})
 		return unauthenticated(usedToken)

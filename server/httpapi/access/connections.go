@@ -26,9 +26,11 @@ func (c *connections) add(cred credential, terminate func()) (remove func()) {
 	added := &connection{cred, terminate}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.open == nil {
 		c.open = map[*connection]struct{}{}
 	}
+
 	c.open[added] = struct{}{}
 	return func() {
 		c.mu.Lock()
@@ -37,23 +39,29 @@ func (c *connections) add(cred credential, terminate func()) (remove func()) {
 	}
 }
 
-// sweep ends the connections whose credential has ended. It calls ended without the lock, since that may wait for Apply.
+// sweep ends the connections whose credential has ended. It calls ended without the lock, since that may wait for
+// Apply.
 func (c *connections) sweep(ended func(credential) bool) {
-	isEnded, anyEnded := map[credential]bool{}, false
+	isEnded := map[credential]bool{}
+	anyEnded := false
 	c.mu.Lock()
 	for conn := range c.open {
 		isEnded[conn.credential] = false
 	}
 	c.mu.Unlock()
+
 	for cred := range isEnded {
 		isEnded[cred] = ended(cred)
 		anyEnded = anyEnded || isEnded[cred]
 	}
+
 	if !anyEnded {
 		return
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	for conn := range c.open {
 		if isEnded[conn.credential] {
 			conn.terminate()
@@ -62,7 +70,9 @@ func (c *connections) sweep(ended func(credential) bool) {
 }
 
 // addRequest registers an HTTP request until done is called, and the socket that it may become until that is closed.
-func (c *connections) addRequest(cred credential, w http.ResponseWriter, r *http.Request) (_ http.ResponseWriter, _ *http.Request, done func()) {
+func (c *connections) addRequest(
+	cred credential, w http.ResponseWriter, r *http.Request,
+) (_ http.ResponseWriter, _ *http.Request, done func()) {
 	ctx, cancel := context.WithCancel(r.Context())
 	controller := http.NewResponseController(w)
 	remove := c.add(cred, func() {
@@ -72,10 +82,14 @@ func (c *connections) addRequest(cred credential, w http.ResponseWriter, r *http
 		_ = controller.SetReadDeadline(time.Unix(1, 0))
 		cancel()
 	})
+
 	if r.Header.Get("Upgrade") != "" {
 		w = &hijackTracker{w, c, cred}
 	}
-	return w, r.WithContext(ctx), func() { remove(); cancel() }
+	return w, r.WithContext(ctx), func() {
+		remove()
+		cancel()
+	}
 }
 
 // hijackTracker registers a hijacked connection, which may outlive its handler.

@@ -88,21 +88,30 @@ func (g *Guard) verify(text string) (principal, reason) {
 	if text == "" {
 		return principal{}, noToken
 	}
+
 	presented, err := api.ParseToken(text)
 	if err != nil {
 		return principal{}, invalidToken
 	}
+
 	hash := presented.Hash()
 	matches := func(stored [32]byte) bool { return subtle.ConstantTimeCompare(hash[:], stored[:]) == 1 }
 	if d, ok := g.derived[presented.ID]; ok {
-		caller := principal{Caller: api.Caller{Name: "hone:" + presented.ID, Role: d.role}, derived: true, runsGates: d.role == api.RoleNode}
+		caller := principal{
+			Caller:    api.Caller{Name: "hone:" + presented.ID, Role: d.role},
+			derived:   true,
+			runsGates: d.role == api.RoleNode,
+		}
+
 		if matches(d.readOnlyHash) {
-			caller.Role, caller.readOnly = api.RoleViewer, true
+			caller.Role = api.RoleViewer
+			caller.readOnly = true
 		} else if !matches(d.hash) {
 			return principal{}, invalidToken
 		}
 		return caller, ""
 	}
+
 	stored, ok := g.token(presented.ID)
 	switch {
 	case !ok:
@@ -129,7 +138,10 @@ func principalOf(t *state.Token, readOnly bool) (principal, reason) {
 	case !t.Active(time.Now().UnixMicro()):
 		return caller, expiredToken
 	}
-	caller.Role, caller.Owners, caller.runsGates = api.Role(t.Role), t.Owners, api.Role(t.Role) == api.RoleGate
+
+	caller.Role = api.Role(t.Role)
+	caller.Owners = t.Owners
+	caller.runsGates = api.Role(t.Role) == api.RoleGate
 	if readOnly {
 		caller.Role = api.RoleViewer
 	}
@@ -148,7 +160,8 @@ func (g *Guard) hasEnded(c credential) bool {
 	now := time.Now()
 	t, known := g.token(c.id)
 	// Either the token has ended or, if the credential is a cookie, its session has.
-	return known && !t.Active(now.UnixMicro()) || !c.sessionExpiry.IsZero() && (now.After(c.sessionExpiry) || t.HasSignedOut(c.sessionExpiry.UnixMicro()))
+	return (known && !t.Active(now.UnixMicro())) ||
+		(!c.sessionExpiry.IsZero() && (now.After(c.sessionExpiry) || t.HasSignedOut(c.sessionExpiry.UnixMicro())))
 }
 
 // unauthenticated returns the response to a failed authentication. Only the holder of a secret learns that its token
@@ -162,7 +175,8 @@ func unauthenticated(cause reason) *api.Problem {
 		usedToken:      "the token works once, and a node has joined with it" + remedy,
 		expiredSession: "the session has expired or was signed out; sign in again",
 	}
-	return api.NewProblem(http.StatusUnauthorized, cmp.Or(details[cause], "the token is not valid on this cluster"+remedy))
+	return api.NewProblem(http.StatusUnauthorized,
+		cmp.Or(details[cause], "the token is not valid on this cluster"+remedy))
 }
 
 // replicationTimeout is how long a follower waits for a token that it does not know.

@@ -65,11 +65,19 @@ type Guard struct {
 // New returns a guard. Call [Guard.Register] before it serves requests.
 func New(o Options) *Guard {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	g := &Guard{options: o, cookieName: cookieName(""), node: o.Coordinator.Node(), refusals: refusalLog{log: o.Logger, total: map[reason]uint64{}}, codes: codeStore{issued: map[[32]byte]signInCode{}}}
+	g := &Guard{
+		options:    o,
+		cookieName: cookieName(""),
+		node:       o.Coordinator.Node(),
+		refusals:   refusalLog{log: o.Logger, total: map[reason]uint64{}},
+		codes:      codeStore{issued: map[[32]byte]signInCode{}},
+	}
 	g.leaderSeenAt.Store(new(time.Time))
+
 	if o.Authority != nil {
 		g.cookieName = cookieName(g.node.Cluster())
-		g.derived, g.cookieKey = derivedTokens(o.Authority), o.Authority.Key("session cookies")
+		g.derived = derivedTokens(o.Authority)
+		g.cookieKey = o.Authority.Key("session cookies")
 	}
 	return g
 }
@@ -90,6 +98,7 @@ func (g *Guard) Register(humaAPI huma.API) {
 		}
 		return public
 	})
+
 	c := &routes{route.NewServer(route.Options{Coordinator: g.options.Coordinator, Logger: g.options.Logger}), g}
 	c.registerTokens(humaAPI)
 	c.registerOwners(humaAPI)
@@ -120,6 +129,7 @@ const (
 func (g *Guard) Run(ctx context.Context) error {
 	defer g.refusals.flush()
 	defer g.reads.flush(g.writeRead)
+
 	if g.options.Authority == nil {
 		<-ctx.Done()
 		return ctx.Err()
@@ -128,7 +138,10 @@ func (g *Guard) Run(ctx context.Context) error {
 	if auditErr != nil {
 		return fmt.Errorf("--audit-log: %w", auditErr)
 	}
-	sweep, flush, hour := time.Tick(sweepInterval), time.Tick(time.Minute), time.Tick(time.Hour)
+
+	sweep := time.Tick(sweepInterval)
+	flush := time.Tick(time.Minute)
+	hour := time.Tick(time.Hour)
 	for {
 		select {
 		case <-sweep:
@@ -159,6 +172,7 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 	if g.options.Authority == nil {
 		return next
 	}
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if hasToken(r.URL) {
 			g.refusals.add(refusal{reason: tokenInURL, client: r.RemoteAddr})
@@ -166,15 +180,19 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 				"the URL contains a token, which proxies and browsers record: revoke it, and send tokens only in the Authorization header"))
 			return
 		}
+
 		caller, authFailure := g.authenticate(r)
+
 		// Reject a failed authentication, unless a follower does not know the token: it may not have applied it yet.
 		if authFailure != "" && !g.options.LogOnly && g.needsToken(r) && (authFailure != unknownToken || g.leads()) {
 			g.refusals.add(refusal{reason: authFailure, client: r.RemoteAddr, token: caller.Name})
 			writeRefusal(w, unauthenticated(authFailure))
 			return
 		}
+
 		// Register the request, so that it ends when its credential does.
-		if caller.TokenID != "" && (authFailure == "" || authFailure == unknownToken) && !g.options.LogOnly && !slices.Contains(sessionPaths, r.URL.Path) {
+		if caller.TokenID != "" && (authFailure == "" || authFailure == unknownToken) &&
+			!g.options.LogOnly && !slices.Contains(sessionPaths, r.URL.Path) {
 			var done func()
 			w, r, done = g.connections.addRequest(caller.credential(), w, r)
 			defer done()
@@ -187,7 +205,8 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 var sessionPaths = []string{"/v1/session", "/logout", "/login/sso"}
 
 func (g *Guard) needsToken(r *http.Request) bool {
-	return (strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics") && !g.publicRoutes()[[2]string{r.Method, r.URL.Path}]
+	return (strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics") &&
+		!g.publicRoutes()[[2]string{r.Method, r.URL.Path}]
 }
 
 func (g *Guard) leads() bool {
@@ -217,25 +236,40 @@ func hasToken(u *url.URL) bool {
 
 // AdmitReader authenticates a Flight SQL call by the value of its authorization header. The returned context ends
 // with the token, or when a space becomes hidden from it. The caller must call done. The error is an [*api.Problem].
-func (g *Guard) AdmitReader(ctx context.Context, authorization, client string) (_ context.Context, done func(), err error) {
+func (g *Guard) AdmitReader(
+	ctx context.Context, authorization, client string,
+) (_ context.Context, done func(), err error) {
 	if g.options.Authority == nil {
 		return ctx, func() {}, nil
 	}
+
 	caller, authFailure := g.verify(bearer(authorization))
-	r := &request{guard: g, caller: caller, client: client, operation: "flight-sql", logOnly: g.options.LogOnly}
+	r := &request{
+		guard:     g,
+		caller:    caller,
+		client:    client,
+		operation: "flight-sql",
+		logOnly:   g.options.LogOnly,
+	}
+
 	// Any node serves Flight SQL from its own state, so the call counts as a stale read.
 	if p := r.admit(authFailure, []api.Role{api.RoleViewer}, true); p != nil {
 		return nil, nil, p
 	}
+
 	r.beginSearch()
 	ctx, cancel := context.WithCancel(route.WithAccess(ctx, r))
 	if g.options.LogOnly {
 		return ctx, cancel, nil
 	}
+
 	cred := caller.credential()
 	cred.reader = r
 	remove := g.connections.add(cred, cancel)
-	return ctx, func() { remove(); cancel() }, nil
+	return ctx, func() {
+		remove()
+		cancel()
+	}, nil
 }
 
 func writeRefusal(w http.ResponseWriter, p *api.Problem) {

@@ -38,32 +38,40 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 	switch kind {
 	case route.Campaign:
 		if c, ok := s.CampaignSpec(name); ok {
-			o.exists, o.declared = true, c.Owner
+			o.exists = true
+			o.declared = c.Owner
 		}
 	case route.Space:
 		if v, ok := s.Space(name, 0); ok {
-			o.exists, o.declared = true, v.Space.Owner
+			o.exists = true
+			o.declared = v.Space.Owner
 		}
 	case route.Policy:
 		o.exists = route.BuiltInPolicies[name] != "" // all owners share them
 		if versions := s.PolicyVersions(name); len(versions) > 0 {
-			o.exists, o.declared = true, versions[len(versions)-1].Policy.Owner
+			o.exists = true
+			o.declared = versions[len(versions)-1].Policy.Owner
 		}
 	case route.Model:
-		if _, o.exists = s.ModelLine(name); !o.exists && o.assigned == "" {
+		_, o.exists = s.ModelLine(name)
+		if !o.exists && o.assigned == "" {
 			campaign := ownershipOf(s, route.Campaign, s.CampaignLearningFrom(name))
-			o.exists, o.learnerOwner = campaign.exists, campaign.owner()
+			o.exists = campaign.exists
+			o.learnerOwner = campaign.owner()
 		}
 	case route.Dataset:
 		campaign := s.CampaignPublishing(name)
 		latest, exists := s.Dataset(name, 0)
 		// Creating the campaign x must not take over a dataset x.eval that was imported earlier.
-		if publisher := ownershipOf(s, route.Campaign, campaign); publisher.exists && (!exists || latest.Campaign == campaign) {
+		publisher := ownershipOf(s, route.Campaign, campaign)
+		if publisher.exists && (!exists || latest.Campaign == campaign) {
 			publisher.campaign = campaign
 			return publisher
 		}
-		o.exists, o.declared = exists, latest.Owner
+		o.exists = exists
+		o.declared = latest.Owner
 	}
+
 	return o
 }
 
@@ -79,26 +87,32 @@ var kindByPathPrefix = map[string]route.Kind{
 // checkURLOwners checks that the caller may change the resources that the request's URL names.
 func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 	op := c.Operation()
+
 	// The path's first parameter may name the resource, as in /v1/campaigns/{name}/....
 	if prefix, _, ok := strings.Cut(op.Path, "}"); ok {
 		kind := kindByPathPrefix[prefix+"}"]
 		if kind == "" {
 			return nil
 		}
-		r.kind, r.name = kind, c.Param(prefix[strings.IndexByte(prefix, '{')+1:])
+
+		r.kind = kind
+		r.name = c.Param(prefix[strings.IndexByte(prefix, '{')+1:])
 		if allows(api.RoleViewer, op) {
 			return nil
 		}
 		if kind != route.Model {
 			return r.checkOwner(ctx, kind, r.name, "", false)
 		}
+
 		// A model line exists from its first mention.
 		return cmp.Or(r.RequireOwner(ctx, kind, r.name, ""), r.checkVersionVisible(r.name, c.Param("version")))
 	}
+
 	// Otherwise only posts of rows name resources, in their query.
 	if !slices.Contains(postPaths, op.Path) {
 		return nil
 	}
+
 	// Observations move a space's target, also when they are posted as outcomes.
 	isObservations := op.Path == "/v1/observations"
 	if line, _, _ := strings.Cut(c.Query("model"), "@"); !isObservations {
@@ -120,20 +134,25 @@ func (r *request) RequireOwner(ctx context.Context, kind route.Kind, name, decla
 // owner.
 func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declared string, claim bool) error {
 	if r.kind == "" {
-		r.kind, r.name = kind, name
+		r.kind = kind
+		r.name = name
 	}
 	if _, err := r.checkVisible(kind, name); err != nil {
 		return route.Forbidden("the name %s is taken by a private %s; choose another", name, kind)
 	}
+
 	// A token without owners may change anything that it sees.
 	owners := r.caller.Owners
 	if len(owners) == 0 || name == "" {
 		return nil
 	}
-	restriction := fmt.Sprintf("token %s may change only what belongs to %s", r.caller.Name, strings.Join(owners, " or "))
+
+	restriction := fmt.Sprintf("token %s may change only what belongs to %s",
+		r.caller.Name, strings.Join(owners, " or "))
 	if declared != "" && !r.caller.Owns(declared) {
 		return r.forbid(wrongOwner, "%s, so it cannot name the owner %q", restriction, declared)
 	}
+
 	var o ownership
 	r.guard.node.View(func(s *state.State) { o = ownershipOf(s, kind, name) })
 	switch {
@@ -141,21 +160,31 @@ func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declare
 		return r.forbid(wrongOwner, "%s, and %s %s belongs to %s", restriction, kind, name, o.owner())
 	case o.owner() == "" && o.exists:
 		if o.campaign != "" {
-			kind, name = route.Campaign, o.campaign
+			kind = route.Campaign
+			name = o.campaign
 		}
-		return r.forbid(wrongOwner, "%s, and %s %s has no owner; an operator can give it one: hone owner set %[2]s %[3]s OWNER", restriction, kind, name)
+		return r.forbid(wrongOwner,
+			"%s, and %s %s has no owner; an operator can give it one: hone owner set %[2]s %[3]s OWNER",
+			restriction, kind, name)
 	}
+
 	// A campaign always names its owner, and the state claims the names that it uses.
 	owner := cmp.Or(declared, o.owner(), owners[0])
 	if !claim || owner == o.assigned || kind == route.Campaign || o.campaign != "" {
 		return nil
 	}
-	assign := &state.AssignOwner{Assignment: state.Assignment{Kind: kind, Name: name, Owner: owner}, Previous: o.assigned}
+
+	assign := &state.AssignOwner{
+		Assignment: state.Assignment{Kind: kind, Name: name, Owner: owner},
+		Previous:   o.assigned,
+	}
 	if r.guard.node.EncodingVersion() < state.Claiming { // some nodes cannot read a claim yet (C25)
 		_, err := r.guard.node.Propose(ctx, state.Command{AssignOwner: assign})
 		return err
 	}
-	r.claim, assign.New = assign, !o.exists
+
+	r.claim = assign
+	assign.New = !o.exists
 	return nil
 }
 
@@ -172,6 +201,7 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 	case !loop.ValidName(worker):
 		return invalid.Errorf("worker", "%.80q is not a worker's name", worker)
 	}
+
 	// Only a connection binds the name. The loop repeats if another request has changed the binding meanwhile.
 	connects := !strings.Contains(r.operation, "stage") // an upload may still be refused
 	for {
@@ -181,14 +211,20 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 			holder = s.AssignedOwner(route.Worker, worker)
 			taken = holder != "" && holder != r.caller.Name && s.HasActiveToken(holder, time.Now().UnixMicro())
 		})
+
 		switch {
 		case holder == r.caller.Name, taken && r.caller.Has(api.RoleOperator), !taken && !connects:
 			return nil
 		case taken:
-			return r.forbid(wrongOwner, "the name %s is bound to token %s, not to %s; choose another --name, or have an operator run: hone owner set worker %[1]s %[3]s",
+			return r.forbid(wrongOwner,
+				"the name %s is bound to token %s, not to %s; choose another --name, or have an operator run: hone owner set worker %[1]s %[3]s",
 				worker, holder, r.caller.Name)
 		}
-		assign := &state.AssignOwner{Assignment: state.Assignment{Kind: route.Worker, Name: worker, Owner: r.caller.Name}, Previous: holder}
+
+		assign := &state.AssignOwner{
+			Assignment: state.Assignment{Kind: route.Worker, Name: worker, Owner: r.caller.Name},
+			Previous:   holder,
+		}
 		if _, err := r.guard.node.Propose(ctx, state.Command{AssignOwner: assign}); !errors.Is(err, replica.ErrStale) {
 			return err
 		}
@@ -196,8 +232,10 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 }
 
 func (c *routes) registerOwners(to huma.API) {
-	route.Add(to, c, c.listOwners, route.Get("/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
-	route.Add(to, c, c.setOwner, route.Post("/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
+	route.Add(to, c, c.listOwners,
+		route.Get("/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
+	route.Add(to, c, c.setOwner,
+		route.Post("/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
 		"An owner that the resource's own document names takes precedence, and cannot be changed here.")
 }
 
@@ -207,19 +245,25 @@ func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList
 		visible := c.Node.Visible(ctx, s)
 		add := func(kind route.Kind, name string) {
 			// A name that is claimed but unused, or whose resource was deleted, may belong to a private space.
-			if owner := ownershipOf(s, kind, name).owner(); owner != "" && (visible.Has(kind, name) || !s.Has(kind, name) && !visible.Hides(state.BudgetKind, owner)) {
+			owner := ownershipOf(s, kind, name).owner()
+			if owner != "" &&
+				(visible.Has(kind, name) || (!s.Has(kind, name) && !visible.Hides(state.BudgetKind, owner))) {
 				found[api.Ownership{Kind: kind, Name: name, Owner: owner}] = true
 			}
 		}
+
 		for _, a := range s.Assignments() {
 			add(a.Kind, a.Name)
 		}
+
 		for _, v := range s.Campaigns() {
 			add(route.Campaign, v.Campaign.Name)
 		}
+
 		for _, v := range s.Spaces() {
 			add(route.Space, v.Space.Name)
 		}
+
 		for _, v := range s.Policies() {
 			add(route.Policy, v.Policy.Name)
 		}
@@ -227,28 +271,40 @@ func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList
 			add(route.Dataset, name)
 		}
 	})
+
 	list := slices.AppendSeq([]api.Ownership{}, maps.Keys(found))
-	slices.SortFunc(list, func(a, b api.Ownership) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(list, func(a, b api.Ownership) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	})
 	return api.OwnershipList{Owners: list}, nil
 }
 
 func (c *routes) setOwner(ctx context.Context, in *route.Body[api.Ownership]) (api.Ownership, error) {
-	body, r := in.Body, requestOf(ctx)
-	r.kind, r.name = body.Kind, body.Name
+	body := in.Body
+	r := requestOf(ctx)
+	r.kind = body.Kind
+	r.name = body.Name
 	_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		o := ownershipOf(s, body.Kind, body.Name)
 		switch {
 		case o.campaign != "":
-			return state.Command{}, loop.Conflict("name", "dataset %s belongs to the owner of campaign %s", body.Name, o.campaign)
+			return state.Command{}, loop.Conflict("name", "dataset %s belongs to the owner of campaign %s",
+				body.Name, o.campaign)
 		case o.declared != "" && o.declared != body.Owner:
-			return state.Command{}, loop.Conflict("owner", "%s %s itself names the owner %s, which takes precedence", body.Kind, body.Name, o.declared)
+			return state.Command{}, loop.Conflict("owner", "%s %s itself names the owner %s, which takes precedence",
+				body.Kind, body.Name, o.declared)
 		case !o.exists && o.assigned == "" && body.Owner != "" && body.Kind != route.Worker && body.Kind != route.Model:
 			return state.Command{}, loop.NotFound("name", "there is no %s %q", body.Kind, body.Name)
 		case body.Kind == route.Worker && body.Owner != "" && !s.HasActiveToken(body.Owner, time.Now().UnixMicro()):
 			return state.Command{}, loop.NotFound("owner", "there is no active token named %q", body.Owner)
 		}
-		return state.Command{AssignOwner: &state.AssignOwner{Assignment: state.Assignment{Kind: body.Kind, Name: body.Name, Owner: body.Owner}, Previous: o.assigned}}, nil
+
+		return state.Command{AssignOwner: &state.AssignOwner{
+			Assignment: state.Assignment{Kind: body.Kind, Name: body.Name, Owner: body.Owner},
+			Previous:   o.assigned,
+		}}, nil
 	})
+
 	return body, err
 }
 

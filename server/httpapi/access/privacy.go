@@ -17,13 +17,19 @@ import (
 // routes, and everyone in log-only mode. A token without owners may change every owner's resources, but sees no private
 // ones. An owner of "" means that the resource is not private.
 func (r *request) CanSee(owner string) bool {
-	return owner == "" || r.logOnly || r.caller.Has(api.RoleOperator) || r.caller.runsGates && r.caller.sessionExpiry.IsZero() || r.onWorkerRoute || slices.Contains(r.caller.Owners, owner)
+	return owner == "" || r.logOnly || r.caller.Has(api.RoleOperator) || (r.caller.runsGates &&
+		r.caller.sessionExpiry.IsZero()) || r.onWorkerRoute || slices.Contains(r.caller.Owners, owner)
 }
 
 // kindByQueryParam maps the query parameters that name a resource, possibly as NAME@VERSION, to its kind.
 var kindByQueryParam = map[string]route.Kind{
-	"space": route.Space, "campaign": route.Campaign, "control": route.Campaign, "model": route.Model,
-	"with": route.Dataset, "eval_set": route.Dataset, "exam": route.Dataset,
+	"space":    route.Space,
+	"campaign": route.Campaign,
+	"control":  route.Campaign,
+	"model":    route.Model,
+	"with":     route.Dataset,
+	"eval_set": route.Dataset,
+	"exam":     route.Dataset,
 }
 
 // searchTags are the tags of the routes that find rows or samples in all spaces that the caller sees.
@@ -33,21 +39,29 @@ var searchTags = []string{"Queries", "Samples"}
 // private data. Handlers hide the resources that they list, or that a body names, through [route.Server.View].
 func (r *request) checkURLVisibility(c huma.Context) error {
 	op := c.Operation()
+
 	// Collect the kind and name of each resource in the path and the query.
 	var resources [][2]string
 	if prefix, _, ok := strings.Cut(op.Path, "}"); ok && kindByPathPrefix[prefix+"}"] != "" {
-		resources = append(resources, [2]string{kindByPathPrefix[prefix+"}"], c.Param(prefix[strings.IndexByte(prefix, '{')+1:])})
+		resources = append(resources, [2]string{
+			kindByPathPrefix[prefix+"}"],
+			c.Param(prefix[strings.IndexByte(prefix, '{')+1:]),
+		})
 	}
+
 	for _, p := range op.Parameters {
-		if kind := kindByQueryParam[p.Name]; kind != "" && p.In == "query" && c.Query(p.Name) != "" {
+		kind := kindByQueryParam[p.Name]
+		if kind != "" && p.In == "query" && c.Query(p.Name) != "" {
 			name, _, _ := strings.Cut(c.Query(p.Name), "@")
 			resources = append(resources, [2]string{kind, name})
 		}
 	}
+
 	isRead := allows(api.RoleViewer, op)
 	if isRead {
 		r.reads = resources
 	}
+
 	for _, resource := range resources {
 		private, err := r.checkVisible(resource[0], resource[1])
 		if err != nil {
@@ -57,6 +71,7 @@ func (r *request) checkURLVisibility(c huma.Context) error {
 			r.auditRead(resource[0], resource[1])
 		}
 	}
+
 	if isRead && !strings.Contains(op.Path, "{name}") && slices.Contains(searchTags, op.Tags[0]) {
 		r.beginSearch()
 	}
@@ -104,6 +119,7 @@ func (r *request) beginSearch() {
 			}
 		}
 	})
+
 	for _, name := range private {
 		r.auditRead(route.Space, name)
 	}

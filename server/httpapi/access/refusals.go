@@ -25,7 +25,10 @@ const (
 	privateData    reason = "private"
 )
 
-var reasons = []reason{noToken, unknownToken, invalidToken, expiredToken, revokedToken, usedToken, expiredSession, failedSignOn, tokenInURL, wrongRole, wrongOwner, protectedData, privateData}
+var reasons = []reason{
+	noToken, unknownToken, invalidToken, expiredToken, revokedToken, usedToken, expiredSession,
+	failedSignOn, tokenInURL, wrongRole, wrongOwner, protectedData, privateData,
+}
 
 // refusal describes a refused request. It has no text that the client chose.
 type refusal struct {
@@ -54,9 +57,11 @@ func (l *refusalLog) add(r refusal) {
 	if host, _, err := net.SplitHostPort(r.client); err == nil {
 		r.client = host
 	}
+
 	l.mu.Lock()
 	l.total[r.reason]++
 	l.mu.Unlock()
+
 	if l.repeated.exceedsLimit(r, maxDistinct) {
 		r = refusal{reason: r.reason, client: "others", allowed: r.allowed}
 	}
@@ -68,7 +73,8 @@ func (l *refusalLog) add(r refusal) {
 func (l *refusalLog) flush() { l.repeated.flush(l.write) }
 
 func (l *refusalLog) write(r refusal, count uint64) {
-	message, attributes := "access refused", []any{"reason", r.reason, "requests", count, "client", r.client}
+	message := "access refused"
+	attributes := []any{"reason", r.reason, "requests", count, "client", r.client}
 	if r.allowed {
 		message = "access would be refused"
 	}

@@ -47,10 +47,18 @@ func (g *Guard) sign(text string) string {
 	return text + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// newCookie returns a cookie whose value is TOKEN_ID.READ_ONLY.EXPIRY.SIGNATURE. Without a caller it deletes the cookie.
-// EXPIRY is SECONDS_MICROSECONDS, or only the seconds while some node may not understand more.
+// newCookie returns a cookie whose value is TOKEN_ID.READ_ONLY.EXPIRY.SIGNATURE. Without a caller it deletes the
+// cookie. EXPIRY is SECONDS_MICROSECONDS, or only the seconds while some node may not understand more.
 func (g *Guard) newCookie(caller *principal) http.Cookie {
-	cookie := http.Cookie{Name: g.cookieName, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: -1}
+	cookie := http.Cookie{
+		Name:     g.cookieName,
+		Path:     "/",
+		Secure:   true,
+		HttpOnly: true,
+		SameSite: http.SameSiteLaxMode,
+		MaxAge:   -1,
+	}
+
 	if caller != nil {
 		expires := time.Now().Add(sessionLifetime)
 		text := fmt.Sprintf("%s.%t.%d", caller.TokenID, caller.readOnly, expires.Unix())
@@ -70,6 +78,7 @@ func (g *Guard) verifyCookie(value string) (principal, reason) {
 	if len(parts) != 4 || !hmac.Equal([]byte(value), []byte(g.sign(strings.Join(parts[:3], ".")))) {
 		return principal{}, expiredSession // for example after a change of the CA
 	}
+
 	var seconds, micros int64
 	_, _ = fmt.Sscanf(parts[2], "%d_%d", &seconds, &micros) // a node wrote it
 	expires := time.Unix(seconds, 1000*micros)
@@ -80,9 +89,12 @@ func (g *Guard) verifyCookie(value string) (principal, reason) {
 	if !ok {
 		return principal{Caller: api.Caller{TokenID: parts[0]}, sessionExpiry: expires}, unknownToken
 	}
+
 	caller, authFailure := principalOf(&stored, parts[1] == "true")
+
 	// The caller's access ends with the session or the token, whichever is first.
-	if caller.sessionExpiry = expires; stored.Expires == 0 || expires.UnixMicro() < stored.Expires {
+	caller.sessionExpiry = expires
+	if stored.Expires == 0 || expires.UnixMicro() < stored.Expires {
 		caller.Expires = route.ToSecond(expires)
 	}
 	return caller, authFailure
@@ -104,13 +116,17 @@ type signInCode struct {
 func (c *codeStore) issue(grant signInCode) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, unused := time.Now(), 0
+
+	now := time.Now()
+	unused := 0
 	maps.DeleteFunc(c.issued, func(_ [32]byte, old signInCode) bool { return now.After(old.expires) })
+
 	for _, issued := range c.issued {
 		if issued.tokenID == grant.tokenID && issued.readOnly == grant.readOnly {
 			unused++
 		}
 	}
+
 	if unused >= maxCodes {
 		return ""
 	}
@@ -143,12 +159,16 @@ func (c *routes) registerSessions(to huma.API) {
 	route.Add(to, c, c.createCode, o,
 		"The code works once, within a minute. The browser gets the rights of the caller's token.")
 	o = route.Post("/v1/session", "sign-in", "Exchange a sign-in code or a token for a cookie", tag, api.RoleAnyone)
-	o.Description, o.MaxBodyBytes = "The cookie lasts 12 hours, or until its token ends. Every node accepts it.", maxSignIn
+	o.Description = "The cookie lasts 12 hours, or until its token ends. Every node accepts it."
+	o.MaxBodyBytes = maxSignIn
 	o.Errors = append(o.Errors, http.StatusUnauthorized)
 	huma.Register(to, o, c.signIn)
-	huma.Register(to, route.Operation(http.MethodDelete, "/v1/session", "sign-out", "End a session, or a token from single sign-on", tag, api.RoleAnyone), c.signOut)
-	o = route.Post(signOnPath, "sign-on", "Begin or continue single sign-on, which ends with a token", tag, api.RoleAnyone)
-	o.MaxBodyBytes, o.Errors = maxSignIn, append(o.Errors, http.StatusUnauthorized, http.StatusForbidden)
+	huma.Register(to, route.Operation(http.MethodDelete, "/v1/session", "sign-out",
+		"End a session, or a token from single sign-on", tag, api.RoleAnyone), c.signOut)
+	o = route.Post(signOnPath, "sign-on",
+		"Begin or continue single sign-on, which ends with a token", tag, api.RoleAnyone)
+	o.MaxBodyBytes = maxSignIn
+	o.Errors = append(o.Errors, http.StatusUnauthorized, http.StatusForbidden)
 	route.Add(to, c, c.signOn, o)
 }
 
@@ -171,6 +191,7 @@ func (g *Guard) identity(caller api.Caller) api.Identity {
 	} else if g.options.LogOnly {
 		out.Authentication = api.AuthenticationLogged
 	}
+
 	for _, o := range g.operations() {
 		if allows(caller.Role, o) {
 			out.Operations = append(out.Operations, o.OperationID)
@@ -188,19 +209,23 @@ func (c *routes) createCode(ctx context.Context, _ *struct{}) (api.SignInCode, e
 	case caller.derived || !caller.sessionExpiry.IsZero(): // otherwise a session could renew itself for ever
 		return api.SignInCode{}, route.Forbidden("a sign-in code needs a token from hone token create")
 	}
+
 	expires := time.Now().Add(codeLifetime)
 	text := c.guard.codes.issue(signInCode{caller.TokenID, caller.readOnly, expires})
 	if text == "" {
-		return api.SignInCode{}, api.NewProblem(http.StatusTooManyRequests, "the token has too many unused sign-in codes; try again in a minute")
+		return api.SignInCode{}, api.NewProblem(http.StatusTooManyRequests,
+			"the token has too many unused sign-in codes; try again in a minute")
 	}
 	return api.SignInCode{Code: text, Expires: route.ToSecond(expires)}, nil
 }
 
 func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessionResponse, error) {
-	g, r := c.guard, requestOf(ctx)
+	g := c.guard
+	r := requestOf(ctx)
 	if g.options.Authority == nil {
 		return nil, c.Problem(ctx, errNoTokens)
 	}
+
 	r.logOnly = false
 	var caller principal
 	var authFailure reason
@@ -210,9 +235,11 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 		stored, _ := g.token(found.tokenID) // a token outlasts its codes
 		caller, authFailure = principalOf(&stored, found.readOnly)
 	} else {
-		return nil, r.refuse(invalidToken, "", api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
+		return nil, r.refuse(invalidToken, "",
+			api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
 		// A session needs a stored token that is still usable, so a derived or a used one is rejected.
 	}
+
 	if authFailure == "" && (caller.derived || caller.used) {
 		authFailure = invalidToken
 	}
@@ -222,22 +249,28 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 	return &sessionResponse{g.newCookie(&caller), g.identity(caller.Caller)}, nil
 }
 
-// signOut ends the caller's session on all nodes, or revokes the caller's token if it is from single sign-on. It deletes
-// the cookie even if that fails.
+// signOut ends the caller's session on all nodes, or revokes the caller's token if it is from single sign-on. It
+// deletes the cookie even if that fails.
 func (c *routes) signOut(ctx context.Context, _ *struct{}) (_ *sessionResponse, err error) {
-	r, cookie := requestOf(ctx), c.guard.newCookie(nil)
+	r := requestOf(ctx)
+	cookie := c.guard.newCookie(nil)
 	command := &state.EndTokens{IDs: []string{r.caller.TokenID}}
-	if r.kind, r.name = "token", r.caller.Name; !r.caller.sessionExpiry.IsZero() {
+	r.kind = "token"
+	r.name = r.caller.Name
+	if !r.caller.sessionExpiry.IsZero() {
 		command.Session = r.caller.sessionExpiry.UnixMicro()
 		// Without a known token there is nothing to end, unless this node's copy of the tokens may be out of date.
 	}
-	if command.Session != 0 || strings.HasPrefix(r.caller.Name, state.PersonPrefix) && !r.caller.readOnly {
+
+	if command.Session != 0 || (strings.HasPrefix(r.caller.Name, state.PersonPrefix) && !r.caller.readOnly) {
 		_, err = c.Node.Propose(ctx, state.Command{EndTokens: command})
 	} else if _, known := c.Node.Leader(); r.authFailure == unknownToken && !(known && c.guard.started()) {
 		err = errors.New("this node may not know the token yet")
 	}
+
 	if err != nil {
-		problem := api.NewProblem(http.StatusServiceUnavailable, "the cluster could not record the sign-out, so a copy of the cookie or token still works: "+err.Error())
+		problem := api.NewProblem(http.StatusServiceUnavailable,
+			"the cluster could not record the sign-out, so a copy of the cookie or token still works: "+err.Error())
 		return nil, huma.ErrorWithHeaders(problem, http.Header{"Set-Cookie": {cookie.String()}})
 	}
 	return &sessionResponse{cookie, c.guard.identity(api.Caller{Role: api.RoleAnyone})}, nil

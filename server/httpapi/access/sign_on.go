@@ -13,54 +13,81 @@ import (
 	"hone/server/sso"
 )
 
-// signOn is one step of single sign-on. The last step creates an ordinary token, so that no other request depends on the
-// provider.
+// signOn is one step of single sign-on. The last step creates an ordinary token, so that no other request depends on
+// the provider.
 func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.SignOnStep, error) {
-	config, r := c.guard.options.SSO, requestOf(ctx)
+	config := c.guard.options.SSO
+	r := requestOf(ctx)
 	if config == nil {
-		return api.SignOnStep{}, loop.Conflict("", "node %s has no single sign-on: ask an operator for a token, or start every node with --sso FILE", c.Node.Name())
+		return api.SignOnStep{}, loop.Conflict("",
+			"node %s has no single sign-on: ask an operator for a token, or start every node with --sso FILE",
+			c.Node.Name())
 	}
+
 	next, person, err := config.Step(ctx, in.Body)
 	if err != nil {
 		c.guard.refusals.add(refusal{reason: failedSignOn, client: r.client, operation: r.operation})
 	}
+
 	// Until the provider has identified a person, the response is the next step.
 	if person == nil {
 		return next, err
 	}
+
 	lifetime := config.Lifetime
 	if in.Body.Host != "" { // a browser keeps only the cookie
 		lifetime = min(lifetime, sessionLifetime)
 	}
+
 	// The token is named after the person, with a suffix if another user has that name.
-	token, name := api.GenerateToken(), fmt.Sprintf("%s%.100s", state.PersonPrefix, person.Name)
+	token := api.GenerateToken()
+	name := fmt.Sprintf("%s%.100s", state.PersonPrefix, person.Name)
 	c.Node.View(func(s *state.State) {
 		if s.NameTaken(name, person.Subject) {
 			name += "#" + person.Subject[:8]
 		}
 	})
-	t := state.Token{ID: token.ID, Name: name, Subject: person.Subject, Role: string(person.Role), Owners: person.Owners,
-		Expires: time.Now().Add(lifetime).UnixMicro(), Hash: token.Hash(), ReadOnlyHash: token.ReadOnly().Hash()}
-	r.caller, r.kind, r.name = principal{Caller: api.Caller{Name: t.Name, Role: person.Role}}, "token", t.Name // for the audit log
+
+	t := state.Token{
+		ID:           token.ID,
+		Name:         name,
+		Subject:      person.Subject,
+		Role:         string(person.Role),
+		Owners:       person.Owners,
+		Expires:      time.Now().Add(lifetime).UnixMicro(),
+		Hash:         token.Hash(),
+		ReadOnlyHash: token.ReadOnly().Hash(),
+	}
+
+	// For the audit log.
+	r.caller = principal{Caller: api.Caller{Name: t.Name, Role: person.Role}}
+	r.kind = "token"
+	r.name = t.Name
 	if person.Role == "" {
 		return next, c.refusePerson(ctx, person)
 	}
-	r.caller.TokenID, token.Pins = t.ID, c.guard.options.Authority.Pins()
+	r.caller.TokenID = t.ID
+	token.Pins = c.guard.options.Authority.Pins()
 	_, err = c.Node.Propose(ctx, state.Command{CreateTokens: &state.CreateTokens{Person: &t}})
 	return api.SignOnStep{Token: token.Encode()}, err
 }
 
 // refusePerson refuses a person who has no role, and revokes the tokens from the time when the person had one.
 func (c *routes) refusePerson(ctx context.Context, p *sso.Person) error {
-	r, command := requestOf(ctx), &state.EndTokens{Reason: "the person is no longer in a group that has a role"}
-	for _, t := range c.tokensWhere(func(t *state.Token) bool { return t.Subject == p.Subject && t.Active(time.Now().UnixMicro()) }).Tokens {
+	r := requestOf(ctx)
+	command := &state.EndTokens{Reason: "the person is no longer in a group that has a role"}
+	for _, t := range c.tokensWhere(func(t *state.Token) bool {
+		return t.Subject == p.Subject && t.Active(time.Now().UnixMicro())
+	}).Tokens {
 		command.IDs = append(command.IDs, t.ID)
 	}
+
 	if len(command.IDs) > 0 {
 		if _, err := c.Node.Propose(ctx, state.Command{EndTokens: command}); err != nil {
 			return err
 		}
 	}
 	return r.refuse(failedSignOn, r.name, api.NewProblem(http.StatusForbidden, fmt.Sprintf(
-		"the account %s is in no group that has a role in Hone (the provider lists the groups %q); ask an operator for access", p.Name, p.Groups)))
+		"the account %s is in no group that has a role in Hone (the provider lists the groups %q); ask an operator for access",
+		p.Name, p.Groups)))
 }

@@ -28,10 +28,12 @@ type revokeRequest struct {
 }
 
 func (c *routes) registerTokens(to huma.API) {
-	route.Add(to, c, c.createTokens, route.Post("/v1/tokens", createTokens, "Register tokens by their hashes", tag, api.RoleOperator),
+	route.Add(to, c, c.createTokens,
+		route.Post("/v1/tokens", createTokens, "Register tokens by their hashes", tag, api.RoleOperator),
 		"All are registered, or none. A token that is registered already stays as it is, even if it was revoked.")
 	route.Add(to, c, c.listTokens, route.Get("/v1/tokens", "list-tokens", "List tokens", tag, api.RoleOperator))
-	route.Add(to, c, c.revokeToken, route.Post("/v1/tokens/{token}/revoke", "revoke-token", "Revoke a token", tag, api.RoleOperator),
+	route.Add(to, c, c.revokeToken,
+		route.Post("/v1/tokens/{token}/revoke", "revoke-token", "Revoke a token", tag, api.RoleOperator),
 		"Its read-only form and its browser sessions end with it, and its connections are closed within about a second.")
 }
 
@@ -41,16 +43,23 @@ func (c *routes) createTokens(ctx context.Context, in *route.Body[api.NewTokens]
 	if c.guard.options.Authority == nil {
 		return api.TokenList{}, errNoTokens
 	}
-	command, ids, names := &state.CreateTokens{}, map[string]bool{}, []string{}
+
+	command := &state.CreateTokens{}
+	ids := map[string]bool{}
+	names := []string{}
 	for _, requested := range in.Body.Tokens {
 		t, err := parseToken(&requested)
 		if err != nil {
 			return api.TokenList{}, err
 		}
-		command.Tokens, ids[t.ID], names = append(command.Tokens, t), true, append(names, t.Name)
+		command.Tokens = append(command.Tokens, t)
+		ids[t.ID] = true
+		names = append(names, t.Name)
 	}
+
 	r := requestOf(ctx)
-	r.kind, r.name = "token", strings.Join(names, ",")
+	r.kind = "token"
+	r.name = strings.Join(names, ",")
 	if _, err := c.Node.Propose(ctx, state.Command{CreateTokens: command}); err != nil {
 		return api.TokenList{}, err
 	}
@@ -68,6 +77,7 @@ func parseToken(n *api.NewToken) (state.Token, error) {
 	invalid := func(field, problem, remedy string) (state.Token, error) {
 		return t, &loop.Error{Field: field, Problem: fmt.Sprintf("token %s: %s", n.Name, problem), Remedy: remedy}
 	}
+
 	// The schema has checked the hashes' form.
 	_, _ = hex.Decode(t.Hash[:], []byte(n.Hash))
 	_, _ = hex.Decode(t.ReadOnlyHash[:], []byte(n.ReadOnlyHash))
@@ -77,12 +87,14 @@ func parseToken(n *api.NewToken) (state.Token, error) {
 	case t.Hash == t.ReadOnlyHash:
 		return invalid("read_only_hash", "both hashes are equal, so the read-only form would have all rights", "")
 	case len(n.Owners) > 0 && !slices.Contains(rolesWithOwners, n.Role):
-		return invalid("owners", "owners cannot limit the role "+t.Role, "only a viewer, reviewer, trainer, tuner or worker has owners")
+		return invalid("owners", "owners cannot limit the role "+t.Role,
+			"only a viewer, reviewer, trainer, tuner or worker has owners")
 	case n.Expires == "" && n.Role == api.RoleNode:
 		return invalid("expires", "a node's token must expire", "")
 	case n.Expires == "":
 		return t, nil
 	}
+
 	expires, err := time.Parse(time.RFC3339, n.Expires)
 	if err != nil || expires.Unix() <= 0 {
 		return invalid("expires", fmt.Sprintf("%q is not a time", n.Expires), "for example 2030-01-31T12:00:00Z")
@@ -97,12 +109,17 @@ func (c *routes) listTokens(context.Context, *struct{}) (api.TokenList, error) {
 
 func (c *routes) revokeToken(ctx context.Context, in *revokeRequest) (api.TokenList, error) {
 	matches := func(t *state.Token) bool { return t.ID == in.Token || t.Name == in.Token }
-	command, r := &state.EndTokens{}, requestOf(ctx)
+	command := &state.EndTokens{}
+	r := requestOf(ctx)
 	for _, t := range c.tokensWhere(matches).Tokens {
-		command.IDs, r.kind, r.name = append(command.IDs, t.ID), "token", t.Name
+		command.IDs = append(command.IDs, t.ID)
+		r.kind = "token"
+		r.name = t.Name
 	}
+
 	if len(command.IDs) == 0 {
-		return api.TokenList{}, loop.NotFound("token", "no token has the name or ID %q; hone token list shows them", in.Token)
+		return api.TokenList{}, loop.NotFound("token", "no token has the name or ID %q; hone token list shows them",
+			in.Token)
 	}
 	if in.Body != nil {
 		command.Reason = in.Body.Reason
@@ -128,13 +145,22 @@ func (c *routes) tokensWhere(keep func(*state.Token) bool) api.TokenList {
 // Describe converts a stored token, without its hashes.
 func Describe(t *state.Token) api.TokenInfo {
 	text := func(micros int64) string { return route.ToSecond(time.UnixMicro(micros)) }
-	info := api.TokenInfo{ID: t.ID, Name: t.Name, Role: api.Role(t.Role), Owners: t.Owners, State: "active", Created: text(t.Created)}
+	info := api.TokenInfo{
+		ID:      t.ID,
+		Name:    t.Name,
+		Role:    api.Role(t.Role),
+		Owners:  t.Owners,
+		State:   "active",
+		Created: text(t.Created),
+	}
 	if t.Expires != 0 {
 		info.Expires = text(t.Expires)
 	}
+
 	switch {
 	case t.Revoked != nil:
-		info.State, info.Revoked = "revoked", text(*t.Revoked)
+		info.Revoked = text(*t.Revoked)
+		info.State = "revoked"
 	case t.Holder != "":
 		info.State = "used"
 	case !t.Active(time.Now().UnixMicro()):

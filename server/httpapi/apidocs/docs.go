@@ -48,8 +48,10 @@ func Register(mux *http.ServeMux, to huma.API) {
 		if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
 			d.server = "https://" + r.Host
 		}
+
 		if err := docsTemplate.Execute(&page, d.page()); err != nil {
-			route.WriteProblem(w, api.NewProblem(http.StatusInternalServerError, "cannot render the page: "+err.Error()))
+			route.WriteProblem(w,
+				api.NewProblem(http.StatusInternalServerError, "cannot render the page: "+err.Error()))
 			return
 		}
 		send(w, "text/html; charset=utf-8", page.Bytes())
@@ -106,17 +108,30 @@ type docsField struct {
 }
 
 func (d *docs) page() docsPage {
-	page := docsPage{Title: d.api.Info.Title, Version: d.api.Info.Version, Description: d.api.Info.Description, Server: d.server}
+	page := docsPage{
+		Title:       d.api.Info.Title,
+		Version:     d.api.Info.Version,
+		Description: d.api.Info.Description,
+		Server:      d.server,
+	}
+
 	groupIndex := map[string]int{}
 	for _, tag := range d.api.Tags {
 		groupIndex[tag.Name] = len(page.Groups)
 		page.Groups = append(page.Groups, docsGroup{Name: tag.Name, Description: tag.Description})
 	}
+
 	for path, item := range d.api.Paths {
-		for method, o := range map[string]*huma.Operation{"GET": item.Get, "PUT": item.Put, "POST": item.Post, "DELETE": item.Delete} {
+		for method, o := range map[string]*huma.Operation{
+			"GET":    item.Get,
+			"PUT":    item.Put,
+			"POST":   item.Post,
+			"DELETE": item.Delete,
+		} {
 			if o == nil || o.Hidden {
 				continue
 			}
+
 			name := "Other"
 			if len(o.Tags) > 0 {
 				name = o.Tags[0]
@@ -125,16 +140,19 @@ func (d *docs) page() docsPage {
 				groupIndex[name] = len(page.Groups)
 				page.Groups = append(page.Groups, docsGroup{Name: name})
 			}
+
 			g := &page.Groups[groupIndex[name]]
 			g.Routes = append(g.Routes, d.route(method, path, o))
 		}
 	}
+
 	page.Groups = slices.DeleteFunc(page.Groups, func(g docsGroup) bool { return len(g.Routes) == 0 })
 	for _, group := range page.Groups {
 		slices.SortFunc(group.Routes, func(a, b docsRoute) int {
 			return cmp.Or(strings.Compare(a.Path, b.Path), strings.Compare(a.Method, b.Method))
 		})
 	}
+
 	for name, schema := range d.api.Components.Schemas.Map() {
 		page.Types = append(page.Types, docsType{Name: name, Fields: d.fields(schema, "#/components/schemas/"+name)})
 	}
@@ -143,30 +161,49 @@ func (d *docs) page() docsPage {
 }
 
 func (d *docs) route(method, path string, o *huma.Operation) docsRoute {
-	r := docsRoute{ID: o.OperationID, Method: method, Path: path, Summary: o.Summary, Description: o.Description}
+	r := docsRoute{
+		ID:          o.OperationID,
+		Method:      method,
+		Path:        path,
+		Summary:     o.Summary,
+		Description: o.Description,
+	}
+
 	for _, p := range o.Parameters {
-		f := docsField{Name: p.Name, In: p.In, Description: cmp.Or(p.Description, p.Schema.Description), Required: p.Required,
-			Type: d.describeType(p.Schema), Limits: limits(p.Schema)}
+		f := docsField{
+			Name:        p.Name,
+			In:          p.In,
+			Description: cmp.Or(p.Description, p.Schema.Description),
+			Required:    p.Required,
+			Type:        d.describeType(p.Schema),
+			Limits:      limits(p.Schema),
+		}
 		r.Parameters = append(r.Parameters, f)
 	}
+
 	if o.RequestBody != nil {
 		for _, contentType := range lists.SortedKeys(o.RequestBody.Content) {
-			r.Bodies = append(r.Bodies, d.body("", o.RequestBody.Description, contentType, o.RequestBody.Content[contentType]))
+			r.Bodies = append(r.Bodies,
+				d.body("", o.RequestBody.Description, contentType, o.RequestBody.Content[contentType]))
 		}
 	}
+
 	for _, status := range lists.SortedKeys(o.Responses) {
 		response := o.Responses[status]
 		if status >= "400" {
 			r.Refusals = append(r.Refusals, docsRefusal{status, response.Description})
 			continue
 		}
+
 		for _, contentType := range lists.SortedKeys(response.Content) {
-			r.Answers = append(r.Answers, d.body(status, response.Description, contentType, response.Content[contentType]))
+			r.Answers = append(r.Answers,
+				d.body(status, response.Description, contentType, response.Content[contentType]))
 		}
 		if len(response.Content) == 0 {
 			r.Answers = append(r.Answers, docsBody{Status: status, Description: response.Description})
 		}
 	}
+
 	r.Curl = d.curl(&r, o)
 	return r
 }
@@ -176,6 +213,7 @@ func (d *docs) body(status, description, contentType string, m *huma.MediaType) 
 	if b.Description == "OK" {
 		b.Description = ""
 	}
+
 	switch example := m.Example.(type) {
 	case nil:
 		if m.Schema != nil && strings.Contains(contentType, "json") {
@@ -187,6 +225,7 @@ func (d *docs) body(status, description, contentType string, m *huma.MediaType) 
 		text, _ := json.MarshalIndent(example, "", "  ") // cannot fail: the example is a literal in this program
 		b.Example = string(text)
 	}
+
 	if m.Schema != nil {
 		b.Type = d.describeType(m.Schema)
 		b.Fields = d.fields(m.Schema, "")
@@ -200,6 +239,7 @@ func (d *docs) curl(r *docsRoute, o *huma.Operation) string {
 	var query []string
 	var b strings.Builder
 	b.WriteString("curl")
+
 	for _, p := range o.Parameters {
 		example := fmt.Sprint(parameterExample(p))
 		switch {
@@ -209,9 +249,11 @@ func (d *docs) curl(r *docsRoute, o *huma.Operation) string {
 			query = append(query, p.Name+"="+example)
 		}
 	}
+
 	if len(query) > 0 {
 		target += "?" + strings.Join(query, "&")
 	}
+
 	if len(r.Bodies) > 0 {
 		// Show the content type that is easiest to type.
 		body := r.Bodies[len(r.Bodies)-1]
@@ -223,6 +265,7 @@ func (d *docs) curl(r *docsRoute, o *huma.Operation) string {
 		}
 		b.WriteString(" \\\n ")
 	}
+
 	fmt.Fprintf(&b, " '%s%s'", d.server, target)
 	return b.String()
 }

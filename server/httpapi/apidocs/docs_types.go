@@ -39,6 +39,7 @@ func (d *docs) describeType(s *huma.Schema) typeDescription {
 	case s.Type == "":
 		return typeDescription{Words: "anything"}
 	}
+
 	return typeDescription{Words: s.Type}
 }
 
@@ -57,6 +58,7 @@ func limits(s *huma.Schema) string {
 	if s.MinItems != nil {
 		add("at least %d", *s.MinItems)
 	}
+
 	if s.MaxItems != nil {
 		add("at most %d", *s.MaxItems)
 	}
@@ -70,7 +72,13 @@ func limits(s *huma.Schema) string {
 func (d *docs) fields(s *huma.Schema, ref string) []docsField {
 	return lists.Map(d.order(s, ref), func(name string) docsField {
 		p := s.Properties[name]
-		return docsField{Name: name, Description: p.Description, Required: slices.Contains(s.Required, name), Type: d.describeType(p), Limits: limits(p)}
+		return docsField{
+			Name:        name,
+			Description: p.Description,
+			Required:    slices.Contains(s.Required, name),
+			Type:        d.describeType(p),
+			Limits:      limits(p),
+		}
 	})
 }
 
@@ -80,10 +88,12 @@ func (d *docs) order(s *huma.Schema, ref string) []string {
 	if ref == "" {
 		return names
 	}
+
 	t := d.api.Components.Schemas.TypeFromRef(ref)
 	if t == nil || t.Kind() != reflect.Struct {
 		return names
 	}
+
 	position := map[string]int{}
 	for i, f := range reflect.VisibleFields(t) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -102,11 +112,13 @@ func (d *docs) example(s *huma.Schema, depth int) string {
 	if ref != "" {
 		s = d.api.Components.Schemas.SchemaFromRef(ref)
 	}
+
 	if len(s.Examples) > 0 {
 		if text, err := json.Marshal(s.Examples[0]); err == nil {
 			return string(text)
 		}
 	}
+
 	switch {
 	case len(s.Enum) > 0:
 		text, _ := json.Marshal(s.Enum[0])
@@ -128,11 +140,14 @@ func (d *docs) example(s *huma.Schema, depth int) string {
 	case s.Type == huma.TypeString:
 		return `"..."`
 	}
+
 	return "null"
 }
 
 func (d *docs) objectExample(s *huma.Schema, ref string, depth int) string {
-	members := lists.Map(d.order(s, ref), func(name string) string { return fmt.Sprintf("%q:%s", name, d.example(s.Properties[name], depth+1)) })
+	members := lists.Map(d.order(s, ref), func(name string) string {
+		return fmt.Sprintf("%q:%s", name, d.example(s.Properties[name], depth+1))
+	})
 	if element, ok := s.AdditionalProperties.(*huma.Schema); ok {
 		members = append(members, `"...":`+d.example(element, depth+1))
 	}

@@ -54,7 +54,8 @@ func (c *routes) importAssets(ctx context.Context, in *batch) (api.AssetsImporte
 	out, err := c.store(ctx, tar.NewReader(body))
 	switch {
 	case err != nil && body.readErr != nil:
-		err = api.NewProblem(http.StatusServiceUnavailable, "the upload was interrupted: "+body.readErr.Error()+"; retry it")
+		err = api.NewProblem(http.StatusServiceUnavailable,
+			"the upload was interrupted: "+body.readErr.Error()+"; retry it")
 	case errors.Is(err, loop.ErrEpochClosed): // the body cannot be read again
 		err = api.NewProblem(http.StatusServiceUnavailable, "the lake was collected during the upload; retry it")
 	}
@@ -67,15 +68,21 @@ func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImpor
 	if err != nil {
 		return out, err
 	}
+
 	var change loop.AssetImport
 	epoch := c.Node.Epoch()
-	if change.Pack, err = c.Assets.PutPack(ctx, epoch, int64(len(assets)), func(w io.Writer) error { return pack(w, in, assets) }); err != nil {
+	change.Pack, err = c.Assets.PutPack(ctx, epoch, int64(len(assets)), func(w io.Writer) error {
+		return pack(w, in, assets)
+	})
+	if err != nil {
 		return out, err
 	}
+
 	change.List, err = c.Assets.PutList(ctx, epoch, int64(len(assets)), func(w io.Writer) error {
 		lines := json.NewEncoder(w)
 		for _, a := range assets {
-			if a.Content.Key = change.Pack.Key; a.Thumbnail.Length > 0 {
+			a.Content.Key = change.Pack.Key
+			if a.Thumbnail.Length > 0 {
 				a.Thumbnail.Key = change.Pack.Key
 			}
 			if err := lines.Encode(a); err != nil {
@@ -87,6 +94,7 @@ func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImpor
 	if err != nil {
 		return out, err
 	}
+
 	event, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Import: &change}})
 	if err != nil {
 		return out, err
@@ -101,20 +109,25 @@ func malformed(format string, args ...any) error {
 
 // readList reads and validates the first entry of a batch.
 func (c *routes) readList(ctx context.Context, in *tar.Reader) ([]loop.StoredAsset, error) {
-	if h, err := in.Next(); err != nil || h.Name != api.AssetBatchList || h.Size > maxListBytes {
+	h, err := in.Next()
+	if err != nil || h.Name != api.AssetBatchList || h.Size > maxListBytes {
 		return nil, malformed("it does not begin with %s, of at most %d MiB", api.AssetBatchList, maxListBytes>>20)
 	}
+
 	list := json.NewDecoder(in)
 	if token, err := list.Token(); err != nil || token != json.Delim('[') {
 		return nil, malformed("%s is not a list", api.AssetBatchList)
 	}
+
 	var assets []loop.StoredAsset
-	names, licences := map[string]bool{}, map[string]string{}
+	names := map[string]bool{}
+	licences := map[string]string{}
 	for list.More() && len(assets) < api.MaxAssetBatch {
 		var a loop.Asset
 		if err := list.Decode(&a); err != nil {
 			return nil, malformed("%s: %v", api.AssetBatchList, err)
 		}
+
 		err := a.Validate()
 		if err == nil && licences[a.License] == "" {
 			licences[a.License], err = license.Normalise(a.License)
@@ -123,6 +136,7 @@ func (c *routes) readList(ctx context.Context, in *tar.Reader) ([]loop.StoredAss
 			invalid.Field = fmt.Sprintf("assets[%d].%s", len(assets), invalid.Field)
 			return nil, invalid
 		}
+
 		withdrawn := false
 		c.View(ctx, func(s *state.State) { withdrawn = s.AssetWithdrawn(a.Digest) })
 		if withdrawn {
@@ -131,9 +145,12 @@ func (c *routes) readList(ctx context.Context, in *tar.Reader) ([]loop.StoredAss
 		if names[a.Name] {
 			return nil, malformed("it has the asset %q twice", a.Name)
 		}
-		a.License, names[a.Name] = licences[a.License], true
+
+		a.License = licences[a.License]
+		names[a.Name] = true
 		assets = append(assets, loop.StoredAsset{Asset: a})
 	}
+
 	if len(assets) == 0 || list.More() {
 		return nil, malformed("a batch has 1 to %d assets", api.MaxAssetBatch)
 	}
@@ -149,7 +166,8 @@ type countingWriter struct {
 
 func (w *countingWriter) Write(p []byte) (int, error) {
 	n, err := w.Writer.Write(p)
-	if w.n += int64(n); w.err == nil {
+	w.n += int64(n)
+	if w.err == nil {
 		w.err = err
 	}
 	return n, err
@@ -159,12 +177,14 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 	counted := &countingWriter{Writer: w}
 	out := tar.NewWriter(counted)
+
 	// h is the batch's current entry. copyEntry copies it into the pack under a new name, and moves on to the next.
 	h, nextErr := in.Next()
 	copyEntry := func(name string) (address loop.Address, digest loop.Digest, err error) {
 		if err := out.WriteHeader(&tar.Header{Name: name, Size: h.Size, Mode: 0o644}); err != nil {
 			return address, digest, err
 		}
+
 		address = loop.Address{Offset: counted.n, Length: h.Size}
 		sum := sha256.New()
 		if _, err := io.CopyN(io.MultiWriter(out, sum), in, h.Size); err != nil {
@@ -173,18 +193,23 @@ func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 			}
 			return address, digest, err
 		}
+
 		h, nextErr = in.Next()
 		return address, loop.Digest(sum.Sum(nil)), nil
 	}
+
 	// The entries of asset i are its content, named i, and then optionally its thumbnail.
 	for i := range assets {
-		a, name := &assets[i], strconv.Itoa(i)
+		a := &assets[i]
+		name := strconv.Itoa(i)
 		if nextErr != nil || h.Name != name || h.Size != a.Bytes {
 			return malformed("entry %s, with the %d bytes of asset %q, is missing", name, a.Bytes, a.Name)
 		}
+
 		var digest loop.Digest
 		var err error
-		if a.Content, digest, err = copyEntry(fmt.Sprintf("%x", a.Digest[:])); err != nil {
+		a.Content, digest, err = copyEntry(fmt.Sprintf("%x", a.Digest[:]))
+		if err != nil {
 			return err
 		}
 		if digest != a.Digest {
@@ -194,13 +219,16 @@ func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 		if nextErr != nil || h.Name != name+api.ThumbnailSuffix {
 			continue
 		}
+
 		if h.Size > loop.MaxAssetThumbnail {
 			return malformed("the thumbnail of asset %q has more than %d KiB", a.Name, loop.MaxAssetThumbnail>>10)
 		}
-		if a.Thumbnail, _, err = copyEntry(fmt.Sprintf("%x%s", a.Digest[:], api.ThumbnailSuffix)); err != nil {
+		a.Thumbnail, _, err = copyEntry(fmt.Sprintf("%x%s", a.Digest[:], api.ThumbnailSuffix))
+		if err != nil {
 			return err
 		}
 	}
+
 	if !errors.Is(nextErr, io.EOF) {
 		return malformed("it goes on after the last asset")
 	}

@@ -25,22 +25,28 @@ func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
 	o := route.Post("/v1/assets", "import-assets", "Add a batch of assets to the catalogue", tag, api.RoleTuner)
 	o.RequestBody = &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{"application/x-tar": {}}}
-	o.MaxBodyBytes, o.Metadata = maxBatchBytes, map[string]any{route.StreamedBody: true}
+	o.MaxBodyBytes = maxBatchBytes
+	o.Metadata = map[string]any{route.StreamedBody: true}
 	route.Add(to, c, c.importAssets, o,
 		"The body is a tar. Its first entry, assets.json, lists up to 1,000 assets, each with name, digest, bytes, kind, file, files and license, "+
 			"and optionally format, tags, attributes, source and attribution. For each asset follow its content, named 0, 1 and so on, and optionally its "+
 			"thumbnail, such as 0.jpg. An asset replaces an earlier one of its name.")
 	route.Add(to, c, c.list, route.Get("/v1/assets", "list-assets", "List assets", tag, api.RoleViewer),
 		"For any other condition, query the table assets.")
-	o = route.Post("/v1/assets/withdraw", "withdraw-assets", "Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator)
+	o = route.Post("/v1/assets/withdraw", "withdraw-assets",
+		"Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator)
 	o.Description = "New versions of spaces leave the assets out, and running campaigns draw others with the same levels. A withdrawal is final."
 	route.RegisterLong(to, s, o, func(r *api.OperationResult) **api.AssetsWithdrawn { return &r.Withdrawn }, c.withdraw)
-	route.Add(to, c, c.withdrawals, route.Get("/v1/assets/withdrawals", "list-asset-withdrawals", "List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
-	route.AddStream(to, c, c.content, route.Get("/v1/assets/{digest}/content", "asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
+	route.Add(to, c, c.withdrawals, route.Get("/v1/assets/withdrawals", "list-asset-withdrawals",
+		"List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
+	route.AddStream(to, c, c.content, route.Get("/v1/assets/{digest}/content",
+		"asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
 		"application/octet-stream", "The asset's file or, if it has several, a tar of them")
-	route.AddStream(to, c, c.thumbnail, route.Get("/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
+	route.AddStream(to, c, c.thumbnail,
+		route.Get("/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
 		"image/jpeg", "The thumbnail")
-	route.AddStream(to, c, c.spaceAssets, route.Get("/v1/spaces/{name}/{version}/assets", "space-assets", "Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
+	route.AddStream(to, c, c.spaceAssets, route.Get("/v1/spaces/{name}/{version}/assets", "space-assets",
+		"Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
 		api.NDJSON, "One line per asset and factor")
 }
 
@@ -51,7 +57,11 @@ type pageRequest struct {
 }
 
 func (c *routes) list(ctx context.Context, in *pageRequest) (api.AssetPage, error) {
-	return c.Assets.AssetPage(ctx, api.ListQuery{Search: in.Search, Offset: in.Offset, Limit: in.Limit}, c.Node.Sequence())
+	return c.Assets.AssetPage(ctx, api.ListQuery{
+		Search: in.Search,
+		Offset: in.Offset,
+		Limit:  in.Limit,
+	}, c.Node.Sequence())
 }
 
 type contentRequest struct {
@@ -71,10 +81,12 @@ func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, err
 	if err != nil {
 		return nil, err
 	}
+
 	found, err := c.Assets.Assets(ctx, []loop.Digest{digest}, c.Node.Sequence())
 	if err == nil && len(found) == 0 {
 		err = loop.NotFound("digest", "there is no asset %s", digest)
 	}
+
 	c.View(ctx, func(s *state.State) {
 		if d := s.AssetDeletion(digest); d != nil {
 			err = api.NewProblem(http.StatusGone, fmt.Sprintf("asset %s was deleted: %s", digest, d.Reason))
@@ -120,28 +132,35 @@ func (c *routes) spaceAssets(ctx context.Context, in *spaceAssetsRequest) (*huma
 const chunkSize = 4 << 20
 
 // send streams a range of an object, from one of its bytes on.
-func (c *routes) send(ctx context.Context, address loop.Address, from int64, contentType string) (*huma.StreamResponse, error) {
+func (c *routes) send(
+	ctx context.Context, address loop.Address, from int64, contentType string,
+) (*huma.StreamResponse, error) {
 	if from >= address.Length {
 		return nil, invalid.Errorf("from", "there are only %d bytes", address.Length)
 	}
+
 	nextChunk := func() ([]byte, error) {
 		b, err := c.Objects.ReadRange(ctx, address.Key, address.Offset+from, min(chunkSize, address.Length-from))
 		from += int64(len(b))
 		return b, err
 	}
+
 	length := address.Length - from
 	b, err := nextChunk()
 	if err != nil {
 		return nil, err
 	}
+
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		response.SetHeader("Content-Type", contentType)
 		response.SetHeader("Content-Length", strconv.FormatInt(length, 10))
 		response.SetHeader("X-Content-Type-Options", "nosniff")
 		response.SetHeader("Cache-Control", "private, max-age=86400")
+
 		// After an error the client notices the short body, and asks for the rest.
 		for _, err = response.BodyWriter().Write(b); err == nil && from < address.Length; {
-			if b, err = nextChunk(); err == nil {
+			b, err = nextChunk()
+			if err == nil {
 				_, err = response.BodyWriter().Write(b)
 			}
 		}
@@ -164,6 +183,7 @@ func readLines[T any](ctx context.Context, objects route.Objects, key string, ea
 		return 0, fmt.Errorf("open the list of assets: %w", err)
 	}
 	defer object.Close()
+
 	for a, err := range api.DecodeLines[T](object) {
 		if err != nil {
 			return 0, fmt.Errorf("read %s: %w", key, err)

@@ -19,46 +19,62 @@ import (
 const maxNamed = 100_000
 
 // withdraw withdraws assets first, so that workers stop using them, and then finds their samples (C37).
-func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAssets }) (out api.AssetsWithdrawn, err error) {
-	withdrawal := &loop.AssetWithdrawal{Digests: in.Body.Digests, Samples: in.Body.Samples, Author: in.Body.Author, Reason: in.Body.Reason}
+func (c *routes) withdraw(
+	ctx context.Context, in *struct{ Body api.WithdrawAssets },
+) (out api.AssetsWithdrawn, err error) {
+	withdrawal := &loop.AssetWithdrawal{
+		Digests: in.Body.Digests,
+		Samples: in.Body.Samples,
+		Author:  in.Body.Author,
+		Reason:  in.Body.Reason,
+	}
 	found, err := c.Assets.Assets(ctx, withdrawal.Digests, c.Node.Sequence())
 	if err != nil {
 		return out, err
 	}
+
 	known := make(map[loop.Digest]bool, len(found))
 	for i := range found {
 		known[found[i].Digest] = true
 	}
-	if i := slices.IndexFunc(withdrawal.Digests, func(d loop.Digest) bool { return !known[d] }); i >= 0 {
+	i := slices.IndexFunc(withdrawal.Digests, func(d loop.Digest) bool { return !known[d] })
+	if i >= 0 {
 		return out, loop.NotFound("digests", "there is no asset %s", withdrawal.Digests[i])
 	}
+
 	if !in.Body.DryRun {
 		if in.Body.Delete && strings.TrimSpace(withdrawal.Reason) == "" {
 			return out, invalid.Errorf("reason", "a deletion needs a reason").
 				WithRemedy("say why, without naming a person: the reason is kept")
 		}
-		if _, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: withdrawal}}); err != nil {
+		if _, err := c.Node.Propose(ctx,
+			state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: withdrawal}}); err != nil {
 			return out, err
 		}
 	}
+
 	if in.Body.Delete && !in.Body.DryRun {
 		if err := c.delete(ctx, withdrawal); err != nil {
 			return out, err
 		}
 	}
+
 	// Name the samples that contain the assets. They are withdrawn too only if the request asks for it.
-	out.Named, out.Versions = []api.AssetSample{}, []string{}
+	out.Named = []api.AssetSample{}
+	out.Versions = []string{}
 	addNamed := func(kept []loop.KeptSample) {
 		for _, k := range lists.Head(kept, maxNamed-len(out.Named)) {
 			out.Named = append(out.Named, api.AssetSample{Name: k.Campaign + "/" + k.Name.Key(), Digest: k.Digest})
 		}
 	}
+
 	if in.Body.DryRun || !withdrawal.Samples {
 		kept, total, err := c.Assets.SamplesContaining(ctx, withdrawal.Digests, "", maxNamed, c.Node.Sequence())
 		addNamed(kept)
 		out.Samples = total
 		return out, err
 	}
+
 	err = c.Coordinator.RevokeContaining(ctx, withdrawal, "", func(kept []loop.KeptSample, revoked state.Revoked) {
 		addNamed(kept)
 		operations.Advance(ctx, len(kept))
@@ -67,6 +83,7 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 			out.Versions = append(out.Versions, humanize.Versioned(v.Name, v.Version))
 		}
 	})
+
 	slices.Sort(out.Versions)
 	out.Versions = slices.Compact(out.Versions)
 	return out, err
@@ -78,25 +95,41 @@ const tarBlock = 512
 // delete deletes the bytes of withdrawn assets, unless an earlier request has (C35). It reads the lists of all imports,
 // because the view knows only the latest copy of an asset that was imported twice.
 func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) error {
-	command, wanted := &state.Delete{ID: rand.Text(), Kind: state.DeleteAssets, Author: withdrawal.Author, Reason: withdrawal.Reason}, map[loop.Digest]bool{}
+	command := &state.Delete{
+		ID:     rand.Text(),
+		Kind:   state.DeleteAssets,
+		Author: withdrawal.Author,
+		Reason: withdrawal.Reason,
+	}
+
+	wanted := map[loop.Digest]bool{}
 	var lists []string
 	c.View(ctx, func(s *state.State) {
 		lists = s.AssetLists()
-		command.Assets = slices.DeleteFunc(slices.Clone(withdrawal.Digests), func(d loop.Digest) bool { return s.AssetDeletion(d) != nil })
+		command.Assets = slices.DeleteFunc(slices.Clone(withdrawal.Digests), func(d loop.Digest) bool {
+			return s.AssetDeletion(d) != nil
+		})
 	})
+
 	if len(command.Assets) == 0 {
 		return nil
 	}
+
 	for _, digest := range command.Assets {
 		wanted[digest] = true
 	}
+
 	for _, list := range lists {
 		_, err := readLines(ctx, c.Objects, list, func(a *loop.StoredAsset) {
 			for _, address := range []loop.Address{a.Content, a.Thumbnail} {
 				if wanted[a.Digest] && address.Length > 0 {
 					command.Bytes += uint64(address.Length)
 					// The range is the whole tar entry: its header, and its content padded to a block.
-					command.Addresses = append(command.Addresses, loop.Address{Key: address.Key, Offset: address.Offset - tarBlock, Length: tarBlock + (address.Length+tarBlock-1)/tarBlock*tarBlock})
+					command.Addresses = append(command.Addresses, loop.Address{
+						Key:    address.Key,
+						Offset: address.Offset - tarBlock,
+						Length: tarBlock + (address.Length+tarBlock-1)/tarBlock*tarBlock,
+					})
 				}
 			}
 		})
@@ -104,6 +137,7 @@ func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) e
 			return err
 		}
 	}
+
 	// This is not a dry run: the caller has handled that case.
 	_, err := c.Coordinator.Delete(ctx, false, func() (*state.Delete, error) { return command, nil })
 	return err

@@ -32,7 +32,8 @@ type Facts struct {
 // Campaign is a campaign with what it waits for.
 type Campaign struct {
 	state.Campaign
-	// Proposal is the proposal that awaits a ruling, if any, and Rejections the number of earlier ones that were rejected.
+	// Proposal is the proposal that awaits a ruling, if any, and Rejections the number of earlier ones that were
+	// rejected.
 	Proposal   *state.Proposal
 	Rejections int
 	// SignOff counts the samples whose verdicts the next round waits for, and Flagged those that gates have queued.
@@ -50,7 +51,15 @@ type Held struct {
 }
 
 // kindOrder is the order of the list: the kinds that block the most work come first.
-var kindOrder = []string{api.AttentionBudget, api.AttentionPaused, api.AttentionStalled, api.AttentionDeadline, api.AttentionProposal, api.AttentionReview, api.AttentionWorker}
+var kindOrder = []string{
+	api.AttentionBudget,
+	api.AttentionPaused,
+	api.AttentionStalled,
+	api.AttentionDeadline,
+	api.AttentionProposal,
+	api.AttentionReview,
+	api.AttentionWorker,
+}
 
 // List returns the items that need a person's attention. An item's ID stays the same while its figures change, and
 // differs when the person should be notified again.
@@ -59,47 +68,82 @@ func List(f *Facts) []api.Attention {
 	for i := range f.Budgets {
 		// The warning starts at 80%.
 		if b := &f.Budgets[i]; b.Spent >= b.Micros-b.Micros/5 {
-			items = append(items, api.Attention{Kind: api.AttentionBudget, ID: itemID(api.AttentionBudget, b.Owner, b.Period, b.Micros, b.Spent >= b.Micros), Owner: b.Owner,
-				Command: "hone budget list", Summary: fmt.Sprintf("%d%% of %s is spent: %s of %s, with %s reserved and %s forecast",
-					int(100*float64(b.Spent)/float64(b.Micros)), b.Title(), b.Amount(b.Spent), b.Amount(b.Micros), b.Amount(b.Reserved), b.Amount(b.Forecast))})
+			items = append(items, api.Attention{
+				Kind:    api.AttentionBudget,
+				ID:      itemID(api.AttentionBudget, b.Owner, b.Period, b.Micros, b.Spent >= b.Micros),
+				Owner:   b.Owner,
+				Command: "hone budget list",
+				Summary: fmt.Sprintf("%d%% of %s is spent: %s of %s, with %s reserved and %s forecast",
+					int(100*float64(b.Spent)/float64(b.Micros)), b.Title(), b.Amount(b.Spent),
+					b.Amount(b.Micros), b.Amount(b.Reserved), b.Amount(b.Forecast)),
+			})
 		}
 	}
+
 	for i := range f.Campaigns {
 		items = append(items, f.Campaigns[i].items(f.Now)...)
 	}
+
 	for part, problem := range f.Problems {
 		if problem != "" {
-			items = append(items, api.Attention{Kind: api.AttentionStalled, ID: itemID(api.AttentionStalled, "", f.Node, part), Command: "hone status", Summary: "On node " + f.Node + ", " + problem})
+			items = append(items, api.Attention{
+				Kind:    api.AttentionStalled,
+				ID:      itemID(api.AttentionStalled, "", f.Node, part),
+				Command: "hone status",
+				Summary: "On node " + f.Node + ", " + problem,
+			})
 		}
 	}
+
 	for _, h := range f.Held {
-		items = append(items, api.Attention{Kind: api.AttentionWorker, ID: itemID(api.AttentionWorker, h.Name), Worker: h.Name, Since: route.RFC3339(h.At),
-			Command: "hone worker show " + h.Name, Summary: "Worker " + h.Name + " is held" + authorAndReason(h.Author, h.Reason)})
+		items = append(items, api.Attention{
+			Kind:    api.AttentionWorker,
+			ID:      itemID(api.AttentionWorker, h.Name),
+			Worker:  h.Name,
+			Since:   route.RFC3339(h.At),
+			Command: "hone worker show " + h.Name,
+			Summary: "Worker " + h.Name + " is held" + authorAndReason(h.Author, h.Reason),
+		})
 	}
+
 	for i := range items {
 		items[i].Summary = strings.TrimSuffix(humanize.Printable(items[i].Summary), ".") + "."
 	}
+
 	slices.SortStableFunc(items, func(a, b api.Attention) int {
-		return cmp.Or(cmp.Compare(slices.Index(kindOrder, a.Kind), slices.Index(kindOrder, b.Kind)), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(slices.Index(kindOrder, a.Kind), slices.Index(kindOrder, b.Kind)),
+			cmp.Compare(a.ID, b.ID))
 	})
-	return slices.CompactFunc(items, func(a, b api.Attention) bool { return a.ID == b.ID }) // a worker may be held for several generators
+
+	// A worker may be held for several generators.
+	return slices.CompactFunc(items, func(a, b api.Attention) bool { return a.ID == b.ID })
 }
 
 // items returns what a campaign needs from a person.
 func (c *Campaign) items(now time.Time) (items []api.Attention) {
 	name := c.Campaign.Campaign.Name
+
 	// episode becomes part of the item's ID, so that a new pause, deadline or round notifies again.
 	add := func(kind, command, summary string, episode ...any) *api.Attention {
-		items = append(items, api.Attention{Kind: kind, ID: itemID(append([]any{kind, name}, episode...)...), Campaign: name, Owner: c.Campaign.Campaign.Owner,
-			Command: "hone " + command + " " + name, Summary: "Campaign " + name + " " + summary})
+		items = append(items, api.Attention{
+			Kind:     kind,
+			ID:       itemID(append([]any{kind, name}, episode...)...),
+			Campaign: name,
+			Owner:    c.Campaign.Campaign.Owner,
+			Command:  "hone " + command + " " + name,
+			Summary:  "Campaign " + name + " " + summary,
+		})
 		return &items[len(items)-1]
 	}
+
 	if c.State == state.Paused {
-		add(api.AttentionPaused, "campaign show", "is paused"+authorAndReason(c.Steered.Author, c.Steered.Reason), c.Steered.At).Since = route.RFC3339(c.Steered.At)
+		add(api.AttentionPaused, "campaign show", "is paused"+authorAndReason(c.Steered.Author, c.Steered.Reason),
+			c.Steered.At).Since = route.RFC3339(c.Steered.At)
 	}
 	if c.State != state.Paused && c.Stalled != "" {
 		add(api.AttentionStalled, "campaign show", "is stalled: "+c.Stalled)
 	}
+
 	if verb := c.lateness(now); verb != "" {
 		summary := verb + " its deadline of " + formatMinute(time.UnixMicro(c.Deadline))
 		if !c.Completion.Expected.IsZero() {
@@ -107,15 +151,24 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 		}
 		add(api.AttentionDeadline, "campaign show", summary, c.Deadline)
 	}
+
 	if p := c.Proposal; p != nil && c.State == state.Running {
-		item := add(api.AttentionProposal, "round preview", fmt.Sprintf("waits for the approval of round %d", p.Number), p.Number, c.Rejections)
-		item.Round, item.Since = p.Number, route.RFC3339(p.At)
+		item := add(api.AttentionProposal, "round preview",
+			fmt.Sprintf("waits for the approval of round %d", p.Number), p.Number, c.Rejections)
+		item.Round = p.Number
+		item.Since = route.RFC3339(p.At)
 	}
+
 	if c.SignOff > 0 && c.State == state.Running {
-		add(api.AttentionReview, "review --queue slice", fmt.Sprintf("waits for the sign-off of new slices (samples to review: %d)", c.SignOff), "slice", c.Round).Round = c.Round
+		add(api.AttentionReview, "review --queue slice",
+			fmt.Sprintf("waits for the sign-off of new slices (samples to review: %d)",
+				c.SignOff), "slice", c.Round).Round = c.Round
 	}
+
 	if c.Flagged > 0 {
-		add(api.AttentionReview, "review", fmt.Sprintf("has samples that its gates could not decide (samples to review: %d)", c.Flagged), "gates", c.Round).Round = c.Round
+		add(api.AttentionReview, "review",
+			fmt.Sprintf("has samples that its gates could not decide (samples to review: %d)",
+				c.Flagged), "gates", c.Round).Round = c.Round
 	}
 	return items
 }
@@ -128,7 +181,10 @@ func (c *Campaign) lateness(now time.Time) string {
 	case now.UnixMicro() > c.Deadline:
 		return "has missed"
 	}
-	return map[leader.DeadlineState]string{leader.DeadlineAtRisk: "may miss", leader.DeadlineMissed: "is expected to miss"}[c.Completion.Deadline]
+	return map[leader.DeadlineState]string{
+		leader.DeadlineAtRisk: "may miss",
+		leader.DeadlineMissed: "is expected to miss",
+	}[c.Completion.Deadline]
 }
 
 func itemID(parts ...any) string {

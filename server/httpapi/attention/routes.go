@@ -25,18 +25,24 @@ type listQuery struct {
 
 // Register adds the routes for what needs a person, and for webhooks.
 func Register(to huma.API, s *route.Server) {
-	c, source := &routes{s}, NewSource(s)
-	const hook, tag = "/v1/webhooks/{name}", "Attention"
+	c := &routes{s}
+	source := NewSource(s)
+	const hook = "/v1/webhooks/{name}"
+	const tag = "Attention"
 	huma.Register(to, route.Get("/v1/attention", "list-attention", "List what needs a person", tag, api.RoleViewer),
 		route.Handler(c, func(ctx context.Context, in *listQuery) (api.AttentionList, error) {
 			all := source.List(ctx)
 			rest := all[min(in.Offset, len(all)):]
 			return api.AttentionList{Items: rest[:min(cmp.Or(in.Limit, len(rest)), len(rest))], Total: len(all)}, nil
 		}))
-	route.Add(to, c, c.list, route.Get("/v1/webhooks", "list-webhooks", "List the webhooks, without their URLs and secrets", tag, api.RoleOperator))
+
+	route.Add(to, c, c.list, route.Get("/v1/webhooks", "list-webhooks",
+		"List the webhooks, without their URLs and secrets", tag, api.RoleOperator))
 	route.Add(to, c, c.put, route.Post(hook, "put-webhook", "Create or replace a webhook", tag, api.RoleOperator))
-	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, hook, "delete-webhook", "Remove a webhook, if it exists", tag, api.RoleOperator))
-	route.Add(to, c, c.test, route.Post(hook+"/test", "test-webhook", "Send a test message, and report whether it was acknowledged", tag, api.RoleOperator))
+	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, hook, "delete-webhook",
+		"Remove a webhook, if it exists", tag, api.RoleOperator))
+	route.Add(to, c, c.test, route.Post(hook+"/test", "test-webhook",
+		"Send a test message, and report whether it was acknowledged", tag, api.RoleOperator))
 }
 
 func (c *routes) list(ctx context.Context, _ *struct{}) (api.WebhookList, error) {
@@ -51,7 +57,13 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (api.WebhookList, error)
 
 func (c *routes) describe(w *state.Webhook) api.Webhook {
 	status := c.Webhooks.Status(w.Name)
-	out := api.Webhook{Name: w.Name, Format: w.Format, Owner: w.Owner, Pending: status.Pending, Problem: status.Problem}
+	out := api.Webhook{
+		Name:    w.Name,
+		Format:  w.Format,
+		Owner:   w.Owner,
+		Pending: status.Pending,
+		Problem: status.Problem,
+	}
 	if w.At != 0 {
 		out.Delivered = route.RFC3339(w.At)
 	}
@@ -64,7 +76,13 @@ type putRequest struct {
 }
 
 func (c *routes) put(ctx context.Context, in *putRequest) (api.Webhook, error) {
-	endpoint := state.Endpoint{Name: in.Name, URL: in.Body.URL, Secret: in.Body.Secret, Format: cmp.Or(in.Body.Format, api.WebhookJSON), Owner: strings.TrimSpace(in.Body.Owner)}
+	endpoint := state.Endpoint{
+		Name:   in.Name,
+		URL:    in.Body.URL,
+		Secret: in.Body.Secret,
+		Format: cmp.Or(in.Body.Format, api.WebhookJSON),
+		Owner:  strings.TrimSpace(in.Body.Owner),
+	}
 	if err := webhook.Check(&endpoint); err != nil {
 		return api.Webhook{}, err
 	}
@@ -88,9 +106,11 @@ func (c *routes) propose(ctx context.Context, endpoint state.Endpoint) error {
 func (c *routes) test(ctx context.Context, in *route.Named) (api.Webhook, error) {
 	var hook state.Webhook
 	var ok bool
-	if c.View(ctx, func(s *state.State) { hook, ok = s.Webhook(in.Name) }); !ok {
+	c.View(ctx, func(s *state.State) { hook, ok = s.Webhook(in.Name) })
+	if !ok {
 		return api.Webhook{}, loop.NotFound("webhook", "there is no webhook %q", in.Name)
 	}
+
 	out := c.describe(&hook)
 	out.Problem = ""
 	if err := c.Webhooks.Test(ctx, &hook.Endpoint); err != nil {

@@ -37,7 +37,8 @@ const (
 // List returns what needs a person now, as far as the caller may see it.
 func (o *Source) List(ctx context.Context) []api.Attention {
 	now := time.Now()
-	f, verdicts := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}, map[string]int{}
+	f := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}
+	verdicts := map[string]int{}
 	f.Budgets = o.server.Budgets(ctx)
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		f.Held = heldWorkers(s, l, now)
@@ -45,17 +46,23 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0)
-			// Skip a campaign that has ended and is not stalled, if it was closed or its review queue is past retention.
-			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed || now.Sub(time.UnixMicro(latestVersion.At)) > reviewRetention) && l.Stalled(s, &c) == "" {
+
+			// Skip a campaign that has ended and is not stalled, if it was closed or its review queue is past
+			// retention.
+			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed ||
+				now.Sub(time.UnixMicro(latestVersion.At)) > reviewRetention) && l.Stalled(s, &c) == "" {
 				o.flagCounts.Delete(name)
 				continue
 			}
-			f.Campaigns, verdicts[name] = append(f.Campaigns, readCampaign(s, l, &c)), len(s.Reviews(name))
+			f.Campaigns = append(f.Campaigns, readCampaign(s, l, &c))
+			verdicts[name] = len(s.Reviews(name))
 		}
 	})
+
 	// Count the flagged samples, which needs the analytics view and so happens outside the state's lock.
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
+
 	count := reviews.Flagged(ctx, o.server)
 	for i := range f.Campaigns {
 		if c := &f.Campaigns[i].Campaign; len(c.Campaign.Gates) > 0 && c.Total.Committed > 0 {
@@ -66,13 +73,15 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 }
 
 func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) Campaign {
-	out, name := Campaign{Campaign: *c, Stalled: l.Stalled(s, c)}, c.Campaign.Name
+	out := Campaign{Campaign: *c, Stalled: l.Stalled(s, c)}
+	name := c.Campaign.Name
 	if c.State != state.Running {
 		return out
 	}
 	if c.Deadline != 0 {
 		out.Completion = l.Completion(s, c)
 	}
+
 	if p, _, ok := s.Proposed(name); ok && p.Ruling == nil {
 		out.Proposal = &p
 		for _, earlier := range s.Proposals(name) {
@@ -81,6 +90,7 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 			}
 		}
 	}
+
 	if c.Total.Pending == 0 && leader.AwaitedSignOff(s, c) != "" {
 		for _, n := range leader.NewSlices(s, c) {
 			if n.SignOff == leader.SignOffWaiting {
@@ -104,8 +114,8 @@ func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 
 			c, exists := s.Campaign(r.Campaign)
 			active := c.State == state.Running || c.State == state.Paused
-			cancelled := r.Campaign != "" && !exists || c.State == state.Closed
-			if cancelled || !active && now.Sub(time.UnixMicro(r.At)) > reviewRetention {
+			cancelled := (r.Campaign != "" && !exists) || c.State == state.Closed
+			if cancelled || (!active && now.Sub(time.UnixMicro(r.At)) > reviewRetention) {
 				continue
 			}
 
@@ -128,6 +138,7 @@ func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 			})
 		}
 	}
+
 	return items
 }
 
@@ -138,6 +149,7 @@ func heldWorkers(s *state.State, l *coordinator.Leadership, now time.Time) (all 
 			all = append(all, Held{Name: h.Worker, Reason: h.Reason, At: h.At})
 		}
 	}
+
 	for _, steered := range s.SteeredWorkers() {
 		if _, connected := l.Worker(steered.Name); connected && steered.To == state.WorkerHeld {
 			all = append(all, Held{Name: steered.Name, Author: steered.Author, Reason: steered.Reason, At: steered.At})
@@ -154,14 +166,18 @@ type flagCount struct {
 }
 
 // countFlagged queries the view only if the campaign has changed. If the view does not respond, the last count stands.
-func (o *Source) countFlagged(ctx context.Context, c *state.Campaign, verdicts int, count func(string) (int, error)) int {
+func (o *Source) countFlagged(
+	ctx context.Context, c *state.Campaign, verdicts int, count func(string) (int, error),
+) int {
 	name := c.Campaign.Name
 	stored, _ := o.flagCounts.Load(name)
 	last, known := stored.(flagCount)
 	arriving := c.Total.Pending > 0 && time.Since(last.at) < recountAfter
+
 	// Reuse the count if there is no new verdict or campaign version, and either no sample was committed since, or
 	// samples are still arriving and the count is recent.
-	if known && last.verdicts == verdicts && last.version == c.Version && (last.committed == c.Total.Committed || arriving) || ctx.Err() != nil {
+	if (known && last.verdicts == verdicts && last.version == c.Version &&
+		(last.committed == c.Total.Committed || arriving)) || ctx.Err() != nil {
 		return last.n
 	}
 	n, err := count(name)
@@ -169,6 +185,13 @@ func (o *Source) countFlagged(ctx context.Context, c *state.Campaign, verdicts i
 		o.server.Logger.Debug("cannot count a review queue", "campaign", name, "error", err)
 		return last.n
 	}
-	o.flagCounts.Store(name, flagCount{n, verdicts, c.Version, c.Total.Committed, time.Now()})
+
+	o.flagCounts.Store(name, flagCount{
+		n:         n,
+		verdicts:  verdicts,
+		version:   c.Version,
+		committed: c.Total.Committed,
+		at:        time.Now(),
+	})
 	return n
 }

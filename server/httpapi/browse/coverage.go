@@ -22,32 +22,45 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 	if err != nil {
 		return api.Coverage{}, err
 	}
+
 	// pair has the factors of the table's rows and columns; -1 means that the request names none.
 	pair := [2]int{-1, -1}
 	for side, name := range [2]string{in.Rows, in.Columns} {
 		if name == "" {
 			continue
 		}
-		if pair[side], err = subject.factor([]string{"rows", "columns"}[side], name); err != nil {
-			return api.Coverage{}, err
-		}
-	}
-	return cachedResult(ctx, c, subject, subject.samples.Slowly(), in.AtLeast, []any{pair, in.Find, in.Page}, func(ctx context.Context) (api.Coverage, error) {
-		basis, target, err := subject.target()
+		pair[side], err = subject.factor([]string{"rows", "columns"}[side], name)
 		if err != nil {
 			return api.Coverage{}, err
 		}
-		q := report.CoverageQuery{Pair: pair, Boosted: subject.boosted(), Target: target, Find: in.Find, Page: in.Page}
-		if q.Missing, err = c.missing(ctx, in.Name); err != nil {
-			return api.Coverage{}, err
-		}
-		if subject.latest != nil {
-			q.Latest = api.NewDecision(subject.Space, subject.latest)
-		}
-		out, err := subject.Coverage(ctx, q)
-		out.Basis = basis
-		return out, err
-	})
+	}
+
+	return cachedResult(ctx, c, subject, subject.samples.Slowly(), in.AtLeast,
+		[]any{pair, in.Find, in.Page}, func(ctx context.Context) (api.Coverage, error) {
+			basis, target, err := subject.target()
+			if err != nil {
+				return api.Coverage{}, err
+			}
+
+			q := report.CoverageQuery{
+				Pair:    pair,
+				Boosted: subject.boosted(),
+				Target:  target,
+				Find:    in.Find,
+				Page:    in.Page,
+			}
+			q.Missing, err = c.missing(ctx, in.Name)
+			if err != nil {
+				return api.Coverage{}, err
+			}
+			if subject.latest != nil {
+				q.Latest = api.NewDecision(subject.Space, subject.latest)
+			}
+
+			out, err := subject.Coverage(ctx, q)
+			out.Basis = basis
+			return out, err
+		})
 }
 
 // missing returns the scenarios of the training samples that a campaign's rounds have asked for, and that are not
@@ -55,21 +68,26 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 func (c *routes) missing(ctx context.Context, campaign string) (all []report.Missing, err error) {
 	var indices []state.Uncommitted
 	c.View(ctx, func(s *state.State) { indices = s.Uncommitted(campaign, report.CoverageDraws) })
+
 	var sampler *loop.Sampler
 	for i, u := range indices {
 		if i == 0 || u.Name.Round != indices[i-1].Name.Round {
 			var d loop.Definition
-			c.View(ctx, func(s *state.State) { d, _ = s.Definition(campaign, u.Name.Round) }) // if it is deleted, Scenario fails
-			if sampler, err = loop.NewSampler(&d.Space, &d.Round); err != nil {
+			// If it is deleted, Scenario fails.
+			c.View(ctx, func(s *state.State) { d, _ = s.Definition(campaign, u.Name.Round) })
+			sampler, err = loop.NewSampler(&d.Space, &d.Round)
+			if err != nil {
 				return nil, err
 			}
 		}
+
 		scenario, err := sampler.Scenario(loop.Train, u.Name.Component, u.Name.Index)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, report.Missing{Codes: scenario.Codes, Samples: u.Weight, Abandoned: u.Abandoned})
 	}
+
 	return all, nil
 }
 
@@ -80,10 +98,12 @@ func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
 		drawn, err = k.Space.Draw(nil, report.CoverageDraws, 1)
 		return "space", drawn, err
 	}
+
 	sampler, err := loop.NewSampler(k.Space, k.latest)
 	if err != nil {
 		return "", nil, err
 	}
+
 	// Take every stride-th sample of the round. index carries over from one component to the next.
 	stride := (k.latest.Quota(loop.Train) + report.CoverageDraws - 1) / report.CoverageDraws
 	var index uint64
@@ -91,6 +111,7 @@ func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
 		if component.Domain != loop.Train {
 			continue
 		}
+
 		for ; index < component.Quota; index += stride {
 			scenario, err := sampler.Scenario(loop.Train, component.Number, index)
 			if err != nil {
@@ -100,6 +121,7 @@ func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
 		}
 		index -= component.Quota
 	}
+
 	return "request", drawn, nil
 }
 
@@ -109,6 +131,7 @@ func (k *campaign) boosted() (out []loop.Slice) {
 	if k.latest == nil {
 		return nil
 	}
+
 	remembered := slices.Clone(k.latest.Memory.Slices)
 	lists.SortByDescending(remembered, func(r loop.Remembered) uint64 { return r.Samples })
 	for i := range remembered {

@@ -5,10 +5,11 @@
 // # Caching
 //
 // Every SQL query starts a process, so clients share results through package resultcache: a result is computed again
-// only if the replicated state says that it may have changed. Each has its sequence, and at_least waits for a later one.
+// only if the replicated state says that it may have changed. Each has its sequence, and at_least waits for a later
+// one.
 //
-// Thumbnails and previews are cached by digest, in bounded memory. Every request still looks the sample up, so the cache
-// never serves a sample that is gone.
+// Thumbnails and previews are cached by digest, in bounded memory. Every request still looks the sample up, so the
+// cache never serves a sample that is gone.
 //
 // # Failures
 //

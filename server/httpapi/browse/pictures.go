@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	pngType, jpegType = "image/png", "image/jpeg"
+	pngType  = "image/png"
+	jpegType = "image/jpeg"
 	// maxLossy is the largest thumbnail that may be a JPEG. Reviewers look for artifacts in larger ones.
 	maxLossy = 512
 	// maxDecoding bounds the samples in memory at once, and the cores that drawing takes from the node's other work.
@@ -61,7 +62,8 @@ func newRenderCache() *renderCache {
 
 func (p *renderCache) get(key renderKey) *picture {
 	p.mu.Lock()
-	young, old := p.young[key], p.old[key]
+	young := p.young[key]
+	old := p.old[key]
 	p.mu.Unlock()
 	if young == nil && old != nil {
 		p.put(key, old)
@@ -78,12 +80,17 @@ func (p *renderCache) put(key renderKey, value *picture) {
 			size += len(turn.Role) + len(turn.Text)
 		}
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.youngBytes+size > generationBytes {
-		p.young, p.old, p.youngBytes = map[renderKey]*picture{}, p.young, 0
+		p.old = p.young
+		p.young = map[renderKey]*picture{}
+		p.youngBytes = 0
 	}
-	p.young[key], p.youngBytes = value, p.youngBytes+size
+	p.young[key] = value
+	p.youngBytes = p.youngBytes + size
 }
 
 // locate returns the address of a committed sample, or of a rejected attempt that a campaign kept.
@@ -92,17 +99,21 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 	if address, ok := found[digest]; ok || err != nil {
 		return address, err
 	}
+
 	query := loop.ReviewQuery{Campaign: campaign, Rejected: true}
 	c.View(ctx, func(s *state.State) {
 		if requested, ok := s.CampaignSpec(campaign); ok {
-			query.Space, query.AtLeast = requested.Space, s.Sequence()
+			query.Space = requested.Space
+			query.AtLeast = s.Sequence()
 		}
 	})
+
 	if view, ok := c.Samples.(reviews.Rows); ok && query.Space != "" {
 		rows, err := view.ReviewRows(ctx, query)
 		if err != nil {
 			return loop.Address{}, err
 		}
+
 		for _, row := range rows {
 			kept := row.Digest == digest
 			if kept { // unless it was deleted (C35)
@@ -113,15 +124,20 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 			}
 		}
 	}
+
 	return loop.Address{}, loop.NotFound("digest", "there is no committed sample %s", digest)
 }
 
 // renderCached returns a sample's cached picture, or else renders it from the sample's members.
-func (c *routes) renderCached(ctx context.Context, digest, campaign string, drawing report.Drawing, render func([]loop.Member) (*picture, error)) (_ *picture, err error) {
+func (c *routes) renderCached(
+	ctx context.Context, digest, campaign string, drawing report.Drawing, render func([]loop.Member) (*picture, error),
+) (_ *picture, err error) {
 	key := renderKey{drawing: drawing}
-	if key.digest, err = loop.ParseDigest(digest); err != nil {
+	key.digest, err = loop.ParseDigest(digest)
+	if err != nil {
 		return nil, err
 	}
+
 	address, err := c.locate(ctx, key.digest, campaign)
 	if err != nil {
 		return nil, err
@@ -133,6 +149,7 @@ func (c *routes) renderCached(ctx context.Context, digest, campaign string, draw
 		return nil, fmt.Errorf("other samples are being drawn: %w", loop.ErrUnavailable)
 	}
 	defer func() { <-c.pictures.decoding }()
+
 	entries, err := c.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", digest, err)
@@ -141,6 +158,7 @@ func (c *routes) renderCached(ctx context.Context, digest, campaign string, draw
 	if err != nil || actualDigest != key.digest {
 		return nil, fmt.Errorf("%s is damaged in pack %s", digest, address.Key)
 	}
+
 	result, err := render(members)
 	if err == nil {
 		c.pictures.put(key, result)
@@ -154,9 +172,10 @@ type previewRequest struct {
 }
 
 func (c *routes) preview(ctx context.Context, in *previewRequest) (api.SamplePreview, error) {
-	found, err := c.renderCached(ctx, in.Digest, in.Campaign, report.Drawing{}, func(members []loop.Member) (*picture, error) {
-		return &picture{preview: report.Preview(members)}, nil
-	})
+	found, err := c.renderCached(ctx, in.Digest, in.Campaign, report.Drawing{},
+		func(members []loop.Member) (*picture, error) {
+			return &picture{preview: report.Preview(members)}, nil
+		})
 	if err != nil {
 		return api.SamplePreview{}, err
 	}
@@ -173,6 +192,7 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 		return nil, c.Problem(ctx, invalid.Errorf("window", "level is set, but window is not").
 			WithRemedy("give both, or neither"))
 	}
+
 	drawing := report.Drawing{
 		Size:     in.Size,
 		NoLabels: in.Labels == "off",
@@ -194,6 +214,7 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
+
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		response.SetHeader("Content-Type", http.DetectContentType(found.encoded))
 		response.SetHeader("X-Content-Type-Options", "nosniff")
@@ -208,7 +229,8 @@ func encode(drawn image.Image, size int) ([]byte, error) {
 	var out bytes.Buffer
 	var err error
 	opaquer, ok := drawn.(interface{ Opaque() bool })
-	if longer := max(drawn.Bounds().Dx(), drawn.Bounds().Dy()); longer == size && size <= maxLossy && ok && opaquer.Opaque() {
+	longer := max(drawn.Bounds().Dx(), drawn.Bounds().Dy())
+	if longer == size && size <= maxLossy && ok && opaquer.Opaque() {
 		err = jpeg.Encode(&out, drawn, &jpeg.Options{Quality: 90})
 	} else {
 		err = (&png.Encoder{CompressionLevel: png.BestSpeed}).Encode(&out, drawn)

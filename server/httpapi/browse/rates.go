@@ -33,21 +33,27 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 	if err != nil {
 		return api.Rates{}, err
 	}
+
 	window, err := time.ParseDuration(cmp.Or(in.Window, "15m"))
 	if err != nil || window < time.Minute || window > maxWindow {
 		return api.Rates{}, invalid.Errorf("window", "%q is not a duration from 1m to 8760h", in.Window).
 			WithRemedy("for example 1h")
 	}
+
 	by, err := subject.factor("by", cmp.Or(in.By, subject.classFactor()))
 	if err != nil {
 		return api.Rates{}, err
 	}
-	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast, []any{slice, by, window}, func(ctx context.Context) (api.Rates, error) {
-		factor := &subject.Space.Factors[by]
-		// e has a row for each committed sample and each rejected attempt, which has no level. Times are whole seconds
-		// since 1970. span is the window that ends at the last row, and grid has the shortest step that covers it in
-		// maxSteps. recent counts by step and level, and ranked lets the rarest levels be merged to fit maxSeries.
-		table, err := subject.Query(ctx, fmt.Sprintf(`WITH e AS (
+
+	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast,
+		[]any{slice, by, window}, func(ctx context.Context) (api.Rates, error) {
+			factor := &subject.Space.Factors[by]
+
+			// e has a row for each committed sample and each rejected attempt, which has no level. Times are whole
+			// seconds since 1970. span is the window that ends at the last row, and grid has the shortest step that
+			// covers it in maxSteps. recent counts by step and level, and ranked lets the rarest levels be merged to
+			// fit maxSeries.
+			table, err := subject.Query(ctx, fmt.Sprintf(`WITH e AS (
 	SELECT epoch_ms(committed_at) // 1000 AS t, coalesce(%[1]s::VARCHAR, %[2]s) AS level FROM %[3]s
 	UNION ALL SELECT epoch_ms(judged_at) // 1000, NULL FROM %[4]s
 ), span AS (SELECT greatest(min(t), max(t) - %[5]d + 1) AS t0, max(t) AS t1 FROM e
@@ -56,12 +62,14 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 ), ranked AS (SELECT level, row_number() OVER (ORDER BY sum(n) DESC, level) AS place, count(*) OVER () AS levels FROM recent WHERE level IS NOT NULL GROUP BY level)
 SELECT bucket, step, CASE WHEN levels > %[8]d AND place >= %[8]d THEN %[9]s ELSE level END, sum(n)::BIGINT
 FROM recent LEFT JOIN ranked USING (level) GROUP BY 1, 2, 3 ORDER BY 1`,
-			api.LevelColumn(factor), api.SQLText(loop.UnknownName), subject.from("samples", slice), subject.from("verdicts", slice),
-			int64(window.Seconds()), stepLengths, maxSteps, maxSeries, api.SQLText(report.OtherLevels)), subject.Sequence)
-		out := ratesOf(factor, table.Rows)
-		out.Sequence = subject.Sequence
-		return out, err
-	})
+				api.LevelColumn(factor), api.SQLText(loop.UnknownName),
+				subject.from("samples", slice), subject.from("verdicts", slice),
+				int64(window.Seconds()), stepLengths, maxSteps, maxSeries, api.SQLText(report.OtherLevels)),
+				subject.Sequence)
+			out := ratesOf(factor, table.Rows)
+			out.Sequence = subject.Sequence
+			return out, err
+		})
 }
 
 // classFactor returns the name of the factor that most likely holds the class.
@@ -71,7 +79,9 @@ func (k *campaign) classFactor() string {
 			return name
 		}
 	}
-	return k.Space.Factors[max(0, slices.IndexFunc(k.Space.Factors, func(f loop.Factor) bool { return f.Kind == loop.Categorical }))].Name
+	return k.Space.Factors[max(0, slices.IndexFunc(k.Space.Factors, func(f loop.Factor) bool {
+		return f.Kind == loop.Categorical
+	}))].Name
 }
 
 // ratesOf converts rows of step number, step length, level and count, in ascending order of the first.
@@ -80,23 +90,29 @@ func ratesOf(factor *loop.Factor, rows [][]any) api.Rates {
 	if len(rows) == 0 {
 		return out
 	}
+
 	first := route.CellInt(rows[0][0])
-	out.Step, out.Rejected = route.CellInt(rows[0][1]), make([]int64, route.CellInt(rows[len(rows)-1][0])-first+1)
+	out.Step = route.CellInt(rows[0][1])
+	out.Rejected = make([]int64, route.CellInt(rows[len(rows)-1][0])-first+1)
 	out.Start = route.ToSecond(time.Unix(first*out.Step, 0))
+
 	for _, row := range rows {
 		counts := out.Rejected
 		if level, committed := row[2].(string); committed {
 			index := slices.IndexFunc(out.Series, func(s api.RateSeries) bool { return s.Level == level })
 			if index < 0 {
-				index, out.Series = len(out.Series), append(out.Series, api.RateSeries{Level: level, Samples: make([]int64, len(counts))})
+				index = len(out.Series)
+				out.Series = append(out.Series, api.RateSeries{Level: level, Samples: make([]int64, len(counts))})
 			}
 			counts = out.Series[index].Samples
 		}
 		counts[route.CellInt(row[0])-first] += route.CellInt(row[3])
 	}
+
 	// As unsigned numbers, the -1 of a name that is not a level sorts last.
 	slices.SortFunc(out.Series, func(a, b api.RateSeries) int {
-		return cmp.Or(cmp.Compare(uint(factor.Level(a.Level)), uint(factor.Level(b.Level))), cmp.Compare(a.Level, b.Level))
+		return cmp.Or(cmp.Compare(uint(factor.Level(a.Level)), uint(factor.Level(b.Level))),
+			cmp.Compare(a.Level, b.Level))
 	})
 	return out
 }

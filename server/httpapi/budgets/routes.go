@@ -18,31 +18,59 @@ type routes struct{ *route.Server }
 // Register adds the routes for budgets and costs.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
-	const path, tag = "/v1/budgets", "Budgets"
-	route.Add(to, c, c.list, route.Get(path, "list-budgets", "List the budgets, with what is spent, reserved and forecast", tag, api.RoleViewer))
+	const path = "/v1/budgets"
+	const tag = "Budgets"
+	route.Add(to, c, c.list, route.Get(path, "list-budgets",
+		"List the budgets, with what is spent, reserved and forecast", tag, api.RoleViewer))
 	route.Add(to, c, c.set, route.Post(path, "set-budget", "Create or replace a budget", tag, api.RoleOperator),
 		"What was spent earlier in the period counts. Running campaigns that no longer fit are paused within seconds.")
-	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, path, "delete-budget", "Remove a budget, if it exists", tag, api.RoleOperator))
-	route.Add(to, c, c.costs, route.Get("/v1/costs", "report-costs", "Report cost by owner, campaign, slice and cause", tag, api.RoleViewer))
+	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, path, "delete-budget",
+		"Remove a budget, if it exists", tag, api.RoleOperator))
+	route.Add(to, c, c.costs,
+		route.Get("/v1/costs", "report-costs", "Report cost by owner, campaign, slice and cause", tag, api.RoleViewer))
 }
 
 func (c *routes) list(ctx context.Context, _ *struct{}) (api.BudgetList, error) {
 	out := api.BudgetList{Budgets: []api.Budget{}}
 	for _, b := range c.Budgets(ctx) {
-		terms := api.BudgetTerms{Owner: b.Owner, Limit: api.Micros(b.Micros), Currency: b.Currency, Per: api.PerMonth, GPUHour: b.GPUHour}
+		terms := api.BudgetTerms{
+			Owner:    b.Owner,
+			Limit:    api.Micros(b.Micros),
+			Currency: b.Currency,
+			Per:      api.PerMonth,
+			GPUHour:  b.GPUHour,
+		}
 		if b.Yearly {
 			terms.Per = api.PerYear
 		}
-		out.Budgets = append(out.Budgets, api.Budget{BudgetTerms: terms, Period: b.Period, Spent: api.Micros(b.Spent), Reserved: api.Micros(b.Reserved),
-			Available: api.Micros(b.Available()), Forecast: api.Micros(b.Forecast), Uncounted: b.Uncounted})
+
+		out.Budgets = append(out.Budgets, api.Budget{
+			BudgetTerms: terms,
+			Period:      b.Period,
+			Spent:       api.Micros(b.Spent),
+			Reserved:    api.Micros(b.Reserved),
+			Available:   api.Micros(b.Available()),
+			Forecast:    api.Micros(b.Forecast),
+			Uncounted:   b.Uncounted,
+		})
 	}
+
 	return out, nil
 }
 
 func (c *routes) set(ctx context.Context, in *route.Body[api.SetBudget]) (api.BudgetList, error) {
 	b := &in.Body
-	return c.propose(ctx, state.SetBudget{Author: b.Author, Reason: b.Reason,
-		Budget: state.Budget{Owner: strings.TrimSpace(b.Owner), Micros: uint64(b.Limit), Yearly: b.Per == api.PerYear, Currency: b.Currency, GPUHour: b.GPUHour}})
+	return c.propose(ctx, state.SetBudget{
+		Author: b.Author,
+		Reason: b.Reason,
+		Budget: state.Budget{
+			Owner:    strings.TrimSpace(b.Owner),
+			Micros:   uint64(b.Limit),
+			Yearly:   b.Per == api.PerYear,
+			Currency: b.Currency,
+			GPUHour:  b.GPUHour,
+		},
+	})
 }
 
 type removeRequest struct {

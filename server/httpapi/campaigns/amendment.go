@@ -22,62 +22,92 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 		return api.Proposal{}, invalid.Errorf("pins", "the amendment is empty").
 			WithRemedy("name a slice and its share under pins, or a slice under bans")
 	}
+
 	var proposal state.Proposal
 	var inputs decisionInputs
 	var unitSize, retriedSerial int
 	var err error
 	c.View(ctx, func(s *state.State) {
-		if proposal, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest); err != nil {
+		proposal, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest)
+		if err != nil {
 			return
 		}
+
 		if proposal.Ruling != nil {
 			err = fmt.Errorf("%w: %w", loop.ErrConflict, proposal.ResolvedError(in.Name))
-			// Recognise a retry of the same amendment after a lost response (C10): the next proposal is then its result.
-			// Serials count from 1, so all[proposal.Serial] is that next one.
-			if all := s.Proposals(in.Name); proposal.Ruling.To == state.ProposalAmended && proposal.Serial < len(all) && all[proposal.Serial].Open != nil &&
-				proposal.Ruling.Author == in.Body.Author && proposal.Ruling.Reason == in.Body.Reason && startsWithOverrides(all[proposal.Serial].Open.Budget, pins, bans) {
-				retriedSerial, err = proposal.Serial+1, nil
+
+			// Recognise a retry of the same amendment after a lost response (C10): the next proposal is then its
+			// result. Serials count from 1, so all[proposal.Serial] is that next one.
+			all := s.Proposals(in.Name)
+			if proposal.Ruling.To == state.ProposalAmended && proposal.Serial < len(all) &&
+				all[proposal.Serial].Open != nil &&
+				proposal.Ruling.Author == in.Body.Author && proposal.Ruling.Reason == in.Body.Reason &&
+				startsWithOverrides(all[proposal.Serial].Open.Budget, pins, bans) {
+				retriedSerial = proposal.Serial + 1
+				err = nil
 			}
 			return
 		}
+
 		campaign, _ := s.Campaign(in.Name)
 		if campaign.State == state.Paused {
 			err = pausedError(in.Name)
 			return
 		}
+
 		if _, void, _ := s.Proposed(in.Name); void != nil {
-			err = loop.Conflict("round", "the proposal can no longer be opened and is being recomputed: %s", void.Problem)
+			err = loop.Conflict("round", "the proposal can no longer be opened and is being recomputed: %s",
+				void.Problem)
 			return
 		}
+
 		unitSize = campaign.Campaign.UnitSize
 		o := proposal.Open
-		inputs, err = decisionInputsOf(s, &loop.DecidedRound{Round: o.Round, Space: campaign.Campaign.Space, Policy: campaign.Campaign.Policy,
-			EvidenceKey: o.EvidenceKey, Budget: o.Budget})
+		inputs, err = decisionInputsOf(s, &loop.DecidedRound{
+			Round:       o.Round,
+			Space:       campaign.Campaign.Space,
+			Policy:      campaign.Campaign.Policy,
+			EvidenceKey: o.EvidenceKey,
+			Budget:      o.Budget,
+		})
 	})
+
 	if err != nil || retriedSerial > 0 {
 		return c.proposal(ctx, in.Name, retriedSerial, err)
 	}
+
 	// Decide the round again with the new overrides, and propose the result.
 	evidence, err := c.evidence(ctx, inputs.decided)
 	if err != nil {
 		return api.Proposal{}, fmt.Errorf("amend round %d of %s: %w", in.Number, in.Name, err)
 	}
-	inputs.budget.Pins, inputs.budget.Bans = mergeOverrides(pins, bans, inputs.budget.Pins), mergeOverrides(bans, pins, inputs.budget.Bans)
+
+	inputs.budget.Pins = mergeOverrides(pins, bans, inputs.budget.Pins)
+	inputs.budget.Bans = mergeOverrides(bans, pins, inputs.budget.Bans)
 	round, err := inputs.decide(evidence)
 	if err != nil {
 		return api.Proposal{}, err
 	}
+
 	open := *proposal.Open
-	open.Round, open.Budget, open.FirstReserve = round, &inputs.budget, leader.FirstReserve(&round, unitSize)
-	_, err = c.Node.Propose(ctx, state.Command{ProposeRound: &state.ProposeRound{Open: open, Serial: proposal.Serial + 1,
-		Author: in.Body.Author, Reason: in.Body.Reason, Amends: true}})
+	open.Round = round
+	open.Budget = &inputs.budget
+	open.FirstReserve = leader.FirstReserve(&round, unitSize)
+	_, err = c.Node.Propose(ctx, state.Command{ProposeRound: &state.ProposeRound{
+		Open:   open,
+		Serial: proposal.Serial + 1,
+		Author: in.Body.Author,
+		Reason: in.Body.Reason,
+		Amends: true,
+	}})
 	return c.proposal(ctx, in.Name, proposal.Serial+1, err)
 }
 
 // withDefaultAuthor defaults the author and reason of each pin or ban to those of the amendment.
 func withDefaultAuthor(amendment *api.Amend, all []loop.Override) (out []loop.Override) {
 	for _, o := range all {
-		o.Author, o.Reason = cmp.Or(o.Author, amendment.Author), cmp.Or(o.Reason, amendment.Reason)
+		o.Author = cmp.Or(o.Author, amendment.Author)
+		o.Reason = cmp.Or(o.Reason, amendment.Reason)
 		out = append(out, o)
 	}
 	return out
@@ -88,7 +118,9 @@ func withDefaultAuthor(amendment *api.Amend, all []loop.Override) (out []loop.Ov
 func mergeOverrides(added, opposite, earlier []loop.Override) []loop.Override {
 	out := slices.Clone(added)
 	for _, o := range earlier {
-		if !slices.ContainsFunc(slices.Concat(added, opposite), func(n loop.Override) bool { return reflect.DeepEqual(n.Slice, o.Slice) }) {
+		if !slices.ContainsFunc(slices.Concat(added, opposite), func(n loop.Override) bool {
+			return reflect.DeepEqual(n.Slice, o.Slice)
+		}) {
 			out = append(out, o)
 		}
 	}
@@ -98,5 +130,6 @@ func mergeOverrides(added, opposite, earlier []loop.Override) []loop.Override {
 // startsWithOverrides reports whether a budget begins with these pins and bans.
 func startsWithOverrides(b *loop.Budget, pins, bans []loop.Override) bool {
 	return b != nil && len(b.Pins) >= len(pins) && len(b.Bans) >= len(bans) &&
-		(len(pins) == 0 || reflect.DeepEqual(b.Pins[:len(pins)], pins)) && (len(bans) == 0 || reflect.DeepEqual(b.Bans[:len(bans)], bans))
+		(len(pins) == 0 || reflect.DeepEqual(b.Pins[:len(pins)], pins)) &&
+		(len(bans) == 0 || reflect.DeepEqual(b.Bans[:len(bans)], bans))
 }

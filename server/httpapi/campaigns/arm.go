@@ -21,20 +21,31 @@ type armTotals struct {
 }
 
 func (t *armTotals) add(other *armTotals) {
-	t.samples, t.accepted, t.rejected = t.samples+other.samples, t.accepted+other.accepted, t.rejected+other.rejected
-	t.measured, t.millis = t.measured+other.measured, t.millis+other.millis
-	t.evaluated, t.failed = t.evaluated+other.evaluated, t.failed+other.failed
+	t.samples = t.samples + other.samples
+	t.accepted = t.accepted + other.accepted
+	t.rejected = t.rejected + other.rejected
+	t.measured = t.measured + other.measured
+	t.millis = t.millis + other.millis
+	t.evaluated = t.evaluated + other.evaluated
+	t.failed = t.failed + other.failed
 	t.effective += other.effective
 }
 
 func (t *armTotals) yield(price *loop.Price) api.CanaryYield {
-	out := api.CanaryYield{Samples: t.samples, Accepted: t.accepted, Rejected: t.rejected, Evaluated: uint64(t.evaluated), Failures: t.failed}
+	out := api.CanaryYield{
+		Samples:   t.samples,
+		Accepted:  t.accepted,
+		Rejected:  t.rejected,
+		Evaluated: uint64(t.evaluated),
+		Failures:  t.failed,
+	}
 	if t.samples > 0 {
 		out.Effective = t.effective / float64(t.samples)
 	}
 	if judged := t.accepted + t.rejected; judged > 0 {
 		out.RejectionRate = new(float64(t.rejected) / float64(judged))
 	}
+
 	if t.measured > 0 && t.accepted > 0 && t.millis > 0 {
 		// Assume that rejected samples took as long as accepted ones.
 		out.Cost = new(costOf(price, t.millis/t.measured*float64(t.accepted+t.rejected)/float64(t.accepted)))
@@ -49,8 +60,10 @@ func (t *armTotals) yield(price *loop.Price) api.CanaryYield {
 func compareTotals(stable, canary *armTotals, price *loop.Price) api.CanaryArms {
 	out := api.CanaryArms{Stable: stable.yield(price), Canary: canary.yield(price)}
 	if minEvaluated := min(stable.evaluated, canary.evaluated); minEvaluated < comparison.MinGroups {
-		out.Refused = fmt.Sprintf("a sealed model was evaluated on %.0f samples of the stable arm and %.0f of the canary's; at least %d of each are needed to tell a difference: "+
-			"evaluate on samples of the mixture (evaluation.mixture in the campaign), or wait for more rounds", stable.evaluated, canary.evaluated, comparison.MinGroups)
+		out.Refused = fmt.Sprintf(
+			"a sealed model was evaluated on %.0f samples of the stable arm and %.0f of the canary's; at least %d of each are needed to tell a difference: "+
+				"evaluate on samples of the mixture (evaluation.mixture in the campaign), or wait for more rounds",
+			stable.evaluated, canary.evaluated, comparison.MinGroups)
 		return out
 	}
 	out.Above = new(loop.Contrast(canary.failed, canary.evaluated, stable.failed, stable.evaluated))

@@ -38,10 +38,13 @@ learn_from: [{model_line: detector}]
 `
 
 func (c *routes) registerCampaigns(to huma.API) {
-	route.Add(to, c, c.createCampaign, route.Post("/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
+	route.Add(to, c, c.createCampaign,
+		route.Post("/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
-	route.Add(to, c, c.listCampaigns, route.Get("/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
-	route.Add(to, c, c.showCampaign, route.Get("/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
+	route.Add(to, c, c.listCampaigns,
+		route.Get("/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
+	route.Add(to, c, c.showCampaign, route.Get("/v1/campaigns/{name}", "show-campaign",
+		"Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
 	c.registerSteering(to)
 }
 
@@ -62,47 +65,61 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	var space *loop.Space
 	var arms loop.Arms
 	var builtIn *state.PutPolicy // a built-in policy that no campaign has used yet
+
 	// Parse the document against the latest version of its space, and check the caller's rights.
 	campaign, err := spec.ParseCampaign(in.RawBody, func(name string) (_ *loop.Space, err error) {
 		c.View(ctx, func(s *state.State) {
 			v, ok := s.Space(name, 0)
 			if !ok {
-				err = route.MissingName("space", name, s.Spaces(), func(v state.SpaceVersion) string { return v.Space.Name })
+				err = route.MissingName("space", name, s.Spaces(), func(v state.SpaceVersion) string {
+					return v.Space.Name
+				})
 				return
 			}
-			space, command.SpaceVersion = v.Space, v.Space.Version
+			space = v.Space
+			command.SpaceVersion = v.Space.Version
 		})
 		return space, err
 	})
 	if err == nil {
 		err = c.checkLearnFrom(ctx, &campaign)
 	}
+
 	if err == nil {
 		err = authoriseCampaign(ctx, &campaign, in.Force)
 	}
 	if err != nil {
 		return api.Put{}, err
 	}
+
 	// Apply the price, and find the policy: a stored one with its canary, or else a built-in one. A campaign that lists
 	// its samples (Make) has no policy.
 	c.applyPrice(&campaign)
 	c.View(ctx, func(s *state.State) {
-		if err = campaign.Validate(space); err != nil || len(campaign.Make) > 0 { // only now is the price known
+		err = campaign.Validate(space)
+		if err != nil || len(campaign.Make) > 0 { // only now is the price known
 			return
 		}
+
 		if v, ok := s.Policy(campaign.Policy, 0); ok {
-			arms.Stable, command.PolicyVersion = v.Policy, v.Policy.Version
+			arms.Stable = v.Policy
+			command.PolicyVersion = v.Policy.Version
 			if canary, ok := s.Canary(campaign.Policy); ok && campaign.TriesCanaries() {
-				arms.Canary, arms.Share = canary.Policy, canary.Canary
+				arms.Canary = canary.Policy
+				arms.Share = canary.Canary
 			}
 		} else if document, ok := route.BuiltInPolicies[campaign.Policy]; ok {
 			builtIn = &state.PutPolicy{Document: document}
 			builtIn.Policy, err = spec.ParsePolicy([]byte(document))
-			arms.Stable, command.PolicyVersion = &builtIn.Policy, 1
+			arms.Stable = &builtIn.Policy
+			command.PolicyVersion = 1
 		} else {
-			err = route.MissingName("policy", campaign.Policy, s.Policies(), func(v state.PolicyVersion) string { return v.Policy.Name })
+			err = route.MissingName("policy", campaign.Policy, s.Policies(), func(v state.PolicyVersion) string {
+				return v.Policy.Name
+			})
 		}
 	})
+
 	// Check that the gates, the assets' licences, the end date and the generator allow the campaign.
 	if err == nil {
 		err = c.pinGates(ctx, space, &campaign, c.firstReferences(ctx, campaign.Name))
@@ -116,47 +133,65 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	if err == nil {
 		err = c.checkGeneratorFits(ctx, &campaign)
 	}
+
 	if err != nil {
 		return api.Put{}, spec.Locate(in.RawBody, err)
 	}
+
 	// Dry-run the first round. If it cannot be decided, the campaign would silently never start.
 	firstBudget := leader.Budget(&campaign, 1, 0)
 	firstBudget.Day = leader.Day(time.Now())
 	if _, err := arms.Decide(space, nil, nil, firstBudget, campaign.Seed); err != nil {
 		return api.Put{}, err
 	}
+
 	if deadline := campaign.Deadline.By(time.Now().UnixMicro()); deadline > 0 && !c.campaignExists(ctx, campaign.Name) {
 		if err := c.checkDeadline(&campaign, deadline, in.Force); err != nil {
 			return api.Put{}, err
 		}
 	}
+
 	// Create the campaign, if the budgets admit it.
 	command.Campaign = campaign
 	var event state.Event
-	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) }, func() (err error) {
-		event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
-		// Store the policy only for a campaign that lacks nothing else. Rounds replay from it, as from any other.
-		if rejection, ok := invalid.As(err); ok && rejection.Field == "policy" && builtIn != nil {
-			builtIn.Next, builtIn.Reason = 1, "built in"
-			if _, err = c.Node.Propose(ctx, state.Command{PutPolicy: builtIn}); err == nil {
-				event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) },
+		func() (err error) {
+			event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+
+			// Store the policy only for a campaign that lacks nothing else. Rounds replay from it, as from any other.
+			rejection, ok := invalid.As(err)
+			if ok && rejection.Field == "policy" && builtIn != nil {
+				builtIn.Next = 1
+				builtIn.Reason = "built in"
+				_, err = c.Node.Propose(ctx, state.Command{PutPolicy: builtIn})
+				if err == nil {
+					event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+				}
 			}
-		}
-		return err
-	})
+			return err
+		})
 	if err != nil {
 		return api.Put{}, route.StaleAsConflict(err)
 	}
+
 	created := event.(state.CampaignCreated)
 	if gates, ok := c.Gates.(route.ConfigurableGates); ok && created.Created {
-		gates.Status(space, campaign.Gates, campaign.Gating(), true) // load references while the first units are generated
+		// Load references while the first units are generated.
+		gates.Status(space, campaign.Gates, campaign.Gating(), true)
 	}
-	return api.Put{Name: created.Name, Version: created.Version, Created: created.Created, Warning: steeringWarning(&campaign, arms.Stable)}, nil
+
+	return api.Put{
+		Name:    created.Name,
+		Version: created.Version,
+		Created: created.Created,
+		Warning: steeringWarning(&campaign, arms.Stable),
+	}, nil
 }
 
 // steeringWarning says why outcomes may not steer a new campaign, or returns "". policy may be nil.
 func steeringWarning(c *loop.Campaign, policy *loop.Policy) string {
-	if policy == nil || c.Rounds < 2 || policy.Strategy != loop.StrategyHone || policy.Curriculum.Schedule == decide.ScheduleEasyToHard {
+	if policy == nil || c.Rounds < 2 || policy.Strategy != loop.StrategyHone ||
+		policy.Curriculum.Schedule == decide.ScheduleEasyToHard {
 		return ""
 	}
 	if policy.Objective != "" {
@@ -169,12 +204,14 @@ func steeringWarning(c *loop.Campaign, policy *loop.Policy) string {
 	// Training samples count only while they are unseen, but evaluation samples accumulate.
 	evaluated := c.Evaluation.Target + c.Evaluation.Mixture + c.Evaluation.Probe
 	most := leader.Budget(c, 1, 0).Train + evaluated*uint64(c.Rounds-1)
-	ownSamples := len(c.LearnFrom) > 0 && !slices.ContainsFunc(c.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet != "" })
+	ownSamples := len(c.LearnFrom) > 0 &&
+		!slices.ContainsFunc(c.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet != "" })
 	if !ownSamples || c.FirstSamples > 0 || most >= uint64(policy.MinimumRows) {
 		return ""
 	}
-	return fmt.Sprintf("Its samples give a model at most %d outcomes, but minimum_rows is %d: only scores or other examples can steer it. "+
-		"Lower that key, or use the policy tail or reward.", most, policy.MinimumRows)
+	return fmt.Sprintf(
+		"Its samples give a model at most %d outcomes, but minimum_rows is %d: only scores or other examples can steer it. "+
+			"Lower that key, or use the policy tail or reward.", most, policy.MinimumRows)
 }
 
 // withinBudgets makes a change if the budgets admit it. Such changes are serialised, so two cannot reserve the same
@@ -202,7 +239,9 @@ func (c *routes) checkLearnFrom(ctx context.Context, campaign *loop.Campaign) er
 	for _, from := range campaign.LearnFrom {
 		set, _, _ := strings.Cut(from.EvalSet, "@")
 		if c.Hidden(ctx, route.Model, from.ModelLine) || c.Hidden(ctx, route.Dataset, set) {
-			return route.Forbidden("learn_from: the model line %s or its evaluation set has the name of a private one; choose another", from.ModelLine)
+			return route.Forbidden(
+				"learn_from: the model line %s or its evaluation set has the name of a private one; choose another",
+				from.ModelLine)
 		}
 	}
 	return nil
@@ -223,7 +262,8 @@ func (c *routes) campaignExists(ctx context.Context, name string) (exists bool) 
 // checkEndDate rejects a campaign whose end date has passed. If the campaign exists, the request is a retry and is
 // accepted on any date.
 func (c *routes) checkEndDate(ctx context.Context, campaign *loop.Campaign) error {
-	campaignExists, now := c.campaignExists(ctx, campaign.Name), time.Now().UTC()
+	campaignExists := c.campaignExists(ctx, campaign.Name)
+	now := time.Now().UTC()
 	for i := range campaign.Until {
 		if u := &campaign.Until[i]; !campaignExists && u.Over(leader.Day(time.Now())) {
 			return invalid.Errorf(fmt.Sprintf("until[%d].date", i),
@@ -269,40 +309,81 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			err = *s.CampaignNotFound(in.Name)
 			return
 		}
+
 		terms := campaign.Campaign
 		out = api.Campaign{
-			Name: in.Name, State: coordinator.StateOf(s, &campaign), Round: campaign.Round, Rounds: terms.Rounds, FirstSamples: terms.FirstSamples,
-			SearchSamples: terms.SearchSamples, SearchRounds: terms.SearchRounds,
-			Space:     humanize.Versioned(terms.Space, campaign.SpaceVersion),
-			Generator: terms.Generator, GeneratorVersion: terms.GeneratorVersion, Settings: terms.Settings, Gates: terms.Gates, Owner: terms.Owner, Seed: terms.Seed,
-			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: terms.Samples, Money: terms.Money,
-			Spent: float64(campaign.Spent.Millis) / 1000, Loading: float64(campaign.Spent.Loading) / 1000, Usage: usageOf(&campaign),
-			Priority: terms.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, &campaign)),
+			Name:             in.Name,
+			State:            coordinator.StateOf(s, &campaign),
+			Round:            campaign.Round,
+			Rounds:           terms.Rounds,
+			FirstSamples:     terms.FirstSamples,
+			SearchSamples:    terms.SearchSamples,
+			SearchRounds:     terms.SearchRounds,
+			Space:            humanize.Versioned(terms.Space, campaign.SpaceVersion),
+			Generator:        terms.Generator,
+			GeneratorVersion: terms.GeneratorVersion,
+			Settings:         terms.Settings,
+			Gates:            terms.Gates,
+			Owner:            terms.Owner,
+			Seed:             terms.Seed,
+			Document:         campaign.Document,
+			Sequence:         s.Sequence(),
+			Version:          campaign.Version,
+			Samples:          terms.Samples,
+			Money:            terms.Money,
+			Spent:            float64(campaign.Spent.Millis) / 1000,
+			Loading:          float64(campaign.Spent.Loading) / 1000,
+			Usage:            usageOf(&campaign),
+			Priority:         terms.Priority.String(),
+			Deadline:         formatDeadline(campaign.Deadline),
+			Completion:       completion(l.Completion(s, &campaign)),
 		}
+
 		for _, entry := range terms.LearnFrom {
 			out.ModelLines = append(out.ModelLines, entry.ModelLine)
 		}
+
 		if space, ok := s.Space(terms.Space, campaign.SpaceVersion); ok {
 			describeInSpace(&out, terms, space.Space)
 		}
+
 		// The effect on other campaigns' deadlines and, if its own is at risk, the earliest one that is feasible.
 		if names := l.Endangers(s, &campaign); len(names) > 0 {
 			out.Completion = cmp.Or(out.Completion, new(api.Completion))
 			out.Completion.Endangers = strings.Join(names, ",")
 		}
-		if e := out.Completion; e != nil && campaign.State != state.Done && (e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
+		e := out.Completion
+		if e != nil && campaign.State != state.Done &&
+			(e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
 			e.Possible = route.ToSecond(l.EarliestDeadline(terms, time.UnixMicro(campaign.Deadline)))
 		}
+
 		// What users have changed. The campaign as created is version 1, so the first amendment makes version 2.
 		if steered := campaign.Steered; steered.To != "" {
-			out.Steered = &api.Steered{To: string(steered.To), At: route.RFC3339(steered.At), Author: steered.Author, Reason: steered.Reason, Halt: steered.Halt, Withheld: steered.Withheld}
+			out.Steered = &api.Steered{
+				To:       string(steered.To),
+				At:       route.RFC3339(steered.At),
+				Author:   steered.Author,
+				Reason:   steered.Reason,
+				Halt:     steered.Halt,
+				Withheld: steered.Withheld,
+			}
 		}
+
 		for i, a := range campaign.Amendments {
-			amendment := api.Amendment{Version: 2 + i, Samples: a.Samples, Rounds: a.Rounds,
-				Money: a.Money, At: route.RFC3339(a.At), Author: a.Author, Reason: a.Reason}
+			amendment := api.Amendment{
+				Version: 2 + i,
+				Samples: a.Samples,
+				Rounds:  a.Rounds,
+				Money:   a.Money,
+				At:      route.RFC3339(a.At),
+				Author:  a.Author,
+				Reason:  a.Reason,
+			}
 			if a.Policy != "" {
 				amendment.Policy = humanize.Versioned(a.Policy, a.PolicyVersion)
 			}
+
 			if a.SpaceVersion > 0 {
 				amendment.Space = humanize.Versioned(terms.Space, a.SpaceVersion)
 			}
@@ -317,21 +398,30 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			}
 			out.Amendments = append(out.Amendments, amendment)
 		}
+
 		if campaign.PolicyVersion > 0 {
 			out.Policy = humanize.Versioned(terms.Policy, campaign.PolicyVersion)
 			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
-				out.Canary = &api.Canary{Policy: humanize.Versioned(arms.Canary.Name, arms.Canary.Version), Share: fromMillionths(arms.Share)}
+				out.Canary = &api.Canary{
+					Policy: humanize.Versioned(arms.Canary.Name, arms.Canary.Version),
+					Share:  fromMillionths(arms.Share),
+				}
 			}
 		}
-		out.Proposal, out.Verdicts = latestProposal(s, in.Name), len(s.Reviews(in.Name))
+
+		out.Proposal = latestProposal(s, in.Name)
+		out.Verdicts = len(s.Reviews(in.Name))
 		out.Partial = describePartialEvaluation(s, terms, c.Coordinator.KnownModels(terms.Name))
 		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
 			out.Cost = new(metered(terms, spent))
 		}
+
 		// What it waits for, and its sample counts. inFlight is indexed by domain.
 		var inFlight [3]uint64
 		obstacles := l.Obstacles(s, terms)
-		if out.Halt = l.Stalled(s, &campaign); obstacles != nil {
+		out.Halt = l.Stalled(s, &campaign)
+
+		if obstacles != nil {
 			inFlight = obstacles.InFlight
 			if staging := api.Staging(obstacles.Staging); staging.Staged+staging.Leased > 0 {
 				out.Staging = &staging
@@ -339,20 +429,25 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			models := c.Coordinator.KnownModels(in.Name)
 			out.Waiting = waiting(s, &campaign, obstacles, &models)
 		}
+
 		domain := countedDomain(terms)
 		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
 		out.GivenUp = campaign.GivenUp[domain]
 		if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
-			evaluation := accounting(campaign.Requested[loop.Evaluation], campaign.Domains[loop.Evaluation], inFlight[loop.Evaluation])
+			evaluation := accounting(campaign.Requested[loop.Evaluation],
+				campaign.Domains[loop.Evaluation], inFlight[loop.Evaluation])
 			evaluation.GivenUp = campaign.GivenUp[loop.Evaluation]
 			out.Evaluation = &evaluation
 		}
+
 		for _, a := range campaign.Abandoned {
 			byGate := humanize.Optional(" by gate %q", a.Gate)
 			out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d %s abandoned%s: %s",
-				a.Round, a.Domain, a.Component, a.Indices.Count(), humanize.Plural(a.Indices.Count(), "sample"), byGate, a.Reason))
+				a.Round, a.Domain, a.Component, a.Indices.Count(),
+				humanize.Plural(a.Indices.Count(), "sample"), byGate, a.Reason))
 		}
 	})
+
 	if err == nil {
 		c.addGateStatus(ctx, &out)
 	}
@@ -365,7 +460,12 @@ func accounting(requested uint64, counts state.Counts, inFlight uint64) api.Coun
 	settled := counts.Committed + counts.Abandoned
 	inFlight = min(inFlight, requested-min(requested, settled))
 	return api.Counts{
-		Requested: requested, Committed: counts.Committed, Rejected: counts.Rejected, Replaced: counts.Replaced,
-		Abandoned: counts.Abandoned, InFlight: inFlight, Pending: requested - min(requested, settled+inFlight),
+		Requested: requested,
+		Committed: counts.Committed,
+		Rejected:  counts.Rejected,
+		Replaced:  counts.Replaced,
+		Abandoned: counts.Abandoned,
+		InFlight:  inFlight,
+		Pending:   requested - min(requested, settled+inFlight),
 	}
 }

@@ -19,17 +19,25 @@ import (
 
 // registerCanaries adds the routes that compare, promote and withdraw a canary policy.
 func (c *routes) registerCanaries(to huma.API) {
-	route.Add(to, c, c.policyCanary, route.Get("/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
+	route.Add(to, c, c.policyCanary, route.Get("/v1/policies/{name}/canary", "policy-canary",
+		"Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
 		"Reports on the latest canary of each campaign: samples per arm, gate rejections, cost per sample, slices",
 		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show",
 		"which arm improved a model, because one model is trained on both. Use an experiment for that.")
+
 	for _, action := range []struct {
 		verb, id, summary, description string
 		nextVersion                    func(s *state.State, canary *state.PolicyVersion) state.PolicyVersion
 	}{
-		{"promote", "promote-policy", "Promote a policy's canary", "The canary's content becomes the next stable version. Campaigns keep their version until they are switched.",
-			func(_ *state.State, canary *state.PolicyVersion) state.PolicyVersion { return *canary }},
-		{"withdraw", "withdraw-policy", "Withdraw a policy's canary", "The stable version's content becomes the next version. Rounds already decided do not change.",
+		{
+			"promote",
+			"promote-policy",
+			"Promote a policy's canary",
+			"The canary's content becomes the next stable version. Campaigns keep their version until they are switched.",
+			func(_ *state.State, canary *state.PolicyVersion) state.PolicyVersion { return *canary },
+		},
+		{"withdraw", "withdraw-policy", "Withdraw a policy's canary",
+			"The stable version's content becomes the next version. Rounds already decided do not change.",
 			func(s *state.State, canary *state.PolicyVersion) state.PolicyVersion {
 				versions := s.PolicyVersions(canary.Policy.Name)[:canary.Policy.Version]
 				for versions[len(versions)-1].Canary > 0 { // the first version is never a canary
@@ -40,13 +48,15 @@ func (c *routes) registerCanaries(to huma.API) {
 	} {
 		o := route.Post("/v1/policies/{name}/"+action.verb, action.id, action.summary, "Policies", api.RoleTuner)
 		route.Add(to, c, func(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
-			return c.editPolicy(ctx, in.Name, in.Body, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
-				if latest.Canary == 0 {
-					return nil, loop.Conflict("policy", "%s@%d, the latest version, is not a canary", in.Name, latest.Policy.Version)
-				}
-				v := action.nextVersion(s, latest)
-				return &state.PutPolicy{Policy: *v.Policy, Document: v.Document}, nil
-			})
+			return c.editPolicy(ctx, in.Name, in.Body,
+				func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+					if latest.Canary == 0 {
+						return nil, loop.Conflict("policy", "%s@%d, the latest version, is not a canary",
+							in.Name, latest.Policy.Version)
+					}
+					v := action.nextVersion(s, latest)
+					return &state.PutPolicy{Policy: *v.Policy, Document: v.Document}, nil
+				})
 		}, o, action.description)
 	}
 }
@@ -69,7 +79,9 @@ func checkNotCanary(latest *state.PolicyVersion) error {
 		return nil
 	}
 	name := latest.Policy.Name
-	return loop.Conflict("policy", "%s@%d is a canary, and an edit would end it: promote or withdraw it first (hone policy promote %[1]s, hone policy withdraw %[1]s), or put another canary", name, latest.Policy.Version)
+	return loop.Conflict("policy",
+		"%s@%d is a canary, and an edit would end it: promote or withdraw it first (hone policy promote %[1]s, hone policy withdraw %[1]s), or put another canary",
+		name, latest.Policy.Version)
 }
 
 // canaryUsers filters users to the campaigns that take part in canaries.
@@ -86,10 +98,12 @@ func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share flo
 	if share == 0 {
 		return 0, nil
 	}
+
 	arms := loop.Arms{Canary: policy, Share: uint32(math.Round(share * loop.MicroUnits))}
 	if err := loop.ValidateCanary(arms.Share); err != nil {
 		return 0, err
 	}
+
 	var dryRuns []func() error
 	var err error
 	c.View(ctx, func(s *state.State) {
@@ -97,18 +111,23 @@ func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share flo
 		if !ok {
 			return // the state machine rejects this
 		}
+
 		if len(stable.Policy.Changes(policy)) == 0 {
-			err = loop.Conflict("canary", "%s@%d, the stable version, has the same content", policy.Name, stable.Policy.Version)
+			err = loop.Conflict("canary", "%s@%d, the stable version, has the same content",
+				policy.Name, stable.Policy.Version)
 			return
 		}
+
 		users := canaryUsers(s, campaignsBehind(s, policy.Name, math.MaxInt))
 		for _, user := range lists.Head(users, maxDryRuns) {
 			campaign, _ := s.Campaign(user.Campaign)
 			campaignArms := arms
 			campaignArms.Stable = leader.ArmsOf(s, &campaign).Stable
-			dryRuns = append(dryRuns, dryRun(s, &campaign, campaignArms, fmt.Sprintf("try this beside %s@%d", policy.Name, user.Version)))
+			dryRuns = append(dryRuns,
+				dryRun(s, &campaign, campaignArms, fmt.Sprintf("try this beside %s@%d", policy.Name, user.Version)))
 		}
 	})
+
 	for _, run := range dryRuns {
 		if err == nil {
 			err = run()

@@ -45,6 +45,7 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 			err = route.MissingCampaign(in.Campaign)
 			return
 		}
+
 		for _, campaign := range s.Campaigns() {
 			if in.Campaign != "" && in.Campaign != campaign.Campaign.Name {
 				continue
@@ -54,11 +55,14 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 			}
 		}
 	})
+
 	if err != nil {
 		return out, err
 	}
+
 	for _, k := range found {
-		if k.forecastInputs, err = c.readForecastInputs(ctx, k.trial.Campaign); err != nil {
+		k.forecastInputs, err = c.readForecastInputs(ctx, k.trial.Campaign)
+		if err != nil {
 			return out, err
 		}
 		if err := c.fillArmResults(ctx, k); err != nil {
@@ -72,31 +76,41 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 // findCanaryTrial gathers the rounds in which a campaign ran a canary of the policy. It returns nil if the campaign has
 // never run one and is not running one now.
 func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest) *canaryTrial {
-	name, version := campaign.Campaign.Name, in.Version
+	name := campaign.Campaign.Name
+	version := in.Version
 	usesPolicy := campaign.Campaign.Policy == in.Name
 	if version == 0 && usesPolicy {
 		version = campaign.Canary
 	}
+
 	k := &canaryTrial{price: campaign.Price(), trial: api.CanaryTrial{Campaign: name, Rounds: []api.CanaryRound{}}}
+
 	// Go back from the newest round. If version is still 0, the first round with a canary of the policy sets it.
 	for _, r := range slices.Backward(s.Rounds(name)) {
 		decided := &r.Decided.Round
-		if decided.Canary == nil || r.Decided.Policy != in.Name || version != 0 && decided.Canary.PolicyVersion != version {
+		if decided.Canary == nil || r.Decided.Policy != in.Name ||
+			(version != 0 && decided.Canary.PolicyVersion != version) {
 			continue
 		}
-		if version = decided.Canary.PolicyVersion; k.trial.Stable == 0 {
+
+		version = decided.Canary.PolicyVersion
+		if k.trial.Stable == 0 {
 			k.trial.Stable = decided.PolicyVersion
 		}
 		space, ok := s.Space(r.Decided.Space, decided.SpaceVersion)
 		if !ok || len(k.rounds) == canaryRounds {
 			break
 		}
-		k.rounds, k.spaces = append(k.rounds, r), append(k.spaces, space.Space)
+
+		k.rounds = append(k.rounds, r)
+		k.spaces = append(k.spaces, space.Space)
 	}
+
 	slices.Reverse(k.rounds)
 	slices.Reverse(k.spaces)
 	k.trial.Canary = version
-	k.trial.Running = usesPolicy && version != 0 && version == campaign.Canary && campaign.Round < campaign.Campaign.Rounds &&
+	k.trial.Running = usesPolicy && version != 0 && version == campaign.Canary &&
+		campaign.Round < campaign.Campaign.Rounds &&
 		(campaign.State == state.Running || campaign.State == state.Paused)
 	if k.trial.Running && k.trial.Stable == 0 {
 		k.trial.Stable = campaign.PolicyVersion
@@ -119,36 +133,49 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 		if err != nil {
 			return err
 		}
+
 		times, err := c.queryByComponent(ctx, k.timesQuery(schema), k.sequence)
 		if err != nil {
 			return err
 		}
+
 		failures := map[[2]int64][2]float64{}
 		if query := k.failuresQuery(schema); query != "" {
-			if failures, err = c.queryByComponent(ctx, query, k.sequence); err != nil {
+			failures, err = c.queryByComponent(ctx, query, k.sequence)
+			if err != nil {
 				return err
 			}
 		}
+
 		for i := range k.rounds {
 			r := &k.rounds[i]
 			decided := &r.Decided.Round
 			var roundTotals [2]armTotals
 			for j := range decided.Components {
-				component, progress := &decided.Components[j], &r.Components[j]
+				component := &decided.Components[j]
+				progress := &r.Components[j]
 				arm := &roundTotals[0]
 				if component.Canary {
 					arm = &roundTotals[1]
 				}
-				// Training components give counts and times. Evaluation components drawn from the mixture give failures.
+
+				// Training components give counts and times. Evaluation components drawn from the mixture give
+				// failures.
 				key := [2]int64{int64(decided.Number), int64(component.Number)}
 				switch {
 				case component.Domain == loop.Train:
-					arm.add(&armTotals{samples: progress.Quota, accepted: progress.Committed, rejected: progress.Rejected,
-						measured: times[key][0], millis: times[key][1]})
+					arm.add(&armTotals{
+						samples:  progress.Quota,
+						accepted: progress.Committed,
+						rejected: progress.Rejected,
+						measured: times[key][0],
+						millis:   times[key][1],
+					})
 				case component.Source == loop.SourceMixture:
 					arm.add(&armTotals{evaluated: failures[key][0], failed: failures[key][1]})
 				}
 			}
+
 			for arm, canary := range []bool{false, true} {
 				sampler, err := loop.NewSampler(k.spaces[i], decided.Arm(canary))
 				if err != nil {
@@ -161,11 +188,17 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 				roundTotals[arm].effective = effective * float64(roundTotals[arm].samples)
 				totals[arm].add(&roundTotals[arm])
 			}
-			out := api.CanaryRound{Round: decided.Number, CanaryArms: compareTotals(&roundTotals[0], &roundTotals[1], &k.price)}
-			out.OnlyStable, out.OnlyCanary = boostedOnlyBy(k.spaces[i], decided, false), boostedOnlyBy(k.spaces[i], decided, true)
+
+			out := api.CanaryRound{
+				Round:      decided.Number,
+				CanaryArms: compareTotals(&roundTotals[0], &roundTotals[1], &k.price),
+			}
+			out.OnlyStable = boostedOnlyBy(k.spaces[i], decided, false)
+			out.OnlyCanary = boostedOnlyBy(k.spaces[i], decided, true)
 			k.trial.Rounds = append(k.trial.Rounds, out)
 		}
 	}
+
 	k.trial.Together = compareTotals(&totals[0], &totals[1], &k.price)
 	return nil
 }
@@ -178,6 +211,7 @@ func boostedOnlyBy(space *loop.Space, r *loop.Round, canary bool) (names []strin
 			return c.Domain == loop.Train && c.Canary == arm && c.Slice.Equal(slice)
 		})
 	}
+
 	for _, c := range r.Components {
 		if c.Domain != loop.Train || c.Canary != canary || len(c.Slice) == 0 || boosts(!canary, c.Slice) {
 			continue
@@ -198,13 +232,16 @@ func (c *routes) queryByComponent(ctx context.Context, query string, sequence ui
 		if err != nil {
 			return nil, err
 		}
+
 		for _, row := range table.Rows {
 			if len(row) != 4 {
 				return nil, fmt.Errorf("a row of %d columns", len(row))
 			}
+
 			var numbers [2]float64
 			for i := range numbers {
-				if numbers[i], err = route.CellFloat(row[2+i]); err != nil {
+				numbers[i], err = route.CellFloat(row[2+i])
+				if err != nil {
 					return nil, err
 				}
 			}
@@ -212,18 +249,22 @@ func (c *routes) queryByComponent(ctx context.Context, query string, sequence ui
 		}
 		more = table.Truncated && len(table.Rows) > 0
 	}
+
 	return out, nil
 }
 
 // splitCondition returns the SQL condition for the campaign's samples of a split in the compared rounds.
 func (k *canaryTrial) splitCondition(split string) string {
 	numbers := lists.Map(k.rounds, func(r state.Round) string { return strconv.Itoa(r.Decided.Round.Number) })
-	return fmt.Sprintf("campaign = %s AND split = '%s' AND round IN (%s)", api.SQLText(k.campaign.Name), split, humanize.List(numbers))
+	return fmt.Sprintf("campaign = %s AND split = '%s' AND round IN (%s)",
+		api.SQLText(k.campaign.Name), split, humanize.List(numbers))
 }
 
 // timesQuery returns a query for the number of accepted samples with a known generation time, and their total time.
 func (k *canaryTrial) timesQuery(schema string) string {
-	return fmt.Sprintf("SELECT round, component, count(millis), coalesce(sum(millis), 0)::DOUBLE FROM %s.samples WHERE %s GROUP BY ALL ORDER BY ALL", api.SQLName(schema), k.splitCondition("train"))
+	return fmt.Sprintf(
+		"SELECT round, component, count(millis), coalesce(sum(millis), 0)::DOUBLE FROM %s.samples WHERE %s GROUP BY ALL ORDER BY ALL",
+		api.SQLName(schema), k.splitCondition("train"))
 }
 
 // failuresQuery returns a query for the number of evaluated and of failed samples in each component. For each model
@@ -236,9 +277,11 @@ func (k *canaryTrial) failuresQuery(schema string) string {
 			versions = append(versions, fmt.Sprintf("(%s, %s, %d)", api.SQLText(line), api.SQLText(version), i))
 		}
 	}
+
 	if len(versions) == 0 {
 		return ""
 	}
+
 	return fmt.Sprintf(`WITH v(line, version, sealed) AS (VALUES %s),
 k AS (%[3]s),
 o AS (SELECT k.round, k.component, o.sample || k.place AS sample, o.model_line, v.sealed, o.failed::INTEGER AS failed
@@ -246,5 +289,6 @@ o AS (SELECT k.round, k.component, o.sample || k.place AS sample, o.model_line, 
 	WHERE o.campaign = %[4]s
 	QUALIFY v.sealed = max(v.sealed) OVER (PARTITION BY o.model_line, k.round))
 SELECT round, component, count(*), sum(failed)::DOUBLE FROM (SELECT round, component, sample, avg(failed) AS failed FROM o GROUP BY ALL) GROUP BY ALL ORDER BY ALL`,
-		humanize.List(versions), api.SQLName(schema), api.SamplesByPlace(schema, k.splitCondition("evaluation")), api.SQLText(k.campaign.Name), api.OfSample("o", "k"))
+		humanize.List(versions), api.SQLName(schema), api.SamplesByPlace(schema, k.splitCondition("evaluation")),
+		api.SQLText(k.campaign.Name), api.OfSample("o", "k"))
 }

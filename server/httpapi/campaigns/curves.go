@@ -27,10 +27,18 @@ type learningCurves struct {
 
 func newLearningCurves(inputs *forecastInputs, entry int) *learningCurves {
 	modelLine := inputs.campaign.LearnFrom[entry].ModelLine
-	c := &learningCurves{forecastInputs: inputs, entry: entry, modelLine: modelLine, latestRoundSamples: make([]int64, len(inputs.slices))}
+	c := &learningCurves{
+		forecastInputs:     inputs,
+		entry:              entry,
+		modelLine:          modelLine,
+		latestRoundSamples: make([]int64, len(inputs.slices)),
+	}
+
 	// There is one more curve than slices: the last is the fallback for the overall curve. See loadOutcomes.
 	for range len(inputs.slices) + 1 {
-		c.points = append(c.points, lists.Map(inputs.sealed[modelLine], func(version string) api.ForecastPoint { return api.ForecastPoint{ModelVersion: version} }))
+		c.points = append(c.points, lists.Map(inputs.sealed[modelLine], func(version string) api.ForecastPoint {
+			return api.ForecastPoint{ModelVersion: version}
+		}))
 	}
 	return c
 }
@@ -54,24 +62,37 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, queries route.Queries
 		case i == len(c.slices):
 			condition = "true"
 		case i > 0:
-			condition = api.InSlice(c.space, c.slices[i]) + " AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
+			condition = api.InSlice(c.space, c.slices[i]) +
+				" AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
 		}
-		selects = append(selects, fmt.Sprintf(`SELECT %d, model_version, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed) FROM o WHERE %s GROUP BY ALL`, i, condition))
+
+		selects = append(selects,
+			fmt.Sprintf(`SELECT %d, model_version, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed) FROM o WHERE %s GROUP BY ALL`,
+				i, condition))
 	}
-	table, err := queries.Query(ctx, "WITH o AS ("+c.outcomeSelection(schema).Query()+")\n"+strings.Join(selects, "\nUNION ALL "), c.sequence)
+
+	table, err := queries.Query(ctx,
+		"WITH o AS ("+c.outcomeSelection(schema).Query()+")\n"+strings.Join(selects, "\nUNION ALL "), c.sequence)
 	if err != nil {
 		return err
 	}
+
 	for _, row := range table.Rows {
 		if len(row) != 5 {
 			return fmt.Errorf("a row of %d columns", len(row))
 		}
+
 		// The columns are the curve's index, the version, and the numbers of rows, groups and failures.
-		if sliceIndex, versionIndex := route.CellInt(row[0]), slices.Index(c.sealed[c.modelLine], fmt.Sprint(row[1])); versionIndex >= 0 {
+		sliceIndex := route.CellInt(row[0])
+		versionIndex := slices.Index(c.sealed[c.modelLine], fmt.Sprint(row[1]))
+		if versionIndex >= 0 {
 			point := &c.points[sliceIndex][versionIndex]
-			point.Rows, point.Groups, point.Failures = route.CellInt(row[2]), route.CellInt(row[3]), route.CellInt(row[4])
+			point.Rows = route.CellInt(row[2])
+			point.Groups = route.CellInt(row[3])
+			point.Failures = route.CellInt(row[4])
 		}
 	}
+
 	if !slices.ContainsFunc(c.points[0], func(point api.ForecastPoint) bool { return point.Rows > 0 }) {
 		c.points[0] = c.points[len(c.slices)]
 	}
@@ -85,13 +106,16 @@ func (c *learningCurves) loadSampleCounts(ctx context.Context, queries route.Que
 	if err != nil {
 		return err
 	}
+
 	for _, row := range table.Rows {
 		if len(row) != 4 {
 			return fmt.Errorf("a row of %d columns", len(row))
 		}
+
 		// The columns are the slice's index, the version, its new samples, and those of them in the latest round.
 		sliceIndex := route.CellInt(row[0])
 		c.latestRoundSamples[sliceIndex] += route.CellInt(row[3])
+
 		// The version is NULL for samples that no version has trained on yet.
 		if version, ok := row[1].(string); ok {
 			if versionIndex := slices.Index(c.sealed[c.modelLine], version); versionIndex >= 0 {
@@ -99,6 +123,7 @@ func (c *learningCurves) loadSampleCounts(ctx context.Context, queries route.Que
 			}
 		}
 	}
+
 	// The query counts a sample only for the first version that could learn from it, so accumulate the counts.
 	for _, points := range c.points[:len(c.slices)] {
 		for i := range points[min(1, len(points)):] {
@@ -111,14 +136,26 @@ func (c *learningCurves) loadSampleCounts(ctx context.Context, queries route.Que
 // outcomeSelection selects the outcomes of the model line's sealed versions that the campaign learns from.
 func (c *learningCurves) outcomeSelection(schema string) *api.JudgedBy {
 	versions := lists.Map(c.sealed[c.modelLine], api.SQLText)
-	return &api.JudgedBy{Schema: schema, Campaign: c.campaign, Entry: c.entry, Where: "model_version IN (" + humanize.List(versions) + ")"}
+	return &api.JudgedBy{
+		Schema:   schema,
+		Campaign: c.campaign,
+		Entry:    c.entry,
+		Where:    "model_version IN (" + humanize.List(versions) + ")",
+	}
 }
 
 // forecast extrapolates the curve of the i-th slice to the additional samples. A slice gets the same share of those as
 // it has in the latest round.
 func (c *learningCurves) forecast(i int) api.SliceForecast {
 	learnFrom := &c.campaign.LearnFrom[c.entry]
-	out := api.SliceForecast{ModelLine: learnFrom.ModelLine, Task: learnFrom.Task, Metric: learnFrom.Metric, Name: c.space.Describe(c.slices[i]), Slice: c.space.Names(c.slices[i]), Curve: c.points[i]}
+	out := api.SliceForecast{
+		ModelLine: learnFrom.ModelLine,
+		Task:      learnFrom.Task,
+		Metric:    learnFrom.Metric,
+		Name:      c.space.Describe(c.slices[i]),
+		Slice:     c.space.Names(c.slices[i]),
+		Curve:     c.points[i],
+	}
 	if c.campaign.SearchRounds > 0 {
 		// The versions that were trained on the search have none of the training set's samples.
 		searchVersions := lists.Count(c.points[0], func(p api.ForecastPoint) bool { return p.Samples == 0 })
@@ -127,7 +164,12 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 
 	points := make([]loop.CurvePoint, len(out.Curve))
 	for j, point := range out.Curve {
-		points[j] = loop.CurvePoint{Samples: point.Samples, Rows: point.Rows, Groups: point.Groups, Failures: point.Failures}
+		points[j] = loop.CurvePoint{
+			Samples:  point.Samples,
+			Rows:     point.Rows,
+			Groups:   point.Groups,
+			Failures: point.Failures,
+		}
 		out.Samples = max(out.Samples, point.Samples)
 	}
 	out.Estimated = i > 0 && c.sampling != Sampling{}
@@ -137,9 +179,13 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 		out.More = (c.extraSamples*uint64(c.latestRoundSamples[i]) + total/2) / total
 	}
 	extrapolation := loop.Extrapolate(points, out.More)
-	out.Outlook, out.Sentence = extrapolation.Outlook, extrapolation.Sentence(out.Name)
+	out.Outlook = extrapolation.Outlook
+	out.Sentence = extrapolation.Sentence(out.Name)
 	if extrapolation.Enough {
-		out.Now, out.Then, out.Gain, out.Best = &extrapolation.Now, &extrapolation.Then, &extrapolation.Gain, &extrapolation.Best
+		out.Now = &extrapolation.Now
+		out.Then = &extrapolation.Then
+		out.Gain = &extrapolation.Gain
+		out.Best = &extrapolation.Best
 	}
 	return out
 }

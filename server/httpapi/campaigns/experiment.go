@@ -25,7 +25,8 @@ type experimentRequest struct {
 }
 
 func (c *routes) registerExperiments(to huma.API) {
-	route.Add(to, c, c.showExperiment, route.Get("/v1/experiments/{name}", "show-experiment", "Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
+	route.Add(to, c, c.showExperiment, route.Get("/v1/experiments/{name}", "show-experiment",
+		"Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
 }
 
 func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api.Experiment, error) {
@@ -38,10 +39,13 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api
 			}
 		}
 	})
+
 	i := slices.Index(names, controlArm)
 	if i < 0 {
-		return e, loop.NotFound("experiment", "there is no experiment %q: no campaign is called %s.%s (hone campaign list)", in.Name, in.Name, controlArm)
+		return e, loop.NotFound("experiment",
+			"there is no experiment %q: no campaign is called %s.%s (hone campaign list)", in.Name, in.Name, controlArm)
 	}
+
 	// Describe the arms, the control first.
 	for _, name := range append([]string{controlArm}, slices.Delete(names, i, i+1)...) {
 		arm, err := c.arm(ctx, in.Name, name)
@@ -50,19 +54,26 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api
 		}
 		e.Arms = append(e.Arms, arm)
 	}
-	source, entries := comparison.Source{Query: c.Queries.Query}, 0
+
+	source := comparison.Source{Query: c.Queries.Query}
+	entries := 0
 	c.View(ctx, func(s *state.State) {
 		describeArms(s, &e)
 		if control, ok := s.CampaignSpec(e.Arms[0].Campaign); ok {
 			space, _ := s.Space(control.Space, 0)
-			source.Space, source.Sequence, entries = space.Space, s.Sequence(), len(control.LearnFrom)
+			source.Space = space.Space
+			source.Sequence = s.Sequence()
+			entries = len(control.LearnFrom)
 		}
 	})
+
 	compareArms(&e)
+
 	// Compare the arms' models, for each learn_from entry of the control.
 	var err error
 	for entry := 0; entry < entries && err == nil; entry++ {
-		if source.Schema, err = api.Schema(ctx, source.Query, source.Space.Name, source.Sequence); err == nil {
+		source.Schema, err = api.Schema(ctx, source.Query, source.Space.Name, source.Sequence)
+		if err == nil {
 			err = addModels(ctx, &e, source, entry, in.EvalSet)
 		}
 	}
@@ -75,10 +86,12 @@ func compareArms(e *api.Experiment) {
 	for i := range e.Arms[1:] {
 		a := &e.Arms[i+1]
 		if a.Requested != control.Requested {
-			e.Uneven = append(e.Uneven, fmt.Sprintf("%s requests %s samples, and the control %s", a.Arm, humanize.Thousands(a.Requested), humanize.Thousands(control.Requested)))
+			e.Uneven = append(e.Uneven, fmt.Sprintf("%s requests %s samples, and the control %s",
+				a.Arm, humanize.Thousands(a.Requested), humanize.Thousands(control.Requested)))
 		}
 		if a.Round != control.Round {
-			e.Uneven = append(e.Uneven, fmt.Sprintf("%s is in round %d, and the control in round %d", a.Arm, a.Round, control.Round))
+			e.Uneven = append(e.Uneven,
+				fmt.Sprintf("%s is in round %d, and the control in round %d", a.Arm, a.Round, control.Round))
 		}
 	}
 }
@@ -88,22 +101,37 @@ func (c *routes) arm(ctx context.Context, experiment, name string) (api.Experime
 	if err != nil {
 		return api.ExperimentArm{}, err
 	}
-	a := api.ExperimentArm{Arm: name, Campaign: campaign.Name, Policy: campaign.Policy, State: campaign.State, Round: campaign.Round,
-		Requested: campaign.Requested, Committed: campaign.Committed, Rejected: campaign.Rejected, Models: []api.ExperimentModel{}}
+
+	a := api.ExperimentArm{
+		Arm:       name,
+		Campaign:  campaign.Name,
+		Policy:    campaign.Policy,
+		State:     campaign.State,
+		Round:     campaign.Round,
+		Requested: campaign.Requested,
+		Committed: campaign.Committed,
+		Rejected:  campaign.Rejected,
+		Models:    []api.ExperimentModel{},
+	}
+
 	c.View(ctx, func(s *state.State) {
 		if campaign.Round == 0 {
 			return
 		}
+
 		var round api.Round
-		if round, err = decidedRound(s, &RoundPath{Name: campaign.Name, Number: campaign.Round}); err != nil || round.Decision == nil {
+		round, err = decidedRound(s, &RoundPath{Name: campaign.Name, Number: campaign.Round})
+		if err != nil || round.Decision == nil {
 			return
 		}
+
 		for _, k := range round.Decision.Components {
 			if k.Domain == loop.Train.String() && len(k.Slice) > 0 {
 				a.Boosted += k.Share
 			}
 		}
 	})
+
 	if err == nil {
 		a.Cost, a.Training, err = c.armCost(ctx, campaign.Name)
 	}

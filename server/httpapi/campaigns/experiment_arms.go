@@ -24,51 +24,66 @@ func describeArms(s *state.State, e *api.Experiment) {
 		if !ok {
 			continue
 		}
+
 		space := s.CampaignSpace(&c)
 		rules := append(loop.SettingsRules{{Settings: c.Campaign.Settings}}, c.Campaign.SettingsFor...)
 		traits := rules.Describe(space.Space)
 		for _, p := range c.Campaign.Hold {
 			traits = append(traits, "holds "+space.Space.Describe(loop.Slice{p}))
 		}
+
 		rules = slices.DeleteFunc(rules, func(r loop.SettingsRule) bool { return r.Split == loop.Train.String() })
 		if i == 0 {
-			control, evaluation = traits, rules
+			control = traits
+			evaluation = rules
 			continue
 		}
-		a.Differs = slices.DeleteFunc(traits, func(trait string) bool { return trait == "" || slices.Contains(control, trait) })
+
+		a.Differs = slices.DeleteFunc(traits, func(trait string) bool {
+			return trait == "" || slices.Contains(control, trait)
+		})
 		if c.Requested[loop.Evaluation] > 0 && !reflect.DeepEqual(rules, evaluation) {
 			e.Uneven = append(e.Uneven, a.Arm+" generates its evaluation samples with other settings than the control")
 		}
 	}
 }
 
-// armCost returns what a campaign has spent in all, and on its training samples. It divides cost as the cost report does.
+// armCost returns what a campaign has spent in all, and on its training samples. It divides cost as the cost report
+// does.
 func (c *routes) armCost(ctx context.Context, name string) (total, training api.Cost, err error) {
 	var campaign state.Campaign
 	var sequence uint64
-	c.View(ctx, func(s *state.State) { campaign, _ = s.Campaign(name); sequence = s.Sequence() })
+	c.View(ctx, func(s *state.State) {
+		campaign, _ = s.Campaign(name)
+		sequence = s.Sequence()
+	})
 	if campaign.Spent.Millis == 0 {
 		return total, training, nil
 	}
+
 	schema, err := api.Schema(ctx, c.Queries.Query, campaign.Campaign.Space, sequence)
 	if err != nil {
 		return total, training, err
 	}
-	table, err := c.Queries.Query(ctx, fmt.Sprintf(`SELECT split, count(*)::VARCHAR, coalesce(sum(millis), 0)::BIGINT::VARCHAR FROM (
+	table, err := c.Queries.Query(ctx,
+		fmt.Sprintf(`SELECT split, count(*)::VARCHAR, coalesce(sum(millis), 0)::BIGINT::VARCHAR FROM (
 	SELECT split, millis FROM %[1]s.samples WHERE campaign = %[2]s UNION ALL SELECT split, millis FROM %[1]s.verdicts WHERE campaign = %[2]s
 ) GROUP BY ALL ORDER BY ALL`, api.SQLName(schema), api.SQLText(name)), sequence)
 	if err != nil {
 		return total, training, err
 	}
+
 	splits := make([]budget.Work, len(table.Rows))
 	for i, row := range table.Rows {
 		splits[i].Slice = fmt.Sprint(row[0])
 		for j, to := range []*uint64{&splits[i].Attempts, &splits[i].Millis} {
-			if *to, err = strconv.ParseUint(fmt.Sprint(row[1+j]), 10, 64); err != nil {
+			*to, err = strconv.ParseUint(fmt.Sprint(row[1+j]), 10, 64)
+			if err != nil {
 				return total, training, err
 			}
 		}
 	}
+
 	var trainingSpent state.Spent
 	for _, row := range budget.Apportion(campaign.Spent, splits, api.CauseLost) {
 		if row.Slice == loop.Train.String() {

@@ -52,19 +52,28 @@ type forecastRequest struct {
 }
 
 func (c *routes) readForecastInputs(ctx context.Context, name string) (inputs forecastInputs, err error) {
-	inputs.sealed, inputs.extraSamples = map[string][]string{}, forecastSamples
+	inputs.sealed = map[string][]string{}
+	inputs.extraSamples = forecastSamples
 	models, err := c.Coordinator.Models(ctx, name)
 	if err != nil {
 		return inputs, err
 	}
+
 	err = c.viewCampaign(ctx, name, func(s *state.State, campaign *state.Campaign, space *loop.Space) {
-		inputs.campaign, inputs.space, inputs.sequence = campaign.Campaign, space, s.Sequence()
+		inputs.campaign = campaign.Campaign
+		inputs.space = space
+		inputs.sequence = s.Sequence()
+
 		for _, from := range inputs.campaign.LearnFrom {
 			sealed := models.Sealed(s, from.ModelLine)
-			inputs.sealed[from.ModelLine] = lists.Map(sealed[max(0, len(sealed)-forecastVersions):], func(v state.ModelVersion) string { return v.Version })
+			inputs.sealed[from.ModelLine] = lists.Map(sealed[max(0, len(sealed)-forecastVersions):],
+				func(v state.ModelVersion) string { return v.Version })
 		}
-		rounds, largest := s.Rounds(name), uint64(0)
+
+		rounds := s.Rounds(name)
+		largest := uint64(0)
 		inputs.slices = append([]loop.Slice{nil}, Boosted(rounds)...)
+
 		for _, round := range rounds {
 			for k := range round.Decided.Round.Components {
 				largest = max(largest, round.Decided.Round.Components[k].Quota)
@@ -72,6 +81,7 @@ func (c *routes) readForecastInputs(ctx context.Context, name string) (inputs fo
 		}
 		inputs.sampling = NewSampling(campaign.Total.Committed, largest)
 	})
+
 	return inputs, err
 }
 
@@ -92,8 +102,10 @@ func Boosted(rounds []state.Round) []loop.Slice {
 		}
 		return &found[index]
 	}
+
 	for n := range rounds {
-		decided, latest := &rounds[n].Decided.Round, n == len(rounds)-1
+		decided := &rounds[n].Decided.Round
+		latest := n == len(rounds)-1
 		for _, k := range decided.Components {
 			if k.Domain == loop.Train && len(k.Slice) > 0 {
 				f := findOrAdd(k.Slice)
@@ -101,12 +113,14 @@ func Boosted(rounds []state.Round) []loop.Slice {
 				f.prioritised = f.prioritised || latest
 			}
 		}
+
 		for _, m := range decided.Memory.Slices {
 			if latest && m.Quarantined {
 				findOrAdd(m.Slice).prioritised = true
 			}
 		}
 	}
+
 	slices.SortStableFunc(found, func(a, b sliceUsage) int {
 		return cmp.Or(trueFirst(a.prioritised, b.prioritised), cmp.Compare(b.samples, a.samples))
 	})
@@ -129,10 +143,12 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 	if err != nil {
 		return api.Forecast{}, err
 	}
+
 	spent, err := c.readSpending(ctx, in.Name)
 	if err != nil {
 		return api.Forecast{}, err
 	}
+
 	switch {
 	case in.Samples > 0 && in.Money > 0:
 		return api.Forecast{}, invalid.Errorf("money", "both samples and money are set").
@@ -140,11 +156,22 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 	case in.Samples > 0:
 		inputs.extraSamples = in.Samples
 	case in.Money > 0:
-		if inputs.extraSamples, err = spent.samplesFor(in.Money); err != nil {
+		inputs.extraSamples, err = spent.samplesFor(in.Money)
+		if err != nil {
 			return api.Forecast{}, err
 		}
 	}
-	out := api.Forecast{Campaign: in.Name, More: inputs.extraSamples, Cost: spent.estimateCost(inputs.extraSamples), Sequence: inputs.sequence, Spent: spent.total(), Generators: spent.generators, Slices: []api.SliceForecast{}}
+
+	out := api.Forecast{
+		Campaign:   in.Name,
+		More:       inputs.extraSamples,
+		Cost:       spent.estimateCost(inputs.extraSamples),
+		Sequence:   inputs.sequence,
+		Spent:      spent.total(),
+		Generators: spent.generators,
+		Slices:     []api.SliceForecast{},
+	}
+
 	// Forecast each slice for each learn_from entry. forecastedSlices is parallel to out.Slices.
 	var forecastedSlices []loop.Slice
 	schema := ""
@@ -152,7 +179,8 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 		curves := newLearningCurves(&inputs, entry)
 		if len(inputs.sealed[curves.modelLine]) > 0 {
 			if schema == "" {
-				if schema, err = c.schema(ctx, &inputs); err != nil {
+				schema, err = c.schema(ctx, &inputs)
+				if err != nil {
 					return api.Forecast{}, err
 				}
 			}
@@ -160,23 +188,33 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 				return api.Forecast{}, fmt.Errorf("forecast of %s: %w", in.Name, err)
 			}
 		}
+
 		for i := range inputs.slices {
 			forecast := curves.forecast(i)
 			if forecast.Outlook == loop.Unlearnable {
-				if forecast.Examples, _, err = curves.failures(ctx, c.TrustedQueries, schema, inputs.slices[i], forecastExamples); err != nil {
+				forecast.Examples, _, err = curves.failures(ctx, c.TrustedQueries,
+					schema, inputs.slices[i], forecastExamples)
+				if err != nil {
 					return api.Forecast{}, fmt.Errorf("forecast of %s: %w", in.Name, err)
 				}
 			}
-			out.Slices, forecastedSlices = append(out.Slices, forecast), append(forecastedSlices, inputs.slices[i])
+			out.Slices = append(out.Slices, forecast)
+			forecastedSlices = append(forecastedSlices, inputs.slices[i])
 		}
 	}
+
 	out.Flat = spent.flatSlices(inputs.space, out.Slices, forecastedSlices)
+
 	// A slice is flat if, for example, damping found no progress since it was first boosted. Its curve covers all
 	// versions and may still fall, so do not claim that more samples pay.
 	for i := range out.Slices {
-		if f := &out.Slices[i]; f.Outlook == loop.Pays && slices.ContainsFunc(out.Flat, func(flat api.FlatSlice) bool { return flat.Name == inputs.space.Describe(forecastedSlices[i]) }) {
+		f := &out.Slices[i]
+		if f.Outlook == loop.Pays && slices.ContainsFunc(out.Flat, func(flat api.FlatSlice) bool {
+			return flat.Name == inputs.space.Describe(forecastedSlices[i])
+		}) {
 			f.Outlook = loop.Unclear
-			f.Sentence = strings.TrimSuffix(f.Sentence, " More of it pays.") + " But its own samples have shown no significant progress so far, so whether more would pay is open."
+			f.Sentence = strings.TrimSuffix(f.Sentence, " More of it pays.") +
+				" But its own samples have shown no significant progress so far, so whether more would pay is open."
 		}
 	}
 	return out, nil

@@ -18,13 +18,16 @@ import (
 
 // pinGates validates a campaign's gates and their parameters, and pins their references. A dataset that is named
 // without a version gets the version in keep, if it is there, and otherwise its latest.
-func (c *routes) pinGates(ctx context.Context, space *loop.Space, campaign *loop.Campaign, keep []loop.Reference) (err error) {
+func (c *routes) pinGates(
+	ctx context.Context, space *loop.Space, campaign *loop.Campaign, keep []loop.Reference,
+) (err error) {
 	if err := c.Gates.CheckGates(campaign.Gates); err != nil {
 		return err
 	}
 	if err := campaign.Gating().Validate(campaign.Gates); err != nil {
 		return err
 	}
+
 	gates, ok := c.Gates.(route.ConfigurableGates)
 	if !ok {
 		if len(campaign.GateSetups) > 0 {
@@ -33,13 +36,18 @@ func (c *routes) pinGates(ctx context.Context, space *loop.Space, campaign *loop
 		}
 		return nil
 	}
-	campaign.GateSetups, err = gates.Pin(ctx, space, campaign.Gates, campaign.GateSetups, func(name string, version int) (r loop.Reference, err error) {
-		if i := slices.IndexFunc(keep, func(r loop.Reference) bool { return r.Dataset == name && (version == 0 || version == r.Version) }); i >= 0 {
-			return keep[i], nil
-		}
-		c.View(ctx, func(s *state.State) { r, err = findReference(s, campaign, name, version) })
-		return r, err
-	})
+
+	campaign.GateSetups, err = gates.Pin(ctx, space, campaign.Gates, campaign.GateSetups,
+		func(name string, version int) (r loop.Reference, err error) {
+			i := slices.IndexFunc(keep, func(r loop.Reference) bool {
+				return r.Dataset == name && (version == 0 || version == r.Version)
+			})
+			if i >= 0 {
+				return keep[i], nil
+			}
+			c.View(ctx, func(s *state.State) { r, err = findReference(s, campaign, name, version) })
+			return r, err
+		})
 	return err
 }
 
@@ -56,7 +64,14 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 		return loop.Reference{}, invalid.Errorf("", "dataset %q has no version %d", name, version).
 			WithRemedy("its latest is %d", latest.Version)
 	}
-	r := loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest.Digest, Samples: d.Samples, Protected: d.Protected()}
+
+	r := loop.Reference{
+		Dataset:   d.Name,
+		Version:   d.Version,
+		Manifest:  d.Manifest.Digest,
+		Samples:   d.Samples,
+		Protected: d.Protected(),
+	}
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
 		return r, &loop.Error{Problem: retiredMessage(&d), Remedy: "name another dataset or version"}
 	}
@@ -78,6 +93,7 @@ func referencesOf(g *loop.Gating) (all []loop.Reference) {
 	if g == nil {
 		return nil
 	}
+
 	for _, gate := range lists.SortedKeys(g.Setups) {
 		references := g.Setups[gate].References
 		for _, parameter := range lists.SortedKeys(references) {
@@ -110,19 +126,25 @@ func (c *routes) addGateStatus(ctx context.Context, out *api.Campaign) {
 		if !ok { // deleted or hidden meanwhile
 			return
 		}
+
 		version := s.CampaignSpace(&campaign)
-		space, gating = version.Space, s.Gating(out.Name)
-		out.GateSetups, out.FalseRejections = api.NewGateSetups(campaign.Campaign.GateSetups), campaign.Campaign.FalseRejections
+		space = version.Space
+		gating = s.Gating(out.Name)
+		out.GateSetups = api.NewGateSetups(campaign.Campaign.GateSetups)
+		out.FalseRejections = campaign.Campaign.FalseRejections
+
 		for _, r := range referencesOf(gating) {
 			if d, _ := s.Dataset(r.Dataset, r.Version); d.Retired != nil {
 				out.RetiredReferences = append(out.RetiredReferences, retiredMessage(&d))
 			}
 		}
 	})
+
 	gates, ok := c.Gates.(route.ConfigurableGates)
 	if !ok || space == nil {
 		return
 	}
+
 	generating := out.State == api.CampaignRunning && c.Node.Leading()
 	out.GateStatus = gates.Status(space, out.Gates, gating, generating)
 	for _, status := range out.GateStatus {

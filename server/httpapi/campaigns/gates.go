@@ -13,10 +13,12 @@ import (
 )
 
 func (c *routes) registerGates(to huma.API) {
-	route.Add(to, c, c.changeGates, route.Post("/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.changeGates, route.Post("/v1/campaigns/{name}/gates", "change-gates",
+		"Replace a campaign's gates", "Campaigns", api.RoleTuner),
 		"The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates",
 		"rejected keep their verdict.")
-	route.Add(to, c, c.listGates, route.Get("/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
+	route.Add(to, c, c.listGates, route.Get("/v1/gates", "list-gates",
+		"List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
 		"A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator",
 		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots.")
 }
@@ -25,6 +27,7 @@ func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
 	if pool, ok := c.Gates.(route.GatePool); ok {
 		return pool.Describe(c.Coordinator.GateQueues()), nil
 	}
+
 	members := c.Gates.Members()
 	out := api.GateList{Gates: make([]api.Gate, 0, len(members)), Pool: api.GatePool{Machines: []api.GateMachine{}}}
 	var parameters map[string][]loop.GateParameter
@@ -38,8 +41,15 @@ func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
 }
 
 func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.ChangeGates]) (api.Campaign, error) {
-	command := state.ChangeGates{Campaign: in.Name, Version: in.Body.Version, Gates: in.Body.Gates, FalseRejections: in.Body.FalseRejections,
-		Author: in.Body.Author, Reason: in.Body.Reason}
+	command := state.ChangeGates{
+		Campaign:        in.Name,
+		Version:         in.Body.Version,
+		Gates:           in.Body.Gates,
+		FalseRejections: in.Body.FalseRejections,
+		Author:          in.Body.Author,
+		Reason:          in.Body.Reason,
+	}
+
 	var current *loop.Campaign
 	var space state.SpaceVersion
 	c.View(ctx, func(s *state.State) {
@@ -48,9 +58,13 @@ func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.Change
 			space, _ = s.Space(current.Space, campaign.SpaceVersion)
 		}
 	})
+
 	if current != nil { // otherwise the state machine reports the unknown campaign
 		next := *current
-		next.Gates, next.GateSetups, next.FalseRejections = in.Body.Gates, loop.GateSetups{}, in.Body.FalseRejections
+		next.Gates = in.Body.Gates
+		next.GateSetups = loop.GateSetups{}
+		next.FalseRejections = in.Body.FalseRejections
+
 		for name, values := range in.Body.Parameters {
 			if parameters, err := loop.CanonicalParameters(values); err != nil {
 				return api.Campaign{}, err
@@ -58,6 +72,7 @@ func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.Change
 				next.GateSetups[name] = loop.GateSetup{Parameters: parameters}
 			}
 		}
+
 		if err := c.pinGates(ctx, space.Space, &next, nil); err != nil {
 			return api.Campaign{}, err
 		}
@@ -66,10 +81,12 @@ func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.Change
 			return api.Campaign{}, err
 		}
 	}
-	return c.amend(ctx, in.Name, command.Version, func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
-		command.Version = version
-		return state.Command{ChangeGates: &command}, nil, nil
-	})
+
+	return c.amend(ctx, in.Name, command.Version,
+		func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
+			command.Version = version
+			return state.Command{ChangeGates: &command}, nil, nil
+		})
 }
 
 // checkGeneratorFits rejects a campaign whose generator cannot produce what it requests. If the campaign exists, the

@@ -32,7 +32,13 @@ type listEntry struct {
 
 func newListEntry(s *state.State, l *coordinator.Leadership, c *state.Campaign) listEntry {
 	domain := countedDomain(c.Campaign)
-	e := listEntry{Campaign: c, state: coordinator.StateOf(s, c), requested: c.Requested[domain], committed: c.Domains[domain].Committed, rejected: c.Domains[domain].Rejected}
+	e := listEntry{
+		Campaign:  c,
+		state:     coordinator.StateOf(s, c),
+		requested: c.Requested[domain],
+		committed: c.Domains[domain].Committed,
+		rejected:  c.Domains[domain].Rejected,
+	}
 	if e.state == api.CampaignRunning {
 		e.rate = l.Throughput(c.Campaign.Name)
 	}
@@ -54,7 +60,9 @@ var campaignOrders = route.SortKeys[listEntry]{
 	"name":     route.By(func(e listEntry) string { return e.Campaign.Campaign.Name }),
 	"progress": route.By(func(e listEntry) float64 { return float64(e.committed) / math.Max(1, float64(e.requested)) }),
 	"rate":     route.By(func(e listEntry) float64 { return e.rate }),
-	"rejected": route.By(func(e listEntry) float64 { return float64(e.rejected) / math.Max(1, float64(e.rejected+e.committed)) }),
+	"rejected": route.By(func(e listEntry) float64 {
+		return float64(e.rejected) / math.Max(1, float64(e.rejected+e.committed))
+	}),
 	"cost": func(a, b listEntry) int {
 		return cmp.Or(cmp.Compare(a.Spent.Micros, b.Spent.Micros), cmp.Compare(a.Spent.Millis, b.Spent.Millis))
 	},
@@ -70,23 +78,31 @@ func (c *routes) listCampaigns(ctx context.Context, in *listQuery) (api.Campaign
 	if err != nil {
 		return api.CampaignList{}, err
 	}
-	out, totals := api.CampaignList{Campaigns: []api.CampaignSummary{}}, new(api.CampaignTotals)
+
+	out := api.CampaignList{Campaigns: []api.CampaignSummary{}}
+	totals := new(api.CampaignTotals)
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		all := s.Campaigns()
 		for i := range all {
 			e, definition := newListEntry(s, l, &all[i]), all[i].Campaign
 			group, order := e.group()
 			*[...]*int{&totals.Running, &totals.Paused, &totals.Ended}[order]++
-			totals.Committed, totals.Rejected, totals.Rate = totals.Committed+e.committed, totals.Rejected+e.rejected, totals.Rate+e.rate
-			if (in.Name == "" || in.Name == definition.Name) && (in.State == "" || in.State == group) && page.Matches(definition.Name, definition.Space, definition.Generator, definition.Owner) {
+			totals.Committed = totals.Committed + e.committed
+			totals.Rejected = totals.Rejected + e.rejected
+			totals.Rate = totals.Rate + e.rate
+			if (in.Name == "" || in.Name == definition.Name) && (in.State == "" || in.State == group) &&
+				page.Matches(definition.Name, definition.Space, definition.Generator, definition.Owner) {
 				page.Add(e)
 			}
 		}
+
 		for _, e := range page.Entries() {
 			out.Campaigns = append(out.Campaigns, summary(c.Server, s, l, &e, in.Progress))
 		}
 	})
-	if out.Total = page.Total; in.Progress {
+
+	out.Total = page.Total
+	if in.Progress {
 		out.Totals = totals
 	}
 	return out, nil
@@ -104,19 +120,37 @@ func Summaries(ctx context.Context, c *route.Server) []api.CampaignSummary {
 	return out
 }
 
-func summary(c *route.Server, s *state.State, l *coordinator.Leadership, e *listEntry, progress bool) api.CampaignSummary {
+func summary(
+	c *route.Server, s *state.State, l *coordinator.Leadership, e *listEntry, progress bool,
+) api.CampaignSummary {
 	definition := e.Campaign.Campaign
-	obstacles, models := l.Obstacles(s, definition), c.Coordinator.KnownModels(definition.Name)
+	obstacles := l.Obstacles(s, definition)
+	models := c.Coordinator.KnownModels(definition.Name)
 	out := api.CampaignSummary{
-		Name: definition.Name, State: e.state, Space: definition.Space, Requested: e.requested, Committed: e.committed, Round: e.Round, Rounds: definition.Rounds,
-		Deadline: formatDeadline(e.Deadline), Completion: completion(l.Completion(s, e.Campaign)),
-		Halt: l.Stalled(s, e.Campaign), Partial: describePartialEvaluation(s, definition, models),
+		Name:       definition.Name,
+		State:      e.state,
+		Space:      definition.Space,
+		Requested:  e.requested,
+		Committed:  e.committed,
+		Round:      e.Round,
+		Rounds:     definition.Rounds,
+		Deadline:   formatDeadline(e.Deadline),
+		Completion: completion(l.Completion(s, e.Campaign)),
+		Halt:       l.Stalled(s, e.Campaign),
+		Partial:    describePartialEvaluation(s, definition, models),
 	}
 	if definition.Priority != loop.PriorityNormal {
 		out.Priority = definition.Priority.String()
 	}
+
 	if progress {
-		out.Progress = &api.CampaignProgress{Owner: definition.Owner, Rejected: e.rejected, Rate: e.rate, Cost: metered(definition, e.Spent), Money: definition.Money}
+		out.Progress = &api.CampaignProgress{
+			Owner:    definition.Owner,
+			Rejected: e.rejected,
+			Rate:     e.rate,
+			Cost:     metered(definition, e.Spent),
+			Money:    definition.Money,
+		}
 		if obstacles != nil {
 			out.Progress.Waiting = waiting(s, e.Campaign, obstacles, &models)
 		}

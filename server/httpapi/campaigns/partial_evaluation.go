@@ -33,7 +33,8 @@ func partialEvaluationNotes(s *state.State, models []loop.EvidenceModel) (notes 
 		v, _ := s.Model(m.ModelLine, m.Version)
 		for _, p := range v.Partial {
 			if m.EvalSet == "" || p.EvalSet == m.EvalSet || strings.HasPrefix(p.EvalSet, m.EvalSet+"@") {
-				notes = append(notes, fmt.Sprintf("%s@%s was judged on %d of %d examples of %s", m.ModelLine, m.Version, p.Examples, p.Of, p.EvalSet))
+				notes = append(notes, fmt.Sprintf("%s@%s was judged on %d of %d examples of %s",
+					m.ModelLine, m.Version, p.Examples, p.Of, p.EvalSet))
 			}
 		}
 	}

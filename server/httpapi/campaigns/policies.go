@@ -51,15 +51,21 @@ func (c *routes) registerPolicies(to huma.API) {
 	route.Add(to, c, c.putPolicy, post("/v1/policies", "put-policy", "Create or update a policy"),
 		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this version, until any newer version is stored.")
 	route.DescribeDocumentBody(to, "/v1/policies", "policy", policyExample)
-	route.Add(to, c, c.listPolicies, route.Get("/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer))
-	route.Add(to, c, c.showPolicy, route.Get("/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer))
-	route.Add(to, c, c.policyHistory, route.Get("/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies", api.RoleViewer))
-	route.Add(to, c, c.diffPolicy, route.Get("/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer))
-	route.Add(to, c, c.rollbackPolicy, post("/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version"),
+	route.Add(to, c, c.listPolicies,
+		route.Get("/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer))
+	route.Add(to, c, c.showPolicy,
+		route.Get("/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer))
+	route.Add(to, c, c.policyHistory, route.Get("/v1/policies/{name}/history", "policy-history",
+		"List a policy's versions", "Policies", api.RoleViewer))
+	route.Add(to, c, c.diffPolicy, route.Get("/v1/policies/{name}/diff", "diff-policy",
+		"Compare two versions of a policy", "Policies", api.RoleViewer))
+	route.Add(to, c, c.rollbackPolicy,
+		post("/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version"),
 		"The older version's document and settings become the next version. No version is ever deleted.")
 	const editNote = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
 	route.Add(to, c, c.pinSlice, post("/v1/policies/{name}/pin", "pin-slice", "Pin a slice"),
-		"A pinned slice gets exactly its share of every training mixture, regardless of the evidence. Pinning it again changes the share.", editNote)
+		"A pinned slice gets exactly its share of every training mixture, regardless of the evidence. Pinning it again changes the share.",
+		editNote)
 	route.Add(to, c, c.unpinSlice, post("/v1/policies/{name}/unpin", "unpin-slice", "Unpin a slice"), editNote)
 	route.Add(to, c, c.banSlice, post("/v1/policies/{name}/ban", "ban-slice", "Ban a slice"),
 		"A banned slice and its sub-slices are never boosted or probed. Its rows still count as evidence.", editNote)
@@ -67,7 +73,8 @@ func (c *routes) registerPolicies(to huma.API) {
 
 	c.registerCanaries(to)
 
-	route.Add(to, c, c.adoptPolicy, route.Post("/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.adoptPolicy, route.Post("/v1/campaigns/{name}/policy", "adopt-policy",
+		"Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
 		"Takes effect from the next round. Rounds already decided keep their version. The request is idempotent.")
 }
 
@@ -76,6 +83,7 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 	if err != nil {
 		return api.PolicyPut{}, err
 	}
+
 	meta := api.Because{Author: in.Author, Reason: in.Reason, Expected: in.Expected}
 	share, err := c.canaryShare(ctx, &policy, in.Canary)
 	if err != nil {
@@ -84,6 +92,7 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Policy, policy.Name, policy.Owner); err != nil {
 		return api.PolicyPut{}, err
 	}
+
 	return c.newPolicy(ctx, policy.Name, meta, func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {
 		return &state.PutPolicy{Policy: policy, Document: string(in.RawBody), Canary: share}, nil
 	})
@@ -91,7 +100,12 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 
 // newPolicy proposes the policy version that change derives from the latest one, which is nil if there is none. If
 // another version is stored concurrently it calls change again, unless the request names an expected version.
-func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, change func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) (api.PolicyPut, error) {
+func (c *routes) newPolicy(
+	ctx context.Context,
+	name string,
+	meta api.Because,
+	change func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error),
+) (api.PolicyPut, error) {
 	endedCanary := 0
 	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		var latest *state.PolicyVersion
@@ -101,34 +115,44 @@ func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, c
 			version = len(versions)
 			latest = &versions[version-1]
 		}
+
 		put, err := change(s, latest)
 		if err != nil {
 			return state.Command{}, err
 		}
+
 		// If the latest version already has this content, the request is a retry and not a conflict.
 		same := latest != nil && latest.Canary == put.Canary && len(latest.Policy.Changes(&put.Policy)) == 0
 		if meta.Expected != 0 && meta.Expected != version && !same {
-			return state.Command{}, loop.Conflict("expected", "version %d of policy %q is the latest, not %d: it was changed concurrently", version, name, meta.Expected)
+			return state.Command{}, loop.Conflict("expected",
+				"version %d of policy %q is the latest, not %d: it was changed concurrently",
+				version, name, meta.Expected)
 		}
+
 		if latest != nil && latest.Canary > 0 {
 			endedCanary = version
 		}
-		put.Next, put.Author, put.Reason = version+1, meta.Author, meta.Reason
+		put.Next = version + 1
+		put.Author = meta.Author
+		put.Reason = meta.Reason
 		return state.Command{PutPolicy: put}, nil
 	})
 	if err != nil {
 		return api.PolicyPut{}, err
 	}
+
 	// List the campaigns that could use the new version, and dry-run some of them to report which could not.
 	put := event.(state.PolicyPut)
 	out := api.PolicyPut{Put: api.Put{Name: put.Name, Version: put.Version, Created: put.Created}}
 	var dryRuns []func() error
 	c.View(ctx, func(s *state.State) {
 		v, _ := s.Policy(put.Name, put.Version)
-		out.Canary, out.Campaigns = fromMillionths(v.Canary), campaignsBehind(s, put.Name, put.Version)
+		out.Canary = fromMillionths(v.Canary)
+		out.Campaigns = campaignsBehind(s, put.Name, put.Version)
 		if v.Canary > 0 {
 			out.Campaigns = canaryUsers(s, out.Campaigns)
 		}
+
 		out.Campaigns = slices.DeleteFunc(out.Campaigns, func(user api.PolicyUser) bool {
 			current, _ := s.Policy(put.Name, user.Version)
 			return len(current.Policy.Changes(v.Policy)) == 0 // the campaign's version has the same content
@@ -138,9 +162,11 @@ func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, c
 				break // canaryShare has already checked it against these campaigns
 			}
 			campaign, _ := s.Campaign(user.Campaign)
-			dryRuns = append(dryRuns, dryRun(s, &campaign, loop.Arms{Stable: v.Policy}, fmt.Sprintf("follow %s@%d", put.Name, put.Version)))
+			dryRuns = append(dryRuns,
+				dryRun(s, &campaign, loop.Arms{Stable: v.Policy}, fmt.Sprintf("follow %s@%d", put.Name, put.Version)))
 		}
 	})
+
 	for i, run := range dryRuns {
 		if rejection, ok := invalid.As(run()); ok {
 			out.Campaigns[i].Refused = rejection.Error()
@@ -155,7 +181,8 @@ func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, c
 // campaignsBehind returns the campaigns that use an older version of a policy and still have rounds to decide.
 func campaignsBehind(s *state.State, name string, version int) (users []api.PolicyUser) {
 	for _, c := range s.Campaigns() {
-		if (c.State == state.Running || c.State == state.Paused) && c.Campaign.Policy == name && c.PolicyVersion < version && c.Round < c.Campaign.Rounds {
+		if (c.State == state.Running || c.State == state.Paused) && c.Campaign.Policy == name &&
+			c.PolicyVersion < version && c.Round < c.Campaign.Rounds {
 			users = append(users, api.PolicyUser{Campaign: c.Campaign.Name, Version: c.PolicyVersion})
 		}
 	}
@@ -169,8 +196,15 @@ func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.Po
 	if len(versions) == 0 {
 		return out, missingPolicy(in.Name, 0)
 	}
+
 	for i, v := range versions {
-		version := api.PolicyVersion{Version: v.Policy.Version, At: route.RFC3339(v.At), Owner: v.Policy.Owner, Author: v.Author, Reason: v.Reason}
+		version := api.PolicyVersion{
+			Version: v.Policy.Version,
+			At:      route.RFC3339(v.At),
+			Owner:   v.Policy.Owner,
+			Author:  v.Author,
+			Reason:  v.Reason,
+		}
 		if i > 0 {
 			version.Changes = changes(&versions[i-1], &v)
 		}
@@ -186,6 +220,7 @@ func (c *routes) diffPolicy(ctx context.Context, in *diffRequest) (out api.Polic
 			err = missingPolicy(in.Name, in.To)
 			return
 		}
+
 		// The first version has no predecessor.
 		from := cmp.Or(in.From, max(1, b.Policy.Version-1))
 		a, ok := s.Policy(in.Name, from)
@@ -195,13 +230,20 @@ func (c *routes) diffPolicy(ctx context.Context, in *diffRequest) (out api.Polic
 		}
 		out = policyDiff(&a, &b)
 	})
+
 	return out, err
 }
 
 func policyDiff(a, b *state.PolicyVersion) api.PolicyDiff {
 	name := b.Policy.Name
-	out := api.PolicyDiff{Name: name, From: a.Policy.Version, To: b.Policy.Version, Changes: changes(a, b),
-		Text: spec.Unified(humanize.Versioned(name, a.Policy.Version), humanize.Versioned(name, b.Policy.Version), a.Document, b.Document)}
+	out := api.PolicyDiff{
+		Name:    name,
+		From:    a.Policy.Version,
+		To:      b.Policy.Version,
+		Changes: changes(a, b),
+		Text: spec.Unified(humanize.Versioned(name, a.Policy.Version),
+			humanize.Versioned(name, b.Policy.Version), a.Document, b.Document),
+	}
 	if out.Changes == nil {
 		out.Changes = []loop.PolicyChange{}
 	}
@@ -211,7 +253,11 @@ func policyDiff(a, b *state.PolicyVersion) api.PolicyDiff {
 // changes returns the differences between two versions. A change of the canary share comes first.
 func changes(a, b *state.PolicyVersion) (out []loop.PolicyChange) {
 	if a.Canary != b.Canary {
-		out = append(out, loop.PolicyChange{Key: "canary", From: formatCanaryShare(a.Canary), To: formatCanaryShare(b.Canary)})
+		out = append(out, loop.PolicyChange{
+			Key:  "canary",
+			From: formatCanaryShare(a.Canary),
+			To:   formatCanaryShare(b.Canary),
+		})
 	}
 	return append(out, a.Policy.Changes(b.Policy)...)
 }
@@ -227,9 +273,17 @@ func (c *routes) showPolicy(ctx context.Context, in *route.NamedVersion) (out ap
 			}
 			return
 		}
-		out = api.Definition{Name: v.Policy.Name, Version: v.Policy.Version, Versions: len(s.PolicyVersions(in.Name)),
-			Owner: v.Policy.Owner, Document: v.Document, At: route.RFC3339(v.At)}
+
+		out = api.Definition{
+			Name:     v.Policy.Name,
+			Version:  v.Policy.Version,
+			Versions: len(s.PolicyVersions(in.Name)),
+			Owner:    v.Policy.Owner,
+			Document: v.Document,
+			At:       route.RFC3339(v.At),
+		}
 	})
+
 	return out, err
 }
 

@@ -20,23 +20,34 @@ const maxDryRuns = 16
 // adoptPolicy switches a campaign to another policy, provided that the policy can decide its next round. Otherwise
 // the campaign would stall without explanation.
 func (c *routes) adoptPolicy(ctx context.Context, in *policyRequest[api.Adopt]) (api.Campaign, error) {
-	return c.amend(ctx, in.Name, in.Body.Expected, func(s *state.State, campaign *state.Campaign, version int) (state.Command, func() error, error) {
-		name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
-		policy, ok := s.Policy(name, in.Body.Version)
-		if !ok {
-			return state.Command{}, nil, missingPolicy(name, in.Body.Version)
-		}
-		command := state.Command{AdoptPolicy: &state.AdoptPolicy{Campaign: in.Name, Version: version,
-			Policy: name, PolicyVersion: policy.Policy.Version, Author: in.Body.Author, Reason: in.Body.Reason}}
-		if len(campaign.Campaign.Make) > 0 {
-			return command, nil, nil // the state machine rejects this
-		}
-		arms := loop.Arms{Stable: policy.Policy}
-		if canary, ok := s.Canary(name); ok && canary.Policy.Version != policy.Policy.Version && campaign.Campaign.TriesCanaries() {
-			arms.Canary, arms.Share = canary.Policy, canary.Canary
-		}
-		return command, dryRun(s, campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version)), nil
-	})
+	return c.amend(ctx, in.Name, in.Body.Expected,
+		func(s *state.State, campaign *state.Campaign, version int) (state.Command, func() error, error) {
+			name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
+			policy, ok := s.Policy(name, in.Body.Version)
+			if !ok {
+				return state.Command{}, nil, missingPolicy(name, in.Body.Version)
+			}
+
+			command := state.Command{AdoptPolicy: &state.AdoptPolicy{
+				Campaign:      in.Name,
+				Version:       version,
+				Policy:        name,
+				PolicyVersion: policy.Policy.Version,
+				Author:        in.Body.Author,
+				Reason:        in.Body.Reason,
+			}}
+			if len(campaign.Campaign.Make) > 0 {
+				return command, nil, nil // the state machine rejects this
+			}
+
+			arms := loop.Arms{Stable: policy.Policy}
+			if canary, ok := s.Canary(name); ok && canary.Policy.Version != policy.Policy.Version &&
+				campaign.Campaign.TriesCanaries() {
+				arms.Canary = canary.Policy
+				arms.Share = canary.Canary
+			}
+			return command, dryRun(s, campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version)), nil
+		})
 }
 
 // dryRun returns a function that dry-runs the campaign's next round with these policies and no evidence. An error
@@ -48,7 +59,17 @@ func dryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, action str
 	if round, ok := s.Round(c.Name, campaign.Round); ok {
 		last = &round.Decided.Round
 	}
-	next := loop.Budget{Campaign: c.Name, Number: campaign.Round + 1, Train: min(2, c.Samples), Day: leader.Day(time.Now()), Evaluation: c.Evaluation, QuotaBy: c.QuotaBy, Hold: c.Hold}
+
+	next := loop.Budget{
+		Campaign:   c.Name,
+		Number:     campaign.Round + 1,
+		Train:      min(2, c.Samples),
+		Day:        leader.Day(time.Now()),
+		Evaluation: c.Evaluation,
+		QuotaBy:    c.QuotaBy,
+		Hold:       c.Hold,
+	}
+
 	return func() error {
 		_, err := arms.Decide(space.Space, last, nil, next, c.Seed)
 		if rejection, ok := invalid.As(err); ok {

@@ -15,23 +15,30 @@ import (
 )
 
 // editPolicy stores the version that edit derives from the latest one, and returns the diff.
-func (c *routes) editPolicy(ctx context.Context, name string, meta api.Because, edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) (out api.PolicyEdited, err error) {
+func (c *routes) editPolicy(
+	ctx context.Context,
+	name string,
+	meta api.Because,
+	edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error),
+) (out api.PolicyEdited, err error) {
 	from := 0
-	out.PolicyPut, err = c.newPolicy(ctx, name, meta, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
-		if latest == nil {
-			return nil, missingPolicy(name, 0)
-		}
-		from = latest.Policy.Version
-		put, err := edit(s, latest)
-		if err != nil && isRetry(s, latest, meta, edit) {
-			// Storing the same content again is a no-op that returns the existing version.
-			return &state.PutPolicy{Policy: *latest.Policy, Document: latest.Document, Canary: latest.Canary}, nil
-		}
-		return put, err
-	})
+	out.PolicyPut, err = c.newPolicy(ctx, name, meta,
+		func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+			if latest == nil {
+				return nil, missingPolicy(name, 0)
+			}
+			from = latest.Policy.Version
+			put, err := edit(s, latest)
+			if err != nil && isRetry(s, latest, meta, edit) {
+				// Storing the same content again is a no-op that returns the existing version.
+				return &state.PutPolicy{Policy: *latest.Policy, Document: latest.Document, Canary: latest.Canary}, nil
+			}
+			return put, err
+		})
 	if err != nil {
 		return api.PolicyEdited{}, err
 	}
+
 	c.View(ctx, func(s *state.State) {
 		a, _ := s.Policy(name, min(from, out.Version))
 		b, _ := s.Policy(name, out.Version)
@@ -42,7 +49,12 @@ func (c *routes) editPolicy(ctx context.Context, name string, meta api.Because, 
 
 // isRetry reports whether this same edit created the latest version, which means that the request is a retry after a
 // lost response (C10).
-func isRetry(s *state.State, latest *state.PolicyVersion, meta api.Because, edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) bool {
+func isRetry(
+	s *state.State,
+	latest *state.PolicyVersion,
+	meta api.Because,
+	edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error),
+) bool {
 	before, ok := s.Policy(latest.Policy.Name, max(1, latest.Policy.Version-1))
 	if !ok || latest.Author != meta.Author || latest.Reason != meta.Reason {
 		return false
@@ -52,29 +64,44 @@ func isRetry(s *state.State, latest *state.PolicyVersion, meta api.Because, edit
 }
 
 func (c *routes) rollbackPolicy(ctx context.Context, in *policyRequest[api.Rollback]) (api.PolicyEdited, error) {
-	return c.editPolicy(ctx, in.Name, in.Body.Because, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
-		old, ok := s.Policy(in.Name, in.Body.Version)
-		switch {
-		case !ok:
-			return nil, missingPolicy(in.Name, in.Body.Version)
-		case latest.Canary == 0 && len(old.Policy.Changes(latest.Policy)) == 0:
-			return nil, loop.Conflict("version", "version %d, the latest, has the same content as version %d", latest.Policy.Version, in.Body.Version)
-		}
-		return &state.PutPolicy{Policy: *old.Policy, Document: old.Document}, nil
-	})
+	return c.editPolicy(ctx, in.Name, in.Body.Because,
+		func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+			old, ok := s.Policy(in.Name, in.Body.Version)
+			switch {
+			case !ok:
+				return nil, missingPolicy(in.Name, in.Body.Version)
+			case latest.Canary == 0 && len(old.Policy.Changes(latest.Policy)) == 0:
+				return nil, loop.Conflict("version", "version %d, the latest, has the same content as version %d",
+					latest.Policy.Version, in.Body.Version)
+			}
+			return &state.PutPolicy{Policy: *old.Policy, Document: old.Document}, nil
+		})
 }
 
 func (c *routes) pinSlice(ctx context.Context, in *policyRequest[api.Pin]) (api.PolicyEdited, error) {
 	b := &in.Body
-	return c.setOverride(ctx, in.Name, spec.Pins, b.Because, loop.Override{Slice: b.Slice, Share: b.Share, Author: b.Author, Reason: b.Reason, Expires: b.Expires})
+	return c.setOverride(ctx, in.Name, spec.Pins, b.Because, loop.Override{
+		Slice:   b.Slice,
+		Share:   b.Share,
+		Author:  b.Author,
+		Reason:  b.Reason,
+		Expires: b.Expires,
+	})
 }
 
 func (c *routes) banSlice(ctx context.Context, in *policyRequest[api.Ban]) (api.PolicyEdited, error) {
 	b := &in.Body
-	return c.setOverride(ctx, in.Name, spec.Bans, b.Because, loop.Override{Slice: b.Slice, Author: b.Author, Reason: b.Reason, Expires: b.Expires})
+	return c.setOverride(ctx, in.Name, spec.Bans, b.Because, loop.Override{
+		Slice:   b.Slice,
+		Author:  b.Author,
+		Reason:  b.Reason,
+		Expires: b.Expires,
+	})
 }
 
-func (c *routes) setOverride(ctx context.Context, name, list string, meta api.Because, o loop.Override) (api.PolicyEdited, error) {
+func (c *routes) setOverride(
+	ctx context.Context, name, list string, meta api.Because, o loop.Override,
+) (api.PolicyEdited, error) {
 	if o.Expired(leader.Day(time.Now())) {
 		return api.PolicyEdited{}, invalid.Errorf("expires", "%s is in the past", o.Expires).
 			WithRemedy("give a future date, or none")
@@ -93,7 +120,8 @@ func checkSliceKnown(s *state.State, policy string, o *loop.Override) (err error
 	for _, user := range campaignsBehind(s, policy, math.MaxInt) {
 		campaign, _ := s.Campaign(user.Campaign)
 		space := s.CampaignSpace(&campaign)
-		if _, err = o.Resolve(space.Space, ""); err == nil {
+		_, err = o.Resolve(space.Space, "")
+		if err == nil {
 			return nil
 		}
 	}
@@ -108,13 +136,16 @@ func (c *routes) unbanSlice(ctx context.Context, in *policyRequest[api.Release])
 	return c.removeOverride(ctx, in, spec.Bans)
 }
 
-func (c *routes) removeOverride(ctx context.Context, in *policyRequest[api.Release], list string) (api.PolicyEdited, error) {
-	return c.editPolicy(ctx, in.Name, in.Body.Because, func(_ *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
-		if err := checkNotCanary(latest); err != nil {
-			return nil, err
-		}
-		return putCommand(spec.RemoveOverride([]byte(latest.Document), list, in.Body.Slice))
-	})
+func (c *routes) removeOverride(
+	ctx context.Context, in *policyRequest[api.Release], list string,
+) (api.PolicyEdited, error) {
+	return c.editPolicy(ctx, in.Name, in.Body.Because,
+		func(_ *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+			if err := checkNotCanary(latest); err != nil {
+				return nil, err
+			}
+			return putCommand(spec.RemoveOverride([]byte(latest.Document), list, in.Body.Slice))
+		})
 }
 
 // putCommand returns the command that stores an edited document.

@@ -31,7 +31,8 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	var err error
 	c.View(ctx, func(s *state.State) {
 		var ok bool
-		if campaign, ok = s.Campaign(in.Name); !ok {
+		campaign, ok = s.Campaign(in.Name)
+		if !ok {
 			err = route.MissingCampaign(in.Name)
 			return
 		}
@@ -41,13 +42,16 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 		if round, ok := s.Round(in.Name, campaign.Round); ok {
 			previous = &round
 		}
+
 		proposal, invalidated, proposed = s.Proposed(in.Name)
 		space = s.CampaignSpace(&campaign)
 		policy, _ = s.Policy(campaign.Campaign.Policy, campaign.PolicyVersion)
 	})
+
 	if err != nil {
 		return api.Preview{}, err
 	}
+
 	out := api.Preview{Campaign: in.Name, Round: in.Number, Standing: "imagined"}
 	if proposed {
 		out.Proposal = new(proposalResponse(in.Name, space.Space, &proposal))
@@ -55,28 +59,37 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	if invalidated != nil {
 		out.Void = invalidated.Problem
 	}
+
 	// A proposal has its decision until it is ruled on. Without one, decide the round now, and store nothing.
 	open := proposal.Open
 	if open != nil {
 		out.Standing = "proposed"
 	} else {
-		if open, err = c.Coordinator.Decide(ctx, &campaign, previous); err != nil {
+		open, err = c.Coordinator.Decide(ctx, &campaign, previous)
+		if err != nil {
 			return api.Preview{}, err
 		}
 	}
-	out.Digest, out.Sequence, out.Decision = open.Round.Digest(), open.Sequence, api.NewDecision(space.Space, &open.Round)
+
+	out.Digest, out.Sequence, out.Decision = open.Round.Digest(), open.Sequence, api.NewDecision(space.Space,
+		&open.Round)
 	addEdits(out.Decision, space.Document)
+
 	// Compare it with the previous round. For the first round that is the zero round, which has no samples.
 	var before loop.Round
 	if previous != nil {
 		before = previous.Decided.Round
 	}
-	if out.Factors, err = factorChanges(space.Space, &before, &open.Round); err != nil {
+	out.Factors, err = factorChanges(space.Space, &before, &open.Round)
+	if err != nil {
 		return api.Preview{}, err
 	}
-	if out.Change, err = mixtureChange(space.Space, &before, &open.Round); err != nil {
+
+	out.Change, err = mixtureChange(space.Space, &before, &open.Round)
+	if err != nil {
 		return api.Preview{}, err
 	}
+
 	out.Slices = sliceChanges(space.Space, &before, &open.Round)
 	out.Price = c.price(ctx, in.Name, &open.Round)
 	if policy.Policy != nil && len(campaign.Campaign.Make) == 0 {
@@ -125,10 +138,12 @@ func factorChanges(space *loop.Space, before, next *loop.Round) ([]api.FactorCha
 	if err != nil {
 		return nil, err
 	}
+
 	from, err := before.Levels(space, previewSamples)
 	if err != nil {
 		return nil, err
 	}
+
 	out := []api.FactorChange{}
 	for f := range to {
 		change := api.FactorChange{Factor: space.Factors[f].Name}
@@ -144,18 +159,20 @@ func factorChanges(space *loop.Space, before, next *loop.Round) ([]api.FactorCha
 	return out, nil
 }
 
-// mixtureChange estimates the total variation distance between the training mixtures of two rounds, which is the mean of
-// max(0, 1 - before/next) over draws from next. It returns nil if a round has no training samples, or if the space is so
-// large that the probability of a scenario underflows.
+// mixtureChange estimates the total variation distance between the training mixtures of two rounds, which is the mean
+// of max(0, 1 - before/next) over draws from next. It returns nil if a round has no training samples, or if the space
+// is so large that the probability of a scenario underflows.
 func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error) {
 	if before.Quota(loop.Train) == 0 || next.Quota(loop.Train) == 0 {
 		return nil, nil //nolint:nilnil // the figure does not apply
 	}
+
 	from, err := loop.NewSampler(space, before)
 	to, nextErr := loop.NewSampler(space, next)
 	if err := cmp.Or(err, nextErr); err != nil {
 		return nil, err
 	}
+
 	change := 0.0
 	for _, c := range next.Components {
 		share := float64(c.Quota) / float64(next.Quota(loop.Train))
@@ -169,6 +186,7 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 			change += share / float64(n) * max(0, 1-ratio)
 		}
 	}
+
 	if change < 1e-9 { // rounding errors of equal densities
 		change = 0
 	}
@@ -184,17 +202,31 @@ func (c *routes) price(ctx context.Context, name string, r *loop.Round) api.Pric
 		c.Logger.Warn("cannot read generation times", "campaign", name, "error", err)
 		return p
 	}
+
 	p.Measured = lists.SumOf(spent.generationTimes, func(m loop.Made) int64 { return m.Accepted })
 	if p.Measured > 0 && spent.progress.Millis > 0 {
 		cost := spent.cost(spent.progress.Millis / float64(p.Measured) * float64(p.Training+p.Evaluation))
-		p.GPUSeconds, p.Money, p.Currency = &cost.GPUSeconds, cost.Money, cost.Currency
+		p.GPUSeconds = &cost.GPUSeconds
+		p.Money = cost.Money
+		p.Currency = cost.Currency
 	}
 	return p
 }
 
 func guards(space *loop.Space, policy *loop.Policy, r *loop.Round) *api.Guards {
-	g := &api.Guards{Floor: policy.Floor, MinimumRows: policy.MinimumRows, Base: policy.Shares.Base, Boosted: policy.Shares.Boosted,
-		Cap: policy.Shares.Cap, TrustRegion: policy.Shares.TrustRegion, KL: r.KL, Step: r.Step, Pins: policy.Pins, Bans: policy.Bans}
+	g := &api.Guards{
+		Floor:       policy.Floor,
+		MinimumRows: policy.MinimumRows,
+		Base:        policy.Shares.Base,
+		Boosted:     policy.Shares.Boosted,
+		Cap:         policy.Shares.Cap,
+		TrustRegion: policy.Shares.TrustRegion,
+		KL:          r.KL,
+		Step:        r.Step,
+		Pins:        policy.Pins,
+		Bans:        policy.Bans,
+	}
+
 	for _, p := range space.Protected {
 		g.Protected = append(g.Protected, api.Held{Name: space.Describe(p.Slice), Share: p.Share, Reason: p.Reason})
 	}

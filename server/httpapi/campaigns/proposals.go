@@ -23,25 +23,31 @@ type roundRequest[T any] struct {
 }
 
 func (c *routes) registerProposals(to huma.API) {
-	route.Add(to, c, c.listProposals, route.Get("/v1/campaigns/{name}/proposals", "list-proposals", "List a campaign's proposals and their states", "Rounds", api.RoleViewer))
-	route.Add(to, c, c.proposeRound, route.Post("/v1/campaigns/{name}/propose", "propose-round", "Request a new proposal for the next round", "Rounds", api.RoleTuner),
+	route.Add(to, c, c.listProposals, route.Get("/v1/campaigns/{name}/proposals", "list-proposals",
+		"List a campaign's proposals and their states", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.proposeRound, route.Post("/v1/campaigns/{name}/propose", "propose-round",
+		"Request a new proposal for the next round", "Rounds", api.RoleTuner),
 		"Recomputes the round without earlier amendments, and replaces any waiting proposal.")
-	o := route.Get("/v1/campaigns/{name}/rounds/{number}/preview", "preview-round", "Preview the next round and its changes", "Rounds", api.RoleViewer)
+	o := route.Get("/v1/campaigns/{name}/rounds/{number}/preview", "preview-round",
+		"Preview the next round and its changes", "Rounds", api.RoleViewer)
 	o.Errors = append(o.Errors, http.StatusConflict)
 	route.Add(to, c, c.previewRound, o,
 		"Returns the waiting proposal or, if there is none, a dry run that is not stored.")
-	o = route.Post("/v1/campaigns/{name}/rounds/{number}/approve", "approve-round", "Approve and open a proposed round", "Rounds", api.RoleTuner)
+	o = route.Post("/v1/campaigns/{name}/rounds/{number}/approve", "approve-round",
+		"Approve and open a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "Opens exactly the round with the given digest. The request is idempotent."
 	route.Add(to, c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
 		return c.ruleProposal(ctx, in, true)
 	}, o)
-	o = route.Post("/v1/campaigns/{name}/rounds/{number}/reject", "reject-round", "Reject a proposed round", "Rounds", api.RoleTuner)
+	o = route.Post("/v1/campaigns/{name}/rounds/{number}/reject", "reject-round",
+		"Reject a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "The campaign then waits for new evidence, another policy, or a request for a new proposal. The request is " +
 		"idempotent."
 	route.Add(to, c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
 		return c.ruleProposal(ctx, in, false)
 	}, o)
-	route.Add(to, c, c.amendRound, route.Post("/v1/campaigns/{name}/rounds/{number}/amend", "amend-round", "Change the shares of a proposed round", "Rounds", api.RoleTuner),
+	route.Add(to, c, c.amendRound, route.Post("/v1/campaigns/{name}/rounds/{number}/amend", "amend-round",
+		"Change the shares of a proposed round", "Rounds", api.RoleTuner),
 		"Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments.",
 		"They apply to this round only. The result replaces the proposal and needs approval. The request is",
 		"idempotent.")
@@ -49,8 +55,17 @@ func (c *routes) registerProposals(to huma.API) {
 
 // proposalResponse converts a proposal to its API form. It needs the space to name the slices.
 func proposalResponse(campaign string, space *loop.Space, p *state.Proposal) api.Proposal {
-	out := api.Proposal{Campaign: campaign, Round: p.Number, Serial: p.Serial, Digest: p.Digest, State: api.ProposalWaiting,
-		At: route.RFC3339(p.At), Author: p.Author, Reason: p.Reason}
+	out := api.Proposal{
+		Campaign: campaign,
+		Round:    p.Number,
+		Serial:   p.Serial,
+		Digest:   p.Digest,
+		State:    api.ProposalWaiting,
+		At:       route.RFC3339(p.At),
+		Author:   p.Author,
+		Reason:   p.Reason,
+	}
+
 	if p.Ruling != nil {
 		out.State = string(p.Ruling.To)
 		out.Ruling = &api.Ruling{At: route.RFC3339(p.Ruling.At), Author: p.Ruling.Author, Reason: p.Ruling.Reason}
@@ -69,8 +84,15 @@ func shareChanges(space *loop.Space, changes []loop.ShareChange) (out []api.Shar
 		if x.Replay {
 			name = api.ReplayName
 		}
-		out = append(out, api.ShareChange{Name: name, Slice: space.Names(x.Slice), From: float64(x.From) / fixedPointOne, To: float64(x.To) / fixedPointOne})
+
+		out = append(out, api.ShareChange{
+			Name:  name,
+			Slice: space.Names(x.Slice),
+			From:  float64(x.From) / fixedPointOne,
+			To:    float64(x.To) / fixedPointOne,
+		})
 	}
+
 	return out
 }
 
@@ -88,7 +110,9 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 
 func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
 	err = c.viewCampaign(ctx, in.Name, func(s *state.State, _ *state.Campaign, space *loop.Space) {
-		out.Proposals = lists.Map(s.Proposals(in.Name), func(p state.Proposal) api.Proposal { return proposalResponse(in.Name, space, &p) })
+		out.Proposals = lists.Map(s.Proposals(in.Name), func(p state.Proposal) api.Proposal {
+			return proposalResponse(in.Name, space, &p)
+		})
 	})
 	return out, err
 }
@@ -99,17 +123,20 @@ func reviewedProposal(s *state.State, name string, number int, digest loop.Diges
 	if _, ok := s.Campaign(name); !ok {
 		return p, route.MissingCampaign(name)
 	}
+
 	all := s.Proposals(name)
 	all = slices.DeleteFunc(all, func(p state.Proposal) bool { return p.Number != number })
 	if len(all) == 0 {
 		return p, loop.NotFound("round", "no round %d of campaign %q was proposed", number, name)
 	}
+
 	for _, p := range slices.Backward(all) {
 		if p.Digest == digest {
 			return p, nil
 		}
 	}
-	return p, loop.Conflict("digest", "%s is not the proposal for round %d, which is %s: review that first", digest, number, all[len(all)-1].Digest)
+	return p, loop.Conflict("digest", "%s is not the proposal for round %d, which is %s: review that first",
+		digest, number, all[len(all)-1].Digest)
 }
 
 func (c *routes) ruleProposal(ctx context.Context, in *roundRequest[api.Rule], approve bool) (api.Proposal, error) {
@@ -119,8 +146,15 @@ func (c *routes) ruleProposal(ctx context.Context, in *roundRequest[api.Rule], a
 	if err != nil {
 		return api.Proposal{}, err
 	}
-	_, err = c.Node.Propose(ctx, state.Command{RuleProposal: &state.RuleProposal{Campaign: in.Name, Serial: p.Serial, Digest: p.Digest,
-		Approve: approve, Author: in.Body.Author, Reason: in.Body.Reason}})
+
+	_, err = c.Node.Propose(ctx, state.Command{RuleProposal: &state.RuleProposal{
+		Campaign: in.Name,
+		Serial:   p.Serial,
+		Digest:   p.Digest,
+		Approve:  approve,
+		Author:   in.Body.Author,
+		Reason:   in.Body.Reason,
+	}})
 	return c.proposal(ctx, in.Name, p.Serial, err)
 }
 
@@ -130,6 +164,7 @@ func (c *routes) proposal(ctx context.Context, name string, serial int, err erro
 	if err != nil {
 		return out, route.StaleAsConflict(err)
 	}
+
 	c.View(ctx, func(s *state.State) {
 		if all := s.Proposals(name); serial >= 1 && serial <= len(all) {
 			campaign, _ := s.Campaign(name)
@@ -147,7 +182,9 @@ func pausedError(name string) error {
 
 // checkRoundDue returns the campaign and its latest round, which is nil if there is none. It returns an error unless
 // the next round can be decided now.
-func checkRoundDue(s *state.State, name string, models *leader.Models) (campaign state.Campaign, previous *state.Round, err error) {
+func checkRoundDue(
+	s *state.State, name string, models *leader.Models,
+) (campaign state.Campaign, previous *state.Round, err error) {
 	campaign, ok := s.Campaign(name)
 	if !ok {
 		return campaign, nil, route.MissingCampaign(name)
@@ -161,6 +198,7 @@ func checkRoundDue(s *state.State, name string, models *leader.Models) (campaign
 	if campaign.Round >= campaign.Campaign.Rounds {
 		return campaign, nil, loop.Conflict("round", "all %d rounds of campaign %q are decided", campaign.Round, name)
 	}
+
 	round, ok := s.Round(name, campaign.Round)
 	if !ok {
 		return campaign, nil, nil
@@ -169,7 +207,8 @@ func checkRoundDue(s *state.State, name string, models *leader.Models) (campaign
 		return campaign, &round, loop.Conflict("round", "round %d is still being generated", campaign.Round)
 	}
 	if lines := leader.Unsealed(s, &campaign, &round, models); len(lines) > 0 {
-		return campaign, &round, loop.Conflict("round", "no version of model line %s has been sealed since round %d was published", lines[0], campaign.Round)
+		return campaign, &round, loop.Conflict("round",
+			"no version of model line %s has been sealed since round %d was published", lines[0], campaign.Round)
 	}
 	if awaited := leader.AwaitedSignOff(s, &campaign); awaited != "" {
 		return campaign, &round, loop.Conflict("round", "round %d waits for %s", campaign.Round+1, awaited)
@@ -181,8 +220,10 @@ func checkRoundDue(s *state.State, name string, models *leader.Models) (campaign
 func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Proposal, error) {
 	next := leader.Proposal{Author: state.SystemAuthor, Reason: "a user requested a new proposal"}
 	if in.Body != nil {
-		next.Author, next.Reason = cmp.Or(in.Body.Author, next.Author), cmp.Or(in.Body.Reason, next.Reason)
+		next.Author = cmp.Or(in.Body.Author, next.Author)
+		next.Reason = cmp.Or(in.Body.Reason, next.Reason)
 	}
+
 	var campaign state.Campaign
 	var previous *state.Round
 	isRetry := false
@@ -190,20 +231,27 @@ func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Stee
 	if err != nil {
 		return api.Proposal{}, err
 	}
+
 	c.View(ctx, func(s *state.State) {
-		if campaign, previous, err = checkRoundDue(s, in.Name, &models); err == nil && campaign.Campaign.Decide != loop.DecidePropose {
+		campaign, previous, err = checkRoundDue(s, in.Name, &models)
+		if err == nil && campaign.Campaign.Decide != loop.DecidePropose {
 			err = loop.Conflict("campaign", "campaign %q opens its rounds without approval", in.Name)
 		}
+
 		next.Serial = len(s.Proposals(in.Name)) + 1
 		if err == nil {
 			// A retry after a lost response must not create another proposal (C10). The request is one if the last
 			// proposal is current, still waits, has the same author and reason, and has no pins or bans from a user.
 			last, exists, changed := leader.Proposed(s, &campaign, &models)
-			isRetry = exists && changed == "" && last.Ruling == nil && last.Author == next.Author && last.Reason == next.Reason &&
-				(last.Open.Budget == nil || len(last.Open.Budget.Pins) == 0 &&
-					!slices.ContainsFunc(last.Open.Budget.Bans, func(ban loop.Override) bool { return !leader.IsSignOffBan(ban) }))
+			isRetry = exists && changed == "" && last.Ruling == nil &&
+				last.Author == next.Author && last.Reason == next.Reason &&
+				(last.Open.Budget == nil || (len(last.Open.Budget.Pins) == 0 &&
+					!slices.ContainsFunc(last.Open.Budget.Bans, func(ban loop.Override) bool {
+						return !leader.IsSignOffBan(ban)
+					})))
 		}
 	})
+
 	if isRetry {
 		return c.proposal(ctx, in.Name, next.Serial-1, nil)
 	}

@@ -22,7 +22,8 @@ import (
 const maxDifferences = 20
 
 func (c *routes) registerReplays(to huma.API) {
-	route.Add(to, c, c.replayRound, route.Post("/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer),
+	route.Add(to, c, c.replayRound, route.Post("/v1/campaigns/{name}/rounds/{number}/replay", "replay-round",
+		"Recompute a past round and compare the result", "Rounds", api.RoleViewer),
 		"Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same",
 		"build on the same architecture must produce the same bytes. No state is changed.")
 }
@@ -44,26 +45,31 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 	if !ok {
 		return inputs, route.MissingCampaign(r.Campaign)
 	}
+
 	inputs = decisionInputs{decided: decided, budget: decided.BudgetOf(campaign.Campaign), seed: campaign.Campaign.Seed}
 	space, ok := s.Space(decided.Space, r.SpaceVersion)
 	if !ok {
 		return inputs, fmt.Errorf("there is no version %d of space %q", r.SpaceVersion, decided.Space)
 	}
+
 	inputs.space = space.Space
 	if decided.Policy != "" {
 		policy, ok := s.Policy(decided.Policy, r.PolicyVersion)
 		if !ok {
 			return inputs, fmt.Errorf("there is no version %d of policy %q", r.PolicyVersion, decided.Policy)
 		}
+
 		inputs.arms.Stable = policy.Policy
 		if k := r.Canary; k != nil {
 			canary, ok := s.Policy(decided.Policy, k.PolicyVersion)
 			if !ok {
 				return inputs, fmt.Errorf("there is no version %d of policy %q", k.PolicyVersion, decided.Policy)
 			}
-			inputs.arms.Canary, inputs.arms.Share = canary.Policy, k.Share
+			inputs.arms.Canary = canary.Policy
+			inputs.arms.Share = k.Share
 		}
 	}
+
 	if previous, ok := s.Round(r.Campaign, r.Number-1); ok {
 		inputs.previous = &previous.Decided.Round
 	}
@@ -79,7 +85,8 @@ func (a *decisionInputs) decide(e *loop.Evidence) (loop.Round, error) {
 var errAltered = errors.New("the evidence object is altered")
 
 // errEvidenceDeleted means that a deletion has released an evidence object (C35).
-var errEvidenceDeleted = loop.Conflict("round", "its evidence was deleted with outcomes that it counted; see hone lake deletions")
+var errEvidenceDeleted = loop.Conflict("round",
+	"its evidence was deleted with outcomes that it counted; see hone lake deletions")
 
 // evidence reads the evidence of a decided round, nil if it has none. The error wraps
 // errAltered, or fs.ErrNotExist if the lake has lost the object.
@@ -87,16 +94,19 @@ func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loo
 	if decided.EvidenceKey == "" {
 		return nil, nil
 	}
+
 	var deleted bool
 	c.View(ctx, func(s *state.State) { deleted = s.EvidenceDeleted(decided.EvidenceKey) })
 	if deleted {
 		return nil, errEvidenceDeleted
 	}
+
 	object, _, err := c.Objects.OpenObject(ctx, decided.EvidenceKey)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", decided.EvidenceKey, err)
 	}
 	defer object.Close()
+
 	encoded, err := io.ReadAll(object)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", decided.EvidenceKey, err)
@@ -104,6 +114,7 @@ func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loo
 	if digest := loop.Digest(sha256.Sum256(encoded)); digest != decided.Round.Evidence {
 		return nil, fmt.Errorf("%s hashes to %s: %w", decided.EvidenceKey, digest, errAltered)
 	}
+
 	e, err := loop.DecodeEvidence(encoded)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", decided.EvidenceKey, err)
@@ -122,25 +133,37 @@ func (c *routes) replayRound(ctx context.Context, in *RoundPath) (api.Replay, er
 		}
 		inputs, err = decisionInputsOf(s, round.Decided)
 	})
+
 	if err != nil {
 		return api.Replay{}, err
 	}
+
 	decided := inputs.decided
-	out := api.Replay{Campaign: in.Name, Round: in.Number, Digest: decided.Round.Digest(), Evidence: api.EvidenceNone, Sequence: decided.Sequence,
-		ReplayedBy: api.Build{Version: c.Version, Architecture: runtime.GOARCH}}
+	out := api.Replay{
+		Campaign:   in.Name,
+		Round:      in.Number,
+		Digest:     decided.Round.Digest(),
+		Evidence:   api.EvidenceNone,
+		Sequence:   decided.Sequence,
+		ReplayedBy: api.Build{Version: c.Version, Architecture: runtime.GOARCH},
+	}
 	if decided.Build != "" || decided.Architecture != "" {
 		out.DecidedBy = &api.Build{Version: decided.Build, Architecture: decided.Architecture}
 	}
+
 	if decided.EvidenceKey != "" {
 		out.Evidence = api.EvidenceIntact
 	}
+
 	evidence, err := c.evidence(ctx, decided)
 	switch {
 	case errors.Is(err, errAltered):
-		out.Evidence, out.Problem = api.EvidenceAltered, err.Error()
+		out.Evidence = api.EvidenceAltered
+		out.Problem = err.Error()
 		return out, nil
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, errEvidenceDeleted):
-		out.Evidence, out.Problem = api.EvidenceMissing, strings.TrimPrefix(err.Error(), "round: ")
+		out.Evidence = api.EvidenceMissing
+		out.Problem = strings.TrimPrefix(err.Error(), "round: ")
 		return out, nil
 	case err != nil && ctx.Err() != nil:
 		return out, err
@@ -148,13 +171,16 @@ func (c *routes) replayRound(ctx context.Context, in *RoundPath) (api.Replay, er
 		out.Problem = err.Error()
 		return out, nil //nolint:nilerr // the error is reported in the response
 	}
+
 	round, err := inputs.decide(evidence)
 	if err != nil {
 		out.Problem = "the decision now fails: " + err.Error()
 		return out, nil //nolint:nilerr // the error is reported in the response
 	}
+
 	replayed := round.Digest()
-	out.Replayed, out.Identical = &replayed, replayed == out.Digest
+	out.Replayed = &replayed
+	out.Identical = replayed == out.Digest
 	if !out.Identical {
 		out.Differences = decided.Round.Differences(&round, maxDifferences)
 		out.ShareDistance = decided.Round.ShareDistance(&round)

@@ -22,15 +22,22 @@ type showRoundRequest struct {
 }
 
 func (c *routes) registerRounds(to huma.API) {
-	route.Add(to, c, c.listRounds, route.Get("/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
-	route.Add(to, c, c.showRound, route.Get("/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
-	huma.Register(to, route.Streams(route.Get("/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds", api.RoleViewer),
-		"application/json", "The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes"), c.canonicalRound)
+	route.Add(to, c, c.listRounds,
+		route.Get("/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.showRound, route.Get("/v1/campaigns/{name}/rounds/{number}", "show-round",
+		"Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
+	huma.Register(to, route.Streams(route.Get("/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round",
+		"Download a round's canonical bytes", "Rounds", api.RoleViewer),
+		"application/json",
+		"The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes"),
+		c.canonicalRound)
 }
 
 func (c *routes) listRounds(ctx context.Context, in *route.Named) (out api.RoundList, err error) {
 	err = c.viewCampaign(ctx, in.Name, func(s *state.State, _ *state.Campaign, _ *loop.Space) {
-		out.Rounds = lists.Map(s.Rounds(in.Name), func(r state.Round) api.Round { return roundResponse(s, in.Name, &r) })
+		out.Rounds = lists.Map(s.Rounds(in.Name), func(r state.Round) api.Round {
+			return roundResponse(s, in.Name, &r)
+		})
 	})
 	return out, err
 }
@@ -41,8 +48,10 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 	if err != nil {
 		return api.Round{}, err
 	}
+
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
+
 	for timedOut := wait == 0; ; {
 		changed := c.Node.Changed()
 		var out api.Round
@@ -61,10 +70,12 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 				err = checkRoundPossible(s, &in.RoundPath)
 			}
 		})
+
 		if ready || timedOut || err != nil {
 			addEdits(out.Decision, space.Document)
 			return out, err
 		}
+
 		select {
 		case <-changed:
 		case <-timer.C:
@@ -95,8 +106,11 @@ func decidedRound(s *state.State, in *RoundPath) (api.Round, error) {
 		if err := checkRoundPossible(s, in); err != nil {
 			return api.Round{}, err
 		}
-		return api.Round{}, loop.NotFound("round", "campaign %q has no round %d yet: hone campaign show %s shows what it is waiting for", in.Name, in.Number, in.Name)
+		return api.Round{}, loop.NotFound("round",
+			"campaign %q has no round %d yet: hone campaign show %s shows what it is waiting for",
+			in.Name, in.Number, in.Name)
 	}
+
 	out := roundResponse(s, in.Name, &round)
 	if space, ok := s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion); ok {
 		out.Decision = api.NewDecision(space.Space, &round.Decided.Round)
@@ -125,10 +139,12 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 	if leader.Published(s, campaign, round) {
 		out.State = api.RoundPublished
 	}
+
 	domain := loop.Train
 	if decided.Quota(loop.Train) == 0 {
 		domain = loop.Evaluation
 	}
+
 	var counts state.Counts
 	for _, p := range round.Components {
 		if p.Domain == domain {
@@ -139,6 +155,7 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 			counts.Replaced += p.Replaced
 		}
 	}
+
 	out.Counts = accounting(counts.Quota, counts, 0)
 	for _, set := range leader.DatasetsOf(campaign) {
 		if _, ok := s.Dataset(set.Name, decided.Number); ok && set.Domain == loop.Train {

@@ -42,7 +42,9 @@ type campaignRequest[T any] struct {
 }
 
 // viewCampaign calls read with a campaign and its space, or returns an error if the caller sees no such campaign.
-func (c *routes) viewCampaign(ctx context.Context, name string, read func(*state.State, *state.Campaign, *loop.Space)) error {
+func (c *routes) viewCampaign(
+	ctx context.Context, name string, read func(*state.State, *state.Campaign, *loop.Space),
+) error {
 	err := route.MissingCampaign(name)
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {

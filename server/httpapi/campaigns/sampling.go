@@ -38,14 +38,17 @@ func NewSampling(committed, largest uint64) Sampling {
 func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.JudgedBy) string {
 	minSelected := uint64(minPerComponent)
 	if s == (Sampling{}) {
-		minSelected, s.indexLimit = loop.MaxQuota, loop.MaxQuota
+		minSelected = loop.MaxQuota
+		s.indexLimit = loop.MaxQuota
 	}
+
 	var sliceCases []string
 	for i, slice := range slices {
 		sliceCases = append(sliceCases, fmt.Sprintf("CASE WHEN %s THEN %d END", api.InSlice(space, slice), i))
 	}
-	// tallies has the exact sample counts of each component, and counted the selected samples by slice. t assigns both to
-	// model versions; its slice -1 has the samples that were not selected, which the last step divides by shares.
+
+	// tallies has the exact sample counts of each component, and counted the selected samples by slice. t assigns both
+	// to model versions; its slice -1 has the samples that were not selected, which the last step divides by shares.
 	return fmt.Sprintf(`WITH tallies AS (
 	SELECT round, component, committed_at, n FROM main._tallies WHERE kind = 'samples' AND campaign = %[3]s AND split = 'train' AND round > %[8]d
 ), counted AS (
@@ -65,6 +68,7 @@ func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.Judg
 SELECT slice, model_version, round(sum(n))::BIGINT, round(sum(if(round = (SELECT max(round) FROM counted), n, 0)))::BIGINT FROM (
 	SELECT round, model_version, slice, n FROM t WHERE slice >= 0
 	UNION ALL SELECT round, model_version, coalesce(shares.slice, 0), n * coalesce(share, 1) FROM t LEFT JOIN shares USING (round, component) WHERE t.slice = -1
-) GROUP BY slice, model_version`, humanize.List(sliceCases), api.SQLName(judged.Schema), api.SQLText(judged.Campaign.Name), s.indexLimit, judged.Versions(), minSelected, s.fraction,
+) GROUP BY slice, model_version`, humanize.List(sliceCases), api.SQLName(judged.Schema),
+		api.SQLText(judged.Campaign.Name), s.indexLimit, judged.Versions(), minSelected, s.fraction,
 		judged.Campaign.SearchRounds)
 }

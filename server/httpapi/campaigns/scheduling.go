@@ -17,7 +17,8 @@ import (
 
 // registerTerms adds the routes that set a campaign's priority and deadline.
 func (c *routes) registerTerms(to huma.API) {
-	o := route.Post("/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
+	o := route.Post("/v1/campaigns/{name}/priority", "prioritise-campaign",
+		"Set a campaign's priority", "Campaigns", api.RoleTuner)
 	o.Description = "Applies to leases from now on; units in flight finish. It does not change which samples the campaign " +
 		"generates."
 	route.Add(to, c, func(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
@@ -28,9 +29,18 @@ func (c *routes) registerTerms(to huma.API) {
 		if err != nil {
 			return api.Campaign{}, err
 		}
-		return c.changeTerms(ctx, &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Priority: &priority, Author: in.Body.Author, Reason: in.Body.Reason})
+
+		return c.changeTerms(ctx, &state.ChangeTerms{
+			Campaign: in.Name,
+			Version:  in.Body.Version,
+			Priority: &priority,
+			Author:   in.Body.Author,
+			Reason:   in.Body.Reason,
+		})
 	}, o)
-	route.Add(to, c, c.setDeadline, route.Post("/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner),
+
+	route.Add(to, c, c.setDeadline, route.Post("/v1/campaigns/{name}/deadline", "set-deadline",
+		"Set a campaign's deadline", "Campaigns", api.RoleTuner),
 		"Unless forced, a deadline that cannot be met is rejected, and the error names the earliest feasible one. A",
 		"campaign that misses its deadline keeps running.")
 }
@@ -40,14 +50,23 @@ func authoriseTerms(ctx context.Context, priority loop.Priority, force bool) err
 	if priority != loop.PriorityHigh && !force {
 		return nil
 	}
-	return route.AccessOf(ctx).Require(api.RoleOperator, "set the priority high or force a deadline, which takes workers from other campaigns")
+	return route.AccessOf(ctx).Require(api.RoleOperator,
+		"set the priority high or force a deadline, which takes workers from other campaigns")
 }
 
 func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDeadline]) (api.Campaign, error) {
 	if err := authoriseTerms(ctx, loop.PriorityNormal, in.Body.Force); err != nil {
 		return api.Campaign{}, err
 	}
-	command := &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Deadline: new(int64), Author: in.Body.Author, Reason: in.Body.Reason}
+
+	command := &state.ChangeTerms{
+		Campaign: in.Name,
+		Version:  in.Body.Version,
+		Deadline: new(int64),
+		Author:   in.Body.Author,
+		Reason:   in.Body.Reason,
+	}
+
 	if in.Body.Deadline != "none" {
 		deadline, err := loop.ParseDeadline(in.Body.Deadline)
 		if err == nil && deadline.At == 0 {
@@ -55,6 +74,7 @@ func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDea
 			err = invalid.Errorf("deadline", "%q is a duration, not a date and time", in.Body.Deadline).
 				WithRemedy("for example %s", formatMinute(exampleDeadline()))
 		}
+
 		var campaign *loop.Campaign // nil for an unknown campaign, which the state machine reports
 		var currentDeadline int64
 		c.View(ctx, func(s *state.State) {
@@ -69,14 +89,16 @@ func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDea
 		}
 		*command.Deadline = deadline.At
 	}
+
 	return c.changeTerms(ctx, command)
 }
 
 func (c *routes) changeTerms(ctx context.Context, command *state.ChangeTerms) (api.Campaign, error) {
-	return c.amend(ctx, command.Campaign, command.Version, func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
-		command.Version = version
-		return state.Command{ChangeTerms: command}, nil, nil
-	})
+	return c.amend(ctx, command.Campaign, command.Version,
+		func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
+			command.Version = version
+			return state.Command{ChangeTerms: command}, nil, nil
+		})
 }
 
 func exampleDeadline() time.Time { return time.Now().UTC().Add(24 * time.Hour).Truncate(time.Minute) }
@@ -84,12 +106,14 @@ func exampleDeadline() time.Time { return time.Now().UTC().Add(24 * time.Hour).T
 // checkDeadline rejects a deadline in the past. Unless force is set it also rejects a deadline that cannot be met, and
 // names the earliest feasible one.
 func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bool) error {
-	due, now := time.UnixMicro(deadline), time.Now()
+	due := time.UnixMicro(deadline)
+	now := time.Now()
 	if !due.After(now) {
 		return invalid.Errorf("deadline", "%s has passed: the server's time is %s", formatMinute(due),
 			formatMinute(now)).
 			WithRemedy("a later one, for example %s", formatMinute(exampleDeadline()))
 	}
+
 	if force {
 		return nil
 	}
@@ -97,6 +121,7 @@ func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bo
 	if prognosis != leader.DeadlineMissed {
 		return nil
 	}
+
 	return fmt.Errorf("%w: %w", loop.ErrConflict, invalid.Errorf("deadline",
 		"%s cannot be kept with the connected workers and their other work; %s can", formatMinute(due),
 		formatMinute(possible.Add(time.Minute))).
@@ -111,9 +136,15 @@ func completion(c leader.Completion) *api.Completion {
 	if c == (leader.Completion{}) {
 		return nil
 	}
+
 	return &api.Completion{
-		Expected: route.ToSecond(c.Expected), Earliest: route.ToSecond(c.Earliest), Latest: route.ToSecond(c.Latest),
-		Limit:    [...]string{"", api.LimitWorkers, api.LimitNoWorker, api.LimitMemory, api.LimitOthers, api.LimitDeadlines, api.LimitMoney, api.LimitGates, api.LimitLoading}[c.Bottleneck],
+		Expected: route.ToSecond(c.Expected),
+		Earliest: route.ToSecond(c.Earliest),
+		Latest:   route.ToSecond(c.Latest),
+		Limit: [...]string{
+			"", api.LimitWorkers, api.LimitNoWorker, api.LimitMemory, api.LimitOthers,
+			api.LimitDeadlines, api.LimitMoney, api.LimitGates, api.LimitLoading,
+		}[c.Bottleneck],
 		Deadline: [...]string{"", api.DeadlineKept, api.DeadlineAtRisk, api.DeadlineMissed}[c.Deadline],
 	}
 }

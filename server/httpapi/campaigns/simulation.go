@@ -30,7 +30,8 @@ const (
 )
 
 func (c *routes) registerSimulations(to huma.API) {
-	o := route.Post("/v1/campaigns/{name}/simulate", "simulate-policy", "Simulate what another policy would decide", "Campaigns", api.RoleViewer)
+	o := route.Post("/v1/campaigns/{name}/simulate", "simulate-policy",
+		"Simulate what another policy would decide", "Campaigns", api.RoleViewer)
 	o.Metadata = map[string]any{route.EmbedsYAML: true}
 	route.Add(to, c, c.simulate, o,
 		"Decides future or past rounds with a candidate policy, which need not be stored, and compares them with the "+
@@ -54,12 +55,15 @@ func (c *routes) simulate(ctx context.Context, in *campaignRequest[api.Simulate]
 	if err != nil {
 		return api.Simulation{}, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, simulationTimeout)
 	defer cancel()
+
 	if !wait.Send(ctx, c.simulating, struct{}{}) {
 		return api.Simulation{}, timeoutError(ctx)
 	}
 	defer func() { <-c.simulating }()
+
 	run := c.simulateFuture
 	if in.Body.Replay {
 		run = c.simulatePast
@@ -75,7 +79,9 @@ func timeoutError(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err()
 	}
-	return loop.Conflict("rounds", "the simulation took more than %s, including the wait for other simulations: request fewer rounds, or retry later", simulationTimeout)
+	return loop.Conflict("rounds",
+		"the simulation took more than %s, including the wait for other simulations: request fewer rounds, or retry later",
+		simulationTimeout)
 }
 
 // gather reads the state and parses the candidate policy.
@@ -84,14 +90,17 @@ func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) 
 	if err != nil {
 		return nil, err
 	}
+
 	sim = &simulationInputs{candidate: &candidate}
 	models, err := c.Coordinator.Models(ctx, in.Name)
 	if err != nil {
 		return nil, err
 	}
+
 	c.View(ctx, func(s *state.State) {
 		var ok bool
-		if sim.campaign, ok = s.Campaign(in.Name); !ok {
+		sim.campaign, ok = s.Campaign(in.Name)
+		if !ok {
 			err = route.MissingCampaign(in.Name)
 			return
 		}
@@ -99,18 +108,24 @@ func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) 
 			err = loop.Conflict("campaign", "%q lists its samples explicitly, so it has no policy", in.Name)
 			return
 		}
+
 		space := s.CampaignSpace(&sim.campaign)
 		policy, _ := s.Policy(sim.campaign.Campaign.Policy, sim.campaign.PolicyVersion)
-		sim.space, sim.current, sim.rounds = space.Space, policy.Policy, s.Rounds(in.Name)
+		sim.space = space.Space
+		sim.current = policy.Policy
+		sim.rounds = s.Rounds(in.Name)
 		sim.query = leader.EvidenceQuery(s, &sim.campaign, leader.CoveringPolicy(policy.Policy, &candidate), &models)
 	})
+
 	if err != nil {
 		return nil, err
 	}
+
 	for i := max(0, len(sim.rounds)-maxPastRounds); i < len(sim.rounds); i++ {
 		// Skip rounds of another space version, whose densities differ. Rows drawn from them are counted
 		// separately.
-		if sampler, err := loop.NewSampler(sim.space, &sim.rounds[i].Decided.Round); err == nil && sim.rounds[i].Decided.Round.SpaceVersion == sim.space.Version {
+		if sampler, err := loop.NewSampler(sim.space, &sim.rounds[i].Decided.Round); err == nil &&
+			sim.rounds[i].Decided.Round.SpaceVersion == sim.space.Version {
 			sim.past = append(sim.past, sampler)
 		}
 	}
@@ -122,36 +137,47 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	rounds = cmp.Or(rounds, api.SimulatedRounds)
 	name := sim.campaign.Campaign.Name
 	if len(sim.query.Models) == 0 {
-		return api.Simulation{}, loop.Conflict("campaign", "campaign %q has no evidence: no model version that it learns from is sealed, so every policy would generate only the base; post outcomes and seal the version", name)
+		return api.Simulation{}, loop.Conflict("campaign",
+			"campaign %q has no evidence: no model version that it learns from is sealed, so every policy would generate only the base; post outcomes and seal the version", name)
 	}
+
 	evidence, generationTimes, err := c.currentEvidence(ctx, sim.query)
 	if err != nil {
 		return api.Simulation{}, err
 	}
 	if evidence.Len() == 0 {
-		return api.Simulation{}, loop.Conflict("campaign", "campaign %q has no evidence: its sealed model versions have no usable outcomes; post outcomes of an evaluation set drawn from the target or the mixture", name)
+		return api.Simulation{}, loop.Conflict("campaign",
+			"campaign %q has no evidence: its sealed model versions have no usable outcomes; post outcomes of an evaluation set drawn from the target or the mixture", name)
 	}
+
 	outcomes, err := loop.NewOffPolicy(sim.space, &evidence, sim.past)
 	if err != nil {
 		return api.Simulation{}, err
 	}
-	candidate, current := sim.chain(sim.candidate), sim.chain(sim.current)
+
+	candidate := sim.chain(sim.candidate)
+	current := sim.chain(sim.current)
 	if n := len(sim.rounds); n > 0 {
 		last := []*loop.Round{&sim.rounds[n-1].Decided.Round}
-		candidate.Last, current.Last = last, last
+		candidate.Last = last
+		current.Last = last
 	}
-	result, views := loop.NewSimulation(sim.space), evidence.Views()
+
+	result := loop.NewSimulation(sim.space)
+	views := evidence.Views()
 	quota := sim.campaign.Domains[loop.Train].Quota
 	for i := range rounds {
 		if err := ctx.Err(); err != nil {
 			return api.Simulation{}, err
 		}
+
 		budget := sim.budget(sim.campaign.Round+1+i, quota)
 		quota += budget.Train
 		candidateRounds, err := candidate.Decide(views, budget)
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("the candidate's round %d: %w", budget.Number, err)
 		}
+
 		currentRounds, err := current.Decide(views, budget)
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("round %d: %w", budget.Number, err)
@@ -160,14 +186,23 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 			return api.Simulation{}, err
 		}
 	}
-	out, err := api.NewSimulation(sim.space, sim.campaign.Price(), result, learnedEntries(sim, &evidence), candidate.Last[0])
-	out.Evidence, out.Rows = evidence.Digest(), evidence.TotalRows()
+
+	out, err := api.NewSimulation(sim.space, sim.campaign.Price(),
+		result, learnedEntries(sim, &evidence), candidate.Last[0])
+	out.Evidence = evidence.Digest()
+	out.Rows = evidence.TotalRows()
+
 	out.Unpredicted = result.Unpredicted(false)
 	if sim.campaign.Canary > 0 {
-		out.Unpredicted = append(out.Unpredicted, fmt.Sprintf("The campaign tries %s@%d as a canary: the current policy shown here is %[1]s@%[3]d alone.", sim.current.Name, sim.campaign.Canary, sim.current.Version))
+		out.Unpredicted = append(out.Unpredicted,
+			fmt.Sprintf("The campaign tries %s@%d as a canary: the current policy shown here is %[1]s@%[3]d alone.",
+				sim.current.Name, sim.campaign.Canary, sim.current.Version))
 	}
+
 	if sim.campaign.Round >= sim.campaign.Campaign.Rounds || sim.campaign.State != state.Running {
-		out.Unpredicted = append(out.Unpredicted, fmt.Sprintf("The campaign is %s after %d rounds: the simulation shows further rounds of the same size, as if it were extended.", sim.campaign.State, sim.campaign.Round))
+		out.Unpredicted = append(out.Unpredicted,
+			fmt.Sprintf("The campaign is %s after %d rounds: the simulation shows further rounds of the same size, as if it were extended.",
+				sim.campaign.State, sim.campaign.Round))
 	}
 	return sim.withNames(out, sim.query.Models), err
 }
@@ -183,7 +218,8 @@ func (sim *simulationInputs) budget(number int, decided uint64) loop.Budget {
 	extended := *c
 	extended.Rounds = max(number, c.Rounds)
 	out := leader.Budget(&extended, number, decided)
-	out.Day, out.Revision = leader.Day(time.Now()), loop.LatestRevision
+	out.Day = leader.Day(time.Now())
+	out.Revision = loop.LatestRevision
 	out.Accumulate = sim.query.Accumulate
 	if number > c.Rounds {
 		out.Train = c.RoundSamples(c.Rounds)
@@ -195,51 +231,67 @@ func (sim *simulationInputs) budget(number int, decided uint64) loop.Budget {
 func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds int) (api.Simulation, error) {
 	rounds = cmp.Or(rounds, api.MaxSimulated)
 	if len(sim.rounds) == 0 {
-		return api.Simulation{}, loop.Conflict("campaign", "campaign %q has decided no round yet: there is nothing to replay", sim.campaign.Campaign.Name)
+		return api.Simulation{}, loop.Conflict("campaign",
+			"campaign %q has decided no round yet: there is nothing to replay", sim.campaign.Campaign.Name)
 	}
+
 	_, generationTimes, err := c.currentEvidence(ctx, sim.query)
 	if err != nil {
 		return api.Simulation{}, err
 	}
-	result, candidate := loop.NewSimulation(sim.space), sim.chain(sim.candidate)
+
+	result := loop.NewSimulation(sim.space)
+	candidate := sim.chain(sim.candidate)
 	var evidence *loop.Evidence
 	var canaryRoundNumbers []int // rounds with a canary
 	for i := range sim.rounds {
 		if err := ctx.Err(); err != nil {
 			return api.Simulation{}, err
 		}
+
 		var past decisionInputs
 		c.View(ctx, func(s *state.State) { past, err = decisionInputsOf(s, sim.rounds[i].Decided) })
 		if err != nil {
 			return api.Simulation{}, err
 		}
+
 		number := past.budget.Number
 		if past.space.Version != sim.space.Version {
-			return api.Simulation{}, loop.Conflict("campaign", "round %d was decided for version %d of space %s, and the campaign has version %d now", number, past.space.Version, sim.space.Name, sim.space.Version)
+			return api.Simulation{}, loop.Conflict("campaign",
+				"round %d was decided for version %d of space %s, and the campaign has version %d now",
+				number, past.space.Version, sim.space.Name, sim.space.Version)
 		}
-		if evidence, err = c.evidence(ctx, past.decided); err != nil {
+
+		evidence, err = c.evidence(ctx, past.decided)
+		if err != nil {
 			return api.Simulation{}, fmt.Errorf("evidence of round %d: %w", number, err)
 		}
+
 		// A round is decided once for each view of its evidence: all rows, and then all but one fold at a time.
 		views := []*loop.Evidence{nil}
 		var outcomes *loop.OffPolicy
 		if evidence != nil {
-			if views = evidence.Views(); i < len(sim.rounds)-rounds {
+			views = evidence.Views()
+			if i < len(sim.rounds)-rounds {
 				views = views[:1] // this round is not reported, and only feeds the later ones
 			}
-			if outcomes, err = loop.NewOffPolicy(sim.space, evidence, sim.past); err != nil {
+			outcomes, err = loop.NewOffPolicy(sim.space, evidence, sim.past)
+			if err != nil {
 				return api.Simulation{}, err
 			}
 		}
+
 		candidateRounds, err := candidate.Decide(views, past.budget)
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("the candidate's round %d: %w", number, err)
 		}
+
 		// Keep only the round decided from the full evidence: the next round's views split different rows.
 		candidate.Last = candidateRounds[:1]
 		if i < len(sim.rounds)-rounds {
 			continue
 		}
+
 		// Decide the same views with the policy that the round had. For the full evidence, the stored round stands.
 		actual := loop.Chain{Space: past.space, Policy: past.arms.Stable, Seed: past.seed}
 		if past.previous != nil {
@@ -249,6 +301,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("round %d: %w", number, err)
 		}
+
 		if past.decided.Round.Canary == nil {
 			currentRounds[0] = &past.decided.Round
 		} else {
@@ -258,13 +311,19 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 			return api.Simulation{}, err
 		}
 	}
-	out, err := api.NewSimulation(sim.space, sim.campaign.Price(), result, learnedEntries(sim, evidence), candidate.Last[0])
+
+	out, err := api.NewSimulation(sim.space, sim.campaign.Price(),
+		result, learnedEntries(sim, evidence), candidate.Last[0])
 	if evidence != nil {
 		out.Rows = evidence.TotalRows()
 	}
-	out.Replay, out.Unpredicted = true, result.Unpredicted(true)
+
+	out.Replay = true
+	out.Unpredicted = result.Unpredicted(true)
 	if len(canaryRoundNumbers) > 0 {
-		out.Unpredicted = append(out.Unpredicted, fmt.Sprintf("Rounds with a canary (%s) are shown as their stable policy alone would have decided them.", strings.Trim(fmt.Sprint(canaryRoundNumbers), "[]")))
+		out.Unpredicted = append(out.Unpredicted,
+			fmt.Sprintf("Rounds with a canary (%s) are shown as their stable policy alone would have decided them.",
+				strings.Trim(fmt.Sprint(canaryRoundNumbers), "[]")))
 	}
 	return sim.withNames(out, sim.rounds[len(sim.rounds)-1].Decided.Models), err
 }
@@ -275,7 +334,8 @@ func (c *routes) currentEvidence(ctx context.Context, q loop.EvidenceQuery) (loo
 	if len(q.Models) == 0 {
 		return loop.Evidence{}, nil, nil
 	}
-	q.Timed, q.Scores = true, true
+	q.Timed = true
+	q.Scores = true
 	e, _, err := c.Samples.Evidence(ctx, q)
 	return e, e.Made, err
 }
@@ -293,7 +353,8 @@ func learnedEntries(sim *simulationInputs, e *loop.Evidence) []loop.Learned {
 
 // withNames adds the names of the campaign, the policies and the models to a response.
 func (sim *simulationInputs) withNames(out api.Simulation, models []loop.EvidenceModel) api.Simulation {
-	out.Campaign, out.Candidate = sim.campaign.Campaign.Name, sim.candidate.Name
+	out.Campaign = sim.campaign.Campaign.Name
+	out.Candidate = sim.candidate.Name
 	out.Current = humanize.Versioned(sim.current.Name, sim.current.Version)
 	out.Models = []string{}
 	for _, m := range models {

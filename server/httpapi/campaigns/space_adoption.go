@@ -14,7 +14,8 @@ import (
 )
 
 func (c *routes) registerSpaceAdoption(to huma.API) {
-	route.Add(to, c, c.adoptSpace, route.Post("/v1/campaigns/{name}/space", "adopt-space", "Switch a campaign to another version of its space", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.adoptSpace, route.Post("/v1/campaigns/{name}/space", "adopt-space",
+		"Switch a campaign to another version of its space", "Campaigns", api.RoleTuner),
 		"Takes effect from the next round. The version may differ from the current one only in its target. Rounds",
 		"already decided keep their version. The request is idempotent.")
 }
@@ -22,18 +23,32 @@ func (c *routes) registerSpaceAdoption(to huma.API) {
 // adoptSpace switches a campaign to another version of its space, provided that its next round can be decided with
 // that version.
 func (c *routes) adoptSpace(ctx context.Context, in *campaignRequest[api.AdoptSpace]) (api.Campaign, error) {
-	return c.amend(ctx, in.Name, in.Body.Expected, func(s *state.State, campaign *state.Campaign, campaignVersion int) (_ state.Command, decide func() error, _ error) {
-		space, ok := s.Space(campaign.Campaign.Space, in.Body.Version)
-		if !ok {
-			return state.Command{}, nil, route.MissingVersion("space", &route.NamedVersion{Name: campaign.Campaign.Space, Version: in.Body.Version})
-		}
-		version := space.Space.Version
-		if current, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); len(campaign.Campaign.Make) == 0 && s.Adoptable(current.Space, space.Space) {
-			campaign.SpaceVersion = version
-			decide = dryRun(s, campaign, leader.ArmsOf(s, campaign), fmt.Sprintf("follow %s@%d", campaign.Campaign.Space, version))
-		}
-		return state.Command{AdoptSpace: &state.AdoptSpace{Campaign: in.Name, Version: campaignVersion, SpaceVersion: version, Author: in.Body.Author, Reason: in.Body.Reason}}, decide, nil
-	})
+	return c.amend(ctx, in.Name, in.Body.Expected,
+		func(s *state.State, campaign *state.Campaign, campaignVersion int) (_ state.Command, decide func() error, _ error) {
+			space, ok := s.Space(campaign.Campaign.Space, in.Body.Version)
+			if !ok {
+				return state.Command{}, nil, route.MissingVersion("space", &route.NamedVersion{
+					Name:    campaign.Campaign.Space,
+					Version: in.Body.Version,
+				})
+			}
+
+			version := space.Space.Version
+			current, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			if len(campaign.Campaign.Make) == 0 && s.Adoptable(current.Space, space.Space) {
+				campaign.SpaceVersion = version
+				decide = dryRun(s, campaign, leader.ArmsOf(s, campaign),
+					fmt.Sprintf("follow %s@%d", campaign.Campaign.Space, version))
+			}
+
+			return state.Command{AdoptSpace: &state.AdoptSpace{
+				Campaign:     in.Name,
+				Version:      campaignVersion,
+				SpaceVersion: version,
+				Author:       in.Body.Author,
+				Reason:       in.Body.Reason,
+			}}, decide, nil
+		})
 }
 
 // targetMoves returns the target shares that changed since the previous round.
@@ -43,11 +58,13 @@ func targetMoves(s *state.State, round *state.Round) (all []api.TargetMove) {
 	if !ok || last.Decided.Round.SpaceVersion == decided.Round.SpaceVersion {
 		return nil
 	}
+
 	before, ok1 := s.Space(decided.Space, last.Decided.Round.SpaceVersion)
 	current, ok2 := s.Space(decided.Space, decided.Round.SpaceVersion)
 	if !ok1 || !ok2 || !before.Space.SameButDependence(current.Space) {
 		return nil
 	}
+
 	from, err := before.Space.TargetShares()
 	if err != nil {
 		return nil
@@ -56,10 +73,16 @@ func targetMoves(s *state.State, round *state.Round) (all []api.TargetMove) {
 	if err != nil {
 		return nil
 	}
+
 	for f := range to {
 		for l := range to[f] {
 			if math.Abs(to[f][l]-from[f][l]) > .005 {
-				all = append(all, api.TargetMove{Factor: current.Space.Factors[f].Name, Level: current.Space.Factors[f].Levels[l].Name, From: from[f][l], To: to[f][l]})
+				all = append(all, api.TargetMove{
+					Factor: current.Space.Factors[f].Name,
+					Level:  current.Space.Factors[f].Levels[l].Name,
+					From:   from[f][l],
+					To:     to[f][l],
+				})
 			}
 		}
 	}

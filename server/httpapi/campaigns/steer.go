@@ -34,15 +34,19 @@ func (c *routes) registerSteering(to huma.API) {
 		{"pause", "Pause a campaign", "No round is decided and no unit is leased until the campaign is resumed. " +
 			"Units in flight finish and are committed, and a round that they complete is published.", state.Paused},
 		{"resume", "Resume a paused campaign", "Has no effect on a campaign that is not paused.", state.Running},
-		{"close", "Close a campaign permanently", "No further round is decided and no unit is leased. Units in flight may still be committed; " +
-			"the remaining samples are cancelled. The last round is published with its committed samples, and published versions are kept.", state.Closed},
+		{"close", "Close a campaign permanently",
+			"No further round is decided and no unit is leased. Units in flight may still be committed; " +
+				"the remaining samples are cancelled. The last round is published with its committed samples, and published versions are kept.",
+			state.Closed},
 	} {
 		o := route.Post("/v1/campaigns/{name}/"+r.verb, r.verb+"-campaign", r.summary, "Campaigns", api.RoleTuner)
 		route.Add(to, c, func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
 			command := state.SteerCampaign{Campaign: in.Name, To: r.to}
 			if in.Body != nil {
-				command.Author, command.Reason = in.Body.Author, in.Body.Reason
+				command.Author = in.Body.Author
+				command.Reason = in.Body.Reason
 			}
+
 			steer := func() error {
 				_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 					current, _ := s.Steered(in.Name)
@@ -52,24 +56,33 @@ func (c *routes) registerSteering(to huma.API) {
 				})
 				return err
 			}
+
 			if r.to == state.Running {
-				return c.steered(ctx, in.Name, c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckResume(in.Name) }, steer))
+				return c.steered(ctx, in.Name,
+					c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckResume(in.Name) }, steer))
 			}
 			return c.steered(ctx, in.Name, steer())
 		}, o, r.description)
 	}
-	route.Add(to, c, c.extendCampaign, route.Post("/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.extendCampaign, route.Post("/v1/campaigns/{name}/extend", "extend-campaign",
+		"Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
 		"The values are totals: later rounds share the remaining samples. A finished campaign starts running again.")
 
 	c.registerGates(to)
 	c.registerTerms(to)
 
-	watch := route.Get("/v1/campaigns/{name}/watch", "watch-campaign", "Watch a campaign until it ends", "Campaigns", api.RoleViewer)
+	watch := route.Get("/v1/campaigns/{name}/watch", "watch-campaign",
+		"Watch a campaign until it ends", "Campaigns", api.RoleViewer)
 	watch.Description = "Sends the current status as a line of JSON, and another line on every change; at most one per second if " +
 		"only counts change. The stream ends when the campaign is done, done_short, or closed with nothing in flight. " +
 		"It also ends when the server stops, and the client should then reconnect."
-	watch.Responses = map[string]*huma.Response{"200": {Description: "One campaign status per line", Content: map[string]*huma.MediaType{
-		api.NDJSON: {Schema: to.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Campaign](), true, "Campaign")}}}}
+	watch.Responses = map[string]*huma.Response{"200": {
+		Description: "One campaign status per line",
+		Content: map[string]*huma.MediaType{
+			api.NDJSON: {
+				Schema: to.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Campaign](), true, "Campaign"),
+			}},
+	}}
 	huma.Register(to, watch, c.watchCampaign)
 }
 
@@ -88,17 +101,20 @@ func (c *routes) steered(ctx context.Context, name string, err error) (api.Campa
 func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Campaign, error) {
 	var command state.Command
 	var err error
-	if c.View(ctx, func(s *state.State) { command, err = in.command(s) }); err != nil {
+	c.View(ctx, func(s *state.State) { command, err = in.command(s) })
+	if err != nil {
 		return api.Campaign{}, err
 	}
-	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckExtend(command.ExtendCampaign) }, func() (err error) {
-		if in.Body.Version == 0 {
-			_, err = c.Node.ProposeWithRetry(ctx, in.command)
-		} else {
-			_, err = c.Node.Propose(ctx, command)
-		}
-		return err
-	})
+
+	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckExtend(command.ExtendCampaign) },
+		func() (err error) {
+			if in.Body.Version == 0 {
+				_, err = c.Node.ProposeWithRetry(ctx, in.command)
+			} else {
+				_, err = c.Node.Propose(ctx, command)
+			}
+			return err
+		})
 	return c.steered(ctx, in.Name, err)
 }
 
@@ -108,31 +124,40 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	if !ok {
 		return state.Command{}, route.MissingCampaign(in.Name)
 	}
+
 	space := s.CampaignSpace(&campaign)
 	next := *campaign.Campaign
 	if campaign.Round < next.Rounds {
 		// Restore the samples and rounds that the spending limit cut. The leader cuts them again if the money is
 		// still insufficient.
-		next.Samples, next.Rounds = max(next.Samples, campaign.Wanted.Samples), max(next.Rounds, campaign.Wanted.Rounds)
+		next.Samples = max(next.Samples, campaign.Wanted.Samples)
+		next.Rounds = max(next.Rounds, campaign.Wanted.Rounds)
 	}
+
 	if in.Body.Samples != nil {
 		next.Samples = *in.Body.Samples
 	}
 	if in.Body.Rounds != nil {
 		next.Rounds = *in.Body.Rounds
 	}
+
 	money := 0.0
 	if in.Body.Money != nil {
-		money, next.Money = *in.Body.Money, *in.Body.Money
+		money = *in.Body.Money
+		next.Money = *in.Body.Money
 		if next.ByMoney && in.Body.Samples == nil {
 			// The leader works out what the money buys when the next round is due.
 			decided := campaign.Domains[loop.Train].Quota
 			next.Samples = max(next.Samples, decided+uint64(max(0, next.Rounds-campaign.Round))*loop.PilotSamples)
 		}
 	}
-	if in.Body.Money != nil && money != campaign.Campaign.Money && next.Rounds == campaign.Round && next.Samples == campaign.Domains[loop.Train].Quota {
-		return state.Command{}, loop.Conflict("rounds", "all %d rounds are decided, so more money would buy nothing: add rounds as well", next.Rounds)
+
+	if in.Body.Money != nil && money != campaign.Campaign.Money && next.Rounds == campaign.Round &&
+		next.Samples == campaign.Domains[loop.Train].Quota {
+		return state.Command{}, loop.Conflict("rounds",
+			"all %d rounds are decided, so more money would buy nothing: add rounds as well", next.Rounds)
 	}
+
 	toValidate := next
 	if campaign.Round > 0 {
 		toValidate.FirstSamples = 0 // the first round is decided, so its size no longer constrains the others
@@ -140,8 +165,16 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	if err := toValidate.Validate(space.Space); err != nil {
 		return state.Command{}, err
 	}
-	return state.Command{ExtendCampaign: &state.ExtendCampaign{Campaign: in.Name, Version: cmp.Or(in.Body.Version, campaign.Version),
-		Samples: next.Samples, Rounds: next.Rounds, Money: money, Author: in.Body.Author, Reason: in.Body.Reason}}, nil
+
+	return state.Command{ExtendCampaign: &state.ExtendCampaign{
+		Campaign: in.Name,
+		Version:  cmp.Or(in.Body.Version, campaign.Version),
+		Samples:  next.Samples,
+		Rounds:   next.Rounds,
+		Money:    money,
+		Author:   in.Body.Author,
+		Reason:   in.Body.Reason,
+	}}, nil
 }
 
 // A watch sends changes to counts alone once per countsInterval, and any update at most once per minWatchInterval.
@@ -155,16 +188,20 @@ func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.Stre
 	if _, err := c.showCampaign(ctx, in); err != nil {
 		return nil, c.Problem(ctx, err)
 	}
+
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		response.SetHeader("Content-Type", api.NDJSON)
 		response.SetHeader("Cache-Control", "no-store")
 		lines := json.NewEncoder(response.BodyWriter())
 		flusher, _ := response.BodyWriter().(http.Flusher)
+
 		// Units in flight and the reason for waiting are not in the log, so poll for them.
 		countsTicker := time.NewTicker(countsInterval)
 		defer countsTicker.Stop()
+
 		throttle := time.NewTicker(minWatchInterval)
 		defer throttle.Stop()
+
 		var lastSent api.Campaign
 		for sendCounts := true; ; {
 			changed := c.Node.Changed()
@@ -172,9 +209,13 @@ func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.Stre
 			if err != nil {
 				return
 			}
-			current.Document, current.Sequence = "", 0
+
+			current.Document = ""
+			current.Sequence = 0
+
 			// Send any change after the counts' tick, and otherwise only a change of more than the counts.
-			if sendCounts && !reflect.DeepEqual(current, lastSent) || !reflect.DeepEqual(withoutCounts(current), withoutCounts(lastSent)) {
+			if (sendCounts && !reflect.DeepEqual(current, lastSent)) ||
+				!reflect.DeepEqual(withoutCounts(current), withoutCounts(lastSent)) {
 				if lines.Encode(current) != nil {
 					return // the client has disconnected
 				}
@@ -186,9 +227,11 @@ func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.Stre
 					return
 				}
 			}
+
 			if !wait.For(ctx, throttle.C) {
 				return
 			}
+
 			select {
 			case <-changed:
 				sendCounts = false
@@ -206,7 +249,12 @@ func withoutCounts(c api.Campaign) api.Campaign {
 	if c.Ended() {
 		return c
 	}
-	c.Counts, c.Evaluation, c.Spent, c.Loading, c.Usage, c.Cost = api.Counts{Requested: c.Requested}, nil, 0, 0, nil, nil
+	c.Counts = api.Counts{Requested: c.Requested}
+	c.Evaluation = nil
+	c.Spent = 0
+	c.Loading = 0
+	c.Usage = nil
+	c.Cost = nil
 	return c
 }
 
@@ -226,6 +274,7 @@ func (c *routes) amend(ctx context.Context, name string, expected int, build com
 				command, check, err = build(s, &campaign, cmp.Or(expected, campaign.Version))
 			}
 		})
+
 		if err == nil && check != nil {
 			err = check()
 		}

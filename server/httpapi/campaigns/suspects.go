@@ -39,6 +39,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 	if err != nil {
 		return api.Suspects{}, err
 	}
+
 	// Choose the slices: the round's damped and quarantined ones and the unlearnable ones, or else the requested one.
 	var remembered []loop.Remembered
 	c.View(ctx, func(s *state.State) {
@@ -49,9 +50,11 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 		}
 		remembered = damped(round.Decided.Round.Memory.Slices)
 	})
+
 	if err != nil {
 		return api.Suspects{}, err
 	}
+
 	if in.Where != "" {
 		slice, err := spec.ParseSlice(inputs.space, in.Where)
 		if err != nil {
@@ -59,29 +62,37 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 		}
 		remembered = []loop.Remembered{{Slice: slice, Damping: 1}}
 	}
+
 	schema := ""
 	if slices.ContainsFunc(inputs.modelLines(), func(line string) bool { return len(inputs.sealed[line]) > 0 }) {
-		if schema, err = c.schema(ctx, &inputs); err != nil {
+		schema, err = c.schema(ctx, &inputs)
+		if err != nil {
 			return api.Suspects{}, err
 		}
 	}
+
 	var found []suspectEntry
 	for i := range remembered {
 		for entry := range inputs.campaign.LearnFrom {
 			found = append(found, inputs.newSuspectEntry(entry, &remembered[i]))
 		}
 	}
+
 	if in.Where == "" {
 		unlearnable, err := inputs.unlearnable(ctx, c.Queries, schema)
 		if err != nil {
 			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
 		}
+
 		for _, s := range unlearnable {
-			if !slices.ContainsFunc(found, func(f suspectEntry) bool { return f.entry == s.entry && f.Name == s.Name }) {
+			if !slices.ContainsFunc(found, func(f suspectEntry) bool {
+				return f.entry == s.entry && f.Name == s.Name
+			}) {
 				found = append(found, s)
 			}
 		}
 	}
+
 	// List the failures of each slice whose model line has a sealed version.
 	out := api.Suspects{Campaign: in.Name, Round: in.Number, Sequence: inputs.sequence, Slices: []api.SuspectSlice{}}
 	out.LeftOut = max(0, len(found)-suspectSlices)
@@ -90,16 +101,20 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 			out.Slices = append(out.Slices, s.SuspectSlice)
 			continue
 		}
+
 		slice, err := spec.PredicatesOf(inputs.space, "slice", s.Slice)
 		if err != nil {
 			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
 		}
+
 		curves := &learningCurves{forecastInputs: &inputs, entry: s.entry, modelLine: s.ModelLine}
-		if s.Examples, s.Failures, err = curves.failures(ctx, c.Queries, schema, slice, in.Top); err != nil {
+		s.Examples, s.Failures, err = curves.failures(ctx, c.Queries, schema, slice, in.Top)
+		if err != nil {
 			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
 		}
 		out.Slices = append(out.Slices, s.SuspectSlice)
 	}
+
 	return out, nil
 }
 
@@ -112,8 +127,18 @@ type suspectEntry struct {
 // newSuspectEntry returns the entry of a slice, without its failures.
 func (inputs *forecastInputs) newSuspectEntry(entry int, r *loop.Remembered) suspectEntry {
 	from := &inputs.campaign.LearnFrom[entry]
-	out := suspectEntry{api.SuspectSlice{ModelLine: from.ModelLine, Task: from.Task, Metric: from.Metric, Name: inputs.space.Describe(r.Slice), Slice: inputs.space.Names(r.Slice),
-		Quarantined: r.Quarantined, Until: r.Until, Damping: r.Damping, Sentence: r.Sentence, Examples: []api.Failure{}}, entry}
+	out := suspectEntry{api.SuspectSlice{
+		ModelLine:   from.ModelLine,
+		Task:        from.Task,
+		Metric:      from.Metric,
+		Name:        inputs.space.Describe(r.Slice),
+		Slice:       inputs.space.Names(r.Slice),
+		Quarantined: r.Quarantined,
+		Until:       r.Until,
+		Damping:     r.Damping,
+		Sentence:    r.Sentence,
+		Examples:    []api.Failure{},
+	}, entry}
 	if sealed := inputs.sealed[from.ModelLine]; len(sealed) > 0 {
 		out.ModelVersion = sealed[len(sealed)-1]
 	}
@@ -121,7 +146,9 @@ func (inputs *forecastInputs) newSuspectEntry(entry int, r *loop.Remembered) sus
 }
 
 // unlearnable returns the slices that are forecast to be unlearnable, whether or not they are damped.
-func (inputs *forecastInputs) unlearnable(ctx context.Context, queries route.Queries, schema string) ([]suspectEntry, error) {
+func (inputs *forecastInputs) unlearnable(
+	ctx context.Context, queries route.Queries, schema string,
+) ([]suspectEntry, error) {
 	var out []suspectEntry
 	for entry := range inputs.campaign.LearnFrom {
 		curves := newLearningCurves(inputs, entry)
@@ -131,12 +158,18 @@ func (inputs *forecastInputs) unlearnable(ctx context.Context, queries route.Que
 		if err := curves.load(ctx, queries, schema); err != nil {
 			return nil, err
 		}
+
 		for i, slice := range inputs.slices {
 			if f := curves.forecast(i); len(slice) > 0 && f.Outlook == loop.Unlearnable {
-				out = append(out, inputs.newSuspectEntry(entry, &loop.Remembered{Slice: slice, Damping: 1, Sentence: f.Sentence}))
+				out = append(out, inputs.newSuspectEntry(entry, &loop.Remembered{
+					Slice:    slice,
+					Damping:  1,
+					Sentence: f.Sentence,
+				}))
 			}
 		}
 	}
+
 	return out, nil
 }
 
@@ -152,16 +185,20 @@ func damped(memory []loop.Remembered) []loop.Remembered {
 // failures returns failures of the newest version in a slice, and the number of groups that failed. It lists one
 // failure per group, so that they do not all come from one clip. The highest loss comes first, because a confident
 // wrong prediction suggests a wrong label.
-func (c *learningCurves) failures(ctx context.Context, queries route.Queries, schema string, slice loop.Slice, top int) ([]api.Failure, int64, error) {
+func (c *learningCurves) failures(
+	ctx context.Context, queries route.Queries, schema string, slice loop.Slice, top int,
+) ([]api.Failure, int64, error) {
 	sealed := c.sealed[c.modelLine]
 	object := "coalesce(object, '')"
 	if c.space.HasColumn("object") { // the column belongs to the space, not to the outcome
 		object = "''"
 	}
-	// g has the worst failure of each group, and f the top ones of those. The last step finds the name of each failure's
-	// sample, if Hone generated it. Of samples with equal digests it prefers the one that the outcome names.
+
+	// g has the worst failure of each group, and f the top ones of those. The last step finds the name of each
+	// failure's sample, if Hone generated it. Of samples with equal digests it prefers the one that the outcome names.
 	const order = `loss DESC NULLS LAST, hash("group"), "group"`
-	table, err := queries.Query(ctx, fmt.Sprintf(`WITH o AS (%s), g AS (SELECT coalesce(eval_set, '') AS eval_set, example, %[7]s AS object, "group", coalesce(sample, '') AS sample, coalesce(uri, '') AS uri, loss, made AS maker
+	table, err := queries.Query(ctx,
+		fmt.Sprintf(`WITH o AS (%s), g AS (SELECT coalesce(eval_set, '') AS eval_set, example, %[7]s AS object, "group", coalesce(sample, '') AS sample, coalesce(uri, '') AS uri, loss, made AS maker
 	FROM o WHERE model_version = %[2]s AND failed AND %[3]s
 	QUALIFY row_number() OVER (PARTITION BY "group" ORDER BY loss DESC NULLS LAST, eval_set, example, object, sample, uri) = 1),
 f AS (SELECT *, count(*) OVER () AS total FROM g ORDER BY %[4]s LIMIT %[5]d)
@@ -170,21 +207,38 @@ SELECT eval_set, f.example, f.sample, uri, loss, coalesce(made, ''), object, tot
 		ORDER BY s.campaign <> m.maker, %[8]s <> m.example, s.campaign, s.round, s.component, s."index") AS made -- of equal ones, its own
 	FROM %[6]s.samples s JOIN (SELECT DISTINCT sample, maker, example FROM f) m ON m.sample = s.digest GROUP BY m.sample, m.maker, m.example
 ) s ON s.sample = f.sample AND s.maker = f.maker AND s.named = f.example ORDER BY %[4]s`,
-		c.outcomeSelection(schema).Query(), api.SQLText(sealed[len(sealed)-1]), api.InSlice(c.space, slice), order, top, api.SQLName(schema), object, api.PlaceOf("s")), c.sequence)
+			c.outcomeSelection(schema).Query(), api.SQLText(sealed[len(sealed)-1]), api.InSlice(c.space, slice),
+			order, top, api.SQLName(schema), object, api.PlaceOf("s")), c.sequence)
 	if err != nil {
 		return nil, 0, err
 	}
-	out, total := []api.Failure{}, int64(0)
+
+	out := []api.Failure{}
+	total := int64(0)
 	for _, row := range table.Rows {
 		if len(row) != 8 {
 			return nil, 0, fmt.Errorf("a row of %d columns", len(row))
 		}
-		text := func(i int) string { s, _ := row[i].(string); return s }
-		f := api.Failure{EvalSet: text(0), Example: text(1), Object: text(6), Sample: text(2), URI: text(3), Made: text(5)}
+
+		text := func(i int) string {
+			s, _ := row[i].(string)
+			return s
+		}
+		f := api.Failure{
+			EvalSet: text(0),
+			Example: text(1),
+			Object:  text(6),
+			Sample:  text(2),
+			URI:     text(3),
+			Made:    text(5),
+		}
 		if loss, err := route.CellFloat(row[4]); err == nil { // NULL means no loss was posted
 			f.Loss = &loss
 		}
-		out, total = append(out, f), route.CellInt(row[7])
+
+		out = append(out, f)
+		total = route.CellInt(row[7])
 	}
+
 	return out, total, nil
 }

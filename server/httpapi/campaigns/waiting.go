@@ -18,7 +18,8 @@ import (
 // waiting describes what a campaign is waiting for, or returns "" if it is not waiting.
 func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacles, models *leader.Models) string {
 	pending := campaign.Total.Pending
-	name, number := campaign.Campaign.Name, campaign.Round
+	name := campaign.Campaign.Name
+	number := campaign.Round
 	inFlight := obstacles.InFlight != [3]uint64{}
 	switch {
 	case campaign.Steered.Halt:
@@ -45,11 +46,13 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	case obstacles.BudgetExhausted && pending > 0:
 		return "the units in flight: its money is spent"
 	}
+
 	if pending == 0 {
 		if text := waitingForApproval(s, name); text != "" {
 			return text
 		}
 	}
+
 	round, ok := s.Round(name, number)
 	switch {
 	case !ok:
@@ -57,7 +60,8 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	case pending > 0 && obstacles.Retrying:
 		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, obstacles.Failed.ID(), obstacles.Problem)
 	case obstacles.Staging.Full() && pending > obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2]:
-		return "staging space: its samples in flight fill the server's --staging-limit of " + humanize.Size(obstacles.Staging.Limit)
+		return "staging space: its samples in flight fill the server's --staging-limit of " +
+			humanize.Size(obstacles.Staging.Limit)
 	case pending > 0 && (inFlight || obstacles.HasWorker):
 		return ""
 	case pending > 0:
@@ -69,6 +73,7 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	case number >= campaign.Campaign.Rounds:
 		return ""
 	}
+
 	signOff := leader.AwaitedSignOff(s, campaign)
 	if lines := leader.Unsealed(s, campaign, &round, models); len(lines) > 0 {
 		relation := "trained on " + name
@@ -78,7 +83,8 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		if signOff != "" {
 			signOff = "; and " + signOff
 		}
-		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), relation, number) + models.OtherCampaignHint(s, lines) + describeUnfinished(s, lines) + signOff
+		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "),
+			relation, number) + models.OtherCampaignHint(s, lines) + describeUnfinished(s, lines) + signOff
 	}
 	return cmp.Or(signOff, "the evidence of round "+strconv.Itoa(number))
 }
@@ -92,7 +98,8 @@ func waitingForApproval(s *state.State, name string) string {
 	case p.Ruling == nil:
 		return fmt.Sprintf("approval of round %d, proposed at %s by %s", p.Number, route.RFC3339(p.At), p.Author)
 	case p.Ruling.To == state.ProposalRejected:
-		text := fmt.Sprintf("new evidence, or a request for another proposal of round %d: the last was rejected", p.Number)
+		text := fmt.Sprintf("new evidence, or a request for another proposal of round %d: the last was rejected",
+			p.Number)
 		if p.Ruling.Author != "" {
 			text += " by " + p.Ruling.Author
 		}
@@ -101,6 +108,7 @@ func waitingForApproval(s *state.State, name string) string {
 		}
 		return text
 	}
+
 	return ""
 }
 
@@ -109,7 +117,8 @@ func describeUnfinished(s *state.State, lines []string) (text string) {
 	for _, name := range lines {
 		line, _ := s.ModelLine(name)
 		if n := len(line.Open); n > 0 && len(line.Open[n-1].Finished) > 0 {
-			text += fmt.Sprintf("; %s@%s waits for %s", name, line.Open[n-1].Version, coordinator.AwaitedRanks(&line.Open[n-1]))
+			text += fmt.Sprintf("; %s@%s waits for %s",
+				name, line.Open[n-1].Version, coordinator.AwaitedRanks(&line.Open[n-1]))
 		}
 	}
 	return text

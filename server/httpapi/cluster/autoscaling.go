@@ -24,7 +24,8 @@ type machinesRequest struct {
 }
 
 func (c *routes) registerAutoscaling(to huma.API) {
-	route.Add(to, c, c.machines, route.Get("/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer),
+	route.Add(to, c, c.machines,
+		route.Get("/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer),
 		"Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can "+
 			"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count "+
 			"as fixed capacity.")
@@ -35,6 +36,7 @@ func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Mac
 	if err != nil || timeLimit.Within == 0 {
 		return out, invalid.Errorf("within", "%q is not a duration", in.Within).WithRemedy("for example 1h, 30m or 2d")
 	}
+
 	pools := make([]schedule.Pool, len(in.Pools))
 	for i, text := range in.Pools {
 		p, err := spec.ParsePool(text)
@@ -43,6 +45,7 @@ func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Mac
 		}
 		pools[i] = schedule.Pool{Pool: p.Pool, Type: p.Type, Max: p.Count, Slots: 1}
 	}
+
 	var rental *schedule.AutoscaleProblem
 	c.Coordinator.ViewAs(ctx, func(_ *state.State, l *coordinator.Leadership) {
 		rental = l.AutoscaleProblem(pools, time.Duration(timeLimit.Within)*time.Microsecond)
@@ -50,10 +53,12 @@ func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Mac
 	if rental == nil {
 		return out, fmt.Errorf("this node is no longer the leader: %w", loop.ErrUnavailable)
 	}
+
 	wanted := rental.Solve()
 	out = api.Machines{Wanted: make(map[string]int), There: make(map[string]int)}
 	for i, p := range pools {
-		out.Wanted[p.Name], out.There[p.Name] = wanted[i], p.Current
+		out.Wanted[p.Name] = wanted[i]
+		out.There[p.Name] = p.Current
 		out.Cost += float64(wanted[i]) * p.Price
 	}
 	return out, nil

@@ -32,15 +32,24 @@ type removeRequest struct {
 // registerCluster adds the routes by which nodes and operators manage the cluster.
 func (c *routes) registerCluster(to huma.API) {
 	route.Add(to, c, c.showNode, route.Get("/v1/node", "node", "Get this node's status", "Cluster", api.RoleViewer))
-	route.Add(to, c, c.showCluster, route.Get("/v1/cluster", "cluster", "List cluster members", "Cluster", api.RoleViewer))
-	route.Add(to, c, c.join, route.Post("/v1/cluster/members", "join", "Add a node to the cluster", "Cluster", api.RoleNode))
-	route.Add(to, c, c.redeem, route.Post(api.RedeemPath, "redeem", "Exchange a one-time node token for the cluster's CA", "Cluster", api.RoleNode))
-	route.Add(to, c, c.promote, route.Post("/v1/cluster/members/{name}/vote", "promote", "Promote a joining node to voter", "Cluster", api.RoleOperator))
-	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove", "Remove a node permanently", "Cluster", api.RoleOperator))
-	route.Add(to, c, c.transfer, route.Post("/v1/cluster/transfer", "transfer", "Transfer leadership", "Cluster", api.RoleOperator))
-	route.Add(to, c, c.verify, route.Post("/v1/cluster/verify", "verify", "Compare the state digests of all nodes", "Cluster", api.RoleOperator))
-	route.Add(to, c, c.confirmClock, route.Post("/v1/cluster/clock", "confirm-clock", "Confirm that the leader's clock is correct", "Cluster", api.RoleOperator))
-	route.AddStream(to, c, c.snapshot, route.Get("/v1/cluster/snapshot", "snapshot", "Download a snapshot of the state", "Cluster", api.RoleOperator),
+	route.Add(to, c, c.showCluster,
+		route.Get("/v1/cluster", "cluster", "List cluster members", "Cluster", api.RoleViewer))
+	route.Add(to, c, c.join,
+		route.Post("/v1/cluster/members", "join", "Add a node to the cluster", "Cluster", api.RoleNode))
+	route.Add(to, c, c.redeem, route.Post(api.RedeemPath, "redeem",
+		"Exchange a one-time node token for the cluster's CA", "Cluster", api.RoleNode))
+	route.Add(to, c, c.promote, route.Post("/v1/cluster/members/{name}/vote", "promote",
+		"Promote a joining node to voter", "Cluster", api.RoleOperator))
+	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove",
+		"Remove a node permanently", "Cluster", api.RoleOperator))
+	route.Add(to, c, c.transfer,
+		route.Post("/v1/cluster/transfer", "transfer", "Transfer leadership", "Cluster", api.RoleOperator))
+	route.Add(to, c, c.verify, route.Post("/v1/cluster/verify", "verify",
+		"Compare the state digests of all nodes", "Cluster", api.RoleOperator))
+	route.Add(to, c, c.confirmClock, route.Post("/v1/cluster/clock", "confirm-clock",
+		"Confirm that the leader's clock is correct", "Cluster", api.RoleOperator))
+	route.AddStream(to, c, c.snapshot,
+		route.Get("/v1/cluster/snapshot", "snapshot", "Download a snapshot of the state", "Cluster", api.RoleOperator),
 		"application/octet-stream", "The snapshot, followed by its SHA-256")
 }
 
@@ -55,8 +64,15 @@ func (c *routes) join(ctx context.Context, in *joinRequest) (api.Cluster, error)
 	if err := route.AccessOf(ctx).Redeem(ctx, node.Instance); err != nil {
 		return api.Cluster{}, err
 	}
-	err := c.Node.Admit(ctx, in.Body.Cluster, state.Node{Name: node.Name, Instance: node.Instance, URL: node.URL,
-		Address: node.Address, Version: node.Version, Build: node.Build})
+
+	err := c.Node.Admit(ctx, in.Body.Cluster, state.Node{
+		Name:     node.Name,
+		Instance: node.Instance,
+		URL:      node.URL,
+		Address:  node.Address,
+		Version:  node.Version,
+		Build:    node.Build,
+	})
 	if err != nil {
 		return api.Cluster{}, err
 	}
@@ -68,8 +84,11 @@ func (c *routes) redeem(ctx context.Context, in *struct{ Body api.Redemption }) 
 	if c.CA == nil {
 		return api.ClusterCA{}, loop.Conflict("token", "this cluster has no CA and uses no tokens: join it without one")
 	}
-	if caller := route.Caller(ctx); caller.Role != api.RoleNode || caller.Expires == "" { // the nodes' own token never expires
-		return api.ClusterCA{}, route.Forbidden("a node joins with a one-time token: run hone token create NAME --role node")
+
+	// The nodes' own token never expires.
+	if caller := route.Caller(ctx); caller.Role != api.RoleNode || caller.Expires == "" {
+		return api.ClusterCA{}, route.Forbidden(
+			"a node joins with a one-time token: run hone token create NAME --role node")
 	}
 	if err := route.AccessOf(ctx).Redeem(ctx, in.Body.Holder); err != nil {
 		return api.ClusterCA{}, err
@@ -117,6 +136,7 @@ func (c *routes) snapshot(ctx context.Context, _ *struct{}) (*huma.StreamRespons
 	if err != nil {
 		return nil, err
 	}
+
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		response.SetHeader("Content-Type", "application/octet-stream")
 		if err := snapshot.Encode(response.BodyWriter()); err != nil {

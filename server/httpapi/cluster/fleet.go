@@ -21,10 +21,12 @@ type fleetQuery struct {
 }
 
 func (c *routes) registerFleet(to huma.API) {
-	route.Add(to, c, c.listWorkers, route.Get("/v1/fleet", "list-workers", "List the connected workers, worst first", "Status", api.RoleViewer),
+	route.Add(to, c, c.listWorkers,
+		route.Get("/v1/fleet", "list-workers", "List the connected workers, worst first", "Status", api.RoleViewer),
 		"q searches names, hardware types, pools and generators. The sort keys are health, name, rate, rejected and temperature. "+
 			"By health, held workers come first; then those with a GPU problem, on trial, doubted and draining; then those with many rejections.")
-	route.Add(to, c, c.showWorker, route.Get("/v1/workers/{name}", "show-worker", "Get a worker that is connected or held", "Status", api.RoleViewer))
+	route.Add(to, c, c.showWorker, route.Get("/v1/workers/{name}", "show-worker",
+		"Get a worker that is connected or held", "Status", api.RoleViewer))
 }
 
 // workerKeys are the sort keys of a worker.
@@ -52,13 +54,23 @@ const (
 	severityHeld
 )
 
-var severities = map[string]int{"draining": severityDraining, "doubted": severityDoubted, "on trial": severityOnTrial, "held": severityHeld}
+var severities = map[string]int{
+	"draining": severityDraining,
+	"doubted":  severityDoubted,
+	"on trial": severityOnTrial,
+	"held":     severityHeld,
+}
 
 func keysOf(w *leader.Worker, now time.Time) workerKeys {
-	k := workerKeys{name: w.Name, rate: w.Throughput(now), rejected: float64(w.Rejected) / float64(max(1, w.Rejected+w.Committed))}
+	k := workerKeys{
+		name:     w.Name,
+		rate:     w.Throughput(now),
+		rejected: float64(w.Rejected) / float64(max(1, w.Rejected+w.Committed)),
+	}
 	k.severity = max(int(10*k.rejected), severities[w.Health])
 	for i := range w.GPUs {
-		if k.maxCelsius = max(k.maxCelsius, w.GPUs[i].Celsius); api.GPUProblem(&w.GPUs[i]) != "" {
+		k.maxCelsius = max(k.maxCelsius, w.GPUs[i].Celsius)
+		if api.GPUProblem(&w.GPUs[i]) != "" {
 			k.severity = max(k.severity, severityGPU)
 		}
 	}
@@ -70,31 +82,47 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 	if err != nil {
 		return api.Fleet{}, err
 	}
-	out, now := api.Fleet{Workers: []api.FleetWorker{}}, time.Now()
+
+	out := api.Fleet{Workers: []api.FleetWorker{}}
+	now := time.Now()
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		if l == nil {
 			return
 		}
+
 		// The totals cover all workers. The page has only those that match the filter and the search.
 		var utilisation, reporting int
 		for w := range l.EachWorker() {
-			k, t := keysOf(w, now), &out.Totals
-			unhealthy, idle := k.severity >= severityDraining, w.LeasedUnits == 0
-			t.Workers, t.Unhealthy, t.Idle, t.Rate = t.Workers+1, t.Unhealthy+oneIf(unhealthy), t.Idle+oneIf(idle), t.Rate+k.rate
-			t.Slots, t.Busy, t.GPUs = t.Slots+w.Slots, t.Busy+min(w.LeasedUnits, w.Slots), t.GPUs+len(w.GPUs)
+			k := keysOf(w, now)
+			t := &out.Totals
+			unhealthy := k.severity >= severityDraining
+			idle := w.LeasedUnits == 0
+			t.Workers = t.Workers + 1
+			t.Unhealthy = t.Unhealthy + oneIf(unhealthy)
+			t.Idle = t.Idle + oneIf(idle)
+			t.Rate = t.Rate + k.rate
+			t.Slots = t.Slots + w.Slots
+
+			t.Busy = t.Busy + min(w.LeasedUnits, w.Slots)
+			t.GPUs = t.GPUs + len(w.GPUs)
 			for _, card := range w.GPUs {
 				if busy := card.Busy; busy >= 0 {
-					utilisation, reporting = utilisation+busy, reporting+1
+					utilisation = utilisation + busy
+					reporting = reporting + 1
 				}
 			}
+
 			if (unhealthy || in.Only != api.WorkersUnhealthy) && (idle || in.Only != api.WorkersIdle) &&
-				(page.Matches(w.Name, w.Type, w.Pool.Name) || slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return page.Matches(g.Name) })) {
+				(page.Matches(w.Name, w.Type, w.Pool.Name) ||
+					slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return page.Matches(g.Name) })) {
 				page.Add(k)
 			}
 		}
+
 		if reporting > 0 {
 			out.Totals.Utilisation = new(float64(utilisation) / float64(100*reporting))
 		}
+
 		out.Total = page.Total
 		reasons := lazyIdleReasons(s, l)
 		for _, k := range page.Entries() {
@@ -102,6 +130,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 			out.Workers = append(out.Workers, fleetWorker(&w, l, reasons))
 		}
 	})
+
 	return out, nil
 }
 
@@ -121,7 +150,11 @@ func (c *routes) showWorker(ctx context.Context, in *route.Named) (api.FleetWork
 }
 
 func fleetWorker(w *leader.Worker, l *coordinator.Leadership, reasons func() []idleReason) api.FleetWorker {
-	out := api.FleetWorker{Worker: describeWorker(w, reasons), Connected: route.ToSecond(w.Since), Recent: w.Throughput(time.Now())}
+	out := api.FleetWorker{
+		Worker:    describeWorker(w, reasons),
+		Connected: route.ToSecond(w.Since),
+		Recent:    w.Throughput(time.Now()),
+	}
 	for _, g := range l.LoadedGenerators(w.Name) {
 		out.Loaded = append(out.Loaded, g.Name+"@"+g.Version)
 	}

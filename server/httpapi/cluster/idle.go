@@ -24,6 +24,7 @@ func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
 		if campaignState != api.CampaignRunning && campaignState != api.CampaignPaused {
 			continue
 		}
+
 		obstacles, stalled := l.Obstacles(s, c.Campaign), l.Stalled(s, &c)
 		r := idleReason{generator: c.Campaign.Generator, campaign: c.Campaign.Name}
 		switch inFlight := obstacles.InFlight[0] + obstacles.InFlight[1] + obstacles.InFlight[2]; {
@@ -42,6 +43,7 @@ func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
 		}
 		all = append(all, r)
 	}
+
 	return all
 }
 
@@ -58,14 +60,17 @@ func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 	case w.Health == state.WorkerHeld.String() || w.Health == state.WorkerDraining.String():
 		return "it is " + w.Health
 	}
+
 	var explanations, names []string
 	all := reasons()
 	for _, g := range w.Generators {
 		names = append(names, g.Name)
 		if slices.Contains(w.LacksMemoryFor, g.Name) {
-			explanations = append(explanations, fmt.Sprintf("it has too little memory for generator %s, which needs %d MiB", g.Name, w.Needs[g.Name].Memory))
+			explanations = append(explanations, fmt.Sprintf(
+				"it has too little memory for generator %s, which needs %d MiB", g.Name, w.Needs[g.Name].Memory))
 			continue
 		}
+
 		for _, r := range all {
 			if r.generator == g.Name {
 				if r.why == "" {
@@ -75,12 +80,14 @@ func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 			}
 		}
 	}
+
 	if len(explanations) == 0 {
 		return "no campaign needs its generators: " + cmp.Or(humanize.List(names), "it has no generator")
 	}
 	const maxListed = 3
 	if n := len(explanations); n > maxListed {
-		explanations = append(slices.Clone(explanations[:maxListed]), fmt.Sprintf("and %d more like these", n-maxListed))
+		explanations = append(slices.Clone(explanations[:maxListed]),
+			fmt.Sprintf("and %d more like these", n-maxListed))
 	}
 	return strings.Join(explanations, "; ")
 }

@@ -25,7 +25,8 @@ var (
 	lakeCapacityMetric = everyNode.gauge("hone_lake_capacity_bytes",
 		"Size of the file system of the lake.")
 	nodeFailingMetric = everyNode.gauge("hone_node_failing",
-		"1 if a part of the node fails, otherwise 0, by part: view (it or its copy for SQL cannot be updated), disk or lake (less than 64 MiB are free), ownership (another copy of the data directory has used the lake).", "part")
+		"1 if a part of the node fails, otherwise 0, by part: view (it or its copy for SQL cannot be updated), disk or lake (less than 64 MiB are free), ownership (another copy of the data directory has used the lake).",
+		"part")
 	lakeBytesMetric = leaderOnly.gauge("hone_lake_bytes",
 		"Size of the lake's files, by folder.", "kind")
 	nodesMetric = leaderOnly.gauge("hone_nodes",
@@ -35,13 +36,15 @@ var (
 	jobFailingMetric = leaderOnly.gauge("hone_maintenance_failing",
 		"1 if the last run of a scheduled task failed, otherwise 0, by task: snapshot or gc.", "task")
 	refusalsMetric = everyNode.counter("hone_access_refusals_total",
-		"Total number of requests that were refused for their token, role or owner, or would be without --log-only, by reason.", "reason")
+		"Total number of requests that were refused for their token, role or owner, or would be without --log-only, by reason.",
+		"reason")
 	campaignsMetric = leaderOnly.gauge("hone_campaigns",
 		"Number of campaigns, by state: running, paused, done, done_short or closed.", "state")
 	campaignsHaltedMetric = leaderOnly.gauge("hone_campaigns_halted",
 		"Number of campaigns that make no progress although no user paused them: the stalled ones, and those paused because of their gates.")
 	campaignStalledMetric = leaderOnly.gauge("hone_campaign_stalled",
-		"1 for each campaign that makes no progress, by cause: workers, gates, step, units, rate_limit, unknown, or paused (by Hone).", "campaign", "cause")
+		"1 for each campaign that makes no progress, by cause: workers, gates, step, units, rate_limit, unknown, or paused (by Hone).",
+		"campaign", "cause")
 	samplesOwedMetric = leaderOnly.gauge("hone_samples_owed",
 		"Backlog: number of uncommitted samples in the open rounds of running campaigns, by generator.", "generator")
 	samplesCommittedMetric = leaderOnly.gauge("hone_samples_committed",
@@ -53,7 +56,8 @@ var (
 	stagingFullMetric = leaderOnly.gauge("hone_campaigns_staging_full",
 		"Number of campaigns that lease no units because they have reached --staging-limit.")
 	deliveredBytesMetric = leaderOnly.counter("hone_delivered_bytes_total",
-		"Total size of the samples delivered to this leader, by upload route: direct (into the lake) or leader.", "route")
+		"Total size of the samples delivered to this leader, by upload route: direct (into the lake) or leader.",
+		"route")
 	budgetLimitMetric = leaderOnly.gauge("hone_budget_limit",
 		"A budget's limit for the current month or year. The installation's budget has no owner.", "owner", "currency")
 	budgetSpentMetric = leaderOnly.gauge("hone_budget_spent",
@@ -67,7 +71,8 @@ var (
 	webhookPendingMetric = leaderOnly.gauge("hone_webhook_pending",
 		"Number of announcements that a webhook has not acknowledged yet.", "webhook")
 	workersMetric = leaderOnly.gauge("hone_workers",
-		"Number of connected workers, by health status: sound (healthy), doubted (suspect), held (cordoned), on trial (on probation) or draining.", "standing")
+		"Number of connected workers, by health status: sound (healthy), doubted (suspect), held (cordoned), on trial (on probation) or draining.",
+		"standing")
 	slotsMetric = leaderOnly.gauge("hone_slots",
 		"Number of units that the connected workers can run concurrently.")
 	slotsBusyMetric = leaderOnly.gauge("hone_slots_busy",
@@ -117,7 +122,14 @@ func (r reporter) counter(name, help string, labels ...string) metric {
 }
 
 func newMetric(name string, kind prometheus.ValueType, reportedBy reporter, help string, labels ...string) metric {
-	m := metric{name: name, help: help, kind: kind, reporter: reportedBy, labels: labels, desc: prometheus.NewDesc(name, help, labels, nil)}
+	m := metric{
+		name:     name,
+		help:     help,
+		kind:     kind,
+		reporter: reportedBy,
+		labels:   labels,
+		desc:     prometheus.NewDesc(name, help, labels, nil),
+	}
 	allMetrics = append(allMetrics, m)
 	return m
 }

@@ -22,14 +22,17 @@ import (
 // and workers, so sums over all nodes count nothing twice.
 func (c *routes) registerMetrics(to huma.API) {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	huma.Register(to, route.Streams(route.Get("/metrics", "metrics", "Get Prometheus metrics", "Status", api.RoleViewer), "text/plain", "The Prometheus text format"),
+	registry.MustRegister(collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	huma.Register(to, route.Streams(route.Get("/metrics", "metrics",
+		"Get Prometheus metrics", "Status", api.RoleViewer), "text/plain", "The Prometheus text format"),
 		func(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
 			scrapeRegistry := prometheus.NewRegistry()
 			scrapeRegistry.MustRegister(collector{c, ctx})
 			return &huma.StreamResponse{Body: func(response huma.Context) {
 				r, w := humago.Unwrap(response)
-				promhttp.HandlerFor(prometheus.Gatherers{registry, scrapeRegistry}, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+				promhttp.HandlerFor(prometheus.Gatherers{registry, scrapeRegistry}, promhttp.HandlerOpts{}).
+					ServeHTTP(w, r)
 			}}, nil
 		})
 }
@@ -82,19 +85,24 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	}
 
 	// Campaigns and their samples. Some labels start at 0, so that their series exist even when nothing has them.
-	states, backlog := map[string]float64{api.CampaignRunning: 0, api.CampaignPaused: 0}, map[string]float64{}
+	states := map[string]float64{api.CampaignRunning: 0, api.CampaignPaused: 0}
+	backlog := map[string]float64{}
 	var committed, rejected, halted, stagingFull float64
 	var delivered leader.Delivered
-	staged, stallKinds := map[string]float64{}, map[string]string{} // by campaign
+	// By campaign.
+	staged := map[string]float64{}
+	stallKinds := map[string]string{}
 	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		view := g.Node.Visible(g.ctx, s)
 		delivered = l.Delivered()
 		for _, campaign := range s.Campaigns() {
 			states[coordinator.StateOf(s, &campaign)]++
-			committed, rejected = committed+float64(campaign.Total.Committed), rejected+float64(campaign.Total.Rejected)
+			committed = committed + float64(campaign.Total.Committed)
+			rejected = rejected + float64(campaign.Total.Rejected)
 			if campaign.State == state.Running {
 				backlog[campaign.Campaign.Generator] += float64(campaign.Total.Pending)
 			}
+
 			obstacles := l.Obstacles(s, campaign.Campaign)
 			kind, cause := l.ClassifyStall(s, &campaign)
 			if cause != "" {
@@ -103,6 +111,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 			if kind != "" && !view.Hides(route.Campaign, campaign.Campaign.Name) {
 				stallKinds[campaign.Campaign.Name] = kind
 			}
+
 			if obstacles != nil && campaign.State == state.Running {
 				if !view.Hides(route.Campaign, campaign.Campaign.Name) {
 					staged[campaign.Campaign.Name] = float64(obstacles.Staging.Staged)
@@ -131,7 +140,8 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	var slots, busy float64
 	for _, w := range g.connectedWorkers(g.ctx) {
 		byStatus[cmp.Or(w.Standing, healthyLabel)]++
-		slots, busy = slots+float64(w.Slots), busy+float64(w.Busy)
+		slots = slots + float64(w.Slots)
+		busy = busy + float64(w.Busy)
 	}
 	workersMetric.emitEach(out, byStatus)
 	slotsMetric.emit(out, slots)
@@ -149,6 +159,7 @@ func (g collector) collectBudgets(out chan<- prometheus.Metric) {
 		budgetReservedMetric.emit(out, float64(b.Reserved)/1e6, b.Owner, b.Currency)
 		budgetForecastMetric.emit(out, float64(b.Forecast)/1e6, b.Owner, b.Currency)
 	}
+
 	for _, w := range webhooks {
 		status := g.Webhooks.Status(w.Name)
 		webhookFailuresMetric.emit(out, float64(status.Failures), w.Name)
@@ -160,13 +171,16 @@ func (g collector) collectDisk(out chan<- prometheus.Metric, leads bool) {
 	if g.Disk == nil {
 		return
 	}
+
 	disk := g.Disk()
 	if disk == nil {
 		return
 	}
+
 	for _, use := range disk.Node {
 		nodeBytesMetric.emit(out, float64(use.Bytes), use.Kind)
 	}
+
 	if disk.Capacity > 0 {
 		diskFreeMetric.emit(out, float64(disk.Free))
 		diskCapacityMetric.emit(out, float64(disk.Capacity))
@@ -175,6 +189,7 @@ func (g collector) collectDisk(out chan<- prometheus.Metric, leads bool) {
 		lakeFreeMetric.emit(out, float64(disk.LakeFree))
 		lakeCapacityMetric.emit(out, float64(disk.LakeCapacity))
 	}
+
 	if leads {
 		for _, use := range disk.Lake {
 			lakeBytesMetric.emit(out, float64(use.Bytes), use.Kind)
@@ -187,10 +202,12 @@ func (g collector) collectGatePool(out chan<- prometheus.Metric) {
 	if gates, ok := g.Gates.(route.GatePool); ok {
 		pool = gates.Describe(g.Coordinator.GateQueues()).Pool
 	}
+
 	byStatus := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
 	for _, machine := range pool.Machines {
 		byStatus[cmp.Or(machine.Standing, healthyLabel)]++
 	}
+
 	gateMachinesMetric.emitEach(out, byStatus)
 	gateSlotsMetric.emit(out, float64(pool.Slots))
 	gateSlotsBusyMetric.emit(out, float64(pool.Busy))

@@ -35,32 +35,40 @@ type demandRequest struct {
 
 // registerProbes adds the routes for orchestrators and autoscalers, such as Kubernetes.
 func (c *routes) registerProbes(to huma.API) {
-	huma.Register(to, route.Streams(route.Get("/healthz", "healthy", "Liveness probe", "Status", api.RoleAnyone), "text/plain", "The process is responding, although it may still be starting"),
+	huma.Register(to, route.Streams(route.Get("/healthz", "healthy", "Liveness probe", "Status", api.RoleAnyone),
+		"text/plain", "The process is responding, although it may still be starting"),
 		func(context.Context, *struct{}) (*huma.StreamResponse, error) {
 			return &huma.StreamResponse{Body: func(to huma.Context) {
 				to.SetHeader("Content-Type", "text/plain")
 				_, _ = io.WriteString(to.BodyWriter(), Healthy)
 			}}, nil
 		})
-	route.Add(to, c, c.ready, route.Get("/readyz", "ready", "Readiness probe: this node leads, or votes and has caught up with the leader", "Status", api.RoleAnyone))
-	route.Add(to, c, c.demand, route.Get("/v1/demand", "demand", "Get the backlog for a generator's workers", "Workers", api.RoleViewer))
+
+	route.Add(to, c, c.ready, route.Get("/readyz", "ready",
+		"Readiness probe: this node leads, or votes and has caught up with the leader", "Status", api.RoleAnyone))
+	route.Add(to, c, c.demand,
+		route.Get("/v1/demand", "demand", "Get the backlog for a generator's workers", "Workers", api.RoleViewer))
 }
 
 func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {
 	_, leads := c.Coordinator.LeadsSince()
 	leader, otherLeads := c.Coordinator.RemoteLeader()
-	if otherLeads && !in.leaderOnly { // a rolling restart must not stop the next node before this one can count towards the quorum
+
+	// A rolling restart must not stop the next node before this one can count towards the quorum.
+	if otherLeads && !in.leaderOnly {
 		if err := c.Node.CheckReady(ctx, &leader); err != nil {
 			return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, err.Error())
 		}
 	}
+
 	switch {
-	case leads || otherLeads && !in.leaderOnly:
+	case leads || (otherLeads && !in.leaderOnly):
 		return c.Node.Self(), nil
 	case otherLeads:
 		return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, "node "+c.Node.Name()+" does not lead")
 	}
-	return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, "node "+c.Node.Name()+" knows of no leader at the moment")
+	return api.Node{}, api.NewProblem(http.StatusServiceUnavailable,
+		"node "+c.Node.Name()+" knows of no leader at the moment")
 }
 
 // demand counts the outstanding samples that can be generated now. It excludes those of paused campaigns and of

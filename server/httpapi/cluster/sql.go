@@ -43,14 +43,19 @@ func (c *routes) registerSQL(to huma.API) {
 	post.Middlewares = huma.Middlewares{c.streamIfAccepted}
 	route.Add(to, c, c.query, post)
 	get := route.Get("/v1/sql", "sql-rows", "Run a read-only SQL query and stream all rows", "Queries", api.RoleViewer)
-	get.Responses = map[string]*huma.Response{"200": {Description: "All rows, streamed", Content: map[string]*huma.MediaType{}}}
+	get.Responses = map[string]*huma.Response{"200": {
+		Description: "All rows, streamed",
+		Content:     map[string]*huma.MediaType{},
+	}}
 	huma.Register(to, get, func(_ context.Context, in *sqlRowsRequest) (*huma.StreamResponse, error) {
 		return &huma.StreamResponse{Body: func(response huma.Context) {
 			format := cmp.Or(preferredFormat(response.Header("Accept")), api.CSV)
+
 			// The parameter overrides the Accept header. These names are in the order of formats, followed by JSON.
 			if i := slices.Index([]string{"arrow", "csv", "ndjson", "parquet", "json"}, in.Format); i >= 0 {
 				format = append(formats, jsonType)[i]
 			}
+
 			q := api.Query{Query: in.Query, AtLeast: in.AtLeast}
 			if format == jsonType {
 				c.writeTable(response, &q)
@@ -59,11 +64,15 @@ func (c *routes) registerSQL(to huma.API) {
 			c.stream(response, &q, format)
 		}}, nil
 	})
+
 	// Document the result formats of both routes.
 	get.Responses["200"].Content[jsonType] = to.OpenAPI().Paths["/v1/sql"].Post.Responses["200"].Content[jsonType]
 	for _, o := range []*huma.Operation{to.OpenAPI().Paths["/v1/sql"].Post, to.OpenAPI().Paths["/v1/sql"].Get} {
 		for _, format := range formats {
-			o.Responses["200"].Content[format] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}
+			o.Responses["200"].Content[format] = &huma.MediaType{Schema: &huma.Schema{
+				Type:   huma.TypeString,
+				Format: "binary",
+			}}
 		}
 	}
 }
@@ -73,17 +82,20 @@ func preferredFormat(accept string) (best string) {
 	bestQuality := 0.0
 	for part := range strings.SplitSeq(accept, ",") {
 		mediaType, parameters, err := mime.ParseMediaType(part)
-		if err != nil || mediaType != jsonType && !slices.Contains(formats, mediaType) {
+		if err != nil || (mediaType != jsonType && !slices.Contains(formats, mediaType)) {
 			continue
 		}
+
 		quality, err := strconv.ParseFloat(parameters["q"], 64)
 		if err != nil {
 			quality = 1
 		}
 		if quality > bestQuality {
-			best, bestQuality = mediaType, quality
+			best = mediaType
+			bestQuality = quality
 		}
 	}
+
 	return best
 }
 
@@ -108,11 +120,13 @@ func (c *routes) streamIfAccepted(ctx huma.Context, next func(huma.Context)) {
 		next(ctx)
 		return
 	}
+
 	var q api.Query
 	text, err := io.ReadAll(ctx.BodyReader())
 	if err == nil {
 		err = json.Unmarshal(text, &q)
 	}
+
 	if err != nil || q.Query == "" {
 		_, w := humago.Unwrap(ctx)
 		route.WriteProblem(w, api.ProblemFrom(invalid.Errorf("body", "expected a JSON object with a query").
@@ -127,6 +141,7 @@ func (c *routes) stream(ctx huma.Context, q *api.Query, format string) {
 	_, w := humago.Unwrap(ctx)
 	out := &lazyHeaderWriter{w: w, controller: http.NewResponseController(w), format: format}
 	defer func() { _ = out.controller.SetWriteDeadline(time.Time{}) }() // the connection may be reused
+
 	atLeast, err := c.minSequence(ctx.Context(), q.AtLeast)
 	if err == nil {
 		if streams, ok := c.Queries.(Streams); ok {
@@ -135,6 +150,7 @@ func (c *routes) stream(ctx huma.Context, q *api.Query, format string) {
 			err = invalid.Errorf("format", "this server supports only JSON results")
 		}
 	}
+
 	switch {
 	case err == nil && !out.headerSent: // no rows and no header line
 		_, _ = out.Write(nil)

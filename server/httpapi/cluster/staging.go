@@ -49,13 +49,20 @@ const maxStaged = 1 << 30
 // registerStaging adds the upload route, which is always available to workers (C19). The handler, not huma, reads the
 // body, so that it is streamed.
 func (c *routes) registerStaging(to huma.API) {
-	o := route.Operation(http.MethodPut, "/v1/staging/{worker}/{unit}/{name}", "stage", "Upload a file of a finished unit for the gates", "Workers", api.RoleWorker, api.RoleTuner)
-	o.RequestBody = &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{"application/octet-stream": {}}}
-	o.MaxBodyBytes, o.Metadata = maxStaged, map[string]any{route.StreamedBody: true}
+	o := route.Operation(http.MethodPut, "/v1/staging/{worker}/{unit}/{name}", "stage",
+		"Upload a file of a finished unit for the gates", "Workers", api.RoleWorker, api.RoleTuner)
+	o.RequestBody = &huma.RequestBody{
+		Required: true,
+		Content:  map[string]*huma.MediaType{"application/octet-stream": {}},
+	}
+	o.MaxBodyBytes = maxStaged
+	o.Metadata = map[string]any{route.StreamedBody: true}
 	route.Add(to, c, c.stage, o,
 		"The file may be up to 1 GiB. The unit must belong to an existing round or to an import.")
-	route.Add(to, c, c.showStaged, route.Get("/v1/staging/{worker}/{unit}/{name}", "show-staged", "Get a staged file's size and digest, to avoid uploading it again", "Workers", api.RoleWorker, api.RoleTuner))
-	o = route.Get("/v1/staging/{worker}/{unit}/{name}/content", "download-staged", "Download a staged file", "Workers", api.RoleGate)
+	route.Add(to, c, c.showStaged, route.Get("/v1/staging/{worker}/{unit}/{name}", "show-staged",
+		"Get a staged file's size and digest, to avoid uploading it again", "Workers", api.RoleWorker, api.RoleTuner))
+	o = route.Get("/v1/staging/{worker}/{unit}/{name}/content", "download-staged",
+		"Download a staged file", "Workers", api.RoleGate)
 	o.Description = "Gate machines use this for files that are on the leader's disk, and not in the shared lake."
 	route.AddStream(to, c, c.downloadStaged, o, "application/octet-stream", "The file")
 }
@@ -68,6 +75,7 @@ func (c *routes) downloadStaged(ctx context.Context, in *stagedFilePath) (*huma.
 	if err != nil {
 		return nil, err
 	}
+
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		defer file.Close()
 		response.SetHeader("Content-Type", "application/octet-stream")
@@ -80,6 +88,7 @@ func (c *routes) showStaged(ctx context.Context, in *stagedFilePath) (out api.St
 	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, ""); err != nil {
 		return out, err
 	}
+
 	file, size, err := c.Staging.OpenStaged(ctx, in.Worker, in.Unit, in.Name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return out, loop.NotFound("name", "%s of unit %s is not staged", in.Name, in.Unit)
@@ -88,6 +97,7 @@ func (c *routes) showStaged(ctx context.Context, in *stagedFilePath) (out api.St
 		return out, err
 	}
 	defer file.Close()
+
 	hash := sha256.New()
 	if _, err := io.Copy(hash, file); err != nil {
 		return out, fmt.Errorf("hash the staged file: %w", err)
@@ -99,10 +109,12 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, ""); err != nil {
 		return stagedBytes{}, err
 	}
+
 	unit, err := loop.ParseUnit(in.Unit)
 	if err != nil {
 		return stagedBytes{}, err
 	}
+
 	// A worker's unit must belong to a round. An import has none, so the caller must own its dataset instead.
 	known := in.Worker == api.ImportWorker // its dataset does not exist yet
 	if !known {
@@ -110,17 +122,27 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 	} else if err := route.AccessOf(ctx).RequireOwner(ctx, route.Dataset, unit.Campaign, ""); err != nil {
 		return stagedBytes{}, err
 	}
+
 	if !known { // 422, since workers retry after 404
-		return stagedBytes{}, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s is not a unit of this cluster: there is no round %d of campaign %q", in.Unit, unit.Round, unit.Campaign)}
+		return stagedBytes{}, &loop.Error{
+			Field: "unit",
+			Problem: fmt.Sprintf("%s is not a unit of this cluster: there is no round %d of campaign %q",
+				in.Unit, unit.Round, unit.Campaign),
+		}
 	}
+
 	uploadBody := &uploadBody{in: in.body, heartbeat: func() { c.Coordinator.Brings(in.Worker) }}
 	n, err := c.Staging.Stage(ctx, in.Worker, in.Unit, in.Name, uploadBody)
 	uploadBody.heartbeat() // the delivery follows
+
 	if uploadBody.readErr != nil {
 		// The sender or the network failed, and nothing was kept.
-		return stagedBytes{}, api.NewProblem(http.StatusServiceUnavailable, "the upload was interrupted: "+uploadBody.readErr.Error()+"; retry it")
+		return stagedBytes{}, api.NewProblem(http.StatusServiceUnavailable,
+			"the upload was interrupted: "+uploadBody.readErr.Error()+"; retry it")
 	}
-	if _, invalid := errors.AsType[*loop.Error](err); err != nil && !invalid && ctx.Err() == nil {
+
+	_, invalid := errors.AsType[*loop.Error](err)
+	if err != nil && !invalid && ctx.Err() == nil {
 		c.Coordinator.Unstaged(in.Worker, unit, err)
 	}
 	return stagedBytes{n}, err

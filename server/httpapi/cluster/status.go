@@ -22,7 +22,8 @@ type query struct {
 }
 
 func (c *routes) registerStatus(to huma.API) {
-	route.Add(to, c, c.showStatus, route.Get("/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer))
+	route.Add(to, c, c.showStatus,
+		route.Get("/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer))
 	disk := route.Get("/v1/disk", "show-disk", "Get the disk usage of the lake and the node", "Status", api.RoleViewer)
 	disk.Errors = append(disk.Errors, http.StatusNotFound)
 	route.Add(to, c, c.showDisk, disk)
@@ -37,6 +38,7 @@ func (c *routes) checkSequence(ctx context.Context, sequence uint64) error {
 	if sequence <= c.Node.Sequence() {
 		return nil
 	}
+
 	// A follower may merely lag, so it waits for a change at that sequence.
 	if _, leads := c.Coordinator.LeadsSince(); !leads {
 		limited, cancel := context.WithTimeout(ctx, catchUpTimeout)
@@ -71,19 +73,26 @@ func (c *routes) minSequence(ctx context.Context, atLeast uint64) (uint64, error
 func (c *routes) showStatus(ctx context.Context, _ *struct{}) (api.Status, error) {
 	summaries := campaigns.Summaries(ctx, c.Server)
 	out := api.Status{
-		Version: c.Version, Node: c.Node.Name(), Role: "follower", UptimeSeconds: time.Since(c.Started).Seconds(),
-		ViewSequence: c.Queries.Sequence(), Campaigns: summaries,
+		Version:       c.Version,
+		Node:          c.Node.Name(),
+		Role:          "follower",
+		UptimeSeconds: time.Since(c.Started).Seconds(),
+		ViewSequence:  c.Queries.Sequence(),
+		Campaigns:     summaries,
 	}
 	out.Sequence = c.Node.Sequence()
 	if c.Disk != nil {
 		out.Disk = c.Disk()
 	}
+
 	if leaderNode, ok := c.Node.Leader(); ok {
 		out.Leader = leaderNode.Name
 	}
+
 	c.Coordinator.ViewAs(ctx, func(_ *state.State, l *coordinator.Leadership) {
 		if l != nil {
-			out.Role, out.Leader = "leader", c.Node.Name()
+			out.Role = "leader"
+			out.Leader = c.Node.Name()
 		}
 	})
 	out.Workers = c.connectedWorkers(ctx)
@@ -96,9 +105,11 @@ func (c *routes) connectedWorkers(ctx context.Context) []api.Worker {
 	var reasons []idleReason
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		if l != nil {
-			workers, reasons = l.Workers(), idleReasons(s, l)
+			workers = l.Workers()
+			reasons = idleReasons(s, l)
 		}
 	})
+
 	out := make([]api.Worker, len(workers))
 	for i := range workers {
 		out[i] = describeWorker(&workers[i], func() []idleReason { return reasons })
@@ -107,13 +118,25 @@ func (c *routes) connectedWorkers(ctx context.Context) []api.Worker {
 }
 
 func describeWorker(worker *leader.Worker, reasons func() []idleReason) api.Worker {
-	w := api.Worker{Name: worker.Name, Type: worker.Type, Slots: worker.Slots,
+	w := api.Worker{
+		Name:      worker.Name,
+		Type:      worker.Type,
+		Slots:     worker.Slots,
 		Busy:      min(worker.LeasedUnits, worker.Slots), // further units are queued on the worker
-		Committed: worker.Committed, Rejected: worker.Rejected, Loading: float64(worker.Loading) / 1000, Standing: worker.Health, Why: worker.HealthReason, Idle: explainIdle(worker, reasons), Cards: worker.GPUs}
+		Committed: worker.Committed,
+		Rejected:  worker.Rejected,
+		Loading:   float64(worker.Loading) / 1000,
+		Standing:  worker.Health,
+		Why:       worker.HealthReason,
+		Idle:      explainIdle(worker, reasons),
+		Cards:     worker.GPUs,
+	}
 	if worker.Pool != (loop.Pool{}) {
 		w.Pool = &worker.Pool
 	}
-	w.Since, w.Until = route.ToSecond(worker.HealthSince), route.ToSecond(worker.Until)
+
+	w.Since = route.ToSecond(worker.HealthSince)
+	w.Until = route.ToSecond(worker.Until)
 	if seconds := time.Since(worker.Since).Seconds(); seconds > 0 {
 		w.Rate = float64(worker.Committed) / seconds
 	}

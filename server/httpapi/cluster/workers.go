@@ -30,9 +30,20 @@ func (c *routes) registerWorkers(to huma.API) {
 		verb, summary, description string
 		to                         state.WorkerState
 	}{
-		{"hold", "Hold (cordon) a worker", "The worker finishes its units, which are committed, and gets no new ones. It stays held until it is released, even across restarts.", state.WorkerHeld},
-		{"drain", "Drain a worker before stopping it", "Like hold, but a restart releases the worker. The worker must be connected.", state.WorkerDraining},
-		{"release", "Release (uncordon) a worker", "Ends a hold, whether a user or Hone set it. Hone also discards its evidence against the worker.", state.WorkerFree},
+		{
+			"hold",
+			"Hold (cordon) a worker",
+			"The worker finishes its units, which are committed, and gets no new ones. It stays held until it is released, even across restarts.",
+			state.WorkerHeld,
+		},
+		{"drain", "Drain a worker before stopping it",
+			"Like hold, but a restart releases the worker. The worker must be connected.", state.WorkerDraining},
+		{
+			"release",
+			"Release (uncordon) a worker",
+			"Ends a hold, whether a user or Hone set it. Hone also discards its evidence against the worker.",
+			state.WorkerFree,
+		},
 	} {
 		o := route.Post("/v1/workers/{name}/"+r.verb, r.verb+"-worker", r.summary, "Status", api.RoleOperator)
 		route.Add(to, c, func(ctx context.Context, in *workerRequest) (api.Worker, error) {
@@ -45,18 +56,24 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 	if !loop.ValidName(in.Name) {
 		return api.Worker{}, invalid.Errorf("name", "%q is not a valid worker name", in.Name)
 	}
+
 	current, connected := c.worker(ctx, in.Name)
 	command := state.SteerWorker{Worker: in.Name, To: to}
 	if to == state.WorkerDraining {
 		if !connected {
-			return api.Worker{}, fmt.Errorf("worker %s is not connected, so it can be stopped without draining: %w", in.Name, loop.ErrConflict)
+			return api.Worker{}, fmt.Errorf("worker %s is not connected, so it can be stopped without draining: %w",
+				in.Name, loop.ErrConflict)
 		}
-		if command.Process = current.process; command.Process == "" {
-			return api.Worker{}, fmt.Errorf("worker %s runs an older build, which can be held but not drained: %w", in.Name, loop.ErrConflict)
+		command.Process = current.process
+		if command.Process == "" {
+			return api.Worker{}, fmt.Errorf("worker %s runs an older build, which can be held but not drained: %w",
+				in.Name, loop.ErrConflict)
 		}
 	}
+
 	if in.Body != nil {
-		command.Author, command.Reason = in.Body.Author, in.Body.Reason
+		command.Author = in.Body.Author
+		command.Reason = in.Body.Reason
 	}
 	_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		next := command
@@ -66,6 +83,7 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 	if err != nil {
 		return api.Worker{}, err
 	}
+
 	c.Coordinator.WorkerSteered(in.Name)
 	current, _ = c.worker(ctx, in.Name)
 	return current.Worker, nil
@@ -82,14 +100,19 @@ type connected struct {
 func (c *routes) worker(ctx context.Context, name string) (w connected, isConnected bool) {
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		var k leader.Worker
-		if k, isConnected = l.Worker(name); isConnected {
+		k, isConnected = l.Worker(name)
+		if isConnected {
 			w = connected{fleetWorker(&k, l, lazyIdleReasons(s, l)), k.Process}
 			return
 		}
+
 		w.Worker = api.Worker{Name: name, Generators: []string{}}
 		if steered := s.SteeredWorker(name); steered.To != state.WorkerFree {
-			w.Standing, w.Why, w.Since = steered.To.String(), strings.Trim(steered.Author+": "+steered.Reason, ": "), route.ToSecond(time.UnixMicro(steered.At))
+			w.Standing = steered.To.String()
+			w.Why = strings.Trim(steered.Author+": "+steered.Reason, ": ")
+			w.Since = route.ToSecond(time.UnixMicro(steered.At))
 		}
 	})
+
 	return w, isConnected
 }

@@ -65,20 +65,25 @@ func (a *addressCache) lookup(ctx context.Context, d *state.DatasetVersion, rows
 				WithRemedy("it has %d, counted from 0", d.Samples)
 		}
 		if e := d.ErasureOf(uint64(row)); e != nil {
-			return nil, api.NewProblem(http.StatusGone, fmt.Sprintf("row %d of %s@%d was erased: %s (open the version again to skip its erased rows, with a client of this release)", row, d.Name, d.Version, e.Reason))
+			return nil, api.NewProblem(http.StatusGone,
+				fmt.Sprintf("row %d of %s@%d was erased: %s (open the version again to skip its erased rows, with a client of this release)",
+					row, d.Name, d.Version, e.Reason))
 		}
 	}
+
 	entry := a.touch(d)
 	select {
 	case entry.loading <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+
 	err := a.load(ctx, entry, d)
 	<-entry.loading
 	if err != nil {
 		return nil, fmt.Errorf("%s@%d: %w", d.Name, d.Version, err)
 	}
+
 	out := make([]loop.Address, len(rows))
 	for i, row := range rows {
 		r := &entry.rows[row]
@@ -91,20 +96,26 @@ func (a *addressCache) lookup(ctx context.Context, d *state.DatasetVersion, rows
 func (a *addressCache) touch(d *state.DatasetVersion) *addressEntry {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	index := slices.IndexFunc(a.entries, func(entry *addressEntry) bool { return entry.key == d.Addresses.Key })
 	if index < 0 {
 		entry := &addressEntry{key: d.Addresses.Key, size: d.Samples, loading: make(chan struct{}, 1)}
 		entry.idle = time.AfterFunc(addressTTL, func() { a.evict(entry) })
-		index, a.entries = len(a.entries), append(a.entries, entry)
+		index = len(a.entries)
+		a.entries = append(a.entries, entry)
 	}
+
 	entry := a.entries[index]
 	entry.idle.Reset(addressTTL)
 	entry.lastUsed = time.Now()
 	copy(a.entries[1:], a.entries[:index])
 	a.entries[0] = entry
+
 	// rows is the size of the entries so far, from the most recent. The first, which is in use, always stays.
 	for rows, i := uint64(0), 0; i < len(a.entries); i++ {
-		if rows += a.entries[i].size; i > 0 && (rows > 4*maxCachedAddresses || rows > maxCachedAddresses && time.Since(a.entries[i].lastUsed) > crowdedTTL) {
+		rows += a.entries[i].size
+		if i > 0 && (rows > 4*maxCachedAddresses ||
+			(rows > maxCachedAddresses && time.Since(a.entries[i].lastUsed) > crowdedTTL)) {
 			a.entries[i].idle.Stop()
 			rows -= a.entries[i].size
 			a.entries = slices.Delete(a.entries, i, i+1)
@@ -132,8 +143,8 @@ func (a *addressCache) find(d *state.DatasetVersion) *addressEntry {
 	return nil
 }
 
-// load fills a version's entry unless it is loaded. It reads only the addresses that a cached earlier version lacks. The
-// caller holds entry.loading.
+// load fills a version's entry unless it is loaded. It reads only the addresses that a cached earlier version lacks.
+// The caller holds entry.loading.
 func (a *addressCache) load(ctx context.Context, entry *addressEntry, d *state.DatasetVersion) error {
 	if entry.loaded.Load() {
 		return nil
@@ -155,14 +166,16 @@ func (a *addressCache) load(ctx context.Context, entry *addressEntry, d *state.D
 		pack, ok := packNumbers[address.Key]
 		if !ok {
 			pack = uint32(len(packs))
-			packs, packNumbers[address.Key] = append(packs, address.Key), pack
+			packs = append(packs, address.Key)
+			packNumbers[address.Key] = pack
 		}
 		rows = append(rows, rowAddress{offset: address.Offset, length: uint32(address.Length), pack: pack})
 	}
 	if uint64(len(rows)) != entry.size {
 		return fmt.Errorf("%s has the addresses of %d samples, not of %d", entry.key, len(rows), entry.size)
 	}
-	entry.packs, entry.rows = packs, rows
+	entry.packs = packs
+	entry.rows = rows
 	entry.loaded.Store(true)
 	return nil
 }

@@ -26,13 +26,18 @@ func (x *expansion) assetsOf(ctx context.Context, scenario loop.Scenario, name l
 	if len(slots) == 0 {
 		return nil, nil
 	}
+
 	if x.assets == nil {
 		var list []assetID
-		if err := assets.ReadList(ctx, x.objects, x.space.Assets, func(a *loop.ListedAsset) { list = append(list, assetID{a.Name, a.Digest}) }); err != nil {
+		err := assets.ReadList(ctx, x.objects, x.space.Assets, func(a *loop.ListedAsset) {
+			list = append(list, assetID{a.Name, a.Digest})
+		})
+		if err != nil {
 			return nil, err
 		}
 		x.assets = list
 	}
+
 	drawn := make(map[string]assetID, len(slots))
 	for _, s := range slots {
 		drawn[x.space.Factors[s.Factor].Name] = x.assets[s.Slot]
@@ -61,9 +66,11 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 		return nil, fmt.Errorf("open manifest: %w", err)
 	}
 	defer manifest.Close()
+
 	uses := map[assetID]*assetUse{}
 	for row, err := range api.DecodeManifest(manifest) {
-		source, sourceRow := x, row
+		source := x
+		sourceRow := row
 		if err == nil && x.origins != nil {
 			source, sourceRow, err = x.origins.sourceOf(&row)
 		}
@@ -73,6 +80,7 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 		if !source.drawsAssets() {
 			continue
 		}
+
 		name, err := nameOf(&sourceRow)
 		if err != nil {
 			return nil, err
@@ -81,10 +89,12 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 		if err != nil {
 			return nil, err
 		}
+
 		drawn, err := source.assetsOf(ctx, scenario, name)
 		if err != nil {
 			return nil, err
 		}
+
 		var seen []assetID // two factors may draw the same asset
 		for _, id := range drawn {
 			if slices.Contains(seen, id) {
@@ -92,12 +102,14 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 			}
 			seen = append(seen, id)
 			use := cmp.Or(uses[id], &assetUse{})
-			if use.samples++; !slices.Contains(use.campaigns, source.version.Campaign) {
+			use.samples++
+			if !slices.Contains(use.campaigns, source.version.Campaign) {
 				use.campaigns = append(use.campaigns, source.version.Campaign)
 			}
 			uses[id] = use
 		}
 	}
+
 	return uses, nil
 }
 
@@ -108,11 +120,13 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 	if err != nil {
 		return out, err
 	}
+
 	x, err := c.newExpansion(ctx, &d)
 	if err != nil {
 		return out, err
 	}
 	defer x.close()
+
 	if !x.drawsAssets() {
 		return out, nil
 	}
@@ -120,6 +134,7 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 	if err != nil {
 		return out, err
 	}
+
 	var digests []loop.Digest
 	for id := range uses {
 		digests = append(digests, id.digest)
@@ -128,13 +143,23 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 	if err != nil {
 		return out, err
 	}
+
 	forbids := map[[2]string]bool{} // by campaign and licence
 	for _, a := range found {
 		use := uses[assetID{a.Name, a.Digest}]
 		if use == nil {
 			continue
 		}
-		used := api.UsedAsset{Name: a.Name, Digest: a.Digest, Samples: use.samples, License: a.License, Attribution: a.Attribution, Source: a.Source}
+
+		used := api.UsedAsset{
+			Name:        a.Name,
+			Digest:      a.Digest,
+			Samples:     use.samples,
+			License:     a.License,
+			Attribution: a.Attribution,
+			Source:      a.Source,
+		}
+
 		c.View(ctx, func(s *state.State) {
 			used.Withdrawn = s.AssetWithdrawn(a.Digest)
 			for _, name := range use.campaigns {
@@ -150,8 +175,10 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 		})
 		out.Assets = append(out.Assets, used)
 	}
+
 	if len(out.Assets) != len(uses) {
-		return out, fmt.Errorf("the catalogue has %d of the %d assets of %s@%d", len(out.Assets), len(uses), in.Name, in.Version)
+		return out, fmt.Errorf("the catalogue has %d of the %d assets of %s@%d",
+			len(out.Assets), len(uses), in.Name, in.Version)
 	}
 	return out, nil
 }

@@ -25,48 +25,78 @@ type DatasetPath struct {
 }
 
 func (c *routes) registerDatasets(to huma.API) {
-	route.Add(to, c, c.listDatasets, withListDescription(route.Get("/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer)))
-	route.Add(to, c, c.publishDataset, route.Post("/v1/datasets", "publish-dataset", "Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner))
-	route.Add(to, c, c.importDataset, route.Post("/v1/datasets/{name}/import", "import-dataset", "Import staged samples as a dataset's next version", "Datasets", api.RoleTuner),
+	route.Add(to, c, c.listDatasets, withListDescription(route.Get("/v1/datasets", "list-datasets",
+		"List the latest version of each dataset", "Datasets", api.RoleViewer)))
+	route.Add(to, c, c.publishDataset, route.Post("/v1/datasets", "publish-dataset",
+		"Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner))
+	route.Add(to, c, c.importDataset, route.Post("/v1/datasets/{name}/import", "import-dataset",
+		"Import staged samples as a dataset's next version", "Datasets", api.RoleTuner),
 		"Outcomes posted with this version as their evaluation set need only name its examples. All digests are "+
 			"verified. Errors are reported by example and column, and any error aborts the whole import.")
-	route.Add(to, c, c.listVersions, withListDescription(route.Get("/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)))
-	route.Add(to, c, c.showDataset, route.Get("/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer))
-	route.Add(to, c, c.retireDataset, route.Post("/v1/datasets/{name}/{version}/retire", "retire-dataset", "Retire (deprecate) a dataset version", "Datasets", api.RoleTuner))
-	route.Add(to, c, c.difference, route.Get("/v1/datasets/{name}/{version}/diff", "diff-datasets", "Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer))
-	route.Add(to, c, c.usedAssets, route.Get("/v1/datasets/{name}/{version}/assets", "dataset-assets", "List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer))
-	route.Add(to, c, c.impact, route.Get("/v1/datasets/{name}/{version}/impact", "dataset-impact", "Compare the models trained on two dataset versions", "Datasets", api.RoleViewer),
+	route.Add(to, c, c.listVersions, withListDescription(route.Get("/v1/datasets/{name}",
+		"list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)))
+	route.Add(to, c, c.showDataset,
+		route.Get("/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer))
+	route.Add(to, c, c.retireDataset, route.Post("/v1/datasets/{name}/{version}/retire", "retire-dataset",
+		"Retire (deprecate) a dataset version", "Datasets", api.RoleTuner))
+	route.Add(to, c, c.difference, route.Get("/v1/datasets/{name}/{version}/diff", "diff-datasets",
+		"Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer))
+	route.Add(to, c, c.usedAssets, route.Get("/v1/datasets/{name}/{version}/assets", "dataset-assets",
+		"List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer))
+	route.Add(to, c, c.impact, route.Get("/v1/datasets/{name}/{version}/impact", "dataset-impact",
+		"Compare the models trained on two dataset versions", "Datasets", api.RoleViewer),
 		"Uses the sealed models that are known to be trained on exactly one of the two versions. If all were "+
 			"evaluated on the same examples, the comparison is paired. The notes list caveats, for example that only one "+
 			"model was trained on each version.")
+
 	route.Add(to, c, c.provenance, route.Get("/v1/datasets/{name}/{version}/provenance", "dataset-provenance",
 		"Get a dataset version's provenance and its overlap with the other split", "Datasets", api.RoleViewer))
 	route.AddStream(to, c, c.manifest, route.Get("/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
-		"Download a dataset version's manifest", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample; the bytes hash to the version's manifest_sha256")
+		"Download a dataset version's manifest", "Datasets", api.RoleViewer), api.NDJSON,
+		"A header line, then a line per sample; the bytes hash to the version's manifest_sha256")
 	route.AddStream(to, c, c.rows, route.Get("/v1/datasets/{name}/{version}/rows", "dataset-rows",
-		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample")
+		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON,
+		"A header line, then a line per sample")
 }
 
 func datasetResponse(d *state.DatasetVersion) api.Dataset {
-	out := api.Dataset{Name: d.Name, Version: d.Version, Samples: int64(d.Samples), Manifest: d.Manifest.Digest,
-		Sequence: d.Sequence, Campaign: d.Campaign, Split: d.Split, Protected: d.Protected(), Audit: d.Audit}
+	out := api.Dataset{
+		Name:      d.Name,
+		Version:   d.Version,
+		Samples:   int64(d.Samples),
+		Manifest:  d.Manifest.Digest,
+		Sequence:  d.Sequence,
+		Campaign:  d.Campaign,
+		Split:     d.Split,
+		Protected: d.Protected(),
+		Audit:     d.Audit,
+	}
 	if d.Import != nil {
 		out.Origin = string(d.Import.Origin)
 	}
+
 	if len(d.Sources) > 0 {
 		out.Mixture = &api.Mixture{}
 	}
+
 	for _, source := range d.Sources {
 		samples := uint64(0)
 		for _, x := range source.Selection {
 			samples += x.Indices.Count()
 		}
-		out.Mixture.Sources = append(out.Mixture.Sources, api.Source{Dataset: humanize.Versioned(source.Dataset, source.Version), Samples: int64(samples)})
+		out.Mixture.Sources = append(out.Mixture.Sources, api.Source{
+			Dataset: humanize.Versioned(source.Dataset, source.Version),
+			Samples: int64(samples),
+		})
 	}
-	out.Owner, out.Reason, out.Retired = d.Owner, d.Reason, d.Retired != nil
+
+	out.Owner = d.Owner
+	out.Reason = d.Reason
+	out.Retired = d.Retired != nil
 	if len(d.Erasures) > 0 {
 		out.Erased = &api.Erased{}
 	}
+
 	for _, e := range d.Erasures {
 		erasure := api.Erasure{Deletion: e.Deletion, Reason: e.Reason}
 		for row := range e.Rows.All() {
@@ -74,7 +104,9 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		}
 		out.Erased.Erasures = append(out.Erased.Erasures, erasure)
 	}
-	if out.Advisory = advisory(d); d.Revised != 0 && !d.Revise {
+
+	out.Advisory = advisory(d)
+	if d.Revised != 0 && !d.Revise {
 		out.Revised = humanize.Versioned(state.RevisedSet(d.Name), d.Revised)
 		out.Advisory += "; " + out.Revised + " has their replacements"
 	}
@@ -90,15 +122,18 @@ func advisory(d *state.DatasetVersion) string {
 		}
 		return fmt.Sprintf("%d of its samples were", n)
 	}
+
 	if revoked := d.Revoked(); revoked > d.Erased() {
 		all = append(all, samplesWere(revoked-d.Erased())+" withdrawn after it was published")
 		if len(d.Withdrawn) > 0 {
 			all[0] += ": " + strings.Join(d.Withdrawn, "; ")
 		}
 	}
+
 	for _, e := range d.Erasures {
 		all = append(all, samplesWere(e.Rows.Count())+" erased: "+e.Reason)
 	}
+
 	if r := d.Retired; r != nil {
 		text := "it is retired"
 		if r.Author != "" {
@@ -123,7 +158,12 @@ type retireRequest struct {
 }
 
 func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.Dataset, err error) {
-	_, err = c.Node.Propose(ctx, state.Command{RetireDataset: &state.RetireDataset{Name: in.Name, Version: in.Version, Author: in.Body.Author, Reason: in.Body.Reason}})
+	_, err = c.Node.Propose(ctx, state.Command{RetireDataset: &state.RetireDataset{
+		Name:    in.Name,
+		Version: in.Version,
+		Author:  in.Body.Author,
+		Reason:  in.Body.Reason,
+	}})
 	if err != nil {
 		return out, err
 	}
@@ -135,22 +175,28 @@ type publishBody struct {
 }
 
 func (c *routes) publishDataset(ctx context.Context, in *publishBody) (api.Published, error) {
-	return runOperation(ctx, c, api.Operate{Publish: &in.Body}, func(r *api.OperationResult) *api.Published { return r.Published })
+	return runOperation(ctx, c, api.Operate{Publish: &in.Body}, func(r *api.OperationResult) *api.Published {
+		return r.Published
+	})
 }
 
 // publish publishes a subset of a version's samples under another name. This explicit request is the only way for
 // probe or evaluation samples to enter training data (C7). The new version contains the samples that are still
 // committed in the same attempt.
-func (c *routes) publish(ctx context.Context, request *api.Publish, from *state.DatasetVersion, progress operations.ProgressFunc) (api.Published, error) {
+func (c *routes) publish(
+	ctx context.Context, request *api.Publish, from *state.DatasetVersion, progress operations.ProgressFunc,
+) (api.Published, error) {
 	if len(from.Sources) > 0 {
 		return api.Published{}, invalid.Errorf("from", "%s@%d is a mixture", from.Name, from.Version).
 			WithRemedy("publish a subset of one of its sources")
 	}
+
 	if from.Import != nil {
 		return api.Published{}, invalid.Errorf("from",
 			"%s@%d was imported, and only generated samples can be republished", from.Name, from.Version).
 			WithRemedy("import the subset under another name")
 	}
+
 	x, err := c.newExpansion(ctx, from)
 	if err != nil {
 		return api.Published{}, err
@@ -159,13 +205,23 @@ func (c *routes) publish(ctx context.Context, request *api.Publish, from *state.
 	if err != nil {
 		return api.Published{}, err
 	}
-	subset := coordinator.Subset{Name: request.Name, Owner: request.Owner, Reason: request.Reason, From: from, Space: x.space.Name, Slice: x.space.Describe(where)}
+
+	subset := coordinator.Subset{
+		Name:   request.Name,
+		Owner:  request.Owner,
+		Reason: request.Reason,
+		From:   from,
+		Space:  x.space.Name,
+		Slice:  x.space.Describe(where),
+	}
+
 	if len(where) > 0 {
 		subset.Contains = func(name loop.Name) (bool, error) {
 			scenario, err := x.scenario(ctx, name)
 			return err == nil && where.Matches(scenario.Codes), err
 		}
 	}
+
 	v, created, revoked, err := c.Coordinator.PublishSubset(ctx, subset, progress)
 	if err != nil {
 		return api.Published{}, err

@@ -35,6 +35,7 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 	if err != nil {
 		return out, err
 	}
+
 	var both [2]*tally
 	var setups []api.GateSetup
 	for i, path := range []*DatasetPath{{in.Name, in.Version}, {name, version}} {
@@ -42,21 +43,28 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 		if err != nil {
 			return out, err
 		}
-		if both[i], err = c.tallyVersion(ctx, &d); err != nil {
+
+		both[i], err = c.tallyVersion(ctx, &d)
+		if err != nil {
 			return out, err
 		}
 		for _, gates := range lists.SortedKeys(both[i].gates.byValue) {
 			setups = c.addVersionSetups(ctx, setups, &d, gates)
 		}
 	}
-	a, b := both[0], both[1]
+
+	a := both[0]
+	b := both[1]
 	out = api.DatasetDiff{A: a.dataset, B: b.dataset, Samples: [2]int64{a.samples, b.samples}, GateSetups: setups}
 	out.Factors = differences(a.levels, b.levels, 0)
 	out.Slices = differences(a.slices, b.slices, minDifference)
 	out.Slices = lists.Head(out.Slices, maxDiffSlices)
 	out.Generators = differences(a.generators, b.generators, 0)
-	out.Versions, out.Settings, out.Gates = differences(a.versions, b.versions, 0), differences(a.settings, b.settings, 0), differences(a.gates, b.gates, 0)
-	out.Shared, out.Splits = b.sharedWith(a), [2]string{a.split, b.split}
+	out.Versions = differences(a.versions, b.versions, 0)
+	out.Settings = differences(a.settings, b.settings, 0)
+	out.Gates = differences(a.gates, b.gates, 0)
+	out.Shared = b.sharedWith(a)
+	out.Splits = [2]string{a.split, b.split}
 	out.Policies = differences(a.policies, b.policies, 0)
 	return out, nil
 }
@@ -87,12 +95,15 @@ func (c *valueCounts) share(key, attribute string) float64 {
 func differences(a, b valueCounts, minDiff float64) []api.ShareDiff {
 	attributeOf := maps.Clone(a.attributeOf)
 	maps.Copy(attributeOf, b.attributeOf)
+
 	out := []api.ShareDiff{}
 	for key, attribute := range attributeOf {
-		if d := (api.ShareDiff{Name: key, A: a.share(key, attribute), B: b.share(key, attribute)}); math.Abs(d.A-d.B) >= minDiff {
+		d := (api.ShareDiff{Name: key, A: a.share(key, attribute), B: b.share(key, attribute)})
+		if math.Abs(d.A-d.B) >= minDiff {
 			out = append(out, d)
 		}
 	}
+
 	slices.SortFunc(out, func(x, y api.ShareDiff) int {
 		return cmp.Or(cmp.Compare(math.Abs(y.A-y.B), math.Abs(x.A-x.B)), cmp.Compare(x.Name, y.Name))
 	})
@@ -117,7 +128,8 @@ type tally struct {
 func (t *tally) addDigests(digest, content loop.Digest) {
 	// contents is parallel to digests, so pad it with zeros for the earlier samples that had no content digest.
 	if !content.IsZero() {
-		t.contents = append(append(t.contents, make([]uint64, len(t.digests)-len(t.contents))...), binary.BigEndian.Uint64(content[:]))
+		t.contents = append(append(t.contents, make([]uint64, len(t.digests)-len(t.contents))...),
+			binary.BigEndian.Uint64(content[:]))
 	}
 	t.digests = append(t.digests, binary.BigEndian.Uint64(digest[:]))
 }
@@ -145,36 +157,60 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 		return nil, err
 	}
 	defer x.close()
+
 	manifest, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
 	if err != nil {
 		return nil, fmt.Errorf("open manifest: %w", err)
 	}
 	defer manifest.Close()
-	t := &tally{dataset: humanize.Versioned(d.Name, d.Version), levels: newCounts(), slices: newCounts(), generators: newCounts(), policies: newCounts(),
-		versions: newCounts(), settings: newCounts(), gates: newCounts(), split: d.Split}
+
+	t := &tally{
+		dataset:    humanize.Versioned(d.Name, d.Version),
+		levels:     newCounts(),
+		slices:     newCounts(),
+		generators: newCounts(),
+		policies:   newCounts(),
+		versions:   newCounts(),
+		settings:   newCounts(),
+		gates:      newCounts(),
+		split:      d.Split,
+	}
+
 	made, err := c.madeCounts(ctx, d)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, m := range made {
-		for counter, key := range map[*valueCounts]string{&t.versions: m.Generator, &t.settings: cmp.Or(m.Settings, "defaults"), &t.gates: cmp.Or(m.Gates, "none recorded")} {
+		for counter, key := range map[*valueCounts]string{
+			&t.versions: m.Generator,
+			&t.settings: cmp.Or(m.Settings, "defaults"),
+			&t.gates:    cmp.Or(m.Gates, "none recorded"),
+		} {
 			counter.add(key, "", m.Samples)
 			counter.known[""] += m.Samples
 		}
 	}
+
 	// Count the scenarios of the samples that are not erased, separately for each source of a mixed version.
-	counted, n := map[*expansion]*codeCounts{}, uint64(0)
+	counted := map[*expansion]*codeCounts{}
+	n := uint64(0)
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return nil, err
 		}
-		source, sourceRow := x, row
+
+		source := x
+		sourceRow := row
 		if x.origins != nil {
-			if source, sourceRow, err = x.origins.sourceOf(&row); err != nil {
+			source, sourceRow, err = x.origins.sourceOf(&row)
+			if err != nil {
 				return nil, err
 			}
 		}
-		if n++; d.ErasureOf(n-1) != nil {
+
+		n++
+		if d.ErasureOf(n-1) != nil {
 			continue
 		}
 		scenario, err := source.scenarioOfRow(ctx, &sourceRow)
@@ -184,6 +220,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 		if counted[source] == nil {
 			counted[source] = &codeCounts{byCodes: map[[4]int]int64{}, rounds: map[int]int64{}}
 		}
+
 		counted[source].add(sourceRow.Round, scenario.Codes)
 		var content loop.Digest
 		if source.version.Import != nil {
@@ -191,9 +228,11 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 				content = s.Content
 			}
 		}
+
 		t.addDigests(row.Digest, content)
 		t.samples++
 	}
+
 	for source, codes := range counted {
 		t.add(ctx, c, source, codes)
 	}
@@ -216,10 +255,12 @@ func (n *codeCounts) add(round int, codesByFactor []loop.Code) {
 		if code == loop.Unknown {
 			continue
 		}
+
 		n.byCodes[[4]int{f, known, noFactor, noFactor}]++
 		if code != loop.Absent {
 			n.byCodes[[4]int{f, int(code), noFactor, noFactor}]++
 		}
+
 		for g, other := range codesByFactor[:f] {
 			if other == loop.Unknown {
 				continue
@@ -238,7 +279,11 @@ func (t *tally) add(ctx context.Context, c *routes, source *expansion, counted *
 	level := func(f, code int) string { return factor(f) + "=" + source.space.Factors[f].Levels[code].Name }
 	for key, n := range counted.byCodes {
 		// A key is a level or a pair of levels, or else the denominator of one of those: see [codeCounts].
-		switch f, code, g, other := key[0], key[1], key[2], key[3]; {
+		f := key[0]
+		code := key[1]
+		g := key[2]
+		other := key[3]
+		switch {
 		case g == noFactor && code == known:
 			t.levels.known[factor(f)] += n
 		case g == noFactor:
@@ -249,16 +294,20 @@ func (t *tally) add(ctx context.Context, c *routes, source *expansion, counted *
 			t.slices.add(level(f, code)+" ∧ "+level(g, other), factor(f)+factor(g), n)
 		}
 	}
+
 	for round, n := range counted.rounds {
-		generator, policy := "none: "+source.version.Name+" was imported", "none"
+		generator := "none: " + source.version.Name + " was imported"
+		policy := "none"
 		c.View(ctx, func(s *state.State) {
 			if campaign, ok := s.Campaign(source.version.Campaign); ok && source.version.Import == nil {
-				generator, policy = campaign.Campaign.Generator, campaign.Campaign.Policy
+				generator = campaign.Campaign.Generator
+				policy = campaign.Campaign.Policy
 				if r, ok := s.Round(source.version.Campaign, round); ok {
 					policy = humanize.Versioned(policy, r.Decided.Round.PolicyVersion)
 				}
 			}
 		})
+
 		t.generators.add(generator, "", n)
 		t.policies.add(policy, "", n)
 		t.generators.known[""] += n

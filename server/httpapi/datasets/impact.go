@@ -36,28 +36,40 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 	if err != nil {
 		return out, err
 	}
+
 	var both [2]state.DatasetVersion
 	for i, path := range []*DatasetPath{{in.Name, in.Version}, {name, version}} {
-		if both[i], err = c.DatasetVersion(ctx, path.Name, path.Version); err != nil {
+		both[i], err = c.DatasetVersion(ctx, path.Name, path.Version)
+		if err != nil {
 			return out, err
 		}
 	}
+
 	x := &modelComparison{}
 	c.View(ctx, func(s *state.State) { err = x.load(s, &both, in.Line) })
 	if err != nil {
 		return out, err
 	}
+
 	schema, err := api.Schema(ctx, c.Queries.Query, x.space.Name, x.sequence)
 	if err != nil {
 		return out, err
 	}
-	r := comparison.Request{Source: comparison.Source{Query: c.Queries.Query, Space: x.space, Schema: schema, Sequence: x.sequence},
-		EvalSet: in.EvalSet, Involved: x.campaigns, Slices: x.slices, MinGroups: comparison.MinGroups}
+
+	r := comparison.Request{
+		Source:    comparison.Source{Query: c.Queries.Query, Space: x.space, Schema: schema, Sequence: x.sequence},
+		EvalSet:   in.EvalSet,
+		Involved:  x.campaigns,
+		Slices:    x.slices,
+		MinGroups: comparison.MinGroups,
+	}
+
 	for side := range x.models {
 		for _, m := range x.models[side] {
 			r.Sides[side] = append(r.Sides[side], comparison.Model{Line: m.line, Version: m.Version})
 		}
 	}
+
 	// Prefer a comparison on the same examples. If the models do not allow one, compare them unpaired.
 	result, err := r.Compare(ctx)
 	if _, fatal := comparison.Obstacle(err); err != nil && fatal == nil {
@@ -67,10 +79,18 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 	if err != nil {
 		return out, err
 	}
-	out = api.DatasetImpact{A: x.datasets[0].String(), B: x.datasets[1].String(), EvalSet: result.EvalSet, HeldOut: result.HeldOut, Paired: !r.Unpaired}
+
+	out = api.DatasetImpact{
+		A:       x.datasets[0].String(),
+		B:       x.datasets[1].String(),
+		EvalSet: result.EvalSet,
+		HeldOut: result.HeldOut,
+		Paired:  !r.Unpaired,
+	}
 	if out.Paired {
 		out.Verdict = result.Figures(out.B, out.A)
 	}
+
 	out.Everything, out.Slices = r.BySlice(&result)
 	for side := range x.models {
 		out.Models[side] = x.names(side)
@@ -109,6 +129,7 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 		x.datasets[side] = state.DatasetName{Name: d.Name, Version: d.Version}
 		spaces[side] = s.SpaceOf(d)
 	}
+
 	if spaces[0] != spaces[1] {
 		return invalid.Errorf("with", "%s belongs to space %q, but %s to %q", x.datasets[0], spaces[0], x.datasets[1],
 			spaces[1])
@@ -117,7 +138,9 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 	if !ok {
 		return loop.NotFound("space", "there is no space %q", spaces[0])
 	}
+
 	x.space = space.Space
+
 	// A model represents a side if it has outcomes, and was trained on that version but not on the other. Without a
 	// record its name decides: detector@loop.3 counts as trained on loop@3.
 	for _, l := range s.ModelLines() {
@@ -125,8 +148,10 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 			var trainedOnSide [2]bool
 			guessed := len(v.TrainedOn) == 0
 			for side, d := range x.datasets {
-				trainedOnSide[side] = slices.Contains(v.TrainedOn, d) || guessed && strings.Replace(v.Version, ".", "@", 1) == d.String()
+				trainedOnSide[side] = slices.Contains(v.TrainedOn, d) ||
+					(guessed && strings.Replace(v.Version, ".", "@", 1) == d.String())
 			}
+
 			if trainedOnSide[0] != trainedOnSide[1] && v.Rows > 0 && (line == "" || line == l.Line) {
 				side := 0
 				if trainedOnSide[1] {
@@ -136,9 +161,11 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 			}
 		}
 	}
+
 	if err := x.keepSharedLine(); err != nil {
 		return err
 	}
+
 	// Compare on every single level, and on the boosted slices. Those come last, so the limit drops them last.
 	for f, factor := range x.space.Factors {
 		for level := range factor.Levels {
@@ -155,14 +182,17 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 func (x *modelComparison) keepSharedLine() error {
 	var lines []string
 	for _, a := range x.models[0] {
-		if !slices.Contains(lines, a.line) && slices.ContainsFunc(x.models[1], func(b trainedModel) bool { return b.line == a.line }) {
+		if !slices.Contains(lines, a.line) &&
+			slices.ContainsFunc(x.models[1], func(b trainedModel) bool { return b.line == a.line }) {
 			lines = append(lines, a.line)
 		}
 	}
+
 	if len(lines) > 1 {
 		return invalid.Errorf("model", "models of %s were trained on both versions", humanize.List(lines)).
 			WithRemedy("choose a line: --model %s", lines[0])
 	}
+
 	for side, models := range x.models {
 		if len(lines) == 1 {
 			models = slices.DeleteFunc(models, func(m trainedModel) bool { return m.line != lines[0] })
@@ -183,6 +213,7 @@ func (x *modelComparison) addBoostedSlices(s *state.State, both *[2]state.Datase
 	for _, slice := range x.slices {
 		known[x.space.Describe(slice)] = true
 	}
+
 	add := func(campaign string, selection []state.Selected) {
 		x.campaigns = append(x.campaigns, campaign)
 		for _, selected := range selection {
@@ -190,12 +221,16 @@ func (x *modelComparison) addBoostedSlices(s *state.State, both *[2]state.Datase
 			if !ok {
 				continue
 			}
+
 			decided := &round.Decided.Round
 			roundSpace, ok := s.Space(round.Decided.Space, decided.SpaceVersion)
-			index := slices.IndexFunc(decided.Components, func(k loop.Component) bool { return k.Domain == selected.Domain && k.Number == selected.Component })
+			index := slices.IndexFunc(decided.Components, func(k loop.Component) bool {
+				return k.Domain == selected.Domain && k.Number == selected.Component
+			})
 			if !ok || index < 0 || len(decided.Components[index].Slice) == 0 {
 				continue
 			}
+
 			slice, err := spec.PredicatesOf(x.space, "slice", roundSpace.Space.Names(decided.Components[index].Slice))
 			if err != nil { // the space no longer has these levels
 				continue
@@ -206,6 +241,7 @@ func (x *modelComparison) addBoostedSlices(s *state.State, both *[2]state.Datase
 			}
 		}
 	}
+
 	for i := range both {
 		add(both[i].Campaign, both[i].Selection)
 		for _, source := range both[i].Sources {
@@ -224,25 +260,41 @@ func (x *modelComparison) names(side int) (all []string) {
 // notes returns the caveats of the comparison.
 func (x *modelComparison) notes(paired bool) []string {
 	notes := []string{}
-	a, b := len(x.models[0]), len(x.models[1])
+	a := len(x.models[0])
+	b := len(x.models[1])
 	switch {
 	case a == 1 && b == 1:
-		notes = append(notes, "One model was trained on each version. That shows how these two models differ, not whether the data caused it: "+
-			"training runs on the same data also vary, for example by seed, and one run per version cannot measure that. Train on each version at least three times.")
+		notes = append(notes,
+			"One model was trained on each version. That shows how these two models differ, not whether the data caused it: "+
+				"training runs on the same data also vary, for example by seed, and one run per version cannot measure that. Train on each version at least three times.")
 	case a+b < 6:
-		notes = append(notes, fmt.Sprintf("The intervals estimate the effect of the data: they include the variance between training runs. %d runs estimate that variance poorly, so the intervals are wide; more runs narrow them.", a+b))
+		notes = append(notes,
+			fmt.Sprintf("The intervals estimate the effect of the data: they include the variance between training runs. %d runs estimate that variance poorly, so the intervals are wide; more runs narrow them.", a+b))
 	default:
-		notes = append(notes, "The intervals estimate the effect of the data: they include the variance between training runs.")
+		notes = append(notes,
+			"The intervals estimate the effect of the data: they include the variance between training runs.")
 	}
+
 	if !paired {
-		notes = append(notes, "The comparison is not paired: the models were evaluated on different examples drawn from the target, so a small difference is no trend. Evaluate them on the same examples to detect smaller differences.")
+		notes = append(notes,
+			"The comparison is not paired: the models were evaluated on different examples drawn from the target, so a small difference is no trend. Evaluate them on the same examples to detect smaller differences.")
 	}
-	if la, lb := x.models[0][0].line, x.models[1][0].line; la != lb {
-		notes = append(notes, fmt.Sprintf("The models are of different lines, %s and %s: any other difference between the lines confounds the comparison.", la, lb))
+
+	la := x.models[0][0].line
+	lb := x.models[1][0].line
+	if la != lb {
+		notes = append(notes,
+			fmt.Sprintf("The models are of different lines, %s and %s: any other difference between the lines confounds the comparison.",
+				la, lb))
 	}
-	if othersA, othersB := x.otherDatasets(0), x.otherDatasets(1); !slices.Equal(othersA, othersB) {
-		notes = append(notes, fmt.Sprintf("Besides, the models of %s were trained on %s, and those of %s on %s.", x.datasets[0], orNothing(othersA), x.datasets[1], orNothing(othersB)))
+
+	othersA := x.otherDatasets(0)
+	othersB := x.otherDatasets(1)
+	if !slices.Equal(othersA, othersB) {
+		notes = append(notes, fmt.Sprintf("Besides, the models of %s were trained on %s, and those of %s on %s.",
+			x.datasets[0], orNothing(othersA), x.datasets[1], orNothing(othersB)))
 	}
+
 	var guessed []string
 	for side := range x.models {
 		for _, m := range x.models[side] {
@@ -251,6 +303,7 @@ func (x *modelComparison) notes(paired bool) []string {
 			}
 		}
 	}
+
 	if len(guessed) > 0 {
 		notes = append(notes, "Only the names of "+humanize.List(guessed)+" say what they were trained on.")
 	}

@@ -18,17 +18,22 @@ func withListDescription(o huma.Operation) huma.Operation {
 }
 
 var datasetOrders = route.SortKeys[*state.DatasetVersion]{
-	"name":      func(a, b *state.DatasetVersion) int { return cmp.Or(cmp.Compare(a.Name, b.Name), a.Version-b.Version) },
+	"name": func(a, b *state.DatasetVersion) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), a.Version-b.Version)
+	},
 	"samples":   route.By(func(d *state.DatasetVersion) uint64 { return d.Samples }),
 	"published": route.By(func(d *state.DatasetVersion) uint64 { return d.Sequence }),
 }
 
 // list returns a page of the versions that findVersions returns.
-func (c *routes) list(ctx context.Context, q api.ListQuery, findVersions func(*state.State) []state.DatasetVersion) (api.DatasetList, error) {
+func (c *routes) list(
+	ctx context.Context, q api.ListQuery, findVersions func(*state.State) []state.DatasetVersion,
+) (api.DatasetList, error) {
 	page, err := route.NewPage(q, "name", datasetOrders)
 	if err != nil {
 		return api.DatasetList{}, err
 	}
+
 	out := api.DatasetList{Datasets: []api.Dataset{}}
 	c.View(ctx, func(s *state.State) {
 		versions := findVersions(s)

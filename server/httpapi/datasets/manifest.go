@@ -56,8 +56,8 @@ func (c *routes) manifest(ctx context.Context, in *manifestRequest) (*huma.Strea
 }
 
 // prefixOf returns the latest version before d that a reader has, if d begins with all its rows, addresses and
-// scenarios. Otherwise it returns the zero version: after a withdrawal, an erasure or a deletion, or if the campaign has
-// adopted another version of its space, which may describe the same samples differently.
+// scenarios. Otherwise it returns the zero version: after a withdrawal, an erasure or a deletion, or if the campaign
+// has adopted another version of its space, which may describe the same samples differently.
 func (c *routes) prefixOf(
 	ctx context.Context, d *state.DatasetVersion, has func(*state.DatasetVersion) bool,
 ) (prefix state.DatasetVersion) {
@@ -77,5 +77,6 @@ func (c *routes) prefixOf(
 			return
 		}
 	})
+
 	return prefix
 }

@@ -31,11 +31,14 @@ type mixSource struct {
 
 // mix publishes samples of several versions as one version, at the requested shares. Samples keep their importance
 // weights: each weighted source matches the target distribution, and so does any mix of them.
-func (c *routes) mix(ctx context.Context, request *api.Publish, progress operations.ProgressFunc) (api.Published, error) {
+func (c *routes) mix(
+	ctx context.Context, request *api.Publish, progress operations.ProgressFunc,
+) (api.Published, error) {
 	if len(request.Where) > 0 {
 		return api.Published{}, invalid.Errorf("where", "a filter cannot be combined with several sources").
 			WithRemedy("publish the filtered subset first, then mix it")
 	}
+
 	for tries := 0; ; tries++ {
 		all, sequence, err := c.mixSources(ctx, request)
 		if err != nil {
@@ -44,14 +47,22 @@ func (c *routes) mix(ctx context.Context, request *api.Publish, progress operati
 		if err := allocateShares(all, request.Mix); err != nil {
 			return api.Published{}, err
 		}
+
 		command := state.Publish{Name: request.Name, Owner: request.Owner, Reason: request.Reason, Sequence: sequence}
 		revoked := uint64(0)
 		for i := range all {
 			x := &all[i]
 			revoked += x.from.Revoked()
-			command.Sources = append(command.Sources, state.Source{Dataset: x.from.Name, Version: x.from.Version, Campaign: x.from.Campaign, Selection: x.selection()})
+			command.Sources = append(command.Sources, state.Source{
+				Dataset:   x.from.Name,
+				Version:   x.from.Version,
+				Campaign:  x.from.Campaign,
+				Selection: x.selection(),
+			})
 		}
-		v, created, err := c.Coordinator.PublishMixture(ctx, command, c.mixedSamples(ctx, all, command.Sources), progress)
+
+		v, created, err := c.Coordinator.PublishMixture(ctx, command,
+			c.mixedSamples(ctx, all, command.Sources), progress)
 		// A concurrent revoke or publish invalidates the selection.
 		if errors.Is(err, loop.ErrConflict) && tries < 3 && ctx.Err() == nil {
 			continue
@@ -67,10 +78,12 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 		if err != nil {
 			return nil, 0, err
 		}
+
 		from, err := c.DatasetVersion(ctx, name, version)
 		if err != nil {
 			return nil, 0, err
 		}
+
 		x := mixSource{from: from, origin: loop.Synthetic, available: from.Samples - from.Revoked()}
 		if from.Import != nil {
 			x.origin = from.Import.Origin
@@ -83,9 +96,11 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 			return nil, 0, invalid.Errorf("from", "%s@%d is a mixture itself", from.Name, from.Version).
 				WithRemedy("mix its sources instead")
 		}
+
 		if x.available == 0 {
 			return nil, 0, invalid.Errorf("from", "%s@%d has no samples", from.Name, from.Version)
 		}
+
 		c.View(ctx, func(s *state.State) { x.space = s.SpaceOf(&from) })
 		for _, other := range all {
 			switch o := &other.from; {
@@ -103,6 +118,7 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 		}
 		all = append(all, x)
 	}
+
 	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
 	return all, sequence, nil
 }
@@ -112,15 +128,19 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 	for i := range all {
 		all[i].take = all[i].available
 	}
+
 	if len(mix) == 0 {
 		return nil
 	}
-	// Divide the sources into groups: one for each key of mix, which names a dataset or an origin, and one for the rest,
-	// which gets the share that is left.
-	shareLeft, rest := 1.0, make([]*mixSource, len(all))
+
+	// Divide the sources into groups: one for each key of mix, which names a dataset or an origin, and one for the
+	// rest, which gets the share that is left.
+	shareLeft := 1.0
+	rest := make([]*mixSource, len(all))
 	for i := range all {
 		rest[i] = &all[i]
 	}
+
 	type group struct {
 		share     float64
 		sources   []*mixSource
@@ -134,12 +154,14 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		}
 		groups = append(groups, g)
 	}
+
 	for _, key := range lists.SortedKeys(mix) {
 		share := mix[key]
 		if !(share > 0 && share <= 1) {
 			return invalid.Errorf("mix."+key, "%v is not a valid share", share).
 				WithRemedy("a number above 0 and at most 1")
 		}
+
 		matches := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
 		matched := lists.Filter(rest, matches)
 		if len(matched) == 0 {
@@ -150,6 +172,7 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		add(share, matched)
 		shareLeft -= share
 	}
+
 	switch {
 	case len(rest) > 0 && shareLeft > 1e-9:
 		add(shareLeft, rest)
@@ -157,21 +180,27 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		return invalid.Errorf("mix", "the shares sum to %.4g%%", 100*(1-shareLeft)).
 			WithRemedy("shares of all sources sum to 100%%; sources without a share get the rest")
 	}
+
 	// The total is as large as the scarcest group allows.
 	samples := math.Inf(1)
 	for _, g := range groups {
 		samples = min(samples, float64(g.available)/g.share)
 	}
+
 	// Within a group, take from each source in proportion to its size. Rounding the running total keeps the sum right.
 	for _, g := range groups {
-		take, cumulative, taken := math.Round(samples*g.share), uint64(0), uint64(0)
+		take := math.Round(samples * g.share)
+		cumulative := uint64(0)
+		taken := uint64(0)
 		for _, x := range g.sources {
 			cumulative += x.available
 			x.take = min(uint64(math.Round(take*float64(cumulative)/float64(g.available)))-taken, x.available)
 			taken += x.take
 		}
 	}
-	if x := slices.MinFunc(all, func(a, b mixSource) int { return cmp.Compare(a.take, b.take) }); x.take == 0 {
+
+	x := slices.MinFunc(all, func(a, b mixSource) int { return cmp.Compare(a.take, b.take) })
+	if x.take == 0 {
 		return invalid.Errorf("mix", "no sample of %s@%d is left at these shares", x.from.Name, x.from.Version).
 			WithRemedy("take more of it, or leave it out")
 	}
@@ -196,25 +225,36 @@ func (x *mixSource) selection() (out []state.Selected) {
 				revoked = a.Indices
 			}
 		}
+
 		var indices []uint64
 		for index := range selected.Indices.All() {
 			if revoked.Contains(index) {
 				continue
 			}
 			// Take a sample whenever take/available of the samples visited reaches the next whole number.
-			if visited++; visited*x.take/x.available > (visited-1)*x.take/x.available {
+			visited++
+			if visited*x.take/x.available > (visited-1)*x.take/x.available {
 				indices = append(indices, index)
 			}
 		}
+
 		if len(indices) > 0 {
-			out = append(out, state.Selected{Round: selected.Round, Domain: selected.Domain, Component: selected.Component, Indices: state.IndicesOf(indices...)})
+			out = append(out, state.Selected{
+				Round:     selected.Round,
+				Domain:    selected.Domain,
+				Component: selected.Component,
+				Indices:   state.IndicesOf(indices...),
+			})
 		}
 	}
+
 	return out
 }
 
 // mixedSamples yields the samples of a mixed version, under their names in that version.
-func (c *routes) mixedSamples(ctx context.Context, all []mixSource, sources []state.Source) iter.Seq2[coordinator.MixtureSample, error] {
+func (c *routes) mixedSamples(
+	ctx context.Context, all []mixSource, sources []state.Source,
+) iter.Seq2[coordinator.MixtureSample, error] {
 	return func(yield func(coordinator.MixtureSample, error) bool) {
 		for i := range all {
 			n := uint64(0)
@@ -226,8 +266,11 @@ func (c *routes) mixedSamples(ctx context.Context, all []mixSource, sources []st
 				if !contains(sources[i].Selection, sample.Row.Name) {
 					continue
 				}
+
 				// In the mixed version, the round is the source's number, and the index counts that source's samples.
-				sample.Row.Name.Round, sample.Row.Name.Component, sample.Row.Name.Index = i+1, 0, n
+				sample.Row.Name.Round = i + 1
+				sample.Row.Name.Component = 0
+				sample.Row.Name.Index = n
 				n++
 				if !yield(sample, nil) {
 					return
@@ -239,7 +282,8 @@ func (c *routes) mixedSamples(ctx context.Context, all []mixSource, sources []st
 
 func contains(selection []state.Selected, name loop.Name) bool {
 	i, ok := slices.BinarySearchFunc(selection, name, func(x state.Selected, name loop.Name) int {
-		return cmp.Or(cmp.Compare(x.Round, name.Round), cmp.Compare(x.Domain, name.Domain), cmp.Compare(x.Component, name.Component))
+		return cmp.Or(cmp.Compare(x.Round, name.Round), cmp.Compare(x.Domain, name.Domain),
+			cmp.Compare(x.Component, name.Component))
 	})
 	return ok && selection[i].Indices.Contains(name.Index)
 }
@@ -253,20 +297,25 @@ func (c *routes) readPlaced(ctx context.Context, d *state.DatasetVersion) iter.S
 			return
 		}
 		defer manifest.Close()
+
 		address, stop := iter.Pull2(c.Objects.Addresses(ctx, d.Addresses.Key))
 		defer stop()
+
 		for row, err := range api.DecodeManifest(manifest) {
 			var x coordinator.MixtureSample
 			if err == nil {
 				x.Row = loop.ManifestRow{Digest: row.Digest, Weight: row.Weight, Split: row.Split}
 				x.Row.Name, err = nameOf(&row)
 			}
+
 			if err == nil {
 				var available bool
-				if x.Address, err, available = address(); !available {
+				x.Address, err, available = address()
+				if !available {
 					err = fmt.Errorf("%s@%d has fewer addresses than samples", d.Name, d.Version)
 				}
 			}
+
 			if !yield(x, err) || err != nil {
 				return
 			}

@@ -28,6 +28,7 @@ func (c *routes) openSources(ctx context.Context, d *state.DatasetVersion) (*mix
 		if err != nil {
 			return nil, err
 		}
+
 		x, err := c.newExpansion(ctx, &from)
 		if err != nil {
 			return nil, err
@@ -36,10 +37,13 @@ func (c *routes) openSources(ctx context.Context, d *state.DatasetVersion) (*mix
 			return nil, invalid.Errorf("from", "%s@%d belongs to space %q, but %s@%d to %q", d.Sources[0].Dataset,
 				d.Sources[0].Version, o.sources[0].space.Name, from.Name, from.Version, x.space.Name)
 		}
+
 		o.sources = append(o.sources, x)
 		next, stop := iter.Pull(samplesOf(source.Selection))
-		o.names, o.stop = append(o.names, next), append(o.stop, stop)
+		o.names = append(o.names, next)
+		o.stop = append(o.stop, stop)
 	}
+
 	return o, nil
 }
 
@@ -68,11 +72,15 @@ func (o *mixedSources) sourceOf(row *api.ManifestRow) (from *expansion, sourceRo
 	if row.Round < 1 || row.Round > len(o.sources) {
 		return nil, sourceRow, fmt.Errorf("manifest: there is no source %d", row.Round)
 	}
+
 	name, ok := o.names[row.Round-1]()
 	if !ok {
 		return nil, sourceRow, fmt.Errorf("manifest: source %d has fewer samples", row.Round)
 	}
+
 	sourceRow = *row
-	sourceRow.Round, sourceRow.Component, sourceRow.Index = name.Round, name.Component, name.Index
+	sourceRow.Round = name.Round
+	sourceRow.Component = name.Component
+	sourceRow.Index = name.Index
 	return o.sources[row.Round-1], sourceRow, nil
 }

@@ -27,11 +27,14 @@ type operationRequest struct {
 }
 
 func (c *routes) registerOperations(to huma.API) {
-	route.Add(to, c, c.startOperation, route.Post("/v1/operations", "operate", "Start a long-running publish, import or garbage collection", "Operations", api.RoleTuner),
+	route.Add(to, c, c.startOperation, route.Post("/v1/operations", "operate",
+		"Start a long-running publish, import or garbage collection", "Operations", api.RoleTuner),
 		"An identical request joins the running operation. Operations are atomic: if the leader fails, the operation "+
 			"has either fully happened or not at all. Repeat the request to restart it on the new leader.")
-	route.Add(to, c, c.listOperations, route.Get("/v1/operations", "list-operations", "List running and recently finished operations", "Operations", api.RoleViewer))
-	route.Add(to, c, c.showOperation, route.Get("/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations", api.RoleViewer))
+	route.Add(to, c, c.listOperations, route.Get("/v1/operations", "list-operations",
+		"List running and recently finished operations", "Operations", api.RoleViewer))
+	route.Add(to, c, c.showOperation,
+		route.Get("/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations", api.RoleViewer))
 }
 
 func (c *routes) startOperation(ctx context.Context, in *operateRequest) (api.Operation, error) {
@@ -47,6 +50,7 @@ func (c *routes) showOperation(ctx context.Context, in *operationRequest) (api.O
 	if err != nil {
 		return api.Operation{}, err
 	}
+
 	for _, o := range all {
 		if o.Status().ID == in.ID {
 			status, err := awaitOperation(ctx, o, in.Wait)
@@ -55,7 +59,8 @@ func (c *routes) showOperation(ctx context.Context, in *operationRequest) (api.O
 			}
 		}
 	}
-	return api.Operation{}, loop.NotFound("id", "there is no operation %q: it ended long ago, or the leader has changed", in.ID)
+	return api.Operation{}, loop.NotFound("id",
+		"there is no operation %q: it ended long ago, or the leader has changed", in.ID)
 }
 
 type listOperationsRequest struct {
@@ -66,8 +71,10 @@ func (c *routes) listOperations(ctx context.Context, in *listOperationsRequest) 
 	all, err := c.visibleOperations(ctx)
 	out := api.OperationList{Operations: []api.Operation{}}
 	for _, o := range all {
-		if status := o.Status(); in.All || !o.Private { // clients of earlier releases would mistake a private operation for a garbage collection
-			status.Result.Deleted, status.Result.Withdrawn = nil, nil
+		// Clients of earlier releases would mistake a private operation for a garbage collection.
+		if status := o.Status(); in.All || !o.Private {
+			status.Result.Deleted = nil
+			status.Result.Withdrawn = nil
 			out.Operations = append(out.Operations, status)
 		}
 	}
@@ -79,10 +86,13 @@ func (c *routes) visibleOperations(ctx context.Context) ([]*operations.Operation
 	if err != nil {
 		return nil, err
 	}
-	all, caller := registry.All(), route.Caller(ctx)
+
+	all := registry.All()
+	caller := route.Caller(ctx)
 	c.View(ctx, func(s *state.State) {
 		all = slices.DeleteFunc(all, func(o *operations.Operation) bool {
-			return s.Hides(route.Space, o.Space) || o.Private && o.Caller != caller.Name && caller.Role != api.RoleOperator
+			return s.Hides(route.Space, o.Space) ||
+				(o.Private && o.Caller != caller.Name && caller.Role != api.RoleOperator)
 		})
 	})
 	return all, nil
@@ -94,13 +104,16 @@ func (c *routes) spaceOf(ctx context.Context, spec *api.Operate) (space string, 
 	c.View(ctx, func(s *state.State) {
 		if spec.Import != nil {
 			// A partial state is one from which private resources are hidden, so a missing name may be a private one.
-			if space = spec.Import.Space; !s.Has(route.Space, space) && s.Partial() {
+			space = spec.Import.Space
+			if !s.Has(route.Space, space) && s.Partial() {
 				err = loop.NotFound("space", "there is no space %q", space)
 			}
 		}
+
 		if spec.Publish == nil {
 			return
 		}
+
 		for _, source := range append([]string{spec.Publish.From}, spec.Publish.Sources...) {
 			name, _, _ := strings.Cut(source, "@")
 			if v, ok := s.Dataset(name, 0); ok {
@@ -110,6 +123,7 @@ func (c *routes) spaceOf(ctx context.Context, spec *api.Operate) (space string, 
 			}
 		}
 	})
+
 	return space, err
 }
 
@@ -126,7 +140,9 @@ func awaitOperation(ctx context.Context, o *operations.Operation, wait string) (
 }
 
 // runOperation runs an operation, waits for it for as long as the client does, and returns its result.
-func runOperation[T any](ctx context.Context, c *routes, spec api.Operate, resultOf func(*api.OperationResult) *T) (out T, err error) {
+func runOperation[T any](
+	ctx context.Context, c *routes, spec api.Operate, resultOf func(*api.OperationResult) *T,
+) (out T, err error) {
 	o, err := c.begin(ctx, &spec)
 	if err != nil {
 		return out, err
@@ -144,6 +160,7 @@ func (c *routes) begin(requestCtx context.Context, spec *api.Operate) (*operatio
 	if err != nil {
 		return nil, err
 	}
+
 	description, work, err := c.operationFor(requestCtx, spec)
 	if err != nil {
 		return nil, err
@@ -167,19 +184,26 @@ func authoriseOperation(ctx context.Context, spec *api.Operate) error {
 }
 
 // operationFor returns the function that performs the request. It resolves a source without a version to the latest.
-func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (description api.Operation, work operations.Work, err error) {
-	switch publish, imp, collect := spec.Publish, spec.Import, spec.Collect; {
+func (c *routes) operationFor(
+	requestCtx context.Context, spec *api.Operate,
+) (description api.Operation, work operations.Work, err error) {
+	publish := spec.Publish
+	imp := spec.Import
+	collect := spec.Collect
+	switch {
 	case publish != nil && imp == nil && collect == nil:
 		if len(publish.Sources) > 0 {
 			if publish.From != "" {
 				return description, nil, invalid.Errorf("from", "from and sources are mutually exclusive").
 					WithRemedy("leave one of them out")
 			}
-			return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-				published, err := c.mix(ctx, publish, progress)
-				return api.OperationResult{Published: &published}, err
-			}, nil
+			return api.Operation{Kind: "publish", Dataset: publish.Name},
+				func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
+					published, err := c.mix(ctx, publish, progress)
+					return api.OperationResult{Published: &published}, err
+				}, nil
 		}
+
 		if publish.From == "" {
 			return description, nil, invalid.Errorf("from", "it is missing").
 				WithRemedy("name the version to take samples from")
@@ -188,25 +212,33 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 		if err != nil {
 			return description, nil, err
 		}
+
 		from, err := c.DatasetVersion(requestCtx, name, version)
 		if err != nil {
 			return description, nil, err
 		}
+
 		publish.From = humanize.Versioned(from.Name, from.Version)
-		return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-			published, err := c.publish(ctx, publish, &from, progress)
-			return api.OperationResult{Published: &published}, err
-		}, nil
+		return api.Operation{Kind: "publish", Dataset: publish.Name},
+			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
+				published, err := c.publish(ctx, publish, &from, progress)
+				return api.OperationResult{Published: &published}, err
+			}, nil
 	case publish == nil && imp != nil && collect == nil:
-		return api.Operation{Kind: "import", Dataset: imp.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-			v, created, err := c.Coordinator.Import(ctx, imp.Name, &imp.Import, progress)
-			return api.OperationResult{Imported: &api.Imported{Dataset: datasetResponse(&v), Created: created}}, err
-		}, nil
+		return api.Operation{Kind: "import", Dataset: imp.Name},
+			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
+				v, created, err := c.Coordinator.Import(ctx, imp.Name, &imp.Import, progress)
+				return api.OperationResult{Imported: &api.Imported{Dataset: datasetResponse(&v), Created: created}}, err
+			}, nil
 	case publish == nil && imp == nil && collect != nil:
 		return api.Operation{Kind: "collect"}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 			collected, err := c.Coordinator.CollectGarbage(ctx, *collect, progress)
 			return api.OperationResult{Collected: &collected}, err
 		}, nil
 	}
-	return description, nil, &loop.Error{Problem: "exactly one operation must be requested", Remedy: "set publish, import or collect"}
+
+	return description, nil, &loop.Error{
+		Problem: "exactly one operation must be requested",
+		Remedy:  "set publish, import or collect",
+	}
 }

@@ -34,24 +34,43 @@ type versionPart struct {
 func (c *routes) partsOf(ctx context.Context, d *state.DatasetVersion) (all []versionPart) {
 	sources := d.Sources
 	if len(sources) == 0 {
-		sources = []state.Mixed{{Source: state.Source{Dataset: d.Name, Version: d.Version, Campaign: d.Campaign, Selection: d.Selection}, Advisory: d.Advisory}}
+		sources = []state.Mixed{{
+			Source:   state.Source{Dataset: d.Name, Version: d.Version, Campaign: d.Campaign, Selection: d.Selection},
+			Advisory: d.Advisory,
+		}}
 	}
+
 	c.View(ctx, func(s *state.State) {
 		for _, source := range sources {
 			if len(source.Selection) == 0 {
 				continue
 			}
-			first, last := source.Selection[0], source.Selection[len(source.Selection)-1]
-			p := versionPart{selected: source.Selection, advisory: source.Advisory, withdrawn: d.Provenances,
-				rows: loop.Selection{Campaign: cmp.Or(source.Campaign, source.Dataset), Domain: first.Domain, FirstRound: first.Round, LastRound: last.Round, AtLeast: d.Sequence}}
+
+			first := source.Selection[0]
+			last := source.Selection[len(source.Selection)-1]
+			p := versionPart{
+				selected:  source.Selection,
+				advisory:  source.Advisory,
+				withdrawn: d.Provenances,
+				rows: loop.Selection{
+					Campaign:   cmp.Or(source.Campaign, source.Dataset),
+					Domain:     first.Domain,
+					FirstRound: first.Round,
+					LastRound:  last.Round,
+					AtLeast:    d.Sequence,
+				},
+			}
+
 			if campaign, ok := s.Campaign(source.Campaign); ok {
-				p.campaign, p.rows.Space = campaign.Campaign, campaign.Campaign.Space
+				p.campaign = campaign.Campaign
+				p.rows.Space = campaign.Campaign.Space
 			} else if from, ok := s.Dataset(source.Dataset, source.Version); ok && from.Import != nil {
 				p.rows.Space = from.Import.Space
 			}
 			all = append(all, p)
 		}
 	})
+
 	return all
 }
 
@@ -68,10 +87,12 @@ type provenanceIndex struct {
 func (c *routes) newProvenanceIndex(ctx context.Context, p versionPart) (m *provenanceIndex, err error) {
 	m = &provenanceIndex{versionPart: p, settings: p.campaign.Settings.String()}
 	if len(p.campaign.SettingsFor) > 0 {
-		if m.scenarios, err = c.newExpansion(ctx, &state.DatasetVersion{Name: p.campaign.Name, Campaign: p.campaign.Name}); err != nil {
+		m.scenarios, err = c.newExpansion(ctx, &state.DatasetVersion{Name: p.campaign.Name, Campaign: p.campaign.Name})
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	if view, ok := c.Samples.(Provenances); ok {
 		m.runs, err = view.MadeRuns(ctx, p.rows)
 	}
@@ -84,7 +105,8 @@ func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].
 // lookup returns a sample's provenance. That of a withdrawn sample is in the version, if anywhere: its row is gone, and
 // another attempt has its index.
 func (m *provenanceIndex) lookup(ctx context.Context, name loop.Name) (api.MadeBy, error) {
-	i, settings := 0, m.settings
+	i := 0
+	settings := m.settings
 	if m.scenarios != nil {
 		scenario, err := m.scenarios.scenario(ctx, name)
 		if err != nil {
@@ -92,19 +114,24 @@ func (m *provenanceIndex) lookup(ctx context.Context, name loop.Name) (api.MadeB
 		}
 		settings = m.campaign.SettingsFor.Of(m.campaign.Settings, name.Domain, scenario.Codes).String()
 	}
+
 	for _, k := range m.withdrawn {
 		if k.Campaign == m.campaign.Name && contains(k.Samples, name) {
 			return api.MadeBy{Generator: k.Provenance.Generator, Settings: settings, Gates: k.Provenance.Gates}, nil
 		}
 	}
+
 	// Find the sample's run. If there is none, or the sample was withdrawn, only the campaign's generator is known.
 	if !m.uniform() {
 		i = sort.Search(len(m.runs), func(i int) bool {
 			r := &m.runs[i]
-			return cmp.Or(cmp.Compare(r.Round, name.Round), cmp.Compare(r.Component, name.Component), cmp.Compare(r.Last, name.Index)) >= 0
+			return cmp.Or(cmp.Compare(r.Round, name.Round), cmp.Compare(r.Component, name.Component),
+				cmp.Compare(r.Last, name.Index)) >= 0
 		})
 	}
-	if i == len(m.runs) || contains(m.advisory, name) || !m.uniform() && (m.runs[i].Round != name.Round || m.runs[i].Component != name.Component || m.runs[i].First > name.Index) {
+
+	if i == len(m.runs) || contains(m.advisory, name) || (!m.uniform() &&
+		(m.runs[i].Round != name.Round || m.runs[i].Component != name.Component || m.runs[i].First > name.Index)) {
 		return api.MadeBy{Generator: m.campaign.Generator, Settings: settings}, nil
 	}
 	return api.MadeBy{Generator: m.runs[i].Generator, Settings: settings, Gates: m.runs[i].Gates}, nil
@@ -119,6 +146,7 @@ func (m *provenanceIndex) count(ctx context.Context, counts map[api.MadeBy]int64
 		}
 		return err
 	}
+
 	for name := range samplesOf(m.selected) {
 		madeBy, err := m.lookup(ctx, name)
 		if err != nil {
@@ -144,12 +172,15 @@ func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api
 			return nil, err
 		}
 	}
+
 	all := []api.MadeCount{}
 	for madeBy, n := range counts {
 		all = append(all, api.MadeCount{MadeBy: madeBy, Samples: n})
 	}
+
 	slices.SortFunc(all, func(a, b api.MadeCount) int {
-		return cmp.Or(cmp.Compare(b.Samples, a.Samples), cmp.Compare(a.Generator, b.Generator), cmp.Compare(a.Settings, b.Settings), cmp.Compare(a.Gates, b.Gates))
+		return cmp.Or(cmp.Compare(b.Samples, a.Samples), cmp.Compare(a.Generator, b.Generator),
+			cmp.Compare(a.Settings, b.Settings), cmp.Compare(a.Gates, b.Gates))
 	})
 	return all, nil
 }
@@ -160,9 +191,12 @@ func addSetups(all []api.GateSetup, s *state.State, campaign, gates string) []ap
 	if !strings.Contains(gates, "+") {
 		return all
 	}
+
 	for _, setups := range s.GateSetups(campaign) {
 		for _, setup := range api.NewGateSetups(setups) {
-			known := slices.ContainsFunc(all, func(a api.GateSetup) bool { return a.Gate == setup.Gate && a.ID == setup.ID })
+			known := slices.ContainsFunc(all, func(a api.GateSetup) bool {
+				return a.Gate == setup.Gate && a.ID == setup.ID
+			})
 			if !known && strings.Contains(gates+",", "+"+setup.ID+",") {
 				all = append(all, setup)
 			}
@@ -172,7 +206,9 @@ func addSetups(all []api.GateSetup, s *state.State, campaign, gates string) []ap
 }
 
 // addVersionSetups is like addSetups for the campaigns of a dataset version.
-func (c *routes) addVersionSetups(ctx context.Context, all []api.GateSetup, d *state.DatasetVersion, gates string) []api.GateSetup {
+func (c *routes) addVersionSetups(
+	ctx context.Context, all []api.GateSetup, d *state.DatasetVersion, gates string,
+) []api.GateSetup {
 	for _, p := range c.partsOf(ctx, d) {
 		if p.campaign != nil {
 			c.View(ctx, func(s *state.State) { all = addSetups(all, s, p.campaign.Name, gates) })
@@ -191,22 +227,32 @@ func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api
 	if err != nil {
 		return out, err
 	}
+
 	view, hasProvenance := c.Samples.(Provenances)
-	if out.Made, err = c.madeCounts(ctx, &d); err != nil {
+	out.Made, err = c.madeCounts(ctx, &d)
+	if err != nil {
 		return out, err
 	}
+
 	for _, m := range out.Made {
 		out.GateSetups = c.addVersionSetups(ctx, out.GateSetups, &d, m.Gates)
 	}
+
 	if !in.Shared || !hasProvenance {
 		return out, nil
 	}
+
 	shared := make(map[string]int64)
 	for _, p := range c.partsOf(ctx, &d) {
 		inPart := make(map[string]int64)
 		p.rows.AtLeast = c.Node.Sequence()
 		err := view.SharedSamples(ctx, p.rows, func() { clear(inPart) }, func(s loop.SharedSample) {
-			name := loop.Name{Domain: p.rows.Domain, Round: s.Place.Round, Component: s.Place.Component, Index: s.Place.Index}
+			name := loop.Name{
+				Domain:    p.rows.Domain,
+				Round:     s.Place.Round,
+				Component: s.Place.Component,
+				Index:     s.Place.Index,
+			}
 			if contains(p.selected, name) && (p.campaign == nil || !contains(p.advisory, name)) {
 				inPart[s.With]++
 			}
@@ -214,10 +260,12 @@ func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api
 		if err != nil {
 			return out, err
 		}
+
 		for with, n := range inPart {
 			shared[with] += n
 		}
 	}
+
 	for _, with := range lists.SortedKeys(shared) {
 		out.Shared = append(out.Shared, api.Source{Dataset: with, Samples: shared[with]})
 	}

@@ -38,7 +38,8 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 		return nil, invalid.Errorf("from", "%s@%d has only %d rows", in.Name, in.Version, d.Samples)
 	}
 
-	// Read neither the rows nor the provenance of the components before the first row. A mixed version has no selection.
+	// Read neither the rows nor the provenance of the components before the first row. A mixed version has no
+	// selection.
 	var skipped int64
 	for len(d.Selection) > 1 && skipped+int64(d.Selection[0].Indices.Count()) <= in.From {
 		skipped += int64(d.Selection[0].Indices.Count())
@@ -61,12 +62,14 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		defer object.Close()
 		defer x.close()
+
 		response.SetHeader("Content-Type", api.NDJSON)
 		w := bufio.NewWriterSize(response.BodyWriter(), 1<<16)
 		err := x.write(ctx, w, object, skipped, in.From)
 		if err == nil {
 			err = w.Flush()
 		}
+
 		if err != nil {
 			// The status has been sent, so abort the connection, as in send.
 			if ctx.Err() == nil {
@@ -105,9 +108,11 @@ func (c *routes) addProvenance(ctx context.Context, x *expansion) (err error) {
 	if x.origins != nil {
 		sources = x.origins.sources
 	}
+
 	for _, source := range sources {
 		if parts := c.partsOf(ctx, source.version); len(parts) == 1 && parts[0].campaign != nil {
-			if source.provenanceIndex, err = c.newProvenanceIndex(ctx, parts[0]); err != nil {
+			source.provenanceIndex, err = c.newProvenanceIndex(ctx, parts[0])
+			if err != nil {
 				return err
 			}
 		}
@@ -125,23 +130,30 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 		})
 		return x, nil
 	}
+
 	if d.Import != nil {
 		return x, x.loadPage(ctx, 0)
 	}
+
 	if len(d.Sources) > 0 {
 		var err error
-		if x.origins, err = c.openSources(ctx, d); err == nil {
+		x.origins, err = c.openSources(ctx, d)
+		if err == nil {
 			x.space = x.origins.sources[0].space
 		}
 		return x, err
 	}
+
 	ok := false
 	c.View(ctx, func(s *state.State) {
 		if campaign, exists := s.Campaign(d.Campaign); exists {
 			space := s.CampaignSpace(&campaign)
-			x.space, x.seed, ok = space.Space, campaign.Campaign.Seed, space.Space != nil
+			x.space = space.Space
+			x.seed = campaign.Campaign.Seed
+			ok = space.Space != nil
 		}
 	})
+
 	if !ok {
 		return nil, fmt.Errorf("dataset %s@%d: there is no campaign %q", d.Name, d.Version, d.Campaign)
 	}
@@ -157,12 +169,15 @@ func (x *expansion) scenario(ctx context.Context, name loop.Name) (loop.Scenario
 		if !ok {
 			return loop.Scenario{}, fmt.Errorf("campaign %q has no round %d", x.version.Campaign, name.Round)
 		}
+
 		sampler, err := loop.NewSampler(&round.Space, &round.Round)
 		if err != nil {
 			return loop.Scenario{}, err
 		}
-		x.sampler, x.round = sampler, name.Round
+		x.sampler = sampler
+		x.round = name.Round
 	}
+
 	return x.sampler.Scenario(name.Domain, name.Component, name.Index)
 }
 
@@ -179,7 +194,9 @@ func (x *expansion) loadPage(ctx context.Context, from uint64) error {
 	if x.space != nil && x.space.Version != space.Version {
 		return fmt.Errorf("space %q changed during the request: %w", space.Name, loop.ErrUnavailable)
 	}
-	x.space, x.page = space, page
+
+	x.space = space
+	x.page = page
 	return nil
 }
 
@@ -187,16 +204,26 @@ func (x *expansion) loadPage(ctx context.Context, from uint64) error {
 func (x *expansion) imported(ctx context.Context, row *api.ManifestRow) (*loop.ImportedSample, error) {
 	if x.version.Protected() { // it has no stored name or scenario (C31)
 		factors := len(x.space.Factors)
-		return &loop.ImportedSample{Index: row.Index, Digest: row.Digest,
-			Scenario: loop.Scenario{Codes: slices.Repeat([]loop.Code{loop.Unknown}, factors), Fractions: make([]uint32, factors)}}, nil
+		return &loop.ImportedSample{
+			Index:  row.Index,
+			Digest: row.Digest,
+			Scenario: loop.Scenario{
+				Codes:     slices.Repeat([]loop.Code{loop.Unknown}, factors),
+				Fractions: make([]uint32, factors),
+			},
+		}, nil
 	}
+
 	if len(x.page) == 0 || row.Index < x.page[0].Index || row.Index > x.page[len(x.page)-1].Index {
 		if err := x.loadPage(ctx, row.Index); err != nil {
 			return nil, err
 		}
 	}
+
 	// Erased samples leave gaps.
-	i, ok := slices.BinarySearchFunc(x.page, row.Index, func(s loop.ImportedSample, index uint64) int { return cmp.Compare(s.Index, index) })
+	i, ok := slices.BinarySearchFunc(x.page, row.Index, func(s loop.ImportedSample, index uint64) int {
+		return cmp.Compare(s.Index, index)
+	})
 	if ok && x.page[i].Digest == row.Digest {
 		return &x.page[i], nil
 	}
@@ -205,11 +232,19 @@ func (x *expansion) imported(ctx context.Context, row *api.ManifestRow) (*loop.I
 
 func (x *expansion) header() api.RowsHeader {
 	d := x.version
-	h := api.RowsHeader{Hone: api.RowsFormat, Dataset: humanize.Versioned(d.Name, d.Version), Manifest: d.Manifest.Digest,
-		Samples: int64(d.Samples), Campaign: d.Campaign, Space: humanize.Versioned(x.space.Name, x.space.Version),
-		Levels: make(map[string][]string, len(x.space.Factors))}
+	h := api.RowsHeader{
+		Hone:     api.RowsFormat,
+		Dataset:  humanize.Versioned(d.Name, d.Version),
+		Manifest: d.Manifest.Digest,
+		Samples:  int64(d.Samples),
+		Campaign: d.Campaign,
+		Space:    humanize.Versioned(x.space.Name, x.space.Version),
+		Levels:   make(map[string][]string, len(x.space.Factors)),
+	}
 	h.Assets = x.drawsAssets()
-	h.Provenance = x.provenanceIndex != nil || x.origins != nil && slices.ContainsFunc(x.origins.sources, func(source *expansion) bool { return source.provenanceIndex != nil })
+	h.Provenance = x.provenanceIndex != nil || (x.origins != nil &&
+		slices.ContainsFunc(x.origins.sources, func(source *expansion) bool { return source.provenanceIndex != nil }))
+
 	for i := range x.space.Factors {
 		f := &x.space.Factors[i]
 		h.Factors = append(h.Factors, api.RowFactor{Name: f.Name, Kind: f.Kind})
@@ -217,6 +252,7 @@ func (x *expansion) header() api.RowsHeader {
 			h.Levels[f.Name] = append(h.Levels[f.Name], level.Name)
 		}
 	}
+
 	for i := range x.space.Derived {
 		h.Labels = append(h.Labels, x.space.Derived[i].Name)
 		h.Levels[x.space.Derived[i].Name] = x.space.Derived[i].Levels
@@ -231,34 +267,49 @@ func (x *expansion) write(ctx context.Context, w io.Writer, manifest io.Reader, 
 	if err := lines.Encode(x.header()); err != nil {
 		return err
 	}
+
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return err
 		}
+
 		// Skipped rows must also go through origins, which matches rows to sources by position.
-		source, sourceRow := x, row
+		source := x
+		sourceRow := row
 		if x.origins != nil {
-			if source, sourceRow, err = x.origins.sourceOf(&row); err != nil {
+			source, sourceRow, err = x.origins.sourceOf(&row)
+			if err != nil {
 				return err
 			}
 		}
-		if n++; n <= first {
+
+		n++
+		if n <= first {
 			continue
 		}
+
 		if x.version.ErasureOf(uint64(n-1)) != nil {
 			name, err := nameOf(&row)
 			if err == nil {
-				err = lines.Encode(api.Row{ManifestRow: row, Key: name.Key(), Erased: true, Described: api.Described{Scenario: map[string]any{}}})
+				err = lines.Encode(api.Row{
+					ManifestRow: row,
+					Key:         name.Key(),
+					Erased:      true,
+					Described:   api.Described{Scenario: map[string]any{}},
+				})
 			}
+
 			if err != nil {
 				return err
 			}
 			continue
 		}
+
 		described, err := source.describe(ctx, &sourceRow)
 		if err != nil {
 			return err
 		}
+
 		// A row of a mixed version keeps its own name, and says where it is from.
 		if x.origins != nil {
 			name, err := nameOf(&row)
@@ -266,12 +317,16 @@ func (x *expansion) write(ctx context.Context, w io.Writer, manifest io.Reader, 
 				return err
 			}
 			described.From = fmt.Sprintf("%s@%d/%s", source.version.Name, source.version.Version, described.Key)
-			described.ManifestRow, described.Key, described.Example = row, name.Key(), described.From
+			described.ManifestRow = row
+			described.Key = name.Key()
+			described.Example = described.From
 		}
+
 		if err := lines.Encode(described); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -281,21 +336,34 @@ func (x *expansion) describe(ctx context.Context, row *api.ManifestRow) (out api
 	if err != nil {
 		return out, err
 	}
+
 	if x.version.Import != nil {
 		s, err := x.imported(ctx, row)
 		if err != nil {
 			return out, err
 		}
-		return api.Row{ManifestRow: *row, Key: name.Key(), Example: s.Example, Described: api.DescribeImported(x.space, s)}, nil
+		return api.Row{
+			ManifestRow: *row,
+			Key:         name.Key(),
+			Example:     s.Example,
+			Described:   api.DescribeImported(x.space, s),
+		}, nil
 	}
+
 	scenario, err := x.scenario(ctx, name)
-	out = api.Row{ManifestRow: *row, Key: name.Key(), Seed: loop.SampleSeed(x.seed, name), Described: api.Describe(x.space, scenario)}
+	out = api.Row{
+		ManifestRow: *row,
+		Key:         name.Key(),
+		Seed:        loop.SampleSeed(x.seed, name),
+		Described:   api.Describe(x.space, scenario),
+	}
 	if x.provenanceIndex != nil && err == nil {
 		out.MadeBy, err = x.provenanceIndex.lookup(ctx, name)
 	}
 	if err != nil {
 		return out, err
 	}
+
 	drawn, err := x.assetsOf(ctx, scenario, name)
 	if len(drawn) > 0 {
 		out.Assets = make(map[string]string, len(drawn))
@@ -315,6 +383,7 @@ func (x *expansion) scenarioOfRow(ctx context.Context, row *api.ManifestRow) (lo
 		}
 		return s.Scenario, nil
 	}
+
 	name, err := nameOf(row)
 	if err != nil {
 		return loop.Scenario{}, err
@@ -333,5 +402,12 @@ func nameOf(row *api.ManifestRow) (loop.Name, error) {
 	if !ok {
 		return loop.Name{}, fmt.Errorf("manifest: %q is not a split", row.Split)
 	}
-	return loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index, Attempt: row.Attempt}, nil
+
+	return loop.Name{
+		Domain:    domain,
+		Round:     row.Round,
+		Component: row.Component,
+		Index:     row.Index,
+		Attempt:   row.Attempt,
+	}, nil
 }

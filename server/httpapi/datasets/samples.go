@@ -20,12 +20,16 @@ type samplesRequest struct {
 const tarType = "application/x-tar"
 
 func (c *routes) registerSamples(to huma.API) {
-	route.AddStream(to, c, c.sample, route.Get("/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
+	route.AddStream(to, c, c.sample,
+		route.Get("/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT")
-	route.AddStream(to, c, c.manySamples, route.Post("/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
+	route.AddStream(to, c, c.manySamples,
+		route.Post("/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
 		"A tar in WebDataset layout: samples in request order, with the members of each adjacent")
-	route.Add(to, c, c.why, route.Get("/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer))
-	route.Add(to, c, c.withdraw, route.Post("/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner),
+	route.Add(to, c, c.why,
+		route.Get("/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer))
+	route.Add(to, c, c.withdraw,
+		route.Post("/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner),
 		"Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an "+
 			"advisory.")
 }
@@ -61,6 +65,7 @@ func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Add
 	case len(w.Digests) > 0:
 		return c.locate(ctx, w.Digests)
 	}
+
 	name, version, err := route.SplitVersion("dataset", w.Dataset)
 	if err != nil {
 		return nil, err
@@ -69,6 +74,7 @@ func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Add
 		return nil, invalid.Errorf("dataset", "%q has no version, which rows requires", w.Dataset).
 			WithRemedy("write NAME@VERSION")
 	}
+
 	d, err := c.ReadableVersion(ctx, name, version)
 	if err != nil {
 		return nil, err
@@ -82,10 +88,12 @@ func (c *routes) locate(ctx context.Context, digests []loop.Digest) ([]loop.Addr
 	if err != nil {
 		return nil, err
 	}
+
 	addresses := make([]loop.Address, len(digests))
 	for i, d := range digests {
 		var ok bool
-		if addresses[i], ok = found[d]; !ok {
+		addresses[i], ok = found[d]
+		if !ok {
 			return nil, loop.NotFound("digest", "there is no committed sample %s", d)
 		}
 	}
@@ -98,6 +106,7 @@ func (c *routes) send(ctx context.Context, samples []loop.Address) *huma.StreamR
 		response.SetHeader("Content-Type", tarType)
 		to := bufio.NewWriterSize(response.BodyWriter(), 1<<16)
 		defer to.Flush() //nolint:errcheck // it fails if the client has disconnected
+
 		for bytes, err := range c.prefetcher.read(ctx, samples) {
 			if err != nil && ctx.Err() == nil {
 				c.Logger.Error("cannot read sample", "error", err)
@@ -110,6 +119,7 @@ func (c *routes) send(ctx context.Context, samples []loop.Address) *huma.StreamR
 				panic(http.ErrAbortHandler)
 			}
 		}
+
 		// Two empty blocks end a tar.
 		_, _ = to.Write(make([]byte, 1024))
 	}}

@@ -27,6 +27,7 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 		if err = c.addSamplesToRevoke(ctx, &in.Body, &command); err != nil {
 			return out, err
 		}
+
 		event, err := c.Node.Propose(ctx, state.Command{Revoke: &command})
 		// Parts were merged, or another request revoked samples concurrently.
 		if errors.Is(err, replica.ErrStale) && tries < 3 && ctx.Err() == nil {
@@ -35,12 +36,14 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 		if err != nil {
 			return out, err
 		}
+
 		out.Versions = []string{}
 		if revoked, ok := event.(state.Revoked); ok {
 			out.Samples = len(revoked.Reopened) + len(revoked.Imported)
 			for _, x := range revoked.Reopened {
 				out.Names = append(out.Names, sampleName(x.Campaign, x.Name))
 			}
+
 			for _, x := range revoked.Imported {
 				out.Names = append(out.Names, sampleName(x.Dataset, x.Name))
 			}
@@ -49,6 +52,7 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 				out.Versions = append(out.Versions, humanize.Versioned(v.Name, v.Version))
 			}
 		}
+
 		return out, nil
 	}
 }
@@ -62,23 +66,29 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 	if err != nil {
 		return err
 	}
+
 	for _, digest := range digests {
 		if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return k.Digest == digest }) {
 			return notCommitted("digests", digest)
 		}
 	}
+
 	matches := func(k loop.KeptSample, only string) bool {
 		return only == k.Campaign || only == sampleName(k.Campaign, k.Name)
 	}
 	for _, only := range request.Only {
 		if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return matches(k, only) }) {
-			return loop.NotFound("only", "no committed sample with these digests is %q or is of that campaign; hone sample why lists their names", only)
+			return loop.NotFound("only",
+				"no committed sample with these digests is %q or is of that campaign; hone sample why lists their names", only)
 		}
 	}
+
 	for _, k := range kept {
-		if len(request.Only) > 0 && !slices.ContainsFunc(request.Only, func(only string) bool { return matches(k, only) }) {
+		if len(request.Only) > 0 &&
+			!slices.ContainsFunc(request.Only, func(only string) bool { return matches(k, only) }) {
 			continue
 		}
+
 		// A campaign's dataset belongs to the campaign's owner.
 		if err := route.AccessOf(ctx).RequireOwner(ctx, route.Dataset, k.Campaign, ""); err != nil {
 			return err
@@ -89,6 +99,7 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 		}
 		command.Samples = append(command.Samples, state.NewRevokedSample(&k, c.Node.EncodingVersion()))
 	}
+
 	return nil
 }
 

@@ -30,26 +30,36 @@ type component struct {
 	name   loop.Name
 }
 
-// rowsAt returns the rows of a version that hold the given indices, which must ascend. It needs no manifest, whose order
-// is that of the selections.
+// rowsAt returns the rows of a version that hold the given indices, which must ascend. It needs no manifest, whose
+// order is that of the selections.
 func rowsAt(v *state.DatasetVersion, indices map[component][]uint64) (rows []uint64) {
-	sources, end := v.Sources, uint64(0)
+	sources := v.Sources
+	end := uint64(0)
 	if len(sources) == 0 {
 		sources = []state.Mixed{{Source: state.Source{Dataset: v.Name, Campaign: v.Campaign, Selection: v.Selection}}}
 	}
+
 	for _, source := range sources {
 		for _, x := range source.Selection {
 			// Each selection's rows follow those of the previous one. row advances by the selected indices that lie
 			// between one wanted index and the next.
-			row, last := end, uint64(0)
+			row := end
+			last := uint64(0)
 			end += x.Indices.Count()
-			for _, index := range indices[component{cmp.Or(source.Campaign, source.Dataset), loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component}}] {
-				if row, last = row+x.Indices.Between(last, index), index; x.Indices.Contains(index) {
+
+			for _, index := range indices[component{
+				cmp.Or(source.Campaign, source.Dataset),
+				loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component},
+			}] {
+				row = row + x.Indices.Between(last, index)
+				last = index
+				if x.Indices.Contains(index) {
 					rows = append(rows, row)
 				}
 			}
 		}
 	}
+
 	return rows
 }
 
@@ -63,24 +73,40 @@ func (c *routes) withdrawnFrom(ctx context.Context, v *state.DatasetVersion) (al
 }
 
 // inManifest reads the whole manifest of a version, and returns the rows that want accepts, without their addresses.
-func (c *routes) inManifest(ctx context.Context, v *state.DatasetVersion, want func(occurrence) bool) (found []occurrence, err error) {
+func (c *routes) inManifest(
+	ctx context.Context, v *state.DatasetVersion, want func(occurrence) bool,
+) (found []occurrence, err error) {
 	manifest, _, err := c.Objects.OpenObject(ctx, v.Manifest.Key)
 	if err != nil {
 		return nil, err
 	}
 	defer manifest.Close()
+
 	n := uint64(0)
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", v.Manifest.Key, err)
 		}
+
 		domain, _ := loop.ParseDomain(row.Split)
-		o := occurrence{row: n, digest: row.Digest, campaign: v.Campaign, name: loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index, Attempt: row.Attempt}}
+		o := occurrence{
+			row:      n,
+			digest:   row.Digest,
+			campaign: v.Campaign,
+			name: loop.Name{
+				Domain:    domain,
+				Round:     row.Round,
+				Component: row.Component,
+				Index:     row.Index,
+				Attempt:   row.Attempt,
+			},
+		}
 		if want(o) {
 			found = append(found, o)
 		}
 		n++
 	}
+
 	if n != v.Samples {
 		return nil, fmt.Errorf("%s has %d rows of %d", v.Manifest.Key, n, v.Samples)
 	}
@@ -92,13 +118,15 @@ func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, pending []
 	if len(pending) == 0 {
 		return nil
 	}
+
 	n := uint64(0)
 	for a, err := range c.Objects.Addresses(ctx, v.Addresses.Key) {
 		if err != nil {
 			return err
 		}
 		if n == pending[0].row {
-			if pending[0].address, pending = a, pending[1:]; len(pending) == 0 {
+			pending[0].address, pending = a, pending[1:]
+			if len(pending) == 0 {
 				return nil
 			}
 		}
@@ -116,12 +144,15 @@ func (c *routes) unusedSamples(ctx context.Context) (found []occurrence, _ error
 			if err != nil {
 				return nil, err
 			}
-			samples, archive := map[string][]loop.Member{}, tar.NewReader(bytes.NewReader(entries))
+
+			samples := map[string][]loop.Member{}
+			archive := tar.NewReader(bytes.NewReader(entries))
 			for h, err := archive.Next(); err == nil; h, err = archive.Next() {
 				key, ext, _ := strings.Cut(h.Name, ".")
 				content, _ := io.ReadAll(archive) // the next header fails too
 				samples[key] = append(samples[key], loop.Member{Ext: ext, Bytes: content})
 			}
+
 			for key, members := range samples {
 				name, keyErr := loop.ParseKey(key)
 				if digest, err := loop.SampleDigest(members); keyErr == nil && err == nil {
@@ -130,5 +161,6 @@ func (c *routes) unusedSamples(ctx context.Context) (found []occurrence, _ error
 			}
 		}
 	}
+
 	return found, err
 }

@@ -21,13 +21,16 @@ import (
 // condition.
 func (c *routes) query(ctx context.Context, space string, table loop.PartKind, format, where string) ([][]any, error) {
 	defer operations.Advance(ctx, 1)
+
 	sequence := c.Node.Sequence()
 	schema, err := c.schemaOf(ctx, space, sequence)
 	if err != nil {
 		return nil, err
 	}
+
 	// The line break ends a comment in the condition.
-	result, err := c.Queries.Query(ctx, fmt.Sprintf(format, api.SQLName(schema)+"."+api.SQLName(string(table)), "("+where+"\n)"), sequence)
+	result, err := c.Queries.Query(ctx,
+		fmt.Sprintf(format, api.SQLName(schema)+"."+api.SQLName(string(table)), "("+where+"\n)"), sequence)
 	if invalid, ok := errors.AsType[*loop.Error](err); ok && invalid.Field == "query" {
 		problem, _, _ := strings.Cut(invalid.Problem, "\n\nLINE") // it would quote the whole query
 		return nil, &loop.Error{Field: "where", Problem: problem, Remedy: invalid.Remedy}
@@ -42,7 +45,8 @@ func (c *routes) query(ctx context.Context, space string, table loop.PartKind, f
 // schemaOf returns the SQL schema of a space.
 func (c *routes) schemaOf(ctx context.Context, space string, sequence uint64) (string, error) {
 	var exists bool
-	if c.View(ctx, func(s *state.State) { _, exists = s.Space(space, 0) }); !exists {
+	c.View(ctx, func(s *state.State) { _, exists = s.Space(space, 0) })
+	if !exists {
 		return "", loop.NotFound("space", "there is no space %q", space)
 	}
 	return api.Schema(ctx, c.TrustedQueries.Query, space, sequence)
@@ -64,26 +68,41 @@ const (
 )
 
 // addRows adds the rows of a table that match a condition to a command.
-func (c *routes) addRows(ctx context.Context, command *state.Delete, space string, table loop.PartKind, where string) error {
+func (c *routes) addRows(
+	ctx context.Context, command *state.Delete, space string, table loop.PartKind, where string,
+) error {
 	// Count the matching rows of each part, and then read their numbers for a batch of parts at a time.
-	parts, err := c.query(ctx, space, table, "SELECT _reference, count(*) FROM %s WHERE %s GROUP BY ALL ORDER BY ALL", where)
+	parts, err := c.query(ctx, space, table, "SELECT _reference, count(*) FROM %s WHERE %s GROUP BY ALL ORDER BY ALL",
+		where)
 	model := "'' AS _line, '' AS _version"
 	if table == loop.OutcomeParts || table == loop.ScoreParts {
 		model = "model_line AS _line, model_version AS _version"
 	}
+
 	for err == nil && len(parts) > 0 {
-		first, last := cellUint(parts[0][0]), uint64(0)
+		first := cellUint(parts[0][0])
+		last := uint64(0)
 		for rows := uint64(0); len(parts) > 0 && rows < batchRows; parts = parts[1:] {
-			last, rows = cellUint(parts[0][0]), rows+cellUint(parts[0][1])
+			last = cellUint(parts[0][0])
+			rows = rows + cellUint(parts[0][1])
 		}
+
 		var found [][]any
-		found, err = c.query(ctx, space, table, fmt.Sprintf(`SELECT _reference, _line, _version, list([_word, _bits] ORDER BY _word) FROM (
+		found, err = c.query(ctx, space, table,
+			fmt.Sprintf(`SELECT _reference, _line, _version, list([_word, _bits] ORDER BY _word) FROM (
 			SELECT _reference, %s, (_row // %d)::BIGINT AS _word, bit_or(1::BIGINT << (_row & %d)::BIGINT) AS _bits
-			FROM (FROM %%s WHERE %%s) WHERE _reference BETWEEN %d AND %d GROUP BY ALL) GROUP BY ALL ORDER BY 1, 2, 3`, model, wordRows, wordRows-1, first, last), where)
+			FROM (FROM %%s WHERE %%s) WHERE _reference BETWEEN %d AND %d GROUP BY ALL) GROUP BY ALL ORDER BY 1, 2, 3`,
+				model, wordRows, wordRows-1, first, last), where)
+
 		for _, row := range found {
-			command.Rows = append(command.Rows, state.DeletedRows{Reference: cellUint(row[0]), Model: state.ModelName{Line: route.CellText(row[1]), Version: route.CellText(row[2])}, Rows: rowsOf(row[3])})
+			command.Rows = append(command.Rows, state.DeletedRows{
+				Reference: cellUint(row[0]),
+				Model:     state.ModelName{Line: route.CellText(row[1]), Version: route.CellText(row[2])},
+				Rows:      rowsOf(row[3]),
+			})
 		}
 	}
+
 	return err
 }
 

@@ -24,7 +24,8 @@ const maxAnnotationBytes = 1 << 20
 // Register adds the routes for labelling.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
-	const requests, tag = "/v1/spaces/{name}/label-requests", "Labels"
+	const requests = "/v1/spaces/{name}/label-requests"
+	const tag = "Labels"
 	route.Add(to, c, c.create, route.Post(requests,
 		"request-labels", "Ask for labels", tag, api.RoleTrainer))
 	// Without its last segment, the path would conflict with /v1/spaces/{name}/{version}/assets.
@@ -98,6 +99,7 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 			item.Author = label.Author
 			item.At = route.RFC3339(label.At)
 		}
+
 		if example.Name != "" {
 			out.Examples = append(out.Examples, item)
 		}

@@ -22,16 +22,20 @@ type versionRequest[T any] struct {
 }
 
 func (c *routes) registerModels(to huma.API) {
-	route.Add(to, c, c.sealModel, route.Post("/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer),
+	route.Add(to, c, c.sealModel,
+		route.Post("/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer),
 		"Closes the version to further outcomes and advances the campaigns that learn from its line. rows is the",
 		"total over all posts. If examples were posted again, for example by a restarted job, rows may be the number",
 		"of distinct examples; the last row of each then counts. In a distributed evaluation each process sends its",
 		"rank and the number of ranks, and the last one seals the version. A version with outcomes for only part of a",
 		"published evaluation set is still sealed, and is marked by the field partial.")
-	route.Add(to, c, c.noteTraining, route.Post("/v1/models/{line}/{version}/trained-on", "note-training", "Record a model version's training datasets", "Models", api.RoleTrainer),
+
+	route.Add(to, c, c.noteTraining, route.Post("/v1/models/{line}/{version}/trained-on", "note-training",
+		"Record a model version's training datasets", "Models", api.RoleTrainer),
 		"Links samples to the models trained on them, and enables comparing the models of two dataset versions. It",
 		"can be called at any time, including after sealing, and by several processes.")
-	route.Add(to, c, c.listModels, route.Get("/v1/models", "list-models", "List model versions", "Models", api.RoleViewer))
+	route.Add(to, c, c.listModels,
+		route.Get("/v1/models", "list-models", "List model versions", "Models", api.RoleViewer))
 }
 
 func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (api.Model, error) {
@@ -57,9 +61,11 @@ func (c *routes) noteTraining(ctx context.Context, in *versionRequest[api.Traini
 		}
 		command.Datasets = append(command.Datasets, state.DatasetName{Name: d.Name, Version: d.Version})
 	}
+
 	if _, err := c.Node.Propose(ctx, state.Command{NoteTraining: &command}); err != nil {
 		return out, err
 	}
+
 	c.View(ctx, func(s *state.State) {
 		v, _ := s.Model(in.Line, in.Version)
 		out.Datasets = lists.Map(v.TrainedOn, state.DatasetName.String)
@@ -83,7 +89,16 @@ func (c *routes) listModels(ctx context.Context, _ *struct{}) (out api.ModelList
 
 // modelResponse converts a model version to its API form.
 func modelResponse(line string, v *state.ModelVersion) api.Model {
-	m := api.Model{ModelLine: line, Version: v.Version, Rows: int64(v.Rows), Scores: int64(v.Scores), Sealed: v.Sealed, Sequence: v.Sequence, WaitsFor: coordinator.AwaitedRanks(v)}
+	m := api.Model{
+		ModelLine: line,
+		Version:   v.Version,
+		Rows:      int64(v.Rows),
+		Scores:    int64(v.Scores),
+		Sealed:    v.Sealed,
+		Sequence:  v.Sequence,
+		WaitsFor:  coordinator.AwaitedRanks(v),
+	}
+
 	parts := make([]string, len(v.Partial))
 	for i, p := range v.Partial {
 		parts[i] = fmt.Sprintf("%s: %d of %d examples", p.EvalSet, p.Examples, p.Of)

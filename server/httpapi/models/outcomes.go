@@ -25,7 +25,8 @@ type outcomesRequest struct {
 }
 
 func (c *routes) registerOutcomes(to huma.API) {
-	route.Add(to, c, c.summariseOutcomes, route.Get("/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer))
+	route.Add(to, c, c.summariseOutcomes, route.Get("/v1/models/{line}/{version}/outcomes", "summarise-outcomes",
+		"Summarise a model version's outcomes", "Models", api.RoleViewer))
 }
 
 func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (out api.OutcomeSummary, err error) {
@@ -35,16 +36,22 @@ func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (ou
 	c.View(ctx, func(s *state.State) {
 		v, ok := s.Space(in.Space, 0)
 		if !ok {
-			err = route.MissingName("space", in.Space, s.Spaces(), func(v state.SpaceVersion) string { return v.Space.Name })
+			err = route.MissingName("space", in.Space, s.Spaces(), func(v state.SpaceVersion) string {
+				return v.Space.Name
+			})
 			return
 		}
-		space, sequence = v.Space, s.Sequence()
+
+		space = v.Space
+		sequence = s.Sequence()
 		if line, ok := s.ModelLine(in.Line); ok {
-			if i := slices.IndexFunc(line.Sealed, func(v state.ModelVersion) bool { return v.Version == in.Version }); i >= 0 {
+			i := slices.IndexFunc(line.Sealed, func(v state.ModelVersion) bool { return v.Version == in.Version })
+			if i >= 0 {
 				partial = modelResponse(in.Line, &line.Sealed[i]).Partial
 			}
 		}
 	})
+
 	if err != nil {
 		return out, err
 	}
@@ -77,36 +84,53 @@ func (s *outcomesRequest) describeFilters() (text string) {
 }
 
 // summarise counts the selected outcomes, as of sequence atLeast or later.
-func summarise(ctx context.Context, queries route.Queries, space *loop.Space, s *outcomesRequest, atLeast uint64) (api.OutcomeSummary, error) {
+func summarise(
+	ctx context.Context, queries route.Queries, space *loop.Space, s *outcomesRequest, atLeast uint64,
+) (api.OutcomeSummary, error) {
 	schema, err := api.Schema(ctx, queries.Query, space.Name, atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
+
 	from := " FROM " + api.SQLName(schema) + ".outcomes WHERE " + s.condition()
 	table, err := queries.Query(ctx, "SELECT "+humanize.List(countColumns(space))+from, atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
+
 	out, err := readSummary(space, &table)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
-	if out.Model = s.Line + "@" + s.Version; out.Rows == 0 {
-		return api.OutcomeSummary{}, loop.NotFound("model", "%s has no outcomes in space %q%s", out.Model, space.Name, s.describeFilters())
+
+	out.Model = s.Line + "@" + s.Version
+	if out.Rows == 0 {
+		return api.OutcomeSummary{}, loop.NotFound("model", "%s has no outcomes in space %q%s",
+			out.Model, space.Name, s.describeFilters())
 	}
-	sets, err := queries.Query(ctx, "SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(*) FILTER (NOT correct), count(correct)"+from+" GROUP BY ALL ORDER BY ALL", atLeast)
+
+	sets, err := queries.Query(ctx,
+		"SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(*) FILTER (NOT correct), count(correct)"+
+			from+" GROUP BY ALL ORDER BY ALL", atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
+
 	for _, row := range sets.Rows {
 		cells := cells{remaining: row[2:]}
-		set := api.SetSummary{Task: fmt.Sprint(row[0]), EvalSet: fmt.Sprint(row[1]), Rows: cells.count(), Failures: cells.count()}
+		set := api.SetSummary{
+			Task:     fmt.Sprint(row[0]),
+			EvalSet:  fmt.Sprint(row[1]),
+			Rows:     cells.count(),
+			Failures: cells.count(),
+		}
 		set.Rate = rate(set.Failures, cells.count())
 		if cells.err != nil {
 			return api.OutcomeSummary{}, cells.err
 		}
 		out.Sets = append(out.Sets, set)
 	}
+
 	return out, nil
 }
 
@@ -125,15 +149,21 @@ func countColumns(space *loop.Space) []string {
 		absent := label + " = " + api.SQLText(loop.AbsentName)
 		columns = append(columns, "count("+label+")", "count(*) FILTER ("+absent+")",
 			failures("NOT ("+absent+")"), failures(label+" IS NULL"))
+
 		sides := []string{"false", "false"}
 		if f := &space.Factors[i]; f.Kind == loop.Numeric {
 			value := label + " IS NULL AND " + api.SQLName(f.Name)
-			sides = []string{fmt.Sprintf("%s < %v", value, f.Levels[0].Low), fmt.Sprintf("%s > %v", value, f.Levels[len(f.Levels)-1].High)}
+			sides = []string{
+				fmt.Sprintf("%s < %v", value, f.Levels[0].Low),
+				fmt.Sprintf("%s > %v", value, f.Levels[len(f.Levels)-1].High),
+			}
 		}
+
 		for _, side := range sides {
 			columns = append(columns, "count(*) FILTER ("+side+")", failures(side))
 		}
 	}
+
 	for _, m := range space.Metrics() {
 		name := api.SQLName(m.Name)
 		columns = append(columns, "count("+name+")", "avg("+name+")", "count(*) FILTER ("+api.Fails(&m, name)+")")
@@ -147,9 +177,19 @@ func readSummary(space *loop.Space, table *api.Table) (api.OutcomeSummary, error
 	if len(table.Rows) != 1 || len(table.Rows[0]) != 4+12*len(space.Factors)+3*len(metrics) {
 		return api.OutcomeSummary{}, fmt.Errorf("the view's answer has %d rows", len(table.Rows))
 	}
+
 	c := cells{remaining: table.Rows[0]}
-	out := api.OutcomeSummary{Rows: c.count(), Failures: c.count(), URIs: c.count(), Sequence: table.Sequence, Factors: []api.FactorSummary{}, Metrics: []api.MetricSummary{}, Sets: []api.SetSummary{}}
+	out := api.OutcomeSummary{
+		Rows:     c.count(),
+		Failures: c.count(),
+		URIs:     c.count(),
+		Sequence: table.Sequence,
+		Factors:  []api.FactorSummary{},
+		Metrics:  []api.MetricSummary{},
+		Sets:     []api.SetSummary{},
+	}
 	out.Rate = rate(out.Failures, c.count())
+
 	for _, factor := range space.Factors {
 		f := api.FactorSummary{Factor: factor.Name, Known: c.count(), Absent: c.count()}
 		f.Unknown = out.Rows - f.Known
@@ -162,8 +202,15 @@ func readSummary(space *loop.Space, table *api.Table) (api.OutcomeSummary, error
 		f.AboveRate = c.rate()
 		out.Factors = append(out.Factors, f)
 	}
+
 	for _, m := range metrics {
-		out.Metrics = append(out.Metrics, api.MetricSummary{Metric: m.Name, Unit: m.Unit, Measured: c.count(), Mean: c.mean(), Failures: c.count()})
+		out.Metrics = append(out.Metrics, api.MetricSummary{
+			Metric:   m.Name,
+			Unit:     m.Unit,
+			Measured: c.count(),
+			Mean:     c.mean(),
+			Failures: c.count(),
+		})
 	}
 	return out, c.err
 }

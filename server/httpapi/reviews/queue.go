@@ -90,56 +90,80 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 	var gating *loop.Gating
 	var reviews []state.Review
 	tilted := map[loop.Name]bool{}
+
 	// Collect the places to look up in the view. A place is a sample's name without its attempt. First come the samples
 	// of tilted rounds, then those of new slices that await sign-off, and those that have a verdict.
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
 			space := s.CampaignSpace(&campaign)
-			q.space, q.slices, reviews = space.Space, leader.NewSlices(s, &campaign), s.Reviews(name)
-			gates, gating, query.Space, query.AtLeast = campaign.Campaign.Gates, s.Gating(name), campaign.Campaign.Space, s.Sequence()
+			q.space = space.Space
+			q.slices = leader.NewSlices(s, &campaign)
+			reviews = s.Reviews(name)
+			gates = campaign.Campaign.Gates
+			gating = s.Gating(name)
+			query.Space = campaign.Campaign.Space
+			query.AtLeast = s.Sequence()
 			for _, place := range leader.TiltedSamples(s, &campaign) {
-				tilted[place], query.Places = true, append(query.Places, place)
+				tilted[place] = true
+				query.Places = append(query.Places, place)
 			}
 		}
 	})
+
 	if q.space == nil {
 		return nil, route.MissingCampaign(name)
 	}
 	if stage, ok := c.Gates.(Strata); ok {
 		q.strata = stage.Strata(q.space, gates, gating)
 	}
+
 	sliceAt := map[loop.Name]*leader.NewSlice{}
 	for i := range q.slices {
 		for _, place := range q.slices[i].Unreviewed {
-			sliceAt[place], query.Places = &q.slices[i], append(query.Places, place)
+			sliceAt[place] = &q.slices[i]
+			query.Places = append(query.Places, place)
 		}
 	}
+
 	for sample, review := range state.LatestReviews(reviews) {
 		q.entry(sample).review = review
 		if !review.Withdrew() {
 			query.Places = append(query.Places, sample)
 		}
 	}
+
 	// Also ask for the samples that each gate has flagged by one of its two scores.
 	for _, gate := range gates {
 		gateStrata := q.strata[gate]
 		query.Flags = append(query.Flags,
-			loop.ReviewFlag{Score: gate + uncalibratedScore, Gate: gateStrata.Label, By: gateStrata.By, PerStratum: max(gateStrata.Needed, spotCheck), Total: maxFlagged},
+			loop.ReviewFlag{
+				Score:      gate + uncalibratedScore,
+				Gate:       gateStrata.Label,
+				By:         gateStrata.By,
+				PerStratum: max(gateStrata.Needed, spotCheck),
+				Total:      maxFlagged,
+			},
 			loop.ReviewFlag{Score: gate + suspectedLabelScore, PerStratum: maxFlagged, Total: maxFlagged})
 	}
+
 	if len(onlyNames) > 0 {
-		query.Places, query.Only = onlyNames, true
+		query.Places = onlyNames
+		query.Only = true
 	}
 	rows, err := c.rows(ctx, query)
 	if err != nil {
 		return nil, err
 	}
+
 	// Put each row into the queue for the first reason that applies.
 	strata := map[string]*stratum{}
 	for i := range rows {
 		row := &rows[i]
-		e, place := q.entry(row.Name), row.Name
-		e.row, place.Attempt = row, 0
+		e := q.entry(row.Name)
+		place := row.Name
+		e.row = row
+		place.Attempt = 0
+
 		switch {
 		case row.RejectedBy != "":
 			e.add(api.QueueRejected, "rejected by %s: %s", row.RejectedBy, row.Reason)
@@ -147,7 +171,8 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 			score := query.Flags[row.Flag].Score
 			if gate, suspected := strings.CutSuffix(score, suspectedLabelScore); suspected {
 				e.add(api.QueueSuspectedLabel, "%s suspects a wrong label", gate)
-			} else if err := q.addUncalibrated(ctx, e, strings.TrimSuffix(score, uncalibratedScore), strata); err != nil {
+			} else if err := q.addUncalibrated(ctx, e,
+				strings.TrimSuffix(score, uncalibratedScore), strata); err != nil {
 				return nil, err
 			}
 		case sliceAt[place] != nil:
@@ -155,6 +180,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 			e.unbiased = append(e.unbiased, gates...)
 		}
 	}
+
 	for place, e := range q.entries {
 		place.Attempt = 0
 		// These calibrate no gate, because a gate's scores may have tilted the round.
@@ -171,9 +197,12 @@ func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.Revie
 	if !ok {
 		return nil, fmt.Errorf("the view does not support review: %w", loop.ErrUnavailable)
 	}
+
 	rows, err := view.ReviewRows(ctx, query)
 	c.View(ctx, func(s *state.State) { // kept rejected samples may have been deleted (C35)
-		rows = slices.DeleteFunc(rows, func(r loop.ReviewRow) bool { return r.RejectedBy != "" && !s.References(r.Address.Key) })
+		rows = slices.DeleteFunc(rows, func(r loop.ReviewRow) bool {
+			return r.RejectedBy != "" && !s.References(r.Address.Key)
+		})
 	})
 	return rows, err
 }
@@ -195,11 +224,13 @@ func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, stra
 	if err != nil {
 		return err
 	}
+
 	labels := lists.Map(gateStrata.By, func(factor string) string { return factor + "=" + levels[factor] })
 	reason := gate + " asks for a review"
 	if calibrated {
 		reason = strings.TrimSuffix(gate+" had no threshold for "+strings.Join(labels, ","), " for ")
 	}
+
 	// The reason names the gate and the levels, so it identifies the stratum.
 	s := strata[reason]
 	if s == nil {
@@ -209,6 +240,7 @@ func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, stra
 			s.missing = gateStrata.Missing(levels)
 		}
 	}
+
 	// Queue an unreviewed sample while the calibration lacks scores, and the first spotCheck of a stratum in any case.
 	s.seen++
 	if e.review == nil && (s.missing > 0 || s.seen <= spotCheck) {
@@ -224,15 +256,18 @@ func (q *queue) scenario(ctx context.Context, name loop.Name) (loop.Scenario, er
 	if q.samplers[name.Round] == nil {
 		var d loop.Definition
 		var ok bool
-		if q.routes.View(ctx, func(s *state.State) { d, ok = s.Definition(q.campaign, name.Round) }); !ok {
+		q.routes.View(ctx, func(s *state.State) { d, ok = s.Definition(q.campaign, name.Round) })
+		if !ok {
 			return loop.Scenario{}, route.MissingRound(q.campaign, name.Round)
 		}
+
 		sampler, err := loop.NewSampler(&d.Space, &d.Round)
 		if err != nil {
 			return loop.Scenario{}, err
 		}
 		q.samplers[name.Round] = sampler
 	}
+
 	return q.samplers[name.Round].Scenario(name.Domain, name.Component, name.Index)
 }
 
@@ -258,12 +293,14 @@ func (q *queue) calibration(ctx context.Context, e *entry) (*loop.Reviewed, erro
 	for _, gate := range lists.SortedKeys(q.strata) {
 		unjudged := slices.Contains(e.row.Scores, loop.Score{Name: gate + uncalibratedScore, Value: 1})
 		current := slices.Contains(strings.Split(e.row.Gates, ","), q.strata[gate].Label)
+
 		// The scores must be from the gate's current setup, and the gate must either have rejected the sample, or have
 		// left it unjudged with a selection that is unbiased.
-		eligible := gate == e.row.RejectedBy || unjudged && slices.Contains(e.unbiased, gate)
+		eligible := gate == e.row.RejectedBy || (unjudged && slices.Contains(e.unbiased, gate))
 		if !current || !eligible {
 			continue
 		}
+
 		factors = append(factors, q.strata[gate].By...)
 		for _, score := range e.row.Scores {
 			if strings.HasPrefix(score.Name, gate+".") {
@@ -271,6 +308,7 @@ func (q *queue) calibration(ctx context.Context, e *entry) (*loop.Reviewed, erro
 			}
 		}
 	}
+
 	if len(out.Scores) == 0 {
 		return nil, nil
 	}
@@ -285,13 +323,27 @@ func (q *queue) item(ctx context.Context, e *entry) (api.ReviewItem, error) {
 	if err != nil {
 		return api.ReviewItem{}, err
 	}
-	out := api.ReviewItem{Sample: e.name.Key(), Queues: append([]string{}, e.queuedFor()...), Why: e.reasons, Described: api.Describe(q.space, scenario), Withdrawn: e.row == nil}
-	out.Queues = slices.DeleteFunc(out.Queues, func(queue string) bool { return queue == api.QueueTilt }) // the released API schema lacks this queue
-	if e.review != nil {
-		out.Digest, out.RejectedBy, out.Review = e.review.Sample.Digest, e.review.Sample.RejectedBy, route.Review(e.review)
+
+	out := api.ReviewItem{
+		Sample:    e.name.Key(),
+		Queues:    append([]string{}, e.queuedFor()...),
+		Why:       e.reasons,
+		Described: api.Describe(q.space, scenario),
+		Withdrawn: e.row == nil,
 	}
+
+	// The released API schema lacks this queue.
+	out.Queues = slices.DeleteFunc(out.Queues, func(queue string) bool { return queue == api.QueueTilt })
+	if e.review != nil {
+		out.Digest = e.review.Sample.Digest
+		out.RejectedBy = e.review.Sample.RejectedBy
+		out.Review = route.Review(e.review)
+	}
+
 	if e.row != nil {
-		out.Digest, out.RejectedBy, out.Scores = e.row.Digest, e.row.RejectedBy, map[string]float64{}
+		out.Digest = e.row.Digest
+		out.RejectedBy = e.row.RejectedBy
+		out.Scores = map[string]float64{}
 		for _, score := range e.row.Scores {
 			out.Scores[score.Name] = score.Value
 		}
@@ -301,7 +353,8 @@ func (q *queue) item(ctx context.Context, e *entry) (api.ReviewItem, error) {
 
 // compareNames is the order of the queue's pages.
 func compareNames(a, b loop.Name) int {
-	return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Component, b.Component), cmp.Compare(a.Index, b.Index), cmp.Compare(a.Attempt, b.Attempt))
+	return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Domain, b.Domain),
+		cmp.Compare(a.Component, b.Component), cmp.Compare(a.Index, b.Index), cmp.Compare(a.Attempt, b.Attempt))
 }
 
 // Flagged returns a function that counts the samples of a campaign that its gates have queued for review, and that have
@@ -326,8 +379,10 @@ func (c *routes) countFlagged(ctx context.Context, campaign string) (n int, err 
 	if err != nil {
 		return 0, err
 	}
+
 	for _, e := range q.entries {
-		if e.review == nil && (slices.Contains(e.queues, api.QueueUncalibrated) || slices.Contains(e.queues, api.QueueSuspectedLabel)) {
+		if e.review == nil &&
+			(slices.Contains(e.queues, api.QueueUncalibrated) || slices.Contains(e.queues, api.QueueSuspectedLabel)) {
 			n++
 		}
 	}

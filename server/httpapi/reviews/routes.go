@@ -26,19 +26,30 @@ type routes struct{ *route.Server }
 const tarType, binaryType = "application/x-tar", "application/octet-stream"
 
 // memberTypes are the media types that a browser may render. None of them runs scripts.
-var memberTypes = map[string]string{".png": "image/png", ".jpg": "image/jpeg", ".jpeg": "image/jpeg",
-	".jpe": "image/jpeg", ".jfif": "image/jpeg", ".webp": "image/webp", ".gif": "image/gif"}
+var memberTypes = map[string]string{
+	".png":  "image/png",
+	".jpg":  "image/jpeg",
+	".jpeg": "image/jpeg",
+	".jpe":  "image/jpeg",
+	".jfif": "image/jpeg",
+	".webp": "image/webp",
+	".gif":  "image/gif",
+}
 
 // Register adds the routes for review.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
-	const queue, tag = "/v1/campaigns/{name}/review", "Review"
+	const queue = "/v1/campaigns/{name}/review"
+	const tag = "Review"
 	route.Add(to, c, c.list, route.Get(queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer))
-	route.Add(to, c, c.record, route.Post(queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer),
+	route.Add(to, c, c.record,
+		route.Post(queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer),
 		"All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing.",
 		"If a sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample and the other reviewer.")
-	route.Add(to, c, c.show, route.Get(queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer))
-	files := route.Streams(route.Get(queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag, api.RoleViewer), tarType,
+	route.Add(to, c, c.show,
+		route.Get(queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer))
+	files := route.Streams(route.Get(queue+"/{sample}/files", "review-files",
+		"Download a committed or kept sample", tag, api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT; or, with member, that member's bytes")
 	content := files.Responses["200"].Content
 	for _, mediaType := range append(slices.Collect(maps.Values(memberTypes)), binaryType) {
@@ -55,22 +66,39 @@ type listRequest struct {
 func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue, err error) {
 	var after loop.Name
 	if in.After != "" {
-		if after, err = parseKey("after", in.After); err != nil {
+		after, err = parseKey("after", in.After)
+		if err != nil {
 			return out, err
 		}
 	}
+
 	q, err := c.buildQueue(ctx, in.Name, nil)
 	if err != nil {
 		return out, err
 	}
-	out = api.ReviewQueue{Campaign: in.Name, Queues: map[string]int{}, Slices: []api.SliceReview{}, Items: []api.ReviewItem{}}
-	for _, n := range q.slices {
-		out.Slices = append(out.Slices, api.SliceReview{Slice: q.space.Describe(n.Slice), Round: n.Round, Queued: n.Reviewed + len(n.Unreviewed),
-			Reviewed: n.Reviewed, Accepted: n.Accepted, SignOff: string(n.SignOff)})
+
+	out = api.ReviewQueue{
+		Campaign: in.Name,
+		Queues:   map[string]int{},
+		Slices:   []api.SliceReview{},
+		Items:    []api.ReviewItem{},
 	}
+
+	for _, n := range q.slices {
+		out.Slices = append(out.Slices, api.SliceReview{
+			Slice:    q.space.Describe(n.Slice),
+			Round:    n.Round,
+			Queued:   n.Reviewed + len(n.Unreviewed),
+			Reviewed: n.Reviewed,
+			Accepted: n.Accepted,
+			SignOff:  string(n.SignOff),
+		})
+	}
+
 	for _, name := range slices.SortedFunc(maps.Keys(q.entries), compareNames) {
 		// Count every entry. Samples of tilted rounds are not counted as pending, and are listed only on request.
-		e, status := q.entries[name], api.ReviewReviewed
+		e := q.entries[name]
+		status := api.ReviewReviewed
 		switch {
 		case e.review != nil:
 			out.Reviewed++
@@ -78,32 +106,40 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 			continue
 		case e.queues[0] == api.QueueTilt:
 			out.Queues[api.QueueTilt]++
-			if status = api.ReviewPending; in.Queue != api.QueueTilt {
+			status = api.ReviewPending
+			if in.Queue != api.QueueTilt {
 				continue
 			}
 		default:
-			out.Pending, status = out.Pending+1, api.ReviewPending
+			out.Pending = out.Pending + 1
+			status = api.ReviewPending
 			for _, queue := range e.queues {
 				out.Queues[queue]++
 			}
 		}
+
 		// List those that match the filter, from the cursor up to the limit.
-		if in.Status != api.ReviewAll && in.Status != status || in.Queue != "" && !slices.Contains(e.queuedFor(), in.Queue) {
+		if (in.Status != api.ReviewAll && in.Status != status) ||
+			(in.Queue != "" && !slices.Contains(e.queuedFor(), in.Queue)) {
 			continue
 		}
-		if out.Matching++; compareNames(name, after) <= 0 {
+
+		out.Matching++
+		if compareNames(name, after) <= 0 {
 			continue
 		}
 		if len(out.Items) == in.Limit {
 			out.Next = out.Items[in.Limit-1].Sample
 			continue
 		}
+
 		item, err := q.item(ctx, e)
 		if err != nil {
 			return out, err
 		}
 		out.Items = append(out.Items, item)
 	}
+
 	return out, nil
 }
 
@@ -127,6 +163,7 @@ func (c *routes) show(ctx context.Context, in *SampleOf) (out api.ReviewItem, er
 	if err != nil {
 		return out, err
 	}
+
 	q, err := c.buildQueue(ctx, in.Name, []loop.Name{name})
 	if err != nil {
 		return out, err
@@ -135,9 +172,12 @@ func (c *routes) show(ctx context.Context, in *SampleOf) (out api.ReviewItem, er
 	if e == nil {
 		return out, sampleNotFound("sample", in.Name, name)
 	}
-	if out, err = q.item(ctx, e); err != nil || e.row == nil {
+
+	out, err = q.item(ctx, e)
+	if err != nil || e.row == nil {
 		return out, err
 	}
+
 	_, members, err := c.readSample(ctx, e.row)
 	for _, m := range members {
 		out.Files = append(out.Files, api.ReviewFile{Member: m.Ext, Bytes: len(m.Bytes)})
@@ -146,7 +186,8 @@ func (c *routes) show(ctx context.Context, in *SampleOf) (out api.ReviewItem, er
 }
 
 func sampleNotFound(field, campaign string, name loop.Name) error {
-	return loop.NotFound(field, "%s is neither a committed sample of campaign %q nor a kept rejected one", name.Key(), campaign)
+	return loop.NotFound(field, "%s is neither a committed sample of campaign %q nor a kept rejected one",
+		name.Key(), campaign)
 }
 
 // readSample reads a sample from the lake, and verifies its digest.
@@ -179,18 +220,23 @@ func (c *routes) files(ctx context.Context, in *filesRequest) (*huma.StreamRespo
 	}}, nil
 }
 
-// file returns the requested bytes and their media type. It does not derive the queue, since a page asks for many files.
+// file returns the requested bytes and their media type. It does not derive the queue, since a page asks for many
+// files.
 func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, mediaType string, err error) {
 	name, err := parseKey("sample", in.Sample)
 	if err != nil {
 		return nil, "", err
 	}
+
 	query := loop.ReviewQuery{Campaign: in.Name, Places: []loop.Name{name}, Only: true}
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.CampaignSpec(in.Name); ok {
-			query.Space, query.AtLeast, query.Rejected = campaign.Space, s.Sequence(), s.Classify(in.Name, name) != state.JudgedDuplicate
+			query.Space = campaign.Space
+			query.AtLeast = s.Sequence()
+			query.Rejected = s.Classify(in.Name, name) != state.JudgedDuplicate
 		}
 	})
+
 	if query.Space == "" {
 		return nil, "", route.MissingCampaign(in.Name)
 	}
@@ -198,6 +244,7 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, media
 	if err != nil {
 		return nil, "", err
 	}
+
 	index := slices.IndexFunc(rows, func(r loop.ReviewRow) bool { return r.Name == name })
 	if index < 0 {
 		return nil, "", sampleNotFound("sample", in.Name, name)
@@ -206,7 +253,9 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, media
 	if err != nil || in.Member == "" {
 		return loop.AppendEnd(entries), tarType, err
 	}
-	if index = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == in.Member }); index < 0 {
+
+	index = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == in.Member })
+	if index < 0 {
 		return nil, "", loop.NotFound("member", "%s has no member %q", name.Key(), in.Member)
 	}
 	return members[index].Bytes, cmp.Or(memberTypes[path.Ext("."+in.Member)], binaryType), nil
@@ -226,6 +275,7 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 		}
 		names = append(names, name)
 	}
+
 	for tries := 0; ; tries++ {
 		command, err := c.command(ctx, in, names)
 		if err != nil {
@@ -234,6 +284,7 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 		if command.Verdict != loop.ReviewAccept {
 			c.Coordinator.AwaitPublishing(ctx, in.Name)
 		}
+
 		event, err := c.Node.Propose(ctx, state.Command{RecordReviews: command})
 		if errors.Is(err, replica.ErrStale) && tries < 3 && ctx.Err() == nil { // compaction moved the rows
 			continue
@@ -241,9 +292,14 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 		if err != nil {
 			return out, err
 		}
+
 		recorded := event.(state.ReviewsRecorded)
-		return api.VerdictsRecorded{Recorded: recorded.Recorded, Duplicates: len(names) - recorded.Recorded, Withdrawn: len(recorded.Revoked.Reopened),
-			Versions: lists.Map(recorded.Revoked.Advisories, state.DatasetName.String)}, nil
+		return api.VerdictsRecorded{
+			Recorded:   recorded.Recorded,
+			Duplicates: len(names) - recorded.Recorded,
+			Withdrawn:  len(recorded.Revoked.Reopened),
+			Versions:   lists.Map(recorded.Revoked.Advisories, state.DatasetName.String),
+		}, nil
 	}
 }
 
@@ -253,16 +309,33 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 	if err != nil {
 		return nil, err
 	}
-	command := &state.RecordReviews{Campaign: in.Name, Verdict: in.Body.Verdict, Author: in.Body.Author, Reason: in.Body.Reason, Overrule: in.Body.Overrule}
+
+	command := &state.RecordReviews{
+		Campaign: in.Name,
+		Verdict:  in.Body.Verdict,
+		Author:   in.Body.Author,
+		Reason:   in.Body.Reason,
+		Overrule: in.Body.Overrule,
+	}
+
 	for i, name := range names {
 		x := state.ReviewedSample{Name: name}
 		switch e := q.entries[name]; {
 		case e != nil && e.row != nil:
-			x = state.ReviewedSample{Name: name, Digest: e.row.Digest, RejectedBy: e.row.RejectedBy, Reference: e.row.Reference, Row: e.row.Row, Queues: e.queuedFor()}
+			x = state.ReviewedSample{
+				Name:       name,
+				Digest:     e.row.Digest,
+				RejectedBy: e.row.RejectedBy,
+				Reference:  e.row.Reference,
+				Row:        e.row.Row,
+				Queues:     e.queuedFor(),
+			}
 			if command.Verdict != loop.ReviewAccept && x.RejectedBy == "" {
 				x.Provenance = state.NewProvenance(e.row.Generator, e.row.Gates, c.Node.EncodingVersion())
 			}
-			if x.Calibration, err = q.calibration(ctx, e); err != nil {
+
+			x.Calibration, err = q.calibration(ctx, e)
+			if err != nil {
 				return nil, err
 			}
 		case e == nil: // otherwise it is withdrawn and has a verdict, which the state machine compares
@@ -272,6 +345,7 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 		}
 		command.Samples = append(command.Samples, x)
 	}
+
 	return command, nil
 }
 
@@ -283,11 +357,15 @@ func (c *routes) explainMissing(ctx context.Context, field, campaign string, nam
 		nextAttempt.Attempt++
 		switch {
 		case state.LatestReviews(s.Reviews(campaign))[name] != nil:
-		case s.Classify(campaign, nextAttempt) == state.JudgedFresh || s.Classify(campaign, nextAttempt) == state.JudgedDuplicate:
-			err = loop.Conflict(field, "%s was withdrawn, or rejected and not kept, and %s replaces it; nothing was recorded", name.Key(), nextAttempt.Key())
+		case s.Classify(campaign, nextAttempt) == state.JudgedFresh ||
+			s.Classify(campaign, nextAttempt) == state.JudgedDuplicate:
+			err = loop.Conflict(field,
+				"%s was withdrawn, or rejected and not kept, and %s replaces it; nothing was recorded",
+				name.Key(), nextAttempt.Key())
 		default:
 			err = sampleNotFound(field, campaign, name)
 		}
 	})
+
 	return err
 }

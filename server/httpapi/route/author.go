@@ -22,9 +22,11 @@ func setAuthor(v reflect.Value, name string) {
 		}
 		v = v.Elem()
 	}
+
 	if v.Kind() != reflect.Struct {
 		return
 	}
+
 	for field, value := range v.Fields() {
 		switch {
 		case field.Name == "Author" && value.Kind() == reflect.String:

@@ -33,8 +33,8 @@ type Access interface {
 	// RequireOwner returns an error unless the caller may change the resource. If the resource does not exist yet, the
 	// command that creates it makes it the caller's. declared is the owner that the request gives the resource, or "".
 	RequireOwner(ctx context.Context, kind Kind, name, declared string) error
-	// CanSee reports whether the caller may see what is private to an owner (C39). Everybody sees the owner "". It takes
-	// no lock.
+	// CanSee reports whether the caller may see what is private to an owner (C39). Everybody sees the owner "". It
+	// takes no lock.
 	CanSee(owner string) bool
 	// ReadProtected returns an error unless the caller may read the records of a protected dataset (C31).
 	ReadProtected(dataset string) error
@@ -68,7 +68,9 @@ func Forbidden(format string, args ...any) *api.Problem {
 
 type unrestricted struct{}
 
-func (unrestricted) Caller() api.Caller                                       { return api.Caller{Role: api.RoleOperator} }
+func (unrestricted) Caller() api.Caller {
+	return api.Caller{Role: api.RoleOperator}
+}
 func (unrestricted) Require(api.Role, string) error                           { return nil }
 func (unrestricted) RequireOwner(context.Context, Kind, string, string) error { return nil }
 func (unrestricted) CanSee(string) bool                                       { return true }

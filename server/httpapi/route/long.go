@@ -20,26 +20,32 @@ import (
 )
 
 // Begin starts an operation with the permissions of a request, or joins the running one that has the same key.
-func (c *Server) Begin(requestCtx context.Context, description api.Operation, audience operations.Audience, key any, work operations.Work) (*operations.Operation, error) {
+func (c *Server) Begin(
+	requestCtx context.Context, description api.Operation, audience operations.Audience, key any, work operations.Work,
+) (*operations.Operation, error) {
 	registry, err := c.Coordinator.Operations()
 	if err != nil {
 		return nil, err
 	}
+
 	text, err := json.Marshal(key)
 	if err != nil {
 		return nil, err
 	}
+
 	// Two owners must not join one operation, because it claims its dataset for one of them.
 	sum := sha256.Sum256(append(text, strings.Join(Caller(requestCtx).Owners, "\x00")...))
 	description.ID = hex.EncodeToString(sum[:8])
-	return registry.Start(description, audience, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-		ctx = WithRequestID(WithAccess(replica.WithRequestOf(ctx, requestCtx), AccessOf(requestCtx)), RequestID(requestCtx))
-		result, err := work(ctx, progress)
-		if err != nil {
-			return api.OperationResult{}, c.Problem(ctx, err)
-		}
-		return result, nil
-	}), nil
+	return registry.Start(description, audience,
+		func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
+			ctx = WithRequestID(WithAccess(replica.WithRequestOf(ctx, requestCtx), AccessOf(requestCtx)),
+				RequestID(requestCtx))
+			result, err := work(ctx, progress)
+			if err != nil {
+				return api.OperationResult{}, c.Problem(ctx, err)
+			}
+			return result, nil
+		}), nil
 }
 
 // asyncAfter is how long a client that prefers an asynchronous response waits for the result.
@@ -66,22 +72,38 @@ func (c acceptedPassthrough) Problem(ctx context.Context, err error) error {
 // RegisterLong adds a route whose handler f runs as an operation, and so continues if the client disconnects. field is
 // where the operation keeps the result. Only the caller and operators see the operation: its result and its errors may
 // name any space, or quote a condition (C35, C39).
-func RegisterLong[I, O any](to huma.API, c *Server, o huma.Operation, field func(*api.OperationResult) **O, f func(context.Context, *I) (O, error)) {
-	o.Responses = map[string]*huma.Response{"202": {Description: "Only with the header Prefer: respond-async. The operation is still running",
-		Content: map[string]*huma.MediaType{"application/json": {Schema: to.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Operation](), true, "")}}}}
+func RegisterLong[I, O any](
+	to huma.API,
+	c *Server,
+	o huma.Operation,
+	field func(*api.OperationResult) **O,
+	f func(context.Context, *I) (O, error),
+) {
+	o.Responses = map[string]*huma.Response{"202": {
+		Description: "Only with the header Prefer: respond-async. The operation is still running",
+		Content: map[string]*huma.MediaType{
+			"application/json": {
+				Schema: to.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Operation](), true, ""),
+			},
+		},
+	}}
+
 	o.Middlewares = append(o.Middlewares, func(h huma.Context, next func(huma.Context)) {
 		next(huma.WithValue(h, asyncKey{}, strings.Contains(h.Header("Prefer"), "respond-async")))
 	})
 	huma.Register(to, o, Handler(acceptedPassthrough{c}, func(ctx context.Context, in *I) (out O, err error) {
 		caller := Caller(ctx)
 		key := []any{o.OperationID, caller.Name, in}
+
 		// A deletion without an ID is not a retry, so it must not join an earlier one: it must also find the rows that
 		// arrived after that one's search.
 		if id := reflect.ValueOf(in).Elem().FieldByName("Body").FieldByName("ID"); id.IsValid() && id.IsZero() {
 			key = append(key, rand.Text())
 		}
+
 		// The kind is collect for every such route; Request tells them apart.
-		running, err := c.Begin(ctx, api.Operation{Kind: "collect", Request: o.OperationID}, operations.Audience{Private: true, Caller: caller.Name}, key,
+		running, err := c.Begin(ctx, api.Operation{Kind: "collect", Request: o.OperationID},
+			operations.Audience{Private: true, Caller: caller.Name}, key,
 			func(ctx context.Context, _ operations.ProgressFunc) (result api.OperationResult, _ error) {
 				out, err := f(ctx, in)
 				*field(&result) = &out
@@ -90,11 +112,14 @@ func RegisterLong[I, O any](to huma.API, c *Server, o huma.Operation, field func
 		if err != nil {
 			return out, err
 		}
-		waitCtx, cancel := ctx, context.CancelFunc(func() {})
+
+		waitCtx := ctx
+		cancel := context.CancelFunc(func() {})
 		if async, _ := ctx.Value(asyncKey{}).(bool); async {
 			waitCtx, cancel = context.WithTimeout(ctx, asyncAfter)
 		}
 		defer cancel()
+
 		switch result, err := running.Wait(waitCtx); {
 		case err == nil:
 			return **field(&result), nil

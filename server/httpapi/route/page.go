@@ -36,11 +36,13 @@ type Page[T any] struct {
 // NewPage returns the empty page for a query. defaultSort is the sort key if the query names none.
 func NewPage[T any](q api.ListQuery, defaultSort string, orders SortKeys[T]) (*Page[T], error) {
 	key, descending := strings.CutPrefix(cmp.Or(q.Sort, defaultSort), "-")
-	order, tie := orders[key], orders["name"]
+	order := orders[key]
+	tie := orders["name"]
 	if order == nil {
 		return nil, invalid.Errorf("sort", "%q is not a sort key", key).
 			WithRemedy("use one of %s", humanize.List(lists.SortedKeys(orders)))
 	}
+
 	p := &Page[T]{search: strings.ToLower(q.Search), offset: q.Offset, end: q.Offset + cmp.Or(q.Limit, math.MaxInt32/2)}
 	p.compare = func(a, b T) int {
 		switch c := order(a, b); {
@@ -57,19 +59,24 @@ func NewPage[T any](q api.ListQuery, defaultSort string, orders SortKeys[T]) (*P
 
 // Matches reports whether any of an entry's texts contains the query's search text.
 func (p *Page[T]) Matches(texts ...string) bool {
-	return p.search == "" || slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), p.search) })
+	return p.search == "" ||
+		slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), p.search) })
 }
 
 // Add adds an entry of the list.
 func (p *Page[T]) Add(entry T) {
 	p.Total++
+
 	// Skip an entry that sorts after the page. Once twice as many are kept as needed, drop the later half.
 	if p.full && p.compare(entry, p.kept[p.end-1]) >= 0 {
 		return
 	}
-	if p.kept = append(p.kept, entry); len(p.kept)/2 >= p.end {
+
+	p.kept = append(p.kept, entry)
+	if len(p.kept)/2 >= p.end {
 		slices.SortFunc(p.kept, p.compare)
-		p.kept, p.full = p.kept[:p.end], true
+		p.kept = p.kept[:p.end]
+		p.full = true
 	}
 }
 

@@ -29,6 +29,7 @@ func (c *Server) Problem(ctx context.Context, err error) error {
 		}
 		return p
 	}
+
 	p := api.NewProblem(http.StatusUnprocessableEntity, "the document is invalid; nothing was stored")
 	for _, m := range mistakes {
 		mistake := api.MistakeFrom(m.Refusal)

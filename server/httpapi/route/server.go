@@ -89,8 +89,10 @@ func (c *Server) Budgets(ctx context.Context) (visible []budget.Status) {
 func (c *Server) DatasetVersion(ctx context.Context, name string, version int) (d state.DatasetVersion, err error) {
 	c.Node.View(func(s *state.State) { // View would filter all resources, for every download
 		var ok bool
-		if d, ok = s.Dataset(name, version); !ok || !AccessOf(ctx).CanSee(s.PrivateTo(Dataset, name)) {
-			d, err = state.DatasetVersion{}, DatasetNotFound(c.Node.Visible(ctx, s), name, version)
+		d, ok = s.Dataset(name, version)
+		if !ok || !AccessOf(ctx).CanSee(s.PrivateTo(Dataset, name)) {
+			d = state.DatasetVersion{}
+			err = DatasetNotFound(c.Node.Visible(ctx, s), name, version)
 		}
 	})
 	return d, err

@@ -42,7 +42,8 @@ type ModelPath struct {
 func SplitVersion(field, s string) (name string, version int, err error) {
 	name, text, ok := strings.Cut(s, "@")
 	if ok {
-		if version, err = strconv.Atoi(text); err != nil || version < 1 {
+		version, err = strconv.Atoi(text)
+		if err != nil || version < 1 {
 			return "", 0, invalid.Errorf(field, "%q is not NAME or NAME@VERSION", s)
 		}
 	}
@@ -77,7 +78,13 @@ func ToSecond(at time.Time) string {
 
 // Review converts a recorded verdict.
 func Review(r *state.Review) *api.Review {
-	return &api.Review{Verdict: r.Verdict, Author: r.Author, Reason: r.Reason, At: RFC3339(r.At), Calibrates: r.Sample.Calibration != nil}
+	return &api.Review{
+		Verdict:    r.Verdict,
+		Author:     r.Author,
+		Reason:     r.Reason,
+		At:         RFC3339(r.At),
+		Calibrates: r.Sample.Calibration != nil,
+	}
 }
 
 // BuiltInPolicies are the documents of the policies that campaigns may name without submitting them.

@@ -28,7 +28,8 @@ type driftRequest struct {
 }
 
 func (c *routes) registerDrift(to huma.API) {
-	route.Add(to, c, c.drift, route.Get("/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer),
+	route.Add(to, c, c.drift, route.Get("/v1/spaces/{name}/drift", "space-drift",
+		"Compare deployment observations with the target", "Spaces", api.RoleViewer),
 		"A factor has drifted if its observed shares differ significantly from the target. The test is",
 		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however",
 		"often it is run. The rows of a group count as one item.")
@@ -39,6 +40,7 @@ func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error)
 	if err != nil {
 		return api.Drift{}, err
 	}
+
 	d, err := factorDrift(ctx, c.Queries, space, in, sequence)
 	if err != nil || len(d.response.Factors) == 0 {
 		return d.response, err
@@ -46,6 +48,7 @@ func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error)
 	if err := c.addLevelUses(ctx, d.schema, sequence, &d.response); err != nil {
 		return d.response, err
 	}
+
 	_, err = c.addJointDrift(ctx, space, in, d.schema, sequence, &d.response)
 	return d.response, err
 }
@@ -58,14 +61,17 @@ type driftResult struct {
 }
 
 // latestSpace returns a version of a space, or the latest if version is 0, and the current sequence.
-func (c *routes) latestSpace(ctx context.Context, name string, version int) (space *loop.Space, sequence uint64, err error) {
+func (c *routes) latestSpace(
+	ctx context.Context, name string, version int,
+) (space *loop.Space, sequence uint64, err error) {
 	c.View(ctx, func(s *state.State) {
 		v, ok := s.Space(name, version)
 		if !ok {
 			err = route.MissingVersion("space", &route.NamedVersion{Name: name, Version: version})
 			return
 		}
-		space, sequence = v.Space, s.Sequence()
+		space = v.Space
+		sequence = s.Sequence()
 	})
 	return space, sequence, err
 }
@@ -79,13 +85,16 @@ func (in *driftRequest) condition(source string, now time.Time) (string, error) 
 	if in.Since == "" {
 		return where, nil
 	}
+
 	since, err := time.Parse(time.DateOnly, in.Since)
 	if err != nil {
 		since, err = time.Parse(time.RFC3339, in.Since)
 	}
+
 	if err != nil {
 		var span time.Duration
-		if span, err = loop.ParseSpan(in.Since); err == nil && span >= 0 {
+		span, err = loop.ParseSpan(in.Since)
+		if err == nil && span >= 0 {
 			since = now.Add(-span)
 		} else {
 			return "", invalid.Errorf("since", "%q is not a date, timestamp or duration", in.Since).
@@ -102,7 +111,8 @@ func beyondEdges(space *loop.Space) string {
 		if f := &space.Factors[i]; f.Kind == loop.Numeric && f.Scale != loop.Circular {
 			number := " WHEN factor = " + api.SQLText(f.Name) + " AND TRY_CAST(value AS DOUBLE)"
 			cases += fmt.Sprintf("%s < %v::DOUBLE THEN %s%[1]s > %[4]v::DOUBLE THEN %[5]s", number,
-				f.Levels[0].Low, api.SQLText(f.Beyond(-math.MaxFloat64)), f.Levels[len(f.Levels)-1].High, api.SQLText(f.Beyond(math.MaxFloat64)))
+				f.Levels[0].Low, api.SQLText(f.Beyond(-math.MaxFloat64)),
+				f.Levels[len(f.Levels)-1].High, api.SQLText(f.Beyond(math.MaxFloat64)))
 		}
 	}
 	return cases + " ELSE value END"
@@ -110,38 +120,49 @@ func beyondEdges(space *loop.Space) string {
 
 // factorDrift compares each factor's observed values with the target. Query results have a row limit, so a value that
 // is rarer than thousands of others is not reported.
-func factorDrift(ctx context.Context, queries route.Queries, space *loop.Space, in *driftRequest, atLeast uint64) (driftResult, error) {
+func factorDrift(
+	ctx context.Context, queries route.Queries, space *loop.Space, in *driftRequest, atLeast uint64,
+) (driftResult, error) {
 	where, err := in.condition("source", time.Now())
 	if err != nil {
 		return driftResult{}, err
 	}
+
 	schema, err := api.Schema(ctx, queries.Query, space.Name, atLeast)
 	if err != nil {
 		return driftResult{}, err
 	}
+
 	// In the table, counted is the number of observed items and things that number times their weight. Scale the
 	// weights to at most 1. Otherwise an item with weight ten would count as ten independent observations.
-	from := " FROM (SELECT * REPLACE (" + beyondEdges(space) + " AS value) FROM " + api.SQLName(schema) + ".observed) WHERE " + where
+	from := " FROM (SELECT * REPLACE (" + beyondEdges(space) +
+		" AS value) FROM " + api.SQLName(schema) + ".observed) WHERE " + where
 	table, err := queries.Query(ctx, `SELECT factor, value, sum(things) / max(max(things / counted)) OVER () AS things,
-		to_json(list(DISTINCT source ORDER BY source))::VARCHAR, epoch_us(min(observed_from)), epoch_us(max(observed_until))`+from+` GROUP BY factor, value ORDER BY things DESC, factor, value`, atLeast)
+		to_json(list(DISTINCT source ORDER BY source))::VARCHAR, epoch_us(min(observed_from)), epoch_us(max(observed_until))`+from+
+		` GROUP BY factor, value ORDER BY things DESC, factor, value`, atLeast)
 	if err != nil {
 		return driftResult{}, err
 	}
+
 	var sightings []loop.Sighting
 	var sources []string
-	earliest, latest := int64(math.MaxInt64), int64(math.MinInt64)
+	earliest := int64(math.MaxInt64)
+	latest := int64(math.MinInt64)
 	for _, row := range table.Rows {
 		var rowSources []string
 		if err := json.Unmarshal([]byte(fmt.Sprint(row[3])), &rowSources); err != nil {
 			return driftResult{}, err
 		}
+
 		sources = append(sources, rowSources...)
 		first, err1 := strconv.ParseInt(fmt.Sprint(row[4]), 10, 64)
 		last, err2 := strconv.ParseInt(fmt.Sprint(row[5]), 10, 64)
 		if err := errors.Join(err1, err2); err != nil {
 			return driftResult{}, err
 		}
-		earliest, latest = min(earliest, first), max(latest, last)
+
+		earliest = min(earliest, first)
+		latest = max(latest, last)
 		name, _ := row[0].(string)
 		value, _ := row[1].(string)
 		weight, err := route.CellFloat(row[2])
@@ -151,14 +172,18 @@ func factorDrift(ctx context.Context, queries route.Queries, space *loop.Space, 
 		}
 		sightings = append(sightings, loop.Sighting{Factor: f, Value: value, Things: weight})
 	}
+
 	drift, err := space.Drift(sightings)
 	if err != nil {
 		return driftResult{}, err
 	}
+
 	out := api.DriftOf(space, &drift)
 	if len(table.Rows) > 0 {
 		slices.Sort(sources)
-		out.Sources, out.From, out.Until = slices.Compact(sources), route.RFC3339(earliest), route.RFC3339(latest)
+		out.Sources = slices.Compact(sources)
+		out.From = route.RFC3339(earliest)
+		out.Until = route.RFC3339(latest)
 	}
 	return driftResult{&drift, out, schema}, nil
 }

@@ -16,14 +16,21 @@ import (
 // samples that rounds requested (Requested), the committed training samples (Made), and the examples that models were
 // evaluated on (Evaluated).
 func (c *routes) addLevelUses(ctx context.Context, schema string, atLeast uint64, d *api.Drift) error {
-	result, err := c.Queries.Query(ctx, "SELECT factor, level, requested, made, evaluated FROM "+api.SQLName(schema)+".drift", atLeast)
+	result, err := c.Queries.Query(ctx,
+		"SELECT factor, level, requested, made, evaluated FROM "+api.SQLName(schema)+".drift", atLeast)
 	if err != nil {
 		return err
 	}
+
 	levels := make(map[[2]string]api.Uses, len(result.Rows))
 	for _, row := range result.Rows {
-		levels[[2]string{fmt.Sprint(row[0]), fmt.Sprint(row[1])}] = api.Uses{Requested: share(row[2]), Made: share(row[3]), Evaluated: share(row[4])}
+		levels[[2]string{fmt.Sprint(row[0]), fmt.Sprint(row[1])}] = api.Uses{
+			Requested: share(row[2]),
+			Made:      share(row[3]),
+			Evaluated: share(row[4]),
+		}
 	}
+
 	for i := range d.Factors {
 		for l := range d.Factors[i].Levels {
 			level := &d.Factors[i].Levels[l]
@@ -42,13 +49,17 @@ func share(value any) *float64 {
 }
 
 // sliceUses returns the same shares as addLevelUses, for slices.
-func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string, atLeast uint64, wanted []loop.Slice) ([]api.Uses, error) {
+func (c *routes) sliceUses(
+	ctx context.Context, space *loop.Space, schema string, atLeast uint64, wanted []loop.Slice,
+) ([]api.Uses, error) {
 	uses := make([]api.Uses, len(wanted))
 	if len(wanted) == 0 {
 		return uses, nil
 	}
+
 	// Each slice gets PresenceColumns columns of counts. "1" is the SQL for a row's weight: every row counts once.
 	columns := lists.Map(wanted, func(slice loop.Slice) string { return CountsOf(space, slice, "1") })
+
 	// The result's first row counts the training samples, and its second the outcomes. The leading column,
 	// 1 or 2, only puts them in that order.
 	const query = "SELECT 1, %[1]s FROM %[2]s.samples WHERE split = 'train' UNION ALL SELECT 2, %[1]s FROM %[2]s.outcomes ORDER BY 1"
@@ -56,6 +67,7 @@ func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string
 	if err != nil {
 		return nil, err
 	}
+
 	// shareAt returns the share of slice i in a row of the result, or nil if there is nothing to take a share of.
 	shareAt := func(row, i int) *float64 {
 		// Skip the ordering column and the columns of the earlier slices.
@@ -64,6 +76,7 @@ func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string
 		}
 		return nil
 	}
+
 	requested := c.requestedShares(ctx, space, wanted)
 	for i := range uses {
 		uses[i] = api.Uses{Requested: requested[i], Made: shareAt(0, i), Evaluated: shareAt(1, i)}
@@ -84,6 +97,7 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 			if campaign.Campaign.Space != space.Name {
 				continue
 			}
+
 			for n := 1; n <= campaign.Round; n++ {
 				round, found := s.Round(campaign.Campaign.Name, n)
 				if !found {
@@ -95,15 +109,19 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 			}
 		}
 	})
-	samples, total := make([]float64, len(wanted)), 0.0
+
+	samples := make([]float64, len(wanted))
+	total := 0.0
 	for _, d := range rounds {
 		var translated []loop.Slice // in the round's space version
 		var positions []int
 		for i, slice := range wanted {
 			if roundSlice, ok := d.space.Translate(space, slice); ok {
-				translated, positions = append(translated, roundSlice), append(positions, i)
+				translated = append(translated, roundSlice)
+				positions = append(positions, i)
 			}
 		}
+
 		sampler, err := loop.NewSampler(d.space, d.round)
 		if err != nil {
 			continue
@@ -112,11 +130,13 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 		if err != nil {
 			continue // the analytics tables skip such a round, too
 		}
+
 		for i, n := range quotas[:len(translated)] {
 			samples[positions[i]] += n
 		}
 		total += quotas[len(translated)]
 	}
+
 	shares := make([]*float64, len(wanted))
 	for i := range shares {
 		if total > 0 {
@@ -127,20 +147,35 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 }
 
 // addJointUses adds the shares from sliceUses to the level pairs and slices in out.
-func (c *routes) addJointUses(ctx context.Context, space *loop.Space, schema string, atLeast uint64, pairs []loop.PairDrift, sliceDrifts []loop.SliceDrift, out *api.Drift) error {
+func (c *routes) addJointUses(
+	ctx context.Context,
+	space *loop.Space,
+	schema string,
+	atLeast uint64,
+	pairs []loop.PairDrift,
+	sliceDrifts []loop.SliceDrift,
+	out *api.Drift,
+) error {
 	var wanted []loop.Slice
 	var targets []*api.Uses
+
 	// out.Pairs has only the pairs that drifted.
 	for i, pair := range lists.Filter(pairs, func(p loop.PairDrift) bool { return p.Drifted }) {
 		for l := range out.Pairs[i].Levels {
 			cell := pair.Cells[l]
-			wanted = append(wanted, loop.Slice{{Factor: pair.Factors[0], Level: cell.Levels[0]}, {Factor: pair.Factors[1], Level: cell.Levels[1]}})
+			wanted = append(wanted, loop.Slice{
+				{Factor: pair.Factors[0], Level: cell.Levels[0]},
+				{Factor: pair.Factors[1], Level: cell.Levels[1]},
+			})
 			targets = append(targets, &out.Pairs[i].Levels[l].Uses)
 		}
 	}
+
 	for i := range sliceDrifts {
-		wanted, targets = append(wanted, sliceDrifts[i].Slice), append(targets, &out.Slices[i].Uses)
+		wanted = append(wanted, sliceDrifts[i].Slice)
+		targets = append(targets, &out.Slices[i].Uses)
 	}
+
 	uses, err := c.sliceUses(ctx, space, schema, atLeast, wanted)
 	for i := range uses {
 		*targets[i] = uses[i]

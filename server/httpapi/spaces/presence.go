@@ -17,7 +17,9 @@ const PresenceColumns = 4
 func CountsOf(space *loop.Space, slice loop.Slice, n string) string {
 	// The conditions on a row: known, that each factor has a level or is known to be absent; present, that no
 	// conditional factor is absent; expected, that the row has the factors, whether or not their levels are recorded.
-	known, present, expected := []string{"true"}, []string{"true"}, []string{"true"}
+	known := []string{"true"}
+	present := []string{"true"}
+	expected := []string{"true"}
 	for _, p := range slice {
 		f := &space.Factors[p.Factor]
 		column := api.LevelColumn(f)
@@ -26,12 +28,21 @@ func CountsOf(space *loop.Space, slice loop.Slice, n string) string {
 			expected = append(expected, column+" IS NOT NULL")
 			continue
 		}
+
 		present = append(present, column+" <> "+api.SQLText(loop.AbsentName))
+
 		// If the factor's own level is unknown, it counts as present when its parent's level is known.
-		expected = append(expected, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)", column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
+		expected = append(expected, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)",
+			column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
 	}
+
 	sum := func(where ...string) string { return "sum(" + n + ") FILTER (" + strings.Join(where, " AND ") + ")" }
-	return humanize.List([]string{sum(api.InSlice(space, slice)), sum(append(known, present...)...), sum(expected...), sum(known...)})
+	return humanize.List([]string{
+		sum(api.InSlice(space, slice)),
+		sum(append(known, present...)...),
+		sum(expected...),
+		sum(known...),
+	})
 }
 
 // PresenceOf parses the columns of [CountsOf].

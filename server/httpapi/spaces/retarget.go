@@ -17,7 +17,8 @@ import (
 )
 
 func (c *routes) registerRetarget(to huma.API) {
-	route.Add(to, c, c.retarget, route.Post("/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner),
+	route.Add(to, c, c.retarget, route.Post("/v1/spaces/{name}/retarget", "retarget-space",
+		"Update the target to the observed distribution", "Spaces", api.RoleTuner),
 		"Creates the next version of the space, in which drifted factors have their observed shares, shrunk towards",
 		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is",
 		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use",
@@ -30,26 +31,38 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	if err != nil {
 		return out, err
 	}
+
 	if in.Body.Expected != 0 && in.Body.Expected != space.Version {
-		return out, loop.Conflict("expected", "version %d of space %q is the latest, not %d: it was changed concurrently", space.Version, in.Name, in.Body.Expected)
+		return out, loop.Conflict("expected",
+			"version %d of space %q is the latest, not %d: it was changed concurrently",
+			space.Version, in.Name, in.Body.Expected)
 	}
+
 	// Measure the drift, and fit a new target to it.
 	selected := &driftRequest{Name: in.Name, Since: in.Body.Since, Source: in.Body.Source}
 	drift, err := factorDrift(ctx, c.Queries, space, selected, sequence)
 	if err != nil {
 		return out, err
 	}
+
 	pairs, err := c.addJointDrift(ctx, space, selected, drift.schema, sequence, &drift.response)
 	if _, tooComplex := invalid.As(err); err != nil && !tooComplex {
 		return out, err
 	}
+
 	next, unfittedPairs, err := space.RetargetPairs(drift.drift, pairs)
 	if err != nil && len(unfittedPairs) > 0 {
-		return out, &loop.Error{Field: "target", Problem: unfitted(space, &unfittedPairs[0]), Remedy: "write the pair's shares under target: joint in the document, and put it"}
+		return out, &loop.Error{
+			Field:   "target",
+			Problem: unfitted(space, &unfittedPairs[0]),
+			Remedy:  "write the pair's shares under target: joint in the document, and put it",
+		}
 	}
+
 	if err != nil {
 		return out, err
 	}
+
 	// Edit the space's document, and store it unless the change waits for approval.
 	var old string
 	c.View(ctx, func(s *state.State) {
@@ -60,29 +73,49 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	if err != nil {
 		return out, err
 	}
-	out = api.Retargeted{Put: api.Put{Name: in.Name, Version: space.Version}, Document: string(document),
-		Diff: spec.Unified(humanize.Versioned(in.Name, space.Version), humanize.Versioned(in.Name, space.Version+1), old, string(document))}
+
+	out = api.Retargeted{
+		Put:      api.Put{Name: in.Name, Version: space.Version},
+		Document: string(document),
+		Diff: spec.Unified(humanize.Versioned(in.Name, space.Version),
+			humanize.Versioned(in.Name, space.Version+1), old, string(document)),
+	}
 	if len(space.Constraints) > 0 {
 		out.Note = "The document's shares apply before the constraints. They are fitted so that the shares after the constraints, which hone space drift shows, are the observed ones."
 	}
+
 	for i := range unfittedPairs {
 		out.Unfitted += unfitted(space, &unfittedPairs[i]) + "\n"
 	}
-	if out.Waits = space.Approve == loop.ApproveRequired && !in.Body.Approve; out.Waits {
+	out.Waits = space.Approve == loop.ApproveRequired && !in.Body.Approve
+	if out.Waits {
 		return out, nil
 	}
-	reason := cmp.Or(in.Body.Reason, fmt.Sprintf("deployment as observed from %s to %s", drift.response.From, drift.response.Until))
-	event, err := c.Node.Propose(ctx, state.Command{PutSpace: &state.PutSpace{Space: *next, Document: string(document), Next: space.Version + 1, Author: in.Body.Author, Reason: reason}})
+
+	reason := cmp.Or(in.Body.Reason,
+		fmt.Sprintf("deployment as observed from %s to %s", drift.response.From, drift.response.Until))
+	event, err := c.Node.Propose(ctx, state.Command{PutSpace: &state.PutSpace{
+		Space:    *next,
+		Document: string(document),
+		Next:     space.Version + 1,
+		Author:   in.Body.Author,
+		Reason:   reason,
+	}})
 	if err != nil {
 		return api.Retargeted{}, route.StaleAsConflict(err)
 	}
+
 	put := event.(state.SpacePut)
-	out.Version, out.Created = put.Version, put.Created
+	out.Version = put.Version
+	out.Created = put.Created
 	return out, nil
 }
 
 // unfitted explains that the target cannot represent the dependence of a factor pair.
 func unfitted(s *loop.Space, pair *loop.PairDrift) string {
-	parent, child := s.Factors[pair.Factors[0]].Name, s.Factors[pair.Factors[1]].Name
-	return fmt.Sprintf("the dependence between %s and %s has drifted, but %s cannot be given %s: a factor is given at most one other, which must be present and sticky wherever it is", parent, child, child, parent)
+	parent := s.Factors[pair.Factors[0]].Name
+	child := s.Factors[pair.Factors[1]].Name
+	return fmt.Sprintf(
+		"the dependence between %s and %s has drifted, but %s cannot be given %s: a factor is given at most one other, which must be present and sticky wherever it is",
+		parent, child, child, parent)
 }

@@ -24,11 +24,14 @@ factors:
 
 // registerSpaces adds the routes that manage spaces.
 func (c *routes) registerSpaces(to huma.API) {
-	route.Add(to, c, c.putSpace, route.Post("/v1/spaces", "put-space", "Create or update a space", "Spaces", api.RoleTuner))
+	route.Add(to, c, c.putSpace,
+		route.Post("/v1/spaces", "put-space", "Create or update a space", "Spaces", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/spaces", "space", spaceExample)
 	route.Add(to, c, c.listSpaces, route.Get("/v1/spaces", "list-spaces", "List spaces", "Spaces", api.RoleViewer))
-	route.Add(to, c, c.showSpace, route.Get("/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces", api.RoleViewer))
-	route.Add(to, c, c.registerClasses, route.Post("/v1/spaces/{name}/classes", "register-classes", "Assign numbers to object classes", "Spaces", api.RoleViewer),
+	route.Add(to, c, c.showSpace,
+		route.Get("/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces", api.RoleViewer))
+	route.Add(to, c, c.registerClasses, route.Post("/v1/spaces/{name}/classes", "register-classes",
+		"Assign numbers to object classes", "Spaces", api.RoleViewer),
 		"Appends the classes and keypoints that are new to the space. Numbers never change, so all COCO and YOLO",
 		"exports of a space agree. Send an empty list to read the classes.")
 }
@@ -42,6 +45,7 @@ func (c *routes) registerClasses(ctx context.Context, in *spaceRequest[api.Class
 	if _, _, err := c.latestSpace(ctx, in.Name, 0); err != nil {
 		return out, err
 	}
+
 	changed := false
 	c.View(ctx, func(s *state.State) { out.Classes, changed = loop.WithClasses(s.Classes(in.Name), in.Body.Classes) })
 	if changed {
@@ -51,12 +55,17 @@ func (c *routes) registerClasses(ctx context.Context, in *spaceRequest[api.Class
 		if err := route.AccessOf(ctx).RequireOwner(ctx, route.Space, in.Name, ""); err != nil {
 			return out, err
 		}
-		event, err := c.Node.Propose(ctx, state.Command{RegisterClasses: &state.RegisterClasses{Space: in.Name, Classes: in.Body.Classes}})
+
+		event, err := c.Node.Propose(ctx, state.Command{RegisterClasses: &state.RegisterClasses{
+			Space:   in.Name,
+			Classes: in.Body.Classes,
+		}})
 		if err != nil {
 			return out, err
 		}
 		out.Classes = event.(state.ClassesRegistered).Classes
 	}
+
 	out.Classes = append([]loop.ObjectClass{}, out.Classes...)
 	return out, nil
 }
@@ -70,8 +79,10 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 		return api.Put{}, err
 	}
 	if space.Visibility == "private" && !route.AccessOf(ctx).CanSee(space.Owner) {
-		return api.Put{}, route.Forbidden("only a token that was created with --owner %s, or an operator's, may make its space private", space.Owner)
+		return api.Put{}, route.Forbidden(
+			"only a token that was created with --owner %s, or an operator's, may make its space private", space.Owner)
 	}
+
 	frozen, err := assets.Freeze(ctx, c.Server, space, in.RawBody)
 	if err != nil {
 		return api.Put{}, err
@@ -79,12 +90,17 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 	if err := frozen.Put(ctx, c.Server, c.Node.Epoch()); err != nil {
 		return api.Put{}, err
 	}
+
 	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		next := 1
 		if v, ok := s.Space(space.Name, 0); ok {
 			next += v.Space.Version
 		}
-		return state.Command{PutSpace: &state.PutSpace{Space: frozen.Space, Document: string(frozen.Document), Next: next}}, nil
+		return state.Command{PutSpace: &state.PutSpace{
+			Space:    frozen.Space,
+			Document: string(frozen.Document),
+			Next:     next,
+		}}, nil
 	})
 	if errors.Is(err, loop.ErrEpochClosed) { // the lake was collected meanwhile (C18)
 		return c.putSpace(ctx, in)
@@ -92,6 +108,7 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 	if err != nil {
 		return api.Put{}, err
 	}
+
 	put := event.(state.SpacePut)
 	return api.Put{Name: put.Name, Version: put.Version, Created: put.Created, Assets: frozen.Note}, nil
 }
@@ -112,9 +129,17 @@ func (c *routes) showSpace(ctx context.Context, in *route.NamedVersion) (out api
 			err = route.MissingVersion("space", in)
 			return
 		}
+
 		latest, _ := s.Space(in.Name, 0)
-		out = api.Definition{Name: v.Space.Name, Version: v.Space.Version, Versions: latest.Space.Version,
-			Owner: v.Space.Owner, Document: v.Document, At: route.RFC3339(v.At)}
+		out = api.Definition{
+			Name:     v.Space.Name,
+			Version:  v.Space.Version,
+			Versions: latest.Space.Version,
+			Owner:    v.Space.Owner,
+			Document: v.Document,
+			At:       route.RFC3339(v.At),
+		}
 	})
+
 	return out, err
 }

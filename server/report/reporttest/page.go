@@ -26,9 +26,11 @@ func CheckPage(t testing.TB, page []byte) {
 			t.Errorf("the page has %q", leak)
 		}
 	}
+
 	if bytes.Contains(bytes.ToLower(page), []byte("@import")) || regexp.MustCompile(`url\s*\(`).Match(page) {
 		t.Error("the style fetches something")
 	}
+
 	void := []string{"meta", "img", "br"}
 	var open []string
 	tokens := html.NewTokenizer(bytes.NewReader(page))
@@ -66,27 +68,34 @@ func checkAttributes(t testing.TB, token html.Token) {
 	if slices.Contains([]string{"script", "iframe", "object", "embed", "link", "base", "form"}, token.Data) {
 		t.Errorf("a <%s>", token.Data)
 	}
+
 	for _, a := range token.Attr {
 		switch {
 		case token.Data == "a" && a.Key == "href":
 			// Only ordinary HTTP and HTTPS links are allowed.
-			if u, err := url.Parse(a.Val); err != nil || u.Scheme != "http" && u.Scheme != "https" {
+			u, err := url.Parse(a.Val)
+			if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
 				t.Errorf("<a href=%.60q>", a.Val)
 			}
 		case strings.HasPrefix(a.Key, "on"):
 			t.Errorf("<%s %s>", token.Data, a.Key)
-		case slices.Contains([]string{"src", "href", "srcset", "poster", "action", "xlink:href"}, a.Key) && !strings.HasPrefix(a.Val, "data:image/png;base64,"):
+		case slices.Contains([]string{"src", "href", "srcset", "poster", "action", "xlink:href"}, a.Key) &&
+			!strings.HasPrefix(a.Val, "data:image/png;base64,"):
 			t.Errorf("<%s %s=%.60q>", token.Data, a.Key, a.Val)
 		case slices.Contains([]string{"x", "y", "width", "height", "x1", "x2", "y1", "y2", "cx", "cy"}, a.Key):
-			if x, err := strconv.ParseFloat(a.Val, 64); err != nil || math.IsNaN(x) || x < -1 || x > 2000 {
+			x, err := strconv.ParseFloat(a.Val, 64)
+			if err != nil || math.IsNaN(x) || x < -1 || x > 2000 {
 				t.Errorf("<%s %s=%q>", token.Data, a.Key, a.Val)
 			}
 		}
 	}
-	if token.Data == "svg" && !slices.ContainsFunc(token.Attr, func(a html.Attribute) bool { return a.Key == "aria-label" && a.Val != "" }) {
+
+	if token.Data == "svg" &&
+		!slices.ContainsFunc(token.Attr, func(a html.Attribute) bool { return a.Key == "aria-label" && a.Val != "" }) {
 		t.Error("an <svg> without an aria-label")
 	}
-	if token.Data == "img" && !slices.ContainsFunc(token.Attr, func(a html.Attribute) bool { return a.Key == "alt" && a.Val != "" }) {
+	if token.Data == "img" &&
+		!slices.ContainsFunc(token.Attr, func(a html.Attribute) bool { return a.Key == "alt" && a.Val != "" }) {
 		t.Error("an <img> without alt text")
 	}
 }

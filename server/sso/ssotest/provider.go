@@ -1,5 +1,5 @@
-// Package ssotest is an OpenID Connect provider for tests. It has the authorisation code and device flows, requires PKCE
-// and a client secret, and signs in the user that the test names.
+// Package ssotest is an OpenID Connect provider for tests. It has the authorisation code and device flows, requires
+// PKCE and a client secret, and signs in the user that the test names.
 package ssotest
 
 import (
@@ -60,7 +60,10 @@ func New(t *testing.T) *Provider {
 // File writes a file for hone serve --sso, which ends with more, and returns its path.
 func (p *Provider) File(more string) string {
 	path := filepath.Join(p.t.TempDir(), "sso.yaml")
-	for name, text := range map[string]string{path + ".secret": Secret + "\n", path: "issuer: " + p.URL + "\nclient_id: hone\nclient_secret_file: " + path + ".secret\n" + more} {
+	for name, text := range map[string]string{
+		path + ".secret": Secret + "\n",
+		path:             "issuer: " + p.URL + "\nclient_id: hone\nclient_secret_file: " + path + ".secret\n" + more,
+	} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			p.t.Fatal(err)
 		}
@@ -92,7 +95,8 @@ func (p *Provider) RotateKey(publish bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.key, _ = ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // it cannot fail
-	if p.keyID = rand.Text(); publish {
+	p.keyID = rand.Text()
+	if publish {
 		p.keys.PublicKeys = []oidctest.PublicKey{{PublicKey: p.key.Public(), KeyID: p.keyID, Algorithm: oidc.ES256}}
 	}
 }
@@ -108,13 +112,21 @@ func (p *Provider) Visit(address string) *url.URL {
 func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	_ = r.ParseForm() // a malformed form fails the checks below
-	issuer, code := "http://"+r.Host, rand.Text()
+	issuer := "http://" + r.Host
+	code := rand.Text()
 	var body Claims
 	switch r.URL.Path {
 	case "/.well-known/openid-configuration":
-		body = Claims{"issuer": issuer, "authorization_endpoint": issuer + "/auth", "device_authorization_endpoint": issuer + "/device",
-			"token_endpoint": issuer + "/token", "jwks_uri": issuer + "/keys", "id_token_signing_alg_values_supported": []string{oidc.ES256}}
+		body = Claims{
+			"issuer":                                issuer,
+			"authorization_endpoint":                issuer + "/auth",
+			"device_authorization_endpoint":         issuer + "/device",
+			"token_endpoint":                        issuer + "/token",
+			"jwks_uri":                              issuer + "/keys",
+			"id_token_signing_alg_values_supported": []string{oidc.ES256},
+		}
 		body["userinfo_endpoint"] = issuer + "/userinfo"
 		body["token_endpoint_auth_methods_supported"] = p.Announced
 	case "/userinfo":
@@ -125,16 +137,26 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 		}
 	case "/auth":
 		p.grants[code] = r.Form
-		http.Redirect(w, r, r.FormValue("redirect_uri")+"?"+url.Values{"code": {code}, "state": {r.FormValue("state")}}.Encode(), http.StatusFound)
+		http.Redirect(w, r, r.FormValue("redirect_uri")+"?"+url.Values{
+			"code":  {code},
+			"state": {r.FormValue("state")},
+		}.Encode(), http.StatusFound)
 		return
 	case "/device":
 		if p.client(r) == "" {
 			body = Claims{"error": "invalid_client"}
 			break
 		}
+
 		p.grants[code] = r.Form
 		r.Form.Set("pending", "authorization_pending")
-		body = Claims{"device_code": code, "user_code": "ABCD", "verification_uri": issuer + "/confirm?device=" + code, "interval": 1, "expires_in": 600}
+		body = Claims{
+			"device_code":      code,
+			"user_code":        "ABCD",
+			"verification_uri": issuer + "/confirm?device=" + code,
+			"interval":         1,
+			"expires_in":       600,
+		}
 	case "/confirm": // with an error, the polls get that error
 		p.grants[r.FormValue("device")].Set("pending", r.FormValue("error"))
 	case "/token":
@@ -143,7 +165,9 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 		p.keys.ServeHTTP(w, r)
 		return
 	}
-	if w.Header().Set("Content-Type", "application/json"); body["error"] != nil {
+
+	w.Header().Set("Content-Type", "application/json")
+	if body["error"] != nil {
 		w.WriteHeader(http.StatusBadRequest)
 	}
 	_ = json.NewEncoder(w).Encode(body) // the client may have disconnected
@@ -173,19 +197,31 @@ func (p *Provider) redeem(r *http.Request, issuer string) Claims {
 	if r.FormValue("grant_type") == "urn:ietf:params:oauth:grant-type:device_code" {
 		code = r.FormValue("device_code")
 	}
+
 	authRequest := p.grants[code]
 	client := p.client(r)
 	switch {
 	case client == "":
 		return Claims{"error": "invalid_client"}
-	case authRequest.Get("code_challenge") != oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) || authRequest.Get("redirect_uri") != r.FormValue("redirect_uri"):
+	case authRequest.Get("code_challenge") != oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) ||
+		authRequest.Get("redirect_uri") != r.FormValue("redirect_uri"):
 		return Claims{"error": "invalid_grant"}
 	case authRequest.Get("pending") != "":
 		return Claims{"error": authRequest.Get("pending")}
 	}
+
 	delete(p.grants, code)
-	claims := Claims{"iss": issuer, "aud": client, "exp": time.Now().Add(time.Minute).Unix(), "nonce": authRequest.Get("nonce")}
+	claims := Claims{
+		"iss":   issuer,
+		"aud":   client,
+		"exp":   time.Now().Add(time.Minute).Unix(),
+		"nonce": authRequest.Get("nonce"),
+	}
 	maps.Copy(claims, p.person)
 	text, _ := json.Marshal(claims) // tests pass plain values
-	return Claims{"access_token": "access", "token_type": "Bearer", "id_token": oidctest.SignIDToken(p.key, p.keyID, oidc.ES256, string(text))}
+	return Claims{
+		"access_token": "access",
+		"token_type":   "Bearer",
+		"id_token":     oidctest.SignIDToken(p.key, p.keyID, oidc.ES256, string(text)),
+	}
 }
