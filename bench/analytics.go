@@ -25,6 +25,7 @@ import (
 
 	"hone/api"
 	"hone/bench/measure"
+	"hone/internal/humanize"
 )
 
 func analyticsCommand() *cli.Command {
@@ -224,7 +225,7 @@ func measureAnalytics(ctx context.Context, binary string, duration time.Duration
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "held/processors", Value: costWhenFull, Unit: "µs/row", Note: fmt.Sprintf("CPU time per row with %d rows stored; the baseline is the first rows", storedRows)}.Against(costWhenEmpty).WithGoal(costWhenFull < 1.2*costWhenEmpty, "below 1.2 times that"))
+	all = append(all, measure.Measure{Name: "held/processors", Value: costWhenFull, Unit: "µs/row", Note: fmt.Sprintf("the last tenth of %s rows; the baseline is the first tenth", humanize.Thousands(storedRows))}.Against(costWhenEmpty).WithGoal(costWhenFull < 1.2*costWhenEmpty, "below 1.2 times that"))
 	// Throughput of reading all rows back.
 	honeRate, err := b.stream(ctx)
 	if err != nil {

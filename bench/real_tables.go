@@ -173,7 +173,7 @@ func (c realCurves) writeTable(b *strings.Builder, task realTask) {
 			compare(arm.title, arm.name, "uniform")
 		}
 	}
-	compare("`--like --search`, over the eye", "like-search", "eye")
+	compare("`--like --search`, over narrowing by eye", "like-search", "eye")
 	compare("`--like --encoder`, over `--like`", "like-encoder", "like")
 	compare("Hone, over `hone.to_label` alone", "hone", "to-label")
 

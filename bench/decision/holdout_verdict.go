@@ -111,7 +111,7 @@ func replicationMeasures(name string, seeds []uint64, tables [][]verdict) []meas
 	}
 	replicated := share(name+"/holds up", tables, func(v *verdict) bool { return v.replicates })
 	replicated.Note = "share of findings in 10,000 rows that fail more than average (p < .05) in 10,000 held-out rows"
-	perTable := measure.Measure{Name: name + "/findings", Value: float64(n) / float64(len(tables)), Unit: "a table"}
+	perTable := measure.Measure{Name: name + "/findings", Value: float64(n) / float64(len(tables)), Unit: "per table"}
 	repeats := share(name+"/mostly repeats", tables, func(v *verdict) bool { return v.repeated > .5 })
 	repeats.Note = "more than half of the rows lie in higher-ranked findings, which the finding states"
 	out := []measure.Measure{replicated, perTable, repeats}

@@ -39,7 +39,7 @@ func TestResults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for what, n := range map[string]int{"\n## ": 2, "determinism/a": 1, "| goal |": 0, "# Title\n\nIntroduction.\n": 1, "## samples\n\nProse.\n\n`go run": 1, "(RESULTS.svg)": 1, "| samples/nose |": 1, "| target |": 2} {
+	for what, n := range map[string]int{"\n## ": 2, "| a | 3 |": 1, "| goal |": 0, "# Title\n\nIntroduction.\n": 1, "## samples\n\nProse.\n\n`go run": 1, "(RESULTS.svg)": 1, "| gas sensor |": 1, "| target |": 2} {
 		if got := strings.Count(string(b), what); got != n {
 			t.Errorf("%q stands there %d times, want %d:\n%s", what, got, n, b)
 		}

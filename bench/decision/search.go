@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hone/bench/measure"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -138,10 +139,10 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 	}
 	mean, lower, upper := measure.Interval(durations)
 	heap := float64(peak()) / (1 << 30)
-	cores := fmt.Sprintf("%d rows, %d factors of %d levels, order 3; %d cores", size, largeFactors, largeLevels, runtime.GOMAXPROCS(0))
+	cores := fmt.Sprintf("%s rows, %d factors of %d levels, up to 3 conditions; %d cores", humanize.Thousands(size), largeFactors, largeLevels, runtime.GOMAXPROCS(0))
 	out := []measure.Measure{
 		measure.Measure{Name: "search/many/from nothing", Value: fromScratch.Seconds(), Unit: "s", Note: cores}.WithGoal(fromScratch <= 8*time.Second, "<= 8"),
-		measure.Measure{Name: "search/many/after more rows", Value: mean, Unit: "ms", Note: fmt.Sprintf("incremental search after %d new rows", largeIncrement)}.
+		measure.Measure{Name: "search/many/after more rows", Value: mean, Unit: "ms", Note: fmt.Sprintf("after %s new rows", humanize.Thousands(largeIncrement))}.
 			Within(lower, upper).WithGoal(mean <= 250, "<= 250"),
 		measure.Measure{Name: "search/many/memory", Value: heap, Unit: "GiB", Note: "peak heap, including the rows"}.WithGoal(heap <= 3, "<= 3"),
 		measure.Measure{Name: "search/many/planted found", Value: float64(found) / float64(len(largePlanted))}.WithGoal(found == len(largePlanted), "1"),
@@ -211,7 +212,7 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 	}
 	_, lower, upper := measure.Interval(durations)
 	out := []measure.Measure{measure.Measure{Name: "search/adult/top 10 of all depths", Value: median, Unit: "ms",
-		Note: fmt.Sprintf("%d one-hot columns, %d rows, support %d, alpha %v, one core; median of %d", columns, len(rows.Error), objective.Support, adultAlpha, len(durations))}.
+		Note: fmt.Sprintf("%d one-hot columns, %s rows, support %d, alpha %v, one core; median of %d", columns, humanize.Thousands(len(rows.Error)), objective.Support, adultAlpha, len(durations))}.
 		Within(lower, upper).WithGoal(median <= 40, "<= 40")}
 	// Repeat with slices of up to three predicates, and compare time and scores with the package sliceline.
 	objective.Depth = 3

@@ -27,11 +27,13 @@ func Markdown(measures []Measure) string {
 				continue
 			}
 		}
-		rows = append(rows, measures[i].Row())
+		row := measures[i].Row()
+		row[0] = label(measures[i].Name)
+		rows = append(rows, row)
 	}
 	WriteMarkdown(&b, Header, rows)
 	b.WriteString(pivots.String())
-	for _, note := range notes(measures) {
+	for _, note := range notes(measures, label) {
 		fmt.Fprintf(&b, "- %s\n", note)
 	}
 	return b.String()
@@ -40,6 +42,7 @@ func Markdown(measures []Measure) string {
 // writePivot writes a group's pivot table, with a row per subject and a column per quantity. It writes nothing and
 // returns false if the group has a single row.
 func writePivot(b *strings.Builder, group string, measures []Measure) bool {
+	part, _, _ := strings.Cut(group, "/")
 	var columns, subjects []string
 	cells := map[[2]string]string{}
 	for i := range measures {
@@ -49,7 +52,11 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 			continue
 		}
 		subject, quantity, _ := strings.Cut(name, "/")
-		if m.Unit != "" {
+		subject = elementLabel(part, subject)
+		quantity = elementLabel(part, quantity)
+		// A total such as "of 30" differs between rows, so it belongs in the cell.
+		unitIsTotal := strings.HasPrefix(m.Unit, "of ")
+		if m.Unit != "" && !unitIsTotal {
 			quantity += ", " + m.Unit
 		}
 		if !slices.Contains(subjects, subject) {
@@ -59,6 +66,9 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 			columns = append(columns, quantity)
 		}
 		text := Figure(m.Value)
+		if unitIsTotal {
+			text += " " + m.Unit
+		}
 		if m.Ratio != nil {
 			text += " (" + m.sign() + Figure(*m.Ratio) + "x)"
 		}
@@ -78,7 +88,7 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 		}
 		rows = append(rows, row)
 	}
-	WriteMarkdown(b, append([]string{group}, columns...), rows)
+	WriteMarkdown(b, append([]string{label(group)}, columns...), rows)
 	return true
 }
 

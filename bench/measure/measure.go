@@ -165,19 +165,19 @@ func WriteTable(w io.Writer, measures []Measure) {
 		t.AppendRow(cells(measures[i].Row()))
 	}
 	fmt.Fprintln(w, t.Render())
-	for _, note := range notes(measures) {
+	for _, note := range notes(measures, func(name string) string { return name }) {
 		fmt.Fprintln(w, note)
 	}
 }
 
-// notes returns each distinct note, prefixed with the name of the first measure that has it.
-func notes(measures []Measure) []string {
+// notes returns each distinct note, prefixed with the label of the first measure that has it.
+func notes(measures []Measure, labelOf func(name string) string) []string {
 	var out []string
 	seen := map[string]bool{}
 	for i := range measures {
 		if m := &measures[i]; m.Note != "" && !seen[m.Note] {
 			seen[m.Note] = true
-			out = append(out, m.Name+": "+m.Note)
+			out = append(out, labelOf(m.Name)+": "+m.Note)
 		}
 	}
 	return out

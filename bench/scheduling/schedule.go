@@ -277,9 +277,9 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 		out = append(out, s.measure(scheduler, "missed-deadlines", fmt.Sprintf("of %d", deadlines), float64(missed), seeds),
 			s.measure(scheduler, "worst-end-over-deadline", "", worst, seeds))
 	}
-	addMean("loading", "of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Loading, p.GPUTime.Online) })
-	addMean("lost-work", "of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Lost, p.GPUTime.Online) })
-	addMean("made-twice", "of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Duplicated, p.GPUTime.Online) })
+	addMean("loading", "share of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Loading, p.GPUTime.Online) })
+	addMean("lost-work", "share of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Lost, p.GPUTime.Online) })
+	addMean("made-twice", "share of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Duplicated, p.GPUTime.Online) })
 	addMean("cost", "USD", func(p *simulationResult) float64 { return p.Cost })
 	return out
 }

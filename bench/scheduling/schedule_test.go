@@ -59,11 +59,11 @@ func TestWriteSchedules(t *testing.T) {
 		}
 	}
 	after, err := os.ReadFile(page)
-	if err != nil || strings.Contains(string(after), "/loading | 3 |") || !strings.Contains(string(after), "/loading | 4 |") {
+	if err != nil || strings.Contains(string(after), "loading | 3 |") || !strings.Contains(string(after), "loading | 4 |") {
 		t.Errorf("%v:\n%s", err, after)
 	}
 	for _, s := range scenarios {
-		if !slices.ContainsFunc(strings.Split(string(text), "\n"), func(line string) bool { return strings.HasPrefix(line, "| "+s.name+" | ") }) {
+		if !slices.ContainsFunc(strings.Split(string(text), "\n"), func(line string) bool { return strings.HasPrefix(line, "| `"+s.name+"` | ") }) {
 			t.Errorf("SCHEDULE.md does not say what %s is", s.name)
 		}
 	}
