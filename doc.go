@@ -4,4 +4,23 @@
 // This package has only the tests that span all packages, such as those of the import rules and of docs/rules.md, and
 // embeds the Python sources, which no package in a subfolder could embed. Each other package has a doc.go that
 // describes its responsibility. The domain types and all decisions are in package loop, and the binary is in cmd/hone.
+//
+// # Libraries
+//
+//   - hashicorp/raft and raft-wal are embedded, so a cluster needs no external database. raft-autopilot promotes only
+//     stable nodes to voters.
+//   - duckdb/duckdb-go (formerly marcboeker/go-duckdb) is an embedded columnar engine that reads Parquet and Arrow.
+//   - apache/arrow-go has Arrow, Parquet and Flight SQL, which pandas, polars and BI tools use.
+//   - danielgtaylor/huma derives OpenAPI and request validation from the Go types.
+//   - gorilla/websocket gives a worker one outbound, bidirectional connection that passes through HTTP proxies.
+//   - fxamacker/cbor encodes log entries, snapshots and worker messages. State digests need its deterministic mode.
+//   - RoaringBitmap/roaring stores sets of indices, which keeps the state small with 10^8 samples.
+//   - minio/minio-go supports S3-compatible stores, but only part of AWS's credential chain, so aws/aws-sdk-go-v2
+//     supplies the credentials.
+//   - goccy/go-yaml gives lines and columns for errors, and for edits that preserve comments.
+//   - goccy/go-json decodes manifests and exports several times faster than encoding/json. Arrow already depends on it.
+//   - gonum is pure Go, so package loop needs no cgo. So are the libraries for assets: github/go-spdx,
+//     golang.org/x/image and mewkiz/flac.
+//   - Only tests use pgregory.net/rapid (properties), anishathalye/porcupine (linearizability), hanwen/go-fuse (power
+//     loss) and go-json-experiment/json (the baseline for the JSON scanner).
 package hone
