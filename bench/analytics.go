@@ -25,6 +25,7 @@ import (
 
 	"hone/api"
 	"hone/bench/measure"
+	"hone/internal/humanize"
 )
 
 func analyticsCommand() *cli.Command {
@@ -278,7 +279,8 @@ func measureAnalytics(
 		Name:  "held/processors",
 		Value: costWhenFull,
 		Unit:  "µs/row",
-		Note:  fmt.Sprintf("CPU time per row with %d rows stored; the baseline is the first rows", storedRows),
+		Note: fmt.Sprintf("the last tenth of %s rows; the baseline is the first tenth",
+			humanize.Thousands(storedRows)),
 	}.Against(costWhenEmpty).WithGoal(costWhenFull < 1.2*costWhenEmpty, "below 1.2 times that"))
 
 	// Throughput of reading all rows back.

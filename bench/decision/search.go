@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hone/bench/measure"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -155,8 +156,8 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 
 	mean, lower, upper := measure.Interval(durations)
 	heap := float64(peak()) / (1 << 30)
-	cores := fmt.Sprintf("%d rows, %d factors of %d levels, order 3; %d cores",
-		size, largeFactors, largeLevels, runtime.GOMAXPROCS(0))
+	cores := fmt.Sprintf("%s rows, %d factors of %d levels, up to 3 conditions; %d cores",
+		humanize.Thousands(size), largeFactors, largeLevels, runtime.GOMAXPROCS(0))
 	out := []measure.Measure{
 		measure.Measure{
 			Name:  "search/many/from nothing",
@@ -168,7 +169,7 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 			Name:  "search/many/after more rows",
 			Value: mean,
 			Unit:  "ms",
-			Note:  fmt.Sprintf("incremental search after %d new rows", largeIncrement),
+			Note:  fmt.Sprintf("after %s new rows", humanize.Thousands(largeIncrement)),
 		}.
 			Within(lower, upper).WithGoal(mean <= 250, "<= 250"),
 		measure.Measure{
@@ -264,8 +265,8 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 		Name:  "search/adult/top 10 of all depths",
 		Value: median,
 		Unit:  "ms",
-		Note: fmt.Sprintf("%d one-hot columns, %d rows, support %d, alpha %v, one core; median of %d",
-			columns, len(rows.Error), objective.Support, adultAlpha, len(durations)),
+		Note: fmt.Sprintf("%d one-hot columns, %s rows, support %d, alpha %v, one core; median of %d",
+			columns, humanize.Thousands(len(rows.Error)), objective.Support, adultAlpha, len(durations)),
 	}.
 		Within(lower, upper).WithGoal(median <= 40, "<= 40")}
 
