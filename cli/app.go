@@ -30,35 +30,41 @@ import (
 	"hone/internal/usage"
 )
 
-// CommandGroup is a section of `hone --help` and of docs/cli.md.
+// CommandGroup is a section of `hone help all` and of docs/cli.md.
 type CommandGroup struct {
 	Title    string
 	Commands []*cli.Command
 }
 
-// CommandGroups returns all top-level commands, in the order of the help. The first group has the ten that a newcomer
-// needs.
+// newcomerGroups is the number of leading groups that `hone --help` shows.
+const newcomerGroups = 2
+
+// CommandGroups returns all top-level commands, in the order of the help. The first groups have the commands that a
+// newcomer needs, in the order of use.
 func CommandGroups() []CommandGroup {
 	return []CommandGroup{
 		{"Start", []*cli.Command{
 			spacecmd.InitCommand(),
 			runcmd.Command(),
-			demo.Command(),
-			analysiscmd.SlicesCommand(),
 			datacmd.MakeCommand(),
+			analysiscmd.SlicesCommand(),
+			demo.Command(),
+		}},
+		{"Use a server", []*cli.Command{
 			servercmd.ServeCommand(),
 			worker.Command(),
+			spacecmd.SpaceCommand(),
 			campaigncmd.CampaignCommand(),
 			fleetcmd.StatusCommand(),
 			accesscmd.OpenCommand(),
+			analysiscmd.ReportCommand(),
+			datacmd.DatasetCommand(),
 		}},
 		{"Analyze", []*cli.Command{
 			analysiscmd.GapsCommand(),
-			analysiscmd.ReportCommand(),
 			sqlcmd.Command(),
 		}},
 		{"Define", []*cli.Command{
-			spacecmd.SpaceCommand(),
 			assetcmd.Command(),
 			campaigncmd.PolicyCommand(),
 			spacecmd.GeneratorCommand(),
@@ -74,7 +80,6 @@ func CommandGroups() []CommandGroup {
 			datacmd.OutcomesCommand(),
 			datacmd.ObservationsCommand(),
 			datacmd.ModelCommand(),
-			datacmd.DatasetCommand(),
 			datacmd.SampleCommand(),
 			reviewcmd.Command(),
 			labelcmd.Command(),
@@ -101,11 +106,12 @@ func CommandGroups() []CommandGroup {
 	}
 }
 
-// groupedHelpTemplate returns the library's help template with the commands listed by group. The library's
-// own categories are sorted alphabetically and indent commands further, which breaks scripts that read the help.
-func groupedHelpTemplate(groups []CommandGroup) string {
+// groupedHelpTemplate returns the library's help template with the commands listed by group, followed by their
+// aliases and the notes. The library's own categories are sorted alphabetically and indent commands further, which
+// breaks scripts that read the help.
+func groupedHelpTemplate(groups []CommandGroup, notes ...string) string {
 	var sections []string
-	aliases := "\n  Aliases:"
+	aliases := ""
 	for _, g := range groups {
 		section := "\n  " + g.Title + ":"
 		for _, c := range g.Commands {
@@ -116,7 +122,12 @@ func groupedHelpTemplate(groups []CommandGroup) string {
 		}
 		sections = append(sections, section)
 	}
-	return strings.Replace(cli.AppHelpTemplate, `{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(append(sections, aliases), "\n"), 1)
+	if aliases != "" {
+		sections = append(sections, "\n  Aliases:"+aliases)
+	}
+
+	commands := strings.Join(append(sections, notes...), "\n")
+	return strings.Replace(cli.AppHelpTemplate, `{{template "visibleCommandCategoryTemplate" .}}`, commands, 1)
 }
 
 // Run executes a command line and returns the exit code.
@@ -140,7 +151,7 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			"Results go to stdout, in the format set by --output; progress and notes go to stderr.\n" +
 			"Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict,\n" +
 			"6 server unavailable, 130 interrupted.",
-		CustomAppHelpTemplate: groupedHelpTemplate(groups),
+		CustomAppHelpTemplate: groupedHelpTemplate(groups[:newcomerGroups], "\n  To list all commands, run: hone help all"),
 		Flags:                 append(CommonFlags(), &cli.BoolFlag{Name: "version", Usage: "print the version, like hone version", DisableDefaultText: true}),
 		Reader:                stdin,
 		Writer:                stdout,

@@ -22,6 +22,10 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 	}
 	if len(args) > 1 && args[1] == "help" { // hone help COMMAND is hone COMMAND --help
 		args = append(append(args[:1:1], args[2:]...), "--help")
+		if args[1] == "all" { // hone help all is hone --help with every group of commands
+			app.CustomAppHelpTemplate = groupedHelpTemplate(CommandGroups())
+			args = slices.Delete(args, 1, 2)
+		}
 	}
 	// level holds the commands that the next word may name, and flags the flags of the last command that was named.
 	level, flags := app.Commands, app.Flags

@@ -29,12 +29,51 @@ func TestCLIPage(t *testing.T) {
 	readPage(t, "docs/cli.md") // applies the rules for all pages
 }
 
-// TestHelpIsGrouped checks that `hone --help` lists ten commands first, and every command under its group, in order.
-func TestHelpIsGrouped(t *testing.T) {
-	if n := len(honecli.CommandGroups()[0].Commands); n != 10 {
-		t.Errorf("the first group has %d commands: a newcomer gets ten", n)
+// TestHelpIsShort checks that the root help lists at most 15 commands, and says where the others are.
+func TestHelpIsShort(t *testing.T) {
+	commandLine := regexp.MustCompile(`(?m)^   ([a-z]+) `)
+	for _, args := range [][]string{{}, {"--help"}, {"help"}} {
+		code, help, _ := hone(t, "", args...)
+		_, section, _ := strings.Cut(help, "COMMANDS:")
+
+		var listed []string
+		for _, match := range commandLine.FindAllStringSubmatch(section, -1) {
+			listed = append(listed, match[1])
+		}
+		if code != 0 || len(listed) < 2 || len(listed) > 15 {
+			t.Fatalf("hone %q: exit code %d, and %d commands:\n%s", args, code, len(listed), help)
+		}
+		if !slices.Equal(listed[:2], []string{"init", "run"}) {
+			t.Errorf("hone %q lists %q, want init and run first", args, listed)
+		}
+		if !strings.Contains(section, "hone help all") {
+			t.Errorf("hone %q does not say where the other commands are:\n%s", args, help)
+		}
 	}
-	_, rest, _ := hone(t, "", "--help")
+}
+
+// TestEveryCommandIsOffered checks that completion and the suggestions for typos know every command, including those
+// that the root help omits.
+func TestEveryCommandIsOffered(t *testing.T) {
+	_, completions, _ := hone(t, "", "completion", "words", "--", "")
+	for _, g := range honecli.CommandGroups() {
+		for _, c := range g.Commands {
+			if !slices.Contains(strings.Fields(completions), c.Name) {
+				t.Errorf("completion does not offer %s", c.Name)
+			}
+
+			typo := c.Name + "x"
+			_, _, stderr := hone(t, "", typo)
+			if !strings.Contains(stderr, fmt.Sprintf("Did you mean %q?", c.Name)) {
+				t.Errorf("hone %s does not suggest %s: %s", typo, c.Name, stderr)
+			}
+		}
+	}
+}
+
+// TestHelpIsGrouped checks that `hone help all` lists every command under its group, in order.
+func TestHelpIsGrouped(t *testing.T) {
+	_, rest, _ := hone(t, "", "help", "all")
 	for _, g := range honecli.CommandGroups() {
 		lines := []string{"\n  " + g.Title + ":"}
 		for _, c := range g.Commands {
