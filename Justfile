@@ -59,9 +59,9 @@ assets count="10000":
 torture time="60m":
     HONE_TORTURE={{time}} go test -tags {{tags}} -timeout 3h -run 'TestTorture$' -v ./tests/integration
 
-# Do the first task on a secure cluster in network namespaces, which need root, with the leader killed; move a running cluster to TLS and to a new CA.
+# Run the guides' setup on a secure cluster in network namespaces, which need root, with the leader killed; move a running cluster to TLS and to a new CA.
 secure:
-    HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestFirstTaskOnASecureCluster|TestMigrationToTLS' -v ./tests/integration
+    HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestSetupOnASecureCluster|TestMigrationToTLS' -v ./tests/integration
 
 # Upgrade a cluster from each release, during a campaign with every built-in gate; builds the releases on first use.
 upgrades *args:

@@ -204,10 +204,7 @@ func (r *reader) shorten(campaign string) {
 // clusterPage is the page whose servers become a cluster.
 const clusterPage = "docs/operations.md"
 
-// tutorialPage explains the commands of setupPage one by one.
-const tutorialPage = "docs/first-task.md"
-
-// documentation is every page that tells what to type, except tutorialPage.
+// documentation is every page that tells what to type.
 func documentation(t *testing.T) []page {
 	t.Helper()
 	paths, err := filepath.Glob("../../docs/*.md")
@@ -216,9 +213,7 @@ func documentation(t *testing.T) []page {
 	}
 	all := []page{readPage(t, "README.md")}
 	for _, path := range paths {
-		if path = "docs/" + filepath.Base(path); path != tutorialPage {
-			all = append(all, readPage(t, path))
-		}
+		all = append(all, readPage(t, "docs/"+filepath.Base(path)))
 	}
 	return all
 }
@@ -238,7 +233,6 @@ func TestPages(t *testing.T) {
 		t.Run(filepath.Base(first.path), func(t *testing.T) {
 			t.Parallel()
 			r := newReader(t)
-			home := r.dir
 			r.reads(first)
 			if first.path != setupPage {
 				return
@@ -250,25 +244,11 @@ func TestPages(t *testing.T) {
 					r.reads(next)
 				}
 			}
-			// These two contain the setup's commands, which are not run again. They come last, so
-			// that no guide can depend on them.
-			r.dir = home
-			r.reads(readPage(t, tutorialPage))
+			// The starter's README contains the setup's commands, which are not run again. It comes last, so
+			// that no guide can depend on it.
+			r.dir = project
 			r.reads(readPage(t, "examples/python/README.md"))
 		})
-	}
-}
-
-// TestTutorialContainsTheSetup: the tutorial has all commands of the setup, in their order. TestPages runs
-// them only once, for the setup, and would not notice if the tutorial lacked one.
-func TestTutorialContainsTheSetup(t *testing.T) {
-	rest := readPage(t, tutorialPage).commands()
-	for _, line := range readPage(t, setupPage).commands() {
-		at := slices.Index(rest, line)
-		if at < 0 {
-			t.Fatalf("%s lacks %q, or has it earlier than %s does", tutorialPage, line, setupPage)
-		}
-		rest = rest[at+1:]
 	}
 }
 

@@ -13,9 +13,9 @@ import (
 	"hone/api"
 )
 
-// The first task works as written on a secure cluster whose nodes, worker and user each have a network namespace,
-// although the leader is killed during the training job. Only step 4 differs: it starts three servers.
-func TestFirstTaskOnASecureCluster(t *testing.T) {
+// The guides' setup works as written on a secure cluster whose nodes, worker and user each have a network namespace,
+// although the leader is killed during the training job. Only hone serve differs: it starts three servers.
+func TestSetupOnASecureCluster(t *testing.T) {
 	onlyForJustSecure(t)
 	network, err := newNetwork(t)
 	if err != nil {
@@ -50,7 +50,7 @@ func TestFirstTaskOnASecureCluster(t *testing.T) {
 	}
 
 	killed := ""
-	for _, b := range readPage(t, tutorialPage).blocks {
+	for _, b := range readPage(t, setupPage).blocks {
 		if b.language != "sh" || b.unchecked != "" {
 			continue
 		}
