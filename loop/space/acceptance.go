@@ -7,6 +7,11 @@ import (
 	"hone/internal/lists"
 )
 
+// Scenarios are drawn by rejection sampling: draw each factor's level, and draw again if a constraint is violated.
+// The acceptance rate is the probability that one draw is kept. Exact densities and importance weights divide by that
+// rate, so this file computes it exactly. A distribution is given as a tree of marginals, one for each factor (see
+// tree.go), and the constraints are divided into independent groups (see constraint_group.go).
+
 // maxAcceptanceWork limits the exact computation of an acceptance rate, in constraint evaluations (about one
 // second). Constraints that exceed it couple too many factors.
 const maxAcceptanceWork = 1 << 24
@@ -41,17 +46,18 @@ func (x *Feasibility) Acceptance(marginals []Marginal) (float64, error) {
 
 // countedAcceptance is like Acceptance, but adds the number of constraint evaluations to *work.
 func (x *Feasibility) countedAcceptance(marginals []Marginal, work *int) (float64, error) {
+	// Multiply the acceptance rates of the groups that do not depend on the hidden class.
 	product := 1.0
 	var classDependent []*acceptanceSum
 	for i := range x.groups {
-		a := newAcceptanceSum(x.space, &x.groups[i], marginals, work)
-		if a.dependsOnClass() {
-			classDependent = append(classDependent, a)
+		group := newAcceptanceSum(x.space, &x.groups[i], marginals, work)
+		if group.dependsOnClass() {
+			classDependent = append(classDependent, group)
 			continue
 		}
-		p := a.sum(0)
+		p := group.sum(0)
 		if *work > maxAcceptanceWork {
-			return 0, a.tooComplexError()
+			return 0, group.tooComplexError()
 		}
 		product *= p
 	}
@@ -60,22 +66,23 @@ func (x *Feasibility) countedAcceptance(marginals []Marginal, work *int) (float6
 		return product, nil
 	}
 
-	sum := 0.0
-	for k := range x.space.Classes {
-		p := LevelShare(marginals[x.space.hidden()], k)
-		for _, a := range classDependent {
+	// The other groups contribute Σ p(class) · Π p(group accepts | class).
+	overClasses := 0.0
+	for class := range x.space.Classes {
+		p := LevelShare(marginals[x.space.hidden()], class)
+		for _, group := range classDependent {
 			if p == 0 {
 				break
 			}
-			p *= a.givenClass(k)
+			p *= group.givenClass(class)
 			if *work > maxAcceptanceWork {
-				return 0, a.tooComplexError()
+				return 0, group.tooComplexError()
 			}
 		}
-		sum += float64(p) // not fused, so that importance weights are the same on any machine
+		overClasses += float64(p) // not fused, so that importance weights are the same on any machine
 	}
 
-	return product * sum, nil
+	return product * overClasses, nil
 }
 
 // Mass is the probability of a slice under the marginals, with constraints.
@@ -143,6 +150,7 @@ type acceptanceSum struct {
 	// memo[i] memoizes sums over the factors from i on, keyed by all the state that they depend on. A sum is
 	// bit-identical whichever combination computes it first.
 	memo []map[string]float64
+	// work counts constraint evaluations. Once it exceeds maxAcceptanceWork, sums are meaningless.
 	work *int
 	// hiddenClass is the class that the sum is conditional on. variants caches the sum for each of the group's
 	// variants (sets of hidden classes with equal distributions), -1 if it has not been computed.
@@ -160,6 +168,7 @@ func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *
 		memo:   make([]map[string]float64, len(g.factors)+1),
 	}
 
+	// Add up the masses of equivalent levels.
 	for i, f := range g.factors {
 		levels := NumLevels(s, f)
 		a.masses[i] = make([][]float64, len(marginals[f])/levels)
@@ -231,8 +240,10 @@ func (a *acceptanceSum) sum(depth int) float64 {
 		return p
 	}
 
+	// Sum over the values of this factor: one representative level for each equivalence class, or Absent.
 	total := 0.0
-	if masses := a.row(depth); masses == nil {
+	masses := a.row(depth)
+	if masses == nil {
 		total = a.assign(depth, Absent)
 	} else {
 		for c, rep := range a.group.reps[depth] {
@@ -251,8 +262,7 @@ func (a *acceptanceSum) sum(depth int) float64 {
 func (a *acceptanceSum) row(depth int) []float64 {
 	f := a.group.factors[depth]
 	rows := a.masses[depth]
-	when := a.space.Factors[f].When
-	if when != nil && (a.codes[when.Factor] == Absent || !when.Contains(int(a.codes[when.Factor]))) {
+	if !Present(&a.space.Factors[f], a.codes) {
 		return nil
 	}
 	if len(rows) == 1 {
@@ -271,6 +281,8 @@ func (a *acceptanceSum) assign(depth int, code Code) float64 {
 	f := a.group.factors[depth]
 	a.codes[f] = code
 	defer func() { a.codes[f] = Unknown }()
+
+	// Check the constraints whose last factor this is.
 	for _, c := range a.group.ends[depth] {
 		if a.space.Constraints[c].evaluate(a.codes) == violated {
 			return 0

@@ -7,6 +7,9 @@ import (
 	"hone/loop/sample"
 )
 
+// An asset is a stored file that a generator builds a sample from, such as a 3D model or a background image. This file
+// defines factors that draw one asset for each sample; [AssetQuery] explains how.
+
 // The levels of an asset factor that stand for all assets without a level of their own. AnyAsset is the only level
 // of a factor that names none.
 const (
@@ -65,20 +68,20 @@ func (s *Space) DrawsAssets() bool {
 // breaks the generator, is replaced by one with the same levels (C37).
 func (s *Space) AssetSlots(x Scenario, attempt int) (slots []AssetSlot) {
 	for f := range s.Factors {
-		q := s.Factors[f].Assets
-		if q == nil || q.Cells == nil {
+		query := s.Factors[f].Assets
+		if query == nil || query.Cells == nil {
 			continue
 		}
 
 		cell := s.AssetCell(f, x.Codes)
-		if cell < 0 || q.Cells[cell] == q.Cells[cell+1] {
+		if cell < 0 || query.Cells[cell] == query.Cells[cell+1] {
 			continue
 		}
 
 		// Scale the 32-bit fraction to the cell's n assets, and advance by one for each attempt.
-		n := uint64(q.Cells[cell+1] - q.Cells[cell])
+		n := uint64(query.Cells[cell+1] - query.Cells[cell])
 		offset := (uint64(x.Fractions[f])*n>>32 + uint64(attempt)) % n
-		slots = append(slots, AssetSlot{f, int(q.Cells[cell]) + int(offset)})
+		slots = append(slots, AssetSlot{f, int(query.Cells[cell]) + int(offset)})
 	}
 
 	return slots
@@ -116,30 +119,31 @@ func (s *Space) EmptyAssetCell(f int) (Slice, error) {
 	// The policy's floor gives every level a share, whatever its target.
 	uniform := make([]Marginal, NumNodes(s))
 	for node := range uniform {
-		uniform[node] = Quantise(slices.Repeat([]float64{1}, NumLevels(s, node)))
+		uniform[node] = Quantise(Ones(NumLevels(s, node)))
 		if node < len(s.Factors) && s.Factors[node].Pin != nil {
 			uniform[node] = pointMass(NumLevels(s, node), *s.Factors[node].Pin)
 		}
 	}
 
-	x := NewFeasibility(s)
-	q := s.Factors[f].Assets
+	feasibility := NewFeasibility(s)
+	query := s.Factors[f].Assets
 	for cell := range s.AssetCells(f) {
-		if q.Cells[cell] < q.Cells[cell+1] {
+		if query.Cells[cell] < query.Cells[cell+1] {
 			continue
 		}
 
 		// Decode the levels from the cell's number, reversing AssetCell.
 		var slice Slice
 		rest := cell
-		for _, m := range slices.Backward(q.Match) {
+		for _, m := range slices.Backward(query.Match) {
 			levels := len(s.Factors[m.Factor].Levels)
 			slice = slice.With(Predicate{Factor: m.Factor, Level: rest % levels})
-			rest = rest / levels
+			rest /= levels
 		}
 
 		slice = slice.With(Predicate{Factor: f, Level: rest})
-		if mass, err := x.Mass(uniform, slice); err != nil || mass > 0 {
+		mass, err := feasibility.Mass(uniform, slice)
+		if err != nil || mass > 0 {
 			return slice, err
 		}
 	}
@@ -187,7 +191,8 @@ func (s *Space) validateAssets(i int, field string) error {
 				WithRemedy("move the other factor up")
 		}
 
-		switch matched := &s.Factors[m.Factor]; {
+		matched := &s.Factors[m.Factor]
+		switch {
 		case matched.Kind == Numeric:
 			return invalid.Errorf(field+".match",
 				"factor %q is numeric, so its value is drawn, and would not be the asset's", matched.Name).
@@ -208,8 +213,9 @@ func (s *Space) validateAssets(i int, field string) error {
 	}
 
 	// Frozen cells must be ascending bounds, one more than there are cells, that end within the list.
-	if q.Cells != nil && (len(q.Cells) != cells+1 || !slices.IsSorted(q.Cells) ||
-		s.Assets == nil || int64(q.Cells[cells]) > s.Assets.Rows) {
+	ascendingBounds := len(q.Cells) == cells+1 && slices.IsSorted(q.Cells)
+	fitsList := ascendingBounds && s.Assets != nil && int64(q.Cells[cells]) <= s.Assets.Rows
+	if q.Cells != nil && !fitsList {
 		return invalid.Errorf(field, "the cells of factor %q do not fit the list of assets", f.Name)
 	}
 	return nil

@@ -18,27 +18,28 @@ type Census struct {
 // Census summarises a valid space. It returns an *Error if the constraints couple too many factors for the
 // shares to be computed.
 func (s *Space) Census() (Census, error) {
-	x := NewFeasibility(s)
+	feasibility := NewFeasibility(s)
 	target := TargetMarginals(s)
-	c := Census{Scenarios: s.Size(), Levels: make([][]float64, len(s.Factors))}
+	census := Census{Scenarios: s.Size(), Levels: make([][]float64, len(s.Factors))}
 	var err error
-	c.Target, err = x.Acceptance(target)
+	census.Target, err = feasibility.Acceptance(target)
 	if err != nil {
 		return Census{}, err
 	}
 
 	// A floor of 1 gives the uniform distribution.
-	c.Uniform, err = x.Acceptance(BaseMarginals(s, 1))
+	census.Uniform, err = feasibility.Acceptance(BaseMarginals(s, 1))
 	if err != nil {
 		return Census{}, err
 	}
 
+	// Mark the nodes that some constraint involves. A group has variants if it depends on the hidden class.
 	constrained := make([]bool, NumNodes(s))
-	for i := range x.groups {
-		for _, f := range x.groups[i].factors {
+	for i := range feasibility.groups {
+		for _, f := range feasibility.groups[i].factors {
 			constrained[f] = true
 		}
-		if x.groups[i].variant != nil {
+		if feasibility.groups[i].variant != nil {
 			constrained[s.hidden()] = true
 		}
 	}
@@ -47,14 +48,14 @@ func (s *Space) Census() (Census, error) {
 	for f := range s.Factors {
 		// Constraints that involve neither a factor nor its ancestors do not change its shares.
 		if s.unconstrained(f, constrained) {
-			c.Levels[f] = shares[f]
+			census.Levels[f] = shares[f]
 			continue
 		}
 
-		c.Levels[f] = make([]float64, len(s.Factors[f].Levels))
-		for l := range c.Levels[f] {
+		census.Levels[f] = make([]float64, len(s.Factors[f].Levels))
+		for l := range census.Levels[f] {
 			slice := Slice{{Factor: f, Level: l}}
-			c.Levels[f][l], err = x.Mass(target, slice)
+			census.Levels[f][l], err = feasibility.Mass(target, slice)
 			if err != nil {
 				return Census{}, err
 			}
@@ -70,10 +71,10 @@ func (s *Space) Census() (Census, error) {
 			return Census{}, err
 		}
 		if acceptance == 1 {
-			c.Idle = append(c.Idle, i)
+			census.Idle = append(census.Idle, i)
 		}
 	}
-	return c, nil
+	return census, nil
 }
 
 // unconstrained reports whether a node is always present and no constraint involves it or its ancestors.

@@ -7,11 +7,18 @@ import (
 	"hone/internal/lists"
 )
 
-// classDependence indexes how a space's factors depend on its hidden class. It is derived from the space alone.
+// classDependence indexes how a space's factors depend on its hidden class, a latent variable that makes them vary
+// together. A scenario's density is a sum over all classes, and this index makes that sum fast (see
+// round_class_density.go). It is derived from the space alone.
 //
 // Think of a table with a line for each class and a column for each dependent factor. An entry is the row of the
 // factor's Given that the class uses, and a prefix is the first few entries of a line. A scenario's density in a class
-// is a product along its line, so classes that share a prefix share that part of the product.
+// is a product along its line, so classes that share a prefix share that part of the product. For example:
+//
+//	line  rows   sharedPrefix  nextDistinct
+//	0     0 0 1  0             2 2 1
+//	1     0 0 2  2             2 2 2
+//	2     1 0 0  0             3 3 3
 type classDependence struct {
 	// factors lists the class-dependent factors, ascending. dependent[f] reports whether factor f is one of them.
 	factors   []int
@@ -46,7 +53,8 @@ func (s *Space) classDependence() *classDependence {
 		}
 	}
 
-	row := func(f, k int) int { return s.Factors[f].Given.Of[k] }
+	// Sort the classes by their lines.
+	row := func(f, class int) int { return s.Factors[f].Given.Of[class] }
 	slices.SortStableFunc(x.classes, func(a, b int) int {
 		for _, f := range x.factors {
 			if c := cmp.Compare(row(f, a), row(f, b)); c != 0 {
@@ -57,12 +65,14 @@ func (s *Space) classDependence() *classDependence {
 	})
 
 	// Fill in the table, and measure the prefix that each line shares with the one before it.
-	for i, k := range x.classes {
+	for i, class := range x.classes {
 		for _, f := range x.factors {
-			x.rows = append(x.rows, uint16(row(f, k)))
+			x.rows = append(x.rows, uint16(row(f, class)))
 		}
-		for i > 0 && x.sharedPrefix[i] < len(x.factors) &&
-			row(x.factors[x.sharedPrefix[i]], k) == row(x.factors[x.sharedPrefix[i]], x.classes[i-1]) {
+		for _, f := range x.factors {
+			if i == 0 || row(f, class) != row(f, x.classes[i-1]) {
+				break
+			}
 			x.sharedPrefix[i]++
 		}
 	}
@@ -86,7 +96,8 @@ func (s *Space) classDependence() *classDependence {
 // shares returns the class shares of a tree of marginals, ordered as x.classes, or nil if no marginal depends
 // on the class.
 func (x *classDependence) shares(s *Space, marginals []Marginal) []float64 {
-	if x == nil || !slices.ContainsFunc(x.factors, func(f int) bool { return len(marginals[f]) > NumLevels(s, f) }) {
+	hasSeveralRows := func(f int) bool { return len(marginals[f]) > NumLevels(s, f) }
+	if x == nil || !slices.ContainsFunc(x.factors, hasSeveralRows) {
 		return nil
 	}
 	return lists.Map(x.classes, func(k int) float64 { return LevelShare(marginals[s.hidden()], k) })

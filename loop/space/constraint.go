@@ -1,5 +1,7 @@
 package space
 
+import "slices"
+
 // Feasible reports whether a complete scenario satisfies every constraint.
 func Feasible(s *Space, codes []Code) bool {
 	for i := range s.Constraints {
@@ -61,5 +63,5 @@ func conjunction(sets []LevelSet, codes []Code) constraintState {
 
 // sets lists the level sets of both sides.
 func (c *Constraint) sets() []LevelSet {
-	return append(append([]LevelSet(nil), c.When...), c.Then...)
+	return slices.Concat(c.When, c.Then)
 }

@@ -7,6 +7,16 @@ import (
 	"hone/internal/lists"
 )
 
+// This file prepares a space's constraints for acceptanceSum (acceptance.go), which computes the probability that a
+// random scenario satisfies them by enumerating combinations of levels. Four reductions keep that enumeration small:
+//
+//   - Constraints without a factor in common are independent, and form separate groups (constraintGroups).
+//   - Levels that no constraint tells apart are enumerated as one (classifyLevels).
+//   - Factors are ordered so that partial sums can be memoized under few keys (orderFactors, indexDependencies).
+//   - Hidden classes under which a group's factors have equal distributions share one sum (findVariants).
+//
+// A factor's parents are the earlier factors that determine its presence (When) or its distribution (Given).
+
 // constraintGroup is a connected component of constraints: they share factors, directly or through the
 // factors' ancestors. factors is in the order in which acceptanceSum enumerates them. A group is derived from
 // the space alone. The hidden class is not one of the factors: several groups may depend on it, and they are
@@ -42,12 +52,13 @@ func (s *Space) constraintGroups() []constraintGroup {
 		return f
 	}
 	union := func(a, b int) { // the root of a group is its first factor
-		a, b = find(a), find(b)
+		a = find(a)
+		b = find(b)
 		root[max(a, b)] = min(a, b)
 	}
-	involved := make([]bool, len(s.Factors))
 
 	// A factor's parents determine its presence and its distribution, so they join its group.
+	involved := make([]bool, len(s.Factors))
 	var involve func(f int)
 	involve = func(f int) {
 		if involved[f] {
@@ -106,6 +117,7 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 		signatures[f] = make([][]byte, len(s.Factors[f].Levels))
 	}
 
+	// mark appends a digit to the signature of each level of the set's factor: whether the set contains the level.
 	mark := func(set *LevelSet) {
 		signature := signatures[set.Factor]
 		for l := range signature {
@@ -133,9 +145,10 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 		}
 	}
 
+	// Number the distinct signatures. The first level with a signature represents its class.
 	for _, f := range g.factors {
 		class := make([]int, len(s.Factors[f].Levels))
-		reps := []int(nil)
+		var reps []int
 		classOf := make(map[string]int)
 		for l, signature := range signatures[f] {
 			c, ok := classOf[string(signature)]
@@ -183,14 +196,17 @@ func (g *constraintGroup) orderFactors(s *Space) {
 	// unplaced[i] is how many of i's neighbours have yet to be placed.
 	unplaced := lists.Map(adjacent, func(row []bool) int { return lists.Count(row, func(is bool) bool { return is }) })
 	placed := make([]bool, len(adjacent))
+
+	// logSize is the logarithm of a factor's number of cases: its equivalence classes, and being absent.
 	logSize := func(i int) float64 { return math.Log(float64(len(g.reps[i]) + 1)) }
+	isUnplaced := func(f int) bool { return !placed[position[f]] }
+
 	ordered := constraintGroup{constraints: g.constraints}
 	for range g.factors {
 		best := -1
 		minCost := math.Inf(1)
 		for i, f := range g.factors {
-			if placed[i] ||
-				slices.ContainsFunc(s.parents(f), func(parent int) bool { return !placed[position[parent]] }) {
+			if placed[i] || slices.ContainsFunc(s.parents(f), isUnplaced) {
 				continue
 			}
 
@@ -234,8 +250,9 @@ func (g *constraintGroup) indexDependencies(s *Space) {
 
 	g.live = make([][]int, len(g.factors)+1)
 	g.parents = make([][]int, len(g.factors)+1)
-
 	g.ends = make([][]int, len(g.factors))
+
+	// A constraint is live at every depth up to that of its last factor.
 	for _, c := range g.constraints {
 		last := 0
 		for _, set := range s.Constraints[c].sets() {
@@ -247,15 +264,16 @@ func (g *constraintGroup) indexDependencies(s *Space) {
 		g.ends[last] = append(g.ends[last], c)
 	}
 
-	last := make([]int, len(s.Factors)) // the position of the last factor that depends on each
+	// A factor is listed in parents at every depth after its own, up to that of its last child.
+	lastChild := make([]int, len(s.Factors))
 	for i, f := range g.factors {
 		for _, parent := range s.parents(f) {
-			last[parent] = max(last[parent], i)
+			lastChild[parent] = max(lastChild[parent], i)
 		}
 	}
 
 	for i, f := range g.factors {
-		for j := i + 1; j <= last[f]; j++ {
+		for j := i + 1; j <= lastChild[f]; j++ {
 			g.parents[j] = append(g.parents[j], f)
 		}
 	}
@@ -276,17 +294,17 @@ func (g *constraintGroup) findVariants(s *Space) {
 	}
 
 	variantOf := make(map[string]int)
-	for k := range s.Classes {
+	for class := range s.Classes {
 		var key []byte
-		for _, of := range rows {
-			key = append(key, byte(of[k]), byte(of[k]>>8))
+		for _, rowOfClass := range rows {
+			key = append(key, byte(rowOfClass[class]), byte(rowOfClass[class]>>8))
 		}
 
 		v, ok := variantOf[string(key)]
 		if !ok {
 			v = len(g.variantReps)
 			variantOf[string(key)] = v
-			g.variantReps = append(g.variantReps, k)
+			g.variantReps = append(g.variantReps, class)
 		}
 		g.variant = append(g.variant, v)
 	}

@@ -56,6 +56,7 @@ func (d *Derived) level(codes []Code) Code {
 	return resolve(d.Otherwise)
 }
 
+// validateDerived checks derived label i: its name, its levels, its rules and its default level.
 func (s *Space) validateDerived(i int, columns columnNames) error {
 	d := &s.Derived[i]
 	field := invalid.Index("derived", i)

@@ -9,6 +9,13 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file detects drift: a difference between the target, which is the distribution that a space declares for
+// deployment, and what is observed there. The tests may be repeated after every observation without raising the false
+// alarm rate. Each yields an e-value, here called evidence: if the target is correct, it ever reaches x with a
+// probability of at most 1/x. So evidence of 1/α is significant at level α.
+//
+// This file tests single factors. drift_pairs.go tests pairs and slices, and drift_target.go updates the target.
+
 // Sighting counts the observations of one factor value in deployment.
 type Sighting struct {
 	Factor int
@@ -28,6 +35,7 @@ type Drift struct {
 // FactorDrift is the comparison of one factor, among the scenarios in which it is present.
 type FactorDrift struct {
 	Factor int
+	// Things is the number of independent units observed, as in Sighting.
 	Things float64
 	// Evidence is an anytime-valid measure against the target: if the target is correct, the probability that
 	// any factor's Evidence ever reaches x is at most 1/x. It may be infinite.
@@ -123,6 +131,15 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 		}
 	}
 
+	// The evidence is that of the stronger test, each weighted by its part of the false alarm probability. The ratio is
+	// corrected for the number of factors, and the p-value for all levels and both directions (Bonferroni).
+	evidence := func(ratio, pValue float64) float64 {
+		fromRatio := ratioWeight * ratio / float64(len(s.Factors))
+		fromDeviation := (1 - ratioWeight) / max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64)
+		return max(fromRatio, fromDeviation)
+	}
+	const minEvidence = 1 / (factorAlphaShare * driftAlpha)
+
 	var out Drift
 	for f := range s.Factors {
 		d, ratio, pValue := s.driftOf(f, target[f], sightings)
@@ -130,19 +147,14 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 			continue
 		}
 
-		// The evidence is that of the stronger test, each weighted by its part of the false alarm probability. The
-		// ratio is corrected for the number of factors, and the p-value for all levels and both directions
-		// (Bonferroni).
-		d.Evidence = max(ratioWeight*ratio/float64(len(s.Factors)),
-			(1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64))
-		d.Drifted = d.Evidence >= 1/(factorAlphaShare*driftAlpha) && d.Effect >= minDriftEffect
+		d.Evidence = evidence(ratio, pValue)
+		d.Drifted = d.Evidence >= minEvidence && d.Effect >= minDriftEffect
 
 		// If there are new values, test again without them, to see whether they are the only cause.
 		if d.Drifted && len(d.New) > 0 {
-			levels, ratio, _ := s.driftOf(f, target[f], slices.DeleteFunc(slices.Clone(sightings),
-				func(v Sighting) bool { return v.Factor != f || s.Factors[f].Held(v.Value) < 0 }))
-			d.OnlyNew = levels.Effect < minDriftEffect || max(ratioWeight*ratio/float64(len(s.Factors)),
-				(1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64)) < 1/(factorAlphaShare*driftAlpha)
+			hasLevel := func(v Sighting) bool { return v.Factor == f && s.Factors[f].Held(v.Value) >= 0 }
+			withoutNew, ratio, _ := s.driftOf(f, target[f], lists.Filter(sightings, hasLevel))
+			d.OnlyNew = withoutNew.Effect < minDriftEffect || evidence(ratio, pValue) < minEvidence
 		}
 		out.Factors = append(out.Factors, d)
 	}
@@ -155,7 +167,7 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 // level gets a minimum, so that larger shifts can be detected earlier.
 func levelAlpha(share float64) float64 {
 	const shift = .05
-	const z90 = 1.2816
+	const z90 = 1.2816 // the standard normal's 90th percentile
 	const minAlpha = 1e-4
 	signal := shift * math.Sqrt(driftHorizon/max(share*(1-share), 1e-9))
 	return max(minAlpha, math.Erfc((signal-z90)/math.Sqrt2)/2)
@@ -223,7 +235,7 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 	return d, ratio, deviationP(expectedCounts, shares, expected)
 }
 
-// addNew counts a value that the factor has no level for.
+// addNew counts a value that the factor has no level for. Numbers beyond the same end of its range are pooled.
 func (d *FactorDrift) addNew(factor *Factor, v Sighting) {
 	if x, err := strconv.ParseFloat(v.Value, 64); err == nil && factor.Beyond(x) != "" {
 		v.Value = factor.Beyond(x)
@@ -253,8 +265,9 @@ func stabilityIndex(counts, shares []float64, n float64) (index float64) {
 func deviationP(counts, shares []float64, n float64) float64 {
 	smallest := math.Inf(1)
 	for l, p := range shares {
-		smallest = min(smallest, min(statistics.Stray(counts[l], n, p, driftHorizon),
-			statistics.Stray(n-counts[l], n, 1-p, driftHorizon))/levelAlpha(p))
+		ofLevel := statistics.Stray(counts[l], n, p, driftHorizon)
+		ofOthers := statistics.Stray(n-counts[l], n, 1-p, driftHorizon)
+		smallest = min(smallest, min(ofLevel, ofOthers)/levelAlpha(p))
 	}
 	return smallest
 }
@@ -270,11 +283,14 @@ func dirichletRatio(counts, shares []float64, n float64) float64 {
 	joint := logGamma(driftConcentration) - logGamma(driftConcentration+n)
 	perLevel := 0.0
 	for l, p := range shares {
-		x := counts[l]
-		joint += logGamma(driftConcentration*p+x) - logGamma(driftConcentration*p) - x*math.Log(p)
-		ratio := statistics.LogBeta(driftConcentration*p+x, driftConcentration*(1-p)+n-x) -
-			statistics.LogBeta(driftConcentration*p, driftConcentration*(1-p)) - x*math.Log(p) - (n-x)*math.Log1p(-p)
-		perLevel += math.Exp(ratio) / float64(len(shares))
+		count := counts[l]
+		joint += logGamma(driftConcentration*p+count) - logGamma(driftConcentration*p) - count*math.Log(p)
+
+		// The beta-binomial likelihood of this level against all others, divided by the binomial likelihood.
+		posterior := statistics.LogBeta(driftConcentration*p+count, driftConcentration*(1-p)+n-count)
+		prior := statistics.LogBeta(driftConcentration*p, driftConcentration*(1-p))
+		logRatio := posterior - prior - count*math.Log(p) - (n-count)*math.Log1p(-p)
+		perLevel += math.Exp(logRatio) / float64(len(shares))
 	}
 	return jointWeight*math.Exp(joint) + (1-jointWeight)*perLevel
 }
@@ -290,9 +306,10 @@ func unexpectedRatio(unexpected, n float64) float64 {
 		30 * unexpectedShare,
 		90 * unexpectedShare,
 	}
-	return lists.SumOf(shares, func(p float64) float64 {
+	sum := lists.SumOf(shares, func(p float64) float64 {
 		return math.Exp(unexpected*math.Log(p/unexpectedShare) + (n-unexpected)*math.Log((1-p)/(1-unexpectedShare)))
-	}) / float64(len(shares))
+	})
+	return sum / float64(len(shares))
 }
 
 func logGamma(x float64) float64 {

@@ -12,7 +12,7 @@ import (
 // can have only one such parent; skipped lists the drifted pairs that were not applied. It returns an *Error if
 // there is no drift that a target can express.
 func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, skipped []PairDrift, err error) {
-	pairs = slices.DeleteFunc(slices.Clone(pairs), func(p PairDrift) bool { return !p.Drifted })
+	pairs = lists.Filter(pairs, func(p PairDrift) bool { return p.Drifted })
 	lists.SortByDescending(pairs, func(p PairDrift) float64 { return p.divergence() })
 
 	fitted := *s
@@ -85,27 +85,29 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 	// overall is the child's shares regardless of the parent: the observed ones, shrunk towards the target.
 	overall := make([]float64, len(f.Levels))
 	for _, c := range pair.Cells {
-		overall[c.Levels[1]] += (c.Observed*pair.Things +
-			c.Target*targetPseudoCount) / (pair.Things + targetPseudoCount)
+		count := c.Observed*pair.Things + c.Target*targetPseudoCount
+		overall[c.Levels[1]] += count / (pair.Things + targetPseudoCount)
 	}
 
 	// Each row is the observed counts at one level of the parent, plus pseudo-observations distributed as overall. A
 	// combination that has no mass even under the uniform distribution (floor 1) is forbidden.
 	rows := lists.Tabulate(NumLevels(s, parent), func(int) []float64 { return make([]float64, len(f.Levels)) })
 	unpinned := s.unpinned()
-
 	x := NewFeasibility(unpinned)
 	uniform := BaseMarginals(unpinned, 1)
 	for _, c := range pair.Cells {
-		mass, err := x.Mass(uniform, Slice{{Factor: parent, Level: c.Levels[0]}, {Factor: child, Level: c.Levels[1]}})
+		parentLevel := c.Levels[0]
+		childLevel := c.Levels[1]
+		mass, err := x.Mass(uniform, Slice{{Factor: parent, Level: parentLevel}, {Factor: child, Level: childLevel}})
 		if err != nil {
 			return nil, err
 		}
 		if mass > 0 {
-			rows[c.Levels[0]][c.Levels[1]] = c.Observed*pair.Things + overall[c.Levels[1]]*targetPseudoCount
+			rows[parentLevel][childLevel] = c.Observed*pair.Things + overall[childLevel]*targetPseudoCount
 		}
 	}
 
+	// Store the rows, except at levels of the parent where the child is absent.
 	for l, row := range rows {
 		if f.When != nil && f.When.Factor == parent && !f.When.Contains(l) {
 			f.Given.Of = append(f.Given.Of, None)
@@ -130,14 +132,14 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 // (Given).
 func (s *Space) SameButDependence(other *Space) bool {
 	independent := func(s *Space) *Space {
-		b := *s
-		b.Factors = slices.Clone(s.Factors)
-		for f := range b.Factors {
-			if g := b.Factors[f].Given; g != nil && g.Factor != Hidden {
-				b.Factors[f].Given = nil
+		stripped := *s
+		stripped.Factors = slices.Clone(s.Factors)
+		for f := range stripped.Factors {
+			if g := stripped.Factors[f].Given; g != nil && g.Factor != Hidden {
+				stripped.Factors[f].Given = nil
 			}
 		}
-		return &b
+		return &stripped
 	}
 	return independent(s).SameButTarget(independent(other))
 }

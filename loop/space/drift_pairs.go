@@ -8,6 +8,8 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file extends the drift tests of drift.go, which explains their evidence, to pairs of factors and to slices.
+
 // Presence is a slice's frequency: Count items in the slice, out of Of items for which all of the slice's
 // factors are known.
 type Presence struct{ Count, Of float64 }
@@ -92,14 +94,18 @@ func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 	tables := make(map[[2]int][]float64)
 	var pairs [][2]int
 	for _, p := range sightings {
+		height := len(s.Factors[p.Factors[0]].Levels)
+		width := len(s.Factors[p.Factors[1]].Levels)
 		if tables[p.Factors] == nil {
 			pairs = append(pairs, p.Factors)
-			tables[p.Factors] = make([]float64, len(s.Factors[p.Factors[0]].Levels)*len(s.Factors[p.Factors[1]].Levels))
+			tables[p.Factors] = make([]float64, height*width)
 		}
-		tables[p.Factors][p.Levels[0]*len(s.Factors[p.Factors[1]].Levels)+p.Levels[1]] += p.Things
+		tables[p.Factors][p.Levels[0]*width+p.Levels[1]] += p.Things
 	}
 
 	numPairs := float64(len(s.Factors)*(len(s.Factors)-1)) / 2
+
+	// Measure the work of one acceptance computation, to know how many pairs can be afforded.
 	workPerMass := 0
 	workLeft := pairWork
 	if _, err := x.countedAcceptance(target, &workPerMass); err != nil {
@@ -166,10 +172,10 @@ func (t *pairTable) drift() (d PairDrift) {
 
 	for cell, share := range t.shares {
 		d.Cells = append(d.Cells, PairCell{
-			[2]int{cell / t.width, cell % t.width},
-			share,
-			t.counts[cell] / d.Things,
-			explained[cell],
+			Levels:    [2]int{cell / t.width, cell % t.width},
+			Target:    share,
+			Observed:  t.counts[cell] / d.Things,
+			Explained: explained[cell],
 		})
 	}
 
@@ -202,8 +208,8 @@ func (t *pairTable) fitted(n float64) []float64 {
 	for range fitIterations {
 		// Scale each row, then each column, to its observed sum. A line is a row or a column.
 		for _, axis := range []struct{ count, lineStride, cellStride int }{
-			{height, t.width, 1},
-			{t.width, 1, t.width},
+			{count: height, lineStride: t.width, cellStride: 1},
+			{count: t.width, lineStride: 1, cellStride: t.width},
 		} {
 			for line := range axis.count {
 				observedSum := 0.0

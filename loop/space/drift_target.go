@@ -26,7 +26,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	}
 
 	next := *s
-	next.Factors = append([]Factor(nil), s.Factors...)
+	next.Factors = slices.Clone(s.Factors)
 	next.Classes = append([]float64(nil), s.Classes...)
 	var refitted []*FactorDrift
 	hasConditional := false
@@ -44,21 +44,24 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	for i := range d.Factors {
 		f := &d.Factors[i]
 		factor := &next.Factors[f.Factor]
-		switch g := factor.Given; {
-		case g != nil && (f.Drifted ||
-			changed[s.parentNode(f.Factor)]): // a moved parent would shift it away from the observed shares
+		g := factor.Given
+		// If a factor's parent moves, the factor would move away from its observed shares, so it is refitted too.
+		parentMoved := g != nil && changed[s.parentNode(f.Factor)]
+		switch {
+		case g != nil && (f.Drifted || parentMoved):
 			factor.Given = &Given{Factor: g.Factor, Of: slices.Clone(g.Of), Rows: lists.Map(g.Rows, slices.Clone)}
 			hasConditional = true
-			refitted = append(refitted, f)
-			changed[f.Factor] = true
 		case f.Drifted:
-			factor.Levels = append([]Level(nil), factor.Levels...)
+			factor.Levels = slices.Clone(factor.Levels)
 			for l := range factor.Levels {
 				factor.Levels[l].Target = f.Levels[l].Next
 			}
-			refitted = append(refitted, f)
-			changed[f.Factor] = true
+		default:
+			continue
 		}
+
+		refitted = append(refitted, f)
+		changed[f.Factor] = true
 	}
 
 	if len(refitted) == 0 && len(onlyNew) > 0 {
@@ -78,7 +81,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	const iterations = 20
 	for range iterations {
 		if len(s.Constraints) == 0 && !hasConditional {
-			break
+			break // the shares that were set above are exact
 		}
 
 		shares, err := next.TargetShares()
@@ -118,6 +121,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 // hidden class, the class shares are reweighted accordingly.
 func (s *Space) scaleTarget(f int, scale []float64) {
 	if g := s.Factors[f].Given; g != nil && g.Factor == Hidden {
+		// By Bayes' rule, a class's share is multiplied by the total of its row after scaling.
 		sum := 0.0
 		for k, row := range g.Of {
 			if row >= 0 {
@@ -200,7 +204,7 @@ func roundShares(shares []float64) {
 			units = max(units, 1)
 		}
 		shares[l] = units / precision
-		remainder = remainder - units
+		remainder -= units
 		if shares[l] > shares[largest] {
 			largest = l
 		}
@@ -212,30 +216,30 @@ func roundShares(shares []float64) {
 // If so, a scenario has the same codes in both.
 func (s *Space) SameButTarget(other *Space) bool {
 	stripped := func(s *Space) Space {
-		b := *s
-		b.Version = 0
-		b.Owner = ""
-		b.Description = ""
-		b.Approve = ""
-		b.Visibility = ""
-		b.Factors = append([]Factor(nil), s.Factors...)
-		b.Classes = make([]float64, len(s.Classes))
+		bare := *s
+		bare.Version = 0
+		bare.Owner = ""
+		bare.Description = ""
+		bare.Approve = ""
+		bare.Visibility = ""
+		bare.Factors = slices.Clone(s.Factors)
+		bare.Classes = make([]float64, len(s.Classes))
 
-		for f := range b.Factors {
-			b.Factors[f].Levels = append([]Level(nil), b.Factors[f].Levels...)
-			for l := range b.Factors[f].Levels {
-				b.Factors[f].Levels[l].Target = 0
+		for f := range bare.Factors {
+			bare.Factors[f].Levels = slices.Clone(bare.Factors[f].Levels)
+			for l := range bare.Factors[f].Levels {
+				bare.Factors[f].Levels[l].Target = 0
 			}
 
-			if g := b.Factors[f].Given; g != nil {
+			if g := bare.Factors[f].Given; g != nil {
 				// Keep only whether there is a row.
-				b.Factors[f].Given = &Given{
+				bare.Factors[f].Given = &Given{
 					Factor: g.Factor,
 					Of:     lists.Map(g.Of, func(row int) int { return min(row, 0) }),
 				}
 			}
 		}
-		return b
+		return bare
 	}
 
 	return reflect.DeepEqual(stripped(s), stripped(other))

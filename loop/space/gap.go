@@ -36,40 +36,38 @@ const (
 // missing counts are taken as 0.
 func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Represented, error) {
 	type pair [2]int // factors; the second is -1 for a level alone
-	factorsOf := func(slice Slice) pair {
-		if len(slice) == 1 {
-			return pair{slice[0].Factor, -1}
-		}
-		return pair{slice[0].Factor, slice[1].Factor}
+	type table struct {
+		// byLevels holds the counts by the levels of the pair's factors. For a level alone, the second code is 0.
+		byLevels map[[2]Code]Represented
+		// The denominators that all combinations of the pair's levels share.
+		observed, made, evaluated float64
 	}
 
-	// Index the counts by their factors, and then by their levels. totals holds the denominators (Of) of each pair.
-	totals := make(map[pair]*Represented)
+	// Sort the counts into a table for each pair.
 	var pairs []pair
-	countsOf := make(map[pair]map[[2]Code]Represented)
-	key := func(slice Slice) (k [2]Code) {
-		for i, p := range slice {
-			k[i] = Code(p.Level)
-		}
-		return k
-	}
-
+	tables := make(map[pair]*table)
+	isPinned := func(p Predicate) bool { return s.Factors[p.Factor].Pin != nil }
 	for _, c := range counts {
-		factors := factorsOf(c.Slice)
-		if ContradictedPin(s, c.Slice) != nil || s.Factors[factors[0]].Pin != nil ||
-			(factors[1] >= 0 && s.Factors[factors[1]].Pin != nil) {
+		if slices.ContainsFunc(c.Slice, isPinned) {
 			continue // a pinned factor is held constant on purpose
 		}
 
-		if totals[factors] == nil {
-			pairs = append(pairs, factors)
-			totals[factors] = new(Represented)
-			countsOf[factors] = make(map[[2]Code]Represented)
+		factors := pair{-1, -1}
+		var levels [2]Code
+		for i, p := range c.Slice {
+			factors[i] = p.Factor
+			levels[i] = Code(p.Level)
 		}
-		countsOf[factors][key(c.Slice)] = c
-		t := totals[factors]
-		t.Observed.Of, t.Made.Of, t.Evaluated.Of = max(t.Observed.Of,
-			c.Observed.Of), max(t.Made.Of, c.Made.Of), max(t.Evaluated.Of, c.Evaluated.Of)
+
+		if tables[factors] == nil {
+			pairs = append(pairs, factors)
+			tables[factors] = &table{byLevels: make(map[[2]Code]Represented)}
+		}
+		t := tables[factors]
+		t.byLevels[levels] = c
+		t.observed = max(t.observed, c.Observed.Of)
+		t.made = max(t.made, c.Made.Of)
+		t.evaluated = max(t.evaluated, c.Evaluated.Of)
 	}
 
 	drawn, err := s.unpinned().Draw(nil, gapDraws, 1)
@@ -79,6 +77,8 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 
 	var gaps []Represented
 	for _, factors := range pairs {
+		t := tables[factors]
+
 		// Estimate the target share of each combination of the pair's levels from the drawn scenarios.
 		target := make(map[[2]Code]float64)
 		for i := range drawn {
@@ -92,13 +92,13 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 		}
 
 		// Also examine the combinations that were counted but never drawn.
-		for codes := range countsOf[factors] {
+		for codes := range t.byLevels {
 			target[codes] += 0
 		}
 
 		// A combination is a gap if its share falls short even of a lower confidence bound of its share of deployment.
 		for codes, share := range target {
-			r, ok := countsOf[factors][codes]
+			r, ok := t.byLevels[codes]
 			if !ok {
 				r.Slice = Slice{{Factor: factors[0], Level: int(codes[0])}}
 				if factors[1] >= 0 {
@@ -106,20 +106,26 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 				}
 			}
 
-			r.Observed.Of, r.Made.Of, r.Evaluated.Of = totals[factors].Observed.Of, totals[factors].Made.Of, totals[factors].Evaluated.Of
+			r.Observed.Of = t.observed
+			r.Made.Of = t.made
+			r.Evaluated.Of = t.evaluated
 			r.Deployment = r.Deployed(share)
+
 			lowerBound := r.Deployment
 			if r.Observed.Of > 0 {
 				lowerBound, _ = statistics.Wilson(r.Observed.Count+targetPseudoCount*share,
 					r.Observed.Of+targetPseudoCount)
 			}
-			if lowerBound >= minDeployedShare &&
-				(r.Made.fallsShortOf(lowerBound*unboosted) || r.Evaluated.fallsShortOf(lowerBound)) {
+			if lowerBound < minDeployedShare {
+				continue
+			}
+			if r.Made.fallsShortOf(lowerBound*unboosted) || r.Evaluated.fallsShortOf(lowerBound) {
 				gaps = append(gaps, r)
 			}
 		}
 	}
 
+	// shortfall is how much share a slice lacks: in the training samples or the evaluated examples, whichever is more.
 	shortfall := func(r *Represented) float64 {
 		deficit := 0.0
 		if r.Made.Of > 0 {
@@ -138,12 +144,10 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 
 	// Levels come first, so this omits the pairs that contain a listed level.
 	var out []Represented
-	for i := range gaps {
-		r := &gaps[i]
-		if !slices.ContainsFunc(out, func(o Represented) bool {
-			return r.Slice.Within(o.Slice) || o.Slice.Within(r.Slice)
-		}) {
-			out = append(out, *r)
+	for _, gap := range gaps {
+		nested := func(r Represented) bool { return gap.Slice.Within(r.Slice) || r.Slice.Within(gap.Slice) }
+		if !slices.ContainsFunc(out, nested) {
+			out = append(out, gap)
 		}
 	}
 	return out, nil

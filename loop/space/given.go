@@ -15,7 +15,11 @@ const (
 )
 
 // Given is a conditional probability table: it makes a factor's shares depend on the level of an earlier
-// factor or on the space's hidden class. The target and every base are thus trees of p(child | parent).
+// factor or on the space's hidden class, a latent variable that lets several factors vary together. The target and
+// every base are thus trees of p(child | parent).
+//
+// For example, if light depends on weather (clear, rain, fog), Rows {{0.1, 0.9}, {0.6, 0.4}} with Of {0, 1, 1} gives
+// light the first distribution in clear weather, and the second in rain and fog.
 type Given struct {
 	// Factor is the index of the parent factor, or Hidden.
 	Factor int `json:"factor"`
@@ -72,7 +76,7 @@ func (s *Space) parents(f int) []int {
 		parents = append(parents, when.Factor)
 	}
 	g := s.Factors[f].Given
-	if g != nil && g.Factor != Hidden && (len(parents) == 0 || parents[0] != g.Factor) {
+	if g != nil && g.Factor != Hidden && !slices.Contains(parents, g.Factor) {
 		parents = append(parents, g.Factor)
 	}
 	return parents
@@ -144,6 +148,7 @@ func (s *Space) validateGiven(i int, field string) error {
 			len(g.Of), parentName, NumLevels(s, s.parentNode(i)))
 	}
 
+	// The tables of all factors so far count towards one limit.
 	size := 0
 	for _, other := range s.Factors[:i+1] {
 		if other.Given != nil {
@@ -170,7 +175,8 @@ func (s *Space) validateGiven(i int, field string) error {
 	// Every level of the parent needs a row, unless the factor is absent at that level.
 	for l, r := range g.Of {
 		absent := f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l)
-		if r < None || r >= len(g.Rows) || (r == None && !absent) {
+		hasRow := r >= 0 && r < len(g.Rows)
+		if !hasRow && (r != None || !absent) {
 			return invalid.Errorf(invalid.Index(field+".of", l), "factor %q has no row for level %d of %s",
 				f.Name, l, parentName)
 		}
@@ -206,8 +212,8 @@ func PresentWith(s *Space, g int, f *Factor) bool {
 	return false
 }
 
-// validateSticky rejects a sticky factor whose parent may change within a block of samples that share the
-// factor's value.
+// validateSticky rejects a sticky factor, which keeps its value over a block of consecutive samples, if its parent may
+// change within such a block.
 func (s *Space) validateSticky(i int, field string) error {
 	f := &s.Factors[i]
 	if f.Sticky <= 1 || f.Pin != nil {
@@ -215,19 +221,20 @@ func (s *Space) validateSticky(i int, field string) error {
 	}
 
 	// The parent is constant within a block if it is pinned, or if its own blocks are a multiple of the factor's.
-	g := s.parentNode(i)
-	if (g != s.hidden() && s.Factors[g].Pin != nil) || Stickiness(s, g)%f.Sticky == 0 {
+	parent := s.parentNode(i)
+	pinned := parent != s.hidden() && s.Factors[parent].Pin != nil
+	if pinned || Stickiness(s, parent)%f.Sticky == 0 {
 		return nil
 	}
 
-	if g == s.hidden() {
+	if parent == s.hidden() {
 		return invalid.Errorf(field, "sticky factors that depend on the class have incompatible block sizes %d and %d",
-			f.Sticky, Stickiness(s, g)).
+			f.Sticky, Stickiness(s, parent)).
 			WithRemedy("the largest sticky value must be a multiple of all the others")
 	}
 	return invalid.Errorf(field, "factor %q is sticky over %d samples, but depends on factor %q, which is not",
-		f.Name, f.Sticky, s.Factors[g].Name).
-		WithRemedy("make %q sticky as well, by %d or a multiple", s.Factors[g].Name, f.Sticky)
+		f.Name, f.Sticky, s.Factors[parent].Name).
+		WithRemedy("make %q sticky as well, by %d or a multiple", s.Factors[parent].Name, f.Sticky)
 }
 
 // Stickiness returns the number of consecutive samples that share a node's value. The hidden class is as sticky as

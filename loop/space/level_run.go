@@ -62,7 +62,8 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 
 	// A run of numeric bins, written as the interval "[low,high)".
 	inner, ok := strings.CutPrefix(text, "[")
-	if ok && f.Kind == Numeric && strings.HasSuffix(text, ")") && strings.Count(text, ",") == 1 {
+	isInterval := ok && strings.HasSuffix(text, ")") && strings.Count(text, ",") == 1
+	if isInterval && f.Kind == Numeric {
 		first, last, _ := strings.Cut(strings.TrimSuffix(inner, ")"), ",")
 		low := f.binWithEdge(strings.TrimSpace(first), lowEdge)
 		high := f.binWithEdge(strings.TrimSpace(last), highEdge)
@@ -148,7 +149,7 @@ func (f *Factor) validateRun(field string, p Predicate) error {
 			WithRemedy("leave the factor out")
 	}
 
-	// A level may have the same name as a run of others.
+	// A level may have the same name as a run of others, so check that the run's text parses back to the same run.
 	oneFactor := Space{Factors: []Factor{*f}}
 	q, err := oneFactor.Predicate(field, 0, f.Spell(p))
 	if err != nil || q.Level != p.Level || q.Run != p.Run {

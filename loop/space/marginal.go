@@ -9,6 +9,15 @@ import (
 	"hone/internal/lists"
 )
 
+// Marginal is the distribution of a factor's levels among the scenarios in which it is present, as cumulative
+// 32-bit thresholds: level l has the mass (m[l]-m[l-1])/2^32, and the last entry is 2^32. If the factor
+// depends on another factor or on the class (Given), the marginal concatenates one row of thresholds for each
+// of Given.Rows, or has a single row that applies to all of them.
+type Marginal []uint64
+
+// Whole is probability 1 in fixed point: the total mass of a marginal, and of a mixture's shares.
+const Whole = 1 << 32
+
 // Quantise turns weights, which are >= 0 and not all zero, into cumulative 32-bit
 // thresholds. A positive weight gets a positive mass.
 func Quantise(weights []float64) Marginal {
@@ -57,8 +66,8 @@ func LevelMass(m Marginal, level int) uint64 {
 // LevelShare is the mass of a level as a fraction.
 func LevelShare(m Marginal, level int) float64 { return float64(LevelMass(m, level)) / Whole }
 
-// InverseCDF is the inverse CDF: it returns the level that u falls into, and u's position within that level as a
-// 32-bit fraction.
+// InverseCDF returns the level that a uniform variate u falls into, and u's position within that level as a 32-bit
+// fraction.
 func InverseCDF(m Marginal, u uint32) (level int, fraction uint32) {
 	level = sort.Search(len(m), func(l int) bool { return uint64(u) < m[l] })
 	low := m[level] - LevelMass(m, level)
@@ -103,12 +112,3 @@ func (m Marginal) massOf(set *LevelSet) uint64 {
 }
 
 func (m Marginal) valid() bool { return len(m) > 0 && slices.IsSorted(m) && m[len(m)-1] == Whole }
-
-// Marginal is the distribution of a factor's levels among the scenarios in which it is present, as cumulative
-// 32-bit thresholds: level l has the mass (m[l]-m[l-1])/2^32, and the last entry is 2^32. If the factor
-// depends on another factor or on the class (Given), the marginal concatenates one row of thresholds for each
-// of Given.Rows, or has a single row that applies to all of them.
-type Marginal []uint64
-
-// Whole is probability 1 in fixed point: the total mass of a marginal, and of a mixture's shares.
-const Whole = 1 << 32

@@ -1,8 +1,12 @@
 package space
 
-import "hone/internal/invalid"
+import (
+	"slices"
 
-// PinnedLevels lists every pinned factor with its level.
+	"hone/internal/invalid"
+)
+
+// PinnedLevels lists every pinned factor with its level. A pinned factor has that level in all generated samples.
 func PinnedLevels(s *Space) Slice {
 	var pins Slice
 	for f := range s.Factors {
@@ -26,7 +30,7 @@ func ContradictedPin(s *Space, slice Slice) *Predicate {
 // unpinned returns a copy of the space without pins.
 func (s *Space) unpinned() *Space {
 	free := *s
-	free.Factors = append([]Factor(nil), s.Factors...)
+	free.Factors = slices.Clone(s.Factors)
 	for f := range free.Factors {
 		free.Factors[f].Pin = nil
 	}
@@ -40,7 +44,7 @@ func Holding(s *Space, hold Slice) *Space {
 		return s
 	}
 	held := *s
-	held.Factors = append([]Factor(nil), s.Factors...)
+	held.Factors = slices.Clone(s.Factors)
 	for _, p := range hold {
 		held.Factors[p.Factor].Pin = new(p.Level)
 	}

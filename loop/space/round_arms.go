@@ -32,9 +32,8 @@ func (r *Round) marginals() [][]Marginal {
 	if r.Canary != nil {
 		optional = append(optional, r.Canary.Base, r.Canary.Curriculum)
 	}
-	return append([][]Marginal{r.Base, r.Target}, lists.Filter(optional, func(m []Marginal) bool {
-		return m != nil
-	})...)
+	present := lists.Filter(optional, func(m []Marginal) bool { return m != nil })
+	return append([][]Marginal{r.Base, r.Target}, present...)
 }
 
 // marginalsOf returns the marginals that a component is drawn over, or nil if the round lacks them.
@@ -94,19 +93,21 @@ func (r *Round) Arm(canary bool) *Round {
 	arm.Components = nil
 	arm.Effective = 0
 
-	if k := r.Canary; canary {
-		arm.PolicyVersion = k.PolicyVersion
-		arm.Strategy = k.Strategy
-		arm.Curriculum = k.Curriculum
-		arm.Tilt = k.Tilt
-		arm.Step = k.Step
-		arm.KL = k.KL
-		arm.Memory = k.Memory
-		arm.Notes = k.Notes
-		arm.Focus = k.Focus
+	// The round's own fields describe the stable arm.
+	if canary {
+		own := r.Canary
+		arm.PolicyVersion = own.PolicyVersion
+		arm.Strategy = own.Strategy
+		arm.Curriculum = own.Curriculum
+		arm.Tilt = own.Tilt
+		arm.Step = own.Step
+		arm.KL = own.KL
+		arm.Memory = own.Memory
+		arm.Notes = own.Notes
+		arm.Focus = own.Focus
 		arm.Memory.Probed = r.Memory.Probed // both arms learn from the same probes
-		if k.Base != nil {
-			arm.Base = k.Base
+		if own.Base != nil {
+			arm.Base = own.Base
 		}
 	}
 

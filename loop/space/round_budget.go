@@ -74,7 +74,11 @@ func ValidateEvaluationPlan(e *EvaluationPlan, s *Space) error {
 	for _, c := range []struct {
 		field string
 		count uint64
-	}{{"evaluation.target", e.Target}, {"evaluation.mixture", e.Mixture}, {"evaluation.probe", e.Probe}} {
+	}{
+		{"evaluation.target", e.Target},
+		{"evaluation.mixture", e.Mixture},
+		{"evaluation.probe", e.Probe},
+	} {
 		if c.count >= sample.MaxQuota {
 			return invalid.TooMany(c.field, c.count, "samples", sample.MaxQuota-1)
 		}
@@ -194,8 +198,14 @@ func ValidateBudget(b *Budget, s *Space) error {
 	if b.Train >= sample.MaxQuota {
 		return invalid.TooMany("budget.train", b.Train, "samples", sample.MaxQuota-1)
 	}
-	return cmp.Or(ValidateQuotaBy(s, b.QuotaBy), ValidateHold(s, b.Hold),
-		ValidateRequests(s, b.Make), ValidateEvaluationPlan(&b.Evaluation, s))
+
+	// Return the first error.
+	return cmp.Or(
+		ValidateQuotaBy(s, b.QuotaBy),
+		ValidateHold(s, b.Hold),
+		ValidateRequests(s, b.Make),
+		ValidateEvaluationPlan(&b.Evaluation, s),
+	)
 }
 
 // MaxQuotaLevels limits the levels of the quota_by factor, because every component is split once per level.

@@ -2,8 +2,14 @@ package space
 
 import "hone/internal/lists"
 
-// This file computes densities in spaces with a hidden class. See classDependence for the table that its columns and
-// prefixes refer to.
+// This file computes densities in spaces with a hidden class, a latent variable on which some factors depend. The
+// class is not recorded, so those factors contribute a sum over all classes:
+//
+//	Σ p(class) · Π p(level of factor j | class)
+//
+// There may be thousands of classes. classDependence (class.go) arranges them as the sorted lines of a table with a
+// column for each dependent factor, whose entries say which row of the factor's conditional table the class uses.
+// Neighbouring lines often start with the same entries, so the product over that shared prefix is computed only once.
 
 // codeShares returns the share of each scenario's code in every row of every class-dependent factor. The rows of
 // the j-th such factor begin at row first[j], and each row has one entry per scenario.
@@ -21,7 +27,7 @@ func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, fir
 		for r := range p.space.Factors[f].Given.Rows {
 			row := MarginalRow(p.marginals[f], r, levels)
 			for _, codes := range scenarios {
-				share := 1.
+				share := 1.0 // an absent factor does not change the product
 				if codes[f].IsLevel() {
 					share = LevelShare(row, int(codes[f]))
 				}
@@ -37,7 +43,7 @@ func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, fir
 // factors. Neighbouring classes share a prefix of rows, whose product is computed once. If that product is 0,
 // as in most cells of a joint table, all classes with the prefix are skipped.
 func (p *ComponentSampler) mixedDensity(codes []Code) Density {
-	x := p.classIndex
+	table := p.classIndex
 	width := len(p.classIndex.factors)
 	shares, first := p.codeShares([][]Code{codes})
 	product := make([]Density, width+1) // product[j] is that of the first j columns
@@ -46,24 +52,27 @@ func (p *ComponentSampler) mixedDensity(codes []Code) Density {
 	// prefixLen is the number of columns for which product is up to date.
 	total := Density{}
 	prefixLen := 0
-	for i := 0; i < len(p.classShares); {
-		prefixLen = min(prefixLen, x.sharedPrefix[i])
-		if p.classShares[i] == 0 {
-			i++
+	for line := 0; line < len(p.classShares); {
+		prefixLen = min(prefixLen, table.sharedPrefix[line])
+		if p.classShares[line] == 0 {
+			line++
 			continue
 		}
 
-		rows := x.rows[i*width : (i+1)*width]
+		// Extend the product along this line, until it is complete or 0.
+		rows := table.rows[line*width : (line+1)*width]
 		for ; prefixLen < width && product[prefixLen].Scaled > 0; prefixLen++ {
-			product[prefixLen+1] = product[prefixLen].Scale(shares[first[prefixLen]+int(rows[prefixLen])])
+			share := shares[first[prefixLen]+int(rows[prefixLen])]
+			product[prefixLen+1] = product[prefixLen].Scale(share)
 		}
 
+		// A zero stays in every line with the same prefix, so skip those lines.
 		if product[prefixLen].Scaled == 0 {
-			i = int(x.nextDistinct[i*width+prefixLen-1])
+			line = int(table.nextDistinct[line*width+prefixLen-1])
 			continue
 		}
-		total = total.Add(product[width].Scale(p.classShares[i]))
-		i++
+		total = total.Add(product[width].Scale(p.classShares[line]))
+		line++
 	}
 
 	return total
@@ -80,7 +89,7 @@ const (
 // mixedDensities is the batch form of mixedDensity. Its results are bit-identical, and it is much faster
 // because it looks up each class's rows once per batch.
 func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
-	x := p.classIndex
+	table := p.classIndex
 	width := len(p.classIndex.factors)
 	out := make([]Density, 0, len(scenarios))
 	if width > maxUnscaledFactors {
@@ -103,12 +112,12 @@ func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
 		}
 
 		prefixLen := 0
-		for i, share := range p.classShares {
-			prefixLen = min(prefixLen, x.sharedPrefix[i])
+		for line, share := range p.classShares {
+			prefixLen = min(prefixLen, table.sharedPrefix[line])
 			if share == 0 {
 				continue
 			}
-			rows := x.rows[i*width : (i+1)*width]
+			rows := table.rows[line*width : (line+1)*width]
 			for ; prefixLen < width-1; prefixLen++ {
 				multiply(product(prefixLen+1), product(prefixLen), column(prefixLen, int(rows[prefixLen])))
 			}
@@ -124,6 +133,7 @@ func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
 	return out
 }
 
+// multiply sets products to a·b element-wise. The reslicing lets the compiler omit bounds checks.
 func multiply(products, a, b []float64) {
 	a = a[:len(products)]
 	b = b[:len(products)]
@@ -147,10 +157,9 @@ func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
 		return lists.Map(scenarios, p.Density)
 	}
 
+	// Start with the factors that do not depend on the class. Scenarios with the same codes in the other factors share
+	// one sum over the classes: that of distinct[distinctIndex[i]].
 	out := make([]Density, len(scenarios))
-
-	// Scenarios with the same codes in the factors that depend on the class need only
-	// one computation.
 	var distinct [][]Code
 	distinctIndex := make([]int, len(scenarios))
 	indexOf := make(map[string]int)

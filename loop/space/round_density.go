@@ -41,6 +41,7 @@ func (d Density) Add(e Density) Density {
 		d, e = e, d
 	}
 
+	// d now has the smaller Shift; bring e to the same scale.
 	// Any precision that e loses here is less than half an ULP of the sum.
 	for ; e.Shift > d.Shift && e.Scaled > 0; e.Shift-- {
 		e.Scaled *= scaleStep
@@ -75,16 +76,16 @@ func (s *Sampler) Effective() (float64, error) {
 	target.Sticky = nil
 
 	total := 0.0
-	for x := range uint32(effectivePoints) {
-		scenario, err := DrawScenario(s.space, &target, x)
+	for index := range uint32(effectivePoints) {
+		scenario, err := DrawScenario(s.space, &target, index)
 		if err != nil {
 			return 0, err
 		}
-		q := MixtureDensityAt(s, scenario)
-		if q.Scaled == 0 {
+		inMixture := MixtureDensityAt(s, scenario)
+		if inMixture.Scaled == 0 {
 			return 0, nil // the mixture does not cover the target's support
 		}
-		total += s.target.Density(scenario.Codes).Div(q)
+		total += s.target.Density(scenario.Codes).Div(inMixture)
 	}
 	return min(1, effectivePoints/total), nil
 }

@@ -43,6 +43,7 @@ func decodeTree(canonical []byte) (value any) {
 	return value
 }
 
+// jsonDifferences collects up to limit differences between two decoded JSON values.
 type jsonDifferences struct {
 	limit int
 	found []Difference
@@ -84,6 +85,7 @@ func (w *jsonDifferences) walk(field string, before, after any) {
 		}
 	}
 
+	// Scalars, and values of different types, are compared by their encodings.
 	a := encodeLeaf(before)
 	b := encodeLeaf(after)
 	if a != b {
@@ -113,27 +115,29 @@ func truncate(text string) string {
 // ShareDistance is the greatest difference between the shares of a training component in
 // two rounds, as a fraction. A component that a round lacks has the share 0 there.
 func (r *Round) ShareDistance(other *Round) float64 {
-	largest := 0.0
-	for _, pair := range [...][2]*Round{{r, other}, {other, r}} {
-		for i := range pair[0].Components {
-			c := &pair[0].Components[i]
-			if c.Domain != sample.Train {
-				continue
-			}
+	return max(r.largestShareChange(other), other.largestShareChange(r))
+}
 
-			otherShare := uint64(0)
-
-			// The counterpart is the training component of the same arm that draws from the same distribution. Its
-			// number may differ.
-			for j := range pair[1].Components {
-				k := &pair[1].Components[j]
-				if k.Domain == sample.Train && k.Canary == c.Canary && k.Over == c.Over &&
-					len(k.Cover) == len(c.Cover) && k.Slice.Equal(c.Slice) && k.Fixed().Equal(c.Fixed()) {
-					otherShare = k.Share
-				}
-			}
-			largest = max(largest, math.Abs(float64(c.Share)-float64(otherShare))/Whole)
+// largestShareChange is ShareDistance over the components of r only.
+func (r *Round) largestShareChange(other *Round) (largest float64) {
+	for i := range r.Components {
+		c := &r.Components[i]
+		if c.Domain != sample.Train {
+			continue
 		}
+
+		// The counterpart is the training component of the same arm that draws from the same distribution. Its number
+		// may differ.
+		otherShare := uint64(0)
+		for j := range other.Components {
+			candidate := &other.Components[j]
+			sameKind := candidate.Domain == sample.Train && candidate.Canary == c.Canary && candidate.Over == c.Over &&
+				len(candidate.Cover) == len(c.Cover)
+			if sameKind && candidate.Slice.Equal(c.Slice) && candidate.Fixed().Equal(c.Fixed()) {
+				otherShare = candidate.Share
+			}
+		}
+		largest = max(largest, math.Abs(float64(c.Share)-float64(otherShare))/Whole)
 	}
 
 	return largest

@@ -10,8 +10,10 @@ import (
 	"hone/loop/sample"
 )
 
-// Focus concentrates a round's curriculum by rejection sampling: a forest scores each draw, and the score determines
-// the probability of keeping it. That takes only integer arithmetic, so all machines draw the same scenarios (I4).
+// Focus concentrates a round's curriculum component on the scenarios from which a model has most to learn. It works by
+// rejection sampling: a forest of regression trees scores each draw, and the score determines the probability of
+// keeping it. That takes only integer arithmetic, so all machines draw the same scenarios (I4). Package focusing fits
+// the forest.
 type Focus struct {
 	Trees []FocusTree `json:"trees"`
 	// Keep divides the scores into equal ranges. A draw in range i is kept with probability (Keep[i]+1)/256.
@@ -44,7 +46,8 @@ func Features(s *Space, x Scenario) []uint32 {
 	})
 }
 
-// GoesLeft reports whether a feature leads to the first child of a node.
+// GoesLeft reports whether a feature leads to the first child of a node. The test is feature <= threshold for an
+// ordered factor, and equality for a categorical one.
 func GoesLeft(f *Factor, feature, threshold uint32) bool {
 	return feature == threshold || (feature < threshold && f.Kind != Categorical)
 }
@@ -75,9 +78,12 @@ func (f *Focus) Kept(s *Space, x Scenario) int {
 	if slices.ContainsFunc(f.Bans, func(ban Slice) bool { return ban.Matches(x.Codes) }) {
 		return 1
 	}
-	return int(f.Keep[f.Score(s, Features(s, x))*len(f.Keep)/FocusScores]) + 1
+	score := f.Score(s, Features(s, x))
+	return int(f.Keep[score*len(f.Keep)/FocusScores]) + 1
 }
 
+// fits reports whether the focus is well formed and refers only to factors and levels of the space. Children must
+// come after their parent, so that Leaf terminates.
 func (f *Focus) fits(s *Space) bool {
 	for _, t := range f.Trees {
 		nodes := len(t.Child)
@@ -122,6 +128,7 @@ func (p *ComponentSampler) setFocus(r *Round) error {
 		return invalid.Errorf("round", "the focus does not fit the space")
 	}
 
+	// meanKept normalises the component's density. It is estimated on first use, from draws that share no values.
 	independent := *p
 	independent.Sticky = nil
 	p.focus = &focusSampler{
@@ -145,9 +152,12 @@ func (f *focusSampler) draw(index uint32) (Scenario, error) {
 	candidates := f.unfocused
 	for {
 		x, err := DrawScenario(candidates.space, &candidates, index)
-		if err != nil || int(point(^candidates.redrawKey, index)>>24) < f.Kept(candidates.space, x) {
+		variate := int(point(^candidates.redrawKey, index) >> 24) // uniform from 0 to 255
+		if err != nil || variate < f.Kept(candidates.space, x) {
 			return x, err
 		}
+
+		// Derive the sequences of the next candidate.
 		candidates.keys = lists.Map(candidates.keys, sample.Mix64)
 		candidates.redrawKey = sample.Mix64(candidates.redrawKey)
 	}

@@ -40,7 +40,11 @@ func (l *Learned) Graded() bool { return l.Best != 0 || l.Cap != 0 }
 func (l *Learned) Severity(value float64) float64 {
 	if l.Cap == l.Best {
 		// No row was worse than Best when the scale was fitted, so any worse value gets the maximum severity.
-		if (l.Better == Higher && value < l.Best) || (l.Better != Higher && value > l.Best) {
+		worse := value > l.Best
+		if l.Better == Higher {
+			worse = value < l.Best
+		}
+		if worse {
 			return 1
 		}
 		return 0

@@ -5,18 +5,18 @@ package space
 func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 	// Small components are drawn and counted, which is exact, and faster when a round has thousands of them.
 	const maxCounted = 64
-	x := NewFeasibility(s.space)
+	feasibility := NewFeasibility(s.space)
 	counts := make([]float64, len(slices))
 	work := 0
 
 	// count adds the expected part of quota that lies in each slice: its mass among the draws that the constraints
 	// accept. A stratified component is the sum of its strata.
-	var count func(p *ComponentSampler, quota float64) error
-	count = func(p *ComponentSampler, quota float64) error {
-		if p.strata != nil {
-			for level := range p.strata {
-				if share := LevelShare(p.strataShares, level); share > 0 {
-					if err := count(&p.strata[level], quota*share); err != nil {
+	var count func(sampler *ComponentSampler, quota float64) error
+	count = func(sampler *ComponentSampler, quota float64) error {
+		if sampler.strata != nil {
+			for level := range sampler.strata {
+				if share := LevelShare(sampler.strataShares, level); share > 0 {
+					if err := count(&sampler.strata[level], quota*share); err != nil {
 						return err
 					}
 				}
@@ -25,26 +25,28 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		}
 
 		for i, slice := range slices {
-			conditioned, mass := ConditionOn(s.space, p.marginals, slice)
+			conditioned, mass := ConditionOn(s.space, sampler.marginals, slice)
 			if conditioned == nil {
 				continue
 			}
-			accepted, err := x.countedAcceptance(conditioned, &work)
+			accepted, err := feasibility.countedAcceptance(conditioned, &work)
 			if err != nil {
 				return err
 			}
-			counts[i] += quota * mass * accepted / p.Acceptance
+			counts[i] += quota * mass * accepted / sampler.Acceptance
 		}
 		return nil
 	}
 
 	for _, trainIndex := range s.train {
-		p := &s.components[trainIndex]
-		quota := p.Component.Quota
-		if quota <= maxCounted || p.focus != nil {
+		sampler := &s.components[trainIndex]
+		quota := sampler.Component.Quota
+
+		// A focus has no closed form, so its component is counted from a sample of its draws.
+		if quota <= maxCounted || sampler.focus != nil {
 			draws := min(quota, focusDraws)
 			for index := range draws {
-				drawn, err := DrawScenario(s.space, p, uint32(index))
+				drawn, err := DrawScenario(s.space, sampler, uint32(index))
 				if err != nil {
 					return nil, err
 				}
@@ -58,13 +60,13 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		}
 
 		// A component with Cover divides its quota equally among its sub-components. Any other is its own only part.
-		rows := p.coverParts
-		if len(rows) == 0 {
-			rows = s.components[trainIndex : trainIndex+1]
+		parts := sampler.coverParts
+		if len(parts) == 0 {
+			parts = s.components[trainIndex : trainIndex+1]
 		}
 
-		for i := range rows {
-			if err := count(&rows[i], float64(quota)/float64(len(rows))); err != nil {
+		for i := range parts {
+			if err := count(&parts[i], float64(quota)/float64(len(parts))); err != nil {
 				return nil, err
 			}
 		}

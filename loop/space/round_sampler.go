@@ -8,6 +8,17 @@ import (
 	"hone/loop/sample"
 )
 
+// A round is a mixture of components, and a sample is named by its component and an index. This file maps that name to
+// a scenario, identically on every machine, and computes a scenario's probability in a component or in the mixture.
+//
+// A plain component draws each factor's level from a marginal (marginal.go), with a variate from that factor's
+// low-discrepancy sequence (round_sequence.go), and draws again if a constraint is violated. Three other kinds of
+// component are built on plain ones:
+//
+//   - A component with Cover has a sub-component for each of its slices (coverParts).
+//   - A component under a stratified tilt has one for each level of the stratifying factor (strata, round_tilt.go).
+//   - A focused component keeps each draw with a probability that depends on the scenario (round_focus.go).
+
 // maxDraws limits rejection sampling for one scenario. With an acceptance rate of at least MinAcceptance, the
 // probability that all draws are rejected is at most e^-65.
 const maxDraws = 1 << 16
@@ -34,6 +45,7 @@ type componentName struct {
 type ComponentSampler struct {
 	space     *Space
 	Component *Component
+	// marginals are conditioned on Fixed, the predicates that hold in all of the component's samples.
 	marginals []Marginal
 	Fixed     Slice
 	// shapes distribute numeric values inside their bins.
@@ -101,10 +113,11 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 		}
 
 		sampler.components[i] = p
-		if _, duplicate := sampler.indexOf[componentName{c.Domain, c.Number}]; duplicate {
+		name := componentName{c.Domain, c.Number}
+		if _, duplicate := sampler.indexOf[name]; duplicate {
 			return nil, invalid.Errorf("round", "two %s components have the number %d", c.Domain, c.Number)
 		}
-		sampler.indexOf[componentName{c.Domain, c.Number}] = i
+		sampler.indexOf[name] = i
 		if c.Domain == sample.Train {
 			sampler.train = append(sampler.train, i)
 		}
@@ -156,8 +169,9 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 
 	fixed := c.Fixed()
 	for _, p := range fixed {
-		if p.Factor < 0 || p.Factor >= len(s.Factors) || p.Level < 0 || p.Run < 0 ||
-			p.Run >= len(s.Factors[p.Factor].Levels)-p.Level {
+		hasFactor := p.Factor >= 0 && p.Factor < len(s.Factors)
+		hasLevels := hasFactor && p.Level >= 0 && p.Run >= 0 && p.Run < len(s.Factors[p.Factor].Levels)-p.Level
+		if !hasLevels {
 			return ComponentSampler{}, invalid.Errorf("round",
 				"a component fixes levels %d to %d of factor %d, which the space does not have",
 				p.Level, p.Last(), p.Factor)
@@ -173,6 +187,7 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 		return ComponentSampler{}, err
 	}
 
+	// A stratified component is not drawn from these marginals; stratify checks its strata instead.
 	stratified := tilted != nil && tilted.By >= 0
 	if acceptance < MinAcceptance && !stratified {
 		return ComponentSampler{}, invalid.Errorf("round", "the constraints leave %.2g of component %s",
@@ -181,20 +196,20 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 	}
 
 	// Each component of each round has its own random sequences, derived from the campaign's seed.
-	base := sample.HashInts("hone/sequence/1", r.Seed, uint64(c.Domain), uint64(r.Number), uint64(c.Number))
+	seed := sample.HashInts("hone/sequence/1", r.Seed, uint64(c.Domain), uint64(r.Number), uint64(c.Number))
 	p := ComponentSampler{
-		space:      s,
-		Component:  c,
-		marginals:  marginals,
-		Fixed:      fixed,
-		Acceptance: acceptance,
-		redrawKey:  sample.Mix64(base),
+		space:       s,
+		Component:   c,
+		marginals:   marginals,
+		Fixed:       fixed,
+		Acceptance:  acceptance,
+		shapes:      shapes,
+		classIndex:  x.classIndex,
+		classShares: x.classIndex.shares(s, marginals),
+		keys:        lists.Tabulate(NumNodes(s), func(f int) uint64 { return sample.Mix64(seed + uint64(f) + 1) }),
+		redrawKey:   sample.Mix64(seed),
+		Sticky:      x.sticky(),
 	}
-	p.classShares = x.classIndex.shares(s, marginals)
-	p.classIndex = x.classIndex
-	p.keys = lists.Tabulate(NumNodes(s), func(f int) uint64 { return sample.Mix64(base + uint64(f) + 1) })
-	p.Sticky = x.sticky()
-	p.shapes = shapes
 	if stratified {
 		err = p.stratify(x, tilted)
 	}
@@ -231,8 +246,9 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 
 	strata := make([]ComponentSampler, len(tilted.trees))
 	weights := make([]float64, len(tilted.trees))
-	for i := range parts {
-		strata[parts[i].Stratum], weights[parts[i].Stratum] = stratum(&parts[i]), parts[i].Mass
+	for _, part := range parts {
+		strata[part.Stratum] = stratum(&part)
+		weights[part.Stratum] = part.Mass
 	}
 
 	p.strata = strata
@@ -280,6 +296,7 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 		return out, err
 	}
 
+	// Draw the hidden class and then the factors, which are ordered so that parents come first.
 	out := Scenario{Codes: make([]Code, len(s.Factors)), Fractions: make([]uint32, len(s.Factors))}
 	for draw := range uint64(maxDraws) {
 		class := 0
@@ -290,11 +307,10 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 		for f := range s.Factors {
 			out.Codes[f] = Absent
 			out.Fractions[f] = 0
-			if when := s.Factors[f].When; when != nil {
-				if parent := out.Codes[when.Factor]; !parent.IsLevel() || !when.Contains(int(parent)) {
-					continue
-				}
+			if when := s.Factors[f].When; when != nil && !when.holds(out.Codes) {
+				continue
 			}
+
 			level, fraction := InverseCDF(s.row(p.marginals, f, out.Codes, class), p.variate(f, index, draw))
 			out.Codes[f] = Code(level)
 			out.Fractions[f] = fraction
@@ -319,7 +335,8 @@ func (p *ComponentSampler) coverPart(index uint32) *ComponentSampler {
 	if p.Component.Domain == sample.Train {
 		return &p.coverParts[uint64(index)%n]
 	}
-	return &p.coverParts[uint64(point(sample.Mix64(p.coverParts[0].redrawKey+1), index))*n>>32]
+	variate := point(sample.Mix64(p.coverParts[0].redrawKey+1), index)
+	return &p.coverParts[uint64(variate)*n>>32]
 }
 
 // variate returns the uniform variate for a node at an index. draw counts the draws that were rejected there. The first
@@ -331,7 +348,8 @@ func (p *ComponentSampler) variate(node int, index uint32, draw uint64) uint32 {
 	if draw == 0 {
 		return point(p.keys[node], index)
 	}
-	return uint32(sample.Mix64(sample.Mix64(p.redrawKey^uint64(index)<<16^draw)^p.keys[node]) >> 32)
+	drawKey := sample.Mix64(p.redrawKey ^ uint64(index)<<16 ^ draw)
+	return uint32(sample.Mix64(drawKey^p.keys[node]) >> 32)
 }
 
 // Accepted returns the exact fraction of a component's draws that satisfy the constraints. It is 0 for a
@@ -395,6 +413,7 @@ func (p *ComponentSampler) classFreeDensity(codes []Code) Density {
 		return Density{}
 	}
 
+	// Rejection sampling divides every feasible scenario's probability by the acceptance rate.
 	d := Density{Scaled: 1 / p.Acceptance}
 	for f, code := range codes {
 		if !code.IsLevel() || (p.classShares != nil && p.classIndex.dependent[f]) {

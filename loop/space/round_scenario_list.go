@@ -22,10 +22,8 @@ func (p *ComponentSampler) Enumerate(limit int) [][]Code {
 		}
 
 		codes[f] = Absent
-		if when := s.Factors[f].When; when != nil {
-			if parent := codes[when.Factor]; !parent.IsLevel() || !when.Contains(int(parent)) {
-				return visit(f + 1)
-			}
+		if !Present(&s.Factors[f], codes) {
+			return visit(f + 1)
 		}
 
 		for l := range s.Factors[f].Levels {

@@ -26,14 +26,23 @@ func point(key uint64, index uint32) uint32 {
 func scramble(key uint64, x uint32) uint32 {
 	flips := uint64(0)
 	for top := 0; top < 32; top += 6 {
-		// The node that the top bits lead to, numbered as in a heap.
+		// Hash the root of this subtree: the node that the top bits of x lead to, numbered as in a heap.
 		randomBits := sample.Mix64(key ^ (1<<top | uint64(x)>>(32-top)))
-		// n>>6 to n>>1 are the nodes on the path through its subtree, also in heap numbering. The last
-		// subtree has only two levels, so four bits are unused.
+
+		// n is a 1 followed by the next six bits of x. So n>>6 to n>>1 are the six nodes on x's path through the
+		// subtree, also in heap numbering. Each node's bit of randomBits says whether to flip the bit of x below it.
+		// The loop over the six is unrolled for speed.
 		n := 1<<6 | x<<top>>26
-		flips = flips<<6 | randomBits>>(n>>6&63)&1<<5 | randomBits>>(n>>5&63)&1<<4 | randomBits>>(n>>4&63)&1<<3 |
-			randomBits>>(n>>3&63)&1<<2 | randomBits>>(n>>2&63)&1<<1 | randomBits>>(n>>1&63)&1
+		flips = flips<<6 |
+			randomBits>>(n>>6&63)&1<<5 |
+			randomBits>>(n>>5&63)&1<<4 |
+			randomBits>>(n>>4&63)&1<<3 |
+			randomBits>>(n>>3&63)&1<<2 |
+			randomBits>>(n>>2&63)&1<<1 |
+			randomBits>>(n>>1&63)&1
 	}
+
+	// Six subtrees yield 36 flips. The last subtree has only two levels, so its other four are dropped.
 	return x ^ uint32(flips>>4)
 }
 
@@ -63,6 +72,7 @@ func (x *Feasibility) sticky() []StickyBlock {
 		return nil
 	}
 
+	// Unmark the nodes that some constraint involves. A group has variants if it depends on the hidden class.
 	for i := range x.groups {
 		for _, f := range x.groups[i].factors {
 			sticky[f].unconstrained = false

@@ -6,6 +6,10 @@ import (
 	"hone/internal/invalid"
 )
 
+// A numeric factor's levels are bins, and a scenario's fraction is its position in its bin, from 0 to 2^32. Positions
+// are normally uniform. A shape makes them follow a histogram instead: it divides each bin into equal parts with
+// weights. For example, the weights {1, 3} put three quarters of a bin's values into its upper half.
+
 // Bounds of a TiltedFactor.Shape: the parts of one bin, and a weight, so that the sum of a bin's weights is finite.
 const (
 	maxShapeParts  = 256
@@ -15,7 +19,8 @@ const (
 // Shaped reports whether either arm of the round has a TiltedFactor.Shape or a Focus. Workers and gate machines of
 // releases that predate shapes would draw different values, and must not be given such a round (C25).
 func Shaped(r *Round) bool {
-	return r.Tilt.shaped() || r.Focus != nil || (r.Canary != nil && (r.Canary.Tilt.shaped() || r.Canary.Focus != nil))
+	canaryShaped := r.Canary != nil && (r.Canary.Tilt.shaped() || r.Canary.Focus != nil)
+	return r.Tilt.shaped() || r.Focus != nil || canaryShaped
 }
 
 func (t *Tilt) shaped() bool {
@@ -80,7 +85,7 @@ func (t *Tilt) shapes(s *Space, stratum int) []shape {
 
 // partBounds returns the first fraction of a part of a bin, and the number of fractions in that part.
 func partBounds(part, parts int) (first, count uint64) {
-	start := func(p int) uint64 { return (uint64(p)*Whole + uint64(parts) - 1) / uint64(parts) }
+	start := func(p int) uint64 { return (uint64(p)*Whole + uint64(parts) - 1) / uint64(parts) } // rounded up
 	return start(part), start(part+1) - start(part)
 }
 

@@ -14,7 +14,8 @@ import (
 //
 //	Floor/levels + (1-Floor) · target·odds / Σ target·odds
 //
-// so the policy's floor holds for any scores. Strata keep their shares from the untilted base.
+// so the policy's floor holds for any scores. The strata are the levels of one factor, By. They keep their shares
+// from the untilted base, and each may have its own odds for the other factors.
 type Tilt struct {
 	// By is the factor whose levels are the strata, typically the class; nil if there is
 	// a single stratum.
@@ -66,7 +67,9 @@ func (t *Tilt) strata(s *Space) int {
 // validate checks that the tilt matches the space.
 func (t *Tilt) validate(s *Space) error {
 	isFactor := func(f int) bool { return f >= 0 && f < len(s.Factors) }
-	if !(t.Floor >= 0 && t.Floor <= 1) || (t.By != nil && (!isFactor(*t.By) || s.Factors[*t.By].When != nil)) {
+	validFloor := t.Floor >= 0 && t.Floor <= 1
+	validStrata := t.By == nil || (isFactor(*t.By) && s.Factors[*t.By].When == nil)
+	if !validFloor || !validStrata {
 		return invalid.Errorf("round", "the tilt has an invalid floor or stratifying factor")
 	}
 
@@ -104,8 +107,8 @@ func (t *Tilt) apply(s *Space, base []Marginal, stratum int) []Marginal {
 			for l := range weights {
 				above := max(0, LevelShare(row, l)-floorShare)
 				weights[l] = float64(above * odds[l])
-				tiltable = tiltable + above
-				total = total + weights[l]
+				tiltable += above
+				total += weights[l]
 			}
 
 			if total == 0 {
@@ -176,7 +179,9 @@ func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, erro
 	fixedStrata := slice.Of(d.By)
 	for stratum, tree := range d.trees {
 		part := stratumSlice{Stratum: stratum, slice: slice}
-		wholeStratum := Slice(nil)
+
+		// Narrow the slice to this stratum. Without a stratifying factor, the only stratum is everything.
+		var wholeStratum Slice
 		share := 1.0
 		if d.By >= 0 {
 			share = d.Shares[stratum]
@@ -201,14 +206,14 @@ func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, erro
 			continue
 		}
 
-		stratumMarginals, mass := ConditionOn(x.space, tree, wholeStratum)
-		accepted, err := x.Acceptance(stratumMarginals)
+		stratumMarginals, stratumMass := ConditionOn(x.space, tree, wholeStratum)
+		stratumAcceptance, err := x.Acceptance(stratumMarginals)
 		if err != nil {
 			return nil, err
 		}
 
 		// The stratum's share, times the slice's probability within the stratum under the constraints.
-		part.Mass = max(math.SmallestNonzeroFloat64, share*part.Mass*part.acceptance/(mass*accepted))
+		part.Mass = max(math.SmallestNonzeroFloat64, share*part.Mass*part.acceptance/(stratumMass*stratumAcceptance))
 		out = append(out, part)
 	}
 
@@ -243,9 +248,9 @@ func (r *Round) Revised() bool {
 	hasRevisedState := func(m *Memory) bool {
 		return m.Tilted || slices.ContainsFunc(m.Probed, func(p Probed) bool { return p.Twin })
 	}
-	return r.Tilted() || len(r.Twins) > 0 || hasRevisedState(&r.Memory) ||
-		(r.Canary != nil && hasRevisedState(&r.Canary.Memory)) ||
-		slices.ContainsFunc(r.Components, func(c Component) bool { return c.Replay })
+	remembered := hasRevisedState(&r.Memory) || (r.Canary != nil && hasRevisedState(&r.Canary.Memory))
+	replays := slices.ContainsFunc(r.Components, func(c Component) bool { return c.Replay })
+	return r.Tilted() || len(r.Twins) > 0 || remembered || replays
 }
 
 // TiltedLevel is a tilt's effect on the share of one level in the base.
@@ -276,7 +281,7 @@ func (t *Tilt) Levels(s *Space, base []Marginal) []TiltedLevel {
 		sums := make([]TiltedLevel, len(s.Factors[f.Factor].Levels))
 		for stratum, tree := range d.trees {
 			share := 1.0
-			slice := Slice(nil)
+			var slice Slice
 			if d.By >= 0 {
 				share = d.Shares[stratum]
 				slice = Slice{{Factor: d.By, Level: stratum}}

@@ -28,7 +28,7 @@ func (f *Factor) Value(code Code, fraction uint32) (value float64, ok bool) {
 
 	level := &f.Levels[code]
 	if f.Scale == Log {
-		// low·(high/low)^fraction, one bit of the fraction after another.
+		// Compute low·(high/low)^fraction. The i-th bit of the fraction, from the top, contributes the 2^i-th root.
 		value = level.Low
 		root := level.High / level.Low
 		for bits := fraction; bits != 0; bits <<= 1 {
@@ -63,10 +63,11 @@ func (f *Factor) Fraction(code Code, value float64) uint32 {
 
 	estimate := uint32(max(0, min(math.Round(position*Whole), Whole-1)))
 
-	// Rounding may have put the estimate off. Try it, and then its neighbours at +1, -1, +2 and -2.
-	for _, step := range []uint32{0, 1, ^uint32(0), 2, ^uint32(1)} {
-		if roundTrip, _ := f.Value(code, estimate+step); roundTrip == value {
-			return estimate + step
+	// Rounding may have put the estimate off. Try it, and then its neighbours.
+	for _, step := range []int32{0, 1, -1, 2, -2} {
+		candidate := estimate + uint32(step)
+		if roundTrip, _ := f.Value(code, candidate); roundTrip == value {
+			return candidate
 		}
 	}
 	return estimate

@@ -20,6 +20,16 @@ type Scenario struct {
 	Fractions []uint32 `json:"fractions"`
 }
 
+// Present reports whether a factor is present in a scenario: it has no condition, or the codes satisfy its condition.
+func Present(f *Factor, codes []Code) bool {
+	return f.When == nil || f.When.holds(codes)
+}
+
+// holds reports whether the set's factor has one of the set's levels in a scenario.
+func (s *LevelSet) holds(codes []Code) bool {
+	return codes[s.Factor].IsLevel() && s.Contains(int(codes[s.Factor]))
+}
+
 // Value is the concrete value of a numeric factor in a scenario, by Factor.Value.
 func (s *Space) Value(factor int, scenario Scenario) (float64, bool) {
 	return s.Factors[factor].Value(scenario.Codes[factor], scenario.Fractions[factor])

@@ -24,7 +24,8 @@ func (s *Space) Successor(from *Space, factor, level int) (f, l int) {
 	}
 
 	for i, other := range s.Factors[f].Levels {
-		if other.Was == bin.Name || (bin.High > bin.Low && other.Low == bin.Low && other.High == bin.High) {
+		sameEdges := bin.High > bin.Low && other.Low == bin.Low && other.High == bin.High
+		if other.Was == bin.Name || sameEdges {
 			l = i
 		}
 	}

@@ -179,6 +179,7 @@ func VerdictTask(s *Space) *Task {
 	return lists.Find(s.Tasks, func(t *Task) bool { return t.Verdict != nil })
 }
 
+// validateCriterion checks a task's Verdict, if it has one.
 func (s *Space) validateCriterion(field string, task *Task) error {
 	c := task.Verdict
 	if c == nil {
@@ -190,6 +191,7 @@ func (s *Space) validateCriterion(field string, task *Task) error {
 
 	declared := MetricNames(s, task.Name)
 	known := slices.Concat(declared, []string{CriterionLoss, CriterionCorrect})
+	needsExamples := c.Quantile != 0 || len(c.WorstOf) > 0
 	switch {
 	case !slices.Contains(known, c.Metric):
 		return invalid.Errorf(field+".metric", "%q is not a metric of the task", c.Metric).
@@ -202,7 +204,7 @@ func (s *Space) validateCriterion(field string, task *Task) error {
 	case c.WholeSet && !slices.Contains(declared, c.Metric):
 		return invalid.Errorf(field+".whole_set", "%s has a value for each example", c.Metric).
 			WithRemedy("name a metric that the task declares")
-	case c.WholeSet && (c.Quantile != 0 || len(c.WorstOf) > 0 || FindMetric(s, task.Name, c.Metric).Fail != nil):
+	case c.WholeSet && (needsExamples || FindMetric(s, task.Name, c.Metric).Fail != nil):
 		return invalid.Errorf(field+".whole_set", "a single number has no quantiles, slices or failures").
 			WithRemedy("remove quantile, worst_of and the metric's fail")
 	}

@@ -1,13 +1,20 @@
 package space
 
+import "slices"
+
+// The functions in this file derive a round's curriculum from its base. Here a tilt is a plain table of multipliers,
+// by factor and level, that a strategy proposes. The type [Tilt], which is fitted to sample scores, is in
+// round_tilt.go.
+
 // ApplyTilt multiplies the mass of each level by its tilt, in every row, and renormalizes. A factor's tilt has
 // one multiplier per level, or one per level and row. Pinned factors, factors without a tilt, and rows whose
 // tilted mass would be zero are unchanged.
 func ApplyTilt(s *Space, marginals []Marginal, tilt [][]float64) []Marginal {
-	out := append([]Marginal(nil), marginals...)
+	out := slices.Clone(marginals)
 	for f := range s.Factors {
 		levels := NumLevels(s, f)
-		if f >= len(tilt) || (len(tilt[f]) != levels && len(tilt[f]) != len(out[f])) || s.Factors[f].Pin != nil {
+		hasTilt := f < len(tilt) && (len(tilt[f]) == levels || len(tilt[f]) == len(out[f]))
+		if !hasTilt || s.Factors[f].Pin != nil {
 			continue
 		}
 
@@ -44,7 +51,8 @@ func RecoverTilt(s *Space, base, tilted []Marginal) [][]float64 {
 	out := make([][]float64, len(s.Factors))
 	for f := range out {
 		levels := NumLevels(s, f)
-		if f >= len(base) || f >= len(tilted) || len(tilted[f]) != len(base[f]) || len(base[f])%levels != 0 {
+		inBoth := f < len(base) && f < len(tilted)
+		if !inBoth || len(tilted[f]) != len(base[f]) || len(base[f])%levels != 0 {
 			continue
 		}
 

@@ -7,8 +7,12 @@ import (
 	"hone/internal/lists"
 )
 
-// A distribution over a space's scenarios, before constraints, is a tree of marginals: p(level | parent's
-// level) for each factor, and p(class).
+// A distribution over a space's scenarios, before constraints, is a tree of marginals: a Bayesian network in which each
+// factor's shares depend on at most one parent, an earlier factor or the hidden class. The tree is a []Marginal with an
+// entry for each node: p(level | parent's level) for each factor, and then p(class) if the space has classes.
+//
+// A row is one distribution over a node's levels. A node with a parent has its rows one after another in its Marginal,
+// and [Given.Of] says which row applies at each level of the parent.
 
 // MarginalRow returns row r of a marginal with the given number of levels.
 func MarginalRow(m Marginal, r, levels int) Marginal {
@@ -36,18 +40,17 @@ func (s *Space) row(marginals []Marginal, f int, codes []Code, class int) Margin
 	}
 
 	g := s.Factors[f].Given
-
-	// class becomes the index into g.Of: the parent's level, if the parent is a factor.
+	parentLevel := class
 	if g.Factor != Hidden {
-		class = int(codes[g.Factor])
-		if class >= len(g.Of) {
+		parentLevel = int(codes[g.Factor])
+		if parentLevel >= len(g.Of) { // absent or unknown
 			return nil
 		}
 	}
-	if g.Of[class] == None {
+	if g.Of[parentLevel] == None {
 		return nil
 	}
-	return MarginalRow(marginals[f], g.Of[class], levels)
+	return MarginalRow(marginals[f], g.Of[parentLevel], levels)
 }
 
 // checkMarginals checks that the marginals form a valid tree over the space.
@@ -92,15 +95,14 @@ func BaseMarginals(s *Space, floor float64) []Marginal {
 			marginals[f] = pointMass(len(factor.Levels), *factor.Pin)
 		case factor.Given == nil:
 			marginals[f] = mixUniform(len(factor.Levels), floor, func(l int) float64 { return factor.Levels[l].Target })
-			// A floor of 1 makes all rows uniform, so one is enough.
 		case floor == 1:
+			// A floor of 1 makes all rows uniform, so one is enough.
 			marginals[f] = mixUniform(len(factor.Levels), floor, func(int) float64 { return 0 })
 		default:
 			marginals[f] = make(Marginal, 0, len(factor.Given.Rows)*len(factor.Levels))
 			for _, row := range factor.Given.Rows {
-				marginals[f] = append(marginals[f], mixUniform(len(row), floor, func(l int) float64 {
-					return row[l]
-				})...)
+				mixed := mixUniform(len(row), floor, func(l int) float64 { return row[l] })
+				marginals[f] = append(marginals[f], mixed...)
 			}
 		}
 	}
@@ -146,8 +148,9 @@ func ConditionOn(s *Space, marginals []Marginal, slice Slice) (out []Marginal, m
 // therefore exact and is a tree of the same form.
 type conditioning struct {
 	space *Space
-	out   []Marginal
-	mass  float64
+	// out holds the marginals as conditioned so far, and mass the probability of the conditions that they reflect.
+	out  []Marginal
+	mass float64
 	// mustBePresent[f] reports whether the conditions require factor f to be present.
 	mustBePresent []bool
 	// likelihood[node][l] is the likelihood of the conditions given level l of the node. likelihood[node] is nil if
@@ -161,7 +164,7 @@ func (c *conditioning) fix(p Predicate) bool {
 	c.mustBePresent[p.Factor] = true
 
 	// With several rows, the predicate also says something about the parent. Record it as a likelihood, for propagate.
-	if m := c.out[p.Factor]; len(m) > levels {
+	if len(c.out[p.Factor]) > levels {
 		c.keepLevels(p.Factor, func(l int) bool { return p.Holds(Code(l)) })
 		return true
 	}
@@ -206,7 +209,11 @@ func (c *conditioning) propagate() bool {
 		}
 	}
 
-	return len(s.Classes) == 0 || c.likelihood[s.hidden()] == nil || c.absorb(s.hidden())
+	// The hidden class is the root, so it comes last.
+	if len(s.Classes) == 0 || c.likelihood[s.hidden()] == nil {
+		return true
+	}
+	return c.absorb(s.hidden())
 }
 
 // restrict excludes all levels outside a set, for a node with a single row.
@@ -229,12 +236,14 @@ func (c *conditioning) keepLevels(node int, keep func(l int) bool) {
 }
 
 // absorb multiplies a node's rows by the likelihood of its levels and renormalizes them. If the node has
-// several rows, their normalising constants become a likelihood on its parent.
+// several rows, their normalising constants become a likelihood on its parent. It returns false if the conditions have
+// no mass.
 func (c *conditioning) absorb(node int) bool {
 	s := c.space
 	levels := NumLevels(c.space, node)
 	likelihood := c.likelihood[node]
 
+	// Apply Bayes' rule to each row.
 	rows := len(c.out[node]) / levels
 	normaliser := make([]float64, rows) // the probability of the conditions, by row
 	posterior := make(Marginal, 0, len(c.out[node]))
@@ -242,7 +251,7 @@ func (c *conditioning) absorb(node int) bool {
 	for r := range rows {
 		row := MarginalRow(c.out[node], r, levels)
 		for l := range weights {
-			weights[l] = float64(LevelShare(row, l) * likelihood[l]) // not fused, as above
+			weights[l] = float64(LevelShare(row, l) * likelihood[l]) // not fused: see mixUniform
 			normaliser[r] += weights[l]
 		}
 		if normaliser[r] == 0 { // the conditions exclude this row
@@ -258,6 +267,7 @@ func (c *conditioning) absorb(node int) bool {
 		return normaliser[0] > 0
 	}
 
+	// The likelihood of a level of the parent is the normaliser of the row that this level selects.
 	parent := s.parentNode(node)
 	if parent < s.hidden() {
 		c.mustBePresent[parent] = true
@@ -310,8 +320,8 @@ func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 	}
 
 	// Average the rows, weighted by the shares of the parent's levels.
-	for l, p := range NodeShares(s, c.out, s.parentNode(node)) {
-		r := s.Factors[node].Given.Of[l]
+	for parentLevel, p := range NodeShares(s, c.out, s.parentNode(node)) {
+		r := s.Factors[node].Given.Of[parentLevel]
 		if p == 0 || r == None {
 			continue
 		}
@@ -327,7 +337,7 @@ func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 func newConditioning(s *Space, marginals []Marginal) conditioning {
 	return conditioning{
 		space:         s,
-		out:           append([]Marginal(nil), marginals...),
+		out:           slices.Clone(marginals),
 		mass:          1,
 		mustBePresent: make([]bool, NumNodes(s)),
 		likelihood:    make([][]float64, NumNodes(s)),

@@ -23,7 +23,10 @@ func (s *Space) Validate() error {
 	if !sample.ValidName(s.Name) {
 		return invalid.NotAName("name", s.Name).WithRemedy(sample.NameRemedy)
 	}
-	if s.Visibility != "" && s.Visibility != "public" && (s.Visibility != "private" || s.Owner == "") {
+
+	public := s.Visibility == "" || s.Visibility == "public"
+	privateWithOwner := s.Visibility == "private" && s.Owner != ""
+	if !public && !privateWithOwner {
 		return invalid.Errorf("visibility", "a space is either public, or private with an owner").
 			WithRemedy("add owner: NAME, the owner whose tokens may see it")
 	}
@@ -31,16 +34,18 @@ func (s *Space) Validate() error {
 		return invalid.Errorf("factors", "a space needs at least one factor")
 	}
 
+	// Check the sizes first, because they bound the cost of the other checks.
 	for _, c := range []struct {
 		field        string
 		noun         string
 		count, limit int
 	}{
-		{"factors", "factors", len(s.Factors), MaxFactors}, {"constraints",
-			"constraints", len(s.Constraints), MaxConstraints},
-		{"risks", "risk weights", len(s.Risks), MaxRisks}, {"protected",
-			"protected slices", len(s.Protected), MaxProtected},
-		{"derived", "derived labels", len(s.Derived), MaxDerived}, {"tasks", "tasks", len(s.Tasks), MaxTasks},
+		{"factors", "factors", len(s.Factors), MaxFactors},
+		{"constraints", "constraints", len(s.Constraints), MaxConstraints},
+		{"risks", "risk weights", len(s.Risks), MaxRisks},
+		{"protected", "protected slices", len(s.Protected), MaxProtected},
+		{"derived", "derived labels", len(s.Derived), MaxDerived},
+		{"tasks", "tasks", len(s.Tasks), MaxTasks},
 	} {
 		if c.count > c.limit {
 			return invalid.Errorf(c.field, "%d %s; at most %d are allowed", c.count, c.noun, c.limit)
@@ -51,6 +56,7 @@ func (s *Space) Validate() error {
 		return err
 	}
 
+	// Factors, derived labels and metrics become columns of the same tables, so their names must all differ.
 	columns := make(columnNames, len(s.Factors))
 	for i := range s.Factors {
 		if err := s.validateFactor(i, columns); err != nil {
@@ -59,15 +65,17 @@ func (s *Space) Validate() error {
 	}
 
 	for i, c := range s.Constraints {
-		if len(c.When)+len(c.Then) == 0 {
-			return invalid.Errorf(invalid.Index("constraints", i), "the constraint is empty")
+		field := invalid.Index("constraints", i)
+		sets := c.sets()
+		if len(sets) == 0 {
+			return invalid.Errorf(field, "the constraint is empty")
 		}
-		if len(c.When)+len(c.Then) > MaxSets {
-			return invalid.TooMany(invalid.Index("constraints", i), len(c.When)+len(c.Then), "level sets", MaxSets)
+		if len(sets) > MaxSets {
+			return invalid.TooMany(field, len(sets), "level sets", MaxSets)
 		}
 
-		for _, set := range c.sets() {
-			if err := s.validateSet(invalid.Index("constraints", i), set); err != nil {
+		for _, set := range sets {
+			if err := s.validateSet(field, set); err != nil {
 				return err
 			}
 		}
@@ -92,12 +100,15 @@ func (s *Space) Validate() error {
 	if err := s.validateTasks(columns); err != nil {
 		return err
 	}
+
+	// These checks compute probabilities, which requires everything above to be valid.
 	if err := s.validateFeasible(); err != nil {
 		return err
 	}
 	return s.validateProtected()
 }
 
+// validateFactor checks factor i, and registers its name in columns. Earlier factors must already be validated.
 func (s *Space) validateFactor(i int, columns columnNames) error {
 	f := &s.Factors[i]
 	field := invalid.Index("factors", i)
@@ -139,17 +150,19 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 		sum += level.Target
 	}
 
+	// Was is a name in earlier versions of the space. It must not be in use, or old outcomes would be ambiguous.
 	for l, level := range f.Levels {
 		if level.Was == "" {
 			continue
 		}
-		if err := validateLevelName(invalid.Index(field+".levels", l)+".was", level.Was); err != nil {
+
+		wasField := invalid.Index(field+".levels", l) + ".was"
+		if err := validateLevelName(wasField, level.Was); err != nil {
 			return err
 		}
 
 		if names[level.Was] {
-			return invalid.Errorf(invalid.Index(field+".levels", l)+".was",
-				"factor %q has both %q and %q, so one cannot be a former name of the other",
+			return invalid.Errorf(wasField, "factor %q has both %q and %q, so one cannot be a former name of the other",
 				f.Name, level.Name, level.Was)
 		}
 	}
@@ -158,6 +171,8 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 		return invalid.Errorf(field+".was", "%q is not a valid former name of factor %q", f.Was, f.Name).
 			WithRemedy("name a factor of an earlier version that this one lacks")
 	}
+
+	// A factor with a Given has its shares there instead.
 	if f.Given == nil && math.Abs(sum-1) > 1e-6 {
 		return invalid.Errorf(field+".levels", "the target shares of factor %q sum to %v", f.Name, sum).
 			WithRemedy("they must sum to 1")
@@ -243,7 +258,9 @@ func (f *Factor) validateScale(field string) error {
 			continue
 		}
 
-		switch previous := f.Levels[l-1].High; {
+		// Bins must not overlap. Gaps between them are allowed, except on a circular scale.
+		previous := f.Levels[l-1].High
+		switch {
 		case level.Low < previous:
 			return invalid.Errorf(levelField, "the bin starts at %v, before the one above it ends at %v",
 				level.Low, previous).
@@ -266,6 +283,7 @@ const (
 	maxLog = 1e150
 )
 
+// validateSet checks that a level set names a factor of the space, and some of its levels in ascending order.
 func (s *Space) validateSet(field string, set LevelSet) error {
 	if set.Factor < 0 || set.Factor >= len(s.Factors) {
 		return invalid.Errorf(field, "there is no factor %d", set.Factor)
