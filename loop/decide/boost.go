@@ -11,6 +11,7 @@ import (
 // mixturePart is a component of a training mixture before quotas are assigned: a slice with its share or, if
 // the slice is empty, the base or the curriculum over it.
 type mixturePart struct {
+	// over is the distribution that the part draws from. cell holds the part's slice, and the evidence on that slice.
 	over   space.Over
 	cell   evidence.Cell
 	share  float64
@@ -59,15 +60,17 @@ func (d *decision) valueSlice(cell evidence.Cell, objective *learningObjective) 
 	current := objective.count(cell.Slice, nil)
 	quarantined := false
 
-	// A slice that has been boosted before has a damping factor, and an anchor to measure progress against.
-	if m := findMemoryEntry(&d.round.Memory, cell.Slice); m != nil {
-		d.resetIfForgotten(m, &cell, objective)
-		reason.Damping = m.Damping
-		quarantined = m.Quarantined
-		reason.Since = m.Round
-		reason.Progress = statistics.Ratio(m.AnchorFailures, m.AnchorRows) - current.rate()
+	// A slice that has been boosted before has a damping factor, and an anchor to measure progress against: its
+	// failure rate when it was first boosted (see damping.go).
+	if remembered := findMemoryEntry(&d.round.Memory, cell.Slice); remembered != nil {
+		d.resetIfForgotten(remembered, &cell, objective)
+		reason.Damping = remembered.Damping
+		quarantined = remembered.Quarantined
+		reason.Since = remembered.Round
+		reason.Progress = statistics.Ratio(remembered.AnchorFailures, remembered.AnchorRows) - current.rate()
 	}
 
+	// The lift is relative to the rate in deployment, or to the rate over all rows if the former is 0.
 	reason.Lift = reason.Rate / objective.overallRate
 	if objective.targetRate > 0 {
 		reason.Lift = reason.Rate / objective.targetRate
@@ -78,8 +81,8 @@ func (d *decision) valueSlice(cell evidence.Cell, objective *learningObjective) 
 
 	// A slice is not boosted if it never occurs in deployment, cannot be drawn, or is banned.
 	if prevalence > 0 && drawable && !banned(d.protected.bans, cell.Slice) {
-		part.undampedValue = reason.Risk * math.Pow(prevalence, 1-d.policy.Shares.Prevalence) * max(0,
-			reason.Rate-objective.targetRate) / reason.Cost
+		excess := max(0, reason.Rate-objective.targetRate)
+		part.undampedValue = reason.Risk * math.Pow(prevalence, 1-d.policy.Shares.Prevalence) * excess / reason.Cost
 	}
 	if !quarantined {
 		reason.Value = part.undampedValue * reason.Damping
@@ -87,27 +90,40 @@ func (d *decision) valueSlice(cell evidence.Cell, objective *learningObjective) 
 	return part, nil
 }
 
+// untestedReason returns the reason of a part that no statistical test has chosen. P and Q are the p-value and
+// q-value, and Risk and Damping are multipliers, so 1 is neutral for all four.
+func untestedReason(sentence string) *space.Reason {
+	return &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1, Sentence: sentence}
+}
+
 // fillReason records the newest model version's results on a slice.
-func fillReason(r *space.Reason, c *sliceEvidence, l *learningObjective) {
-	r.Rows = c.rows
-	r.Groups = c.groups
-	r.Failures = c.failures
-	r.Effective = c.effective
-	r.Measured = c.rate()
-	r.Lower, r.Upper = statistics.AlwaysValid(c.failed, c.effective)
-	if l.learned.Graded() {
-		r.Graded = &space.Grade{Unit: l.learned.Unit, Best: l.learned.Best, Cap: l.learned.Cap}
+func fillReason(reason *space.Reason, counts *sliceEvidence, objective *learningObjective) {
+	reason.Rows = counts.rows
+	reason.Groups = counts.groups
+	reason.Failures = counts.failures
+	reason.Effective = counts.effective
+	reason.Measured = counts.rate()
+	reason.Lower, reason.Upper = statistics.AlwaysValid(counts.failed, counts.effective)
+
+	learned := &objective.learned
+	if learned.Graded() {
+		reason.Graded = &space.Grade{Unit: learned.Unit, Best: learned.Best, Cap: learned.Cap}
 	}
-	if l.learned.Unit != "" && c.rows > 0 {
-		r.Loss = &space.Loss{Metric: l.learned.Metric, Unit: l.learned.Unit, Slice: c.loss, Deployment: l.loss}
+	if learned.Unit != "" && counts.rows > 0 {
+		reason.Loss = &space.Loss{
+			Metric:     learned.Metric,
+			Unit:       learned.Unit,
+			Slice:      counts.loss,
+			Deployment: objective.loss,
+		}
 	}
 }
 
 // fillFromEvidence fills reason with the newest version's results on a slice, under the first learning objective.
 func (d *decision) fillFromEvidence(reason *space.Reason, slice space.Slice) {
-	l := d.objectives()[0]
-	c := l.count(slice, nil)
-	fillReason(reason, &c, l)
+	objective := d.objectives()[0]
+	counts := objective.count(slice, nil)
+	fillReason(reason, &counts, objective)
 }
 
 // risk returns the greatest risk weight among the slices that contain slice, or 1 if there is none.

@@ -36,10 +36,9 @@ const (
 // ValidateCanary returns an error if share is outside [LeastCanary, MostCanary].
 func ValidateCanary(share uint32) error {
 	if share < LeastCanary || share > MostCanary {
-		return invalid.Errorf("canary", "%s is not the share of a canary",
-			display.Percent(float64(share)/evidence.MicroUnits)).
-			WithRemedy("%s to %s", display.Percent(float64(LeastCanary)/evidence.MicroUnits),
-				display.Percent(float64(MostCanary)/evidence.MicroUnits))
+		percent := func(micros uint32) string { return display.Percent(float64(micros) / evidence.MicroUnits) }
+		return invalid.Errorf("canary", "%s is not the share of a canary", percent(share)).
+			WithRemedy("%s to %s", percent(LeastCanary), percent(MostCanary))
 	}
 	return nil
 }
@@ -85,12 +84,12 @@ func (a Arms) DecideEncoded(
 	}
 
 	// Split the training budget, and decide each arm's training components. The stable arm plans all evaluation.
-	stable := b
-	canary := b
-	canary.Train = canarySamples(b.Train, a.Share)
-	canary.Evaluation = space.EvaluationPlan{}
-	stable.Train -= canary.Train
-	d, err := decideTraining(executor, s, a.Stable, previous.Arm(false), a.Stable.evidenceFor(e), stable, seed)
+	stableBudget := b
+	canaryBudget := b
+	canaryBudget.Train = canarySamples(b.Train, a.Share)
+	canaryBudget.Evaluation = space.EvaluationPlan{}
+	stableBudget.Train -= canaryBudget.Train
+	d, err := decideTraining(executor, s, a.Stable, previous.Arm(false), a.Stable.evidenceFor(e), stableBudget, seed)
 	if err != nil {
 		return space.Round{}, err
 	}
@@ -100,7 +99,7 @@ func (a Arms) DecideEncoded(
 	// A canary continues from its own previous mixture only if the previous round tried the same policy version.
 	continuing := previous != nil && previous.Canary != nil && previous.Canary.PolicyVersion == a.Canary.Version
 	canaryDecision, err := decideTraining(executor, s, a.Canary,
-		previous.Arm(continuing), a.Canary.evidenceFor(e), canary, seed)
+		previous.Arm(continuing), a.Canary.evidenceFor(e), canaryBudget, seed)
 	if err != nil {
 		if invalidErr, ok := invalid.As(err); ok {
 			prefixed := *invalidErr
@@ -125,8 +124,9 @@ func (a Arms) DecideEncoded(
 // explainJoined rewrites the reasons after two arms are joined, because they state shares of the round.
 func (d *decision) explainJoined() {
 	for i := range d.round.Components {
-		switch c := &d.round.Components[i]; {
-		case c.Reason == nil:
+		c := &d.round.Components[i]
+		switch {
+		case c.Reason == nil: // the base has no sentence
 		case c.Replay:
 			c.Reason.Sentence = strings.Replace(c.Reason.Sentence, " of the round ", " of its arm ", 1)
 		case len(c.Slice) > 0:
@@ -142,9 +142,11 @@ func (d *decision) explainJoined() {
 // policy uses them.
 func (p *Policy) evidenceFor(e *evidence.Evidence) *evidence.Evidence {
 	timed := func(m evidence.Made) bool { return m.Millis != 0 }
-	if e == nil || (p.Value.Cost && p.Value.Time) || !slices.ContainsFunc(e.Made, timed) {
+	usesTimes := p.Value.Cost && p.Value.Time
+	if e == nil || usesTimes || !slices.ContainsFunc(e.Made, timed) {
 		return e
 	}
+
 	untimed := *e
 	untimed.Made = slices.Clone(e.Made)
 	for i := range untimed.Made {
@@ -165,13 +167,17 @@ func canarySamples(n uint64, share uint32) uint64 {
 // its fraction of all samples.
 func joinArms(r *space.Round, canary *space.Round, share uint32) error {
 	canaryQuota := canary.Quota(sample.Train)
-	totalQuota := canary.Quota(sample.Train) + r.Quota(sample.Train)
-
+	totalQuota := canaryQuota + r.Quota(sample.Train)
 	canaryShare := canaryQuota * space.Whole / totalQuota // canaryQuota is at most half of totalQuota, so below 2^31
+
 	for _, arm := range []struct {
 		components []space.Component
 		share      uint64
-	}{{r.Components, space.Whole - canaryShare}, {canary.Components, canaryShare}} {
+	}{
+		{r.Components, space.Whole - canaryShare},
+		{canary.Components, canaryShare},
+	} {
+		// Every component needs a share of at least one unit.
 		if uint64(len(arm.components)) > arm.share {
 			return invalid.Errorf("canary", "%d components are too many for a share of %d/2^32",
 				len(arm.components), arm.share).

@@ -22,28 +22,29 @@ func (d *decision) cost(slice space.Slice) float64 {
 		return 1
 	}
 
-	var base, ofSlice *evidence.Made
+	// Find the generation statistics of the base, which has the empty slice, and of the slice.
+	var baseMade, sliceMade *evidence.Made
 	for i := range d.evidence.Made {
 		switch m := &d.evidence.Made[i]; {
 		case len(m.Slice) == 0:
-			base = m
+			baseMade = m
 		case m.Slice.Equal(slice):
-			ofSlice = m
+			sliceMade = m
 		}
 	}
 
-	if base == nil || ofSlice == nil {
+	if baseMade == nil || sliceMade == nil {
 		return 1
 	}
 
 	// The cost is attempts per accepted sample, times the time per attempt if both have been timed. Its logarithm is
 	// shrunk towards 0 while the slice has few attempts.
-	logRatio := math.Log(meanAttempts(ofSlice) / meanAttempts(base))
-	if ofSlice.Accepted > 0 && base.Accepted > 0 && ofSlice.Millis > 0 && base.Millis > 0 {
-		logRatio += math.Log(MeanMillis(ofSlice) / MeanMillis(base))
+	logRatio := math.Log(meanAttempts(sliceMade) / meanAttempts(baseMade))
+	if sliceMade.Accepted > 0 && baseMade.Accepted > 0 && sliceMade.Millis > 0 && baseMade.Millis > 0 {
+		logRatio += math.Log(MeanMillis(sliceMade) / MeanMillis(baseMade))
 	}
-	n := float64(ofSlice.Accepted + ofSlice.Rejected)
-	return min(maxRelativeCost, max(1./maxRelativeCost, math.Exp(logRatio*n/(n+costSamples))))
+	attempts := float64(sliceMade.Accepted + sliceMade.Rejected)
+	return min(maxRelativeCost, max(1./maxRelativeCost, math.Exp(logRatio*attempts/(attempts+costSamples))))
 }
 
 // meanAttempts returns the mean number of attempts per accepted sample. Add-one smoothing keeps it finite if no
@@ -58,6 +59,8 @@ func MeanMillis(m *evidence.Made) float64 { return float64(m.Millis) / float64(m
 // Spent estimates the total generator time in milliseconds. Only accepted samples are timed; each rejected
 // attempt is assumed to take as long as an accepted one.
 func Spent(made []evidence.Made) float64 {
+	// An entry without an accepted sample has no time of its own. Its attempts are counted as unmeasured, and are
+	// charged at the mean time over all entries.
 	millis := 0.0
 	accepted := 0.0
 	unmeasured := 0.0

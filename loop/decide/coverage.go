@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
@@ -23,6 +24,7 @@ type Coverage struct {
 	Factors []string `json:"factors,omitempty"`
 }
 
+// A row is a slice that covers several combinations at once; one sample is made of each row (see covering_rows.go).
 // maxCoverRows limits the rows of a round's coverage, because every sample's density is a sum over them.
 // maxCoverSamples limits how many of the previous round's samples are redrawn to count what they cover.
 const (
@@ -65,41 +67,38 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 
 	// Count what earlier rounds have covered, and build as many rows for the rest as the share allows.
 	pinned, protectedDeficit := d.protected.reservedShares()
-	limit := min(maxCoverRows, int(settings.Share*max(0, 1-pinned-protectedDeficit)*float64(d.budget.Train)))
-	c, err := newCombinationCounts(d.space, settings.Order, settings.Factors)
+	unreserved := max(0, 1-pinned-protectedDeficit)
+	limit := min(maxCoverRows, int(settings.Share*unreserved*float64(d.budget.Train)))
+	counts, err := newCombinationCounts(d.space, settings.Order, settings.Factors)
 	if err != nil {
 		return nil, err
 	}
 
 	if !d.budget.AfterSearch {
-		if err := c.loadPrevious(d.previous, d.space); err != nil {
+		if err := counts.loadPrevious(d.previous, d.space); err != nil {
 			return nil, err
 		}
 	}
 
-	d.round.Memory.Covered = c.pack() // even if the round is too small for a coverage part
-	if n := c.ban(d.protected.bans, settings.Samples); n > 0 {
+	d.round.Memory.Covered = counts.pack() // even if the round is too small for a coverage part
+	if n := counts.ban(d.protected.bans, settings.Samples); n > 0 {
 		d.note("%d combinations of %d levels lie inside what is banned: they are not completed.", n, settings.Order)
 	}
 
-	uncoveredBefore := c.numUncovered(settings.Samples)
-	rows, err := c.coveringArray(d.feasibility, d.round.Base, settings.Samples, limit, d.space.Factor(d.budget.QuotaBy))
+	uncoveredBefore := counts.numUncovered(settings.Samples)
+	quotaFactor := d.space.Factor(d.budget.QuotaBy)
+	rows, err := counts.coveringArray(d.feasibility, d.round.Base, settings.Samples, limit, quotaFactor)
 	if err != nil || len(rows) == 0 {
 		return mixture, err
 	}
 
 	// Add the rows as a part, and shrink the other parts to make room.
-	uncoveredAfter := c.numUncovered(settings.Samples)
+	uncoveredAfter := counts.numUncovered(settings.Samples)
 	share := float64(len(rows)) / float64(d.budget.Train)
-	part := mixturePart{
-		over:   space.OverBase,
-		rows:   rows,
-		share:  share,
-		reason: &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1},
-	}
-	part.reason.Sentence = fmt.Sprintf(
+	sentence := fmt.Sprintf(
 		"%d samples complete combinations of %d levels: %d of %d had fewer than %d samples, and at most %d will have.",
-		len(rows), settings.Order, uncoveredBefore, len(c.count), settings.Samples, uncoveredAfter)
+		len(rows), settings.Order, uncoveredBefore, len(counts.count), settings.Samples, uncoveredAfter)
+	part := mixturePart{over: space.OverBase, rows: rows, share: share, reason: untestedReason(sentence)}
 
 	out := d.protected.addMissingParts(d, slices.Clone(mixture))
 	for i := range out {
@@ -136,23 +135,23 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 		return err
 	}
 
-	remaining := uint64(maxCoverSamples)
+	// Draw the previous round's training samples again, and count them. Components with Cover come first, because a
+	// large round is only partly counted.
+	components := slices.Clone(previous.Components)
+	lists.SortByDescending(components, func(component space.Component) int { return min(1, len(component.Cover)) })
 
-	// Count the coverage samples first, because a large round is only partly counted.
-	parts := slices.Clone(previous.Components)
-	slices.SortStableFunc(parts, func(a, b space.Component) int { return min(1, len(b.Cover)) - min(1, len(a.Cover)) })
-	for i := range parts {
-		component := &parts[i]
+	remaining := uint64(maxCoverSamples)
+	for _, component := range components {
 		if component.Domain != sample.Train {
 			continue
 		}
 
 		for index := range min(component.Quota, remaining) {
-			x, err := sampler.Scenario(sample.Train, component.Number, index)
+			scenario, err := sampler.Scenario(sample.Train, component.Number, index)
 			if err != nil {
 				return err
 			}
-			c.add(x.Codes)
+			c.add(scenario.Codes)
 		}
 		remaining -= min(component.Quota, remaining)
 	}
@@ -175,25 +174,25 @@ func (c *combinationCounts) pack() *space.Covered {
 // splitCoverage splits a coverage component by the levels of a factor, which each of its rows must fix.
 func splitCoverage(c *space.Component, factor, levels int) []space.Component {
 	var out []space.Component
-	remaining := c.Share
-	rows := uint64(len(c.Cover))
-	for l := range levels {
+	shareLeft := c.Share
+	rowsLeft := uint64(len(c.Cover))
+	for level := range levels {
 		part := *c
 		part.Cover = slices.DeleteFunc(slices.Clone(c.Cover), func(row space.Slice) bool {
-			return row.Level(factor) != l
+			return row.Level(factor) != level
 		})
 		part.Quota = uint64(len(part.Cover))
 		if part.Quota == 0 {
 			continue
 		}
 
-		part.By = &space.Predicate{Factor: factor, Level: l}
-		part.Share = remaining / rows * part.Quota // the last part gets the remainder
-		rows -= part.Quota
-		if rows == 0 {
-			part.Share = remaining
+		part.By = &space.Predicate{Factor: factor, Level: level}
+		part.Share = shareLeft / rowsLeft * part.Quota // the last part gets the remainder
+		rowsLeft -= part.Quota
+		if rowsLeft == 0 {
+			part.Share = shareLeft
 		}
-		remaining -= part.Share
+		shareLeft -= part.Share
 		out = append(out, part)
 	}
 

@@ -17,12 +17,16 @@ const (
 // combinationCounts counts the samples of every combination of levels of order factors. A set is one choice of order
 // factors, and a cell is one combination of a set's levels. Counts saturate at maxCoverCount, since further samples
 // make no difference.
+//
+// For example, order 2 over the factors weather, light and lens has three sets, and weather=fog ∧ light=low is a cell
+// of the first. The counts of all cells lie in one array, set after set.
 type combinationCounts struct {
 	space *space.Space
 	order int
 	// factors lists the factors to combine, in ascending order.
 	factors []int
-	// sets lists the combinations of factors in order, and firstCell holds the index of each set's first cell in count.
+	// sets lists the combinations of factors in order, each as a slice whose levels are all 0. firstCell holds the
+	// index of each set's first cell in count.
 	sets      []space.Slice
 	firstCell []int
 	count     []uint8
@@ -96,6 +100,7 @@ func newCombinationCounts(s *space.Space, order int, names []string) (*combinati
 // cell returns the index of the combination that codes have on a set of factors, or -1 if one of the factors
 // has no level.
 func (c *combinationCounts) cell(set int, codes []space.Code) int {
+	// The index within the set has the levels as its digits, in mixed radix.
 	index := 0
 	for _, p := range c.sets[set] {
 		code := codes[p.Factor]
@@ -132,15 +137,15 @@ func (c *combinationCounts) add(codes []space.Code) {
 // samples. One sample is made of each slice.
 //
 // Rows are built greedily, as in PICT (Czerwonka 2006). A row starts from the first combination with the
-// largest deficit. For each further factor it adds the level that covers the most other deficits. Factors
-// that would cover nothing more stay free and are drawn from the base.
+// largest deficit, the number of samples that it lacks. For each further factor it adds the level that covers the
+// most other deficits. Factors that would cover nothing more stay free and are drawn from the base.
 //
 // Each row is counted as a sample. Combinations that the constraints or the base exclude are detected along
 // the way and not tried again. Unless quotaFactor is -1, every row fixes a level of that factor.
 func (c *combinationCounts) coveringArray(
 	feasibility *space.Feasibility, base []space.Marginal, minSamples, limit, quotaFactor int,
 ) ([]space.Slice, error) {
-	w := rowBuilder{
+	builder := rowBuilder{
 		combinationCounts: c,
 		feasibility:       feasibility,
 		base:              base,
@@ -150,17 +155,16 @@ func (c *combinationCounts) coveringArray(
 		constrained:       feasibility.ConstrainedFactors(),
 	}
 
-	var rows []space.Slice
-
 	// Visit the cells with the fewest samples first.
-	for count := range w.minSamples {
+	var rows []space.Slice
+	for count := range builder.minSamples {
 		for set := range c.sets {
 			for cell := c.firstCell[set]; cell < c.end(set) && len(rows) < limit; cell++ {
 				if c.count[cell] != count {
 					continue
 				}
 
-				row, err := w.row(c.slice(set, cell))
+				row, err := builder.row(c.slice(set, cell))
 				if err != nil {
 					return nil, err
 				}
@@ -169,7 +173,7 @@ func (c *combinationCounts) coveringArray(
 					continue
 				}
 
-				c.add(w.codes)
+				c.add(builder.codes)
 				rows = append(rows, row)
 			}
 		}
@@ -255,11 +259,11 @@ func (w *rowBuilder) row(cell space.Slice) (space.Slice, error) {
 
 	if w.quotaFactor >= 0 && w.codes[w.quotaFactor] == space.Unknown {
 		// No level of this factor adds coverage, so take the most probable feasible one.
-		if row, err := w.addBestLevel(row, w.quotaFactor, w.masses(w.quotaFactor)); err != nil ||
-			w.codes[w.quotaFactor] != space.Unknown {
-			return row, err
+		var err error
+		row, err = w.addBestLevel(row, w.quotaFactor, w.masses(w.quotaFactor))
+		if err != nil || w.codes[w.quotaFactor] == space.Unknown {
+			return nil, err
 		}
-		return nil, nil
 	}
 	return row, nil
 }
@@ -287,11 +291,12 @@ func (w *rowBuilder) addBestLevel(row space.Slice, f int, gains []uint64) (space
 			w.codes[f] = space.Code(best)
 			return extended, nil
 		}
-		gains[best] = 0
+		gains[best] = 0 // try the next best level
 	}
 }
 
-// masses returns the mass of each of a factor's levels in the base.
+// masses returns the mass of each of a factor's levels in the base. If the factor's shares depend on another factor,
+// its marginal has several distributions one after another, and their masses are summed.
 func (w *rowBuilder) masses(factor int) []uint64 {
 	masses := make([]uint64, len(w.space.Factors[factor].Levels))
 	for l := range masses {
@@ -304,6 +309,7 @@ func (w *rowBuilder) masses(factor int) []uint64 {
 
 // gains returns, for each level of a factor, the total deficit of the combinations that the row would cover with it.
 func (w *rowBuilder) gains(factor int) []uint64 {
+	// Start every gain at 0. Levels without mass are marked instead, so that the loop below skips them.
 	gains := w.masses(factor)
 	for l, mass := range gains {
 		gains[l] = 0
@@ -312,6 +318,7 @@ func (w *rowBuilder) gains(factor int) []uint64 {
 		}
 	}
 
+	// Try each level in every set that includes the factor.
 	for set, factors := range w.sets {
 		if factors.Level(factor) < 0 {
 			continue

@@ -31,47 +31,48 @@ func findMemoryEntry(m *space.Memory, slice space.Slice) *space.Remembered {
 func (d *decision) checkProgress(objectives []*learningObjective) {
 	settings := d.policy.Damping
 	for i := range d.round.Memory.Slices {
-		r := &d.round.Memory.Slices[i]
+		entry := &d.round.Memory.Slices[i]
 
 		// End a quarantine that has expired. Judged is the slice's number of samples at its last check.
-		if r.Quarantined && r.Until > 0 && d.budget.Number >= r.Until {
-			r.Quarantined = false
-			r.Until = 0
-			r.Judged = r.Samples
-			r.Sentence = fmt.Sprintf(
+		if entry.Quarantined && entry.Until > 0 && d.budget.Number >= entry.Until {
+			entry.Quarantined = false
+			entry.Until = 0
+			entry.Judged = entry.Samples
+			entry.Sentence = fmt.Sprintf(
 				"%s is out of quarantine, damped to %s: what is made of it now shows whether it has become learnable.",
-				d.space.Describe(r.Slice), display.Percent(r.Damping))
+				d.space.Describe(entry.Slice), display.Percent(entry.Damping))
 			continue
 		}
 
 		// A check needs an anchor, enough samples in total, and some samples since the last check.
-		if r.Quarantined || r.AnchorRows == 0 || r.Samples < settings.Samples || r.Samples == r.Judged {
+		tooFewSamples := entry.Samples < settings.Samples || entry.Samples == entry.Judged
+		if entry.Quarantined || entry.AnchorRows == 0 || tooFewSamples {
 			continue
 		}
-		l := objectiveOf(r, objectives)
-		if l == nil {
+		objective := objectiveOf(entry, objectives)
+		if objective == nil {
 			continue
 		}
 
-		now := l.count(r.Slice, nil)
+		now := objective.count(entry.Slice, nil)
 		if now.effective < settings.Rows {
 			continue
 		}
-		d.damp(r, l, d.compareWithAnchor(r, l, &now))
+		d.damp(entry, objective, d.compareWithAnchor(entry, objective, &now))
 	}
 }
 
 // objectiveOf returns the learning objective that the slice's anchor was measured on, or nil if it is not in
 // the list; other objectives are not comparable. Memories from older releases omit the evaluation set from
 // the name, and then match the first objective with the rest of the name.
-func objectiveOf(r *space.Remembered, objectives []*learningObjective) *learningObjective {
+func objectiveOf(entry *space.Remembered, objectives []*learningObjective) *learningObjective {
 	for _, nameOf := range []func(*learningObjective) string{
 		(*learningObjective).name,
 		(*learningObjective).plainName,
 	} {
-		for _, l := range objectives {
-			if r.Of == "" || nameOf(l) == r.Of {
-				return l
+		for _, objective := range objectives {
+			if entry.Of == "" || nameOf(objective) == entry.Of {
+				return objective
 			}
 		}
 	}
@@ -80,6 +81,7 @@ func objectiveOf(r *space.Remembered, objectives []*learningObjective) *learning
 
 // progressVerdict compares a slice with its anchor.
 type progressVerdict struct {
+	// before is the anchor's failure rate, and now the newest model version's.
 	before, now float64
 	progress    bool
 	// transfers is false if synthetic rows show progress and real ones do not.
@@ -88,7 +90,9 @@ type progressVerdict struct {
 
 // compareWithAnchor compares a slice with its anchor, using only real rows if there are enough both now and in the
 // anchor. When real rows first become sufficient, it stores them in the anchor for later comparisons.
-func (d *decision) compareWithAnchor(r *space.Remembered, l *learningObjective, now *sliceEvidence) progressVerdict {
+func (d *decision) compareWithAnchor(
+	entry *space.Remembered, objective *learningObjective, now *sliceEvidence,
+) progressVerdict {
 	settings := d.policy.Damping
 
 	// compare tests whether the rate fell from k/n, the anchor's, to failed/effectiveRows: by enough standard errors,
@@ -98,63 +102,68 @@ func (d *decision) compareWithAnchor(r *space.Remembered, l *learningObjective, 
 		now := failed / effectiveRows
 		standardError := math.Sqrt(before*(1-before)/n + now*(1-now)/effectiveRows)
 		minDrop := min(settings.Progress, before/2) // caps the requirement for slices that rarely fail
-		return progressVerdict{before, now, before-now > settings.Errors*standardError && before-now > minDrop, true}
+		drop := before - now
+		return progressVerdict{
+			before:    before,
+			now:       now,
+			progress:  drop > settings.Errors*standardError && drop > minDrop,
+			transfers: true,
+		}
 	}
 
-	hasOrigin := func(o evidence.Origin) func(int) bool {
-		return func(line int) bool { return l.evidence.Origin[line] == o }
-	}
-	overall := compare(r.AnchorRows, r.AnchorFailures, now.effective, now.failed)
-	real := l.count(r.Slice, hasOrigin(evidence.Real))
+	overall := compare(entry.AnchorRows, entry.AnchorFailures, now.effective, now.failed)
+	real := objective.count(entry.Slice, objective.isReal)
 	if real.effective < settings.Rows {
 		return overall
 	}
 
-	if r.RealRows < settings.Rows {
-		r.RealRows = real.n
-		r.RealFailures = real.k
+	if entry.RealRows < settings.Rows {
+		entry.RealRows = real.n
+		entry.RealFailures = real.k
 		return overall
 	}
 
 	// If the real rows show no progress, look at the synthetic ones, whose anchor is the total minus the real rows.
 	// Progress on those alone means that the samples do not transfer.
-	onReal := compare(r.RealRows, r.RealFailures, real.effective, real.failed)
-	if n := r.AnchorRows - r.RealRows; !onReal.progress && n >= settings.Rows {
-		if synthetic := l.count(r.Slice, hasOrigin(evidence.Synthetic)); synthetic.effective >= settings.Rows {
-			onReal.transfers = !compare(n, min(n, max(0, r.AnchorFailures-r.RealFailures)),
-				synthetic.effective, synthetic.failed).progress
+	onReal := compare(entry.RealRows, entry.RealFailures, real.effective, real.failed)
+	anchorRows := entry.AnchorRows - entry.RealRows
+	if !onReal.progress && anchorRows >= settings.Rows {
+		synthetic := objective.count(entry.Slice, objective.isSynthetic)
+		if synthetic.effective >= settings.Rows {
+			anchorFailures := min(anchorRows, max(0, entry.AnchorFailures-entry.RealFailures))
+			onReal.transfers = !compare(anchorRows, anchorFailures, synthetic.effective, synthetic.failed).progress
 		}
 	}
 	return onReal
 }
 
-// damp halves the share of a slice without progress, and doubles that of one with
-// progress.
-func (d *decision) damp(r *space.Remembered, l *learningObjective, v progressVerdict) {
+// damp doubles the damping factor of a slice with progress, up to 1. It halves the factor of a slice without progress,
+// and quarantines the slice once the factor has fallen to the policy's threshold.
+func (d *decision) damp(entry *space.Remembered, objective *learningObjective, verdict progressVerdict) {
 	settings := d.policy.Damping
-	r.Judged = r.Samples
-	r.Improved = v.progress
-	r.Sentence = ""
-	if v.progress {
-		r.Damping = min(1, 2*r.Damping)
+	entry.Judged = entry.Samples
+	entry.Improved = verdict.progress
+	entry.Sentence = ""
+	if verdict.progress {
+		entry.Damping = min(1, 2*entry.Damping)
 		return
 	}
 
-	r.Damping = max(settings.Least, r.Damping/2)
+	entry.Damping = max(settings.Least, entry.Damping/2)
 	format := "%s %s when first boosted in round %d and %s in round %d, after %d samples of its own"
-	if !v.transfers {
+	if !verdict.transfers {
 		format = "%s is fixed in synthetic and unchanged in real rows, which %s in round %d and %s in round %d, after %d samples of its own: what is made does not transfer"
 	}
 
-	finding := fmt.Sprintf(format,
-		d.space.Describe(r.Slice), l.failedText(v.before), r.Round, display.Percent(v.now), d.budget.Number, r.Samples)
-	r.Sentence = fmt.Sprintf("%s: its share is damped to %s.", finding, display.Percent(r.Damping))
-	if r.Damping <= settings.Quarantine {
-		r.Quarantined = true
+	finding := fmt.Sprintf(format, d.space.Describe(entry.Slice), objective.failedText(verdict.before), entry.Round,
+		display.Percent(verdict.now), d.budget.Number, entry.Samples)
+	entry.Sentence = fmt.Sprintf("%s: its share is damped to %s.", finding, display.Percent(entry.Damping))
+	if entry.Damping <= settings.Quarantine {
+		entry.Quarantined = true
 		if settings.Reopen > 0 {
-			r.Until = d.budget.Number + settings.Reopen
+			entry.Until = d.budget.Number + settings.Reopen
 		}
-		r.Sentence = finding + ": it is quarantined. Check its labels and how it is made; more of it does not help."
+		entry.Sentence = finding + ": it is quarantined. Check its labels and how it is made; more of it does not help."
 	}
 }
 
@@ -171,37 +180,39 @@ func (d *decision) improvingInside(slice space.Slice) (out []space.Slice) {
 
 // resetIfForgotten resets a slice's memory if it had improved, got no samples of its own in the previous round, and
 // fails again, which means that the model has forgotten it.
-func (d *decision) resetIfForgotten(m *space.Remembered, c *evidence.Cell, l *learningObjective) {
-	if !m.Improved || m.Quarantined || d.previous == nil {
+func (d *decision) resetIfForgotten(entry *space.Remembered, cell *evidence.Cell, objective *learningObjective) {
+	if !entry.Improved || entry.Quarantined || d.previous == nil {
 		return
 	}
 
-	if slices.ContainsFunc(d.previous.Components, func(p space.Component) bool {
-		return p.Domain == sample.Train && p.Slice.Equal(c.Slice)
-	}) {
+	wasBoosted := slices.ContainsFunc(d.previous.Components, func(c space.Component) bool {
+		return c.Domain == sample.Train && c.Slice.Equal(cell.Slice)
+	})
+	if wasBoosted {
 		return
 	}
-	*m = newMemoryEntry(c, l, d.budget.Number)
-	m.Of = l.memoryName(d.objectives())
-	d.note("%s had been fixed and fails again: it is boosted as if it were new.", d.space.Describe(c.Slice))
+
+	*entry = newMemoryEntry(cell, objective, d.budget.Number)
+	entry.Of = objective.memoryName(d.objectives())
+	d.note("%s had been fixed and fails again: it is boosted as if it were new.", d.space.Describe(cell.Slice))
 }
 
 // recordSamples records that a slice got samples in this round.
-func (d *decision) recordSamples(b *mixturePart, samples uint64) {
-	m := &d.round.Memory
-	if r := findMemoryEntry(m, b.cell.Slice); r != nil {
-		r.Samples += samples
+func (d *decision) recordSamples(part *mixturePart, samples uint64) {
+	memory := &d.round.Memory
+	if entry := findMemoryEntry(memory, part.cell.Slice); entry != nil {
+		entry.Samples += samples
 		return
 	}
-	if b.cell.N == 0 || b.objective == nil {
+	if part.cell.N == 0 || part.objective == nil {
 		return // a protected slice that was never found failing
 	}
 
-	r := newMemoryEntry(&b.cell, b.objective, d.budget.Number)
-	r.Samples = samples
-	r.Of = b.objective.memoryName(d.objectives())
-	m.Slices = append(m.Slices, r)
-	slices.SortFunc(m.Slices, func(a, b space.Remembered) int { return space.CompareSlices(a.Slice, b.Slice) })
+	entry := newMemoryEntry(&part.cell, part.objective, d.budget.Number)
+	entry.Samples = samples
+	entry.Of = part.objective.memoryName(d.objectives())
+	memory.Slices = append(memory.Slices, entry)
+	slices.SortFunc(memory.Slices, func(a, b space.Remembered) int { return space.CompareSlices(a.Slice, b.Slice) })
 }
 
 // maxIdleRounds is how long a slice without samples is remembered, unless the policy looks back further.
@@ -219,20 +230,21 @@ func (d *decision) finishMemory() {
 
 	maxIdle := max(maxIdleRounds, d.policy.Window, d.policy.Damping.Reopen)
 	var kept []space.Remembered
-	for _, r := range d.round.Memory.Slices {
-		before := d.previousEntry(r.Slice)
-		if r.Sentence != "" && (r.Quarantined || before == nil || before.Sentence != r.Sentence) {
-			d.note("%s", r.Sentence)
+	for _, entry := range d.round.Memory.Slices {
+		before := d.previousEntry(entry.Slice)
+		changed := before == nil || before.Sentence != entry.Sentence
+		if entry.Sentence != "" && (entry.Quarantined || changed) {
+			d.note("%s", entry.Sentence)
 		}
 
 		switch {
-		case hasSamples(r.Slice):
-			r.Idle = 0
+		case hasSamples(entry.Slice):
+			entry.Idle = 0
 		case d.budget.Train > 0:
-			r.Idle++
+			entry.Idle++
 		}
-		if r.Quarantined || r.Idle <= maxIdle {
-			kept = append(kept, r)
+		if entry.Quarantined || entry.Idle <= maxIdle {
+			kept = append(kept, entry)
 		}
 	}
 	d.round.Memory.Slices = kept
@@ -247,19 +259,19 @@ func (d *decision) previousEntry(slice space.Slice) *space.Remembered {
 }
 
 // newMemoryEntry returns a new memory entry whose anchor is the objective's current evidence.
-func newMemoryEntry(c *evidence.Cell, l *learningObjective, round int) space.Remembered {
-	r := space.Remembered{
-		Slice:          c.Slice,
+func newMemoryEntry(cell *evidence.Cell, objective *learningObjective, round int) space.Remembered {
+	entry := space.Remembered{
+		Slice:          cell.Slice,
 		Round:          round,
-		AnchorRows:     c.N,
-		AnchorFailures: c.K,
+		AnchorRows:     cell.N,
+		AnchorFailures: cell.K,
 		Damping:        1,
 	}
 
-	real := l.count(c.Slice, func(line int) bool { return l.evidence.Origin[line] == evidence.Real })
-	r.RealRows = real.n
-	r.RealFailures = real.k
-	return r
+	real := objective.count(cell.Slice, objective.isReal)
+	entry.RealRows = real.n
+	entry.RealFailures = real.k
+	return entry
 }
 
 // memoryName returns the objective's name as stored in the memory: empty if it is the only objective.

@@ -69,6 +69,8 @@ func decideTraining(
 	b space.Budget,
 	seed uint64,
 ) (*decision, error) {
+	// Apply the budget to the inputs: its revision selects how sentences write slices, and its pins and bans amend the
+	// policy for this round.
 	s = space.SpelledAs(s, b.Revision)
 	p = p.Amended(b)
 	if err := p.Validate(); err != nil {
@@ -84,6 +86,7 @@ func decideTraining(
 		return nil, err
 	}
 
+	// A hold keeps some factors at one level in all training samples, so decide in a space that pins those factors.
 	unheld := s
 	s = space.Holding(unheld, b.Hold)
 	r := space.Round{
@@ -157,11 +160,12 @@ type decision struct {
 	budget   space.Budget
 	round    *space.Round
 
-	// measured holds the evidence for an objective: see [evidence.Measured].
+	// measured holds the rewards or losses that Policy.Objective steers by: see [evidence.Measured].
 	measured []evidence.SampleScores
 	// unheld is the space before Budget.Hold has fixed the levels of some factors.
 	unheld *space.Space
 
+	// feasibility computes the probabilities of slices under the space's constraints.
 	feasibility *space.Feasibility
 	// base is the round's base with its tilt, if it has one.
 	base *space.Distribution
@@ -174,6 +178,7 @@ type decision struct {
 // decideMixture decides the training components. The strategy proposes a mixture, step limits the move towards it,
 // coverage and replay parts are added, and the shares become quotas.
 func (d *decision) decideMixture() error {
+	// Samples are drawn by rejection, so the constraints must accept enough draws of the base.
 	acceptance, err := d.feasibility.Acceptance(d.round.Base)
 	if err != nil {
 		return err
@@ -185,6 +190,7 @@ func (d *decision) decideMixture() error {
 			WithRemedy("a lower floor, so that the base gives forbidden scenarios a smaller share; strategy uniform uses the highest floor")
 	}
 
+	// The base starts without a tilt. newProtection replaces it if the sample scores call for one.
 	d.base, err = d.feasibility.Distribution(d.round.Base, nil)
 	if err != nil {
 		return err
@@ -206,11 +212,12 @@ func (d *decision) decideMixture() error {
 	if err != nil {
 		return err
 	}
+
+	// Coverage and replay come after the step, because the trust region does not apply to them.
 	mixture, err = d.addCoverage(mixture)
 	if err != nil {
 		return err
 	}
-
 	mixture, err = d.replayFailures(mixture)
 	if err != nil {
 		return err

@@ -10,7 +10,14 @@ import (
 )
 
 // This file estimates the KL divergence between mixtures, for the trust region (trust_region.go). newDivergence chooses
-// weighted points once, and mixtureDivergence.divergence then evaluates any mixture of the same parts at those points.
+// weighted points once, and mixtureDivergence.divergence then evaluates any mixture of the same parts at those points:
+//
+//	KL(m || from) = Σ mass(x) · m(x) · log(m(x)/from(x))
+//
+// The sum is over the points x. mass(x) is the probability of x in the base, and m(x) and from(x) are the mixtures'
+// densities divided by the base's. A mixture's density is the sum of its parts' densities, weighted by their shares, so
+// each point stores the density of each part. The exception is the curriculum, a part that draws from a reweighted
+// base: its weights differ from one m to the next, so its density is computed for each.
 
 // pointsPerPart is the number of scenarios drawn per mixture part to estimate the KL divergence of two
 // mixtures. The estimate is then within .01 nats and 2 % of the exact value, the tolerance of the trust
@@ -52,10 +59,9 @@ type samplePoint struct {
 // parts, so that no single part's draws dominate (multiple importance sampling with the balance heuristic:
 // Veach 1997).
 func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtureDivergence, error) {
-	k := &mixtureDivergence{decision: d, parts: parts}
+	k := &mixtureDivergence{decision: d, parts: parts, indexOf: make(map[string]int)}
 
-	// The two curricula replace the curriculum part. Without a curriculum, scenarios in the same slices are
-	// equivalent.
+	// List a sampler for each part other than the curriculum, and then one for the curriculum of each mixture.
 	var samplers []space.ComponentSampler
 	add := func(over space.Over, slice space.Slice, curriculum []space.Marginal) error {
 		p, err := d.newPointSampler(len(samplers), over, slice, curriculum)
@@ -81,7 +87,7 @@ func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtur
 		}
 	}
 
-	k.indexOf = make(map[string]int)
+	// Enumerated points have their exact masses. Drawn points are counted, and then weighted by importance.
 	if k.enumerate(samplers, numSlices) {
 		k.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
 		return k, nil
@@ -100,9 +106,8 @@ func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtur
 // enumerate enumerates every scenario of the base, whose support includes that of all parts. It does so only if
 // constraints reject draws and the scenarios do not outnumber the draws, and reports whether it did.
 func (k *mixtureDivergence) enumerate(samplers []space.ComponentSampler, numSlices int) bool {
-	if !slices.ContainsFunc(samplers, func(p space.ComponentSampler) bool {
-		return p.Acceptance < 1-acceptanceTolerance
-	}) {
+	rejectsDraws := func(p space.ComponentSampler) bool { return p.Acceptance < 1-acceptanceTolerance }
+	if !slices.ContainsFunc(samplers, rejectsDraws) {
 		return false
 	}
 
@@ -136,6 +141,7 @@ func (k *mixtureDivergence) draw(samplers []space.ComponentSampler, numSlices in
 // relative to the base is constant where it is positive. The remaining ones are those of curricula, whose relative
 // density differs for every scenario.
 func (k *mixtureDivergence) point(samplers []space.ComponentSampler, numSlices int, codes []space.Code) *samplePoint {
+	// The key says which slices contain the scenario. With a curriculum, it also holds the scenario itself.
 	k.key = k.key[:0]
 	for j := range samplers[:numSlices] {
 		match := byte(0)
@@ -174,17 +180,13 @@ func (d *decision) newPointSampler(
 		Curriculum: curriculum,
 	}
 
-	var curriculumDensities *space.Distribution
+	var tilted *space.Distribution
 	if over == space.OverBase && d.round.Tilt != nil {
-		curriculumDensities = d.base
+		tilted = d.base
 	}
 
-	p, err := space.NewComponentSampler(d.feasibility, &r, &space.Component{
-		Domain: sample.Train,
-		Number: number,
-		Over:   over,
-		Slice:  slice,
-	}, curriculumDensities)
+	component := space.Component{Domain: sample.Train, Number: number, Over: over, Slice: slice}
+	p, err := space.NewComponentSampler(d.feasibility, &r, &component, tilted)
 	p.Sticky = nil
 	return p, err
 }
@@ -205,19 +207,20 @@ func (k *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.Co
 	for i := range k.parts {
 		if k.parts[i].over == space.OverCurriculum {
 			for x := range k.points {
-				if p := &k.points[x]; from.curriculum != nil {
+				if from.curriculum != nil {
+					p := &k.points[x]
 					p.from += curriculumDensities[0][x].Scale(from.shares[i]).Div(p.base)
 				}
 			}
 			continue
 		}
 
-		for x, d := range sliceSamplers[0].Densities(k.codes) {
-			if d.Scaled == 0 {
+		for x, density := range sliceSamplers[0].Densities(k.codes) {
+			if density.Scaled == 0 {
 				continue
 			}
 			p := &k.points[x]
-			relative := d.Div(k.points[x].base)
+			relative := density.Div(p.base)
 			p.within = append(p.within, i)
 			p.relative = append(p.relative, relative)
 			p.proposalDensity += relative
@@ -226,6 +229,7 @@ func (k *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.Co
 		sliceSamplers = sliceSamplers[1:]
 	}
 
+	// Points were drawn from the curricula too.
 	for j := range curriculumDensities {
 		for x := range k.points {
 			k.points[x].proposalDensity += curriculumDensities[j][x].Div(k.points[x].base)
@@ -235,8 +239,9 @@ func (k *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.Co
 
 // divergence returns KL(m || from) in nats, or +Inf if m has a curriculum that cannot be drawn.
 func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
+	// Prepare m's curriculum, if it has one.
 	var curriculum space.ComponentSampler
-	share := 0.0
+	curriculumShare := 0.0
 	for i := range k.parts {
 		if k.parts[i].over != space.OverCurriculum || m.shares[i] == 0 {
 			continue
@@ -254,31 +259,31 @@ func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
 		if err != nil {
 			return 0, err
 		}
-		share = m.shares[i]
+		curriculumShare = m.shares[i]
 	}
 
 	var curriculumDensities []space.Density
-	if share > 0 {
+	if curriculumShare > 0 {
 		curriculumDensities = curriculum.Densities(k.codes)
 	}
 
 	kl := 0.0
 	for x := range k.points {
 		p := &k.points[x]
-		q := 0.0
-		for at, i := range p.within {
-			q += m.shares[i] * p.relative[at]
+		density := 0.0
+		for j, i := range p.within {
+			density += m.shares[i] * p.relative[j]
 		}
 
-		if share > 0 {
-			q += curriculumDensities[x].Scale(share).Div(p.base)
+		if curriculumShare > 0 {
+			density += curriculumDensities[x].Scale(curriculumShare).Div(p.base)
 		}
 
-		// Both mixtures have mass 1, so adding p.from - q leaves the total unchanged. It makes every term
+		// Both mixtures have mass 1, so adding p.from - density leaves the total unchanged. It makes every term
 		// non-negative, and small where the mixtures are similar.
-		term := p.from - q
-		if q > 0 {
-			term += q * math.Log(q/p.from)
+		term := p.from - density
+		if density > 0 {
+			term += density * math.Log(density/p.from)
 		}
 		kl += p.mass * max(0, term)
 	}

@@ -9,8 +9,8 @@ import (
 
 // explain returns a sentence that tells the user why a component is in the round.
 func explain(s *space.Space, c *space.Component) string {
-	r := c.Reason
-	if r == nil {
+	reason := c.Reason
+	if reason == nil {
 		return ""
 	}
 
@@ -19,94 +19,102 @@ func explain(s *space.Space, c *space.Component) string {
 
 	// A value of 0 means that the evidence does not ask for the component, so it has some other cause.
 	switch {
-	case r.Value == 0 && r.Pin != nil:
-		return fmt.Sprintf("%s The component gets %d samples.", explainPin(s, c.Slice, r.Pin), c.Quota)
-	case r.Value == 0 && r.Protected > 0:
+	case reason.Value == 0 && reason.Pin != nil:
+		return fmt.Sprintf("%s The component gets %d samples.", explainPin(s, c.Slice, reason.Pin), c.Quota)
+	case reason.Value == 0 && reason.Protected > 0:
 		return fmt.Sprintf("%s A component of its own gets %s of the round: %d samples.",
-			explainProtection(s, c.Slice, r.Protected), display.Percent(share), c.Quota)
-	case r.Value == 0 && r.Until > 0:
+			explainProtection(s, c.Slice, reason.Protected), display.Percent(share), c.Quota)
+	case reason.Value == 0 && reason.Until > 0:
 		return fmt.Sprintf(
 			"%s is in quarantine until round %d; a trickle of %d samples shows by then whether it has become learnable.",
-			name, r.Until, c.Quota)
-	case r.Value == 0:
+			name, reason.Until, c.Quota)
+	case reason.Value == 0:
 		formerly := "among the failing slices"
-		if r.Asked {
+		if reason.Asked {
 			formerly = "protected or pinned"
 		}
 		return fmt.Sprintf("%s is no longer %s; its share is being handed back and is %s now (%d samples).",
 			name, formerly, display.Percent(share), c.Quota)
 	}
 
-	// Otherwise describe how the slice fails, and then everything that has changed its share.
+	// Otherwise describe how the slice fails, and then everything that has changed its share. The effective sample
+	// size is mentioned only if it is noticeably below the number of rows.
 	effectiveText := ""
-	if r.Effective < .95*float64(r.Rows) {
-		effectiveText = fmt.Sprintf(", worth %.0f of deployment", r.Effective)
+	if reason.Effective < .95*float64(reason.Rows) {
+		effectiveText = fmt.Sprintf(", worth %.0f of deployment", reason.Effective)
 	}
 
 	// Lift refers to the smoothed Rate. The sentence quotes the measured rate, so rescale the lift to match.
-	lift := r.Lift * r.Measured / r.Rate
+	lift := reason.Lift * reason.Measured / reason.Rate
 	sentence := fmt.Sprintf(
 		"%s fails %s of the time (%d of %d rows%s, 95%% interval %s to %s), %.1f times the rate in deployment.",
-		name, display.Percent(r.Measured), r.Failures, r.Rows, effectiveText,
-		display.Percent(r.Lower), display.Percent(r.Upper), lift)
+		name, display.Percent(reason.Measured), reason.Failures, reason.Rows, effectiveText,
+		display.Percent(reason.Lower), display.Percent(reason.Upper), lift)
+
+	// That sentence fits pass-or-fail outcomes of the newest model version. Replace it for a graded metric, which has
+	// severities instead of failures, and for a slice that only older versions were evaluated on.
 	switch {
-	case r.Graded != nil && r.Rows == 0:
+	case reason.Graded != nil && reason.Rows == 0:
 		sentence = fmt.Sprintf(
 			"%s had a mean severity of %s in versions before the newest, which has no rows of it: %.1f times that in deployment; %s.",
-			name, display.Percent(r.Rate), r.Lift, r.Graded)
-	case r.Graded != nil:
+			name, display.Percent(reason.Rate), reason.Lift, reason.Graded)
+	case reason.Graded != nil:
 		sentence = fmt.Sprintf(
 			"%s has a mean severity of %s (%d rows%s, 95%% interval %s to %s), %.1f times that in deployment; %s.",
-			name, display.Percent(r.Measured), r.Rows, effectiveText,
-			display.Percent(r.Lower), display.Percent(r.Upper), lift, r.Graded)
-		if r.Failures > 0 {
-			sentence += fmt.Sprintf(" %d of the rows were posted as failures.", r.Failures)
+			name, display.Percent(reason.Measured), reason.Rows, effectiveText,
+			display.Percent(reason.Lower), display.Percent(reason.Upper), lift, reason.Graded)
+		if reason.Failures > 0 {
+			sentence += fmt.Sprintf(" %d of the rows were posted as failures.", reason.Failures)
 		}
-	case r.Rows == 0:
+	case reason.Rows == 0:
 		sentence = fmt.Sprintf(
 			"%s failed %s of the time in versions before the newest, which has no rows of it: %.1f times the rate in deployment.",
-			name, display.Percent(r.Rate), r.Lift)
+			name, display.Percent(reason.Rate), reason.Lift)
 	}
 
-	if r.Loss != nil {
+	if reason.Loss != nil {
 		sentence += fmt.Sprintf(" It has %s, against %s in deployment.",
-			lossText(r.Loss, r.Loss.Slice), lossText(r.Loss, r.Loss.Deployment))
+			lossText(reason.Loss, reason.Loss.Slice), lossText(reason.Loss, reason.Loss.Deployment))
 	}
-	if len(r.LearnedFrom) > 0 {
-		sentence += fmt.Sprintf(" So %s %s.",
-			map[bool]string{true: "say", false: "says"}[len(r.LearnedFrom) > 1], display.Join(r.LearnedFrom))
+	if len(reason.LearnedFrom) > 0 {
+		verb := "says"
+		if len(reason.LearnedFrom) > 1 {
+			verb = "say"
+		}
+		sentence += fmt.Sprintf(" So %s %s.", verb, display.Join(reason.LearnedFrom))
 	}
 
-	if r.Since > 0 && r.Rows > 0 {
+	if reason.Since > 0 && reason.Rows > 0 {
 		failed := "failed"
-		if r.Graded != nil {
+		if reason.Graded != nil {
 			failed = "had"
 		}
 		sentence += fmt.Sprintf(" It %s %s when first boosted in round %d.",
-			failed, display.Percent(max(0, r.Measured+r.Progress)), r.Since)
+			failed, display.Percent(max(0, reason.Measured+reason.Progress)), reason.Since)
 	}
 
 	sentence += fmt.Sprintf(" It is %s of deployment and gets %s of the round: %d samples.",
-		display.Percent(r.Prevalence), display.Percent(share), c.Quota)
-	if r.Capped {
+		display.Percent(reason.Prevalence), display.Percent(share), c.Quota)
+
+	if reason.Capped {
 		sentence += " It is worth more than the most that one slice may have."
 	}
-	if r.Cost > 1.1 || (r.Cost > 0 && r.Cost < 1/1.1) {
-		sentence += fmt.Sprintf(" A sample of it costs %.1f times as much as one of the base.", r.Cost)
+	if reason.Cost > 1.1 || (reason.Cost > 0 && reason.Cost < 1/1.1) { // 0 means that no cost was computed
+		sentence += fmt.Sprintf(" A sample of it costs %.1f times as much as one of the base.", reason.Cost)
 	}
-	if r.Risk != 1 {
-		sentence += fmt.Sprintf(" Its risk weight is %g.", r.Risk)
+	if reason.Risk != 1 {
+		sentence += fmt.Sprintf(" Its risk weight is %g.", reason.Risk)
 	}
-	if r.Damping < 1 {
+	if reason.Damping < 1 {
 		sentence += fmt.Sprintf(" Its share is damped to %s, as earlier samples of it have not helped.",
-			display.Percent(r.Damping))
+			display.Percent(reason.Damping))
 	}
 
-	if r.Pin != nil {
-		sentence += " " + explainPin(s, c.Slice, r.Pin)
+	if reason.Pin != nil {
+		sentence += " " + explainPin(s, c.Slice, reason.Pin)
 	}
-	if r.Protected > 0 {
-		sentence += " " + explainProtection(s, c.Slice, r.Protected)
+	if reason.Protected > 0 {
+		sentence += " " + explainProtection(s, c.Slice, reason.Protected)
 	}
 	return sentence
 }

@@ -11,12 +11,17 @@ import (
 	"hone/loop/space"
 )
 
+// This file implements the policy objectives reward and tail. They do not boost slices. Instead, package focusing fits
+// a focus to the rewards or losses of training samples: a forest that gives each scenario a probability of being kept
+// (see [space.Focus]). The round's curriculum then draws scenarios by rejection sampling with those probabilities.
+
 // The values of Policy.Objective, besides the empty one, which stands for accuracy.
 const (
 	ObjectiveReward = "reward"
 	ObjectiveTail   = "tail"
 )
 
+// focusRules holds the function that fits a focus for each objective. It also returns notes for the round.
 var focusRules = map[string]func(*focusing.Problem) (*space.Focus, []string){
 	ObjectiveReward: focusing.Reward,
 	ObjectiveTail:   focusing.Tail,
@@ -74,38 +79,39 @@ func (d *decision) proposeFocus() (proposal, error) {
 		return proposal{}, nil
 	}
 
-	reason := &space.Reason{
-		Rows:     int64(len(rows)),
-		P:        1,
-		Q:        1,
-		Risk:     1,
-		Damping:  1,
-		Sentence: "Drawn where the model has most to learn, by objective " + d.policy.Objective + ".",
-	}
+	reason := untestedReason("Drawn where the model has most to learn, by objective " + d.policy.Objective + ".")
+	reason.Rows = int64(len(rows))
 	return proposal{curriculum: d.scheduleFraction(), tilt: neutralTilt(d.space), reason: reason}, nil
 }
 
-// measuredRows returns the evidence for the policy's objective.
+// measuredRows returns the evidence for the policy's objective. The evidence stores it as four lists of sample scores
+// with the same rows: the value, its spread, the importance weight, and the model version's age. The first list also
+// holds the scenarios, and names the objective in its field Model.
 func (d *decision) measuredRows() (rows []focusing.Row) {
 	columns := d.measured
 	if len(columns) != evidence.MeasuredColumns || columns[0].Model != d.policy.Objective {
 		return nil
 	}
 
-	for i, value := range columns[0].Values {
-		x := space.Scenario{
-			Codes: lists.Map(columns[0].Codes, func(codes []space.Code) space.Code { return codes[i] }),
+	values := &columns[0]
+	spreads := columns[1].Values
+	weights := columns[2].Values
+	ages := columns[3].Values
+	for i, value := range values.Values {
+		scenario := space.Scenario{
+			Codes: lists.Map(values.Codes, func(codes []space.Code) space.Code { return codes[i] }),
 		}
-		for _, positions := range columns[0].Positions {
-			x.Fractions = append(x.Fractions, uint32(positions[i])<<24)
+		// The evidence has only the top 8 bits of each position in a bin.
+		for _, positions := range values.Positions {
+			scenario.Fractions = append(scenario.Fractions, uint32(positions[i])<<24)
 		}
 
 		row := focusing.Row{
-			Features: space.Features(d.space, x),
+			Features: space.Features(d.space, scenario),
 			Value:    value,
-			Spread:   columns[1].Values[i],
-			Weight:   columns[2].Values[i],
-			Age:      float64(uint8(columns[3].Values[i])),
+			Spread:   spreads[i],
+			Weight:   weights[i],
+			Age:      float64(uint8(ages[i])),
 		}
 		row.Discount = math.Pow(d.policy.Memory, row.Age)
 		if row.Discount > 0 {

@@ -12,6 +12,10 @@ import (
 	"hone/loop/space"
 )
 
+// This file advises users to widen the range of a numeric factor. A round's tilt holds odds that multiply the share
+// of each level (bin), and that grow with the sample scores at that level: see tilt.go. If the odds peak at the lowest
+// or the highest level, the most useful values may lie beyond the range.
+
 // NarrowRange is the advice to extend a numeric factor, because the sample scores rise towards an end of its range.
 type NarrowRange struct {
 	Factor   string      `json:"factor"`
@@ -47,6 +51,8 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 		return piledRanges(s, r)
 	}
 
+	// The base with and without the odds gives an estimate of how many scores each level had. The second keeps the
+	// tilt's strata, so that the two are comparable. An invalid round gets no advice.
 	feasibility := space.NewFeasibility(s)
 	tilted, err := feasibility.Distribution(r.Base, r.Tilt)
 	if err != nil {
@@ -58,15 +64,17 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	if err != nil {
 		return nil
 	}
+
+	// Test each factor whose range has two ends.
 	target := s.Shares(r.Target)
-	for _, t := range r.Tilt.Factors {
-		f := &s.Factors[t.Factor]
-		if f.Kind != space.Numeric || f.Scale == space.Circular || len(f.Levels) < 2 {
+	for _, tiltedFactor := range r.Tilt.Factors {
+		factor := &s.Factors[tiltedFactor.Factor]
+		if factor.Kind != space.Numeric || factor.Scale == space.Circular || len(factor.Levels) < 2 {
 			continue
 		}
 
-		e := &levelEffects{
-			TiltedFactor: t,
+		effects := &levelEffects{
+			TiltedFactor: tiltedFactor,
 			space:        s,
 			round:        r,
 			feasibility:  feasibility,
@@ -76,11 +84,11 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 		}
 
 		for stratum := range max(1, len(tilted.Shares)) {
-			if !maybeCapped(e.odds(stratum), target[t.Factor]) {
-				e.strata = append(e.strata, stratum)
+			if !maybeCapped(effects.odds(stratum), target[tiltedFactor.Factor]) {
+				effects.strata = append(effects.strata, stratum)
 			}
 		}
-		if advice, ok := e.advise(); ok {
+		if advice, ok := effects.advise(); ok {
 			out = append(out, advice)
 		}
 	}
@@ -89,11 +97,12 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 
 // piledRanges is NarrowRanges for a tilt that accumulates, whose odds are not the effects of one regression.
 func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
+	const sentence = "The range of %s may be too narrow: the tilted values pile up at its %s end, %g. " +
+		"Extend it to %g, if the generator supports such values."
+
 	factors, _ := ranges.Fit(s, r) // an invalid round gets no advice
 	for _, f := range factors {
 		advice := NarrowRange{Factor: f.Name, Low: f.Levels[0].Low, High: f.Levels[len(f.Levels)-1].High}
-		const sentence = "The range of %s may be too narrow: the tilted values pile up at its %s end, %g. " +
-			"Extend it to %g, if the generator supports such values."
 		atLow, atHigh := f.PilesUp()
 		if !atLow && !atHigh {
 			continue
@@ -124,7 +133,8 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 // do not show the effects of the levels.
 func maybeCapped(odds, shares []float64) bool {
 	mean := dot(shares, odds)
-	return slices.ContainsFunc(odds, func(x float64) bool { return math.Abs(x-mean) < 2e-4 })
+	const tolerance = 2e-4 // odds are stored with four decimals
+	return slices.ContainsFunc(odds, func(x float64) bool { return math.Abs(x-mean) < tolerance })
 }
 
 // levelEffects recovers from a tilt the effects of one factor's levels on the ranks of the scores, and estimates their
@@ -151,13 +161,18 @@ func (e *levelEffects) advise() (NarrowRange, bool) {
 	last := len(f.Levels) - 1
 	advice := NarrowRange{Factor: f.Name, Low: f.Levels[0].Low, High: f.Levels[last].High}
 	low, high := widerRange(f)
+
+	// For each end, edge points to the field of the advice that is set to wider if the scores favour that end.
 	var ends, edges []string
 	for _, end := range []struct {
 		name             string
 		level, neighbour int
 		edge             *float64
 		wider            float64
-	}{{"lowest", 0, 1, &advice.Low, low}, {"highest", last, last - 1, &advice.High, high}} {
+	}{
+		{"lowest", 0, 1, &advice.Low, low},
+		{"highest", last, last - 1, &advice.High, high},
+	} {
 		if end.wider == *end.edge {
 			continue
 		}
@@ -221,12 +236,12 @@ func (e *levelEffects) peaksAtEnd(end, neighbour int, strata []int, minZ float64
 func (e *levelEffects) difference(a, b int, strata []int) float64 {
 	var sum, weights float64
 	for _, s := range strata {
-		m := e.scoredSamples(a)[s]
-		n := e.scoredSamples(b)[s]
-		if m > 0 && n > 0 {
-			weight := m * n / (m + n)
-			sum = sum + weight*math.Log(e.odds(s)[a]/e.odds(s)[b])
-			weights = weights + weight
+		scoredA := e.scoredSamples(a)[s]
+		scoredB := e.scoredSamples(b)[s]
+		if scoredA > 0 && scoredB > 0 {
+			weight := scoredA * scoredB / (scoredA + scoredB)
+			sum += weight * math.Log(e.odds(s)[a]/e.odds(s)[b])
+			weights += weight
 		}
 	}
 
@@ -259,10 +274,11 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 
 	t := e.round.Tilt
 	total := float64(t.Scores) / float64(max(1, len(t.Models))*space.Stickiness(e.space, e.Factor))
-	first := 1 / float64(max(1, e.round.Number-1))
-	counts, tilted := shares(e.untilted), shares(e.tilted)
+	firstRoundShare := 1 / float64(max(1, e.round.Number-1))
+	counts := shares(e.untilted) // converted to counts in place
+	tilted := shares(e.tilted)
 	for s, share := range counts {
-		counts[s] = total * (first*share + (1-first)*min(share, tilted[s]))
+		counts[s] = total * (firstRoundShare*share + (1-firstRoundShare)*min(share, tilted[s]))
 	}
 
 	e.counts[level] = counts
@@ -294,13 +310,13 @@ func widerRange(f *space.Factor) (low, high float64) {
 		high = min(high, 1)
 	}
 
-	if !slices.ContainsFunc(f.Levels, func(l space.Level) bool {
-		return l.Low != math.Trunc(l.Low) || l.High != math.Trunc(l.High)
-	}) {
+	hasFractionalEdge := func(l space.Level) bool { return l.Low != math.Trunc(l.Low) || l.High != math.Trunc(l.High) }
+	if !slices.ContainsFunc(f.Levels, hasFractionalEdge) {
 		low = math.Ceil(low)
 		high = math.Floor(high)
 	}
 
+	// Keep an edge whose replacement is not wider, or not finite. The negated comparisons catch NaN.
 	if !(low < from) || math.IsInf(low, 0) {
 		low = from
 	}

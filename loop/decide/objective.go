@@ -2,7 +2,6 @@ package decide
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"hone/internal/lists"
@@ -21,7 +20,8 @@ type learningObjective struct {
 	// evidence holds the rows drawn from the target and from mixtures. probes holds the rows drawn from
 	// suspected slices, which are informative about those slices only.
 	evidence, probes *evidence.Evidence
-	// strata has the stratum of each line of evidence, and discount the weight of each stratum: see evidence.Strata.
+	// A stratum is the lines of one model version, source and origin (real or synthetic). strata has the stratum of
+	// each line of evidence, and discount the weight of each stratum, which falls with its age.
 	strata   []uint16
 	discount []float64
 	// newestRows is the row count of the newest model version.
@@ -41,50 +41,60 @@ func (d *decision) objectives() []*learningObjective {
 
 	e := d.evidence
 	objectives := make([]*learningObjective, max(1, len(e.Learned)))
-	for from := range objectives {
-		l := &learningObjective{learned: space.Learned{Importance: 1}}
-		if from < len(e.Learned) {
-			l.learned = e.Learned[from]
+	for index := range objectives {
+		objective := &learningObjective{learned: space.Learned{Importance: 1}}
+		if index < len(e.Learned) {
+			objective.learned = e.Learned[index]
 		}
 
-		l.evidence = evidence.Filter(e, func(i int) bool {
-			return int(e.From[i]) == from && e.Source[i] != space.SourceProbe
+		// Select the objective's lines. e.From holds the index of each line's objective.
+		objective.evidence = evidence.Filter(e, func(i int) bool {
+			return int(e.From[i]) == index && e.Source[i] != space.SourceProbe
 		})
-		l.probes = evidence.Filter(e, func(i int) bool {
-			return int(e.From[i]) == from && e.Source[i] == space.SourceProbe
+		objective.probes = evidence.Filter(e, func(i int) bool {
+			return int(e.From[i]) == index && e.Source[i] == space.SourceProbe
 		})
-		l.strata, l.discount = evidence.Strata(l.evidence, d.policy.Memory, d.policy.Window)
+		objective.strata, objective.discount = evidence.Strata(objective.evidence, d.policy.Memory, d.policy.Window)
 
-		for i := range l.evidence.Len() {
-			if l.evidence.Age[i] == 0 {
-				l.newestRows += l.evidence.Rows[i]
+		for i := range objective.evidence.Len() {
+			if objective.evidence.Age[i] == 0 {
+				objective.newestRows += objective.evidence.Rows[i]
 			}
 		}
 
-		l.correlation = evidence.IntraclassCorrelation(l.evidence)
-		all := l.count(nil, nil)
+		// Compute the overall rates. Without rows from the target, the rate over all rows stands in for deployment.
+		objective.correlation = evidence.IntraclassCorrelation(objective.evidence)
+		all := objective.count(nil, nil)
 		if all.n > 0 {
-			l.overallRate = all.k / all.n
+			objective.overallRate = all.k / all.n
 		}
 
-		l.targetRate = l.overallRate
-		target := l.count(nil, func(i int) bool { return l.evidence.Source[i] == space.SourceTarget })
+		objective.targetRate = objective.overallRate
+		target := objective.count(nil, func(i int) bool { return objective.evidence.Source[i] == space.SourceTarget })
 		if target.n > 0 {
-			l.targetRate = target.k / target.n
+			objective.targetRate = target.k / target.n
 		}
 
-		l.loss = all.loss
-		for _, other := range objectives[:from] {
-			if other.plainName() == l.plainName() {
+		objective.loss = all.loss
+
+		for _, other := range objectives[:index] {
+			if other.plainName() == objective.plainName() {
 				other.ambiguousName = true
-				l.ambiguousName = true
+				objective.ambiguousName = true
 			}
 		}
-		objectives[from] = l
+		objectives[index] = objective
 	}
 
 	d.cachedObjectives = objectives
 	return objectives
+}
+
+// isReal and isSynthetic select lines of the objective's evidence by their origin, for count.
+func (l *learningObjective) isReal(line int) bool { return l.evidence.Origin[line] == evidence.Real }
+
+func (l *learningObjective) isSynthetic(line int) bool {
+	return l.evidence.Origin[line] == evidence.Synthetic
 }
 
 // sliceEvidence summarises an objective's evidence on one slice.
@@ -103,7 +113,7 @@ func (c *sliceEvidence) rate() float64 { return statistics.Ratio(c.failed, c.eff
 // count sums the evidence of the lines in a slice for which include returns true; a nil include means all.
 func (l *learningObjective) count(slice space.Slice, include func(line int) bool) sliceEvidence {
 	e := l.evidence
-	var c sliceEvidence
+	var out sliceEvidence
 
 	// Sum by stratum: the failures of all versions, those of the newest version, and the newest version's losses.
 	sums := make([]evidence.Stratum, len(l.discount))
@@ -114,26 +124,29 @@ func (l *learningObjective) count(slice space.Slice, include func(line int) bool
 	// The sum of the squared group sizes, divided by the rows, is the mean size of a row's group.
 	sumSquaredSizes := 0.0
 	for i := range e.Len() {
-		discount := l.discount[l.strata[i]]
-		if (discount == 0 && e.Age[i] > 0) || !evidence.MatchesLine(e, slice, i) || (include != nil && !include(i)) {
+		stratum := l.strata[i]
+		tooOld := l.discount[stratum] == 0 && e.Age[i] > 0
+		if tooOld || !evidence.MatchesLine(e, slice, i) || (include != nil && !include(i)) {
 			continue
 		}
 
 		weight, fails, squares := evidence.LineSums(e, i)
-		sums[l.strata[i]].Add(weight, fails, squares)
+		sums[stratum].Add(weight, fails, squares)
 		if e.Age[i] > 0 {
 			continue
 		}
 
-		newest[l.strata[i]].Add(weight, fails, squares)
-		losses[l.strata[i]].Add(weight,
-			float64(e.Weight[i])/evidence.MicroUnits*float64(e.Loss[i])/evidence.MicroUnits, squares)
-		rows := float64(e.Rows[i])
-		c.rows += e.Rows[i]
-		c.failures += e.Failures[i]
+		weightedLoss := float64(e.Weight[i]) / evidence.MicroUnits * float64(e.Loss[i]) / evidence.MicroUnits
+		newest[stratum].Add(weight, fails, squares)
+		losses[stratum].Add(weight, weightedLoss, squares)
 
+		rows := float64(e.Rows[i])
+		out.rows += e.Rows[i]
+		out.failures += e.Failures[i]
+
+		// A group is a set of correlated rows. Group 0 means none: each row is then a group of its own.
 		if group := e.Group[i]; group == 0 {
-			c.groups += e.Rows[i]
+			out.groups += e.Rows[i]
 			sumSquaredSizes += rows
 		} else {
 			if groupSizes == nil {
@@ -142,7 +155,7 @@ func (l *learningObjective) count(slice space.Slice, include func(line int) bool
 			size := groupSizes.At(group)
 			previous := *size
 			if previous == 0 {
-				c.groups++
+				out.groups++
 			}
 			*size = previous + rows
 			sumSquaredSizes += (previous+rows)*(previous+rows) - previous*previous
@@ -150,24 +163,24 @@ func (l *learningObjective) count(slice space.Slice, include func(line int) bool
 	}
 
 	// Pool the strata. Then divide by the design effect, because correlated rows of one group count for less.
-	c.n, c.k = evidence.PoolStrata(sums, l.discount)
-	undiscounted := slices.Repeat([]float64{1}, len(l.discount))
-	c.effective, c.failed = evidence.PoolStrata(newest, undiscounted)
-	if c.effective > 0 {
+	out.n, out.k = evidence.PoolStrata(sums, l.discount)
+	undiscounted := space.Ones(len(l.discount))
+	out.effective, out.failed = evidence.PoolStrata(newest, undiscounted)
+	if out.effective > 0 {
 		// A mean loss may be negative, so it cannot use PoolStrata, which assumes failure counts.
 		for i := range losses {
 			if s := &losses[i]; s.Squares > 0 {
-				c.loss += s.Weight / s.Squares * s.Fails / c.effective
+				out.loss += s.Weight / s.Squares * s.Fails / out.effective
 			}
 		}
-		designEffect := evidence.DesignEffect(sumSquaredSizes/float64(c.rows), l.correlation)
-		c.effective = c.effective / designEffect
-		c.failed = c.failed / designEffect
-		c.n = c.n / designEffect
-		c.k = c.k / designEffect
+		designEffect := evidence.DesignEffect(sumSquaredSizes/float64(out.rows), l.correlation)
+		out.effective /= designEffect
+		out.failed /= designEffect
+		out.n /= designEffect
+		out.k /= designEffect
 	}
 
-	return c
+	return out
 }
 
 // name returns the objective's display name: its task, metric and model line, plus its evaluation set if that

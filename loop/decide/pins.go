@@ -5,7 +5,6 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/space"
 )
@@ -18,7 +17,8 @@ type pinnedSlice struct {
 	prevalence float64
 }
 
-// resolveOverrides resolves the policy's pins and bans against the space, and adds notes for expired ones.
+// resolveOverrides resolves the policy's pins and bans against the space, and adds notes for expired ones. A pin fixes
+// a slice's share of the mixture, and a ban forbids boosting a slice.
 func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, err error) {
 	for i := range d.policy.Pins {
 		pin := &d.policy.Pins[i]
@@ -32,6 +32,8 @@ func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, e
 			continue
 		}
 
+		// The slice must be one that can be generated. The space may have a pin of another kind, which fixes a
+		// factor at one level in all samples.
 		if fixed := space.ContradictedPin(d.space, slice); fixed != nil {
 			return nil, nil, invalid.Errorf(field+".slice", "%s is never generated: the space pins %s",
 				d.space.Describe(slice), d.space.Describe(space.Slice{*fixed})).
@@ -78,14 +80,15 @@ func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, e
 
 // checkOverrides rejects pins and bans that contradict each other or the space's protected slices.
 func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error {
-	total := 0.0
+	pinnedTotal := 0.0
 	protectedDeficit := 0.0
 	for i, pin := range pins {
-		total += pin.Share
+		pinnedTotal += pin.Share
 
 		// validateOverrides compared names, which do not show whether one run of levels
 		// lies inside another.
-		switch same := func(other pinnedSlice) bool { return other.slice.Equal(pin.slice) }; {
+		same := func(other pinnedSlice) bool { return other.slice.Equal(pin.slice) }
+		switch {
 		case slices.ContainsFunc(pins[:i], same):
 			return invalid.Errorf("pins", "%s is pinned twice", d.space.Describe(pin.slice)).
 				WithRemedy("keep one of the two")
@@ -97,33 +100,33 @@ func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error 
 
 	// A protected slice must not be banned, or pinned below its protected share. protectedDeficit sums what the
 	// protected slices need beyond the pins inside them.
-	for i, p := range d.space.Protected {
-		if banned(bans, p.Slice) {
-			return invalid.Errorf("bans", "%s is banned, but the space protects it", d.space.Describe(p.Slice)).
+	for i, protected := range d.space.Protected {
+		if banned(bans, protected.Slice) {
+			return invalid.Errorf("bans", "%s is banned, but the space protects it", d.space.Describe(protected.Slice)).
 				WithRemedy("remove the ban, or protected[%d] from the space", i)
 		}
 
-		inside := 0.0
+		pinnedInside := 0.0
 		pinnedItself := false
 		for _, pin := range pins {
-			if c := (evidence.Cell{Slice: pin.slice}); c.Within(p.Slice) {
-				inside += pin.Share
-				pinnedItself = pinnedItself || pin.slice.Equal(p.Slice)
+			if pin.slice.Within(protected.Slice) {
+				pinnedInside += pin.Share
+				pinnedItself = pinnedItself || pin.slice.Equal(protected.Slice)
 			}
 		}
 
-		if pinnedItself && inside < p.Share-1e-9 {
+		if pinnedItself && pinnedInside < protected.Share-1e-9 {
 			return invalid.Errorf("pins", "%s is pinned at %s, but the space protects %s of it",
-				d.space.Describe(p.Slice), display.Percent(inside), display.Percent(p.Share)).
+				d.space.Describe(protected.Slice), display.Percent(pinnedInside), display.Percent(protected.Share)).
 				WithRemedy("pin at least as much as is protected")
 		}
-		protectedDeficit += max(0, p.Share-inside)
+		protectedDeficit += max(0, protected.Share-pinnedInside)
 	}
 
-	if protectedDeficit > 0 && total+protectedDeficit > space.MaxProtectedShare+1e-9 {
+	if protectedDeficit > 0 && pinnedTotal+protectedDeficit > space.MaxProtectedShare+1e-9 {
 		return invalid.Errorf("pins",
 			"the pins and the slices that the space protects claim %.4g of the mixture; at most %g is allowed",
-			total+protectedDeficit, space.MaxProtectedShare).
+			pinnedTotal+protectedDeficit, space.MaxProtectedShare).
 			WithRemedy("lower the pinned or protected shares, so that part of the mixture can follow the evidence")
 	}
 	return nil
@@ -131,8 +134,7 @@ func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error 
 
 // banned reports whether a slice is banned, or lies inside a banned one.
 func banned(bans []space.Slice, slice space.Slice) bool {
-	inside := evidence.Cell{Slice: slice}
-	return slices.ContainsFunc(bans, inside.Within)
+	return slices.ContainsFunc(bans, slice.Within)
 }
 
 // applyOverrides gives pinned slices exactly their share, and banned slices none. The share for pins comes
@@ -161,6 +163,7 @@ func (g *protection) applyOverrides(parts []mixturePart, shares []float64) []flo
 		}
 	}
 
+	// Part 0 is the base. It absorbs a negative deficit entirely, and a positive one down to its minimum.
 	fromBase := min(deficit, max(0, adjusted[0]-g.minBase))
 	adjusted[0] -= fromBase
 	deficit -= fromBase
@@ -168,6 +171,7 @@ func (g *protection) applyOverrides(parts []mixturePart, shares []float64) []flo
 		return adjusted
 	}
 
+	// The unpinned parts give up the rest.
 	scale := max(0, 1-deficit/unpinned)
 	for i := 1; i < len(parts); i++ {
 		if g.pin(parts[i].cell.Slice) == nil {

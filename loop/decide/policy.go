@@ -2,7 +2,6 @@ package decide
 
 import (
 	"math"
-	"slices"
 
 	"hone/internal/invalid"
 	"hone/loop/evidence"
@@ -55,8 +54,9 @@ type Shares struct {
 	Cap float64 `json:"cap"`
 	// Base is the minimum share of the base.
 	Base float64 `json:"base"`
-	// Prevalence is b in v = risk·π(s)^(1-b)·excess·damping. With 1 only the worst
-	// slices count, with 0 only the mean failure rate.
+	// Prevalence is b in a slice's value, v = risk·π(s)^(1-b)·excess·damping, where π(s) is the slice's share of
+	// deployment and excess is its failure rate above that of deployment. With 1 only the worst slices count, with 0
+	// only the mean failure rate.
 	Prevalence float64 `json:"prevalence"`
 	// Smallest is the share below which a slice is dropped.
 	Smallest float64 `json:"smallest"`
@@ -115,8 +115,8 @@ type Damping struct {
 	// rows.
 	Samples uint64  `json:"samples"`
 	Rows    float64 `json:"rows"`
-	// A slice has made progress since its anchor if its failure rate fell by Progress,
-	// or by half if that is less, and by Errors standard errors.
+	// A slice has made progress if its failure rate has fallen since it was first boosted: by Progress, or by half if
+	// that is less, and by Errors standard errors.
 	Progress float64 `json:"progress"`
 	Errors   float64 `json:"errors"`
 	// Least is the smallest damping factor. At or below Quarantine, the slice's rows are excluded from the
@@ -172,6 +172,7 @@ func (p *Policy) Validate() error {
 		return invalid.Errorf("strategy", "%q is not a strategy", p.Strategy).WithRemedy("one of %s", strategyNames())
 	}
 
+	// Check each number against its inclusive bounds.
 	for _, c := range []struct {
 		field     string
 		value     float64
@@ -213,18 +214,23 @@ func (p *Policy) Validate() error {
 		}
 	}
 
-	if !slices.Contains([]string{"", ScheduleEvidence, ScheduleLinear, ScheduleCompetence,
-		ScheduleProgress, ScheduleEasyToHard}, p.Curriculum.Schedule) {
+	switch p.Curriculum.Schedule {
+	case "", ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress, ScheduleEasyToHard:
+	default:
 		return invalid.Errorf("curriculum.schedule", "%q is not a schedule", p.Curriculum.Schedule).
 			WithRemedy("%s, %s, %s, %s or %s",
 				ScheduleEasyToHard, ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress)
 	}
 
-	if p.Objective != "" && focusRules[p.Objective] == nil {
+	hasObjective := p.Objective != ""
+	if hasObjective && focusRules[p.Objective] == nil {
 		return invalid.Errorf("objective", "%q is not an objective", p.Objective).WithRemedy("accuracy, reward or tail")
 	}
+
+	// An objective, the schedule easy-to-hard and another strategy each replace the slice search of strategy hone.
 	easyToHard := p.Curriculum.Schedule == ScheduleEasyToHard
-	if (p.Objective != "" && easyToHard) || (p.Strategy != StrategyHone && (p.Objective != "" || easyToHard)) {
+	replacesSearch := hasObjective || easyToHard
+	if (hasObjective && easyToHard) || (replacesSearch && p.Strategy != StrategyHone) {
 		return invalid.Errorf("objective", "an objective, the schedule easy-to-hard and a strategy exclude each other").
 			WithRemedy("keep one")
 	}

@@ -19,16 +19,16 @@ func (p *Policy) Amended(b space.Budget) *Policy {
 	amended.Bans = slices.Clone(b.Bans)
 	for _, pin := range p.Pins {
 		replaced := findOverride(b.Pins, pin.Slice) >= 0
-		if !replaced &&
-			!slices.ContainsFunc(b.Bans, func(o space.Override) bool { return space.OverrideWithin(&pin, &o) }) {
+		containsPin := func(ban space.Override) bool { return space.OverrideWithin(&pin, &ban) }
+		if !replaced && !slices.ContainsFunc(b.Bans, containsPin) {
 			amended.Pins = append(amended.Pins, pin)
 		}
 	}
 
 	for _, ban := range p.Bans {
 		replaced := findOverride(b.Bans, ban.Slice) >= 0
-		if !replaced &&
-			!slices.ContainsFunc(b.Pins, func(o space.Override) bool { return space.OverrideWithin(&o, &ban) }) {
+		insideBan := func(pin space.Override) bool { return space.OverrideWithin(&pin, &ban) }
+		if !replaced && !slices.ContainsFunc(b.Pins, insideBan) {
 			amended.Bans = append(amended.Bans, ban)
 		}
 	}

@@ -38,23 +38,25 @@ func (p *Policy) Changes(other *Policy) []PolicyChange {
 
 var overrideListType = reflect.TypeFor[[]space.Override]()
 
-func policyChanges(out []PolicyChange, path string, a, b reflect.Value) []PolicyChange {
-	for i := range a.NumField() {
-		key, _, _ := strings.Cut(a.Type().Field(i).Tag.Get("json"), ",")
+// policyChanges appends the differences between two structs of the same type, recursively. A key is the path of JSON
+// names that leads to a field.
+func policyChanges(out []PolicyChange, path string, before, after reflect.Value) []PolicyChange {
+	for i := range before.NumField() {
+		key, _, _ := strings.Cut(before.Type().Field(i).Tag.Get("json"), ",")
 		if path != "" {
 			key = path + "." + key
 		}
 
-		x := a.Field(i)
-		y := b.Field(i)
+		from := before.Field(i)
+		to := after.Field(i)
 		switch {
-		case key == "version" || reflect.DeepEqual(x.Interface(), y.Interface()):
-		case x.Kind() == reflect.Struct:
-			out = policyChanges(out, key, x, y)
-		case x.Type() == overrideListType:
-			out = overrideChanges(out, key, x.Interface().([]space.Override), y.Interface().([]space.Override))
+		case key == "version" || reflect.DeepEqual(from.Interface(), to.Interface()):
+		case from.Kind() == reflect.Struct:
+			out = policyChanges(out, key, from, to)
+		case from.Type() == overrideListType:
+			out = overrideChanges(out, key, from.Interface().([]space.Override), to.Interface().([]space.Override))
 		default:
-			out = append(out, PolicyChange{Key: key, From: settingText(x), To: settingText(y)})
+			out = append(out, PolicyChange{Key: key, From: settingText(from), To: settingText(to)})
 		}
 	}
 
@@ -62,25 +64,26 @@ func policyChanges(out []PolicyChange, path string, a, b reflect.Value) []Policy
 }
 
 // overrideChanges matches overrides by slice, because their order is irrelevant.
-func overrideChanges(out []PolicyChange, list string, a, b []space.Override) []PolicyChange {
-	for i := range a {
-		c := PolicyChange{Key: list + "[" + a[i].Words() + "]", From: a[i].Settings()}
-		if j := findOverride(b, a[i].Slice); j >= 0 {
-			c.To = b[j].Settings()
+func overrideChanges(out []PolicyChange, list string, before, after []space.Override) []PolicyChange {
+	for i := range before {
+		c := PolicyChange{Key: list + "[" + before[i].Words() + "]", From: before[i].Settings()}
+		if j := findOverride(after, before[i].Slice); j >= 0 {
+			c.To = after[j].Settings()
 		}
 		if c.From != c.To {
 			out = append(out, c)
 		}
 	}
 
-	for j := range b {
-		if findOverride(a, b[j].Slice) < 0 {
-			out = append(out, PolicyChange{Key: list + "[" + b[j].Words() + "]", To: b[j].Settings()})
+	for j := range after {
+		if findOverride(before, after[j].Slice) < 0 {
+			out = append(out, PolicyChange{Key: list + "[" + after[j].Words() + "]", To: after[j].Settings()})
 		}
 	}
 	return out
 }
 
+// settingText formats a setting's value. Lists and maps are written as JSON, and as "" if they are empty.
 func settingText(v reflect.Value) string {
 	switch v.Kind() {
 	case reflect.Slice, reflect.Map:
@@ -95,6 +98,7 @@ func settingText(v reflect.Value) string {
 	return fmt.Sprint(v.Interface())
 }
 
+// findOverride returns the index of the override of exactly this slice, or -1.
 func findOverride(overrides []space.Override, slice map[string]string) int {
 	return slices.IndexFunc(overrides, func(o space.Override) bool { return maps.Equal(o.Slice, slice) })
 }

@@ -30,6 +30,7 @@ func (p *Policy) validateOverrides() error {
 		}
 	}
 
+	// The pins and the base's minimum share must fit into the mixture together.
 	total := p.Shares.Base
 	for i := range p.Pins {
 		field := invalid.Index("pins", i)

@@ -29,35 +29,30 @@ const suspectPValue = .01
 
 // findSuspects lists the suspects among the rows that remain after a search, the most significant first. None
 // lies inside another.
-func findSuspects(t *evidence.SliceCounts, l *learningObjective, failing []evidence.Cell) []suspect {
-	rate, _ := t.Rate()
+func findSuspects(counts *evidence.SliceCounts, objective *learningObjective, failing []evidence.Cell) []suspect {
+	rate, _ := counts.Rate()
 	if rate <= 0 || rate >= 1 {
 		return nil
 	}
 
 	var cells []evidence.Cell
-
-	// Test the slices of each number of factors: those of single levels, then those with runs of adjacent levels.
-	for order := 1; order <= t.Settings.Order; order++ {
-		found, tests := t.TestCells(order, rate)
+	addSuspicious := func(found []evidence.Cell, tests int) {
 		for _, c := range found {
 			if c.P < suspectPValue {
-				c.Slice = t.Slice(&c)
+				c.Slice = counts.Slice(&c)
 				c.Q = c.P * float64(tests)
-				cells = append(cells, c)
-			}
-		}
-
-		found, supported := t.TestRuns(order, rate, 0)
-		for _, c := range found {
-			if c.P < suspectPValue {
-				c.Slice = t.Slice(&c)
-				c.Q = c.P * float64(supported)
 				cells = append(cells, c)
 			}
 		}
 	}
 
+	// Test the slices of each number of factors: those of single levels, then those with runs of adjacent levels.
+	for order := 1; order <= counts.Settings.Order; order++ {
+		addSuspicious(counts.TestCells(order, rate))
+		addSuspicious(counts.TestRuns(order, rate, 0))
+	}
+
+	// Of slices that are nested or overlap, keep the most significant.
 	slices.SortFunc(cells, compareSuspects)
 	var out []suspect
 	for _, c := range cells {
@@ -65,7 +60,7 @@ func findSuspects(t *evidence.SliceCounts, l *learningObjective, failing []evide
 			return c.Within(s.cell.Slice) || s.cell.Within(c.Slice) || space.Overlaps(c.Slice, s.cell.Slice)
 		})
 		if !nested && len(out) < maxSuspects {
-			out = append(out, suspect{c, l, intersectingSlices(c.Slice, failing)})
+			out = append(out, suspect{c, objective, intersectingSlices(c.Slice, failing)})
 		}
 	}
 	return out
@@ -75,10 +70,12 @@ func findSuspects(t *evidence.SliceCounts, l *learningObjective, failing []evide
 // slice, it lists only those.
 func intersectingSlices(slice space.Slice, cells []evidence.Cell) (result []space.Slice) {
 	for i := range cells {
-		if !slices.ContainsFunc(slice, func(p space.Predicate) bool {
+		// Two slices are disjoint if their levels of some factor are.
+		disjoint := slices.ContainsFunc(slice, func(p space.Predicate) bool {
 			q := cells[i].Slice.Of(p.Factor)
 			return q != nil && (p.Level > q.Last() || q.Level > p.Last())
-		}) {
+		})
+		if !disjoint {
 			result = append(result, cells[i].Slice)
 		}
 	}
@@ -115,13 +112,13 @@ func (d *decision) chooseProbes(found []suspect) error {
 			return err
 		}
 		redundant := slices.ContainsFunc(d.round.Memory.Probed, func(p space.Probed) bool {
-			probedCell := evidence.Cell{Slice: p.Slice}
-			return probedCell.Within(s.cell.Slice) || s.cell.Within(p.Slice)
+			return p.Slice.Within(s.cell.Slice) || s.cell.Within(p.Slice)
 		})
 		if !drawable || redundant || banned(d.protected.bans, s.cell.Slice) {
 			continue
 		}
 
+		// Describe the suspect. Rounds of earlier revisions keep the shorter sentence, so that they replay.
 		now := s.objective.count(s.cell.Slice, nil)
 		finding := fmt.Sprintf("%s %s (%s), which may be chance among so many slices",
 			d.space.Describe(s.cell.Slice), s.objective.failsText(now.rate()), s.objective.rowsText(&now))
@@ -136,6 +133,7 @@ func (d *decision) chooseProbes(found []suspect) error {
 				s.objective.rowsText(&now), d.space.Describe(s.outside[0]), others)
 		}
 
+		// The most significant suspects are probed, and the next few only noted.
 		if len(d.round.Memory.Probed) < probes {
 			d.round.Memory.Probed = append(d.round.Memory.Probed, space.Probed{
 				Slice: s.cell.Slice,
@@ -165,25 +163,24 @@ const maxNotedSuspects = 3
 // policy's false discovery rate divided by the number of probed slices (Bonferroni). Rows that also lie in
 // another probed slice are excluded, because they may have been drawn for that slice.
 func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
-	if d.previous == nil {
+	// No test is possible if all rows fail, or none.
+	if d.previous == nil || l.overallRate <= 0 || l.overallRate >= 1 {
 		return nil
 	}
 
 	var out []evidence.Cell
 	probed := d.previous.Memory.Probed
-	for i, p := range probed {
-		// Skip the probes of twins (see twins.go), of other objectives, and of slices that the space no longer has. No
-		// test is possible if all rows fail, or none.
-		if p.Twin || p.Of != l.memoryName(d.objectives()) || d.space.ValidateSlice("", p.Slice) != nil ||
-			l.overallRate <= 0 || l.overallRate >= 1 {
+	for i, probe := range probed {
+		// Skip the probes of twins (see twins.go), of other objectives, and of slices that the space no longer has.
+		if probe.Twin || probe.Of != l.memoryName(d.objectives()) || d.space.ValidateSlice("", probe.Slice) != nil {
 			continue
 		}
 
+		// Count the probes' rows that lie in this probed slice and in no other. With a window of 1, only the newest
+		// version's rows count.
 		probeObjective := learningObjective{evidence: l.probes, correlation: l.correlation}
-
-		// With a window of 1, only the newest version's rows count.
 		probeObjective.strata, probeObjective.discount = evidence.Strata(l.probes, 1, 1)
-		now := probeObjective.count(p.Slice, func(line int) bool {
+		now := probeObjective.count(probe.Slice, func(line int) bool {
 			for j, other := range probed {
 				if j != i && evidence.MatchesLine(l.probes, other.Slice, line) {
 					return false
@@ -191,24 +188,25 @@ func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
 			}
 			return true
 		})
-		c := evidence.Cell{Slice: p.Slice, N: now.effective, K: now.failed}
-		if c.N == 0 {
+		cell := evidence.Cell{Slice: probe.Slice, N: now.effective, K: now.failed}
+		if cell.N == 0 {
 			continue
 		}
 
-		c.Z = c.Excess(l.overallRate) / math.Sqrt(c.N*l.overallRate*(1-l.overallRate))
-		c.P = statistics.BinomialTail(c.K, c.N, l.overallRate)
-		c.Q = min(1, c.P*float64(len(probed)))
+		// Test them against the overall failure rate: a z-score, a p-value, and the corrected p-value Q.
+		cell.Z = cell.Excess(l.overallRate) / math.Sqrt(cell.N*l.overallRate*(1-l.overallRate))
+		cell.P = statistics.BinomialTail(cell.K, cell.N, l.overallRate)
+		cell.Q = min(1, cell.P*float64(len(probed)))
 		result := fmt.Sprintf("%d of %d fresh rows fail", now.failures, now.rows)
 		if l.learned.Graded() {
 			result = fmt.Sprintf("%d fresh rows have a mean severity of %s", now.rows, display.Percent(now.rate()))
 		}
 
-		if c.Q <= d.policy.Search.FalseDiscovery && c.Excess(l.overallRate) > 0 {
-			d.note("%s is confirmed by its probes: %s.", d.space.Describe(p.Slice), result)
-			out = append(out, c)
+		if cell.Q <= d.policy.Search.FalseDiscovery && cell.Excess(l.overallRate) > 0 {
+			d.note("%s is confirmed by its probes: %s.", d.space.Describe(probe.Slice), result)
+			out = append(out, cell)
 		} else {
-			d.note("%s is not confirmed by its probes: %s.", d.space.Describe(p.Slice), result)
+			d.note("%s is not confirmed by its probes: %s.", d.space.Describe(probe.Slice), result)
 		}
 	}
 

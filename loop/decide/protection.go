@@ -14,6 +14,10 @@ import (
 
 // protection enforces the user's constraints on training mixtures: the space's protected slices, and the
 // policy's pins and bans. The zero value enforces nothing.
+//
+// A protected slice has a minimum share of the mixture. The base and the parts inside the slice count towards that
+// share, and the slice's own part makes up only the deficit. A pin fixes the share of a slice's own part, and a ban
+// sets it to 0 (see pins.go). Methods take a mixture as its parts and a parallel list of shares; part 0 is the base.
 type protection struct {
 	space  *space.Space
 	slices []space.Protected
@@ -42,6 +46,7 @@ func (d *decision) newProtection() (protection, error) {
 		return protection{}, nil
 	}
 
+	// The tilt must leave every pinned and protected slice drawable.
 	needed := lists.Map(g.pins, func(p pinnedSlice) space.Slice { return p.slice })
 	for _, p := range g.slices {
 		needed = append(needed, p.Slice)
@@ -110,15 +115,11 @@ func (d *decision) ensurePart(
 		return parts, parts[at].reason
 	}
 
-	// The slice was not tested, so P and Q are 1.
-	reason := &space.Reason{
-		P:          1,
-		Q:          1,
-		Prevalence: prevalence,
-		Risk:       d.risk(slice),
-		Damping:    1,
-		Asked:      true,
-	}
+	reason := untestedReason("")
+	reason.Prevalence = prevalence
+	reason.Risk = d.risk(slice)
+	reason.Asked = true
+
 	d.fillFromEvidence(reason, slice)
 	reason.Support = float64(reason.Rows)
 	reason.Rate = statistics.Ratio(reason.Failures, reason.Rows)
@@ -192,8 +193,10 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 		sum := 0.0
 		for at, i := range g.order {
 			deficit := g.slices[i].Share - pinnedShare[i] - (1-taken/free)*unpinnedShare[i]
+
+			// The top-ups of narrower slices, which come earlier in the order, count for this slice too.
 			for _, j := range g.order[:at] {
-				if inside := (&evidence.Cell{Slice: g.slices[j].Slice}); inside.Within(g.slices[i].Slice) {
+				if g.slices[j].Slice.Within(g.slices[i].Slice) {
 					deficit -= topUp[j]
 				}
 			}
@@ -255,7 +258,7 @@ func (g *protection) reservedShares() (pinned, protectedDeficit float64) {
 // pinnedIn is the share of the pins that lie inside a slice.
 func (g *protection) pinnedIn(slice space.Slice) (total float64) {
 	for _, pin := range g.pins {
-		if inside := (&evidence.Cell{Slice: pin.slice}); inside.Within(slice) {
+		if pin.slice.Within(slice) {
 			total += pin.Share
 		}
 	}

@@ -44,7 +44,7 @@ func (d *decision) addTrainingComponents(mixture []mixturePart) {
 }
 
 // allocateTraining distributes the training budget. The coverage component, which comes last, gets one sample
-// per row; the other components share the rest.
+// per row (a slice in its Cover); the other components share the rest. A replay has rows too, but no fixed quota.
 func (d *decision) allocateTraining(components []space.Component) {
 	last := len(components) - 1
 	rows := uint64(len(components[last].Cover))
@@ -63,8 +63,8 @@ func (d *decision) allocateTraining(components []space.Component) {
 func (d *decision) allocate(components []space.Component, n uint64) {
 	total := lists.SumOf(components, func(c space.Component) uint64 { return c.Share })
 	type remainder struct {
-		Index int
-		rest  uint64
+		component int
+		rest      uint64
 	}
 	rest := make([]remainder, len(components))
 	unassigned := n
@@ -81,9 +81,10 @@ func (d *decision) allocate(components []space.Component, n uint64) {
 		unassigned -= components[i].Quota
 	}
 
+	// Rounding down has left some samples unassigned. The components with the largest remainders get one each.
 	lists.SortByDescending(rest, func(r remainder) uint64 { return r.rest })
 	for i := range unassigned {
-		components[rest[i].Index].Quota++
+		components[rest[i].component].Quota++
 	}
 }
 
@@ -159,14 +160,16 @@ func (d *decision) levelMasses(c *space.Component, factor int) ([]float64, error
 		marginals = d.round.Curriculum
 	}
 
-	over, _ := space.ConditionOn(d.space, marginals, c.Slice)
+	// A level's weight is its probability within the component's slice, times the fraction of draws at that level that
+	// the constraints accept.
+	inSlice, _ := space.ConditionOn(d.space, marginals, c.Slice)
 	for l := range weights {
-		inside, mass := space.ConditionOn(d.space, over, space.Slice{{Factor: factor, Level: l}})
-		if inside == nil {
+		atLevel, mass := space.ConditionOn(d.space, inSlice, space.Slice{{Factor: factor, Level: l}})
+		if atLevel == nil {
 			continue
 		}
 
-		acceptance, err := d.feasibility.Acceptance(inside)
+		acceptance, err := d.feasibility.Acceptance(atLevel)
 		if err != nil {
 			return nil, err
 		}
@@ -177,7 +180,9 @@ func (d *decision) levelMasses(c *space.Component, factor int) ([]float64, error
 
 		// The constraints reject almost all draws at this level. A boost or the curriculum can drop it, but
 		// the base must cover the target's support, and a request must deliver what was asked for.
-		if acceptance > 0 && ((len(c.Slice) == 0 && c.Over != space.OverCurriculum) || len(d.budget.Make) > 0) {
+		isBase := len(c.Slice) == 0 && c.Over != space.OverCurriculum
+		isRequest := len(d.budget.Make) > 0
+		if acceptance > 0 && (isBase || isRequest) {
 			return nil, invalid.Errorf("quota_by",
 				"the constraints leave %.2g of %s; at least %g is needed for a quota of its own",
 				acceptance, d.space.Describe(c.Slice.With(space.Predicate{Factor: factor, Level: l})),
@@ -216,15 +221,15 @@ func (d *decision) addEvaluationComponents() {
 
 		// Each arm of a canary round gets its own fraction of the samples. The canary's components come last.
 		stable := parts
-		canary := uint64(0)
-		if k := d.round.Canary; k != nil {
-			at := slices.IndexFunc(parts, func(c space.Component) bool { return c.Canary })
-			canary = canarySamples(plan.Mixture, k.Share)
-			d.allocate(parts[at:], canary)
-			stable = parts[:at]
+		canaryQuota := uint64(0)
+		if arm := d.round.Canary; arm != nil {
+			firstCanary := slices.IndexFunc(parts, func(c space.Component) bool { return c.Canary })
+			canaryQuota = canarySamples(plan.Mixture, arm.Share)
+			d.allocate(parts[firstCanary:], canaryQuota)
+			stable = parts[:firstCanary]
 		}
 
-		d.allocate(stable, plan.Mixture-canary)
+		d.allocate(stable, plan.Mixture-canaryQuota)
 		for _, c := range parts {
 			if c.Quota > 0 {
 				c.Reason = nil
@@ -234,6 +239,7 @@ func (d *decision) addEvaluationComponents() {
 		}
 	}
 
+	// The probed slices share the probe samples equally; the first few get the remainder.
 	for i, p := range probed {
 		quota := plan.Probe / uint64(len(probed))
 		if uint64(i) < plan.Probe%uint64(len(probed)) {

@@ -26,7 +26,8 @@ const (
 type failure struct {
 	evidence *evidence.Evidence
 	line     int
-	weight   float64
+	// weight is proportional to the probability that the line is replayed.
+	weight float64
 }
 
 // replayFailures adds a part that samples near the real examples that the newest model version failed: each
@@ -52,8 +53,8 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 		}
 	}
 
-	share := min(free,
-		mixture[0].share-d.policy.Shares.Base) * d.scheduleFraction() * count / (count + replayHalfSaturation)
+	available := min(free, mixture[0].share-d.policy.Shares.Base)
+	share := available * d.scheduleFraction() * count / (count + replayHalfSaturation)
 	if share < d.policy.Shares.Smallest {
 		return mixture, nil
 	}
@@ -63,24 +64,26 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 		return mixture, err
 	}
 
+	sentence := fmt.Sprintf(
+		"%s of the round replays %.0f failures on real examples: each sample has levels of one of them, and its other factors from the base.",
+		display.Percent(share), count)
 	part := mixturePart{
 		over:   space.OverBase,
 		rows:   rows,
 		replay: true,
 		share:  share,
-		reason: &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1},
+		reason: untestedReason(sentence),
 	}
-	part.reason.Sentence = fmt.Sprintf(
-		"%s of the round replays %.0f failures on real examples: each sample has levels of one of them, and its other factors from the base.",
-		display.Percent(share), count)
 	out := slices.Clone(mixture)
 	out[0].share -= share
 
-	// The coverage part must stay last: see allocateTraining. coverage is the last part if that has rows, and else
-	// empty.
-	coverage := out[len(out)-min(1, len(out[len(out)-1].rows)):]
-	out = slices.Concat(d.protected.addMissingParts(d, slices.Clip(out[:len(out)-len(coverage)])),
-		[]mixturePart{part}, coverage)
+	// Insert the new parts before the coverage part, if there is one, which must stay last: see allocateTraining.
+	end := len(out)
+	if len(out[end-1].rows) > 0 {
+		end--
+	}
+	others := d.protected.addMissingParts(d, slices.Clip(out[:end]))
+	out = slices.Concat(others, []mixturePart{part}, out[end:])
 	return d.protected.enforceInPlace(out), nil
 }
 
@@ -111,16 +114,19 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 		for i := range e.Len() {
 			// Keep the newest version's failures on real examples, if they have a known level and lie in no handled
 			// slice.
-			if e.Age[i] > 0 || e.Origin[i] != evidence.Real || evidence.SeveritySum(e, i) == 0 ||
-				!slices.ContainsFunc(e.Codes, func(column []space.Code) bool { return column[i].IsLevel() }) ||
-				slices.ContainsFunc(handled, func(slice space.Slice) bool {
-					return evidence.MatchesLine(e, slice, i)
-				}) {
+			if e.Age[i] > 0 || !l.isReal(i) || evidence.SeveritySum(e, i) == 0 {
 				continue
 			}
+
+			hasLevel := func(column []space.Code) bool { return column[i].IsLevel() }
+			containsLine := func(slice space.Slice) bool { return evidence.MatchesLine(e, slice, i) }
+			if !slices.ContainsFunc(e.Codes, hasLevel) || slices.ContainsFunc(handled, containsLine) {
+				continue
+			}
+
 			_, weight, _ := evidence.LineSums(e, i)
 			failures = append(failures, failure{e, i, weight * l.learned.Importance})
-			count = count + evidence.SeveritySum(e, i)
+			count += evidence.SeveritySum(e, i)
 		}
 	}
 
@@ -130,6 +136,7 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 // replayRows draws n failures by systematic sampling, and returns the slices of those
 // that the base can draw.
 func (d *decision) replayRows(failures []failure, n int) (rows []space.Slice, err error) {
+	// Lay the failures' weights end to end, and pick the failures at n evenly spaced points with one random offset.
 	total := lists.SumOf(failures, func(f failure) float64 { return f.weight })
 	key := sample.HashInts("hone/replay/1", d.round.Seed, uint64(d.budget.Number))
 	offset := float64(key>>32) / space.Whole
@@ -168,6 +175,7 @@ func (d *decision) sliceNear(f failure, random uint64) space.Slice {
 		}
 	}
 
+	// Drop random predicates until few enough remain.
 	for len(row) > maxReplayFactors {
 		random = sample.Mix64(random)
 		at := int(random % uint64(len(row)))
@@ -179,8 +187,8 @@ func (d *decision) sliceNear(f failure, random uint64) space.Slice {
 	}
 	level := int(f.evidence.Codes[quotaFactor][f.line])
 	if !space.Code(level).IsLevel() {
-		level, _ = space.InverseCDF(space.Quantise(space.NodeShares(d.space, d.round.Base, quotaFactor)),
-			uint32(sample.Mix64(random)>>32))
+		inBase := space.Quantise(space.NodeShares(d.space, d.round.Base, quotaFactor))
+		level, _ = space.InverseCDF(inBase, uint32(sample.Mix64(random)>>32))
 	}
 	return row.With(space.Predicate{Factor: quotaFactor, Level: level})
 }

@@ -31,6 +31,8 @@ func (d *decision) addRequestedComponents() error {
 		})
 	}
 
+	// quota_by splits each component by level. Check that there are not too many parts, and that each can have a share
+	// of at least one unit.
 	if f := d.space.Factor(d.budget.QuotaBy); f >= 0 {
 		levels := len(d.space.Factors[f].Levels)
 		if len(requests)*levels > space.MaxRequests {

@@ -20,12 +20,12 @@ func (d *decision) scheduleFraction() float64 {
 		return 1
 	}
 
-	t := min(1, float64(d.budget.Number-1)/float64(settings.Rounds))
+	elapsed := min(1, float64(d.budget.Number-1)/float64(settings.Rounds))
 	switch settings.Schedule {
 	case ScheduleLinear:
-		return t
+		return elapsed
 	case ScheduleCompetence:
-		return math.Sqrt(t*(1-competenceStart*competenceStart) + competenceStart*competenceStart)
+		return math.Sqrt(elapsed*(1-competenceStart*competenceStart) + competenceStart*competenceStart)
 	default:
 		return 1
 	}
@@ -37,11 +37,11 @@ func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixtu
 	fraction := d.scheduleFraction()
 	desired := proposal{}
 	rest := 1.0
-	for _, b := range boosts {
-		b.share *= fraction
-		if b.share >= d.policy.Shares.Smallest {
-			desired.boosts = append(desired.boosts, b)
-			rest -= b.share
+	for _, boost := range boosts {
+		boost.share *= fraction
+		if boost.share >= d.policy.Shares.Smallest {
+			desired.boosts = append(desired.boosts, boost)
+			rest -= boost.share
 		}
 	}
 
@@ -54,12 +54,13 @@ func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixtu
 		return desired
 	}
 
+	// The curriculum's tilt is the mean of the objectives' tilts, weighted by their importance.
 	desired.tilt = space.PerLevel[float64](d.space)
 	importance := lists.SumOf(objectives, func(l *learningObjective) float64 { return l.learned.Importance })
-	for _, l := range objectives {
-		for f, levels := range l.tilt(d.space, settings.Schedule == ScheduleProgress) {
+	for _, objective := range objectives {
+		for f, levels := range objective.tilt(d.space, settings.Schedule == ScheduleProgress) {
 			for level, multiplier := range levels {
-				desired.tilt[f][level] += multiplier * l.learned.Importance / importance
+				desired.tilt[f][level] += multiplier * objective.learned.Importance / importance
 			}
 		}
 	}
@@ -83,6 +84,7 @@ func (d *decision) proposeEasyToHard() (proposal, error) {
 			continue
 		}
 
+		// Count the newest model version's results at each level.
 		levels := len(factor.Levels)
 		rows := make([]float64, levels)
 		failures := make([]float64, levels)
@@ -93,12 +95,17 @@ func (d *decision) proposeEasyToHard() (proposal, error) {
 			}
 		}
 
+		// last is the hardest level that is admitted. It starts where the round number puts it, and moves up while the
+		// model passes it.
 		last := min(levels-1, (levels-1)*(d.budget.Number-1)/max(1, d.policy.Curriculum.Rounds))
 		for level := range levels - 1 {
-			if level <= last && rows[level] >= passRows && failures[level] <= (1-passRate)*rows[level] {
+			passed := rows[level] >= passRows && failures[level] <= (1-passRate)*rows[level]
+			if level <= last && passed {
 				last = max(last, level+1)
 			}
 		}
+
+		// Harder levels are almost never drawn.
 		for level := last + 1; level < levels; level++ {
 			tilt[f][level] = 1e-3
 		}
@@ -110,13 +117,7 @@ func (d *decision) proposeEasyToHard() (proposal, error) {
 	}
 
 	d.note("By the success rates and curriculum.rounds, the easy-to-hard order has reached %s.", display.Join(limits))
-	reason := &space.Reason{
-		P:        1,
-		Q:        1,
-		Risk:     1,
-		Damping:  1,
-		Sentence: "Drawn where the easy-to-hard order allows.",
-	}
+	reason := untestedReason("Drawn where the easy-to-hard order allows.")
 	return proposal{curriculum: 1, tilt: tilt, reason: reason}, nil
 }
 
@@ -149,7 +150,7 @@ func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 	for f := range tilt {
 		levels := len(tilt[f])
 
-		// sums has the strata of each level in turn.
+		// sums is a table with a row for each level, and a column for each stratum of the evidence.
 		sums := make([]evidence.Stratum, levels*len(l.discount))
 		for i, code := range e.Codes[f] {
 			if code.IsLevel() {
@@ -158,21 +159,19 @@ func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 			}
 		}
 
-		smoothedRate := func(level int, discount []float64, mean float64) float64 {
+		smoothedRate := func(level int, discount []float64) float64 {
 			n, k := evidence.PoolStrata(sums[level*len(l.discount):(level+1)*len(l.discount)], discount)
-			return (k + levelSmoothing*mean) / (n + levelSmoothing)
+			return (k + levelSmoothing*l.overallRate) / (n + levelSmoothing)
 		}
-		value := make([]float64, levels)
-		mean := l.overallRate
 
-		for level := range value {
-			value[level] = smoothedRate(level, l.discount, l.overallRate)
+		// A level's multiplier is its value divided by the mean value.
+		value := lists.Tabulate(levels, func(level int) float64 {
 			if progress {
-				value[level] = math.Abs(
-					smoothedRate(level, newest, l.overallRate) - smoothedRate(level, before, l.overallRate))
+				return math.Abs(smoothedRate(level, newest) - smoothedRate(level, before))
 			}
-		}
-
+			return smoothedRate(level, l.discount)
+		})
+		mean := l.overallRate
 		if progress {
 			mean = lists.SumOf(value, func(v float64) float64 { return v / float64(levels) })
 		}

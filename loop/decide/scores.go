@@ -10,11 +10,14 @@ import (
 	"hone/loop/statistics"
 )
 
-// rankedScores are the scores of all model versions, ranked within each version and
-// stratum.
+// rankedScores is the regression data from which a tilt is fitted (see tilt.go). A sample score is a model's estimate
+// of how useful a training sample is. Scores of different model versions or classes have different scales, so they are
+// replaced by their ranks within each version and stratum. A stratum is a level of one factor, typically the class.
 type rankedScores struct {
 	// by is the stratifying factor, or -1.
-	by    int
+	by int
+	// A row is one scored sample. codes[f][row] is its level of factor f, and ranks[row] the rank of its score,
+	// standardised to mean 0 and variance 1.
 	codes [][]space.Code
 	ranks []float64
 	// ends holds the end index of each block. A block is the rows of one version and stratum.
@@ -33,6 +36,8 @@ func rankScores(s *space.Space, versions []evidence.SampleScores, by int) *ranke
 
 	for i := range versions {
 		scores := &versions[i]
+
+		// Group the version's rows by stratum, and then rank and append each group.
 		blocks := make([][]int, len(r.informative))
 		for row := range scores.Values {
 			if by < 0 {
@@ -60,7 +65,8 @@ func rankScores(s *space.Space, versions []evidence.SampleScores, by int) *ranke
 }
 
 // term returns the categorical predictor for factor f, crossed with factor within unless that is -1. It uses
-// every stride-th row.
+// every stride-th row. The predictor assigns each row to a cell: its level of f or its pair of levels, or -1 if it
+// lacks one of them.
 func (r *rankedScores) term(s *space.Space, f, within, stride int) statistics.Term {
 	t := statistics.Term{Cell: make([]int32, 0, len(r.ranks)/stride+1), Cells: space.NumLevels(s, f)}
 	if within >= 0 {
@@ -92,6 +98,7 @@ func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
 	observed := predictive(r.ranks)
 	shuffled := slices.Clone(r.ranks)
 	for range numShuffles {
+		// A Fisher-Yates shuffle of each block.
 		start := 0
 		for _, end := range r.ends {
 			for i := start + 1; i < end; i++ {
@@ -120,6 +127,8 @@ func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 		maxMainEffect = .01        // variance of the ranks, above which a factor is tilted itself
 		minZ          = 4          // standard errors
 	)
+
+	// Subsample the rows, to bound the work.
 	stride := 1 + len(r.ranks)*len(tiltable)*len(tiltable)/maxWork
 	var ranks []float64
 	for row := 0; row < len(r.ranks); row += stride {
@@ -130,12 +139,12 @@ func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 	residuals := make([][]float64, len(s.Factors))
 	candidate := make([]bool, len(s.Factors))
 	for _, f := range tiltable {
-		t := r.term(s, f, -1, stride)
-		between, _, _ := t.Variances(ranks)
+		term := r.term(s, f, -1, stride)
+		between, _, _ := term.Variances(ranks)
 		candidate[f] = between < maxMainEffect && space.ValidateQuotaBy(s, s.Factors[f].Name) == nil
-		means := t.Means(ranks)
+		means := term.Means(ranks)
 		residuals[f] = slices.Clone(ranks)
-		for i, cell := range t.Cell {
+		for i, cell := range term.Cell {
 			if cell >= 0 {
 				residuals[f][i] -= means[cell]
 			}
@@ -151,8 +160,8 @@ func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 			if !candidate[by] || f == by || space.NumLevels(s, f)*space.NumLevels(s, by) > space.MaxTables {
 				continue
 			}
-			t := r.term(s, f, by, stride)
-			if between, standardError, _ := t.Variances(residuals[f]); between > minZ*standardError {
+			term := r.term(s, f, by, stride)
+			if between, standardError, _ := term.Variances(residuals[f]); between > minZ*standardError {
 				total += between
 			}
 		}

@@ -9,6 +9,10 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file compares two policies on paper, without making samples. For each round it reports their profiles, which
+// describe the samples that each would make (simulation_profile.go), and their yields, which estimate how often the
+// newest model would fail on those samples (simulation_yield.go).
+
 // Simulation is a what-if comparison of a candidate policy with the current or a past policy. Both decide
 // from the same evidence, round by round. Simulation makes no decisions itself: the caller passes the results
 // of Decide to Add.
@@ -37,6 +41,7 @@ type SimulatedRound struct {
 
 // SimulatedYield is an off-policy estimate of the newest model's failure rate on each policy's samples.
 type SimulatedYield struct {
+	// From is the index of the learning objective in Evidence.Learned.
 	From int
 	Rows YieldRows
 	// Candidate is nil if no estimate is possible, and Refused holds the reason. Current is also nil if the
@@ -67,6 +72,7 @@ func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, c
 		return err
 	}
 
+	// Profile both rounds from draws of their training samples.
 	candidateSampler := candidateSamplers[0]
 	currentSampler := currentSamplers[0]
 	candidateDraws, err := m.profiler.draw(candidateSampler)
@@ -90,18 +96,19 @@ func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, c
 	m.profiler.addPairs(candidateDraws, m.candidate)
 	m.profiler.addPairs(currentDraws, m.current)
 
+	// Estimate the yields. Too little evidence is a result, not an error of the simulation.
 	if outcomes != nil {
 		for from := range outcomes.pools {
-			y := SimulatedYield{From: from, Rows: outcomes.pools[from].rows}
-			y.Candidate, y.Refused = outcomes.Yield(from, candidateSampler, candidateSamplers[1:]...)
-			if y.Refused == nil {
-				y.Current, err = outcomes.Yield(from, currentSampler, currentSamplers[1:]...)
+			yield := SimulatedYield{From: from, Rows: outcomes.pools[from].rows}
+			yield.Candidate, yield.Refused = outcomes.Yield(from, candidateSampler, candidateSamplers[1:]...)
+			if yield.Refused == nil {
+				yield.Current, err = outcomes.Yield(from, currentSampler, currentSamplers[1:]...)
 				if err == nil {
-					above := y.Candidate.Above(y.Current)
-					y.Above = &above
+					above := yield.Candidate.Above(yield.Current)
+					yield.Above = &above
 				}
 			}
-			r.Yields = append(r.Yields, y)
+			r.Yields = append(r.Yields, yield)
 		}
 	}
 
@@ -109,6 +116,7 @@ func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, c
 	return nil
 }
 
+// samplers returns a sampler for each round.
 func (m *Simulation) samplers(rounds []*space.Round) (out []*space.Sampler, err error) {
 	for _, r := range rounds {
 		s, err := space.NewSampler(m.space, r)
@@ -150,7 +158,8 @@ func (c *Chain) Decide(views []*evidence.Evidence, b space.Budget) ([]*space.Rou
 			}
 			// The previous round may have been decided from the whole evidence or from this view. Neither is new
 			// evidence.
-			last = asPrevious(asPrevious(last, c.Policy.evidenceFor(views[0])), e)
+			last = asPrevious(last, c.Policy.evidenceFor(views[0]))
+			last = asPrevious(last, e)
 		}
 
 		r, err := Decide(c.Space, &policy, last, e, b, c.Seed)
@@ -182,26 +191,27 @@ func (m *Simulation) Pairs() (candidate, current Pairs, ok bool, err error) {
 func (m *Simulation) Total(profileOf func(*SimulatedRound) *Profile) Profile {
 	var out Profile
 	for i := range m.Rounds {
-		p := profileOf(&m.Rounds[i])
-		out.Samples += p.Samples
-		out.Seconds += p.Seconds
-		out.Base += p.Base * float64(p.Samples)
-		out.Effective += p.Effective
-		out.Levels = addTable(out.Levels, p.Levels)
-		out.Spent = addTable(out.Spent, p.Spent)
+		profile := profileOf(&m.Rounds[i])
+		out.Samples += profile.Samples
+		out.Seconds += profile.Seconds
+		out.Base += profile.Base * float64(profile.Samples)
+		out.Effective += profile.Effective
+		out.Levels = addTable(out.Levels, profile.Levels)
+		out.Spent = addTable(out.Spent, profile.Spent)
 
-		for _, s := range p.Slices {
-			at := slices.IndexFunc(out.Slices, func(t ProfileSlice) bool { return t.Slice.Equal(s.Slice) })
+		for _, slice := range profile.Slices {
+			at := slices.IndexFunc(out.Slices, func(t ProfileSlice) bool { return t.Slice.Equal(slice.Slice) })
 			if at < 0 {
 				at = len(out.Slices)
-				out.Slices = append(out.Slices, ProfileSlice{Slice: s.Slice})
+				out.Slices = append(out.Slices, ProfileSlice{Slice: slice.Slice})
 			}
-			out.Slices[at].Quota += s.Quota
-			out.Slices[at].Seconds += s.Seconds
-			out.Slices[at].Samples += s.Samples
+			out.Slices[at].Quota += slice.Quota
+			out.Slices[at].Seconds += slice.Seconds
+			out.Slices[at].Samples += slice.Samples
 		}
 	}
 
+	// Convert the sums of samples back to shares.
 	out.Base = statistics.Ratio(out.Base, float64(out.Samples))
 	for i := range out.Slices {
 		out.Slices[i].Share = statistics.Ratio(float64(out.Slices[i].Quota), float64(out.Samples))

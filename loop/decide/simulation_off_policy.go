@@ -14,6 +14,9 @@ import (
 // sampled, by importance weighting the newest model's outcomes on other mixtures with known densities. The
 // estimate describes the model as it is now, not the effect of training on the samples.
 //
+// A row is one outcome, and a line of evidence stands for identical rows. A fold is one of the equal parts into which
+// cross-validation divides the rows.
+//
 // Rows drawn from the target have density π. Rows with source mixture have the density q of the round whose
 // π/q matches their importance weight. All rows form one pool with density p = Σ n_r q_r / n (the balance
 // heuristic: Veach and Guibas 1995). A row's weight q/p therefore never exceeds its weight under the source
@@ -81,6 +84,7 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 		return nil, err
 	}
 
+	// Sort the newest model version's lines by source, and count those that cannot be used.
 	o := &OffPolicy{Folds: evidence.NumFolds(e), pools: make([]yieldPool, max(1, len(e.Learned)))}
 	sources := make([]linesBySource, len(o.pools))
 	for i := range e.Len() {
@@ -88,16 +92,16 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 			continue
 		}
 
-		p := &o.pools[e.From[i]]
+		pool := &o.pools[e.From[i]]
 		bySource := &sources[e.From[i]]
 		codes := lineCodes(e, i)
 		switch {
 		case slices.Contains(codes, space.Unknown):
-			p.rows.Unknown += e.Rows[i]
+			pool.rows.Unknown += e.Rows[i]
 		case !possibleScenario(s, codes) || space.TargetSampler(target).Density(codes).Scaled == 0:
-			p.rows.Impossible += e.Rows[i]
+			pool.rows.Impossible += e.Rows[i]
 		case e.Source[i] == space.SourceProbe:
-			p.rows.Probes += e.Rows[i]
+			pool.rows.Probes += e.Rows[i]
 		case e.Source[i] == space.SourceTarget && e.Weight[i] == evidence.MicroUnits:
 			bySource.target = append(bySource.target, i)
 		default:
@@ -138,7 +142,7 @@ func (p *yieldPool) fill(
 	// Add each line with its density and a dense number for its group, split into its folds.
 	groups := make(map[uint32]int)
 	for _, i := range p.subsample(e, lines) {
-		line := yieldLine{codes: lineCodes(e, i), n: float64(e.Rows[i]), k: float64(e.Failures[i]), group: -1}
+		line := yieldLine{codes: lineCodes(e, i), group: -1}
 		line.density = space.TargetSampler(target).Density(line.codes).Scale(targetRows / total)
 		for r, n := range counts {
 			if n > 0 {
@@ -171,6 +175,7 @@ func (p *yieldPool) fill(
 // sourceRounds returns the round that each line was drawn from, or -1: a round whose π/q matches the line's
 // importance weight. If several rounds match, it takes the one that matches the most rows.
 func sourceRounds(e *evidence.Evidence, lines []int, past []*space.Sampler) []int {
+	// matches[at][r] reports whether round r could have drawn lines[at]. rows[r] counts the rows that r matches.
 	matches := make([][]bool, len(lines))
 	rows := make([]int64, len(past))
 	for at, i := range lines {
@@ -181,7 +186,8 @@ func sourceRounds(e *evidence.Evidence, lines []int, past []*space.Sampler) []in
 			if q.Scaled == 0 {
 				continue
 			}
-			// The weight was rounded to a whole number of at least 1.
+
+			// The stored weight is in micro-units, and was rounded to a whole number of at least 1.
 			weight := space.TargetSampler(round).Density(codes).Div(q) * evidence.MicroUnits
 			matches[at][r] = math.Abs(max(1, weight)-float64(e.Weight[i])) <= 1+1e-9*weight
 			if matches[at][r] {
@@ -208,6 +214,7 @@ func (p *yieldPool) subsample(e *evidence.Evidence, lines []int) []int {
 		return lines
 	}
 
+	// Keep a line if the 32-bit hash of its group, or of its index if it has no group, is below the limit.
 	limit := uint64(float64(maxPoolLines) / float64(len(lines)) * space.Whole)
 	return slices.DeleteFunc(lines, func(i int) bool {
 		key := uint64(i)
@@ -231,12 +238,7 @@ func lineCodes(e *evidence.Evidence, i int) []space.Code {
 // constraints.
 func possibleScenario(s *space.Space, codes []space.Code) bool {
 	for f, code := range codes {
-		present := true
-		if when := s.Factors[f].When; when != nil {
-			parent := codes[when.Factor]
-			present = parent.IsLevel() && when.Contains(int(parent))
-		}
-		if code.IsLevel() != present {
+		if code.IsLevel() != space.Present(&s.Factors[f], codes) {
 			return false
 		}
 	}

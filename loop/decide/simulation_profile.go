@@ -42,8 +42,8 @@ type profiler struct {
 	feasibility *space.Feasibility
 	// maxDraws limits the scenarios drawn per round. A larger round is subsampled.
 	maxDraws uint64
-	// pairs[f][g] is the index of the first level pair of factors f and g. It is nil if there are too many
-	// pairs to count.
+	// Counts of level pairs are kept in flat lists with cells entries. For factors g < f, the pair of their levels lg
+	// and lf is at pairs[f][g] + lf·levels(g) + lg. pairs is nil if there are too many pairs to count.
 	pairs [][]int
 	cells int
 }
@@ -95,6 +95,8 @@ func (p *profiler) draw(sampler *space.Sampler) ([]drawnSample, error) {
 	var out []drawnSample
 	for _, i := range space.TrainingIndices(sampler) {
 		c := space.ComponentSamplers(sampler)[i].Component
+
+		// When subsampling, draw in proportion to the quota, but at least 64 samples of each component that has them.
 		n := c.Quota
 		if total > p.maxDraws {
 			n = min(n, max(64, uint64(float64(p.maxDraws)*float64(c.Quota)/float64(total))))
@@ -147,25 +149,26 @@ func (p *profiler) profile(
 		out.Slices[at].Seconds += float64(c.Quota) * seconds[i]
 	}
 
-	// Counts by level and by slice, and the effective sample size, are estimated from the drawn samples.
+	// Counts by level and by slice are estimated from the drawn samples. So is the effective sample size, (Σw)²/Σw²,
+	// where w is a sample's importance weight: its density in deployment divided by that in the mixture.
 	weights := 0.0
 	squares := 0.0
-	for _, d := range samples {
-		q := space.MixtureDensityAt(sampler, space.Scenario{Codes: d.codes, Fractions: d.fractions})
-		w := space.TargetSampler(sampler).Density(d.codes).Div(q)
-		weights += d.weight * w
-		squares += d.weight * w * w
+	for _, drawn := range samples {
+		density := space.MixtureDensityAt(sampler, space.Scenario{Codes: drawn.codes, Fractions: drawn.fractions})
+		w := space.TargetSampler(sampler).Density(drawn.codes).Div(density)
+		weights += drawn.weight * w
+		squares += drawn.weight * w * w
 
-		for f, code := range d.codes {
+		for f, code := range drawn.codes {
 			if code.IsLevel() {
-				out.Levels[f][code] += d.weight
-				out.Spent[f][code] += d.weight * seconds[d.part]
+				out.Levels[f][code] += drawn.weight
+				out.Spent[f][code] += drawn.weight * seconds[drawn.part]
 			}
 		}
 
 		for i := range out.Slices {
-			if out.Slices[i].Slice.Matches(d.codes) {
-				out.Slices[i].Samples += d.weight
+			if out.Slices[i].Slice.Matches(drawn.codes) {
+				out.Slices[i].Samples += drawn.weight
 			}
 		}
 	}
@@ -207,15 +210,15 @@ func sampleTimes(made []evidence.Made) (millisOf func(space.Slice) float64, know
 // support of reference would make it infinite, so their fraction is returned separately as beyond.
 func relativeEntropy(samples []drawnSample, sampler, reference *space.Sampler) (kl, beyond float64) {
 	n := 0.0
-	for _, d := range samples {
-		p := space.MixtureDensity(sampler, d.codes)
-		q := space.MixtureDensity(reference, d.codes)
-		n += d.weight
+	for _, drawn := range samples {
+		p := space.MixtureDensity(sampler, drawn.codes)
+		q := space.MixtureDensity(reference, drawn.codes)
+		n += drawn.weight
 		if q.Scaled == 0 {
-			beyond += d.weight
+			beyond += drawn.weight
 			continue
 		}
-		kl += d.weight * math.Log(max(math.SmallestNonzeroFloat64, p.Div(q)))
+		kl += drawn.weight * math.Log(max(math.SmallestNonzeroFloat64, p.Div(q)))
 	}
 	return max(0, statistics.Ratio(kl, n)), statistics.Ratio(beyond, n)
 }
@@ -250,14 +253,14 @@ func (p *profiler) addPairs(samples []drawnSample, pairs []float64) {
 		return
 	}
 
-	for _, d := range samples {
-		for f, levelF := range d.codes {
+	for _, drawn := range samples {
+		for f, levelF := range drawn.codes {
 			if !levelF.IsLevel() {
 				continue
 			}
-			for g, levelG := range d.codes[:f] {
+			for g, levelG := range drawn.codes[:f] {
 				if levelG.IsLevel() {
-					pairs[p.pairs[f][g]+int(levelF)*len(p.space.Factors[g].Levels)+int(levelG)] += d.weight
+					pairs[p.pairs[f][g]+int(levelF)*len(p.space.Factors[g].Levels)+int(levelG)] += drawn.weight
 				}
 			}
 		}
@@ -269,6 +272,8 @@ func (p *profiler) addPairs(samples []drawnSample, pairs []float64) {
 func (p *profiler) possible(counts ...[]float64) ([]bool, error) {
 	possible := make([]bool, p.cells)
 	uniform := space.BaseMarginals(p.space, 1)
+
+	// occurs asks the constraints about a pair. After maxPairChecks calls, it assumes that every valid pair can occur.
 	checks := 0
 	occurs := func(slice space.Slice) (bool, error) {
 		valid := space.ValidatePredicates(p.space, "", slice) == nil
@@ -306,6 +311,7 @@ func (p *profiler) possible(counts ...[]float64) ([]bool, error) {
 	return possible, nil
 }
 
+// countPairs classifies the possible pairs by their numbers of samples.
 func countPairs(possible []bool, pairs []float64) Pairs {
 	var out Pairs
 	for at, isPossible := range possible {

@@ -14,6 +14,15 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file estimates a mixture's yield, the rate at which the newest model would fail on its samples, from outcomes
+// of other samples (see OffPolicy). It works in four steps:
+//
+//  1. estimate weights each row of evidence for each part of the mixture by w = q_k/p: the part's density at the row's
+//     scenario, divided by the density that the rows were drawn from. A part's rate is its weighted mean.
+//  2. computeInfluences finds how much each row, or group of correlated rows, moves those rates. That gives variances.
+//  3. estimateOptimism measures by cross-validation the bias from choosing and evaluating slices on the same rows.
+//  4. combine merges the parts' confidence intervals into one.
+
 // Yield is the estimated failure rate of a mixture's samples.
 type Yield struct {
 	// Rate has a 95 % confidence interval.
@@ -25,7 +34,8 @@ type Yield struct {
 	// Optimism is the bias correction subtracted from Rate, because the rows that evaluate the mixture also
 	// chose its slices.
 	Optimism float64
-	Slices   []SliceYield
+	// Slices has an entry for each part of the mixture.
+	Slices []SliceYield
 
 	space *space.Space
 	pool  *yieldPool
@@ -72,6 +82,7 @@ func (o *OffPolicy) Yield(from int, mixture *space.Sampler, heldOut ...*space.Sa
 		y.estimateOptimism(heldOut)
 	}
 
+	// Subtracting an empty Yield gives y's own interval.
 	y.Rate = y.combine(&Yield{}, y.uncorrected-y.Optimism)
 
 	// The true rate of the unobserved share could be anywhere from 0 to 1.
@@ -92,21 +103,21 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 
 	// Weight each line for every part, and by the parts' shares for the whole mixture.
 	for i := range p.lines {
-		l := &p.lines[i]
-		w := 0.0
-		if mixtures[l.fold] == nil {
+		line := &p.lines[i]
+		weight := 0.0
+		if mixtures[line.fold] == nil {
 			continue
 		}
 
 		for s := range parts {
 			part := &parts[s]
-			partWeight := part.rowWeight(l)
-			part.add(l, partWeight)
-			w += part.share * partWeight
+			partWeight := part.rowWeight(line)
+			part.add(line, partWeight)
+			weight += part.share * partWeight
 		}
-		total.add(l, w)
-		if l.group < 0 {
-			maxWeight = max(maxWeight, w)
+		total.add(line, weight)
+		if line.group < 0 {
+			maxWeight = max(maxWeight, weight)
 		}
 	}
 
@@ -115,8 +126,8 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 	}
 
 	total.addGroupSquares()
-	for _, w := range total.groups {
-		maxWeight = max(maxWeight, w)
+	for _, weight := range total.groups {
+		maxWeight = max(maxWeight, weight)
 	}
 
 	y.Effective = total.effective()
@@ -246,25 +257,26 @@ func (y *Yield) computeInfluences(parts []yieldPart) {
 	y.passInfluence = make([]float64, len(lines))
 	y.groupInfluence = make([]float64, y.pool.groups)
 	for i := range lines {
-		l := &lines[i]
+		line := &lines[i]
 		for s := range parts {
 			part := &parts[s]
-			if part.samplers[l.fold] == nil {
+			if part.samplers[line.fold] == nil {
 				continue
 			}
 
-			w := part.rowWeight(l)
-			if w == 0 {
+			weight := part.rowWeight(line)
+			if weight == 0 {
 				continue
 			}
 
-			fail := part.influence(l, w, 1-part.rate())
-			pass := part.influence(l, w, -part.rate())
-			if l.group >= 0 {
-				part.groupInfluence[l.group] += l.k*fail + (l.n-l.k)*pass
+			// The residual is 1-rate for a failed row, and -rate for a passed one. A line has k failed rows of n.
+			fail := part.influence(line, weight, 1-part.rate())
+			pass := part.influence(line, weight, -part.rate())
+			if line.group >= 0 {
+				part.groupInfluence[line.group] += line.k*fail + (line.n-line.k)*pass
 				continue
 			}
-			part.variance += l.k*fail*fail + (l.n-l.k)*pass*pass
+			part.variance += line.k*fail*fail + (line.n-line.k)*pass*pass
 			y.failInfluence[i] += part.share * fail
 			y.passInfluence[i] += part.share * pass
 		}
@@ -291,8 +303,10 @@ func (y *Yield) Above(other *Yield) evidence.Interval {
 // their asymmetry, which matters when a slice with few rows always or never fails. The covariance of the
 // rates is added, as is half of the optimism, which is itself only an estimate.
 func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
-	down := 0.0
-	up := 0.0
+	// add accumulates one part: its squared distances to its limits, and its variance. A negative share subtracts the
+	// part, which swaps its limits.
+	squaresBelow := 0.0
+	squaresAbove := 0.0
 	ownVariance := 0.0
 	add := func(part *SliceYield, share float64) {
 		below := share * (part.rate.Expected - part.rate.Lower)
@@ -300,11 +314,12 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 		if share < 0 {
 			below, above = above, below
 		}
-		down += below * below
-		up += above * above
+		squaresBelow += below * below
+		squaresAbove += above * above
 		ownVariance += share * share * part.variance
 	}
 
+	// A part that both mixtures have enters once, with the difference of its shares.
 	for i := range y.Slices {
 		part := &y.Slices[i]
 		share := part.Share
@@ -320,13 +335,14 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 		}
 	}
 
-	z := statistics.StudentQuantile(math.Inf(1))
+	// The total variance minus the parts' own variances leaves their covariance.
+	z := statistics.StudentQuantile(math.Inf(1)) // the normal quantile
 	halfOptimism := (y.Optimism - other.Optimism) / 2
 	covarianceTerm := z * z * (y.variance(other) + halfOptimism*halfOptimism - ownVariance)
 	return evidence.Interval{
-		Lower:    max(-1, expected-math.Sqrt(max(0, down+covarianceTerm))),
+		Lower:    max(-1, expected-math.Sqrt(max(0, squaresBelow+covarianceTerm))),
 		Expected: expected,
-		Upper:    min(1, expected+math.Sqrt(max(0, up+covarianceTerm))),
+		Upper:    min(1, expected+math.Sqrt(max(0, squaresAbove+covarianceTerm))),
 	}
 }
 
@@ -348,15 +364,15 @@ func (y *Yield) variance(other *Yield) float64 {
 	}
 
 	for i := range y.failInfluence {
-		l := &y.pool.lines[i]
-		fail, pass := y.failInfluence[i]-valueAt(other.failInfluence, i), y.passInfluence[i]-
-			valueAt(other.passInfluence, i)
-		sum += l.k*fail*fail + (l.n-l.k)*pass*pass
+		line := &y.pool.lines[i]
+		fail := y.failInfluence[i] - valueAt(other.failInfluence, i)
+		pass := y.passInfluence[i] - valueAt(other.passInfluence, i)
+		sum += line.k*fail*fail + (line.n-line.k)*pass*pass
 	}
 
 	for i := range y.groupInfluence {
-		g := y.groupInfluence[i] - valueAt(other.groupInfluence, i)
-		sum += g * g
+		influence := y.groupInfluence[i] - valueAt(other.groupInfluence, i)
+		sum += influence * influence
 	}
 	return sum
 }

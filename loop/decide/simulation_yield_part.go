@@ -30,15 +30,15 @@ type yieldPart struct {
 // the folds. groups is the number of row groups.
 func yieldParts(mixtures []*space.Sampler, groups int) []yieldPart {
 	var out []yieldPart
-	n := float64(lists.Count(mixtures, func(s *space.Sampler) bool { return s != nil }))
-	for fold, s := range mixtures {
-		if s == nil {
+	numMixtures := float64(lists.Count(mixtures, func(mixture *space.Sampler) bool { return mixture != nil }))
+	for fold, mixture := range mixtures {
+		if mixture == nil {
 			continue
 		}
 
-		for _, i := range space.TrainingIndices(s) {
-			p := &space.ComponentSamplers(s)[i]
-			c := p.Component
+		for _, i := range space.TrainingIndices(mixture) {
+			sampler := &space.ComponentSamplers(mixture)[i]
+			c := sampler.Component
 			cover := len(c.Cover) > 0 && !c.Replay
 			at := slices.IndexFunc(out, func(k yieldPart) bool {
 				return k.over == c.Over && k.cover == cover && k.replay == c.Replay && k.slice.Equal(c.Slice)
@@ -56,8 +56,8 @@ func yieldParts(mixtures []*space.Sampler, groups int) []yieldPart {
 				})
 			}
 
-			out[at].share += float64(c.Share) / space.Whole / n
-			out[at].samplers[fold] = append(out[at].samplers[fold], p)
+			out[at].share += float64(c.Share) / space.Whole / numMixtures
+			out[at].samplers[fold] = append(out[at].samplers[fold], sampler)
 		}
 	}
 
@@ -66,40 +66,44 @@ func yieldParts(mixtures []*space.Sampler, groups int) []yieldPart {
 
 // rowWeight is the weight q_k/p of a row of the line. It is 0 if the mixture of its fold
 // lacks the slice.
-func (k *yieldPart) rowWeight(l *yieldLine) float64 {
-	q := space.Density{}
+func (k *yieldPart) rowWeight(line *yieldLine) float64 {
+	// The part's density is the mean of its components' densities, weighted by their shares.
+	density := space.Density{}
 	share := 0.0
-	for _, p := range k.samplers[l.fold] {
-		share += float64(p.Component.Share) / space.Whole
-		q = q.Add(p.Density(l.codes).Scale(float64(p.Component.Share) / space.Whole))
+	for _, sampler := range k.samplers[line.fold] {
+		share += float64(sampler.Component.Share) / space.Whole
+		density = density.Add(sampler.Density(line.codes).Scale(float64(sampler.Component.Share) / space.Whole))
 	}
-	q.Scaled = statistics.Ratio(q.Scaled, share)
-	return q.Div(l.density)
+	density.Scaled = statistics.Ratio(density.Scaled, share)
+	return density.Div(line.density)
 }
 
+// rate returns the weighted failure rate.
 func (k *yieldPart) rate() float64 { return statistics.Ratio(k.failed, k.weight) }
 
+// effective returns the effective sample size, (Σw)²/Σw².
 func (k *yieldPart) effective() float64 { return statistics.Ratio(k.weight*k.weight, k.squares) }
 
-// add counts a line with a weight.
-func (k *yieldPart) add(l *yieldLine, w float64) {
-	k.weight += l.n * w
-	k.failed += l.k * w
-	if l.group < 0 {
-		k.squares += l.n * w * w
+// add counts a line whose rows each have the given weight. A group's rows are correlated, so their weights are summed
+// here and squared together by addGroupSquares.
+func (k *yieldPart) add(line *yieldLine, weight float64) {
+	k.weight += line.n * weight
+	k.failed += line.k * weight
+	if line.group < 0 {
+		k.squares += line.n * weight * weight
 	} else {
-		k.groups[l.group] += l.n * w
+		k.groups[line.group] += line.n * weight
 	}
 }
 
-// influence returns the jackknife estimate of how much a row with weight w and residual e changes the rate,
+// influence returns the jackknife estimate of how much a row with weight w and the given residual changes the rate,
 // using the weight that remains without the row or its group.
-func (k *yieldPart) influence(l *yieldLine, w, e float64) float64 {
+func (k *yieldPart) influence(line *yieldLine, w, residual float64) float64 {
 	removed := w
-	if l.group >= 0 {
-		removed = k.groups[l.group]
+	if line.group >= 0 {
+		removed = k.groups[line.group]
 	}
-	return statistics.Ratio(w*e, max(k.weight-removed, k.weight/2))
+	return statistics.Ratio(w*residual, max(k.weight-removed, k.weight/2))
 }
 
 // addGroupSquares adds the squared weights of the groups.

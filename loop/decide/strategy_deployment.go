@@ -18,13 +18,15 @@ type deploymentEvidence struct {
 	weight []float64
 	// importance is the weight of a single row of each line.
 	importance []float64
-	rate       float64
+	// rate is the weighted failure rate over all lines.
+	rate float64
 }
 
 // weightedRate accumulates a weighted failure rate: the total weight, the weight of failures, and the sum of
 // squared row weights.
 type weightedRate struct{ weight, failures, squares float64 }
 
+// add counts a line. The conversions prevent fused multiply-adds, so that all machines get the same sums.
 func (s *weightedRate) add(d *deploymentEvidence, line int) {
 	w := d.weight[line]
 	s.weight += w
@@ -51,42 +53,42 @@ func (d *decision) reweightToDeployment() *deploymentEvidence {
 	out := &deploymentEvidence{evidence: e, weight: make([]float64, e.Len()), importance: make([]float64, e.Len())}
 	var total weightedRate
 
-	// raw and failed count rows and failures, discounted by age but without importance weights.
-	newest := int64(0)
-	raw := 0.0
+	// rows and failed count rows and failures, discounted by age but without importance weights.
+	newestRows := int64(0)
+	rows := 0.0
 	failed := 0.0
 	for i := range out.weight {
 		if e.Age[i] == 0 {
-			newest += e.Rows[i]
+			newestRows += e.Rows[i]
 		}
 		if int(e.Age[i]) >= d.policy.Window {
 			continue
 		}
 
-		w := math.Pow(d.policy.Memory, float64(e.Age[i]))
-		raw += float64(w * float64(e.Rows[i]))
-		failed += float64(w * float64(e.Failures[i]))
+		discount := math.Pow(d.policy.Memory, float64(e.Age[i]))
+		rows += float64(discount * float64(e.Rows[i]))
+		failed += float64(discount * float64(e.Failures[i]))
 		if e.Source[i] == space.SourceProbe {
 			continue
 		}
-		out.importance[i] = float64(w * float64(e.Weight[i]) / evidence.MicroUnits)
+		out.importance[i] = float64(discount * float64(e.Weight[i]) / evidence.MicroUnits)
 		out.weight[i] = out.importance[i] * float64(e.Rows[i])
 		total.add(out, i)
 	}
 
-	if raw > 0 {
-		d.round.FailureRate = failed / raw
+	if rows > 0 {
+		d.round.FailureRate = failed / rows
 	}
 	if total.weight > 0 {
 		out.rate = total.failures / total.weight
 	}
 
 	switch {
-	case newest == 0:
+	case newestRows == 0:
 		return nil
-	case newest < int64(d.policy.MinimumRows):
+	case newestRows < int64(d.policy.MinimumRows):
 		d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: the round moves towards the base.",
-			newest, d.policy.MinimumRows)
+			newestRows, d.policy.MinimumRows)
 		return nil
 	}
 	return out
@@ -139,7 +141,7 @@ func (d *decision) storeLevelScores(values [][]float64) bool {
 	return len(d.round.Memory.Scores) > before
 }
 
-// mostTilted names the level that a tilt raises most.
+// mostTilted names the level that a tilt raises most, among those that the base draws.
 func (d *decision) mostTilted(tilt [][]float64) string {
 	best := space.Slice(nil)
 	maxTilt := 1.0

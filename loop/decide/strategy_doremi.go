@@ -26,6 +26,7 @@ const (
 func (doremiStrategy) floor(p *Policy) float64 { return p.Floor }
 
 func (doremiStrategy) propose(d *decision) (proposal, error) {
+	// sums[f][l] is the sum of all steps of level l of factor f, so a(l) is its share in the base times exp(sum).
 	sums := space.PerLevel[float64](d.space)
 	for _, s := range d.previousScores() {
 		if len(s.Slice) == 1 {

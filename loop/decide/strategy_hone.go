@@ -11,6 +11,10 @@ import (
 
 // honeStrategy boosts the slices that fail more than the rest, in proportion to their value. It is also the
 // only strategy for which Decide tilts the base and replays failures.
+//
+// For each learning objective with enough evidence, it checks the progress of earlier boosts (damping.go), searches for
+// failing slices, drops those whose failures the generator does not reproduce (twins.go), and values the others
+// (boost.go). The values become shares, which the policy's schedule may scale down (schedule.go).
 type honeStrategy struct{}
 
 func (honeStrategy) floor(p *Policy) float64 { return p.Floor }
@@ -28,11 +32,13 @@ func (honeStrategy) propose(d *decision) (proposal, error) {
 	if len(searched) == 0 {
 		return proposal{}, nil
 	}
-	for _, k := range d.evidence.Known(d.space) {
-		if k.Differs {
-			d.note("%s", k.Sentence)
+
+	for _, known := range d.evidence.Known(d.space) {
+		if known.Differs {
+			d.note("%s", known.Sentence)
 		}
 	}
+
 	d.checkProgress(searched)
 	boosts, err := d.boosts(searched)
 	if err != nil {
@@ -45,31 +51,34 @@ func (honeStrategy) propose(d *decision) (proposal, error) {
 // failure rate, averaged over all objectives.
 func (d *decision) searchable(objectives []*learningObjective) []*learningObjective {
 	var out []*learningObjective
-	total := 0.0
-	for _, l := range objectives {
-		if l.evidence.Len() > 0 {
-			total += l.learned.Importance
-			d.round.FailureRate += l.learned.Importance * l.overallRate
+	totalImportance := 0.0
+	for _, objective := range objectives {
+		if objective.evidence.Len() > 0 {
+			totalImportance += objective.learned.Importance
+			d.round.FailureRate += objective.learned.Importance * objective.overallRate
 		}
-		if l.newestRows >= int64(d.policy.MinimumRows) {
-			out = append(out, l)
+		if objective.newestRows >= int64(d.policy.MinimumRows) {
+			out = append(out, objective)
 			continue
 		}
 
-		if l.newestRows > 0 && len(objectives) == 1 && d.round.Tilt != nil {
-			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: no slices were searched. The tilt has no such minimum.",
-				l.newestRows, d.policy.MinimumRows)
-		} else if l.newestRows > 0 && len(objectives) == 1 {
-			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: nothing was searched, and the round moves towards the base.",
-				l.newestRows, d.policy.MinimumRows)
-		} else if len(objectives) > 1 {
+		switch {
+		case len(objectives) > 1:
 			d.note("Of %s the newest model has %d rows of evidence, fewer than the policy's minimum of %d: it was not searched.",
-				l.name(), l.newestRows, d.policy.MinimumRows)
+				objective.name(), objective.newestRows, d.policy.MinimumRows)
+		case objective.newestRows == 0: // a campaign without outcomes needs no note
+		case d.round.Tilt != nil:
+			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: no slices were searched. The tilt has no such minimum.",
+				objective.newestRows, d.policy.MinimumRows)
+		default:
+			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: nothing was searched, and the round moves towards the base.",
+				objective.newestRows, d.policy.MinimumRows)
+
 		}
 	}
 
-	if total > 0 {
-		d.round.FailureRate /= total
+	if totalImportance > 0 {
+		d.round.FailureRate /= totalImportance
 	}
 	if len(out) > 1 {
 		d.note("%s", describeObjectives(out))
@@ -86,8 +95,8 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 		goal += l.learned.Importance * l.targetRate
 		importance += l.learned.Importance
 	}
-
 	goal /= importance
+
 	boosts, err := d.searchObjectives(objectives, importance)
 	if err != nil {
 		return nil, err
@@ -121,7 +130,8 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 		}
 	}
 
-	// Add the trickles of quarantined slices, and scale all shares down if they now exceed the policy's total.
+	// Add the small parts that keep exploring quarantined slices, and scale all shares down if they now exceed the
+	// policy's total.
 	trickles, err := d.trickleParts(objectives, func(value float64) float64 { return share(value, total+value) })
 	kept = append(kept, trickles...)
 	totalShare := lists.Sum(shares(kept))
@@ -138,9 +148,8 @@ func (d *decision) searchObjectives(objectives []*learningObjective, importance 
 	var boosts []mixturePart
 	var topContribution []float64 // per boost, the largest contribution of a single objective
 	var suspected []suspect
-	for _, l := range objectives {
-		counts := evidence.CountSlices(d.space, d.policy.Search,
-			evidence.NewWeightedLines(l.evidence, d.policy.Memory, d.policy.Window), d.executor)
+	for _, objective := range objectives {
+		counts := d.countSlices(objective.evidence)
 		if counts.Settings.Order < d.policy.Search.Order {
 			d.note("Slices of up to %d predicates were searched for, not the policy's %d: there are too many factors and rows for more.",
 				counts.Settings.Order, d.policy.Search.Order)
@@ -149,37 +158,37 @@ func (d *decision) searchObjectives(objectives []*learningObjective, importance 
 		// Find the failing slices, and add those that the last round's probes confirm. Both are removed from counts, so
 		// the suspects are found among the remaining rows.
 		found := d.findFailing(counts)
-		for _, c := range d.confirmProbed(l) {
-			if !slices.ContainsFunc(found, func(f evidence.Cell) bool { return c.Within(f.Slice) }) {
-				found = append(found, c)
-				counts.Remove(c.Slice)
+		for _, cell := range d.confirmProbed(objective) {
+			if !slices.ContainsFunc(found, func(f evidence.Cell) bool { return cell.Within(f.Slice) }) {
+				found = append(found, cell)
+				counts.Remove(cell.Slice)
 			}
 		}
 
-		suspected = append(suspected, findSuspects(counts, l, found)...)
-		found, err := d.twinTest(l, found)
+		suspected = append(suspected, findSuspects(counts, objective, found)...)
+		found, err := d.twinTest(objective, found)
 		if err != nil {
 			return nil, err
 		}
 
 		// Value each slice. If an earlier objective has found it too, add up the values.
-		for _, c := range found {
-			boost, err := d.valueSlice(c, l)
+		for _, cell := range found {
+			boost, err := d.valueSlice(cell, objective)
 			if err != nil {
 				return nil, err
 			}
 			if boost.reason.Value == 0 {
-				d.noteUnboosted(&boost, l)
+				d.noteUnboosted(&boost, objective)
 				continue
 			}
 
-			contribution := boost.reason.Value * l.learned.Importance / importance
+			contribution := boost.reason.Value * objective.learned.Importance / importance
 			boost.reason.Value = contribution
 			if len(objectives) > 1 {
-				boost.reason.LearnedFrom = []string{l.name()}
+				boost.reason.LearnedFrom = []string{objective.name()}
 			}
 
-			at := findPart(boosts, c.Slice)
+			at := findPart(boosts, cell.Slice)
 			if at < 0 {
 				boosts = append(boosts, boost)
 				topContribution = append(topContribution, contribution)
@@ -188,30 +197,37 @@ func (d *decision) searchObjectives(objectives []*learningObjective, importance 
 
 			existing := boosts[at].reason
 			value := existing.Value + contribution
-			from := append(slices.Clone(existing.LearnedFrom), l.name())
+			learnedFrom := append(slices.Clone(existing.LearnedFrom), objective.name())
 			if contribution > topContribution[at] {
 				boosts[at] = boost
 				topContribution[at] = contribution
 			}
 
 			boosts[at].reason.Value = value
-			boosts[at].reason.LearnedFrom = from
+			boosts[at].reason.LearnedFrom = learnedFrom
 		}
 	}
 
 	return boosts, d.chooseProbes(suspected)
 }
 
+// countSlices counts the rows and failures of every slice that the policy's search may test.
+func (d *decision) countSlices(e *evidence.Evidence) *evidence.SliceCounts {
+	lines := evidence.NewWeightedLines(e, d.policy.Memory, d.policy.Window)
+	return evidence.CountSlices(d.space, d.policy.Search, lines, d.executor)
+}
+
 // findFailing finds the failing slices outside of quarantined ones.
 func (d *decision) findFailing(counts *evidence.SliceCounts) []evidence.Cell {
-	for _, m := range d.round.Memory.Slices {
-		if m.Quarantined {
-			counts.Remove(m.Slice, d.improvingInside(m.Slice)...)
+	for _, entry := range d.round.Memory.Slices {
+		if entry.Quarantined {
+			counts.Remove(entry.Slice, d.improvingInside(entry.Slice)...)
 		} else {
-			counts.Remembered = append(counts.Remembered, m.Slice)
+			counts.Remembered = append(counts.Remembered, entry.Slice)
 		}
 	}
 
+	// Cover is the search itself. Rounds of earlier revisions must replay with the search that decided them.
 	counts.Widens = d.budget.Revision >= space.MainEffects
 	found := counts.Cover(nil, nil)
 	for i := range found { // convert to effective counts, which allow for groups
@@ -245,35 +261,35 @@ func (d *decision) trickleParts(
 ) ([]mixturePart, error) {
 	var out []mixturePart
 	for i := range d.round.Memory.Slices {
-		m := &d.round.Memory.Slices[i]
-		if !m.Quarantined || m.Until == 0 {
+		entry := &d.round.Memory.Slices[i]
+		if !entry.Quarantined || entry.Until == 0 {
 			continue
 		}
 
-		l := objectiveOf(m, objectives)
-		if l == nil {
+		objective := objectiveOf(entry, objectives)
+		if objective == nil {
 			continue
 		}
 
-		now := l.count(m.Slice, nil)
-		c := evidence.Cell{
-			Slice: m.Slice,
+		now := objective.count(entry.Slice, nil)
+		cell := evidence.Cell{
+			Slice: entry.Slice,
 			N:     now.n,
 			K:     now.k,
 			P:     1,
 			Q:     1,
 		}
-		b, err := d.valueSlice(c, l)
+		part, err := d.valueSlice(cell, objective)
 		if err != nil {
 			return nil, err
 		}
 
-		b.reason.Until = m.Until
-		if b.undampedValue > 0 {
-			b.share = d.policy.Damping.Trickle * min(d.policy.Shares.Cap, share(b.undampedValue))
+		part.reason.Until = entry.Until
+		if part.undampedValue > 0 {
+			part.share = d.policy.Damping.Trickle * min(d.policy.Shares.Cap, share(part.undampedValue))
 		}
-		if b.share >= d.policy.Shares.Smallest {
-			out = append(out, b)
+		if part.share >= d.policy.Shares.Smallest {
+			out = append(out, part)
 		}
 	}
 

@@ -66,9 +66,7 @@ func (learnabilityStrategy) propose(d *decision) (proposal, error) {
 	// the harmonic number, so those by staleness are scaled by it too.
 	totalStaleness := 0.0
 	for i := range pairs {
-		at, known := slices.BinarySearchFunc(scores, pairs[i].slice, func(s space.Scored, slice space.Slice) int {
-			return space.CompareSlices(s.Slice, slice)
-		})
+		at, known := findScore(scores, pairs[i].slice)
 		if known {
 			pairs[i].lastRound = scores[at].Round
 			totalStaleness += float64(d.budget.Number - pairs[i].lastRound)
@@ -90,6 +88,13 @@ func (learnabilityStrategy) propose(d *decision) (proposal, error) {
 	}
 	d.recordDrawn(boosts)
 	return proposal{boosts: boosts}, nil
+}
+
+// findScore returns the position of a slice in sorted scores, or the position at which to insert it.
+func findScore(scores []space.Scored, slice space.Slice) (at int, found bool) {
+	return slices.BinarySearchFunc(scores, slice, func(s space.Scored, slice space.Slice) int {
+		return space.CompareSlices(s.Slice, slice)
+	})
 }
 
 // harmonic is the sum of 1/rank over n ranks.
@@ -124,6 +129,7 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 			continue
 		}
 
+		// Pairs are ranked, not tested, so the p-value P and the q-value Q are 1.
 		reason := &space.Reason{
 			Support:    p.observed.effectiveRows(),
 			Rate:       p.rate,
@@ -144,6 +150,7 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 		total += p.share
 	}
 
+	// Normalise the shares to the policy's boosted share, cap each, and drop those that are too small.
 	kept := boosts[:0]
 	for _, b := range boosts {
 		b.share = min(d.policy.Shares.Cap, d.policy.Shares.Boosted*b.share/total)
@@ -163,9 +170,7 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 func (d *decision) recordDrawn(boosts []mixturePart) {
 	scores := d.round.Memory.Scores
 	for _, b := range boosts {
-		at, known := slices.BinarySearchFunc(scores, b.cell.Slice, func(s space.Scored, slice space.Slice) int {
-			return space.CompareSlices(s.Slice, slice)
-		})
+		at, known := findScore(scores, b.cell.Slice)
 		if !known {
 			scores = slices.Insert(scores, at, space.Scored{Slice: b.cell.Slice})
 		}
@@ -192,23 +197,21 @@ func (d *deploymentEvidence) pairs(s *space.Space, support float64) []pair {
 	for f := range s.Factors {
 		for g := f + 1; g < len(s.Factors); g++ {
 			columns := len(s.Factors[g].Levels)
-			d.forEachPair(d.evidence.Codes[f], d.evidence.Codes[g],
-				len(s.Factors[f].Levels), columns, func(at int, observed weightedRate) {
-					if observed.effectiveRows() >= support {
-						out = append(out, pair{
-							slice:    space.Slice{{Factor: f, Level: at / columns}, {Factor: g, Level: at % columns}},
-							observed: observed,
-						})
-					}
-				})
+			add := func(at int, observed weightedRate) {
+				if observed.effectiveRows() >= support {
+					slice := space.Slice{{Factor: f, Level: at / columns}, {Factor: g, Level: at % columns}}
+					out = append(out, pair{slice: slice, observed: observed})
+				}
+			}
+			d.forEachPair(d.evidence.Codes[f], d.evidence.Codes[g], len(s.Factors[f].Levels), columns, add)
 		}
 	}
 
 	return out
 }
 
-// forEachPair calls emit for every pair of two columns' levels that occurs, with its position
-// in a table of all pairs.
+// forEachPair calls emit for every pair of levels that occurs in the evidence. first and second hold two factors' codes
+// for each line, and rows and columns are their numbers of levels. at is the pair's row-major position in that table.
 func (d *deploymentEvidence) forEachPair(
 	first, second []space.Code, rows, columns int, emit func(at int, s weightedRate),
 ) {
@@ -230,13 +233,8 @@ func (d *deploymentEvidence) forEachPair(
 		return
 	}
 
-	var lines []int
-	for i := range first {
-		if included(i) {
-			lines = append(lines, i)
-		}
-	}
-
+	// The table would be too large. Sort the lines by cell instead, and sum each run of equal cells.
+	lines := lists.Filter(lists.Indices(len(first)), included)
 	lists.SortBy(lines, cellOf)
 	var sum weightedRate
 	for i, line := range lines {

@@ -49,6 +49,7 @@ func (odmStrategy) propose(d *decision) (proposal, error) {
 		return proposal{}, nil
 	}
 
+	// A tilt multiplies the base, so divide each wanted probability by the level's share in the base.
 	tilt := odmProbabilities(rewards, turns)
 	base := d.space.Shares(d.round.Base)
 	for f := range tilt {
@@ -71,13 +72,15 @@ func odmProbabilities(rewards [][]float64, turns float64) [][]float64 {
 		epsilon := func(turn float64) float64 {
 			return min(1/k, math.Sqrt(math.Log(k)/(k*max(1, turn))))
 		}
-		now := epsilon(turns)
-		before := epsilon(turns - 1)
+		currentEpsilon := epsilon(turns)
+		previousEpsilon := epsilon(turns - 1)
+
+		// A softmax of the rewards, mixed with the uniform distribution. Subtracting the maximum prevents overflow.
 		maxReward := max(0, slices.Max(rewards[f]))
-		arms[f] = lists.Map(rewards[f], func(r float64) float64 { return math.Exp(before * (r - maxReward)) })
+		arms[f] = lists.Map(rewards[f], func(r float64) float64 { return math.Exp(previousEpsilon * (r - maxReward)) })
 		total := lists.Sum(arms[f])
 		for l := range arms[f] {
-			arms[f][l] = (1-k*now)*arms[f][l]/total + now
+			arms[f][l] = (1-k*currentEpsilon)*arms[f][l]/total + currentEpsilon
 		}
 	}
 

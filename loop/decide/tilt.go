@@ -18,6 +18,10 @@ import (
 // scored high are drawn more often. fitTilt regresses the ranks of the sample scores on the factors, provided that they
 // pass a permutation test (scores.go), and exponentiate turns the fitted effects into odds. That rule serves only
 // campaigns without Budget.Accumulate; tilt_accumulation.go has the rule of the others.
+//
+// A sample score is a model's estimate of how useful a training sample is. The strata are the levels of one factor,
+// typically the class. They keep their shares, and each may have its own odds for the other factors. A slice is
+// drawable if the space's constraints accept enough of its draws.
 
 const (
 	// tiltStrength is the standard deviation of the log odds over the scenarios of the
@@ -120,16 +124,17 @@ func (d *decision) noteScores(usesStale bool) {
 // since rounds were tilted. The permutation test cannot tell useful scores from harmful
 // ones, such as scores with the wrong sign; only real outcomes can. consequence begins the note that says so.
 func (d *decision) scoresAreHarmful(consequence string) bool {
-	const minZ = 2
-	verified := false
+	const minZ = 2    // standard errors
+	verified := false // whether any objective has real outcomes of the newest version
 	for _, l := range d.objectives() {
 		e := l.evidence
 		version := func(age int) sliceEvidence {
-			return l.count(nil, func(i int) bool { return e.Origin[i] == evidence.Real && int(e.Age[i]) == age })
+			return l.count(nil, func(i int) bool { return l.isReal(i) && int(e.Age[i]) == age })
 		}
 		now := version(0)
 		verified = verified || now.n > 0
 
+		// Compare the newest model version with each earlier one, if any round has been tilted.
 		for age := 1; age < d.policy.Window && now.n > 0 && d.round.Memory.Tilted; age++ {
 			earlier := version(age)
 			if earlier.n == 0 {
@@ -139,8 +144,8 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 			earlierRate := earlier.k / earlier.n
 			newestRate := now.k / now.n
 			rows := earlier.n / math.Pow(d.policy.Memory, float64(age)) // without the discount
-			if newestRate-
-				earlierRate > minZ*math.Sqrt(earlierRate*(1-earlierRate)/rows+newestRate*(1-newestRate)/now.n) {
+			standardError := math.Sqrt(earlierRate*(1-earlierRate)/rows + newestRate*(1-newestRate)/now.n)
+			if newestRate-earlierRate > minZ*standardError {
 				d.note("%s: on real examples an earlier model %s, and the newest, trained on tilted rounds, %s. "+
 					"The scores may be harmful: check that higher means more useful (hone.check_scores).",
 					consequence, l.failedText(earlierRate), l.failsText(newestRate))
@@ -156,9 +161,9 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 	}
 
 	// A gate's scores come without a training job, which could post outcomes or test the scores.
-	if !verified && slices.ContainsFunc(d.evidence.Scores, func(s evidence.SampleScores) bool {
-		return strings.Contains(s.Model, "@")
-	}) {
+	// Only a model's scores are named LINE@VERSION.
+	fromModel := func(s evidence.SampleScores) bool { return strings.Contains(s.Model, "@") }
+	if !verified && slices.ContainsFunc(d.evidence.Scores, fromModel) {
 		d.note("No outcomes on real examples verify that the scores help, and scores with the wrong sign would harm the model: " +
 			"post such outcomes, or test the scores with hone.check_scores.")
 	}
@@ -173,19 +178,19 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	// Rank the scores within strata: the levels of the quota_by factor or, without one, of a factor chosen from the
 	// data.
 	tiltable := d.tiltable()
-	r := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
-	if r.by < 0 {
-		if by := r.chooseStratifier(s, tiltable); by >= 0 {
-			r = rankScores(s, d.evidence.Scores, by)
+	ranked := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
+	if ranked.by < 0 {
+		if by := ranked.chooseStratifier(s, tiltable); by >= 0 {
+			ranked = rankScores(s, d.evidence.Scores, by)
 		}
 	}
 
-	tiltable = slices.DeleteFunc(tiltable, func(f int) bool { return f == r.by })
+	tiltable = slices.DeleteFunc(tiltable, func(f int) bool { return f == ranked.by })
 	switch {
-	case len(r.ranks) == 0 && r.by >= 0:
-		d.note("Nothing is tilted: within each level of %s, all sample scores are equal.", s.Factors[r.by].Name)
+	case len(ranked.ranks) == 0 && ranked.by >= 0:
+		d.note("Nothing is tilted: within each level of %s, all sample scores are equal.", s.Factors[ranked.by].Name)
 		return nil
-	case len(r.ranks) == 0:
+	case len(ranked.ranks) == 0:
 		d.note("Nothing is tilted: all sample scores are equal.")
 		return nil
 	case d.policy.Floor == 1:
@@ -193,20 +198,20 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 		return nil
 	}
 
-	terms, interactions := d.terms(r, tiltable)
-	if !r.significant(terms, sample.HashInts("hone/shuffles/1", d.round.Seed, uint64(d.budget.Number))) {
+	terms, interactions := d.terms(ranked, tiltable)
+	if !ranked.significant(terms, sample.HashInts("hone/shuffles/1", d.round.Seed, uint64(d.budget.Number))) {
 		d.note("Nothing is tilted: the factors predict the %d sample scores no better than they predict shuffled scores (permutation test, %d shuffles).",
-			len(r.ranks), numShuffles)
+			len(ranked.ranks), numShuffles)
 		return nil
 	}
 
-	effects, explained := statistics.Effects(terms, r.ranks)
-	t := &space.Tilt{Floor: d.policy.Floor, Scores: len(r.ranks), Explained: round4(explained)}
-	if r.by >= 0 {
-		t.By = &r.by
+	effects, explained := statistics.Effects(terms, ranked.ranks)
+	tilt := &space.Tilt{Floor: d.policy.Floor, Scores: len(ranked.ranks), Explained: round4(explained)}
+	if ranked.by >= 0 {
+		tilt.By = &ranked.by
 	}
 
-	t.Models = lists.Map(d.evidence.Scores, func(s evidence.SampleScores) string { return s.Model })
+	tilt.Models = lists.Map(d.evidence.Scores, func(s evidence.SampleScores) string { return s.Model })
 
 	// Odds holds the fitted ranks until exponentiate converts them.
 	for i, f := range tiltable {
@@ -222,19 +227,19 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 			}
 		}
 
-		factor.Ranks = lists.Map(terms[i].Means(r.ranks), func(mean float64) float64 {
+		factor.Ranks = lists.Map(terms[i].Means(ranked.ranks), func(mean float64) float64 {
 			return round4(statistics.Percentile(mean))
 		})
-		t.Factors = append(t.Factors, factor)
+		tilt.Factors = append(tilt.Factors, factor)
 	}
 
-	d.exponentiate(t, bans)
-	if len(t.Factors) == 0 {
+	d.exponentiate(tilt, bans)
+	if len(tilt.Factors) == 0 {
 		d.note("Nothing is tilted: the effects of the factors on the sample scores are negligible.")
 		return nil
 	}
-	d.noteStrata(r.by, r.informative)
-	return t
+	d.noteStrata(ranked.by, ranked.informative)
+	return tilt
 }
 
 // tiltable lists the factors whose level varies.
@@ -247,18 +252,19 @@ func (d *decision) tiltable() []int {
 // terms lists the main effect of each factor, then its interaction with the strata. interactions holds the
 // index of each interaction term, or -1 if it is omitted. That happens when the limit on tables is reached,
 // and for a sticky factor without quota_by, because samples that share its value may lie in different strata.
-func (d *decision) terms(r *rankedScores, factors []int) (terms []statistics.Term, interactions []int) {
-	terms = lists.Map(factors, func(f int) statistics.Term { return r.term(d.space, f, -1, 1) })
+func (d *decision) terms(ranked *rankedScores, factors []int) (terms []statistics.Term, interactions []int) {
+	terms = lists.Map(factors, func(f int) statistics.Term { return ranked.term(d.space, f, -1, 1) })
 	cellsLeft := space.MaxTables
 	for _, f := range factors {
-		cells := space.NumLevels(d.space, f) * len(r.informative)
-		if r.by < 0 || cells > cellsLeft || (space.Stickiness(d.space, f) > 1 && d.budget.QuotaBy == "") {
+		cells := space.NumLevels(d.space, f) * len(ranked.informative)
+		spansStrata := space.Stickiness(d.space, f) > 1 && d.budget.QuotaBy == ""
+		if ranked.by < 0 || cells > cellsLeft || spansStrata {
 			interactions = append(interactions, -1)
 			continue
 		}
-		cellsLeft = cellsLeft - cells
+		cellsLeft -= cells
 		interactions = append(interactions, len(terms))
-		terms = append(terms, r.term(d.space, f, r.by, 1))
+		terms = append(terms, ranked.term(d.space, f, ranked.by, 1))
 	}
 	return terms, interactions
 }
@@ -278,6 +284,7 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 		}
 	}
 
+	// Convert each row to odds in place, and keep the factors whose odds differ noticeably between levels.
 	scale := tiltScale(variance)
 	target := d.space.Shares(d.round.Target)
 	t.Factors = slices.DeleteFunc(t.Factors, func(f space.TiltedFactor) bool {
@@ -313,6 +320,7 @@ func bannedLevels(t *space.Tilt, f *space.TiltedFactor, stratum int, bans []spac
 
 // capBannedOdds lowers the odds of the levels named in a ban, so that the tilt does not raise their shares.
 func capBannedOdds(odds, shares []float64, isBanned func(level int) bool) {
+	// sum/mass is the mean of the odds that are final, weighted by the levels' shares.
 	var bannedLevels []int
 	sum := 0.0
 	mass := 0.0
@@ -320,8 +328,8 @@ func capBannedOdds(odds, shares []float64, isBanned func(level int) bool) {
 		if isBanned(l) {
 			bannedLevels = append(bannedLevels, l)
 		} else {
-			sum = sum + shares[l]*odds[l]
-			mass = mass + shares[l]
+			sum += shares[l] * odds[l]
+			mass += shares[l]
 		}
 	}
 
@@ -332,8 +340,8 @@ func capBannedOdds(odds, shares []float64, isBanned func(level int) bool) {
 		if mass > 0 {
 			odds[l] = min(odds[l], sum/mass)
 		}
-		sum = sum + shares[l]*odds[l]
-		mass = mass + shares[l]
+		sum += shares[l] * odds[l]
+		mass += shares[l]
 	}
 }
 

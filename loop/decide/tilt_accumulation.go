@@ -9,6 +9,10 @@ import (
 	"hone/loop/tilting"
 )
 
+// This file implements the tilt of campaigns with Budget.Accumulate. A tilt multiplies the shares of levels in the base
+// by odds (see tilt.go). Here each round keeps the previous round's odds and moves them a step towards the levels whose
+// samples scored high; package tilting computes the step.
+
 // accumulateTilt sets the round's tilt to the previous round's plus a step along the sample scores. needed are the
 // slices that must stay drawable.
 func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
@@ -40,6 +44,7 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 		return nil
 	}
 
+	// Use the new tilt. If there is none, or the constraints rule it out, fall back to the previous one.
 	for _, t := range []*space.Tilt{next, previous} {
 		if t == nil {
 			continue
@@ -69,6 +74,7 @@ func (d *decision) previousTilt() *space.Tilt {
 		return nil
 	}
 
+	// Copy what later steps modify in place, because the previous round must stay unchanged.
 	t.Factors = slices.Clone(t.Factors)
 	for i := range t.Factors {
 		t.Factors[i].Odds = lists.Map(t.Factors[i].Odds, slices.Clone)
@@ -131,6 +137,7 @@ func (d *decision) capBans(t *space.Tilt, bans []space.Slice) {
 		return
 	}
 
+	// The odds multiply only the part of each share that lies above the floor.
 	shares := d.space.Shares(d.round.Base)
 	for _, f := range t.Factors {
 		floor := t.Floor / float64(len(shares[f.Factor]))

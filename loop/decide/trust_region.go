@@ -9,6 +9,10 @@ import (
 	"hone/loop/space"
 )
 
+// This file implements the trust region, which keeps noisy evidence from swinging the mixture between rounds. step
+// lists the parts of the previous and the proposed mixture together (union), and blends their shares as far as
+// Shares.TrustRegion allows (approach). divergence.go measures the distance between two mixtures.
+
 // mixture holds the shares of a list of parts, the base first, and the marginals of the curriculum part, if any.
 type mixture struct {
 	shares     []float64
@@ -24,6 +28,7 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 		return nil, err
 	}
 
+	// Pins, bans and protected shares hold at both ends of the step, and so at every point between them.
 	protected := &d.protected
 	parts = protected.addMissingParts(d, parts)
 
@@ -48,8 +53,9 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 		}
 	}
 
+	// Keep the parts that still have a share.
 	to.shares = protected.enforce(parts, dropTinyShares(to.shares))
-	kept := parts[:0:0]
+	var kept []mixturePart
 	for i := range parts {
 		parts[i].share = to.shares[i]
 		if parts[i].share > 0 {
@@ -147,6 +153,7 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 		return mixture{}, err
 	}
 
+	// If the full step is too large, bisect for the largest one that is not.
 	if fullStepKL > limit {
 		low := 0.0
 		high := 1.0
@@ -175,8 +182,8 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 	// large or takes samples from a protected slice.
 	dropped := mixture{slices.Clone(out.shares), out.curriculum}
 	for i := 1; i < len(parts); i++ {
-		if dropped.shares[i] < d.policy.Shares.Smallest &&
-			(to.shares[i] == 0 || !isProtectedOrPinned(parts[i].reason)) {
+		droppable := to.shares[i] == 0 || !isProtectedOrPinned(parts[i].reason)
+		if droppable && dropped.shares[i] < d.policy.Shares.Smallest {
 			dropped.shares[0] += dropped.shares[i]
 			dropped.shares[i] = 0
 		}
@@ -194,6 +201,24 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 	d.round.Step = lambda
 	d.round.KL = stepKL
 	return out, nil
+}
+
+// fadingReason returns the reason of a previous component whose slice is no longer boosted. The slice keeps its
+// evidence until its share reaches zero, but loses its value. The result is nil if the slice cannot be drawn any more.
+func (d *decision) fadingReason(c *space.Component) (*space.Reason, error) {
+	if c.Reason == nil || d.space.ValidateSlice("", c.Slice) != nil {
+		return nil, nil //nolint:nilerr // the space no longer has the slice
+	}
+	drawable, err := d.base.Drawable(d.feasibility, c.Slice)
+	if err != nil || !drawable {
+		return nil, err
+	}
+
+	reason := *c.Reason
+	reason.Value = 0
+	reason.Protected = 0
+	reason.Pin = nil
+	return &reason, nil
 }
 
 // union merges the parts of the previous and the proposed mixture, and returns their shares in each. Parts that
@@ -242,34 +267,24 @@ func (d *decision) union(
 		if at < 0 {
 			part := mixturePart{over: c.Over, cell: evidence.Cell{Slice: c.Slice}}
 			if c.Over == space.OverBase {
-				if c.Reason == nil || d.space.ValidateSlice("", c.Slice) != nil {
-					continue
-				}
-
-				drawable, err := d.base.Drawable(d.feasibility, c.Slice)
+				part.reason, err = d.fadingReason(c)
 				if err != nil {
 					return nil, mixture{}, mixture{}, err
 				}
-				if !drawable {
+				if part.reason == nil {
 					continue
 				}
-
-				// A slice that is no longer boosted keeps its evidence until its share reaches zero, but
-				// loses its value.
-				reason := *c.Reason
-				reason.Value = 0
-				reason.Protected = 0
-				reason.Pin = nil
-				part.reason = &reason
 			}
 
 			at = len(parts)
 			parts = append(parts, part)
-			from.shares, to.shares = append(from.shares, 0), append(to.shares, 0)
+			from.shares = append(from.shares, 0)
+			to.shares = append(to.shares, 0)
 		}
 		from.shares[at] += float64(c.Share) / space.Whole
 	}
 
+	// Renormalise the previous mixture, because parts may have been omitted.
 	total := lists.Sum(from.shares)
 	if total == 0 {
 		return parts, from, to, nil

@@ -16,37 +16,37 @@ import (
 // the real rows are also searched separately.
 func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evidence.Cell, error) {
 	e := l.evidence
-	isReal := func(i int) bool { return e.Origin[i] == evidence.Real }
 	if d.budget.Revision < space.RealExamples || !slices.Contains(e.Origin, evidence.Real) {
 		return found, nil
 	}
 
-	// The candidates are the slices in found, followed by those that fail on the real rows alone. So i < len(found)
-	// below means that the main search has found candidate i.
+	// The candidates are the slices in found, followed by those that fail on the real rows alone.
 	candidates := slices.Clone(found)
 	if slices.Contains(e.Origin, evidence.Synthetic) {
-		for _, c := range d.findFailing(evidence.CountSlices(d.space, d.policy.Search,
-			evidence.NewWeightedLines(evidence.Filter(e, isReal), d.policy.Memory, d.policy.Window), d.executor)) {
+		realCounts := d.countSlices(evidence.Filter(e, l.isReal))
+		for _, c := range d.findFailing(realCounts) {
 			if !slices.ContainsFunc(candidates, func(f evidence.Cell) bool { return c.Within(f.Slice) }) {
 				candidates = append(candidates, c)
 			}
 		}
 	}
 
+	// Probes of twins are synthetic rows too, but the objective keeps them apart from its other evidence.
 	probes := learningObjective{evidence: l.probes, correlation: l.correlation}
 	probes.strata, probes.discount = evidence.Strata(l.probes, d.policy.Memory, d.policy.Window)
 
-	overall := l.count(nil, isReal)
+	overall := l.count(nil, l.isReal)
 	var kept []evidence.Cell
 	for i, c := range candidates {
-		onReal := l.count(c.Slice, isReal)
+		onReal := l.count(c.Slice, l.isReal)
 		twin, paired := d.pairTwins(l, &probes, c.Slice)
 
 		// The test applies only to a slice that has enough real rows, fails more on them than real rows do overall, and
 		// has either a twin or real rows of the newest version. Any other slice keeps the result of the main search.
-		if onReal.n < d.policy.Search.MinimumSupport || onReal.k/onReal.n <= overall.k/overall.n ||
-			(!paired && onReal.rows == 0) {
-			if i < len(found) {
+		foundByMainSearch := i < len(found)
+		tooFewRows := onReal.n < d.policy.Search.MinimumSupport || (!paired && onReal.rows == 0)
+		if tooFewRows || onReal.k/onReal.n <= overall.k/overall.n {
+			if foundByMainSearch {
 				kept = append(kept, c)
 			}
 			continue
@@ -63,7 +63,7 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 		if twin.Verdict == space.TwinNotReproduced {
 			d.note("%s %s on real examples and %s on synthetic samples: the generator does not reproduce this failure, so the slice is not boosted.",
 				d.space.Describe(c.Slice), l.failsText(twin.RealRate), l.failsText(twin.SyntheticRate))
-		} else if i < len(found) || twin.Verdict == space.TwinReproduced {
+		} else if foundByMainSearch || twin.Verdict == space.TwinReproduced {
 			kept = append(kept, c)
 		}
 	}
@@ -89,8 +89,8 @@ func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t
 		regular := count(l, evidence.Synthetic)
 		probed := count(probes, evidence.Synthetic)
 		if regular.n+probed.n > 0 {
-			realRows = realRows + onReal.n
-			realFailures = realFailures + onReal.k
+			realRows += onReal.n
+			realFailures += onReal.k
 			rows = rows + regular.n + probed.n
 			failures = failures + regular.k + probed.k
 		}
@@ -105,27 +105,28 @@ func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t
 // compareTwins judges a slice by its real and synthetic rows and failures. The generator
 // does not reproduce the failure if synthetic samples fail at most half as often, and
 // significantly less.
-func (d *decision) compareTwins(realRows, realFailures, rows, failures float64) space.Twin {
-	t := space.Twin{
+func (d *decision) compareTwins(realRows, realFailures, syntheticRows, syntheticFailures float64) space.Twin {
+	twin := space.Twin{
 		RealRows:      round4(realRows),
 		RealRate:      round4(realFailures / realRows),
-		SyntheticRows: round4(rows),
+		SyntheticRows: round4(syntheticRows),
 		Verdict:       space.TwinUntested,
 	}
-	if rows == 0 {
-		return t
+	if syntheticRows == 0 {
+		return twin
 	}
 
-	t.SyntheticRate = round4(failures / rows)
-	pooled := (realFailures + failures) / (realRows + rows)
+	twin.SyntheticRate = round4(syntheticFailures / syntheticRows)
+	pooled := (realFailures + syntheticFailures) / (realRows + syntheticRows)
+	standardError := math.Sqrt(pooled * (1 - pooled) * (1/realRows + 1/syntheticRows))
 	switch {
-	case rows < d.policy.Damping.Rows:
-	case t.SyntheticRate > t.RealRate/2:
-		t.Verdict = space.TwinReproduced
-	case t.RealRate-t.SyntheticRate > d.policy.Damping.Errors*math.Sqrt(pooled*(1-pooled)*(1/realRows+1/rows)):
-		t.Verdict = space.TwinNotReproduced
+	case syntheticRows < d.policy.Damping.Rows: // too few rows for a verdict
+	case twin.SyntheticRate > twin.RealRate/2:
+		twin.Verdict = space.TwinReproduced
+	case twin.RealRate-twin.SyntheticRate > d.policy.Damping.Errors*standardError:
+		twin.Verdict = space.TwinNotReproduced
 	}
-	return t
+	return twin
 }
 
 // probeTwins requests synthetic probe samples of an objective's slices, those with the fewest synthetic rows
@@ -144,9 +145,9 @@ func (d *decision) probeTwins(l *learningObjective) error {
 		}
 
 		probed := &d.round.Memory.Probed
+		alreadyProbed := slices.ContainsFunc(*probed, func(p space.Probed) bool { return p.Slice.Equal(t.Slice) })
 		switch {
-		case !drawable || banned(d.protected.bans, t.Slice) ||
-			slices.ContainsFunc(*probed, func(p space.Probed) bool { return p.Slice.Equal(t.Slice) }):
+		case !drawable || banned(d.protected.bans, t.Slice) || alreadyProbed: // nothing to request
 		case len(*probed) < d.numProbeSlices():
 			*probed = append(*probed, space.Probed{Slice: t.Slice, Of: t.Of, Twin: true})
 		case t.Verdict == space.TwinUntested:
