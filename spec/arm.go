@@ -36,6 +36,7 @@ func (v *Variation) Apply(doc []byte) ([]byte, error) {
 		return nil, fmt.Errorf("read the arm's document: %w", err)
 	}
 
+	// The settings become one more rule under settings_for, which applies to training samples only.
 	if len(v.Settings) > 0 {
 		rule := yaml.MapSlice{{Key: "split", Value: loop.Train.String()}}
 		if len(v.Where) > 0 {
@@ -58,6 +59,7 @@ func (v *Variation) Apply(doc []byte) ([]byte, error) {
 	return append([]byte(heading+"\n"), text...), nil
 }
 
+// valueOf returns the value of a key, or nil.
 func valueOf(m yaml.MapSlice, key string) any {
 	for _, item := range m {
 		if item.Key == key {
@@ -110,6 +112,7 @@ func (a Arm) learnFromEntry(root yaml.MapSlice, i int, l *loop.LearnFrom, base s
 	return entry
 }
 
+// setKey replaces the value of a key in place, or appends the key.
 func setKey(m yaml.MapSlice, key string, value any) yaml.MapSlice {
 	for i := range m {
 		if m[i].Key == key {

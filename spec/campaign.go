@@ -28,11 +28,11 @@ const defaultPolicy = "hone"
 // Defaults: the policy "hone", one round, units of loop.DefaultUnitSize, loop.DefaultMaxAttempts
 // attempts, no gates, advance "sealed", decide "auto", and DefaultSeed.
 func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (loop.Campaign, error) {
-	d, root, err := openDocument(doc, "name", "owner", "space", "policy", "generator", "settings",
-		"settings_for", "hold", "seed", "samples", "rounds", "first_samples", "search",
-		"make", "evaluation", "learn_from", "gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size",
-		"max_attempts", "quota_by", "price", "money", "until", "advance",
-		"decide", "canaries", "priority", "deadline", "follow_target")
+	d, root, err := openDocument(doc,
+		"name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed",
+		"samples", "rounds", "first_samples", "search", "make", "evaluation", "learn_from",
+		"gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by",
+		"price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
 	if err != nil {
 		return loop.Campaign{}, err
 	}
@@ -50,6 +50,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		c.Policy = defaultPolicy
 	}
 
+	// Each accessor sets its field if the key is present. Errors are collected in d, and returned at the end.
 	root.required().text("name", &c.Name)
 	root.text("owner", &c.Owner)
 	root.required().text("space", &c.Space)
@@ -71,20 +72,22 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	root.smallCount("rounds", &c.Rounds)
 	root.count("first_samples", math.MaxInt64, &c.FirstSamples)
 
+	// A price needs gpu_hour, per_million or both.
 	price := root.section("price", "gpu_hour", "per_million", "currency")
 	if n := price.get("per_million"); n != nil {
 		c.Price.PerMillion = d.readUsagePrices(n)
 	} else {
-		price.getRequired("gpu_hour")
+		price.getRequired("gpu_hour") // records an error if the key is missing
 	}
 
 	price.positive("gpu_hour", "what an hour of a generator's work costs", &c.Price.GPUHour)
 	price.text("currency", &c.Price.Currency)
+
 	if root.get("money") != nil {
 		root.positive("money", "an amount above 0; leave it out for no bound", &c.Money)
 		// With only money as its limit, the campaign's number of samples is a first plan, which it revises as it learns
 		// what a sample costs.
-		c.ByMoney = root.get("samples") == nil && root.get("make") == nil
+		c.ByMoney = root.get("samples") == nil && makeList == nil
 		if c.ByMoney {
 			c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
 		}
@@ -104,7 +107,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	root.text("decide", &c.Decide)
 	root.text("canaries", &c.Canaries)
 	if c.Canaries == loop.CanariesTry {
-		c.Canaries = ""
+		c.Canaries = "" // the default is stored as empty
 	}
 
 	root.bool("follow_target", &c.FollowTarget)
@@ -116,6 +119,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		c.Deadline, err = loop.ParseDeadline(text)
 		return err
 	})
+
 	c.Gates, c.GateSetups = d.readGates(root)
 	root.text("tilt_by", &c.TiltBy)
 	root.positive("false_rejections", "a share such as 0.001, for 0.1%", &c.FalseRejections)
@@ -147,8 +151,10 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 
 	d.readEvaluation(space, root.section("evaluation", "target", "mixture", "probe", "pinned"), &c.Evaluation)
 	readSearch(root, &c)
+
+	// Validate a copy with a placeholder for a missing price, because the server's budget may still supply one.
 	priced := c
-	priced.Price.GPUHour = cmp.Or(c.Price.GPUHour, 1) // a budget may supply the price
+	priced.Price.GPUHour = cmp.Or(c.Price.GPUHour, 1)
 	if err := d.validated(func() error { return priced.Validate(space) }); err != nil {
 		return loop.Campaign{}, err
 	}
@@ -174,7 +180,8 @@ const (
 	minSearchRoundSamples = 100
 )
 
-// readSearch reads the key search, and adds its samples and rounds to the campaign's totals.
+// readSearch reads the key search, and adds its samples and rounds to the campaign's totals. A search is a series of
+// small rounds at the start of a campaign that fit the tilt, the weights of the levels, to the sample scores.
 func readSearch(root object, c *loop.Campaign) {
 	search := root.section("search", "samples", "rounds")
 	if !search.present() {

@@ -31,9 +31,10 @@ func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Con
 	case forbid != nil && (require != nil || when != nil):
 		d.reject(n, field, "make them two constraints", "forbid cannot be combined with require or when")
 	case forbid != nil:
-		c.When = read("forbid", forbid)
+		c.When = read("forbid", forbid) // a constraint without Then forbids When
 	case require != nil:
-		c.When, c.Then = read("when", when), read("require", require)
+		c.When = read("when", when)
+		c.Then = read("require", require)
 	default:
 		d.reject(n, field, "forbid: {...}, require: {...}, or when: {...} with require: {...}",
 			"the constraint neither forbids nor requires")

@@ -27,10 +27,7 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 	// otherwise adds a level.
 	level := func(o object, key string) int {
 		n := o.getRequired(key)
-		if n == nil {
-			return 0
-		}
-		if !d.expectLevelName(n, o.path(key)) {
+		if n == nil || !d.expectLevelName(n, o.path(key)) {
 			return 0
 		}
 

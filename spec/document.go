@@ -52,6 +52,7 @@ type node struct {
 // isScalar reports whether the node is a string, number or boolean.
 func (n *node) isScalar() bool { return n.kind == boolean || n.kind == number || n.kind == text }
 
+// documentStart is the position of errors that concern the whole document.
 var documentStart = &node{line: 1, column: 1}
 
 // parse parses a document into a tree. It rejects input that is too large, not UTF-8 or too deeply nested, or that has
@@ -84,7 +85,10 @@ func parse(doc []byte) (*node, error) {
 }
 
 // isControl reports whether c is a control character that YAML and JSON allow only as an escape.
-func isControl(c rune) bool { return (c < ' ' && c != '\t' && c != '\n' && c != '\r') || c == 0x7F }
+func isControl(c rune) bool {
+	isSpace := c == '\t' || c == '\n' || c == '\r'
+	return (c < ' ' && !isSpace) || c == 0x7F
+}
 
 // firstInvalid returns the offset of the first byte that is not UTF-8, or -1.
 func firstInvalid(doc []byte) int {
@@ -102,7 +106,8 @@ func firstInvalid(doc []byte) int {
 func position(doc []byte, offset int) *node {
 	before := lists.Head(doc, offset)
 	line := bytes.Count(before, []byte("\n"))
-	return &node{line: line + 1, column: utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]) + 1}
+	lineStart := bytes.LastIndexByte(before, '\n') + 1
+	return &node{line: line + 1, column: utf8.RuneCount(before[lineStart:]) + 1}
 }
 
 // rejectDuplicateKeys rejects duplicate keys in a mapping, because it is unclear which value was intended.

@@ -62,6 +62,7 @@ func located(n *node, fieldErr *loop.Error) *Error {
 
 func clip(s string, limit int) string { return humanize.Truncate(s, limit, "…") }
 
+// reject records an error about a field at a node's position. remedy may be empty.
 func (r *errorList) reject(n *node, field, remedy, format string, args ...any) {
 	r.add(n, invalid.Errorf(field, format, args...).WithRemedy("%s", remedy))
 }
@@ -112,7 +113,8 @@ func nearestNode(nodeByPath map[string]*node, field string, root *node) *node {
 // Suggest returns a remedy that names the known word nearest to got, as in `did you mean "low"?`, or else lists the
 // known words.
 func Suggest(got string, known []string) string {
-	switch best := humanize.Nearest(got, known); {
+	best := humanize.Nearest(got, known)
+	switch {
 	case best != "":
 		return fmt.Sprintf("did you mean %q?", best)
 	case len(known) == 0:

@@ -59,6 +59,7 @@ type FleetGates struct {
 // FleetChange is a what-if variant of the fleet, with GPUs added to or removed from some pools.
 type FleetChange struct {
 	Name string
+	// More is the number of GPUs to add, by pool name. A negative number removes GPUs.
 	More map[string]int
 }
 
@@ -146,9 +147,9 @@ func (f *Fleet) whyUnrunnable(generator string) string {
 	g := &f.Generators[i]
 	reason := "no pool has a GPU type that it lists"
 	for j := range f.Pools {
-		switch p := &f.Pools[j]; {
-		// The first case is a GPU type for which the generator lists no speed.
-		case g.Seconds[p.Type] == 0:
+		p := &f.Pools[j]
+		switch {
+		case g.Seconds[p.Type] == 0: // the generator lists no speed for this GPU type
 		case g.Memory > p.Memory:
 			reason = fmt.Sprintf("its model needs %g GB, more than any suitable GPU has", g.Memory)
 		case p.Count == 0:

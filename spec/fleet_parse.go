@@ -120,6 +120,7 @@ func (d *document) readPool(n *node, field string) (p FleetPool) {
 	return p
 }
 
+// readFleetGenerator reads a generator. f must already have its pools, which define the GPU types.
 func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetGenerator) {
 	o := d.object(n, field, "name", "seconds", "loading", "memory")
 	o.readName(&g.Name)
@@ -153,6 +154,7 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetG
 	return g
 }
 
+// readFleetCampaign reads a campaign. f must already have its generators.
 func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCampaign) {
 	o := d.object(n, field, "name", "generator", "samples", "unit_size", "priority", "starts", "deadline")
 	o.readName(&c.Name)
@@ -179,6 +181,7 @@ func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCa
 	return c
 }
 
+// readChange reads an entry of what_if: a name, and the GPUs to add to each pool.
 func (d *document) readChange(f *Fleet, n *node, field string) (c FleetChange) {
 	o := d.object(n, field, "name", "more")
 	o.required().text("name", &c.Name)

@@ -53,15 +53,14 @@ const gateSyntax = "write NAME, or {NAME: {PARAMETER: VALUE, ...}}"
 
 // readGates reads the key gates. An entry is a name, or a mapping from one name to its parameters.
 func (d *document) readGates(root object) (names []string, setups loop.GateSetups) {
-	for path, n := range root.allItems("gates") {
-		field := path
+	for field, n := range root.allItems("gates") {
 		name := ""
 		switch {
-		case n.kind != mapping:
+		case n.kind != mapping: // NAME
 			d.readText(n, field, &name)
 		case len(n.keys) != 1:
 			d.reject(n, field, gateSyntax, "an entry names one gate, but this one has %d keys", len(n.keys))
-		default:
+		default: // {NAME: {PARAMETER: VALUE, ...}}
 			name = n.keys[0].text
 			n = n.items[0]
 			field += "." + name
@@ -94,6 +93,7 @@ func (d *document) readValue(n *node, field string) any {
 	case boolean:
 		return strings.EqualFold(n.text, "true")
 	case number:
+		// From 2^53 on, a float64 cannot hold every integer.
 		var x float64
 		if d.readNumber(n, field, &x) && math.Abs(x) >= 1<<53 && !strings.ContainsAny(n.text, ".eE") {
 			d.reject(n, field, "put it in quotes", "%s would be rounded", n.text)

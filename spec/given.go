@@ -9,12 +9,21 @@ import (
 	"hone/loop"
 )
 
+// This file reads the three ways in which a space's document makes factors depend on each other:
+//
+//	given: {weather: {rain: {low: 0.6, day: 0.4}, clear: [0.1, 0.9]}}       # in a factor
+//	target: {mixture: [{share: 0.3, levels: {light: [0.6, 0.4]}}, ...]}
+//	target: {joint: {factors: [weather, light], rows: [[rain, low, 0.2], ...]}}
+//
+// All three become a [loop.Given]: the distinct rows of shares over a factor's levels, and for each level of its parent
+// the index of a row. For a mixture or a joint table, the parent is the space's hidden class.
+
 // readGiven reads the conditional target distribution of factor i, the last one read: an earlier factor, and a row of
 // shares for each of its levels.
 func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	f := &s.Factors[i]
 	if n.kind != mapping || len(f.Levels) == 0 {
-		return
+		return // readFactor has recorded an error, or Validate will
 	}
 
 	o := object{document: d, node: n, field: indexPath("factors", i)}
@@ -73,7 +82,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	// Every level of the parent needs a row, unless the factor is absent there. After any other error this is not
 	// reported, because that error may be why the row is missing.
 	for l, r := range g.Of {
-		if r != loop.None || d.full() || len(d.errs) > 0 || isAbsentAt(f, g.Factor, l) {
+		if r != loop.None || len(d.errs) > 0 || isAbsentAt(f, g.Factor, l) {
 			continue
 		}
 		d.reject(table, field, "every level needs its shares", "no shares are given for factor %q where %s is %s",
@@ -199,11 +208,11 @@ func (d *document) readTarget(s *loop.Space, n *node) {
 func (d *document) readMixture(s *loop.Space, classes []*node) {
 	// rows holds the rows of each factor that depends on the class. The first class determines which factors do.
 	rows := make(map[int]*rowSet)
-	for k, n := range classes {
-		o := d.object(n, indexPath("target.mixture", k), "share", "levels")
+	for class, n := range classes {
+		o := d.object(n, indexPath("target.mixture", class), "share", "levels")
 		share := 0.0
 		if n := o.getRequired("share"); n != nil {
-			d.nodeByPath[indexPath("classes", k)] = n
+			d.nodeByPath[indexPath("classes", class)] = n
 			d.readShare(n, o.path("share"), &share)
 		}
 
@@ -225,7 +234,7 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 			if f < 0 {
 				continue
 			}
-			if k == 0 {
+			if class == 0 {
 				rows[f] = d.dependOnClass(s, f, key)
 			}
 
@@ -243,10 +252,10 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 			}
 		}
 
-		// Each of those factors must now have a row for class k.
+		// Each of those factors must now have a row for this class.
 		for f := range s.Factors {
 			r := rows[f]
-			if r != nil && len(r.given.Of) <= k && len(d.errs) == 0 {
+			if r != nil && len(r.given.Of) <= class && len(d.errs) == 0 {
 				d.reject(levels, o.path("levels"), "list the same factors in every class",
 					"factor %q is missing here, but other classes list it", s.Factors[f].Name)
 			}
@@ -278,6 +287,7 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 	o.getRequired("factors")
 	o.getRequired("rows")
 
+	// Every factor of the table depends on the class. rows is parallel to factors.
 	var factors []int
 	var rows []*rowSet
 	for path, key := range o.items("factors", loop.MaxFactors) {
@@ -300,9 +310,9 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 
 	d.nodeByPath["classes"] = o.node
 	seen := make(map[string]bool)
-	for k, n := range o.boundedList("rows", loop.MaxClasses) {
-		field := indexPath(o.path("rows"), k)
-		d.nodeByPath[indexPath("classes", k)] = n
+	for class, n := range o.boundedList("rows", loop.MaxClasses) {
+		field := indexPath(o.path("rows"), class)
+		d.nodeByPath[indexPath("classes", class)] = n
 		if n.kind != sequence || len(n.items) != len(factors)+1 {
 			d.reject(n, field, "the levels in the order of factors, then their share",
 				"a list of %d levels and a share is expected", len(factors))

@@ -41,7 +41,8 @@ func parseJSON(doc []byte) (*node, error) {
 	return root, nil
 }
 
-// skipToToken advances to the start of the next token.
+// skipToToken advances the position to the start of the next token: past what the decoder has consumed, and then past
+// white space and separators.
 func (r *jsonReader) skipToToken() {
 	end := int(r.decoder.InputOffset())
 	for r.offset < end {
@@ -52,12 +53,13 @@ func (r *jsonReader) skipToToken() {
 	}
 }
 
+// step advances the position by one character.
 func (r *jsonReader) step() {
 	c, size := utf8.DecodeRune(r.doc[r.offset:])
 	r.offset += size
 	r.column++
 	if c == '\n' {
-		r.line = r.line + 1
+		r.line++
 		r.column = 1
 	}
 }

@@ -38,12 +38,13 @@ func Fold(word string) string {
 
 // matchKey returns a word's letters and digits in lower case, without accents: "Größe (m²)" becomes grossem2.
 func matchKey(word string) string {
+	word = strings.ToLower(Plain(Fold(word)))
 	return strings.Map(func(r rune) rune {
 		if unicode.In(r, unicode.L, unicode.N, unicode.M) {
 			return r
 		}
 		return -1
-	}, strings.ToLower(Plain(Fold(word))))
+	}, word)
 }
 
 // Plain strips accents and replaces ß with ss.

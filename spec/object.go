@@ -14,6 +14,14 @@ import (
 	"hone/loop"
 )
 
+// This file has the accessors with which the parsers read a tree of nodes. An accessor stores a value through a
+// pointer, and leaves it unchanged if the key is missing, so the caller sets defaults first. It records errors in the
+// document instead of returning them, so that one pass reports them all:
+//
+//	shares := root.section("shares", "cap", "base") // the known keys
+//	shares.number("cap", &p.Shares.Cap)             // optional
+//	shares.required().number("base", &p.Shares.Base)
+
 // document is the state of parsing one document: its tree, its errors, and the node of each field path.
 type document struct {
 	errorList
@@ -85,6 +93,7 @@ func (o object) required() object {
 	return o
 }
 
+// path returns the field path of a key, such as shares.cap.
 func (o object) path(key string) string {
 	if o.field == "" {
 		return key
@@ -130,6 +139,7 @@ func (o object) parse(key string, read func(string) error) {
 	}
 }
 
+// readText stores a string node in *to, or records an error. It reports whether it succeeded.
 func (d *document) readText(n *node, field string, to *string) bool {
 	switch {
 	case n.kind == text:
@@ -158,26 +168,31 @@ func (o object) positive(key, remedy string, to *float64) {
 	}
 }
 
+// readNumber stores a finite number in *to, or records an error. It reports whether it succeeded.
 func (d *document) readNumber(n *node, field string, to *float64) bool {
 	if n.kind != number {
+		// For a percentage such as 15%, suggest the fraction.
 		remedy := ""
-		if digits, percent := strings.CutSuffix(n.text, "%"); n.kind == text && percent {
-			if v, err := strconv.ParseFloat(strings.TrimSpace(digits), 64); err == nil &&
-				!math.IsInf(v, 0) && !math.IsNaN(v) {
-				remedy = "write " + fmt.Sprintf("%.6g", v/100)
-			}
+		digits, isPercentage := strings.CutSuffix(n.text, "%")
+		if v, ok := parseFinite(strings.TrimSpace(digits)); ok && isPercentage {
+			remedy = fmt.Sprintf("write %.6g", v/100)
 		}
 		d.reject(n, field, remedy, "a number is expected, not %s", describe(n))
 		return false
 	}
 
-	v, err := strconv.ParseFloat(n.text, 64)
-	if err != nil || math.IsInf(v, 0) || math.IsNaN(v) {
+	v, ok := parseFinite(n.text)
+	if !ok {
 		d.reject(n, field, "", "%s is not a finite number", n.text)
 		return false
 	}
 	*to = v
 	return true
+}
+
+func parseFinite(text string) (v float64, ok bool) {
+	v, err := strconv.ParseFloat(text, 64)
+	return v, err == nil && !math.IsInf(v, 0) && !math.IsNaN(v)
 }
 
 // bool sets *to if the key is there.
@@ -309,8 +324,8 @@ func choose[T ~string](o object, key, noun string, to *T, values ...T) {
 	}
 	*to = T(name)
 	if !slices.Contains(values, *to) {
-		o.reject(n, o.path(key), Suggest(name, lists.Map(values, func(v T) string { return string(v) })),
-			"%q is not %s", name, noun)
+		known := lists.Map(values, func(v T) string { return string(v) })
+		o.reject(n, o.path(key), Suggest(name, known), "%q is not %s", name, noun)
 	}
 }
 
@@ -367,6 +382,7 @@ func (d *document) levelOf(f *loop.Factor, n *node, field string) int {
 	return d.findLevel(f, n, field, f.Level)
 }
 
+// findLevel implements level and levelOf. lookup returns the index of a level's name, or -1.
 func (d *document) findLevel(f *loop.Factor, n *node, field string, lookup func(name string) int) int {
 	if !d.expectLevelName(n, field) {
 		return -1

@@ -9,18 +9,23 @@ import (
 
 // ParsePolicy parses a policy document. Omitted settings keep their values from loop.DefaultPolicy.
 func ParsePolicy(doc []byte) (loop.Policy, error) {
-	d, root, err := openDocument(doc, "name", "owner", "objective",
-		"strategy", "floor", "minimum_rows", "memory", "window",
+	d, root, err := openDocument(doc,
+		"name", "owner", "objective", "strategy", "floor", "minimum_rows", "memory", "window",
 		"search", "shares", "damping", "value", "probes", "curriculum", "coverage", "sign_off", "pins", "bans")
 	if err != nil {
 		return loop.Policy{}, err
 	}
+
+	// Each accessor sets its field if the key is present. Errors are collected in d, and returned at the end.
 	p := loop.DefaultPolicy()
 	root.required().text("name", &p.Name)
 	root.text("owner", &p.Owner)
+
+	// The objective changes some defaults, so it must be applied before the other keys are read.
 	objective := "accuracy"
 	root.text("objective", &objective)
 	decide.SetObjective(&p, objective)
+
 	root.text("strategy", &p.Strategy)
 	root.number("floor", &p.Floor)
 	root.smallCount("minimum_rows", &p.MinimumRows)
@@ -78,12 +83,14 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 		signOff.smallCount("samples", &p.SignOff.Samples)
 		signOff.number("accepted", &p.SignOff.Accepted)
 	}
+
 	for path, n := range root.items("pins", loop.MaxOverrides) {
 		p.Pins = append(p.Pins, d.readOverride(n, path, true))
 	}
 	for path, n := range root.items("bans", loop.MaxOverrides) {
 		p.Bans = append(p.Bans, d.readOverride(n, path, false))
 	}
+
 	if err := d.validated(p.Validate); err != nil {
 		return loop.Policy{}, err
 	}
@@ -115,8 +122,7 @@ func (d *document) readOverride(n *node, field string, pin bool) (out loop.Overr
 // readTexts reads a mapping from any key to a scalar, as it was written. example, mappingDesc and valueDesc are phrases
 // for its error messages.
 func (d *document) readTexts(n *node, field, example, mappingDesc, valueDesc string) map[string]string {
-	if n.kind != mapping {
-		d.reject(n, field, example, "a mapping from %s is expected, not %s", mappingDesc, n.kind)
+	if !d.expect(n, mapping, field, example, "a mapping from "+mappingDesc) {
 		return nil
 	}
 

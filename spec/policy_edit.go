@@ -17,6 +17,15 @@ import (
 	"hone/loop"
 )
 
+// This file edits the pins and bans of a policy document as text, because decoding and encoding it would lose the
+// user's comments and layout. YAML writes a list in one of two styles, and each needs its own edit:
+//
+//	pins: [{slice: {light: low}, share: 0.1}]  # flow style, which includes JSON
+//	pins:                                      # block style
+//	  - {slice: {light: low}, share: 0.1}
+//
+// The edits need not handle every layout: the result is parsed again, and rejected unless it is the intended policy.
+
 // The lists of overrides that a policy document may have.
 const (
 	Pins = "pins"
@@ -26,7 +35,7 @@ const (
 // SetOverride writes a pin or a ban into a policy document and preserves every other byte, including comments, order
 // and style. It replaces an existing entry for the same slice. An invalid result is a *loop.Error.
 func SetOverride(doc []byte, list string, o loop.Override) ([]byte, error) {
-	return editOverrides(doc, list, func(overrides *[]loop.Override) (int, error) {
+	return editOverrides(doc, list, &o, func(overrides *[]loop.Override) (int, error) {
 		index := indexOfOverride(*overrides, o.Slice)
 		if index < 0 {
 			*overrides = append(*overrides, o)
@@ -34,19 +43,19 @@ func SetOverride(doc []byte, list string, o loop.Override) ([]byte, error) {
 			(*overrides)[index] = o
 		}
 		return index, nil
-	}, &o)
+	})
 }
 
 // RemoveOverride takes a pin or a ban out of a policy document.
 func RemoveOverride(doc []byte, list string, slice map[string]string) ([]byte, error) {
-	return editOverrides(doc, list, func(overrides *[]loop.Override) (int, error) {
+	return editOverrides(doc, list, nil, func(overrides *[]loop.Override) (int, error) {
 		index := indexOfOverride(*overrides, slice)
 		if index < 0 {
 			return 0, overrideNotFound(list, slice, *overrides)
 		}
 		*overrides = slices.Delete(*overrides, index, index+1)
 		return index, nil
-	}, nil)
+	})
 }
 
 func indexOfOverride(overrides []loop.Override, slice map[string]string) int {
@@ -63,7 +72,10 @@ func overrideNotFound(list string, slice map[string]string, overrides []loop.Ove
 		}
 	}
 
-	verb := map[string]string{Pins: "pinned", Bans: "banned"}[list]
+	verb := "pinned"
+	if list == Bans {
+		verb = "banned"
+	}
 	wanted := loop.Override{Slice: slice}
 	return loop.NotFound(list, "%s is not %s (%s)", wanted.Words(), verb, remedy)
 }
@@ -73,7 +85,7 @@ func overrideNotFound(list string, slice map[string]string, overrides []loop.Ove
 // text, or removed if override is nil; a negative index appends it. The text is parsed again to verify that it is the
 // intended policy.
 func editOverrides(
-	doc []byte, list string, change func(*[]loop.Override) (int, error), override *loop.Override,
+	doc []byte, list string, override *loop.Override, change func(*[]loop.Override) (int, error),
 ) ([]byte, error) {
 	want, err := ParsePolicy(doc)
 	if err != nil {
@@ -174,10 +186,12 @@ func (e *editor) lineEnd(line int) int {
 	return len(e.text)
 }
 
+// replace returns a copy of the text with the bytes between two offsets replaced.
 func (e *editor) replace(from, to int, replacement string) []byte {
 	return slices.Concat(e.text[:from], []byte(replacement), e.text[to:])
 }
 
+// newline returns the line break that the document uses.
 func (e *editor) newline() string {
 	if bytes.Contains(e.text, []byte("\r\n")) {
 		return "\r\n"
@@ -204,7 +218,7 @@ func (e *editor) edit(list string, index int, override *loop.Override) (out []by
 	switch {
 	case value == nil && flow:
 		return e.addKey(list, entry)
-	case value == nil:
+	case value == nil: // append the key to a block-style document
 		text := strings.TrimRight(string(e.text), whiteSpace) + e.newline()
 		return []byte(text + e.newline() + list + ":" + e.newline() + "  - " + entry + e.newline()), true
 	case len(value.items) == 0:
@@ -278,7 +292,7 @@ func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 		return e.replace(from, to, entry), true
 	}
 
-	// Also remove the following comma, or else the preceding one.
+	// Remove the entry together with the following comma, or else the preceding one.
 	if after := skipSpace(e.text, to); after < len(e.text) && e.text[after] == ',' {
 		return e.replace(from, skipSpace(e.text, after+1), ""), true
 	}
@@ -288,6 +302,7 @@ func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 	return e.replace(from, to, ""), true
 }
 
+// skipSpace returns the offset at which the white space from pos on ends.
 func skipSpace(text []byte, pos int) int {
 	return len(text) - len(bytes.TrimLeft(text[pos:], whiteSpace))
 }
@@ -356,6 +371,8 @@ func (e *editor) closingBracket(open int) (int, bool) {
 	before := byte(' ')
 	for pos := open; pos < len(e.text); pos++ {
 		c := e.text[pos]
+		startsString := (c == '"' || c == '\'') && strings.IndexByte("{[,:"+whiteSpace, before) >= 0
+		startsComment := c == '#' && strings.IndexByte(whiteSpace, before) >= 0
 		switch {
 		case c == '{' || c == '[':
 			depth++
@@ -364,13 +381,13 @@ func (e *editor) closingBracket(open int) (int, bool) {
 			if depth == 0 {
 				return pos, true
 			}
-		case (c == '"' || c == '\'') && bytes.IndexByte([]byte("{[,: \t\r\n"), before) >= 0:
+		case startsString: // skip to the closing quote; only double quotes have escapes
 			for pos++; pos < len(e.text) && e.text[pos] != c; pos++ {
 				if c == '"' && e.text[pos] == '\\' {
 					pos++
 				}
 			}
-		case c == '#' && bytes.IndexByte([]byte(whiteSpace), before) >= 0:
+		case startsComment: // skip to the end of the line
 			for pos+1 < len(e.text) && e.text[pos+1] != '\n' {
 				pos++
 			}
@@ -398,11 +415,14 @@ func formatOverride(o *loop.Override, list string, quoted bool) string {
 		fields = append(fields, scalar("share")+": "+humanize.Decimal(o.Share))
 	}
 
-	for _, f := range [...][2]string{{"author", o.Author}, {"reason", o.Reason}, {"expires", o.Expires}} {
-		if f[1] != "" {
-			fields = append(fields, scalar(f[0])+": "+scalar(f[1]))
+	addOptional := func(key, value string) {
+		if value != "" {
+			fields = append(fields, scalar(key)+": "+scalar(value))
 		}
 	}
+	addOptional("author", o.Author)
+	addOptional("reason", o.Reason)
+	addOptional("expires", o.Expires)
 	return flowMapping(fields...)
 }
 

@@ -90,6 +90,7 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 		return r, false
 	}
 
+	// where is the mapping from factor to level: the value of the key where, or else the entry without its count.
 	where := n
 	o := object{document: d, node: n, field: field}
 	if inner := o.get(scenarioWhere); inner != nil && space.Factor(scenarioWhere) < 0 {
@@ -116,7 +117,8 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 // scenarioList parses the list, in the format that its first line suggests: NDJSON if that is a whole object, JSON or
 // YAML if it starts with their punctuation, and otherwise CSV.
 func scenarioList(doc []byte) (*node, error) {
-	first, _, _ := bytes.Cut(bytes.TrimLeft(bytes.TrimPrefix(doc, byteOrderMark), whiteSpace), []byte("\n"))
+	content := bytes.TrimLeft(bytes.TrimPrefix(doc, byteOrderMark), whiteSpace)
+	first, _, _ := bytes.Cut(content, []byte("\n"))
 	line := strings.TrimSpace(string(first))
 	switch {
 	case strings.HasPrefix(line, "{") && strings.HasSuffix(line, "}"):
@@ -135,9 +137,9 @@ func ndjsonList(doc []byte) (*node, error) {
 		return parse(doc) // reports the size error
 	}
 
-	number := 0
+	lineNumber := 0
 	for line := range bytes.Lines(doc) {
-		number++
+		lineNumber++
 		if len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
@@ -149,7 +151,7 @@ func ndjsonList(doc []byte) (*node, error) {
 
 		if errs, ok := errors.AsType[Errors](err); ok {
 			for i := range errs {
-				errs[i].Line = number
+				errs[i].Line = lineNumber
 			}
 			return nil, errs
 		}
@@ -157,7 +159,7 @@ func ndjsonList(doc []byte) (*node, error) {
 		if err != nil {
 			return nil, err
 		}
-		n.shiftLines(number - 1)
+		n.shiftLines(lineNumber - 1)
 		list.items = append(list.items, n)
 	}
 

@@ -12,11 +12,12 @@ import (
 // csvList parses plain, comma-separated CSV with a header into a list node. Empty cells are omitted. Other table
 // formats are read by package tablefile, which spec cannot import.
 func csvList(doc []byte) (*node, error) {
-	var r errorList
+	var errs errorList
 	if len(doc) > MaxBytes {
 		return parse(doc) // reports the size error
 	}
 
+	// The header supplies the keys of all rows. An error in it skips the loop below, and is handled at the end.
 	table := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(doc, byteOrderMark)))
 	header, err := table.Read()
 	list := &node{kind: sequence, line: 1, column: 1}
@@ -25,8 +26,9 @@ func csvList(doc []byte) (*node, error) {
 		line, column := table.FieldPos(i)
 		keys = append(keys, &node{kind: text, text: strings.TrimSpace(name), line: line, column: column})
 	}
+	errs.rejectDuplicateKeys(&node{keys: keys})
 
-	r.rejectDuplicateKeys(&node{keys: keys})
+	// Each row becomes a mapping. The reader ensures that it has as many cells as the header.
 	for err == nil {
 		var cells []string
 		cells, err = table.Read()
@@ -54,10 +56,10 @@ func csvList(doc []byte) (*node, error) {
 	}
 
 	if parseErr, ok := errors.AsType[*csv.ParseError](err); ok {
-		r.reject(&node{line: parseErr.Line, column: max(parseErr.Column, 1)}, "",
+		errs.reject(&node{line: parseErr.Line, column: max(parseErr.Column, 1)}, "",
 			"write a list in YAML, or a table with a column per factor", "not a table: %v", parseErr.Err)
 	} else if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	return list, r.err()
+	return list, errs.err()
 }

@@ -41,14 +41,16 @@ func ParsePredicates(input string) (map[string]string, error) {
 // splitPredicates splits a slice at each & or ∧, except where no = follows: the character is then part of a level, as
 // in team=R&D.
 func splitPredicates(input string) (parts []string) {
-	for separator := ""; ; {
+	separator := "" // the one before the current part
+	for {
 		end := strings.IndexAny(input, "&∧")
 		if end < 0 {
 			end = len(input)
 		}
 
 		part := input[:end]
-		if len(parts) > 0 && !strings.Contains(part, "=") && strings.TrimSpace(part) != "" {
+		continuesLevel := len(parts) > 0 && !strings.Contains(part, "=") && strings.TrimSpace(part) != ""
+		if continuesLevel {
 			parts[len(parts)-1] += separator + part
 		} else {
 			parts = append(parts, part)

@@ -86,8 +86,11 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	if !o.present() {
 		return f
 	}
+
 	o.required().text("name", &f.Name)
 	o.text("was", &f.Was)
+
+	// Edges or a range make the factor numeric by default.
 	levels := o.get("levels")
 	edges := o.get("edges")
 	bounds := o.get("range")
@@ -95,6 +98,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 		f.Kind = loop.Numeric
 	}
 	choose(o, "kind", "a kind", &f.Kind, loop.Categorical, loop.Ordinal, loop.Numeric)
+
 	choose(o, "scale", "a scale", &f.Scale, loop.Linear, loop.Log, loop.Circular)
 	o.smallCount("sticky", &f.Sticky)
 	if o.get("tilt") != nil {
@@ -102,6 +106,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 		o.bool("tilt", f.Tilt)
 	}
 
+	// The levels come from exactly one of the keys range, edges and levels. An asset factor may have none of them.
 	switch {
 	case bounds != nil && (levels != nil || edges != nil):
 		d.reject(bounds, o.path("range"), "give only one of levels, edges and range", "the factor has levels already")
@@ -111,11 +116,9 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 		f.Levels = d.readRange(o, bounds, f.Scale)
 	case levels != nil && edges != nil:
 		d.reject(edges, o.path("edges"), "give either levels or edges", "the factor has levels already")
+	case edges != nil && f.Kind != loop.Numeric:
+		d.reject(edges, o.path("edges"), "set kind: numeric, or name levels", "only a numeric factor has edges")
 	case edges != nil:
-		if f.Kind != loop.Numeric {
-			d.reject(edges, o.path("edges"), "set kind: numeric, or name levels", "only a numeric factor has edges")
-			break
-		}
 		f.Levels = d.readBins(o, edges)
 	case levels != nil:
 		if target := o.get("target"); target != nil {
@@ -127,6 +130,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	default:
 		d.reject(n, o.path("levels"), "name levels, or give edges or a range", "the factor has no levels")
 	}
+
 	if assets := o.get("assets"); assets != nil {
 		f.Assets = d.readAssets(s, assets, o.path("assets"))
 	}
@@ -135,8 +139,10 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 			f.Pin = &l
 		}
 	}
+
 	if when := o.get("when"); when != nil {
-		if sets := d.readSets(s, when, o.path("when")); len(sets) == 1 {
+		sets := d.readSets(s, when, o.path("when"))
+		if len(sets) == 1 {
 			f.When = &sets[0]
 		} else if when.kind == mapping && len(when.keys) != 1 {
 			d.reject(when, o.path("when"), "name one factor and its levels", "a condition is on one factor, not %d",
@@ -188,15 +194,15 @@ func (d *document) readLevels(o object, n *node) []loop.Level {
 		d.nodeByPath[subfield] = item
 		var share *node
 		switch {
-		case n.kind == mapping:
+		case n.kind == mapping: // {low: 0.2, day: 0.8}
 			level.Name = n.keys[i].text
 			share = item
 			d.nodeByPath[subfield+".name"] = n.keys[i]
 			d.nodeByPath[subfield+".target"] = item
 			d.readShare(item, subfield+".target", &level.Target)
-		case item.isScalar():
+		case item.isScalar(): // [low, day]
 			level.Name = item.text
-		default:
+		default: // [{name: low, target: 0.2}, ...]
 			l := d.object(item, subfield, "name", "target", "low", "high", "was")
 			if name := l.getRequired("name"); name != nil && d.expectLevelName(name, l.path("name")) {
 				level.Name = name.text
@@ -271,9 +277,8 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 		}
 	}
 
-	levels := make([]loop.Level, len(edges)-1)
-
 	// The document has no list of levels, so bins stands in for it in the positions of errors.
+	levels := make([]loop.Level, len(edges)-1)
 	bins := &node{kind: sequence, line: n.line, column: n.column, items: n.items[:len(levels)]}
 	shares := make([]*node, len(levels))
 	for i := range levels {

@@ -12,24 +12,27 @@ import (
 	"hone/loop"
 )
 
+// This file prepares a space's document for SetTarget (space_target.go), which replaces numbers in the text: it adds
+// and removes entries until every new share has a place. An entry is a key with its value. A mapping is written either
+// in flow style, in braces, or in block style, with one indented entry per line.
+
 // restructure rewrites the factors whose new shares cannot be edited in place: those with a new or changed dependence
 // (given), and those with edges but no target. It reports false if it cannot.
 func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 	for f := range next.Factors {
 		newFactor := &next.Factors[f]
 		oldFactor := &current.Factors[f]
+
 		var steps []func(e *editor, factor *node) []textEdit
 		switch {
-		// In the first case, the factor gains a parent factor, changes it, or assigns its rows differently: remove its
-		// old shares in all their forms, and write given anew. In the second, only its shares differ: add the key
-		// target if the document has nowhere to put them.
-		case newFactor.Given != nil && newFactor.Given.Factor != loop.Hidden && (oldFactor.Given == nil ||
-			oldFactor.Given.Factor != newFactor.Given.Factor || !slices.Equal(oldFactor.Given.Of, newFactor.Given.Of)):
+		case hasParentFactor(newFactor) && !sameDependence(oldFactor.Given, newFactor.Given):
+			// Remove the old shares in all their forms, and write given anew.
 			steps = append(steps, (*editor).removeShares,
 				func(e *editor, factor *node) []textEdit { return e.removeEntry(factor, "target") },
 				func(e *editor, factor *node) []textEdit { return e.removeEntry(factor, "given") },
 				func(e *editor, factor *node) []textEdit { return e.addGiven(factor, next, f) })
 		case !sameShares(oldFactor.Levels, newFactor.Levels):
+			// Only the shares differ. Add the key target if the document has nowhere to put them.
 			steps = append(steps, func(e *editor, factor *node) []textEdit {
 				if child(factor, "levels") != nil || child(factor, "target") != nil {
 					return nil
@@ -55,6 +58,15 @@ func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 	return doc, true
 }
 
+// hasParentFactor reports whether a factor's shares depend on another factor, rather than on the hidden class.
+func hasParentFactor(f *loop.Factor) bool { return f.Given != nil && f.Given.Factor != loop.Hidden }
+
+// sameDependence reports whether old, which may be nil, has the same parent as next, and assigns rows to its levels in
+// the same way.
+func sameDependence(old, next *loop.Given) bool {
+	return old != nil && old.Factor == next.Factor && slices.Equal(old.Of, next.Of)
+}
+
 // removeShares removes the shares from a factor's levels.
 func (e *editor) removeShares(factor *node) (changes []textEdit) {
 	levels := child(factor, "levels")
@@ -68,9 +80,11 @@ func (e *editor) removeShares(factor *node) (changes []textEdit) {
 		}
 		return changes
 	}
+
+	// Replace a mapping from name to share by a list of the names.
 	names := lists.Map(levels.keys, func(key *node) string { return e.quote(key.text) })
 	key := factor.keys[slices.Index(factor.items, levels)]
-	return []textEdit{{e.offset(key), e.endOffset(levels), e.quote("levels") + ": [" + strings.Join(names, ", ") + "]"}}
+	return []textEdit{{e.offset(key), e.endOffset(levels), e.quote("levels") + ": " + flowList(names)}}
 }
 
 // addGiven adds a factor's conditional shares for each level of its parent.
@@ -153,10 +167,10 @@ func (e *editor) endOffset(n *node) int {
 
 var plainName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]*$`)
 
-// quote quotes a name if the document would not otherwise read it as that string.
+// quote quotes a name if the document is JSON, or would not otherwise read the name as that string.
 func (e *editor) quote(name string) string {
-	if plainName.MatchString(name) && !strings.EqualFold(name, "null") &&
-		!json.Valid(bytes.TrimPrefix(e.text, byteOrderMark)) {
+	isPlain := plainName.MatchString(name) && !strings.EqualFold(name, "null")
+	if isPlain && !json.Valid(bytes.TrimPrefix(e.text, byteOrderMark)) {
 		return name
 	}
 	return jsonString(name)

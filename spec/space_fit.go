@@ -16,6 +16,11 @@ import (
 	"hone/loop/space"
 )
 
+// This file turns what a campaign has learned into a space document. A round's tilt reweights levels by their sample
+// scores, optionally with separate weights in each stratum: each level of one factor, such as the class. Package ranges
+// summarises a tilted factor as histograms. Their axis is the position, on which level l spans l to l+1, so a new bin
+// edge may lie inside an old bin.
+
 // FitSpace returns a commented YAML document of a space whose target approximates a round's tilt. doc is the document
 // of the round's version of the space. Only the edges and shares of tilted factors change, and bins stay if the
 // document refers to them. A comment describes each change, and each factor whose tilt the document cannot express.
@@ -41,6 +46,7 @@ func FitSpace(doc []byte, round *loop.Round) ([]byte, error) {
 	}
 	doc = withoutFitComments(doc)
 
+	// Edit one factor after another, and keep any of the user's comments that an edit removes.
 	x := &fitting{original: &original, tilt: round.Tilt}
 	comments := make([][]string, len(original.Factors))
 	for _, f := range factors {
@@ -62,6 +68,7 @@ type fitting struct {
 
 // fit edits one factor. The notes describe the edit, as sentences that lack the factor as their subject.
 func (x *fitting) fit(doc []byte, f *ranges.Factor) (_ []byte, notes []string) {
+	// positions are the edges of the levels that get shares: the existing ones, unless they can be replaced.
 	positions := lists.Tabulate(len(f.Levels)+1, func(l int) float64 { return float64(l) })
 	binned, rebinned := x.rebin(doc, f)
 	if rebinned {
@@ -69,6 +76,7 @@ func (x *fitting) fit(doc []byte, f *ranges.Factor) (_ []byte, notes []string) {
 	}
 	notes = rangeNotes(f, rebinned)
 
+	// Try the most faithful form first: shares for each stratum, then shares for all together, then no change.
 	if f.Stratified() {
 		by := x.original.Factors[*x.tilt.By].Name
 		if edited, ok := x.setShares(binned, f, positions, true); ok {
@@ -106,6 +114,7 @@ func (x *fitting) rebin(doc []byte, f *ranges.Factor) (_ []byte, ok bool) {
 // namesLevels reports whether any other part of a space refers to the levels of a factor.
 func namesLevels(s *loop.Space, factor int) bool {
 	named := ranges.Constrained(s, factor)
+	isOnFactor := func(set loop.LevelSet) bool { return set.Factor == factor }
 	for _, other := range s.Factors {
 		named = named || (other.When != nil && other.When.Factor == factor)
 		named = named || (other.Given != nil && other.Given.Factor == factor)
@@ -113,8 +122,7 @@ func namesLevels(s *loop.Space, factor int) bool {
 
 	for _, label := range s.Derived {
 		for _, rule := range label.Rules {
-			named = named ||
-				slices.ContainsFunc(rule.When, func(set loop.LevelSet) bool { return set.Factor == factor })
+			named = named || slices.ContainsFunc(rule.When, isOnFactor)
 		}
 	}
 
@@ -137,7 +145,7 @@ func (x *fitting) setShares(doc []byte, f *ranges.Factor, positions []float64, s
 	factor := &next.Factors[f.Index]
 
 	switch {
-	case stratified:
+	case stratified: // make the factor depend on the stratifying factor; it can have only one parent
 		if f.Given != nil && f.Given.Factor != *x.tilt.By {
 			return nil, false
 		}
@@ -145,7 +153,7 @@ func (x *fitting) setShares(doc []byte, f *ranges.Factor, positions []float64, s
 		for l := range factor.Levels {
 			factor.Levels[l].Target = 0
 		}
-	case f.Given != nil:
+	case f.Given != nil: // keep the factor's dependence, and tilt each of its rows
 		for r, row := range factor.Given.Rows {
 			factor.Given.Rows[r] = tiltRow(f, row)
 		}
@@ -171,6 +179,7 @@ func (x *fitting) shares(h ranges.Histogram, positions []float64) []float64 {
 	}))
 }
 
+// sharesByStratum returns the factor's tilted shares, conditional on the stratifying factor.
 func (x *fitting) sharesByStratum(f *ranges.Factor, positions []float64) *loop.Given {
 	given := &loop.Given{Factor: *x.tilt.By}
 	rows := rowSet{given: given}
@@ -210,7 +219,8 @@ func roundedShares(weights []float64) []float64 {
 		}
 	}
 
-	units[slices.Index(units, slices.Max(units))] += whole - lists.Sum(units)
+	largest := slices.Index(units, slices.Max(units))
+	units[largest] += whole - lists.Sum(units)
 	return lists.Map(units, func(n float64) float64 { return n / whole })
 }
 
@@ -221,6 +231,8 @@ func (x *fitting) keepsStrata(next *loop.Space) bool {
 	if x.tilt.By == nil || len(next.Constraints) == 0 {
 		return true
 	}
+
+	// A tilt without odds changes nothing, but its distribution has the strata's shares under the constraints.
 	strata := &loop.Tilt{By: x.tilt.By}
 	target := space.TargetMarginals(x.original)
 	before, err := space.NewFeasibility(x.original).Distribution(target, strata)

@@ -18,6 +18,9 @@ import (
 	"hone/loop/tilting"
 )
 
+// This file writes the comments of a document that FitSpace returns: a header, and notes above each changed factor.
+// The tilt that they mention is the reweighting of levels that a campaign has learned from its sample scores.
+
 // fitPrefix starts each comment that FitSpace writes.
 const fitPrefix = "# fitted: "
 
@@ -28,6 +31,7 @@ var (
 
 func fitComment(text string) string { return fitPrefix + humanize.Printable(text) }
 
+// fitHeader returns the comments at the top of the document.
 func fitHeader(s *loop.Space, r *loop.Round) []string {
 	header := []string{
 		fmt.Sprintf("Space %s@%d, with the tilt of round %d of campaign %s.",

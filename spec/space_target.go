@@ -22,10 +22,10 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 		WithRemedy("edit it by hand and put it")
 
 	// First change the document's structure, so that every new share has a place in it.
-	ok := len(current.Factors) == len(next.Factors)
-	if ok {
-		doc, ok = restructure(doc, &current, next)
+	if len(current.Factors) != len(next.Factors) {
+		return nil, uneditable
 	}
+	doc, ok := restructure(doc, &current, next)
 	current, err = ParseSpace(doc)
 	if err != nil || !ok {
 		return nil, uneditable
@@ -36,41 +36,37 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 		return nil, err
 	}
 
-	// Then collect the edits of the numbers: levels, conditional rows, and classes. ok turns false at the first that
-	// the layout does not allow.
-	factors := child(e.root, "factors")
+	// Then collect the edits of the numbers: levels, conditional rows, and classes. ok turns false if the layout does
+	// not allow one of them.
 	var changes []textEdit
-
-	ok = factors != nil && len(factors.items) == len(current.Factors)
 	add := func(more []textEdit, editable bool) {
 		changes = append(changes, more...)
 		ok = editable
 	}
-	for f := 0; ok && f < len(current.Factors); f++ {
-		if !sameShares(current.Factors[f].Levels, next.Factors[f].Levels) {
-			add(e.editShares(factors.items[f], next.Factors[f].Levels))
+	for f, factor := range items(e.root, "factors") {
+		oldFactor := &current.Factors[f]
+		newFactor := &next.Factors[f]
+		if ok && !sameShares(oldFactor.Levels, newFactor.Levels) {
+			add(e.editShares(factor, newFactor.Levels))
 		}
-		if ok && current.Factors[f].Given != nil && current.Factors[f].Given.Factor != loop.Hidden &&
-			!reflect.DeepEqual(current.Factors[f].Given, next.Factors[f].Given) {
-			add(e.editRows(factors.items[f], next, f))
+		if ok && hasParentFactor(oldFactor) && !reflect.DeepEqual(oldFactor.Given, newFactor.Given) {
+			add(e.editRows(factor, next, f))
 		}
 	}
 
 	if ok && len(next.Classes) > 0 && len(next.Classes) == len(current.Classes) {
 		add(e.editClasses(child(e.root, "target"), next))
 	}
+	if !ok {
+		return nil, uneditable
+	}
 
 	// The edited document must parse to next, apart from what the server adds: the version and the lists of assets.
 	edited := applyEdits(doc, changes)
-	if ok {
-		got, err := ParseSpace(edited)
-		want := *next.Unfrozen()
-		got.Version = 0
-		want.Version = 0
-		ok = err == nil && reflect.DeepEqual(got, want)
-	}
-
-	if !ok {
+	got, err := ParseSpace(edited)
+	want := *next.Unfrozen()
+	want.Version = 0
+	if err != nil || !reflect.DeepEqual(got, want) {
 		return nil, uneditable
 	}
 	return edited, nil
@@ -113,6 +109,7 @@ func (n *node) keyIndex(key string) int {
 // editShares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares
 // with edges, {name: low, target: 0.2}, or names only.
 func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEdit, ok bool) {
+	// written is the node with an item for each level: the list of shares if there is one, and else the levels.
 	written := child(factor, "levels")
 	list := child(factor, "target")
 	if list != nil {
@@ -183,6 +180,7 @@ func (e *editor) editRow(written *node, factor *loop.Factor, shares []float64) (
 	return changes, true
 }
 
+// editNumber returns the change that replaces a scalar with a share.
 func (e *editor) editNumber(item *node, share float64) textEdit {
 	from := e.offset(item)
 	return textEdit{from, from + len(e.sourceText(item)), humanize.Decimal(share)}
@@ -194,6 +192,7 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 		return nil, false
 	}
 
+	// Each row of a joint table is a class, and ends with its share.
 	if joint := child(target, "joint"); joint != nil {
 		rows := items(joint, "rows")
 		if len(rows) != len(next.Classes) {
@@ -209,6 +208,7 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 		return changes, true
 	}
 
+	// Each class of a mixture has a share, and a row of level shares for each factor that depends on the class.
 	mixture := items(target, "mixture")
 	if len(mixture) != len(next.Classes) {
 		return nil, false
@@ -243,6 +243,8 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 func (e *editor) sourceText(n *node) string {
 	from := e.offset(n)
 	rest := string(e.text[from:])
+
+	// A quoted scalar ends at its closing quote, and a plain one at the next delimiter.
 	if rest != "" && (rest[0] == '"' || rest[0] == '\'') {
 		if end := strings.IndexByte(rest[1:], rest[0]); end >= 0 {
 			return rest[:end+2]

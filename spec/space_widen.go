@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -25,8 +24,8 @@ const (
 // by hand.
 func Widen(doc []byte, factor string, low, high float64) []loop.SpaceEdit {
 	edits, edited := widen(doc, factor, low, high)
-	if len(edits) > maxEdits ||
-		slices.ContainsFunc(edits, func(e loop.SpaceEdit) bool { return len(e.Text) > maxEditBytes }) {
+	tooLong := func(e loop.SpaceEdit) bool { return len(e.Text) > maxEditBytes }
+	if len(edits) > maxEdits || slices.ContainsFunc(edits, tooLong) {
 		return nil
 	}
 	if _, err := ParseSpace(edited); err != nil {
@@ -46,8 +45,11 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 	if err != nil {
 		return nil, nil
 	}
+
 	w := &widening{editor: e, space: &s, factor: &s.Factors[f]}
 	w.addLevels(low, high)
+
+	// The smallest edit changes only the key range.
 	if edits, edited := w.extendRange(items(e.root, "factors")[f]); edits != nil {
 		return edits, edited
 	}
@@ -58,24 +60,26 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 		if i == f {
 			w.rewriteBins(n)
 		}
-		g := s.Factors[i].Given
-		if g != nil && g.Factor != loop.Hidden && (i == f || g.Factor == f) {
-			w.rewriteGiven(n, &s.Factors[i])
+		other := &s.Factors[i]
+		if hasParentFactor(other) && (i == f || other.Given.Factor == f) {
+			w.rewriteGiven(n, other)
 		}
-		w.sets(n, "when")
+		w.rewriteSets(n, "when")
 	}
 	for _, constraint := range items(e.root, "constraints") {
-		w.sets(constraint, "forbid", "require", "when")
+		w.rewriteSets(constraint, "forbid", "require", "when")
 	}
 	for _, label := range items(e.root, "derived") {
 		for _, rule := range items(label, "rules") {
-			w.sets(rule, "when")
+			w.rewriteSets(rule, "when")
 		}
 	}
 	if g := w.factor.Given; g != nil && g.Factor == loop.Hidden {
 		w.rewriteClasses(child(e.root, "target"))
 	}
-	slices.SortFunc(w.changes, func(a, b textEdit) int { return cmp.Compare(a.from, b.from) })
+
+	// List the changes by line, for the user.
+	lists.SortBy(w.changes, func(c textEdit) int { return c.from })
 	var edits []loop.SpaceEdit
 	for i, c := range w.changes {
 		if c.to < c.from || (i > 0 && c.from < w.changes[i-1].to) { // overlapping edits would corrupt the document
@@ -194,6 +198,7 @@ func (w *widening) rewriteBins(factor *node) {
 		return
 	}
 
+	// The document lists the bins one by one.
 	var levels []string
 	for i, l := range w.levels {
 		entries := []string{
@@ -217,11 +222,12 @@ func (w *widening) rewriteGiven(n *node, f *loop.Factor) {
 	parent := &w.space.Factors[f.Given.Factor]
 	var rows []string
 	for l, r := range f.Given.Of {
-		switch name := parent.Levels[l].Name; {
-		case r == loop.None:
-		case f == w.factor:
+		name := parent.Levels[l].Name
+		switch {
+		case r == loop.None: // f is absent at this level
+		case f == w.factor: // each row gets entries for the new levels
 			rows = append(rows, w.quote(name)+": "+shareList(w.split(f.Given.Rows[r])))
-		default:
+		default: // each new level of the parent gets a copy of its neighbour's row
 			for _, successor := range w.successors(name) {
 				rows = append(rows, successor+": "+shareList(f.Given.Rows[r]))
 			}
@@ -230,8 +236,8 @@ func (w *widening) rewriteGiven(n *node, f *loop.Factor) {
 	w.replaceValue(n, "given", flowMapping(w.quote(parent.Name)+": "+flowMapping(rows...)))
 }
 
-// sets adds the new levels to the level sets under the given keys that name an end level.
-func (w *widening) sets(mapping *node, keys ...string) {
+// rewriteSets adds the new levels to the level sets under the given keys that name an end level.
+func (w *widening) rewriteSets(mapping *node, keys ...string) {
 	for _, key := range keys {
 		sets := child(mapping, key)
 		if sets == nil || child(sets, w.factor.Name) == nil {
@@ -272,7 +278,8 @@ func (w *widening) rewriteClasses(target *node) {
 		cells := lists.Map(row.items, func(cell *node) string { return w.quote(cell.text) })
 		names := w.successors(row.items[column].text)
 		cells[len(cells)-1] = humanize.Decimal(w.space.Classes[k] / float64(len(names)))
-		for _, cells[column] = range names {
+		for _, name := range names {
+			cells[column] = name
 			rows = append(rows, flowList(cells))
 		}
 	}

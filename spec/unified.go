@@ -23,35 +23,35 @@ func Unified(nameA, nameB, a, b string) string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "--- %s\n+++ %s\n", nameA, nameB)
 
-	for from := 0; from < len(script); {
-		if script[from].sign == ' ' {
-			from++
+	for firstChange := 0; firstChange < len(script); {
+		if script[firstChange].sign == ' ' {
+			firstChange++
 			continue
 		}
 
 		// A hunk ends at a run of equal lines longer than the context of two hunks.
-		last := from
-		for i := from; i < len(script) && i <= last+2*unifiedContext; i++ {
+		lastChange := firstChange
+		for i := firstChange; i < len(script) && i <= lastChange+2*unifiedContext; i++ {
 			if script[i].sign != ' ' {
-				last = i
+				lastChange = i
 			}
 		}
 
-		first := max(0, from-unifiedContext)
-		end := min(len(script), last+1+unifiedContext)
+		first := max(0, firstChange-unifiedContext)
+		end := min(len(script), lastChange+1+unifiedContext)
 
 		// The hunk's lengths in a and in b.
-		var lines [2]int
+		var linesA, linesB int
 		for _, l := range script[first:end] {
 			if l.sign != '+' {
-				lines[0]++
+				linesA++
 			}
 			if l.sign != '-' {
-				lines[1]++
+				linesB++
 			}
 		}
 
-		fmt.Fprintf(&out, "@@ -%s +%s @@\n", hunkRange(script[first].a, lines[0]), hunkRange(script[first].b, lines[1]))
+		fmt.Fprintf(&out, "@@ -%s +%s @@\n", hunkRange(script[first].a, linesA), hunkRange(script[first].b, linesB))
 		for _, l := range script[first:end] {
 			out.WriteByte(l.sign)
 			out.WriteString(l.text)
@@ -59,7 +59,7 @@ func Unified(nameA, nameB, a, b string) string {
 				out.WriteString("\n\\ No newline at end of file\n")
 			}
 		}
-		from = end
+		firstChange = end
 	}
 
 	return out.String()
@@ -92,6 +92,7 @@ type diffLine struct {
 // compareLines returns a shortest edit script, using the longest common subsequence of the differing region (Wagner and
 // Fischer 1974).
 func compareLines(a, b []string) []diffLine {
+	// i and j are the next lines of a and b. add appends a line to the script, and advances past it.
 	var script []diffLine
 	i := 0
 	j := 0
@@ -109,18 +110,19 @@ func compareLines(a, b []string) []diffLine {
 	endA := len(a)
 	endB := len(b)
 	for endA > 0 && endB > 0 && a[endA-1] == b[endB-1] {
-		endA = endA - 1
-		endB = endB - 1
+		endA--
+		endB--
 	}
 
 	for i < endA && j < endB && a[i] == b[j] {
 		add(' ', a[i])
 	}
 
+	// lcs is a row-major table over the region: the length of the longest common subsequence of a[x:] and b[y:].
 	startA := i
 	startB := j
 	width := endB - startB + 1
-	var lcs []int32 // LCS length of a[x:] and b[y:]
+	var lcs []int32
 	if (endA-startA)*(endB-startB) <= unifiedLimit {
 		lcs = make([]int32, (endA-startA+1)*width)
 		for x := endA - 1; x >= startA; x-- {
@@ -152,7 +154,6 @@ func compareLines(a, b []string) []diffLine {
 	for i < endA {
 		add('-', a[i])
 	}
-
 	for j < endB {
 		add('+', b[j])
 	}

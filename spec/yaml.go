@@ -11,6 +11,7 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
+// parseYAML parses a document with the YAML library, and converts the library's syntax tree to nodes.
 func parseYAML(doc []byte) (*node, error) {
 	// The parser recurses and copies, but the lexer does neither, so check the tokens before parsing them. The lexer
 	// counts a CRLF after a comment as two lines, which would misplace errors and edits.
@@ -30,6 +31,7 @@ func parseYAML(doc []byte) (*node, error) {
 		return nil, errorAt(documentStart, "", "this is not YAML: %s", strings.SplitN(err.Error(), "\n", 2)[0])
 	}
 
+	// The file must hold exactly one document that is not empty.
 	var body ast.Node
 	for _, d := range file.Docs {
 		if d.Body == nil {
@@ -71,7 +73,7 @@ func (r *errorList) convert(n ast.Node) *node {
 		for _, entry := range n.Values {
 			r.addEntry(out, entry)
 		}
-		if len(n.Values) > 0 && !n.IsFlowStyle {
+		if len(n.Values) > 0 && !n.IsFlowStyle { // a block mapping starts at its first key
 			out.line = out.keys[0].line
 			out.column = out.keys[0].column
 		}
@@ -89,7 +91,7 @@ func (r *errorList) convert(n ast.Node) *node {
 	case *ast.StringNode:
 		out.kind = text
 		out.text = n.Value
-		if n.Token.Type == token.StringType {
+		if n.Token.Type == token.StringType { // not quoted, so it may be a number such as 1e3
 			out.kind = scalarKind(n.Value)
 		}
 	case *ast.LiteralNode:
@@ -126,6 +128,7 @@ var (
 		`^[-+]?((0|[1-9][0-9]*)(\.[0-9]*)?|\.[0-9]+)([eE][-+]?[0-9]+)?$|^[-+]?\.(inf|Inf|INF)$|^\.(nan|NaN|NAN)$`)
 )
 
+// scalarKind returns the type of a scalar that is written without quotes.
 func scalarKind(plain string) nodeKind {
 	switch {
 	case nulls.MatchString(plain):

@@ -11,6 +11,13 @@ import (
 	"hone/internal/lists"
 )
 
+// The YAML library takes quadratic time or memory on some inputs, and cannot be interrupted. This file rejects such
+// documents before the library reaches them. Each check estimates one of the library's costs from above, in a linear
+// pass: excessiveRescan and tokenize protect its scanner, and checkTokens its parser. The estimates need not be exact,
+// because real documents are far below the limits.
+//
+// A flow collection is written in brackets, as in JSON. A block collection is written by indentation.
+
 // tokenize returns the tokens of a document, up to the first invalid one. The scanner cannot be
 // stopped, and 4 MiB may have four million tokens. So it is given growing prefixes, each with
 // at most maxTokens/2 more punctuation characters than the last, until one has too many tokens.
@@ -20,7 +27,8 @@ func tokenize(doc string) (token.Tokens, error) {
 		return nil, errorAt(position([]byte(doc), at), "remove them", "there are too many %s", cause)
 	}
 
-	for end := 0; ; {
+	end := 0 // the length of the prefix
+	for {
 		for punctuation := 0; end < len(doc) && punctuation < maxTokens/2; end++ {
 			if startsToken[doc[end]] {
 				punctuation++
@@ -73,15 +81,15 @@ func excessiveRescan(doc string) (at int, cause string) {
 	for i := range len(doc) {
 		switch doc[i] {
 		case '\n', '\r':
-			lines = lines + 1
+			lines++
 			angles = 0
 			tabs = 0
 		case '<':
 			lines = 0
-			angles = angles + 1
+			angles++
 		case '\t':
 			angles = 0
-			tabs = tabs + 1
+			tabs++
 		case ' ':
 			angles = 0
 		default:
@@ -115,10 +123,11 @@ func checkTokens(tokens token.Tokens) error {
 	type block struct{ column, entries int }
 	var blocks []block
 
-	// longest is the longest key so far at each depth, previousLen the length of the last token.
+	// longest is the length of the longest key so far at each depth.
 	var longest [maxDepth + 1]int
 
-	// flowDepth counts the open brackets, and dashes the list entries inside them. line is that of the last token.
+	// flowDepth counts the open brackets, and dashes the list entries inside them. line and previousLen are the line and
+	// the length of the last token.
 	var flowDepth, dashes, line, previousLen, pathBytes int
 	for _, t := range tokens {
 		switch t.Type {
@@ -152,8 +161,9 @@ func checkTokens(tokens token.Tokens) error {
 		default:
 		}
 
-		first := t.Position.Line != line
-		if flowDepth == 0 && (first || t.Type == token.SequenceEntryType) {
+		// Track the open blocks, and count the keys of the innermost.
+		startsLine := t.Position.Line != line
+		if flowDepth == 0 && (startsLine || t.Type == token.SequenceEntryType) {
 			for len(blocks) > 0 && blocks[len(blocks)-1].column > t.Position.Column {
 				blocks = blocks[:len(blocks)-1]
 			}
@@ -178,7 +188,7 @@ func checkTokens(tokens token.Tokens) error {
 
 		// Estimate this token's path from above, by the longest key at each depth down to its own.
 		depth := len(blocks) + flowDepth
-		if t.Type == token.MappingValueType {
+		if t.Type == token.MappingValueType { // a colon, so the last token was a key
 			longest[depth] = max(longest[depth], previousLen)
 		}
 
@@ -221,13 +231,14 @@ func emptyValues(tokens token.Tokens) (n int) {
 		case token.SequenceEntryType:
 			empty = endsValue || (onLaterLine && column <= last.Position.Column)
 		case token.MappingValueType: // a list may start in the same column as its key
-			empty = endsValue ||
-				(onLaterLine && (column < beforeLast.Position.Column ||
-					(column == beforeLast.Position.Column && t.Type != token.SequenceEntryType)))
+			keyColumn := beforeLast.Position.Column
+			underKey := column > keyColumn || (column == keyColumn && t.Type == token.SequenceEntryType)
+			empty = endsValue || (onLaterLine && !underKey)
 		default: // {a, b}
-			empty = endsValue && len(brackets) > 0 && brackets[len(brackets)-1] == token.MappingStartType &&
-				(beforeLast.Type == token.CollectEntryType || beforeLast.Type == token.MappingStartType) &&
-				last.Indicator != token.FlowCollectionIndicator
+			inFlowMapping := len(brackets) > 0 && brackets[len(brackets)-1] == token.MappingStartType
+			startsEntry := beforeLast.Type == token.CollectEntryType || beforeLast.Type == token.MappingStartType
+			lastIsKey := inFlowMapping && startsEntry && last.Indicator != token.FlowCollectionIndicator
+			empty = endsValue && lastIsKey
 		}
 
 		if empty {
