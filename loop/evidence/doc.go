@@ -40,6 +40,15 @@
 //   - A cube is a dense table of several factors. Summing over some of them gives smaller tables without another pass
 //     over the lines.
 //
+// # How the search works
+//
+//  1. search_lines.go and search_batch.go convert the input to integer columns.
+//  2. search_frequent_levels.go drops the levels that are too rare, and encodes the others as places.
+//  3. search_counts_tables.go counts the tables of one factor, then of two, and so on. It uses cubes (search_cube*.go)
+//     where they save time, and search_raw_table.go elsewhere. search_table.go keeps the cells that are worth testing.
+//  4. search.go tests the cells and picks the best slice. search_counts_removal.go subtracts that slice's rows from the
+//     tables, and this step repeats.
+//
 // # Failure modes
 //
 // [DecodeEvidence] and [Evidence.Validate] return a validation error for malformed evidence. If a search would take

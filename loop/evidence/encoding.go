@@ -28,8 +28,7 @@ func (e *Evidence) Encode() []byte {
 	for i := range e.Learned {
 		l := &e.Learned[i]
 		for _, text := range []string{l.ModelLine, l.EvalSet, l.Task, l.Metric, l.Unit} {
-			b = binary.AppendUvarint(b, uint64(len(text)))
-			b = append(b, text...)
+			b = appendText(b, text)
 		}
 		b = append(b, byte(slices.Index(evidenceDirections, l.Better)))
 		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Best))
@@ -44,8 +43,8 @@ func (e *Evidence) Encode() []byte {
 		for _, p := range m.Slice {
 			// Run is encoded in the high part of the level. Releases that predate runs then reject the object
 			// as corrupt instead of misreading it.
-			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.Factor)),
-				uint64(p.Level)+uint64(p.Run)*(space.MaxLevels+1))
+			b = binary.AppendUvarint(b, uint64(p.Factor))
+			b = binary.AppendUvarint(b, uint64(p.Level)+uint64(p.Run)*(space.MaxLevels+1))
 		}
 
 		for _, n := range []int64{m.Accepted, m.Rejected, m.Abandoned, m.Millis} {
@@ -64,7 +63,7 @@ func (e *Evidence) Encode() []byte {
 	b = slices.Grow(b, e.Len()*(len(e.Codes)+16)) // most entries take a byte, and a weight three
 	for _, column := range e.Codes {
 		for _, code := range column {
-			// Absent and Unknown, the greatest codes, become the shortest varints.
+			// Adding 2 wraps Absent and Unknown, the greatest codes, around to the shortest varints.
 			b = appendSmall(b, uint64(code+2))
 		}
 	}
@@ -89,9 +88,15 @@ func (e *Evidence) Encode() []byte {
 		}
 	}
 	for _, v := range e.Loss {
-		b = appendSmall(b, uint64(v)<<1^uint64(v>>63)) // as binary.AppendVarint
+		b = appendSmall(b, uint64(v)<<1^uint64(v>>63)) // zig-zag encoding, as in binary.AppendVarint
 	}
 	return e.appendScores(b)
+}
+
+// appendText appends a string, preceded by its length.
+func appendText(b []byte, text string) []byte {
+	b = binary.AppendUvarint(b, uint64(len(text)))
+	return append(b, text...)
 }
 
 // appendSmall is binary.AppendUvarint with a fast path for one-byte values, of which there may be 300
@@ -142,13 +147,19 @@ func (d *evidenceDecoder) count(limit, minBytes uint64) uint64 {
 	return n
 }
 
+// text reads a string that appendText wrote.
+func (d *evidenceDecoder) text() string {
+	length := d.count(math.MaxInt32, 1)
+	text := string(d.rest[:length])
+	d.rest = d.rest[length:]
+	return text
+}
+
 func (d *evidenceDecoder) readLearned(e *Evidence) {
 	for range d.count(MaxLearned, 30) {
 		var l space.Learned
 		for _, text := range []*string{&l.ModelLine, &l.EvalSet, &l.Task, &l.Metric, &l.Unit} {
-			n := d.count(math.MaxInt32, 1)
-			*text = string(d.rest[:n])
-			d.rest = d.rest[n:]
+			*text = d.text()
 		}
 
 		l.Better = evidenceDirections[d.byte(byte(len(evidenceDirections)-1))]
@@ -181,6 +192,7 @@ func (d *evidenceDecoder) readMade(e *Evidence) {
 
 func (d *evidenceDecoder) readLines(e *Evidence) {
 	factors := d.uvarint(space.MaxFactors)
+	// A line takes at least one byte for each factor, and for each of the nine other columns.
 	lines := d.count(math.MaxInt32, factors+9)
 	graded := d.byte(1) == 1
 	if d.failed {
@@ -227,7 +239,8 @@ func (d *evidenceDecoder) readLines(e *Evidence) {
 // because Encode never writes one.
 func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
 	v, n := binary.Uvarint(d.rest)
-	if d.failed || n <= 0 || v > limit || (n > 1 && d.rest[n-1] == 0) {
+	isPadded := n > 1 && d.rest[n-1] == 0
+	if d.failed || n <= 0 || v > limit || isPadded {
 		d.failed = true
 		return 0
 	}
@@ -237,7 +250,8 @@ func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
 
 func (d *evidenceDecoder) varint() int64 {
 	v, n := binary.Varint(d.rest)
-	if d.failed || n <= 0 || (n > 1 && d.rest[n-1] == 0) {
+	isPadded := n > 1 && d.rest[n-1] == 0
+	if d.failed || n <= 0 || isPadded {
 		d.failed = true
 		return 0
 	}

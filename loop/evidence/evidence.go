@@ -10,9 +10,9 @@ import (
 	"hone/loop/space"
 )
 
-// Evidence is the input of a decision: aggregated outcomes in columnar form. It has one line per distinct
-// (from, version age, source, origin, importance weight, group, scenario codes), in canonical order. All
-// columns have Len entries.
+// Evidence is the input of a decision: aggregated outcomes in columnar form, like the result of a GROUP BY. A row is
+// one outcome. A line is one entry of the columns, and sums the rows that share the key (From, Age, Source, Origin,
+// Weight, Group, Codes). In canonical order, the lines are sorted by that key. All columns have Len entries.
 type Evidence struct {
 	// Learned lists the learning objectives that From indexes. It is empty if there is a single objective
 	// without metadata.
@@ -204,6 +204,7 @@ func (e *Evidence) Validate(s *space.Space) error {
 		return invalid.Errorf("evidence", "%d factors; space %q has %d", len(e.Codes), s.Name, len(s.Factors))
 	}
 
+	// All columns must have the same length.
 	lengths := []int{
 		len(e.From), len(e.Age), len(e.Source), len(e.Origin),
 		len(e.Weight), len(e.Group), len(e.Failures), len(e.Loss),
@@ -222,6 +223,7 @@ func (e *Evidence) Validate(s *space.Space) error {
 		}
 	}
 
+	// Every code must be a level of its factor, Absent or Unknown.
 	for f, column := range e.Codes {
 		for i, code := range column {
 			if code.IsLevel() && int(code) >= len(s.Factors[f].Levels) {
@@ -341,12 +343,7 @@ func Reachable(e *Evidence, s *space.Space) *Evidence {
 
 // MatchesLine reports whether a line of evidence lies in a slice.
 func MatchesLine(e *Evidence, slice space.Slice, line int) bool {
-	for _, p := range slice {
-		if !p.Holds(e.Codes[p.Factor][line]) {
-			return false
-		}
-	}
-	return true
+	return lineInSlice(e.Codes, slice, line)
 }
 
 func (e *Evidence) validateLearned() error {
@@ -372,10 +369,14 @@ func (e *Evidence) validateLearned() error {
 			}
 		}
 
-		if (l.Better == space.Higher && l.Cap > l.Best) || (l.Better != space.Higher && l.Cap < l.Best) {
+		capIsBetter := l.Cap < l.Best
+		if l.Better == space.Higher {
+			capIsBetter = l.Cap > l.Best
+		}
+		if capIsBetter {
 			return invalid.Errorf(field+".cap", "%v is better than %v, the best", l.Cap, l.Best)
 		}
-		if l.Better != "" && l.Better != space.Higher && l.Better != space.Lower {
+		if !slices.Contains(evidenceDirections, l.Better) {
 			return invalid.Errorf(field+".better", "%q is not a direction", l.Better)
 		}
 	}

@@ -26,7 +26,8 @@ func NumFolds(e *Evidence) int {
 // foldPart is the portion of a line that falls into one fold.
 type foldPart struct{ Rows, Failures int64 }
 
-// SplitFolds assigns the rows of line i to folds. A group stays in one fold.
+// SplitFolds assigns the rows of line i to folds by hashing, so the split is deterministic. A group stays in one fold.
+// The first e.Failures[i] rows of the line count as its failures.
 func SplitFolds(e *Evidence, i, folds int) []foldPart {
 	out := make([]foldPart, folds)
 	if folds == 1 {
@@ -79,7 +80,7 @@ func (e *Evidence) withoutFold(fold int) *Evidence {
 			l.Severity = portion(l.Severity, remaining, l.Rows)
 			l.Squares = portion(l.Squares, remaining, l.Rows)
 			l.Rows = remaining
-			l.Failures = l.Failures - heldOut.Failures
+			l.Failures -= heldOut.Failures
 		}
 		out.Append(l)
 	}

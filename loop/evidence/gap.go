@@ -28,13 +28,14 @@ func (e *Evidence) Costs(
 	cost := func(slice space.Slice, share float64) Cost {
 		failures := 0.0
 		risks := 0.0
+		// Sum over the newest version's outcomes in the slice. Probes do not represent deployment.
 		for i := range e.Len() {
 			if e.From[i] != from || e.Age[i] > 0 || e.Source[i] == space.SourceProbe || !MatchesLine(e, slice, i) {
 				continue
 			}
 			_, fails, _ := LineSums(e, i)
 			failures += fails
-			risks += fails * riskOf(s, func(p space.Predicate) bool { return p.Holds(e.Codes[p.Factor][i]) })
+			risks += fails * e.riskOf(s, i)
 		}
 
 		c := Cost{Slice: slice, Deployment: share, Rate: e.InDeployment(slice, from, 0).Rate, Risk: 1}
@@ -61,13 +62,13 @@ func Costly(costs []Cost, overall *Cost) []Cost {
 	return out
 }
 
-// riskOf returns the largest weight among the risks whose predicates all hold, or 1 if there is none.
-func riskOf(s *space.Space, holds func(space.Predicate) bool) float64 {
+// riskOf returns the largest weight among the space's risks that apply to a line, or 1 if there is none.
+func (e *Evidence) riskOf(s *space.Space, line int) float64 {
 	weight := 1.0
 	found := false
 	for _, r := range s.Risks {
-		if (!found || r.Weight > weight) &&
-			!slices.ContainsFunc(r.Slice, func(p space.Predicate) bool { return !holds(p) }) {
+		isLargest := !found || r.Weight > weight
+		if isLargest && MatchesLine(e, r.Slice, line) {
 			weight = r.Weight
 			found = true
 		}
@@ -87,20 +88,27 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 	for i := range e.Len() {
 		if e.From[i] == from && e.Age[i] == 0 && e.Source[i] != space.SourceProbe {
 			lines = append(lines, i)
-			total = total + e.Rows[i]
+			total += e.Rows[i]
 		}
 	}
 
-	// Keep every stride-th group, and every stride-th ungrouped row. denseGroup renumbers the kept groups from 0.
 	stride := uint32(total/maxSearchedRows + 1)
-	rows := Rows{Space: s, Codes: make([][]space.Code, len(e.Codes))}
+	return e.subsample(s, lines, stride).Survey(DefaultSearch())
+}
+
+// subsample expands lines of the evidence into single rows. It keeps every stride-th group, and every stride-th
+// ungrouped row.
+func (e *Evidence) subsample(s *space.Space, lines []int, stride uint32) *Rows {
+	rows := &Rows{Space: s, Codes: make([][]space.Code, len(e.Codes))}
+
+	// denseGroup renumbers the kept groups from 0, as Rows requires. Each ungrouped row gets a new number.
 	groups := make(map[uint32]uint32)
 	denseGroup := func(id uint32) uint32 {
 		n, ok := groups[id]
 		if !ok || id == 0 {
 			n = uint32(len(groups))
 			if id == 0 {
-				id = 1<<31 + n // an ungrouped row is its own group
+				id = 1<<31 + n // an unused ID, so that the map grows
 			}
 			groups[id] = n
 		}
@@ -116,11 +124,9 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 
 		// Expand the line into rows, of which the first e.Failures[i] fail. Graded rows all get the line's mean
 		// severity.
-		failures := e.Failures[i]
-		for range e.Rows[i] {
+		for row := range e.Rows[i] {
 			rowCount++
 			if e.Group[i] == 0 && rowCount%stride != 0 {
-				failures--
 				continue
 			}
 
@@ -128,11 +134,10 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 			switch {
 			case e.Graded():
 				failed = float64(e.Severity[i]) / MicroUnits / float64(e.Rows[i])
-			case failures > 0:
+			case row < e.Failures[i]:
 				failed = 1
 			}
 
-			failures--
 			rows.Group = append(rows.Group, denseGroup(e.Group[i]))
 			rows.Error = append(rows.Error, failed)
 			grouped = grouped || e.Group[i] != 0
@@ -145,5 +150,5 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 	if !grouped {
 		rows.Group = nil
 	}
-	return rows.Survey(DefaultSearch())
+	return rows
 }

@@ -36,12 +36,13 @@ func IntraclassCorrelation(e *Evidence) float64 {
 		total.fails += SeveritySum(e, i)
 	}
 
-	n := float64(len(groups))
-	if n < 3 || total.rows <= n {
+	numGroups := float64(len(groups))
+	if numGroups < 3 || total.rows <= numGroups {
 		return 0
 	}
 
-	// Compute the mean squares between and within groups. size is the mean group size, adjusted for unequal groups.
+	// Compute the mean squares between and within groups. adjustedSize is the mean group size, corrected for groups
+	// of unequal size.
 	mean := total.fails / total.rows
 	for _, g := range groups {
 		rate := g.fails / g.rows
@@ -50,13 +51,13 @@ func IntraclassCorrelation(e *Evidence) float64 {
 		meanRowGroupSize += g.rows * g.rows / total.rows
 	}
 
-	between /= n - 1
-	within /= total.rows - n
+	between /= numGroups - 1
+	within /= total.rows - numGroups
 	if between <= within {
 		return 0
 	}
-	size := (total.rows - meanRowGroupSize) / (n - 1)
-	return (between - within) / (between + (size-1)*within)
+	adjustedSize := (total.rows - meanRowGroupSize) / (numGroups - 1)
+	return (between - within) / (between + (adjustedSize-1)*within)
 }
 
 // GroupValues maps the group IDs of evidence lines to values.

@@ -9,8 +9,10 @@ import (
 )
 
 // evidenceKeys holds the sort keys of evidence lines: the columns that Evidence.compare uses, bit-packed into
-// as few words as possible in an order-preserving way.
+// as few words as possible in an order-preserving way. Each column takes as many bits as its largest value needs, and
+// earlier columns take the higher bits. Comparing the words of two lines therefore compares their columns in turn.
 type evidenceKeys struct {
+	// words[w][line] is the w-th word of the line's key.
 	words [][]uint64
 	// fields locates each column: from, age, source, origin, weight and group, then the factors' codes.
 	fields   []keyField
@@ -68,20 +70,21 @@ func indexIn[T comparable](values []T) func(T) uint64 {
 // packCodes appends a factor's codes to the keys and returns how many numbers encode levels. It specialises
 // pack to avoid a function call per value, because most key fields are codes.
 func (k *evidenceKeys) packCodes(codes []space.Code) (levels uint64) {
-	greatest := space.Code(0)
-	special := space.Code(0)
+	greatestLevel := space.Code(0)
+	greatestSpecial := space.Code(0)
 	for _, code := range codes {
 		if code < space.Absent {
-			greatest = max(greatest, code)
+			greatestLevel = max(greatestLevel, code)
 		} else {
-			special = max(special, code)
+			greatestSpecial = max(greatestSpecial, code)
 		}
 	}
 
-	levels = uint64(greatest) + 1
+	// Absent and Unknown are very large codes. Renumber them to follow the levels, so that the field stays narrow.
+	levels = uint64(greatestLevel) + 1
 	maxNumber := levels - 1
-	if special != 0 {
-		maxNumber = levels + uint64(special-space.Absent)
+	if greatestSpecial != 0 {
+		maxNumber = levels + uint64(greatestSpecial-space.Absent)
 	}
 
 	word, shift := k.addField(maxNumber, len(codes))
@@ -157,20 +160,20 @@ func resizeColumn[T any](column []T, lines int) []T {
 	return make([]T, lines)
 }
 
-// word copies one word of each line's key into to.
-func (k *evidenceKeys) word(to []uint64, word int, lines []keyedLine) {
+// word copies one word of each line's key into out. A keyedLine has its own copy of the first two words.
+func (k *evidenceKeys) word(out []uint64, word int, lines []keyedLine) {
 	switch word {
 	case 0:
-		for i := range to {
-			to[i] = lines[i].first
+		for i := range out {
+			out[i] = lines[i].first
 		}
 	case 1:
-		for i := range to {
-			to[i] = lines[i].second
+		for i := range out {
+			out[i] = lines[i].second
 		}
 	default:
-		for i := range to {
-			to[i] = k.words[word][lines[i].line]
+		for i := range out {
+			out[i] = k.words[word][lines[i].line]
 		}
 	}
 }
@@ -182,6 +185,7 @@ func (k *evidenceKeys) unpackWord(e *Evidence, word int, keys []uint64, from int
 			continue
 		}
 
+		// The fields are in the order in which Evidence.keys packs them.
 		switch i {
 		case 0:
 			unpack(e.From[from:], keys, f, func(v uint64) uint8 { return uint8(v) })
@@ -213,9 +217,10 @@ func unpack[T any](column []T, keys []uint64, f keyField, value func(uint64) T) 
 func unpackCodes(column []space.Code, keys []uint64, f keyField, levels uint64) {
 	column = column[:len(keys)]
 	for i, key := range keys {
+		// Masking the shift lets the compiler omit its check for shifts of 64 or more.
 		v := key >> (f.shift & 63) & f.mask
 		if v >= levels {
-			v += uint64(space.Absent) - levels
+			v += uint64(space.Absent) - levels // undoes the renumbering in packCodes
 		}
 		column[i] = space.Code(v)
 	}

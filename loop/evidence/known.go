@@ -61,8 +61,11 @@ func (e *Evidence) Known(s *space.Space) []Known {
 			if alwaysKnown && complete != nil {
 				k = *complete
 				k.Factor = f
-			} else if e.compareKnown(lines, &k) {
-				compared++
+			} else {
+				tested := e.compareKnown(lines, &k)
+				if tested {
+					compared++
+				}
 			}
 
 			if alwaysKnown {
@@ -72,6 +75,7 @@ func (e *Evidence) Known(s *space.Space) []Known {
 		}
 	}
 
+	// Apply the Bonferroni correction, now that the number of tests is known.
 	for i := range results {
 		k := &results[i]
 		k.Differs = k.P*float64(max(1, compared)) < knownSignificance
@@ -111,7 +115,8 @@ type knownPart struct {
 // compareKnown fills in everything except Differs and Sentence. It returns false if
 // there was too little to compare.
 func (e *Evidence) compareKnown(lines []int, k *Known) bool {
-	// parts[0] has the rows in which the factor is unknown, and parts[1] the others.
+	// parts[0] has the rows in which the factor is unknown, and parts[1] the others. The lines are ordered by group, so
+	// a change of lastGroup marks a new independent unit.
 	var parts [2]knownPart
 	lastGroup := [2]uint32{}
 	partOf := func(i int) int {
@@ -122,18 +127,18 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 	}
 
 	for _, i := range lines {
-		p := &parts[partOf(i)]
-		w := float64(e.Weight[i]) / MicroUnits
-		p.rows += e.Rows[i]
-		p.weight += w * float64(e.Rows[i])
-		p.fails += w * SeveritySum(e, i)
+		part := &parts[partOf(i)]
+		rowWeight := float64(e.Weight[i]) / MicroUnits
+		part.rows += e.Rows[i]
+		part.weight += rowWeight * float64(e.Rows[i])
+		part.fails += rowWeight * SeveritySum(e, i)
 
 		switch group := e.Group[i]; {
 		case group == 0:
-			p.units += e.Rows[i]
+			part.units += e.Rows[i]
 		case group != lastGroup[partOf(i)]:
 			lastGroup[partOf(i)] = group
-			p.units++
+			part.units++
 		}
 	}
 
@@ -152,11 +157,11 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 	}
 
 	// The difference of the two rates is a weighted sum over rows. Its variance is the sum of the squared residuals
-	// around the pooled rate, where the residuals of a group are added up (in sum) before they are squared.
-	rate := (unknown.fails + known.fails) / (unknown.weight + known.weight)
+	// around the pooled rate, where the residuals of a group are added up before they are squared.
+	pooledRate := (unknown.fails + known.fails) / (unknown.weight + known.weight)
 	variance := 0.0
-	sum := 0.0
-	for n, i := range lines {
+	groupResidual := 0.0
+	for position, i := range lines {
 		coefficient := float64(e.Weight[i]) / MicroUnits / known.weight
 		if partOf(i) == 0 {
 			coefficient = -float64(e.Weight[i]) / MicroUnits / unknown.weight
@@ -165,14 +170,14 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 		rows := float64(e.Rows[i])
 		if e.Group[i] == 0 {
 			variance += coefficient * coefficient * max(0,
-				e.squaredSeveritySum(i)-2*rate*SeveritySum(e, i)+rows*rate*rate)
+				e.squaredSeveritySum(i)-2*pooledRate*SeveritySum(e, i)+rows*pooledRate*pooledRate)
 			continue
 		}
 
-		sum += coefficient * (SeveritySum(e, i) - rows*rate)
-		if n == len(lines)-1 || e.Group[lines[n+1]] != e.Group[i] {
-			variance += sum * sum
-			sum = 0
+		groupResidual += coefficient * (SeveritySum(e, i) - rows*pooledRate)
+		if position == len(lines)-1 || e.Group[lines[position+1]] != e.Group[i] {
+			variance += groupResidual * groupResidual
+			groupResidual = 0
 		}
 	}
 

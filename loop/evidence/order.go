@@ -29,6 +29,7 @@ func (k *evidenceKeys) sortInto(e *Evidence, executor Executor) {
 		}
 	}
 
+	// Keep one line of each run of equal keys, and rebuild the key columns from these lines.
 	if starts != nil {
 		for i, start := range starts {
 			lines[i] = lines[start]
@@ -74,8 +75,9 @@ func forEachChunk(lines int, executor Executor, do func(from, to int)) {
 	})
 }
 
-// mergeColumn reorders a count column and adds up the values of merged lines. If no lines are merged and the column
-// is constant, as Rows often is, it is returned without copying.
+// mergeColumn reorders a count column and adds up the values of merged lines. starts is the result of
+// evidenceKeys.starts: it is nil if no lines are merged. If no lines are merged and the column is constant, as Rows
+// often is, it is returned without copying.
 func mergeColumn(column []int64, lines []keyedLine, starts []uint32, executor Executor) []int64 {
 	if starts == nil {
 		if !slices.ContainsFunc(column, func(v int64) bool { return v != column[0] }) {

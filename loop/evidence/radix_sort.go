@@ -7,6 +7,10 @@ import (
 	"sync/atomic"
 )
 
+// This file sorts up to tens of millions of evidence lines by their bit-packed keys (see evidenceKeys). It is a
+// most-significant-digit radix sort with 8-bit digits, which skips the key bits that are the same in all lines. The
+// first pass is parallel, and each of the resulting 256 buckets is then sorted by its own task.
+
 // keyedLine is a line index with the first two words of its key inlined, so that most comparisons avoid a
 // cache miss.
 type keyedLine struct {
@@ -59,7 +63,8 @@ func (k *evidenceKeys) sortedLines(executor Executor) []keyedLine {
 		return lines
 	}
 
-	var first, second atomic.Uint64 // masks of the key bits that vary between lines
+	// Find the bits of the first two key words that vary between lines. Only these need to be sorted.
+	var varyingFirst, varyingSecond atomic.Uint64
 	forEachChunk(n, executor, func(from, to int) {
 		reference := k.keyed(0)
 		varying := keyedLine{}
@@ -68,16 +73,18 @@ func (k *evidenceKeys) sortedLines(executor Executor) []keyedLine {
 			varying.first |= l.first ^ reference.first
 			varying.second |= l.second ^ reference.second
 		}
-		first.Or(varying.first)
-		second.Or(varying.second)
+		varyingFirst.Or(varying.first)
+		varyingSecond.Or(varying.second)
 	})
 
-	s := lineSorter{keys: k, digits: append(digits(first.Load(), false), digits(second.Load(), true)...)}
-	if len(s.digits) == 0 { // all lines agree in the first two words
-		s.digits = []keyDigit{{}}
+	firstDigits := digits(varyingFirst.Load(), false)
+	secondDigits := digits(varyingSecond.Load(), true)
+	sorter := lineSorter{keys: k, digits: slices.Concat(firstDigits, secondDigits)}
+	if len(sorter.digits) == 0 { // all lines agree in the first two words
+		sorter.digits = []keyDigit{{}}
 	}
 
-	ends := s.partition(lines, executor)
+	ends := sorter.partition(lines, executor)
 	scratch := make([]keyedLine, n)
 	executor.run(len(ends), func(i int) {
 		from := uint32(0)
@@ -85,7 +92,7 @@ func (k *evidenceKeys) sortedLines(executor Executor) []keyedLine {
 			from = ends[i-1]
 		}
 		if to := ends[i]; to > from {
-			s.sort(bucket{lines: lines[from:to], scratch: scratch[from:to], depth: 1, inPlace: true})
+			sorter.sort(bucket{lines: lines[from:to], scratch: scratch[from:to], depth: 1, inPlace: true})
 		}
 	})
 	return lines
@@ -96,7 +103,9 @@ func (k *evidenceKeys) sortedLines(executor Executor) []keyedLine {
 func (s *lineSorter) partition(lines []keyedLine, executor Executor) (ends [256]uint32) {
 	n := len(lines)
 	digit := s.digits[0]
-	chunks := min(16, n/linesPerTask+1) // scattered concurrently, each to its own offsets
+
+	// Each chunk of the input counts its lines per digit.
+	chunks := min(16, n/linesPerTask+1)
 	offsets := make([][256]uint32, chunks)
 	executor.run(chunks, func(chunk int) {
 		counts := &offsets[chunk]
@@ -106,14 +115,18 @@ func (s *lineSorter) partition(lines []keyedLine, executor Executor) (ends [256]
 		}
 	})
 
+	// Turn the counts into offsets, so that each chunk has its own part of each bucket and needs no lock.
 	offset := uint32(0)
 	for d := range ends {
 		for chunk := range offsets {
-			offset, offsets[chunk][d] = offset+offsets[chunk][d], offset
+			count := offsets[chunk][d]
+			offsets[chunk][d] = offset
+			offset += count
 		}
 		ends[d] = offset
 	}
 
+	// Each chunk writes its lines to its parts of the buckets.
 	executor.run(chunks, func(chunk int) {
 		next := &offsets[chunk]
 		for i := n * chunk / chunks; i < n*(chunk+1)/chunks; i++ {
@@ -139,7 +152,8 @@ func (d keyDigit) valueOf(l *keyedLine) uint8 {
 	return uint8(l.first >> d.shift)
 }
 
-// digits returns the digits that cover the set bits of varying, most significant first.
+// digits returns the digits that cover the set bits of varying, most significant first. second tells which key word
+// varying describes.
 func digits(varying uint64, second bool) (all []keyDigit) {
 	for varying != 0 {
 		shift := max(0, bits.Len64(varying)-8)
@@ -169,43 +183,43 @@ const maxInsertionSort = 32
 
 // sort sorts a bucket. Each radix pass moves the lines between the two buffers, so the result may need to be copied.
 // The digits cover only the first two key words; comparison sorts handle the rest.
-func (s *lineSorter) sort(w bucket) {
+func (s *lineSorter) sort(b bucket) {
 	switch {
-	case w.depth == len(s.digits) && len(s.keys.words) < 3: // all keys are equal
-	case len(w.lines) <= maxInsertionSort:
-		for i := 1; i < len(w.lines); i++ {
-			l := w.lines[i]
+	case b.depth == len(s.digits) && len(s.keys.words) < 3: // all keys are equal
+	case len(b.lines) <= maxInsertionSort:
+		for i := 1; i < len(b.lines); i++ {
+			l := b.lines[i]
 			at := i
-			for ; at > 0 && s.keys.compare(&l, &w.lines[at-1]) < 0; at-- {
-				w.lines[at] = w.lines[at-1]
+			for ; at > 0 && s.keys.compare(&l, &b.lines[at-1]) < 0; at-- {
+				b.lines[at] = b.lines[at-1]
 			}
-			w.lines[at] = l
+			b.lines[at] = l
 		}
-	case w.depth < len(s.digits):
-		s.divide(w, s.sort)
+	case b.depth < len(s.digits):
+		s.divide(b, s.sort)
 		return
 	default:
-		slices.SortStableFunc(w.lines, func(a, b keyedLine) int { return s.keys.compare(&a, &b) })
+		slices.SortStableFunc(b.lines, func(x, y keyedLine) int { return s.keys.compare(&x, &y) })
 	}
 
-	if !w.inPlace {
-		copy(w.scratch, w.lines)
+	if !b.inPlace {
+		copy(b.scratch, b.lines)
 	}
 }
 
-// divide distributes w.lines into w.scratch by their next digit and calls sortBucket for every non-empty bucket.
-func (s *lineSorter) divide(w bucket, sortBucket func(bucket)) {
-	digit := s.digits[w.depth]
+// divide distributes b.lines into b.scratch by their next digit and calls sortBucket for every non-empty bucket.
+func (s *lineSorter) divide(b bucket, sortBucket func(bucket)) {
+	digit := s.digits[b.depth]
 	offsets := [256]uint32{}
-	for i := range w.lines {
-		offsets[digit.valueOf(&w.lines[i])]++
+	for i := range b.lines {
+		offsets[digit.valueOf(&b.lines[i])]++
 	}
 
-	w.depth++
+	b.depth++
 
 	// If all lines have the same digit, go on to the next without moving them.
-	if offsets[digit.valueOf(&w.lines[0])] == uint32(len(w.lines)) {
-		sortBucket(w)
+	if offsets[digit.valueOf(&b.lines[0])] == uint32(len(b.lines)) {
+		sortBucket(b)
 		return
 	}
 
@@ -215,9 +229,9 @@ func (s *lineSorter) divide(w bucket, sortBucket func(bucket)) {
 		offset += lines
 	}
 
-	for i := range w.lines {
-		at := &offsets[digit.valueOf(&w.lines[i])]
-		w.scratch[*at] = w.lines[i]
+	for i := range b.lines {
+		at := &offsets[digit.valueOf(&b.lines[i])]
+		b.scratch[*at] = b.lines[i]
 		*at++
 	}
 
@@ -225,10 +239,10 @@ func (s *lineSorter) divide(w bucket, sortBucket func(bucket)) {
 	for _, to := range offsets { // offsets now holds each bucket's end
 		if to > from {
 			sortBucket(bucket{
-				lines:   w.scratch[from:to],
-				scratch: w.lines[from:to],
-				depth:   w.depth,
-				inPlace: !w.inPlace,
+				lines:   b.scratch[from:to],
+				scratch: b.lines[from:to],
+				depth:   b.depth,
+				inPlace: !b.inPlace,
 			})
 		}
 		from = to

@@ -41,7 +41,7 @@ func (g Grouped) Rate() Interval {
 func (g Grouped) PairedDifference() Interval {
 	mean := g.K / g.N
 	squares := max(0, g.KK-2*mean*g.NK+mean*mean*g.NN) * g.Groups / (g.Groups - 1)
-	halfWidth := 1.959963984540054 * math.Sqrt(squares+g.NN/g.N) / g.N
+	halfWidth := z975 * math.Sqrt(squares+g.NN/g.N) / g.N
 	return Interval{Lower: max(-1, mean-halfWidth), Expected: mean, Upper: min(1, mean+halfWidth)}
 }
 
@@ -62,9 +62,9 @@ func Contrast(k, n, otherK, otherN float64) Interval {
 	if n <= 0 || otherN <= 0 {
 		return Interval{Expected: 0, Lower: -1, Upper: 1}
 	}
-	l, u := statistics.Wilson(k, n)
-	otherL, otherU := statistics.Wilson(otherK, otherN)
-	return Interval{l, k / n, u}.Above(Interval{otherL, otherK / otherN, otherU})
+	lower, upper := statistics.Wilson(k, n)
+	otherLower, otherUpper := statistics.Wilson(otherK, otherN)
+	return Interval{lower, k / n, upper}.Above(Interval{otherLower, otherK / otherN, otherUpper})
 }
 
 // IntervalFromVariance returns the 95 % confidence interval of a rate with known variance.
@@ -98,8 +98,10 @@ func (e *Evidence) InDeployment(slice space.Slice, from, age uint8) Proportion {
 		stratumKey
 		group uint32
 	}
+
+	// A stratum is the rows of one source and origin. Each stratum has its own effective sample size.
 	strata := make(map[stratumKey]*Stratum)
-	sizes := make(map[cluster]float64)
+	groupWeights := make(map[cluster]float64)
 	for i := range e.Len() {
 		if e.From[i] != from || e.Age[i] != age || e.Source[i] == space.SourceProbe || !MatchesLine(e, slice, i) {
 			continue
@@ -115,23 +117,25 @@ func (e *Evidence) InDeployment(slice space.Slice, from, age uint8) Proportion {
 			// This adds (m+w)² - m², where m is the group's weight so far. Lines are in canonical order and
 			// the map is never iterated, so the sum is deterministic.
 			c := cluster{key, e.Group[i]}
-			squares = weight * (2*sizes[c] + weight)
-			sizes[c] += weight
+			squares = weight * (2*groupWeights[c] + weight)
+			groupWeights[c] += weight
 		}
 		strata[key].Add(weight, fails, squares)
 	}
 
-	var n, k float64
-	for _, key := range slices.SortedFunc(maps.Keys(strata), func(a, b stratumKey) int {
+	// Pool the strata in a fixed order, so that the sum is bit-identical on every run.
+	keys := slices.SortedFunc(maps.Keys(strata), func(a, b stratumKey) int {
 		return cmp.Or(cmp.Compare(a.source, b.source), cmp.Compare(a.origin, b.origin))
-	}) { // sorted, so that the sum is bit-identical on every run
+	})
+	var effectiveRows, failures float64
+	for _, key := range keys {
 		rows, fails := strata[key].effectiveCounts(1)
-		n += rows
-		k += fails
+		effectiveRows += rows
+		failures += fails
 	}
 
-	if n == 0 {
+	if effectiveRows == 0 {
 		return Proportion{}
 	}
-	return Proportion{Rate: min(k, n) / n, Effective: n}
+	return Proportion{Rate: min(failures, effectiveRows) / effectiveRows, Effective: effectiveRows}
 }

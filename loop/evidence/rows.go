@@ -14,7 +14,8 @@ type EvidenceRows struct {
 	// and Unknown are the two numbers after the last level.
 	Codes  [][]uint64
 	Places []CodePlace
-	// Kinds holds KindOf for each line. Sources and Origins are sorted.
+	// Kinds holds the kind of each row: its objective, age, source, origin and weight, packed by KindOf. Sources and
+	// Origins are the sorted dictionaries that a kind refers to.
 	Kinds   []uint64
 	Sources []space.Source
 	Origins []Origin
@@ -35,7 +36,7 @@ func PlaceCodes(numbers []int) (places []CodePlace, words int) {
 	for _, n := range numbers {
 		width := bits.Len(uint(n - 1))
 		if width > freeBits {
-			words = words + 1
+			words++
 			freeBits = 64
 		}
 		freeBits -= width
@@ -47,22 +48,26 @@ func PlaceCodes(numbers []int) (places []CodePlace, words int) {
 // KindOf packs the key columns that precede a line's group and codes. source and origin are indices into
 // EvidenceRows.Sources and EvidenceRows.Origins.
 func KindOf(from, age, source, origin uint8, weight int64) uint64 {
-	return uint64(from)<<kindFields[0].shift | uint64(age)<<kindFields[1].shift | uint64(
-		source)<<kindFields[2].shift | uint64(origin)<<kindFields[3].shift | uint64(weight)
+	return uint64(from)<<kindFields[0].shift |
+		uint64(age)<<kindFields[1].shift |
+		uint64(source)<<kindFields[2].shift |
+		uint64(origin)<<kindFields[3].shift |
+		uint64(weight)
 }
 
 // kindFields is the bit layout of KindOf. A weight is at most MaxLineWeight.
 var kindFields = [...]keyField{
-	{shift: 51, mask: 1<<8 - 1},
-	{shift: 43, mask: 1<<8 - 1},
-	{shift: 41, mask: 1<<2 - 1},
-	{shift: 40, mask: 1},
-	{mask: 1<<40 - 1},
+	{shift: 51, mask: 1<<8 - 1}, // from
+	{shift: 43, mask: 1<<8 - 1}, // age
+	{shift: 41, mask: 1<<2 - 1}, // source
+	{shift: 40, mask: 1},        // origin
+	{mask: 1<<40 - 1},           // weight
 }
 
 // Evidence aggregates the rows for a space in which factor f has levels[f] levels. It reuses the rows' memory
 // and leaves r empty.
 func (r *EvidenceRows) Evidence(levels []int, executor Executor) Evidence {
+	// Fill up the truncated columns.
 	n := len(r.Kinds)
 	r.Rows = slices.Grow(r.Rows, n-len(r.Rows))
 	for len(r.Rows) < n {
@@ -70,6 +75,7 @@ func (r *EvidenceRows) Evidence(levels []int, executor Executor) Evidence {
 	}
 
 	r.Loss = append(r.Loss, make([]int64, n-len(r.Loss))...)
+
 	e := Evidence{
 		Codes:    make([][]space.Code, len(levels)),
 		Rows:     r.Rows,
@@ -81,25 +87,26 @@ func (r *EvidenceRows) Evidence(levels []int, executor Executor) Evidence {
 
 	// The rows' packed words serve as sort keys: first the kinds and the group, then the codes. Without groups, the
 	// group's field is empty.
-	k := evidenceKeys{sources: r.Sources, origins: r.Origins}
+	keys := evidenceKeys{sources: r.Sources, origins: r.Origins}
 	if len(r.Group) == 0 {
-		k.words = [][]uint64{r.Kinds}
-		k.fields = append(kindFields[:], keyField{})
+		keys.words = [][]uint64{r.Kinds}
+		keys.fields = append(kindFields[:], keyField{})
 	} else { // repack the kinds tightly, so that kind and group can share a word
-		k.words = [][]uint64{make([]uint64, n)}
-		k.freeBits = 64
+		keys.words = [][]uint64{make([]uint64, n)}
+		keys.freeBits = 64
 		for _, f := range kindFields {
-			pack(&k, r.Kinds, func(kind uint64) uint64 { return kind >> f.shift & f.mask })
+			pack(&keys, r.Kinds, func(kind uint64) uint64 { return kind >> f.shift & f.mask })
 		}
-		pack(&k, r.Group, func(group uint32) uint64 { return uint64(group) })
+		pack(&keys, r.Group, func(group uint32) uint64 { return uint64(group) })
 	}
 
 	for f, p := range r.Places {
-		k.fields = append(k.fields, keyField{word: len(k.words) + p.Word, shift: p.Shift, mask: 1<<p.Bits - 1})
-		k.levels = append(k.levels, uint64(levels[f]))
+		keys.fields = append(keys.fields, keyField{word: len(keys.words) + p.Word, shift: p.Shift, mask: 1<<p.Bits - 1})
+		keys.levels = append(keys.levels, uint64(levels[f]))
 	}
-	k.words = slices.Concat(k.words, r.Codes)
+	keys.words = slices.Concat(keys.words, r.Codes)
+
 	*r = EvidenceRows{}
-	k.sortInto(&e, executor)
+	keys.sortInto(&e, executor)
 	return e
 }

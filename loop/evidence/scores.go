@@ -11,6 +11,9 @@ import (
 	"hone/loop/space"
 )
 
+// This file defines, validates and encodes the sample scores in Evidence. A score says how useful a training sample is
+// to a model. A policy can tilt the mixture by scores: it then generates more samples like the high-scoring ones.
+
 // SampleScores are the scores that one model version gave to training samples; higher
 // means more useful. Rows are in canonical order (see Sort).
 type SampleScores struct {
@@ -40,7 +43,7 @@ const (
 	MidPosition = Positions / 2
 )
 
-// Position converts one of a scenario's Fractions to a position.
+// Position converts one of a scenario's Fractions, a 32-bit fixed-point offset within a bin, to a position.
 func Position(fraction uint32) uint8 { return uint8(fraction >> 24) }
 
 // The properties in Evidence.Labels. A class is given as an arbitrary number, and presence as 0 or 1. Size and contrast
@@ -51,13 +54,19 @@ const (
 	LabelNumber   = "number"
 	LabelSize     = "size"
 	LabelContrast = "contrast"
-	// LabelBackground is the brightness around the objects. It tells factors of the whole image from theirs.
+	// LabelBackground is the brightness around the objects. It distinguishes the factors that affect the whole image
+	// from those that affect only the objects.
 	LabelBackground = "background"
 )
 
-// Measured is the View of the MeasuredColumns sets that hold the outcomes for a policy's objective, which their Model
-// names. All have the same rows, ordered by age. Their values are the loss or mean reward, the standard deviation of
-// the rewards or -1, the importance weight, and the model version's age.
+// SampleScores also carry the outcomes for a policy's objective, as a table of MeasuredColumns columns. Each column is
+// one SampleScores, whose View is Measured and whose Model names the objective. The rows are ordered by age. The
+// columns are:
+//
+//  1. the loss or mean reward
+//  2. the standard deviation of the rewards, or -1
+//  3. the importance weight
+//  4. the age of the model version
 const (
 	Measured        = "measured"
 	MeasuredColumns = 4
@@ -158,7 +167,7 @@ func (e *Evidence) appendScores(b []byte) []byte {
 
 	b = appendScoreSets(b, e.Labels)
 	for _, s := range slices.Concat(e.Scores, e.Labels) {
-		b = append(binary.AppendUvarint(b, uint64(len(s.View))), s.View...)
+		b = appendText(b, s.View)
 		b = binary.BigEndian.AppendUint64(b, math.Float64bits(s.Gap))
 		b = binary.AppendUvarint(b, uint64(len(s.Positions)))
 		for _, column := range s.Positions {
@@ -168,6 +177,7 @@ func (e *Evidence) appendScores(b []byte) []byte {
 	return b
 }
 
+// hasScoreDetails reports whether the encoding needs its last section, for labels, views and positions.
 func (e *Evidence) hasScoreDetails() bool {
 	return len(e.Labels) > 0 || slices.ContainsFunc(e.Scores, func(s SampleScores) bool {
 		return len(s.Positions) > 0 || s.View != ""
@@ -178,7 +188,7 @@ func appendScoreSets(b []byte, sets []SampleScores) []byte {
 	b = binary.AppendUvarint(b, uint64(len(sets)))
 	for i := range sets {
 		s := &sets[i]
-		b = append(binary.AppendUvarint(b, uint64(len(s.Model))), s.Model...)
+		b = appendText(b, s.Model)
 		b = append(b, s.Age)
 		for _, n := range []int64{s.Scored, s.Unscored, s.Withdrawn, int64(len(s.Codes)), int64(len(s.Values))} {
 			b = binary.AppendUvarint(b, uint64(n))
@@ -197,6 +207,7 @@ func appendScoreSets(b []byte, sets []SampleScores) []byte {
 	return b
 }
 
+// readScores is the inverse of appendScores. It rejects an empty section, which appendScores would have omitted.
 func (d *evidenceDecoder) readScores(e *Evidence) {
 	if len(d.rest) == 0 {
 		return
@@ -217,9 +228,7 @@ func (d *evidenceDecoder) readScores(e *Evidence) {
 }
 
 func (d *evidenceDecoder) readScoreDetails(s *SampleScores) {
-	n := d.count(math.MaxInt32, 1)
-	s.View = string(d.rest[:n])
-	d.rest = d.rest[n:]
+	s.View = d.text()
 	s.Gap = d.float()
 
 	columns := int(d.uvarint(space.MaxFactors))
@@ -236,9 +245,7 @@ func (d *evidenceDecoder) readScoreDetails(s *SampleScores) {
 func (d *evidenceDecoder) readScoreSets() (sets []SampleScores) {
 	for range d.count(maxScoreSets, 7) {
 		var s SampleScores
-		n := d.count(math.MaxInt32, 1)
-		s.Model = string(d.rest[:n])
-		d.rest = d.rest[n:]
+		s.Model = d.text()
 		s.Age = d.byte(math.MaxUint8)
 		for _, n := range []*int64{&s.Scored, &s.Unscored, &s.Withdrawn} {
 			*n = int64(d.uvarint(MaxTotalRows))

@@ -10,12 +10,22 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file tests the counted slices and selects the failing ones; Cover is its entry point.
+//
+// A slice is a conjunction of predicates, such as weather=fog ∧ light=low, and its order is their number. A slice
+// with more predicates is narrower. A run is a predicate that spans adjacent levels. A slice's excess is its failures
+// minus those expected at the overall rate. Many slices are tested at once, so significance is controlled by the false
+// discovery rate (FDR).
+
 // Cell holds the counts of one slice and the result of testing it against the failure rate of the remaining rows.
 type Cell struct {
 	Slice space.Slice
-	// rows is the raw row count. N is the effective sample size under importance weights, and K the failures
-	// among those N. skew is the discounted row count divided by N; it is 1 if all weights are equal.
-	rows, N, K, skew float64
+	// rows is the raw row count.
+	rows float64
+	// N is the effective sample size under importance weights, and K the failures among those N.
+	N, K float64
+	// skew is the discounted row count divided by N; it is 1 if all weights are equal.
+	skew float64
 	// Effective is the effective sample size after also allowing for groups. design is the design effect: the
 	// variance of K relative to that of N independent failures, estimated over all groups before the cell is
 	// tested. adjustedDesign is the design effect as re-estimated by the test.
@@ -47,21 +57,21 @@ func (c *Cell) Excess(rate float64) float64 { return c.K - c.N*rate }
 // It never tests a slice against wider or narrower ones. That would cost more in statistical power than
 // redundant findings cost in samples, and removing rows eliminates the redundancy anyway.
 //
-// If t.shrinks is set, Cover ranks cells after empirical Bayes shrinkage of their rates. That favours wider
+// If sc.shrinks is set, Cover ranks cells after empirical Bayes shrinkage of their rates. That favours wider
 // slices, which replicate on new rows, as surveys require. Decisions use the raw z-score, because it finds
 // small slices that fail badly, and samples of those help a model most.
 //
 // If onFirstPass is not nil, Cover calls it once with the overall failure rate and the number of testable cells of
 // each order.
-func (t *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, tested []int)) (found []Cell) {
+func (sc *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, tested []int)) (found []Cell) {
 	var prior *statistics.Prior
-	for len(found) < t.Settings.Slices {
-		rate, _ := t.Rate()
+	for len(found) < sc.Settings.Slices {
+		rate, _ := sc.Rate()
 		if rate <= 0 || rate >= 1 {
 			break
 		}
 
-		significant, tested := t.Significant(rate, len(found))
+		significant, tested := sc.Significant(rate, len(found))
 		if onFirstPass != nil {
 			onFirstPass(rate, tested)
 			onFirstPass = nil
@@ -69,30 +79,31 @@ func (t *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, tes
 		if len(significant) == 0 {
 			break
 		}
-		if t.shrinks {
-			prior = t.fitPrior(rate, len(found), prior)
+		if sc.shrinks {
+			prior = sc.fitPrior(rate, len(found), prior)
 		}
 
 		// Start from the best cell, and adjust its slice: drop predicates, add predicates, extend its runs, and finally
 		// prefer a nearly identical slice of an earlier round.
-		best := t.best(significant, prior)
-		if t.Widens && t.grouped {
-			best = widen(best, significant, rate, t.Settings.Descent)
+		best := sc.best(significant, prior)
+		if sc.Widens && sc.grouped {
+			best = widen(best, significant, rate, sc.Settings.Descent)
 		}
 
-		best = t.growRuns(
-			descend(preferSingleLevels(best, significant), significant, rate, t.Settings.Descent, rule), rate)
+		best = preferSingleLevels(best, significant)
+		best = descend(best, significant, rate, sc.Settings.Descent, rule)
+		best = sc.growRuns(best, rate)
 		if prior != nil {
-			best = t.deepen(best, significant, rate, rule)
+			best = sc.deepen(best, significant, rate, rule)
 		}
 
-		best = t.preferRemembered(best, t.Remembered, rate)
+		best = sc.preferRemembered(best, sc.Remembered, rate)
 		if prior != nil {
 			best.prior = prior
 			best.expected, best.variance = prior.Expect(best.K/best.adjustedDesign, best.N/best.adjustedDesign)
 		}
 		found = append(found, best)
-		t.Remove(best.Slice)
+		sc.Remove(best.Slice)
 	}
 
 	return found
@@ -108,8 +119,14 @@ func widen(c Cell, significant []Cell, rate, fraction float64) Cell {
 	widest := c
 	for i := range significant {
 		parent := &significant[i]
-		if len(parent.Slice) < len(c.Slice) && c.Within(parent.Slice) && keepsRuns(c.Slice, parent.Slice) &&
-			c.Excess(rate) < fraction*parent.Excess(rate) && parent.Excess(rate) > widest.Excess(rate) {
+		dropsPredicates := len(parent.Slice) < len(c.Slice) && c.Within(parent.Slice) &&
+			keepsRuns(c.Slice, parent.Slice)
+		if !dropsPredicates {
+			continue
+		}
+
+		excess := parent.Excess(rate)
+		if c.Excess(rate) < fraction*excess && excess > widest.Excess(rate) {
 			widest = *parent
 		}
 	}
@@ -132,9 +149,10 @@ func descend(c Cell, significant []Cell, rate, fraction float64, rule DescentRul
 		next := -1
 		for i := range significant {
 			child := &significant[i]
-			// The child must add predicates but no run, keep enough of the excess, and satisfy the rule.
-			if len(child.Slice) <= len(c.Slice) || !child.Within(c.Slice) || !narrows(child.Slice, c.Slice) ||
-				child.Excess(rate) < minExcess || (rule != nil && !rule(&c, child, rate)) {
+			if !child.refines(&c) || child.Excess(rate) < minExcess {
+				continue
+			}
+			if rule != nil && !rule(&c, child, rate) {
 				continue
 			}
 			if next < 0 || child.Excess(rate) > significant[next].Excess(rate) {
@@ -149,6 +167,11 @@ func descend(c Cell, significant []Cell, rate, fraction float64, rule DescentRul
 	}
 }
 
+// refines reports whether the cell adds predicates to the slice of parent, but no run.
+func (c *Cell) refines(parent *Cell) bool {
+	return len(c.Slice) > len(parent.Slice) && c.Within(parent.Slice) && narrows(c.Slice, parent.Slice)
+}
+
 // Within reports whether the cell's slice equals the given slice or lies inside it.
 func (c *Cell) Within(slice space.Slice) bool { return c.Slice.Within(slice) }
 
@@ -158,31 +181,31 @@ func (c *Cell) Within(slice space.Slice) bool { return c.Slice.Within(slice) }
 //
 // The slices already found count as discoveries, because the false discovery rate applies to the whole list
 // of findings, which grows as the search continues. Ignoring them would lose power.
-func (t *SliceCounts) Significant(rate float64, numFound int) (out []Cell, tested []int) {
+func (sc *SliceCounts) Significant(rate float64, numFound int) (out []Cell, tested []int) {
 	var hits []promisingCell
 	var withRuns []Cell
 	tests := 0
 	runTests := 0
-	minRows := make([]float64, t.Settings.Order)
+	minRows := make([]float64, sc.Settings.Order)
 
 	// Collect the promising cells of each order, and count the tests.
 	for order := range minRows {
-		found, numTests, rows := t.testable(order+1, rate)
-		runs, numRunTests := t.testableRuns(order+1, rate)
+		found, numTests, rows := sc.testable(order+1, rate)
+		runs, numRunTests := sc.testableRuns(order+1, rate)
 		hits = append(hits, found...)
 		withRuns = append(withRuns, runs...)
 		tested = append(tested, numTests+numRunTests)
-		tests = tests + numTests
-		runTests = runTests + numRunTests
+		tests += numTests
+		runTests += numRunTests
 		minRows[order] = rows
 	}
 
 	// Compute exact p-values only for the cells that may matter.
 	var candidates []Cell
-	for _, h := range t.pruneHits(hits, tests, numFound+len(withRuns)) {
-		c := t.cell(h.table, h.cell)
-		t.test(&c, rate)
-		if c.Z >= t.Settings.MinimumZ && c.N/c.design >= minRows[h.table.order-1] {
+	for _, h := range sc.pruneHits(hits, tests, numFound+len(withRuns)) {
+		c := sc.cell(h.table, h.cell)
+		sc.test(&c, rate)
+		if c.Z >= sc.Settings.MinimumZ && c.N/c.design >= minRows[h.table.order-1] {
 			candidates = append(candidates, c)
 		}
 	}
@@ -193,9 +216,10 @@ func (t *SliceCounts) Significant(rate float64, numFound int) (out []Cell, teste
 		candidates = weightedBenjaminiHochberg(candidates, withRuns, tests, runTests, numFound)
 	}
 
+	// Decode the slices of the significant cells only.
 	for _, c := range candidates {
-		if c.Q <= t.Settings.FalseDiscovery {
-			c.Slice = t.Slice(&c)
+		if c.Q <= sc.Settings.FalseDiscovery {
+			c.Slice = sc.Slice(&c)
 			out = append(out, c)
 		}
 	}
@@ -216,17 +240,22 @@ type promisingCell struct {
 // of at most p and a slices were already found. Cells with larger p-values play no part. A binomial tail is
 // never below the normal tail at the same z-score, so r is at most the number of cells that reach the z-score
 // of p.
-func (t *SliceCounts) pruneHits(hits []promisingCell, tests, numFound int) []promisingCell {
-	for t.unweighted() && !t.graded {
+func (sc *SliceCounts) pruneHits(hits []promisingCell, tests, numFound int) []promisingCell {
+	if !sc.unweighted() || sc.graded {
+		return hits // the bound holds only for binomial counts
+	}
+
+	// Dropping cells lowers r and so tightens the bound. Repeat until no cell is dropped.
+	for {
 		// The factor 2 is a generous margin for rounding error.
-		p := 2 * t.Settings.FalseDiscovery * float64(len(hits)+numFound) / float64(max(tests, 1))
-		if p >= .5 {
+		maxP := 2 * sc.Settings.FalseDiscovery * float64(len(hits)+numFound) / float64(max(tests, 1))
+		if maxP >= .5 {
 			break
 		}
-		z := statistics.NormalQuantile(p)
-		n := len(hits)
-		hits = slices.DeleteFunc(hits, func(h promisingCell) bool { return h.z < z })
-		if len(hits) == n {
+		minZ := statistics.NormalQuantile(maxP)
+		before := len(hits)
+		hits = slices.DeleteFunc(hits, func(h promisingCell) bool { return h.z < minZ })
+		if len(hits) == before {
 			break
 		}
 	}
@@ -235,26 +264,26 @@ func (t *SliceCounts) pruneHits(hits []promisingCell, tests, numFound int) []pro
 
 // testable returns the promising cells of an order and the number of cells with enough rows to reach
 // significance. minRows is the number of rows required.
-func (t *SliceCounts) testable(order int, rate float64) (hits []promisingCell, tests int, minRows float64) {
-	hits, counts := t.scan(order, rate)
+func (sc *SliceCounts) testable(order int, rate float64) (hits []promisingCell, tests int, minRows float64) {
+	hits, counts := sc.scan(order, rate)
 	// The p-value of n rows is at least rate^n. If even that misses the strictest threshold, the cell is
 	// neither tested nor counted as a test.
-	minRows = math.Log(t.Settings.FalseDiscovery/float64(max(lists.Sum(counts), 1))) / math.Log(rate)
-	if minRows > t.Settings.MinimumSupport/t.dispersion {
-		tables := t.count(order)
-		t.executor.run(len(tables), func(i int) { counts[i] = t.countLarge(tables[i], minRows) })
+	minRows = math.Log(sc.Settings.FalseDiscovery/float64(max(lists.Sum(counts), 1))) / math.Log(rate)
+	if minRows > sc.Settings.MinimumSupport/sc.dispersion {
+		tables := sc.count(order)
+		sc.executor.run(len(tables), func(i int) { counts[i] = sc.countLarge(tables[i], minRows) })
 	}
 	return hits, lists.Sum(counts), minRows
 }
 
 // TestCells tests the cells of an order. It returns those that reach the minimum z-score, and the number that
 // have the minimum support.
-func (t *SliceCounts) TestCells(order int, rate float64) (found []Cell, supported int) {
-	hits, counts := t.scan(order, rate)
+func (sc *SliceCounts) TestCells(order int, rate float64) (found []Cell, supported int) {
+	hits, counts := sc.scan(order, rate)
 	for _, h := range hits {
-		c := t.cell(h.table, h.cell)
-		t.test(&c, rate)
-		if c.Z >= t.Settings.MinimumZ {
+		c := sc.cell(h.table, h.cell)
+		sc.test(&c, rate)
+		if c.Z >= sc.Settings.MinimumZ {
 			found = append(found, c)
 		}
 	}
@@ -262,26 +291,26 @@ func (t *SliceCounts) TestCells(order int, rate float64) (found []Cell, supporte
 }
 
 // scan returns the promising cells of an order and, per table, the number of cells with the minimum support.
-func (t *SliceCounts) scan(order int, rate float64) (hits []promisingCell, supported []int) {
-	tables := t.count(order)
+func (sc *SliceCounts) scan(order int, rate float64) (hits []promisingCell, supported []int) {
+	tables := sc.count(order)
 	found := make([][]promisingCell, len(tables))
 	supported = make([]int, len(tables))
-	scanTable := func(i int) { found[i], supported[i] = t.promisingCells(tables[i], rate) }
-	if t.unweighted() {
-		s := t.newScoreFilter(rate)
+	scanTable := func(i int) { found[i], supported[i] = sc.promisingCells(tables[i], rate) }
+	if sc.unweighted() {
+		s := sc.newScoreFilter(rate)
 		scanTable = func(i int) { found[i], supported[i] = s.hits(tables[i]) }
 	}
-	t.executor.run(len(tables), scanTable)
+	sc.executor.run(len(tables), scanTable)
 	return slices.Concat(found...), supported
 }
 
 // promisingCells returns the cells of a table that reach the minimum z-score, and the number with the minimum support.
-func (t *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []promisingCell, supported int) {
+func (sc *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []promisingCell, supported int) {
 	for i := range table.keys {
-		if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport {
+		if c := sc.cell(table, i); c.Effective >= sc.Settings.MinimumSupport {
 			supported++
-			t.score(&c, rate)
-			if c.Z >= t.Settings.MinimumZ {
+			sc.score(&c, rate)
+			if c.Z >= sc.Settings.MinimumZ {
 				hits = append(hits, promisingCell{table, i, c.Z})
 			}
 		}
@@ -290,11 +319,11 @@ func (t *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []pro
 }
 
 // countLarge counts the cells of a table that have the minimum support and an effective size of minRows or more.
-func (t *SliceCounts) countLarge(table *cellTable, minRows float64) (n int) {
-	if t.unweighted() {
+func (sc *SliceCounts) countLarge(table *cellTable, minRows float64) (n int) {
+	if sc.unweighted() {
 		for i := range table.keys {
 			rows := float64(table.sums[table.position(i)] >> rowShift)
-			if rows >= t.Settings.MinimumSupport && rows/t.dispersion >= minRows {
+			if rows >= sc.Settings.MinimumSupport && rows/sc.dispersion >= minRows {
 				n++
 			}
 		}
@@ -302,7 +331,7 @@ func (t *SliceCounts) countLarge(table *cellTable, minRows float64) (n int) {
 	}
 
 	for i := range table.keys {
-		if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport && c.N/c.design >= minRows {
+		if c := sc.cell(table, i); c.Effective >= sc.Settings.MinimumSupport && c.N/c.design >= minRows {
 			n++
 		}
 	}

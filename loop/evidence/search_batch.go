@@ -7,8 +7,14 @@ import (
 	"hone/loop/space"
 )
 
-// This file converts the search's input to the form that counting reads: integer lanes and dictionary-encoded places,
-// in columns. See the package's terms for line, lane and place.
+// This file converts the input of the slice search to the integer columns that counting reads.
+//
+//   - A line is one entry of the input: one or more identical rows. A batch is the lines that were added together.
+//   - A stratum is a set of rows that were drawn together, and whose sums are kept apart from the others.
+//   - A lane is a fixed-point sum, such as the weight of a slice's rows. Each line has a term for each lane, so
+//     counting a slice is integer addition. A stratum has four lanes (rows, weight, errors, squared weight) or, if its
+//     rows have equal weights, a single packed lane: rows<<rowShift | errors.
+//   - A place is a level of a factor, dictionary-encoded.
 
 // lineBatch holds lines in the columnar form used for counting, sorted by stratum.
 type lineBatch struct {
@@ -56,31 +62,44 @@ func (batch *lineBatch) inputIndex(i int) int {
 	return int(batch.order[i])
 }
 
+// stratumAt returns the stratum of the line at position i in the batch.
+func (batch *lineBatch) stratumAt(i uint32) int {
+	return batch.lines.stratumOf(batch.inputIndex(int(i)))
+}
+
+// extendRanges adds the line at position i, which must follow the lines added before, to the ranges.
+func (batch *lineBatch) extendRanges(stratum, i int) {
+	if n := len(batch.ranges); n == 0 || batch.ranges[n-1].stratum != stratum {
+		batch.ranges = append(batch.ranges, lineRange{stratum: stratum, from: i})
+	}
+	batch.ranges[len(batch.ranges)-1].to = i + 1
+}
+
 // newBatch sorts lines by stratum and converts their counts to lanes.
-func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
-	batch := &lineBatch{lines: l}
-	n := len(l.errors)
-	if !slices.IsSorted(l.stratum) {
+func (sc *SliceCounts) newBatch(input *WeightedLines) *lineBatch {
+	batch := &lineBatch{lines: input}
+	n := len(input.errors)
+	if !slices.IsSorted(input.stratum) {
 		batch.order = make([]uint32, n)
 		for i := range batch.order {
 			batch.order[i] = uint32(i)
 		}
 		slices.SortStableFunc(batch.order, func(a, b uint32) int {
-			return l.stratumOf(int(a)) - l.stratumOf(int(b))
+			return input.stratumOf(int(a)) - input.stratumOf(int(b))
 		})
 	}
 
-	batch.group = l.group
-	if l.group != nil && batch.order != nil {
+	batch.group = input.group
+	if input.group != nil && batch.order != nil {
 		batch.group = make([]uint32, n)
-		for at, line := range batch.order {
-			batch.group[at] = l.group[line]
+		for position, line := range batch.order {
+			batch.group[position] = input.group[line]
 		}
 	}
 
 	// One lane suffices unless some stratum is not packed.
 	batch.lanes = make([][]uint64, 1, laneCount)
-	for _, layout := range t.strata {
+	for _, layout := range sc.strata {
 		if !layout.packed {
 			batch.lanes = batch.lanes[:laneCount]
 		}
@@ -90,26 +109,23 @@ func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
 		batch.lanes[i] = make([]uint64, n)
 	}
 
-	if t.graded {
+	if sc.graded {
 		batch.squaredErrors = make([]uint64, n)
 	}
 
 	// Fill in the lanes, and record the range of each stratum.
-	for at := range n {
-		i := batch.inputIndex(at)
-		s := l.stratumOf(i)
-		if t.strata[s].discount <= 0 {
+	for position := range n {
+		i := batch.inputIndex(position)
+		stratum := input.stratumOf(i)
+		if sc.strata[stratum].discount <= 0 {
 			continue
 		}
-		if r := len(batch.ranges); r == 0 || batch.ranges[r-1].stratum != s {
-			batch.ranges = append(batch.ranges, lineRange{stratum: s, from: at})
-		}
 
-		batch.ranges[len(batch.ranges)-1].to = at + 1
-		if rows, w := l.rowsAndWeight(i); rows > 0 {
-			batch.setLanes(t, at, &t.strata[s], rows, w, l.errors[i])
-			if t.graded {
-				batch.squaredErrors[at] = batch.squaredErrorsOf(t, i, s, w)
+		batch.extendRanges(stratum, position)
+		if rows, weight := input.rowsAndWeight(i); rows > 0 {
+			batch.setLanes(sc, position, &sc.strata[stratum], rows, weight, input.errors[i])
+			if sc.graded {
+				batch.squaredErrors[position] = batch.squaredErrorsOf(sc, i, stratum, weight)
 			}
 		}
 	}
@@ -118,54 +134,56 @@ func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
 }
 
 // squaredErrorsOf returns the sum of a line's squared errors in fixed-point units.
-func (batch *lineBatch) squaredErrorsOf(t *SliceCounts, line, stratum int, weight float64) uint64 {
-	return uint64(math.Round(batch.lines.squares[line] * t.strata[stratum].unitOfErrors(t, weight)))
+func (batch *lineBatch) squaredErrorsOf(sc *SliceCounts, line, stratum int, weight float64) uint64 {
+	return uint64(math.Round(batch.lines.squares[line] * sc.strata[stratum].unitOfErrors(sc, weight)))
 }
 
 // unitOfErrors returns the amount that an error of 1 adds to a lane, for a row with the given weight.
-func (layout *stratumLanes) unitOfErrors(t *SliceCounts, weight float64) float64 {
+func (layout *stratumLanes) unitOfErrors(sc *SliceCounts, weight float64) float64 {
 	if layout.packed {
-		return t.unit
+		return sc.unit
 	}
 	return layout.unit * weight
 }
 
 // setLanes writes the lanes of a line.
-func (batch *lineBatch) setLanes(t *SliceCounts, at int, layout *stratumLanes, rows, weight, errors float64) {
-	units := layout.unitOfErrors(t, weight)
+func (batch *lineBatch) setLanes(sc *SliceCounts, position int, layout *stratumLanes, rows, weight, errors float64) {
+	units := layout.unitOfErrors(sc, weight)
 	if layout.packed {
-		batch.lanes[0][at] = uint64(rows)<<rowShift | uint64(math.Round(errors*units))
+		batch.lanes[0][position] = uint64(rows)<<rowShift | uint64(math.Round(errors*units))
 		return
 	}
-	batch.lanes[laneRows][at] = uint64(rows)
-	batch.lanes[laneWeight][at] = max(1, uint64(math.Round(rows*units)))
-	batch.lanes[laneErrors][at] = uint64(math.Round(errors * units))
-	batch.lanes[laneSquare][at] = max(1, uint64(math.Round(rows*weight*weight*layout.squareUnit)))
+
+	// A line with rows has a weight of at least one unit, so that no cell divides by zero.
+	batch.lanes[laneRows][position] = uint64(rows)
+	batch.lanes[laneWeight][position] = max(1, uint64(math.Round(rows*units)))
+	batch.lanes[laneErrors][position] = uint64(math.Round(errors * units))
+	batch.lanes[laneSquare][position] = max(1, uint64(math.Round(rows*weight*weight*layout.squareUnit)))
 }
 
 // lanesOf returns the lanes that a stratum uses.
-func (t *SliceCounts) lanesOf(batch *lineBatch, stratum int) [][]uint64 {
-	if t.strata[stratum].packed {
+func (sc *SliceCounts) lanesOf(batch *lineBatch, stratum int) [][]uint64 {
+	if sc.strata[stratum].packed {
 		return batch.lanes[:1]
 	}
 	return batch.lanes
 }
 
 // rowsOf returns the number of remaining rows in the batch's i-th line.
-func (t *SliceCounts) rowsOf(batch *lineBatch, i int) uint64 {
-	return batch.lanes[laneRows][i] >> t.rowCountShift(batch.lines.stratumOf(batch.inputIndex(i)))
+func (sc *SliceCounts) rowsOf(batch *lineBatch, i int) uint64 {
+	return batch.lanes[laneRows][i] >> sc.rowCountShift(batch.lines.stratumOf(batch.inputIndex(i)))
 }
 
 // rowCountShift returns the bit offset of the row count in a stratum's first lane.
-func (t *SliceCounts) rowCountShift(stratum int) int {
-	if t.strata[stratum].packed {
+func (sc *SliceCounts) rowCountShift(stratum int) int {
+	if sc.strata[stratum].packed {
 		return rowShift
 	}
 	return 0
 }
 
 // gather copies the given lines into a new batch, for memory locality when they are used repeatedly.
-func (t *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
+func (sc *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
 	compact := &lineBatch{
 		lines:  batch.lines,
 		lanes:  make([][]uint64, len(batch.lanes)),
@@ -177,7 +195,7 @@ func (t *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
 	}
 
 	compact.copyLanes(batch, lines)
-	t.executor.run(len(batch.places), func(f int) {
+	sc.executor.run(len(batch.places), func(f int) {
 		if batch.places[f] != nil {
 			compact.places[f] = make([]uint16, len(lines))
 			for i, line := range lines {
@@ -187,11 +205,7 @@ func (t *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
 	})
 
 	for i, line := range lines {
-		s := batch.lines.stratumOf(batch.inputIndex(int(line)))
-		if r := len(compact.ranges); r == 0 || compact.ranges[r-1].stratum != s {
-			compact.ranges = append(compact.ranges, lineRange{stratum: s, from: i})
-		}
-		compact.ranges[len(compact.ranges)-1].to = i + 1
+		compact.extendRanges(batch.stratumAt(line), i)
 	}
 	return compact
 }
@@ -216,11 +230,12 @@ func (batch *lineBatch) linesInSlice(slice space.Slice, executor Executor) []uin
 		to := min(batch.len(), (chunk+1)*scanChunkLines)
 		if batch.order == nil && len(slice) > 0 {
 			found[chunk] = linesInSlice(batch.lines.codes, slice, from, to)
-		} else {
-			for i := from; i < to; i++ {
-				if lineInSlice(batch.lines.codes, slice, batch.inputIndex(i)) {
-					found[chunk] = append(found[chunk], uint32(i))
-				}
+			return
+		}
+
+		for i := from; i < to; i++ {
+			if lineInSlice(batch.lines.codes, slice, batch.inputIndex(i)) {
+				found[chunk] = append(found[chunk], uint32(i))
 			}
 		}
 	})

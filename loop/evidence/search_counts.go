@@ -23,13 +23,18 @@ type SliceCounts struct {
 	Settings Search
 	space    *space.Space
 	executor Executor
-	strata   []stratumLanes
+
+	// strata locates the lanes of each stratum within a cell.
+	strata []stratumLanes
 	// lanes is the number of sums per cell.
 	lanes int
 	// graded is set if errors may lie between 0 and 1, and grouped if rows belong to groups.
 	graded, grouped bool
 	// unit is the amount that an error of 1 adds to a packed lane.
 	unit float64
+
+	// The input. A line is one or more identical rows, and a batch holds lines in columns (search_batch.go).
+
 	// batches holds the counted lines: the initial batch, and one for each call of add.
 	batches []*lineBatch
 	// linesByGroup lists the lines sorted by group, if they have groups. groupTerms is at most one batch,
@@ -45,6 +50,9 @@ type SliceCounts struct {
 	// total holds the sum of each lane over the remaining rows, and squaredErrors their sum of squared errors per
 	// stratum.
 	total, squaredErrors []uint64
+
+	// The counts. A table holds the cells of all slices over one set of factors (search_table.go).
+
 	// levels lists, per factor, the levels frequent enough to be counted. unknown is set for a factor if some
 	// line has no level of it.
 	levels  [][]int
@@ -54,19 +62,24 @@ type SliceCounts struct {
 	// tables holds the counted tables by order: one-factor tables first, then two-factor tables, and so on.
 	tables [][]*cellTable
 	root   *cellTable
-	// runs counts slices with runs of levels; it is built on first use. Remembered lists the slices that
-	// damping tracks, which the search prefers to nearly identical ones.
-	runs       *runCounts
+
+	// runs counts slices with runs of adjacent levels; it is built on first use.
+	runs *runCounts
+
+	// Options of Cover.
+
+	// Remembered lists slices of earlier rounds, which the search prefers to nearly identical ones.
 	Remembered []space.Slice
 	// shrinks makes the search rank slices by their posterior (shrunk) rate.
 	shrinks bool
 	// Widens makes a search of grouped rows prefer a wider slice: see widen.
 	Widens bool
-	// removed lists the removed lines, and restorable is set if they will be restored. cachedLines holds the
-	// lines of the slices that the previous search removed, because the next search usually finds the same
-	// slices; nextCachedLines collects them during the current search.
-	removed                      []removedLines
-	restorable                   bool
+
+	// removed lists the lines that Remove has subtracted, and restorable is set if they will be restored.
+	removed    []removedLines
+	restorable bool
+	// cachedLines holds the lines of the slices that the previous search removed, because the next search usually finds
+	// the same slices. nextCachedLines collects them during the current search.
 	cachedLines, nextCachedLines []*sliceLines
 
 	// Rate computes these over the remaining rows: their number, the variance of an error relative to the Bernoulli
@@ -94,11 +107,14 @@ const (
 	laneCount
 )
 
-// rowShift is the bit of a packed lane at which rows begin; errors lie below it.
-const rowShift = 40
-
-// The capacity of a packed lane in rows, and the fixed-point scale of a loss in it.
+// A packed lane is rows<<rowShift | errors. errorMask selects the bits below rowShift.
 const (
+	rowShift  = 40
+	errorMask = 1<<rowShift - 1
+)
+
+const (
+	// maxSurveyRows is the capacity of a packed lane in rows, and lossUnits the fixed-point scale of a loss in it.
 	maxSurveyRows = 1<<(64-rowShift) - 1
 	lossUnits     = 1 << (rowShift - 24)
 	// minSliceGroups is the minimum number of groups in a slice. With fewer, one bad group looks like a bad slice.
@@ -110,21 +126,21 @@ const (
 
 // CountSlices prepares the lines for counting; tables are counted lazily. It lowers the order in the settings
 // if searching that order would take too long.
-func CountSlices(space *space.Space, settings Search, l *WeightedLines, executor Executor) *SliceCounts {
-	t := &SliceCounts{
+func CountSlices(space *space.Space, settings Search, input *WeightedLines, executor Executor) *SliceCounts {
+	sc := &SliceCounts{
 		Settings:   settings,
 		space:      space,
 		executor:   executor,
 		dispersion: 1,
 		unit:       1,
-		graded:     l.squares != nil,
-		grouped:    l.group != nil,
+		graded:     input.squares != nil,
+		grouped:    input.group != nil,
 	}
-	if t.graded {
-		t.unit = lossUnits
+	if sc.graded {
+		sc.unit = lossUnits
 	}
 
-	discounts := l.discount
+	discounts := input.discount
 	if discounts == nil {
 		discounts = []float64{1}
 	}
@@ -132,50 +148,50 @@ func CountSlices(space *space.Space, settings Search, l *WeightedLines, executor
 	// Sum each stratum. It can be packed if all its rows have the same weight, and are few enough.
 	type stratumTotals struct{ rows, weight, square, firstWeight float64 }
 	totals := make([]stratumTotals, len(discounts))
-	for s, d := range discounts {
-		t.strata = append(t.strata, stratumLanes{discount: d, packed: true})
+	for s, discount := range discounts {
+		sc.strata = append(sc.strata, stratumLanes{discount: discount, packed: true})
 		totals[s].firstWeight = math.NaN()
 	}
 
-	for i := range l.errors {
-		if rows, w := l.rowsAndWeight(i); rows > 0 {
-			s := l.stratumOf(i)
-			e := &totals[s]
-			if math.IsNaN(e.firstWeight) {
-				e.firstWeight = w
+	for i := range input.errors {
+		if rows, w := input.rowsAndWeight(i); rows > 0 {
+			s := input.stratumOf(i)
+			total := &totals[s]
+			if math.IsNaN(total.firstWeight) {
+				total.firstWeight = w
 			}
-			t.strata[s].packed = t.strata[s].packed && w == e.firstWeight
-			e.rows = e.rows + rows
-			e.weight = e.weight + rows*w
-			e.square = e.square + rows*w*w
+			sc.strata[s].packed = sc.strata[s].packed && w == total.firstWeight
+			total.rows += rows
+			total.weight += rows * w
+			total.square += rows * w * w
 		}
 	}
 
 	// Assign each stratum its lanes, with the finest fixed-point scales at which its sums cannot overflow.
-	for s := range t.strata {
-		layout := &t.strata[s]
+	for s := range sc.strata {
+		layout := &sc.strata[s]
 		layout.packed = layout.packed && totals[s].rows <= maxSurveyRows
-		layout.lane = t.lanes
+		layout.lane = sc.lanes
 		layout.unit = fixedPointScale(totals[s].weight)
 		layout.squareUnit = fixedPointScale(totals[s].square)
-		t.lanes++
+		sc.lanes++
 		if !layout.packed {
-			t.lanes += laneCount - 1
+			sc.lanes += laneCount - 1
 		}
 	}
 
-	t.total = make([]uint64, t.lanes)
-	t.squaredErrors = make([]uint64, len(t.strata))
-	t.batches = []*lineBatch{t.newBatch(l)}
-	t.addToTotals(t.batches[0])
-	if t.grouped {
-		t.linesByGroup = t.batches[0].byGroup()
+	sc.total = make([]uint64, sc.lanes)
+	sc.squaredErrors = make([]uint64, len(sc.strata))
+	sc.batches = []*lineBatch{sc.newBatch(input)}
+	sc.addToTotals(sc.batches[0])
+	if sc.grouped {
+		sc.linesByGroup = sc.batches[0].byGroup()
 	}
 
-	for t.Settings.Order > 1 && !t.searchable(t.Settings.Order) {
-		t.Settings.Order--
+	for sc.Settings.Order > 1 && !sc.searchable(sc.Settings.Order) {
+		sc.Settings.Order--
 	}
-	return t
+	return sc
 }
 
 // fixedPointScale returns the largest power-of-two scale at which sum stays below 2^62.
@@ -185,54 +201,58 @@ func fixedPointScale(sum float64) float64 {
 }
 
 // addToTotals adds a batch to the totals.
-func (t *SliceCounts) addToTotals(batch *lineBatch) {
+func (sc *SliceCounts) addToTotals(batch *lineBatch) {
 	for _, r := range batch.ranges {
-		for lane, values := range t.lanesOf(batch, r.stratum) {
+		for lane, values := range sc.lanesOf(batch, r.stratum) {
 			for _, v := range values[r.from:r.to] {
-				t.total[t.strata[r.stratum].lane+lane] += v
+				sc.total[sc.strata[r.stratum].lane+lane] += v
 			}
 		}
-		if t.graded {
+		if sc.graded {
 			for _, v := range batch.squaredErrors[r.from:r.to] {
-				t.squaredErrors[r.stratum] += v
+				sc.squaredErrors[r.stratum] += v
 			}
 		}
 	}
 }
 
 // decodeStratum decodes a stratum's row count and weighted sums from the lanes of a cell, or from the totals.
-func (t *SliceCounts) decodeStratum(lanes []uint64, s int) (rows float64, sums Stratum) {
-	layout := &t.strata[s]
-	v := lanes[layout.lane]
+func (sc *SliceCounts) decodeStratum(lanes []uint64, s int) (rows float64, sums Stratum) {
+	layout := &sc.strata[s]
+	first := lanes[layout.lane]
 	if layout.packed {
-		n := float64(v >> rowShift)
-		return n, Stratum{n, float64(v&(1<<rowShift-1)) / t.unit, n}
+		// Equal weights cancel out, so each row counts as 1.
+		rows = float64(first >> rowShift)
+		return rows, Stratum{Weight: rows, Fails: float64(first&errorMask) / sc.unit, Squares: rows}
 	}
-	return float64(v), Stratum{float64(lanes[layout.lane+laneWeight]) / layout.unit,
-		float64(lanes[layout.lane+laneErrors]) / layout.unit,
-		float64(lanes[layout.lane+laneSquare]) / layout.squareUnit}
+
+	return float64(first), Stratum{
+		Weight:  float64(lanes[layout.lane+laneWeight]) / layout.unit,
+		Fails:   float64(lanes[layout.lane+laneErrors]) / layout.unit,
+		Squares: float64(lanes[layout.lane+laneSquare]) / layout.squareUnit,
+	}
 }
 
 // Rate returns the failure rate and the effective sample size of the remaining rows. It also updates the
 // variance estimates, which tests use until the next call.
-func (t *SliceCounts) Rate() (rate, effectiveRows float64) {
+func (sc *SliceCounts) Rate() (rate, effectiveRows float64) {
 	errors := 0.0
 	squares := 0.0
 
 	// scale converts a weight of 1 to effective rows, per stratum.
-	scale := make([]float64, len(t.strata))
-	t.rows = 0
-	for s := range t.strata {
-		rows, sums := t.decodeStratum(t.total, s)
+	scale := make([]float64, len(sc.strata))
+	sc.rows = 0
+	for stratum := range sc.strata {
+		rows, sums := sc.decodeStratum(sc.total, stratum)
 		if rows == 0 {
 			continue
 		}
-		n, k := sums.effectiveCounts(t.strata[s].discount)
-		t.rows = t.rows + rows
-		effectiveRows = effectiveRows + n
-		errors = errors + k
-		scale[s] = n / sums.Weight
-		squares += scale[s] * float64(t.squaredErrors[s]) / t.strata[s].unitOfErrors(t, 1)
+		n, k := sums.effectiveCounts(sc.strata[stratum].discount)
+		sc.rows += rows
+		effectiveRows += n
+		errors += k
+		scale[stratum] = n / sums.Weight
+		squares += scale[stratum] * float64(sc.squaredErrors[stratum]) / sc.strata[stratum].unitOfErrors(sc, 1)
 	}
 
 	if effectiveRows == 0 {
@@ -242,39 +262,39 @@ func (t *SliceCounts) Rate() (rate, effectiveRows float64) {
 	if rate <= 0 || rate >= 1 {
 		return rate, effectiveRows
 	}
-	if t.graded {
-		t.dispersion = max(0, squares/effectiveRows-rate*rate) / (rate * (1 - rate))
+	if sc.graded {
+		sc.dispersion = max(0, squares/effectiveRows-rate*rate) / (rate * (1 - rate))
 	}
-	if t.grouped {
-		t.clusters = t.groupANOVA(rate, scale)
+	if sc.grouped {
+		sc.clusters = sc.groupANOVA(rate, scale)
 	}
 	return rate, effectiveRows
 }
 
 // cell returns the i-th cell of a table, with its slice unset.
-func (t *SliceCounts) cell(table *cellTable, i int) Cell {
+func (sc *SliceCounts) cell(table *cellTable, i int) Cell {
 	groupSize := 1.0
-	if t.grouped {
+	if sc.grouped {
 		groupSize = float64(table.groupSize[i])
 	}
-	at := table.position(i) * t.lanes
-	c := t.cellFromSums(table.sums[at:at+t.lanes], groupSize)
+	at := table.position(i) * sc.lanes
+	c := sc.cellFromSums(table.sums[at:at+sc.lanes], groupSize)
 	c.table = table
 	c.index = i
 	return c
 }
 
 // cellFromSums builds a cell from its lanes and its mean group size.
-func (t *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
+func (sc *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
 	c := Cell{groupSize: groupSize, P: 1}
 	discountedRows := 0.0
-	for s := range t.strata {
-		if rows, sums := t.decodeStratum(lanes, s); rows > 0 {
-			n, k := sums.effectiveCounts(t.strata[s].discount)
-			c.rows = c.rows + rows
-			c.N = c.N + n
-			c.K = c.K + k
-			discountedRows += t.strata[s].discount * rows
+	for s := range sc.strata {
+		if rows, sums := sc.decodeStratum(lanes, s); rows > 0 {
+			n, k := sums.effectiveCounts(sc.strata[s].discount)
+			c.rows += rows
+			c.N += n
+			c.K += k
+			discountedRows += sc.strata[s].discount * rows
 		}
 	}
 
@@ -285,19 +305,19 @@ func (t *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
 	c.K = min(c.K, c.N)
 	c.skew = discountedRows / c.N
 	correlation := 0.0
-	if t.grouped {
-		correlation = t.clusters.correlation(0, 0)
+	if sc.grouped {
+		correlation = sc.clusters.correlation(0, 0)
 	}
 
 	design := DesignEffect(c.groupSize, correlation)
 	c.Effective = c.N / design
-	c.design = design * t.dispersion
+	c.design = design * sc.dispersion
 	c.adjustedDesign = c.design
 	return c
 }
 
 // Slice returns the slice that a cell counts.
-func (t *SliceCounts) Slice(c *Cell) space.Slice {
+func (sc *SliceCounts) Slice(c *Cell) space.Slice {
 	if c.runs != nil {
 		return c.runs.slice(c.index)
 	}
@@ -305,10 +325,11 @@ func (t *SliceCounts) Slice(c *Cell) space.Slice {
 	slice := make(space.Slice, c.table.order)
 
 	// Walk up the prefix tree. Each key yields the level of the table's last factor, and the cell in its prefix.
-	for at, index := c.table, c.index; at != t.root; at = at.prefix {
-		width := uint32(len(t.levels[at.factor]) + 1)
-		key := at.keys[index]
-		slice[at.order-1] = space.Predicate{Factor: at.factor, Level: t.levels[at.factor][key%width-1]}
+	index := c.index
+	for table := c.table; table != sc.root; table = table.prefix {
+		width := uint32(sc.width(table.factor))
+		key := table.keys[index]
+		slice[table.order-1] = space.Predicate{Factor: table.factor, Level: sc.levels[table.factor][key%width-1]}
 		index = int(key/width) - 1
 	}
 	return slice
@@ -316,21 +337,21 @@ func (t *SliceCounts) Slice(c *Cell) space.Slice {
 
 // test sets a cell's z-score and, if that reaches the minimum, its p-value: the probability of at least this
 // many failures by chance, given the cell's effective sample size.
-func (t *SliceCounts) test(c *Cell, rate float64) {
-	if !t.score(c, rate) || !(c.Z >= t.Settings.MinimumZ) {
+func (sc *SliceCounts) test(c *Cell, rate float64) {
+	if !sc.score(c, rate) || !(c.Z >= sc.Settings.MinimumZ) {
 		return
 	}
-	c.P = t.tail(c, rate)
-	if t.grouped {
+	c.P = sc.tail(c, rate)
+	if sc.grouped {
 		// The variance was estimated from a limited number of groups, so Student's t
 		// replaces the normal distribution.
-		c.P = statistics.StudentTail(statistics.NormalQuantile(c.P), t.clusters.groups-2)
+		c.P = statistics.StudentTail(statistics.NormalQuantile(c.P), sc.clusters.groups-2)
 	}
 }
 
 // score sets a cell's z-score. It returns false if there are too few groups to estimate their variance.
-func (t *SliceCounts) score(c *Cell, rate float64) bool {
-	if t.grouped && !t.adjustEffect(c, rate) {
+func (sc *SliceCounts) score(c *Cell, rate float64) bool {
+	if sc.grouped && !sc.adjustEffect(c, rate) {
 		return false
 	}
 	c.Z = c.Excess(rate) / math.Sqrt(c.N*c.adjustedDesign*rate*(1-rate))
@@ -343,20 +364,21 @@ func (t *SliceCounts) score(c *Cell, rate float64) bool {
 // skewed, because a few of them may be very bad. For those, tail takes the larger of the binomial tail and
 // the tail of a beta distribution with the same mean and variance, which is twice as skewed. For weighted
 // failures it interpolates between the two: the more the weights differ, the more skewed the sum.
-func (t *SliceCounts) tail(c *Cell, rate float64) float64 {
+func (sc *SliceCounts) tail(c *Cell, rate float64) float64 {
 	effectiveRows := c.N / c.adjustedDesign
-	p := statistics.BinomialTail(c.K/c.adjustedDesign, effectiveRows, rate)
+	binomialTail := statistics.BinomialTail(c.K/c.adjustedDesign, effectiveRows, rate)
 	skewed := min(1, c.skew-1)
-	if t.graded || t.grouped {
+	if sc.graded || sc.grouped {
 		skewed = 1
 	}
 	if skewed <= 1e-9 {
-		return p
+		return binomialTail
 	}
 	if effectiveRows <= 1 {
 		return 1
 	}
 
-	beta := max(p, mathext.RegIncBeta((1-rate)*(effectiveRows-1), rate*(effectiveRows-1), max(0, 1-c.K/c.N)))
-	return p * math.Pow(beta/max(p, 1e-300), skewed)
+	// Interpolate geometrically between the binomial tail and the larger of the two tails.
+	betaTail := mathext.RegIncBeta((1-rate)*(effectiveRows-1), rate*(effectiveRows-1), max(0, 1-c.K/c.N))
+	return binomialTail * math.Pow(max(binomialTail, betaTail)/max(binomialTail, 1e-300), skewed)
 }

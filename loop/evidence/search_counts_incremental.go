@@ -8,28 +8,34 @@ import (
 )
 
 // This file adds rows to tables that are already counted, so that a repeated survey (CountedRows) need not recount.
+//
+// The fast path only updates the sums of existing cells. It gives up if the new rows would create a cell or make one
+// redundant. A table holds the cells of one set of factors, and its prefix is the table without the last factor. A line
+// falls into the cell with the key rank·width + place, where rank identifies its cell in the prefix, and place its
+// level of the last factor (see cellTable).
 
 // add counts more lines into the existing tables, exactly. It returns false if the lines have weights, groups
 // or graded errors, or if they change the set of cells; the caller must then recount all lines.
-func (t *SliceCounts) add(l *WeightedLines) bool {
-	// The tables must all have been counted, and the packed lanes must have room for the new rows.
-	if !t.extendable() || l.rows != nil || l.group != nil || l.squares != nil ||
-		len(t.tables) < t.Settings.Order || t.rowsLeft()+float64(len(l.errors)) > maxSurveyRows {
+func (sc *SliceCounts) add(input *WeightedLines) bool {
+	arePlainRows := input.rows == nil && input.group == nil && input.squares == nil
+	allTablesCounted := len(sc.tables) >= sc.Settings.Order
+	fitPackedLane := sc.rowsLeft()+float64(len(input.errors)) <= maxSurveyRows
+	if !sc.extendable() || !arePlainRows || !allTablesCounted || !fitPackedLane {
 		return false
 	}
 
-	batch := t.newBatch(l)
+	batch := sc.newBatch(input)
 
 	// Encode the new lines with the existing places.
-	factors := 0
-	batch.places = make([][]uint16, len(t.levels))
-	for f, levels := range t.levels {
-		placeOf := t.placesByLevel(f)
+	countedFactors := 0
+	batch.places = make([][]uint16, len(sc.levels))
+	for f, levels := range sc.levels {
+		placeOf := sc.placesByLevel(f)
 		batch.places[f] = make([]uint16, batch.len())
-		for i, code := range l.codes[f] {
-			if int(code) >= len(placeOf) || t.space.Factors[f].Pin != nil {
-				t.unknown[f] = true
-				t.hasOther[f] = true
+		for i, code := range input.codes[f] {
+			if int(code) >= len(placeOf) || sc.space.Factors[f].Pin != nil {
+				sc.unknown[f] = true
+				sc.hasOther[f] = true
 				continue
 			}
 			batch.places[f][i] = placeOf[code]
@@ -39,41 +45,45 @@ func (t *SliceCounts) add(l *WeightedLines) bool {
 		}
 
 		if len(levels) > 0 {
-			factors++
+			countedFactors++
 		}
 	}
 
 	// Every set of factors must have a table: the new rows might give a missing one its first cell.
-	for order, tables := range t.tables[:t.Settings.Order] {
-		if float64(len(tables)) != statistics.Choose(factors, order+1) {
+	for order, tables := range sc.tables[:sc.Settings.Order] {
+		if float64(len(tables)) != statistics.Choose(countedFactors, order+1) {
 			return false
 		}
 	}
 
 	// Add the lines to every table.
-	wantExistingTables([]*cellTable{t.root})
-	for _, tables := range t.tables[:t.Settings.Order-1] {
+	wantExistingTables([]*cellTable{sc.root})
+	for _, tables := range sc.tables[:sc.Settings.Order-1] {
 		wantExistingTables(tables)
 	}
 
-	if !t.eachWantedTable(batch, func(table *cellTable, ranks []uint32) bool { return t.extend(table, batch, ranks) }) {
+	extended := sc.eachWantedTable(batch, func(table *cellTable, ranks []uint32) bool {
+		return sc.extend(table, batch, ranks)
+	})
+	if !extended {
 		return false
 	}
 
-	for _, cached := range t.cachedLines {
+	for _, cached := range sc.cachedLines {
 		if cached.compact != nil {
-			cached.compact.tupleFactors = nil // hasOther may have changed, which increases a factor's extent
+			// Invalidate the columns that were built for cubes: a change of hasOther changes the cubes' dimensions.
+			cached.compact.tupleFactors = nil
 		}
 	}
-	t.batches = append(t.batches, batch)
-	t.addToTotals(batch)
-	t.runs.extend(batch)
+	sc.batches = append(sc.batches, batch)
+	sc.addToTotals(batch)
+	sc.runs.extend(batch)
 	return true
 }
 
 // extendable reports whether lines can be added to the tables incrementally.
-func (t *SliceCounts) extendable() bool {
-	return t.lanes == 1 && !t.grouped && !t.graded && t.batches[0].lines.rows == nil
+func (sc *SliceCounts) extendable() bool {
+	return sc.lanes == 1 && !sc.grouped && !sc.graded && sc.batches[0].lines.rows == nil
 }
 
 // prefixesPerTask is the number of prefix tables that one executor task handles with a shared rank buffer.
@@ -86,30 +96,32 @@ func wantExistingTables(prefixes []*cellTable) {
 	}
 }
 
-// eachWantedTable calls f with every counted table that is marked as wanted, and with the ranks of the
-// batch's lines in that table's prefix. It proceeds order by order, and stops when f returns false.
-func (t *SliceCounts) eachWantedTable(batch *lineBatch, f func(table *cellTable, ranks []uint32) bool) bool {
-	prefixes := []*cellTable{t.root}
-	for _, tables := range t.tables {
-		ok := make([]bool, (len(prefixes)+prefixesPerTask-1)/prefixesPerTask)
-		t.executor.run(len(ok), func(i int) {
+// eachWantedTable calls visit with every counted table that is marked as wanted, and with the ranks of the
+// batch's lines in that table's prefix. It proceeds order by order, and stops when visit returns false.
+func (sc *SliceCounts) eachWantedTable(batch *lineBatch, visit func(table *cellTable, ranks []uint32) bool) bool {
+	prefixes := []*cellTable{sc.root}
+	for _, tables := range sc.tables {
+		succeeded := make([]bool, (len(prefixes)+prefixesPerTask-1)/prefixesPerTask)
+		sc.executor.run(len(succeeded), func(task int) {
 			var ranks []uint32
-			ok[i] = true
-			for _, prefix := range prefixes[i*prefixesPerTask : min(len(prefixes), (i+1)*prefixesPerTask)] {
+			succeeded[task] = true
+			for _, prefix := range prefixes[task*prefixesPerTask : min(len(prefixes), (task+1)*prefixesPerTask)] {
 				if !slices.Contains(prefix.wanted, true) {
 					continue
 				}
 				if ranks == nil {
 					ranks = make([]uint32, batch.len())
 				}
-				t.ranks(ranks, prefix, batch, 0)
+				sc.ranks(ranks, prefix, batch, 0)
 				for factor, table := range prefix.next {
-					ok[i] = ok[i] && (!prefix.wanted[factor] || f(table, ranks))
+					if succeeded[task] && prefix.wanted[factor] {
+						succeeded[task] = visit(table, ranks)
+					}
 				}
 			}
 		})
 
-		if slices.Contains(ok, false) {
+		if slices.Contains(succeeded, false) {
 			return false
 		}
 		prefixes = tables
@@ -120,12 +132,12 @@ func (t *SliceCounts) eachWantedTable(batch *lineBatch, f func(table *cellTable,
 
 // extend adds a batch to a table. It returns false if a line falls into a cell that the table lacks, or makes
 // a cell redundant with a wider one.
-func (t *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32) bool {
+func (sc *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32) bool {
 	if table.dropped {
 		return false // a dropped cell may no longer be redundant
 	}
 
-	width := uint32(t.width(table.factor))
+	width := uint32(sc.width(table.factor))
 	places := batch.places[table.factor]
 	values := batch.lanes[0]
 	for i, rank := range ranks {
@@ -134,7 +146,7 @@ func (t *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32)
 		at := rank*width + uint32(places[i])
 		if !table.direct {
 			if rank == 0 || places[i] == 0 {
-				continue
+				continue // the line belongs to no slice over the table's factors
 			}
 			cell := table.rank(at)
 			if cell == 0 {
@@ -144,6 +156,7 @@ func (t *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32)
 		}
 
 		table.sums[at] += values[i]
+		// The upper bits of the sum are the row count. The limit is 0 where the table has no cell.
 		if table.sums[at]>>rowShift >= uint64(table.limit[at]) {
 			return false
 		}

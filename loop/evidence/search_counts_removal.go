@@ -9,6 +9,10 @@ import (
 // Greedy covering picks the best slice, removes its rows, and searches the remaining rows for the next slice. This file
 // removes rows by subtracting them from the counted tables, which costs time in proportion to the slice and not to all
 // rows. The sums are integers, so the subtraction is exact. restore undoes all removals before the next search.
+//
+// A line is one or more identical rows, and a batch holds lines in columns. A table holds the cells (slices) of one set
+// of factors. Each cell has several integer sums, called lanes, and each line has a term for each lane. A line falls
+// into the cell with the key rank·width + place: see cellTable.
 
 // sliceLines are the lines of a batch that lie in a slice.
 type sliceLines struct {
@@ -29,40 +33,40 @@ type removedLines struct {
 
 // Remove subtracts the rows of a slice from every counted cell, except rows that also lie in a slice of except.
 // Mean group sizes are not updated: they describe a whole slice, not its remainder after removals.
-func (t *SliceCounts) Remove(slice space.Slice, except ...space.Slice) {
-	for _, found := range t.linesIn(slice) {
-		if t.restorable {
-			t.nextCachedLines = append(t.nextCachedLines, found)
+func (sc *SliceCounts) Remove(slice space.Slice, except ...space.Slice) {
+	for _, found := range sc.linesIn(slice) {
+		if sc.restorable {
+			sc.nextCachedLines = append(sc.nextCachedLines, found)
 		}
 		if len(except) > 0 {
-			found = t.excluding(found, except)
+			found = sc.excluding(found, except)
 		}
 
 		if found.compact != nil {
 			// Refresh the copy, so that lines which an overlapping slice has already removed subtract zero.
 			found.compact.copyLanes(found.batch, found.lines)
-			t.subtractFromTables(found.compact)
+			sc.subtractFromTables(found.compact)
 		}
-		t.runs.remove(found.batch, found.lines)
-		t.removed = append(t.removed, t.zeroLines(found.batch, found.lines))
+		sc.runs.remove(found.batch, found.lines)
+		sc.removed = append(sc.removed, sc.zeroLines(found.batch, found.lines))
 	}
 }
 
 // linesIn returns the lines that lie in a slice, batch by batch, including lines that were removed. It scans a batch
 // only if the previous search has not cached the result.
-func (t *SliceCounts) linesIn(slice space.Slice) (all []*sliceLines) {
-	for _, batch := range t.batches {
-		cached := slices.IndexFunc(t.cachedLines, func(c *sliceLines) bool {
+func (sc *SliceCounts) linesIn(slice space.Slice) (all []*sliceLines) {
+	for _, batch := range sc.batches {
+		cached := slices.IndexFunc(sc.cachedLines, func(c *sliceLines) bool {
 			return c.batch == batch && c.slice.Equal(slice)
 		})
 		if cached >= 0 {
-			all = append(all, t.cachedLines[cached])
+			all = append(all, sc.cachedLines[cached])
 			continue
 		}
 
-		found := &sliceLines{slice: slice, batch: batch, lines: batch.linesInSlice(slice, t.executor)}
-		if t.root != nil {
-			found.compact = t.gather(batch, found.lines)
+		found := &sliceLines{slice: slice, batch: batch, lines: batch.linesInSlice(slice, sc.executor)}
+		if sc.root != nil {
+			found.compact = sc.gather(batch, found.lines)
 		}
 		all = append(all, found)
 	}
@@ -71,26 +75,27 @@ func (t *SliceCounts) linesIn(slice space.Slice) (all []*sliceLines) {
 }
 
 // excluding returns a copy of found without the lines that lie in any of the excluded slices.
-func (t *SliceCounts) excluding(found *sliceLines, excluded []space.Slice) *sliceLines {
+func (sc *SliceCounts) excluding(found *sliceLines, excluded []space.Slice) *sliceLines {
 	batch := found.batch
 	rest := &sliceLines{slice: found.slice, batch: batch}
 	for _, line := range found.lines {
-		if !slices.ContainsFunc(excluded, func(s space.Slice) bool {
+		isExcluded := slices.ContainsFunc(excluded, func(s space.Slice) bool {
 			return lineInSlice(batch.lines.codes, s, batch.inputIndex(int(line)))
-		}) {
+		})
+		if !isExcluded {
 			rest.lines = append(rest.lines, line)
 		}
 	}
 
 	if found.compact != nil {
-		rest.compact = t.gather(batch, rest.lines)
+		rest.compact = sc.gather(batch, rest.lines)
 	}
 	return rest
 }
 
 // zeroLines subtracts lines from the totals and sets their lanes to zero, so that tables counted later omit them. It
 // returns the lines that it changed.
-func (t *SliceCounts) zeroLines(batch *lineBatch, lines []uint32) removedLines {
+func (sc *SliceCounts) zeroLines(batch *lineBatch, lines []uint32) removedLines {
 	removed := removedLines{batch: batch}
 	for _, line := range lines {
 		if batch.lanes[laneRows][line] == 0 {
@@ -98,13 +103,13 @@ func (t *SliceCounts) zeroLines(batch *lineBatch, lines []uint32) removedLines {
 		}
 
 		removed.lines = append(removed.lines, line)
-		stratum := batch.lines.stratumOf(batch.inputIndex(int(line)))
-		for lane, values := range t.lanesOf(batch, stratum) {
-			t.total[t.strata[stratum].lane+lane] -= values[line]
+		stratum := batch.stratumAt(line)
+		for lane, values := range sc.lanesOf(batch, stratum) {
+			sc.total[sc.strata[stratum].lane+lane] -= values[line]
 			values[line] = 0
 		}
-		if t.graded {
-			t.squaredErrors[stratum] -= batch.squaredErrors[line]
+		if sc.graded {
+			sc.squaredErrors[stratum] -= batch.squaredErrors[line]
 			batch.squaredErrors[line] = 0
 		}
 	}
@@ -119,29 +124,31 @@ const minCubeRemovalLines = 64
 // subtractFromTables subtracts a batch from every counted table. A large batch is first summed in cubes, each of which
 // serves several tables in one pass over the lines. The tables that no cube covers stay marked as wanted, and are then
 // updated one by one.
-func (t *SliceCounts) subtractFromTables(batch *lineBatch) {
+func (sc *SliceCounts) subtractFromTables(batch *lineBatch) {
 	if batch.len() == 0 {
 		return
 	}
 
-	prefixes := []*cellTable{t.root}
-	for _, tables := range t.tables {
+	prefixes := []*cellTable{sc.root}
+	for _, tables := range sc.tables {
 		wantExistingTables(prefixes)
-		if batch.len() >= minCubeRemovalLines*len(t.levels) {
-			cubes := t.planCubes(prefixes, []*lineBatch{batch})
-			t.executor.run(len(cubes), func(i int) { t.subtractCube(batch, &cubes[i]) })
+		if batch.len() >= minCubeRemovalLines*len(sc.levels) {
+			cubes := sc.planCubes(prefixes, []*lineBatch{batch})
+			sc.executor.run(len(cubes), func(i int) { sc.subtractCube(batch, &cubes[i]) })
 		}
 		prefixes = tables
 	}
 
-	t.eachWantedTable(batch, func(table *cellTable, ranks []uint32) bool {
-		if t.restorable {
+	sc.eachWantedTable(batch, func(table *cellTable, ranks []uint32) bool {
+		if sc.restorable {
 			table.save()
 		}
-		if keys := (len(table.prefix.keys) + 1) * t.width(table.factor); !table.direct && t.dense(keys) {
-			t.subtractSummed(table, batch, ranks, make([]uint64, keys))
+
+		keys := sc.numKeys(table.prefix, table.factor)
+		if !table.direct && sc.dense(keys) {
+			sc.subtractSummed(table, batch, ranks, make([]uint64, keys))
 		} else {
-			t.subtractLineByLine(table, batch, ranks)
+			sc.subtractLineByLine(table, batch, ranks)
 		}
 		return true
 	})
@@ -149,21 +156,22 @@ func (t *SliceCounts) subtractFromTables(batch *lineBatch) {
 
 // subtractLineByLine subtracts each line of a batch from its cell. ranks holds each line's rank in the table's prefix,
 // from which the cell's key follows (see cellTable.keys). A direct table is indexed by key; any other needs a lookup.
-func (t *SliceCounts) subtractLineByLine(table *cellTable, batch *lineBatch, ranks []uint32) {
-	width := uint32(t.width(table.factor))
+func (sc *SliceCounts) subtractLineByLine(table *cellTable, batch *lineBatch, ranks []uint32) {
+	width := uint32(sc.width(table.factor))
 	places := batch.places[table.factor]
 	for _, run := range batch.ranges {
 		from := run.from
 		to := run.to
-		for lane, values := range t.lanesOf(batch, run.stratum) {
-			offset := t.strata[run.stratum].lane + lane // of this lane within a cell
+		for lane, values := range sc.lanesOf(batch, run.stratum) {
+			offset := sc.strata[run.stratum].lane + lane // of this lane within a cell
 			if table.direct {
-				subtractFromCells(table.sums[offset:], t.lanes, ranks[from:to], width, places[from:to], values[from:to])
+				subtractFromCells(table.sums[offset:], sc.lanes,
+					ranks[from:to], width, places[from:to], values[from:to])
 				continue
 			}
 			for line := from; line < to; line++ {
 				if rank := table.rank(ranks[line]*width + uint32(places[line])); rank > 0 {
-					table.sums[int(rank-1)*t.lanes+offset] -= values[line]
+					table.sums[int(rank-1)*sc.lanes+offset] -= values[line]
 				}
 			}
 		}
@@ -183,17 +191,17 @@ func subtractFromCells(sums []uint64, lanes int, ranks []uint32, width uint32, p
 
 // subtractSummed subtracts a batch from a table that is not direct, without a lookup for each line. One lane at a time,
 // it sums the lines in byKey, a zeroed array with an entry for every possible key, and subtracts these sums.
-func (t *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks []uint32, byKey []uint64) {
-	width := uint32(t.width(table.factor))
+func (sc *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks []uint32, byKey []uint64) {
+	width := uint32(sc.width(table.factor))
 	places := batch.places[table.factor]
 	for _, run := range batch.ranges {
 		from := run.from
 		to := run.to
-		for lane, values := range t.lanesOf(batch, run.stratum) {
+		for lane, values := range sc.lanesOf(batch, run.stratum) {
 			addToCells(byKey, ranks[from:to], width, places[from:to], values[from:to])
-			offset := t.strata[run.stratum].lane + lane
+			offset := sc.strata[run.stratum].lane + lane
 			for cell, key := range table.keys {
-				table.sums[cell*t.lanes+offset] -= byKey[key]
+				table.sums[cell*sc.lanes+offset] -= byKey[key]
 			}
 			clear(byKey)
 		}
@@ -203,45 +211,47 @@ func (t *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks [
 // save copies a table's sums before its first removal, for restore.
 func (table *cellTable) save() {
 	if !table.changed {
-		table.saved, table.changed = append(table.saved[:0], table.sums...), true
+		table.saved = append(table.saved[:0], table.sums...)
+		table.changed = true
 	}
 }
 
-// restore undoes all removals. It requires that t.restorable was set during them: the lines are recomputed from the
+// restore undoes all removals. It requires that sc.restorable was set during them: the lines are recomputed from the
 // input, but the tables get back their saved sums.
-func (t *SliceCounts) restore() {
-	for _, removed := range t.removed {
+func (sc *SliceCounts) restore() {
+	for _, removed := range sc.removed {
 		for _, line := range removed.lines {
-			t.restoreLine(removed.batch, int(line))
+			sc.restoreLine(removed.batch, int(line))
 		}
 	}
 
-	t.removed = nil
-	t.cachedLines = t.nextCachedLines
-	t.nextCachedLines = nil
-	t.runs.restore()
+	sc.removed = nil
+	sc.cachedLines = sc.nextCachedLines
+	sc.nextCachedLines = nil
+	sc.runs.restore()
 
-	for _, tables := range t.tables {
+	for _, tables := range sc.tables {
 		for _, table := range tables {
 			if table.changed {
-				table.sums, table.saved, table.changed = table.saved, table.sums, false
+				table.sums, table.saved = table.saved, table.sums // keeps the buffer for the next save
+				table.changed = false
 			}
 		}
 	}
 }
 
 // restoreLine undoes zeroLines for one line: it recomputes the line's lanes and adds them to the totals.
-func (t *SliceCounts) restoreLine(batch *lineBatch, line int) {
+func (sc *SliceCounts) restoreLine(batch *lineBatch, line int) {
 	input := batch.inputIndex(line) // the line's index in batch.lines
 	stratum := batch.lines.stratumOf(input)
 	rows, weight := batch.lines.rowsAndWeight(input)
-	batch.setLanes(t, line, &t.strata[stratum], rows, weight, batch.lines.errors[input])
-	for lane, values := range t.lanesOf(batch, stratum) {
-		t.total[t.strata[stratum].lane+lane] += values[line]
+	batch.setLanes(sc, line, &sc.strata[stratum], rows, weight, batch.lines.errors[input])
+	for lane, values := range sc.lanesOf(batch, stratum) {
+		sc.total[sc.strata[stratum].lane+lane] += values[line]
 	}
 
-	if t.graded {
-		batch.squaredErrors[line] = batch.squaredErrorsOf(t, input, stratum, weight)
-		t.squaredErrors[stratum] += batch.squaredErrors[line]
+	if sc.graded {
+		batch.squaredErrors[line] = batch.squaredErrorsOf(sc, input, stratum, weight)
+		sc.squaredErrors[stratum] += batch.squaredErrors[line]
 	}
 }

@@ -8,7 +8,11 @@ import (
 
 // This file counts the tables order by order, as Apriori does: countNext derives the tables of k+1 factors from those
 // of k factors. It counts as many as possible in cubes (search_cube.go), and the rest line by line
-// (search_raw_table.go). See the package's terms for line, rank, table and prefix.
+// (search_raw_table.go).
+//
+// A table holds the counts (cells) of all slices over one set of factors, and its order is the number of factors. The
+// tables form a tree: the table of {weather, light} is a child of its prefix, the table of {weather}. A cube is a dense
+// table of more factors, from which several tables follow by summation. A line is one or more identical input rows.
 
 // Limits on a search's time (lines times factor sets) and memory (cells in all tables).
 const (
@@ -19,37 +23,42 @@ const (
 )
 
 // searchable reports whether the tables of the given order fit within the limits.
-func (t *SliceCounts) searchable(order int) bool {
+func (sc *SliceCounts) searchable(order int) bool {
 	factors := 0
-	n := float64(t.batches[0].len())
-	maxCells := t.rowsLeft() / max(1, t.Settings.MinimumSupport)
+	lines := float64(sc.batches[0].len())
+	// No table has more than maxCells cells with the minimum support.
+	maxCells := sc.rowsLeft() / max(1, sc.Settings.MinimumSupport)
 
-	// elementary[k] is the sum, over all sets of k factors, of the product of their level counts.
-	elementary := make([]float64, order+1)
+	// possibleCells[k] is the sum, over all sets of k factors, of the product of their level counts.
+	possibleCells := make([]float64, order+1)
 	widest := 0.0
-	elementary[0] = 1
-	for f := range t.space.Factors {
-		if t.space.Factors[f].Pin != nil {
+	possibleCells[0] = 1
+	for f := range sc.space.Factors {
+		if sc.space.Factors[f].Pin != nil {
 			continue
 		}
 		factors++
-		levels := min(float64(len(t.space.Factors[f].Levels)), maxCells) + 1
+		levels := min(float64(len(sc.space.Factors[f].Levels)), maxCells) + 1
 		widest = max(widest, levels)
 		for k := order; k > 0; k-- {
-			elementary[k] += elementary[k-1] * levels
+			possibleCells[k] += possibleCells[k-1] * levels
 		}
 	}
 
-	// No table has more than maxCells cells with the minimum support.
-	// The three limits are on time, on keys (which must fit 32 bits), and on the cells of all tables.
-	return statistics.Choose(factors, order)*(n+setWork) <= maxWork && min(n, maxCells)*widest < 1<<32 &&
-		min(elementary[order], statistics.Choose(factors, order)*maxCells) <= maxKeptCells
+	tables := statistics.Choose(factors, order)
+	fitsTime := tables*(lines+setWork) <= maxWork
+	keysFit32Bits := min(lines, maxCells)*widest < 1<<32
+	fitsMemory := min(possibleCells[order], tables*maxCells) <= maxKeptCells
+	return fitsTime && keysFit32Bits && fitsMemory
 }
 
 // rowsLeft returns the number of rows that have not been removed.
-func (t *SliceCounts) rowsLeft() (rows float64) {
-	for s := range t.strata {
-		n, _ := t.decodeStratum(t.total, s)
+func (sc *SliceCounts) rowsLeft() float64 { return sc.decodeRows(sc.total) }
+
+// decodeRows returns the number of rows, over all strata, in the lanes of a cell or in the totals.
+func (sc *SliceCounts) decodeRows(lanes []uint64) (rows float64) {
+	for s := range sc.strata {
+		n, _ := sc.decodeStratum(lanes, s)
 		rows += n
 	}
 	return rows
@@ -68,82 +77,85 @@ const (
 )
 
 // dense reports whether a table with the given number of cells is counted in a dense array.
-func (t *SliceCounts) dense(cells int) bool {
-	return cells <= maxDense && cells <= denseCells*(t.batches[0].len()+1<<8)
+func (sc *SliceCounts) dense(cells int) bool {
+	return cells <= maxDense && cells <= denseCells*(sc.batches[0].len()+1<<8)
 }
 
 // count returns the tables of an order, counting them on first use.
-func (t *SliceCounts) count(order int) []*cellTable {
-	if t.root == nil {
-		t.indexLevels()
+func (sc *SliceCounts) count(order int) []*cellTable {
+	if sc.root == nil {
+		sc.indexLevels()
 	}
 
-	// Before the first table, prepare the shortcuts. Corrections need every stratum to be packed into one lane.
-	if t.tables == nil && len(t.removed) == 0 {
-		if t.lanes == len(t.strata) {
-			t.splitCorrections()
+	// Before the first table, prepare two optimisations. splitCorrections needs every stratum to have a single lane.
+	if sc.tables == nil && len(sc.removed) == 0 {
+		if sc.lanes == len(sc.strata) {
+			sc.splitCorrections()
 		}
-		if t.grouped {
-			t.makeGroupTerms()
+		if sc.grouped {
+			sc.makeGroupTerms()
 		}
 	}
 
-	for len(t.tables) < order {
-		t.countNext()
+	for len(sc.tables) < order {
+		sc.countNext()
 	}
-	return t.tables[order-1]
+	return sc.tables[order-1]
 }
 
 // countNext counts the tables of the next order.
-func (t *SliceCounts) countNext() {
-	prefixes := []*cellTable{t.root}
-	if n := len(t.tables); n > 0 {
-		prefixes = t.tables[n-1]
+func (sc *SliceCounts) countNext() {
+	prefixes := []*cellTable{sc.root}
+	if n := len(sc.tables); n > 0 {
+		prefixes = sc.tables[n-1]
 	}
 
-	t.markWanted(prefixes)
-	batches := slices.Concat(t.batches, t.corrections, t.groupTerms)
+	sc.markWanted(prefixes)
+	batches := slices.Concat(sc.batches, sc.corrections, sc.groupTerms)
 
 	// With groups, cubes need the group terms, and those do not reflect removed rows.
-	if !t.grouped || (t.groupTerms != nil && len(t.removed) == 0) {
-		cubes := t.planCubes(prefixes, batches)
-		t.executor.run(len(cubes), func(i int) { t.tabulateCube(&cubes[i]) })
+	if !sc.grouped || (sc.groupTerms != nil && len(sc.removed) == 0) {
+		cubes := sc.planCubes(prefixes, batches)
+		sc.executor.run(len(cubes), func(i int) { sc.tabulateCube(&cubes[i]) })
 	}
 
-	t.executor.run(len(prefixes), func(i int) { t.countWanted(prefixes[i]) })
+	// Count the tables that no cube has covered.
+	sc.executor.run(len(prefixes), func(i int) { sc.countWanted(prefixes[i]) })
+
 	var tables []*cellTable
-	for _, p := range prefixes {
-		p.wanted = nil
-		for _, next := range p.next {
+	for _, prefix := range prefixes {
+		prefix.wanted = nil
+		for _, next := range prefix.next {
 			if next != nil {
 				tables = append(tables, next)
 			}
 		}
 	}
 
-	t.tables = append(t.tables, tables)
-	if len(t.tables) == t.Settings.Order {
-		for _, p := range batches {
-			// Frees 200 MB at ten million lines.
-			p.tuples = nil
-			p.tupleFactors = nil
+	sc.tables = append(sc.tables, tables)
+	if len(sc.tables) == sc.Settings.Order {
+		// Drop the columns that were built for cubes. They take 200 MB at ten million lines.
+		for _, batch := range batches {
+			batch.tuples = nil
+			batch.tupleFactors = nil
 		}
 	}
 }
 
 // markWanted marks, for each prefix, the factors for which a child table must be counted.
-func (t *SliceCounts) markWanted(prefixes []*cellTable) {
-	for _, p := range prefixes {
-		p.next = make([]*cellTable, len(t.levels))
-		p.wanted = make([]bool, len(t.levels))
-		for f := p.factor + 1; f < len(t.levels); f++ {
-			p.wanted[f] = len(t.levels[f]) > 0 && t.subsetsHaveCells(p, f)
+func (sc *SliceCounts) markWanted(prefixes []*cellTable) {
+	for _, prefix := range prefixes {
+		prefix.next = make([]*cellTable, len(sc.levels))
+		prefix.wanted = make([]bool, len(sc.levels))
+		for f := prefix.factor + 1; f < len(sc.levels); f++ {
+			prefix.wanted[f] = len(sc.levels[f]) > 0 && sc.subsetsHaveCells(prefix, f)
 		}
 	}
 }
 
 // countWanted counts, line by line, the child tables of a prefix that are still wanted.
-func (t *SliceCounts) countWanted(prefix *cellTable) {
+func (sc *SliceCounts) countWanted(prefix *cellTable) {
+	// Dense tables are counted several at a time. chunk holds their last factors, and cells their total size.
 	var chunk []int
 	cells := 0
 	for f, wanted := range prefix.wanted {
@@ -151,31 +163,31 @@ func (t *SliceCounts) countWanted(prefix *cellTable) {
 			continue
 		}
 
-		n := (len(prefix.keys) + 1) * (len(t.levels[f]) + 1)
-		if !t.dense(n) {
-			prefix.next[f] = t.buildTable(prefix, f, t.tabulateBySorting(prefix, f))
+		tableCells := sc.numKeys(prefix, f)
+		if !sc.dense(tableCells) {
+			prefix.next[f] = sc.buildTable(prefix, f, sc.tabulateBySorting(prefix, f))
 			continue
 		}
 
-		if len(chunk) > 0 && cells+n > chunkCells {
-			t.tabulate(prefix, chunk)
+		if len(chunk) > 0 && cells+tableCells > chunkCells {
+			sc.tabulate(prefix, chunk)
 			chunk = chunk[:0]
 			cells = 0
 		}
 		chunk = append(chunk, f)
-		cells = cells + n
+		cells += tableCells
 	}
 
 	if len(chunk) > 0 {
-		t.tabulate(prefix, chunk)
+		sc.tabulate(prefix, chunk)
 	}
 }
 
 // subsetsHaveCells reports whether every table that omits one of the factors has cells. If one has none, no
 // slice over all the factors has the minimum support (Apriori pruning).
-func (t *SliceCounts) subsetsHaveCells(prefix *cellTable, factor int) bool {
-	for skip := prefix; skip != t.root; skip = skip.prefix {
-		if subset := t.tableWithout(prefix, skip); subset.next == nil || subset.next[factor] == nil {
+func (sc *SliceCounts) subsetsHaveCells(prefix *cellTable, factor int) bool {
+	for skip := prefix; skip != sc.root; skip = skip.prefix {
+		if subset := sc.tableWithout(prefix, skip); subset.next == nil || subset.next[factor] == nil {
 			return false
 		}
 	}
@@ -184,17 +196,17 @@ func (t *SliceCounts) subsetsHaveCells(prefix *cellTable, factor int) bool {
 
 // tableWithout returns the table over the prefix's factors except the one that skip adds. That table exists
 // whenever the prefix has cells.
-func (t *SliceCounts) tableWithout(prefix, skip *cellTable) *cellTable {
+func (sc *SliceCounts) tableWithout(prefix, skip *cellTable) *cellTable {
 	if prefix == skip {
 		return prefix.prefix
 	}
-	return t.tableWithout(prefix.prefix, skip).next[prefix.factor]
+	return sc.tableWithout(prefix.prefix, skip).next[prefix.factor]
 }
 
 // splitCorrections finds the lines that are not a single row without an error. If they are few, tables count
 // every line as such a row, which needs half the memory, and then apply corrections for those few.
-func (t *SliceCounts) splitCorrections() {
-	batch := t.batches[0]
+func (sc *SliceCounts) splitCorrections() {
+	batch := sc.batches[0]
 	numLines := 0
 	var exceptions []uint32
 	for _, r := range batch.ranges {
@@ -203,7 +215,7 @@ func (t *SliceCounts) splitCorrections() {
 
 	for _, r := range batch.ranges {
 		for i, v := range batch.lanes[0][r.from:r.to] {
-			if v == 1<<rowShift {
+			if v == 1<<rowShift { // one row, no error
 				continue
 			}
 			exceptions = append(exceptions, uint32(r.from+i))
@@ -213,17 +225,18 @@ func (t *SliceCounts) splitCorrections() {
 		}
 	}
 
-	corrections := t.gather(batch, exceptions)
+	// A correction is a line's difference from one row without an error.
+	corrections := sc.gather(batch, exceptions)
 	for i := range corrections.lanes[0] {
 		corrections.lanes[0][i] -= 1 << rowShift
 	}
-	t.sparse = true
-	t.corrections = []*lineBatch{corrections}
+	sc.sparse = true
+	sc.corrections = []*lineBatch{corrections}
 }
 
 // ranks writes to out the rank of each line's cell in prefix, starting at line from of the batch. A rank is
 // the cell's 1-based position in its table; 0 means no cell.
-func (t *SliceCounts) ranks(out []uint32, prefix *cellTable, batch *lineBatch, from int) {
+func (sc *SliceCounts) ranks(out []uint32, prefix *cellTable, batch *lineBatch, from int) {
 	switch prefix.order {
 	case 0:
 		for i := range out {
@@ -235,8 +248,8 @@ func (t *SliceCounts) ranks(out []uint32, prefix *cellTable, batch *lineBatch, f
 			out[i] = uint32(place)
 		}
 	default:
-		t.ranks(out, prefix.prefix, batch, from)
-		width := uint32(len(t.levels[prefix.factor]) + 1)
+		sc.ranks(out, prefix.prefix, batch, from)
+		width := uint32(sc.width(prefix.factor))
 		places := batch.places[prefix.factor][from : from+len(out)]
 		for i, place := range places {
 			if prefix.ranks != nil {

@@ -6,8 +6,15 @@ import (
 	"hone/loop/statistics"
 )
 
-// This file plans cubes and maps lines to their cells; search_cube_tables.go sums the lines and derives the tables. See
-// the package's terms for line, place, table and prefix.
+// This file plans cubes and maps lines to their cells; search_cube_tables.go sums the lines and derives the tables.
+//
+// The search needs a contingency table for every small set of factors, and each would cost a pass over all lines (the
+// input rows). A cube saves passes: one pass fills a dense array over the factors {a, b, c, d}, and summing out two of
+// them at a time yields six tables, {a, b} to {c, d}.
+//
+// A line's coordinate along a factor is its place, a dictionary-encoded level, less firstPlace. The number of
+// coordinates is the factor's extent. Cells are in row-major order: (a·extent(b) + b)·extent(c) + c, and so on. A table
+// is identified by its last factor and its prefix, the table of its other factors.
 
 // A cube counts lines over more factors than a single table has. Tables are then derived as its marginals, so
 // one addition per line serves several tables.
@@ -39,13 +46,13 @@ const (
 // cube covers yet, and greedily adds the factors that cover the most other tables, up to the size limit. The
 // tables that it covers are no longer marked as wanted. A cube for a single table saves nothing, and is
 // skipped unless rows have groups.
-func (t *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (out []cube) {
-	maxCells := min(maxCube, batches[0].len()/cubeLines/max(1, t.lanes))
-	tuples := t.tuples(maxCells)
+func (sc *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (out []cube) {
+	maxCells := min(maxCube, batches[0].len()/cubeLines/max(1, sc.lanes))
+	tuples := sc.tuples(maxCells)
 
-	var factors [][]int // singleton sets
-	for f := range t.levels {
-		if len(t.levels[f]) > 0 {
+	var factors [][]int // each set has one factor
+	for f := range sc.levels {
+		if len(sc.levels[f]) > 0 {
 			factors = append(factors, []int{f})
 		}
 	}
@@ -56,23 +63,27 @@ func (t *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (ou
 				continue
 			}
 
+			// Start from the factors of this table.
 			order := prefix.order + 1
-			c := cube{cells: t.extent(f), factors: []int{f}, tuples: tuples}
-			for at := prefix; at != t.root && c.cells <= maxCells; at = at.prefix {
+			c := cube{cells: sc.extent(f), factors: []int{f}, tuples: tuples}
+			for at := prefix; at != sc.root && c.cells <= maxCells; at = at.prefix {
 				c.factors = append(c.factors, at.factor)
-				c.cells *= t.extent(at.factor)
+				c.cells *= sc.extent(at.factor)
 			}
 
 			if c.cells > maxCells {
 				continue
 			}
 
+			// Add whole tuples where possible, because a tuple is read as one column, and single factors otherwise.
 			slices.Sort(c.factors)
-			for t.growCube(&c, tuples, maxCells, order) || t.growCube(&c, factors, maxCells, order) {
+			for grown := true; grown; {
+				grown = sc.growCube(&c, tuples, maxCells, order) || sc.growCube(&c, factors, maxCells, order)
 			}
 
-			t.visitMarginals(c.factors, nil, order, func(m wantedTable) { c.tables = append(c.tables, m) })
-			if len(c.tables) == 1 && !t.grouped {
+			// Claim the tables that the cube covers.
+			sc.visitMarginals(c.factors, nil, order, func(m wantedTable) { c.tables = append(c.tables, m) })
+			if len(c.tables) == 1 && !sc.grouped {
 				continue
 			}
 			for _, m := range c.tables {
@@ -84,7 +95,7 @@ func (t *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (ou
 
 	if len(out) > 0 {
 		for _, batch := range batches {
-			t.buildTupleColumns(batch, tuples)
+			sc.buildTupleColumns(batch, tuples)
 		}
 	}
 	return out
@@ -92,14 +103,14 @@ func (t *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (ou
 
 // growCube extends a cube by the factor set that covers the most uncounted tables of an order. It returns false
 // if no set both fits and covers a new table.
-func (t *SliceCounts) growCube(c *cube, sets [][]int, maxCells, order int) bool {
+func (sc *SliceCounts) growCube(c *cube, sets [][]int, maxCells, order int) bool {
 	best := *c
 	bestGain := 0
 	for _, set := range sets {
 		cells := c.cells
 		for _, f := range set {
 			if !slices.Contains(c.factors, f) {
-				cells *= t.extent(f)
+				cells *= sc.extent(f)
 			}
 		}
 
@@ -111,15 +122,16 @@ func (t *SliceCounts) growCube(c *cube, sets [][]int, maxCells, order int) bool 
 			continue
 		}
 
-		n := 0
-		t.visitMarginals(factors, set, order, func(wantedTable) { n++ })
-		if n > bestGain {
+		gain := 0
+		sc.visitMarginals(factors, set, order, func(wantedTable) { gain++ })
+		if gain > bestGain {
 			best.cells = cells
 			best.factors = factors
-			bestGain = n
+			bestGain = gain
 		}
 
-		if float64(n) == statistics.Choose(len(factors), order)-statistics.Choose(len(c.factors), order) {
+		maxGain := statistics.Choose(len(factors), order) - statistics.Choose(len(c.factors), order)
+		if float64(gain) == maxGain {
 			break // this set gains all it can; in a wide space, trying the others would cost more than counting
 		}
 	}
@@ -137,53 +149,62 @@ func union(a, b []int) []int {
 
 // visitMarginals visits the wanted tables of an order whose factors are a subset of factors. If required is not empty,
 // a table must also include one of its factors.
-func (t *SliceCounts) visitMarginals(factors, required []int, order int, visit func(wantedTable)) {
+func (sc *SliceCounts) visitMarginals(factors, required []int, order int, visit func(wantedTable)) {
+	// walk descends the tree of tables. hasRequired is set once prefix includes a required factor.
 	var walk func(prefix *cellTable, factors []int, hasRequired bool)
 	walk = func(prefix *cellTable, factors []int, hasRequired bool) {
 		for i, f := range factors {
-			last := prefix.order == order-1
-			switch hasRequired := hasRequired || slices.Contains(required, f); {
-			case last && hasRequired && prefix.wanted[f]:
+			isLastFactor := prefix.order == order-1
+			childHasRequired := hasRequired || slices.Contains(required, f)
+			switch {
+			case isLastFactor && childHasRequired && prefix.wanted[f]:
 				visit(wantedTable{prefix, f})
-			case !last && prefix.next[f] != nil:
-				walk(prefix.next[f], factors[i+1:], hasRequired)
+			case !isLastFactor && prefix.next[f] != nil:
+				walk(prefix.next[f], factors[i+1:], childHasRequired)
 			}
+
+			// The factors are sorted, so no required one follows.
 			if !hasRequired && len(required) > 0 && f >= required[len(required)-1] {
 				return
 			}
 		}
 	}
-	walk(t.root, factors, len(required) == 0)
+	walk(sc.root, factors, len(required) == 0)
 }
 
 // width returns the number of places of a factor: one per frequent level, and one for all other codes.
-func (t *SliceCounts) width(factor int) int { return len(t.levels[factor]) + 1 }
+func (sc *SliceCounts) width(factor int) int { return len(sc.levels[factor]) + 1 }
+
+// numKeys returns the number of possible keys in the table that adds factor to prefix: see cellTable.keys.
+func (sc *SliceCounts) numKeys(prefix *cellTable, factor int) int {
+	return (len(prefix.keys) + 1) * sc.width(factor)
+}
 
 // firstPlace returns the lowest place of a factor in use: 0 if some line has no frequent level, otherwise 1.
-func (t *SliceCounts) firstPlace(factor int) uint32 {
-	if t.hasOther[factor] {
+func (sc *SliceCounts) firstPlace(factor int) uint32 {
+	if sc.hasOther[factor] {
 		return 0
 	}
 	return 1
 }
 
 // extent returns the size of a factor's dimension in a cube.
-func (t *SliceCounts) extent(factor int) int { return t.width(factor) - int(t.firstPlace(factor)) }
+func (sc *SliceCounts) extent(factor int) int { return sc.width(factor) - int(sc.firstPlace(factor)) }
 
 // tuples partitions the factors into sets of adjacent factors that a cube reads as one column. The sets are
 // sized so that four multi-factor tuples fit in a cube of maxCells cells.
-func (t *SliceCounts) tuples(maxCells int) (tuples [][]int) {
+func (sc *SliceCounts) tuples(maxCells int) (tuples [][]int) {
 	cells := maxCells + 1 // of the last tuple
-	for f := range t.levels {
-		if len(t.levels[f]) == 0 {
+	for f := range sc.levels {
+		if len(sc.levels[f]) == 0 {
 			continue
 		}
 
 		// Start a new tuple once the fourth power of this one's cells would exceed maxCells.
-		cells *= t.extent(f)
+		cells *= sc.extent(f)
 		if cells > maxCells || cells*cells > maxCells/cells/cells {
 			tuples = append(tuples, nil)
-			cells = t.extent(f)
+			cells = sc.extent(f)
 		}
 		last := len(tuples) - 1
 		tuples[last] = append(tuples[last], f)
@@ -193,22 +214,22 @@ func (t *SliceCounts) tuples(maxCells int) (tuples [][]int) {
 }
 
 // buildTupleColumns gives a batch one column for each multi-factor tuple, holding the combined cube coordinate.
-func (t *SliceCounts) buildTupleColumns(batch *lineBatch, tuples [][]int) {
+func (sc *SliceCounts) buildTupleColumns(batch *lineBatch, tuples [][]int) {
 	if slices.EqualFunc(batch.tupleFactors, tuples, slices.Equal) {
 		return
 	}
 
 	batch.tupleFactors = tuples
 	batch.tuples = make([][]uint16, len(tuples))
-	t.executor.run(len(tuples), func(i int) {
+	sc.executor.run(len(tuples), func(i int) {
 		if len(tuples[i]) < 2 {
 			return
 		}
 
 		column := make([]uint16, batch.len())
 		for _, f := range tuples[i] {
-			extent := uint16(t.extent(f))
-			first := uint16(t.firstPlace(f))
+			extent := uint16(sc.extent(f))
+			first := uint16(sc.firstPlace(f))
 			for i, place := range batch.places[f] {
 				column[i] = column[i]*extent + place - first
 			}
@@ -224,39 +245,41 @@ type cubeColumn struct {
 }
 
 // columns returns a cube's columns, and the offset to subtract from the cell index computed from them.
-func (t *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn, offset uint32) {
+func (sc *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn, offset uint32) {
 	for i := 0; i < len(c.factors); i++ {
 		f := c.factors[i]
-		extent := uint32(t.extent(f))
+		extent := uint32(sc.extent(f))
 		column := cubeColumn{batch.places[f], extent}
-		bias := t.firstPlace(f)
+		firstPlace := sc.firstPlace(f)
+
+		// If a whole tuple starts here, its combined column replaces the columns of its factors.
 		for at, tuple := range c.tuples {
-			n := len(tuple)
-			if n > 1 && tuple[0] == f && i+n <= len(c.factors) && slices.Equal(tuple, c.factors[i:i+n]) {
+			size := len(tuple)
+			if size > 1 && tuple[0] == f && i+size <= len(c.factors) && slices.Equal(tuple, c.factors[i:i+size]) {
 				column.places = batch.tuples[at]
-				bias = 0
+				firstPlace = 0
 				for _, f := range tuple[1:] {
-					column.extent *= uint32(t.extent(f))
+					column.extent *= uint32(sc.extent(f))
 				}
-				i += n - 1
+				i += size - 1
 				break
 			}
 		}
 
 		columns = append(columns, column)
-		offset = offset*column.extent + bias
+		offset = offset*column.extent + firstPlace
 	}
 
 	return columns, offset
 }
 
 // forEachBlock calls f with ranges of the batches' lines and their cells in a cube.
-func (t *SliceCounts) forEachBlock(
+func (sc *SliceCounts) forEachBlock(
 	batches []*lineBatch, c *cube, f func(batch *lineBatch, r lineRange, cells []uint32),
 ) {
 	cells := make([]uint32, cubeBlock)
 	for _, batch := range batches {
-		columns, offset := t.columns(batch, c)
+		columns, offset := sc.columns(batch, c)
 		for _, r := range batch.ranges {
 			for from := r.from; from < r.to; from += cubeBlock {
 				to := min(r.to, from+cubeBlock)
@@ -272,33 +295,38 @@ func (t *SliceCounts) forEachBlock(
 func locate(cells []uint32, columns []cubeColumn, from int, offset uint32) {
 	n := len(cells)
 	column := func(i int) ([]uint16, uint32) { return columns[i].places[from:][:n], columns[i].extent }
-	switch a, _ := column(0); len(columns) {
+
+	// a to d are the places in the first four columns, and extentB to extentD their extents.
+	a, _ := column(0)
+	switch len(columns) {
 	case 1:
 		for i := range cells {
 			cells[i] = uint32(a[i]) - offset
 		}
 	case 2:
-		b, eb := column(1)
+		b, extentB := column(1)
 		for i := range cells {
-			cells[i] = uint32(a[i])*eb + uint32(b[i]) - offset
+			cells[i] = uint32(a[i])*extentB + uint32(b[i]) - offset
 		}
 	case 3:
-		b, eb := column(1)
-		c, ec := column(2)
+		b, extentB := column(1)
+		c, extentC := column(2)
 		for i := range cells {
-			cells[i] = (uint32(a[i])*eb+uint32(b[i]))*ec + uint32(c[i]) - offset
+			cells[i] = (uint32(a[i])*extentB+uint32(b[i]))*extentC + uint32(c[i]) - offset
 		}
 	default:
-		b, eb := column(1)
-		c, ec := column(2)
-		d, ed := column(3)
+		b, extentB := column(1)
+		c, extentC := column(2)
+		d, extentD := column(3)
+
+		// The offset is subtracted once, with the last column.
 		bias := offset
 		if len(columns) > 4 {
 			bias = 0
 		}
 
 		for i := range cells {
-			cells[i] = ((uint32(a[i])*eb+uint32(b[i]))*ec+uint32(c[i]))*ed + uint32(d[i]) - bias
+			cells[i] = ((uint32(a[i])*extentB+uint32(b[i]))*extentC+uint32(c[i]))*extentD + uint32(d[i]) - bias
 		}
 
 		for at := 4; at < len(columns); at++ {

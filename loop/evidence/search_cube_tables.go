@@ -6,98 +6,102 @@ import (
 	"hone/internal/lists"
 )
 
-// tabulateCube counts a cube and derives its tables.
-func (t *SliceCounts) tabulateCube(c *cube) {
-	var sums [][]uint64
+// This file counts a cube and derives contingency tables from it. A cube is a dense, row-major array of sums over
+// several factors, such as {a, b, c}. Summing out c gives the table of {a, b} without another pass over the input
+// lines. search_cube.go chooses the cubes. Each cell has several integer sums, called lanes, such as its rows and its
+// errors; they are stored as sums[lane][cell].
 
-	// In sparse mode, count each line as one row without an error, and then add the corrections for the other lines.
-	if t.sparse && len(t.removed) == 0 {
-		rows := make([]uint32, c.cells*t.lanes)
-		t.forEachBlock(t.batches, c, func(_ *lineBatch, r lineRange, cells []uint32) {
-			rows := rows[t.strata[r.stratum].lane*c.cells:][:c.cells]
+// tabulateCube counts a cube and derives its tables.
+func (sc *SliceCounts) tabulateCube(c *cube) {
+	sums := sc.newSums(c.cells)
+	if sc.sparse && len(sc.removed) == 0 {
+		// Most lines are one row without an error. Count every line as such, and then correct for the other lines.
+		rows := make([]uint32, c.cells*sc.lanes)
+		sc.forEachBlock(sc.batches, c, func(_ *lineBatch, r lineRange, cells []uint32) {
+			stratumRows := rows[sc.strata[r.stratum].lane*c.cells:][:c.cells]
 			for _, cell := range cells {
-				rows[cell]++
+				stratumRows[cell]++
 			}
 		})
 
-		sums = t.newSums(c.cells)
-		for lane, sums := range sums {
+		for lane, laneSums := range sums {
 			for i, n := range rows[lane*c.cells:][:c.cells] {
-				sums[i] = uint64(n) << rowShift
+				laneSums[i] = uint64(n) << rowShift
 			}
 		}
-		t.sumCells(sums, t.corrections, c)
+		sc.sumCells(sums, sc.corrections, c)
 	} else {
-		sums = t.newSums(c.cells)
-		t.sumCells(sums, t.batches, c)
+		sc.sumCells(sums, sc.batches, c)
 	}
 
-	if t.grouped { // an extra lane for group sizes
+	// Grouped rows need an extra lane, from which the group sizes follow: see makeGroupTerms.
+	if sc.grouped {
 		groupTerms := make([]uint64, c.cells)
-		t.forEachBlock(t.groupTerms, c, func(p *lineBatch, r lineRange, cells []uint32) {
-			addTo(groupTerms, cells, p.lanes[0][r.from:r.to])
+		sc.forEachBlock(sc.groupTerms, c, func(batch *lineBatch, r lineRange, cells []uint32) {
+			addTo(groupTerms, cells, batch.lanes[0][r.from:r.to])
 		})
 		sums = append(sums, groupTerms)
 	}
 
-	t.readCube(c, sums, func(w wantedTable, sums [][]uint64) {
-		raw := rawTable{cube: true, sums: sums[:t.lanes]}
-		if t.grouped {
-			raw.groupTerms = sums[t.lanes]
+	// Prune each derived table, and attach it to the tree of tables.
+	sc.readCube(c, sums, func(wanted wantedTable, sums [][]uint64) {
+		raw := rawTable{cube: true, sums: sums[:sc.lanes]}
+		if sc.grouped {
+			raw.groupTerms = sums[sc.lanes]
 		}
-		if t.groupCountUncertain(&raw) {
-			w.prefix.wanted[w.factor] = true // fall back to counting line by line
+		if sc.groupCountUncertain(&raw) {
+			wanted.prefix.wanted[wanted.factor] = true // fall back to counting line by line
 			return
 		}
-		w.prefix.next[w.factor] = t.buildTable(w.prefix, w.factor, raw)
+		wanted.prefix.next[wanted.factor] = sc.buildTable(wanted.prefix, wanted.factor, raw)
 	})
 }
 
 // sumCells adds the lines' lane values to the cells of a cube.
-func (t *SliceCounts) sumCells(sums [][]uint64, batches []*lineBatch, c *cube) {
-	t.forEachBlock(batches, c, func(p *lineBatch, r lineRange, cells []uint32) {
-		for lane, values := range t.lanesOf(p, r.stratum) {
-			addTo(sums[t.strata[r.stratum].lane+lane], cells, values[r.from:r.to])
+func (sc *SliceCounts) sumCells(sums [][]uint64, batches []*lineBatch, c *cube) {
+	sc.forEachBlock(batches, c, func(batch *lineBatch, r lineRange, cells []uint32) {
+		for lane, values := range sc.lanesOf(batch, r.stratum) {
+			addTo(sums[sc.strata[r.stratum].lane+lane], cells, values[r.from:r.to])
 		}
 	})
 }
 
-// readCube calls f with each table of a cube and its sums, by lane. Tables share intermediate marginals.
-func (t *SliceCounts) readCube(c *cube, sums [][]uint64, f func(w wantedTable, sums [][]uint64)) {
-	// read takes sums over factors, and decides about factors[at]: it keeps that factor for the tables that have it,
+// readCube calls visit with each table of a cube and its sums, by lane. Tables share intermediate marginals.
+func (sc *SliceCounts) readCube(c *cube, sums [][]uint64, visit func(w wantedTable, sums [][]uint64)) {
+	// read takes sums over factors, and decides about factors[axis]: it keeps that factor for the tables that have it,
 	// and sums it out for the others. When all factors are decided, the sums are those of one table.
-	var read func(factors []int, sums [][]uint64, tables []wantedTable, at int)
-	read = func(factors []int, sums [][]uint64, tables []wantedTable, at int) {
-		if at == len(factors) {
-			f(tables[0], sums) // no two tables have the same factors
+	var read func(factors []int, sums [][]uint64, tables []wantedTable, axis int)
+	read = func(factors []int, sums [][]uint64, tables []wantedTable, axis int) {
+		if axis == len(factors) {
+			visit(tables[0], sums) // no two tables have the same factors
 			return
 		}
 
-		with, without := partitionTables(tables, func(w wantedTable) bool { return w.has(factors[at]) })
-		if len(with) > 0 {
-			read(factors, sums, with, at+1)
+		keeping, omitting := partitionTables(tables, func(w wantedTable) bool { return w.has(factors[axis]) })
+		if len(keeping) > 0 {
+			read(factors, sums, keeping, axis+1)
 		}
-		if len(without) > 0 {
-			marginal := lists.Map(sums, func(lane []uint64) []uint64 { return t.sumOut(lane, factors, at) })
-			read(slices.Delete(slices.Clone(factors), at, at+1), marginal, without, at)
+		if len(omitting) > 0 {
+			marginal := lists.Map(sums, func(lane []uint64) []uint64 { return sc.sumOut(lane, factors, axis) })
+			read(slices.Delete(slices.Clone(factors), axis, axis+1), marginal, omitting, axis)
 		}
 	}
 	read(c.factors, sums, c.tables, 0)
 }
 
 // subtractCube removes lines from the tables of a cube.
-func (t *SliceCounts) subtractCube(batch *lineBatch, c *cube) {
-	sums := t.newSums(c.cells)
-	t.sumCells(sums, []*lineBatch{batch}, c)
-	t.readCube(c, sums, func(w wantedTable, sums [][]uint64) {
+func (sc *SliceCounts) subtractCube(batch *lineBatch, c *cube) {
+	sums := sc.newSums(c.cells)
+	sc.sumCells(sums, []*lineBatch{batch}, c)
+	sc.readCube(c, sums, func(w wantedTable, sums [][]uint64) {
 		table := w.prefix.next[w.factor]
-		if t.restorable {
+		if sc.restorable {
 			table.save()
 		}
 
 		for i := range table.keys {
-			from := t.coordinate(table, i)
-			to := table.sums[table.position(i)*t.lanes:]
+			from := sc.coordinate(table, i)
+			to := table.sums[table.position(i)*sc.lanes:]
 			for lane := range sums {
 				to[lane] -= sums[lane][from]
 			}
@@ -126,11 +130,11 @@ func partitionTables(tables []wantedTable, has func(wantedTable) bool) (matching
 }
 
 // sumOut marginalises sums over factors[axis].
-func (t *SliceCounts) sumOut(sums []uint64, factors []int, axis int) []uint64 {
-	extent := t.extent(factors[axis])
-	inner := 1
+func (sc *SliceCounts) sumOut(sums []uint64, factors []int, axis int) []uint64 {
+	extent := sc.extent(factors[axis])
+	inner := 1 // the stride of the axis
 	for _, f := range factors[axis+1:] {
-		inner *= t.extent(f)
+		inner *= sc.extent(f)
 	}
 
 	out := make([]uint64, len(sums)/extent)
@@ -143,6 +147,7 @@ func (t *SliceCounts) sumOut(sums []uint64, factors []int, axis int) []uint64 {
 		return out
 	}
 
+	// Each run of inner cells in out is the sum of extent consecutive runs in sums.
 	for from := 0; from < len(out); from += inner {
 		to := out[from : from+inner]
 		for place := range extent {
@@ -155,14 +160,11 @@ func (t *SliceCounts) sumOut(sums []uint64, factors []int, axis int) []uint64 {
 }
 
 // has reports whether the table includes factor f.
-func (m wantedTable) has(f int) bool {
-	for at := m.prefix; f != m.factor; at = at.prefix {
-		if at.order == 0 {
-			return false
-		}
-		if at.factor == f {
+func (w wantedTable) has(f int) bool {
+	for table := w.prefix; table.order > 0; table = table.prefix {
+		if table.factor == f {
 			return true
 		}
 	}
-	return true
+	return w.factor == f
 }

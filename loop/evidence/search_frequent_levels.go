@@ -8,56 +8,59 @@ import (
 
 // This file is the first step of counting slices. As in frequent itemset mining (Apriori), a cell cannot have the
 // minimum support unless each of its levels has it. So tables need cells only for these frequent levels, and each
-// factor's column is dictionary-encoded: a level's code is replaced by its place (see the package's terms).
+// factor's column is dictionary-encoded: a level's code is replaced by its place, the 1-based position among the
+// factor's frequent levels. If only levels 2 and 5 are frequent, they get places 1 and 2, and all other codes place 0.
+//
+// A line is one or more identical input rows, a batch holds lines in columns, and a cell holds the counts of a slice.
 
 // indexLevels finds the frequent levels of each factor and encodes the columns of every batch. It also creates the
 // root of the tree of tables, whose only cell is the slice of all rows.
-func (t *SliceCounts) indexLevels() {
-	factors := len(t.space.Factors)
-	t.root = &cellTable{factor: -1, keys: []uint32{0}}
-	t.levels = make([][]int, factors)
-	t.unknown = make([]bool, factors)
-	t.hasOther = make([]bool, factors)
-	for _, batch := range t.batches {
+func (sc *SliceCounts) indexLevels() {
+	factors := len(sc.space.Factors)
+	sc.root = &cellTable{factor: -1, keys: []uint32{0}}
+	sc.levels = make([][]int, factors)
+	sc.unknown = make([]bool, factors)
+	sc.hasOther = make([]bool, factors)
+	for _, batch := range sc.batches {
 		batch.places = make([][]uint16, factors)
 	}
 
-	t.executor.run(factors, func(factor int) {
-		if t.space.Factors[factor].Pin != nil {
+	sc.executor.run(factors, func(factor int) {
+		if sc.space.Factors[factor].Pin != nil {
 			return // every generated sample has the pinned level, so slicing on it is uninformative
 		}
-		t.levels[factor] = t.frequentLevels(factor)
-		for _, batch := range t.batches {
-			t.encodeColumn(batch, factor)
+		sc.levels[factor] = sc.frequentLevels(factor)
+		for _, batch := range sc.batches {
+			sc.encodeColumn(batch, factor)
 		}
 	})
 }
 
 // frequentLevels lists, in order, the levels of a factor that have the minimum support. If rows have groups, a level
 // must also occur in minSliceGroups groups.
-func (t *SliceCounts) frequentLevels(factor int) (frequent []int) {
-	for level, rows := range t.rowsByLevel(factor) {
-		if rows >= t.minRows() {
+func (sc *SliceCounts) frequentLevels(factor int) (frequent []int) {
+	for level, rows := range sc.rowsByLevel(factor) {
+		if rows >= sc.minRows() {
 			frequent = append(frequent, level)
 		}
 	}
-	if t.grouped {
-		return t.levelsInEnoughGroups(factor, frequent)
+	if sc.grouped {
+		return sc.levelsInEnoughGroups(factor, frequent)
 	}
 	return frequent
 }
 
 // minRows returns the minimum support as a number of rows. Support is an effective sample size, which never exceeds
 // the number of rows, so a level or cell with fewer rows can be discarded.
-func (t *SliceCounts) minRows() uint64 { return uint64(max(1, t.Settings.MinimumSupport)) }
+func (sc *SliceCounts) minRows() uint64 { return uint64(max(1, sc.Settings.MinimumSupport)) }
 
 // rowsByLevel returns the number of remaining rows at each level of a factor.
-func (t *SliceCounts) rowsByLevel(factor int) []uint64 {
-	rows := make([]uint64, len(t.space.Factors[factor].Levels))
-	for _, batch := range t.batches {
+func (sc *SliceCounts) rowsByLevel(factor int) []uint64 {
+	rows := make([]uint64, len(sc.space.Factors[factor].Levels))
+	for _, batch := range sc.batches {
 		codes := batch.column(factor)
 		for _, run := range batch.ranges {
-			shift := t.rowCountShift(run.stratum)
+			shift := sc.rowCountShift(run.stratum)
 			for i, lane := range batch.lanes[laneRows][run.from:run.to] {
 				if code := codes[run.from+i]; int(code) < len(rows) {
 					rows[code] += lane >> shift
@@ -70,10 +73,10 @@ func (t *SliceCounts) rowsByLevel(factor int) []uint64 {
 
 // levelsInEnoughGroups returns the candidate levels that occur in at least minSliceGroups groups. It visits the lines
 // group by group, and stops as soon as every candidate has qualified, which is usually after a few groups.
-func (t *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int {
+func (sc *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int {
 	// Grouped rows are always in one batch.
-	batch := t.batches[0]
-	levels := len(t.space.Factors[factor].Levels)
+	batch := sc.batches[0]
+	levels := len(sc.space.Factors[factor].Levels)
 	codes := batch.column(factor)
 	spreads := make([]groupSpread, levels)
 	pending := make([]bool, levels)
@@ -81,10 +84,11 @@ func (t *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int {
 		pending[level] = true
 	}
 
-	for i, numPending := 0, len(candidates); i < len(t.linesByGroup) && numPending > 0; i++ {
-		line := int(t.linesByGroup[i])
+	numPending := len(candidates)
+	for i := 0; i < len(sc.linesByGroup) && numPending > 0; i++ {
+		line := int(sc.linesByGroup[i])
 		if code := codes[line]; int(code) < levels && pending[code] {
-			t.addGroupRows(&spreads[code], batch, line)
+			sc.addGroupRows(&spreads[code], batch, line)
 			if spreads[code].groups >= minSliceGroups {
 				pending[code] = false
 				numPending--
@@ -95,21 +99,21 @@ func (t *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int {
 }
 
 // placesByLevel returns the dictionary of a factor: the place of each level, which is 0 unless the level is frequent.
-func (t *SliceCounts) placesByLevel(factor int) []uint16 {
-	places := make([]uint16, len(t.space.Factors[factor].Levels))
-	for i, level := range t.levels[factor] {
+func (sc *SliceCounts) placesByLevel(factor int) []uint16 {
+	places := make([]uint16, len(sc.space.Factors[factor].Levels))
+	for i, level := range sc.levels[factor] {
 		places[level] = uint16(i + 1)
 	}
 	return places
 }
 
 // encodeColumn stores the place of each line of a batch for one factor. It also records whether some line has no
-// level of the factor (t.unknown), and whether some line has place 0 (t.hasOther).
-func (t *SliceCounts) encodeColumn(batch *lineBatch, factor int) {
-	placeOf := t.placesByLevel(factor)
+// level of the factor (sc.unknown), and whether some line has place 0 (sc.hasOther).
+func (sc *SliceCounts) encodeColumn(batch *lineBatch, factor int) {
+	placeOf := sc.placesByLevel(factor)
 	places := make([]uint16, batch.len())
-	unknown := t.unknown[factor]
-	hasOther := t.hasOther[factor]
+	unknown := sc.unknown[factor]
+	hasOther := sc.hasOther[factor]
 	for line, code := range batch.column(factor) {
 		if int(code) < len(placeOf) {
 			places[line] = placeOf[code]
@@ -120,12 +124,12 @@ func (t *SliceCounts) encodeColumn(batch *lineBatch, factor int) {
 	}
 
 	batch.places[factor] = places
-	t.unknown[factor] = unknown
-	t.hasOther[factor] = hasOther
+	sc.unknown[factor] = unknown
+	sc.hasOther[factor] = hasOther
 }
 
 // fullyKnown reports whether every line has a level for each of the slice's factors. Pinned factors are not
 // indexed, but never occur in a slice.
-func (t *SliceCounts) fullyKnown(slice space.Slice) bool {
-	return !slices.ContainsFunc(slice, func(p space.Predicate) bool { return t.unknown[p.Factor] })
+func (sc *SliceCounts) fullyKnown(slice space.Slice) bool {
+	return !slices.ContainsFunc(slice, func(p space.Predicate) bool { return sc.unknown[p.Factor] })
 }

@@ -11,6 +11,9 @@ import (
 // This file corrects the tests for correlated rows, such as the frames of one clip. A slice's effective sample size is
 // divided by the design effect 1+(m-1)ρ. groupANOVA and groupVariance.correlation estimate the intraclass correlation
 // ρ. groupSpread, or makeGroupTerms for cubes, gives each cell's mean group size m.
+//
+// A cell holds the counts of one slice, as integer sums called lanes. A line is one or more identical rows. A scenario
+// is a combination of levels, one per factor.
 
 // groupVariance decomposes the variance of errors between and within groups. Weights are scaled so that their
 // sum equals the sum of their squares, which gives equally weighted rows a weight of 1.
@@ -25,79 +28,79 @@ type groupVariance struct {
 
 // groupANOVA computes the variance of errors between and within groups. scale converts a weight of 1 to
 // effective rows, per stratum. A row without a group forms its own group.
-func (t *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
-	c := groupVariance{}
+func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
+	anova := groupVariance{}
 	var overall Stratum
-	total := 0.0
+	totalSumOfSquares := 0.0
+	squaredGroupWeights := 0.0
 
-	weights := 0.0
-	batch := t.batches[0]
-	lanes := make([]uint64, t.lanes)
-	squaredErrors := make([]uint64, len(t.strata))
+	batch := sc.batches[0]
+	lanes := make([]uint64, sc.lanes)
+	squaredErrors := make([]uint64, len(sc.strata))
 	for i := 0; i < batch.len(); {
 		// Add up the lanes of the next group's lines.
 		clear(lanes)
 		clear(squaredErrors)
 
-		group := batch.group[t.linesByGroup[i]]
-		for ; i < batch.len() && batch.group[t.linesByGroup[i]] == group; i++ {
-			line := t.linesByGroup[i]
-			s := batch.lines.stratumOf(batch.inputIndex(int(line)))
-			for lane, values := range t.lanesOf(batch, s) {
-				lanes[t.strata[s].lane+lane] += values[line]
+		group := batch.group[sc.linesByGroup[i]]
+		for ; i < batch.len() && batch.group[sc.linesByGroup[i]] == group; i++ {
+			line := sc.linesByGroup[i]
+			s := batch.stratumAt(line)
+			for lane, values := range sc.lanesOf(batch, s) {
+				lanes[sc.strata[s].lane+lane] += values[line]
 			}
-			if t.graded {
+			if sc.graded {
 				squaredErrors[s] += batch.squaredErrors[line]
 			}
 		}
 
-		// Pool the group's strata into g. sumOfSquares is the weighted sum of its rows' squared deviations from the
-		// rate.
-		var g Stratum
+		// Pool the group's strata. sumOfSquares is the weighted sum of its rows' squared deviations from the rate.
+		var pooled Stratum
 		rows := 0.0
 		sumOfSquares := 0.0
-		for s := range t.strata {
-			n, sums := t.decodeStratum(lanes, s)
+		for s := range sc.strata {
+			n, sums := sc.decodeStratum(lanes, s)
 			squares := sums.Fails
-			if t.graded {
-				squares = float64(squaredErrors[s]) / t.strata[s].unitOfErrors(t, 1)
+			if sc.graded {
+				squares = float64(squaredErrors[s]) / sc.strata[s].unitOfErrors(sc, 1)
 			}
 			rows += n
 			sumOfSquares += scale[s] * (squares - 2*rate*sums.Fails + rate*rate*sums.Weight)
-			g.Add(scale[s]*sums.Weight, scale[s]*sums.Fails, scale[s]*scale[s]*sums.Squares)
+			pooled.Add(scale[s]*sums.Weight, scale[s]*sums.Fails, scale[s]*scale[s]*sums.Squares)
 		}
 
 		if rows == 0 {
 			continue
 		}
 
-		overall.Add(g.Weight, g.Fails, g.Squares)
-		total += sumOfSquares
+		overall.Add(pooled.Weight, pooled.Fails, pooled.Squares)
+		totalSumOfSquares += sumOfSquares
 
 		// Group 0 collects the ungrouped rows. Each is a group of its own, so all their variance is between groups.
 		if group == 0 {
-			c.groups += g.Weight
-			c.groupSize += rows
-			weights += g.Squares
-			c.between += sumOfSquares
+			anova.groups += pooled.Weight
+			anova.groupSize += rows
+			squaredGroupWeights += pooled.Squares
+			anova.between += sumOfSquares
 			continue
 		}
 
-		d := g.Fails - g.Weight*rate
-		c.groups += g.Squares / g.Weight
-		c.groupSize += rows * rows
-		weights += g.Weight * g.Weight
-		c.between += d * d / g.Weight
+		excess := pooled.Fails - pooled.Weight*rate
+		anova.groups += pooled.Squares / pooled.Weight
+		anova.groupSize += rows * rows
+		squaredGroupWeights += pooled.Weight * pooled.Weight
+		anova.between += excess * excess / pooled.Weight
 	}
 
-	c.scale = overall.Weight / overall.Squares
-	c.groups = c.groups * c.scale
-	c.groupSize = c.groupSize / t.rows
-	c.rows = overall.Weight * c.scale
-	c.within = (total - c.between) * c.scale
-	c.between = c.between * c.scale
-	c.size = (c.rows - weights/overall.Squares) / (c.groups - 1)
-	return c
+	// Rescale the weights as groupVariance describes. The variance that is not between groups is within them.
+	anova.scale = overall.Weight / overall.Squares
+	anova.groups *= anova.scale
+	anova.groupSize /= sc.rows
+	anova.rows = overall.Weight * anova.scale
+	anova.within = (totalSumOfSquares - anova.between) * anova.scale
+	anova.between *= anova.scale
+	anova.size = (anova.rows - squaredGroupWeights/overall.Squares) / (anova.groups - 1)
+	return anova
 }
 
 // correlation returns the intraclass correlation of errors (one-way analysis of variance with unequal
@@ -121,21 +124,22 @@ func DesignEffect(groupSize, correlation float64) float64 { return 1 + max(0, gr
 // adjustEffect re-estimates a cell's design effect, taking the cell's own failure rate as true: a failing
 // slice made of whole groups is no evidence that groups differ in other ways. It returns false if too little
 // data remains for the estimate.
-func (t *SliceCounts) adjustEffect(c *Cell, rate float64) bool {
-	g := &t.clusters
-	share := c.rows / t.rows
-	if share >= 1 || g.groups < 3 {
+func (sc *SliceCounts) adjustEffect(c *Cell, rate float64) bool {
+	anova := &sc.clusters
+	share := c.rows / sc.rows
+	if share >= 1 || anova.groups < 3 {
 		return false
 	}
 
+	// shift is the difference between the rates inside and outside the cell.
 	shift := (c.K/c.N - rate) / (1 - share)
 
 	// The cell's rate explains some variance. All of that is between groups if the cell consists of whole
 	// groups, and none if every group is represented in the cell proportionally.
-	explained := shift * shift * c.N * g.scale * (1 - share)
-	betweenShare := min(1, max(0, c.groupSize/g.groupSize-share)/(1-share))
-	c.adjustedDesign = DesignEffect(c.groupSize,
-		g.correlation(explained*betweenShare, explained*(1-betweenShare))) * t.dispersion
+	explained := shift * shift * c.N * anova.scale * (1 - share)
+	betweenShare := min(1, max(0, c.groupSize/anova.groupSize-share)/(1-share))
+	correlation := anova.correlation(explained*betweenShare, explained*(1-betweenShare))
+	c.adjustedDesign = DesignEffect(c.groupSize, correlation) * sc.dispersion
 	return true
 }
 
@@ -149,28 +153,28 @@ type groupSpread struct {
 }
 
 // add adds rows of a group. Rows of the same group must be added consecutively.
-func (m *groupSpread) add(group uint32, rows uint64) {
+func (spread *groupSpread) add(group uint32, rows uint64) {
 	if group == 0 {
-		m.groups = uint32(min(uint64(m.groups)+rows, 1<<31))
-		m.squares += float64(rows)
+		spread.groups = uint32(min(uint64(spread.groups)+rows, 1<<31))
+		spread.squares += float64(rows)
 		return
 	}
 
-	if m.lastGroup != group {
-		m.lastGroup = group
-		m.lastGroupRows = 0
-		m.groups++
+	if spread.lastGroup != group {
+		spread.lastGroup = group
+		spread.lastGroupRows = 0
+		spread.groups++
 	}
 
 	// Add (m+n)² - m², so that no final step is needed when a group ends.
-	m.squares += float64(2*m.lastGroupRows+rows) * float64(rows)
-	m.lastGroupRows += rows
+	spread.squares += float64(2*spread.lastGroupRows+rows) * float64(rows)
+	spread.lastGroupRows += rows
 }
 
-// addGroupRows adds a line's remaining rows to m.
-func (t *SliceCounts) addGroupRows(m *groupSpread, batch *lineBatch, line int) {
-	if rows := t.rowsOf(batch, line); rows > 0 {
-		m.add(batch.group[line], rows)
+// addGroupRows adds a line's remaining rows to spread.
+func (sc *SliceCounts) addGroupRows(spread *groupSpread, batch *lineBatch, line int) {
+	if rows := sc.rowsOf(batch, line); rows > 0 {
+		spread.add(batch.group[line], rows)
 	}
 }
 
@@ -186,6 +190,7 @@ func (batch *lineBatch) byGroup() []uint32 {
 		return lines
 	}
 
+	// The group IDs are dense, so a counting sort will do.
 	for _, g := range batch.group {
 		offsets[g]++
 	}
@@ -193,7 +198,7 @@ func (batch *lineBatch) byGroup() []uint32 {
 	offset := uint32(0)
 	for g, n := range offsets {
 		offsets[g] = offset
-		offset = offset + n
+		offset += n
 	}
 
 	for i, g := range batch.group {
@@ -204,20 +209,20 @@ func (batch *lineBatch) byGroup() []uint32 {
 }
 
 // countGroupSizes counts the group sizes in each cell of the tables that add one of factors to a prefix.
-func (t *SliceCounts) countGroupSizes(prefix *cellTable, factors []int, counts []rawTable) {
-	batch := t.batches[0]
+func (sc *SliceCounts) countGroupSizes(prefix *cellTable, factors []int, counts []rawTable) {
+	batch := sc.batches[0]
 	ranks := make([]uint32, batch.len())
 	keys := make([]uint32, batch.len())
-	t.ranks(ranks, prefix, batch, 0)
+	sc.ranks(ranks, prefix, batch, 0)
 
 	for j, f := range factors {
-		width := uint32(t.width(f))
+		width := uint32(sc.width(f))
 		places := batch.places[f]
 		for i, rank := range ranks {
 			keys[i] = rank*width + uint32(places[i])
 		}
-		for _, line := range t.linesByGroup {
-			t.addGroupRows(&counts[j].spreads[keys[line]], batch, int(line))
+		for _, line := range sc.linesByGroup {
+			sc.addGroupRows(&counts[j].spreads[keys[line]], batch, int(line))
 		}
 	}
 }
@@ -241,9 +246,9 @@ type groupScenario struct {
 // counts. A cell that contains both then sums to a²+b²+2ab, the square of their combined size.
 //
 // It builds no lines if there would be too many, or if their sums could overflow.
-func (t *SliceCounts) makeGroupTerms() {
-	batch := t.batches[0]
-	codes := t.packScenarios()
+func (sc *SliceCounts) makeGroupTerms() {
+	batch := sc.batches[0]
+	codes := sc.packScenarios()
 	var linePairs [][2]uint32 // a scenario's line twice, or the lines of a pair
 	var values []uint64
 	groups := uint64(0)
@@ -252,17 +257,18 @@ func (t *SliceCounts) makeGroupTerms() {
 	addTerm := func(a, b uint32, group, square uint64) {
 		linePairs = append(linePairs, [2]uint32{a, b})
 		values = append(values, group<<rowShift|square)
-		groups = groups + group
-		squares = squares + square
+		groups += group
+		squares += square
 	}
 
 	var scenarios []groupScenario
-	for from, to := 0, 0; from < len(t.linesByGroup); from = to {
-		group := batch.group[t.linesByGroup[from]]
+	for from, to := 0, 0; from < len(sc.linesByGroup); from = to {
+		// Collect the distinct scenarios of the next group, whose lines are linesByGroup[from:to].
+		group := batch.group[sc.linesByGroup[from]]
 		scenarios = scenarios[:0]
-		for to = from; to < len(t.linesByGroup) && batch.group[t.linesByGroup[to]] == group; to++ {
-			line := t.linesByGroup[to]
-			rows := t.rowsOf(batch, int(line))
+		for to = from; to < len(sc.linesByGroup) && batch.group[sc.linesByGroup[to]] == group; to++ {
+			line := sc.linesByGroup[to]
+			rows := sc.rowsOf(batch, int(line))
 			if rows == 0 {
 				continue
 			}
@@ -285,6 +291,7 @@ func (t *SliceCounts) makeGroupTerms() {
 			}
 		}
 
+		// Expand the square of the group's size, (a+b+…)², into its terms.
 		for i, a := range scenarios {
 			addTerm(a.line, a.line, 1, a.rows*a.rows)
 			for _, b := range scenarios[:i] {
@@ -293,23 +300,24 @@ func (t *SliceCounts) makeGroupTerms() {
 			}
 		}
 
+		// Give up if either half of the packed sum could overflow, or if the terms would take too much memory.
 		if groups >= 1<<(64-rowShift) || squares >= 1<<rowShift || pairs > maxScenarioPairs {
 			return
 		}
 	}
 
-	t.groupTerms = []*lineBatch{{
+	sc.groupTerms = []*lineBatch{{
 		lanes:  [][]uint64{values},
-		places: t.sharedPlaces(batch, linePairs),
+		places: sc.sharedPlaces(batch, linePairs),
 		ranges: []lineRange{{to: len(values)}},
 	}}
-	t.mixedGroups = pairs > 0
+	sc.mixedGroups = pairs > 0
 }
 
 // sharedPlaces returns, per factor, the place that each pair of lines has in common, or 0 where they differ.
-func (t *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uint16 {
+func (sc *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uint16 {
 	places := make([][]uint16, len(batch.places))
-	t.executor.run(len(places), func(f int) {
+	sc.executor.run(len(places), func(f int) {
 		column := batch.places[f]
 		if column == nil {
 			return
@@ -320,7 +328,7 @@ func (t *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uint
 			if column[pair[0]] == column[pair[1]] {
 				places[f][i] = column[pair[0]]
 			} else {
-				t.hasOther[f] = true
+				sc.hasOther[f] = true
 			}
 		}
 	})
@@ -329,18 +337,18 @@ func (t *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uint
 }
 
 // packScenarios packs the codes of each line into as few words as possible.
-func (t *SliceCounts) packScenarios() [][]uint64 {
-	batch := t.batches[0]
-	numbers := lists.Map(t.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 })
+func (sc *SliceCounts) packScenarios() [][]uint64 {
+	batch := sc.batches[0]
+	numbers := lists.Map(sc.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 }) // Absent, Unknown
 	places, count := PlaceCodes(numbers)
 	words := make([][]uint64, count)
-	t.executor.run(count, func(word int) {
+	sc.executor.run(count, func(word int) {
 		words[word] = make([]uint64, batch.len())
 		for f, at := range places {
 			if at.Word != word {
 				continue
 			}
-			levels := space.Code(len(t.space.Factors[f].Levels))
+			levels := space.Code(len(sc.space.Factors[f].Levels))
 			for i, code := range batch.column(f) {
 				if !code.IsLevel() {
 					code = levels + code - space.Absent
@@ -355,15 +363,16 @@ func (t *SliceCounts) packScenarios() [][]uint64 {
 
 // groupCountUncertain reports whether some cell of a table may have too few groups although its groupTerms
 // suggest enough. n rows span at least n²/s groups, where s is the sum of the squared group sizes.
-func (t *SliceCounts) groupCountUncertain(c *rawTable) bool {
-	if !t.mixedGroups {
+func (sc *SliceCounts) groupCountUncertain(raw *rawTable) bool {
+	if !sc.mixedGroups {
 		return false
 	}
 
-	for i := range c.groupTerms {
-		rows := t.rowsIn(c, i)
-		groups, squares := c.spread(i)
-		if rows >= t.minRows() && groups >= minSliceGroups && float64(rows)*float64(rows) < minSliceGroups*squares {
+	for i := range raw.groupTerms {
+		rows := sc.rowsIn(raw, i)
+		groups, squares := raw.spread(i)
+		wouldBeKept := rows >= sc.minRows() && groups >= minSliceGroups
+		if wouldBeKept && float64(rows)*float64(rows) < minSliceGroups*squares {
 			return true
 		}
 	}

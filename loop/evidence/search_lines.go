@@ -25,7 +25,7 @@ type WeightedLines struct {
 }
 
 // NewWeightedLines prepares evidence for counting. Each combination of age, source and origin is a stratum, with the
-// discount factor memory^age.
+// discount factor memory^age. Lines that are window or more versions old get no rows.
 func NewWeightedLines(e *Evidence, memory float64, window int) *WeightedLines {
 	l := &WeightedLines{
 		codes:  e.Codes,

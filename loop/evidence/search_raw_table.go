@@ -7,108 +7,136 @@ import (
 	"hone/internal/lists"
 )
 
-// This file counts a table line by line, where no cube covers it: in a dense array (tabulate) or, if that would be too
-// large, by sorting the lines (tabulateBySorting). buildTable then prunes the result.
+// This file computes a contingency table in one pass over the input. In SQL, the table of two factors would be
+//
+//	SELECT weather, light, count(*), sum(error) FROM lines GROUP BY weather, light
+//
+// A line is one entry of the input (one or more identical rows), and a cell is one row of the result. Each cell has
+// several integer sums, called lanes, to which each of its lines adds a value.
+//
+// A table extends a smaller one, its prefix, by one factor: above, {weather} by light. Two small integers therefore
+// determine a line's cell:
+//
+//   - its rank: the 1-based position of the line's cell in the prefix, or 0 if the prefix has no such cell
+//   - its place: the 1-based position of its level among the new factor's frequent levels, or 0 for any other level
+//
+// The cell's key is rank·width + place, where width is the number of places. If fog is the second cell of {weather},
+// and low is the first of three frequent levels of light, then fog ∧ low has the key 2·4 + 1 = 9.
+//
+// tabulate adds the lines to an array that is indexed by key. If that array would be too large, tabulateBySorting sorts
+// the lines by key instead. Both produce a rawTable, from which buildTable keeps the cells that are worth testing.
 
-// rawTable holds a table's counts before its cells are pruned. If keys is nil, it is dense and indexed by key.
+// rawTable holds a table's counts before its cells are pruned. It has one of three layouts:
+//
+//   - from tabulate: an entry for every key, indexed by key
+//   - from tabulateBySorting: an entry for each element of keys
+//   - from tabulateCube, which sets cube: an entry for every combination of places, in row-major order
 type rawTable struct {
-	// cube is set if cells are indexed by cube coordinate instead of by key.
-	cube       bool
-	keys       []uint32
-	sums       [][]uint64 // by lane, then by cell
+	cube bool
+	keys []uint32
+	// sums is indexed by lane, then by cell.
+	sums [][]uint64
+	// If rows belong to correlated groups, such as the frames of a clip, either spreads or groupTerms describes the
+	// groups in each cell: see spread. A group term packs two numbers, as groups<<rowShift | squares.
 	spreads    []groupSpread
-	groupTerms []uint64 // sums of SliceCounts.groupTerms; replaces spreads
+	groupTerms []uint64
 }
 
 // spread returns the number of groups in a cell and the sum of the squared group sizes. If computed from
 // groupTerms, the number of groups is only an upper bound.
-func (c *rawTable) spread(cell int) (groups uint64, squares float64) {
-	if c.groupTerms != nil {
-		return c.groupTerms[cell] >> rowShift, float64(c.groupTerms[cell] & (1<<rowShift - 1))
+func (raw *rawTable) spread(cell int) (groups uint64, squares float64) {
+	if raw.groupTerms != nil {
+		return raw.groupTerms[cell] >> rowShift, float64(raw.groupTerms[cell] & errorMask)
 	}
-	m := &c.spreads[cell]
-	return uint64(m.groups), m.squares
+	return uint64(raw.spreads[cell].groups), raw.spreads[cell].squares
 }
 
-func (t *SliceCounts) newRaw(cells int) rawTable {
-	c := rawTable{sums: t.newSums(cells)}
-	if t.grouped {
-		c.spreads = make([]groupSpread, cells)
+// newRaw allocates a rawTable with the given number of cells.
+func (sc *SliceCounts) newRaw(cells int) rawTable {
+	raw := rawTable{sums: sc.newSums(cells)}
+	if sc.grouped {
+		raw.spreads = make([]groupSpread, cells)
 	}
-	return c
+	return raw
 }
 
-func (t *SliceCounts) newSums(cells int) [][]uint64 {
-	return lists.Tabulate(t.lanes, func(int) []uint64 { return make([]uint64, cells) })
+// newSums allocates the lanes of the given number of cells.
+func (sc *SliceCounts) newSums(cells int) [][]uint64 {
+	return lists.Tabulate(sc.lanes, func(int) []uint64 { return make([]uint64, cells) })
 }
 
-// forEachRankBlock calls f for each range of at most countBlockLines lines, with the lines' ranks in prefix.
-func (t *SliceCounts) forEachRankBlock(
-	batches []*lineBatch, prefix *cellTable, f func(batch *lineBatch, r lineRange, ranks []uint32),
+// forEachRankBlock splits the lines into blocks that fit the CPU cache, and calls visit with each block and with the
+// ranks of its lines in prefix. The lines of a block belong to one stratum, a set of rows with lanes of its own.
+func (sc *SliceCounts) forEachRankBlock(
+	batches []*lineBatch, prefix *cellTable, visit func(batch *lineBatch, r lineRange, ranks []uint32),
 ) {
 	ranks := make([]uint32, countBlockLines)
 	for _, batch := range batches {
 		for _, r := range batch.ranges {
 			for from := r.from; from < r.to; from += countBlockLines {
 				to := min(r.to, from+countBlockLines)
-				t.ranks(ranks[:to-from], prefix, batch, from)
-				f(batch, lineRange{r.stratum, from, to}, ranks[:to-from])
+				sc.ranks(ranks[:to-from], prefix, batch, from)
+				visit(batch, lineRange{r.stratum, from, to}, ranks[:to-from])
 			}
 		}
 	}
 }
 
-// tabulate counts the tables that add one of factors to a prefix.
-func (t *SliceCounts) tabulate(prefix *cellTable, factors []int) {
-	counts := lists.Map(factors, func(f int) rawTable {
-		return t.newRaw((len(prefix.keys) + 1) * (len(t.levels[f]) + 1))
-	})
-	if t.sparse && t.lanes == 1 && len(t.removed) == 0 {
-		t.tabulateSparse(prefix, factors, counts)
+// tabulate counts one table for each of factors, and attaches the tables to prefix. Counting them together saves
+// computing the ranks again for each.
+func (sc *SliceCounts) tabulate(prefix *cellTable, factors []int) {
+	counts := lists.Map(factors, func(f int) rawTable { return sc.newRaw(sc.numKeys(prefix, f)) })
+	if sc.sparse && sc.lanes == 1 && len(sc.removed) == 0 {
+		sc.tabulateSparse(prefix, factors, counts)
 	} else {
-		t.tabulateLanes(prefix, factors, counts)
+		sc.tabulateLanes(prefix, factors, counts)
 	}
 
-	if t.grouped {
-		t.countGroupSizes(prefix, factors, counts)
+	if sc.grouped {
+		sc.countGroupSizes(prefix, factors, counts)
 	}
 	for j, f := range factors {
-		prefix.next[f] = t.buildTable(prefix, f, counts[j])
+		prefix.next[f] = sc.buildTable(prefix, f, counts[j])
 	}
 }
 
-func (t *SliceCounts) tabulateLanes(prefix *cellTable, factors []int, counts []rawTable) {
-	t.forEachRankBlock(t.batches, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
-		first := t.strata[r.stratum].lane
-		for j, f := range factors {
-			width := uint32(len(t.levels[f]) + 1)
-			places := batch.places[f][r.from:r.to]
-			for lane, values := range t.lanesOf(batch, r.stratum) {
-				addToCells(counts[j].sums[first+lane], ranks, width, places, values[r.from:r.to])
+// tabulateLanes is the general path of tabulate: it adds each lane of each line to counts[j], the table of factors[j].
+func (sc *SliceCounts) tabulateLanes(prefix *cellTable, factors []int, counts []rawTable) {
+	sc.forEachRankBlock(sc.batches, prefix, func(batch *lineBatch, block lineRange, ranks []uint32) {
+		firstLane := sc.strata[block.stratum].lane
+		for j, factor := range factors {
+			width := uint32(sc.width(factor))
+			places := batch.places[factor][block.from:block.to]
+			for lane, values := range sc.lanesOf(batch, block.stratum) {
+				addToCells(counts[j].sums[firstLane+lane], ranks, width, places, values[block.from:block.to])
 			}
 		}
 	})
 }
 
-// tabulateSparse is the fast path of tabulate for when t.sparse is set.
-func (t *SliceCounts) tabulateSparse(prefix *cellTable, factors []int, counts []rawTable) {
+// tabulateSparse is the fast path of tabulate for when most lines are a single row without an error. It needs only
+// 32-bit counters, and reads the values of the other lines alone.
+func (sc *SliceCounts) tabulateSparse(prefix *cellTable, factors []int, counts []rawTable) {
+	// Count every line as one row without an error.
 	rows := lists.Map(counts, func(c rawTable) []uint32 { return make([]uint32, len(c.sums[0])) })
-	t.forEachRankBlock(t.batches, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
-		for j, f := range factors {
-			incrementCells(rows[j], ranks, uint32(len(t.levels[f])+1), batch.places[f][r.from:r.to])
+	sc.forEachRankBlock(sc.batches, prefix, func(batch *lineBatch, block lineRange, ranks []uint32) {
+		for j, factor := range factors {
+			incrementCells(rows[j], ranks, uint32(sc.width(factor)), batch.places[factor][block.from:block.to])
 		}
 	})
 
+	// Convert the counters to the format of the only lane: rows<<rowShift | errors.
 	for j := range rows {
 		for key, n := range rows[j] {
 			counts[j].sums[0][key] = uint64(n) << rowShift
 		}
 	}
 
-	t.forEachRankBlock(t.corrections, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
-		for j, f := range factors {
-			addToCells(counts[j].sums[0], ranks, uint32(len(t.levels[f])+1),
-				batch.places[f][r.from:r.to], batch.lanes[0][r.from:r.to])
+	// Add the difference for each line that has errors or another number of rows.
+	sc.forEachRankBlock(sc.corrections, prefix, func(batch *lineBatch, block lineRange, ranks []uint32) {
+		for j, factor := range factors {
+			addToCells(counts[j].sums[0], ranks, uint32(sc.width(factor)),
+				batch.places[factor][block.from:block.to], batch.lanes[0][block.from:block.to])
 		}
 	})
 }
@@ -122,68 +150,74 @@ func incrementCells(rows, ranks []uint32, width uint32, places []uint16) {
 }
 
 // tabulateBySorting counts a table with far more cells than lines, by sorting the lines.
-func (t *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable {
-	width := uint32(len(t.levels[factor]) + 1)
+func (sc *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable {
 	type entry struct {
 		key     uint32
 		line    uint32
 		stratum int
 		batch   *lineBatch
 	}
+
+	// List the lines that belong to a cell. A line whose first lane is zero has no rows, or was removed.
+	width := uint32(sc.width(factor))
 	var entries []entry
-	t.forEachRankBlock(t.batches, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
-		for i, place := range batch.places[factor][r.from:r.to] {
-			if ranks[i] > 0 && place > 0 && batch.lanes[0][r.from+i] > 0 {
-				entries = append(entries, entry{ranks[i]*width + uint32(place), uint32(r.from + i), r.stratum, batch})
+	sc.forEachRankBlock(sc.batches, prefix, func(batch *lineBatch, block lineRange, ranks []uint32) {
+		for i, place := range batch.places[factor][block.from:block.to] {
+			if ranks[i] > 0 && place > 0 && batch.lanes[0][block.from+i] > 0 {
+				entries = append(entries, entry{
+					key:     ranks[i]*width + uint32(place),
+					line:    uint32(block.from + i),
+					stratum: block.stratum,
+					batch:   batch,
+				})
 			}
 		}
 	})
 
+	// Sort by cell and, within a cell, by group, as addGroupRows requires.
 	slices.SortStableFunc(entries, func(a, b entry) int {
-		if a.key == b.key && t.grouped {
+		if a.key == b.key && sc.grouped {
 			return cmp.Compare(a.batch.group[a.line], b.batch.group[b.line])
 		}
 		return cmp.Compare(a.key, b.key)
 	})
 
-	c := t.newRaw(0)
+	// Each run of equal keys becomes a cell.
+	raw := sc.newRaw(0)
 	for i, e := range entries {
 		if i == 0 || e.key != entries[i-1].key {
-			c.keys = append(c.keys, e.key)
-			for lane := range c.sums {
-				c.sums[lane] = append(c.sums[lane], 0)
+			raw.keys = append(raw.keys, e.key)
+			for lane := range raw.sums {
+				raw.sums[lane] = append(raw.sums[lane], 0)
 			}
-			if t.grouped {
-				c.spreads = append(c.spreads, groupSpread{})
+			if sc.grouped {
+				raw.spreads = append(raw.spreads, groupSpread{})
 			}
 		}
 
-		cell := len(c.keys) - 1
-		for lane, values := range t.lanesOf(e.batch, e.stratum) {
-			c.sums[t.strata[e.stratum].lane+lane][cell] += values[e.line]
+		cell := len(raw.keys) - 1
+		for lane, values := range sc.lanesOf(e.batch, e.stratum) {
+			raw.sums[sc.strata[e.stratum].lane+lane][cell] += values[e.line]
 		}
-		if t.grouped {
-			t.addGroupRows(&c.spreads[cell], e.batch, int(e.line))
+		if sc.grouped {
+			sc.addGroupRows(&raw.spreads[cell], e.batch, int(e.line))
 		}
 	}
 
-	return c
+	return raw
 }
 
-// rowsIn returns the number of rows in a cell.
-func (t *SliceCounts) rowsIn(c *rawTable, cell int) (rows uint64) {
-	for s := range t.strata {
-		v := c.sums[t.strata[s].lane][cell]
-		if t.strata[s].packed {
-			v >>= rowShift
-		}
-		rows += v
+// rowsIn returns the number of rows in a cell, over all strata.
+func (sc *SliceCounts) rowsIn(raw *rawTable, cell int) (rows uint64) {
+	for stratum := range sc.strata {
+		rows += raw.sums[sc.strata[stratum].lane][cell] >> sc.rowCountShift(stratum)
 	}
 	return rows
 }
 
 // addToCells adds each line's value to its cell. This is the hot loop of counting.
 func addToCells(sum []uint64, ranks []uint32, width uint32, places []uint16, values []uint64) {
+	// Reslicing lets the compiler drop two bounds checks from the loop.
 	places = places[:len(ranks)]
 	values = values[:len(ranks)]
 	for i, rank := range ranks {

@@ -9,78 +9,80 @@ import (
 )
 
 // This file has the steps of Cover that concern runs of adjacent levels: their share of the false discovery rate, and
-// the choice of where a run ends.
+// the choice of where a run ends. A run is a predicate that spans the levels Level to Level+Run of an ordered factor,
+// such as "speed is in bins 3 to 5". Only slices of one or two factors are counted with runs (search_runs.go). Other
+// slices are found with single levels, and growRuns then extends them.
 
 // weightedBenjaminiHochberg sets the q-values of slices with and without runs, giving each family its own
 // share of the false discovery rate. It scales p-values as if each family made up that share of all tests.
-func weightedBenjaminiHochberg(levels, withRuns []Cell, tests, runTests, already int) []Cell {
-	all := slices.Concat(levels, withRuns)
-	p := make([]float64, len(all))
+func weightedBenjaminiHochberg(withoutRuns, withRuns []Cell, tests, runTests, numFound int) []Cell {
+	all := slices.Concat(withoutRuns, withRuns)
+	unscaled := make([]float64, len(all))
 	for i := range all {
-		p[i] = all[i].P
-		if i < len(levels) {
+		unscaled[i] = all[i].P
+		if i < len(withoutRuns) {
 			all[i].P *= float64(tests) / (1 - runFDRShare) / float64(tests+runTests)
 		} else {
 			all[i].P *= float64(runTests) / runFDRShare / float64(tests+runTests)
 		}
 	}
 
-	all = benjaminiHochberg(all, tests+runTests, already)
+	all = benjaminiHochberg(all, tests+runTests, numFound)
 	for i := range all {
-		all[i].P = p[i]
+		all[i].P = unscaled[i]
 	}
 	return all
 }
 
-// narrows reports whether s, which lies inside t, adds no run of its own. A run that spans most levels holds
+// narrows reports whether inner, which lies inside outer, adds no run of its own. A run that spans most levels holds
 // most of the failures of any slice, and so is uninformative.
-func narrows(s space.Slice, t space.Slice) bool {
-	return !slices.ContainsFunc(s, func(p space.Predicate) bool { return p.Run > 0 && !slices.Contains(t, p) })
+func narrows(inner space.Slice, outer space.Slice) bool {
+	return !slices.ContainsFunc(inner, func(p space.Predicate) bool { return p.Run > 0 && !slices.Contains(outer, p) })
 }
 
 // growRuns extends the runs of a slice one level at a time, at either end. A level is added if its rows fail
 // significantly more (5 %, Bonferroni-corrected for the run ends examined) and it raises the slice's z-score.
 // Slices that were counted with runs are returned unchanged.
-func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
-	if t.Settings.Runs < 2 || c.runs != nil || t.runs.has(c.Slice) {
+func (sc *SliceCounts) growRuns(c Cell, rate float64) Cell {
+	if sc.Settings.Runs < 2 || c.runs != nil || sc.runs.has(c.Slice) {
 		return c
 	}
 
 	numEnds := 2 * lists.Count(c.Slice, func(p space.Predicate) bool {
-		return space.AllowsRuns(&t.space.Factors[p.Factor])
+		return space.AllowsRuns(&sc.space.Factors[p.Factor])
 	})
 	for grown := true; grown; {
 		grown = false
 		for _, p := range c.Slice {
-			f := &t.space.Factors[p.Factor]
-			if !space.AllowsRuns(f) {
+			factor := &sc.space.Factors[p.Factor]
+			if !space.AllowsRuns(factor) {
 				continue
 			}
 
-			for _, next := range []int{p.Level - 1, p.Last() + 1} {
-				p = *c.Slice.Of(p.Factor)
+			for _, nextLevel := range []int{p.Level - 1, p.Last() + 1} {
+				p = *c.Slice.Of(p.Factor) // the run may have grown at its other end
 
 				// Skip a level that does not exist, or that would make the run too long or span all levels. p.Run
 				// counts the levels after the first, so the longer run would have p.Run+2.
-				if next < 0 || next >= len(f.Levels) || p.Run+2 > min(t.Settings.Runs, len(f.Levels)-1) {
+				maxLength := min(sc.Settings.Runs, len(factor.Levels)-1)
+				if nextLevel < 0 || nextLevel >= len(factor.Levels) || p.Run+2 > maxLength {
 					continue
 				}
-				neighbour := t.CountSlice(c.Slice.With(space.Predicate{Factor: p.Factor, Level: next}))
+
+				// The added level must fail significantly on its own.
+				neighbour := sc.CountSlice(c.Slice.With(space.Predicate{Factor: p.Factor, Level: nextLevel}))
 				if neighbour.N == 0 {
 					continue
 				}
 
-				t.test(&neighbour, rate)
+				sc.test(&neighbour, rate)
 				if neighbour.P > .05/float64(numEnds) {
 					continue
 				}
 
-				wider := t.CountSlice(c.Slice.With(space.Predicate{
-					Factor: p.Factor,
-					Level:  min(p.Level, next),
-					Run:    p.Run + 1,
-				}))
-				t.test(&wider, rate)
+				longerRun := space.Predicate{Factor: p.Factor, Level: min(p.Level, nextLevel), Run: p.Run + 1}
+				wider := sc.CountSlice(c.Slice.With(longerRun))
+				sc.test(&wider, rate)
 
 				if wider.Z > c.Z {
 					wider.Q = c.Q
@@ -97,14 +99,16 @@ func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
 // deepen is the counterpart of descend for slices that were counted with single levels only. The best
 // narrower slice may then need a run that has not been grown yet, and none of whose levels holds enough of
 // the excess alone.
-func (t *SliceCounts) deepen(c Cell, significant []Cell, rate float64, fit DescentRule) Cell {
-	for t.Settings.Runs > 1 {
+func (sc *SliceCounts) deepen(c Cell, significant []Cell, rate float64, rule DescentRule) Cell {
+	for sc.Settings.Runs > 1 {
+		// Find the narrower cell with the highest z-score, among those counted without runs.
 		next := -1
 		for i := range significant {
 			child := &significant[i]
-			if len(child.Slice) > len(c.Slice) && child.Within(c.Slice) &&
-				narrows(child.Slice, c.Slice) && !t.runs.has(child.Slice) &&
-				(next < 0 || child.Z > significant[next].Z) {
+			if !child.refines(&c) || sc.runs.has(child.Slice) {
+				continue
+			}
+			if next < 0 || child.Z > significant[next].Z {
 				next = i
 			}
 		}
@@ -112,9 +116,13 @@ func (t *SliceCounts) deepen(c Cell, significant []Cell, rate float64, fit Desce
 		if next < 0 {
 			break
 		}
-		grown := t.growRuns(significant[next], rate)
-		if len(grown.Slice) <= len(c.Slice) || grown.Excess(rate) < t.Settings.Descent*c.Excess(rate) ||
-			(fit != nil && !fit(&c, &grown, rate)) {
+
+		// Grow its runs, and only then apply the conditions of descend.
+		grown := sc.growRuns(significant[next], rate)
+		if len(grown.Slice) <= len(c.Slice) || grown.Excess(rate) < sc.Settings.Descent*c.Excess(rate) {
+			break
+		}
+		if rule != nil && !rule(&c, &grown, rate) {
 			break
 		}
 		c = grown
@@ -138,8 +146,9 @@ func preferSingleLevels(best Cell, significant []Cell) Cell {
 	out := best
 	for i := range significant {
 		c := &significant[i]
-		if c.runs == nil && len(c.Slice) == len(best.Slice) && c.Within(best.Slice) &&
-			c.closeTo(&best) && (out.runs != nil || c.Z > out.Z) {
+		isCandidate := c.runs == nil && len(c.Slice) == len(best.Slice) && c.Within(best.Slice) && c.closeTo(&best)
+		isFirst := out.runs != nil
+		if isCandidate && (isFirst || c.Z > out.Z) {
 			out = *c
 		}
 	}
@@ -149,9 +158,9 @@ func preferSingleLevels(best Cell, significant []Cell) Cell {
 // preferRemembered replaces a slice with a nearly identical remembered slice: one that shares at least half
 // of the level combinations and has a close z-score. Otherwise noise would move the ends of a run from round
 // to round, and damping would lose track of the slice each time.
-func (t *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate float64) Cell {
+func (sc *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate float64) Cell {
 	best := c
-	if t.Settings.Runs < 2 || slices.ContainsFunc(remembered, c.Slice.Equal) {
+	if sc.Settings.Runs < 2 || slices.ContainsFunc(remembered, c.Slice.Equal) {
 		return c
 	}
 
@@ -160,12 +169,12 @@ func (t *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate fl
 			continue
 		}
 
-		previous := t.CountSlice(slice)
+		previous := sc.CountSlice(slice)
 		if previous.N == 0 {
 			continue
 		}
 
-		t.test(&previous, rate)
+		sc.test(&previous, rate)
 		if previous.closeTo(&c) && (previous.Z > best.Z || best.Slice.Equal(c.Slice)) {
 			previous.Q = c.Q
 			best = previous
@@ -176,26 +185,26 @@ func (t *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate fl
 }
 
 // sharedLevels returns the Jaccard index of the two slices' sets of level combinations.
-func sharedLevels(s space.Slice, t space.Slice) float64 {
-	if !space.Overlaps(s, t) {
+func sharedLevels(a space.Slice, b space.Slice) float64 {
+	if !space.Overlaps(a, b) {
 		return 0
 	}
 
-	sizeS := 1.0
-	sizeT := 1.0
+	sizeA := 1.0
+	sizeB := 1.0
 	intersection := 1.0
-	for _, p := range s {
-		q := t.Of(p.Factor)
-		sizeS = sizeS * float64(p.Run+1)
-		sizeT = sizeT * float64(q.Run+1)
+	for _, p := range a {
+		q := b.Of(p.Factor)
+		sizeA *= float64(p.Run + 1)
+		sizeB *= float64(q.Run + 1)
 		intersection *= float64(min(p.Last(), q.Last()) - max(p.Level, q.Level) + 1)
 	}
-	return intersection / (sizeS + sizeT - intersection)
+	return intersection / (sizeA + sizeB - intersection)
 }
 
 // has reports whether slices on the same factors as slice are counted with runs.
-func (x *runCounts) has(slice space.Slice) bool {
-	return x != nil && slices.ContainsFunc(x.tables, func(table *runTable) bool {
+func (runs *runCounts) has(slice space.Slice) bool {
+	return runs != nil && slices.ContainsFunc(runs.tables, func(table *runTable) bool {
 		return len(table.factors) == len(slice) && !slices.ContainsFunc(slice, func(p space.Predicate) bool {
 			return !slices.Contains(table.factors, p.Factor)
 		})
@@ -203,33 +212,33 @@ func (x *runCounts) has(slice space.Slice) bool {
 }
 
 // CountSlice builds the cell of a slice by scanning all remaining lines.
-func (t *SliceCounts) CountSlice(slice space.Slice) Cell {
-	lanes := make([]uint64, t.lanes)
+func (sc *SliceCounts) CountSlice(slice space.Slice) Cell {
+	lanes := make([]uint64, sc.lanes)
 	spread := groupSpread{}
 	rows := uint64(0)
-	for _, batch := range t.batches {
-		lines := batch.linesInSlice(slice, t.executor)
-		if t.grouped {
+	for _, batch := range sc.batches {
+		lines := batch.linesInSlice(slice, sc.executor)
+		if sc.grouped {
 			slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(batch.group[a], batch.group[b]) })
 		}
 
 		for _, i := range lines {
-			s := batch.lines.stratumOf(batch.inputIndex(int(i)))
-			for lane, values := range t.lanesOf(batch, s) {
-				lanes[t.strata[s].lane+lane] += values[i]
+			s := batch.stratumAt(i)
+			for lane, values := range sc.lanesOf(batch, s) {
+				lanes[sc.strata[s].lane+lane] += values[i]
 			}
-			rows += t.rowsOf(batch, int(i))
-			if t.grouped {
-				t.addGroupRows(&spread, batch, int(i))
+			rows += sc.rowsOf(batch, int(i))
+			if sc.grouped {
+				sc.addGroupRows(&spread, batch, int(i))
 			}
 		}
 	}
 
 	groupSize := 1.0
-	if t.grouped && rows > 0 {
+	if sc.grouped && rows > 0 {
 		groupSize = spread.squares / float64(rows)
 	}
-	c := t.cellFromSums(lanes, groupSize)
+	c := sc.cellFromSums(lanes, groupSize)
 	c.Slice = slice
 	return c
 }

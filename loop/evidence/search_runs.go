@@ -11,6 +11,10 @@ import (
 // This file counts and tests slices with runs: ranges of adjacent levels of an ordered factor. Each factor or pair of
 // factors has a two-dimensional table of sums by level. A slice is a rectangle (box) in that table, and a summed-area
 // table gives its sums in constant time. search_run_ends.go adjusts the ends of the runs that were found.
+//
+// A place is an index along one side of the table: a level plus 1, or 0 for a row without a level. A table of one
+// factor has a dummy second factor with the single place 1. Each entry has several integer sums, called lanes. A line
+// is one or more identical input rows.
 
 // Limits on the search over runs of levels. If there would be more than maxBoxes slices, or counting them
 // would take more than maxRunWork additions, the maximum run length is reduced. A factor with more than
@@ -51,94 +55,95 @@ type box struct {
 	groupSize   float32
 }
 
-// boxesOf returns the number of a factor's levels and runs, and the most that can contain a given row.
+// boxesOf returns the number of predicates on a factor (levels and runs), and the most that hold for one row.
 func boxesOf(f *space.Factor, maxRun int) (boxes, containing float64) {
 	levels := len(f.Levels)
 	boxes = float64(levels)
 	containing = 1
-	for n := 2; space.AllowsRuns(f) && n <= min(maxRun, levels-1); n++ {
-		boxes = boxes + float64(levels-n+1)
-		containing = containing + float64(n)
+	for length := 2; space.AllowsRuns(f) && length <= min(maxRun, levels-1); length++ {
+		boxes += float64(levels - length + 1)
+		containing += float64(length)
 	}
 	return boxes, containing
 }
 
 // countRuns counts the remaining lines into run tables.
-func (t *SliceCounts) countRuns() *runCounts {
-	x := &runCounts{counter: t}
+func (sc *SliceCounts) countRuns() *runCounts {
+	runs := &runCounts{counter: sc}
 
 	// sets[0] lists the single factors that allow runs, and sets[1] the pairs in which at least one factor does.
 	var sets [2][][]int
-	unpinned := func(f int) bool { return t.space.Factors[f].Pin == nil }
-	for f := range t.space.Factors {
+	unpinned := func(f int) bool { return sc.space.Factors[f].Pin == nil }
+	for f := range sc.space.Factors {
 		if !unpinned(f) {
 			continue
 		}
-		if space.AllowsRuns(&t.space.Factors[f]) {
+		if space.AllowsRuns(&sc.space.Factors[f]) {
 			sets[0] = append(sets[0], []int{f})
 		}
 
 		for g := range f {
-			first := &t.space.Factors[g]
-			second := &t.space.Factors[f]
-			if unpinned(g) && (space.AllowsRuns(first) || space.AllowsRuns(second)) &&
-				max(len(first.Levels), len(second.Levels)) <= MaxPairedLevels {
+			first := &sc.space.Factors[g]
+			second := &sc.space.Factors[f]
+			hasRuns := space.AllowsRuns(first) || space.AllowsRuns(second)
+			if unpinned(g) && hasRuns && max(len(first.Levels), len(second.Levels)) <= MaxPairedLevels {
 				sets[1] = append(sets[1], []int{g, f})
 			}
 		}
 	}
 
 	// Give the tables of each order the longest runs that fit the limits.
-	for order := range min(2, t.Settings.Order) {
-		maxRun := t.Settings.Runs
-		for maxRun > 1 && !t.countable(sets[order], maxRun) {
+	for order := range min(2, sc.Settings.Order) {
+		maxRun := sc.Settings.Runs
+		for maxRun > 1 && !sc.countable(sets[order], maxRun) {
 			maxRun--
 		}
 		for i := 0; i < len(sets[order]) && maxRun > 1; i++ {
-			x.tables = append(x.tables, t.newRunTable(sets[order][i], maxRun))
+			runs.tables = append(runs.tables, sc.newRunTable(sets[order][i], maxRun))
 		}
 	}
 
-	for _, batch := range t.batches {
-		x.add(batch, nil, false)
+	for _, batch := range sc.batches {
+		runs.add(batch, nil, false)
 	}
-	t.executor.run(len(x.tables), func(i int) { t.listBoxes(x.tables[i]) })
-	return x
+	sc.executor.run(len(runs.tables), func(i int) { sc.listBoxes(runs.tables[i]) })
+	return runs
 }
 
 // countable reports whether the boxes of the given factor sets fit within the limits.
-func (t *SliceCounts) countable(sets [][]int, maxRun int) bool {
+func (sc *SliceCounts) countable(sets [][]int, maxRun int) bool {
 	totalBoxes := 0.0
 	work := 0.0
 	for _, set := range sets {
 		boxes := 1.0
 		containing := 1.0
 		for _, f := range set {
-			b, h := boxesOf(&t.space.Factors[f], maxRun)
-			boxes = boxes * b
-			containing = containing * h
+			factorBoxes, factorContaining := boxesOf(&sc.space.Factors[f], maxRun)
+			boxes *= factorBoxes
+			containing *= factorContaining
 		}
 
-		if !t.grouped {
+		// A line costs one addition per table. Only group sizes need an addition for each box that contains the line.
+		if !sc.grouped {
 			containing = 1
 		}
-		totalBoxes = totalBoxes + boxes
-		work = work + containing*float64(t.batches[0].len())
+		totalBoxes += boxes
+		work += containing * float64(sc.batches[0].len())
 	}
 
 	return totalBoxes <= maxBoxes && work <= maxRunWork
 }
 
-func (t *SliceCounts) newRunTable(factors []int, maxRun int) *runTable {
+func (sc *SliceCounts) newRunTable(factors []int, maxRun int) *runTable {
 	table := &runTable{
 		factors: factors,
 		maxRun:  maxRun,
-		width:   len(t.space.Factors[factors[0]].Levels) + 1,
+		width:   len(sc.space.Factors[factors[0]].Levels) + 1,
 		height:  2,
-		sums:    make([][]uint64, t.lanes),
+		sums:    make([][]uint64, sc.lanes),
 	}
 	if len(factors) > 1 {
-		table.height = len(t.space.Factors[factors[1]].Levels) + 1
+		table.height = len(sc.space.Factors[factors[1]].Levels) + 1
 	}
 
 	for lane := range table.sums {
@@ -157,32 +162,35 @@ func (batch *lineBatch) place(factor, line int) uint16 {
 }
 
 // add adds the selected lines of a batch to every table, or subtracts them. A nil selection means all lines.
-func (x *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
-	// Tables with the same first factor share its column.
+func (runs *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
+	// One task handles consecutive tables with the same first factor, so that they share its column. starts holds the
+	// index of each task's first table.
 	var starts []int
-	for i, table := range x.tables {
-		if i == 0 || table.factors[0] != x.tables[i-1].factors[0] || len(table.factors) != len(x.tables[i-1].factors) {
+	for i, table := range runs.tables {
+		previous := runs.tables[max(0, i-1)]
+		if i == 0 || table.factors[0] != previous.factors[0] || len(table.factors) != len(previous.factors) {
 			starts = append(starts, i)
 		}
 	}
 
-	x.counter.executor.run(len(starts), func(i int) {
-		tables := x.tables[starts[i]:]
+	runs.counter.executor.run(len(starts), func(i int) {
+		tables := runs.tables[starts[i]:]
 		if i+1 < len(starts) {
-			tables = x.tables[starts[i]:starts[i+1]]
+			tables = runs.tables[starts[i]:starts[i+1]]
 		}
 
-		ranks := make([]uint32, countBlockLines)
-		places := make([]uint16, countBlockLines)
+		firstPlaces := make([]uint32, countBlockLines)
+		secondPlaces := make([]uint16, countBlockLines)
 		values := make([][]uint64, laneCount)
 		for lane := range values {
 			values[lane] = make([]uint64, countBlockLines)
 		}
 
-		x.counter.forEachChunk(batch, selected, func(stratum int, lines []uint32) {
-			lanes := x.counter.lanesOf(batch, stratum)
+		runs.counter.forEachChunk(batch, selected, func(stratum int, lines []uint32) {
+			// Gather the lines' values. Negated values subtract, because unsigned sums wrap around.
+			lanes := runs.counter.lanesOf(batch, stratum)
 			for j, line := range lines {
-				ranks[j] = uint32(batch.place(tables[0].factors[0], int(line)))
+				firstPlaces[j] = uint32(batch.place(tables[0].factors[0], int(line)))
 				for lane := range lanes {
 					values[lane][j] = lanes[lane][line]
 					if subtract {
@@ -193,14 +201,14 @@ func (x *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 
 			for _, table := range tables {
 				for j, line := range lines {
-					places[j] = 1
+					secondPlaces[j] = 1
 					if len(table.factors) > 1 {
-						places[j] = batch.place(table.factors[1], int(line))
+						secondPlaces[j] = batch.place(table.factors[1], int(line))
 					}
 				}
 				for lane := range lanes {
-					addToCells(table.sums[x.counter.strata[stratum].lane+lane],
-						ranks[:len(lines)], uint32(table.height), places, values[lane])
+					addToCells(table.sums[runs.counter.strata[stratum].lane+lane],
+						firstPlaces[:len(lines)], uint32(table.height), secondPlaces, values[lane])
 				}
 			}
 		})
@@ -208,12 +216,13 @@ func (x *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 }
 
 // forEachChunk calls f with the lines of a batch in order, in chunks of at most countBlockLines from one stratum.
-func (t *SliceCounts) forEachChunk(batch *lineBatch, selected []uint32, f func(stratum int, lines []uint32)) {
+func (sc *SliceCounts) forEachChunk(batch *lineBatch, selected []uint32, f func(stratum int, lines []uint32)) {
 	if selected != nil {
 		for from, to := 0, 0; from < len(selected); from = to {
-			s := batch.lines.stratumOf(batch.inputIndex(int(selected[from])))
-			for to = from; to < min(len(selected), from+countBlockLines) &&
-				batch.lines.stratumOf(batch.inputIndex(int(selected[to]))) == s; to++ {
+			s := batch.stratumAt(selected[from])
+			limit := min(len(selected), from+countBlockLines)
+			for to < limit && batch.stratumAt(selected[to]) == s {
+				to++
 			}
 			f(s, selected[from:to])
 		}
@@ -233,13 +242,13 @@ func (t *SliceCounts) forEachChunk(batch *lineBatch, selected []uint32, f func(s
 }
 
 // forEachRun calls f with the first and last place of every level and run of the i-th factor, in slice order.
-func (t *SliceCounts) forEachRun(table *runTable, i int, f func(first, last int)) {
+func (sc *SliceCounts) forEachRun(table *runTable, i int, f func(first, last int)) {
 	if i == len(table.factors) {
-		f(1, 1)
+		f(1, 1) // the dummy second factor
 		return
 	}
 
-	factor := &t.space.Factors[table.factors[i]]
+	factor := &sc.space.Factors[table.factors[i]]
 	levels := len(factor.Levels)
 	maxRun := 1
 	if space.AllowsRuns(factor) {
@@ -255,38 +264,38 @@ func (t *SliceCounts) forEachRun(table *runTable, i int, f func(first, last int)
 
 // listBoxes lists the boxes of a table that have the minimum support and are not redundant with a wider or a
 // shorter box. Both filters use row counts only, not failures, so they do not bias the tests.
-func (t *SliceCounts) listBoxes(table *runTable) {
+func (sc *SliceCounts) listBoxes(table *runTable) {
 	rows := make([]uint64, table.width*table.height)
-	for s := range t.strata {
-		for i, v := range table.sums[t.strata[s].lane] {
-			if t.strata[s].packed {
-				v >>= rowShift
-			}
-			rows[i] += v
+	for s := range sc.strata {
+		for i, v := range table.sums[sc.strata[s].lane] {
+			rows[i] += v >> sc.rowCountShift(s)
 		}
 	}
 
 	// summedArea is a summed-area table of rows, including the places of codes that are not levels.
-	summedArea := make([]uint64, (table.width+1)*(table.height+1))
+	// before(a, b) is the number of rows whose places are less than a and b.
+	stride := table.height + 1
+	summedArea := make([]uint64, (table.width+1)*stride)
+	before := func(a, b int) uint64 { return summedArea[a*stride+b] }
 	for a := range table.width {
 		for b := range table.height {
-			summedArea[(a+1)*(table.height+1)+b+1] = rows[a*table.height+b] + summedArea[a*(table.height+1)+b+1] +
-				summedArea[(a+1)*(table.height+1)+b] - summedArea[a*(table.height+1)+b]
+			summedArea[(a+1)*stride+b+1] = rows[a*table.height+b] + before(a, b+1) + before(a+1, b) - before(a, b)
 		}
 	}
 
+	// rowsIn counts the rows in the box with the places a0 to a1 of the first factor, and b0 to b1 of the second.
 	rowsIn := func(a0, a1, b0, b1 int) uint64 {
-		at := func(a, b int) uint64 { return summedArea[a*(table.height+1)+b] }
-		return at(a1+1, b1+1) - at(a0, b1+1) - at(a1+1, b0) + at(a0, b0)
+		return before(a1+1, b1+1) - before(a0, b1+1) - before(a1+1, b0) + before(a0, b0)
 	}
+
 	width := table.width - 1
 	height := table.height - 1
-	t.forEachRun(table, 0, func(a0, a1 int) {
-		t.forEachRun(table, 1, func(b0, b1 int) {
+	sc.forEachRun(table, 0, func(a0, a1 int) {
+		sc.forEachRun(table, 1, func(b0, b1 int) {
 			n := rowsIn(a0, a1, b0, b1)
 
 			// Skip a box of single levels, which the ordinary tables count, and one without the minimum support.
-			if (a0 == a1 && b0 == b1) || n < t.minRows() {
+			if (a0 == a1 && b0 == b1) || n < sc.minRows() {
 				return
 			}
 
@@ -303,8 +312,10 @@ func (t *SliceCounts) listBoxes(table *runTable) {
 			}
 
 			// Skip a box that keeps nearly all its rows without the first or the last level of a run.
-			if (a0 < a1 && (redundant(n-rowsIn(a0, a0, b0, b1), n) || redundant(n-rowsIn(a1, a1, b0, b1), n))) ||
-				(b0 < b1 && (redundant(n-rowsIn(a0, a1, b0, b0), n) || redundant(n-rowsIn(a0, a1, b1, b1), n))) {
+			if a0 < a1 && redundant(n-min(rowsIn(a0, a0, b0, b1), rowsIn(a1, a1, b0, b1)), n) {
+				return
+			}
+			if b0 < b1 && redundant(n-min(rowsIn(a0, a1, b0, b0), rowsIn(a0, a1, b1, b1)), n) {
 				return
 			}
 
@@ -316,13 +327,13 @@ func (t *SliceCounts) listBoxes(table *runTable) {
 		})
 	})
 
-	if t.grouped {
-		t.countBoxGroups(table)
+	if sc.grouped {
+		sc.countBoxGroups(table)
 	}
 }
 
 // countBoxGroups computes each box's mean group size, and drops boxes with too few groups.
-func (t *SliceCounts) countBoxGroups(table *runTable) {
+func (sc *SliceCounts) countBoxGroups(table *runTable) {
 	// containing lists, for each place, the boxes that contain it.
 	containing := make([][]uint32, table.width*table.height)
 	for i, b := range table.boxes {
@@ -334,30 +345,26 @@ func (t *SliceCounts) countBoxGroups(table *runTable) {
 		}
 	}
 
+	// Add each line, group by group, to the boxes that contain it.
 	spreads := make([]groupSpread, len(table.boxes))
-	batch := t.batches[0]
-	for _, line := range t.linesByGroup {
+	batch := sc.batches[0]
+	for _, line := range sc.linesByGroup {
 		at := int(batch.place(table.factors[0], int(line)))*table.height + 1
 		if len(table.factors) > 1 {
 			at += int(batch.place(table.factors[1], int(line))) - 1
 		}
 		for _, i := range containing[at] {
-			t.addGroupRows(&spreads[i], batch, int(line))
+			sc.addGroupRows(&spreads[i], batch, int(line))
 		}
 	}
 
 	kept := table.boxes[:0]
-	lanes := make([]uint64, t.lanes)
-	prefix := t.prefixSums(table)
+	lanes := make([]uint64, sc.lanes)
+	prefix := sc.prefixSums(table)
 	for i, b := range table.boxes {
 		if spreads[i].groups >= minSliceGroups {
 			table.read(prefix, &b, lanes)
-			rows := 0.0
-			for s := range t.strata {
-				n, _ := t.decodeStratum(lanes, s)
-				rows += n
-			}
-			b.groupSize = float32(spreads[i].squares / rows)
+			b.groupSize = float32(spreads[i].squares / sc.decodeRows(lanes))
 			kept = append(kept, b)
 		}
 	}
@@ -365,8 +372,8 @@ func (t *SliceCounts) countBoxGroups(table *runTable) {
 }
 
 // prefixSums returns a summed-area table over the levels, for each lane.
-func (t *SliceCounts) prefixSums(table *runTable) [][]uint64 {
-	prefix := make([][]uint64, t.lanes)
+func (sc *SliceCounts) prefixSums(table *runTable) [][]uint64 {
+	prefix := make([][]uint64, sc.lanes)
 	for lane, sums := range table.sums {
 		prefix[lane] = make([]uint64, len(sums))
 		for a := 1; a < table.width; a++ {
@@ -380,7 +387,7 @@ func (t *SliceCounts) prefixSums(table *runTable) [][]uint64 {
 	return prefix
 }
 
-// read sums the lanes of a box.
+// read writes the sums of a box to lanes. prefix is the result of prefixSums.
 func (table *runTable) read(prefix [][]uint64, b *box, lanes []uint64) {
 	high := int(b.last[0]) * table.height
 	low := int(b.first[0]-1) * table.height
@@ -393,19 +400,19 @@ func (table *runTable) read(prefix [][]uint64, b *box, lanes []uint64) {
 
 // testBoxes tests the boxes of a table. It returns those that reach the minimum z-score, and the number that
 // have the minimum support and an effective size of minRows or more.
-func (table *runTable) testBoxes(t *SliceCounts, rate, minRows float64) (found []Cell, supported int) {
-	prefix := t.prefixSums(table)
-	lanes := make([]uint64, t.lanes)
+func (table *runTable) testBoxes(sc *SliceCounts, rate, minRows float64) (found []Cell, supported int) {
+	prefix := sc.prefixSums(table)
+	lanes := make([]uint64, sc.lanes)
 	for i := range table.boxes {
 		table.read(prefix, &table.boxes[i], lanes)
-		c := t.cellFromSums(lanes, float64(table.boxes[i].groupSize))
-		if !(c.Effective >= t.Settings.MinimumSupport) || c.N/c.design < minRows {
+		c := sc.cellFromSums(lanes, float64(table.boxes[i].groupSize))
+		if !(c.Effective >= sc.Settings.MinimumSupport) || c.N/c.design < minRows {
 			continue
 		}
 
 		supported++
-		t.test(&c, rate)
-		if c.Z >= t.Settings.MinimumZ {
+		sc.test(&c, rate)
+		if c.Z >= sc.Settings.MinimumZ {
 			c.runs = table
 			c.index = i
 			found = append(found, c)
@@ -427,55 +434,55 @@ func (table *runTable) slice(i int) space.Slice {
 }
 
 // testableRuns is like testable, for slices with runs.
-func (t *SliceCounts) testableRuns(order int, rate float64) (found []Cell, tests int) {
-	found, tests = t.TestRuns(order, rate, 0)
-	minRows := math.Log(runFDRShare*t.Settings.FalseDiscovery/float64(max(tests, 1))) / math.Log(rate)
-	if minRows > t.Settings.MinimumSupport/t.dispersion {
-		return t.TestRuns(order, rate, minRows)
+func (sc *SliceCounts) testableRuns(order int, rate float64) (found []Cell, tests int) {
+	found, tests = sc.TestRuns(order, rate, 0)
+	minRows := math.Log(runFDRShare*sc.Settings.FalseDiscovery/float64(max(tests, 1))) / math.Log(rate)
+	if minRows > sc.Settings.MinimumSupport/sc.dispersion {
+		return sc.TestRuns(order, rate, minRows)
 	}
 	return found, tests
 }
 
 // TestRuns is like TestCells, for slices with runs.
-func (t *SliceCounts) TestRuns(order int, rate, minRows float64) (found []Cell, supported int) {
-	if t.Settings.Runs < 2 {
+func (sc *SliceCounts) TestRuns(order int, rate, minRows float64) (found []Cell, supported int) {
+	if sc.Settings.Runs < 2 {
 		return nil, 0
 	}
-	if t.runs == nil {
-		t.runs = t.countRuns()
+	if sc.runs == nil {
+		sc.runs = sc.countRuns()
 	}
 
-	tables := slices.DeleteFunc(slices.Clone(t.runs.tables), func(table *runTable) bool {
+	tables := slices.DeleteFunc(slices.Clone(sc.runs.tables), func(table *runTable) bool {
 		return len(table.factors) != order
 	})
 	cells := make([][]Cell, len(tables))
 	counts := make([]int, len(tables))
-	t.executor.run(len(tables), func(i int) { cells[i], counts[i] = tables[i].testBoxes(t, rate, minRows) })
+	sc.executor.run(len(tables), func(i int) { cells[i], counts[i] = tables[i].testBoxes(sc, rate, minRows) })
 	return slices.Concat(cells...), lists.Sum(counts)
 }
 
 // remove subtracts the given lines of a batch.
-func (x *runCounts) remove(batch *lineBatch, lines []uint32) {
-	if x == nil {
+func (runs *runCounts) remove(batch *lineBatch, lines []uint32) {
+	if runs == nil {
 		return
 	}
 
-	for _, table := range x.tables {
-		if x.counter.restorable && table.saved == nil {
+	for _, table := range runs.tables {
+		if runs.counter.restorable && table.saved == nil {
 			table.saved = lists.Map(table.sums, slices.Clone)
 		}
 	}
 	if len(lines) > 0 {
-		x.add(batch, lines, true)
+		runs.add(batch, lines, true)
 	}
 }
 
 // restore puts back all removed lines.
-func (x *runCounts) restore() {
-	if x == nil {
+func (runs *runCounts) restore() {
+	if runs == nil {
 		return
 	}
-	for _, table := range x.tables {
+	for _, table := range runs.tables {
 		if table.saved != nil {
 			table.sums = table.saved
 			table.saved = nil
@@ -484,13 +491,13 @@ func (x *runCounts) restore() {
 }
 
 // extend counts the lines of another batch.
-func (x *runCounts) extend(batch *lineBatch) {
-	if x == nil {
+func (runs *runCounts) extend(batch *lineBatch) {
+	if runs == nil {
 		return
 	}
-	x.add(batch, nil, false)
-	x.counter.executor.run(len(x.tables), func(i int) {
-		x.tables[i].boxes = nil
-		x.counter.listBoxes(x.tables[i])
+	runs.add(batch, nil, false)
+	runs.counter.executor.run(len(runs.tables), func(i int) {
+		runs.tables[i].boxes = nil
+		runs.counter.listBoxes(runs.tables[i])
 	})
 }

@@ -2,10 +2,11 @@ package evidence
 
 import "math"
 
-// scoreFilter is the fast path for finding promising cells among unweighted rows. It costs little more than
-// one comparison per cell.
+// scoreFilter is the fast path for finding promising cells, the slices that may reach the minimum z-score, among
+// unweighted rows. A slice of n rows has z = excess/√(n·variance), where excess = errors - n·rate. The filter compares
+// squares to avoid the root, and costs little more than one comparison per cell.
 type scoreFilter struct {
-	t       *SliceCounts
+	sc      *SliceCounts
 	rate    float64
 	support uint64
 	// variance is that of a row's error. A cell is promising if z²·variance reaches threshold.
@@ -19,31 +20,32 @@ type scoreFilter struct {
 const filterTableRows = 1 << 12
 
 // newScoreFilter returns a filter for the given failure rate.
-func (t *SliceCounts) newScoreFilter(rate float64) *scoreFilter {
+func (sc *SliceCounts) newScoreFilter(rate float64) *scoreFilter {
 	s := &scoreFilter{
-		t:         t,
+		sc:        sc,
 		rate:      rate,
-		support:   uint64(math.Ceil(max(1, t.Settings.MinimumSupport))),
-		variance:  t.dispersion * rate * (1 - rate),
+		support:   uint64(math.Ceil(max(1, sc.Settings.MinimumSupport))),
+		variance:  sc.dispersion * rate * (1 - rate),
 		minErrors: make([]uint64, filterTableRows),
 	}
 
-	// The z-score is excess/√(n·variance), up to rounding error.
-	s.threshold = t.Settings.MinimumZ * t.Settings.MinimumZ * s.variance * (1 - 1e-9)
+	// The threshold is slightly low, so that rounding cannot reject a cell that the exact test accepts.
+	s.threshold = sc.Settings.MinimumZ * sc.Settings.MinimumZ * s.variance * (1 - 1e-9)
 	for rows := range s.minErrors {
 		n := float64(rows)
-		s.minErrors[rows] = uint64(max(0, (n*rate+math.Sqrt(s.threshold*n))*t.unit-1))
+		s.minErrors[rows] = uint64(max(0, (n*rate+math.Sqrt(s.threshold*n))*sc.unit-1))
 	}
 	return s
 }
 
 // unweighted reports whether all rows are independent and have the same weight.
-func (t *SliceCounts) unweighted() bool {
-	return t.lanes == 1 && t.strata[0].packed && t.strata[0].discount == 1 && !t.grouped
+func (sc *SliceCounts) unweighted() bool {
+	return sc.lanes == 1 && sc.strata[0].packed && sc.strata[0].discount == 1 && !sc.grouped
 }
 
 // hits returns the promising cells of a table and the number of cells with the minimum support.
 func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported int) {
+	// Local copies keep these fields in registers.
 	sums := table.sums
 	minErrors := s.minErrors
 	support := s.support
@@ -54,8 +56,9 @@ func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported in
 			at = int(key)
 		}
 
+		// One word holds both counts of a cell.
 		rows := sums[at] >> rowShift
-		errors := sums[at] & (1<<rowShift - 1)
+		errors := sums[at] & errorMask
 		if rows < support {
 			continue
 		}
@@ -66,10 +69,11 @@ func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported in
 		}
 
 		n := float64(rows)
-		if excess := float64(errors)/s.t.unit - n*s.rate; excess >= 0 && excess*excess >= s.threshold*n {
+		excess := float64(errors)/s.sc.unit - n*s.rate
+		if excess >= 0 && excess*excess >= s.threshold*n {
 			z := excess / math.Sqrt(n*s.variance)
 			// The normal tail bounds the binomial tail only for rates up to 1/4, or for at most n·(1-rate)
-			// failures (Slud 1977).
+			// failures (Slud 1977). Elsewhere, an infinite z-score keeps pruneHits from dropping the cell.
 			if s.rate > .25 && float64(errors) > n*(1-s.rate) {
 				z = math.Inf(1)
 			}

@@ -9,6 +9,8 @@ import (
 )
 
 // This file fits the prior for empirical Bayes shrinkage to a histogram of all counted cells, and ranks cells by it.
+// A cell holds the rows and failures of one slice. Shrinkage pulls the failure rate of a small slice towards the
+// overall rate, so that a slice does not rank first by luck alone.
 
 // fittedCells is the approximate maximum number of cells that a prior is fitted to. Larger sets are
 // subsampled at a fixed stride.
@@ -21,43 +23,46 @@ func logBucket(x float64) int {
 	if n < 16 {
 		return int(n)
 	}
+
+	// The highest bit selects the doubling, and the next three bits the bucket within it.
 	octave := bits.Len64(n) - 1
 	return 16 + 8*(octave-4) + int(n>>(octave-3)&7)
 }
 
 // binCells bins the counted cells that have the minimum support by their effective rows and failures.
-func (t *SliceCounts) binCells() []statistics.Cells {
+func (sc *SliceCounts) binCells() []statistics.Cells {
 	cells := 0
-	for order := range t.Settings.Order {
-		for _, table := range t.count(order + 1) {
+	for order := range sc.Settings.Order {
+		for _, table := range sc.count(order + 1) {
 			cells += len(table.keys)
 		}
 	}
 
 	step := 1 + cells/fittedCells
-	numBuckets := logBucket(t.rows) + 1
+	numBuckets := logBucket(sc.rows) + 1
 	bins := make([]statistics.Cells, numBuckets*numBuckets)
 
 	// Visit every step-th cell, continuing across tables. Each stands for step cells.
 	at := 0
-	for order := range t.Settings.Order {
-		for _, table := range t.count(order + 1) {
+	for order := range sc.Settings.Order {
+		for _, table := range sc.count(order + 1) {
 			for ; at < len(table.keys); at += step {
-				c := t.cell(table, at)
-				if c.Effective < t.Settings.MinimumSupport {
+				c := sc.cell(table, at)
+				if c.Effective < sc.Settings.MinimumSupport {
 					continue
 				}
 				n := c.N / c.design
 				k := c.K / c.design
 				bin := &bins[min(numBuckets-1, logBucket(n))*numBuckets+min(numBuckets-1, logBucket(k))]
-				bin.Count = bin.Count + float64(step)
-				bin.N = bin.N + n*float64(step)
-				bin.K = bin.K + k*float64(step)
+				bin.Count += float64(step)
+				bin.N += n * float64(step)
+				bin.K += k * float64(step)
 			}
 			at -= len(table.keys)
 		}
 	}
 
+	// Represent each bin by the mean of its cells.
 	nonEmpty := bins[:0]
 	for _, bin := range bins {
 		if bin.Count > 0 {
@@ -68,13 +73,13 @@ func (t *SliceCounts) binCells() []statistics.Cells {
 }
 
 // fitPrior fits the prior of failure rates to the remaining rows.
-func (t *SliceCounts) fitPrior(rate float64, found int, last *statistics.Prior) *statistics.Prior {
-	return statistics.FitPrior(t.binCells(), rate, found, last)
+func (sc *SliceCounts) fitPrior(rate float64, found int, last *statistics.Prior) *statistics.Prior {
+	return statistics.FitPrior(sc.binCells(), rate, found, last)
 }
 
 // best returns the significant cell with the highest z-score. Given a prior, it returns the cell whose
 // posterior mean is the most posterior standard deviations above the overall rate.
-func (t *SliceCounts) best(significant []Cell, prior *statistics.Prior) Cell {
+func (sc *SliceCounts) best(significant []Cell, prior *statistics.Prior) Cell {
 	score := func(c *Cell) float64 { return c.Z }
 	if prior != nil {
 		score = func(c *Cell) float64 {
@@ -88,7 +93,8 @@ func (t *SliceCounts) best(significant []Cell, prior *statistics.Prior) Cell {
 	for i := range significant {
 		c := &significant[i]
 		s := score(c)
-		if best < 0 || s > bestScore || (s == bestScore && space.CompareSlices(c.Slice, significant[best].Slice) < 0) {
+		winsTie := best >= 0 && s == bestScore && space.CompareSlices(c.Slice, significant[best].Slice) < 0
+		if best < 0 || s > bestScore || winsTie {
 			best = i
 			bestScore = s
 		}

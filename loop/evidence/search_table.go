@@ -5,19 +5,28 @@ import (
 	"slices"
 )
 
-// cellTable is the contingency table of one set of factors. It keeps the cells that have the minimum support
-// and are not redundant with a wider cell. Tables form a prefix tree: each adds one factor to the factors of
-// its prefix.
+// cellTable is the contingency table of one set of factors. A cell holds the integer sums (lanes) of one slice, such
+// as weather=fog ∧ light=low. The table keeps the cells that have the minimum support and are not redundant. A cell is
+// redundant if it has nearly all rows of a wider cell, one with a predicate fewer.
+//
+// Tables form a prefix tree: each adds one factor to the factors of its prefix. A cell is stored as the key
+//
+//	rank·width + place
+//
+// where rank is the 1-based position of the prefix's cell (weather=fog), and place the 1-based position of the last
+// factor's level (low) among that factor's frequent levels. width is the number of those levels plus 1. A rank or a
+// place of 0 means "none", and occurs in no cell's key.
 type cellTable struct {
 	prefix *cellTable
+	// factor is the last factor, and order the number of factors.
 	factor int
 	order  int
 	// next holds the child tables, indexed by the factor that they add.
 	next []*cellTable
 	// wanted marks the factors whose child table has yet to be counted.
 	wanted []bool
-	// keys holds the cells' keys in ascending order. A key is rank·width + place, where rank identifies the
-	// prefix's cell and place the last factor's level. A rank is a cell's 1-based position in its table.
+
+	// keys holds the cells' keys in ascending order.
 	keys []uint32
 	// sums holds the lanes of each cell, cell by cell. A direct table is indexed by key and has an entry for
 	// every possible key, because nearly all keys are cells.
@@ -27,6 +36,7 @@ type cellTable struct {
 	// each cell's mean group size, as in Cell.
 	rowCounts []uint32
 	groupSize []float32
+
 	// limit is the row count at which a cell would become redundant with a wider one. It is 0 where there is
 	// no cell, and nil if lines cannot be added. dropped is set if some cell was dropped as redundant.
 	limit   []uint32
@@ -52,18 +62,19 @@ func (table *cellTable) rank(key uint32) uint32 {
 
 // buildTable builds a table of the cells that have the minimum support and are not redundant with a wider
 // cell. Both filters use row counts only, not failures, so they do not bias the tests.
-func (t *SliceCounts) buildTable(prefix *cellTable, factor int, c rawTable) *cellTable {
+func (sc *SliceCounts) buildTable(prefix *cellTable, factor int, raw rawTable) *cellTable {
 	table := &cellTable{prefix: prefix, factor: factor, order: prefix.order + 1}
 	filter := cellFilter{
-		t:       t,
+		sc:      sc,
 		table:   table,
-		raw:     c,
-		width:   uint32(t.width(factor)),
-		support: t.minRows(),
+		raw:     raw,
+		width:   uint32(sc.width(factor)),
+		support: sc.minRows(),
 	}
 
-	for skip := prefix; skip != t.root; skip = skip.prefix {
-		subset := t.tableWithout(prefix, skip)
+	// Find the wider tables: those that omit one factor of the prefix.
+	for skip := prefix; skip != sc.root; skip = skip.prefix {
+		subset := sc.tableWithout(prefix, skip)
 		filter.parentPrefixes = append(filter.parentPrefixes, subset)
 		filter.parents = append(filter.parents, subset.next[factor])
 	}
@@ -71,20 +82,20 @@ func (t *SliceCounts) buildTable(prefix *cellTable, factor int, c rawTable) *cel
 	filter.prefixRanks = make([]uint32, len(filter.parents))
 
 	// A raw table with keys lists only the cells that occur. In a dense one, visit every place of every prefix cell:
-	// first is the key of its place 0, and from is the index of that place in the raw table.
-	if c.keys != nil {
-		for i, key := range c.keys {
+	// firstKey is the key of its place 0, and firstIndex is the index of that place in the raw table.
+	if raw.keys != nil {
+		for i, key := range raw.keys {
 			filter.keepIfValid(i, key)
 		}
 	} else {
 		for rank := range len(prefix.keys) {
-			first := uint32(rank+1) * filter.width
-			from := uint32(rank+1) * filter.width
-			if c.cube {
-				from = t.coordinate(prefix, rank)*uint32(t.extent(factor)) - t.firstPlace(factor)
+			firstKey := uint32(rank+1) * filter.width
+			firstIndex := firstKey
+			if raw.cube {
+				firstIndex = sc.coordinate(prefix, rank)*uint32(sc.extent(factor)) - sc.firstPlace(factor)
 			}
 			for place := uint32(1); place < filter.width; place++ {
-				filter.keepIfValid(int(from+place), first+place)
+				filter.keepIfValid(int(firstIndex+place), firstKey+place)
 			}
 		}
 	}
@@ -92,13 +103,13 @@ func (t *SliceCounts) buildTable(prefix *cellTable, factor int, c rawTable) *cel
 	if len(table.keys) == 0 {
 		return nil
 	}
-	table.layOut(&filter, t)
+	table.layOut(&filter, sc)
 	return table
 }
 
 // cellFilter selects the cells of a raw table to keep.
 type cellFilter struct {
-	t       *SliceCounts
+	sc      *SliceCounts
 	table   *cellTable
 	raw     rawTable
 	width   uint32
@@ -117,32 +128,34 @@ type cellFilter struct {
 
 // keepIfValid keeps the raw cell at index i if it passes the filters.
 func (filter *cellFilter) keepIfValid(i int, key uint32) {
-	rows := filter.t.rowsIn(&filter.raw, i)
+	rows := filter.sc.rowsIn(&filter.raw, i)
 	rank := key / filter.width
 	place := key % filter.width
 	if rows < filter.support || rank == 0 || place == 0 {
 		return
 	}
 
+	// Drop the cell if it is redundant with its smallest parent.
 	table := filter.table
-	parentRows := ^uint64(0)
+	parentRows := uint64(math.MaxUint64)
 	if table.order > 1 {
+		// Keys arrive in order, so the prefix cell seldom changes.
 		if rank != filter.rank {
 			filter.rank = rank
 			filter.rows = uint64(table.prefix.rowCounts[rank-1])
 			for j, subset := range filter.parentPrefixes {
-				filter.prefixRanks[j] = filter.t.project(table.prefix, int(rank)-1, subset)
+				filter.prefixRanks[j] = filter.sc.project(table.prefix, int(rank)-1, subset)
 			}
 		}
 
-		parentRows = filter.t.minParentRows(filter.rows, filter.parents, filter.prefixRanks, filter.width, place)
+		parentRows = filter.sc.minParentRows(filter.rows, filter.parents, filter.prefixRanks, filter.width, place)
 		if redundant(rows, parentRows) {
 			table.dropped = true
 			return
 		}
 	}
 
-	if filter.t.grouped {
+	if filter.sc.grouped {
 		groups, squares := filter.raw.spread(i)
 		if groups < minSliceGroups {
 			return
@@ -152,23 +165,23 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 
 	table.keys = append(table.keys, key)
 	filter.rawIndices = append(filter.rawIndices, i)
-	if table.order < filter.t.Settings.Order {
+	if table.order < filter.sc.Settings.Order {
 		table.rowCounts = append(table.rowCounts, uint32(min(rows, math.MaxUint32)))
 	}
-	if filter.t.extendable() {
+	if filter.sc.extendable() {
 		filter.limit = append(filter.limit, minRedundantRows(parentRows))
 	}
 }
 
 // layOut chooses the table's storage layout and copies in the sums of the kept cells.
-func (table *cellTable) layOut(filter *cellFilter, t *SliceCounts) {
-	cells := (len(table.prefix.keys) + 1) * int(filter.width)
+func (table *cellTable) layOut(filter *cellFilter, sc *SliceCounts) {
+	numKeys := sc.numKeys(table.prefix, table.factor)
 
 	// Index the table by key if that wastes little memory. A table that will be a prefix also gets a lookup table of
 	// ranks, unless that would be too large.
-	table.direct = cells <= len(table.keys)+len(table.keys)/4+1<<8
-	if table.order > 1 && table.order < t.Settings.Order && cells <= max(1<<16, 8*len(table.keys)) {
-		table.ranks = make([]uint32, cells)
+	table.direct = numKeys <= len(table.keys)+len(table.keys)/4+1<<8
+	if table.order > 1 && table.order < sc.Settings.Order && numKeys <= max(1<<16, 8*len(table.keys)) {
+		table.ranks = make([]uint32, numKeys)
 		for i, key := range table.keys {
 			table.ranks[key] = uint32(i + 1)
 		}
@@ -176,18 +189,18 @@ func (table *cellTable) layOut(filter *cellFilter, t *SliceCounts) {
 
 	size := len(table.keys)
 	if table.direct {
-		size = cells
+		size = numKeys
 	}
 
-	table.sums = make([]uint64, size*t.lanes)
-	if t.extendable() {
+	table.sums = make([]uint64, size*sc.lanes)
+	if sc.extendable() {
 		table.limit = make([]uint32, size)
 	}
 
 	for i := range table.keys {
 		at := table.position(i)
 		for lane, sums := range filter.raw.sums {
-			table.sums[at*t.lanes+lane] = sums[filter.rawIndices[i]]
+			table.sums[at*sc.lanes+lane] = sums[filter.rawIndices[i]]
 		}
 		if table.limit != nil {
 			table.limit[at] = filter.limit[i]
@@ -195,9 +208,11 @@ func (table *cellTable) layOut(filter *cellFilter, t *SliceCounts) {
 	}
 
 	// Lines with an unknown or rare level belong to no cell, so their keys have no limit.
-	for key := uint32(0); table.direct && table.limit != nil && key < uint32(cells); key++ {
-		if key < filter.width || key%filter.width == 0 {
-			table.limit[key] = math.MaxUint32
+	if table.direct && table.limit != nil {
+		for key := range uint32(numKeys) {
+			if key < filter.width || key%filter.width == 0 { // rank 0 or place 0
+				table.limit[key] = math.MaxUint32
+			}
 		}
 	}
 }
@@ -210,15 +225,15 @@ func (table *cellTable) position(i int) int {
 	return i
 }
 
-// coordinate returns the position of a table's cell in a cube over the same factors.
-func (t *SliceCounts) coordinate(table *cellTable, cell int) uint32 {
-	if table == t.root {
+// coordinate returns the position of a table's cell in a cube: a dense, row-major array over the same factors.
+func (sc *SliceCounts) coordinate(table *cellTable, cell int) uint32 {
+	if table == sc.root {
 		return 0
 	}
-	width := uint32(t.width(table.factor))
+	width := uint32(sc.width(table.factor))
 	key := table.keys[cell]
-	return t.coordinate(table.prefix, int(key/width)-1)*uint32(t.extent(table.factor)) +
-		key%width - t.firstPlace(table.factor)
+	prefixCoordinate := sc.coordinate(table.prefix, int(key/width)-1)
+	return prefixCoordinate*uint32(sc.extent(table.factor)) + key%width - sc.firstPlace(table.factor)
 }
 
 // redundant reports whether a cell holds nearly all the rows of a wider one.
@@ -235,7 +250,7 @@ func minRedundantRows(wider uint64) uint32 {
 
 // minParentRows returns the smallest row count among a cell's parent cells, or fewest if that is smaller. It returns 0
 // if a parent was dropped as redundant.
-func (t *SliceCounts) minParentRows(
+func (sc *SliceCounts) minParentRows(
 	fewest uint64, parents []*cellTable, prefixRanks []uint32, width, place uint32,
 ) uint64 {
 	for j, parent := range parents {
@@ -253,20 +268,20 @@ func (t *SliceCounts) minParentRows(
 
 // project returns the rank of the cell that contains the given prefix cell in the table subset, whose factors are a
 // subset of the prefix's.
-func (t *SliceCounts) project(prefix *cellTable, cell int, subset *cellTable) uint32 {
-	if subset == t.root {
+func (sc *SliceCounts) project(prefix *cellTable, cell int, subset *cellTable) uint32 {
+	if subset == sc.root {
 		return 1
 	}
 
-	width := uint32(len(t.levels[prefix.factor]) + 1)
+	width := uint32(sc.width(prefix.factor))
 	key := prefix.keys[cell]
 	rank := key / width
 	place := key % width
 	if prefix.factor != subset.factor {
-		return t.project(prefix.prefix, int(rank)-1, subset)
+		return sc.project(prefix.prefix, int(rank)-1, subset)
 	}
 	if subset.order == 1 {
 		return place
 	}
-	return subset.rank(t.project(prefix.prefix, int(rank)-1, subset.prefix)*width + place)
+	return subset.rank(sc.project(prefix.prefix, int(rank)-1, subset.prefix)*width + place)
 }

@@ -2,6 +2,7 @@ package evidence
 
 import (
 	"math"
+	"slices"
 
 	"hone/loop/space"
 )
@@ -58,13 +59,7 @@ func Strata(e *Evidence, memory float64, window int) (stratumOf []uint16, discou
 			key = stratumKey{age: math.MaxUint8} // lines outside the window have no weight, so they share a stratum
 		}
 
-		at := -1
-		for j := range keys {
-			if keys[j] == key {
-				at = j
-			}
-		}
-
+		at := slices.Index(keys, key)
 		if at < 0 {
 			at = len(keys)
 			keys = append(keys, key)
@@ -84,9 +79,5 @@ func Strata(e *Evidence, memory float64, window int) (stratumOf []uint16, discou
 func LineSums(e *Evidence, i int) (weight, fails, squares float64) {
 	w := float64(e.Weight[i]) / MicroUnits
 	rows := float64(e.Rows[i])
-	failed := float64(e.Failures[i])
-	if e.Graded() {
-		failed = float64(e.Severity[i]) / MicroUnits
-	}
-	return w * rows, w * failed, w * w * rows
+	return w * rows, w * SeveritySum(e, i), w * w * rows
 }

@@ -87,31 +87,31 @@ func (r *Rows) Survey(search Search) (Survey, error) {
 // newSliceCounts prepares the rows for counting. It scales losses to 0..1 and numbers groups
 // from 1.
 func (r *Rows) newSliceCounts(s *Survey, search Search) *SliceCounts {
-	l := &WeightedLines{codes: r.Codes, errors: r.Error}
+	lines := &WeightedLines{codes: r.Codes, errors: r.Error}
 	if s.Loss {
 		s.Cap = 1
 		if !r.bounded {
-			l.errors, s.Cap = clipLosses(r.Error)
+			lines.errors, s.Cap = clipLosses(r.Error)
 		}
-		l.squares = lists.Map(l.errors, func(e float64) float64 { return e * e })
+		lines.squares = lists.Map(lines.errors, func(e float64) float64 { return e * e })
 	}
 
 	if r.Group != nil {
-		l.group = lists.Map(r.Group, func(g uint32) uint32 { return g + 1 })
+		lines.group = lists.Map(r.Group, func(g uint32) uint32 { return g + 1 })
 	}
-	t := CountSlices(r.Space, search, l, r.Each)
-	t.shrinks = true
-	t.Widens = true
-	return t
+	counts := CountSlices(r.Space, search, lines, r.Each)
+	counts.shrinks = true
+	counts.Widens = true
+	return counts
 }
 
 // restFailsLess is the DescentRule of surveys. It allows a narrower slice only if the rest of the wider slice
 // fails clearly less: its excess failures per row must be below half of the wider slice's. Otherwise the new
 // predicate would be one that most rows satisfy anyway.
 func restFailsLess(parent, child *Cell, rate float64) bool {
-	n := parent.N - child.N
-	k := parent.K - child.K
-	return k-n*rate < n/parent.N*parent.Excess(rate)/2
+	restRows := parent.N - child.N
+	restFailures := parent.K - child.K
+	return restFailures-restRows*rate < restRows/parent.N*parent.Excess(rate)/2
 }
 
 // clipLosses clips losses at the 99th percentile of the positive ones and scales them to 0..1, so that a few

@@ -51,10 +51,10 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 		return Comparison{}, invalid.Errorf("baseline", "%d errors for %d rows", len(baseline), len(r.Error))
 	}
 
+	// Search the signs of the differences as if they were losses: see Comparison.Survey.
 	signs := *r
 	signs.Error = make([]float64, len(r.Error))
 	signs.bounded = true
-	net := make([]float64, len(r.Error)) // by group
 
 	for i, e := range r.Error {
 		signs.Error[i] = .5
@@ -71,6 +71,7 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 	}
 
 	// For the overall sign test, a group is worse or better by the majority of its rows.
+	net := make([]float64, len(r.Error)) // indexed by group, or by row if there are no groups
 	for i, sign := range signs.Error {
 		if r.Group != nil {
 			i = int(r.Group[i])
@@ -94,18 +95,20 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 		P:      min(1, 2*statistics.BinomialTail(max(worse, better), worse+better, .5)),
 	}
 
-	for _, f := range slices.Concat(survey.Findings, survey.Uncertain) {
-		p, effectiveShare := r.paired(baseline, f.Slice), f.Effective/float64(f.Rows)
+	for _, finding := range slices.Concat(survey.Findings, survey.Uncertain) {
+		paired := r.paired(baseline, finding.Slice)
+		effectiveShare := finding.Effective / float64(finding.Rows)
 
 		// The sign test's p-value, on effective counts, scaled as in Benjamini-Hochberg for the next discovery.
-		q := statistics.BinomialTail(effectiveShare*float64(p.Worse), effectiveShare*float64(p.Worse+p.Better),
-			.5) * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)
-		if p.Worse > p.Better && q <= search.FalseDiscovery {
+		discordant := effectiveShare * float64(paired.Worse+paired.Better)
+		pValue := statistics.BinomialTail(effectiveShare*float64(paired.Worse), discordant, .5)
+		q := pValue * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)
+		if paired.Worse > paired.Better && q <= search.FalseDiscovery {
 			c.Regressions = append(c.Regressions, Regression{
-				Slice:     f.Slice,
-				Paired:    p,
-				Effective: f.Effective,
-				Q:         max(q, f.Q),
+				Slice:     finding.Slice,
+				Paired:    paired,
+				Effective: finding.Effective,
+				Q:         max(q, finding.Q),
 			})
 		}
 	}
@@ -113,6 +116,7 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 	return c, nil
 }
 
+// paired compares the rows of a slice with the baseline. The empty slice has all rows.
 func (r *Rows) paired(baseline []float64, slice space.Slice) (p Paired) {
 	for i, e := range r.Error {
 		if !lineInSlice(r.Codes, slice, i) {
@@ -120,8 +124,8 @@ func (r *Rows) paired(baseline []float64, slice space.Slice) (p Paired) {
 		}
 
 		p.Rows++
-		p.Error = p.Error + e
-		p.Baseline = p.Baseline + baseline[i]
+		p.Error += e
+		p.Baseline += baseline[i]
 
 		if e > baseline[i] {
 			p.Worse++

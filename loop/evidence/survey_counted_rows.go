@@ -14,8 +14,8 @@ type CountedRows struct {
 	rows    *Rows
 	added   []*Rows // rows added to the counts but not yet merged into rows
 	counter *SliceCounts
-	survey  Survey // the fields that are known before the search
-	total   float64
+	survey  Survey  // the fields that are known before the search
+	total   float64 // the sum of all errors
 }
 
 // Count counts the slices of the rows for surveys with the given settings. It retains the rows, which the
@@ -25,6 +25,7 @@ func (r *Rows) Count(search Search) (*CountedRows, error) {
 		return nil, err
 	}
 
+	// Clip the columns, so that appending added rows cannot overwrite the caller's memory.
 	clone := *r
 	clone.Codes = slices.Clone(r.Codes)
 	clone.Error = slices.Clip(r.Error)
@@ -46,20 +47,21 @@ func (r *Rows) Count(search Search) (*CountedRows, error) {
 // Add counts more rows of the same space. It is fast if errors are binary, rows have no groups, and no rare
 // level becomes frequent. Otherwise it recounts all rows.
 func (c *CountedRows) Add(added *Rows) error {
-	if len(added.Codes) != len(c.rows.Codes) || ((added.Group == nil) != (c.rows.Group == nil) && c.survey.Rows > 0) {
+	groupingDiffers := c.survey.Rows > 0 && (added.Group == nil) != (c.rows.Group == nil)
+	if len(added.Codes) != len(c.rows.Codes) || groupingDiffers {
 		return invalid.Errorf("rows",
 			"%d factors; added rows must have %d like the earlier rows, and groups only if those have groups",
 			len(added.Codes), len(c.rows.Codes))
 	}
 
-	loss := c.survey.Loss
 	if err := c.check(added); err != nil {
 		return err
 	}
 
 	c.added = append(c.added, added)
-	if c.counter == nil || loss || c.survey.Loss ||
-		!c.counter.add(&WeightedLines{codes: added.Codes, errors: added.Error, group: added.Group}) {
+	lines := &WeightedLines{codes: added.Codes, errors: added.Error, group: added.Group}
+	counted := c.counter != nil && !c.survey.Loss && c.counter.add(lines)
+	if !counted {
 		c.mergeAdded()
 		c.counter = c.rows.newSliceCounts(&c.survey, c.search)
 	}
@@ -129,33 +131,33 @@ func (c *CountedRows) Survey() Survey {
 
 // runSurvey surveys all rows. It may be called again only if the counts are restorable.
 func (c *CountedRows) runSurvey() Survey {
-	s := c.survey
-	t := c.counter
-	if s.Rows == 0 {
-		return s
+	survey := c.survey
+	counts := c.counter
+	if survey.Rows == 0 {
+		return survey
 	}
 
-	s.Order = t.Settings.Order
-	if t.grouped {
-		group := t.batches[0].group
-		for i, line := range t.linesByGroup {
-			if i == 0 || group[line] != group[t.linesByGroup[i-1]] {
-				s.Groups++
+	survey.Order = counts.Settings.Order
+	if counts.grouped {
+		group := counts.batches[0].group
+		for i, line := range counts.linesByGroup {
+			if i == 0 || group[line] != group[counts.linesByGroup[i-1]] {
+				survey.Groups++
 			}
 		}
 	}
 
-	builder := findingBuilder{CountedRows: c, survey: &s}
-	cells := t.Cover(restFailsLess, func(rate float64, tested []int) {
+	builder := findingBuilder{CountedRows: c, survey: &survey}
+	cells := counts.Cover(restFailsLess, func(rate float64, tested []int) {
 		builder.rate = rate
-		s.Tested = tested
-		t.fillDetectable(&s, rate)
+		survey.Tested = tested
+		counts.fillDetectable(&survey, rate)
 	})
 
-	t.Rate() // updates the correlation for the remaining rows
-	s.Correlation = t.clusters.correlation(0, 0)
-	if t.restorable {
-		t.restore()
+	counts.Rate() // updates the correlation for the remaining rows
+	survey.Correlation = counts.clusters.correlation(0, 0)
+	if counts.restorable {
+		counts.restore()
 	}
 
 	// Drop a slice that is not expected to fail more than the rest, and set apart one that may not replicate.
@@ -164,10 +166,10 @@ func (c *CountedRows) runSurvey() Survey {
 		switch {
 		case f.Lift <= 1:
 		case f.Again < minReplication:
-			s.Uncertain = append(s.Uncertain, f)
+			survey.Uncertain = append(survey.Uncertain, f)
 		default:
-			s.Findings = append(s.Findings, f)
+			survey.Findings = append(survey.Findings, f)
 		}
 	}
-	return s
+	return survey
 }

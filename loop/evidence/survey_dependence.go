@@ -12,6 +12,10 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file infers from a user's table which factors depend on each other, for drafting a space. A factor is a
+// categorical column, and its levels are its values. A conditional factor has a value only at some levels of another
+// factor (see Draft.When).
+
 // Dependence is an edge of the tree that Tree fits: a factor's distribution conditional on its parent.
 type Dependence struct {
 	// On is the index of the parent factor.
@@ -50,6 +54,7 @@ func (r *Rows) Tree(draft *Draft) (tree []*Dependence, order []int) {
 	factors := len(r.Codes)
 	tree = make([]*Dependence, factors)
 
+	// Test every pair of factors. A large table is subsampled, to bound the work.
 	var edges []factorEdge
 	stride := max(1, int(float64(len(r.Error))*statistics.Choose(factors, 2)/maxDraftWork))
 	weights := r.groupWeights()
@@ -108,16 +113,27 @@ func (r *Rows) groupWeights() []float64 {
 	return weights
 }
 
-// edge measures the dependence between two factors on every stride-th row.
-func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
-	e := factorEdge{a: a, b: b, p: 1}
+// pairTable is the contingency table of two factors, with a row for each level of the first factor and a column for
+// each level of the second.
+type pairTable struct {
+	// counts is in row-major order.
+	counts, rowTotals, columnTotals []float64
+	// total is the sum of counts, and counted the unweighted number of observations.
+	total   float64
+	counted int
+}
+
+// crossTabulate counts every stride-th row in which both factors are known. weights is the result of groupWeights, or
+// nil.
+func (r *Rows) crossTabulate(a, b, stride int, weights []float64) pairTable {
 	height := len(r.Space.Factors[a].Levels)
 	width := len(r.Space.Factors[b].Levels)
+	table := pairTable{
+		counts:       make([]float64, height*width),
+		rowTotals:    make([]float64, height),
+		columnTotals: make([]float64, width),
+	}
 
-	counts := make([]float64, height*width)
-	rowTotals := make([]float64, height)
-	columnTotals := make([]float64, width)
-	n := 0.0
 	for i := 0; i < len(r.Codes[a]); i += stride {
 		x := r.Codes[a][i]
 		y := r.Codes[b][i]
@@ -130,24 +146,33 @@ func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
 			w = weights[r.Group[i]]
 		}
 
-		e.counted++
-		counts[int(x)*width+int(y)] += w
-		rowTotals[x] += w
-		columnTotals[y] += w
-		n += w
+		table.counted++
+		table.counts[int(x)*width+int(y)] += w
+		table.rowTotals[x] += w
+		table.columnTotals[y] += w
+		table.total += w
 	}
+	return table
+}
 
+// edge measures the dependence between two factors on every stride-th row.
+func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
+	table := r.crossTabulate(a, b, stride, weights)
+	n := table.total
+	e := factorEdge{a: a, b: b, p: 1, counted: table.counted}
+
+	// The log-likelihood ratio against independence is n times the mutual information, and half the G statistic.
 	likelihood := 0.0
-	for x := range height {
-		for y := range width {
-			if c := counts[x*width+y]; c > 0 {
-				likelihood += c * math.Log(c*n/(rowTotals[x]*columnTotals[y]))
+	for x, rowTotal := range table.rowTotals {
+		for y, columnTotal := range table.columnTotals {
+			if c := table.counts[x*len(table.columnTotals)+y]; c > 0 {
+				likelihood += c * math.Log(c*n/(rowTotal*columnTotal))
 			}
 		}
 	}
 
-	rows, inverseRows := occurringLevels(rowTotals, n)
-	columns, inverseColumns := occurringLevels(columnTotals, n)
+	rows, inverseRows := occurringLevels(table.rowTotals, n)
+	columns, inverseColumns := occurringLevels(table.columnTotals, n)
 	degreesOfFreedom := (rows - 1) * (columns - 1)
 	if degreesOfFreedom <= 0 || n < 2 {
 		return e
@@ -175,6 +200,7 @@ func occurringLevels(counts []float64, n float64) (levels, inverse float64) {
 // each tree rooted at its first factor. A conditional factor gets its strongest edge to a factor that is
 // present wherever it is. Edges that would exceed a space's limit on tables are dropped, the weakest first.
 func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*factorEdge {
+	// reserve deducts an edge's conditional table from the limit, and reports whether it fitted.
 	cellsLeft := space.MaxTables
 	reserve := func(e *factorEdge) bool {
 		size := len(r.Space.Factors[e.a].Levels) * len(r.Space.Factors[e.b].Levels)
@@ -204,7 +230,8 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 			b := find(e.b)
 			if a != b && reserve(e) {
 				root[max(a, b)] = min(a, b)
-				forest[e.a], forest[e.b] = append(forest[e.a], e), append(forest[e.b], e)
+				forest[e.a] = append(forest[e.a], e)
+				forest[e.b] = append(forest[e.b], e)
 			}
 		case when[e.a] == nil:
 			if chosen[e.b] == nil && reserve(e) {
@@ -255,8 +282,9 @@ func (d *Draft) topologicalOrder(chosen []*factorEdge) []int {
 	placed := make([]bool, len(chosen))
 	for len(order) < len(chosen) {
 		for f := range chosen {
-			if placed[f] || (chosen[f] != nil && !placed[chosen[f].other(f)]) ||
-				(d.When[f] != nil && !placed[d.When[f].Factor]) {
+			awaitsParent := chosen[f] != nil && !placed[chosen[f].other(f)]
+			awaitsCondition := d.When[f] != nil && !placed[d.When[f].Factor]
+			if placed[f] || awaitsParent || awaitsCondition {
 				continue
 			}
 			placed[f] = true

@@ -59,6 +59,7 @@ func (r *Rows) Draft() Draft {
 		}
 	}
 
+	// Only a factor that is sometimes unknown can have a condition. Order lists the unconditional factors first.
 	for f := range r.Codes {
 		if d.Unknown[f] > 0 && d.Unknown[f] < 1 {
 			d.When[f] = r.condition(f, d.Unknown)
@@ -74,6 +75,7 @@ func (r *Rows) Draft() Draft {
 		}
 	}
 
+	// Compare every pair of factors. A large table is subsampled, to bound the work.
 	stride := max(1, int(float64(len(r.Error))*statistics.Choose(factors, 2)/maxDraftWork))
 	for a := range factors {
 		for b := a + 1; b < factors; b++ {
@@ -138,52 +140,36 @@ func (r *Rows) condition(factor int, unknown []float64) *space.LevelSet {
 
 // addPair adds the association and the gaps of factors a and b to the draft.
 func (d *Draft) addPair(r *Rows, a, b, stride int) {
-	height := len(r.Space.Factors[a].Levels)
-	width := len(r.Space.Factors[b].Levels)
+	table := r.crossTabulate(a, b, stride, nil)
+	n := table.total
 
-	counts := make([]float64, height*width)
-	rowTotals := make([]float64, height)
-	columnTotals := make([]float64, width)
-	n := 0.0
-	for i := 0; i < len(r.Codes[a]); i += stride {
-		x := r.Codes[a][i]
-		y := r.Codes[b][i]
-		if x.IsLevel() && y.IsLevel() {
-			counts[int(x)*width+int(y)]++
-			rowTotals[x]++
-			columnTotals[y]++
-			n++
-		}
-	}
-
-	occupied := func(c float64) float64 { return math.Min(1, c) }
+	// Compute Pearson's χ², and note the empty cells that should have had many rows.
 	chiSquare := 0.0
-	rows := lists.SumOf(rowTotals, occupied)
-	columns := lists.SumOf(columnTotals, occupied)
-
-	for x := range height {
-		for y := range width {
-			expected := rowTotals[x] * columnTotals[y] / max(n, 1)
+	for x, rowTotal := range table.rowTotals {
+		for y, columnTotal := range table.columnTotals {
+			expected := rowTotal * columnTotal / max(n, 1)
 			if expected == 0 {
 				continue
 			}
 
-			observed := counts[x*width+y]
+			observed := table.counts[x*len(table.columnTotals)+y]
 			chiSquare += (observed - expected) * (observed - expected) / expected
 			if observed == 0 && expected*float64(stride) >= minGapRows {
 				d.Gaps = append(d.Gaps, Gap{
-					space.Slice{{Factor: a, Level: x}, {Factor: b, Level: y}},
-					expected * float64(stride),
+					Slice:    space.Slice{{Factor: a, Level: x}, {Factor: b, Level: y}},
+					Expected: expected * float64(stride),
 				})
 			}
 		}
 	}
 
+	rows, _ := occurringLevels(table.rowTotals, n)
+	columns, _ := occurringLevels(table.columnTotals, n)
 	if n < 2 || rows < 2 || columns < 2 {
 		return
 	}
 
-	// Bias-corrected as in Bergsma (2013).
+	// Compute Cramér's V, bias-corrected as in Bergsma (2013).
 	phi := max(0, chiSquare/n-(rows-1)*(columns-1)/(n-1))
 	minDimension := min(rows-(rows-1)*(rows-1)/(n-1), columns-(columns-1)*(columns-1)/(n-1)) - 1
 	if minDimension <= 0 {
@@ -213,7 +199,7 @@ func (r *Rows) Shares(factor int) []float64 {
 	return millionths(counts)
 }
 
-// millionths turns counts into shares in whole millionths that sum to one.
+// millionths turns counts into shares in whole millionths that sum to one, by the largest remainder method.
 func millionths(counts []float64) []float64 {
 	const whole = 1_000_000
 	type remainder struct {

@@ -40,7 +40,9 @@ type Finding struct {
 	Sentence string
 }
 
-// findingBuilder converts the cells that a search found into findings, in order.
+// findingBuilder converts the cells (tested slices) that a search found into findings, in order. The search removes
+// the rows of each slice before it looks for the next, so a cell counts only part of its slice. A finding describes the
+// whole slice, which the builder therefore counts again.
 type findingBuilder struct {
 	*CountedRows
 	survey *Survey
@@ -52,7 +54,9 @@ type findingBuilder struct {
 
 // findingRows counts the rows in a slice and those that are known to lie outside.
 type findingRows struct {
-	rows, known, outsideRows           int
+	// known counts the rows, inside or outside, in which every factor of the slice is known.
+	rows, known, outsideRows int
+	// failures sums the errors in the slice, and squares their squares.
 	failures, squares, outsideFailures float64
 	// byRemover splits the slice's rows by the earlier cell that removed them from the search. The last entry
 	// holds the remaining rows, on which the slice was found.
@@ -69,34 +73,35 @@ func (f *findingBuilder) newCounts() findingRows {
 	}
 }
 
-func (n *findingRows) add(m *findingRows) {
-	n.rows = n.rows + m.rows
-	n.known = n.known + m.known
-	n.outsideRows = n.outsideRows + m.outsideRows
-	n.repeated = n.repeated + m.repeated
-	n.failures = n.failures + m.failures
-	n.squares = n.squares + m.squares
-	n.outsideFailures = n.outsideFailures + m.outsideFailures
-	for i := range n.byRemover {
-		n.byRemover[i].N = n.byRemover[i].N + m.byRemover[i].N
-		n.byRemover[i].K = n.byRemover[i].K + m.byRemover[i].K
+func (counts *findingRows) add(other *findingRows) {
+	counts.rows += other.rows
+	counts.known += other.known
+	counts.outsideRows += other.outsideRows
+	counts.repeated += other.repeated
+	counts.failures += other.failures
+	counts.squares += other.squares
+	counts.outsideFailures += other.outsideFailures
+	for i := range counts.byRemover {
+		counts.byRemover[i].N += other.byRemover[i].N
+		counts.byRemover[i].K += other.byRemover[i].K
 	}
 
-	for i := range n.inFinding {
-		n.inFinding[i] += m.inFinding[i]
+	for i := range counts.inFinding {
+		counts.inFinding[i] += other.inFinding[i]
 	}
 }
 
 // addRow counts a row of the slice.
-func (f *findingBuilder) addRow(n *findingRows, r *Rows, row int, groupSizes []float64) {
+func (f *findingBuilder) addRow(counts *findingRows, r *Rows, row int, groupSizes []float64) {
 	e := r.Error[row]
-	n.rows++
-	n.failures += e
-	n.squares += e * e
+	counts.rows++
+	counts.failures += e
+	counts.squares += e * e
 	if r.Group != nil {
 		groupSizes[r.Group[row]]++
 	}
 
+	// Find the earlier cell that removed the row from the search, if any, and the earlier findings that repeat the row.
 	holds := func(c *Cell) bool { return lineInSlice(r.Codes, c.Slice, row) }
 	remover := slices.IndexFunc(f.earlierCells, holds)
 	if remover < 0 {
@@ -105,68 +110,68 @@ func (f *findingBuilder) addRow(n *findingRows, r *Rows, row int, groupSizes []f
 		inAny := false
 		for i, c := range f.earlierFindings {
 			if holds(c) {
-				n.inFinding[i]++
+				counts.inFinding[i]++
 				inAny = true
 			}
 		}
 		if inAny {
-			n.repeated++
+			counts.repeated++
 		}
 	}
 
 	if f.survey.Loss {
-		e = min(1, e/f.survey.Cap)
+		e = min(1, e/f.survey.Cap) // clipped and scaled, as in the search
 	}
-	n.byRemover[remover].N++
-	n.byRemover[remover].K += e
+	counts.byRemover[remover].N++
+	counts.byRemover[remover].K += e
 }
 
 // scan counts a range of rows.
 func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, groupSizes []float64) findingRows {
-	n := f.newCounts()
+	counts := f.newCounts()
 	for i := from; i < to; i++ {
 		// A row is in the slice if all predicates hold, and out of it if one is known not to. It may be neither.
-		in := true
+		inside := true
 		known := true
-		out := false
+		outside := false
 		for _, p := range slice {
 			code := r.Codes[p.Factor][i]
 			holds := p.Holds(code)
-			in = in && holds
+			inside = inside && holds
 			known = known && code.IsLevel()
-			out = out || (!holds && code != space.Unknown)
+			outside = outside || (!holds && code != space.Unknown)
 		}
 
-		if in {
-			f.addRow(&n, r, i, groupSizes)
-		} else if out {
-			n.outsideRows++
-			n.outsideFailures += r.Error[i]
+		if inside {
+			f.addRow(&counts, r, i, groupSizes)
+		} else if outside {
+			counts.outsideRows++
+			counts.outsideFailures += r.Error[i]
 		}
 		if known {
-			n.known++
+			counts.known++
 		}
 	}
 
-	return n
+	return counts
 }
 
 // count counts a slice over all rows, including those removed with earlier slices, so that the numbers match
 // a direct count of the table.
 func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingRows {
-	n := f.newCounts()
+	counts := f.newCounts()
 	tables := append([]*Rows{f.rows}, f.added...)
 	if !f.survey.Loss && f.counter.fullyKnown(slice) {
 		// All levels are known and errors are binary, so the counts outside follow by subtraction.
-		for b, m := range f.counter.linesIn(slice) {
-			for _, line := range m.lines {
-				f.addRow(&n, tables[b], m.batch.inputIndex(int(line)), groupSizes)
+		for batch, found := range f.counter.linesIn(slice) {
+			for _, line := range found.lines {
+				f.addRow(&counts, tables[batch], found.batch.inputIndex(int(line)), groupSizes)
 			}
 		}
-		n.outsideFailures = f.total - n.failures
-		n.outsideRows = f.survey.Rows - n.rows
-		n.known = f.survey.Rows
-		return n
+		counts.outsideFailures = f.total - counts.failures
+		counts.outsideRows = f.survey.Rows - counts.rows
+		counts.known = f.survey.Rows
+		return counts
 	}
 
 	executor := f.rows.Each
@@ -180,43 +185,43 @@ func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingR
 			chunks[i] = f.scan(rows, slice, i*scanChunkLines, min(len(rows.Error), (i+1)*scanChunkLines), groupSizes)
 		})
 		for i := range chunks {
-			n.add(&chunks[i])
+			counts.add(&chunks[i])
 		}
 	}
-	return n
+	return counts
 }
 
 // finding converts a cell into a Finding.
 func (f *findingBuilder) finding(cell *Cell) Finding {
-	s := f.survey
-	groupSizes := make([]float64, s.maxGroup+1)
-	n := f.count(cell.Slice, groupSizes)
-	rows := float64(n.rows)
+	survey := f.survey
+	groupSizes := make([]float64, survey.maxGroup+1)
+	counts := f.count(cell.Slice, groupSizes)
+	rows := float64(counts.rows)
 	out := Finding{
 		Slice:     cell.Slice,
 		Q:         cell.Q,
-		Rows:      n.rows,
+		Rows:      counts.rows,
 		Effective: rows,
-		Failures:  n.failures,
-		Rate:      n.failures / rows,
-		Known:     float64(n.known) / float64(s.Rows),
-		Repeated:  float64(n.repeated) / rows,
+		Failures:  counts.failures,
+		Rate:      counts.failures / rows,
+		Known:     float64(counts.known) / float64(survey.Rows),
+		Repeated:  float64(counts.repeated) / rows,
 	}
 
 	// Correlated rows of one group count for less than independent ones.
 	if f.rows.Group != nil {
 		sumSquares := 0.0
-		for _, m := range groupSizes {
-			sumSquares += m * m
+		for _, size := range groupSizes {
+			sumSquares += size * size
 		}
-		out.Effective = rows / DesignEffect(sumSquares/rows, s.Correlation)
+		out.Effective = rows / DesignEffect(sumSquares/rows, survey.Correlation)
 	}
 
 	// Estimate the rate on new rows, and compare it with the rate outside the slice.
-	mean, deviation, observed := f.posterior(cell, &n, rows/out.Effective)
-	if s.Loss {
+	mean, deviation, observed := f.posterior(cell, &counts, rows/out.Effective)
+	if survey.Loss {
 		// The search saw only clipped losses. Shrink the unclipped mean by the same factor as the clipped mean.
-		halfWidth := z975 * math.Sqrt(max(0, n.squares/rows-out.Rate*out.Rate)/out.Effective)
+		halfWidth := z975 * math.Sqrt(max(0, counts.squares/rows-out.Rate*out.Rate)/out.Effective)
 		out.Expected = out.Rate * mean / observed
 		out.Lower = max(0, out.Expected-halfWidth)
 		out.Upper = out.Expected + halfWidth
@@ -226,15 +231,17 @@ func (f *findingBuilder) finding(cell *Cell) Finding {
 	}
 
 	halfFailure := .5
-	if s.Loss {
-		halfFailure *= s.Cap
+	if survey.Loss {
+		halfFailure *= survey.Cap
 	}
 
-	out.Elsewhere = n.outsideFailures / max(1, float64(n.outsideRows))
-	out.Lift = out.Expected / (max(n.outsideFailures, halfFailure) / max(1, float64(n.outsideRows)))
-	out.Sentence = f.sentence(&out, &n)
-	f.earlierCells = append(f.earlierCells, cell)
+	outsideRows := max(1, float64(counts.outsideRows))
+	out.Elsewhere = counts.outsideFailures / outsideRows
+	out.Lift = out.Expected / (max(counts.outsideFailures, halfFailure) / outsideRows)
+	out.Sentence = f.sentence(&out, &counts)
 	out.Again = f.replicationProbability(mean, deviation, out.Effective)
+
+	f.earlierCells = append(f.earlierCells, cell)
 	if out.Lift > 1 && out.Again >= minReplication {
 		f.earlierFindings = append(f.earlierFindings, cell)
 	}
@@ -265,38 +272,39 @@ func (f *findingBuilder) replicationProbability(mean, deviation, effectiveRows f
 //
 // For rows that were removed with an earlier slice, the prior is centred on that slice's rate. That rate is
 // itself uncertain, so the result is averaged over one standard deviation below and above it.
-func (f *findingBuilder) posterior(cell *Cell, n *findingRows, design float64) (mean, deviation, observed float64) {
+func (f *findingBuilder) posterior(
+	cell *Cell, counts *findingRows, design float64,
+) (mean, deviation, observed float64) {
 	// The remaining rows may all have the same loss, and so zero variance.
 	design *= max(f.counter.dispersion, 1e-6)
 	variance := 0.0
-	for i, part := range n.byRemover {
+	for i, part := range counts.byRemover {
 		if part.N == 0 {
 			continue
 		}
 
-		m := cell.expected
-		v := cell.variance
+		partMean := cell.expected
+		partVariance := cell.variance
 		if i < len(f.earlierCells) {
 			remover := f.earlierCells[i]
-			low, lowVariance := remover.prior.ExpectAround(remover.expected-math.Sqrt(remover.variance),
-				part.K/design, part.N/design)
-			high, highVariance := remover.prior.ExpectAround(remover.expected+math.Sqrt(remover.variance),
-				part.K/design, part.N/design)
-			m = (low + high) / 2
-			v = (lowVariance+highVariance)/2 + (high-low)*(high-low)/4
+			spread := math.Sqrt(remover.variance)
+			low, lowVariance := remover.prior.ExpectAround(remover.expected-spread, part.K/design, part.N/design)
+			high, highVariance := remover.prior.ExpectAround(remover.expected+spread, part.K/design, part.N/design)
+			partMean = (low + high) / 2
+			partVariance = (lowVariance+highVariance)/2 + (high-low)*(high-low)/4
 		}
 
-		share := part.N / float64(n.rows)
-		mean = mean + share*m
-		variance = variance + share*share*v
-		observed = observed + part.K/float64(n.rows)
+		share := part.N / float64(counts.rows)
+		mean += share * partMean
+		variance += share * share * partVariance
+		observed += part.K / float64(counts.rows)
 	}
 
 	return mean, intervalInflation * math.Sqrt(variance), observed
 }
 
 // sentence describes a finding for the user.
-func (f *findingBuilder) sentence(finding *Finding, n *findingRows) string {
+func (f *findingBuilder) sentence(finding *Finding, counts *findingRows) string {
 	var b strings.Builder
 	number := display.Percent
 	if f.survey.Loss {
@@ -312,7 +320,7 @@ func (f *findingBuilder) sentence(finding *Finding, n *findingRows) string {
 	}
 
 	switch {
-	case n.outsideFailures == 0:
+	case counts.outsideFailures == 0:
 		b.WriteString("; elsewhere there is none.")
 	case finding.Lift < 10:
 		fmt.Fprintf(&b, ", about %.1f times the %s elsewhere.", finding.Lift, number(finding.Elsewhere))
@@ -322,8 +330,8 @@ func (f *findingBuilder) sentence(finding *Finding, n *findingRows) string {
 
 	if finding.Repeated > .5 {
 		where := "the findings above"
-		largest := slices.Index(n.inFinding, slices.Max(n.inFinding))
-		if float64(n.inFinding[largest]) >= .9*float64(n.repeated) {
+		largest := slices.Index(counts.inFinding, slices.Max(counts.inFinding))
+		if float64(counts.inFinding[largest]) >= .9*float64(counts.repeated) {
 			where = fmt.Sprintf("finding %d", f.rows.Listed+largest+1)
 		}
 		fmt.Fprintf(&b, " %s of these rows are in %s.", display.Percent(finding.Repeated), where)

@@ -10,11 +10,12 @@ import (
 // power is the statistical power at which a survey calls a slice detectable.
 const power = .8
 
-// fillDetectable runs a power analysis. For two lifts, it finds the smallest slice with that lift that
+// fillDetectable runs a power analysis, and sets s.Detectable and s.More. A lift is the ratio of a slice's failure rate
+// to the overall rate. For the two largest lifts that are possible at this rate, it finds the smallest slice that
 // reaches the significance threshold of a single finding.
-func (t *SliceCounts) fillDetectable(s *Survey, rate float64) {
-	effect := t.typicalEffect()
-	threshold := t.Settings.FalseDiscovery / float64(max(1, lists.Sum(s.Tested)))
+func (sc *SliceCounts) fillDetectable(s *Survey, rate float64) {
+	designEffect := sc.typicalEffect()
+	threshold := sc.Settings.FalseDiscovery / float64(max(1, lists.Sum(s.Tested)))
 
 	// With twice the rows, a slice of half the share has the same row count, but there are twice as many
 	// slices to test.
@@ -24,9 +25,9 @@ func (t *SliceCounts) fillDetectable(s *Survey, rate float64) {
 		if lift*rate > .95 || len(s.Detectable) == 2 {
 			continue
 		}
-		n := minDetectableRows(rate, lift, threshold, effect)
+		n := minDetectableRows(rate, lift, threshold, designEffect)
 		rowsNow = n
-		rowsIfDoubled = minDetectableRows(rate, lift, threshold/2, effect)
+		rowsIfDoubled = minDetectableRows(rate, lift, threshold/2, designEffect)
 		s.Detectable = append(s.Detectable, Detectable{Lift: lift, Rows: int(math.Ceil(n)), Share: n / float64(s.Rows)})
 	}
 
@@ -35,14 +36,14 @@ func (t *SliceCounts) fillDetectable(s *Survey, rate float64) {
 	}
 }
 
-// typicalEffect is the mean design effect of slices of one predicate, weighted by their
-// rows.
-func (t *SliceCounts) typicalEffect() float64 {
+// typicalEffect is the mean design effect of slices of one predicate, weighted by their rows. The design effect is
+// the number of rows that are worth one independent row.
+func (sc *SliceCounts) typicalEffect() float64 {
 	sum := 0.0
 	rows := 0.0
-	for _, table := range t.count(1) {
+	for _, table := range sc.count(1) {
 		for i := range table.keys {
-			if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport {
+			if c := sc.cell(table, i); c.Effective >= sc.Settings.MinimumSupport {
 				sum += c.N * c.design
 				rows += c.N
 			}
@@ -50,16 +51,16 @@ func (t *SliceCounts) typicalEffect() float64 {
 	}
 
 	if rows == 0 {
-		return t.dispersion
+		return sc.dispersion
 	}
 	return sum / rows
 }
 
 // minDetectableRows returns the fewest rows with which a slice that fails at lift·rate reaches the threshold
 // with the required power. Both tails fall as rows are added, so bisection finds it.
-func minDetectableRows(rate, lift, threshold, effect float64) float64 {
+func minDetectableRows(rate, lift, threshold, designEffect float64) float64 {
 	detectable := func(n float64) bool {
-		n /= effect
+		n /= designEffect
 
 		// high converges to the critical value: the fewest failures that are significant.
 		low := n * rate
@@ -79,6 +80,7 @@ func minDetectableRows(rate, lift, threshold, effect float64) float64 {
 		return statistics.BinomialTail(high, n, lift*rate) >= power
 	}
 
+	// Double the size until it is detectable, and then bisect.
 	low := 0.0
 	high := 1.0
 	for !detectable(high) {
@@ -86,7 +88,7 @@ func minDetectableRows(rate, lift, threshold, effect float64) float64 {
 			return high
 		}
 		low = high
-		high = high * 2
+		high *= 2
 	}
 
 	for range 50 {

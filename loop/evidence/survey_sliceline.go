@@ -90,8 +90,9 @@ type boundedSearch struct {
 	errors     []float64
 	errorWords int
 	binary     bool
-	singles    []conjunct
-	best       []ScoredSlice
+	// singles holds the promising slices of one predicate, and best the top slices so far, the best first.
+	singles []conjunct
+	best    []ScoredSlice
 	// free is a free list of bit sets.
 	free [][]uint64
 }
@@ -119,6 +120,8 @@ func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 
 	b.mean /= b.rows
 	b.errorWords = (len(b.errors) + 63) / 64
+
+	// Build the bit set of each level, and keep the levels inside which some slice could have a positive score.
 	for f, codes := range r.Codes {
 		sets := make([][]uint64, len(r.Space.Factors[f].Levels))
 		for at, i := range order {
@@ -136,7 +139,7 @@ func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 			}
 			c := conjunct{slice: space.Slice{{Factor: f, Level: l}}, set: set}
 			b.sum(&c)
-			c.rows = c.rows + float64(popCount(set[b.errorWords:]))
+			c.rows += float64(popCount(set[b.errorWords:]))
 			b.addIfTop(&c)
 			if c.rows >= float64(b.Support) && b.bound(c.rows, c.errors, c.maxError) > 0 {
 				b.singles = append(b.singles, c)

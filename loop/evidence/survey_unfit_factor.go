@@ -11,6 +11,10 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file screens the columns (factors) of a user's table before slice discovery. A column that was derived from the
+// outcome, such as the model's confidence or its prediction, would yield slices that fail by definition and hide the
+// real ones. The screen measures how much of the errors' variance each factor, pair and triple explains.
+
 // leakThreshold is the fraction of the error variance above which explaining it counts as target leakage:
 // a real condition is not expected to predict failures that well.
 const leakThreshold = .9
@@ -51,6 +55,7 @@ func ScreenFactors(r *Rows) (unfit map[int]string, redundant map[int]bool, leaks
 		}
 	}
 
+	// Find duplicates: first of the columns that the errors were computed from, then of earlier factors.
 	for f := range r.Codes {
 		for t := 0; r.Told != nil && t < len(r.Told.Codes) && unfit[f] == ""; t++ {
 			if r.duplicates(f, r.Told, t) {
@@ -120,37 +125,36 @@ func selectValues[T any](values []T, keep []bool) (selected []T) {
 // explained returns the adjusted R² of the errors on a factor's levels.
 func (r *Rows) explained(factor int) float64 {
 	levels := len(r.Space.Factors[factor].Levels)
-	n := make([]float64, levels)
-
-	sum := make([]float64, levels)
+	rowsByLevel := make([]float64, levels)
+	errorsByLevel := make([]float64, levels)
 	rows := 0.0
 	total := 0.0
 	squares := 0.0
 	for i, code := range r.Codes[factor] {
 		if code.IsLevel() {
 			e := r.Error[i]
-			n[code]++
-			sum[code] += e
+			rowsByLevel[code]++
+			errorsByLevel[code] += e
 			rows++
 			total += e
 			squares += e * e
 		}
 	}
 
-	variance := squares - total*total/max(rows, 1)
-	if variance <= 1e-12*squares || rows <= float64(levels) {
+	totalSumOfSquares := squares - total*total/max(rows, 1)
+	if totalSumOfSquares <= 1e-12*squares || rows <= float64(levels) {
 		return 0
 	}
 
 	between := -total * total / rows
 	occurring := 0.0
-	for l := range n {
-		if n[l] > 0 {
-			between += sum[l] * sum[l] / n[l]
+	for l := range rowsByLevel {
+		if rowsByLevel[l] > 0 {
+			between += errorsByLevel[l] * errorsByLevel[l] / rowsByLevel[l]
 			occurring++
 		}
 	}
-	return 1 - (1-between/variance)*(rows-1)/(rows-occurring)
+	return 1 - (1-between/totalSumOfSquares)*(rows-1)/(rows-occurring)
 }
 
 // duplicates reports whether factor a and column b of the same rows determine each other. Levels must match
@@ -187,12 +191,12 @@ func (r *Rows) duplicates(a int, otherRows *Rows, b int) bool {
 			continue
 		}
 		row := table[l*levels : (l+1)*levels]
-		m := slices.Index(row, slices.Max(row))
-		either := rowTotals[l] + columnTotals[m] - row[m]
-		if matched[m] || row[m] == 0 || either-row[m] > max(1, either/100) {
+		match := slices.Index(row, slices.Max(row))
+		either := rowTotals[l] + columnTotals[match] - row[match]
+		if matched[match] || row[match] == 0 || either-row[match] > max(1, either/100) {
 			return false
 		}
-		matched[m] = true
+		matched[match] = true
 	}
 	return rows > 0
 }
@@ -217,9 +221,12 @@ func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
 		return !slices.ContainsFunc(set, func(f int) bool { return unfit[f] != "" }) &&
 			r.explainedJointly(subsample, set) > leakThreshold && r.explainedJointly(all, set) > leakThreshold
 	}
+
 	factors := len(r.Codes)
+	canAffordPairs := statistics.Choose(factors, 2)*screenRows <= maxScreenWork
+	canAffordTriples := statistics.Choose(factors, 3)*screenRows <= maxScreenWork
 	for f := range factors {
-		for g := f + 1; g < factors && statistics.Choose(factors, 2)*screenRows <= maxScreenWork; g++ {
+		for g := f + 1; g < factors && canAffordPairs; g++ {
 			if isLeak(f, g) {
 				leaks = append(leaks, r.markLeak(all, []int{f, g}, unfit)...)
 			}
@@ -227,7 +234,7 @@ func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
 	}
 
 	for f := range factors {
-		for g := f + 1; g < factors && statistics.Choose(factors, 3)*screenRows <= maxScreenWork; g++ {
+		for g := f + 1; g < factors && canAffordTriples; g++ {
 			for h := g + 1; h < factors; h++ {
 				// If two of the three predict failures, that pair was already reported or is a failing slice.
 				if isLeak(f, g, h) && r.explainedJointly(all, []int{f, g}) <= leakThreshold &&
@@ -305,9 +312,9 @@ next:
 
 		c := &out[at]
 		e := r.Error[i]
-		c.n = c.n + 1
-		c.sum = c.sum + e
-		c.squares = c.squares + e*e
+		c.n++
+		c.sum += e
+		c.squares += e * e
 	}
 
 	return out
@@ -318,9 +325,9 @@ func (r *Rows) explainedJointly(rows, set []int) float64 {
 	var all combination
 	cells := r.sumByCombination(rows, set)
 	for _, c := range cells {
-		all.n = all.n + c.n
-		all.sum = all.sum + c.sum
-		all.squares = all.squares + c.squares
+		all.n += c.n
+		all.sum += c.sum
+		all.squares += c.squares
 	}
 
 	mean := all.sum / max(1, all.n)
@@ -329,6 +336,7 @@ func (r *Rows) explainedJointly(rows, set []int) float64 {
 		return 0
 	}
 
+	// Predict each row by the mean of the other rows in its combination or, if it is alone, by the overall mean.
 	residual := 0.0
 	for _, c := range cells {
 		if c.n == 1 {
@@ -352,8 +360,8 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 	mean := 0.0
 	n := 0.0
 	for _, c := range cells {
-		mean = mean + c.sum
-		n = n + c.n
+		mean += c.sum
+		n += c.n
 	}
 
 	mean /= n
@@ -368,13 +376,15 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 			continue
 		}
 
+		// Decode the combination's index into its levels.
 		levels := make([]int, len(set))
-		for i, rest := len(set)-1, at; i >= 0; i-- {
+		rest := at
+		for i := len(set) - 1; i >= 0; i-- {
 			levels[i] = rest % len(factors[i].Levels)
-			rest = rest / len(factors[i].Levels)
+			rest /= len(factors[i].Levels)
 			sum := &sums[i][levels[i]]
-			sum.sum = sum.sum + c.sum
-			sum.n = sum.n + c.n
+			sum.sum += c.sum
+			sum.n += c.n
 		}
 
 		fails := c.sum/c.n > mean
