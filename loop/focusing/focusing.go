@@ -9,6 +9,10 @@ import (
 	"hone/loop/space"
 )
 
+// This file has the steps that the objectives Reward and Tail share. Both return a focus: a random forest that scores
+// each scenario (a combination of factor values), and a table that turns the score into the probability of keeping
+// the scenario. Rejection sampling with a focus concentrates a round's samples where the model can learn most.
+
 // Row is one model version's result on one example.
 type Row struct {
 	// Features are those of [space.Features].
@@ -16,7 +20,8 @@ type Row struct {
 	// Value is the loss, or the mean reward of the rollouts. Spread is the rollouts' standard deviation, or negative if
 	// there was only one.
 	Value, Spread float64
-	// Weight is the importance weight. Age counts the later model versions, and Discount is the row's weight for it.
+	// Weight is the importance weight. Age counts the later model versions. Discount is the row's weight in a fit,
+	// which depends on its age.
 	Weight, Age, Discount float64
 }
 
@@ -25,8 +30,9 @@ type Problem struct {
 	Space *space.Space
 	// Rows are ordered by age, and not empty.
 	Rows []Row
-	// Draws are scenarios of the target.
-	Draws  []space.Scenario
+	// Draws are random scenarios from the target (deployment) distribution.
+	Draws []space.Scenario
+	// Bans are slices that the focus must avoid.
 	Bans   []space.Slice
 	Random *rand.Rand
 
@@ -34,7 +40,8 @@ type Problem struct {
 	candidates int
 }
 
-func (p *Problem) column(of func(Row) float64) []float64 { return lists.Map(p.Rows, of) }
+// column computes a value for each row.
+func (p *Problem) column(value func(Row) float64) []float64 { return lists.Map(p.Rows, value) }
 
 // predictions returns a forest's prediction for each draw.
 func (p *Problem) predictions(f *forest) []float64 {
@@ -54,11 +61,14 @@ const keepRanges = 512
 // focus makes the density proportional to the odds of a forest's prediction. It caps the odds at limit times their
 // mean, which also bounds the cost of a draw.
 func (p *Problem) focus(f *forest, limit float64, odds func(prediction float64) float64) *space.Focus {
-	drawn := lists.Map(p.predictions(f), odds)
-	top := max(min(slices.Max(drawn), limit*average(drawn)), math.SmallestNonzeroFloat64)
+	drawnOdds := lists.Map(p.predictions(f), odds)
+	maxOdds := min(slices.Max(drawnOdds), limit*average(drawnOdds))
+	maxOdds = max(maxOdds, math.SmallestNonzeroFloat64) // avoids a division by zero
+
+	// Keep a draw with the probability odds/maxOdds, taken at the middle of each range of scores.
 	f.Keep = lists.Tabulate(keepRanges, func(i int) uint8 {
 		prediction := (float64(i) + 0.5) * space.FocusScores / keepRanges * f.unit
-		return uint8(math.MaxUint8 * min(1, odds(prediction)/top))
+		return uint8(math.MaxUint8 * min(1, odds(prediction)/maxOdds))
 	})
 	f.Bans = p.Bans
 	return &f.Focus
@@ -69,18 +79,21 @@ const (
 	stallLeaves = 6
 	// A region is stalled if its progress is significantly less than stallProgress times the mean progress.
 	stallProgress = 0.5
-	// minStallRows are needed in a region, of the older and of the newer rows.
+	// minStallRows is the number of older rows, and also of newer rows, that a region needs to be tested.
 	minStallRows = 20
 )
 
 // stalled returns a function that says, from 0 to 1, whether the model has stopped improving on a scenario while it
-// improves elsewhere, as with noise or chaos. targets define the regions; quality has a number for each row that rises
-// as the model improves.
+// improves elsewhere, as with noise or chaos.
+//
+// Each tree of a small forest, fitted to targets, divides the scenarios into regions. quality has a number for each row
+// that rises as the model improves. A region's progress is the mean quality of its newer rows minus that of its older
+// rows. The result is the share of the trees in which the scenario's region is stalled.
 func (p *Problem) stalled(targets, quality []float64, leaves int) func(features []uint32) float64 {
 	regions := p.fit(targets, leaves)
 	middleAge := (p.Rows[0].Age + p.Rows[len(p.Rows)-1].Age) / 2
 	for _, tree := range regions.Trees {
-		// These have the newer and the older rows of each node.
+		// Average the quality and its square by node. The second index is 0 for the newer rows, and 1 for the older.
 		var means, squares [2 * stallLeaves][2]mean
 		for i, row := range p.Rows {
 			node := tree.Leaf(p.Space, row.Features)
@@ -92,6 +105,7 @@ func (p *Problem) stalled(targets, quality []float64, leaves int) func(features 
 			squares[node][half].add(quality[i]*quality[i], row.Weight)
 		}
 
+		// Bound each region's progress from above, by two standard errors.
 		var overall mean
 		upperBounds := map[int]float64{}
 		for node, halves := range means {
@@ -107,7 +121,8 @@ func (p *Problem) stalled(targets, quality []float64, leaves int) func(features 
 			upperBounds[node] = progress + 2*math.Sqrt(variance)
 		}
 
-		// The tree's leaves now vote on whether they are stalled.
+		// Replace each leaf's prediction by its vote: the highest score if it is stalled, and otherwise 0. An inner
+		// node has a child, and keeps its threshold.
 		for node, child := range tree.Child {
 			bound, tested := upperBounds[node]
 			if tested && overall.value() > 0 && bound < stallProgress*overall.value() {
@@ -118,6 +133,6 @@ func (p *Problem) stalled(targets, quality []float64, leaves int) func(features 
 		}
 	}
 
-	regions.unit = 1.0 / space.FocusScores
+	regions.unit = 1.0 / space.FocusScores // scales the mean vote to lie between 0 and 1
 	return regions.predict
 }

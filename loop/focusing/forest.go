@@ -8,7 +8,11 @@ import (
 	"hone/loop/space"
 )
 
+// This file fits a regression forest of extremely randomised trees (Geurts et al. 2006): each node takes the best of a
+// few random splits. The trees are stored as [space.FocusTree], whose leaves hold integer scores.
+
 const (
+	// trees is the size of a forest, and minLeaf the fewest rows in a leaf.
 	trees   = 16
 	minLeaf = 2
 	// minCandidates and maxCandidates bound the random splits of which a node takes the best. Each factor offers one.
@@ -46,11 +50,14 @@ type leaf struct {
 	gain         float64
 }
 
-// fit fits trees of at most so many leaves to a target for each row. Some target must be positive.
+// fit fits a forest that predicts targets, which has a value for each row. Some target must be positive. Each tree has
+// at most the given number of leaves.
 func (p *Problem) fit(targets []float64, leaves int) *forest {
 	f := &forest{space: p.Space, unit: slices.Max(targets) / (space.FocusScores - 1)}
 	for range trees {
 		var tree space.FocusTree
+
+		// addLeaf appends a leaf that predicts the mean target of its rows, and finds that leaf's best split.
 		var open []*leaf
 		addLeaf := func(rows []int) {
 			var m mean
@@ -65,6 +72,7 @@ func (p *Problem) fit(targets []float64, leaves int) *forest {
 			tree.Value = append(tree.Value, uint32(m.value()/f.unit))
 		}
 
+		// Grow the tree best-first: always split the leaf with the greatest gain.
 		addLeaf(lists.Indices(len(targets)))
 		for range leaves - 1 {
 			best := slices.MaxFunc(open, func(a, b *leaf) int { return cmp.Compare(a.gain, b.gain) })
@@ -72,14 +80,16 @@ func (p *Problem) fit(targets []float64, leaves int) *forest {
 				break
 			}
 
+			// Turn the leaf into an inner node. Without a gain, it is never chosen again.
 			best.gain = 0
 			tree.Child[best.node] = uint16(len(tree.Child))
 			tree.Factor[best.node] = uint16(best.factor)
 			tree.Value[best.node] = best.threshold
 			for side := range 2 {
-				addLeaf(lists.Filter(best.rows, func(i int) bool {
+				rows := lists.Filter(best.rows, func(i int) bool {
 					return p.side(i, best.factor, best.threshold) == side
-				}))
+				})
+				addLeaf(rows)
 			}
 		}
 		f.Trees = append(f.Trees, tree)
@@ -99,9 +109,12 @@ func (p *Problem) side(row, factor int, threshold uint32) int {
 // findSplit gives a leaf the best of some splits, each at the feature of a random row.
 func (p *Problem) findSplit(l *leaf, targets []float64) {
 	factors := p.Random.Perm(len(p.Space.Factors))
-	for candidate := range min(max(len(factors), minCandidates, p.candidates), maxCandidates) {
+	candidates := min(max(len(factors), minCandidates, p.candidates), maxCandidates)
+	for candidate := range candidates {
 		factor := factors[candidate%len(factors)]
-		threshold := p.Rows[l.rows[p.Random.IntN(len(l.rows))]].Features[factor]
+		randomRow := l.rows[p.Random.IntN(len(l.rows))]
+		threshold := p.Rows[randomRow].Features[factor]
+
 		var sides [2]mean
 		for _, i := range l.rows {
 			sides[p.side(i, factor, threshold)].add(targets[i], p.Rows[i].Discount)

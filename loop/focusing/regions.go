@@ -8,6 +8,9 @@ import (
 	"hone/loop/space"
 )
 
+// This file explains a focus to the user. Each random draw from the target (deployment) distribution is given one of
+// the states below. A sentence then reports each state's share, and the slice that describes its draws best.
+
 // The states of the model on a scenario.
 const (
 	learning    = "is learning"
@@ -18,19 +21,24 @@ const (
 // describe returns a sentence for each state that the model is in. states has one for each draw.
 func (p *Problem) describe(focus *space.Focus, states []string) (sentences []string) {
 	for _, state := range lists.SortedKeys(lists.Set(states)) {
-		var ofTarget, ofFocus mean
+		// Measure the state's share of the draws, before and after the focus has filtered them.
+		var targetShare, focusShare mean
 		member := make([]float64, len(states))
-		for i, x := range p.Draws {
+		for i, draw := range p.Draws {
 			if states[i] == state {
 				member[i] = 1
 			}
-			ofTarget.add(member[i], 1)
-			ofFocus.add(member[i], float64(focus.Kept(p.Space, x)))
+			targetShare.add(member[i], 1)
+			focusShare.add(member[i], float64(focus.Kept(p.Space, draw)))
 		}
 
 		sentence := fmt.Sprintf("The model %s on %s of the target, which gets %s of the curriculum",
-			state, display.Percent(ofTarget.value()), display.Percent(ofFocus.value()))
-		if slice := p.narrow(p.narrow(nil, member), member); slice != nil {
+			state, display.Percent(targetShare.value()), display.Percent(focusShare.value()))
+
+		// Describe the members by up to two predicates.
+		slice := p.narrow(nil, member)
+		slice = p.narrow(slice, member)
+		if slice != nil {
 			sentence += ", above all at " + p.Space.Describe(slice)
 		}
 		sentences = append(sentences, sentence+".")
@@ -48,13 +56,15 @@ func (p *Problem) narrow(slice space.Slice, member []float64) space.Slice {
 	best := slice
 	bestExcess := members / 10
 	for f, excess := range space.PerLevel[float64](p.Space) {
+		// A level's excess is its number of members, minus the number expected at the slice's rate.
 		for _, i := range inside {
 			if code := p.Draws[i].Codes[f]; code.IsLevel() && slice.Of(f) == nil {
 				excess[code] += member[i] - members/float64(len(inside))
 			}
 		}
 
-		// Find the run of levels with the greatest sum, by Kadane's algorithm.
+		// Find the run of levels with the greatest sum, by Kadane's algorithm. Categorical levels have no order,
+		// so their runs have length 1.
 		var first int
 		var sum float64
 		for level := range excess {

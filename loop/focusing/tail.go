@@ -10,6 +10,7 @@ import (
 )
 
 const (
+	// tailLeaves is the number of leaves per tree. tailLimit caps a scenario's odds, as a multiple of the mean odds.
 	tailLeaves = 96
 	tailLimit  = 12
 	// tailFloor is added to all odds, as a multiple of their mean. With the base, it leaves every scenario 44 % of its
@@ -19,8 +20,12 @@ const (
 	maxRarity = 500
 )
 
-// Tail focuses on the scenarios with the highest losses, as long as those fall. bench/CURRICULA.md compares the
-// alternatives.
+// Tail decides which scenarios to generate in order to lower the worst losses. It returns the focus, a sampling bias
+// towards those scenarios, and sentences that explain it.
+//
+// Each row gets a severity from the rank of its loss, and a forest learns to predict the severity from the scenario.
+// Regions in which the loss has stalled are left out, because more samples would not help there. bench/CURRICULA.md
+// compares the alternatives.
 func Tail(p *Problem) (*space.Focus, []string) {
 	losses := p.column(func(r Row) float64 { return r.Value })
 	if slices.Min(losses) == slices.Max(losses) {
@@ -29,51 +34,57 @@ func Tail(p *Problem) (*space.Focus, []string) {
 		}
 	}
 
-	// Without the root, samples cluster around single rows, and the mean loss rises.
+	// Without the square root, samples cluster around single rows, and the mean loss rises.
 	severities := lists.Map(p.rarities(), math.Sqrt)
 
-	// Progress is relative. The offset keeps losses near 0 from dominating it.
+	// Find the stalled regions. Progress is measured on a log scale; the offset keeps losses near 0 from dominating it.
 	low := min(0, slices.Min(losses))
 	offset := max((quantile(losses, 0.5)-low)/10, math.SmallestNonzeroFloat64)
 	quality := p.column(func(r Row) float64 { return -math.Log(r.Value - low + offset) })
-	fine := p.stalled(severities, quality, stallLeaves)
+	stalledFine := p.stalled(severities, quality, stallLeaves)
 
 	// Small rounds have too few rows in each of those regions, so the best single split is tested too.
 	thorough := *p
 	thorough.candidates = maxCandidates
-	coarse := thorough.stalled(severities, quality, 2)
-	stalled := func(features []uint32) float64 { return max(fine(features), coarse(features)) }
+	stalledCoarse := thorough.stalled(severities, quality, 2)
+	stalled := func(features []uint32) float64 { return max(stalledFine(features), stalledCoarse(features)) }
+
+	// Lower the severity of stalled rows towards 1. The votes of half of the trees suffice for that, because even the
+	// edge of a noisy region has losses far above all others.
 	for i, row := range p.Rows {
-		// Half of the votes suffice, because the edge of a noisy region has losses far above all others.
 		severities[i] = math.Pow(severities[i], max(0, 1-2*stalled(row.Features)))
 	}
 
-	severity := p.fit(severities, tailLeaves)
-	predicted := p.predictions(severity)
-	threshold := average(predicted)
+	severityForest := p.fit(severities, tailLeaves)
+	predicted := p.predictions(severityForest)
+	meanSeverity := average(predicted)
 
 	// The lowest losses have a severity of 1, and get only the floor.
-	meanOdds := max(threshold-1, 0.01)
-	focus := p.focus(severity, tailLimit, func(x float64) float64 { return max(0, x-1)/meanOdds + tailFloor })
+	meanOdds := max(meanSeverity-1, 0.01)
+	focus := p.focus(severityForest, tailLimit, func(x float64) float64 { return max(0, x-1)/meanOdds + tailFloor })
 
-	return focus, p.describe(focus, lists.Tabulate(len(predicted), func(i int) string {
+	// Classify the draws for the explanation.
+	states := lists.Tabulate(len(predicted), func(i int) string {
 		switch {
 		case stalled(space.Features(p.Space, p.Draws[i])) > 0.5:
 			return cannotLearn
-		case predicted[i] >= threshold:
+		case predicted[i] >= meanSeverity:
 			return learning
 		default:
 			return "has errors below its mean"
 		}
-	}))
+	})
+	return focus, p.describe(focus, states)
 }
 
 // rarities returns n for a row if about one in n of the target's scenarios has so high a loss, under the row's model
-// version. Only ranks count, so all versions have one scale, and so have absolute, squared and logarithmic errors.
+// version. Only ranks count, so the result is comparable between versions, and is the same for absolute, squared and
+// logarithmic errors.
 func (p *Problem) rarities() []float64 {
 	worstFirst := slices.Clone(p.Rows)
 	slices.SortStableFunc(worstFirst, func(a, b Row) int { return cmp.Compare(b.Value, a.Value) })
 
+	// Accumulate each version's weight from the worst loss down. Among equal losses the last write wins, so ties count.
 	type result struct{ age, loss float64 }
 	weightOfAge := map[float64]float64{}
 	weightAtOrAbove := map[result]float64{}

@@ -8,6 +8,10 @@ import (
 	"hone/loop/space"
 )
 
+// This file computes a factor's distribution with and without a round's tilt. A tilt multiplies the share of each level
+// by odds that were learned from sample scores. It may have different odds in each stratum: each level of a stratifying
+// factor, such as the class. Its floor is a share that is spread evenly over the levels, so that none dies out.
+
 // minDistance is the total variation distance below which a difference between distributions counts as noise.
 const minDistance = 0.05
 
@@ -22,7 +26,8 @@ type Factor struct {
 	// Untilted and Tilted cover all strata.
 	Untilted, Tilted Histogram
 
-	strata      []stratum
+	strata []stratum
+	// accumulated is set if the tilt is the sum of steps over the rounds, not a single fit.
 	accumulated bool
 }
 
@@ -40,6 +45,7 @@ func Fit(s *space.Space, r *space.Round) ([]*Factor, error) {
 	if s.Shares(r.Base) == nil {
 		return nil, invalid.Errorf("round", "round %d does not belong to this version of space %s", r.Number, s.Name)
 	}
+
 	x := &fitter{space: s, round: r, feasibility: space.NewFeasibility(s)}
 	var err error
 	x.distribution, err = x.feasibility.Distribution(r.Base, r.Tilt)
@@ -81,17 +87,18 @@ type fitter struct {
 	distribution *space.Distribution
 }
 
-func (x *fitter) fit(t space.TiltedFactor) *Factor {
+// fit computes a factor's distribution in each stratum, and their mixture by the strata's shares.
+func (x *fitter) fit(tilt space.TiltedFactor) *Factor {
 	f := &Factor{
-		Factor:      &x.space.Factors[t.Factor],
-		Index:       t.Factor,
+		Factor:      &x.space.Factors[tilt.Factor],
+		Index:       tilt.Factor,
 		strata:      make([]stratum, max(1, len(x.distribution.Shares))),
 		accumulated: x.round.Tilt.Steps > 0,
 	}
 
 	total := 0.0
 	for i := range f.strata {
-		f.strata[i] = x.fitStratum(t, i)
+		f.strata[i] = x.fitStratum(tilt, i)
 		total += f.strata[i].share
 	}
 
@@ -104,40 +111,45 @@ func (x *fitter) fit(t space.TiltedFactor) *Factor {
 	return f
 }
 
-func (x *fitter) fitStratum(t space.TiltedFactor, index int) stratum {
+// fitStratum computes a factor's distribution in one stratum. It returns the zero value if the factor is never drawn
+// there.
+func (x *fitter) fitStratum(tilt space.TiltedFactor, index int) stratum {
+	// Restrict the base, the round's distribution before the tilt, to the stratum.
 	share := 1.0
 	var slice space.Slice
-	if by := x.distribution.By; by >= 0 {
-		when := x.space.Factors[t.Factor].When
-		if when != nil && when.Factor == by && !when.Contains(index) {
+	if stratifier := x.distribution.By; stratifier >= 0 {
+		when := x.space.Factors[tilt.Factor].When
+		if when != nil && when.Factor == stratifier && !when.Contains(index) {
 			return stratum{}
 		}
 		share = x.distribution.Shares[index]
-		slice = space.Slice{{Factor: by, Level: index}}
+		slice = space.Slice{{Factor: stratifier, Level: index}}
 	}
 	base, _ := space.ConditionOn(x.space, x.round.Base, slice)
 	if base == nil || share == 0 {
 		return stratum{}
 	}
 
-	row := min(index, len(t.Odds)-1)
-	untilted := space.NodeShares(x.space, base, t.Factor)
+	// Remove the floor and the forbidden levels, and apply the odds. A single row of odds serves all strata.
+	row := min(index, len(tilt.Odds)-1)
+	untilted := space.NodeShares(x.space, base, tilt.Factor)
 	tilted := make([]float64, len(untilted))
-	check := len(untilted) <= maxCheckedLevels && Constrained(x.space, t.Factor)
-	for l := range untilted {
-		untilted[l] = max(0, untilted[l]-x.round.Tilt.Floor/float64(len(untilted)))
-		if check && x.forbidden(slice.With(space.Predicate{Factor: t.Factor, Level: l})) {
-			untilted[l] = 0 // no sample has informed its odds
+	checkConstraints := len(untilted) <= maxCheckedLevels && Constrained(x.space, tilt.Factor)
+	for level := range untilted {
+		untilted[level] = max(0, untilted[level]-x.round.Tilt.Floor/float64(len(untilted)))
+		if checkConstraints && x.forbidden(slice.With(space.Predicate{Factor: tilt.Factor, Level: level})) {
+			untilted[level] = 0 // no sample has informed its odds
 		}
-		tilted[l] = untilted[l] * t.Odds[row][l]
+		tilted[level] = untilted[level] * tilt.Odds[row][level]
 	}
 	if lists.Sum(tilted) == 0 {
 		return stratum{}
 	}
 
+	// A shape divides each bin of a numeric factor into parts of different weight.
 	var shape []float64
-	if t.Shape != nil {
-		shape = t.Shape[row]
+	if tilt.Shape != nil {
+		shape = tilt.Shape[row]
 	}
 	parts := max(1, len(shape)/len(tilted))
 	return stratum{
@@ -147,6 +159,7 @@ func (x *fitter) fitStratum(t space.TiltedFactor, index int) stratum {
 	}
 }
 
+// forbidden reports whether the constraints are known to exclude a slice.
 func (x *fitter) forbidden(slice space.Slice) bool {
 	drawable, err := x.feasibility.Drawable(x.round.Base, slice)
 	return err == nil && !drawable

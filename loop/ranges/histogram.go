@@ -6,7 +6,8 @@ import (
 	"hone/internal/lists"
 )
 
-// Histogram is a distribution over a factor's positions.
+// Histogram is a distribution over a factor's positions. A position is a value in units of levels (bins): level l spans
+// the positions from l to l+1. Each level is divided into equal parts, within which the density is constant.
 type Histogram struct {
 	// masses has parts entries per level, and sums to 1.
 	masses []float64

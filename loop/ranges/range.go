@@ -8,6 +8,10 @@ import (
 	"hone/loop/space"
 )
 
+// This file suggests a new range and new bins for a numeric factor, from where the tilt (the reweighting that was
+// learned from sample scores) has moved its values. It works with positions, which are values in units of the present
+// bins: 2.5 is the middle of the third bin. A stratum is a class of samples with a tilt of its own.
+
 const (
 	// A narrowed range omits at most pooledTail of all tilted values at each end, and stratumTail of any stratum's.
 	pooledTail  = 0.025
@@ -67,6 +71,8 @@ func (f *Factor) Edges() []Edge {
 	low, high, _ := f.Range()
 	span := high.Position - low.Position
 
+	// Split the part of each present bin that lies in the range, in proportion to its width, but no more finely than
+	// the tilt resolves it.
 	edges := []Edge{low}
 	for l := int(low.Position); float64(l) < high.Position; l++ {
 		from := max(low.Position, float64(l))
@@ -97,6 +103,8 @@ func (f *Factor) edgeNear(position, tolerance float64) Edge {
 	}
 
 	exact, _ := f.Value(space.Code(level), uint32((position-float64(level))*space.Whole))
+
+	// Try 0 first, and then the exact value with 1, 2, ... significant digits.
 	rounded := 0.0
 	for digits := 1; digits <= 17; digits++ {
 		if bin.Low < rounded && rounded < bin.High {
@@ -116,6 +124,8 @@ func (f *Factor) PilesUp() (low, high bool) {
 	if !f.hasEnds() {
 		return false, false
 	}
+
+	// growth is the factor by which the tilt has raised each part of the histogram.
 	growth := make([]float64, len(f.Tilted.masses))
 	for i, before := range f.Untilted.masses {
 		if before > 0 {

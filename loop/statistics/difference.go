@@ -69,12 +69,15 @@ func (d *Difference) Interval(alpha float64) (lower, expected, upper float64) {
 	exampleVariance := d.quadratic([4]float64{rates[0] / d.N[0], -1 / d.N[0], -rates[1] / d.N[1], 1 / d.N[1]})
 	groups := max(min(d.Groups[0], d.Groups[1]), 2)
 	exampleVariance *= groups / (groups - 1)
+
+	// Add the pseudo-failures.
 	z := NormalQuantile(alpha / 2)
 	for side, rate := range rates {
 		n := d.effectiveSize(side, rate)
 		exampleVariance += z * z / 4 / (n * n)
 	}
 
+	// Each component has its own degrees of freedom, and so its own critical value.
 	t := studentCritical(alpha, groups-1)
 	halfWidthSquared := t * t * exampleVariance
 	if runVariance, df := d.runVariance(); df > 0 {

@@ -8,6 +8,10 @@ import (
 	"hone/internal/lists"
 )
 
+// This file is a regression of ranks on categorical predictors. Ranks makes scores comparable whatever their scale, a
+// Term groups the rows into cells (such as the levels of a factor), and Effects estimates how much each cell raises or
+// lowers the rank.
+
 // Ranks replaces values with their percentiles, standardised to mean 0 and variance 1 under a uniform
 // distribution. Ties share their mean rank. If all values are equal, it changes nothing and returns false.
 func Ranks(values []float64) bool {
@@ -18,6 +22,7 @@ func Ranks(values []float64) bool {
 		return false
 	}
 
+	// order[from:to] is a run of equal values.
 	for from, to := 0, 0; from < n; from = to {
 		for to < n && values[order[to]] == values[order[from]] {
 			to++
@@ -46,7 +51,11 @@ type Term struct {
 type cellSums struct{ n, sum, squares []float64 }
 
 func (t *Term) sums(values []float64) cellSums {
-	s := cellSums{make([]float64, t.Cells), make([]float64, t.Cells), make([]float64, t.Cells)}
+	s := cellSums{
+		n:       make([]float64, t.Cells),
+		sum:     make([]float64, t.Cells),
+		squares: make([]float64, t.Cells),
+	}
 	for i, c := range t.Cell {
 		if c >= 0 {
 			s.n[c]++
@@ -87,12 +96,12 @@ func (t *Term) Variances(values []float64) (between, standardError, within float
 	var rows, cells, sum, squares, explained, squaredSizes float64
 	for c, n := range s.n {
 		if n > 0 {
-			rows = rows + n
-			cells = cells + 1
-			sum = sum + s.sum[c]
-			squares = squares + s.squares[c]
-			explained = explained + s.sum[c]*s.sum[c]/n
-			squaredSizes = squaredSizes + n*n
+			rows += n
+			cells++
+			sum += s.sum[c]
+			squares += s.squares[c]
+			explained += s.sum[c] * s.sum[c] / n
+			squaredSizes += n * n
 		}
 	}
 
@@ -105,7 +114,8 @@ func (t *Term) Variances(values []float64) (between, standardError, within float
 	// The usual estimate for cells of unequal size: (mean square between - mean square within) / adjusted cell size.
 	meanCellSize := (rows - squaredSizes/rows) / (cells - 1)
 	between = ((explained-sum*sum/rows)/(cells-1) - within) / meanCellSize
-	return between, within * math.Sqrt(2/(cells-1)+2/(rows-cells)) / meanCellSize, within
+	standardError = within * math.Sqrt(2/(cells-1)+2/(rows-cells)) / meanCellSize
+	return between, standardError, within
 }
 
 // Effects fits values as a sum of one effect per term, by backfitting. It is ridge

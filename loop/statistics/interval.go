@@ -15,32 +15,32 @@ func AlwaysValid(k, n float64) (lower, upper float64) {
 	const a = .5
 	const b = .5
 	const alpha = .05
-	mixture := LogBeta(a+k, b+n-k) - LogBeta(a, b)
+	logMixture := LogBeta(a+k, b+n-k) - LogBeta(a, b)
 	excluded := func(p float64) bool {
-		likelihood := 0.0
+		logLikelihood := 0.0
 		if k > 0 {
-			likelihood += k * math.Log(p)
+			logLikelihood += k * math.Log(p)
 		}
 		if n-k > 0 {
-			likelihood += (n - k) * math.Log1p(-p)
+			logLikelihood += (n - k) * math.Log1p(-p)
 		}
-		return mixture-likelihood >= math.Log(1/alpha)
+		return logMixture-logLikelihood >= math.Log(1/alpha)
 	}
 
 	// Excluded values lie on either side of k/n, so bisection finds each limit.
-	findLimit := func(out, in float64) float64 {
-		if !excluded(out) {
-			return out
+	findLimit := func(outside, inside float64) float64 {
+		if !excluded(outside) {
+			return outside
 		}
 
 		for range 60 {
-			if middle := (out + in) / 2; excluded(middle) {
-				out = middle
+			if middle := (outside + inside) / 2; excluded(middle) {
+				outside = middle
 			} else {
-				in = middle
+				inside = middle
 			}
 		}
-		return in
+		return inside
 	}
 
 	if n <= 0 {

@@ -20,6 +20,7 @@ type Prior struct {
 var concentrations = [...]float64{10, 30, 100, 300, 1000, 3000, 1e7}
 
 const (
+	// components is the size of the mixture, and uniform the index of its uniform component.
 	components = len(concentrations) + 1
 	uniform    = components - 1
 	// The number of EM iterations from a cold start, and from the prior fitted before a slice was removed.
@@ -115,9 +116,9 @@ func FitPrior(bins []Cells, rate float64, found int, previous *Prior) *Prior {
 
 	likelihoods := make([][components]float64, len(bins))
 	numSlices := float64(1 + found)
-	for j, a := range bins {
-		numSlices += a.Count
-		likelihoods[j] = p.betas.likelihood(a.K, a.N, nil)
+	for j, bin := range bins {
+		numSlices += bin.Count
+		likelihoods[j] = p.betas.likelihood(bin.K, bin.N, nil)
 	}
 
 	// Each iteration divides every bin's slices among the components by their posterior, and takes the components'
@@ -127,11 +128,11 @@ func FitPrior(bins []Cells, rate float64, found int, previous *Prior) *Prior {
 		next[uniform] = float64(1 + found)
 		for j := range bins {
 			sum := 0.0
-			for i, l := range likelihoods[j] {
-				sum += p.weight[i] * l
+			for i, likelihood := range likelihoods[j] {
+				sum += p.weight[i] * likelihood
 			}
-			for i, l := range likelihoods[j] {
-				next[i] += bins[j].Count * p.weight[i] * l / sum
+			for i, likelihood := range likelihoods[j] {
+				next[i] += bins[j].Count * p.weight[i] * likelihood / sum
 			}
 		}
 

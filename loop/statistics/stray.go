@@ -2,11 +2,17 @@ package statistics
 
 import "math"
 
-// Stray returns an anytime-valid p-value for an excess of successes in n trials, each with success
-// probability p. It bounds the probability that the count ever exceeds its expectation by as much as
-// observed: by the same number up to the planned number of trials, and after that by a tenth more, as a
-// fraction of the trials. The bound holds however often it is checked, and up to the planned number it is
-// only slightly stricter than a single test at the end.
+// Stray tests whether a running count has strayed above its expectation. It returns a p-value for the excess
+// successes - n·p after n trials, each with success probability p. planned is the number of trials that the caller
+// expects to make in all.
+//
+// The p-value is anytime-valid: it holds however often it is checked. It bounds the probability that the count ever
+// crosses this boundary:
+//
+//   - up to the planned number of trials, a constant excess
+//   - after that, an excess that grows in proportion to the trials, times lateMargin
+//
+// Up to the planned number, the test is only slightly stricter than a single test at the end.
 //
 // It applies Lévy's maximal inequality twice: forwards up to the planned number, and backwards from infinity
 // to it. The median of a binomial distribution is within 1 of its mean (Kaas and Buhrman 1980), as is that of
@@ -18,6 +24,7 @@ func Stray(successes, n, p, planned float64) float64 {
 		return 1
 	}
 
+	// Find the constant excess of the boundary that passes through the observed count.
 	excess := successes - n*p
 	if n > planned {
 		excess *= planned / n / lateMargin

@@ -9,6 +9,11 @@ import (
 	"hone/loop/space"
 )
 
+// A tilt multiplies the share of each level of a factor by its odds. Steps are added up as log odds, on a grid of
+// cells: a cell is a level or, for a numeric factor, an equal part of a level (bin). A stored tilt splits a cell's odds
+// into two factors: the odds of its level, and its shape, which is relative to the other cells of that level. Each
+// stratum, such as a class, may have odds of its own.
+
 const (
 	// minCells is the least number of cells of a numeric factor.
 	minCells = 32
@@ -21,6 +26,7 @@ const (
 // grid divides a factor into cells.
 type grid struct {
 	*space.Factor
+	// index is the factor's position in the space.
 	index int
 	// parts is the number of cells in each level.
 	parts int
@@ -52,7 +58,10 @@ func (g *grid) cellOf(scores *evidence.SampleScores, row int) int {
 	if scores.Positions != nil {
 		position = int(scores.Positions[g.index][row])
 	}
-	return int(code)*g.parts + (2*position+1)*g.parts/(2*evidence.Positions)
+
+	// A position is one of evidence.Positions equal intervals of the bin. Take the part that contains its middle.
+	part := (2*position + 1) * g.parts / (2 * evidence.Positions)
+	return int(code)*g.parts + part
 }
 
 // table holds a number for each cell of a factor: in one row for all strata, or in a row for each.
@@ -101,13 +110,14 @@ func (g *grid) logOdds(t *space.Tilt) table {
 	return out
 }
 
-// tiltedFactor is the inverse of logOdds, but for bounds and rounding.
+// tiltedFactor is the inverse of logOdds, apart from bounds and rounding. If wholeBins is set, it omits the shape.
 func (g *grid) tiltedFactor(logOdds table, wholeBins bool) space.TiltedFactor {
 	f := space.TiltedFactor{Factor: g.index}
 	for _, row := range logOdds {
 		highest := slices.Max(row)
 		shape := lists.Map(row, func(x float64) float64 { return math.Exp(x - highest) })
 
+		// A level's odds are the mean of its cells. What remains of each cell is its shape.
 		var odds []float64
 		for bin := range slices.Chunk(shape, g.parts) {
 			mean := lists.Sum(bin) / float64(g.parts)

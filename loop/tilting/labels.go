@@ -8,8 +8,11 @@ import (
 	"hone/loop/space"
 )
 
-// Real examples mostly lack what a model is to find: most tiles have no defect. Matching them would therefore remove
-// it from the samples, or make it small and faint.
+// This file protects the factors that determine a sample's labels from being tilted (reweighted by sample scores).
+//
+// Real examples mostly lack what a model is to find: most tiles have no defect. A tilt towards the real examples would
+// therefore remove the defects from the samples, or make them small and faint. To prevent that, each property of the
+// labels, such as the objects' size, is regressed on the factors. A grid is a factor, divided into cells (grid.go).
 
 const (
 	// A factor determines a property of the labels if it explains this share of the variance of its ranks, and this
@@ -40,9 +43,11 @@ type labelEffect struct {
 func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid) map[*grid][]labelEffect {
 	effects := map[*grid][]labelEffect{}
 	for i := range labels {
+		// Each entry's Model names its property. Ignore the presence of objects if nearly all samples have some.
 		if labels[i].Model == evidence.LabelPresence && mean(labels, evidence.LabelPresence, 1) > 1-minEmpty {
 			continue
 		}
+
 		r := regress(s, &labels[i], -1, grids, nil)
 		if !r.significant() {
 			continue
@@ -57,24 +62,29 @@ func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid)
 		}
 	}
 
-	// Exposure changes the objects' contrast, but it is a factor of the whole image.
-	for g, own := range effects {
-		isExposure := slices.ContainsFunc(own, func(e labelEffect) bool {
+	// A factor that changes the background, such as exposure, affects the whole image. Its effect on the objects'
+	// contrast is therefore no reason to protect it. The background itself is not a label, and is dropped too.
+	for g, factorEffects := range effects {
+		isExposure := slices.ContainsFunc(factorEffects, func(e labelEffect) bool {
 			return e.property == evidence.LabelBackground && e.share > minExposureShare
 		})
 		if isExposure {
-			own = slices.DeleteFunc(own, func(e labelEffect) bool { return e.property == evidence.LabelContrast })
+			factorEffects = slices.DeleteFunc(factorEffects, func(e labelEffect) bool {
+				return e.property == evidence.LabelContrast
+			})
 		}
-		effects[g] = slices.DeleteFunc(own, func(e labelEffect) bool { return e.property == evidence.LabelBackground })
+		effects[g] = slices.DeleteFunc(factorEffects, func(e labelEffect) bool {
+			return e.property == evidence.LabelBackground
+		})
 	}
 	return effects
 }
 
-// mean returns the mean of a property, or otherwise if the labels lack it.
-func mean(labels []evidence.SampleScores, property string, otherwise float64) float64 {
+// mean returns the mean of a property, or fallback if the labels lack the property.
+func mean(labels []evidence.SampleScores, property string, fallback float64) float64 {
 	found := lists.Find(labels, func(s *evidence.SampleScores) bool { return s.Model == property })
 	if found == nil || len(found.Values) == 0 {
-		return otherwise
+		return fallback
 	}
 	return lists.Sum(found.Values) / float64(len(found.Values))
 }
@@ -87,7 +97,8 @@ func objectsAreSparse(labels []evidence.SampleScores) bool {
 
 // fixedBecause says why a factor keeps its shares whatever the scores, or returns "".
 func (x *stepper) fixedBecause(g *grid) string {
-	// Views compare a sample with real images of any class, so they would make a rare class resemble the common ones.
+	// A view is a set of scores that compare samples with real images in one aspect, such as colour. The real images
+	// are of any class, so views would make a rare class resemble the common ones.
 	hasViews := slices.ContainsFunc(x.Evidence.Scores, func(s evidence.SampleScores) bool { return s.View != "" })
 	if hasViews && g.When != nil && g.When.Factor == x.by {
 		return "it describes only some classes, and the real images have no labels"
@@ -104,6 +115,7 @@ func (x *stepper) fixedBecause(g *grid) string {
 			return "it determines the " + effect.property + " of labelled objects, which real images may lack"
 		}
 	}
+
 	for _, derived := range x.Space.Derived {
 		for _, rule := range derived.Rules {
 			if slices.ContainsFunc(rule.When, func(set space.LevelSet) bool { return set.Factor == g.index }) {
@@ -114,9 +126,9 @@ func (x *stepper) fixedBecause(g *grid) string {
 	return ""
 }
 
-// minimises reports whether log odds head for the least of a property: whether the fifth of the base that has least of
-// it gets higher odds than both the middle fifth and the top fifth. A tilt towards an interior value, such as the real
-// size of objects, does not.
+// minimises reports whether the log odds push the property towards its minimum. It orders the untilted samples by the
+// property, and tests whether the lowest fifth gets higher odds than both the middle fifth and the top fifth. A tilt
+// towards an interior value, such as the real size of objects, does not minimise it.
 func (e *labelEffect) minimises(g *grid, logOdds table) bool {
 	cells := lists.Indices(g.cells())
 	lists.SortBy(cells, func(i int) float64 { return e.ranks[i] })

@@ -13,18 +13,35 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file estimates how each factor affects one set of sample scores. It fits an additive model to the scores' ranks:
+//
+//	rank ≈ Σ over the factors of effect(the sample's cell of that factor)
+//
+// A grid is a factor, divided into cells: its levels, or parts of its numeric bins (grid.go). A stratum is a level of
+// the stratifying factor, typically the class. Ranks are centred within strata, so differences between classes have no
+// effect.
+//
+// An effect is a sum of terms. A categorical or ordinal factor has one term, with a coefficient for each level. A
+// numeric factor has two, each a smooth curve times a coefficient. An interaction is another copy of a term, with
+// separate coefficients in each stratum. The rows to which one coefficient applies are called a group.
+//
+// The terms are fitted by backfitting: each in turn is fitted to the residuals of the others. Coefficients that look
+// like noise are shrunk to zero.
+
 const (
+	// sweeps is the number of backfitting passes over the terms.
 	sweeps = 3
-	// ridge and minRidge are penalties in rows: of a curve's coefficient, and the least of a group's.
+	// Ridge penalties are in units of rows. ridge applies to a term with a single coefficient, and minRidge is the
+	// smallest penalty for any other term.
 	ridge    = 20
 	minRidge = 3
 	// halvedChiSquare is the squared z-score at which a curve's coefficient is halved. Smaller ones all but vanish.
 	halvedChiSquare = 1.5
-	// A term with groups needs this many standard errors: as the levels of a factor, and as a difference between
-	// strata.
+	// A term with several coefficients is dropped unless its z-score exceeds levelsMinZ or, for an interaction,
+	// interactionMinZ.
 	levelsMinZ      = 0.5
 	interactionMinZ = 2.5
-	// relevantMinZ is the number of standard errors from which such a difference makes a factor relevant.
+	// relevantMinZ is the z-score above which an interaction adds to a factor's relevance.
 	relevantMinZ = 3.5
 	// minNoise bounds the residual variance of the ranks from below, because the model's form is only approximate.
 	minNoise = 0.05
@@ -34,8 +51,8 @@ const (
 
 // regression holds the effects of the factors on the ranks of one set of scores.
 type regression struct {
-	// ranks have variance 1, and mean 0 in each stratum, and stratumOf has the stratum of each. Strata whose scores are
-	// all equal are left out; informative marks the others.
+	// ranks has an entry for each row, with variance 1 overall and mean 0 in each stratum. stratumOf holds each row's
+	// stratum. Strata whose scores are all equal are left out; informative marks the others.
 	ranks       []float64
 	stratumOf   []int32
 	informative []bool
@@ -59,15 +76,16 @@ type term struct {
 	fitted sums
 }
 
-// regress fits the effects of the factors. by is the stratifying factor, or -1. Only the factors in stratified may have
-// effects that differ between strata.
-func regress(s *space.Space, scores *evidence.SampleScores, by int, grids, stratified []*grid) *regression {
+// regress fits the effects of the factors. stratifier is the stratifying factor, or -1. Only the factors in
+// stratified may have effects that differ between strata.
+func regress(s *space.Space, scores *evidence.SampleScores, stratifier int, grids, stratified []*grid) *regression {
 	r := &regression{cellOf: map[*grid][]int32{}}
-	rows := r.rank(s, scores, by)
+	rows := r.rank(s, scores, stratifier)
 	if len(rows) == 0 {
 		return r
 	}
 
+	// Interactions come last, so that they are fitted only to what the main effects leave unexplained.
 	var interactions []*term
 	for _, g := range grids {
 		r.cellOf[g] = lists.Map(rows, func(row int) int32 { return int32(g.cellOf(scores, row)) })
@@ -84,18 +102,18 @@ func regress(s *space.Space, scores *evidence.SampleScores, by int, grids, strat
 }
 
 // rank ranks the scores within strata, and returns the row of each rank.
-func (r *regression) rank(s *space.Space, scores *evidence.SampleScores, by int) (rows []int) {
-	strata := make([][]int, numStrata(s, by))
+func (r *regression) rank(s *space.Space, scores *evidence.SampleScores, stratifier int) (rows []int) {
+	strata := make([][]int, numStrata(s, stratifier))
 	for row := range scores.Values {
-		if by < 0 {
+		if stratifier < 0 {
 			strata[0] = append(strata[0], row)
-		} else if code := scores.Codes[by][row]; code.IsLevel() {
+		} else if code := scores.Codes[stratifier][row]; code.IsLevel() {
 			strata[code] = append(strata[code], row)
 		}
 	}
 
-	// A view's scores are comparable between strata. Ranking them together and centring each stratum keeps much more
-	// information if the strata have only a few samples each.
+	// The scores of a view, which compares samples with real images, are comparable between strata. Ranking them
+	// together and centring each stratum keeps much more information if the strata have only a few samples each.
 	values := scores.Values
 	standardise := statistics.Ranks
 	if scores.View != "" {
@@ -114,6 +132,8 @@ func (r *regression) rank(s *space.Space, scores *evidence.SampleScores, by int)
 			r.stratumOf = append(r.stratumOf, slices.Repeat([]int32{int32(stratum)}, len(ranks))...)
 		}
 	}
+
+	// Scale the ranks to variance 1.
 	if len(rows) > 0 {
 		floats.Scale(math.Sqrt(float64(len(rows))/sumOfSquares(r.ranks)), r.ranks)
 	}
@@ -129,11 +149,11 @@ func centre(values []float64) bool {
 	return true
 }
 
-func numStrata(s *space.Space, by int) int {
-	if by < 0 {
+func numStrata(s *space.Space, stratifier int) int {
+	if stratifier < 0 {
 		return 1
 	}
-	return space.NumLevels(s, by)
+	return space.NumLevels(s, stratifier)
 }
 
 // curves returns the two smooth effects of a numeric factor, which shift it and narrow it, or a single nil for any
@@ -153,7 +173,7 @@ func (r *regression) curves(g *grid) [][]float64 {
 		x := 2*below + share - 1 // from -1 to 1
 		below += share
 
-		// Each curve has variance 1 if x is uniform.
+		// These are the first Fourier or Legendre basis functions, scaled to variance 1 if x is uniform.
 		if g.Scale == space.Circular {
 			first[cell] = math.Sqrt2 * math.Sin(math.Pi*x)
 			second[cell] = math.Sqrt2 * math.Cos(math.Pi*x)
@@ -195,6 +215,7 @@ func (r *regression) shares(g *grid) []float64 {
 	return lists.Map(counts, func(count float64) float64 { return statistics.Ratio(count, total) })
 }
 
+// newTerm returns a term with zero coefficients. curve is nil for a term with a coefficient for each cell.
 func (r *regression) newTerm(g *grid, curve []float64, interaction bool) *term {
 	strata := len(r.informative)
 	t := &term{grid: g, curve: curve, interaction: interaction, centres: make([]float64, strata)}
@@ -204,6 +225,7 @@ func (r *regression) newTerm(g *grid, curve []float64, interaction bool) *term {
 		return t
 	}
 
+	// Compute the curve's mean in each stratum, as a running mean.
 	counts := make([]float64, strata)
 	for row, cell := range r.cellOf[g] {
 		if cell >= 0 {
@@ -244,6 +266,7 @@ type sums struct {
 	chiSquare, freedom float64
 }
 
+// sums regresses values on a term's predictor. noise is the variance of the values.
 func (r *regression) sums(t *term, values []float64, noise float64) sums {
 	s := sums{products: make([]float64, len(t.coefficients)), squares: make([]float64, len(t.coefficients))}
 	for row, cell := range r.cellOf[t.grid] {
@@ -265,7 +288,7 @@ func (r *regression) sums(t *term, values []float64, noise float64) sums {
 
 // noise estimates the variance of values that are centred within strata.
 func (r *regression) noise(values []float64) float64 {
-	strata := len(lists.Filter(r.informative, func(informative bool) bool { return informative }))
+	strata := lists.Count(r.informative, func(informative bool) bool { return informative })
 	return max(minNoise, sumOfSquares(values)/float64(len(values)-strata))
 }
 
@@ -279,6 +302,7 @@ func (r *regression) backfit() {
 	for range sweeps {
 		noise := r.noise(residuals)
 		for _, t := range r.terms {
+			// Put the term's old fit back into the residuals, refit it, and subtract the new fit.
 			r.add(residuals, 1, t)
 			t.shrink(r.sums(t, residuals, noise))
 			r.add(residuals, -1, t)
@@ -291,7 +315,8 @@ func (r *regression) backfit() {
 	}
 }
 
-// shrink sets the coefficients. It shrinks them the more, the more they look like noise, which would accumulate.
+// shrink sets the coefficients to their ridge estimates. The less significant a term is, the more it is shrunk, because
+// noise would otherwise accumulate over the rounds.
 func (t *term) shrink(s sums) {
 	t.fitted = s
 	if len(t.coefficients) == 1 {
@@ -301,6 +326,7 @@ func (t *term) shrink(s sums) {
 		return
 	}
 
+	// Without an effect, χ² has the mean freedom and the variance 2·freedom.
 	minZ := levelsMinZ
 	if t.interaction {
 		minZ = interactionMinZ

@@ -13,19 +13,30 @@ import (
 	"hone/loop/statistics"
 )
 
-// pace sets the size of a step.
-type pace struct {
+// A tilt multiplies the share of each level of a factor by its odds, so that a round generates more of the samples that
+// score high. This file updates the tilt, like one step of gradient ascent:
+//
+//  1. chooseFactors picks the factors to tilt, and the stratifying factor (typically the class), whose levels are the
+//     strata within which scores are compared.
+//  2. fitScores regresses each set of scores on the factors (regression.go). A set comes from a model, or is a view: a
+//     comparison of the samples with real images in one aspect, such as colour.
+//  3. move adds each factor's effect to its log odds, unless that would distort the labels (labels.go).
+//
+// A grid is a factor, divided into cells, and a table holds a number for each of those cells (grid.go).
+
+// stepSize sets the size of a step.
+type stepSize struct {
 	// gain converts fitted ranks to log odds.
 	gain float64
 	// limit bounds the standard deviation of one factor's step, so that a dominant factor does not collapse.
 	limit float64
 }
 
-// Views come several at a time, and their steps shrink with the squares of their gaps. Other scores do not say how far
-// a match is, so their steps shrink with the square root of the number of steps.
+// A round has several views, and the step of each shrinks with the square of its gap: its distance from the real
+// images. Other scores give no such distance, so their steps shrink with the square root of the number of steps.
 var (
-	viewPace  = pace{gain: 1.8, limit: 0.7}
-	scorePace = pace{gain: 5, limit: 1.1}
+	viewStepSize  = stepSize{gain: 1.8, limit: 0.7}
+	scoreStepSize = stepSize{gain: 5, limit: 1.1}
 )
 
 const (
@@ -64,7 +75,7 @@ type Input struct {
 	Evidence    *evidence.Evidence
 	// Previous is the previous round's tilt, which must fit the space, or nil.
 	Previous *space.Tilt
-	// Floor is the policy's.
+	// Floor is the policy's floor: the share that is spread evenly over the levels, so that none dies out.
 	Floor float64
 	// GuessClass returns the factor that acts as a class in the scores, or -1. It is the last resort.
 	GuessClass func() int
@@ -96,7 +107,7 @@ type stepper struct {
 // fit is the regression of one set of scores, with its part in the step.
 type fit struct {
 	*regression
-	pace
+	stepSize
 	model string
 }
 
@@ -115,27 +126,30 @@ func Step(in Input) Result {
 
 	// The factors share the floor. If each had all of it, nearly every sample of a large space would have some factor
 	// from the floor.
-	t := &space.Tilt{Steps: x.steps, Floor: in.Floor / float64(max(1, len(x.grids)))}
+	tilt := &space.Tilt{Steps: x.steps, Floor: in.Floor / float64(max(1, len(x.grids)))}
 	if x.by >= 0 {
-		t.By = new(x.by)
+		tilt.By = new(x.by)
 	}
+
+	// Record the scores that the step is based on. A model counts once, even if it has several sets.
 	for _, f := range fits {
-		if !slices.Contains(t.Models, f.model) {
-			t.Models = append(t.Models, f.model)
-			t.Scores += len(f.ranks)
+		if !slices.Contains(tilt.Models, f.model) {
+			tilt.Models = append(tilt.Models, f.model)
+			tilt.Scores += len(f.ranks)
 		}
 	}
-	t.Explained = rounded(lists.SumOf(fits, func(f fit) float64 { return f.explained }) / float64(len(fits)))
+	tilt.Explained = rounded(lists.SumOf(fits, func(f fit) float64 { return f.explained }) / float64(len(fits)))
 
+	// Move each factor, and store those whose odds are not nearly constant.
 	for _, g := range x.grids {
 		logOdds := x.move(g, fits)
 		if slices.ContainsFunc(logOdds, func(row []float64) bool { return spread(row) > minSpread }) {
 			factor := g.tiltedFactor(x.capForbidden(g, logOdds), in.Budget.WholeBins)
 			factor.Ranks = percentiles(g, fits)
-			t.Factors = append(t.Factors, factor)
+			tilt.Factors = append(tilt.Factors, factor)
 		}
 	}
-	x.Tilt = t
+	x.Tilt = tilt
 	return x.Result
 }
 
@@ -158,6 +172,7 @@ func (x *stepper) chooseFactors() {
 	x.by = x.stratifier()
 	x.grids = slices.DeleteFunc(x.grids, func(g *grid) bool { return g.index == x.by })
 
+	// Give factors separate odds for each stratum, until the limit on the size of tables is reached.
 	cellsLeft := space.MaxTables
 	for _, g := range x.grids {
 		cells := g.cells() * numStrata(s, x.by)
@@ -179,6 +194,7 @@ func (x *stepper) stratifier() int {
 		return x.Space.Factor(x.Budget.QuotaBy)
 	}
 
+	// Look for a factor that determines the class of the labels, unless the user has asked to tilt it.
 	for _, g := range x.grids {
 		isClass := slices.ContainsFunc(x.labels[g], func(e labelEffect) bool {
 			return e.property == evidence.LabelClass && e.share > minClassShare
@@ -199,7 +215,7 @@ func (x *stepper) stratifier() int {
 // fitScores regresses the scores that call for a step. If there are none, it notes why.
 func (x *stepper) fitScores() (fits []fit) {
 	x.Informative = make([]bool, numStrata(x.Space, x.by))
-	models := lists.Filter(x.Evidence.Scores, func(s evidence.SampleScores) bool { return s.View == "" })
+	modelScores := lists.Filter(x.Evidence.Scores, func(s evidence.SampleScores) bool { return s.View == "" })
 
 	var reasons []string
 	for i := range x.Evidence.Scores {
@@ -212,10 +228,13 @@ func (x *stepper) fitScores() (fits []fit) {
 
 		f := fit{regression: r, model: scores.Model}
 		if scores.View != "" {
-			f.pace = pace{gain: viewPace.gain * scores.Gap * scores.Gap, limit: viewPace.limit}
+			f.stepSize = stepSize{gain: viewStepSize.gain * scores.Gap * scores.Gap, limit: viewStepSize.limit}
 		} else {
 			decay := math.Sqrt(float64(x.steps))
-			f.pace = pace{gain: scorePace.gain / decay / float64(len(models)), limit: scorePace.limit / decay}
+			f.stepSize = stepSize{
+				gain:  scoreStepSize.gain / decay / float64(len(modelScores)),
+				limit: scoreStepSize.limit / decay,
+			}
 		}
 		fits = append(fits, f)
 		for stratum, informative := range r.informative {
@@ -261,6 +280,7 @@ func (x *stepper) regress(scores *evidence.SampleScores) (_ *regression, reason 
 
 // move returns a factor's log odds after the step, unless the factor is protected.
 func (x *stepper) move(g *grid, fits []fit) table {
+	// If the space sets the factor's key tilt, that overrides the protections below.
 	if g.Tilt != nil && !*g.Tilt {
 		return g.newTable()
 	}
@@ -303,6 +323,7 @@ func stepFrom(g *grid, before table, fits []fit) table {
 	strength := math.Pow(relevance/halvedRelevance, 4)
 	step = g.newTable().plus(strength/(1+strength), step)
 
+	// Scale the step down until its standard deviation over the current samples is within the limit.
 	rows := max(len(step), len(before))
 	meanVariance := 0.0
 	for stratum := range rows {
