@@ -24,7 +24,7 @@ const (
 )
 
 // Asset is an input of generators, such as a 3D model or a document. Its content is its file or, if it has several,
-// a tar of them. An import with the name of an earlier asset replaces that one in queries.
+// a tar of them. If an import reuses a name, queries return the new asset instead of the earlier one.
 type Asset struct {
 	Name   string `json:"name" example:"bottles/green"`
 	Digest Digest `json:"digest" doc:"The SHA-256 of the content"`
@@ -62,8 +62,8 @@ type ListedAsset struct {
 type LocalAsset struct {
 	Name   string `json:"name"`
 	Digest Digest `json:"digest"`
-	// Path is the absolute path of its file, whose references lead to its other files. They are read-only, and
-	// stay until the unit ends.
+	// Path is the absolute path of the asset's main file. Relative references in that file resolve to the asset's other
+	// files. All files are read-only, and exist until the unit ends.
 	Path       string            `json:"path"`
 	Attributes map[string]string `json:"attributes"`
 }
@@ -91,11 +91,11 @@ type AssetWithdrawal struct {
 
 // ValidateAssetName checks that a name can also be the name of a level.
 func ValidateAssetName(name string) error {
+	isReserved := slices.Contains([]string{AbsentName, UnknownName, AnyAsset, OtherAssets}, name)
 	switch {
 	case name == "" || len(name) > 128 || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return invalid.Errorf("name", "%q is not the name of an asset", name).WithRemedy("a line of 1 to 128 bytes")
-	case slices.Contains([]string{AbsentName, UnknownName, AnyAsset, OtherAssets}, name) ||
-		strings.HasPrefix(name, "sha256:"):
+	case isReserved || strings.HasPrefix(name, "sha256:"):
 		return invalid.Errorf("name", "%q is reserved", name).WithRemedy("choose another name")
 	}
 	return nil
@@ -104,8 +104,10 @@ func ValidateAssetName(name string) error {
 // ValidAssetPath reports whether a path names a file inside an asset's directory.
 func ValidAssetPath(path string) bool {
 	outside := func(part string) bool { return part == "" || part == "." || part == ".." }
-	return len(path) <= 1024 && utf8.ValidString(path) && !slices.ContainsFunc(strings.Split(path, "/"), outside) &&
-		!strings.ContainsFunc(path, func(r rune) bool { return r == '\\' || unicode.IsControl(r) })
+	forbidden := func(r rune) bool { return r == '\\' || unicode.IsControl(r) }
+	return len(path) <= 1024 && utf8.ValidString(path) &&
+		!slices.ContainsFunc(strings.Split(path, "/"), outside) &&
+		!strings.ContainsFunc(path, forbidden)
 }
 
 // Validate checks everything but the content and the licence's syntax.
@@ -114,13 +116,13 @@ func (a *Asset) Validate() error {
 		return err
 	}
 
-	size := len(a.Format) + len(a.Source) + len(a.License) + len(a.Attribution) + len(a.Fingerprint)
+	textBytes := len(a.Format) + len(a.Source) + len(a.License) + len(a.Attribution) + len(a.Fingerprint)
 	for _, tag := range a.Tags {
-		size += len(tag) + 1
+		textBytes += len(tag) + 1
 	}
 
 	for key, value := range a.Attributes {
-		size += len(key) + len(value) + 1
+		textBytes += len(key) + len(value) + 1
 	}
 
 	switch {
@@ -133,8 +135,9 @@ func (a *Asset) Validate() error {
 		return invalid.Errorf("files", "an asset has 1 to %d files, not %d", MaxAssetFiles, a.Files)
 	case !ValidAssetPath(a.File):
 		return invalid.Errorf("file", "%q is not a path inside the asset", a.File)
-	case size > MaxAssetText:
-		return invalid.Errorf("attributes", "the description has %d bytes; at most %d are allowed", size, MaxAssetText)
+	case textBytes > MaxAssetText:
+		return invalid.Errorf("attributes", "the description has %d bytes; at most %d are allowed",
+			textBytes, MaxAssetText)
 	}
 	return nil
 }

@@ -12,6 +12,10 @@ import (
 
 // Campaign is a user's request for samples: the space, policy and generator, the outcomes to learn from, the
 // amount, and the gates that every sample must pass.
+//
+// A campaign generates its samples in rounds. Before each round, the policy reads the model's latest outcomes and
+// decides the mixture of scenarios. Workers generate the round in batches called units, and gates are the quality
+// checks on their output. Numbers such as C30 refer to docs/rules.md.
 type Campaign struct {
 	Name  string `json:"name"`
 	Owner string `json:"owner,omitempty"`
@@ -29,19 +33,22 @@ type Campaign struct {
 	// Hold fixes factors at one level each in the training samples. Evaluation samples still follow the target.
 	Hold Slice  `json:"hold,omitempty"`
 	Seed uint64 `json:"seed"`
+
 	// Samples is the number of training samples over all rounds, and Rounds the number of rounds. Rounds are
 	// of equal size unless FirstSamples sets the size of the first; then they grow geometrically.
 	Samples      uint64 `json:"samples"`
 	Rounds       int    `json:"rounds"`
 	FirstSamples uint64 `json:"first_samples,omitempty"`
-	// The first SearchRounds rounds, which share SearchSamples equally, are the search. They steer as any round does,
-	// but the dataset versions of later rounds omit their samples. Samples and Rounds include the search, unlike the
-	// keys of a document, and FirstSamples applies to the first round after it.
+	// The first SearchRounds rounds, which share SearchSamples equally, are the search. Their results inform later
+	// decisions like those of any round, but the dataset versions of later rounds omit their samples. Samples and
+	// Rounds include the search, unlike the keys of a document. FirstSamples applies to the first round after the
+	// search.
 	SearchSamples uint64 `json:"search_samples,omitempty"`
 	SearchRounds  int    `json:"search_rounds,omitempty"`
 	// Make is the explicit scenario list of a single-round campaign without a policy; Samples is then the sum
 	// of its counts. If Make is empty, a policy decides.
 	Make []Request `json:"make,omitempty"`
+
 	// Evaluation gives each round's evaluation samples, which Samples does not include.
 	Evaluation EvaluationPlan `json:"evaluation,omitempty"`
 	LearnFrom  []LearnFrom    `json:"learn_from,omitempty"`
@@ -56,6 +63,7 @@ type Campaign struct {
 	// ForbidLicenses lists SPDX identifiers, in which * matches any text. No asset of the campaign's samples may
 	// need one of them.
 	ForbidLicenses []string `json:"forbid_licenses,omitempty"`
+
 	// UnitSize is the number of samples per unit, 1..MaxUnit.
 	UnitSize int `json:"unit_size"`
 	// MaxAttempts is the number of gate rejections after which an index is abandoned (C4).
@@ -66,6 +74,7 @@ type Campaign struct {
 	// Advance is "sealed": a round is decided when the one before it is finished and the
 	// model version trained on it is sealed (C8).
 	Advance string `json:"advance"`
+
 	// Until lists early stopping conditions. They are checked before each round is decided, and the first
 	// that holds ends the campaign.
 	Until []Until `json:"until,omitempty"`
@@ -75,6 +84,7 @@ type Campaign struct {
 	Price   Price   `json:"price,omitzero"`
 	Money   float64 `json:"money,omitempty"`
 	ByMoney bool    `json:"by_money,omitempty"`
+
 	// Decide is "auto" if the leader opens each round as soon as it is decided, or "propose" if it waits for
 	// a user to approve, amend or reject the round (C8).
 	Decide string `json:"decide"`
@@ -130,7 +140,52 @@ func (c *Campaign) Validate(s *Space) error {
 	if err := c.validateSearch(); err != nil {
 		return err
 	}
+	if err := c.validateScalars(s); err != nil {
+		return err
+	}
 
+	// All of these checks run, and the first error is reported.
+	err := cmp.Or(
+		c.Settings.validate(),
+		c.SettingsFor.validate(s, c.Settings),
+		space.ValidateHold(s, c.Hold),
+		space.ValidateQuotaBy(s, c.QuotaBy),
+		c.validateScheduling(),
+		c.validateMake(s),
+		c.Price.validate(),
+		c.validateMoney(),
+		c.validateUntil(s),
+		space.ValidateEvaluationPlan(&c.Evaluation, s),
+	)
+	if err != nil {
+		return err
+	}
+
+	if c.Samples+c.Evaluation.Samples() == 0 {
+		return invalid.Errorf("samples", "the campaign requests no samples").
+			WithRemedy("set samples, or evaluation counts")
+	}
+	if c.Evaluation.Mixture > 0 && c.Samples == 0 {
+		return invalid.Errorf("evaluation.mixture",
+			"there is no mixture to draw from: the campaign requests no training samples").
+			WithRemedy("set evaluation.target instead")
+	}
+
+	if err := c.validateLearnFrom(s); err != nil {
+		return err
+	}
+
+	for i, g := range c.Gates {
+		if !ValidName(g) {
+			return invalid.Errorf(invalid.Index("gates", i), "%q is not the name of a gate", g)
+		}
+	}
+	return cmp.Or(c.validateTiltBy(), c.Gating().Validate(c.Gates))
+}
+
+// validateScalars checks the campaign's names, sizes and modes.
+func (c *Campaign) validateScalars(s *Space) error {
+	// The search rounds have their own size, so the limits on round sizes apply only to the rest.
 	rest := c.withoutSearch()
 	switch {
 	case !ValidName(c.Name):
@@ -173,30 +228,11 @@ func (c *Campaign) Validate(s *Space) error {
 	case c.Canaries != "" && c.Canaries != CanariesNone:
 		return invalid.Errorf("canaries", "%q is not a valid canary mode", c.Canaries).WithRemedy("try or none")
 	}
-	err := cmp.Or(
-		c.Settings.validate(),
-		c.SettingsFor.validate(s, c.Settings),
-		space.ValidateHold(s, c.Hold),
-		space.ValidateQuotaBy(s, c.QuotaBy),
-		c.validateScheduling(),
-		c.validateMake(s),
-		c.Price.validate(),
-		c.validateMoney(),
-		c.validateUntil(s),
-		space.ValidateEvaluationPlan(&c.Evaluation, s),
-	)
-	if err != nil {
-		return err
-	}
-	if c.Samples+c.Evaluation.Samples() == 0 {
-		return invalid.Errorf("samples", "the campaign requests no samples").
-			WithRemedy("set samples, or evaluation counts")
-	}
-	if c.Evaluation.Mixture > 0 && c.Samples == 0 {
-		return invalid.Errorf("evaluation.mixture",
-			"there is no mixture to draw from: the campaign requests no training samples").
-			WithRemedy("set evaluation.target instead")
-	}
+	return nil
+}
+
+// validateLearnFrom checks that a campaign that needs outcomes names some, and that its entries are valid and distinct.
+func (c *Campaign) validateLearnFrom(s *Space) error {
 	if c.Rounds > 1 && len(c.LearnFrom) == 0 && c.TiltBy == "" {
 		return invalid.Errorf("learn_from", "%d rounds, but no model line to learn from", c.Rounds).
 			WithRemedy("name the model line whose sealed versions advance the campaign, set tilt_by, or use one round")
@@ -208,6 +244,7 @@ func (c *Campaign) Validate(s *Space) error {
 	if len(c.LearnFrom) > MaxLearned {
 		return invalid.TooMany("learn_from", len(c.LearnFrom), "entries", MaxLearned)
 	}
+
 	for i := range c.LearnFrom {
 		if err := c.LearnFrom[i].validate(s, invalid.Index("learn_from", i)); err != nil {
 			return err
@@ -222,12 +259,7 @@ func (c *Campaign) Validate(s *Space) error {
 			}
 		}
 	}
-	for i, g := range c.Gates {
-		if !ValidName(g) {
-			return invalid.Errorf(invalid.Index("gates", i), "%q is not the name of a gate", g)
-		}
-	}
-	return cmp.Or(c.validateTiltBy(), c.Gating().Validate(c.Gates))
+	return nil
 }
 
 func (l *LearnFrom) validate(s *Space, field string) error {

@@ -87,13 +87,14 @@ func ParseDeadline(text string) (Deadline, error) {
 	}
 
 	// Recognise a timestamp without a time zone, only to give a better error.
-	for _, layout := range []string{
+	zonelessLayouts := []string{
 		"2006-01-02T15:04:05",
 		"2006-01-02T15:04",
-		"2006-01-02 15:04:05",
+		time.DateTime,
 		"2006-01-02 15:04",
 		time.DateOnly,
-	} {
+	}
+	for _, layout := range zonelessLayouts {
 		if at, err := time.Parse(layout, text); err == nil {
 			problem := "%q has no time zone"
 			if layout == time.DateOnly {
@@ -145,11 +146,13 @@ func ParseSpan(text string) (time.Duration, error) {
 
 // validateScheduling rejects a priority or deadline that no document could have specified.
 func (c *Campaign) validateScheduling() error {
-	switch d := c.Deadline; {
+	d := c.Deadline
+	hasBothForms := d.At > 0 && d.Within > 0
+	switch {
 	case !c.Priority.Valid():
 		return invalid.Errorf("priority", "%d is not a priority", c.Priority).
 			WithRemedy("%s", strings.Join(Priorities, ", "))
-	case d.At < 0 || d.Within < 0 || (d.At > 0 && d.Within > 0) || d.Within > MaxWithin.Microseconds():
+	case d.At < 0 || d.Within < 0 || hasBothForms || d.Within > MaxWithin.Microseconds():
 		return invalid.Errorf("deadline", "%+v is not a deadline", d).
 			WithRemedy("a timestamp, or a duration of up to ten years")
 	}

@@ -15,12 +15,16 @@ import (
 	"hone/internal/lists"
 )
 
+// This file configures a campaign's gates: the quality checks that accept or reject each generated sample. A gate may
+// take parameters, and may read reference datasets, such as real images to compare the samples with.
+
 // DefaultFalseRejections is the default false-rejection budget of a campaign: the share of valid samples that its
 // calibrated gates may reject together (C30). A calibrated gate takes its thresholds from the scores of reference
 // samples that are known to be valid.
 const DefaultFalseRejections = 0.001
 
-// AlignmentGate names the gate whose parameter reference a campaign's report compares each round with.
+// AlignmentGate names the gate whose parameter "reference" is the dataset with which a campaign's report compares each
+// round.
 const AlignmentGate = "alignment"
 
 // LikenessGate names the gate that holds real images for [Campaign.TiltBy].
@@ -93,7 +97,7 @@ func (s GateSetup) ID() string {
 	return hex.EncodeToString(sum[:4])
 }
 
-// Key is equal for two setups exactly if they have the same parameters and references.
+// Key returns a string that two setups share if and only if they have the same parameters and references.
 func (s GateSetup) Key() string {
 	key := string(s.Parameters)
 	for _, name := range lists.SortedKeys(s.References) {
@@ -143,7 +147,7 @@ const (
 	ParameterDataset ParameterType = "dataset"
 )
 
-// Gating is everything besides their names that determines the verdicts of a campaign's gates.
+// Gating is everything that determines the verdicts of a campaign's gates, apart from the list of gates.
 type Gating struct {
 	Setups GateSetups `json:"setups,omitempty"`
 	// FalseRejections is the budget that the calibrated checks share; 0 means [DefaultFalseRejections].
@@ -187,24 +191,24 @@ func (g *Gating) Validate(gates []string) error {
 		return nil
 	}
 
-	a := g.FalseRejections
-	if a != 0 && !(a >= minFalseRejections && a <= maxFalseRejections) {
-		return invalid.Errorf("false_rejections", "%v is not a false-rejection budget", a).
+	budget := g.FalseRejections
+	if budget != 0 && !(budget >= minFalseRejections && budget <= maxFalseRejections) {
+		return invalid.Errorf("false_rejections", "%v is not a false-rejection budget", budget).
 			WithRemedy("a share from %g to %g, such as 0.001 for 0.1%%", minFalseRejections, maxFalseRejections)
 	}
 
 	for _, name := range lists.SortedKeys(g.Setups) {
 		i := slices.Index(gates, name)
-		p := g.Setups[name].Parameters
+		parameters := g.Setups[name].Parameters
 		switch {
 		case i < 0:
 			return invalid.Errorf("gates", "there are parameters for gate %q, which is not in the list", name).
 				WithRemedy("add the gate, or remove its parameters")
-		case len(p) > MaxGateParameters:
-			return invalid.TooMany(invalid.Index("gates", i)+"."+name, len(p),
+		case len(parameters) > MaxGateParameters:
+			return invalid.TooMany(invalid.Index("gates", i)+"."+name, len(parameters),
 				"bytes of parameters", MaxGateParameters).
 				WithRemedy("put large data in a dataset, or in a file that the gate program reads")
-		case len(p) > 0 && (p[0] != '{' || !json.Valid(p)):
+		case len(parameters) > 0 && (parameters[0] != '{' || !json.Valid(parameters)):
 			return invalid.Errorf(invalid.Index("gates", i)+"."+name, "the parameters are not a JSON object")
 		}
 	}

@@ -5,6 +5,7 @@ import "math"
 // RoundSamples returns the number of training samples of round n, counted from 1, in a campaign that has not
 // been extended. Equal-sized rounds differ by at most one sample; the first rounds get the remainder.
 func (c *Campaign) RoundSamples(n int) uint64 {
+	// The search, and the rounds after it, are each divided like a campaign of their own.
 	if c.SearchRounds > 0 {
 		if n > c.SearchRounds {
 			return c.withoutSearch().RoundSamples(n - c.SearchRounds)
@@ -77,8 +78,9 @@ func nextSamples(remaining uint64, rounds int, growth float64) uint64 {
 func geometricSum(growth float64, rounds int, limit float64) float64 {
 	sum := 0.0
 	for range rounds {
+		// The conversion prevents a fused multiply-add, so that the sum is the same on any machine.
 		sum = float64(sum*growth) + 1
-		if sum > limit { // not fused, so that it is the same on any machine
+		if sum > limit {
 			break
 		}
 	}

@@ -134,14 +134,15 @@ func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, ro
 	minPerRound := max(1, min(float64(c.Evaluation.Samples()), requested/float64(roundsLeft)))
 	spent := c.Price.Amount(progress.Money) + " of " + c.Price.Amount(c.Money) + " are spent"
 
-	// Drop rounds until what their evaluation samples leave is enough for their training samples. A single round needs
-	// only one.
+	// Drop rounds until the money that remains after evaluation buys minPerRound training samples for each round. If a
+	// single round is left, one training sample is enough.
 	for ; roundsLeft > 0; roundsLeft-- {
 		trainingSamples := math.Floor(affordable - float64(roundsLeft)*float64(c.Evaluation.Samples()))
-		switch {
-		case trainingSamples < 1, roundsLeft > 1 && trainingSamples < float64(roundsLeft)*minPerRound:
+		roundsAreTooSmall := roundsLeft > 1 && trainingSamples < float64(roundsLeft)*minPerRound
+		if trainingSamples < 1 || roundsAreTooSmall {
 			continue
-		case !c.ByMoney:
+		}
+		if !c.ByMoney {
 			trainingSamples = min(trainingSamples, requested)
 		}
 
@@ -152,9 +153,11 @@ func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, ro
 		// Costs vary from round to round. A change of less than 1% of the remaining samples is ignored, except for the
 		// last round.
 		change := math.Abs(float64(samples) - float64(c.Samples))
-		if rounds == c.Rounds && (change == 0 || (roundsLeft > 1 && change <= .01*float64(samples-decided))) {
+		isNegligible := roundsLeft > 1 && change <= .01*float64(samples-decided)
+		if rounds == c.Rounds && (change == 0 || isNegligible) {
 			return c.Samples, c.Rounds, ""
 		}
+
 		return samples, rounds, "money: " + spent + ", and a sample costs " + c.Price.Amount(sampleCost) +
 			": the rest pays for " +
 			strconv.FormatUint(samples-decided, 10) + " training samples more, with what is made to evaluate them"

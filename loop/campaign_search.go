@@ -2,6 +2,9 @@ package loop
 
 import "hone/internal/invalid"
 
+// A campaign may begin with a search: SearchRounds rounds that only serve to find a good mixture. The training datasets
+// of later rounds omit the search's samples.
+
 // DatasetStart returns the first round whose samples are in the training dataset version of the given round: 1, or
 // the first round after the search.
 func (c *Campaign) DatasetStart(round int) int {

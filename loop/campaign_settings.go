@@ -62,7 +62,7 @@ func (c Choices) Validate() error {
 		if len(c[name]) > maxChoices {
 			return invalid.TooMany("settings."+name, len(c[name]), "values to choose from", maxChoices)
 		}
-		// The empty value has the name checked even if the setting lists no values.
+		// Prepend an empty value, so that the name is checked even if the setting lists no values.
 		for _, value := range append([]string{""}, c[name]...) {
 			if err := checkSetting("settings."+name, name, value); err != nil {
 				return err
@@ -91,7 +91,8 @@ func (c Choices) Allow(generator string, s Settings) *Error {
 
 	for _, name := range lists.SortedKeys(s) {
 		values, ok := c[name]
-		switch field := "settings." + name; {
+		field := "settings." + name
+		switch {
 		case !ok && len(c) == 0:
 			return invalid.Errorf(field, "generator %q has no settings", generator).
 				WithRemedy("remove it, or have the generator declare it")

@@ -27,13 +27,15 @@ const maxSettingsRules = 32
 
 // appliesTo reports whether the rule's split includes the domain. The split evaluation includes probes.
 func (r *SettingsRule) appliesTo(domain Domain) bool {
-	return r.Split == "" || (r.Split == Train.String()) == (domain == Train)
+	isTrainingRule := r.Split == Train.String()
+	return r.Split == "" || isTrainingRule == (domain == Train)
 }
 
 // Of returns the settings of a sample with the given scenario. The result may be base itself.
 func (rules SettingsRules) Of(base Settings, domain Domain, codes []Code) Settings {
 	for i := range rules {
 		if r := &rules[i]; r.appliesTo(domain) && r.Slice.Matches(codes) {
+			// Copy the settings, because the caller's must not change.
 			next := make(Settings, len(base)+len(r.Settings))
 			maps.Copy(next, base)
 			maps.Copy(next, r.Settings)
@@ -43,8 +45,9 @@ func (rules SettingsRules) Of(base Settings, domain Domain, codes []Code) Settin
 	return base
 }
 
-// Within summarises the settings of a component's samples, to tell apart components of different speed. A setting that
-// varies among them has all its values, as in "draft|final"; the generator's default is "".
+// Within summarises the settings of the samples in one component of a round's mixture. Throughput is measured per
+// summary, because settings affect speed. A setting that varies among the samples lists all its values, as in
+// "draft|final"; the generator's default is "".
 func (rules SettingsRules) Within(base Settings, c *Component) Settings {
 	if len(rules) == 0 || c == nil {
 		return base
@@ -109,7 +112,8 @@ func (rules SettingsRules) validate(s *Space, base Settings) error {
 	}
 
 	for i, r := range rules {
-		switch field := invalid.Index("settings_for", i); {
+		field := invalid.Index("settings_for", i)
+		switch {
 		case r.Split != "" && r.Split != Train.String() && r.Split != Evaluation.String():
 			return invalid.Errorf(field+".split", "%q is not a split", r.Split).WithRemedy("train or evaluation")
 		case r.Split == "" && len(r.Slice) == 0:
@@ -118,14 +122,14 @@ func (rules SettingsRules) validate(s *Space, base Settings) error {
 		case len(r.Settings) == 0:
 			return invalid.Errorf(field+".settings", "it changes no setting").
 				WithRemedy("for example {fidelity: final}")
-		default:
-			if err := space.ValidatePredicates(s, field+".slice", r.Slice); err != nil {
+		}
+
+		if err := space.ValidatePredicates(s, field+".slice", r.Slice); err != nil {
+			return err
+		}
+		for _, name := range lists.SortedKeys(r.Settings) {
+			if err := checkSetting(field+".settings."+name, name, r.Settings[name]); err != nil {
 				return err
-			}
-			for _, name := range lists.SortedKeys(r.Settings) {
-				if err := checkSetting(field+".settings."+name, name, r.Settings[name]); err != nil {
-					return err
-				}
 			}
 		}
 	}

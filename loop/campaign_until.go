@@ -61,40 +61,40 @@ const (
 
 // validate checks that exactly one condition is set and that its values are in range.
 func (u *Until) validate(field string, s *Space) error {
-	count := func(set ...bool) int { return lists.Count(set, func(is bool) bool { return is }) }
-	if set := count(u.Failure != nil, u.Gain != nil, u.Plateau != nil, u.Spend != nil, u.Date != ""); set != 1 {
-		return invalid.Errorf(field, "a condition must have exactly one key, got %d", set).
+	keys := countTrue(u.Failure != nil, u.Gain != nil, u.Plateau != nil, u.Spend != nil, u.Date != "")
+	if keys != 1 {
+		return invalid.Errorf(field, "a condition must have exactly one key, got %d", keys).
 			WithRemedy("failure, gain, plateau, spend or date; list several conditions to stop at the first that holds")
 	}
 
 	switch {
 	case u.Failure != nil:
-		f := u.Failure
-		if len(f.Slice) > 0 {
-			if err := s.ValidateSlice(field+".failure.slice", f.Slice); err != nil {
+		failure := u.Failure
+		if len(failure.Slice) > 0 {
+			if err := s.ValidateSlice(field+".failure.slice", failure.Slice); err != nil {
 				return err
 			}
 		}
 
-		if !(f.AtMost > 0 && f.AtMost < 1) {
-			return invalid.Errorf(field+".failure.at_most", "%v is not a failure rate", f.AtMost).
+		if !(failure.AtMost > 0 && failure.AtMost < 1) {
+			return invalid.Errorf(field+".failure.at_most", "%v is not a failure rate", failure.AtMost).
 				WithRemedy("above 0, below 1")
 		}
-		if !(f.Confidence >= .5 && f.Confidence < 1) {
-			return invalid.Errorf(field+".failure.confidence", "%v is not a confidence", f.Confidence).
+		if !(failure.Confidence >= .5 && failure.Confidence < 1) {
+			return invalid.Errorf(field+".failure.confidence", "%v is not a confidence", failure.Confidence).
 				WithRemedy("0.5 to below 1")
 		}
 	case u.Gain != nil:
-		g := u.Gain
-		if count(g.Samples > 0, g.GPUHours > 0, g.Money > 0) != 1 || !(g.GPUHours >= 0 && g.GPUHours <= 1e9) ||
-			!(g.Money >= 0 && g.Money <= MaxMoney) {
+		gain := u.Gain
+		investments := countTrue(gain.Samples > 0, gain.GPUHours > 0, gain.Money > 0)
+		if investments != 1 || !validAmounts(gain.GPUHours, gain.Money) {
 			return invalid.Errorf(field+".gain", "invalid investment: samples %d, gpu_hours %v, money %v",
-				g.Samples, g.GPUHours, g.Money).
+				gain.Samples, gain.GPUHours, gain.Money).
 				WithRemedy("set one of samples, gpu_hours and money, above 0")
 		}
 
-		if !(g.Below > 0 && g.Below < 1) {
-			return invalid.Errorf(field+".gain.below", "%v is not a valid decrease in the failure rate", g.Below).
+		if !(gain.Below > 0 && gain.Below < 1) {
+			return invalid.Errorf(field+".gain.below", "%v is not a valid decrease in the failure rate", gain.Below).
 				WithRemedy("above 0, below 1: 0.001 is a tenth of a point")
 		}
 	case u.Plateau != nil:
@@ -102,10 +102,10 @@ func (u *Until) validate(field string, s *Space) error {
 			return invalid.Errorf(field+".plateau.versions", "%d versions", n).WithRemedy("1 to %d", maxPlateau)
 		}
 	case u.Spend != nil:
-		h := u.Spend.GPUHours
-		m := u.Spend.Money
-		if (h > 0) == (m > 0) || !(h >= 0 && h <= 1e9) || !(m >= 0 && m <= MaxMoney) {
-			return invalid.Errorf(field+".spend", "invalid limit: gpu_hours %v, money %v", h, m).
+		hours := u.Spend.GPUHours
+		money := u.Spend.Money
+		if countTrue(hours > 0, money > 0) != 1 || !validAmounts(hours, money) {
+			return invalid.Errorf(field+".spend", "invalid limit: gpu_hours %v, money %v", hours, money).
 				WithRemedy("set one of gpu_hours, at most 1e9, and money, at most %g", MaxMoney)
 		}
 	default:
@@ -116,6 +116,15 @@ func (u *Until) validate(field string, s *Space) error {
 	}
 
 	return nil
+}
+
+func countTrue(conditions ...bool) int {
+	return lists.Count(conditions, func(holds bool) bool { return holds })
+}
+
+// validAmounts reports whether both amounts are in range. It rejects NaN.
+func validAmounts(gpuHours, money float64) bool {
+	return gpuHours >= 0 && gpuHours <= 1e9 && money >= 0 && money <= MaxMoney
 }
 
 // money is the amount that the condition names, or 0.
@@ -212,9 +221,7 @@ func (u *Until) stopReason(i int, s *Space, price *Price, progress *Progress) st
 	return ""
 }
 
-const (
-	millisPerHour = 3_600_000
-)
+const millisPerHour = 3_600_000
 
 func (f *UntilFailure) stopReason(i int, s *Space, progress *Progress) string {
 	// The highest failure rate and upper confidence bound of any model line.
@@ -296,9 +303,9 @@ func (p *UntilPlateau) stopReason(progress *Progress) string {
 
 		best := slices.MinFunc(versions[:cut], func(a, b VersionProgress) int {
 			return cmp.Compare(a.Rate, b.Rate)
-		}).Proportion
+		})
 		for _, v := range versions[cut:] {
-			if v.Rate < best.Rate-standardError(best, v.Proportion) {
+			if v.Rate < best.Rate-standardError(best.Proportion, v.Proportion) {
 				return ""
 			}
 		}

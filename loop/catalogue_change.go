@@ -1,5 +1,10 @@
 package loop
 
+// The catalogue is a replicated log of changes to the rows in the lake (the object store). Most changes add
+// a part, which is an immutable Parquet file. A change's position in the log is its sequence. Each node applies the
+// changes in order to its view, a set of local SQL tables. This file defines the changes, and the query that reads a
+// decision's evidence from a view. Numbers such as C20 refer to docs/rules.md.
+
 // PartKind is the type of the rows in a part, which is a Parquet file in the lake.
 type PartKind string
 
@@ -168,10 +173,10 @@ type EvidenceQuery struct {
 	Timed bool
 	// Scores asks for Evidence.Scores too.
 	Scores bool
-	// TiltBy is the campaign's, once it has a round. With Scores, a view adds the gate's scores to Evidence.Scores,
-	// except for LikenessGate, which stores none.
+	// TiltBy is Campaign.TiltBy, once the campaign has a round. If Scores is set, a view adds that gate's scores to
+	// Evidence.Scores, except for LikenessGate, which stores none.
 	TiltBy string
-	// Objective is the policy's. If it is set, Evidence.Scores end with the rewards or losses of the first of Learn.
+	// Objective is the policy's objective. If it is set, Evidence.Scores ends with the rewards or losses of Learn[0].
 	Objective string
 	// Accumulate is Budget.Accumulate of the round that the evidence is for.
 	Accumulate bool

@@ -1,5 +1,9 @@
 package loop
 
+// This file defines the rows that describe samples, and the queries that read them. A pack is a tar of samples' bytes,
+// and a part is a Parquet file of rows. Both are objects in the lake. The catalogue is the log that lists the parts, a
+// sequence is a position in that log, and a view is a node's SQL tables as of some sequence.
+
 // Object refers to an immutable, content-addressed object in the lake (the object store).
 type Object struct {
 	// Key is the whole key, epoch included, e.g. "parts/1/ab/ab12….parquet" (C16).

@@ -4,7 +4,7 @@ package loop
 type Posted struct {
 	// Sets are ordered by space, task and name.
 	Sets []PostedSet
-	// Repeated lists the rows that a later post superseded, sorted by reference and row.
+	// Repeated lists the rows that a later post superseded, sorted by part (Void.Reference) and row.
 	Repeated []Void
 	// Scores counts the distinct sample scores. RepeatedScores lists the superseded score rows.
 	Scores         int64

@@ -6,6 +6,14 @@ import (
 	"hone/internal/invalid"
 )
 
+// This file defines the messages between a worker and the leader, in the order of their use:
+//
+//  1. A Worker describes itself when it connects.
+//  2. The leader sends a round's Definition, and a Lease for each unit (a batch of samples) to generate.
+//  3. The worker stages (uploads) the samples' bytes, and reports them in a Delivery.
+//  4. The gates (quality checks) give each sample a Verdict. The result is Judged.
+//  5. The leader commits the accepted samples, and responds with an Answer.
+
 // Generator identifies a program that generates samples.
 type Generator struct {
 	Name    string `json:"name"`
@@ -37,6 +45,9 @@ type Worker struct {
 	// Settings has the available settings, by generator name. Generators without settings are omitted. Older builds
 	// omit the field, because they would not pass settings to a generator.
 	Settings map[string]Choices `json:"settings,omitempty"`
+
+	// The following flags announce capabilities that older builds lack.
+
 	// Tilts is set if the worker's build can draw tilted rounds (see Round.Tilted).
 	Tilts bool `json:"tilts,omitempty"`
 	// Shapes is set if the worker's build draws values by TiltedFactor.Shape.
@@ -49,6 +60,7 @@ type Worker struct {
 	Usage bool `json:"usage,omitempty"`
 	// Metered is set if the worker keeps a [Meter] for each campaign.
 	Metered bool `json:"metered,omitempty"`
+
 	// Paces is the worker's recently measured throughput.
 	Paces Paces `json:"paces,omitempty"`
 	// Holds lists the units that the worker is generating, or has finished without getting a final response. The
@@ -209,7 +221,8 @@ func (d *Delivery) Validate() error {
 				WithRemedy("a sample that failed has no bytes, and an error of at most %d", MaxSampleError)
 		}
 
-		if s.Offset < end || (s.Length <= 0 && s.Error == "") || s.Length > MaxSampleBytes {
+		lacksBytes := s.Length <= 0 && s.Error == ""
+		if s.Offset < end || lacksBytes || s.Length > MaxSampleBytes {
 			return invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d are out of order or out of bounds",
 				s.Offset, s.Length).
 				WithRemedy("samples must be consecutive and have 1 to %d bytes", MaxSampleBytes)

@@ -9,12 +9,12 @@ import (
 // delivery is queued again (C29).
 var ErrRerouted = errors.New("no gate machine can judge the delivery any more")
 
-// GateCapacity says where samples with a list of gates are judged, and how fast. The zero value means that the server
-// judges them.
+// GateCapacity describes where a list of gates (quality checks) runs, and how fast. A gate machine is a separate
+// machine that runs gates for the server. The zero value means that the server runs the gates itself.
 type GateCapacity struct {
 	// Machines counts the gate machines that have all the gates, and Slots is how many samples they judge at a time.
 	Machines, Slots int
-	// Team is equal for lists of gates that compete for the same machines.
+	// Team identifies the machines: lists of gates with the same Team compete for them.
 	Team string
 	// Interval is the inverse of the machines' total throughput; 0 if it is not known.
 	Interval time.Duration

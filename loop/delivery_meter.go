@@ -17,7 +17,9 @@ type Meter struct {
 
 // Validate rejects a reading that is out of bounds.
 func (m *Meter) Validate() error {
-	if m.Process == "" || len(m.Process) > 64 || m.Loading < 0 || m.Millis < m.Loading || m.Millis > 1<<48 {
+	validProcess := m.Process != "" && len(m.Process) <= 64
+	validTimes := 0 <= m.Loading && m.Loading <= m.Millis && m.Millis <= 1<<48
+	if !validProcess || !validTimes {
 		return invalid.Errorf("meter",
 			"%d milliseconds, %d of them for loading, of the process %.70q are out of bounds",
 			m.Millis, m.Loading, m.Process)

@@ -34,8 +34,10 @@ func (p *Pace) Validate() error {
 	if !ValidName(p.Generator) {
 		return invalid.NotAName("generator", p.Generator)
 	}
-	if p.Samples < 1 || p.Samples > maxPaceSamples || p.Millis < 1 || p.Millis > maxPaceMillis ||
-		p.Loading < 0 || p.Loading > maxPaceMillis {
+
+	validSamples := p.Samples >= 1 && p.Samples <= maxPaceSamples
+	validTimes := p.Millis >= 1 && p.Loading >= 0 && max(p.Millis, p.Loading) <= maxPaceMillis
+	if !validSamples || !validTimes {
 		return invalid.Errorf("pace", "%d samples in %d ms, and %d ms of loading", p.Samples, p.Millis, p.Loading)
 	}
 	return p.Settings.validate()

@@ -98,7 +98,8 @@ func (p *Price) OfAmount(name string, amount uint64) (money float64, ok bool) {
 	}
 	perMillion, ok := (*p.PerMillion)[name]
 	if !ok {
-		perMillion, ok = (*p.PerMillion)[name[strings.LastIndexByte(name, '.')+1:]]
+		withoutGate := name[strings.LastIndexByte(name, '.')+1:]
+		perMillion, ok = (*p.PerMillion)[withoutGate]
 	}
 	return perMillion * float64(amount) / 1e6, ok
 }

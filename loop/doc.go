@@ -29,7 +29,7 @@
 //
 // # Subpackages
 //
-// The algorithms are in four subpackages. Each imports only those listed before it:
+// The algorithms are in these subpackages. Each imports only those listed before it:
 //
 //   - [hone/loop/sample]: sample names, seeds, digests and tar encoding
 //   - [hone/loop/space]: factors, the target distribution and its drift; rounds, and sampling from them

@@ -85,28 +85,33 @@ func Extrapolate(points []CurvePoint, extraSamples uint64) Forecast {
 	}
 	f.Enough = true
 	curve.fit()
+
 	// The functions below take the parameters of one curve: the current rate r, the floor as a fraction of r, and the
 	// exponent b. gain is how much that curve falls over more samples: the part of r above the floor, times
 	// 1 - (new total / current total)^-b.
-	f.Now = curve.credibleInterval(func(r, _, _ float64) float64 { return r })
+
 	gain := func(samples uint64) func(r, floor, b float64) float64 {
-		ratio := math.Log((curve.last + 1 + float64(samples)) / (curve.last + 1))
-		return func(r, floor, b float64) float64 { return r * (1 - floor) * -math.Expm1(-b*ratio) }
+		logRatio := math.Log((curve.last + 1 + float64(samples)) / (curve.last + 1))
+		return func(r, floor, b float64) float64 { return r * (1 - floor) * -math.Expm1(-b*logRatio) }
 	}
-	f.Gain = curve.credibleInterval(gain(extraSamples))
+
 	expectedGain := gain(extraSamples)
+	f.Now = curve.credibleInterval(func(r, _, _ float64) float64 { return r })
+	f.Gain = curve.credibleInterval(expectedGain)
 	f.Then = curve.credibleInterval(func(r, floor, b float64) float64 { return r - expectedGain(r, floor, b) })
 
+	// The outlook does not depend on extraSamples: it always assumes BestSamples.
 	bestGain := gain(BestSamples)
 	f.Best = curve.credibleInterval(func(r, floor, b float64) float64 { return r - bestGain(r, floor, b) })
 	probPays := curve.probability(func(r, floor, b float64) bool {
 		return bestGain(r, floor, b) >= max(minAbsoluteGain, minRelativeGain*r)
 	})
-	// first is the curve's failure rate at the oldest version.
+
 	probUnlearnable := curve.probability(func(r, floor, b float64) bool {
-		first := min(1, r*(floor+(1-floor)*math.Exp(-b*curve.x[0])))
-		return r >= unlearnableRate && first-r < unlearnableFall*first
+		oldestRate := min(1, r*(floor+(1-floor)*math.Exp(-b*curve.x[0])))
+		return r >= unlearnableRate && oldestRate-r < unlearnableFall*oldestRate
 	})
+
 	switch {
 	case probUnlearnable >= forecastCertainty && curve.last-curve.first >= unlearnableSamples:
 		f.Outlook = Unlearnable

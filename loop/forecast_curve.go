@@ -7,6 +7,13 @@ import (
 	"hone/internal/lists"
 )
 
+// This file fits a learning curve: a failure rate that falls with the number n of training samples, as a power law,
+//
+//	rate(n) = r·(floor + (1-floor)·((n+1)/(N+1))^-b)
+//
+// where N is the latest number of samples. The fit is Bayesian and needs no optimiser: it evaluates the likelihood of
+// the observed failures at every point of a three-dimensional grid over r, floor and b.
+
 // The grid's axes. The current rate is sin²θ with evenly spaced θ, which is Jeffreys' prior.
 const (
 	gridRates     = 48
@@ -90,22 +97,22 @@ func (c *curve) rates() (rates [gridRates]float64) {
 	return rates
 }
 
-// cells calls f with every cell of the grid, in order, and with its prior.
-func (c *curve) cells(f func(i int, r, floor, b, prior float64)) {
+// cells calls visit with every cell of the grid, in order, and with its prior.
+func (c *curve) cells(visit func(i int, r, floor, b, prior float64)) {
 	rates := c.rates()
 	i := 0
-	for e := range gridExponents {
+	for exponentIndex := range gridExponents {
 		// b is log-uniform from .05 to 2. The floors are evenly spaced below 1, and the last is 1: the flat curve.
-		b := .05 * math.Pow(40, (float64(e)+.5)/gridExponents)
-		for l := range gridFloors {
-			floor := (float64(l) + .5) / (gridFloors - 1)
+		b := .05 * math.Pow(40, (float64(exponentIndex)+.5)/gridExponents)
+		for floorIndex := range gridFloors {
+			floor := (float64(floorIndex) + .5) / (gridFloors - 1)
 			prior := (1 - flatPrior) / (gridFloors - 1)
-			if l == gridFloors-1 {
+			if floorIndex == gridFloors-1 {
 				floor = 1
 				prior = flatPrior
 			}
 			for _, r := range rates {
-				f(i, r, floor, b, prior)
+				visit(i, r, floor, b, prior)
 				i++
 			}
 		}
@@ -156,7 +163,7 @@ func (c *curve) computePosterior() {
 	powers := make([]float64, len(c.x))
 	lastExponent := math.NaN()
 	maxLogLikelihood := math.Inf(-1)
-	chi := 0.0
+	chiSquared := 0.0
 	c.cells(func(i int, r, floor, b, _ float64) {
 		if b != lastExponent {
 			for j, x := range c.x {
@@ -174,13 +181,13 @@ func (c *curve) computePosterior() {
 		c.weight[i] = logLikelihood
 		if logLikelihood > maxLogLikelihood {
 			maxLogLikelihood = logLikelihood
-			chi = c.chiSquared(r, floor, powers)
+			chiSquared = c.chiSquared(r, floor, powers)
 		}
 	})
 
 	// Estimate the overdispersion. Three parameters were fitted. One extra degree of freedom at the binomial
 	// value stabilises the estimate when there are as few as four versions.
-	dispersion := max(1, (chi+1)/(max(0, float64(len(c.x)-3))+1))
+	dispersion := max(1, (chiSquared+1)/(max(0, float64(len(c.x)-3))+1))
 
 	// Second pass: turn the log-likelihoods, tempered by the dispersion, into the posterior.
 	total := 0.0
@@ -236,6 +243,7 @@ func (c *curve) credibleInterval(f func(r, floor, b float64) float64) Interval {
 		highest = max(highest, v)
 	})
 
+	// Find the quantiles in a histogram of the values, weighted by the posterior.
 	width := max(highest-lowest, math.SmallestNonzeroFloat32) / bins
 	var histogram [bins + 1]float64
 	c.cells(func(i int, r, floor, b, _ float64) {

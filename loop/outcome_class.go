@@ -40,16 +40,16 @@ func (c *ObjectClass) Validate() error {
 	return nil
 }
 
-// WithClasses returns a copy of list extended by the classes and keypoints of more that it lacks. Existing
+// WithClasses returns a copy of classes, extended by those classes and keypoints of additions that are new. Existing
 // entries keep their positions, so positions can serve as IDs.
-func WithClasses(list, more []ObjectClass) (all []ObjectClass, changed bool) {
-	all = slices.Clone(list)
+func WithClasses(classes, additions []ObjectClass) (all []ObjectClass, changed bool) {
+	all = slices.Clone(classes)
 	indexOf := make(map[string]int, len(all))
 	for i := range all {
 		indexOf[all[i].Name] = i
 	}
 
-	for _, c := range more {
+	for _, c := range additions {
 		if _, ok := indexOf[c.Name]; !ok {
 			indexOf[c.Name] = len(all)
 			all = append(all, ObjectClass{Name: c.Name})

@@ -68,10 +68,11 @@ func ParsePlace(example string) (p Place, ok bool) {
 	if !ok || !found {
 		return p, false
 	}
+
 	r, err1 := strconv.ParseUint(round, 10, 31)
 	c, err2 := strconv.ParseUint(component, 10, 31)
 	i, err3 := strconv.ParseUint(index, 10, 63)
-	return Place{int(r), int(c), i}, errors.Join(err1, err2, err3) == nil
+	return Place{Round: int(r), Component: int(c), Index: i}, errors.Join(err1, err2, err3) == nil
 }
 
 // PlacedSample is an outcome's reference to a sample, by digest and place (its example column).

@@ -22,9 +22,9 @@ type SharedSample struct {
 	With string
 }
 
-// ContentDigest hashes a sample's model input, ignoring labels and file names, to detect the same image in
-// another dataset. The input is the member image.*, else the largest non-label member, else a .txt member.
-// The digest is zero if the sample has no such member.
+// ContentDigest hashes a sample's model input, ignoring labels and file names, to detect the same image in another
+// dataset. A member is one of the sample's files. The input is the member image.*, else the largest non-label member,
+// else a .txt member. The digest is zero if the sample has no such member.
 func ContentDigest(members []Member) Digest {
 	inputs := InputMembers(members)
 	if inputs == nil {
@@ -54,11 +54,15 @@ func InputMembers(members []Member) (inputs []Member) {
 // inputRank is higher for a member that is more likely the model's input, and 0 for a label or an empty member.
 func inputRank(m Member) int {
 	words := strings.Split(m.Ext, ".")
-	switch last := words[len(words)-1]; {
-	case len(m.Bytes) == 0, slices.Contains([]string{"json", "xml", "yaml", "yml", "cls"}, last),
-		slices.ContainsFunc([]string{"label", "mask", "seg", "depth", "class", "annotation"}, func(label string) bool {
-			return strings.HasPrefix(m.Ext, label)
-		}):
+	last := words[len(words)-1]
+	hasLabelFormat := slices.Contains([]string{"json", "xml", "yaml", "yml", "cls"}, last)
+	labelPrefixes := []string{"label", "mask", "seg", "depth", "class", "annotation"}
+	hasLabelName := slices.ContainsFunc(labelPrefixes, func(prefix string) bool {
+		return strings.HasPrefix(m.Ext, prefix)
+	})
+
+	switch {
+	case len(m.Bytes) == 0, hasLabelFormat, hasLabelName:
 		return 0
 	case last == "txt":
 		return 1

@@ -7,6 +7,10 @@ import (
 	"hone/internal/invalid"
 )
 
+// This file defines the data of manual review, in which a user inspects samples that a gate (an automatic quality
+// check) has flagged or rejected. Queries go to a view: a node's SQL tables, as of a position (sequence) in the
+// catalogue.
+
 // ReviewVerdict is a reviewer's judgement of one sample (C32).
 type ReviewVerdict string
 
@@ -31,7 +35,8 @@ func ParseKey(key string) (Name, error) {
 	var initial rune
 	_, err := fmt.Sscanf(key, "r%d-%c%d-i%d-a%d", &n.Round, &initial, &n.Component, &n.Index, &n.Attempt)
 	if err == nil && min(n.Round-1, n.Component, n.Attempt) >= 0 {
-		for _, n.Domain = range []Domain{Train, Probe, Evaluation} {
+		for _, domain := range []Domain{Train, Probe, Evaluation} {
+			n.Domain = domain
 			if n.Key() == key {
 				return n, nil
 			}
@@ -52,9 +57,12 @@ type ReviewQuery struct {
 	Flags  []ReviewFlag
 	// Rejected selects the rejected attempts whose bytes were kept.
 	Rejected bool
-	// Only says that the caller needs just the rows at Places, and the position of each in the order of every flag. A
-	// view may then omit the other rejected attempts, the flags that none of those rows has, and the flagged samples
-	// that come after those rows.
+	// Only is a hint that the caller needs just the rows at Places, and their positions among the samples that each
+	// flag selects. A view may then omit:
+	//
+	//   - the other rejected attempts
+	//   - the flags that none of those rows has
+	//   - the flagged samples that come after those rows
 	Only bool
 }
 

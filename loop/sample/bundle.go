@@ -65,7 +65,8 @@ func AppendSample(dst []byte, key string, members []Member) ([]byte, Digest, err
 
 // AppendEnd appends the two zero blocks that end a tar.
 func AppendEnd(dst []byte) []byte {
-	return append(append(dst, zeroBlock[:]...), zeroBlock[:]...)
+	dst = append(dst, zeroBlock[:]...)
+	return append(dst, zeroBlock[:]...)
 }
 
 // SampleDigest returns the digest of a sample's content: SHA-256 over the tag hone/sample/1 and, for each
@@ -101,21 +102,23 @@ func ReadSample(b []byte, limit int) (key string, members []Member, digest Diges
 		if err != nil {
 			return fail(err)
 		}
-		k, ext, _ := strings.Cut(name, ".")
-		if !validKey(k) || !validExt(ext) {
+		memberKey, ext, _ := strings.Cut(name, ".")
+		if !validKey(memberKey) || !validExt(ext) {
 			return fail(invalid.Errorf("sample", "%q is not KEY.EXT", name).
 				WithRemedy("a key, a dot, and an extension of lower-case words"))
 		}
 
+		// All members must have the same key, and ascending extensions.
 		if len(members) == 0 {
-			key = k
-		} else if k != key {
-			return fail(invalid.Errorf("sample", "members of two samples: %q and %q", key, k))
+			key = memberKey
+		} else if memberKey != key {
+			return fail(invalid.Errorf("sample", "members of two samples: %q and %q", key, memberKey))
 		} else if last := members[len(members)-1].Ext; ext <= last {
 			return fail(invalid.Errorf("sample", "member %q comes after %q", ext, last).
 				WithRemedy("members must be unique and sorted by extension"))
 		}
 
+		// The content follows the header, padded with zeros to whole blocks.
 		offset += tarBlock
 		if padded(size) > len(b)-offset {
 			return fail(invalid.Errorf("sample", "member %q is truncated: it has %d bytes, %d are left",
@@ -260,7 +263,8 @@ func validKey(key string) bool {
 		return false
 	}
 	for _, c := range []byte(key) {
-		if !((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-') {
+		isUpper := c >= 'A' && c <= 'Z'
+		if !isUpper && !isWordByte(c) {
 			return false
 		}
 	}
@@ -277,12 +281,17 @@ func validExt(ext string) bool {
 			return false
 		}
 		for _, c := range []byte(word) {
-			if !((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-') {
+			if !isWordByte(c) {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// isWordByte reports whether c is a lower-case letter, a digit, '_' or '-'.
+func isWordByte(c byte) bool {
+	return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-'
 }
 
 var zeroBlock [tarBlock]byte

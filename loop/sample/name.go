@@ -143,6 +143,8 @@ func ParseUnit(id string) (Unit, error) {
 	u.Attempt, err[2] = strconv.Atoi(parts[2])
 	u.First, err[3] = strconv.ParseUint(parts[3], 10, 64)
 	u.Count, err[4] = strconv.Atoi(parts[4])
+
+	// Formatting the unit again rejects other spellings, such as leading zeros.
 	var buf [128]byte
 	if errors.Join(err[:]...) != nil || u.Validate() != nil || string(u.appendID(buf[:0])) != id {
 		return fail()
@@ -184,7 +186,9 @@ func ValidName(name string) bool {
 	for i := range len(name) {
 		switch c := name[i]; {
 		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z':
-		case i > 0 && (('0' <= c && c <= '9') || c == '_' || c == '.' || c == '-'):
+			// A letter may stand anywhere.
+		case i > 0 && (isWordByte(c) || c == '.'):
+			// The other characters may not come first.
 		default:
 			return false
 		}

@@ -17,10 +17,10 @@ func Shapes() *space.Space {
 		Name:    "shapes",
 		Version: 1,
 		Factors: []space.Factor{
-			Categorical("rotation", "r0", .22, "r45", .15, "r90", .13, "r135",
-				.12, "r180", .10, "r225", .10, "r270", .10, "r315", .08),
-			Categorical("background", "plain", .24, "gradient", .20, "stripes",
-				.16, "checker", .15, "metal", .154, "foliage", .096),
+			Categorical("rotation", "r0", .22, "r45", .15, "r90", .13,
+				"r135", .12, "r180", .10, "r225", .10, "r270", .10, "r315", .08),
+			Categorical("background", "plain", .24, "gradient", .20,
+				"stripes", .16, "checker", .15, "metal", .154, "foliage", .096),
 			Categorical("shape", "disc", .20, "ring", .18, "square", .17, "triangle", .16, "cross", .15, "bar", .14),
 			Categorical("light", "low", .13, "dusk", .20, "overcast", .20, "day", .30, "glare", .17),
 			Categorical("scale", "small", .20, "modest", .22, "medium", .24, "large", .19, "near", .15),
@@ -30,6 +30,9 @@ func Shapes() *space.Space {
 			Categorical("contrast", "full", .40, "mid", .25, "low", .15, "infrared", .20),
 		},
 	}
+
+	// Factors and levels are given by index. occluder_side exists only if there is an occlusion, and is never bottom on
+	// foliage. Failures on small bars count twice.
 	s.Factors[6].When = &space.LevelSet{Factor: 5, Levels: []int{1, 2, 3}}
 	s.Constraints = []space.Constraint{{When: []space.LevelSet{
 		{Factor: 1, Levels: []int{5}},
@@ -73,12 +76,10 @@ func Rig() *space.Space {
 				Name: "distance",
 				Kind: space.Numeric,
 				Levels: []space.Level{
-					{Name: "near", Target: .25, Low: .2, High: 1}, {Name: "mid", Target: .5, Low: 1, High: 4}, {
-						Name:   "far",
-						Target: .25,
-						Low:    4,
-						High:   25,
-					}},
+					{Name: "near", Target: .25, Low: .2, High: 1},
+					{Name: "mid", Target: .5, Low: 1, High: 4},
+					{Name: "far", Target: .25, Low: 4, High: 25},
+				},
 			},
 			Categorical("glove", "no", .7, "yes", .3),
 			Categorical("glove_colour", "blue", .5, "black", .4, "red", .1),
@@ -87,22 +88,16 @@ func Rig() *space.Space {
 				Name: "tilt",
 				Kind: space.Numeric,
 				Levels: []space.Level{
-					{Name: "left", Target: .125, Low: -90, High: -15}, {
-						Name:   "level",
-						Target: .75,
-						Low:    -15,
-						High:   15,
-					}, {
-						Name:   "right",
-						Target: .125,
-						Low:    15,
-						High:   90,
-					}},
+					{Name: "left", Target: .125, Low: -90, High: -15},
+					{Name: "level", Target: .75, Low: -15, High: 15},
+					{Name: "right", Target: .125, Low: 15, High: 90},
+				},
 			},
 			{Name: "tool", Kind: space.Categorical},
 		},
 	}
 
+	// The tools' shares are proportional to 1, 2, ... 40, which sum to 820.
 	for l := range 40 {
 		s.Factors[5].Levels = append(s.Factors[5].Levels, space.Level{
 			Name:   "t" + string(rune('A'+l)),
@@ -110,21 +105,25 @@ func Rig() *space.Space {
 		})
 	}
 
+	// Only a glove has a colour, and only a black or red one has a stripe.
 	s.Factors[2].When = &space.LevelSet{Factor: 1, Levels: []int{1}}
 	s.Factors[3].When = &space.LevelSet{Factor: 2, Levels: []int{1, 2}}
 	s.Constraints = []space.Constraint{
+		// Never far and tilted.
 		{When: []space.LevelSet{
 			{Factor: 0, Levels: []int{2}},
 			{Factor: 4, Levels: []int{0, 2}},
-		}}, // never far and tilted
+		}},
+		// A stripe implies a near or mid distance, and no tilt.
 		{
 			When: []space.LevelSet{{Factor: 3, Levels: []int{1}}},
 			Then: []space.LevelSet{{Factor: 0, Levels: []int{0, 1}}, {Factor: 4, Levels: []int{1}}},
-		}, // a stripe only near or mid, level
+		},
+		// Only these tools.
 		{Then: []space.LevelSet{{
 			Factor: 5,
 			Levels: []int{0, 1, 2, 3, 5, 8, 13, 21, 34, 36, 37, 38, 39},
-		}}}, // only these tools
+		}}},
 	}
 
 	return s

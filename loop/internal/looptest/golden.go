@@ -23,9 +23,11 @@ func Golden(t *testing.T, name string, value any) {
 	}
 
 	// Arrays of numbers on one line each: the files are read by people, too.
-	got = append(numbers.ReplaceAllFunc(got, func(b []byte) []byte {
+	got = numbers.ReplaceAllFunc(got, func(b []byte) []byte {
 		return bytes.Join(bytes.Fields(b), []byte(" "))
-	}), '\n')
+	})
+	got = append(got, '\n')
+
 	path := filepath.Join("testdata", name)
 	if *update {
 		if err := os.WriteFile(path, got, 0o644); err != nil {

@@ -3,10 +3,10 @@ package looptest
 import (
 	"fmt"
 	"slices"
-	"sort"
 
 	"pgregory.net/rapid"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 )
 
@@ -36,6 +36,7 @@ func DrawSpace(t *rapid.T, maxFactors, maxLevels int) *space.Space {
 			factor.Levels = append(factor.Levels, level)
 		}
 
+		// Each optional feature is present if a draw from 0 to n gives 0, so about one factor in n+1 has it.
 		if factor.Kind == space.Numeric {
 			factor.Scale = rapid.SampledFrom([]space.Scale{"", space.Linear, space.Log, space.Circular}).
 				Draw(t, "scale")
@@ -72,16 +73,8 @@ func DrawSpace(t *rapid.T, maxFactors, maxLevels int) *space.Space {
 func drawShares(t *rapid.T, levels int) []float64 {
 	weights := rapid.SliceOfN(rapid.IntRange(0, 6), levels, levels).Draw(t, "weights")
 	weights[rapid.IntRange(0, levels-1).Draw(t, "certain")]++
-	sum := 0
-	for _, w := range weights {
-		sum += w
-	}
-
-	shares := make([]float64, levels)
-	for l, w := range weights {
-		shares[l] = float64(w) / float64(sum)
-	}
-	return shares
+	sum := lists.Sum(weights)
+	return lists.Map(weights, func(w int) float64 { return float64(w) / float64(sum) })
 }
 
 // drawGiven makes f depend on an earlier factor or on the hidden class, if that is valid: the parent must be present
@@ -155,14 +148,8 @@ func DrawValid(t *rapid.T, maxFactors, maxLevels int) *space.Space {
 func DrawSlice(t *rapid.T, s *space.Space, maxOrder int) space.Slice {
 	var out space.Slice
 	order := rapid.IntRange(1, min(maxOrder, len(s.Factors))).Draw(t, "order")
-	factors := rapid.Permutation(slices.Collect(func(yield func(int) bool) {
-		for f := range s.Factors {
-			if !yield(f) {
-				return
-			}
-		}
-	})).Draw(t, "slice factors")[:order]
-	sort.Ints(factors)
+	factors := rapid.Permutation(lists.Indices(len(s.Factors))).Draw(t, "slice factors")[:order]
+	slices.Sort(factors)
 	for _, f := range factors {
 		out = append(out, DrawPredicate(t, s, f))
 	}
@@ -185,10 +172,11 @@ func DrawPredicate(t *rapid.T, s *space.Space, factor int) space.Predicate {
 // DrawWeights draws weights over many orders of magnitude, with zeros, not all
 // zero.
 func DrawWeights(t *rapid.T) []float64 {
-	weights := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) float64 {
-		return rapid.SampledFrom([]float64{0, 1e-300, 1e-18, 1e-9, 1e-3, 1, 1}).
-			Draw(t, "magnitude") * rapid.Float64Range(.1, 1).Draw(t, "w")
-	}), 1, 200).Draw(t, "weights")
+	weight := rapid.Custom(func(t *rapid.T) float64 {
+		magnitude := rapid.SampledFrom([]float64{0, 1e-300, 1e-18, 1e-9, 1e-3, 1, 1}).Draw(t, "magnitude")
+		return magnitude * rapid.Float64Range(.1, 1).Draw(t, "w")
+	})
+	weights := rapid.SliceOfN(weight, 1, 200).Draw(t, "weights")
 	weights[rapid.IntRange(0, len(weights)-1).Draw(t, "certain")] = 1
 	return weights
 }
