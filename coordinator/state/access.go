@@ -10,6 +10,10 @@ import (
 	"hone/loop"
 )
 
+// This file holds the data that authorisation needs: tokens, and the assignments of resources to owners. A token is
+// either created by an operator, or issued to a person at single sign-on (see [State.signIn]). The server checks
+// requests against this data; the state only stores it.
+
 // Token is a credential (C33). The state holds only hashes of its secret. Times are in Unix microseconds.
 type Token struct {
 	ID string `cbor:"1,keyasint"`
@@ -92,10 +96,11 @@ const (
 type access struct {
 	tokens      map[string]Token
 	assignments map[resource]Assignment
-	// counts counts the assignments by kind and owner. It is derived.
+	// counts counts the assignments by kind and owner: the name in its key is the owner's. It is derived.
 	counts map[resource]int
 }
 
+// resource identifies something that can have an owner, such as the campaign of a name.
 type resource struct{ kind, name string }
 
 func newAccess() access {
@@ -106,13 +111,14 @@ func (a *access) snapshot() access {
 	return access{tokens: maps.Clone(a.tokens), assignments: maps.Clone(a.assignments)}
 }
 
+// createTokens registers all new tokens of the command, or none if one is invalid or conflicts with another.
 func (s *State) createTokens(c *CreateTokens) Event {
 	if c.Person != nil {
 		return s.signIn(*c.Person)
 	}
 
 	added := map[string]Token{}
-	active := map[string]Token{} // by name; the tokens of a name agree in what is compared
+	active := map[string]Token{} // by name; any one will do, since the active tokens of a name have the same rights
 	for _, t := range s.access.tokens {
 		if t.Active(s.logTime) {
 			active[t.Name] = t
@@ -132,8 +138,9 @@ func (s *State) createTokens(c *CreateTokens) Event {
 		}
 
 		if ok {
-			if existing.Name != t.Name || !sameRights(&existing, &t) || existing.Expires != t.Expires ||
-				existing.Hash != t.Hash || existing.ReadOnlyHash != t.ReadOnlyHash {
+			sameSecret := existing.Hash == t.Hash && existing.ReadOnlyHash == t.ReadOnlyHash
+			sameGrant := existing.Name == t.Name && sameRights(&existing, &t) && existing.Expires == t.Expires
+			if !sameSecret || !sameGrant {
 				return *refused(Conflict, "id", "another token has the ID %s", t.ID).
 					remedy("a token cannot be changed: create a new one")
 			}
@@ -171,11 +178,15 @@ func (s *State) createTokens(c *CreateTokens) Event {
 func sameRights(a, b *Token) bool { return a.Role == b.Role && slices.Equal(a.Owners, b.Owners) }
 
 func checkToken(t *Token) *Refused {
+	validName := loop.ValidName(strings.Replace(t.Name, "@", ".", 1)) // one @ is allowed
+	if t.Subject != "" {
+		validName = strings.HasPrefix(t.Name, PersonPrefix)
+	}
+
 	switch {
 	case t.ID == "" || t.Role == "":
 		return refused(Invalid, "id", "a token needs an ID and a role")
-	case t.Subject == "" && !loop.ValidName(strings.Replace(t.Name, "@", ".", 1)),
-		t.Subject != "" && !strings.HasPrefix(t.Name, PersonPrefix):
+	case !validName:
 		return refused(Invalid, "name", "%q is not a name for a token", t.Name).
 			remedy("use up to 63 letters, digits, '_', '.', '-' and one '@', starting with a letter")
 	case strings.EqualFold(t.Name, SystemAuthor):
@@ -196,7 +207,9 @@ func (s *State) endTokens(c *EndTokens) Event {
 		if !ok {
 			return *refused(NotFound, "token", "there is no token %s", id)
 		}
-		if c.Holder != "" && (t.Revoked != nil || (t.Holder != "" && t.Holder != c.Holder)) {
+
+		usedByAnother := t.Holder != "" && t.Holder != c.Holder
+		if c.Holder != "" && (t.Revoked != nil || usedByAnother) {
 			return *refused(Conflict, "token", "the token %s works once, and was used or revoked", t.Name).
 				remedy("hone token create NAME --role node creates another")
 		}
@@ -231,11 +244,11 @@ func (s *State) assignOwner(c *AssignOwner) Event {
 			a.Kind, maxAuthorLength)
 	}
 
-	switch current := s.AssignedOwner(a.Kind, a.Name); current {
-	case a.Owner:
+	current := s.AssignedOwner(a.Kind, a.Name)
+	if current == a.Owner {
 		return AccessChanged{Duplicate: true}
-	case c.Previous:
-	default:
+	}
+	if current != c.Previous {
 		return *refused(Stale, "owner", "%s %s was assigned to %q in the meantime", a.Kind, a.Name, current)
 	}
 
@@ -266,10 +279,13 @@ func (a *access) unassign(r resource) {
 // oldest returns an owner's first assignment of a kind. Ties go by name, so map order does not matter (I6).
 func (a *access) oldest(kind, owner string) resource {
 	var first Assignment
-	for _, x := range a.assignments {
-		if x.Kind == kind && x.Owner == owner &&
-			(first.Name == "" || cmp.Or(cmp.Compare(x.At, first.At), cmp.Compare(x.Name, first.Name)) < 0) {
-			first = x
+	for _, assignment := range a.assignments {
+		if assignment.Kind != kind || assignment.Owner != owner {
+			continue
+		}
+		older := cmp.Or(cmp.Compare(assignment.At, first.At), cmp.Compare(assignment.Name, first.Name)) < 0
+		if first.Name == "" || older {
+			first = assignment
 		}
 	}
 	return resource{kind, first.Name}
@@ -313,6 +329,7 @@ func (s *State) Assignments() []Assignment {
 	})
 }
 
+// access writes the tokens and assignments to a snapshot; addToken and addAssignment read them back.
 func (e *emitter) access(s *State) {
 	for _, t := range s.Tokens() {
 		e.put(&record{Token: &t})
@@ -373,6 +390,7 @@ func (s *State) signIn(t Token) Event {
 		latest[old.Subject] = max(latest[old.Subject], old.Created)
 	}
 
+	// Find the tokens to remove, and the remaining tokens of this person.
 	var removed, personTokens []Token
 	cutoff := s.logTime - endedTokenRetention
 	for _, old := range s.access.tokens {
@@ -404,8 +422,6 @@ func (s *State) signIn(t Token) Event {
 	s.access.tokens[t.ID] = t
 	return AccessChanged{}
 }
-
-func (t Token) needsSigningOn() bool { return t.Subject != "" || len(t.SignedOut) > 0 }
 
 // NameTaken reports whether a user other than the subject has a token with this name, even one that is no longer valid.
 func (s *State) NameTaken(name, subject string) bool {

@@ -2,33 +2,42 @@ package state
 
 import "hone/loop"
 
+// This file amends a campaign: it changes the policy, space version, priority or deadline of one that is not closed.
+// Each amendment creates a new campaign version. A command names the version that its proposer saw, and is rejected as
+// stale if the campaign has moved on (C15). A command that would change nothing succeeds as a duplicate.
+
 // adoptPolicy switches a campaign to a policy version. Existing rounds keep the version that they were decided with.
-func (s *State) adoptPolicy(a *AdoptPolicy) Event {
-	c, r := s.amendable(a.Campaign, a.Author, a.Reason)
-	if r != nil {
-		return *r
+func (s *State) adoptPolicy(cmd *AdoptPolicy) Event {
+	c, rejection := s.amendable(cmd.Campaign, cmd.Author, cmd.Reason)
+	if rejection != nil {
+		return *rejection
 	}
 	if len(c.spec.Make) > 0 {
-		return *refused(Conflict, "campaign", "campaign %q makes what it lists, and follows no policy", a.Campaign)
+		return *refused(Conflict, "campaign", "campaign %q makes what it lists, and follows no policy", cmd.Campaign)
 	}
-	if _, ok := s.Policy(a.Policy, a.PolicyVersion); !ok || a.PolicyVersion == 0 {
-		return *refused(NotFound, "policy", "there is no version %d of policy %q", a.PolicyVersion, a.Policy)
+	if _, ok := s.Policy(cmd.Policy, cmd.PolicyVersion); !ok || cmd.PolicyVersion == 0 {
+		return *refused(NotFound, "policy", "there is no version %d of policy %q", cmd.PolicyVersion, cmd.Policy)
 	}
 
-	event := PolicyAdopted{Name: a.Campaign, Version: c.version(), Policy: a.Policy, PolicyVersion: a.PolicyVersion}
-	if c.spec.Policy == a.Policy && c.policyVersion == a.PolicyVersion {
+	event := PolicyAdopted{
+		Name:          cmd.Campaign,
+		Version:       c.version(),
+		Policy:        cmd.Policy,
+		PolicyVersion: cmd.PolicyVersion,
+	}
+	if c.spec.Policy == cmd.Policy && c.policyVersion == cmd.PolicyVersion {
 		event.Duplicate = true
 		return event
 	}
 
-	c, r = s.amend(c, a.Version, Amendment{
-		Author:        a.Author,
-		Reason:        a.Reason,
-		Policy:        a.Policy,
-		PolicyVersion: a.PolicyVersion,
+	c, rejection = s.amend(c, cmd.Version, Amendment{
+		Author:        cmd.Author,
+		Reason:        cmd.Reason,
+		Policy:        cmd.Policy,
+		PolicyVersion: cmd.PolicyVersion,
 	})
-	if r != nil {
-		return *r
+	if rejection != nil {
+		return *rejection
 	}
 
 	event.Version = c.version()
@@ -43,33 +52,38 @@ func (s *State) Adoptable(current, next *loop.Space) bool {
 
 // adoptSpace switches a campaign to another version of its space. Existing rounds keep the version that they were
 // decided with.
-func (s *State) adoptSpace(a *AdoptSpace) Event {
-	c, r := s.amendable(a.Campaign, a.Author, a.Reason)
-	if r != nil {
-		return *r
+func (s *State) adoptSpace(cmd *AdoptSpace) Event {
+	c, rejection := s.amendable(cmd.Campaign, cmd.Author, cmd.Reason)
+	if rejection != nil {
+		return *rejection
 	}
 
 	current, _ := s.Space(c.spec.Space, c.spaceVersion)
-	next, ok := s.Space(c.spec.Space, a.SpaceVersion)
-	if !ok || a.SpaceVersion == 0 {
-		return *refused(NotFound, "space", "there is no version %d of space %q", a.SpaceVersion, c.spec.Space)
+	next, ok := s.Space(c.spec.Space, cmd.SpaceVersion)
+	if !ok || cmd.SpaceVersion == 0 {
+		return *refused(NotFound, "space", "there is no version %d of space %q", cmd.SpaceVersion, c.spec.Space)
 	}
 
 	if !s.Adoptable(current.Space, next.Space) {
 		return *refused(Conflict, "space",
 			"%s@%d differs from version %d, which campaign %q follows, in more than its target",
-			c.spec.Space, a.SpaceVersion, c.spaceVersion, a.Campaign).
+			c.spec.Space, cmd.SpaceVersion, c.spaceVersion, cmd.Campaign).
 			remedy("create another campaign")
 	}
 
-	if c.spaceVersion == a.SpaceVersion {
-		return SpaceAdopted{Name: a.Campaign, Version: c.version(), SpaceVersion: a.SpaceVersion, Duplicate: true}
+	if c.spaceVersion == cmd.SpaceVersion {
+		return SpaceAdopted{Name: cmd.Campaign, Version: c.version(), SpaceVersion: cmd.SpaceVersion, Duplicate: true}
 	}
-	c, r = s.amend(c, a.Version, Amendment{Author: a.Author, Reason: a.Reason, SpaceVersion: a.SpaceVersion})
-	if r != nil {
-		return *r
+
+	c, rejection = s.amend(c, cmd.Version, Amendment{
+		Author:       cmd.Author,
+		Reason:       cmd.Reason,
+		SpaceVersion: cmd.SpaceVersion,
+	})
+	if rejection != nil {
+		return *rejection
 	}
-	return SpaceAdopted{Name: a.Campaign, Version: c.version(), SpaceVersion: a.SpaceVersion}
+	return SpaceAdopted{Name: cmd.Campaign, Version: c.version(), SpaceVersion: cmd.SpaceVersion}
 }
 
 // amendable returns a campaign, unless it is closed, or the author or reason of its change is invalid.
@@ -106,34 +120,37 @@ func (s *State) amend(c *campaign, version int, a Amendment) (*campaign, *Refuse
 }
 
 // changeTerms changes a campaign's scheduling terms: its priority or deadline.
-func (s *State) changeTerms(t *ChangeTerms) Event {
-	c, r := s.amendable(t.Campaign, t.Author, t.Reason)
-	if r != nil {
-		return *r
+func (s *State) changeTerms(cmd *ChangeTerms) Event {
+	c, rejection := s.amendable(cmd.Campaign, cmd.Author, cmd.Reason)
+	if rejection != nil {
+		return *rejection
 	}
 
 	switch {
-	case t.Priority == nil && t.Deadline == nil:
+	case cmd.Priority == nil && cmd.Deadline == nil:
 		return *refused(Invalid, "", "neither priority nor deadline is named")
-	case t.Priority != nil && !t.Priority.Valid():
-		return *refused(Invalid, "priority", "%d is not a priority", *t.Priority)
-	case t.Deadline != nil && *t.Deadline < 0:
-		return *refused(Invalid, "deadline", "%d is not a moment", *t.Deadline)
+	case cmd.Priority != nil && !cmd.Priority.Valid():
+		return *refused(Invalid, "priority", "%d is not a priority", *cmd.Priority)
+	case cmd.Deadline != nil && *cmd.Deadline < 0:
+		return *refused(Invalid, "deadline", "%d is not a moment", *cmd.Deadline)
 	}
 
-	if (t.Priority == nil || *t.Priority == c.spec.Priority) && (t.Deadline == nil || *t.Deadline == c.deadline()) {
-		return TermsChanged{Name: t.Campaign, Version: c.version(), Duplicate: true}
+	samePriority := cmd.Priority == nil || *cmd.Priority == c.spec.Priority
+	sameDeadline := cmd.Deadline == nil || *cmd.Deadline == c.deadline()
+	if samePriority && sameDeadline {
+		return TermsChanged{Name: cmd.Campaign, Version: c.version(), Duplicate: true}
 	}
-	c, r = s.amend(c, t.Version, Amendment{
-		Author:   t.Author,
-		Reason:   t.Reason,
-		Priority: t.Priority,
-		Deadline: t.Deadline,
+
+	c, rejection = s.amend(c, cmd.Version, Amendment{
+		Author:   cmd.Author,
+		Reason:   cmd.Reason,
+		Priority: cmd.Priority,
+		Deadline: cmd.Deadline,
 	})
-	if r != nil {
-		return *r
+	if rejection != nil {
+		return *rejection
 	}
-	return TermsChanged{Name: t.Campaign, Version: c.version()}
+	return TermsChanged{Name: cmd.Campaign, Version: c.version()}
 }
 
 // deadline returns the campaign's deadline in Unix microseconds, or 0 if it has none.

@@ -6,6 +6,9 @@ import (
 	"hone/loop"
 )
 
+// Assets are input files that generators draw from. An import adds a batch as two objects in the lake: a list that
+// describes the assets, and a pack with their bytes. The state records only the imports and the withdrawals.
+
 // AssetsChanged is the result of Command.ChangeAssets. A repeated withdrawal, or a repeat of the last import, adds
 // no change, and has the sequence of the latest one.
 type AssetsChanged struct{ Sequence uint64 }
@@ -37,6 +40,8 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 		if r := s.admitObject("pack", &imported.Pack); r != nil {
 			return *r
 		}
+
+		// A repeat of the last import adds no change.
 		if n := len(s.assets.lists); n == 0 || imported.List.Key != s.assets.lists[n-1] {
 			s.addChange(loop.Change{Assets: c})
 		}
@@ -80,11 +85,13 @@ func (s *State) deriveAssets(c *loop.AssetChange) {
 	}
 }
 
-// admitAssets rejects a space whose asset queries are not frozen, or whose list may be collected (C18).
+// admitAssets rejects a space whose asset queries are not frozen, or whose list may be garbage-collected (C18).
+// A query is frozen once the proposer has resolved it to a fixed set of assets.
 func (s *State) admitAssets(space *loop.Space) *Refused {
-	if slices.ContainsFunc(space.Factors, func(f loop.Factor) bool {
+	notFrozen := func(f loop.Factor) bool {
 		return f.Assets != nil && (f.Assets.Cells == nil || space.Assets == nil)
-	}) {
+	}
+	if slices.ContainsFunc(space.Factors, notFrozen) {
 		return refused(Invalid, "assets", "the asset queries of space %q are not frozen", space.Name)
 	}
 	if space.Assets == nil {

@@ -75,45 +75,46 @@ func (l *auditLog) append(e AuditEntry) {
 // audit adds a change to the audit log. An author's changes displace only that author's own.
 func (s *State) audit(c *Command, index uint64, result Event) {
 	request := c.By
-	l := &s.auditLog
-	e := AuditEntry{At: s.logTime, Request: *request}
+	log := &s.auditLog
+	entry := AuditEntry{At: s.logTime, Request: *request}
 
-	// Older builds have one limit for all authors.
+	// Before encoding version Claiming, all authors share one limit, and entries have no index or number.
 	author := request.verifiedAuthor()
 	sharedLimit := s.version < Claiming
 	if !sharedLimit {
-		e.Index = index
-		e.Number = 1
+		entry.Index = index
+		entry.Number = 1
 		if d, ok := result.(Deleted); ok && request.Kind == "" { // the deletion's record says what it removed
-			e.Request.Kind = "deletion"
-			e.Request.Name = strconv.Itoa(d.Number)
+			entry.Request.Kind = "deletion"
+			entry.Request.Name = strconv.Itoa(d.Number)
 		}
-		if n := len(l.entries); n > 0 {
-			e.Number += l.entries[n-1].Number
+		if n := len(log.entries); n > 0 {
+			entry.Number += log.entries[n-1].Number
 		}
 	}
 
+	// Record the spaces of the training datasets, so that the entry is hidden with a private one (C39).
 	if c.NoteTraining != nil && s.version >= TracingSpaces {
 		for _, name := range c.NoteTraining.Datasets {
 			v, _ := s.Dataset(name.Name, name.Version)
-			e.Spaces = slices.Compact(append(e.Spaces, s.SpaceOf(&v)))
+			entry.Spaces = slices.Compact(append(entry.Spaces, s.SpaceOf(&v)))
 		}
 	}
 
 	// At the limit, drop the oldest AuditedChanges entries. Build a new slice, because snapshots share the old one.
-	if l.counts[author] >= 2*AuditedChanges || (sharedLimit && len(l.entries) >= 2*AuditedChanges) {
-		old := l.entries
+	if log.counts[author] >= 2*AuditedChanges || (sharedLimit && len(log.entries) >= 2*AuditedChanges) {
+		old := log.entries
 		dropped := 0
-		*l = auditLog{counts: map[string]int{}}
-		for _, x := range old {
-			if dropped < AuditedChanges && (sharedLimit || x.Request.verifiedAuthor() == author) {
+		*log = auditLog{counts: map[string]int{}}
+		for _, earlier := range old {
+			if dropped < AuditedChanges && (sharedLimit || earlier.Request.verifiedAuthor() == author) {
 				dropped++
 			} else {
-				l.append(x)
+				log.append(earlier)
 			}
 		}
 	}
-	l.append(e)
+	log.append(entry)
 }
 
 // Attribute sets c.By to r, completed with the command's name and with the reason and author that it states.
@@ -126,6 +127,8 @@ func (c *Command) Attribute(r Request) {
 		if value.IsNil() {
 			continue
 		}
+
+		// A withdrawal of assets has its author and reason one level further down.
 		if c.ChangeAssets != nil && c.ChangeAssets.Withdrawal != nil {
 			value = reflect.ValueOf(c.ChangeAssets.Withdrawal)
 		}
@@ -136,7 +139,8 @@ func (c *Command) Attribute(r Request) {
 			}
 			return ""
 		}
-		r.Command, r.Reason = field.Name, stringField("Reason")
+		r.Command = field.Name
+		r.Reason = stringField("Reason")
 		if r.Author == "" {
 			r.Author = stringField("Author")
 		}
@@ -161,17 +165,20 @@ func tookEffect(e Event) bool {
 	if _, refused := e.(Refused); refused {
 		return false
 	}
+
 	v := reflect.Indirect(reflect.ValueOf(e))
 	duplicate := v.FieldByName("Duplicate")
 	created := v.FieldByName("Created")
-	return (duplicate.Kind() != reflect.Bool || !duplicate.Bool()) && (created.Kind() != reflect.Bool || created.Bool())
+	isDuplicate := duplicate.Kind() == reflect.Bool && duplicate.Bool()
+	existedAlready := created.Kind() == reflect.Bool && !created.Bool()
+	return !isDuplicate && !existedAlready
 }
 
 // AuditLog returns the audit log, oldest first. The slice is shared, stays valid, and may be read concurrently with
 // Apply.
 //
-// A partial state returns only the entries of its own resources (C39). For that it reads nothing that Apply changes, so
-// the call needs no lock.
+// A partial state (see [State.VisibleTo]) returns only the entries of its own resources (C39). The filter reads nothing
+// that Apply changes, so the call needs no lock.
 func (s *State) AuditLog() []AuditEntry {
 	if !s.Partial() {
 		return slices.Clip(s.auditLog.entries)

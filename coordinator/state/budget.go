@@ -98,7 +98,8 @@ func (s *State) setBudget(c *SetBudget) Event {
 		return *r
 	}
 
-	switch old, exists := s.budgeting.budgets[next.Owner]; {
+	old, exists := s.budgeting.budgets[next.Owner]
+	switch {
 	case old == next, !exists && next.Micros == 0:
 		return Configured{Duplicate: true}
 	case c.Version != s.budgeting.version:
@@ -148,7 +149,7 @@ func (s *State) Budgets() []Budget {
 	})
 }
 
-// charge adds a campaign's spending since the earlier total before to a month of the ledger (C36).
+// charge adds the increase of a campaign's total spending over before to a month of the ledger (C36).
 func (s *State) charge(c *campaign, before Spent, month Month) {
 	if s.version < Budgeting || c.meters.spent == before {
 		return
@@ -208,6 +209,7 @@ type budgetingRecord struct {
 	Webhooks []Webhook `cbor:"4,keyasint,omitempty"`
 }
 
+// budgeting writes the budgets, the ledger and the webhooks to a snapshot; addBudgeting reads them back.
 func (e *emitter) budgeting(s *State) {
 	r := &budgetingRecord{Version: s.budgeting.version, Budgets: s.Budgets(), Webhooks: s.Webhooks()}
 	for key, spent := range s.budgeting.ledger {
@@ -215,9 +217,12 @@ func (e *emitter) budgeting(s *State) {
 	}
 
 	slices.SortFunc(r.Ledger, func(a, b Charge) int {
-		return cmp.Or(cmp.Compare(a.Month, b.Month), cmp.Compare(a.Campaign, b.Campaign),
+		return cmp.Or(
+			cmp.Compare(a.Month, b.Month),
+			cmp.Compare(a.Campaign, b.Campaign),
 			cmp.Compare(a.Created, b.Created),
-			cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Currency, b.Currency))
+			cmp.Compare(a.Owner, b.Owner),
+			cmp.Compare(a.Currency, b.Currency))
 	})
 
 	if r.Version > 0 || len(r.Ledger) > 0 {
@@ -240,6 +245,7 @@ func (b *builder) addBudgeting(r *budgetingRecord) error {
 		restored.webhooks[w.Name] = w
 	}
 
+	// A map is smaller than its list if the list repeats a key.
 	if len(restored.budgets) != len(r.Budgets) || len(restored.ledger) != len(r.Ledger) ||
 		len(restored.webhooks) != len(r.Webhooks) {
 		return errOrder

@@ -13,17 +13,25 @@ import (
 
 // builder rebuilds a State from snapshot records. It validates every record, so that Apply can safely run on the
 // result.
+//
+// Records arrive in the order of [State.records], and some belong to an earlier one: a round to the last campaign, a
+// component to the last round. Derived data, such as open indices and reference counts, is computed on the way.
 type builder struct {
 	// version is the active encoding version.
-	version  int
-	s        *State
+	version int
+	// s is the state so far; nil until the header is read.
+	s *State
+	// campaign and round are the last ones read.
 	campaign *campaign
 	round    *round
-	packs    []string
+	// packs is the table of pack keys, into which dataset records index.
+	packs []string
 }
 
+// errOrder rejects a record that is repeated or misplaced. The caller names the record.
 var errOrder = errors.New("it is out of order")
 
+// add adds one record to the state. The header must come first, and only once.
 func (b *builder) add(r *record) error {
 	if r.Header != nil {
 		if b.s != nil {
@@ -160,12 +168,15 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 
 	if r.Steered != nil {
 		// Resuming a running campaign increments Answers but leaves To empty.
-		if (!steerable(r.Steered.To) && (r.Steered.To != "" || r.Steered.Answers == 0)) || r.Steered.Answers < 0 {
+		onlyResumed := r.Steered.To == "" && r.Steered.Answers > 0
+		validState := steerable(r.Steered.To) || onlyResumed
+		if !validState || r.Steered.Answers < 0 {
 			return fmt.Errorf("campaign %q is %q, which is no state to steer to", r.Campaign.Name, r.Steered.To)
 		}
 		b.campaign.steered = *r.Steered
 	}
 
+	// The record has the original definition. Replay the amendments to get the current one.
 	for _, a := range r.Amendments {
 		if _, ok := versionAt(b.s.policies[a.Policy], a.PolicyVersion); !ok && a.Policy != "" {
 			return fmt.Errorf("campaign %q follows a policy that is not there", r.Campaign.Name)
@@ -191,6 +202,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 			return err
 		}
 	}
+
 	b.round = nil
 	b.s.campaigns[r.Campaign.Name] = b.campaign
 	return nil
@@ -209,13 +221,14 @@ func (b *builder) addRound(r *roundRecord) error {
 	return nil
 }
 
+// addComponent adds the next component of the last round, and checks the invariants of its index sets.
 func (b *builder) addComponent(r *componentRecord) error {
 	if b.round == nil || len(b.round.components) == len(b.round.decided.Round.Components) {
 		return errOrder
 	}
 
 	decided := &b.round.decided.Round.Components[len(b.round.components)]
-	k := &component{
+	comp := &component{
 		domain:    decided.Domain,
 		number:    decided.Number,
 		quota:     r.Quota,
@@ -224,66 +237,72 @@ func (b *builder) addComponent(r *componentRecord) error {
 		abandoned: r.Abandoned.set,
 		rejected:  r.Rejected,
 	}
-	if k.reserved > k.quota || k.quota > decided.Quota {
-		return fmt.Errorf("%d reserved of a quota of %d, decided %d", k.reserved, k.quota, decided.Quota)
+	if comp.reserved > comp.quota || comp.quota > decided.Quota {
+		return fmt.Errorf("%d reserved of a quota of %d, decided %d", comp.reserved, comp.quota, decided.Quota)
 	}
 
-	if max(k.committed.end(), k.abandoned.end()) > k.reserved || k.committed.intersectionCount(&k.abandoned) > 0 {
+	end := max(comp.committed.end(), comp.abandoned.end())
+	if end > comp.reserved || comp.committed.intersectionCount(&comp.abandoned) > 0 {
 		return errors.New("committed and abandoned indices overlap, or are beyond what is reserved")
 	}
 
-	k.open.addRange(0, k.reserved)
+	// The open indices are not stored: they are the reserved ones that are neither committed nor abandoned.
+	comp.open.addRange(0, comp.reserved)
 	if !fault.Planted("reuse an index after failover") {
-		k.open.subtract(&k.committed)
+		comp.open.subtract(&comp.committed)
 	}
+	comp.open.subtract(&comp.abandoned)
 
-	k.open.subtract(&k.abandoned)
 	var err error
-	k.attempts, err = restoreAttempts(r.Attempts, k.reserved)
+	comp.attempts, err = restoreAttempts(r.Attempts, comp.reserved)
 	if err != nil {
 		return err
 	}
 
-	k.refunded, err = restoreAttempts(r.Spared, k.reserved)
+	comp.refunded, err = restoreAttempts(r.Spared, comp.reserved)
 	if err != nil {
 		return err
 	}
 
-	for i := range k.attempts {
-		if k.attempts[i].indices.intersectionCount(&k.abandoned) > 0 {
+	for i := range comp.attempts {
+		if comp.attempts[i].indices.intersectionCount(&comp.abandoned) > 0 {
 			return errors.New("the attempts are of indices that have none")
 		}
 	}
 
+	// Every abandoned index must have exactly one reason.
 	var withReason set
 	for _, a := range r.Reasons {
 		indices := a.Indices.set
-		if indices.count == 0 || indices.intersectionCount(&k.abandoned) != indices.count ||
+		if indices.count == 0 || indices.intersectionCount(&comp.abandoned) != indices.count ||
 			indices.intersectionCount(&withReason) > 0 {
 			return errors.New("the reasons are not of what was abandoned")
 		}
 		withReason.merge(&indices)
-		k.reasons = append(k.reasons, abandonedGroup{a.Gate, a.Reason, indices})
+		comp.reasons = append(comp.reasons, abandonedGroup{a.Gate, a.Reason, indices})
 	}
 
-	if withReason.count != k.abandoned.count {
+	if withReason.count != comp.abandoned.count {
 		return errors.New("indices are abandoned without a reason")
 	}
-	b.round.components = append(b.round.components, k)
+	b.round.components = append(b.round.components, comp)
 	return nil
 }
 
+// restoreAttempts rebuilds attempts from their records, which must ascend and have disjoint, reserved indices.
 func restoreAttempts(records []attemptRecord, reserved uint64) (restored attempts, err error) {
 	var seen set
+	previous := 0
 	for _, a := range records {
-		if a.Attempt < 1 || (len(restored) > 0 && a.Attempt <= restored[len(restored)-1].attempt) ||
-			a.Indices.Count() == 0 {
+		if a.Attempt <= previous || a.Indices.Count() == 0 {
 			return nil, errors.New("the attempts are out of order")
 		}
 		indices := a.Indices.set
 		if indices.intersectionCount(&seen) > 0 || indices.end() > reserved {
 			return nil, errors.New("the attempts overlap, or are of indices that have none")
 		}
+
+		previous = a.Attempt
 		seen.merge(&indices)
 		restored = append(restored, attemptIndices{a.Attempt, indices})
 	}
@@ -313,6 +332,7 @@ func (b *builder) addModel(r *modelRecord) error {
 	return nil
 }
 
+// addChange appends a change to the catalogue. The record only names a space or round, which an earlier record added.
 func (b *builder) addChange(r *changeRecord) error {
 	c := loop.Change{Sequence: cmp.Or(r.Sequence, b.s.sequence+1), At: r.At}
 	if c.Sequence <= b.s.sequence {
@@ -331,11 +351,13 @@ func (b *builder) addChange(r *changeRecord) error {
 		if campaign == nil || campaign.round(r.Number) == nil || campaign.round(r.Number).sequence != 0 {
 			return fmt.Errorf("change %d is of a round that is not there", c.Sequence)
 		}
+
+		// A round's record lacks its sequence and time, which come from this change.
 		opened := campaign.round(r.Number)
 		opened.sequence = c.Sequence
 		opened.openedAt = c.At
 		c.Round = opened.decided
-	case r.Part != nil && r.First > 0:
+	case r.Part != nil && r.First > 0: // a compaction
 		if r.Last < r.First || r.Last >= c.Sequence || len(r.Part.Void) > 0 {
 			return fmt.Errorf("change %d replaces what is no run of parts", c.Sequence)
 		}
@@ -368,28 +390,30 @@ func (b *builder) addChange(r *changeRecord) error {
 	return nil
 }
 
+// addKeys adds packed idempotency keys to their generation.
 func (b *builder) addKeys(r *keysRecord) error {
-	g := &b.s.keys.current
+	generation := &b.s.keys.current
 	if r.Previous {
-		g = &b.s.keys.previous
+		generation = &b.s.keys.previous
 	}
-	if len(r.Uses)%packedKey != 0 || g.uses.len()+len(r.Uses)/packedKey > b.s.keys.size {
+	if len(r.Uses)%packedKey != 0 || generation.uses.len()+len(r.Uses)/packedKey > b.s.keys.size {
 		return errors.New("the keys do not fit")
 	}
-	if len(g.positions) == 0 && len(r.Uses) >= keysPerRecord*packedKey {
-		g.positions = make(map[[keyBytes]byte]int, min(b.s.keys.size, KeysPerGeneration)) // a full record: expect more
+	if len(generation.positions) == 0 && len(r.Uses) >= keysPerRecord*packedKey {
+		// The first record is full, so more will probably follow.
+		generation.positions = make(map[[keyBytes]byte]int, min(b.s.keys.size, KeysPerGeneration))
 	}
 
 	for packed := range slices.Chunk(r.Uses, packedKey) {
-		u := keyUse{
+		use := keyUse{
 			key:      [keyBytes]byte(packed),
 			body:     [keyBytes]byte(packed[keyBytes:]),
 			sequence: binary.BigEndian.Uint64(packed[2*keyBytes:]),
 		}
-		if _, ok := g.positions[u.key]; ok {
+		if _, ok := generation.positions[use.key]; ok {
 			return errors.New("a key is there twice")
 		}
-		g.put(u)
+		generation.put(use)
 	}
 	return nil
 }
@@ -400,7 +424,11 @@ func (b *builder) addDataset(r *datasetRecord) error {
 	if n > 0 && (versions[n-1].Version >= r.Version || versions[n-1].Campaign != r.Campaign) {
 		return errOrder
 	}
-	if (r.Import != nil || len(r.Sources) > 0) != (r.Campaign == "") || (r.Import != nil && len(r.Sources) > 0) {
+
+	// A version is exactly one of these: a campaign's, imported, or a mixture.
+	imported := r.Import != nil
+	mixture := len(r.Sources) > 0
+	if (imported || mixture) != (r.Campaign == "") || (imported && mixture) {
 		return errors.New("a dataset is neither a campaign's nor imported nor mixed")
 	}
 
@@ -448,6 +476,7 @@ func (b *builder) addDataset(r *datasetRecord) error {
 		v.Split = splitOf(x.Source.Selection)
 	}
 
+	// The record lists its packs as positions in the table.
 	for i := range r.Packs.All() {
 		if i >= uint64(len(b.packs)) {
 			return errors.New("a pack is not in the table")

@@ -8,23 +8,31 @@ import (
 	"hone/loop"
 )
 
-// campaign is a campaign and its rounds; round n is at index n-1.
+// campaign is the stored state of a campaign: a request for samples, which are generated in rounds. Readers get a
+// [Campaign] instead.
 type campaign struct {
+	// generation is for copy-on-write: see [State.mutableCampaign].
 	generation uint64
 	// original is the definition as created; spec is the current one, with all amendments applied.
 	spec, original *loop.Campaign
 	amendments     []Amendment
 	// gateChanges counts the amendments that changed the gates.
-	gateChanges   int
-	steered       Steered
-	streak        rejectionStreak
+	gateChanges int
+	// steered is the last pause, resume or close.
+	steered Steered
+	// streak counts the rejections before the first accepted sample.
+	streak rejectionStreak
+	// spaceVersion and policyVersion are the versions that the next round must be decided with.
 	spaceVersion  int
 	policyVersion int
-	document      string
-	createdAt     int64
+	// document is the definition as the user wrote it.
+	document  string
+	createdAt int64
+	// lastRevoke is the catalogue sequence at which a committed sample was last taken back, or 0.
 	lastRevoke    uint64
 	deduplication Deduplication
-	rounds        []*round
+	// rounds has round n at index n-1.
+	rounds []*round
 	// proposals holds every proposal made; only the last can be pending.
 	proposals []Proposal
 	meters    meters
@@ -47,10 +55,12 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 		return *refused(Invalid, "", "the campaign cannot be encoded: %v", err)
 	}
 
-	if old := s.campaigns[campaignName]; old != nil && old.deleted {
+	old := s.campaigns[campaignName]
+	if old != nil && old.deleted {
 		return *refused(Conflict, "name", "campaign %q was deleted, and names are not used twice", campaignName).
 			remedy(anotherName)
-	} else if old != nil {
+	}
+	if old != nil {
 		// The command is a duplicate if it matches the original or the amended definition.
 		if !bytes.Equal(must(encoding.Marshal(old.original)), content) &&
 			!bytes.Equal(must(encoding.Marshal(old.spec)), content) {
@@ -159,6 +169,11 @@ func (c *campaign) round(n int) *round {
 	return c.rounds[n-1]
 }
 
+// anyComponent reports whether a component of any round matches.
+func (c *campaign) anyComponent(match func(*component) bool) bool {
+	return slices.ContainsFunc(c.rounds, func(r *round) bool { return slices.ContainsFunc(r.components, match) })
+}
+
 // requested returns the number of samples requested over all rounds, by domain.
 func (c *campaign) requested() [3]uint64 {
 	return [3]uint64{loop.Train: c.spec.Samples, loop.Evaluation: uint64(c.spec.Rounds) * c.evaluationQuota()}
@@ -217,29 +232,31 @@ func (s *State) Campaign(name string) (Campaign, bool) {
 		Spent:           c.meters.spent,
 	}
 
+	// Sum the counts of all components, and collect the reasons for their abandoned indices.
 	for n, r := range c.rounds {
-		for _, k := range r.components {
-			counts := k.counts()
-			view.Domains[k.domain].add(counts)
+		for _, comp := range r.components {
+			counts := comp.counts()
+			view.Domains[comp.domain].add(counts)
 			view.Total.add(counts)
 
-			for _, a := range k.reasons {
+			for _, group := range comp.reasons {
 				view.Abandoned = append(view.Abandoned, Abandonment{
 					Round:     n + 1,
-					Domain:    k.domain,
-					Component: k.number,
-					Gate:      a.gate,
-					Reason:    a.reason,
-					Indices:   Indices{a.indices.clone()},
+					Domain:    comp.domain,
+					Component: comp.number,
+					Gate:      group.gate,
+					Reason:    group.reason,
+					Indices:   Indices{group.indices.clone()},
 				})
 			}
 		}
 	}
 
+	// Closing cut the quotas. The rest of the request counts as given up.
 	if view.State == Closed {
-		for d := range view.Requested {
-			view.GivenUp[d] = view.Requested[d] - view.Domains[d].Quota
-			view.Requested[d] = view.Domains[d].Quota
+		for domain := range view.Requested {
+			view.GivenUp[domain] = view.Requested[domain] - view.Domains[domain].Quota
+			view.Requested[domain] = view.Domains[domain].Quota
 		}
 	}
 	return view, true
@@ -289,27 +306,28 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 
 	total := view.Domains[loop.Train]
 	for n, r := range s.campaigns[campaign].rounds {
-		for _, k := range r.components {
-			if k.domain != loop.Train {
+		for _, comp := range r.components {
+			if comp.domain != loop.Train {
 				continue
 			}
 
-			// take adds this component's share of the limit, rounded up: it has count of the campaign's total indices
-			// of that kind.
+			// take adds this component's share of the limit, count/total * min(limit, total), rounded up. count is the
+			// component's number of abandoned or pending indices, and total the campaign's.
 			take := func(indices *set, count, total uint64, abandoned bool) {
 				taken := (count*min(limit, total) + max(total, 1) - 1) / max(total, 1)
-				for i, from := uint64(0), uint64(0); i < taken; i++ {
+				from := uint64(0)
+				for range taken {
 					index, found := indices.next(from)
 					if !found { // the indices from reserved on are pending, but in no set
-						index = max(from, k.reserved)
+						index = max(from, comp.reserved)
 					}
-					name := loop.Name{Domain: loop.Train, Round: n + 1, Component: k.number, Index: index}
+					name := loop.Name{Domain: loop.Train, Round: n + 1, Component: comp.number, Index: index}
 					all = append(all, Uncommitted{name, float64(count) / float64(taken), abandoned})
 					from = index + 1
 				}
 			}
-			take(&k.abandoned, k.abandoned.count, total.Abandoned, true)
-			take(&k.open, k.quota-k.committed.count-k.abandoned.count, total.Pending, false)
+			take(&comp.abandoned, comp.abandoned.count, total.Abandoned, true)
+			take(&comp.open, comp.quota-comp.committed.count-comp.abandoned.count, total.Pending, false)
 		}
 	}
 
@@ -319,22 +337,22 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 // anotherName is the remedy for a name that is taken.
 const anotherName = "choose another name"
 
-// refuseLength refuses a field whose text is empty, or longer than limit.
+// refuseLength rejects a field whose text is empty, or longer than limit.
 func refuseLength(field, text string, limit int) *Refused {
 	return refused(Invalid, field, "%d bytes; 1 to %d are allowed", len(text), limit)
 }
 
-// refuseTooLong refuses a field whose text is longer than limit.
+// refuseTooLong rejects a field whose text is longer than limit.
 func refuseTooLong(field, text string, limit int) *Refused {
 	return refused(Invalid, field, "%d bytes; at most %d are allowed", len(text), limit)
 }
 
-// refuseName refuses a field whose text is not a valid name.
+// refuseName rejects a field whose text is not a valid name.
 func refuseName(field, text string) *Refused {
 	return refused(Invalid, field, "%q is not a name", text)
 }
 
-// staleCampaignVersion refuses a command that was made for another version of a campaign, its space or its policy.
+// staleCampaignVersion rejects a command that was made for another version of a campaign, its space or its policy.
 func staleCampaignVersion(field string, expected, current int) *Refused {
 	return refused(Stale, field, "version %d is not the campaign's, %d is", expected, current)
 }

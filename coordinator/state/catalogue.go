@@ -11,6 +11,11 @@ import (
 	"hone/loop"
 )
 
+// The catalogue is the ordered feed of changes from which each node builds its view, an analytics database (C20). Every
+// change has a sequence number. Most changes add a part, a file of rows in the lake, which is known from then on by its
+// reference: the sequence of that change. A part is immutable, so a later change voids the rows that no longer count.
+// Compaction and deletion remove changes, which leaves gaps in the sequence.
+
 // addChange assigns the next sequence and the current time to a change, appends it to the catalogue and returns the
 // sequence (C20).
 func (s *State) addChange(c loop.Change) uint64 {
@@ -113,6 +118,8 @@ func (s *State) Changes(after uint64, limit int) []loop.Change {
 		}
 	}
 
+	// Fill in the fields that depend on the current state. Whole is the sequence from which the reader is complete
+	// again.
 	for i := range changes {
 		if changes[i].Sequence != after+1 {
 			changes[i].Whole = s.lastCompaction
@@ -177,6 +184,7 @@ func checkCoverage(field string, ranges []rowRange, rows int64) *Refused {
 		return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.count, b.count))
 	})
 
+	// Each range must begin at the row after the previous range.
 	next := int64(0)
 	for _, r := range ranges {
 		if r.count == 0 {
@@ -195,6 +203,7 @@ func checkCoverage(field string, ranges []rowRange, rows int64) *Refused {
 	return nil
 }
 
+// appendRows appends count consecutive row numbers, starting at first.
 func appendRows(rows []uint32, first, count uint32) []uint32 {
 	for i := range count {
 		rows = append(rows, first+i)
@@ -202,7 +211,7 @@ func appendRows(rows []uint32, first, count uint32) []uint32 {
 	return rows
 }
 
-// newPart returns a part reference. void lists the rows that are not fresh, in any order.
+// newPart describes a part for a change. void lists the rows that do not count, in any order.
 func newPart(kind loop.PartKind, space string, o loop.Object, void []uint32) *loop.Part {
 	slices.Sort(void)
 	return &loop.Part{Kind: kind, Space: space, Object: o, Void: void}

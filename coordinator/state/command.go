@@ -2,7 +2,13 @@ package state
 
 import "hone/loop"
 
-// Command is one operation on the state machine. Exactly one field other than By and Claim is set.
+// Command is one operation on the state machine. Exactly one field other than By and Claim is set. The CBOR keys of all
+// commands are the format of the Raft log, and must never change.
+//
+// The proposer is the code on the leader that builds a command. It may retry a command whose outcome is unknown, and a
+// delayed copy may reach the log after newer commands (C10). So a repeated command succeeds as a duplicate, without
+// effect, and a command that was computed from state that has since changed is rejected as Stale. The package comment
+// defines the other terms.
 type Command struct {
 	// By is the API request that caused the command, if any.
 	By *Request `cbor:"50,keyasint,omitempty"`

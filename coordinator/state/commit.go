@@ -7,6 +7,13 @@ import (
 	"hone/loop"
 )
 
+// A delivery is a worker's result for one unit, a run of consecutive indices of one component. The gates (quality
+// checks) have accepted or rejected each of its samples, and the leader has written one row per sample into two parts
+// in the lake: samples for the accepted ones, and verdicts for the rejected ones.
+//
+// A delivery can be repeated or late, so each sample is judged against its index (see [Judgement]). Only a fresh sample
+// counts. The row of any other stays in its part, and is marked void.
+
 // commit applies deliveries in order, deduplicating each sample by its name alone (I5, C10), and then extends the
 // reservations (C2). Rows that are not fresh become void, and a part without a fresh row is not referenced (C11).
 func (s *State) commit(c *Commit) Event {
@@ -21,9 +28,12 @@ func (s *State) commit(c *Commit) Event {
 		statuses[i] = s.judgeDelivery(&c.Deliveries[i], &samples, &verdicts)
 	}
 
+	// Add the parts to the catalogue.
 	event := Committed{Deliveries: statuses, Halted: s.haltFailingCampaigns(c)}
 	if samples.anyFresh {
 		event.Samples = s.addChange(loop.Change{Part: newPart(loop.SampleParts, space, *c.Samples, samples.void)})
+
+		// Newly accepted samples with fingerprints are due for the check for duplicates (C28).
 		for i := range c.Deliveries {
 			if d := &c.Deliveries[i]; d.Fingerprinted && statuses[i].Fresh > statuses[i].Rejected {
 				s.mutableCampaign(d.Unit.Campaign).deduplication.Committed = event.Samples
@@ -35,9 +45,10 @@ func (s *State) commit(c *Commit) Event {
 		event.Verdicts = s.addChange(loop.Change{Part: newPart(loop.VerdictParts, space, *c.Verdicts, verdicts.void)})
 	}
 
-	for _, e := range c.Extensions {
-		if k := s.mutableComponent(e.Campaign, e.Round, e.Domain, e.Component); k != nil {
-			k.reserve(e.Reserved)
+	for _, extension := range c.Extensions {
+		comp := s.mutableComponent(extension.Campaign, extension.Round, extension.Domain, extension.Component)
+		if comp != nil {
+			comp.reserve(extension.Reserved)
 		}
 	}
 	s.recordReadings(c.Meters)
@@ -50,11 +61,11 @@ type rowTally struct {
 	void     []uint32
 }
 
-func (f *rowTally) record(row uint32, j Judgement) {
+func (tally *rowTally) record(row uint32, j Judgement) {
 	if j == JudgedFresh || (j == JudgedDuplicate && fault.Planted("count duplicates")) {
-		f.anyFresh = true
+		tally.anyFresh = true
 	} else {
-		f.void = append(f.void, row)
+		tally.void = append(tally.void, row)
 	}
 }
 
@@ -62,45 +73,46 @@ func (f *rowTally) record(row uint32, j Judgement) {
 // row in the tally of its part: samples for the accepted ones, and verdicts for the rejected ones.
 func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.Standing {
 	var status loop.Standing
-	u := &d.Unit
-	k := s.mutableComponent(u.Campaign, u.Round, u.Domain, u.Component)
+	unit := &d.Unit
+	comp := s.mutableComponent(unit.Campaign, unit.Round, unit.Domain, unit.Component)
 	judge := func(offset int) Judgement {
-		j := JudgedClosed
-		if k != nil {
-			j = k.judge(u.First+uint64(offset), u.Attempt)
+		judgement := JudgedClosed
+		if comp != nil {
+			judgement = comp.judge(unit.First+uint64(offset), unit.Attempt)
 		}
-		if k != nil && u.Round < len(s.campaigns[u.Campaign].rounds) &&
+		if comp != nil && unit.Round < len(s.campaigns[unit.Campaign].rounds) &&
 			fault.Planted("judge by the round that is open") {
-			j = JudgedClosed
+			judgement = JudgedClosed
 		}
-		countJudgement(&status, j)
-		return j
+		countJudgement(&status, judgement)
+		return judgement
 	}
 
 	row := d.FirstRow
 	for offset := range d.Accepted.All() {
-		j := judge(offset)
-		if j == JudgedFresh { // otherwise the row just becomes void
-			k.commit(u.First + uint64(offset))
+		judgement := judge(offset)
+		if judgement == JudgedFresh { // otherwise the row just becomes void
+			comp.commit(unit.First + uint64(offset))
 		}
-		samples.record(row, j)
+		samples.record(row, judgement)
 		row++
 	}
 
 	row = d.FirstVerdict
 	for i := range d.Rejected {
 		rejected := &d.Rejected[i]
-		j := judge(int(rejected.Offset))
-		if j == JudgedFresh {
+		judgement := judge(int(rejected.Offset))
+		if judgement == JudgedFresh {
 			status.Rejected++
-			s.reject(k, d, rejected)
+			s.reject(comp, d, rejected)
 		}
-		verdicts.record(row, j)
+		verdicts.record(row, judgement)
 		row++
 	}
 
+	// Keep the bytes of rejected samples for review (C32).
 	if d.Kept != nil && status.Rejected > 0 {
-		s.keepPack(s.mutableCampaign(u.Campaign), *d.Kept)
+		s.keepPack(s.mutableCampaign(unit.Campaign), *d.Kept)
 	}
 	return status
 }
@@ -108,6 +120,7 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.St
 // checkCommit rejects an inconsistent commit, and returns the space of its parts. An unknown campaign, round or
 // component is not an error: its samples are classified as closed.
 func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
+	// Collect each delivery's rows in the two parts, which the deliveries must cover exactly.
 	accepted := make([]rowRange, len(c.Deliveries))
 	rejected := make([]rowRange, len(c.Deliveries))
 	for i := range c.Deliveries {
@@ -126,6 +139,7 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 			}
 		}
 
+		// The rejected offsets must ascend, and must not be accepted too.
 		last := -1
 		for _, v := range d.Rejected {
 			if int(v.Offset) <= last || int(v.Offset) >= d.Unit.Count || d.Accepted.Has(int(v.Offset)) {
@@ -137,6 +151,8 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 
 		accepted[i] = rowRange{d.FirstRow, uint32(d.Accepted.Count())}
 		rejected[i] = rowRange{d.FirstVerdict, uint32(len(d.Rejected))}
+
+		// All known campaigns must be of one space, and must still have the gates that checked the delivery (I7).
 		campaign := s.campaigns[d.Unit.Campaign]
 		if campaign == nil {
 			continue
@@ -185,11 +201,11 @@ func (s *State) checkPart(field string, part *loop.Object, rows []rowRange) *Ref
 
 // Classify returns how the named sample would be classified if it were committed now (I5).
 func (s *State) Classify(campaign string, name loop.Name) Judgement {
-	k := s.component(campaign, name.Round, name.Domain, name.Component)
-	if k == nil {
+	comp := s.componentOf(campaign, name)
+	if comp == nil {
 		return JudgedClosed
 	}
-	return k.judge(name.Index, name.Attempt)
+	return comp.judge(name.Index, name.Attempt)
 }
 
 // ClassifyUnit counts how the samples of a unit would be classified if they were committed now. A unit without a fresh

@@ -5,8 +5,12 @@ import (
 	"slices"
 
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
+
+// Compaction merges small parts (files of rows in the lake) into one, and leaves out their void rows. The leader writes
+// the new part, and the command then replaces the inputs in the catalogue. catalogue.go defines the terms.
 
 // compact replaces several parts by one (C21). The inputs, and the changes that voided rows in them, are removed from
 // the catalogue: a view that has loaded them sees the replacement, and other views never see them.
@@ -29,6 +33,7 @@ func (s *State) compact(c *Compact) Event {
 	s.removeChanges(func(c *loop.Change) bool {
 		return replaced[c.Sequence] || (c.Void != nil && replaced[c.Void.Reference])
 	})
+
 	first := &inputs[0]
 	last := &inputs[len(inputs)-1]
 	event.Sequence = s.addChange(loop.Change{Replace: &loop.Replace{
@@ -46,8 +51,8 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 		return nil, event, refused(Invalid, "inputs", "there is no part")
 	}
 
-	var all []*loop.Change
-	rows := int64(0)
+	var siblings []*loop.Change // all parts of the first input's kind and space
+	liveRows := int64(0)
 	for i := range c.Inputs {
 		input := &c.Inputs[i]
 		field := element("inputs", i)
@@ -68,10 +73,10 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 
 		added := s.describePart(change)
 		if i == 0 {
-			all = s.partsOf(added.Part.Kind, added.Part.Space)
+			siblings = s.partsOf(added.Part.Kind, added.Part.Space)
 		}
 		inputs = append(inputs, added)
-		rows += added.Part.Object.Rows - int64(len(added.Part.Void))
+		liveRows += added.Part.Object.Rows - int64(len(added.Part.Void))
 	}
 
 	if len(inputs) == 1 && len(inputs[0].Part.Void) == 0 && !c.Forwards {
@@ -79,14 +84,14 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 	}
 
 	// The inputs must be adjacent among the parts of their kind and space, so that the rows keep their order.
-	start := slices.IndexFunc(all, func(a *loop.Change) bool { return a.Sequence == inputs[0].Reference })
-	if len(all)-start < len(inputs) || !slices.EqualFunc(inputs, all[start:start+len(inputs)],
-		func(a loop.Added, b *loop.Change) bool { return a.Reference == b.Sequence }) {
+	start := slices.IndexFunc(siblings, func(a *loop.Change) bool { return a.Sequence == inputs[0].Reference })
+	samePart := func(a loop.Added, b *loop.Change) bool { return a.Reference == b.Sequence }
+	if !slices.EqualFunc(inputs, lists.Head(siblings[start:], len(inputs)), samePart) {
 		return nil, event, refused(Invalid, "inputs",
 			"they are not parts of one kind and space that stand one after another")
 	}
-	if rows == 0 || (rows != c.Part.Rows && !fault.Planted("compact what has changed")) {
-		return nil, event, refused(Invalid, "part", "%d rows, but %d count in what it replaces", c.Part.Rows, rows)
+	if liveRows == 0 || (liveRows != c.Part.Rows && !fault.Planted("compact what has changed")) {
+		return nil, event, refused(Invalid, "part", "%d rows, but %d count in what it replaces", c.Part.Rows, liveRows)
 	}
 	return inputs, event, s.admitObject("part", &c.Part)
 }
@@ -165,6 +170,7 @@ type PartSummary struct {
 	Rows      int64
 	// Voids is the number of changes that voided rows of the part.
 	Voids int
+	// first is the sequence at which the part's earliest rows arrived.
 	first uint64
 }
 
@@ -174,42 +180,41 @@ func (s *State) PartLists() (all []PartList) {
 		kind  loop.PartKind
 		space string
 	}
-	positions := map[listKey]int{}
-	voids := map[uint64]int{}
+	positions := map[listKey]int{} // in all
+	voids := map[uint64]int{}      // by part reference
 	for chunk := range s.changes.slicesFrom(0) {
 		for i := range chunk {
-			part := partOf(&chunk[i])
-			if v := chunk[i].Void; v != nil {
-				voids[v.Reference]++
+			change := &chunk[i]
+			if change.Void != nil {
+				voids[change.Void.Reference]++
 			}
+			part := partOf(change)
 			if part == nil {
 				continue
 			}
 
-			position, ok := positions[listKey{part.Kind, part.Space}]
+			key := listKey{part.Kind, part.Space}
+			position, ok := positions[key]
 			if !ok {
 				position = len(all)
-				positions[listKey{part.Kind, part.Space}] = position
+				positions[key] = position
 				all = append(all, PartList{Kind: part.Kind, Space: part.Space})
 			}
 
-			summary := PartSummary{
-				Reference: chunk[i].Sequence,
-				Rows:      part.Object.Rows,
-				first:     firstSequence(&chunk[i]),
-			}
-			if void := s.void[chunk[i].Sequence]; void != nil {
-				summary.Rows -= int64(void.GetCardinality())
-			}
-			all[position].Parts = append(all[position].Parts, summary)
+			all[position].Parts = append(all[position].Parts, PartSummary{
+				Reference: change.Sequence,
+				Rows:      int64(s.liveRows(change)),
+				first:     firstSequence(change),
+			})
 		}
 	}
 
-	for i := range all {
-		for j := range all[i].Parts {
-			all[i].Parts[j].Voids = voids[all[i].Parts[j].Reference]
+	// A part's Void changes follow it in the catalogue, so their number is known only now.
+	for _, group := range all {
+		for i := range group.Parts {
+			group.Parts[i].Voids = voids[group.Parts[i].Reference]
 		}
-		slices.SortFunc(all[i].Parts, func(a, b PartSummary) int { return cmp.Compare(a.first, b.first) })
+		slices.SortFunc(group.Parts, func(a, b PartSummary) int { return cmp.Compare(a.first, b.first) })
 	}
 	return all
 }

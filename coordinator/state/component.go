@@ -7,8 +7,18 @@ import (
 	"hone/loop"
 )
 
-// component tracks the indices of one component of a round (C1).
+// component tracks the progress of one component of a round (C1). A component is to generate quota samples, which have
+// the indices 0 to quota-1. Only the indices below reserved may be leased to workers, and each of those is in exactly
+// one of three sets:
+//
+//	open      → committed   a sample passed the gates
+//	open      → open        a gate rejected the sample, and the index moves to its next attempt
+//	open      → abandoned   the last attempt was rejected, or the campaign gave up
+//	committed → open        the sample was revoked, and the index moves to its next attempt
+//
+// A sample's name includes its attempt, so a late delivery of an earlier attempt is recognised as stale.
 type component struct {
+	// generation is for copy-on-write: see [round.mutableComponent].
 	generation uint64
 	domain     loop.Domain
 	number     int
@@ -83,6 +93,8 @@ func (a attempts) cowCopy(generation uint64) attempts {
 	return clone
 }
 
+// abandonedGroup is the set of indices that were abandoned for one reason. gate is empty if no gate was the cause, and
+// for otherReasons.
 type abandonedGroup struct {
 	gate, reason string
 	indices      set
@@ -97,7 +109,7 @@ const (
 )
 
 func newComponent(generation uint64, c *loop.Component, reserve uint64) *component {
-	k := &component{
+	comp := &component{
 		generation: generation,
 		domain:     c.Domain,
 		number:     c.Number,
@@ -106,8 +118,8 @@ func newComponent(generation uint64, c *loop.Component, reserve uint64) *compone
 		abandoned:  set{generation: generation},
 		open:       set{generation: generation},
 	}
-	k.reserve(reserve)
-	return k
+	comp.reserve(reserve)
+	return comp
 }
 
 // cowCopy returns a copy-on-write copy for a new generation. k must not be modified afterwards.
@@ -281,7 +293,7 @@ func (k *component) cut(quota uint64) {
 // terminal reports whether every index of the quota is committed or abandoned.
 func (k *component) terminal() bool { return k.reserved == k.quota && k.open.count == 0 }
 
-// counts returns the component's terms of the sum in I3.
+// counts returns the component's index counts, which add up to its quota (I3).
 func (k *component) counts() Counts {
 	c := Counts{Quota: k.quota, Committed: k.committed.count, Abandoned: k.abandoned.count, Rejected: k.rejected}
 	c.Pending = c.Quota - c.Committed - c.Abandoned

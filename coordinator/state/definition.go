@@ -10,6 +10,9 @@ import (
 	"hone/loop"
 )
 
+// This file stores the definitions that campaigns refer to: spaces (the scenarios that can be generated), policies (how
+// rounds are decided), generators and object classes. Spaces and policies have immutable versions, numbered from 1.
+
 // putSpace stores the next version of a space, unless the content equals the latest version's. SQL schemas are named
 // after spaces and are case-insensitive, so two names may not differ only in case.
 func (s *State) putSpace(c *PutSpace) Event {
@@ -21,6 +24,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 		return *r
 	}
 
+	// Compare the content by its canonical encoding, without the version number.
 	space.Version = 0
 	content, err := encoding.Marshal(&space)
 	if err != nil {
@@ -38,8 +42,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 		for _, name := range lists.SortedKeys(s.spaces) {
 			if strings.EqualFold(name, space.Name) {
 				return *refused(Conflict, "name", "there is a space %q, and upper and lower case are not told apart",
-					name).
-					remedy(anotherName)
+					name).remedy(anotherName)
 			}
 		}
 	}
@@ -65,6 +68,8 @@ func (s *State) putSpace(c *PutSpace) Event {
 	return SpacePut{Name: space.Name, Version: space.Version, Created: true}
 }
 
+// putPolicy stores the next version of a policy, unless its content and canary share equal the latest version's. A
+// canary is a version that campaigns try on a share of their samples, alongside the version that they follow.
 func (s *State) putPolicy(c *PutPolicy) Event {
 	policy := c.Policy
 	if !loop.ValidName(policy.Name) {
@@ -219,6 +224,7 @@ func (s *State) Generators() []loop.Generator {
 	return all
 }
 
+// versionAt returns a version by its number, counted from 1; 0 selects the latest.
 func versionAt[T any](versions []T, version int) (T, bool) {
 	if version == 0 {
 		version = len(versions)
@@ -263,8 +269,8 @@ func (s *State) registerClasses(c *RegisterClasses) Event {
 	}
 
 	all, changed := loop.WithClasses(s.classes[c.Space], c.Classes)
-	if len(all) > loop.MaxObjectClasses ||
-		slices.ContainsFunc(all, func(k loop.ObjectClass) bool { return len(k.Keypoints) > loop.MaxKeypoints }) {
+	tooManyKeypoints := func(class loop.ObjectClass) bool { return len(class.Keypoints) > loop.MaxKeypoints }
+	if len(all) > loop.MaxObjectClasses || slices.ContainsFunc(all, tooManyKeypoints) {
 		return *refused(Conflict, "classes",
 			"space %q would have more than %d classes, or a class more than %d keypoints",
 			c.Space, loop.MaxObjectClasses, loop.MaxKeypoints)

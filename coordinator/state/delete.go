@@ -9,6 +9,15 @@ import (
 	"hone/loop"
 )
 
+// Deleting takes two steps (C35). The command Delete, in this file, removes the data from the state and from the nodes'
+// views at once, and leaves a permanent [Deletion] record. Garbage collection later removes the bytes from the lake,
+// and reports its progress with the command Purge (purge.go).
+//
+// The state knows rows only by position. So the proposer looks up in its view what a request matches, and lists the
+// positions in the command. [State.CheckDelete] rejects the command as stale if they have changed since the lookup.
+//
+// To erase a sample is to overwrite its bytes in its pack (a tar archive), even though dataset versions contain it.
+
 // DeletionKind says what a deletion removes.
 type DeletionKind string
 
@@ -166,6 +175,7 @@ func (v *DatasetVersion) Erased() (n uint64) {
 	return n
 }
 
+// delete applies a deletion, unless its request has been applied before.
 func (s *State) delete(c *Delete) Event {
 	if d, ok := s.DeletionByID(c.ID); ok {
 		return Deleted{Deletion: d, Duplicate: true}
@@ -177,7 +187,9 @@ func (s *State) delete(c *Delete) Event {
 	}
 
 	d.Spaces = s.affectedSpaces(c, &d)
-	if c.Kind == DeleteSamples { // the last step that can fail
+
+	// Erased samples are also revoked. That is the last step that can fail.
+	if c.Kind == DeleteSamples {
 		withdraw := Revoke{Samples: c.Withdraw.Samples, Imported: c.Withdraw.Imported, Revise: true}
 		if r, refused := s.revoke(&withdraw).(Refused); refused {
 			return r
@@ -201,10 +213,11 @@ func (s *State) delete(c *Delete) Event {
 		s.erase(c, &d)
 	case DeleteSeal:
 		s.unseal(d.Models[0])
-	case DeleteRows:
+	case DeleteRows: // voidRows and eraseExamples have done everything
 	}
 
-	// Equal bytes that are put from now on get other keys, which this deletion does not affect.
+	// An object's key includes the epoch. So equal bytes that are put from now on get another key, which this deletion
+	// does not affect.
 	s.epoch++
 	d.Sequence = s.addChange(loop.Change{Deleted: &change})
 	s.retention.record(d)
@@ -226,9 +239,10 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 		Bytes:   c.Bytes,
 	}
 
-	switch r := checkAuthorAndReason(c.Author, c.Reason); {
-	case r != nil:
+	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return d, r
+	}
+	switch {
 	case c.ID == "" || len(c.ID) > maxVersionLength:
 		return d, refuseLength("id", c.ID, maxVersionLength)
 	case strings.TrimSpace(c.Reason) == "":
@@ -236,6 +250,7 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 			remedy("say why, without naming a person: the reason is kept")
 	}
 
+	// Any kind of deletion may list examples and rows. Each check also fills in its part of the record.
 	if r := s.checkExamples(c.Examples, &d); r != nil {
 		return d, r
 	}
@@ -253,6 +268,8 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 			return d, r
 		}
 		d.External = s.version >= ErasingEverywhere // earlier logs must replay as they were applied
+
+		// The command must list the row of every committed sample.
 		if campaign, _ := s.Campaign(c.Name); samples != campaign.Total.Committed {
 			r = refused(Stale, "rows", "%d rows, but campaign %q has %d samples",
 				samples, c.Name, campaign.Total.Committed)
@@ -286,28 +303,29 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 		ModelName
 		scores bool
 	}
-	counts := map[counter]uint64{}
-	seen := map[uint64]*set{}
+	counts := map[counter]uint64{} // the outcomes or scores that each model version loses
+	seen := map[uint64]*set{}      // the rows listed so far, by part reference
 	for i := range all {
-		x := &all[i]
+		deleted := &all[i]
 		field := element("rows", i)
-		change, ok := s.findChange(x.Reference)
+		change, ok := s.findChange(deleted.Reference)
 		if !ok || partOf(change) == nil {
-			return 0, refused(Stale, field, "change %d is not a part of the catalogue", x.Reference)
+			return 0, refused(Stale, field, "change %d is not a part of the catalogue", deleted.Reference)
 		}
-		if seen[x.Reference] == nil {
-			seen[x.Reference] = new(set)
+		if seen[deleted.Reference] == nil {
+			seen[deleted.Reference] = new(set)
 		}
 
+		// The rows must exist, be listed only once, and still count.
 		part := partOf(change)
-		n := x.Rows.Count()
-		if n == 0 || x.Rows.set.end() > uint64(part.Object.Rows) ||
-			seen[x.Reference].intersectionCount(&x.Rows.set) > 0 {
+		n := deleted.Rows.Count()
+		if n == 0 || deleted.Rows.set.end() > uint64(part.Object.Rows) ||
+			seen[deleted.Reference].intersectionCount(&deleted.Rows.set) > 0 {
 			return 0, refused(Invalid, field, "the rows are missing, repeated, or not in the part")
 		}
 
-		seen[x.Reference].merge(&x.Rows.set)
-		if void := s.void[x.Reference]; void != nil && void.Intersects(x.Rows.set.bitmap()) {
+		seen[deleted.Reference].merge(&deleted.Rows.set)
+		if void := s.void[deleted.Reference]; void != nil && void.Intersects(deleted.Rows.set.bitmap()) {
 			return 0, refused(Stale, field, "some of the rows are void by now")
 		}
 
@@ -317,15 +335,16 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 		case loop.ObservationParts:
 			d.Rows += n
 		case loop.OutcomeParts, loop.ScoreParts:
-			key := counter{x.Model, part.Kind == loop.ScoreParts}
-			v, _ := s.Model(x.Model.Line, x.Model.Version)
+			key := counter{deleted.Model, part.Kind == loop.ScoreParts}
+			model, _ := s.Model(deleted.Model.Line, deleted.Model.Version)
+			posted := *model.count(key.scores)
 			counts[key] += n
-			if counts[key] > *v.count(key.scores) {
-				return 0, refused(Invalid, field, "%s has only %d %s", x.Model, *v.count(key.scores), part.Kind)
+			if counts[key] > posted {
+				return 0, refused(Invalid, field, "%s has only %d %s", deleted.Model, posted, part.Kind)
 			}
 			d.Rows += n
-			if !slices.Contains(d.Models, x.Model) {
-				d.Models = append(d.Models, x.Model)
+			if !slices.Contains(d.Models, deleted.Model) {
+				d.Models = append(d.Models, deleted.Model)
 			}
 		default: // verdicts
 		}
@@ -357,6 +376,7 @@ func (s *State) evidenceOf(models []ModelName) (keys []string) {
 	return slices.Compact(keys)
 }
 
+// countsAny reports whether evidence that counted some model versions includes one of models.
 func countsAny(counted []loop.EvidenceModel, models []ModelName) bool {
 	return slices.ContainsFunc(counted, func(m loop.EvidenceModel) bool {
 		return slices.Contains(models, ModelName{m.ModelLine, m.Version})
@@ -367,15 +387,15 @@ func countsAny(counted []loop.EvidenceModel, models []ModelName) bool {
 func (s *State) voidRows(all []DeletedRows) {
 	byPart := map[uint64]*set{}
 	for i := range all {
-		x := &all[i]
-		change, _ := s.findChange(x.Reference)
+		deleted := &all[i]
+		change, _ := s.findChange(deleted.Reference)
 		if kind := partOf(change).Kind; kind == loop.OutcomeParts || kind == loop.ScoreParts {
-			s.countRows(x.Model, partOf(change).Space, kind == loop.ScoreParts, -int64(x.Rows.Count()))
+			s.countRows(deleted.Model, partOf(change).Space, kind == loop.ScoreParts, -int64(deleted.Rows.Count()))
 		}
-		if byPart[x.Reference] == nil {
-			byPart[x.Reference] = new(set)
+		if byPart[deleted.Reference] == nil {
+			byPart[deleted.Reference] = new(set)
 		}
-		byPart[x.Reference].merge(&x.Rows.set)
+		byPart[deleted.Reference].merge(&deleted.Rows.set)
 	}
 
 	// A part that loses all its live rows is dropped. In the others, the rows become void.
@@ -394,6 +414,7 @@ func (s *State) voidRows(all []DeletedRows) {
 // tarBlock is the alignment of samples in a pack.
 const tarBlock = 512
 
+// checkErase validates the erasure of samples, and lists in d the dataset versions that lose some.
 func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 	if c.Published != s.PublishedVersions() {
 		return refused(Stale, "published", "a dataset version was published meanwhile")
@@ -401,14 +422,14 @@ func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 
 	for i, x := range c.Erased {
 		v, ok := s.Dataset(x.Dataset.Name, x.Dataset.Version)
-		if !ok || slices.ContainsFunc(v.Erasures, func(e Erasure) bool {
-			return e.Rows.set.intersectionCount(&x.Rows.set) > 0
-		}) {
+		overlaps := func(e Erasure) bool { return e.Rows.set.intersectionCount(&x.Rows.set) > 0 }
+		if !ok || slices.ContainsFunc(v.Erasures, overlaps) {
 			return refused(Stale, "erased", "%s was deleted or erased meanwhile", x.Dataset)
 		}
 
-		if v.Version != x.Dataset.Version || x.Rows.Count() == 0 || x.Rows.set.end() > v.Samples ||
-			(i > 0 && compareDatasets(c.Erased[i-1].Dataset, x.Dataset) >= 0) {
+		hasRows := x.Rows.Count() > 0 && x.Rows.set.end() <= v.Samples
+		inOrder := i == 0 || compareDatasets(c.Erased[i-1].Dataset, x.Dataset) < 0
+		if v.Version != x.Dataset.Version || !hasRows || !inOrder {
 			return refused(Invalid, "erased", "%s is out of order, or has no such rows", x.Dataset)
 		}
 		d.Datasets = append(d.Datasets, x.Dataset)
@@ -434,7 +455,8 @@ func (s *State) checkAddresses(all []loop.Address, limit int64) *Refused {
 			return r
 		}
 		// Garbage collection would fail on such an address for ever.
-		if a.Offset < 0 || a.Length <= 0 || a.Length > limit || (a.Offset|a.Length)%tarBlock != 0 {
+		aligned := a.Offset%tarBlock == 0 && a.Length%tarBlock == 0
+		if a.Offset < 0 || a.Length <= 0 || a.Length > limit || !aligned {
 			return refused(Invalid, "addresses", "bytes %d+%d of %s are not a sample", a.Offset, a.Length, a.Key)
 		}
 	}
@@ -444,22 +466,20 @@ func (s *State) checkAddresses(all []loop.Address, limit int64) *Refused {
 // erase records erased samples in their versions, and schedules their packs, or those of assets, for rewriting.
 func (s *State) erase(c *Delete, d *Deletion) {
 	for _, x := range c.Erased {
-		versions := slices.Clone(s.datasets[x.Dataset.Name]) // copy-on-write, as in addAdvisories
-		i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == x.Dataset.Version })
-		clone := *versions[i]
-		clone.Erasures = append(slices.Clip(clone.Erasures), Erasure{d.Number, c.Reason, x.Rows})
-		s.datasets[x.Dataset.Name] = versions
-		versions[i] = &clone
+		v := s.mutableDataset(x.Dataset)
+		v.Erasures = append(slices.Clip(v.Erasures), Erasure{d.Number, c.Reason, x.Rows})
 	}
 
+	// Skip the current attempt of the units in flight, so that a late delivery cannot bring an erased sample back.
 	for _, x := range c.Unjudged {
 		u := x.Unit
-		k := s.mutableComponent(u.Campaign, u.Round, u.Domain, u.Component)
+		comp := s.mutableComponent(u.Campaign, u.Round, u.Domain, u.Component)
 		for i := range u.Count {
-			k.skip(u.Name(i).Index, u.Attempt)
+			comp.skip(u.Name(i).Index, u.Attempt)
 		}
 	}
 
+	// Queue the bytes for overwriting, under the current key of their pack.
 	for _, a := range c.Addresses {
 		a.Key = s.Forwarded(a.Key)
 		if s.version >= UnfinishedDeletions && !slices.Contains(d.Packs, a.Key) {
@@ -482,8 +502,8 @@ func (s *State) erase(c *Delete, d *Deletion) {
 // erasedReason replaces the reasons of gates in the state of a campaign that has lost verdicts.
 const erasedReason = "the reason was erased; the table verdicts has those of the remaining samples"
 
-// eraseReasons removes all reasons that gates gave from an owned campaign. The state does not know which samples they
-// quote.
+// eraseReasons removes all reasons that gates gave, because the state does not know which samples they quote. c must
+// come from mutableCampaign.
 func (c *campaign) eraseReasons() {
 	if c.streak.Rejected > 0 {
 		c.streak.Reason = erasedReason
@@ -492,21 +512,23 @@ func (c *campaign) eraseReasons() {
 		c.steered.Reason = "its gates rejected every sample: " + erasedReason
 	}
 
+	// Regroup the abandoned indices, since groups that differed only in their reason now coincide.
 	for n := range c.rounds {
 		for i := range c.rounds[n].components {
-			k := c.mutableRound(n + 1).mutableComponent(i)
-			reasons := k.reasons
-			k.reasons = nil
-			for _, x := range reasons {
-				if x.gate != "" {
-					x.reason = erasedReason
+			comp := c.mutableRound(n + 1).mutableComponent(i)
+			reasons := comp.reasons
+			comp.reasons = nil
+			for _, group := range reasons {
+				if group.gate != "" {
+					group.reason = erasedReason
 				}
-				k.abandonedFor(x.gate, x.reason).merge(&x.indices)
+				comp.abandonedFor(group.gate, group.reason).merge(&group.indices)
 			}
 		}
 	}
 }
 
+// checkUnseal rejects the reopening of a model version that is not sealed, or from which a round was decided.
 func (s *State) checkUnseal(name string, d *Deletion) *Refused {
 	line, version, _ := strings.Cut(name, "@")
 	switch v, ok := s.Model(line, version); {

@@ -10,6 +10,10 @@ import (
 	"hone/loop"
 )
 
+// This file has the parts of the command Delete (delete.go) that remove dataset versions and campaigns. Nothing that is
+// still in use may be removed: a version is in use if an unfinished campaign or a mixture depends on it.
+
+// checkDeleteDataset validates the deletion of one or all versions of a dataset, and lists them in d.
 func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
 	var targets []*DatasetVersion
 	for _, v := range s.datasets[c.Name] {
@@ -55,11 +59,10 @@ func (c *campaign) finished() bool {
 	if current == Running || current == Paused || c.deduplication.Due() {
 		return false
 	}
-	return !slices.ContainsFunc(c.rounds, func(r *round) bool {
-		return slices.ContainsFunc(r.components, func(k *component) bool { return !k.terminal() })
-	})
+	return !c.anyComponent(func(k *component) bool { return !k.terminal() })
 }
 
+// checkDeleteCampaign validates the deletion of a campaign, and lists the versions of its datasets in d.
 func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 	c := s.campaigns[name]
 	switch {
@@ -73,14 +76,17 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 			remedy("close it first: hone campaign close " + name)
 	}
 
+	// The campaign's own datasets go with it. Subsets of its samples under other names must be deleted first.
 	var campaignVersions []*DatasetVersion
 	var subsets []string
 	for _, set := range s.Datasets() {
-		switch versions := s.datasets[set]; {
-		case versions[0].Campaign != name:
-		case slices.Contains(campaignSets(name), set):
+		versions := s.datasets[set]
+		if versions[0].Campaign != name {
+			continue
+		}
+		if slices.Contains(campaignSets(name), set) {
 			campaignVersions = append(campaignVersions, versions...)
-		default:
+		} else {
 			subsets = append(subsets, set)
 		}
 	}
@@ -96,6 +102,7 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 // checkUnused lists the versions in d, and rejects their deletion if one is in use. Uses by the campaign named except
 // do not count.
 func (s *State) checkUnused(versions []*DatasetVersion, except string, d *Deletion) *Refused {
+	// Go from the newest version to the oldest, so that the message names each user once, with its newest version.
 	var uses []string
 	listed := map[string]bool{}
 	for _, v := range slices.Backward(versions) {
@@ -129,9 +136,10 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 			addUse("it publishes the dataset")
 		}
 
+		namesVersion := func(r loop.Reference) bool { return r.Dataset == v.Name && r.Version == v.Version }
 		for _, gate := range lists.SortedKeys(c.spec.GateSetups) {
-			if slices.ContainsFunc(slices.Collect(maps.Values(c.spec.GateSetups[gate].References)),
-				func(r loop.Reference) bool { return r.Dataset == v.Name && r.Version == v.Version }) {
+			references := slices.Collect(maps.Values(c.spec.GateSetups[gate].References))
+			if slices.ContainsFunc(references, namesVersion) {
 				addUse("a reference of its gate " + gate)
 			}
 		}
@@ -143,11 +151,10 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 		}
 	}
 
+	takesFromVersion := func(m Mixed) bool { return m.Dataset == v.Name && m.Version == v.Version }
 	for _, name := range s.Datasets() {
 		for _, mixture := range s.datasets[name] {
-			if slices.ContainsFunc(mixture.Sources, func(m Mixed) bool {
-				return m.Dataset == v.Name && m.Version == v.Version
-			}) {
+			if slices.ContainsFunc(mixture.Sources, takesFromVersion) {
 				users = append(users, fmt.Sprintf("the mixture %s@%d", name, mixture.Version))
 			}
 		}
@@ -155,14 +162,17 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 	return users
 }
 
+// removeVersions removes dataset versions, and releases their objects for garbage collection.
 func (s *State) removeVersions(names []DatasetName) {
 	for _, name := range names {
 		versions := s.datasets[name.Name]
-		i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == name.Version })
-		for _, key := range append([]string{versions[i].Manifest.Key, versions[i].Addresses.Key},
-			versions[i].Packs...) {
+		i := s.datasetPosition(name)
+		s.unreference(versions[i].Manifest.Key)
+		s.unreference(versions[i].Addresses.Key)
+		for _, key := range versions[i].Packs {
 			s.unreference(key)
 		}
+
 		s.datasets[name.Name] = slices.Delete(slices.Clone(versions), i, i+1)
 		if len(versions) == 1 {
 			delete(s.datasets, name.Name)

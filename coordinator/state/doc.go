@@ -38,7 +38,8 @@
 // order, each sees the effects of the earlier ones, and rejecting one does not affect the others (C10). A duplicate,
 // stale or closed delivery or post is a normal result, not a Refused.
 //
-// A command does all its checks before its first write, so [State.Check] can predict a refusal without a log entry.
+// A command does all its checks before its first write, so [State.Check] can predict a rejection without a log entry.
+// The functions named check… and admit… return a *Refused in place of an error, and nil if the command may proceed.
 //
 // Decoding a log entry or snapshot of an unknown encoding version returns a [*VersionError], and the node must stop
 // (C25). A broken invariant panics, so that the node stops rather than diverge.
@@ -50,7 +51,7 @@
 // returns may be encoded while Apply continues. Neither has to copy large structures: index sets are copy-on-write per
 // leaf, and the catalogue and the idempotency keys are append-only lists.
 //
-// Copy-on-write works by generation. Each snapshot starts a new generation, and a value is "owned", and may be modified
+// Copy-on-write works by generation. Each snapshot starts a new generation, and a value is mutable, and may be modified
 // in place, only if it belongs to the current one. The methods named mutable… copy a value first if necessary.
 //
 // # Invariants and rules enforced here

@@ -7,6 +7,10 @@ import (
 	"hone/loop"
 )
 
+// A campaign can reject samples that duplicate earlier ones (C28). The check runs after the commit: the leader compares
+// the fingerprints of the samples that were committed since its last pass, and proposes the result. A duplicate is
+// then rejected as if by a gate, and its index is generated again. Progress is measured in catalogue sequences.
+
 // Deduplicate records the result of a pass over a campaign's unchecked samples (C28): it rejects the duplicates, and
 // marks the others as checked. A long result is split over several commands. Repeating a command is stale. Result:
 // Deduplicated.
@@ -61,34 +65,37 @@ func (s *State) Deduplication(campaign string) Deduplication {
 // verdicts do.
 const duplicateReason = "a duplicate of another sample"
 
-func (s *State) deduplicate(d *Deduplicate) Event {
-	rows, r := s.checkDeduplicate(d)
+// deduplicate rejects the duplicates that a pass has found, and records how far the pass has come.
+func (s *State) deduplicate(pass *Deduplicate) Event {
+	rows, r := s.checkDeduplicate(pass)
 	if r != nil {
 		return *r
 	}
 
-	c := s.mutableCampaign(d.Campaign)
+	c := s.mutableCampaign(pass.Campaign)
 	var event Deduplicated
-	if d.Halt != "" && c.steered.To != Closed && !c.steered.Halt {
-		s.halt(c, d.Halt)
+	if pass.Halt != "" && c.steered.To != Closed && !c.steered.Halt {
+		s.halt(c, pass.Halt)
 		event.Halted = true
 	}
 
-	for _, x := range d.Samples {
-		k := s.mutableComponent(d.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component)
-		name := x.Name
-		k.uncommit(name.Index)
+	// Take back the commit of each duplicate, and reject it.
+	for _, sample := range pass.Samples {
+		name := sample.Name
+		comp := s.mutableComponent(pass.Campaign, name.Round, name.Domain, name.Component)
+		comp.uncommit(name.Index)
 
 		switch {
 		case c.steered.To == Closed: // nothing is generated again (C13)
-			k.rejectLast(name.Index, name.Attempt, loop.DuplicatesGate, duplicateReason)
-		case c.steered.Halt:
-			k.rejectRefunding(name.Index, name.Attempt, name.Attempt+1)
+			comp.rejectLast(name.Index, name.Attempt, loop.DuplicatesGate, duplicateReason)
+		case c.steered.Halt: // no attempt so far counts towards the limit (C4)
+			comp.rejectRefunding(name.Index, name.Attempt, name.Attempt+1)
 		default:
-			k.reject(name.Index, name.Attempt, c.spec.MaxAttempts, loop.DuplicatesGate, duplicateReason)
+			comp.reject(name.Index, name.Attempt, c.spec.MaxAttempts, loop.DuplicatesGate, duplicateReason)
 		}
 	}
 
+	// Void the duplicates' rows, with one change per part, and add their verdicts.
 	for _, reference := range lists.SortedKeys(rows) {
 		c.lastRevoke = s.addChange(loop.Change{Void: &loop.Void{
 			Reference: reference,
@@ -96,14 +103,14 @@ func (s *State) deduplicate(d *Deduplicate) Event {
 		}})
 	}
 
-	if d.Verdicts != nil {
-		s.addChange(loop.Change{Part: newPart(loop.VerdictParts, c.spec.Space, *d.Verdicts, nil)})
+	if pass.Verdicts != nil {
+		s.addChange(loop.Change{Part: newPart(loop.VerdictParts, c.spec.Space, *pass.Verdicts, nil)})
 	}
 
-	if d.More {
-		c.deduplication.Partial = d.Through
+	if pass.More {
+		c.deduplication.Partial = pass.Through
 	} else {
-		c.deduplication.Checked = d.Through
+		c.deduplication.Checked = pass.Through
 		c.deduplication.Partial = 0
 	}
 	event.LastRevoke = c.lastRevoke
@@ -111,38 +118,38 @@ func (s *State) deduplicate(d *Deduplicate) Event {
 }
 
 // checkDeduplicate returns the duplicates' rows by reference.
-func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *Refused) {
-	c := s.campaigns[d.Campaign]
+func (s *State) checkDeduplicate(pass *Deduplicate) (map[uint64]map[uint32]bool, *Refused) {
+	c := s.campaigns[pass.Campaign]
 	if c == nil {
-		return nil, notFound("campaign", d.Campaign)
+		return nil, notFound("campaign", pass.Campaign)
 	}
 
 	switch current := c.deduplication; {
-	case d.After != current.Checked || (current.Partial != 0 && d.Through != current.Partial):
+	case pass.After != current.Checked || (current.Partial != 0 && pass.Through != current.Partial):
 		return nil, refused(Stale, "after", "another pass has been recorded since")
-	case d.LastRevoke != c.lastRevoke:
-		return nil, refused(Stale, "last_revoke", "samples of campaign %q have been revoked since", d.Campaign)
-	case d.Through <= d.After || d.Through > current.Committed:
+	case pass.LastRevoke != c.lastRevoke:
+		return nil, refused(Stale, "last_revoke", "samples of campaign %q have been revoked since", pass.Campaign)
+	case pass.Through <= pass.After || pass.Through > current.Committed:
 		return nil, refused(Invalid, "through", "%d is outside the unchecked sequences, %d to %d",
-			d.Through, current.Checked+1, current.Committed)
+			pass.Through, current.Checked+1, current.Committed)
 	}
 
-	if r := checkAuthorAndReason("", d.Halt); r != nil {
+	if r := checkAuthorAndReason("", pass.Halt); r != nil {
 		return nil, r
 	}
-	i := slices.IndexFunc(d.Samples, func(x RevokedSample) bool { return x.Campaign != d.Campaign })
+	i := slices.IndexFunc(pass.Samples, func(x RevokedSample) bool { return x.Campaign != pass.Campaign })
 	if i >= 0 {
 		return nil, refused(Invalid, element("samples", i), "it is of another campaign")
 	}
 
-	revocable, rows, r := s.checkRevoke(&Revoke{Samples: d.Samples})
+	revocable, rows, r := s.checkRevoke(&Revoke{Samples: pass.Samples})
 	if r != nil {
 		return nil, r
 	}
-	if len(revocable) != len(d.Samples) {
+	if len(revocable) != len(pass.Samples) {
 		return nil, refused(Stale, "samples", "a sample is not committed, or is listed twice")
 	}
-	return rows, s.checkPart("verdicts", d.Verdicts, []rowRange{{0, uint32(len(d.Samples))}})
+	return rows, s.checkPart("verdicts", pass.Verdicts, []rowRange{{0, uint32(len(pass.Samples))}})
 }
 
 // checkDeduplicated rejects a version of a campaign's own datasets while the campaign has unchecked samples (C28). A

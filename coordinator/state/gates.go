@@ -7,42 +7,46 @@ import (
 	"hone/loop"
 )
 
-// maxGates bounds the gates of a campaign.
+// maxGates bounds the gates of a campaign: the quality checks that each of its samples must pass.
 const maxGates = 64
 
 // changeGates replaces a campaign's gates. The proposer has checked that the gates exist.
-func (s *State) changeGates(g *ChangeGates) Event {
-	c, r := s.amendable(g.Campaign, g.Author, g.Reason)
+func (s *State) changeGates(cmd *ChangeGates) Event {
+	c, r := s.amendable(cmd.Campaign, cmd.Author, cmd.Reason)
 	if r != nil {
 		return *r
 	}
-	if r := checkGates(g.Gates); r != nil {
+	if r := checkGates(cmd.Gates); r != nil {
 		return *r
 	}
-	if err := (&loop.Gating{Setups: g.Setups, FalseRejections: g.FalseRejections}).Validate(g.Gates); err != nil {
+
+	gating := loop.Gating{Setups: cmd.Setups, FalseRejections: cmd.FalseRejections}
+	if err := gating.Validate(cmd.Gates); err != nil {
 		return *refused(Invalid, "gates", "%v", err)
 	}
-	if !c.spec.CanTilt(g.Gates) {
-		return *refused(Invalid, "gates", "campaign %q is tilted by %s", g.Campaign, c.spec.TiltBy).
+	if !c.spec.CanTilt(cmd.Gates) {
+		return *refused(Invalid, "gates", "campaign %q is tilted by %s", cmd.Campaign, c.spec.TiltBy).
 			remedy("keep that gate in the list")
 	}
 
-	if slices.Equal(g.Gates, c.spec.Gates) && g.Setups.Equal(c.spec.GateSetups) &&
-		(g.FalseRejections == 0 || g.FalseRejections == c.spec.FalseRejections) {
-		return GatesChanged{Name: g.Campaign, Version: c.version(), Duplicate: true}
+	sameGates := slices.Equal(cmd.Gates, c.spec.Gates) && cmd.Setups.Equal(c.spec.GateSetups)
+	sameBudget := cmd.FalseRejections == 0 || cmd.FalseRejections == c.spec.FalseRejections
+	if sameGates && sameBudget {
+		return GatesChanged{Name: cmd.Campaign, Version: c.version(), Duplicate: true}
 	}
-	c, r = s.amend(c, g.Version, Amendment{
-		Author:          g.Author,
-		Reason:          g.Reason,
-		Gates:           g.Gates,
+
+	c, r = s.amend(c, cmd.Version, Amendment{
+		Author:          cmd.Author,
+		Reason:          cmd.Reason,
+		Gates:           cmd.Gates,
 		Gated:           true,
-		Setups:          g.Setups,
-		FalseRejections: g.FalseRejections,
+		Setups:          cmd.Setups,
+		FalseRejections: cmd.FalseRejections,
 	})
 	if r != nil {
 		return *r
 	}
-	return GatesChanged{Name: g.Campaign, Version: c.version()}
+	return GatesChanged{Name: cmd.Campaign, Version: c.version()}
 }
 
 // Gates returns the gates that a campaign's samples must pass, and how often they were changed. The slice is shared and
@@ -58,17 +62,19 @@ func (s *State) Gates(campaign string) (gates []string, changes int) {
 // Gating returns the current parameters, references, budget and reviewed scores of a campaign's gates, or nil if it has
 // none. The caller owns the struct, but not its map and slice.
 func (s *State) Gating(campaign string) *loop.Gating {
-	if c := s.campaigns[campaign]; c != nil {
-		gating := c.spec.Gating()
-		if len(c.review.calibration) > 0 {
-			gating = cmp.Or(gating, &loop.Gating{})
-			gating.Reviewed = c.review.calibration
-			gating.Campaign = campaign
-			gating.Digests = c.review.digests
-		}
-		return gating
+	c := s.campaigns[campaign]
+	if c == nil {
+		return nil
 	}
-	return nil
+
+	gating := c.spec.Gating()
+	if len(c.review.calibration) > 0 {
+		gating = cmp.Or(gating, &loop.Gating{})
+		gating.Reviewed = c.review.calibration
+		gating.Campaign = campaign
+		gating.Digests = c.review.digests
+	}
+	return gating
 }
 
 // GateSetups returns the setups that a campaign's gates have had, from the first to the current.
@@ -97,9 +103,8 @@ func (s *State) AnyAccepted(campaign string) bool {
 // its last attempt.
 func (s *State) AnyJudged(campaign string) bool {
 	c := s.campaigns[campaign]
-	return c != nil && (c.accepted() || slices.ContainsFunc(c.rounds, func(r *round) bool {
-		return slices.ContainsFunc(r.components, func(k *component) bool { return k.abandoned.count > 0 })
-	}))
+	hasAbandoned := func(k *component) bool { return k.abandoned.count > 0 }
+	return c != nil && (c.accepted() || c.anyComponent(hasAbandoned))
 }
 
 func checkGates(gates []string) *Refused {

@@ -7,6 +7,10 @@ import (
 	"hone/loop"
 )
 
+// To halt a campaign is to pause it automatically, because its gates reject everything. The cause is then usually a
+// broken generator or gate, and not the samples. Each index has a limited number of attempts, so a halt also refunds
+// the attempts that were used: they no longer count towards the limit, and the campaign can finish after a fix (C4).
+
 // haltAfterRejections is the number of rejections after which a campaign without any accepted sample is halted, to
 // avoid wasting more work.
 const haltAfterRejections = 64
@@ -62,30 +66,34 @@ func rejecterName(name string) string {
 
 // reject records the rejection of a fresh sample (C4). The rejection does not use up an attempt if the worker is
 // suspect, or if the campaign is halted: the sample was already in flight when the halt began.
-func (s *State) reject(k *component, d *Delivered, r *Rejected) {
-	// owned, because k is.
+func (s *State) reject(comp *component, d *Delivered, r *Rejected) {
+	// The campaign may be modified in place: mutableComponent has made it mutable along with comp.
 	c := s.campaigns[d.Unit.Campaign]
 	name := d.Unit.Name(int(r.Offset))
 	if (c.steered.Halt || d.Doubted) && name.Attempt < loop.MaxAttempt {
-		refunded := k.refunded.get(name.Index) + 1
+		refunded := comp.refunded.get(name.Index) + 1
 		if c.steered.Halt {
 			refunded = name.Attempt + 1 // refund all earlier attempts too
 		}
-		k.rejectRefunding(name.Index, name.Attempt, refunded)
+		comp.rejectRefunding(name.Index, name.Attempt, refunded)
 		return
 	}
 
 	if s.version >= Halting {
 		c.streak.record(name, r)
 	}
-	k.reject(name.Index, name.Attempt, c.spec.MaxAttempts, r.Gate, r.Reason)
+	comp.reject(name.Index, name.Attempt, c.spec.MaxAttempts, r.Gate, r.Reason)
 }
 
 // NeedsReasons reports whether the state may keep the reasons of a unit's rejections: to explain an index that has used
 // its last attempt, or a halt before any sample is accepted. hasAccepted is set if the unit has accepted samples too.
 func (s *State) NeedsReasons(u loop.Unit, hasAccepted bool) bool {
 	c := s.campaigns[u.Campaign]
-	return c != nil && (u.Attempt+1 >= c.spec.MaxAttempts || (!hasAccepted && !c.accepted()))
+	if c == nil {
+		return false
+	}
+	lastAttempt := u.Attempt+1 >= c.spec.MaxAttempts
+	return lastAttempt || (!hasAccepted && !c.accepted())
 }
 
 // haltFailingCampaigns is a circuit breaker. It pauses each campaign of a commit whose gates have rejected all of the
@@ -120,8 +128,8 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 		}
 
 		for n, r := range c.rounds {
-			for i, k := range r.components {
-				if k.rejected > 0 && affected(n+1, k) {
+			for i, comp := range r.components {
+				if comp.rejected > 0 && affected(n+1, comp) {
 					c.mutableRound(n + 1).mutableComponent(i).refundAttempts(c.spec.MaxAttempts)
 				}
 			}
@@ -135,7 +143,7 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 	return halted
 }
 
-// halt pauses a campaign because of its gates' rejections; c must be owned.
+// halt pauses a campaign because of its gates' rejections; c must come from mutableCampaign.
 func (s *State) halt(c *campaign, reason string) {
 	c.steered = Steered{
 		To:      Paused,
@@ -149,26 +157,26 @@ func (s *State) halt(c *campaign, reason string) {
 
 // accepted reports whether a sample of the campaign has ever passed its gates.
 func (c *campaign) accepted() bool {
-	return c.lastRevoke > 0 || slices.ContainsFunc(c.rounds, func(r *round) bool {
-		return slices.ContainsFunc(r.components, func(k *component) bool { return k.committed.count > 0 })
-	})
+	return c.lastRevoke > 0 || c.anyComponent(func(k *component) bool { return k.committed.count > 0 })
 }
 
 // emptyVersionReason explains why a dataset version of the latest round would be empty, and returns a filter for that
 // version's components. reason is empty if the version has samples or is still being generated.
-func (c *campaign) emptyVersionReason(verb string) (reason string, affected func(round int, k *component) bool) {
+func (c *campaign) emptyVersionReason(verb string) (reason string, affected func(round int, comp *component) bool) {
 	if c.lastRevoke > 0 { // an abandoned index may then have been at any attempt
 		return "", nil
 	}
 
-	var empty [3]bool
+	var empty [3]bool // by domain
 	for _, domain := range [...]loop.Domain{loop.Evaluation, loop.Train} {
 		if domainReason := c.emptyDomainReason(domain, verb); domainReason != "" {
 			empty[domain] = true
 			reason = fmt.Sprintf("no %s sample of round %d has passed: %s", domain, len(c.rounds), domainReason)
 		}
 	}
-	return reason, func(round int, k *component) bool { return empty[k.domain] && c.inLatestVersion(round, k.domain) }
+	return reason, func(round int, comp *component) bool {
+		return empty[comp.domain] && c.inLatestVersion(round, comp.domain)
+	}
 }
 
 // inLatestVersion reports whether a round's samples belong to the latest round's dataset version. A training version
@@ -185,19 +193,19 @@ func (c *campaign) inLatestVersion(round int, domain loop.Domain) bool {
 func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (reason string) {
 	largest := uint64(0)
 	for n, r := range c.rounds {
-		for _, k := range r.components {
-			if k.domain != domain || !c.inLatestVersion(n+1, domain) {
+		for _, comp := range r.components {
+			if comp.domain != domain || !c.inLatestVersion(n+1, domain) {
 				continue
 			}
-			if k.committed.count > 0 || !k.terminal() {
+			if comp.committed.count > 0 || !comp.terminal() {
 				return ""
 			}
 
-			for _, a := range k.reasons {
-				if a.indices.count > largest && a.gate != "" {
-					largest = a.indices.count
+			for _, group := range comp.reasons {
+				if group.indices.count > largest && group.gate != "" {
+					largest = group.indices.count
 					reason = fmt.Sprintf("%s %s %d, at every attempt: %s",
-						rejecterName(a.gate), verb, a.indices.count, a.reason)
+						rejecterName(group.gate), verb, group.indices.count, group.reason)
 				}
 			}
 		}
@@ -209,12 +217,14 @@ func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (reason st
 // refundAttempts reopens the indices that gates abandoned, and stops all attempts so far from counting towards the
 // limit. No sample of the component may ever have been committed.
 func (k *component) refundAttempts(maxAttempts int) {
-	k.reasons = slices.DeleteFunc(k.reasons, func(a abandonedGroup) bool {
-		if a.gate == "" && a.reason != otherReasons {
+	// Reopen and drop the groups that gates caused. otherReasons has no gate, but collects the overflow of their
+	// reasons.
+	k.reasons = slices.DeleteFunc(k.reasons, func(group abandonedGroup) bool {
+		if group.gate == "" && group.reason != otherReasons {
 			return false
 		}
 
-		for index := range a.indices.all() {
+		for index := range group.indices.all() {
 			// Continue after the index's last attempt, so that no sample name is reused (C5).
 			next := min(maxAttempts+k.refunded.get(index), loop.MaxAttempt)
 			invariant(k.abandoned.remove(index) && k.open.add(index), "index %d is open again but was not abandoned",
@@ -224,8 +234,9 @@ func (k *component) refundAttempts(maxAttempts int) {
 		return true
 	})
 
+	// An index at attempt n has had n earlier attempts, and all are refunded.
 	k.refunded = nil
-	for _, a := range k.attempts {
-		k.refunded = append(k.refunded, attemptIndices{a.attempt, a.indices.clone()})
+	for _, group := range k.attempts {
+		k.refunded = append(k.refunded, attemptIndices{group.attempt, group.indices.clone()})
 	}
 }

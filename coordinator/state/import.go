@@ -18,13 +18,7 @@ func (s *State) importDataset(c *Import) Event {
 	for i, v := range versions {
 		// A retry may arrive after later versions. Otherwise only the latest version counts as a duplicate.
 		if v.Import.Content == c.Content && (i == len(versions)-1 || v.Version == c.ExpectedLatest+1) {
-			return Published{
-				Name:      c.Name,
-				Version:   v.Version,
-				Samples:   v.Samples,
-				Sequence:  v.Sequence,
-				Duplicate: true,
-			}
+			return v.publishedEvent(true)
 		}
 	}
 
@@ -57,17 +51,19 @@ func (s *State) importDataset(c *Import) Event {
 	}
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
-	return Published{Name: c.Name, Version: version.Version, Samples: version.Samples, Sequence: version.Sequence}
+	return version.publishedEvent(false)
 }
 
 // Protected reports whether the version was imported as protected (C31).
 func (v *DatasetVersion) Protected() bool { return v.Import != nil && v.Import.Protected }
 
+// allBelow returns the indices 0 to n-1.
 func allBelow(n uint64) (s Indices) {
 	s.set.addRange(0, n)
 	return s
 }
 
+// checkImport rejects an import that is malformed, or does not fit the dataset's existing versions.
 func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	switch {
 	case !loop.ValidName(c.Name):
@@ -104,6 +100,7 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		}
 	}
 
+	// The parts must have one row for each row of the manifest, unless the dataset is protected and so has no parts.
 	rows := int64(0)
 	for i := range c.Samples {
 		field := element("samples", i)

@@ -13,6 +13,10 @@ import (
 	"hone/internal/fault"
 )
 
+// This file has three sets of integers. set is the mutable bitset that the state works on. Indices wraps a set for
+// commands and readers, and is encoded as a roaring bitmap. Offsets is a small plain bitset for the samples of one
+// unit.
+
 // Indices is an immutable set of indices. The zero value is empty.
 type Indices struct{ set set }
 
@@ -187,6 +191,8 @@ func (o Offsets) within(n int) bool {
 // set is a copy-on-write bitset of indices. A snapshot copies one pointer per leaf, and a later write copies one leaf,
 // so Apply never waits for millions of bits to be copied (C23). Roaring's own copy-on-write is unsuitable: copying
 // writes to the original, which a reader must not do. The zero value is empty.
+//
+// Index i is in leaf i/leafBits, in word i%leafBits/64 of that leaf, at bit i%64.
 type set struct {
 	// generation is the owner's generation. Leaves of other generations may be shared.
 	generation uint64
@@ -264,6 +270,8 @@ func (s *set) addRange(from, to uint64) {
 	for from < to {
 		i := from / leafBits
 		end := min(to, (i+1)*leafBits)
+
+		// A range that covers the whole leaf needs no memory of its own.
 		if end-from == leafBits {
 			s.grow(i)
 			if old := s.leaves[i]; old != nil {
@@ -278,7 +286,8 @@ func (s *set) addRange(from, to uint64) {
 		l := s.mutableLeaf(i)
 		for from < end {
 			n := min(end, (from/64+1)*64) - from // the bits within one word
-			l.words[from%leafBits/64] |= ^uint64(0) >> (64 - n) << (from % 64)
+			lowBits := ^uint64(0) >> (64 - n)
+			l.words[from%leafBits/64] |= lowBits << (from % 64)
 			from += n
 		}
 		s.setLeafCount(i, l.popCount())
@@ -303,6 +312,7 @@ func (s *set) subtract(t *set) {
 	}
 }
 
+// combine replaces each word of leaf i by the result of op on that word and the corresponding word of other.
 func (s *set) combine(i uint64, other *leaf, op func(a, b uint64) uint64) {
 	l := s.mutableLeaf(i)
 	for w := range l.words {
@@ -364,7 +374,10 @@ func (s *set) next(from uint64) (index uint64, ok bool) {
 // all iterates over the indices in ascending order.
 func (s *set) all() iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
-		for index, ok := s.next(0); ok && yield(index); index, ok = s.next(index + 1) {
+		for index, ok := s.next(0); ok; index, ok = s.next(index + 1) {
+			if !yield(index) {
+				return
+			}
 		}
 	}
 }
@@ -406,16 +419,17 @@ func (s *set) mutableLeaf(i uint64) *leaf {
 	return l
 }
 
+// grow extends leaves so that it has position i.
 func (s *set) grow(i uint64) {
 	if missing := int(i) + 1 - len(s.leaves); missing > 0 {
 		s.leaves = append(s.leaves, make([]*leaf, missing)...)
 	}
 }
 
-// setLeafCount updates the counts after the owned leaf i was modified, and replaces an empty or full leaf.
+// setLeafCount updates the counts after the mutable leaf i was modified, and replaces an empty or full leaf.
 func (s *set) setLeafCount(i uint64, count int) {
 	l := s.leaves[i]
-	s.count += uint64(count) - uint64(l.count)
+	s.count += uint64(count) - uint64(l.count) // wraps around to a subtraction if the leaf has shrunk
 	l.count = count
 	switch count {
 	case 0:

@@ -11,12 +11,15 @@ import (
 	"hone/spec"
 )
 
+// A label request asks people to label some examples of a space, by name. Their answers become labels. An example can
+// be in several requests, and keeps the history of its labels, of which the last is current (C40).
+
 // Limits of labelling (C40).
 const (
 	// MaxLabellingBytes bounds a space's requests and labels, with their history.
 	MaxLabellingBytes = 64 << 20
-	// itemBytes is what a request, an example or a label counts in addition to its text. referenceBytes is the same for
-	// a request's class or example.
+	// itemBytes is the size that a request, an example or a label is charged in addition to its text. referenceBytes is
+	// the same for each class or example that a request lists.
 	itemBytes      = 256
 	referenceBytes = 16
 	// maxSuggested bounds the names that are compared with an unknown one.
@@ -129,9 +132,9 @@ type Labelling struct {
 // Labelling returns a space's requests and labels.
 func (s *State) Labelling(space string) Labelling { return s.labelling[space] }
 
-// Labellings returns those of every space that has a request, sorted by space.
+// Labellings returns the requests and labels of every space that has a request, sorted by space.
 func (s *State) Labellings() []Labelling {
-	return lists.Map(slices.Sorted(maps.Keys(s.labelling)), s.Labelling)
+	return lists.Map(lists.SortedKeys(s.labelling), s.Labelling)
 }
 
 // Request returns the request of that name, or nil.
@@ -152,7 +155,7 @@ func (l *Labelling) Count(r *LabelRequest) (open, erased int) {
 	return open, erased
 }
 
-// positions returns the positions of those of the names that the space has.
+// positions maps names to their positions in Examples. It omits the names that no request has listed.
 func (l *Labelling) positions(names []string) map[string]int {
 	wanted := lists.Set(names)
 	found := map[string]int{}
@@ -189,48 +192,49 @@ func (l *Labelling) checkSize() *Refused {
 }
 
 func (s *State) requestLabels(c *RequestLabels) Event {
-	l := s.labelling[c.Space]
-	if l.Request(c.Question.Name) != nil {
+	labelling := s.labelling[c.Space]
+	if labelling.Request(c.Question.Name) != nil {
 		return Configured{Duplicate: true}
 	}
 	if r := s.checkRequest(c); r != nil {
 		return *r
 	}
 
+	// l is a copy, which replaces the stored value only if it stays within the size limit.
 	request := LabelRequest{LabelQuestion: c.Question, At: s.logTime}
-	known := l.positions(c.Examples)
-	l.Examples = slices.Clip(l.Examples) // Check must not append in place
+	known := labelling.positions(c.Examples)
+	labelling.Examples = slices.Clip(labelling.Examples) // Check must not append in place
 	for _, name := range c.Examples {
 		position, ok := known[name]
 		if !ok {
-			position = len(l.Examples)
-			l.Examples = append(l.Examples, Example{Name: name})
+			position = len(labelling.Examples)
+			labelling.Examples = append(labelling.Examples, Example{Name: name})
 		}
 		request.Examples = append(request.Examples, position)
 	}
 
-	l.Space = c.Space
-	l.Requests = append(slices.Clip(l.Requests), request)
-	if r := l.checkSize(); r != nil {
+	labelling.Space = c.Space
+	labelling.Requests = append(slices.Clip(labelling.Requests), request)
+	if r := labelling.checkSize(); r != nil {
 		return *r
 	}
 
 	s.beginWrite()
-	s.labelling[c.Space] = l
+	s.labelling[c.Space] = labelling
 	return Configured{}
 }
 
 func (s *State) checkRequest(c *RequestLabels) *Refused {
-	r := &c.Question
-	campaign, hasCampaign := s.CampaignSpec(r.Campaign)
-	dataset, _ := s.Dataset(r.Dataset, 0)
+	question := &c.Question
+	campaign, hasCampaign := s.CampaignSpec(question.Campaign)
+	dataset, _ := s.Dataset(question.Dataset, 0)
 	switch {
 	case !s.Has(SpaceKind, c.Space):
 		return notFound(SpaceKind, c.Space)
-	case r.Campaign != "" && (!hasCampaign || campaign.Space != c.Space):
-		return refused(NotFound, "campaign", "space %q has no campaign %q", c.Space, r.Campaign)
-	case r.Dataset != "" && (dataset.Import == nil || dataset.Import.Space != c.Space):
-		return refused(NotFound, "dataset", "space %q has no imported dataset %q", c.Space, r.Dataset).
+	case question.Campaign != "" && (!hasCampaign || campaign.Space != c.Space):
+		return refused(NotFound, "campaign", "space %q has no campaign %q", c.Space, question.Campaign)
+	case question.Dataset != "" && (dataset.Import == nil || dataset.Import.Space != c.Space):
+		return refused(NotFound, "dataset", "space %q has no imported dataset %q", c.Space, question.Dataset).
 			remedy("import the pool with hone import, or name no dataset")
 	}
 
@@ -274,6 +278,8 @@ func (s *State) recordLabels(c *RecordLabels) Event {
 // record adds the command's new labels to l, which is a copy, and returns their number.
 func (l *Labelling) record(c *RecordLabels, now int64) (recorded int, _ *Refused) {
 	known := l.positions(lists.Map(c.Answers, func(a ExampleAnswer) string { return a.Example }))
+
+	// Find the requests that list each answered example. They determine which classes are allowed.
 	askedBy := map[int][]*LabelRequest{}
 	for i := range l.Requests {
 		for _, position := range l.Requests[i].Examples {
@@ -286,7 +292,7 @@ func (l *Labelling) record(c *RecordLabels, now int64) (recorded int, _ *Refused
 	l.Examples = slices.Clone(l.Examples)
 	given := map[string]Answer{}
 	for i, a := range c.Answers {
-		field := fmt.Sprintf("labels[%d]", i)
+		field := element("labels", i)
 		position, ok := known[a.Example]
 		if !ok {
 			return 0, refused(Invalid, field, "no label request of space %q has the example %q; nothing was recorded",
@@ -302,8 +308,9 @@ func (l *Labelling) record(c *RecordLabels, now int64) (recorded int, _ *Refused
 		}
 		given[a.Example] = a.Answer
 
-		e := &l.Examples[position]
-		switch current := e.Current(); {
+		// Skip an answer that repeats the current label. Another author's label is replaced only with Overrule.
+		example := &l.Examples[position]
+		switch current := example.Current(); {
 		case current != nil && current.Answer == a.Answer:
 			continue
 		case current != nil && current.Author != c.Author && !c.Overrule:
@@ -312,7 +319,7 @@ func (l *Labelling) record(c *RecordLabels, now int64) (recorded int, _ *Refused
 				a.Example, current.Author, current.describe(), c.Author, a.Answer.describe()).
 				remedy("leave the example out, or replace its label with --overrule")
 		}
-		e.Labels = append(slices.Clip(e.Labels), Label{Answer: a.Answer, Author: c.Author, At: now})
+		example.Labels = append(slices.Clip(example.Labels), Label{Answer: a.Answer, Author: c.Author, At: now})
 		recorded++
 	}
 	return recorded, l.checkSize()
@@ -369,6 +376,7 @@ func (s *State) eraseExamples(all []ErasedExamples) {
 	}
 }
 
+// addLabelling restores a space's labelling from a snapshot. The requests must list all examples, and no others.
 func (b *builder) addLabelling(l *Labelling) error {
 	named := map[int]bool{}
 	for _, r := range l.Requests {

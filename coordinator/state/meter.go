@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 
 	"hone/internal/fault"
@@ -28,7 +29,7 @@ type Spent struct {
 // twice.
 type meters struct {
 	spent             Spent
-	usage             loop.Usage // replaced, never modified, like that of a Meter
+	usage             loop.Usage // replaced, never modified, like Meter.Usage
 	current, previous []Meter    // sorted by Connection; Campaign is unset
 }
 
@@ -117,30 +118,35 @@ func (m *meters) find(connection string) Meter {
 
 func compareConnection(m Meter, connection string) int { return cmp.Compare(m.Connection, connection) }
 
-// record stores a reading that has increased; the campaign must be owned.
-func (m *meters) record(r Meter) {
-	last := m.find(r.Connection)
+// record stores a reading that has increased; the campaign must come from mutableCampaign.
+func (m *meters) record(reading Meter) {
+	last := m.find(reading.Connection)
 	if fault.Planted("sum the readings of a meter") {
-		r.Millis += last.Millis
+		reading.Millis += last.Millis
 	}
 
 	next := Meter{
-		Connection: r.Connection,
-		Millis:     max(last.Millis, r.Millis),
-		Micros:     max(last.Micros, r.Micros),
-		Loading:    max(last.Loading, r.Loading),
+		Connection: reading.Connection,
+		Millis:     max(last.Millis, reading.Millis),
+		Micros:     max(last.Micros, reading.Micros),
+		Loading:    max(last.Loading, reading.Loading),
 	}
 
-	increase := Increase(last.Usage, r.Usage)
+	increase := Increase(last.Usage, reading.Usage)
 	next.Usage = last.Usage.Plus(increase)
-	next.UsageMicros = max(last.UsageMicros, r.UsageMicros)
-	m.usage = m.usage.Plus(increase)
-	m.spent.UsageMicros = saturatingAdd(m.spent.UsageMicros, next.UsageMicros-last.UsageMicros)
-	m.spent.Millis = saturatingAdd(m.spent.Millis, next.Millis-last.Millis)
-	m.spent.Micros = saturatingAdd(m.spent.Micros, next.Micros-last.Micros)
-	m.spent.Loading = saturatingAdd(m.spent.Loading, next.Loading-last.Loading)
+	next.UsageMicros = max(last.UsageMicros, reading.UsageMicros)
 
-	i, ok := slices.BinarySearchFunc(m.current, r.Connection, compareConnection)
+	// Charge the campaign with the increase.
+	m.usage = m.usage.Plus(increase)
+	m.spent = m.spent.Plus(Spent{
+		Millis:      next.Millis - last.Millis,
+		Micros:      next.Micros - last.Micros,
+		Loading:     next.Loading - last.Loading,
+		UsageMicros: next.UsageMicros - last.UsageMicros,
+	})
+
+	// Store the reading in the current generation. If that is full, it replaces the previous one.
+	i, ok := slices.BinarySearchFunc(m.current, reading.Connection, compareConnection)
 	switch {
 	case ok:
 		m.current[i] = next
@@ -155,7 +161,7 @@ func (m *meters) record(r Meter) {
 // saturatingAdd returns a+b, or the largest uint64 on overflow.
 func saturatingAdd(a, b uint64) uint64 {
 	if a+b < a {
-		return ^uint64(0)
+		return math.MaxUint64
 	}
 	return a + b
 }
@@ -198,10 +204,11 @@ func (s *State) endAtCostLimit(g *GiveUp) Event {
 
 	c = s.mutableCampaign(g.Campaign)
 	event := GivenUp{Name: g.Campaign, Indices: c.abandonOpen(g.Reason, true)}
-	if p := c.pendingProposal(); p != nil {
+	if c.pendingProposal() != nil {
 		c.resolveProposal(ProposalVoid, s.logTime, SystemAuthor, g.Reason)
 	}
 
+	// Reduce the request to what the rounds have decided, so that no further round opens.
 	if decided := c.decidedSamples(); c.spec.Samples != decided || c.spec.Rounds != len(c.rounds) {
 		c.amend(Amendment{
 			Samples: decided,
@@ -221,21 +228,21 @@ const SystemAuthor = "hone"
 // decidedSamples returns the sum of the training quotas of the campaign's rounds.
 func (c *campaign) decidedSamples() (samples uint64) {
 	for _, r := range c.rounds {
-		for _, k := range r.components {
-			if k.domain == loop.Train {
-				samples += k.quota
+		for _, comp := range r.components {
+			if comp.domain == loop.Train {
+				samples += comp.quota
 			}
 		}
 	}
 	return samples
 }
 
-// abandonOpen abandons the open indices and, if all is set, the unreserved ones too. It returns their number. c must be
-// owned.
+// abandonOpen abandons the open indices and, if all is set, the unreserved ones too. It returns their number. c must
+// come from mutableCampaign.
 func (c *campaign) abandonOpen(reason string, all bool) (indices uint64) {
 	for n, r := range c.rounds {
-		for i, k := range r.components {
-			if k.open.count == 0 && (!all || k.reserved == k.quota) {
+		for i, comp := range r.components {
+			if comp.open.count == 0 && (!all || comp.reserved == comp.quota) {
 				continue
 			}
 			component := c.mutableRound(n + 1).mutableComponent(i)
@@ -249,70 +256,70 @@ func (c *campaign) abandonOpen(reason string, all bool) (indices uint64) {
 	return indices
 }
 
-// toRecord returns nil if there is no usage, which matches snapshots that predate meters.
+// toRecord returns the stored form of the meters. It is nil if there is no usage, as in snapshots that predate meters.
 func (m *meters) toRecord() *spentRecord {
 	if len(m.current) == 0 {
 		return nil
 	}
 
-	r := &spentRecord{
+	return &spentRecord{
 		Millis:      m.spent.Millis,
 		Micros:      m.spent.Micros,
 		Loading:     m.spent.Loading,
 		Usage:       m.usage,
 		UsageMicros: m.spent.UsageMicros,
+		Current:     meterRecords(m.current),
+		Previous:    meterRecords(m.previous),
 	}
-
-	for _, x := range m.current {
-		r.Current = append(r.Current, meterRecord{
-			Connection:  x.Connection,
-			Millis:      x.Millis,
-			Micros:      x.Micros,
-			Loading:     x.Loading,
-			Usage:       x.Usage,
-			UsageMicros: x.UsageMicros,
-		})
-	}
-
-	for _, x := range m.previous {
-		r.Previous = append(r.Previous, meterRecord{
-			Connection:  x.Connection,
-			Millis:      x.Millis,
-			Micros:      x.Micros,
-			Loading:     x.Loading,
-			Usage:       x.Usage,
-			UsageMicros: x.UsageMicros,
-		})
-	}
-	return r
 }
 
-func (m *meters) restore(r *spentRecord) error {
+// meterRecords returns the stored form of one generation of readings.
+func meterRecords(readings []Meter) (records []meterRecord) {
+	for _, reading := range readings {
+		records = append(records, meterRecord{
+			Connection:  reading.Connection,
+			Millis:      reading.Millis,
+			Micros:      reading.Micros,
+			Loading:     reading.Loading,
+			Usage:       reading.Usage,
+			UsageMicros: reading.UsageMicros,
+		})
+	}
+	return records
+}
+
+// restore is the inverse of toRecord.
+func (m *meters) restore(r *spentRecord) (err error) {
 	m.spent = Spent{r.Millis, r.Micros, r.Loading, r.UsageMicros}
 	m.usage = r.Usage
-	for _, generation := range [...]struct {
-		to   *[]Meter
-		from []meterRecord
-	}{{&m.current, r.Current}, {&m.previous, r.Previous}} {
-		for i, x := range generation.from {
-			if i >= metersPerGeneration || (i > 0 && x.Connection <= generation.from[i-1].Connection) {
-				return errors.New("the meters are out of order, or too many")
-			}
 
-			*generation.to = append(*generation.to, Meter{
-				Connection:  x.Connection,
-				Millis:      x.Millis,
-				Micros:      x.Micros,
-				Loading:     x.Loading,
-				Usage:       x.Usage,
-				UsageMicros: x.UsageMicros,
-			})
+	m.current, err = restoreReadings(r.Current)
+	if err != nil {
+		return err
+	}
+	m.previous, err = restoreReadings(r.Previous)
+	return err
+}
+
+// restoreReadings is the inverse of meterRecords, and validates the readings.
+func restoreReadings(records []meterRecord) (readings []Meter, _ error) {
+	for i, stored := range records {
+		if i >= metersPerGeneration || (i > 0 && stored.Connection <= records[i-1].Connection) {
+			return nil, errors.New("the meters are out of order, or too many")
 		}
 
-		if r := checkMeters(*generation.to); r != nil {
-			return r
-		}
+		readings = append(readings, Meter{
+			Connection:  stored.Connection,
+			Millis:      stored.Millis,
+			Micros:      stored.Micros,
+			Loading:     stored.Loading,
+			Usage:       stored.Usage,
+			UsageMicros: stored.UsageMicros,
+		})
 	}
 
-	return nil
+	if r := checkMeters(readings); r != nil {
+		return nil, r
+	}
+	return readings, nil
 }

@@ -9,6 +9,10 @@ import (
 	"hone/loop"
 )
 
+// A model line is a model that a user trains repeatedly, and a version is one result of that training. Users post a
+// version's outcomes (its results on examples) and sample scores as rows. The rows are in the lake, and the state only
+// counts them. Sealing closes a version to further posts, after which rounds can be decided from it (C8).
+
 // modelLine holds the versions of a model line in order of first appearance.
 type modelLine struct {
 	generation uint64
@@ -61,6 +65,7 @@ func (s *State) countRows(m ModelName, space string, scores bool, rows int64) {
 		return
 	}
 
+	// Count the rows by space too. A snapshot or a reader may share the slice.
 	v.Posted = slices.Clone(v.Posted)
 	i := slices.IndexFunc(v.Posted, func(p SpaceRows) bool { return p.Space == space && p.Scores == scores })
 	if i < 0 {
@@ -70,7 +75,8 @@ func (s *State) countRows(m ModelName, space string, scores bool, rows int64) {
 	v.Posted[i].Rows = max(0, v.Posted[i].Rows+rows)
 }
 
-// hideVersions replaces a model line of a partial state with a copy that has nothing of the hidden spaces (C39).
+// hideVersions replaces a model line with a copy that has nothing of the hidden spaces. s is the partial state that
+// [State.VisibleTo] is building (C39).
 func (s *State) hideVersions(name string) {
 	whole := s.models[name]
 	n := len(whole.versions)
@@ -83,6 +89,8 @@ func (s *State) hideVersions(name string) {
 			s.hidden[resource{ModelKind, ModelName{name, v.Version}.String()}] = true
 		}
 	}
+
+	// The remaining versions have new positions.
 	for _, i := range whole.sealed {
 		if position, ok := line.positions[whole.versions[i].Version]; ok {
 			line.sealed = append(line.sealed, position)
@@ -100,6 +108,8 @@ func (s *State) hideVersions(name string) {
 func (s *State) trimVersion(v *ModelVersion) bool {
 	concernsNoSpace := len(v.Posted)+len(v.TrainedOn) == 0
 	hiddenRows := func(p SpaceRows) bool { return s.Hides(SpaceKind, p.Space) }
+
+	// A version that is neither in the partial state nor visibly deleted must be hidden.
 	hiddenDataset := func(d DatasetName) bool {
 		_, exists := s.Dataset(d.Name, d.Version)
 		return !exists && s.DeletionOf(d.Name, d.Version) == nil
@@ -170,8 +180,7 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 		return *r
 	}
 
-	switch {
-	case len(c.Datasets) == 0:
+	if len(c.Datasets) == 0 {
 		return *refused(Invalid, "datasets", "there is none")
 	}
 
@@ -254,49 +263,51 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 		return *refused(NotFound, "model", "nothing was posted for %s@%s", c.Line, c.Version)
 	}
 
-	fresh := make([][]uint32, len(c.Parts))
+	// For each part, find the listed rows that are not void yet.
+	toVoid := make([][]uint32, len(c.Parts))
 	total := uint64(0)
 	for i := range c.Parts {
-		x := &c.Parts[i]
+		repeated := &c.Parts[i]
 		field := element("parts", i)
-		if i > 0 && x.Reference <= c.Parts[i-1].Reference {
+		if i > 0 && repeated.Reference <= c.Parts[i-1].Reference {
 			return *refused(Invalid, field, "references ascend")
 		}
 
-		change, ok := s.findChange(x.Reference)
+		change, ok := s.findChange(repeated.Reference)
 		if !ok || partOf(change) == nil || partOf(change).Kind != modelParts(c.Scores) {
-			return *refused(Stale, field, "change %d did not add %s", x.Reference, modelParts(c.Scores))
+			return *refused(Stale, field, "change %d did not add %s", repeated.Reference, modelParts(c.Scores))
 		}
 
-		void := s.void[x.Reference]
-		for row := range x.Rows.All() {
+		void := s.void[repeated.Reference]
+		for row := range repeated.Rows.All() {
 			if row >= uint64(partOf(change).Object.Rows) {
 				return *refused(Invalid, field, "the part has no row %d", row)
 			}
 			if void == nil || !void.Contains(uint32(row)) {
-				fresh[i] = append(fresh[i], uint32(row))
+				toVoid[i] = append(toVoid[i], uint32(row))
 			}
 		}
-		total += uint64(len(fresh[i]))
+		total += uint64(len(toVoid[i]))
 	}
 
+	posted := *v.count(c.Scores)
 	switch {
 	case total == 0:
-		return OutcomesVoided{Rows: *v.count(c.Scores), Duplicate: true}
+		return OutcomesVoided{Rows: posted, Duplicate: true}
 	case v.Sealed:
 		return *refused(Conflict, "model", "%s@%s is sealed", c.Line, c.Version)
-	case total > *v.count(c.Scores):
-		return *refused(Invalid, "parts", "%d rows, but %s@%s has %d", total, c.Line, c.Version, *v.count(c.Scores))
+	case total > posted:
+		return *refused(Invalid, "parts", "%d rows, but %s@%s has %d", total, c.Line, c.Version, posted)
 	}
 
-	for i, rows := range fresh {
+	for i, rows := range toVoid {
 		if len(rows) > 0 {
 			change, _ := s.findChange(c.Parts[i].Reference)
 			s.countRows(ModelName{c.Line, c.Version}, partOf(change).Space, c.Scores, -int64(len(rows)))
 			s.addChange(loop.Change{Void: &loop.Void{Reference: c.Parts[i].Reference, Rows: rows}})
 		}
 	}
-	return OutcomesVoided{Rows: *v.count(c.Scores) - total}
+	return OutcomesVoided{Rows: posted - total}
 }
 
 // finishRank records that a rank has posted all its outcomes, replacing any earlier record for that rank.
@@ -319,19 +330,21 @@ func (s *State) finishRank(c *FinishRank) Event {
 		return *refused(Conflict, "model", "%s@%s is sealed", c.Line, c.Version)
 	}
 
+	// Another job means that the training was restarted, so the ranks that finished earlier do not count.
 	v := s.mutableVersion(c.Line, c.Version)
 	if v.Job != c.Job || v.Ranks != c.Ranks {
 		v.Job = c.Job
 		v.Ranks = c.Ranks
 		v.Finished = nil
 	}
+
 	finished := slices.DeleteFunc(slices.Clone(v.Finished), func(r Rank) bool { return r.Number == c.Rank })
 	at, _ := slices.BinarySearchFunc(finished, c.Rank, func(r Rank, number int) int { return r.Number - number })
 	v.Finished = slices.Insert(finished, at, Rank{c.Rank, c.Rows})
 	return RankFinished{Finished: v.Finished}
 }
 
-// checkModelVersion refuses a model whose line or version is malformed.
+// checkModelVersion rejects a model whose line or version is malformed.
 func checkModelVersion(line, version string) *Refused {
 	if !loop.ValidName(line) {
 		return refuseName("model", line)

@@ -75,6 +75,7 @@ func (s *State) registerNode(c *RegisterNode) Event {
 				remedy("give each node a --peer-listen of its own")
 		}
 	}
+
 	s.beginWrite()
 	s.nodes[n.Name] = n
 	return NodeRegistered{Node: n, Changed: existing != n}
@@ -88,10 +89,11 @@ func (s *State) forgetNode(c *ForgetNode) Event {
 		return NodeForgotten{Name: c.Name}
 	}
 	delete(s.nodes, c.Name)
+
 	// Remember the instance, because the removed node may keep running behind a partition and reconnect much later. The
 	// slice's capacity is clipped so that append copies it: a snapshot may share it.
-	s.removedInstances = append(s.removedInstances[max(0,
-		len(s.removedInstances)+1-maxForgotten):len(s.removedInstances):len(s.removedInstances)], c.Instance)
+	recent := s.removedInstances[max(0, len(s.removedInstances)+1-maxForgotten):]
+	s.removedInstances = append(slices.Clip(recent), c.Instance)
 	return NodeForgotten{Name: c.Name, Forgotten: true}
 }
 

@@ -12,8 +12,16 @@ import (
 	"hone/loop"
 )
 
-// keyPattern is the form of a final key (C16): kind, epoch, first two digits,
-// digest, extension.
+// This file decides which objects in the lake (the object store) are in use, so that garbage collection can delete the
+// others (C18). The state counts its references to each key.
+//
+// A writer puts an object before a command references it, and garbage collection must not delete it in between. So
+// every key contains the epoch in which it was put. Garbage collection first closes the epoch, and then deletes
+// unreferenced objects of closed epochs only. A command that would newly reference such an object is rejected, and its
+// proposer puts the object again.
+
+// keyPattern is the form of a final key (C16), as opposed to a staging one: KIND/EPOCH/HH/DIGEST.EXTENSION, where HH
+// repeats the digest's first two digits.
 var keyPattern = regexp.MustCompile(`^([a-z]+)/([1-9][0-9]{0,17})/([0-9a-f]{2})/([0-9a-f]{64})\.[a-z0-9][a-z0-9.]*$`)
 
 // Epoch returns the lake's open epoch, under which new objects are put (C18).
@@ -38,10 +46,13 @@ func (s *State) Referenced() iter.Seq[string] {
 	}
 }
 
-// PackLists returns the keys of the objects that reference packs on the state's behalf: the catalogue's sample parts,
-// and the address objects of dataset versions with revoked samples. The sample parts cover all other samples of a
-// version. It includes the deltas whose base version is deleted or of another dataset, which reference that version's
-// objects. A listed pack may have been rewritten: see [State.Forwarded].
+// PackLists returns the keys of the objects that reference packs (archives of samples) on the state's behalf:
+//
+//   - the catalogue's sample parts;
+//   - the address objects of dataset versions with revoked samples, whose rows in the sample parts are void;
+//   - the deltas whose base version is deleted or of another dataset, which reference that version's objects.
+//
+// A listed pack may have been rewritten: see [State.Forwarded].
 func (s *State) PackLists() []string {
 	var keys []string
 	for chunk := range s.changes.slicesFrom(0) {
@@ -54,8 +65,8 @@ func (s *State) PackLists() []string {
 
 	for _, versions := range s.datasets {
 		for i, v := range versions {
-			if v.Base != 0 &&
-				!slices.ContainsFunc(versions[:i], func(base *DatasetVersion) bool { return base.Version == v.Base }) {
+			isBase := func(earlier *DatasetVersion) bool { return earlier.Version == v.Base }
+			if v.Base != 0 && !slices.ContainsFunc(versions[:i], isBase) {
 				keys = append(keys, v.Manifest.Key, v.Addresses.Key)
 			} else if v.Revoked() > 0 && len(v.Packs) == 0 {
 				keys = append(keys, v.Addresses.Key)

@@ -10,6 +10,14 @@ import (
 	"hone/loop"
 )
 
+// This file has two topics that depend on the owners of resources.
+//
+// Claims (C33): a command that creates a resource can carry a claim, which assigns the new name to the request's owner
+// in the same step. A campaign also reserves the names of the datasets that it will publish.
+//
+// Privacy (C39): a space can be private to its owner, and so are the resources that depend on it. [State.VisibleTo]
+// returns a partial state, a shallow copy without what a reader may not see, on which the usual getters work.
+
 // applyClaiming applies a command and, if it takes effect, its claim: the assignment of the name that it creates to the
 // request's owner (C33).
 func (s *State) applyClaiming(c *Command) Event {
@@ -35,7 +43,10 @@ func (s *State) checkClaim(c *AssignOwner) *Refused {
 	// Unless the name is the claimant's already, it must be as the proposer saw it: with the same owner, and unused if
 	// New.
 	current := s.AssignedOwner(a.Kind, a.Name)
-	if current != a.Owner && (current != c.Previous || (c.New && s.nameInUse(a.Kind, a.Name))) {
+	if current == a.Owner {
+		return nil
+	}
+	if current != c.Previous || (c.New && s.nameInUse(a.Kind, a.Name)) {
 		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).
 			remedy(anotherName)
 	}
@@ -45,11 +56,11 @@ func (s *State) checkClaim(c *AssignOwner) *Refused {
 // nameInUse reports whether a resource exists, or a campaign uses its name.
 func (s *State) nameInUse(kind, name string) bool {
 	switch kind {
-	case "space":
+	case SpaceKind:
 		return len(s.spaces[name]) > 0
-	case "policy":
+	case PolicyKind:
 		return len(s.policies[name]) > 0
-	case "model":
+	case ModelKind:
 		return s.models[name] != nil || s.CampaignLearningFrom(name) != ""
 	}
 	return len(s.datasets[name]) > 0 || s.CampaignPublishing(name) != ""
@@ -58,28 +69,34 @@ func (s *State) nameInUse(kind, name string) bool {
 // claimInputs assigns to a new campaign's owner the model lines and evaluation sets that it learns from, unless they
 // are in use. Otherwise another owner could create them, and decide the campaign's rounds.
 func (s *State) claimInputs(c *loop.Campaign) {
+	claim := func(kind, name string) {
+		if s.version >= Claiming && loop.ValidName(name) && !s.nameInUse(kind, name) {
+			// The assignment is rejected, without effect, if the name has an owner already.
+			s.assignOwner(&AssignOwner{Assignment: Assignment{Kind: kind, Name: name, Owner: c.Owner}})
+		}
+	}
+
 	for _, from := range c.LearnFrom {
+		claim(ModelKind, from.ModelLine)
+
+		// An evaluation set that a campaign publishes needs no claim: its name is reserved for that campaign.
 		set, _, _ := strings.Cut(from.EvalSet, "@")
-		for _, a := range [...]Assignment{
-			{Kind: "model", Name: from.ModelLine, Owner: c.Owner},
-			{Kind: "dataset", Name: set, Owner: c.Owner},
-		} {
-			// An evaluation set that a campaign publishes needs no claim: its name is reserved for that campaign.
-			if s.version >= Claiming && loop.ValidName(a.Name) && (a.Kind == "model" ||
-				(loop.EvaluatedCampaign(set) == "" && set != c.Name)) && !s.nameInUse(a.Kind, a.Name) {
-				s.assignOwner(&AssignOwner{Assignment: a}) // refused if the name is assigned
-			}
+		if loop.EvaluatedCampaign(set) == "" && set != c.Name {
+			claim(DatasetKind, set)
 		}
 	}
 }
 
 // CampaignLearningFrom returns the oldest campaign that learns from a model line, or "".
 func (s *State) CampaignLearningFrom(line string) (first string) {
+	namesLine := func(l loop.LearnFrom) bool { return l.ModelLine == line }
 	for name, c := range s.campaigns {
-		learns := !c.deleted &&
-			slices.ContainsFunc(c.spec.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line })
-		if learns && (first == "" ||
-			cmp.Or(cmp.Compare(c.createdAt, s.campaigns[first].createdAt), cmp.Compare(name, first)) < 0) {
+		if c.deleted || !slices.ContainsFunc(c.spec.LearnFrom, namesLine) {
+			continue
+		}
+
+		// Ties go by name, so map order does not matter (I6).
+		if first == "" || cmp.Or(cmp.Compare(c.createdAt, s.campaigns[first].createdAt), cmp.Compare(name, first)) < 0 {
 			first = name
 		}
 	}
@@ -98,11 +115,19 @@ func (s *State) CampaignPublishing(set string) string { return s.publisher(set, 
 // publisher is CampaignPublishing. Without revised it ignores the names of revised sets, as before encoding version
 // Claiming. A dataset or campaign that took such a name then keeps it.
 func (s *State) publisher(set string, revised bool) string {
+	// The set may be NAME or NAME.eval of a campaign NAME.
+	for _, name := range [...]string{set, loop.EvaluatedCampaign(set)} {
+		if s.campaigns[name] != nil {
+			return name
+		}
+	}
+
+	// Or it may be NAME.revised or NAME.eval.revised, unless another dataset took that name first.
 	base := strings.TrimSuffix(set, revisedSuffix)
 	versions := s.datasets[set]
-	// The set may be NAME, NAME.eval, NAME.revised or NAME.eval.revised of a campaign NAME, in this order.
-	for i, name := range [...]string{set, loop.EvaluatedCampaign(set), base, loop.EvaluatedCampaign(base)} {
-		if s.campaigns[name] != nil && (i < 2 || (revised && (len(versions) == 0 || versions[0].Campaign == name))) {
+	for _, name := range [...]string{base, loop.EvaluatedCampaign(base)} {
+		taken := len(versions) > 0 && versions[0].Campaign != name
+		if revised && s.campaigns[name] != nil && !taken {
 			return name
 		}
 	}
@@ -164,7 +189,8 @@ func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string
 	return ""
 }
 
-// modelPrivateTo also covers a line without an owner, such as one that an operator's jobs post to.
+// modelPrivateTo is privateTo for a model line. A line without an owner, such as one that an operator's jobs post to,
+// is private if all campaigns that use it are private to one owner.
 func (s *State) modelPrivateTo(line string, spacesUsing func(resource) []string) string {
 	owner := s.AssignedOwner(ModelKind, line)
 	if owner != "" && s.PrivateTo(BudgetKind, owner) == "" {
@@ -229,6 +255,8 @@ func (s *State) SpaceOf(v *DatasetVersion) string {
 func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	hidden := map[resource]bool{}
 	spacesUsing := map[resource][]string{} // an index, since a search for each model line would take quadratic time
+
+	// hide reports whether the reader may not see a resource, and records that in hidden.
 	hide := func(kind, name string) bool {
 		owner := s.privateTo(kind, name, func(r resource) []string { return spacesUsing[r] })
 		if owner == "" || canSee(owner) {
@@ -238,6 +266,8 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 		hidden[resource{BudgetKind, owner}] = true
 		return true
 	}
+
+	// Everything private depends on a private space. If the reader sees all spaces, no copy is needed.
 	for name := range s.spaces {
 		hide(SpaceKind, name)
 	}
@@ -247,40 +277,44 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 
 	s.eachUse(func(r resource, space string) { spacesUsing[r] = append(spacesUsing[r], space) })
 
-	v := *s
-	v.hidden = hidden
-	v.spaces = withoutHidden(s.spaces, SpaceKind, hide)
-	v.classes = withoutHidden(s.classes, SpaceKind, hide)
-	v.labelling = withoutHidden(s.labelling, SpaceKind, hide)
-	v.campaigns = withoutHidden(s.campaigns, CampaignKind, hide)
-	v.datasets = withoutHidden(s.datasets, DatasetKind, hide)
-	v.policies = withoutHidden(s.policies, PolicyKind, hide)
-	v.models = withoutHidden(s.models, ModelKind, hide)
-	v.budgeting.budgets = withoutHidden(s.budgeting.budgets, BudgetKind, hide)
-	v.budgeting.ledger = maps.Clone(s.budgeting.ledger)
-	maps.DeleteFunc(v.budgeting.ledger, func(key ChargeKey, _ Spent) bool {
-		return v.Hides(CampaignKind, key.Campaign)
+	visible := *s
+	visible.hidden = hidden
+	visible.spaces = withoutHidden(s.spaces, SpaceKind, hide)
+	visible.classes = withoutHidden(s.classes, SpaceKind, hide)
+	visible.labelling = withoutHidden(s.labelling, SpaceKind, hide)
+	visible.campaigns = withoutHidden(s.campaigns, CampaignKind, hide)
+	visible.datasets = withoutHidden(s.datasets, DatasetKind, hide)
+	visible.policies = withoutHidden(s.policies, PolicyKind, hide)
+	visible.models = withoutHidden(s.models, ModelKind, hide)
+	visible.budgeting.budgets = withoutHidden(s.budgeting.budgets, BudgetKind, hide)
+	visible.budgeting.ledger = maps.Clone(s.budgeting.ledger)
+	maps.DeleteFunc(visible.budgeting.ledger, func(key ChargeKey, _ Spent) bool {
+		return visible.Hides(CampaignKind, key.Campaign)
 	})
 
-	// The visible deletions of datasets decide what model versions show, which decides about the deletions of seals.
-	v.retention.deletions = nil
-	v.auditLog.hiddenUntil = map[resource]int64{}
+	// The order of the next three steps matters. First, keep only the deletions of visible spaces.
+	visible.retention.deletions = nil
+	visible.auditLog.hiddenUntil = map[resource]int64{}
 	for _, d := range s.retention.deletions {
-		if !v.hidesAny(d.Spaces) && !v.hidesAny(s.spacesOf(&d)) {
-			v.retention.deletions = append(v.retention.deletions, d)
+		if !visible.hidesAny(d.Spaces) && !visible.hidesAny(s.spacesOf(&d)) {
+			visible.retention.deletions = append(visible.retention.deletions, d)
 		} else if d.Kind != DeleteSamples {
 			for _, deleted := range d.Datasets {
-				v.auditLog.hiddenUntil[resource{DatasetKind, deleted.Name}] = d.At
+				visible.auditLog.hiddenUntil[resource{DatasetKind, deleted.Name}] = d.At
 			}
 		}
 	}
-	for name := range v.models {
-		v.hideVersions(name)
+
+	// A model version shows a deleted training dataset only if its deletion is visible.
+	for name := range visible.models {
+		visible.hideVersions(name)
 	}
-	v.retention.deletions = slices.DeleteFunc(v.retention.deletions, func(d Deletion) bool {
-		return slices.ContainsFunc(d.Models, v.hidesVersion)
+
+	// Last, remove the deletions that name a model version which is now hidden.
+	visible.retention.deletions = slices.DeleteFunc(visible.retention.deletions, func(d Deletion) bool {
+		return slices.ContainsFunc(d.Models, visible.hidesVersion)
 	})
-	return &v
+	return &visible
 }
 
 func withoutHidden[T any](named map[string]T, kind string, hidden func(kind, name string) bool) map[string]T {
@@ -305,9 +339,19 @@ func (s *State) hidesVersion(m ModelName) bool {
 
 // Has reports whether a resource of one of the kinds above exists.
 func (s *State) Has(kind, name string) bool {
-	return (kind == SpaceKind && s.spaces[name] != nil) || (kind == CampaignKind && s.campaigns[name] != nil) ||
-		(kind == DatasetKind && s.datasets[name] != nil) ||
-		(kind == PolicyKind && s.policies[name] != nil) || (kind == ModelKind && s.models[name] != nil)
+	switch kind {
+	case SpaceKind:
+		return s.spaces[name] != nil
+	case CampaignKind:
+		return s.campaigns[name] != nil
+	case DatasetKind:
+		return s.datasets[name] != nil
+	case PolicyKind:
+		return s.policies[name] != nil
+	case ModelKind:
+		return s.models[name] != nil
+	}
+	return false
 }
 
 // spacesOf returns the spaces of the resources that a deletion names, as far as they still exist.

@@ -7,6 +7,10 @@ import (
 	"hone/loop"
 )
 
+// A post is one client request with rows of outcomes, observations or scores. The server writes the rows of several
+// posts into one part in the lake, and proposes them as one Append. Clients retry, so every post has an idempotency
+// key. The rows of a repeated or rejected post stay in the part, and are marked void (C22).
+
 // appendPart adds a part of outcomes, observations or scores. Posts are checked in order, and by idempotency key first,
 // so that a retry is recognised even after its model version was sealed.
 func (s *State) appendPart(c *Append) Event {
@@ -17,33 +21,33 @@ func (s *State) appendPart(c *Append) Event {
 	space := c.Posts[0].Post.Space
 	results := make([]PostResult, len(c.Posts))
 	sequence := s.Sequence() + 1 // of the part's change, if one is added
-	fresh := false
+	anyAccepted := false
 	var void []uint32
 	for i := range c.Posts {
 		p := &c.Posts[i]
-		result := s.judgePost(p)
-		if result.Refused == nil && result.DuplicateOf == 0 {
-			s.beginWrite()
-			fresh = true
-			result.Accepted = uint64(p.Rows)
-			result.Sequence = sequence
-			use := keyUse{key: keyOf(&p.Post), sequence: sequence}
-			copy(use.body[:], p.Post.Body[:])
-			if p.Claim != nil {
-				s.assignOwner(p.Claim)
-			}
-
-			s.keys.add(use)
-			if !c.Observed {
-				s.countRows(ModelName{p.Post.ModelLine, p.Post.Version}, space, c.Scored, int64(p.Rows))
-			}
-		} else {
+		results[i] = s.judgePost(p)
+		if results[i].Refused != nil || results[i].DuplicateOf != 0 {
 			void = appendRows(void, p.FirstRow, p.Rows)
+			continue
 		}
-		results[i] = result
+
+		s.beginWrite()
+		anyAccepted = true
+		results[i] = PostResult{Accepted: uint64(p.Rows), Sequence: sequence}
+		if p.Claim != nil {
+			s.assignOwner(p.Claim)
+		}
+
+		use := keyUse{key: keyOf(&p.Post), sequence: sequence}
+		copy(use.body[:], p.Post.Body[:])
+		s.keys.add(use)
+
+		if !c.Observed {
+			s.countRows(ModelName{p.Post.ModelLine, p.Post.Version}, space, c.Scored, int64(p.Rows))
+		}
 	}
 
-	if fresh {
+	if anyAccepted {
 		kind := modelParts(c.Scored)
 		if c.Observed {
 			kind = loop.ObservationParts
@@ -69,6 +73,7 @@ func (v *ModelVersion) count(scores bool) *uint64 {
 	return &v.Rows
 }
 
+// judgePost returns the result of a post that is repeated or must be rejected, and the zero value for any other.
 func (s *State) judgePost(posted *Posted) PostResult {
 	p := &posted.Post
 	if use, ok := s.keys.find(keyOf(p)); ok {
@@ -111,7 +116,7 @@ func (s *State) checkAppend(c *Append) *Refused {
 			return refused(Invalid, field+".key", "a post without a key").remedy("ingest assigns one on receipt")
 		case c.Observed && (p.Post.ModelLine != "" || p.Post.Version != ""):
 			return refused(Invalid, field+".model", "observations of model %s@%s", p.Post.ModelLine, p.Post.Version)
-		case c.Observed:
+		case c.Observed: // observations have no model to check
 		case !loop.ValidName(p.Post.ModelLine):
 			return refuseName(field+".model", p.Post.ModelLine)
 		case p.Post.Version == "" || len(p.Post.Version) > maxVersionLength:

@@ -67,84 +67,95 @@ func (c *campaign) pendingProposal() *Proposal {
 	return nil
 }
 
-// resolveProposal records the ruling on the pending proposal; c must be owned.
+// resolveProposal records the ruling on the pending proposal; c must come from mutableCampaign.
 func (c *campaign) resolveProposal(to ProposalState, at int64, author, reason string) {
 	p := c.pendingProposal()
 	p.Open = nil
 	p.Ruling = &Ruling{to, at, author, reason}
 }
 
-func (s *State) proposeRound(p *ProposeRound) Event {
-	o := &p.Open
-	c := s.campaigns[o.Round.Campaign]
+// proposeRound makes a round the campaign's pending proposal, in place of any earlier one.
+func (s *State) proposeRound(cmd *ProposeRound) Event {
+	opening := &cmd.Open
+	c := s.campaigns[opening.Round.Campaign]
 	if c == nil {
-		return *notFound("campaign", o.Round.Campaign)
+		return *notFound("campaign", opening.Round.Campaign)
 	}
 	if c.spec.Decide != loop.DecidePropose {
 		return *refused(Conflict, "campaign", "campaign %q opens its rounds without approval", c.spec.Name)
 	}
-	if r := checkAuthorAndReason(p.Author, p.Reason); r != nil {
+	if r := checkAuthorAndReason(cmd.Author, cmd.Reason); r != nil {
 		return *r
 	}
-	digest := o.Round.Digest()
+
+	// A retry finds its own proposal pending.
+	digest := opening.Round.Digest()
 	pending := c.pendingProposal()
-	if pending != nil && pending.Serial == p.Serial && pending.Digest == digest {
+	if pending != nil && pending.Serial == cmd.Serial && pending.Digest == digest {
 		return RoundProposed{
 			Campaign:  c.spec.Name,
 			Number:    pending.Number,
-			Serial:    p.Serial,
+			Serial:    cmd.Serial,
 			Digest:    digest,
 			Duplicate: true,
 		}
 	}
-	if p.Serial != len(c.proposals)+1 {
-		return *refused(Stale, "serial", "the next proposal is number %d, not %d", len(c.proposals)+1, p.Serial)
+
+	if cmd.Serial != len(c.proposals)+1 {
+		return *refused(Stale, "serial", "the next proposal is number %d, not %d", len(c.proposals)+1, cmd.Serial)
 	}
-	if p.Amends && pending == nil {
+	if cmd.Amends && pending == nil {
 		return *refused(Stale, "amends", "no proposal waits to be amended")
 	}
-	if r := s.checkOpening(c, o); r != nil {
+	if r := s.checkOpening(c, opening); r != nil {
 		return *r
 	}
-	if n := len(c.proposals); n >= maxProposals && c.proposals[n-maxProposals].Number == o.Round.Number {
-		return *refused(Conflict, "round", "round %d was proposed %d times already", o.Round.Number, maxProposals).
+
+	// Proposals are in the order of their rounds, so the limit is reached if the one that far back is of this round.
+	if n := len(c.proposals); n >= maxProposals && c.proposals[n-maxProposals].Number == opening.Round.Number {
+		return *refused(Conflict, "round", "round %d was proposed %d times already",
+			opening.Round.Number, maxProposals).
 			remedy("approve the one that waits, or close the campaign")
 	}
 
 	c = s.mutableCampaign(c.spec.Name)
 	next := Proposal{
-		Serial:          p.Serial,
-		Number:          o.Round.Number,
+		Serial:          cmd.Serial,
+		Number:          opening.Round.Number,
 		Digest:          digest,
 		At:              s.logTime,
-		Author:          p.Author,
-		Reason:          p.Reason,
-		CampaignVersion: o.CampaignVersion,
-		PolicyVersion:   o.PolicyVersion,
-		Canary:          o.Canary,
-		Models:          o.Models,
-		Open:            o,
+		Author:          cmd.Author,
+		Reason:          cmd.Reason,
+		CampaignVersion: opening.CampaignVersion,
+		PolicyVersion:   opening.PolicyVersion,
+		Canary:          opening.Canary,
+		Models:          opening.Models,
+		Open:            opening,
 	}
-	if o.EvidenceKey != "" {
-		next.EvidenceKey = s.reference(o.EvidenceKey)
+	if opening.EvidenceKey != "" {
+		next.EvidenceKey = s.reference(opening.EvidenceKey)
 	}
+
+	// Resolve the proposal that this one supersedes. For a user's edit, record which shares it changes.
 	pending = c.pendingProposal()
 	if pending != nil {
 		to := ProposalReplaced
-		if p.Amends {
+		if cmd.Amends {
 			to = ProposalAmended
-			for _, change := range pending.Open.Round.Shift(&o.Round) {
+			for _, change := range pending.Open.Round.Shift(&opening.Round) {
 				if change.From != change.To {
 					next.Changes = append(next.Changes, change)
 				}
 			}
 		}
-		c.resolveProposal(to, s.logTime, p.Author, p.Reason)
+		c.resolveProposal(to, s.logTime, cmd.Author, cmd.Reason)
 	}
+
 	c.proposals = append(c.proposals, next)
 	return RoundProposed{Campaign: c.spec.Name, Number: next.Number, Serial: next.Serial, Digest: digest}
 }
 
+// ruleProposal approves a pending proposal, which opens its round, or rejects it.
 func (s *State) ruleProposal(ruling *RuleProposal) Event {
 	c := s.campaigns[ruling.Campaign]
 	if c == nil {
@@ -157,30 +168,30 @@ func (s *State) ruleProposal(ruling *RuleProposal) Event {
 		return *refused(NotFound, "serial", "campaign %q has no proposal %d", ruling.Campaign, ruling.Serial)
 	}
 
-	p := c.proposals[ruling.Serial-1]
+	proposal := c.proposals[ruling.Serial-1]
 	to := ProposalRejected
 	if ruling.Approve {
 		to = ProposalApproved
 	}
 
-	event := ProposalRuled{Campaign: ruling.Campaign, Number: p.Number, Serial: p.Serial, To: to}
+	event := ProposalRuled{Campaign: ruling.Campaign, Number: proposal.Number, Serial: proposal.Serial, To: to}
 	switch {
-	case p.Digest != ruling.Digest:
-		return *refused(Stale, "digest", "%s is not the current proposal, which is %s", ruling.Digest, p.Digest)
-	case p.Ruling != nil && p.Ruling.To == to:
+	case proposal.Digest != ruling.Digest:
+		return *refused(Stale, "digest", "%s is not the current proposal, which is %s", ruling.Digest, proposal.Digest)
+	case proposal.Ruling != nil && proposal.Ruling.To == to:
 		event.Duplicate = true // the first author and reason are kept
 		return event
-	case p.Ruling != nil:
-		return Refused{Stale, p.ResolvedError(ruling.Campaign)}
+	case proposal.Ruling != nil:
+		return Refused{Stale, proposal.ResolvedError(ruling.Campaign)}
 	}
 
 	if ruling.Approve {
 		// The cuts or the campaign version may have changed since (C3, C15). The round must then be decided and
 		// proposed again.
-		if r := s.checkOpening(c, p.Open); r != nil {
+		if r := s.checkOpening(c, proposal.Open); r != nil {
 			return *r
 		}
-		s.open(ruling.Campaign, p.Open)
+		s.open(ruling.Campaign, proposal.Open)
 	}
 
 	s.mutableCampaign(ruling.Campaign).resolveProposal(to, s.logTime, ruling.Author, ruling.Reason)
@@ -250,13 +261,17 @@ func (s *State) Proposed(campaign string) (p Proposal, invalid *loop.Error, ok b
 	return p, invalid, true
 }
 
+// addProposal restores a proposal of the last campaign from a snapshot.
 func (b *builder) addProposal(r *Proposal) error {
+	// Only the last proposal can be pending. A pending one has Open, and any other a Ruling.
 	if b.campaign == nil || b.campaign.pendingProposal() != nil || (r.Open == nil) == (r.Ruling == nil) {
 		return errOrder
 	}
-	if r.Open != nil && (r.Open.Round.Campaign != b.campaign.spec.Name ||
-		r.Open.Round.Number != r.Number || r.Open.Round.Digest() != r.Digest) {
-		return errOrder
+	if r.Open != nil {
+		proposed := &r.Open.Round
+		if proposed.Campaign != b.campaign.spec.Name || proposed.Number != r.Number || proposed.Digest() != r.Digest {
+			return errOrder
+		}
 	}
 
 	p := *r

@@ -9,12 +9,20 @@ import (
 	"hone/loop"
 )
 
+// A dataset version is an immutable selection of committed samples (C26). The state holds the selection, as one index
+// set per component, and references two objects in the lake: the manifest, with one row per sample, and the addresses
+// of the samples' bytes. Both may be stored as deltas of an earlier version.
+//
+// A version comes from one campaign, is imported (import.go), or mixes other versions, its sources. A sample that is
+// revoked later stays in the version, and is listed in the version's advisory.
+
 // mixed is the split of a version with samples of several domains.
 const mixed = "mixed"
 
 // publish creates a dataset version (C26). The selection's bitmaps carry no attempts, so the sequence check is needed
 // to detect an index that was revoked and committed again after the selection was evaluated.
 func (s *State) publish(c *Publish) Event {
+	// If the version exists, the command is a retry or a conflict.
 	versions := s.datasets[c.Name]
 	for _, v := range versions {
 		if v.Version != c.Version {
@@ -22,13 +30,7 @@ func (s *State) publish(c *Publish) Event {
 		}
 
 		if v.Manifest.Digest == c.Manifest.Digest && v.Campaign == c.Campaign {
-			return Published{
-				Name:      c.Name,
-				Version:   v.Version,
-				Samples:   v.Samples,
-				Sequence:  v.Sequence,
-				Duplicate: true,
-			}
+			return v.publishedEvent(true)
 		}
 		return *refused(Conflict, "version", "%s@%d is published with other content", c.Name, c.Version)
 	}
@@ -39,6 +41,8 @@ func (s *State) publish(c *Publish) Event {
 
 	s.beginWrite()
 	reuseIndices(c.Selection, versions)
+
+	// A mixture has no selection of its own, and all its sources have the same split.
 	split := splitOf(c.Selection)
 	var sources []Mixed
 	for _, source := range c.Sources {
@@ -66,14 +70,43 @@ func (s *State) publish(c *Publish) Event {
 		Audit:     c.Audit,
 		Base:      c.Base,
 	}
-	if c.Checked && c.Name == c.Campaign { // it may lack replacements (C32)
+
+	// A version that did not wait for the replacements of rejected samples must be revised once they arrive (C32).
+	if c.Checked && c.Name == c.Campaign {
 		version.Revise = s.expectedSamples(c.Campaign, c.Version) > version.Samples
 	}
 
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
 	s.linkRevision(c)
-	return Published{Name: c.Name, Version: c.Version, Samples: version.Samples, Sequence: version.Sequence}
+	return version.publishedEvent(false)
+}
+
+// publishedEvent returns the result of the command that created v, or of a duplicate of that command.
+func (v *DatasetVersion) publishedEvent(duplicate bool) Published {
+	return Published{
+		Name:      v.Name,
+		Version:   v.Version,
+		Samples:   v.Samples,
+		Sequence:  v.Sequence,
+		Duplicate: duplicate,
+	}
+}
+
+// datasetPosition returns the position of a version among those of its dataset, or -1.
+func (s *State) datasetPosition(name DatasetName) int {
+	return slices.IndexFunc(s.datasets[name.Name], func(v *DatasetVersion) bool { return v.Version == name.Version })
+}
+
+// mutableDataset replaces an existing version by a shallow copy, and returns the copy for modification. A snapshot or
+// a reader may share both the version and the slice that holds it.
+func (s *State) mutableDataset(name DatasetName) *DatasetVersion {
+	s.beginWrite()
+	i := s.datasetPosition(name)
+	versions := slices.Clone(s.datasets[name.Name])
+	versions[i] = new(*versions[i])
+	s.datasets[name.Name] = versions
+	return versions[i]
 }
 
 // expectedSamples counts a campaign's committed and pending training samples, from the first round of a version on.
@@ -117,6 +150,7 @@ func (s *State) referenceDataset(v *DatasetVersion) {
 	}
 }
 
+// splitOf returns the domain (train or evaluation) of all selected samples as text, mixed, or "" if there are none.
 func splitOf(selection []Selected) string {
 	if len(selection) == 0 {
 		return ""
@@ -129,6 +163,7 @@ func splitOf(selection []Selected) string {
 	return selection[0].Domain.String()
 }
 
+// checkPublish validates a new version. latest is the dataset's highest version number so far.
 func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	if !loop.ValidName(c.Name) {
 		return refuseName("name", c.Name)
@@ -147,7 +182,8 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 		}
 	}
 
-	lastRevoke := uint64(0) // sequence of the latest revoke
+	// The selection must have been evaluated after the last revoke in any of these campaigns.
+	lastRevoke := uint64(0)
 	for _, name := range campaigns {
 		campaign := s.campaigns[name]
 		if campaign == nil || campaign.deleted {
@@ -229,6 +265,7 @@ const deltaRadix = 32
 //
 // A revision uses the revised version, unless the usual base is a later revision of the same rounds.
 func (f *Snapshot) DeltaBase(c *Publish) (base DatasetVersion, number int) {
+	// step is the largest power of deltaRadix that divides the version's number.
 	step := 1
 	for c.Version > 0 && c.Version%(step*deltaRadix) == 0 {
 		step *= deltaRadix
@@ -268,7 +305,8 @@ type datasetOwner struct {
 // checkOwner rejects a dataset name that belongs to, or is reserved for, another owner.
 func (s *State) checkOwner(name string, wanted datasetOwner) *Refused {
 	if versions := s.datasets[name]; len(versions) > 0 {
-		switch current := (datasetOwner{versions[0].Campaign, versions[0].Import != nil}); {
+		current := datasetOwner{campaign: versions[0].Campaign, imported: versions[0].Import != nil}
+		switch {
 		case current == wanted:
 		case current.imported:
 			return refused(Conflict, "name", "dataset %q was imported", name).remedy(anotherName)
@@ -315,28 +353,17 @@ func (s *State) checkSources(c *Publish) *Refused {
 		}
 
 		// A campaign's samples must still be committed. Imported ones must be in their version, and not withdrawn.
-		samples := uint64(0)
+		var rejection *Refused
 		if source.Campaign != "" {
-			var r *Refused
-			samples, r = s.checkSelection(field, source.Campaign, source.Selection)
-			if r != nil {
-				return r
-			}
+			_, rejection = s.checkSelection(field, source.Campaign, source.Selection)
 		} else {
-			for _, x := range source.Selection {
-				at, ok := slices.BinarySearchFunc(from.Selection, x, compareSelected)
-				samples += x.Indices.Count()
-				if !ok || x.Indices.set.intersectionCount(&from.Selection[at].Indices.set) != x.Indices.Count() {
-					return refused(Invalid, field, "%s@%d does not hold all of it", source.Dataset, source.Version)
-				}
-				if at, ok := slices.BinarySearchFunc(from.Advisory, x, compareSelected); ok &&
-					x.Indices.set.intersectionCount(&from.Advisory[at].Indices.set) > 0 {
-					return refused(Stale, field, "samples of %s@%d were withdrawn since",
-						source.Dataset, source.Version)
-				}
-			}
+			rejection = from.checkImportedSelection(field, source.Selection)
+		}
+		if rejection != nil {
+			return rejection
 		}
 
+		samples := Count(source.Selection)
 		if samples == 0 {
 			return refused(Invalid, field, "no sample is selected")
 		}
@@ -349,47 +376,61 @@ func (s *State) checkSources(c *Publish) *Refused {
 	return nil
 }
 
+// checkImportedSelection rejects a selection unless the imported version v holds all its samples, and none is
+// withdrawn.
+func (v *DatasetVersion) checkImportedSelection(field string, selection []Selected) *Refused {
+	for _, selected := range selection {
+		wanted := &selected.Indices.set
+		at, ok := slices.BinarySearchFunc(v.Selection, selected, compareSelected)
+		if !ok || wanted.intersectionCount(&v.Selection[at].Indices.set) != wanted.count {
+			return refused(Invalid, field, "%s@%d does not hold all of it", v.Name, v.Version)
+		}
+
+		withdrawn := indicesAt(v.Advisory, selected)
+		if wanted.intersectionCount(&withdrawn.set) > 0 {
+			return refused(Stale, field, "samples of %s@%d were withdrawn since", v.Name, v.Version)
+		}
+	}
+	return nil
+}
+
 // retireDataset marks a dataset version as deprecated.
 func (s *State) retireDataset(c *RetireDataset) Event {
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
 	}
 
-	versions := s.datasets[c.Name]
-	i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == c.Version })
+	name := DatasetName{c.Name, c.Version}
+	i := s.datasetPosition(name)
 	if i < 0 {
 		return *refused(NotFound, "version", "there is no dataset %s@%d", c.Name, c.Version)
 	}
-	if versions[i].Retired != nil {
+	if s.datasets[c.Name][i].Retired != nil {
 		return DatasetRetired{Name: c.Name, Version: c.Version, Duplicate: true}
 	}
 
-	s.beginWrite()
-	updated := *versions[i] // copy-on-write, as in addAdvisories
-	updated.Retired = &Retired{At: s.logTime, Author: c.Author, Reason: c.Reason}
-	versions = slices.Clone(versions)
-	versions[i] = &updated
-	s.datasets[c.Name] = versions
+	s.mutableDataset(name).Retired = &Retired{At: s.logTime, Author: c.Author, Reason: c.Reason}
 	return DatasetRetired{Name: c.Name, Version: c.Version}
 }
 
 // checkSelection counts the selected samples, and rejects the selection unless all are committed (I2, I7).
 func (s *State) checkSelection(field, campaign string, selection []Selected) (samples uint64, _ *Refused) {
-	for i, x := range selection {
+	for i, selected := range selection {
 		field := element(field, i)
-		if i > 0 && compareSelected(selection[i-1], x) >= 0 {
+		if i > 0 && compareSelected(selection[i-1], selected) >= 0 {
 			return 0, refused(Invalid, field, "components are ascending by round, domain and number")
 		}
 
-		k := s.component(campaign, x.Round, x.Domain, x.Component)
-		if k == nil {
-			return 0, refused(NotFound, field, "round %d has no %s component %d", x.Round, x.Domain, x.Component)
+		comp := s.component(campaign, selected.Round, selected.Domain, selected.Component)
+		if comp == nil {
+			return 0, refused(NotFound, field, "round %d has no %s component %d",
+				selected.Round, selected.Domain, selected.Component)
 		}
-		n := x.Indices.Count()
+		n := selected.Indices.Count()
 		if n == 0 {
 			return 0, refused(Invalid, field, "no index of the component is selected")
 		}
-		if x.Indices.set.intersectionCount(&k.committed) != n {
+		if selected.Indices.set.intersectionCount(&comp.committed) != n {
 			return 0, refused(Stale, field, "it holds indices that are not committed")
 		}
 		samples += n
@@ -423,11 +464,12 @@ func (s *State) addAdvisories(origin source, names []loop.Name, c *Revoke, affec
 			}
 
 			// Each training version holds all earlier rounds, so only the latest is revised.
-			if c.Revise && origin.campaign != "" && ((dataset == origin.campaign && i == len(versions)-1) ||
-				dataset == loop.EvaluationSet(origin.campaign)) {
+			latestTraining := dataset == origin.campaign && i == len(versions)-1
+			revisable := latestTraining || dataset == loop.EvaluationSet(origin.campaign)
+			if c.Revise && origin.campaign != "" && revisable {
 				updated.Revise = true
 			} else if s.version >= PublishingUnderReview {
-				updated.Revised = 0 // that version lacks this replacement
+				updated.Revised = 0 // an earlier revision lacks this sample's replacement
 			}
 
 			affected[DatasetName{v.Name, v.Version}] = true
@@ -453,6 +495,7 @@ func (v *DatasetVersion) withAdvisory(origin source, names []loop.Name) *Dataset
 		return &updated
 	}
 
+	// A mixture keeps its advisories with its sources, of which at most one has this origin.
 	for i, source := range v.Sources {
 		if source.Campaign != origin.campaign || (origin.campaign == "" && source.Dataset != origin.dataset) {
 			continue
@@ -473,13 +516,9 @@ func (v *DatasetVersion) withAdvisory(origin source, names []loop.Name) *Dataset
 	return nil
 }
 
-func selectedNames(selection []Selected, names []loop.Name) (contained []loop.Name) {
-	for _, name := range names {
-		if selectionContains(selection, name) {
-			contained = append(contained, name)
-		}
-	}
-	return contained
+// selectedNames returns the names that a selection contains, in a new slice.
+func selectedNames(selection []Selected, names []loop.Name) []loop.Name {
+	return lists.Filter(names, func(name loop.Name) bool { return selectionContains(selection, name) })
 }
 
 func compareDatasets(a, b DatasetName) int {
@@ -563,13 +602,13 @@ func (s *State) selected(campaign string, domain loop.Domain, first, last int) [
 
 	var selection []Selected
 	for n := max(first, 1); n <= min(last, len(c.rounds)); n++ {
-		for _, k := range c.rounds[n-1].components {
-			if k.domain == domain && k.committed.count > 0 {
+		for _, comp := range c.rounds[n-1].components {
+			if comp.domain == domain && comp.committed.count > 0 {
 				selection = append(selection, Selected{
 					Round:     n,
 					Domain:    domain,
-					Component: k.number,
-					Indices:   Indices{k.committed},
+					Component: comp.number,
+					Indices:   Indices{comp.committed},
 				})
 			}
 		}

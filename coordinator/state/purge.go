@@ -11,12 +11,17 @@ import (
 	"hone/loop"
 )
 
+// Purging is the second step of a deletion (delete.go): garbage collection removes the deleted bytes from the lake, and
+// records its progress here. A pack (an archive of samples) with erased samples is rewritten under a new key, with
+// those samples overwritten. Rows and dataset versions keep the old key, which is forwarded to the new one. A pack that
+// cannot be rewritten is set aside, and the deletions whose data it may hold stay unpurged.
+
 // retention holds the deletions, and what garbage collection has done or must still do for them (C35).
 type retention struct {
-	// deletions only grows or is replaced, so snapshots share it. The first purged of them have left the lake,
-	// except for their packs that are set aside.
+	// deletions only grows or is replaced, so snapshots share it.
 	deletions []Deletion
-	purged    int
+	// purged is the number of deletions, from the first on, whose data has left the lake, except for packs set aside.
+	purged int
 	// rebuilt is the sequence of the last purge of external data. Views and caches that are older hold copies of it.
 	rebuilt uint64
 	// erasing holds, by pack, the samples that must still be overwritten. forwarded maps the key of a rewritten pack to
@@ -40,8 +45,8 @@ func (r *retention) snapshot() retention {
 		rebuilt:   r.rebuilt,
 		erasing:   maps.Clone(r.erasing),
 		forwarded: maps.Clone(r.forwarded),
-		evidence:  nil,
-		begun:     r.begun,
+
+		begun: r.begun,
 	}
 }
 
@@ -59,7 +64,7 @@ func (r *retention) releases(key string) bool {
 }
 
 // TrackDeletion records that the leader has begun to search for the data of a deletion or, with Ended, that it has
-// refused the request. A request that is neither refused nor applied stays listed as unfinished. Conditions are never
+// rejected the request. A request that is neither rejected nor applied stays listed as unfinished. Conditions are never
 // stored, so a later request of the same kind, name and reason counts as its repetition. Result: DeletionTracked.
 type TrackDeletion struct {
 	Kind   DeletionKind `cbor:"1,keyasint"`
@@ -150,6 +155,7 @@ type Purged struct{}
 
 func (Purged) event() {}
 
+// purge records that one pack was rewritten, or that the deletions up to c.Through have left the lake.
 func (s *State) purge(c *Purge) Event {
 	r := &s.retention
 	if c.Pack != "" {
@@ -158,6 +164,8 @@ func (s *State) purge(c *Purge) Event {
 	if c.Through < 0 || c.Through > len(r.deletions) {
 		return *refused(Invalid, "through", "there is no deletion %d", c.Through)
 	}
+
+	// Drop the parts whose rows are all void.
 	var empty []uint64
 	for _, reference := range lists.SortedKeys(s.void) {
 		if change, ok := s.findChange(reference); ok && s.liveRows(change) == 0 {
@@ -166,14 +174,15 @@ func (s *State) purge(c *Purge) Event {
 	}
 	s.dropParts(empty)
 
-	if slices.ContainsFunc(r.deletions[min(r.purged, c.Through):c.Through], func(d Deletion) bool {
-		return d.External
-	}) {
+	// External data may be personal, and must leave the files of the nodes' views too.
+	newlyPurged := r.deletions[min(r.purged, c.Through):c.Through]
+	if slices.ContainsFunc(newlyPurged, func(d Deletion) bool { return d.External }) {
 		// Every view is now rebuilt from the first change, and so needs no Deleted changes.
 		s.removeChanges(func(change *loop.Change) bool { return change.Deleted != nil })
 		r.rebuilt = s.addChange(loop.Change{Deleted: &loop.Deleted{}})
 	}
 
+	// Mark each deletion as purged, unless a pack that was set aside may still hold its data.
 	r.deletions = slices.Clone(r.deletions)
 	for i := range c.Through {
 		d := &r.deletions[i]
@@ -196,7 +205,8 @@ func (s *State) purge(c *Purge) Event {
 	return Purged{}
 }
 
-// forward replaces a pack that has erased samples.
+// forward records that a pack was rewritten without its erased samples. The command is stale if more samples of the
+// pack were erased during the rewrite.
 func (s *State) forward(c *Purge) Event {
 	r := &s.retention
 	switch pending := r.erasing[c.Pack]; {
@@ -211,9 +221,12 @@ func (s *State) forward(c *Purge) Event {
 		if epoch, rejection := s.finalKey("pack", c.Pack); rejection != nil || epoch == s.epoch {
 			return *refused(Invalid, "pack", "%q is not a pack of a closed epoch", c.Pack)
 		}
-		if epoch, rejection := s.finalKey("rewritten", c.Rewritten); rejection != nil {
+
+		epoch, rejection := s.finalKey("rewritten", c.Rewritten)
+		if rejection != nil {
 			return *rejection
-		} else if epoch < s.epoch {
+		}
+		if epoch < s.epoch {
 			return *refused(EpochClosed, "rewritten", "%q is of epoch %d, which is closed", c.Rewritten, epoch)
 		}
 		r.forwarded[c.Pack] = c.Rewritten
@@ -237,7 +250,7 @@ func (s *State) dropParts(references []uint64) {
 	dropped := make(map[uint64]bool, len(references))
 	for _, reference := range references {
 		change, _ := s.findChange(reference)
-		delete(s.void, reference)
+		delete(s.void, reference) // first, so that describePart does not list the void rows
 		part := s.describePart(change)
 		dropped[reference] = true
 		s.unreference(part.Part.Object.Key)
@@ -264,21 +277,12 @@ func (s *State) Deletions() (all []Deletion, purged int) {
 
 // DeletionByID returns the deletion that a request has made.
 func (s *State) DeletionByID(id string) (Deletion, bool) {
-	for i := range s.retention.deletions {
-		if d := &s.retention.deletions[i]; d.ID == id {
-			return *d, true
-		}
-	}
-	return Deletion{}, false
+	return lists.First(s.retention.deletions, func(d Deletion) bool { return d.ID == id })
 }
 
 // AssetDeletion returns the deletion that removed an asset's bytes, or nil.
 func (s *State) AssetDeletion(asset loop.Digest) *Deletion {
-	i := slices.IndexFunc(s.retention.deletions, func(d Deletion) bool { return slices.Contains(d.Assets, asset) })
-	if i >= 0 {
-		return &s.retention.deletions[i]
-	}
-	return nil
+	return lists.Find(s.retention.deletions, func(d *Deletion) bool { return slices.Contains(d.Assets, asset) })
 }
 
 // PendingErasures returns, for each pack that must be rewritten, its erased samples. The slices must not be modified.
@@ -385,6 +389,7 @@ type forwardedRecord struct {
 	To   string `cbor:"2,keyasint"`
 }
 
+// retention writes the deletions and their progress to a snapshot; addDeletion and addRetention read them back.
 func (e *emitter) retention(r *retention) {
 	if len(r.deletions)+len(r.begun) == 0 {
 		return

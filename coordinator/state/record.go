@@ -2,9 +2,11 @@ package state
 
 import "hone/loop"
 
-// record is one frame of a snapshot; exactly one field is set. Records are written in field order, and named items in
-// name order, so that equal states have identical snapshots (I6). A type of the state that has CBOR tags is stored as
-// it is, so its tags are part of the format (C25).
+// record is one frame of a snapshot; exactly one field is set. [State.records] writes the records in a fixed order, and
+// named items in name order, so that equal states have identical snapshots (I6). [builder] reads them back.
+//
+// Each type named …Record is the stored form of a type of the state, whose fields are documented there. A type of the
+// state that has CBOR tags is stored as it is, so its tags are part of the format (C25).
 type record struct {
 	Header    *headerRecord    `cbor:"1,keyasint,omitempty"`
 	Space     *SpaceVersion    `cbor:"2,keyasint,omitempty"`
@@ -42,9 +44,11 @@ type record struct {
 }
 
 type headerRecord struct {
-	Cluster    string   `cbor:"1,keyasint"`
-	Last       int64    `cbor:"2,keyasint"`
-	Epoch      uint64   `cbor:"3,keyasint"`
+	Cluster string `cbor:"1,keyasint"`
+	// Last is the time of the last log entry.
+	Last  int64  `cbor:"2,keyasint"`
+	Epoch uint64 `cbor:"3,keyasint"`
+	// Remembered is the size of a generation of idempotency keys.
 	Remembered int      `cbor:"4,keyasint"`
 	Tenures    []Tenure `cbor:"5,keyasint,omitempty"`
 }
@@ -101,7 +105,8 @@ type componentRecord struct {
 	Rejected  uint64          `cbor:"5,keyasint"`
 	Attempts  []attemptRecord `cbor:"6,keyasint,omitempty"`
 	Reasons   []reasonRecord  `cbor:"7,keyasint,omitempty"`
-	Spared    []attemptRecord `cbor:"8,keyasint,omitempty"`
+	// Spared stores component.refunded.
+	Spared []attemptRecord `cbor:"8,keyasint,omitempty"`
 }
 
 type attemptRecord struct {

@@ -9,6 +9,10 @@ import (
 	"hone/loop"
 )
 
+// In a review, a person gives a verdict on samples of a campaign (C32). A verdict other than acceptance withdraws a
+// committed sample. The gate scores of accepted samples calibrate the gates. So that people can also review what the
+// gates rejected, a campaign keeps the bytes of a limited number of rejected samples.
+
 // Limits of review (C32).
 const (
 	// MaxReviews bounds a campaign's verdicts, and MaxReviewBatch those of one command.
@@ -99,13 +103,16 @@ func (s *State) PendingReplacements(campaign string, first, last int) uint64 {
 	open := map[loop.Name]bool{}
 	for _, r := range s.Reviews(campaign) {
 		name := r.Sample.Name
-		if !r.Withdrew() || name.Round < first || name.Round > last ||
-			!s.component(campaign, name.Round, name.Domain, name.Component).open.contains(name.Index) {
+		if !r.Withdrew() || name.Round < first || name.Round > last {
 			continue
 		}
+		if !s.componentOf(campaign, name).open.contains(name.Index) {
+			continue
+		}
+
 		_, published := s.Dataset(loop.EvaluationSet(campaign), name.Round)
 		if published || name.Domain != loop.Evaluation {
-			name.Attempt = 0
+			name.Attempt = 0 // count an index once, however many of its attempts were withdrawn
 			open[name] = true
 		}
 	}
@@ -132,6 +139,7 @@ func (s *State) AllReviews() iter.Seq2[string, []Review] {
 	}
 }
 
+// recordReviews stores the new verdicts, and revokes the samples that they withdraw.
 func (s *State) recordReviews(c *RecordReviews) Event {
 	fresh, r := s.checkReviews(c)
 	if r != nil {
@@ -141,20 +149,20 @@ func (s *State) recordReviews(c *RecordReviews) Event {
 	event := ReviewsRecorded{Campaign: c.Campaign, Recorded: len(fresh)}
 	revoke := Revoke{Author: c.Author, Reason: c.Reason, Revise: true}
 	for i := range fresh {
-		x := &fresh[i].Sample
+		sample := &fresh[i].Sample
 		if fresh[i].Withdrew() {
 			revoke.Samples = append(revoke.Samples, RevokedSample{
 				Campaign:   c.Campaign,
-				Name:       x.Name,
-				Reference:  x.Reference,
-				Row:        x.Row,
-				Provenance: x.Provenance,
+				Name:       sample.Name,
+				Reference:  sample.Reference,
+				Row:        sample.Row,
+				Provenance: sample.Provenance,
 			})
 		}
 
-		// Compaction moves rows.
-		x.Reference = 0
-		x.Row = 0
+		// Do not store the row's position: compaction changes it.
+		sample.Reference = 0
+		sample.Row = 0
 	}
 
 	if len(revoke.Samples) > 0 { // the last step that can fail
@@ -196,36 +204,38 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 	}
 
 	latest := LatestReviews(campaign.review.verdicts)
-	for i, x := range c.Samples {
+	for i, sample := range c.Samples {
 		field := element("samples", i)
 
 		// Skip a repeated verdict. Only an acceptance may be replaced by another verdict, and only with Overrule.
-		switch previous := latest[x.Name]; {
+		switch previous := latest[sample.Name]; {
 		case previous != nil && previous.Verdict == c.Verdict:
 			continue
 		case previous != nil && (previous.Verdict != loop.ReviewAccept || !c.Overrule):
 			return nil, verdictConflict(field, previous)
-		case previous != nil && s.Classify(c.Campaign, x.Name) != JudgedDuplicate:
-			x = previous.Sample // it may have been withdrawn since, and must still be removable from the calibration
+		case previous != nil && s.Classify(c.Campaign, sample.Name) != JudgedDuplicate:
+			// The accepted sample is not committed any more, or never was. It must still be removable from the
+			// calibration.
+			sample = previous.Sample
 		default:
-			if r := s.checkReviewed(field, c.Campaign, &x); r != nil {
+			if r := s.checkReviewed(field, c.Campaign, &sample); r != nil {
 				return nil, r
 			}
 		}
 
 		if c.Verdict != loop.ReviewAccept {
-			x.Calibration = nil
+			sample.Calibration = nil
 		}
 
 		review := Review{
-			Sample:  x,
+			Sample:  sample,
 			Verdict: c.Verdict,
 			Author:  c.Author,
 			Reason:  c.Reason,
 			At:      s.logTime,
 		}
 		fresh = append(fresh, review)
-		latest[x.Name] = &review
+		latest[sample.Name] = &review
 	}
 
 	if len(campaign.review.verdicts)+len(fresh) > MaxReviews {
@@ -247,19 +257,21 @@ func verdictConflict(field string, previous *Review) *Refused {
 }
 
 // checkReviewed rejects a sample that is not what the proposer read.
-func (s *State) checkReviewed(field, campaign string, x *ReviewedSample) *Refused {
-	if encoded, err := encoding.Marshal(x); err != nil || len(encoded) > maxEvidenceBytes {
-		return refused(Invalid, field, "the scores of %s cannot be encoded in %d bytes", x.Name.Key(), maxEvidenceBytes)
+func (s *State) checkReviewed(field, campaign string, sample *ReviewedSample) *Refused {
+	if encoded, err := encoding.Marshal(sample); err != nil || len(encoded) > maxEvidenceBytes {
+		return refused(Invalid, field, "the scores of %s cannot be encoded in %d bytes",
+			sample.Name.Key(), maxEvidenceBytes)
 	}
 
-	switch committed := s.Classify(campaign, x.Name) == JudgedDuplicate; {
-	case s.component(campaign, x.Name.Round, x.Name.Domain, x.Name.Component) == nil:
-		return refused(NotFound, field, "campaign %q has no sample %s", campaign, x.Name.Key())
-	case committed && x.RejectedBy != "":
-		return refused(Invalid, field, "%s is committed, not rejected", x.Name.Key())
-	case !committed && x.RejectedBy == "":
+	committed := s.Classify(campaign, sample.Name) == JudgedDuplicate
+	switch {
+	case s.componentOf(campaign, sample.Name) == nil:
+		return refused(NotFound, field, "campaign %q has no sample %s", campaign, sample.Name.Key())
+	case committed && sample.RejectedBy != "":
+		return refused(Invalid, field, "%s is committed, not rejected", sample.Name.Key())
+	case !committed && sample.RejectedBy == "":
 		return refused(Conflict, field, "%s is no longer committed: it was withdrawn; nothing was recorded",
-			x.Name.Key()).
+			sample.Name.Key()).
 			remedy("leave the sample out, and list the queue again")
 	}
 	return nil
@@ -294,8 +306,11 @@ func (s *State) KeptRejections(campaign string) (kept, limit Kept) {
 	if c == nil || s.version < Reviewing {
 		return kept, limit
 	}
-	allowance := func(whole int64) int64 {
-		return whole/8 + (whole-whole/8)*int64(min(len(c.rounds), c.spec.Rounds))/int64(c.spec.Rounds)
+
+	opened := int64(min(len(c.rounds), c.spec.Rounds))
+	allowance := func(maximum int64) int64 {
+		initial := maximum / 8
+		return initial + (maximum-initial)*opened/int64(c.spec.Rounds)
 	}
 	return c.review.keptTotal(), Kept{allowance(MaxKeptSamples), allowance(MaxKeptBytes)}
 }
@@ -341,7 +356,7 @@ func (b *builder) addReviewing(r *reviewRecord) error {
 	}
 
 	for _, v := range r.Verdicts {
-		if n := v.Sample.Name; b.s.component(b.campaign.spec.Name, n.Round, n.Domain, n.Component) == nil {
+		if n := v.Sample.Name; b.s.componentOf(b.campaign.spec.Name, n) == nil {
 			return errors.New("it has a verdict on a sample of no round")
 		}
 	}

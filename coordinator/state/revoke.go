@@ -10,6 +10,11 @@ import (
 	"hone/loop"
 )
 
+// To revoke, or withdraw, a committed sample takes three steps (C13): its index is reopened at the next attempt, so
+// that a replacement is generated; its row in the catalogue becomes void; and each dataset version that contains it
+// lists it in an advisory. Published versions never change, so the replacements are published as a revision, under
+// another name.
+
 // revoke withdraws samples (C13). It skips a sample whose attempt is not the committed one, so that a retry never hits
 // the replacement. If a reference does not hold the given row, the whole command is rejected and the proposer must
 // re-read. In a closed campaign a revoked index is abandoned instead of reopened. An imported sample keeps its row: the
@@ -35,22 +40,22 @@ func (s *State) revoke(c *Revoke) Event {
 	names := map[source][]loop.Name{}
 
 	// Reopen the indices, and group the samples by their source for the advisories.
-	for _, x := range revocable {
-		k := s.mutableComponent(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component)
-		k.reopen(x.Name.Index, x.Name.Attempt)
+	for _, sample := range revocable {
+		comp := s.mutableComponent(sample.Campaign, sample.Name.Round, sample.Name.Domain, sample.Name.Component)
+		comp.reopen(sample.Name.Index, sample.Name.Attempt)
 
 		// A campaign that a user closed is not reopened (C13). In a campaign at its cost limit the index is never
 		// leased, and is abandoned later.
-		if s.campaigns[x.Campaign].steered.To == Closed {
-			k.abandon(x.Name.Index, "revoked after the campaign was closed")
+		if s.campaigns[sample.Campaign].steered.To == Closed {
+			comp.abandon(sample.Name.Index, "revoked after the campaign was closed")
 		}
 
-		origin := source{campaign: x.Campaign, provenance: x.Provenance}
-		names[origin] = append(names[origin], x.Name)
+		origin := source{campaign: sample.Campaign, provenance: sample.Provenance}
+		names[origin] = append(names[origin], sample.Name)
 		if len(names[origin]) == 1 {
 			sources = append(sources, origin)
 		}
-		event.Reopened = append(event.Reopened, x)
+		event.Reopened = append(event.Reopened, sample)
 	}
 
 	// Void the samples' rows, with one change per part.
@@ -72,18 +77,15 @@ func (s *State) revoke(c *Revoke) Event {
 	}
 
 	datasets := map[string][]loop.Name{}
-	for _, x := range imported {
-		datasets[x.Dataset] = append(datasets[x.Dataset], x.Name)
+	for _, sample := range imported {
+		datasets[sample.Dataset] = append(datasets[sample.Dataset], sample.Name)
 	}
 
 	for _, name := range lists.SortedKeys(datasets) {
 		s.addAdvisories(source{dataset: name}, datasets[name], c, affected)
 	}
 
-	for name := range affected {
-		event.Advisories = append(event.Advisories, name)
-	}
-	slices.SortFunc(event.Advisories, compareDatasets)
+	event.Advisories = slices.SortedFunc(maps.Keys(affected), compareDatasets)
 	return event
 }
 
@@ -95,43 +97,46 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 	}
 	seen := map[sample]bool{}
 	rows = map[uint64]map[uint32]bool{}
-	for i, x := range c.Samples {
+	for i, revoked := range c.Samples {
 		field := element("samples", i)
 		ignoreAttempt := fault.Planted("revoke without the attempt")
-		if k := s.component(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component); k != nil && ignoreAttempt {
-			x.Name.Attempt = k.attempt(x.Name.Index)
+		comp := s.componentOf(revoked.Campaign, revoked.Name)
+		if comp != nil && ignoreAttempt {
+			revoked.Name.Attempt = comp.attempt(revoked.Name.Index)
 		}
 
 		// JudgedDuplicate means that the sample is committed at this attempt.
-		if s.Classify(x.Campaign, x.Name) != JudgedDuplicate || seen[sample{x.Campaign, x.Name}] {
+		id := sample{revoked.Campaign, revoked.Name}
+		if s.Classify(revoked.Campaign, revoked.Name) != JudgedDuplicate || seen[id] {
 			continue
 		}
-		seen[sample{x.Campaign, x.Name}] = true
-		if x.Name.Attempt >= loop.MaxAttempt {
-			return nil, nil, refused(Invalid, field, "attempt %d is the last there can be", x.Name.Attempt)
+		seen[id] = true
+		if revoked.Name.Attempt >= loop.MaxAttempt {
+			return nil, nil, refused(Invalid, field, "attempt %d is the last there can be", revoked.Name.Attempt)
 		}
 
-		change, ok := s.findChange(x.Reference)
+		// The proposer has read the row's position from its view. A compaction may have moved the row since.
+		change, ok := s.findChange(revoked.Reference)
 		if !ok {
-			return nil, nil, refused(Stale, field+".reference", "there is no change %d", x.Reference)
+			return nil, nil, refused(Stale, field+".reference", "there is no change %d", revoked.Reference)
 		}
 		part := partOf(change)
-		if part == nil || part.Kind != loop.SampleParts || part.Space != s.campaigns[x.Campaign].spec.Space {
+		if part == nil || part.Kind != loop.SampleParts || part.Space != s.campaigns[revoked.Campaign].spec.Space {
 			return nil, nil, refused(Stale, field+".reference", "change %d did not add samples of that space",
-				x.Reference)
+				revoked.Reference)
 		}
 
-		void := s.void[x.Reference]
-		alreadyVoid := void != nil && void.Contains(x.Row) && !ignoreAttempt
-		if int64(x.Row) >= part.Object.Rows || alreadyVoid || rows[x.Reference][x.Row] {
-			return nil, nil, refused(Stale, field+".row", "the part does not hold row %d", x.Row)
+		void := s.void[revoked.Reference]
+		alreadyVoid := void != nil && void.Contains(revoked.Row) && !ignoreAttempt
+		if int64(revoked.Row) >= part.Object.Rows || alreadyVoid || rows[revoked.Reference][revoked.Row] {
+			return nil, nil, refused(Stale, field+".row", "the part does not hold row %d", revoked.Row)
 		}
-		if rows[x.Reference] == nil {
-			rows[x.Reference] = map[uint32]bool{}
+		if rows[revoked.Reference] == nil {
+			rows[revoked.Reference] = map[uint32]bool{}
 		}
 
-		rows[x.Reference][x.Row] = true
-		revocable = append(revocable, x)
+		rows[revoked.Reference][revoked.Row] = true
+		revocable = append(revocable, revoked)
 	}
 
 	return revocable, rows, nil
@@ -184,8 +189,8 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 			grown := set == campaign &&
 				Count(s.selected(campaign, loop.Train, c.spec.DatasetStart(v.Version), v.Version)) > v.Samples
 			replaced := func(x Selected) bool {
-				k := s.component(campaign, x.Round, x.Domain, x.Component)
-				return k != nil && x.Indices.set.intersectionCount(&k.committed) > 0
+				comp := s.component(campaign, x.Round, x.Domain, x.Component)
+				return comp != nil && x.Indices.set.intersectionCount(&comp.committed) > 0
 			}
 			if grown || slices.ContainsFunc(v.Advisory, replaced) {
 				return *v, true
@@ -201,22 +206,17 @@ func revisedBy(c *Publish) DatasetName {
 	return DatasetName{strings.TrimSuffix(c.Name, revisedSuffix), c.Revises}
 }
 
-// linkRevision links a version to the version that revises it.
+// linkRevision records in a revised version that c has republished it. It does nothing if c is no revision.
 func (s *State) linkRevision(c *Publish) {
-	set := revisedBy(c).Name
-	i := slices.IndexFunc(s.datasets[set], func(v *DatasetVersion) bool {
-		return v.Version == c.Revises && v.Campaign == c.Campaign
-	})
-	if i < 0 || set == c.Name {
+	name := revisedBy(c)
+	i := s.datasetPosition(name)
+	if i < 0 || name.Name == c.Name || s.datasets[name.Name][i].Campaign != c.Campaign {
 		return
 	}
 
-	versions := slices.Clone(s.datasets[set]) // copy-on-write, as in addAdvisories
-	updated := *versions[i]
-	updated.Revise = false
-	updated.Revised = c.Version
-	versions[i] = &updated
-	s.datasets[set] = versions
+	revised := s.mutableDataset(name)
+	revised.Revise = false
+	revised.Revised = c.Version
 }
 
 // Provenance is a sample's generator version and gates, as in [loop.SampleRow]. Revoking voids the sample's row, so the
@@ -269,15 +269,4 @@ func (v *DatasetVersion) keepProvenance(origin source, names []loop.Name, adviso
 		v.Provenances = append(v.Provenances, KeptProvenance{Campaign: origin.campaign, Provenance: origin.provenance})
 	}
 	v.Provenances[i].Samples = withSelected(v.Provenances[i].Samples, names)
-}
-
-// hasProvenance reports whether the command carries the provenance of a sample.
-func (c *Command) hasProvenance() bool {
-	has := func(x RevokedSample) bool { return x.Provenance != Provenance{} }
-	return (c.Revoke != nil && slices.ContainsFunc(c.Revoke.Samples, has)) ||
-		(c.Delete != nil && slices.ContainsFunc(c.Delete.Withdraw.Samples, has)) ||
-		(c.Deduplicate != nil && slices.ContainsFunc(c.Deduplicate.Samples, has)) ||
-		(c.RecordReviews != nil && slices.ContainsFunc(c.RecordReviews.Samples, func(x ReviewedSample) bool {
-			return x.Provenance != Provenance{}
-		}))
 }

@@ -10,16 +10,22 @@ import (
 )
 
 // round is a decided round and the progress of its components.
+//
+// A campaign's next round may open before the previous one is complete. The previous round's quotas are then cut to the
+// indices that are reserved for workers, and the rest of its samples go to later rounds (C3). The leader decides a
+// round outside the state machine, so opening it first checks that the inputs of the decision are still current (C15).
 type round struct {
+	// generation is for copy-on-write: see [campaign.mutableRound].
 	generation uint64
 	decided    *loop.DecidedRound
 	openedAt   int64
-	sequence   uint64
+	// sequence identifies the round's change in the catalogue.
+	sequence uint64
 	// components are in the order of decided.Round.Components.
 	components []*component
 }
 
-// mutableRound returns round n for modification (copy-on-write), or nil; c must be owned.
+// mutableRound returns round n for modification (copy-on-write), or nil; c must come from mutableCampaign.
 func (c *campaign) mutableRound(n int) *round {
 	r := c.round(n)
 	if r == nil || r.generation == c.generation {
@@ -42,7 +48,7 @@ func (r *round) find(domain loop.Domain, number int) int {
 	return -1
 }
 
-// mutableComponent returns component i for modification (copy-on-write); r must be owned.
+// mutableComponent returns component i for modification (copy-on-write); r must come from mutableRound.
 func (r *round) mutableComponent(i int) *component {
 	k := r.components[i]
 	if k.generation != r.generation {
@@ -69,6 +75,11 @@ func (s *State) component(campaign string, n int, domain loop.Domain, number int
 	return nil
 }
 
+// componentOf returns the read-only component that a sample belongs to, or nil.
+func (s *State) componentOf(campaign string, sample loop.Name) *component {
+	return s.component(campaign, sample.Round, sample.Domain, sample.Component)
+}
+
 // mutableComponent returns a component for modification (copy-on-write), or nil.
 func (s *State) mutableComponent(campaign string, n int, domain loop.Domain, number int) *component {
 	if s.component(campaign, n, domain, number) == nil {
@@ -85,6 +96,7 @@ func (s *State) openRound(o *OpenRound) Event {
 		return *notFound("campaign", o.Round.Campaign)
 	}
 
+	// If the round exists, the command is a retry or has lost against another decision.
 	if existing := c.round(o.Round.Number); existing != nil {
 		content, err := encoding.Marshal(&o.Round)
 		if err == nil && bytes.Equal(content, must(encoding.Marshal(&existing.decided.Round))) {
@@ -134,7 +146,10 @@ func (s *State) checkOpening(c *campaign, o *OpenRound) *Refused {
 // open opens a round that passed checkOpening, and returns the sequence of its change.
 func (s *State) open(name string, o *OpenRound) uint64 {
 	c := s.mutableCampaign(name)
-	if previous := c.mutableRound(len(c.rounds)); previous != nil {
+
+	// Cut the previous round's quotas.
+	previous := c.mutableRound(len(c.rounds))
+	if previous != nil {
 		for i, cut := range o.Cuts {
 			previous.components[i].check()
 			if previous.components[i].quota != cut {
@@ -176,6 +191,7 @@ func (s *State) open(name string, o *OpenRound) uint64 {
 
 // checkExpected rejects a round whose inputs have changed since it was decided (C15).
 func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
+	// The round must be the campaign's next, and decided with the campaign's current versions.
 	last := len(c.rounds)
 	switch {
 	case o.Round.Number != o.Previous+1:
@@ -215,6 +231,7 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 		return nil
 	}
 
+	// Evidence must not go back in time, and no index may have been reserved since the cuts were computed (C3).
 	previous := c.rounds[last-1]
 	if o.Sequence < previous.decided.Sequence && !fault.Planted("let evidence go backwards") {
 		return refused(Stale, "sequence", "%d is below the last round's, %d", o.Sequence, previous.decided.Sequence)
@@ -224,9 +241,9 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 			len(o.Cuts), len(previous.components), last)
 	}
 
-	for i, k := range previous.components {
-		if o.Cuts[i] != k.reserved && !fault.Planted("let an extension slip in") {
-			return refused(Stale, element("cuts", i), "computed with %d reserved, but %d are", o.Cuts[i], k.reserved)
+	for i, comp := range previous.components {
+		if o.Cuts[i] != comp.reserved && !fault.Planted("let an extension slip in") {
+			return refused(Stale, element("cuts", i), "computed with %d reserved, but %d are", o.Cuts[i], comp.reserved)
 		}
 	}
 	return nil
@@ -238,23 +255,24 @@ func checkComponents(components []loop.Component) *Refused {
 		return refused(Invalid, "round.components", "a round has at least one component")
 	}
 
+	// The components are ordered by domain, and numbered from 0 within each.
 	domain := loop.Train
 	number := 0
 	for i := range components {
-		k := &components[i]
-		if k.Domain > domain {
-			domain = k.Domain
+		comp := &components[i]
+		if comp.Domain > domain {
+			domain = comp.Domain
 			number = 0
 		}
 
 		field := element("round.components", i)
 		switch {
-		case k.Domain != domain || k.Number != number:
-			return refused(Invalid, field, "%s component %d is out of order", k.Domain, k.Number)
-		case k.Domain > loop.Evaluation:
-			return refused(Invalid, field+".domain", "%d is not a domain", k.Domain)
-		case k.Quota >= loop.MaxQuota:
-			return refused(Invalid, field+".quota", "%d; at most %d are allowed", k.Quota, loop.MaxQuota-1)
+		case comp.Domain != domain || comp.Number != number:
+			return refused(Invalid, field, "%s component %d is out of order", comp.Domain, comp.Number)
+		case comp.Domain > loop.Evaluation:
+			return refused(Invalid, field+".domain", "%d is not a domain", comp.Domain)
+		case comp.Quota >= loop.MaxQuota:
+			return refused(Invalid, field+".quota", "%d; at most %d are allowed", comp.Quota, loop.MaxQuota-1)
 		}
 		number++
 	}
@@ -268,13 +286,13 @@ func (c *campaign) checkBudget(o *OpenRound) *Refused {
 	// Sum the training quotas. Those of the last round count as this command will cut them.
 	var train uint64
 	for n, r := range c.rounds {
-		for i, k := range r.components {
+		for i, comp := range r.components {
 			switch {
-			case k.domain != loop.Train:
+			case comp.domain != loop.Train:
 			case n == len(c.rounds)-1:
 				train += o.Cuts[i]
 			default:
-				train += k.quota
+				train += comp.quota
 			}
 		}
 	}
@@ -310,11 +328,11 @@ func (s *State) Rounds(campaign string) []Round {
 
 func (r *round) view() Round {
 	view := Round{Decided: r.decided, At: r.openedAt, Sequence: r.sequence, Terminal: true}
-	for _, k := range r.components {
-		p := Progress{Domain: k.domain, Component: k.number, Reserved: k.reserved, Counts: k.counts()}
+	for _, comp := range r.components {
+		p := Progress{Domain: comp.domain, Component: comp.number, Reserved: comp.reserved, Counts: comp.counts()}
 		view.Components = append(view.Components, p)
 		view.Total.add(p.Counts)
-		view.Terminal = view.Terminal && k.terminal()
+		view.Terminal = view.Terminal && comp.terminal()
 	}
 	return view
 }
@@ -326,7 +344,7 @@ func (s *State) Definition(campaign string, n int) (loop.Definition, bool) {
 		return loop.Definition{}, false
 	}
 
-	// The campaign may have adopted another version.
+	// Use the round's version of the space: the campaign may have adopted another since.
 	space, ok := s.Space(c.spec.Space, c.round(n).decided.Round.SpaceVersion)
 	invariant(ok, "campaign %q is of a space that is not there", campaign)
 	return loop.Definition{
@@ -344,15 +362,17 @@ func (s *State) Definition(campaign string, n int) (loop.Definition, bool) {
 // reserved. Each run has a single attempt and at most the campaign's unit size. The cost is proportional to the result,
 // not to the number of committed indices.
 func (s *State) OpenRuns(campaign string, n int, domain loop.Domain, number int, from uint64, limit int) []loop.Unit {
-	k := s.component(campaign, n, domain, number)
-	if k == nil || from >= k.reserved || limit <= 0 {
+	comp := s.component(campaign, n, domain, number)
+	if comp == nil || from >= comp.reserved || limit <= 0 {
 		return nil
 	}
 
 	size := s.campaigns[campaign].spec.UnitSize
 	var units []loop.Unit
-	for index, ok := k.open.next(from); ok; index, ok = k.open.next(index + 1) {
-		attempt := k.attempt(index)
+	for index, ok := comp.open.next(from); ok; index, ok = comp.open.next(index + 1) {
+		attempt := comp.attempt(index)
+
+		// Extend the last unit if the index continues it.
 		if last := len(units) - 1; last >= 0 {
 			u := &units[last]
 			if u.Count < size && u.Attempt == attempt && u.First+uint64(u.Count) == index {

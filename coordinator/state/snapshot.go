@@ -27,27 +27,33 @@ type Snapshot struct{ state State }
 
 // Snapshot freezes the state. It copies no bitmaps; they are copied on write (C23).
 func (s *State) Snapshot() *Snapshot {
-	f := &Snapshot{*s}
-	f.state.spaces = maps.Clone(s.spaces)
-	f.state.policies = maps.Clone(s.policies)
-	f.state.generators = maps.Clone(s.generators)
-	f.state.classes = maps.Clone(s.classes)
-	f.state.campaigns = maps.Clone(s.campaigns)
-	f.state.budgeting = s.budgeting.clone()
-	f.state.models = maps.Clone(s.models)
-	f.state.datasets = maps.Clone(s.datasets)
-	f.state.labelling = maps.Clone(s.labelling)
-	f.state.access = s.access.snapshot()
-	f.state.retention = s.retention.snapshot()
-	f.state.nodes = maps.Clone(s.nodes)
-	f.state.workers = maps.Clone(s.workers)
-	f.state.referenced = nil
-	f.state.void = nil
-	f.state.assets = assetIndex{}
-	f.state.keys.current.positions = nil
-	f.state.keys.previous.positions = nil
+	frozen := &Snapshot{*s}
+
+	// Apply modifies these maps in place. Their values are immutable, append-only, or copied on write.
+	frozen.state.spaces = maps.Clone(s.spaces)
+	frozen.state.policies = maps.Clone(s.policies)
+	frozen.state.generators = maps.Clone(s.generators)
+	frozen.state.classes = maps.Clone(s.classes)
+	frozen.state.campaigns = maps.Clone(s.campaigns)
+	frozen.state.budgeting = s.budgeting.clone()
+	frozen.state.models = maps.Clone(s.models)
+	frozen.state.datasets = maps.Clone(s.datasets)
+	frozen.state.labelling = maps.Clone(s.labelling)
+	frozen.state.access = s.access.snapshot()
+	frozen.state.retention = s.retention.snapshot()
+	frozen.state.nodes = maps.Clone(s.nodes)
+	frozen.state.workers = maps.Clone(s.workers)
+
+	// Derived data is not encoded, and Apply goes on modifying it.
+	frozen.state.referenced = nil
+	frozen.state.void = nil
+	frozen.state.assets = assetIndex{}
+	frozen.state.keys.current.positions = nil
+	frozen.state.keys.previous.positions = nil
+
+	// From now on, Apply copies a campaign, model line or bitset leaf before its first change.
 	s.generation++
-	return f
+	return frozen
 }
 
 // Sequence returns the sequence of the last change.
@@ -98,6 +104,7 @@ func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 	out := bufio.NewWriterSize(io.MultiWriter(hash, w), 1<<16)
 	out.WriteString(snapshotMagic)
 	out.WriteByte(byte(f.state.version))
+
 	var length [binary.MaxVarintLen64]byte
 	err := f.state.records(func(r *record) error {
 		frame, err := encoding.Marshal(r)
@@ -112,7 +119,7 @@ func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 		return loop.Digest{}, err
 	}
 
-	out.WriteByte(0)
+	out.WriteByte(0) // the empty frame
 	if err := out.Flush(); err != nil {
 		return loop.Digest{}, err
 	}
@@ -180,7 +187,7 @@ func (s *State) records(emit func(*record) error) error {
 
 	e.access(s)
 
-	// As in older builds, whose digests must agree.
+	// Split the audit log into records exactly as older builds do, because all replicas' digests must agree.
 	for generation := range slices.Chunk(s.auditLog.entries, AuditedChanges) {
 		for chunk := range slices.Chunk(generation, chunkLength) {
 			e.put(&record{AuditLog: chunk})
@@ -240,8 +247,8 @@ func (e *emitter) campaign(c *campaign) {
 	e.put(&record{Campaign: r})
 	for _, r := range c.rounds {
 		e.put(&record{Round: &roundRecord{r.decided}})
-		for _, k := range r.components {
-			e.component(k)
+		for _, comp := range r.components {
+			e.component(comp)
 		}
 	}
 
@@ -251,23 +258,23 @@ func (e *emitter) campaign(c *campaign) {
 	e.review(&c.review)
 }
 
-func (e *emitter) component(k *component) {
+func (e *emitter) component(comp *component) {
 	r := &componentRecord{
-		Quota:     k.quota,
-		Reserved:  k.reserved,
-		Rejected:  k.rejected,
-		Committed: Indices{k.committed},
-		Abandoned: Indices{k.abandoned},
+		Quota:     comp.quota,
+		Reserved:  comp.reserved,
+		Rejected:  comp.rejected,
+		Committed: Indices{comp.committed},
+		Abandoned: Indices{comp.abandoned},
 	}
 
-	for _, a := range k.attempts {
+	for _, a := range comp.attempts {
 		r.Attempts = append(r.Attempts, attemptRecord{a.attempt, Indices{a.indices}})
 	}
 
-	for _, a := range k.refunded {
+	for _, a := range comp.refunded {
 		r.Spared = append(r.Spared, attemptRecord{a.attempt, Indices{a.indices}})
 	}
-	for _, a := range k.reasons {
+	for _, a := range comp.reasons {
 		r.Reasons = append(r.Reasons, reasonRecord{a.gate, a.reason, Indices{a.indices}})
 	}
 	e.put(&record{Component: r})
@@ -295,10 +302,9 @@ func (e *emitter) changes(changes []loop.Change) {
 			r.Void = &voidRecord{c.Void.Reference, c.Void.Rows}
 		case c.Replace != nil:
 			r.Part = &partRecord{
-				string(c.Replace.Part.Kind),
-				c.Replace.Part.Space,
-				objectRecord(c.Replace.Part.Object),
-				nil,
+				Kind:   string(c.Replace.Part.Kind),
+				Space:  c.Replace.Part.Space,
+				Object: objectRecord(c.Replace.Part.Object),
 			}
 			r.First = c.Replace.First
 			r.Last = c.Replace.Last
@@ -308,6 +314,7 @@ func (e *emitter) changes(changes []loop.Change) {
 	e.put(&record{Changes: records})
 }
 
+// keys writes one generation of idempotency keys, packed into records of keysPerRecord.
 func (e *emitter) keys(uses *list[keyUse], previous bool) {
 	var packed []byte
 	flush := func() {
@@ -333,6 +340,7 @@ func (e *emitter) keys(uses *list[keyUse], previous bool) {
 // datasets writes one sorted table of all packs and then the versions, which index the table, because a campaign's
 // versions share most of their packs.
 func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
+	// Collect the distinct packs, and then number them in the order of their keys.
 	positions := map[string]uint64{}
 	for _, versions := range datasets {
 		for _, v := range versions {

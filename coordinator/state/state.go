@@ -117,6 +117,7 @@ func (s *State) Apply(e Entry) []Event {
 	return events
 }
 
+// apply calls the method for the command's kind.
 func (s *State) apply(c *Command) Event {
 	if c.fieldsSet() != 1 {
 		return *refused(Invalid, "", "a command has exactly one kind")
@@ -283,7 +284,8 @@ var checkable = []string{
 	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels",
 }
 
-// checksPassed is the panic that ends a [State.Check].
+// checksPassed is the panic that ends a [State.Check]. A panic lets Check share the code of Apply, without a dry-run
+// branch in every command.
 type checksPassed struct{}
 
 // beginWrite marks the point at which a command has passed its checks, and begins to write.
@@ -293,8 +295,8 @@ func (s *State) beginWrite() {
 	}
 }
 
-// Check returns the event with which Apply would refuse a client's command at the time now, or nil. The leader then
-// answers without a log entry (C33). Check runs the code of Apply up to its first write, so it only reads the state.
+// Check returns the event with which Apply would reject a client's command at the time now, or nil. The leader then
+// responds without a log entry (C33). Check runs the code of Apply up to its first write, so it only reads the state.
 func (s *State) Check(c *Command, now int64) Event {
 	if c.Append == nil && (c.By == nil || !slices.Contains(checkable, c.By.Command)) {
 		return nil
@@ -313,7 +315,7 @@ func (s *State) Check(c *Command, now int64) Event {
 	switch e := dryRun.applyClaiming(c).(type) {
 	case Refused:
 		return e
-	case Appended:
+	case Appended: // no post was accepted, or beginWrite would have ended the check; a duplicate is no rejection
 		if !slices.ContainsFunc(e.Posts, func(a PostResult) bool { return a.Refused == nil }) {
 			return e
 		}
@@ -321,8 +323,8 @@ func (s *State) Check(c *Command, now int64) Event {
 	return nil
 }
 
-// Redact words the refusal of a command for a client who sees only the partial state s (C39). It checks the command
-// again on s, so the message cannot quote anything else. reason is why the whole state has refused the command.
+// Redact returns the rejection of a command for a client who sees only the partial state s (C39). It checks the command
+// again on s, so the message cannot quote anything else. reason is why the whole state has rejected the command.
 func (s *State) Redact(c *Command, reason Reason, now int64) Refused {
 	var shown *Refused
 	if c.Delete != nil {

@@ -6,6 +6,9 @@ import (
 	"hone/loop"
 )
 
+// To steer a campaign is to pause, resume or close it. Steering has a version of its own ([Steered.Version]), so that a
+// delayed command cannot undo a newer one. This file also derives a campaign's lifecycle state, and extends campaigns.
+
 // Limits on the author and reason that a user supplies, in bytes.
 const (
 	maxAuthorLength     = 128
@@ -77,7 +80,8 @@ func (s *State) steer(c *SteerCampaign) Event {
 	return CampaignSteered{Name: c.Campaign, To: campaign.state()}
 }
 
-// withhold stops a campaign from publishing. The next change of its steering lets it try again (C31).
+// withhold stops a campaign from publishing, because a version has failed its privacy audit. The next change of its
+// steering lets it try again (C31).
 func (s *State) withhold(c *SteerCampaign) Event {
 	switch steered := s.campaigns[c.Campaign].steered; {
 	case c.To != Paused:
@@ -110,7 +114,8 @@ func (s *State) withhold(c *SteerCampaign) Event {
 // finished. A campaign that finished while paused must still be resumed, or it would be paused again after an
 // extension.
 func (c *campaign) alreadyIn(to CampaignState) bool {
-	switch lifecycle := c.state(); to {
+	lifecycle := c.state()
+	switch to {
 	case Running:
 		return c.steered.To != Paused
 	case Closed:
@@ -132,13 +137,13 @@ func checkAuthorAndReason(author, reason string) *Refused {
 	return nil
 }
 
-// cutAll cuts every quota to the reserved indices; c must be owned.
+// cutAll cuts every quota to the reserved indices; c must come from mutableCampaign.
 func (c *campaign) cutAll() {
 	for n, r := range c.rounds {
-		for i, k := range r.components {
-			k.check()
-			if k.quota != k.reserved {
-				c.mutableRound(n + 1).mutableComponent(i).cut(k.reserved)
+		for i, comp := range r.components {
+			comp.check()
+			if comp.quota != comp.reserved {
+				c.mutableRound(n + 1).mutableComponent(i).cut(comp.reserved)
 			}
 		}
 	}
@@ -155,9 +160,9 @@ func (c *campaign) state() CampaignState {
 	terminal := len(c.rounds) == c.spec.Rounds && !c.deduplication.Due()
 	abandoned := false
 	for _, r := range c.rounds {
-		for _, k := range r.components {
-			terminal = terminal && k.terminal()
-			abandoned = abandoned || k.abandoned.count > 0
+		for _, comp := range r.components {
+			terminal = terminal && comp.terminal()
+			abandoned = abandoned || comp.abandoned.count > 0
 		}
 	}
 
@@ -189,35 +194,37 @@ func (s *State) giveUp(g *GiveUp) Event {
 }
 
 // extend changes a campaign's total samples, rounds or cost limit.
-func (s *State) extend(e *ExtendCampaign) Event {
-	c, r := s.amendable(e.Campaign, e.Author, e.Reason)
+func (s *State) extend(cmd *ExtendCampaign) Event {
+	c, r := s.amendable(cmd.Campaign, cmd.Author, cmd.Reason)
 	if r != nil {
 		return *r
 	}
-	if e.Samples == c.spec.Samples && e.Rounds == c.spec.Rounds && (e.Money == 0 || e.Money == c.spec.Money) {
-		return CampaignExtended{Name: e.Campaign, Version: c.version(), Duplicate: true}
+
+	sameMoney := cmd.Money == 0 || cmd.Money == c.spec.Money
+	if cmd.Samples == c.spec.Samples && cmd.Rounds == c.spec.Rounds && sameMoney {
+		return CampaignExtended{Name: cmd.Campaign, Version: c.version(), Duplicate: true}
 	}
-	if e.Version != 0 && e.Version != c.version() {
-		return *staleCampaignVersion("version", e.Version, c.version())
+	if cmd.Version != 0 && cmd.Version != c.version() {
+		return *staleCampaignVersion("version", cmd.Version, c.version())
 	}
-	if r := c.checkExtension(e); r != nil {
+	if r := c.checkExtension(cmd); r != nil {
 		return *r
 	}
 
-	c = s.mutableCampaign(e.Campaign)
-	if p := c.pendingProposal(); p != nil && p.Number > e.Rounds {
-		c.resolveProposal(ProposalVoid, s.logTime, e.Author, e.Reason)
+	c = s.mutableCampaign(cmd.Campaign)
+	if p := c.pendingProposal(); p != nil && p.Number > cmd.Rounds {
+		c.resolveProposal(ProposalVoid, s.logTime, cmd.Author, cmd.Reason)
 	}
 
 	c.amend(Amendment{
-		Samples: e.Samples,
-		Rounds:  e.Rounds,
+		Samples: cmd.Samples,
+		Rounds:  cmd.Rounds,
 		At:      s.logTime,
-		Author:  e.Author,
-		Reason:  e.Reason,
-		Money:   e.Money,
+		Author:  cmd.Author,
+		Reason:  cmd.Reason,
+		Money:   cmd.Money,
 	})
-	return CampaignExtended{Name: e.Campaign, Version: c.version()}
+	return CampaignExtended{Name: cmd.Campaign, Version: c.version()}
 }
 
 // MaxAmendments bounds the versions of a campaign, which are all kept.
@@ -239,7 +246,7 @@ func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 		return refused(Conflict, "campaign", "campaign %q was extended or given a policy %d times already",
 			c.spec.Name, MaxAmendments).
 			remedy("create another campaign")
-	case !(e.Money >= 0 && e.Money <= loop.MaxMoney):
+	case !(e.Money >= 0 && e.Money <= loop.MaxMoney): // also rejects NaN
 		return refused(Invalid, "money", "%v is not an amount", e.Money).remedy("above 0")
 	case e.Samples >= loop.MaxQuota:
 		return refused(Invalid, "samples", "%d samples; at most %d are allowed", e.Samples, loop.MaxQuota-1)
@@ -262,7 +269,7 @@ func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 	return nil
 }
 
-// amend applies an amendment, which creates the campaign's next version; c must be owned.
+// amend applies an amendment, which creates the campaign's next version; c must come from mutableCampaign.
 func (c *campaign) amend(a Amendment) {
 	next := *c.spec
 	next.Samples = a.Samples

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -10,11 +11,14 @@ import (
 	"hone/loop/space"
 )
 
-// The encoding versions of log entries and snapshots (C25). A cluster starts at version 1; version 2 adds cost
-// accounting and compaction. A field or command that older builds do not know requires a new version, which
+// The encoding versions of log entries and snapshots (C25). Each constant names a feature, and is the version that
+// added it, so several have the same value. A cluster starts at FirstVersion, and activates a later version once all
+// its nodes support it. A field or command that older builds do not know requires a new version, which
 // [Command.RequiredVersion] must report.
 const (
 	FirstVersion = 1
+	// metering adds cost accounting and compaction.
+	metering = 2
 	// PacksInLake publishes dataset versions without listing their packs, of which a large version has a million.
 	PacksInLake = 3
 	// RepeatedOutcomes adds deduplication of reposted outcomes, and a model version's ranks and partial evaluation
@@ -93,6 +97,8 @@ const (
 	TracingSpaces = 7
 	// StoringLabels adds label requests, labels and their erasure.
 	StoringLabels = 7
+
+	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 7
 )
 
@@ -121,137 +127,6 @@ func checkVersion(what string, version byte, known int) error {
 	return nil
 }
 
-// RequiredVersion returns the encoding version that the command requires. The leader proposes the command only once
-// that version is active.
-func (c *Command) RequiredVersion() int {
-	// The cases go from the newest version to the oldest, so the first match is the highest that the command needs.
-	switch {
-	case c.OpenRound.accumulates(), c.ProposeRound != nil && c.ProposeRound.Open.accumulates(),
-		c.PutSpace != nil &&
-			slices.ContainsFunc(c.PutSpace.Space.Factors, func(f loop.Factor) bool { return f.Tilt != nil }):
-		return Accumulating
-	case c.CreateCampaign != nil &&
-		(c.CreateCampaign.Campaign.SearchRounds != 0 || c.CreateCampaign.Campaign.SearchSamples != 0),
-		c.OpenRound.followsSearch(), c.ProposeRound != nil && c.ProposeRound.Open.followsSearch():
-		return Searching
-	case c.PutPolicy != nil &&
-		(c.PutPolicy.Policy.Objective != "" || c.PutPolicy.Policy.Curriculum.Schedule == decide.ScheduleEasyToHard):
-		return Objectives
-	case c.RequestLabels != nil, c.RecordLabels != nil, c.Delete != nil && len(c.Delete.Examples) > 0:
-		return StoringLabels
-	case c.BeginTenure != nil:
-		return Tenures
-	case c.TrackDeletion != nil, c.Purge != nil && len(c.Purge.SetAside) > 0:
-		return UnfinishedDeletions
-	case c.PutSpace != nil && space.VerdictTask(&c.PutSpace.Space) != nil:
-		return Criteria
-	case c.By != nil && (c.By.Space != "" || c.By.Version != ""):
-		return TracingSpaces
-	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New,
-		c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
-		return Claiming
-	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.TiltBy != "":
-		return TiltingByGates
-	case c.CreateTokens != nil &&
-		(c.CreateTokens.Person != nil || slices.ContainsFunc(c.CreateTokens.Tokens, Token.needsSigningOn)),
-		c.EndTokens != nil && c.EndTokens.Session != 0:
-		return SigningOn
-	case c.PutSpace != nil && c.PutSpace.Space.Visibility != "":
-		return Privacy
-	case c.Delete != nil &&
-		(c.Delete.Kind == DeleteAssets || len(c.Delete.Assets)+len(c.Delete.Quoting)+len(c.Delete.Unjudged) > 0),
-		c.Purge != nil && c.Purge.Unused:
-		return ErasingEverywhere
-	case c.Publish != nil && (c.Publish.Base == BaseRevised || c.Publish.Checked):
-		return PublishingUnderReview
-	case c.hasProvenance():
-		return KeepingProvenance
-	case c.Delete != nil, c.Purge != nil, c.Compact != nil && c.Compact.Forwards:
-		return Deleting
-	case c.Publish != nil && c.Publish.Base != 0:
-		return Deltas
-	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil,
-		c.ChangeGates != nil && (len(c.ChangeGates.Setups) > 0 || c.ChangeGates.FalseRejections != 0):
-		return Calibrating
-	case c.By != nil, c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil:
-		return Authenticating
-	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Price.PerMillion != nil,
-		c.Commit != nil && slices.ContainsFunc(c.Commit.Meters, Meter.hasUsage),
-		c.Account != nil && slices.ContainsFunc(c.Account.Meters, Meter.hasUsage):
-		return Usage
-	case c.PutSpace != nil && sharesNames(&c.PutSpace.Space):
-		return SharingNames
-	case c.Import != nil && c.Import.Protected, c.Publish != nil && c.Publish.Audit != nil,
-		c.SteerCampaign != nil && c.SteerCampaign.Withhold:
-		return Auditing
-	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores,
-		c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
-		return Scoring
-	case c.RecordReviews != nil, c.PutPolicy != nil && c.PutPolicy.Policy.SignOff != loop.SignOff{},
-		c.Commit != nil && slices.ContainsFunc(c.Commit.Deliveries, func(d Delivered) bool { return d.Kept != nil }):
-		return Reviewing
-	case c.Deduplicate != nil,
-		c.Commit != nil && slices.ContainsFunc(c.Commit.Deliveries, func(d Delivered) bool { return d.Fingerprinted }):
-		return Deduplicating
-	case c.Revoke != nil && c.Revoke.Revise, c.Publish != nil && c.Publish.Revises != 0,
-		c.RegisterClasses != nil, c.CreateCampaign != nil && c.CreateCampaign.Campaign.GeneratorVersion != "":
-		return Revising
-	case c.CreateCampaign != nil && len(c.CreateCampaign.Campaign.SettingsFor)+len(c.CreateCampaign.Campaign.Hold) > 0:
-		return Varying
-	case c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil:
-		return Budgeting
-	case c.ChangeAssets != nil, c.PutSpace != nil && (c.PutSpace.Space.Assets != nil || c.PutSpace.Space.DrawsAssets()),
-		c.CreateCampaign != nil && len(c.CreateCampaign.Campaign.ForbidLicenses) > 0:
-		return AssetCatalogue
-	case c.HoldWorker != nil && c.HoldWorker.Gate != "":
-		return GatePool
-	case c.VoidOutcomes != nil, c.FinishRank != nil, c.SealModel != nil && len(c.SealModel.Partial) > 0:
-		return RepeatedOutcomes
-	case c.Append != nil && c.Append.Observed, c.AdoptSpace != nil, c.PutSpace != nil && (c.PutSpace.Author != "" ||
-		c.PutSpace.Reason != "" || c.PutSpace.Space.Approve != "" || hasFormerNames(&c.PutSpace.Space)):
-		return Observing
-	case c.RetireDataset != nil, c.NoteTraining != nil,
-		c.Publish != nil && (len(c.Publish.Sources) > 0 || c.Publish.Owner != "" || c.Publish.Reason != ""),
-		c.Revoke != nil && (c.Revoke.Author != "" || c.Revoke.Reason != "" || len(c.Revoke.Imported) > 0):
-		return Mixing
-	case c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil,
-		c.CreateCampaign != nil && c.CreateCampaign.needsHalting(),
-		c.Commit != nil && (len(c.Commit.Awaited) > 0 || slices.ContainsFunc(c.Commit.Deliveries,
-			Delivered.needsHalting) || slices.ContainsFunc(c.Commit.Meters, Meter.hasLoading)),
-		c.Account != nil && slices.ContainsFunc(c.Account.Meters, Meter.hasLoading):
-		return Halting
-	case c.Publish != nil && len(c.Publish.Packs) == 0 && len(c.Publish.Selection) > 0:
-		return PacksInLake
-	case c.Account != nil, c.Compact != nil, c.Commit != nil && len(c.Commit.Meters) > 0,
-		c.GiveUp != nil && (c.GiveUp.Reason != "" || c.GiveUp.Version != 0):
-		return 2
-	}
-
-	return FirstVersion
-}
-
-// isRevised reports whether a round was decided by a later revision of the decision procedure, or uses a feature of
-// one.
-func (o *OpenRound) isRevised() bool {
-	return o != nil && ((o.Budget != nil && (o.Budget.Revision > 0 || len(o.Budget.Hold) > 0)) || o.Round.Revised())
-}
-
-// accumulates reports whether a round was decided with the accumulating tilt, or has one of that tilt's fields.
-func (o *OpenRound) accumulates() bool {
-	if o == nil {
-		return false
-	}
-	if o.Budget != nil && (o.Budget.Accumulate || o.Budget.WholeBins) {
-		return true
-	}
-
-	accumulated := func(t *loop.Tilt) bool { return t != nil && t.Steps != 0 }
-	canary := o.Round.Canary
-	return space.Shaped(&o.Round) || accumulated(o.Round.Tilt) || (canary != nil && accumulated(canary.Tilt))
-}
-
-func (o *OpenRound) followsSearch() bool { return o != nil && o.Budget != nil && o.Budget.AfterSearch }
-
 // Accumulates returns [loop.Budget.Accumulate] for a campaign's next round. A campaign keeps the rule of its first
 // round, so an upgrade does not change a running campaign.
 func (s *State) Accumulates(campaign string) bool {
@@ -269,32 +144,6 @@ func (s *State) Revision() int {
 	}
 	return loop.MainEffects
 }
-
-// needsHalting reports whether a delivery uses fields added in encoding version Halting.
-func (d Delivered) needsHalting() bool { return d.Gates != 0 || d.Doubted }
-
-// needsHalting reports whether a campaign has a priority, a deadline or settings, or follows the target.
-func (c *CreateCampaign) needsHalting() bool {
-	return c.Campaign.Priority != loop.PriorityNormal || c.Campaign.Deadline != loop.Deadline{} ||
-		len(c.Campaign.Settings) > 0 || c.Campaign.FollowTarget
-}
-
-// hasFormerNames reports whether a space gives a former name for a factor or level.
-func hasFormerNames(s *loop.Space) bool {
-	return slices.ContainsFunc(s.Factors, func(f loop.Factor) bool {
-		return f.Was != "" || slices.ContainsFunc(f.Levels, func(l loop.Level) bool { return l.Was != "" })
-	})
-}
-
-// sharesNames reports whether a space uses a name that older builds reserve.
-func sharesNames(s *loop.Space) bool {
-	return slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return loop.SharedColumn(f.Name) }) ||
-		slices.ContainsFunc(s.Derived, func(d loop.Derived) bool { return loop.SharedColumn(d.Name) })
-}
-
-func (m Meter) hasLoading() bool { return m.Loading != 0 }
-
-func (m Meter) hasUsage() bool { return len(m.Usage) > 0 || m.UsageMicros != 0 }
 
 // needs returns the oldest encoding version that supports all commands of the entry, so that older nodes can read it
 // whenever possible.
@@ -315,7 +164,7 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 	if c.To <= s.version {
 		return VersionRaised{Version: s.version, Duplicate: true}
 	}
-	if c.To > 255 {
+	if c.To > math.MaxUint8 {
 		return *refused(Invalid, "to", "version %d does not fit into the byte that says it", c.To)
 	}
 	if behind := s.NodesBehind(c.To); len(behind) > 0 {
@@ -323,6 +172,7 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 			remedy("upgrade them first, or remove them: hone cluster remove NODE")
 	}
 
+	// The ledger of monthly spending begins with version Budgeting.
 	hadLedger := s.version >= Budgeting
 	s.version = c.To
 	if !hadLedger {
@@ -356,6 +206,7 @@ func (s *State) CheckVersion(c *Command) *Refused {
 		remedy("try again in a moment")
 }
 
+// nodesUnderstand returns the subject and verb of a message about nodes, such as "nodes n2, n3 understand".
 func nodesUnderstand(nodes []Node) string {
 	names := make([]string, len(nodes))
 	for i, n := range nodes {
@@ -369,4 +220,299 @@ func nodesUnderstand(nodes []Node) string {
 		return "node " + names[0] + " understands"
 	}
 	return "nodes " + strings.Join(names, ", ") + " understand"
+}
+
+// RequiredVersion returns the encoding version that the command requires. The leader proposes the command only once
+// that version is active.
+//
+// A node of an older build cannot decode a field that it does not know, so a command needs the version of the newest
+// field that it sets. In the functions below, the cases for one kind of command go from the newest version to the
+// oldest, so the first match is the highest. A test checks every field against testdata/versions.txt.
+func (c *Command) RequiredVersion() int { return max(c.requestVersion(), c.operationVersion()) }
+
+// requestVersion returns the version that By and Claim require. They can accompany any operation.
+func (c *Command) requestVersion() int {
+	switch {
+	case c.By != nil && (c.By.Space != "" || c.By.Version != ""):
+		return TracingSpaces
+	case c.Claim != nil:
+		return Claiming
+	case c.By != nil:
+		return Authenticating
+	}
+	return FirstVersion
+}
+
+// operationVersion returns the version that the command's one operation requires.
+func (c *Command) operationVersion() int {
+	switch {
+	// Operations that gained fields in several versions have a method of their own.
+	case c.Commit != nil:
+		return c.Commit.requiredVersion()
+	case c.Append != nil:
+		return c.Append.requiredVersion()
+	case c.PutSpace != nil:
+		return c.PutSpace.requiredVersion()
+	case c.CreateCampaign != nil:
+		return campaignSpecVersion(&c.CreateCampaign.Campaign)
+	case c.OpenRound != nil:
+		return c.OpenRound.requiredVersion()
+	case c.ProposeRound != nil:
+		return c.ProposeRound.Open.requiredVersion()
+	case c.Publish != nil:
+		return c.Publish.requiredVersion()
+	case c.Revoke != nil:
+		return c.Revoke.requiredVersion()
+	case c.Delete != nil:
+		return c.Delete.requiredVersion()
+	case c.Account != nil:
+		return metersVersion(c.Account.Meters)
+
+	// Version 7.
+	case c.PutPolicy != nil && hasObjective(&c.PutPolicy.Policy):
+		return Objectives
+	case c.RequestLabels != nil, c.RecordLabels != nil:
+		return StoringLabels
+	case c.BeginTenure != nil:
+		return Tenures
+	case c.TrackDeletion != nil,
+		c.Purge != nil && len(c.Purge.SetAside) > 0:
+		return UnfinishedDeletions
+
+	// Version 6.
+	case c.AssignOwner != nil && c.AssignOwner.New:
+		return Claiming
+	case c.CreateTokens != nil && c.CreateTokens.needsSigningOn(),
+		c.EndTokens != nil && c.EndTokens.Session != 0:
+		return SigningOn
+	case c.Purge != nil && c.Purge.Unused:
+		return ErasingEverywhere
+	case c.Deduplicate != nil && slices.ContainsFunc(c.Deduplicate.Samples, RevokedSample.hasProvenance),
+		c.RecordReviews != nil && slices.ContainsFunc(c.RecordReviews.Samples, ReviewedSample.hasProvenance):
+		return KeepingProvenance
+
+	// Version 5.
+	case c.Purge != nil,
+		c.Compact != nil && c.Compact.Forwards:
+		return Deleting
+	case c.ChangeGates != nil && (len(c.ChangeGates.Setups) > 0 || c.ChangeGates.FalseRejections != 0):
+		return Calibrating
+	case c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil:
+		return Authenticating
+	case c.Import != nil && c.Import.Protected,
+		c.SteerCampaign != nil && c.SteerCampaign.Withhold:
+		return Auditing
+	case c.VoidOutcomes != nil && c.VoidOutcomes.Scores:
+		return Scoring
+	case c.RecordReviews != nil,
+		c.PutPolicy != nil && c.PutPolicy.Policy.SignOff != loop.SignOff{}:
+		return Reviewing
+	case c.Deduplicate != nil:
+		return Deduplicating
+	case c.RegisterClasses != nil:
+		return Revising
+	case c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil:
+		return Budgeting
+	case c.ChangeAssets != nil:
+		return AssetCatalogue
+	case c.HoldWorker != nil && c.HoldWorker.Gate != "":
+		return GatePool
+
+	// Version 4.
+	case c.VoidOutcomes != nil, c.FinishRank != nil,
+		c.SealModel != nil && len(c.SealModel.Partial) > 0:
+		return RepeatedOutcomes
+	case c.AdoptSpace != nil:
+		return Observing
+	case c.RetireDataset != nil, c.NoteTraining != nil:
+		return Mixing
+	case c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil:
+		return Halting
+
+	// Version 2.
+	case c.Compact != nil,
+		c.GiveUp != nil && (c.GiveUp.Reason != "" || c.GiveUp.Version != 0):
+		return metering
+	}
+	return FirstVersion
+}
+
+func (c *Commit) requiredVersion() int {
+	version := FirstVersion
+	if len(c.Meters) > 0 {
+		version = metersVersion(c.Meters)
+	}
+	if len(c.Awaited) > 0 {
+		version = max(version, Halting)
+	}
+
+	for i := range c.Deliveries {
+		switch d := &c.Deliveries[i]; {
+		case d.Kept != nil:
+			version = max(version, Reviewing)
+		case d.Fingerprinted:
+			version = max(version, Deduplicating)
+		case d.Gates != 0, d.Doubted:
+			version = max(version, Halting)
+		}
+	}
+	return version
+}
+
+func metersVersion(readings []Meter) int {
+	switch {
+	case slices.ContainsFunc(readings, func(m Meter) bool { return len(m.Usage) > 0 || m.UsageMicros != 0 }):
+		return Usage
+	case slices.ContainsFunc(readings, func(m Meter) bool { return m.Loading != 0 }):
+		return Halting
+	}
+	return metering
+}
+
+func (c *Append) requiredVersion() int {
+	switch {
+	case slices.ContainsFunc(c.Posts, func(p Posted) bool { return p.Claim != nil }):
+		return Claiming
+	case c.Scored:
+		return Scoring
+	case c.Observed:
+		return Observing
+	}
+	return FirstVersion
+}
+
+func (c *PutSpace) requiredVersion() int {
+	s := &c.Space
+	switch {
+	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Tilt != nil }):
+		return Accumulating
+	case space.VerdictTask(s) != nil:
+		return Criteria
+	case s.Visibility != "":
+		return Privacy
+	case sharesNames(s):
+		return SharingNames
+	case s.Assets != nil, s.DrawsAssets():
+		return AssetCatalogue
+	case c.Author != "", c.Reason != "", s.Approve != "", hasFormerNames(s):
+		return Observing
+	}
+	return FirstVersion
+}
+
+// campaignSpecVersion returns the encoding version that a campaign's definition requires.
+func campaignSpecVersion(c *loop.Campaign) int {
+	switch {
+	case c.SearchRounds != 0, c.SearchSamples != 0:
+		return Searching
+	case c.TiltBy != "":
+		return TiltingByGates
+	case c.Gating() != nil:
+		return Calibrating
+	case c.Price.PerMillion != nil:
+		return Usage
+	case c.GeneratorVersion != "":
+		return Revising
+	case len(c.SettingsFor) > 0, len(c.Hold) > 0:
+		return Varying
+	case len(c.ForbidLicenses) > 0:
+		return AssetCatalogue
+	case c.Priority != loop.PriorityNormal, c.Deadline != loop.Deadline{}, len(c.Settings) > 0, c.FollowTarget:
+		return Halting
+	}
+	return FirstVersion
+}
+
+func (c *OpenRound) requiredVersion() int {
+	var budget loop.Budget
+	if c.Budget != nil {
+		budget = *c.Budget
+	}
+
+	switch {
+	case budget.Accumulate, budget.WholeBins, hasAccumulatedTilt(&c.Round):
+		return Accumulating
+	case budget.AfterSearch:
+		return Searching
+	case budget.Revision > 0, len(budget.Hold) > 0, c.Round.Revised():
+		return Scoring
+	}
+	return FirstVersion
+}
+
+func (c *Publish) requiredVersion() int {
+	switch {
+	case c.Base == BaseRevised, c.Checked:
+		return PublishingUnderReview
+	case c.Base != 0:
+		return Deltas
+	case c.Audit != nil:
+		return Auditing
+	case c.Revises != 0:
+		return Revising
+	case len(c.Sources) > 0, c.Owner != "", c.Reason != "":
+		return Mixing
+	case len(c.Packs) == 0 && len(c.Selection) > 0:
+		return PacksInLake
+	}
+	return FirstVersion
+}
+
+func (c *Revoke) requiredVersion() int {
+	switch {
+	case slices.ContainsFunc(c.Samples, RevokedSample.hasProvenance):
+		return KeepingProvenance
+	case c.Revise:
+		return Revising
+	case c.Author != "", c.Reason != "", len(c.Imported) > 0:
+		return Mixing
+	}
+	return FirstVersion
+}
+
+func (c *Delete) requiredVersion() int {
+	switch {
+	case len(c.Examples) > 0:
+		return StoringLabels
+	case c.Kind == DeleteAssets, len(c.Assets) > 0, len(c.Quoting) > 0, len(c.Unjudged) > 0:
+		return ErasingEverywhere
+	case slices.ContainsFunc(c.Withdraw.Samples, RevokedSample.hasProvenance):
+		return KeepingProvenance
+	}
+	return Deleting
+}
+
+// needsSigningOn reports whether a token belongs to a person, or lists signed-out sessions.
+func (c *CreateTokens) needsSigningOn() bool {
+	return c.Person != nil ||
+		slices.ContainsFunc(c.Tokens, func(t Token) bool { return t.Subject != "" || len(t.SignedOut) > 0 })
+}
+
+func (s RevokedSample) hasProvenance() bool { return s.Provenance != Provenance{} }
+
+func (s ReviewedSample) hasProvenance() bool { return s.Provenance != Provenance{} }
+
+// hasObjective reports whether a policy has an objective, or the schedule that was added with objectives.
+func hasObjective(p *loop.Policy) bool {
+	return p.Objective != "" || p.Curriculum.Schedule == decide.ScheduleEasyToHard
+}
+
+// hasAccumulatedTilt reports whether a round, or its canary, has a field of the tilt that accumulates over rounds.
+func hasAccumulatedTilt(r *loop.Round) bool {
+	accumulated := func(t *loop.Tilt) bool { return t != nil && t.Steps != 0 }
+	inCanary := r.Canary != nil && accumulated(r.Canary.Tilt)
+	return space.Shaped(r) || accumulated(r.Tilt) || inCanary
+}
+
+// hasFormerNames reports whether a space gives a former name for a factor or level.
+func hasFormerNames(s *loop.Space) bool {
+	return slices.ContainsFunc(s.Factors, func(f loop.Factor) bool {
+		return f.Was != "" || slices.ContainsFunc(f.Levels, func(l loop.Level) bool { return l.Was != "" })
+	})
+}
+
+// sharesNames reports whether a space uses a name that older builds reserve.
+func sharesNames(s *loop.Space) bool {
+	return slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return loop.SharedColumn(f.Name) }) ||
+		slices.ContainsFunc(s.Derived, func(d loop.Derived) bool { return loop.SharedColumn(d.Name) })
 }

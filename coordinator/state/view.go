@@ -2,6 +2,9 @@ package state
 
 import "hone/loop"
 
+// This file declares the values that the getters of State return. Those with CBOR tags are also stored in snapshots.
+// The package comment defines the terms.
+
 // SpaceVersion is one version of a space. Space is shared and must not be
 // modified.
 type SpaceVersion struct {
@@ -289,14 +292,10 @@ type Retired struct {
 }
 
 // Revoked returns the number of samples that were revoked after the version was published.
-func (v *DatasetVersion) Revoked() (n uint64) {
-	for _, x := range v.Advisory {
-		n += x.Indices.Count()
-	}
+func (v *DatasetVersion) Revoked() uint64 {
+	n := Count(v.Advisory)
 	for i := range v.Sources {
-		for _, x := range v.Sources[i].Advisory {
-			n += x.Indices.Count()
-		}
+		n += Count(v.Sources[i].Advisory)
 	}
 	return n
 }

@@ -86,7 +86,7 @@ func (s *State) announce(c *Announce) Event {
 	})
 	slices.Sort(ids)
 	hook.Announced = slices.Compact(ids)
-	hook.Serial = hook.Serial + 1
+	hook.Serial++
 	if len(c.Add) > 0 {
 		hook.At = s.logTime
 	}

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -9,6 +8,10 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 )
+
+// A worker can be kept from receiving leases in two ways. A user steers it: holds (cordons), drains or releases it
+// ([SteeredWorker]). Or the leader holds it automatically, because its samples are bad ([Hold]). A user's release also
+// ends the leader's holds.
 
 // WorkerState is the scheduling state that a user has set for a worker.
 type WorkerState int
@@ -51,8 +54,10 @@ func (s *State) steerWorker(c *SteerWorker) Event {
 	if !loop.ValidName(c.Worker) {
 		return *refused(Invalid, "worker", "%q is no worker's name", c.Worker)
 	}
-	if c.To < WorkerFree || c.To > WorkerDraining || (c.To == WorkerDraining) != (c.Process != "") ||
-		len(c.Process) > maxNodeText {
+
+	// A command names a process if and only if it drains the worker.
+	validProcess := (c.To == WorkerDraining) == (c.Process != "") && len(c.Process) <= maxNodeText
+	if c.To < WorkerFree || c.To > WorkerDraining || !validProcess {
 		return *refused(Invalid, "to", "a worker is free, held or, as one process, draining")
 	}
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
@@ -63,7 +68,8 @@ func (s *State) steerWorker(c *SteerWorker) Event {
 	held := slices.ContainsFunc(s.holds, func(h Hold) bool { return h.Worker == c.Worker && h.Until > s.logTime })
 
 	// Releasing a worker that is free already still has an effect if the leader holds it.
-	if current.To == c.To && current.Process == c.Process && !(held && c.To == WorkerFree) {
+	endsHold := held && c.To == WorkerFree
+	if current.To == c.To && current.Process == c.Process && !endsHold {
 		return WorkerSteered{Name: c.Worker, Duplicate: true}
 	}
 	if c.Version != current.Version {
@@ -86,7 +92,7 @@ func (s *State) steerWorker(c *SteerWorker) Event {
 		Reason:  c.Reason,
 		Version: current.Version + 1,
 	}
-	if held && c.To == WorkerFree {
+	if endsHold {
 		s.releaseHolds(c.Worker)
 	}
 	return WorkerSteered{Name: c.Worker}
@@ -97,7 +103,7 @@ func (s *State) SteeredWorker(name string) SteeredWorker { return s.workers[name
 
 // SteeredWorkers returns all workers that users have ever steered, sorted by name.
 func (s *State) SteeredWorkers() []SteeredWorker {
-	return lists.Map(lists.SortedKeys(s.workers), func(name string) SteeredWorker { return s.workers[name] })
+	return lists.Map(lists.SortedKeys(s.workers), s.SteeredWorker)
 }
 
 // Hold is a period in which the leader leases no units of a generator to a worker, because the worker's samples were
@@ -124,7 +130,9 @@ const maxHolds = 1 << 12
 
 // holdWorker records a hold by the leader, or cancels a mistaken one.
 func (s *State) holdWorker(c *HoldWorker) Event {
-	if !loop.ValidName(c.Worker) || !loop.ValidName(c.Generator+c.Gate) || (c.Generator != "" && c.Gate != "") {
+	// Exactly one of Generator and Gate must be set, so their concatenation is that one.
+	bothSet := c.Generator != "" && c.Gate != ""
+	if !loop.ValidName(c.Worker) || !loop.ValidName(c.Generator+c.Gate) || bothSet {
 		return *refused(Invalid, "worker", "%q with generator %q is no worker that can be held", c.Worker, c.Generator)
 	}
 	if r := checkAuthorAndReason("", c.Reason); r != nil {
@@ -135,8 +143,10 @@ func (s *State) holdWorker(c *HoldWorker) Event {
 		return h.Worker == c.Worker && h.Generator == c.Generator && h.Gate == c.Gate && h.Until > s.logTime
 	}
 
-	// It is a duplicate to hold a worker that is held, or to cancel (Until 0) a hold that is not active.
-	if held := slices.ContainsFunc(s.holds, isActive); held != (c.Until == 0) {
+	// It is a duplicate to hold a worker that is held, or to cancel a hold that is not active.
+	held := slices.ContainsFunc(s.holds, isActive)
+	cancels := c.Until == 0
+	if held != cancels {
 		return WorkerHeldBack{Name: c.Worker, Duplicate: true}
 	}
 
@@ -147,7 +157,7 @@ func (s *State) holdWorker(c *HoldWorker) Event {
 		holds = slices.Delete(holds, oldest, oldest+1)
 	}
 
-	if c.Until == 0 {
+	if cancels {
 		s.holds = slices.DeleteFunc(holds, isActive)
 	} else {
 		s.holds = append(holds, Hold{
@@ -187,8 +197,9 @@ func (s *State) GateHold(machine string) (Hold, bool) {
 	return Hold{}, false
 }
 
+// addHold restores a hold from a snapshot.
 func (b *builder) addHold(h *Hold) error {
-	if len(b.s.holds) >= maxHolds || (len(b.s.holds) > 0 && cmp.Less(h.At, b.s.holds[len(b.s.holds)-1].At)) {
+	if len(b.s.holds) >= maxHolds || (len(b.s.holds) > 0 && h.At < b.s.holds[len(b.s.holds)-1].At) {
 		return fmt.Errorf("worker %q has a hold that is out of time order or beyond the history limit", h.Worker)
 	}
 	b.s.holds = append(b.s.holds, *h)
