@@ -15,6 +15,10 @@ import (
 	"hone/loop"
 )
 
+// A node is a member of its cluster in two places: the replicated state has its registration (name, addresses and
+// supported encoding version), and raft's configuration has its vote. This file is the node's side of keeping both
+// current: it sends join requests over HTTP, which the leader handles in [Node.Admit].
+
 // PeerAPI is a client of the other nodes' HTTP APIs, addressed by URL. It fetches their status and sends join requests.
 type PeerAPI interface {
 	Node(ctx context.Context, url string) (api.Node, error)
@@ -28,7 +32,7 @@ const peerRequestTimeout = 2 * time.Second
 
 func (httpPeerAPI) client(url string) *api.Client {
 	c := api.New(url)
-	c.Patience = 0
+	c.Patience = 0 // no retries: the callers have their own
 	return c
 }
 
@@ -110,6 +114,7 @@ func (n *Node) awaitAdmission(ctx context.Context) error {
 // register sends this node's metadata to the leader, unless it is already registered. admitted is true once raft is
 // running on this node: nodes of other clusters in --join are then skipped instead of causing a conflict.
 func (n *Node) register(ctx context.Context, admitted bool) error {
+	// Read this node's stored registration, and the URLs of the other nodes.
 	self := n.metadata()
 	var stored state.Node
 	var urls []string
@@ -132,7 +137,8 @@ func (n *Node) register(ctx context.Context, admitted bool) error {
 	}
 
 	// The registration is current, and a leader still sends heartbeats, so this node has not been removed.
-	if stored == self && time.Since(n.raft.LastContact()) < leaderSilenceLimit &&
+	if stored == self &&
+		time.Since(n.raft.LastContact()) < leaderSilenceLimit &&
 		n.addressInConfiguration(self.Address) {
 		return nil
 	}
@@ -140,7 +146,8 @@ func (n *Node) register(ctx context.Context, admitted bool) error {
 		return nil // a single node is about to become leader
 	}
 
-	// Try the leader first, then the URLs in --join, then the other known nodes, until one accepts or refuses for good.
+	// Try the leader first, then the URLs in --join, then the other known nodes, until one accepts or reports a
+	// conflict.
 	urls = append(slices.Clone(n.o.Join), urls...)
 	if leader, ok := n.Leader(); ok && leader.URL != "" {
 		urls = append([]string{leader.URL}, urls...)
@@ -164,8 +171,8 @@ func (n *Node) register(ctx context.Context, admitted bool) error {
 				Build:    self.Build,
 			},
 		})
-
 		cancel()
+
 		rejection, _ := invalid.As(err)
 		otherCluster := admitted && rejection != nil && rejection.Field == "cluster"
 		if err == nil || (errors.Is(err, loop.ErrConflict) && !otherCluster) {

@@ -6,6 +6,10 @@ import (
 	"hone/coordinator/state"
 )
 
+// The HTTP server describes each API request in its context. Propose copies that description into the command, so that
+// the state machine can write the audit log and assign new resources to the request's owner.
+
+// requestKey is the context key of a func() state.Request.
 type requestKey struct{}
 
 // WithRequest returns a context whose proposals enter the audit log (C33). describe is called for each of them.
@@ -18,6 +22,7 @@ func WithRequestOf(ctx, request context.Context) context.Context {
 	return context.WithValue(ctx, requestKey{}, request.Value(requestKey{}))
 }
 
+// batchKey is the context key of a []context.Context, one for each post of an Append.
 type batchKey struct{}
 
 // WithRequests returns a context for one Append of several requests' posts, in their order. Each post then carries its
@@ -31,11 +36,13 @@ func (n *Node) ShouldAudit(ctx context.Context) bool {
 	return ctx.Value(requestKey{}) != nil && n.EncodingVersion() >= state.Authenticating
 }
 
-// attribute adds the context's request to a command. A checkpoint changes nothing.
+// attribute adds the context's request to a command. It skips checkpoints, which change nothing.
 func (n *Node) attribute(ctx context.Context, c *state.Command) {
 	if c.Checkpoint == nil && n.ShouldAudit(ctx) {
-		c.Attribute(ctx.Value(requestKey{}).(func() state.Request)())
+		describe := ctx.Value(requestKey{}).(func() state.Request)
+		c.Attribute(describe())
 	}
+
 	requests, _ := ctx.Value(batchKey{}).([]context.Context)
 	for i, request := range requests {
 		if describe, ok := request.Value(requestKey{}).(func() state.Request); ok {

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	autopilot "github.com/hashicorp/raft-autopilot"
 
@@ -64,31 +63,29 @@ func (p *pilot) start(ctx context.Context) (stop func()) {
 	p.statuses = map[raft.ServerID]api.Node{}
 	p.mu.Unlock()
 
-	logger := hclog.New(&hclog.LoggerOptions{
-		Name:        "raft",
-		Level:       hclog.Warn,
-		Output:      newRaftLog(p.n.o.Logger),
-		DisableTime: true,
-	})
-	a := autopilot.New(p.n.raft, p, autopilot.WithLogger(logger),
-		autopilot.WithUpdateInterval(healthCheckInterval), autopilot.WithReconcileInterval(2*healthCheckInterval),
+	runner := autopilot.New(p.n.raft, p,
+		autopilot.WithLogger(newRaftLogger(p.n.o.Logger)),
+		autopilot.WithUpdateInterval(healthCheckInterval),
+		autopilot.WithReconcileInterval(2*healthCheckInterval),
 		autopilot.WithPromoter(promoter{autopilot.DefaultPromoter()}))
 
 	// The first health check queries all nodes, and must not delay the term.
 	started := make(chan struct{})
 	go func() {
 		defer close(started)
-		a.Start(ctx)
+		runner.Start(ctx)
 	}()
+
 	return func() {
 		// Autopilot waits on raft without a timeout of its own.
 		stopped := make(chan struct{})
 		go func() {
 			defer close(stopped)
 			<-started
-			<-a.Stop()
+			<-runner.Stop()
 		}()
 		wait.Within(p.n.o.ProposeTimeout, stopped)
+
 		p.mu.Lock()
 		p.report = nil
 		p.mu.Unlock()
@@ -210,10 +207,11 @@ func (p *pilot) FetchServerStats(
 	for id := range servers {
 		wg.Go(func() {
 			status := p.n.Self()
-			err := error(nil)
 			if string(id) != p.n.o.Name {
-				// Ignore a replacement instance that has not been admitted yet.
+				var err error
 				status, err = p.n.fetchStatus(termCtx, known[id].URL)
+
+				// Ignore a replacement instance that has not been admitted yet.
 				if err != nil || status.Cluster != p.n.Cluster() || status.Name != string(id) ||
 					status.Instance != known[id].Instance {
 					return
@@ -227,6 +225,7 @@ func (p *pilot) FetchServerStats(
 		})
 	}
 
+	// Wait until all nodes have responded, or autopilot ends ctx.
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
@@ -243,6 +242,7 @@ func (p *pilot) FetchServerStats(
 	return stats
 }
 
+// statsOf converts a node's status. A negative contact time means that the node has never heard from a leader.
 func statsOf(n api.Node) *autopilot.ServerStats {
 	contact := time.Duration(n.ContactMillis) * time.Millisecond
 	if n.ContactMillis < 0 {
@@ -265,6 +265,7 @@ func (k promoter) CalculatePromotionsAndDemotions(c *autopilot.Config, s *autopi
 	return changes
 }
 
+// FilterFailedServerRemovals allows only the removal of nodes that have been silent for DeadAfter.
 func (promoter) FilterFailedServerRemovals(
 	_ *autopilot.Config, _ *autopilot.State, f *autopilot.FailedServers,
 ) *autopilot.FailedServers {

@@ -63,13 +63,14 @@ func (n *Node) CheckConsistency(ctx context.Context) (api.Verification, error) {
 	out := api.Verification{Index: local.index, Sequence: local.sequence, Digest: local.digest.String()}
 	nodes := n.nodes()
 	out.Nodes = make([]api.NodeDigest, len(nodes))
+
 	var wg sync.WaitGroup
 	for i, node := range nodes {
 		out.Nodes[i].Name = node.Name
 		wg.Go(func() { n.compareWith(ctx, node, local, &out.Nodes[i]) })
 	}
-
 	wg.Wait()
+
 	out.Equal = !slices.ContainsFunc(out.Nodes, func(d api.NodeDigest) bool {
 		return d.Digest != "" && d.Digest != out.Digest
 	})
@@ -79,6 +80,8 @@ func (n *Node) CheckConsistency(ctx context.Context) (api.Verification, error) {
 // compareTimeout is how long a node may take to reach a checkpoint.
 const compareTimeout = 10 * time.Second
 
+// compareWith polls a node until it has a digest for the local checkpoint. It stores that digest in out, or else the
+// last problem.
 func (n *Node) compareWith(ctx context.Context, node state.Node, local *checkpoint, out *api.NodeDigest) {
 	if node.Name == n.o.Name {
 		out.Digest = local.digest.String()

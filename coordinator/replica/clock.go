@@ -3,7 +3,6 @@ package replica
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"math"
 	"os"
 	"strconv"
@@ -14,7 +13,6 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/wait"
-	"hone/loop"
 )
 
 // clockTolerance is the maximum skew between the leader's clock and the log's time (C24).
@@ -68,12 +66,12 @@ func (c *clock) read() (time.Time, error) {
 	}
 
 	expected := time.UnixMicro(c.entryTime).Add(time.Since(c.appliedAt))
-	ahead := now.Round(0).Sub(expected)
+	ahead := now.Round(0).Sub(expected) // Round(0) strips the monotonic reading
 	if ahead > clockTolerance {
 		// The monotonic clock stops while the machine is suspended.
-		suspended := c.suspendedTime()
-		c.appliedAt = c.appliedAt.Add(-min(suspended, ahead))
-		ahead -= min(suspended, ahead)
+		suspended := min(c.suspendedTime(), ahead)
+		c.appliedAt = c.appliedAt.Add(-suspended)
+		ahead -= suspended
 	}
 
 	// A clock that is behind the log is always skewed. One that is ahead is skewed only if the last entry was applied
@@ -82,11 +80,11 @@ func (c *clock) read() (time.Time, error) {
 		return now, nil
 	}
 
-	return time.Time{}, fmt.Errorf("propose: %w: %w", invalid.Errorf("",
+	skew := invalid.Errorf("",
 		"this node's clock says %s, but the log implies %s; it rejects writes while the clock skew exceeds %v",
 		now.UTC().Format(time.RFC3339), expected.UTC().Format(time.RFC3339), clockTolerance).
-		WithRemedy("correct the clock; if the clock is right and the log is wrong: hone cluster confirm-clock"),
-		loop.ErrUnavailable)
+		WithRemedy("correct the clock; if the clock is right and the log is wrong: hone cluster confirm-clock")
+	return time.Time{}, proposalUnavailable(skew)
 }
 
 // suspendedTime returns how long the machine was suspended since the last call. If that is unknown it returns the

@@ -16,9 +16,9 @@ const (
 	// leaderLease is how long the leader may be silent before a follower starts a pre-vote. A leader steps down when a
 	// quorum has not responded for as long, so a follower that waited longer would prevent no election.
 	leaderLease = 500 * time.Millisecond
-	// silencePoll is how often a follower checks a silent leader, and repeats a refused pre-vote.
+	// silencePoll is how often a follower checks a silent leader, and repeats a denied pre-vote.
 	silencePoll = 10 * time.Millisecond
-	// preVoteWindow is how long a candidate repeats refused pre-votes. It ends before raft's own heartbeat timeout, on
+	// preVoteWindow is how long a candidate repeats denied pre-votes. It ends before raft's own heartbeat timeout, on
 	// which nodes of earlier releases start their elections.
 	preVoteWindow = 250 * time.Millisecond
 	// rankDelay, plus two round trips, separates the elections of two candidates: it is the time that the first needs
@@ -55,7 +55,9 @@ func (n *Node) detectSilence(ctx context.Context) error {
 
 		// If raft still names the leader long after its lease, this node is the slow one: it is writing to its disk, or
 		// installing a snapshot.
-		if silent := silence >= suspectAfter && silence < 2*leaderLease; n.leaderSilent.Swap(silent) != silent {
+		silent := silence >= suspectAfter && silence < 2*leaderLease
+		wasSilent := n.leaderSilent.Swap(silent)
+		if silent != wasSilent {
 			n.notifyLeaderChanged()
 		}
 
@@ -85,8 +87,8 @@ type electionTransport struct {
 	n *Node
 }
 
-// RequestPreVote repeats a refused pre-vote, because a peer refuses until it has noticed the silence too. Once the peer
-// grants it, a candidate waits for those of lower rank, so that they do not split the vote.
+// RequestPreVote repeats a denied pre-vote, because a peer denies it until it has noticed the silence too. Once the
+// peer grants it, a candidate waits for those of lower rank, so that they do not split the vote.
 func (t electionTransport) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
@@ -107,7 +109,8 @@ func (t electionTransport) RequestPreVote(
 			return nil
 		}
 
-		time.Sleep(min(time.Duration(rank)*(rankDelay+2*time.Since(sentAt)), maxRankDelay))
+		roundTrip := time.Since(sentAt)
+		time.Sleep(min(time.Duration(rank)*(rankDelay+2*roundTrip), maxRankDelay))
 
 		// The peer may have a leader by now. If it is still storing its own vote, it responds only afterwards, and the
 		// pause lets its request for this node's vote arrive first.

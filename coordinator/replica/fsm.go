@@ -51,7 +51,8 @@ func newMachine(clusterID string, version int, clock *clock, stop func(error)) *
 func (m *machine) Apply(log *raft.Log) (result any) {
 	fault.Point("apply-entry")
 	fault.Record("applied", log.Index, log.Data)
-	entry, err := state.DecodeEntryUpTo(log.Data, m.version)
+	entry, err := state.DecodeEntryUpTo(log.Data, m.version) // outside the lock, so that readers can continue
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -81,6 +82,7 @@ func (m *machine) Apply(log *raft.Log) (result any) {
 		}
 	}
 
+	// The entry may have activated an encoding version that this node does not support.
 	if activeVersion := m.state.Version(); activeVersion > m.version {
 		return m.fail(fmt.Errorf("apply entry %d: %w", log.Index, &state.VersionError{
 			What:  "cluster",
@@ -98,6 +100,7 @@ func (m *machine) Apply(log *raft.Log) (result any) {
 	return events
 }
 
+// fail records a fatal error and stops the node. The caller must hold mu.
 func (m *machine) fail(err error) error {
 	m.fatalErr = err
 	m.stop(err)
@@ -171,6 +174,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	return nil
 }
 
+// snapshot adapts a frozen state to raft.FSMSnapshot.
 type snapshot struct{ frozen *state.Snapshot }
 
 func (s snapshot) Persist(sink raft.SnapshotSink) error {

@@ -19,9 +19,10 @@ type highWaterMark struct {
 	writes int64 // its parity selects the slot of the next write
 }
 
-// slotSize is the size of a slot: a log index and its checksum.
+// slotSize is the size of a slot: a log index in 8 bytes, and its CRC-32C in 4, both big-endian.
 const slotSize = 8 + 4
 
+// openHighWaterMark opens or creates the file. It fails only if no slot is intact or unwritten.
 func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
@@ -35,7 +36,7 @@ func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 	}()
 
 	var slots [2 * slotSize]byte
-	n, err := file.ReadAt(slots[:], 0)
+	size, err := file.ReadAt(slots[:], 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
@@ -47,18 +48,18 @@ func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 
 	// Take the greater index of the intact slots, and make the next write go to the other slot.
 	for i := range int64(2) {
-		s := slots[i*slotSize : (i+1)*slotSize]
-		if n < int(i+1)*slotSize {
+		slot := slots[i*slotSize : (i+1)*slotSize]
+		if size < int(i+1)*slotSize {
 			continue
 		}
-		if [slotSize]byte(s) == [slotSize]byte{} { // never written, or lost in a power failure
+		if [slotSize]byte(slot) == [slotSize]byte{} { // never written, or lost in a power failure
 			valid = true
 			continue
 		}
-		if binary.BigEndian.Uint32(s[8:]) != crc32.Checksum(s[:8], castagnoli) {
+		if binary.BigEndian.Uint32(slot[8:]) != crc32.Checksum(slot[:8], castagnoli) {
 			continue
 		}
-		if index := binary.BigEndian.Uint64(s); index > m.last {
+		if index := binary.BigEndian.Uint64(slot); index > m.last {
 			m.last = index
 			m.writes = i + 1
 		}
@@ -101,11 +102,12 @@ func (m *highWaterMark) lower(to uint64) error {
 	return m.file.Sync()
 }
 
+// write stores an index in the next slot, without fsync. The caller must hold mu.
 func (m *highWaterMark) write(index uint64) error {
-	var s [slotSize]byte
-	binary.BigEndian.PutUint64(s[:], index)
-	binary.BigEndian.PutUint32(s[8:], crc32.Checksum(s[:8], castagnoli))
-	if _, err := m.file.WriteAt(s[:], m.writes%2*slotSize); err != nil {
+	var slot [slotSize]byte
+	binary.BigEndian.PutUint64(slot[:], index)
+	binary.BigEndian.PutUint32(slot[8:], crc32.Checksum(slot[:8], castagnoli))
+	if _, err := m.file.WriteAt(slot[:], m.writes%2*slotSize); err != nil {
 		return err
 	}
 	m.writes++

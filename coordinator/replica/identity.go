@@ -13,6 +13,10 @@ import (
 	"hone/loop"
 )
 
+// A node's identity is in three small files of its data directory. "cluster" has the cluster's ID, followed by the word
+// "joined" unless this node founded the cluster. "name" has the node's name. "instance" has a random ID, which tells
+// this directory from an earlier or later one of the same name.
+
 // membership returns the ID of the cluster that a data directory belongs to. A new directory is assigned to the cluster
 // join or, if that is empty, to a new cluster. Whether the node joined is stored too, because a joining node with an
 // empty log must never bootstrap a second cluster with the same ID.
@@ -52,11 +56,12 @@ func readMembership(dir string) (id string, joined bool, err error) {
 	}
 
 	words := strings.Fields(string(text))
-	if len(words) == 0 || len(words) > 2 || (len(words) == 2 && words[1] != "joined") {
+	joined = len(words) == 2 && words[1] == "joined"
+	if len(words) != 1 && !joined {
 		return "", false, fmt.Errorf(
 			"%s does not say to which cluster the node belongs: restore the file, or empty the directory and let the node join again", path)
 	}
-	return words[0], len(words) == 2, nil
+	return words[0], joined, nil
 }
 
 // instance returns the instance ID of a data directory, and checks the node's name: a renamed node would not be a
@@ -108,6 +113,7 @@ func randomHex(bytes int) string {
 // older snapshots.
 func successorID(cluster string) string { return originalID(cluster) + "." + randomHex(8) }
 
+// originalID returns the ID of the first cluster in a chain of restores.
 func originalID(cluster string) string {
 	first, _, _ := strings.Cut(cluster, ".")
 	return first

@@ -78,8 +78,10 @@ func (n *Node) runTerm(ctx context.Context, term uint64, lead func(context.Conte
 	upgrading.Go(func() { n.upgrade(termCtx) })
 	done := make(chan error, 1)
 	go func() { done <- lead(termCtx) }()
-	defer n.pilot.start(termCtx)()
+	stopPilot := n.pilot.start(termCtx)
+	defer stopPilot()
 
+	// Cancel lead when leadership is lost, and wait for it to return.
 	for {
 		select {
 		case <-n.raft.LeaderCh():
@@ -91,7 +93,7 @@ func (n *Node) runTerm(ctx context.Context, term uint64, lead func(context.Conte
 				return context.Cause(ctx)
 			}
 			if termCtx.Err() != nil {
-				return nil
+				return nil // leadership was lost
 			}
 			if err == nil {
 				err = errors.New("returned before the end of the term")

@@ -68,8 +68,11 @@ func openLog(
 		}
 	}()
 
-	l.WAL, err = wal.Open(path, wal.WithMetaStore(recoveringMetaStore{l.meta, l.checkEnd}), wal.WithLogger(logger),
-		wal.WithSegmentSize(int(fault.Number("segment-bytes", uint64(wal.DefaultSegmentSize)))))
+	segmentSize := fault.Number("segment-bytes", uint64(wal.DefaultSegmentSize)) // tests may lower it
+	l.WAL, err = wal.Open(path,
+		wal.WithMetaStore(recoveringMetaStore{l.meta, l.checkEnd}),
+		wal.WithLogger(logger),
+		wal.WithSegmentSize(int(segmentSize)))
 	if err != nil {
 		if errors.As(err, new(*corruptionError)) {
 			return nil, err
@@ -135,6 +138,7 @@ func (l *nodeLog) verify() error {
 		return err
 	}
 
+	// GetLog verifies each entry's checksum. Terms must not decrease.
 	var term uint64
 	for i := first; i <= last && last > 0; i++ {
 		var entry raft.Log
@@ -246,16 +250,18 @@ func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
 	}()
 
 	l.snapshots.justOpened.Store(false)
-	if err := l.WAL.GetLog(index, entry); errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, wal.ErrClosed) {
-		// The entry is a snapshot's last: the leader needs its term to find where the logs diverge. Index 1 is
-		// excluded, because the leader would send that entry instead of the snapshot.
+	err = l.WAL.GetLog(index, entry)
+	if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, wal.ErrClosed) {
+		// If the entry is a snapshot's last, return a stand-in: the leader needs its term to find where the logs
+		// diverge. Index 1 is excluded, because the leader would send that entry instead of the snapshot.
 		term, ok := l.snapshots.termAt(index)
 		if ok && index > 1 && errors.Is(err, raft.ErrLogNotFound) {
 			*entry = raft.Log{Index: index, Term: term, Type: raft.LogNoop}
 			return nil
 		}
 		return err // unwrapped: raft compares it
-	} else if err != nil {
+	}
+	if err != nil {
 		return corrupt(l.path, fmt.Errorf("entry %d: %w", index, err))
 	}
 
@@ -266,7 +272,8 @@ func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
 		return nil
 	}
 
-	end := len(entry.Extensions) - 4
+	// Split off the checksum that StoreLogs has appended.
+	end := len(entry.Extensions) - crc32.Size
 	if end < 0 {
 		return corrupt(l.path, fmt.Errorf("entry %d has no checksum", index))
 	}
@@ -313,11 +320,12 @@ func (l *nodeLog) StoreLogs(entries []*raft.Log) error {
 		return errGap
 	}
 
+	// raft still uses its entries, so add the checksums to copies.
 	copies := make([]raft.Log, len(entries))
 	checksummed := make([]*raft.Log, len(entries))
 	for i, e := range entries {
 		copies[i] = *e
-		ext := make([]byte, len(e.Extensions), len(e.Extensions)+4)
+		ext := make([]byte, len(e.Extensions), len(e.Extensions)+crc32.Size)
 		copy(ext, e.Extensions)
 		copies[i].Extensions = binary.BigEndian.AppendUint32(ext, checksum(e))
 		checksummed[i] = &copies[i]
@@ -356,14 +364,13 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 		return err
 	}
 
-	conflict := false
-
 	// Detect a snapshot installation: raft has just opened the snapshot and read no entry since. Before an ordinary
 	// truncation of conflicting entries, it reads one.
-	if snapshot := l.snapshots.opened.Load(); snapshot != nil &&
-		l.snapshots.justOpened.Load() && from <= first && to >= last {
+	snapshot := l.snapshots.opened.Load()
+	wholeLog := from <= first && to >= last
+	conflict := false
+	if snapshot != nil && l.snapshots.justOpened.Load() && wholeLog {
 		index := snapshot.Index
-		term := snapshot.Term
 		if index < first {
 			return nil // the whole log follows the snapshot
 		}
@@ -373,14 +380,15 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 			if err := l.GetLog(index, &entry); err != nil {
 				return err
 			}
-			conflict = entry.Term != term
+			conflict = entry.Term != snapshot.Term
 			if !conflict {
 				to = index
 			}
 		}
 	}
 
-	if to >= last && from > 0 {
+	removesTail := to >= last
+	if removesTail && from > 0 {
 		// Lower the mark first, or a crash in between would leave a log that looks corrupt.
 		if err := l.mark.lower(from - 1); err != nil {
 			return err
@@ -388,13 +396,13 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 	}
 
 	if err := l.WAL.DeleteRange(from, to); err != nil {
-		if to >= last {
+		if removesTail {
 			l.requireRestart(errGap) // a retry would hit the half-created segment
 		}
 		return err
 	}
 
-	if to >= last && from > first {
+	if removesTail && from > first {
 		l.tailTruncated.Store(true)
 	}
 	if conflict {
@@ -435,7 +443,7 @@ func (l *nodeLog) Close() error { return errors.Join(l.WAL.Close(), l.mark.Close
 // whole log.
 func ReadLog(dir string, entry func(*raft.Log) error) (err error) {
 	logger := hclog.NewNullLogger()
-	snapshots, err := openSnapshots(dir, 2, logger)
+	snapshots, err := openSnapshots(dir, keptSnapshots, logger)
 	if err != nil {
 		return err
 	}

@@ -30,53 +30,58 @@ func (n *Node) Members() (api.Cluster, error) {
 	nodes := n.nodes()
 	voters := 0
 	healthy := 0
-	for _, s := range servers {
-		name := string(s.ID)
-		m := api.Member{Name: name, Role: "voter", Address: string(s.Address), ContactMillis: -1}
+	for _, server := range servers {
+		// raft's configuration lists the members, and the state has their metadata. A member without metadata is being
+		// removed.
+		name := string(server.ID)
+		member := api.Member{Name: name, Role: "voter", Address: string(server.Address), ContactMillis: -1}
 		node, ok := lists.First(nodes, func(other state.Node) bool { return other.Name == name })
 		if ok {
-			m.Instance = node.Instance
-			m.URL = node.URL
-			m.Address = node.Address
-			m.Version = node.Version
-			m.Build = node.Build
+			member.Instance = node.Instance
+			member.URL = node.URL
+			member.Address = node.Address
+			member.Version = node.Version
+			member.Build = node.Build
 		} else {
-			m.Role = "forgotten"
+			member.Role = "forgotten"
 		}
 
 		switch {
 		case name == self.Leader:
-			m.Role = "leader"
-		case s.Suffrage != raft.Voter:
-			m.Role = "joining"
+			member.Role = "leader"
+		case server.Suffrage != raft.Voter:
+			member.Role = "joining"
 		}
 
+		// Only a leader monitors the other nodes. Every node knows its own progress.
 		if status, last, ok := n.pilot.lastStatus(name); ok {
-			m.LastIndex = status.LastIndex
-			m.ContactMillis = status.ContactMillis
-			m.SilentMillis = time.Since(last).Milliseconds()
+			member.LastIndex = status.LastIndex
+			member.ContactMillis = status.ContactMillis
+			member.SilentMillis = time.Since(last).Milliseconds()
 		}
 
-		m.Healthy = n.pilot.healthy(name)
+		member.Healthy = n.pilot.healthy(name)
 		if name == n.o.Name {
-			m.LastIndex = self.LastIndex
-			m.ContactMillis = self.ContactMillis
-			m.SilentMillis = 0
-			m.Healthy = m.Healthy || self.Role == "leader"
+			member.LastIndex = self.LastIndex
+			member.ContactMillis = self.ContactMillis
+			member.SilentMillis = 0
+			member.Healthy = member.Healthy || self.Role == "leader"
 		}
 
-		if s.Suffrage == raft.Voter {
+		if server.Suffrage == raft.Voter {
 			voters++
-			if m.Healthy {
+			if member.Healthy {
 				healthy++
 			}
 		}
-		out.Members = append(out.Members, m)
+		out.Members = append(out.Members, member)
 	}
 
+	// Tolerate is how many more voters may fail before the quorum is lost.
 	if n.pilot.hasReport() {
-		out.Tolerate = max(0, healthy-(voters/2+1))
+		quorum := voters/2 + 1
+		out.Tolerate = max(0, healthy-quorum)
 	}
-	lists.SortBy(out.Members, func(m api.Member) string { return m.Name })
+	lists.SortBy(out.Members, func(member api.Member) string { return member.Name })
 	return out, nil
 }

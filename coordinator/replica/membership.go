@@ -67,10 +67,11 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 			node.Name, cluster, ownCluster)
 	}
 
-	if (node.Address == "" || node.URL == "") && node.Name != n.o.Name {
+	isPeer := node.Name != n.o.Name // a leader also registers itself
+	if isPeer && (node.Address == "" || node.URL == "") {
 		return invalid.Errorf("address", "node %s has no client URL or no peer address", node.Name)
 	}
-	if n.address() == "" && node.Name != n.o.Name {
+	if isPeer && n.address() == "" {
 		return loop.Conflict("peer-listen",
 			"node %s has no peer listener: start it again with --peer-listen HOST:PORT", n.o.Name)
 	}
@@ -83,18 +84,18 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 	// A node is recorded in two places: the replicated state has its metadata (stored), and raft's configuration has
 	// its vote and address (member). The state is updated first.
 	stored, _ := n.registered(node.Name)
-	if stored != node && node.Name != n.o.Name {
+	if isPeer && stored != node {
 		if err := n.checkReachable(ctx, &node); err != nil {
 			return err
 		}
 	}
 
 	member, isMember := memberOf(servers, node.Name)
-	if isMember && stored == (state.Node{}) && node.Name != n.o.Name {
+	if isPeer && isMember && stored == (state.Node{}) {
 		// A node of this name was deregistered, but its removal from raft did not finish. Its replacement has an empty
 		// log, and must not inherit its vote.
-		if err := n.awaitChange("remove "+node.Name,
-			n.raft.RemoveServer(member.ID, 0, n.o.ProposeTimeout)); err != nil {
+		removal := n.raft.RemoveServer(member.ID, 0, n.o.ProposeTimeout)
+		if err := n.awaitChange("remove "+node.Name, removal); err != nil {
 			return err
 		}
 		isMember = false
@@ -169,8 +170,9 @@ func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
 		// The other node does not respond, but may still be alive: it responded recently, or this leader has not
 		// checked yet. The leader's own registration does not wait for that, because it precedes the term's health
 		// checks.
-		_, at, _ := n.pilot.lastStatus(other.Name)
-		if err != nil && node.Name != n.o.Name && (!n.pilot.hasReport() || time.Since(at) < stableAfter) {
+		_, lastContact, _ := n.pilot.lastStatus(other.Name)
+		mayBeAlive := !n.pilot.hasReport() || time.Since(lastContact) < stableAfter
+		if err != nil && mayBeAlive && node.Name != n.o.Name {
 			return fmt.Errorf(
 				"node %s recently used %s, which %s now advertises: give the latter its own --peer-listen or --advertise, or wait: %w",
 				other.Name, other.Address, node.Name, loop.ErrUnavailable)
@@ -182,11 +184,10 @@ func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
 			return fmt.Errorf("node %s has just changed: %w", other.Name, loop.ErrUnavailable)
 		}
 
+		// Register the other node without an address. A conflict means that it was removed in the meantime.
 		other.Address = ""
-
-		// A conflict means that the node was removed in the meantime.
-		if _, err := n.Propose(ctx, state.Command{RegisterNode: &state.RegisterNode{Node: other}}); err != nil &&
-			!errors.Is(err, loop.ErrConflict) {
+		_, err = n.Propose(ctx, state.Command{RegisterNode: &state.RegisterNode{Node: other}})
+		if err != nil && !errors.Is(err, loop.ErrConflict) {
 			return err
 		}
 	}
@@ -366,9 +367,8 @@ func (n *Node) Transfer(to string) error {
 	}
 
 	if to == "" {
-		if !slices.ContainsFunc(servers, func(s raft.Server) bool {
-			return s.Suffrage == raft.Voter && string(s.ID) != n.o.Name
-		}) {
+		isOtherVoter := func(s raft.Server) bool { return s.Suffrage == raft.Voter && string(s.ID) != n.o.Name }
+		if !slices.ContainsFunc(servers, isOtherVoter) {
 			return loop.Conflict("to", "there is no other voter to take over leadership from %s", n.o.Name)
 		}
 		return n.awaitChange("transfer leadership", n.raft.LeadershipTransfer())

@@ -3,7 +3,6 @@ package replica
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,8 +29,10 @@ type logMeta struct {
 	current metaFile
 }
 
+// metaFile is the content of the file: one line of JSON, followed by a line with its SHA-256 in hexadecimal.
 type metaFile struct {
-	// Unsummed is the last entry that was written before entries had checksums.
+	// Unsummed is the last entry that was written before entries had checksums. It is math.MaxUint64 during a
+	// migration, until finishMigration knows the log's last index.
 	Unsummed uint64 `json:",omitempty"`
 	Log      types.PersistentState
 	// Stable is raft's stable store: the current term and the vote.
@@ -53,7 +54,7 @@ func (m *logMeta) Load(dir string) (types.PersistentState, error) {
 	}
 
 	body, sum, ok := bytes.Cut(content, []byte("\n"))
-	if digest := sha256.Sum256(body); !ok || string(sum) != hex.EncodeToString(digest[:])+"\n" {
+	if !ok || string(sum) != checksumLine(body) {
 		return m.current.Log, corrupt(m.path, errors.New("its checksum does not match"))
 	}
 	if err := json.Unmarshal(body, &m.current); err != nil {
@@ -69,15 +70,17 @@ const boltPlaceholder = "what this log is stands in the file meta\n"
 // initialise creates the metadata of a new log, or migrates that of an older release.
 func (m *logMeta) initialise(dir string) error {
 	m.current.Stable = make(map[string][]byte)
-	old := filepath.Join(dir, metadb.FileName)
-	content, err := os.ReadFile(old)
+	boltPath := filepath.Join(dir, metadb.FileName)
+	content, err := os.ReadFile(boltPath)
+
+	// Without a bbolt file there is nothing to migrate, and the log must be new.
 	if errors.Is(err, fs.ErrNotExist) || string(content) == boltPlaceholder {
 		// raft-wal would delete segments that the metadata does not list.
 		if segments, err := filepath.Glob(filepath.Join(dir, "*.wal")); err != nil || len(segments) > 0 {
 			return errors.Join(err, corrupt(m.path,
 				fmt.Errorf("the metadata file is missing, but %d Raft log segments exist", len(segments))))
 		}
-		return replaceFile(old, []byte(boltPlaceholder))
+		return replaceFile(boltPath, []byte(boltPlaceholder))
 	}
 
 	if err != nil {
@@ -107,7 +110,7 @@ func (m *logMeta) initialise(dir string) error {
 	if err := m.write(m.current); err != nil {
 		return err
 	}
-	return replaceFile(old, []byte(boltPlaceholder))
+	return replaceFile(boltPath, []byte(boltPlaceholder))
 }
 
 // finishMigration records the last index of a log migrated from an older release.
@@ -170,8 +173,7 @@ func (m *logMeta) write(next metaFile) error {
 	if err != nil {
 		return err
 	}
-	digest := sha256.Sum256(body)
-	if err := replaceFile(m.path, fmt.Appendf(body, "\n%x\n", digest)); err != nil {
+	if err := replaceFile(m.path, fmt.Appendf(body, "\n%s", checksumLine(body))); err != nil {
 		return err
 	}
 	m.current = next
@@ -180,6 +182,9 @@ func (m *logMeta) write(next metaFile) error {
 
 // Close is a no-op: every change is already on disk.
 func (m *logMeta) Close() error { return nil }
+
+// checksumLine returns the SHA-256 of content as a line of hexadecimal digits.
+func checksumLine(content []byte) string { return fmt.Sprintf("%x\n", sha256.Sum256(content)) }
 
 // replaceFile replaces a file atomically and durably.
 func replaceFile(path string, content []byte) error {

@@ -87,11 +87,14 @@ type Node struct {
 	raft    *raft.Raft
 	log     *nodeLog
 	lock    *os.File
-	// instance distinguishes this node from others with the same name. joined is set if it joined a cluster rather than
-	// bootstrapping one, and fresh if it had no log or snapshot when New was called.
-	instance   string
-	joined     bool
-	fresh      bool
+
+	// instance distinguishes this node from others with the same name.
+	instance string
+	// joined is set if the node joined a cluster rather than bootstrapping one.
+	joined bool
+	// fresh is set if the node had no log or snapshot when New was called.
+	fresh bool
+
 	discovered sync.Map // node name → discoveredAddress
 	addresses  sync.Map // node name → its registered peer address, as last read from the state
 	pilot      *pilot
@@ -149,6 +152,7 @@ func New(o Options) (*Node, error) {
 		stopped:       make(chan struct{}),
 	}
 
+	// Create the directories durably, and then read or create the node's identity.
 	logDir := filepath.Join(o.Dir, "log")
 	err := os.MkdirAll(logDir, 0o755)
 	if err == nil {
@@ -166,8 +170,9 @@ func New(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-
 	n.joined = joined
+
+	// Find out whether the node has ever had any Raft state.
 	logFiles, err := os.ReadDir(logDir)
 	if err != nil {
 		return nil, openError(err)
@@ -180,6 +185,7 @@ func New(o Options) (*Node, error) {
 
 	_, err = os.Stat(createdMarkerPath(logDir)) // the marker survives a lost log
 	n.fresh = len(logFiles)+len(snapshots) == 0 && errors.Is(err, fs.ErrNotExist)
+
 	n.pilot = newPilot(n)
 	n.machine = newMachine(id, o.MaxVersion, n.clock, n.stop)
 	return n, nil
@@ -213,14 +219,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return fmt.Errorf("open node: the file system of %s does not lock, choose another: %w", n.o.Dir, err)
 	}
 
-	// Open and verify the snapshots, of which two are kept, and the log.
-	logger := hclog.New(&hclog.LoggerOptions{
-		Name:        "raft",
-		Level:       hclog.Warn,
-		Output:      newRaftLog(n.o.Logger),
-		DisableTime: true,
-	})
-	snapshots, err := openSnapshots(n.o.Dir, 2, logger)
+	// Open and verify the snapshots and the log.
+	logger := newRaftLogger(n.o.Logger)
+	snapshots, err := openSnapshots(n.o.Dir, keptSnapshots, logger)
 	if err != nil {
 		return openError(err)
 	}
@@ -281,10 +282,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return fmt.Errorf("open log: %w", err)
 	}
 
-	n.raft, err = raft.NewRaft(config, n.machine, n.log, n.log, snapshots, electionTransport{
-		confirmingTransport{transport, n},
-		n,
-	})
+	wrapped := electionTransport{confirmingTransport{transport, n}, n}
+	n.raft, err = raft.NewRaft(config, n.machine, n.log, n.log, snapshots, wrapped)
 	if err != nil {
 		if fatalErr := n.machine.fatalError(); fatalErr != nil {
 			return fatalErr // raft's own error says only that no snapshot could be restored
@@ -302,12 +301,13 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return false
 	}))
 
-	f := n.raft.GetConfiguration()
-	if !n.o.clustered() && f.Error() == nil && len(f.Configuration().Servers) > 1 {
+	// A member of a larger cluster that was started without peers could never be elected.
+	members := n.raft.GetConfiguration()
+	if !n.o.clustered() && members.Error() == nil && len(members.Configuration().Servers) > 1 {
 		n.raft.Shutdown()
 		return loop.Conflict("peer-listen",
 			"node %s belongs to a cluster of %d, and has no quorum alone: start it with --node, and with --peer-listen if it uses a separate peer port",
-			n.o.Name, len(f.Configuration().Servers))
+			n.o.Name, len(members.Configuration().Servers))
 	}
 	return nil
 }
@@ -321,15 +321,18 @@ func (n *Node) config(logger hclog.Logger) *raft.Config {
 	// Without these two settings, concurrent entries are written to disk one at a time.
 	config.BatchApplyCh = true
 	config.MaxAppendEntries = 512
+
 	config.ShutdownOnRemove = false // the node stops itself, with a reason
+
+	// fault.Number returns its second argument, unless a test overrides it.
 	config.TrailingLogs = fault.Number("trailing-logs", 4096)
 	config.SnapshotThreshold = fault.Number("snapshot-threshold", config.SnapshotThreshold)
 	config.SnapshotInterval = time.Duration(
 		fault.Number("snapshot-seconds", uint64(config.SnapshotInterval/time.Second))) * time.Second
 
-	// A follower notices a lost leader after leaderLease (detectSilence); these timeouts pace the heartbeats and
-	// repeated elections. Heartbeats queue behind log writes, so a shorter lease would mistake a slow disk for a dead
-	// node.
+	// A follower notices a lost leader after leaderLease (detectSilence); these timeouts set the intervals of
+	// heartbeats and repeated elections. Heartbeats queue behind log writes, so a shorter lease would mistake a slow
+	// disk for a dead node.
 	config.LeaderLeaseTimeout = leaderLease
 	config.HeartbeatTimeout = 750 * time.Millisecond
 	config.ElectionTimeout = 750 * time.Millisecond
@@ -375,6 +378,7 @@ func (n *Node) Run(ctx context.Context, lead func(ctx context.Context) error) (e
 	group.Go(func() error { return n.watchdog(ctx) })
 	group.Go(func() error { return n.transferOnClockSkew(ctx) })
 	group.Go(func() error { return n.detectSilence(ctx) })
+
 	err = group.Wait()
 	if fatalErr := n.machine.fatalError(); fatalErr != nil {
 		return fatalErr

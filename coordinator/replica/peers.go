@@ -65,12 +65,13 @@ func (n *Node) newTransport(logger hclog.Logger) (Transport, error) {
 		return nil, fmt.Errorf("listen to peers: %w", err)
 	}
 
-	return namedTransport{orderedTransport{raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  s,
 		MaxPool: 3,
 		Timeout: peerTimeout,
 		Logger:  logger,
-	})}, n}, nil
+	})
+	return namedTransport{orderedTransport{network}, n}, nil
 }
 
 // address returns this node's peer address, or "" if it has none.
@@ -95,6 +96,7 @@ type namedTransport struct {
 	n *Node
 }
 
+// resolve returns the NAME@HOST:PORT to dial for a peer.
 func (t namedTransport) resolve(id raft.ServerID, configured raft.ServerAddress) raft.ServerAddress {
 	// A heartbeat must not wait for the state's lock: an entry that is slow to apply would cause an election.
 	if m := t.n.machine; m.mu.TryRLock() {
@@ -245,6 +247,7 @@ type handshakeConn struct {
 
 func (c *handshakeConn) Read(p []byte) (int, error) {
 	if !c.verified {
+		// Read the first bytes separately: an HTTP client may send less than a whole handshake, and then wait.
 		got := handshake{}.encode()
 		want := c.self.encode()
 		const methodLen = 4 // enough bytes to recognise an HTTP method
@@ -259,7 +262,7 @@ func (c *handshakeConn) Read(p []byte) (int, error) {
 		}
 
 		switch {
-		case [sha256.Size]byte(got[:]) != [sha256.Size]byte(want[:]):
+		case [sha256.Size]byte(got[:]) != [sha256.Size]byte(want[:]): // the cluster's digest
 			return 0, fmt.Errorf(
 				"%s is not a node of this cluster: this is the peer port; clients and --join must use the --listen address",
 				c.RemoteAddr())
@@ -319,11 +322,15 @@ func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, e
 
 // isSelf reports whether a dialled connection leads to this node's own listener.
 func (s *stream) isSelf(conn net.Conn) bool {
-	from, ok1 := conn.LocalAddr().(*net.TCPAddr)
-	to, ok2 := conn.RemoteAddr().(*net.TCPAddr)
-	// The connection stays on this machine, and goes to the port and an address on which this node listens.
-	return ok1 && ok2 && s.listenAddr != nil && to.Port == s.listenAddr.Port && to.IP.Equal(from.IP) &&
-		(s.listenAddr.IP.IsUnspecified() || s.listenAddr.IP.Equal(to.IP))
+	from, fromTCP := conn.LocalAddr().(*net.TCPAddr)
+	to, toTCP := conn.RemoteAddr().(*net.TCPAddr)
+	if !fromTCP || !toTCP || s.listenAddr == nil {
+		return false
+	}
+
+	sameMachine := to.IP.Equal(from.IP)
+	listensThere := s.listenAddr.IP.IsUnspecified() || s.listenAddr.IP.Equal(to.IP)
+	return sameMachine && listensThere && to.Port == s.listenAddr.Port
 }
 
 func (s *stream) dial(to string, timeout time.Duration) (net.Conn, error) {
@@ -344,6 +351,7 @@ func (s *stream) dial(to string, timeout time.Duration) (net.Conn, error) {
 	return (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", to)
 }
 
+// address is an advertised HOST:PORT as a net.Addr.
 type address string
 
 func (address) Network() string  { return "tcp" }

@@ -91,11 +91,11 @@ func (n *Node) submit(ctx context.Context, c state.Command) (state.Event, error)
 	}
 
 	select {
-	case a := <-p.reply:
-		if a.err != nil {
-			return nil, a.err
+	case reply := <-p.reply:
+		if reply.err != nil {
+			return nil, reply.err
 		}
-		return n.eventOrError(ctx, &c, a.event)
+		return n.eventOrError(ctx, &c, reply.event)
 	case <-n.stopped:
 		return nil, proposalUnavailable(loop.ErrStopped)
 	case <-ctx.Done():
@@ -185,6 +185,7 @@ func (n *Node) Epoch() (epoch uint64) {
 	return epoch
 }
 
+// weightOf estimates the work of applying a command: one, plus one per sample or pack.
 func weightOf(c *state.Command) int {
 	w := 1
 	if c.Deduplicate != nil {
@@ -206,7 +207,7 @@ func weightOf(c *state.Command) int {
 // commands that arrive while entries are in flight form the next one. When ctx ends it accepts no more, and returns
 // once the entries in flight have resolved.
 func (n *Node) batchProposals(ctx context.Context) error {
-	slots := make(chan struct{}, maxEntries)
+	slots := make(chan struct{}, maxEntries) // a semaphore for the entries in flight
 	var inFlight sync.WaitGroup
 	defer inFlight.Wait()
 
@@ -219,9 +220,8 @@ func (n *Node) batchProposals(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 
+		// Keep batching until a slot is free. A full batch only waits: receiving from a nil channel blocks.
 		weight := batch[0].weight
-
-		// Keep batching until a slot is free.
 		for acquired := false; !acquired; {
 			incoming := n.proposals
 			if len(batch) >= maxEntryCommands || weight >= maxEntryWeight {
@@ -273,7 +273,11 @@ type entry struct {
 // survive encoding and decoding. Only that command is rejected; in the log it would stop every node permanently.
 func encodeEntries(batch []proposal, now time.Time) []entry {
 	encoded, err := encode(batch, now)
-	if err == nil && (len(encoded) <= maxEntryBytes || (len(batch) == 1 && len(encoded) <= maxCommandBytes)) {
+	limit := maxEntryBytes
+	if len(batch) == 1 {
+		limit = maxCommandBytes
+	}
+	if err == nil && len(encoded) <= limit {
 		return []entry{{batch, encoded}}
 	}
 	if len(batch) > 1 {
@@ -290,6 +294,7 @@ func encodeEntries(batch []proposal, now time.Time) []entry {
 	return nil
 }
 
+// encode encodes a batch as one log entry, and checks that it can be decoded again.
 func encode(batch []proposal, now time.Time) ([]byte, error) {
 	e := state.Entry{At: now.UnixMicro()}
 	for _, p := range batch {

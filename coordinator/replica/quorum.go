@@ -21,6 +21,8 @@ func (n *Node) Verify() error {
 		return fmt.Errorf("the node has not started: %w", loop.ErrUnavailable)
 	}
 
+	// Number this call. confirmingTransport notes, for each peer, the latest number at which it sent a request that the
+	// peer accepted.
 	call := n.verifications.Add(1)
 	start := time.Now()
 	for pause := time.Duration(0); ; pause += time.Millisecond {

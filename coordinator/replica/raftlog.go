@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 )
 
 // raftLog forwards raft's log output to slog, one level lower, because raft's warnings are routine (such as the
@@ -25,6 +27,16 @@ const (
 
 func newRaftLog(log *slog.Logger) *raftLog {
 	return &raftLog{log: log, lastLogged: map[string]time.Time{}}
+}
+
+// newRaftLogger returns a logger for raft and its libraries, which forwards their warnings and errors to log.
+func newRaftLogger(log *slog.Logger) hclog.Logger {
+	return hclog.New(&hclog.LoggerOptions{
+		Name:        "raft",
+		Level:       hclog.Warn,
+		Output:      newRaftLog(log),
+		DisableTime: true,
+	})
 }
 
 // volatile matches the parts that differ between otherwise identical lines.

@@ -11,8 +11,9 @@ import (
 type reader struct {
 	canSee func(owner string) bool
 
-	// view is the reader's part of the state until the machine replaces its channel changed. A handler that reads the
-	// state for each of many samples thus filters it once.
+	// view caches the reader's part of the state, so that a handler that reads the state for each of many samples
+	// filters it only once. The cache is valid while changed equals machine.changed, which every applied entry
+	// replaces.
 	mu      sync.Mutex
 	view    *state.State
 	changed chan struct{}
@@ -48,10 +49,12 @@ func (n *Node) Visible(ctx context.Context, s *state.State) *state.State {
 	return r.view
 }
 
-// Redact returns a command's rejection in terms of what the context's reader may see.
+// Redact returns a command's rejection, reworded if necessary so that it reveals nothing that the context's reader may
+// not see.
 func (n *Node) Redact(ctx context.Context, c *state.Command, rejection state.Refused) state.Refused {
 	fromClient := c.By != nil || c.Delete != nil
-	// The server must recognise these to try again. They quote nothing but the command.
+
+	// The server retries after these rejections, so they must keep their reason. They quote nothing but the command.
 	retried := rejection.Reason == state.EpochClosed || (rejection.Reason == state.Stale && c.Delete != nil)
 	if !fromClient || retried {
 		return rejection

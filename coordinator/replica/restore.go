@@ -83,15 +83,18 @@ func restoreSnapshot(
 	restored, err := state.Restore(r)
 	if _, newer := errors.AsType[*state.VersionError](err); newer {
 		return Restored{}, fmt.Errorf("restore: %w", err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return Restored{}, UnusableSnapshot{fmt.Errorf("restore: %w", err)}
 	}
 
-	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return Restored{}, err
+	}
+	if len(entries) > 0 {
 		return Restored{}, loop.Conflict("data",
 			"there is a node in %s already: start it, or choose an empty --data", dir)
-	} else if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return Restored{}, err
 	}
 
 	owner, err := lake.Owner(ctx)
@@ -129,15 +132,13 @@ func restoreSnapshot(
 	}
 
 	now := time.Now().UnixMicro()
-	return Restored{
-		inspect(restored),
-		slices.DeleteFunc(restored.Tokens(), func(t state.Token) bool { return !t.Active(now) || t.Holder != "" }),
-	}, nil
+	unusable := func(t state.Token) bool { return !t.Active(now) || t.Holder != "" }
+	return Restored{Snapshot: inspect(restored), Tokens: slices.DeleteFunc(restored.Tokens(), unusable)}, nil
 }
 
 // installRestored writes a node's files into dir, takes over the lake, and renames dir to finalDir.
 func installRestored(ctx context.Context, restored *state.State, name, dir, finalDir string, lake Lake) error {
-	snapshots, err := openSnapshots(dir, 2, hclog.NewNullLogger())
+	snapshots, err := openSnapshots(dir, keptSnapshots, hclog.NewNullLogger())
 	if err != nil {
 		return err
 	}
@@ -193,6 +194,7 @@ func checkLakeComplete(ctx context.Context, s *state.State, lake Lake) error {
 			delete(keys, object.Key)
 		}
 
+		// Any key that is left is missing. The error names one of them.
 		for key := range keys {
 			return UnusableSnapshot{
 				loop.Conflict("snapshot",
@@ -225,8 +227,8 @@ func checkStopped(ctx context.Context, nodes []state.Node, owner string, others 
 			statuses[i], errs[i] = others.Node(ctx, node.URL)
 		})
 	}
-
 	wg.Wait()
+
 	for i, status := range statuses {
 		// A node of a secure cluster tells a client without a token nothing, so any such server counts as running.
 		_, untrusted := errors.AsType[*api.TrustError](errs[i])
@@ -236,7 +238,7 @@ func checkStopped(ctx context.Context, nodes []state.Node, owner string, others 
 			return loop.Conflict("node",
 				"a secure server still responds at %s, the address of node %s: if cluster %s is still running, start new nodes with --join instead; otherwise stop that server first",
 				nodes[i].URL, nodes[i].Name, owner)
-		case errs[i] != nil, status.Cluster != owner:
+		case errs[i] != nil, status.Cluster != owner: // unreachable, or a node of another cluster
 		case status.Leader != "":
 			return loop.Conflict("node",
 				"cluster %s is still running, according to its node %s at %s: start new nodes with --join %[3]s, or stop it first",
@@ -261,7 +263,7 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 		return 0, 0, err
 	}
 
-	snapshots, err := openSnapshots(dir, 2, hclog.NewNullLogger())
+	snapshots, err := openSnapshots(dir, keptSnapshots, hclog.NewNullLogger())
 	if err != nil {
 		return 0, 0, err
 	}
@@ -283,7 +285,7 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 		index = meta.Index
 	}
 
-	if err := ReadLog(dir, func(entry *raft.Log) error {
+	apply := func(entry *raft.Log) error {
 		// Entries of an earlier term, which the snapshot overruled, may still follow it.
 		if entry.Index > index && entry.Term >= term {
 			term = entry.Term
@@ -293,7 +295,8 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 			}
 		}
 		return m.fatalError()
-	}); err != nil {
+	}
+	if err := ReadLog(dir, apply); err != nil {
 		return 0, 0, err
 	}
 

@@ -23,54 +23,56 @@ type recoveringMetaStore struct {
 }
 
 func (m recoveringMetaStore) Load(dir string) (types.PersistentState, error) {
-	s, err := m.MetaStore.Load(dir)
-	if err != nil || len(s.Segments) == 0 {
-		return s, err
+	meta, err := m.MetaStore.Load(dir)
+	if err != nil || len(meta.Segments) == 0 {
+		return meta, err
 	}
 
-	last := &s.Segments[len(s.Segments)-1]
+	last := &meta.Segments[len(meta.Segments)-1]
 	if m.checkEnd == nil {
 		m.checkEnd = func(uint64) error { return nil }
 	}
 	if !last.SealTime.IsZero() {
-		return s, nil
+		return meta, nil
 	}
 
 	files := segment.NewFiler(dir, walfs.New())
 	tail, err := files.RecoverTail(*last)
 	if errors.Is(err, fs.ErrNotExist) {
-		return s, nil // raft-wal creates it when it opens the log
+		return meta, nil // raft-wal creates it when it opens the log
 	}
 	if err != nil {
-		return s, fmt.Errorf("last segment of the log: %w", err)
+		return meta, fmt.Errorf("last segment of the log: %w", err)
 	}
 	defer tail.Close()
 
+	// Find the log's last index. If the last segment is empty, the previous one has it.
 	end := tail.LastIndex()
-	if previous := len(s.Segments) - 2; end == 0 && previous >= 0 {
-		end = s.Segments[previous].MaxIndex
+	if previous := len(meta.Segments) - 2; end == 0 && previous >= 0 {
+		end = meta.Segments[previous].MaxIndex
 	}
 	if err := m.checkEnd(end); err != nil {
-		return s, err
+		return meta, err
 	}
 	if isSealed, _, err := tail.Sealed(); err != nil || !isSealed {
-		return s, err
+		return meta, err
 	}
 
+	// The segment's file is sealed, but the metadata does not say so. Replace it by a copy that accepts appends.
 	replacement := *last
-	replacement.ID = s.NextSegmentID
+	replacement.ID = meta.NextSegmentID
 	replacement.CreateTime = time.Now()
 	replacement.BaseIndex = replacement.MinIndex // entries covered by a snapshot may have been removed
 	replacement.SizeLimit *= 2                   // or the copy would be full too
 	if err := copySegment(files, tail, replacement); err != nil {
-		return s, fmt.Errorf("last segment of the log: %w", err)
+		return meta, fmt.Errorf("last segment of the log: %w", err)
 	}
 
 	*last = replacement
-	s.NextSegmentID++
+	meta.NextSegmentID++
 
 	// The copy is durable. raft-wal deletes the replaced segment when it opens the log.
-	return s, m.CommitState(s)
+	return meta, m.CommitState(meta)
 }
 
 // copySegment copies the entries of a segment into a new one.

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,6 +27,7 @@ type snapshotStore struct {
 	*raft.FileSnapshotStore
 	path string
 
+	// mu guards index and term, which are those of the newest snapshot's last entry.
 	mu          sync.Mutex
 	index, term uint64
 
@@ -38,6 +37,9 @@ type snapshotStore struct {
 	// firstLogIndex returns the log's first index, or 0 if the log is empty.
 	firstLogIndex func() (uint64, error)
 }
+
+// keptSnapshots is how many snapshots a node retains.
+const keptSnapshots = 2
 
 // openSnapshots opens and verifies a node's snapshots.
 func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore, error) {
@@ -142,7 +144,7 @@ func (s *snapshotStore) verifyMeta(id string) error {
 
 	sum, err := os.ReadFile(filepath.Join(s.path, id, "sum"))
 	if err == nil {
-		if digest := sha256.Sum256(content); string(sum) != hex.EncodeToString(digest[:])+"\n" {
+		if string(sum) != checksumLine(content) {
 			return corrupt(path, errors.New("it does not match the checksum in the file sum beside it"))
 		}
 		return nil
@@ -180,7 +182,8 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 // Create starts a snapshot. It rejects a delayed snapshot from a leader that ends before the log begins, which a
 // suspended node can receive after it has got a newer one. raft would install it and miss the entries in between.
 func (s *snapshotStore) Create(
-	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport,
+	version raft.SnapshotVersion, index, term uint64,
+	configuration raft.Configuration, configurationIndex uint64, transport raft.Transport,
 ) (raft.SnapshotSink, error) {
 	if newest, _ := s.newest(); index < newest {
 		first, err := s.firstLogIndex()
@@ -194,7 +197,7 @@ func (s *snapshotStore) Create(
 		}
 	}
 
-	sink, err := s.FileSnapshotStore.Create(version, index, term, c, ci, t)
+	sink, err := s.FileSnapshotStore.Create(version, index, term, configuration, configurationIndex, transport)
 	if err != nil {
 		return nil, err
 	}
@@ -214,22 +217,22 @@ type checksumSink struct {
 	index, term uint64
 }
 
-func (k *checksumSink) Close() error {
-	if err := k.SnapshotSink.Close(); err != nil {
+func (sink *checksumSink) Close() error {
+	if err := sink.SnapshotSink.Close(); err != nil {
 		return err
 	}
 
-	k.store.mu.Lock()
-	if k.index >= k.store.index {
-		k.store.index = k.index
-		k.store.term = k.term
+	sink.store.mu.Lock()
+	if sink.index >= sink.store.index {
+		sink.store.index = sink.index
+		sink.store.term = sink.term
 	}
-	k.store.mu.Unlock()
+	sink.store.mu.Unlock()
 
-	dir := filepath.Join(k.store.path, k.ID())
+	dir := filepath.Join(sink.store.path, sink.ID())
 	content, err := os.ReadFile(filepath.Join(dir, "meta.json"))
 	if err != nil {
 		return err
 	}
-	return replaceFile(filepath.Join(dir, "sum"), fmt.Appendf(nil, "%x\n", sha256.Sum256(content)))
+	return replaceFile(filepath.Join(dir, "sum"), []byte(checksumLine(content)))
 }
