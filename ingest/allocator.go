@@ -15,42 +15,42 @@ type limitedAllocator struct {
 }
 
 // account records an allocation of n bytes, and charges the post for any increase of the peak.
-func (p *limitedAllocator) account(n int) {
-	p.budget -= int64(n)
-	if n < 0 || p.budget < 0 {
-		p.err = errTooLarge
-		panic(p.err)
+func (a *limitedAllocator) account(n int) {
+	a.budget -= int64(n)
+	if n < 0 || a.budget < 0 {
+		a.err = errTooLarge
+		panic(a.err)
 	}
 
-	p.allocated += int64(n)
-	if p.allocated <= p.peak {
+	a.allocated += int64(n)
+	if a.allocated <= a.peak {
 		return
 	}
 
-	if p.charge != nil {
-		p.err = p.charge(p.allocated - p.peak)
-		if p.err != nil {
-			panic(p.err)
+	if a.charge != nil {
+		a.err = a.charge(a.allocated - a.peak)
+		if a.err != nil {
+			panic(a.err)
 		}
 	}
-	p.peak = p.allocated
+	a.peak = a.allocated
 }
 
 // Allocate implements memory.Allocator.
-func (p *limitedAllocator) Allocate(size int) []byte {
-	p.account(size)
+func (a *limitedAllocator) Allocate(size int) []byte {
+	a.account(size)
 	return memory.DefaultAllocator.Allocate(size)
 }
 
 // Reallocate implements memory.Allocator.
-func (p *limitedAllocator) Reallocate(size int, b []byte) []byte {
-	p.allocated -= int64(len(b))
-	p.account(size)
+func (a *limitedAllocator) Reallocate(size int, b []byte) []byte {
+	a.allocated -= int64(len(b))
+	a.account(size)
 	return memory.DefaultAllocator.Reallocate(size, b)
 }
 
 // Free implements memory.Allocator.
-func (p *limitedAllocator) Free(b []byte) {
-	p.allocated -= int64(len(b))
+func (a *limitedAllocator) Free(b []byte) {
+	a.allocated -= int64(len(b))
 	memory.DefaultAllocator.Free(b)
 }

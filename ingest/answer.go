@@ -11,7 +11,8 @@ import (
 	"hone/loop"
 )
 
-// This file handles a row's answer: its label and its prediction.
+// This file handles a row's answer: its label (the true class) and its prediction (the model's class). A row that has
+// both may omit the column correct. Such a row is "undecided" until completeAnswers compares the two.
 
 const (
 	labelColumn      = "label"
@@ -49,12 +50,12 @@ func readClass(c *scanner, b *builder, index int) error {
 		return c.literal(word)
 	}
 
-	start := c.i
+	start := c.pos
 	v, err := c.number()
 	if math.Abs(v) < 1<<53 {
 		b.setClassNumber(index, v)
 	} else { // a float64 would merge neighbouring IDs
-		b.setString(index, string(c.b[start:c.i]))
+		b.setString(index, string(c.data[start:c.pos]))
 	}
 	return err
 }
@@ -70,6 +71,7 @@ func (b *builder) completeAnswers() {
 			continue
 		}
 
+		// A factor named label takes the place of the column.
 		label := out.Label
 		if levelOf != nil {
 			label = levelOf(out.Scenario)
@@ -121,7 +123,8 @@ var booleanSpellings = [][]string{{"false", "true"}, {"False", "True"}, {"FALSE"
 // spellLike returns a whole number or a boolean in the label's spelling, as when the label is 1 and the prediction is
 // 1.0 or true. Other predictions are unchanged.
 func spellLike(label, prediction string) string {
-	if whole := strings.TrimSuffix(prediction, ".0"); whole != "" && strings.Trim(whole, "-0123456789") == "" {
+	whole := strings.TrimSuffix(prediction, ".0")
+	if whole != "" && strings.Trim(whole, "-0123456789") == "" {
 		prediction = whole
 		if strings.HasSuffix(label, ".0") {
 			return prediction + ".0"
@@ -135,6 +138,7 @@ func spellLike(label, prediction string) string {
 		return prediction
 	}
 
+	// Use the pair of spellings to which the label belongs.
 	value, known := parseBool(prediction)
 	i := slices.IndexFunc(booleanSpellings, func(pair []string) bool { return slices.Contains(pair, label) })
 	switch {

@@ -19,8 +19,6 @@ import (
 // decodeArrow reads an Arrow IPC stream with one column per row field, factor and metric. It returns the reader's
 // error, errTooManyRows, or a *malformedError. A panic in the Arrow library becomes a *malformedError.
 func decodeArrow(r io.Reader, b *builder) (err error) {
-	// The library recovers from some panics itself and wraps the reader's error, so check for both a panic and a
-	// wrapped error.
 	// A valid stream has at most one column per field, factor and metric. The 16 more leave room for extra columns.
 	messages := &messageReader{
 		r:          r,
@@ -29,6 +27,8 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 		allocator:  &limitedAllocator{budget: b.maxDecompressed(), charge: b.charge},
 		scratch:    scratch{charge: b.charge},
 	}
+
+	// The library recovers from some panics itself and wraps the cause, so check the allocator even without a panic.
 	defer func() {
 		recovered := recover()
 		switch {
@@ -73,16 +73,16 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 
 // translateError returns err if it wraps one of this package's errors, and otherwise a *malformedError with the
 // library's message.
-func (e *messageReader) translateError(err error) error {
-	_, ok := errors.AsType[*malformedError](err)
-	if ok || errors.Is(err, errTooManyRows) || errors.Is(err, errTooLarge) ||
+func (m *messageReader) translateError(err error) error {
+	_, isMalformed := errors.AsType[*malformedError](err)
+	if isMalformed || errors.Is(err, errTooManyRows) || errors.Is(err, errTooLarge) ||
 		errors.Is(err, errBusy) || errors.Is(err, errMemoryLimit) {
 		return err
 	}
 	if errors.Is(err, io.EOF) {
-		return e.malformed("the stream has no schema")
+		return m.malformed("the stream has no schema")
 	}
-	return e.malformed("not a valid Arrow IPC stream: %v", err)
+	return m.malformed("not a valid Arrow IPC stream: %v", err)
 }
 
 // column maps an input column to the index of a row field, a factor or a metric. The other two indexes are -1.
@@ -105,71 +105,72 @@ type columnBinder struct {
 	invalid            bool
 }
 
-func (t *columnBinder) addError(name string, format string, args ...any) {
-	t.b.errs.add("column "+shortName(name), nil, format, args...)
-	t.invalid = true
+func (cb *columnBinder) addError(name string, format string, args ...any) {
+	cb.b.errs.add("column "+shortName(name), nil, format, args...)
+	cb.invalid = true
 }
 
 // resolve looks up a column name; known is false if it matches nothing.
-func (t *columnBinder) resolve(name string) (c column, known bool) {
-	b := t.b
+func (cb *columnBinder) resolve(name string) (c column, known bool) {
+	b := cb.b
 	c = column{name: name, field: -1, factor: -1, metric: -1}
 	if f, ok := b.factors[name]; ok {
 		c.factor = f
 	} else if index, ok := b.metricSet.indexOf[name]; ok {
 		c.metric = index
-		t.hasThresholdMetric = t.hasThresholdMetric || b.metricSet.all[index].Fail != nil
+		cb.hasThresholdMetric = cb.hasThresholdMetric || b.metricSet.all[index].Fail != nil
 	} else if index, ok := b.fields[name]; ok && index != b.scenarioIndex {
 		c.field = index
 	} else {
-		t.invalid = true
+		cb.invalid = true
 		if b.errs.countIfFull() {
 			return c, false
 		}
 		fieldNames := slices.DeleteFunc(b.fieldNames(), func(s string) bool { return s == scenarioColumn })
-		t.addError(name, "%s", b.unknownColumn(name, slices.Concat(fieldNames, b.factorNames),
+		cb.addError(name, "%s", b.unknownColumn(name, slices.Concat(fieldNames, b.factorNames),
 			"a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
 		return c, false
 	}
 
-	if t.seen[name] {
-		t.addError(name, "duplicate column")
+	if cb.seen[name] {
+		cb.addError(name, "duplicate column")
 	}
-	t.seen[name] = true
+	cb.seen[name] = true
 	return c, true
 }
 
 // checkRequired reports whether the columns are valid and include all required ones. booleans describes the values of
 // the correct column, for messages.
-func (t *columnBinder) checkRequired(booleans string) bool {
-	b := t.b
+func (cb *columnBinder) checkRequired(booleans string) bool {
+	b := cb.b
+
+	// Decide whether the column correct is missing. An empty case accepts a table without it.
 	switch {
 	case b.isScores:
 		for _, name := range []string{sampleColumn, scoreColumn} {
-			if !t.seen[name] {
-				t.addError(name, "missing (scores have the columns sample and score)")
+			if !cb.seen[name] {
+				cb.addError(name, "missing (scores have the columns sample and score)")
 			}
 		}
-		return !t.invalid
-		// Observations need no column correct. Outcomes need it, unless a metric with a threshold determines it.
-	case b.observed != nil:
+		return !cb.invalid
+	case b.observed != nil: // observations have no such column
 	case b.metricSet.criterion != nil:
-		return !t.invalid // what is required depends on the row
-	case t.seen[correctColumn] || t.hasThresholdMetric:
-	case t.seen["reward"] || t.seen["unseen"]: // the row decides
+		return !cb.invalid // what is required depends on the row
+	case cb.seen[correctColumn] || cb.hasThresholdMetric:
+	case cb.seen["reward"] || cb.seen["unseen"]: // deriveCorrect checks each row
 	case len(b.metricSet.thresholded) > 0:
-		t.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)",
+		cb.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)",
 			booleans, strings.Join(b.metricSet.thresholded, " or "))
-	case t.seen[predictionColumn] && !b.space.HasColumn(predictionColumn):
+	case cb.seen[predictionColumn] && !b.space.HasColumn(predictionColumn): // it is compared with the label
 	default:
-		t.addError(correctColumn, "missing (a column of %s)", booleans)
+		cb.addError(correctColumn, "missing (a column of %s)", booleans)
 	}
 
-	if b.observed == nil && !t.seen[exampleColumn] && !t.seen[sampleColumn] {
-		t.addError(exampleColumn,
+	if b.observed == nil && !cb.seen[exampleColumn] && !cb.seen[sampleColumn] {
+		cb.addError(exampleColumn,
 			"missing: rows name neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
 	}
-	return !t.invalid
+	return !cb.invalid
 }
 
 // bindSchema resolves the columns of a schema. If one is invalid or a required one is missing, it records validation
@@ -249,11 +250,12 @@ func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 			readers[i].null = func(int) bool { return true }
 			continue
 		}
-		a := batch.Column(i)
-		if int64(a.Len()) != batch.NumRows() {
-			return malformedf("column "+columns[i].name, "%d values in a batch of %d rows", a.Len(), batch.NumRows())
+		values := batch.Column(i)
+		if int64(values.Len()) != batch.NumRows() {
+			return malformedf("column "+columns[i].name, "%d values in a batch of %d rows",
+				values.Len(), batch.NumRows())
 		}
-		readers[i] = newCellReader(a)
+		readers[i] = newCellReader(values)
 	}
 
 	if err := b.preallocate(int(batch.NumRows())); err != nil {
@@ -264,9 +266,9 @@ func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 		if err := b.begin(b.rows + 1); err != nil {
 			return err
 		}
-		for j := range columns {
-			if c := &readers[j]; !c.null(i) {
-				b.setCell(&columns[j], c, i)
+		for col := range columns {
+			if reader := &readers[col]; !reader.null(i) {
+				b.setCell(&columns[col], reader, i)
 			}
 		}
 		b.end()
@@ -274,35 +276,35 @@ func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 	return nil
 }
 
-// setCell puts the value of column col in row i into the draft.
-func (b *builder) setCell(col *column, c *cellReader, i int) {
+// setCell puts the value of column col in the given row into the draft.
+func (b *builder) setCell(col *column, cells *cellReader, row int) {
 	switch {
-	case col.factor >= 0 && c.text != nil:
-		b.setLevel(col.factor, c.text(i))
-	case col.factor >= 0 && c.boolean != nil:
-		if boolean := c.boolean(i); !b.setBool(col.factor, boolean) {
+	case col.factor >= 0 && cells.text != nil:
+		b.setLevel(col.factor, cells.text(row))
+	case col.factor >= 0 && cells.boolean != nil:
+		if boolean := cells.boolean(row); !b.setBool(col.factor, boolean) {
 			b.setLevel(col.factor, strconv.FormatBool(boolean))
 		}
 	case col.factor >= 0:
-		b.setNumber(col.factor, c.number(i))
+		b.setNumber(col.factor, cells.number(row))
 	case col.metric >= 0:
-		b.setMetric(col.metric, c.number(i))
-	case c.boolean != nil && b.isClass(col.field):
-		b.setString(col.field, strconv.FormatBool(c.boolean(i)))
-	case c.number != nil && !c.integer && b.isClass(col.field):
-		b.setClassNumber(col.field, c.number(i))
-	case c.boolean != nil:
-		b.draft.raw[col.field] = loop.OutcomeValue{Truth: c.boolean(i), Known: true}
-	case c.number != nil && b.isNumeric(col.field):
-		b.draft.raw[col.field] = loop.OutcomeValue{Number: c.number(i), Known: true}
-	case c.number != nil: // such as an image ID
-		b.setString(col.field, c.id(i))
+		b.setMetric(col.metric, cells.number(row))
+	case cells.boolean != nil && b.isClass(col.field):
+		b.setString(col.field, strconv.FormatBool(cells.boolean(row)))
+	case cells.number != nil && !cells.integer && b.isClass(col.field):
+		b.setClassNumber(col.field, cells.number(row))
+	case cells.boolean != nil:
+		b.draft.raw[col.field] = loop.OutcomeValue{Truth: cells.boolean(row), Known: true}
+	case cells.number != nil && b.isNumeric(col.field):
+		b.draft.raw[col.field] = loop.OutcomeValue{Number: cells.number(row), Known: true}
+	case cells.number != nil: // such as an image ID
+		b.setString(col.field, cells.id(row))
 	default:
 		// Reuse the previous row's string if it is equal. Otherwise copy the text out of the batch's memory.
-		text := c.text(i)
+		text := cells.text(row)
 		if last := b.lastStrings[col.field]; last == text {
 			text = last
-		} else if !c.cloned {
+		} else if !cells.cloned {
 			text = cloneString(text)
 		}
 		if text == "" {
@@ -334,6 +336,7 @@ type cellReader struct {
 	integer bool
 }
 
+// newCellReader returns the reader for an array's type. Timestamps and dates are read as text.
 func newCellReader(a arrow.Array) cellReader {
 	switch a := a.(type) {
 	case *array.Null:
@@ -341,6 +344,7 @@ func newCellReader(a arrow.Array) cellReader {
 	case *array.Boolean:
 		return cellReader{null: a.IsNull, boolean: a.Value}
 	case *array.Dictionary:
+		// Copy each dictionary value out of the batch's memory when a row first uses it.
 		values := newCellReader(a.Dictionary())
 		copies := make(map[int]string)
 		return cellReader{
@@ -398,6 +402,7 @@ func newCellReader(a arrow.Array) cellReader {
 	panic(fmt.Sprintf("a column of type %s", a.DataType())) // bindSchema rejects all other types
 }
 
+// numberReader returns the reader for an array of primitive numbers, given the array's values.
 func numberReader[T int8 | int16 | int32 | int64 | uint8 | uint16 | uint32 | uint64 | float32 | float64](
 	a arrow.Array, values []T,
 ) cellReader {

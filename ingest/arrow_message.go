@@ -40,64 +40,67 @@ type messageReader struct {
 }
 
 // Retain does nothing: memory managed by Go needs no reference counting.
-func (e *messageReader) Retain() {}
+func (m *messageReader) Retain() {}
 
 // Release does nothing; see Retain.
-func (e *messageReader) Release() {}
+func (m *messageReader) Release() {}
 
-func (e *messageReader) malformed(format string, args ...any) error {
-	return malformedf(fmt.Sprintf("message %d", e.count), "%s", fmt.Sprintf(format, args...))
+func (m *messageReader) malformed(format string, args ...any) error {
+	return malformedf(fmt.Sprintf("message %d", m.count), "%s", fmt.Sprintf(format, args...))
 }
 
 // Message reads the next message. It returns io.EOF at the end-of-stream marker.
-func (e *messageReader) Message() (*ipc.Message, error) {
-	e.count++
+func (m *messageReader) Message() (*ipc.Message, error) {
+	m.count++
+
+	// A message is a continuation marker (0xFFFFFFFF), the metadata's length, the metadata and the body. A length of
+	// zero marks the end of the stream.
 	var prefix [8]byte
-	if n, err := io.ReadFull(e.r, prefix[:]); err != nil {
-		if n == 0 && e.count == 1 {
-			return nil, e.malformed("the body is empty")
+	if n, err := io.ReadFull(m.r, prefix[:]); err != nil {
+		if n == 0 && m.count == 1 {
+			return nil, m.malformed("the body is empty")
 		}
-		return nil, e.readError(err, "the stream has no end marker (close the writer)")
+		return nil, m.readError(err, "the stream has no end marker (close the writer)")
 	}
 
 	if binary.LittleEndian.Uint32(prefix[:4]) != 0xFFFFFFFF {
-		return nil, e.malformed(
+		return nil, m.malformed(
 			"not an Arrow IPC stream (an Arrow or Feather file is not one: write it with a stream writer)")
 	}
 	length := binary.LittleEndian.Uint32(prefix[4:])
 	if length == 0 {
-		e.ended = true
+		m.ended = true
 		return nil, io.EOF
 	}
 	if length > maxMetadata {
-		return nil, e.malformed("%d bytes of metadata; at most %d are allowed", length, maxMetadata)
+		return nil, m.malformed("%d bytes of metadata; at most %d are allowed", length, maxMetadata)
 	}
 
 	meta := make([]byte, length)
-	if _, err := io.ReadFull(e.r, meta); err != nil {
-		return nil, e.readError(err, "the stream is truncated")
+	if _, err := io.ReadFull(m.r, meta); err != nil {
+		return nil, m.readError(err, "the stream is truncated")
 	}
-	size, err := e.checkMessage(meta)
+	size, err := m.checkMessage(meta)
 	if err != nil {
 		return nil, err
 	}
 
 	// Allocate as bytes arrive, not by the declared size.
-	content, err := e.scratch.readAll(io.LimitReader(e.r, size))
+	content, err := m.scratch.readAll(io.LimitReader(m.r, size))
 	if err != nil {
-		return nil, e.readError(err, "the stream is truncated")
+		return nil, m.readError(err, "the stream is truncated")
 	}
 	if int64(len(content)) < size {
-		return nil, e.malformed("the stream is truncated: %d of %d bytes", len(content), size)
+		return nil, m.malformed("the stream is truncated: %d of %d bytes", len(content), size)
 	}
 	return ipc.NewMessage(memory.NewBufferBytes(meta), memory.NewBufferBytes(content)), nil
 }
 
 // readError turns an unexpected end of the stream into a *malformedError with the message, and returns other errors
 // unchanged.
-func (e *messageReader) readError(err error, message string) error {
+func (m *messageReader) readError(err error, message string) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return e.malformed("%s", message)
+		return m.malformed("%s", message)
 	}
 	return err
 }
@@ -121,16 +124,16 @@ const (
 
 // add counts a column. The null type has no buffers. Types that outcomes never use add none either: they are rejected
 // before any batch is read.
-func (n *batchLayout) add(kind byte, dictionary bool) {
-	n.nodes++
+func (l *batchLayout) add(kind byte, dictionary bool) {
+	l.nodes++
 	switch {
 	case dictionary || slices.Contains(twoBuffers, kind):
-		n.buffers += 2
+		l.buffers += 2
 	case slices.Contains(threeBuffers, kind):
-		n.buffers += 3
+		l.buffers += 3
 	case kind == utf8ViewType:
-		n.buffers += 2
-		n.views++
+		l.buffers += 2
+		l.views++
 	}
 }
 
@@ -146,103 +149,105 @@ const zstdCodec = 1
 
 // checkMessage checks a message's metadata and returns the length of its body. In this method and those that it calls,
 // the number passed to a flatbuffer accessor is the field's slot in Arrow's Message.fbs or Schema.fbs.
-func (e *messageReader) checkMessage(meta []byte) (int64, error) {
+func (m *messageReader) checkMessage(meta []byte) (int64, error) {
 	// The slots of Message: 1 header_type, 2 header, 3 bodyLength, 4 custom_metadata.
 	message := flatbuffer.Root(meta)
-	size := message.Int64(3)
-	if size < 0 || size > 1<<40 {
-		return 0, e.malformed("a body of %d bytes", size)
+	bodySize := message.Int64(3)
+	if bodySize < 0 || bodySize > 1<<40 {
+		return 0, m.malformed("a body of %d bytes", bodySize)
 	}
 
 	kind := message.Byte(1)
 	header, ok := message.Table(2)
 	if !ok {
-		return 0, e.malformed("no header")
+		return 0, m.malformed("no header")
 	}
 
+	// Strings in a flatbuffer can share bytes. Their total length may not exceed the metadata's; see checkKeyValues.
 	budget := len(meta)
-	if err := e.checkKeyValues(message, 4, &budget); err != nil {
+	if err := m.checkKeyValues(message, 4, &budget); err != nil {
 		return 0, err
 	}
 
 	switch {
-	case kind == schemaHeader && e.count == 1:
-		if size != 0 {
-			return 0, e.malformed("a schema with a body")
+	case kind == schemaHeader && m.count == 1:
+		if bodySize != 0 {
+			return 0, m.malformed("a schema with a body")
 		}
-		return 0, e.checkSchema(header, &budget)
-	case e.count == 1:
-		return 0, e.malformed("the first message is not a schema")
+		return 0, m.checkSchema(header, &budget)
+	case m.count == 1:
+		return 0, m.malformed("the first message is not a schema")
 	case kind == recordHeader:
-		return size, e.checkBatch(header, size, e.maxRows, e.schema)
+		return bodySize, m.checkBatch(header, bodySize, m.maxRows, m.schema)
 	case kind == dictionaryHeader:
 		// The slots of DictionaryBatch: 0 id, 1 data, 2 isDelta.
 		if header.Byte(2) != 0 {
-			return 0, e.malformed("delta dictionaries are not accepted (send whole dictionaries, or plain text)")
+			return 0, m.malformed("delta dictionaries are not accepted (send whole dictionaries, or plain text)")
 		}
 
 		values, ok := header.Table(1)
 		if !ok {
-			return 0, e.malformed("a dictionary without values")
+			return 0, m.malformed("a dictionary without values")
 		}
 
 		want := batchLayout{nodes: 1, buffers: 3}
-		if e.viewDictionaries[header.Int64(0)] {
+		if m.viewDictionaries[header.Int64(0)] {
 			want = batchLayout{nodes: 1, buffers: 2, views: 1}
 		}
 
 		// Every dictionary value takes some bytes, so the byte budget bounds their number.
-		return size, e.checkBatch(values, size, e.allocator.budget, want)
+		return bodySize, m.checkBatch(values, bodySize, m.allocator.budget, want)
 	}
 
-	return 0, e.malformed("messages of kind %d are not accepted", kind)
+	return 0, m.malformed("messages of kind %d are not accepted", kind)
 }
 
-// checkSchema checks the stream's schema, and records in e.schema the layout that its batches must have.
+// checkSchema checks the stream's schema, and records in m.schema the layout that its batches must have.
 //
 // The slots of Schema: 0 endianness, 1 fields, 2 custom_metadata. The slots of Field: 0 name, 2 type_type, 4
 // dictionary, 5 children, 6 custom_metadata.
-func (e *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error {
+func (m *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error {
 	if at, ok := schema.Field(0); ok && binary.LittleEndian.Uint16(schema.Bytes[at:]) != 0 {
-		return e.malformed("big-endian numbers are not accepted")
+		return m.malformed("big-endian numbers are not accepted")
 	}
-	if err := e.checkKeyValues(schema, 2, budget); err != nil {
+	if err := m.checkKeyValues(schema, 2, budget); err != nil {
 		return err
 	}
 
-	_, n := schema.Vector(1)
-	if n > e.maxColumns {
-		return e.malformed("%d columns; at most %d are allowed", n, e.maxColumns)
+	_, columns := schema.Vector(1)
+	if columns > m.maxColumns {
+		return m.malformed("%d columns; at most %d are allowed", columns, m.maxColumns)
 	}
 
-	for i := range n {
+	for i := range columns {
 		field := schema.Element(1, i)
 		name := field.Text(0)
 		*budget -= len(name)
 		if *budget < 0 {
-			return e.malformed("the metadata repeats itself")
+			return m.malformed("the metadata repeats itself")
 		}
 		if _, children := field.Vector(5); children > 0 {
-			return e.malformed(
+			return m.malformed(
 				"column %s is nested (only text, numbers, booleans and dictionaries of text are accepted)", quote(name))
 		}
-		if err := e.checkKeyValues(field, 6, budget); err != nil {
+		if err := m.checkKeyValues(field, 6, budget); err != nil {
 			return err
 		}
 
+		// For a dictionary-encoded column, kind is the type of the dictionary's values.
 		kind := field.Byte(2)
 		encoding, dictionary := field.Table(4)
 		if dictionary && kind != utf8Type && kind != largeUTF8Type && kind != utf8ViewType {
-			return e.malformed("column %s is a dictionary of something other than text", quote(name))
+			return m.malformed("column %s is a dictionary of something other than text", quote(name))
 		}
 
 		if dictionary && kind == utf8ViewType {
-			if e.viewDictionaries == nil {
-				e.viewDictionaries = make(map[int64]bool)
+			if m.viewDictionaries == nil {
+				m.viewDictionaries = make(map[int64]bool)
 			}
-			e.viewDictionaries[encoding.Int64(0)] = true
+			m.viewDictionaries[encoding.Int64(0)] = true
 		}
-		e.schema.add(kind, dictionary)
+		m.schema.add(kind, dictionary)
 	}
 
 	return nil
@@ -250,13 +255,13 @@ func (e *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error 
 
 // checkKeyValues rejects key-value pairs that share bytes, so that copies of them cannot exceed the message's size.
 // budget is the number of bytes of the message that no string has used yet.
-func (e *messageReader) checkKeyValues(t flatbuffer.Table, slot int, budget *int) error {
+func (m *messageReader) checkKeyValues(t flatbuffer.Table, slot int, budget *int) error {
 	_, n := t.Vector(slot)
 	for i := range n {
 		pair := t.Element(slot, i)
 		*budget -= 8 + len(pair.Text(0)) + len(pair.Text(1))
 		if *budget < 0 {
-			return e.malformed("the metadata repeats itself")
+			return m.malformed("the metadata repeats itself")
 		}
 	}
 	return nil
@@ -264,15 +269,15 @@ func (e *messageReader) checkKeyValues(t flatbuffer.Table, slot int, budget *int
 
 // checkBatch checks a record batch's declared lengths against its body, and that it has every node and buffer that the
 // library will read.
-func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, want batchLayout) error {
+func (m *messageReader) checkBatch(batch flatbuffer.Table, bodySize, maxRows int64, want batchLayout) error {
 	// The slots of RecordBatch: 0 length, 1 nodes, 2 buffers, 3 compression, 4 variadicBufferCounts.
 	if compression, ok := batch.Table(3); ok && compression.Byte(0) > zstdCodec {
-		return e.malformed("buffers that are compressed by neither lz4 nor zstd")
+		return m.malformed("buffers that are compressed by neither lz4 nor zstd")
 	}
 
 	rows := batch.Int64(0)
 	if rows < 0 {
-		return e.malformed("%d rows", rows)
+		return m.malformed("%d rows", rows)
 	}
 	if rows > maxRows {
 		return errTooManyRows
@@ -281,7 +286,7 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 	// Each column has a node of 16 bytes: its length and its number of nulls.
 	nodes, n := batch.Vector(1)
 	if n != want.nodes {
-		return e.malformed("a batch has %d columns, expected %d", n, want.nodes)
+		return m.malformed("a batch has %d columns, expected %d", n, want.nodes)
 	}
 
 	for i := range n {
@@ -289,7 +294,7 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 		length := int64(binary.LittleEndian.Uint64(node))
 		nulls := int64(binary.LittleEndian.Uint64(node[8:]))
 		if length != rows || nulls < 0 || nulls > length {
-			return e.malformed("column %d has %d values and %d nulls in a batch of %d rows", i+1, length, nulls, rows)
+			return m.malformed("column %d has %d values and %d nulls in a batch of %d rows", i+1, length, nulls, rows)
 		}
 	}
 
@@ -299,31 +304,31 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 		buffer := batch.Bytes[buffers+16*i:]
 		offset := int64(binary.LittleEndian.Uint64(buffer))
 		length := int64(binary.LittleEndian.Uint64(buffer[8:]))
-		if offset < 0 || length < 0 || offset > size || length > size-offset {
-			return e.malformed("buffer %d lies outside of its body", i+1)
+		if offset < 0 || length < 0 || offset > bodySize || length > bodySize-offset {
+			return m.malformed("buffer %d lies outside of its body", i+1)
 		}
 		if offset%8 != 0 {
-			return e.malformed("buffer %d is not aligned to 8 bytes", i+1)
+			return m.malformed("buffer %d is not aligned to 8 bytes", i+1)
 		}
 	}
 
 	// Each column of string views declares how many more buffers it has.
-	variadic, count := batch.Vector(4)
-	if count != want.views {
-		return e.malformed("%d counts of buffers for %d columns of views", count, want.views)
+	variadic, viewColumns := batch.Vector(4)
+	if viewColumns != want.views {
+		return m.malformed("%d counts of buffers for %d columns of views", viewColumns, want.views)
 	}
 
 	buffersNeeded := int64(want.buffers)
-	for i := range count {
+	for i := range viewColumns {
 		extra := int64(binary.LittleEndian.Uint64(batch.Bytes[variadic+8*i:]))
 		if extra < 0 || extra > int64(n) {
-			return e.malformed("a column with %d buffers, of %d", extra, n)
+			return m.malformed("a column with %d buffers, of %d", extra, n)
 		}
 		buffersNeeded += extra
 	}
 
 	if int64(n) < buffersNeeded {
-		return e.malformed("%d buffers, expected %d", n, buffersNeeded)
+		return m.malformed("%d buffers, expected %d", n, buffersNeeded)
 	}
 	return nil
 }

@@ -71,7 +71,9 @@ func (c *committer) run(ctx context.Context) error {
 	c.open = true
 	c.commitCtx = context.WithoutCancel(ctx)
 	c.mu.Unlock()
+
 	<-ctx.Done()
+
 	c.mu.Lock()
 	c.open = false
 	c.mu.Unlock()
@@ -88,8 +90,8 @@ func (c *committer) submit(ctx context.Context, space *loop.Space, p *pendingPos
 	}
 
 	select {
-	case a := <-p.result:
-		return a.receipt, a.err
+	case result := <-p.result:
+		return result.receipt, result.err
 	case <-ctx.Done():
 		return loop.Receipt{}, fmt.Errorf("%w: %w", loop.ErrUnavailable, ctx.Err())
 	}
@@ -167,6 +169,7 @@ func (c *committer) nextGroup(key laneKey, l *lane) []*pendingPost {
 		return nil
 	}
 
+	// Take as many posts as fit into maxGroup rows, but at least one.
 	n := 0
 	rows := 0
 	for n < len(l.waiting) && (n == 0 || rows+len(l.waiting[n].rows.Rows) <= c.maxGroup) {
@@ -211,12 +214,12 @@ func (c *committer) commit(space *loop.Space, group []*pendingPost) {
 			continue
 		}
 
-		r := receipts[i]
-		if r.DuplicateOf != 0 && resent && p.randomKey {
+		receipt := receipts[i]
+		if receipt.DuplicateOf != 0 && resent && p.randomKey {
 			// No client knows this key, so the duplicate is our own earlier attempt, whose response was lost.
-			r = loop.Receipt{Sequence: r.DuplicateOf, Accepted: int64(len(p.rows.Rows))}
+			receipt = loop.Receipt{Sequence: receipt.DuplicateOf, Accepted: int64(len(p.rows.Rows))}
 		}
-		p.result <- commitResult{receipt: r}
+		p.result <- commitResult{receipt: receipt}
 	}
 }
 
@@ -231,11 +234,10 @@ func (c *committer) write(
 	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		if !written {
 			object, err = c.parts.WriteOutcomes(ctx, space, posts)
-			if err == nil {
-				written = true
-			}
+			written = err == nil
 		}
 
+		// An injected bug, with which tests check that they would notice a violation of I1.
 		if written && fault.Planted("answer a post before the log") {
 			return make([]loop.Receipt, len(posts)), resent, nil
 		}

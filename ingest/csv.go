@@ -22,6 +22,7 @@ const maxColumns = 1 << 14
 // decodeCSV reads a header line and then one row per line. An empty cell is a missing value. It returns the reader's
 // error, errTooManyRows, or a *malformedError.
 func decodeCSV(r io.Reader, b *builder) error {
+	// The CSV reader buffers a whole row, so limit the row's length, and charge for the worst case of a cell per byte.
 	buffers := scratch{charge: b.charge}
 	limit := &rowLimitReader{r: r, onBuffered: func(bytes int64) error { return buffers.reserve(bytes * cellBytes) }}
 	reader := csv.NewReader(limit)
@@ -37,8 +38,9 @@ func decodeCSV(r io.Reader, b *builder) error {
 		return malformedf(location(1, ""), "%d columns; at most %d are allowed", len(names), maxColumns)
 	}
 
-	names = slices.Clone(names)
-	names[0] = strings.TrimPrefix(names[0], "\ufeff")
+	names = slices.Clone(names)                       // the reader reuses its slice
+	names[0] = strings.TrimPrefix(names[0], "\ufeff") // a byte order mark
+
 	binder := columnBinder{b: b, seen: map[string]bool{}}
 	columns := make([]column, len(names))
 	for i, name := range names {
@@ -59,6 +61,7 @@ func decodeCSV(r io.Reader, b *builder) error {
 			return csvError(err, line+1)
 		}
 
+		// Ask the reader for the line number: it skips blank lines, and a quoted cell can span several.
 		line, _ = reader.FieldPos(0)
 		if err := b.begin(line); err != nil {
 			return err
@@ -104,7 +107,7 @@ func (b *builder) setCSVCell(c *column, text string) {
 	case c.metric >= 0:
 		b.draft.hasThresholdMetric = true // avoids a second error for this row
 	case b.isNumeric(c.field):
-		b.draft.raw[c.field] = (loop.OutcomeValue{Number: number, Known: isNumber})
+		b.draft.raw[c.field] = loop.OutcomeValue{Number: number, Known: isNumber}
 		if isNumber {
 			return
 		}
@@ -116,6 +119,7 @@ func (b *builder) setCSVCell(c *column, text string) {
 		}
 		wanted = "true or false"
 	default:
+		// Reuse the previous row's string if it is equal. Otherwise copy the cell, which shares memory with its row.
 		if last := b.lastStrings[c.field]; last == text {
 			text = last
 		} else {
@@ -124,19 +128,22 @@ func (b *builder) setCSVCell(c *column, text string) {
 		b.setString(c.field, text)
 		return
 	}
+
 	b.addError(c.name, text, "%s is not %s", quote(text), wanted)
 }
 
 // setCSVLevel sets a factor from a cell that holds a level's name, a number or a boolean.
 func (b *builder) setCSVLevel(f int, text string, number float64, isNumber bool) {
-	_, named := b.levels[f][text]
+	_, isLevelName := b.levels[f][text]
 	boolean, isBool := parseBool(text)
-	numeric := b.space.Factors[f].Kind == loop.Numeric
+	factorIsNumeric := b.space.Factors[f].Kind == loop.Numeric
+
+	// A case that does not return ends at setLevel, which also reports an unknown name.
 	switch {
-	case named:
-	case isNumber && math.IsNaN(number) && numeric:
+	case isLevelName:
+	case isNumber && math.IsNaN(number) && factorIsNumeric:
 		return
-	case isNumber && numeric:
+	case isNumber && factorIsNumeric:
 		b.setNumber(f, number)
 		return
 	case isNumber: // 3.0 is the class 3

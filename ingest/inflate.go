@@ -45,28 +45,28 @@ type decompressor struct {
 	decoder  io.ReadCloser
 }
 
-func (i *decompressor) Read(p []byte) (int, error) {
-	if i.decoder == nil {
-		decoder, err := i.open(i.r)
+func (d *decompressor) Read(p []byte) (int, error) {
+	if d.decoder == nil {
+		decoder, err := d.open(d.r)
 		if err != nil {
-			return 0, i.wrapError(err)
+			return 0, d.wrapError(err)
 		}
-		i.decoder = decoder
+		d.decoder = decoder
 	}
-	n, err := i.decoder.Read(p)
-	return n, i.wrapError(err)
+	n, err := d.decoder.Read(p)
+	return n, d.wrapError(err)
 }
 
-func (i *decompressor) wrapError(err error) error {
-	if err == nil || errors.Is(err, io.EOF) || i.encoding == "" {
+func (d *decompressor) wrapError(err error) error {
+	if err == nil || errors.Is(err, io.EOF) || d.encoding == "" {
 		return err
 	}
-	return fmt.Errorf("as %s: %w", i.encoding, err)
+	return fmt.Errorf("as %s: %w", d.encoding, err)
 }
 
 // Close frees what the decoder holds, but leaves the body open.
-func (i *decompressor) Close() {
-	if i.decoder != nil {
-		i.decoder.Close()
+func (d *decompressor) Close() {
+	if d.decoder != nil {
+		d.decoder.Close()
 	}
 }

@@ -93,6 +93,7 @@ func New(o Options) *Ingest {
 	o.Linger = cmp.Or(o.Linger, 5*time.Millisecond)
 	o.MaxGroup = cmp.Or(o.MaxGroup, 250_000)
 	o.CommitTimeout = cmp.Or(o.CommitTimeout, 20*time.Second)
+
 	in := &Ingest{Options: o, limiter: newMemoryLimiter(&o)}
 	in.committer = committer{
 		parts:    o.Parts,

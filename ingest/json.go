@@ -3,6 +3,7 @@ package ingest
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strconv"
 	"unicode/utf8"
 )
@@ -16,15 +17,15 @@ const maxDepth = 16
 // It is faster than jsontext, the scanner of encoding/json/v2. In CPU time, jsontext takes about 1.2 times as long to
 // scan the same rows (BenchmarkScan), and BenchmarkDecode takes at least 1.4 times as long with a scanner built on it.
 type scanner struct {
-	b []byte
-	i int
+	data []byte
+	pos  int // the offset of the next unread byte
 }
 
 func (c *scanner) skipSpace() {
-	for c.i < len(c.b) {
-		switch c.b[c.i] {
+	for c.pos < len(c.data) {
+		switch c.data[c.pos] {
 		case ' ', '\t', '\r', '\n':
-			c.i++
+			c.pos++
 		default:
 			return
 		}
@@ -34,24 +35,23 @@ func (c *scanner) skipSpace() {
 // peek is the next byte, or 0 at the end.
 func (c *scanner) peek() byte {
 	c.skipSpace()
-	if c.i == len(c.b) {
+	if c.pos == len(c.data) {
 		return 0
 	}
-	return c.b[c.i]
+	return c.data[c.pos]
 }
 
 // syntaxError returns a syntax error that names the expected token.
 func (c *scanner) syntaxError(expected string) error {
 	got := "the end of the line"
-	if c.i < len(c.b) {
-		r, _ := utf8.DecodeRune(c.b[c.i:])
+	if c.pos < len(c.data) {
+		r, _ := utf8.DecodeRune(c.data[c.pos:])
+		if r == 'N' || r == 'I' {
+			return fmt.Errorf("NaN and Infinity are not JSON at byte %d (write null where there is no number)", c.pos+1)
+		}
 		got = strconv.QuoteRune(r)
 	}
-	if c.i < len(c.b) && (c.b[c.i] == 'N' || c.b[c.i] == 'I') {
-		return errors.New(
-			"NaN and Infinity are not JSON at byte " + strconv.Itoa(c.i+1) + " (write null where there is no number)")
-	}
-	return errors.New("not JSON: expected " + expected + " but got " + got + " at byte " + strconv.Itoa(c.i+1))
+	return fmt.Errorf("not JSON: expected %s but got %s at byte %d", expected, got, c.pos+1)
 }
 
 // expect reads one byte of punctuation.
@@ -59,7 +59,7 @@ func (c *scanner) expect(b byte) error {
 	if c.peek() != b {
 		return c.syntaxError(strconv.QuoteRune(rune(b)))
 	}
-	c.i++
+	c.pos++
 	return nil
 }
 
@@ -67,10 +67,10 @@ func (c *scanner) expect(b byte) error {
 func (c *scanner) more(closing byte) (bool, error) {
 	switch c.peek() {
 	case ',':
-		c.i++
+		c.pos++
 		return true, nil
 	case closing:
-		c.i++
+		c.pos++
 		return false, nil
 	}
 	return false, c.syntaxError("',' or " + strconv.QuoteRune(rune(closing)))
@@ -82,7 +82,7 @@ func (c *scanner) open(opening, closing byte) (bool, error) {
 		return false, err
 	}
 	if c.peek() == closing {
-		c.i++
+		c.pos++
 		return false, nil
 	}
 	return true, nil
@@ -94,49 +94,49 @@ func (c *scanner) str() ([]byte, error) {
 		return nil, c.syntaxError("a string")
 	}
 
-	start := c.i
-	c.i++
+	start := c.pos
+	c.pos++
 
 	escaped := false
 	ascii := true
-	for c.i < len(c.b) {
-		switch b := c.b[c.i]; {
+	for c.pos < len(c.data) {
+		switch b := c.data[c.pos]; {
 		case b == '"':
-			c.i++
-			raw := c.b[start+1 : c.i-1]
+			c.pos++
+			raw := c.data[start+1 : c.pos-1]
 			if !ascii && !utf8.Valid(raw) {
-				return nil, errors.New("not valid UTF-8 in the string at byte " + strconv.Itoa(start+1))
+				return nil, fmt.Errorf("not valid UTF-8 in the string at byte %d", start+1)
 			}
 			if escaped {
-				return unescape(c.b[start:c.i], start)
+				return unescape(c.data[start:c.pos], start)
 			}
 			return raw, nil
 		case b < 0x20:
 			return nil, c.syntaxError("a string without control characters")
 		case b == '\\':
 			escaped = true
-			c.i++ // an escaped byte cannot end the string; unescape validates it
+			c.pos++ // an escaped byte cannot end the string; unescape validates it
 		case b >= utf8.RuneSelf:
 			ascii = false
 		}
-		c.i++
+		c.pos++
 	}
 
-	c.i = len(c.b)
+	c.pos = len(c.data)
 	return nil, c.syntaxError("the end of a string")
 }
 
-// unescape reads a quoted string with escapes.
+// unescape reads a quoted string with escapes. offset is its position in the input, for error messages.
 func unescape(quoted []byte, offset int) ([]byte, error) {
 	var s string
 	if err := json.Unmarshal(quoted, &s); err != nil {
-		return nil, errors.New("not JSON: a bad escape in the string at byte " + strconv.Itoa(offset+1))
+		return nil, fmt.Errorf("not JSON: a bad escape in the string at byte %d", offset+1)
 	}
 
 	// encoding/json replaces a lone surrogate with U+FFFD. Reject that, but accept a literal U+FFFD.
 	for i, r := range s {
 		if r == utf8.RuneError && loneSurrogate(quoted) {
-			return nil, errors.New("not JSON: half a surrogate pair in the string at byte " + strconv.Itoa(offset+1+i))
+			return nil, fmt.Errorf("not JSON: half a surrogate pair in the string at byte %d", offset+1+i)
 		}
 	}
 	return []byte(s), nil
@@ -159,7 +159,7 @@ func loneSurrogate(quoted []byte) bool {
 		i += 4
 
 		// Surrogates are 0xD800 to 0xDFFF. A high one, below 0xDC00, must be followed by the escape of a low one.
-		if unit>>11 != 0xD800>>11 {
+		if unit < 0xD800 || unit > 0xDFFF {
 			continue
 		}
 		if unit >= 0xDC00 || i+6 >= len(quoted) || quoted[i+1] != '\\' || quoted[i+2] != 'u' {
@@ -167,7 +167,7 @@ func loneSurrogate(quoted []byte) bool {
 		}
 
 		second, _ := strconv.ParseUint(string(quoted[i+3:i+7]), 16, 16)
-		if second>>10 != 0xDC00>>10 {
+		if second < 0xDC00 || second > 0xDFFF {
 			return true
 		}
 		i += 6
@@ -179,27 +179,31 @@ func loneSurrogate(quoted []byte) bool {
 // number reads a number; overflow gives an infinity.
 func (c *scanner) number() (float64, error) {
 	c.skipSpace()
-	start := c.i
+	start := c.pos
+
+	// digits consumes a run of digits, and accept one of the given bytes. Both report whether they consumed anything.
 	digits := func() bool {
-		from := c.i
-		for c.i < len(c.b) && c.b[c.i] >= '0' && c.b[c.i] <= '9' {
-			c.i++
+		from := c.pos
+		for c.pos < len(c.data) && c.data[c.pos] >= '0' && c.data[c.pos] <= '9' {
+			c.pos++
 		}
-		return c.i > from
+		return c.pos > from
 	}
 
 	accept := func(options string) bool {
-		if c.i == len(c.b) {
+		if c.pos == len(c.data) {
 			return false
 		}
 		for _, o := range []byte(options) {
-			if c.b[c.i] == o {
-				c.i++
+			if c.data[c.pos] == o {
+				c.pos++
 				return true
 			}
 		}
 		return false
 	}
+
+	// The grammar is -?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?, which is stricter than ParseFloat's.
 	accept("-")
 	if !accept("0") && !digits() {
 		return 0, c.syntaxError("a number")
@@ -216,7 +220,7 @@ func (c *scanner) number() (float64, error) {
 		}
 	}
 
-	v, err := strconv.ParseFloat(string(c.b[start:c.i]), 64)
+	v, err := strconv.ParseFloat(string(c.data[start:c.pos]), 64)
 	if err != nil && !errors.Is(err, strconv.ErrRange) {
 		return 0, c.syntaxError("a number")
 	}
@@ -224,18 +228,18 @@ func (c *scanner) number() (float64, error) {
 }
 
 // literal reads true, false or null.
-func (c *scanner) literal(w string) error {
+func (c *scanner) literal(word string) error {
 	c.skipSpace()
-	if len(c.b)-c.i < len(w) || string(c.b[c.i:c.i+len(w)]) != w {
-		return c.syntaxError(w)
+	if len(c.data)-c.pos < len(word) || string(c.data[c.pos:c.pos+len(word)]) != word {
+		return c.syntaxError(word)
 	}
-	c.i += len(w)
+	c.pos += len(word)
 	return nil
 }
 
-// skip reads any value.
+// skip reads any value and discards it. depth is the number of objects and arrays that enclose the value.
 func (c *scanner) skip(depth int) error {
-	switch b := c.peek(); b {
+	switch first := c.peek(); first {
 	case '"':
 		_, err := c.str()
 		return err
@@ -247,13 +251,13 @@ func (c *scanner) skip(depth int) error {
 		return c.literal("null")
 	case '{', '[':
 		if depth >= maxDepth {
-			return errors.New("nested more than " + strconv.Itoa(maxDepth) + " deep at byte " + strconv.Itoa(c.i+1))
+			return fmt.Errorf("nested more than %d deep at byte %d", maxDepth, c.pos+1)
 		}
 
-		closing := b + 2 // in ASCII, '}' is '{' + 2 and ']' is '[' + 2
-		hasNext, err := c.open(b, closing)
+		closing := first + 2 // in ASCII, '}' is '{' + 2 and ']' is '[' + 2
+		hasNext, err := c.open(first, closing)
 		for ; hasNext && err == nil; hasNext, err = c.more(closing) {
-			if b == '{' {
+			if first == '{' {
 				_, err = c.str()
 				if err == nil {
 					err = c.expect(':')

@@ -29,7 +29,7 @@ func decodeList(r io.Reader, b *builder) error {
 		if err := b.begin(row); err != nil {
 			return err
 		}
-		isRow, err := readRow(&scanner{b: text}, b)
+		isRow, err := readRow(&scanner{data: text}, b)
 		if err != nil {
 			return malformedf(location(row, ""), "%s", err)
 		}

@@ -9,9 +9,9 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// BenchmarkScan compares the cursor with jsontext, the scanner of encoding/json/v2, on the rows of BenchmarkDecode. Both
-// validate every token, locate every string and parse every number. jsontext runs without allocations: it reuses one
-// decoder, reads the input in place, and neither checks for duplicate names nor unquotes strings.
+// BenchmarkScan compares the cursor with jsontext, the scanner of encoding/json/v2, on the rows of BenchmarkDecode.
+// Both validate every token, locate every string and parse every number. jsontext runs without allocations: it reuses
+// one decoder, reads the input in place, and neither checks for duplicate names nor unquotes strings.
 func BenchmarkScan(b *testing.B) {
 	var (
 		decoder jsontext.Decoder
@@ -24,7 +24,7 @@ func BenchmarkScan(b *testing.B) {
 		scan func(line []byte) error
 	}{
 		{"cursor", func(line []byte) error {
-			c := scanner{b: line}
+			c := scanner{data: line}
 			if err := c.skip(0); err != nil {
 				return err
 			}

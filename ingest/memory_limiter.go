@@ -44,7 +44,8 @@ func newMemoryLimiter(o *Options) memoryLimiter {
 // expansion is the typical ratio of the memory of decoded rows to their encoded size.
 const expansion = 3
 
-// open registers a post. length is its declared size in bytes, or -1 if unknown.
+// open registers a post, and returns its body. limit is the maximum size of the body in bytes, and length its declared
+// size, or -1 if unknown. The caller must close the body.
 func (m *memoryLimiter) open(ctx context.Context, r io.Reader, limit, length int64) *body {
 	b := &body{
 		r:         r,
@@ -94,6 +95,7 @@ func (m *memoryLimiter) tryCharge(b *body, n int64) (freed <-chan struct{}, err 
 		return nil, errMemoryLimit
 	}
 
+	// An admitted post counts with at least its estimate, so that the memory it will need is not given to another.
 	if oldest := m.posts[0]; oldest != b {
 		used := int64(0)
 		for _, other := range m.posts {

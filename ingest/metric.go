@@ -54,7 +54,8 @@ type metricSet struct {
 	names      []string // of the task's metrics
 	// thresholded lists the task's metrics with a failure threshold, which determine correctness.
 	thresholded []string
-	// criterion is the task's, or nil. With one, a row that has a metric or a loss needs no column correct.
+	// criterion is the measure by which the task's models are compared (the key verdict), or nil. If it is set, a row
+	// that has a metric or a loss needs no column correct.
 	criterion *loop.Criterion
 	// unset is all NaN. All rows without a metric share it.
 	unset []float64
@@ -71,22 +72,22 @@ func newMetricSet(space *loop.Space, task *loop.Task) metricSet {
 	s.task = task.Name
 	s.criterion = task.Verdict
 
+	// space.Metrics lists the metrics task by task; index is the position in that list.
 	index := 0
-	for t := range space.Tasks {
-		spaceTask := &space.Tasks[t]
+	for _, spaceTask := range space.Tasks {
 		if spaceTask.Name == task.Name {
 			s.start = index
 			s.end = index + len(spaceTask.Metrics)
 		}
 
-		for m := range spaceTask.Metrics {
-			name := spaceTask.Metrics[m].Name
+		for _, metric := range spaceTask.Metrics {
+			name := metric.Name
 			if spaceTask.Name != task.Name {
 				s.otherTasks[name] = spaceTask.Name
 			} else {
 				s.indexOf[name] = index
 				s.names = append(s.names, name)
-				if spaceTask.Metrics[m].Fail != nil {
+				if metric.Fail != nil {
 					s.thresholded = append(s.thresholded, name)
 				}
 			}
@@ -166,32 +167,13 @@ func (b *builder) deriveCorrect() {
 	s := &b.metricSet
 	raw := &d.raw[correctIndex]
 	if !d.hasThresholdMetric {
-		// A prediction that a metric judges, as in regression, need not equal its label.
-		isMeasured := d.hasMetrics && s.criterion != nil && s.criterion.Metric != correctColumn
-		switch {
-		case raw.Known:
-		case d.out.Prediction != "" && len(s.thresholded) == 0 && !isMeasured:
-			d.undecided = true // see completeAnswers
-		case d.raw[rewardIndex].Known,
-			(s.criterion != nil || d.raw[unseenIndex].Truth) && (d.hasMetrics || d.raw[lossIndex].Known):
-			d.out.Unjudged = true
-		case s.criterion != nil && s.criterion.Metric != correctColumn:
-			b.addError(s.criterion.Metric, nil, "missing, or not a finite number")
-		case len(s.thresholded) > 0:
-			b.addError(correctColumn, nil, "missing (true or false, or else a number for %s)",
-				strings.Join(s.thresholded, " or "))
-		case d.raw[unseenIndex].Truth:
-			b.addError(correctColumn, nil, "missing (true or false, or else a finite loss or reward)")
-		case d.hasMetrics || d.raw[lossIndex].Known:
-			b.addError(correctColumn, nil,
-				"missing (true or false); only a row with unseen: true, or a task with the key verdict, does without it")
-		default:
-			b.addError(correctColumn, nil, "missing (true or false)")
+		if !raw.Known {
+			b.handleMissingCorrect()
 		}
-
 		return
 	}
 
+	// The outcome is correct unless a metric fails its threshold.
 	failing := -1
 	for i := s.start; i < s.end && failing < 0; i++ {
 		if s.all[i].Fails(d.metrics[i]) {
@@ -205,6 +187,38 @@ func (b *builder) deriveCorrect() {
 			raw.Truth, s.explainCorrect(failing, d.metrics))
 	}
 	raw.Truth = correct
+}
+
+// handleMissingCorrect handles a draft that has neither the column correct nor a metric with a threshold. It accepts
+// the draft if a prediction or a number can take their place, and otherwise records a validation error.
+func (b *builder) handleMissingCorrect() {
+	d := &b.draft
+	s := &b.metricSet
+	judgedByMetric := s.criterion != nil && s.criterion.Metric != correctColumn
+	hasMeasurement := d.hasMetrics || d.raw[lossIndex].Known
+	isUnseen := d.raw[unseenIndex].Truth
+
+	// A prediction that a metric judges, as in regression, need not equal its label.
+	isMeasured := d.hasMetrics && judgedByMetric
+
+	switch {
+	case d.out.Prediction != "" && len(s.thresholded) == 0 && !isMeasured:
+		d.undecided = true // see completeAnswers
+	case d.raw[rewardIndex].Known, hasMeasurement && (s.criterion != nil || isUnseen):
+		d.out.Unjudged = true // neither correct nor incorrect
+	case judgedByMetric:
+		b.addError(s.criterion.Metric, nil, "missing, or not a finite number")
+	case len(s.thresholded) > 0:
+		b.addError(correctColumn, nil, "missing (true or false, or else a number for %s)",
+			strings.Join(s.thresholded, " or "))
+	case isUnseen:
+		b.addError(correctColumn, nil, "missing (true or false, or else a finite loss or reward)")
+	case hasMeasurement:
+		b.addError(correctColumn, nil,
+			"missing (true or false); only a row with unseen: true, or a task with the key verdict, does without it")
+	default:
+		b.addError(correctColumn, nil, "missing (true or false)")
+	}
 }
 
 // explainCorrect explains why the metrics make an outcome correct or not: it names the failing metric, or else the

@@ -22,19 +22,19 @@ type validationErrors struct {
 
 // countIfFull counts an error if the list is full, and reports whether it did. Callers check it before building an
 // expensive message, because a post may have millions of errors.
-func (m *validationErrors) countIfFull() bool {
-	full := len(m.list) >= m.limit
+func (e *validationErrors) countIfFull() bool {
+	full := len(e.list) >= e.limit
 	if full {
-		m.omitted++
+		e.omitted++
 	}
 	return full
 }
 
-func (m *validationErrors) add(location string, value any, format string, args ...any) {
-	if m.countIfFull() {
+func (e *validationErrors) add(location string, value any, format string, args ...any) {
+	if e.countIfFull() {
 		return
 	}
-	m.list = append(m.list, api.Mistake{
+	e.list = append(e.list, api.Mistake{
 		Location: location,
 		Message:  fmt.Sprintf(format, args...),
 		Value:    shorten(value),
@@ -42,34 +42,34 @@ func (m *validationErrors) add(location string, value any, format string, args .
 }
 
 // problem returns the error response, or nil if there are no errors.
-func (m *validationErrors) problem() *api.Problem {
-	if len(m.list) == 0 {
+func (e *validationErrors) problem() *api.Problem {
+	if len(e.list) == 0 {
 		return nil
 	}
 
 	status := http.StatusUnprocessableEntity
-	if m.malformed {
+	if e.malformed {
 		status = http.StatusBadRequest
 	}
 
 	detail := "nothing of the post was counted: 1 mistake"
-	switch n := len(m.list) + m.omitted; {
-	case m.omitted > 0:
-		detail = fmt.Sprintf("nothing of the post was counted: %d mistakes, of which the first %d", n, len(m.list))
+	switch n := len(e.list) + e.omitted; {
+	case e.omitted > 0:
+		detail = fmt.Sprintf("nothing of the post was counted: %d mistakes, of which the first %d", n, len(e.list))
 	case n > 1:
 		detail = fmt.Sprintf("nothing of the post was counted: %d mistakes", n)
 	}
 
-	p := api.NewProblem(status, detail, m.list...)
-	p.Rows = m.rows
+	p := api.NewProblem(status, detail, e.list...)
+	p.Rows = e.rows
 	return p
 }
 
 // addRow records an invalid row. Rows arrive in order: sample lookup makes a second pass, but only if the first found
 // no error.
-func (m *validationErrors) addRow(number int) {
-	if n := len(m.rows); n == 0 || m.rows[n-1] != number {
-		m.rows = append(m.rows, number)
+func (e *validationErrors) addRow(number int) {
+	if n := len(e.rows); n == 0 || e.rows[n-1] != number {
+		e.rows = append(e.rows, number)
 	}
 }
 

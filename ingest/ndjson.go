@@ -49,10 +49,9 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 			return err
 		}
 
-		c := scanner{b: text}
-
-		// Skip a blank line. peek returns 0 for a NUL byte too, so check the position as well.
-		if c.peek() != 0 || c.i < len(c.b) {
+		c := scanner{data: text}
+		c.skipSpace()
+		if c.pos < len(c.data) { // the line is not blank
 			if err := b.begin(line); err != nil {
 				return err
 			}
@@ -82,8 +81,8 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 		return false, c.expectEnd()
 	}
 
-	// Each key names a row field, a metric or a factor. b.rows numbers the current row, so a ...SetAt entry that equals
-	// it means that the row has had the key before.
+	// Each key names a row field, a metric or a factor. b.rows is the number of the current row, so an entry of
+	// fieldSetAt or metricSetAt that equals b.rows reveals a duplicate key.
 	hasNext, err := c.open('{', '}')
 	for ; hasNext && err == nil; hasNext, err = c.more('}') {
 		key, err := c.str()
@@ -121,6 +120,7 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 			continue
 		}
 
+		// Any other key is a factor or a validation error. The message is built only if it will be listed.
 		f, isFactor := b.factors[string(key)]
 		if !isFactor && b.reject() {
 			name := string(key)
@@ -150,13 +150,14 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 
 // expectEnd returns an error if data follows the row.
 func (c *scanner) expectEnd() error {
-	c.peek()
-	if c.i < len(c.b) {
+	c.skipSpace()
+	if c.pos < len(c.data) {
 		return c.syntaxError("the end of the line")
 	}
 	return nil
 }
 
+// shortName truncates a name from the client for use in a message.
 func shortName(name string) string {
 	if len(name) > 80 {
 		return name[:80]
@@ -201,6 +202,7 @@ func readField(c *scanner, b *builder, index int) error {
 	}
 }
 
+// readMetric reads the value of a metric. null means that it was not measured.
 func readMetric(c *scanner, b *builder, index int) error {
 	if c.peek() == 'n' {
 		return c.literal("null")
@@ -229,14 +231,15 @@ func (c *scanner) atNumber() bool {
 
 // wrongType skips a value and records that it has the wrong type for the column.
 func (b *builder) wrongType(c *scanner, column, wanted string) error {
-	start := c.i
+	start := c.pos
 	if err := c.skip(0); err != nil {
 		return err
 	}
-	b.addError(column, string(c.b[start:c.i]), "%s is not %s", shortName(string(c.b[start:c.i])), wanted)
+	b.addError(column, string(c.data[start:c.pos]), "%s is not %s", shortName(string(c.data[start:c.pos])), wanted)
 	return nil
 }
 
+// readText reads the value of a text field. It reuses the previous row's string if that is equal.
 func readText(c *scanner, b *builder, index int) error {
 	column := b.columns[index].Name
 	if c.peek() != '"' {
@@ -273,8 +276,8 @@ func readScenario(c *scanner, b *builder) error {
 			return err
 		}
 
-		f, ok := b.factors[string(key)]
-		if !ok && b.reject() {
+		f, isFactor := b.factors[string(key)]
+		if !isFactor && b.reject() {
 			name := string(key)
 			b.addError(shortName(name), nil, "%s is not a factor of space %q%s",
 				quote(name), b.space.Name, suggest(name, b.factorNames))
@@ -284,7 +287,7 @@ func readScenario(c *scanner, b *builder) error {
 			return err
 		}
 
-		if !ok {
+		if !isFactor {
 			if err := c.skip(1); err != nil {
 				return err
 			}
@@ -314,13 +317,15 @@ func (b *builder) readFactor(c *scanner, f int) error {
 	return err
 }
 
+// readFactorValue reads a level's name, a number, a boolean or null into factor f of the draft.
 func readFactorValue(c *scanner, b *builder, f int) error {
 	switch first := c.peek(); first {
 	case 'n':
 		return c.literal("null")
 	case 't', 'f':
-		if word := strconv.FormatBool(first == 't'); b.setBool(f, first == 't') {
-			return c.literal(word)
+		value := first == 't'
+		if b.setBool(f, value) {
+			return c.literal(strconv.FormatBool(value))
 		}
 	case '"':
 		name, err := c.str()

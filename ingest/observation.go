@@ -17,6 +17,9 @@ import (
 	"hone/loop"
 )
 
+// This file handles observations: rows that say how often each scenario occurs in deployment. A row is one observed
+// thing, a combination of levels with its count, or a single factor's level with its count (a marginal count).
+
 // ObservationsPath is where observations are posted.
 const ObservationsPath = "/v1/observations"
 
@@ -75,12 +78,16 @@ func (in *Ingest) handleObservations(c huma.Context) (*api.Posted, error) {
 		b.marginalCounts = make([]int64, len(space.Factors))
 		return b, nil
 	})
+	if err == nil {
+		return posted, nil
+	}
 
 	// The log rejects a key that is reused with another body. If ingest derived that key from the window, the client
 	// never sent it, so report the conflict in terms of the window.
 	rejection := api.ProblemFrom(err)
-	if err != nil && rejection.Status == http.StatusUnprocessableEntity && strings.HasPrefix(post.Key,
-		windowKeyPrefix) && len(rejection.Errors) == 1 && rejection.Errors[0].Location == "Idempotency-Key" {
+	isKeyConflict := rejection.Status == http.StatusUnprocessableEntity &&
+		len(rejection.Errors) == 1 && rejection.Errors[0].Location == "Idempotency-Key"
+	if isKeyConflict && strings.HasPrefix(post.Key, windowKeyPrefix) {
 		return nil, api.NewProblem(http.StatusConflict,
 			fmt.Sprintf("source %q has posted something else for this window; nothing was counted: "+
 				"post additional observations under another source, or with an Idempotency-Key", post.Run))
@@ -108,31 +115,27 @@ func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation,
 		observed.Weight = w
 	}
 
-	until := now
-	from := time.Time{}
-	for _, bound := range []struct {
-		name  string
-		at    *time.Time
-		isEnd bool
-	}{{"until", &until, true}, {"from", &from, false}} {
-		text := c.Query(bound.name)
+	// The time window ends now by default, and is an instant unless it has a start.
+	readBound := func(name string, fallback time.Time) time.Time {
+		text := c.Query(name)
 		if text == "" {
-			continue
+			return fallback
 		}
-		var ok bool
-		*bound.at, ok = parseWindowBound(text, bound.isEnd)
+		at, ok := parseWindowBound(text, name == "until")
 		if !ok {
-			errs.add("query."+bound.name, text,
+			errs.add("query."+name, text,
 				"%s is neither a day (2026-12-01) nor a time with its zone (2026-12-01T08:00:00Z)", quote(text))
 		}
+		return at
 	}
-
+	until := readBound("until", now)
+	from := readBound("from", time.Time{})
 	if from.IsZero() {
 		from = until
 	}
 
 	switch {
-	case len(errs.list) > 0:
+	case len(errs.list) > 0: // the bounds may be invalid
 	case from.After(until):
 		errs.add("query.from", c.Query("from"), "the window begins after it ends")
 	case from.After(now.Add(maxClockSkew)):
@@ -150,6 +153,8 @@ func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation,
 
 	observed.From = from.UnixMicro()
 	observed.Until = until.UnixMicro()
+
+	// An explicit window serves as the idempotency key, so that a source's report for that window counts once.
 	if post.Key == "" && (c.Query("from") != "" || c.Query("until") != "") {
 		post.Key = windowKeyPrefix + c.Query("from") + "/" + c.Query("until")
 	}
@@ -207,14 +212,14 @@ func parseRowTime(text string) (at time.Time, isDate, ok bool) {
 
 // observedExamples converts the outcomes on real examples into observations. Examples with the same name count once,
 // however many models are evaluated on them.
-func (b *builder) observedExamples(now time.Time) (all []loop.Outcome, problem *api.Problem) {
+func (b *builder) observedExamples(now time.Time) (observations []loop.Outcome, problem *api.Problem) {
 	if b.observer == "" {
 		return nil, nil
 	}
 
 	for i := range b.outcomes {
 		if o := &b.outcomes[i]; o.Origin == loop.Real {
-			all = append(all, loop.Outcome{
+			observations = append(observations, loop.Outcome{
 				Example:  o.Example,
 				Group:    o.Group,
 				Scenario: o.Scenario,
@@ -224,14 +229,14 @@ func (b *builder) observedExamples(now time.Time) (all []loop.Outcome, problem *
 		}
 	}
 
-	if len(all) == 0 {
+	if len(observations) == 0 {
 		const message = "no row is real: synthetic samples cannot be observations of deployment"
 		return nil, api.NewProblem(http.StatusUnprocessableEntity, message, api.Mistake{
 			Location: "query.observed_by",
 			Message:  message,
 		})
 	}
-	return all, nil
+	return observations, nil
 }
 
 // commitObservations commits the examples of an accepted post of outcomes as observations. The same body again is a
@@ -309,7 +314,8 @@ func (b *builder) endObservation() {
 	// A row may give one factor in the columns factor and level. Its count is then a marginal count of that factor.
 	factor := d.raw[factorIndex]
 	level := d.raw[levelIndex]
-	switch f, ok := b.factors[factor.Text]; {
+	f, ok := b.factors[factor.Text]
+	switch {
 	case !factor.Known && level.Known:
 		b.addError(levelColumn, level.Text, "a level without its factor")
 	case !factor.Known:
@@ -366,18 +372,24 @@ func (b *builder) checkCounts() {
 	// Compare each factor's sum with that of the first unconditional factor that has marginal counts.
 	first := -1
 	for f, n := range b.marginalCounts {
-		if n > 0 && b.space.Factors[f].When == nil && first < 0 {
+		if n > 0 && b.space.Factors[f].When == nil {
 			first = f
+			break
 		}
 	}
+	if first < 0 {
+		return
+	}
+
+	total := b.marginalCounts[first]
 
 	for f, n := range b.marginalCounts {
-		if first < 0 || n == 0 || n == b.marginalCounts[first] ||
-			(b.space.Factors[f].When != nil && n < b.marginalCounts[first]) {
+		isConditional := b.space.Factors[f].When != nil
+		if n == 0 || n == total || (isConditional && n < total) {
 			continue
 		}
 		b.errs.add("column "+countColumn, nil,
 			"the counts of %s sum to %d, and those of %s to %d (both must count the same things: add a row with the level unknown for the rest)",
-			b.factorNames[first], b.marginalCounts[first], b.factorNames[f], n)
+			b.factorNames[first], total, b.factorNames[f], n)
 	}
 }

@@ -24,6 +24,7 @@ const (
 	footerGrowth = 64
 )
 
+// init replaces the library's zstd codec by exactZstd. The library has only this global registry.
 func init() {
 	codec, _ := compress.GetCodec(compress.Codecs.Zstd)
 	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecodeAllCapLimit(true))
@@ -72,14 +73,15 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 		}
 	}
 
-	invalid := func(err error) error { return malformedf("body", "not a valid Parquet file: %v", err) }
+	malformed := func(err error) error { return malformedf("body", "not a valid Parquet file: %v", err) }
 	f, err := file.NewParquetReader(bytes.NewReader(content),
 		file.WithReadProps(parquet.NewReaderProperties(allocator)))
 	if err != nil {
-		return invalid(err)
+		return malformed(err)
 	}
 	defer f.Close()
 
+	// Reject a file whose declared sizes exceed the limits. The allocator stops a file that understates them.
 	if f.NumRows() > int64(b.maxRows) {
 		return errTooManyRows
 	}
@@ -94,12 +96,12 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 	}
 	reader, err := pqarrow.NewFileReader(f, pqarrow.ArrowReadProperties{BatchSize: parquetRows}, allocator)
 	if err != nil {
-		return invalid(err)
+		return malformed(err)
 	}
 
 	schema, err := reader.Schema()
 	if err != nil {
-		return invalid(err)
+		return malformed(err)
 	}
 	columns := bindSchema(schema, b)
 	if columns == nil {
@@ -108,7 +110,7 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 
 	batches, err := reader.GetRecordReader(context.Background(), nil, nil)
 	if err != nil {
-		return invalid(err)
+		return malformed(err)
 	}
 	defer batches.Release()
 
@@ -118,7 +120,7 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 			return nil
 		}
 		if err != nil {
-			return invalid(err)
+			return malformed(err)
 		}
 		if err := readBatch(batch, columns, b); err != nil {
 			return err

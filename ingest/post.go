@@ -27,7 +27,7 @@ const reservedKeyPrefix = "hone:"
 // readPost parses the query parameters and headers shared by all rows of a post. known lists the route's parameters.
 func readPost(c huma.Context, known ...string) (*loop.Post, *api.Problem) {
 	errs := &validationErrors{limit: 20}
-	query := func(name string) string { return c.Query(name) }
+	query := c.Query
 	post := &loop.Post{
 		Space:   query("space"),
 		Task:    query("task"),
@@ -36,14 +36,15 @@ func readPost(c huma.Context, known ...string) (*loop.Post, *api.Problem) {
 		Key:     c.Header("Idempotency-Key"),
 	}
 	checkCommonParameters(post, errs, "query.run")
+
 	line, version, ok := strings.Cut(query("model"), "@")
 	if !ok || !loop.ValidName(line) || !validVersion(version) {
 		errs.add("query.model", query("model"), "%s is not a model version (LINE@VERSION, as in detector@7)",
 			quote(query("model")))
 	}
-
 	post.ModelLine = line
 	post.Version = version
+
 	if post.Task != "" && !loop.ValidName(post.Task) {
 		errs.add("query.task", post.Task, "%s is not a task's name", quote(post.Task))
 	}
@@ -112,6 +113,7 @@ func assignKey(p *loop.Post, observed bool) (random bool) {
 	}
 
 	if p.Run != "" && !observed {
+		// Each field is prefixed with its length, so that different fields cannot give the same input.
 		h := sha256.New()
 		for _, s := range []string{p.Task, p.EvalSet, string(p.Body[:])} {
 			h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(s))))

@@ -30,6 +30,7 @@ const Path = "/v1/outcomes"
 func (in *Ingest) Register(server huma.API) {
 	schemas := server.OpenAPI().Components.Schemas
 	row := rowSchema[api.OutcomeRow](schemas, loop.OutcomeColumns)
+	// Metrics are declared per space, so the schema cannot list them by name.
 	row.AdditionalProperties = &huma.Schema{
 		Type:        huma.TypeNumber,
 		Nullable:    true,
@@ -68,6 +69,7 @@ func (in *Ingest) Register(server huma.API) {
 			`{"example":"a17","group":"clip3","scenario":{"light":"low","pose":null},"correct":false,"loss":1.2,"origin":"real","uri":"s3://field/3/a17.png"}`,
 			"example,group,light,correct\na17,clip3,low,false\n"),
 	}
+
 	in.addRoute(server, op, in.handleOutcomes)
 	in.registerObservations(server)
 	in.registerScores(server)
@@ -85,7 +87,7 @@ func rowSchema[T any](schemas huma.Registry, columns []loop.OutcomeColumn) *huma
 }
 
 // requestBody describes the encodings of rows, with a row as NDJSON and as CSV.
-func (in *Ingest) requestBody(row *huma.Schema, line, table string) *huma.RequestBody {
+func (in *Ingest) requestBody(row *huma.Schema, ndjsonExample, csvExample string) *huma.RequestBody {
 	return &huma.RequestBody{
 		Required: true,
 		Description: "A list of rows, one row per line, or a column per field. At most " +
@@ -93,8 +95,8 @@ func (in *Ingest) requestBody(row *huma.Schema, line, table string) *huma.Reques
 			strconv.Itoa(in.MaxRows) + " rows.",
 		Content: map[string]*huma.MediaType{
 			api.JSON:    {Schema: &huma.Schema{Type: huma.TypeArray, Items: row}},
-			api.NDJSON:  {Schema: row, Example: line},
-			api.CSV:     {Schema: &huma.Schema{Type: huma.TypeString}, Example: table},
+			api.NDJSON:  {Schema: row, Example: ndjsonExample},
+			api.CSV:     {Schema: &huma.Schema{Type: huma.TypeString}, Example: csvExample},
 			api.Arrow:   {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
 			api.Parquet: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
 		},
@@ -145,9 +147,12 @@ func (in *Ingest) addRoute(server huma.API, op *huma.Operation, handle func(huma
 	}
 	problem := schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")
 	for _, status := range []int{400, 404, 409, 413, 415, 422, 503} {
-		op.Responses[strconv.Itoa(status)] = &huma.Response{Description: http.StatusText(status),
-			Content: map[string]*huma.MediaType{api.ProblemType: {Schema: problem}}}
+		op.Responses[strconv.Itoa(status)] = &huma.Response{
+			Description: http.StatusText(status),
+			Content:     map[string]*huma.MediaType{api.ProblemType: {Schema: problem}},
+		}
 	}
+
 	op.Extensions = map[string]any{api.RolesExtension: []api.Role{api.RoleTrainer}}
 	server.OpenAPI().AddOperation(op)
 	server.Adapter().Handle(op, server.Middlewares().Handler(func(c huma.Context) { in.serve(c, handle) }))
@@ -228,6 +233,7 @@ func (in *Ingest) post(
 	if decompressed.encoding != "" {
 		length = -1 // the decompressed length is unknown
 	}
+
 	space, err := in.Spaces.Space(ctx, post.Space)
 	if err != nil {
 		return nil, err
@@ -256,8 +262,9 @@ func (in *Ingest) post(
 		return nil, problem
 	}
 
-	release := body.close
 	warning := b.warnings()
+
+	release := body.close
 	if len(observations) > 0 { // outcomes and observations share memory: release it after both
 		var released atomic.Int32
 		release = func() {
@@ -275,16 +282,19 @@ func (in *Ingest) post(
 	}
 	p.rows.Post.Body = body.digest()
 	p.randomKey = assignKey(&p.rows.Post, b.observed != nil)
+
 	queued = true
 	receipt, err := in.committer.submit(ctx, space, p)
 	if err == nil {
 		err = receipt.Err
 	}
 
-	if len(observations) > 0 && err != nil {
-		release()
-	} else if len(observations) > 0 {
-		err = in.commitObservations(ctx, space, b, observations, post.EvalSet, p.rows.Post.Body, release)
+	if len(observations) > 0 {
+		if err == nil {
+			err = in.commitObservations(ctx, space, b, observations, post.EvalSet, p.rows.Post.Body, release)
+		} else {
+			release() // on behalf of the observations, which are never queued
+		}
 	}
 
 	// If the result is unknown, tell the client how to retry. Observations without a window get a random key (see
@@ -315,6 +325,7 @@ func (in *Ingest) read(ctx context.Context, b *builder, evalSet string, r *body,
 		err = r.err // takes precedence over the decoder's error
 	}
 
+	// Translate an error that aborted decoding into a response.
 	if m, ok := errors.AsType[*malformedError](err); ok {
 		errs.malformed = true
 		errs.limit = max(errs.limit, len(errs.list)+1) // always list this error: it determines the status
@@ -342,6 +353,7 @@ func (in *Ingest) read(ctx context.Context, b *builder, evalSet string, r *body,
 		return api.NewProblem(http.StatusBadRequest, "cannot read the body: "+err.Error())
 	}
 
+	// The whole body was decoded. Check the rows as a set, and then look up the samples that they refer to.
 	b.checkCounts()
 	if p := errs.problem(); p != nil {
 		return p
@@ -374,6 +386,7 @@ func unknownResult(key, run string) *api.Problem {
 	return api.NewProblem(http.StatusServiceUnavailable, detail)
 }
 
+// decodeFunc reads a body in one encoding, and passes its rows to the builder.
 type decodeFunc func(io.Reader, *builder) error
 
 // decoderFor returns the decoder for the request's content type.

@@ -10,7 +10,7 @@ var errLongRow = errors.New("the row is too long")
 // rowLimitReader stops a decoder that buffers whole rows once a row exceeds maxLine bytes.
 type rowLimitReader struct {
 	r io.Reader
-	// read is how many bytes the decoder got, and start the offset of its current row.
+	// read is the number of bytes passed to the decoder. start is the offset of the current row; the caller updates it.
 	read, start int64
 	// onBuffered, if set, is called with the number of bytes of the current row that the decoder has read.
 	onBuffered func(bytes int64) error

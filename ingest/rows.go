@@ -141,31 +141,34 @@ const rowBytes = int64(unsafe.Sizeof(loop.Outcome{}))
 // observationBytes is the additional size of an observation.
 const observationBytes = int64(unsafe.Sizeof(loop.Observation{}))
 
-func newBuilder(space *loop.Space, task *loop.Task, m *validationErrors, maxRows int) *builder {
-	return newBuilderOf(loop.OutcomeColumns, space, task, m, maxRows)
+// newBuilder returns a builder of outcomes. task is nil if the space declares no tasks.
+func newBuilder(space *loop.Space, task *loop.Task, errs *validationErrors, maxRows int) *builder {
+	return newBuilderOf(loop.OutcomeColumns, space, task, errs, maxRows)
 }
 
+// newBuilderOf returns a builder of rows with the given columns. It records validation errors in errs.
 func newBuilderOf(
-	columns []loop.OutcomeColumn, space *loop.Space, task *loop.Task, m *validationErrors, maxRows int,
+	columns []loop.OutcomeColumn, space *loop.Space, task *loop.Task, errs *validationErrors, maxRows int,
 ) *builder {
-	n := len(space.Factors)
+	factors := len(space.Factors)
 	b := &builder{
 		space:         space,
 		columns:       columns,
 		scenarioIndex: len(columns),
 		metricSet:     newMetricSet(space, task),
-		factors:       make(map[string]int, n),
-		levels:        make([]map[string]loop.Code, n),
-		errs:          m,
+		factors:       make(map[string]int, factors),
+		levels:        make([]map[string]loop.Code, factors),
+		errs:          errs,
 		maxRows:       maxRows,
 		digests:       map[loop.Digest]struct{}{},
-		noValues:      make([]float64, n),
-		factorSetAt:   make([]int, n),
+		noValues:      make([]float64, factors),
+		factorSetAt:   make([]int, factors),
 		lastStrings:   make([]string, len(columns)),
 		fields:        map[string]int{},
 	}
 
-	// A row may have each column that clients can set, unless the space uses that name for a column of its own.
+	// A row may have each column that clients can set, unless the space uses that name for a column of its own. Said
+	// marks an input-only column, which has no setter.
 	for i := range columns {
 		c := &columns[i]
 		if (c.Set != nil || c.Said) && !space.HasColumn(c.Name) {
@@ -176,11 +179,12 @@ func newBuilderOf(
 	b.fields[scenarioColumn] = b.scenarioIndex
 	b.fieldSetAt = make([]int, b.scenarioIndex+1)
 	b.draft.raw = make([]loop.OutcomeValue, len(columns))
-	b.draft.codes = make([]loop.Code, n)
-	b.draft.values = make([]float64, n)
+	b.draft.codes = make([]loop.Code, factors)
+	b.draft.values = make([]float64, factors)
 	b.draft.metrics = slices.Clone(b.metricSet.unset)
 	b.metricSetAt = make([]int, len(b.metricSet.unset))
 
+	// Index the factors and their levels by name.
 	for f, c := range space.Columns() {
 		b.factors[c.Name] = f
 		b.factorNames = append(b.factorNames, c.Name)
@@ -202,6 +206,7 @@ func (b *builder) begin(line int) error {
 		return errTooManyRows
 	}
 
+	// Charge in steps of 1 MiB, because each charge takes the limiter's lock.
 	if b.charge != nil && b.uncharged >= 1<<20 {
 		if err := b.charge(b.uncharged); err != nil {
 			return err
@@ -210,23 +215,24 @@ func (b *builder) begin(line int) error {
 	}
 
 	d := &b.draft
-	raw := d.raw
-	codes := d.codes
-	values := d.values
-	metrics := d.metrics
-	clear(raw)
-	for f := range codes {
-		codes[f] = loop.Unknown
+	clear(d.raw)
+	for f := range d.codes {
+		d.codes[f] = loop.Unknown
 	}
 
 	// Reset values only if the previous row changed them, or if this is the first row.
 	if d.hasValues || d.line == 0 {
-		copy(values, b.noValues)
+		copy(d.values, b.noValues)
 	}
 	if d.hasMetrics {
-		copy(metrics, b.metricSet.unset)
+		copy(d.metrics, b.metricSet.unset)
 	}
 
+	// Keep the slices, and zero every other field.
+	raw := d.raw
+	codes := d.codes
+	values := d.values
+	metrics := d.metrics
 	*d = draft{
 		line:    line,
 		raw:     raw,
@@ -249,7 +255,7 @@ func (b *builder) preallocate(rows int) error {
 		if err := b.charge(bytes); err != nil {
 			return err
 		}
-		b.uncharged -= bytes
+		b.uncharged -= bytes // appendRow counts these rows again
 	}
 
 	b.outcomes = slices.Grow(b.outcomes, rows)
@@ -279,7 +285,8 @@ func location(line int, column string) string {
 	return "row " + strconv.Itoa(line) + ", column " + column
 }
 
-// setLevel sets a factor to the named level, or to absent or unknown.
+// setLevel sets a factor to the named level, or to absent or unknown. Any other name is kept as a new value in an
+// observation, and is a validation error in an outcome.
 func (b *builder) setLevel(f int, name string) {
 	if code, ok := b.levels[f][name]; ok {
 		b.draft.codes[f] = code
@@ -465,6 +472,7 @@ func (b *builder) copyNonNumeric() {
 	}
 }
 
+// checkTexts checks each text of the draft. For a text column, Most is the maximum length in bytes.
 func (b *builder) checkTexts() {
 	for i := range b.draft.raw {
 		if text := b.draft.raw[i].Text; text != "" && b.columns[i].Most > 0 {
@@ -491,7 +499,7 @@ func (b *builder) appendRow() {
 	if d.hasMetrics {
 		out.Metrics = b.metricSet.copyToSlab(d.metrics)
 	}
-	if out.Sample != (loop.Digest{}) {
+	if !out.Sample.IsZero() {
 		b.digests[out.Sample] = struct{}{}
 	}
 
@@ -525,6 +533,7 @@ func (b *builder) appendRow() {
 	}
 }
 
+// checkText records a validation error unless s is UTF-8 of at most maxBytes, without control characters.
 func (b *builder) checkText(column, s string, maxBytes int) {
 	if len(s) > maxBytes {
 		b.addError(column, s, "%d bytes; at most %d are allowed", len(s), maxBytes)
@@ -576,7 +585,7 @@ func (b *builder) inferAbsent() {
 	}
 }
 
-// copyCodes copies the draft's codes into the slab.
+// copyCodes copies the draft's codes into the slab. Slabs grow with the post, so that a small post allocates little.
 func (b *builder) copyCodes() []loop.Code {
 	n := len(b.draft.codes)
 	if len(b.slab) < n {

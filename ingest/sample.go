@@ -23,8 +23,8 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 	var byDigest map[loop.Digest]loop.Resolved
 	var byPlace map[loop.PlacedSample]loop.Resolved
 	if len(b.digests) > 0 {
-		digests := slices.SortedFunc(maps.Keys(b.digests), func(a, b loop.Digest) int {
-			return slices.Compare(a[:], b[:])
+		digests := slices.SortedFunc(maps.Keys(b.digests), func(x, y loop.Digest) int {
+			return slices.Compare(x[:], y[:])
 		})
 		set := evalSet
 		if b.isScores {
@@ -46,9 +46,7 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 		}
 	}
 
-	var examples map[string]loop.Resolved
-	imported := false
-
+	// Example names identify samples only if the eval set is an imported dataset.
 	var exampleNames []string
 	for i := range b.outcomes {
 		if out := &b.outcomes[i]; evalSet != "" && !hasOnlyDigest(out) {
@@ -56,9 +54,11 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 		}
 	}
 
+	var byExample map[string]loop.Resolved
+	imported := false
 	if len(exampleNames) > 0 {
 		var err error
-		examples, imported, err = in.Samples.ResolveExamples(ctx, b.space.Name, evalSet, exampleNames)
+		byExample, imported, err = in.Samples.ResolveExamples(ctx, b.space.Name, evalSet, exampleNames)
 		if err != nil {
 			return err
 		}
@@ -67,44 +67,45 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 	for _, results := range [...]iter.Seq[loop.Resolved]{
 		maps.Values(byDigest),
 		maps.Values(byPlace),
-		maps.Values(examples),
+		maps.Values(byExample),
 	} {
-		for r := range results {
+		for sample := range results {
 			// The space was updated after the post read it. The new version may order its factors differently, so the
 			// codes are not comparable.
-			if r.SpaceVersion != b.space.Version {
+			if sample.SpaceVersion != b.space.Version {
 				return api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf(
 					"space %q became version %d while the post was read; nothing was counted: send the post again",
-					b.space.Name, r.SpaceVersion))
+					b.space.Name, sample.SpaceVersion))
 			}
 		}
 	}
 
 	// Apply the best match to each row: the imported example if there is one, else the sample at the row's position,
-	// else the sample with its digest. A row that refers to no sample is real, unless it states an origin.
+	// else the sample with its digest. A position (loop.Place) is an example name such as r1-c0-i17. A row that refers
+	// to no sample is real, unless it states an origin.
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		b.draft.line = b.line(i)
 
-		r, ok := byDigest[out.Sample]
+		sample, ok := byDigest[out.Sample]
 		if len(byPlace) > 0 {
 			if place, isPlace := loop.ParsePlace(out.Example); isPlace {
 				if exact, found := byPlace[loop.PlacedSample{Digest: out.Sample, Place: place}]; found {
-					r = exact
+					sample = exact
 				}
 			}
 		}
 
 		switch {
 		case imported && !hasOnlyDigest(out) && !b.isWholeSetRow(out):
-			r, ok = examples[out.Example]
+			sample, ok = byExample[out.Example]
 			if !ok {
 				b.addError(exampleColumn, out.Example, "eval set %s has no example %s", evalSet, quote(out.Example))
 				continue
 			}
-			if !out.Sample.IsZero() && out.Sample != r.Digest {
+			if !out.Sample.IsZero() && out.Sample != sample.Digest {
 				b.addError(sampleColumn, out.Sample.String(),
-					"the sample of the example %s is %s (leave one of the two out)", quote(out.Example), r.Digest)
+					"the sample of the example %s is %s (leave one of the two out)", quote(out.Example), sample.Digest)
 				continue
 			}
 		case out.Sample.IsZero():
@@ -115,14 +116,14 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 				b.space.Name)
 			continue
 		case b.isScores:
-			b.applyScoredSample(out, &r)
+			b.applyScoredSample(out, &sample)
 			continue
 		}
 
-		if r.Ambiguous {
+		if sample.Ambiguous {
 			b.ambiguous++
 		}
-		b.applySample(out, &r)
+		b.applySample(out, &sample)
 	}
 
 	if b.errs.problem() == nil { // a row whose sample was not found would also lack its label
@@ -159,31 +160,33 @@ func hasOnlyDigest(out *loop.Outcome) bool {
 
 // applySample copies the scenario, origin and weight of the referenced sample into an outcome. A conflicting value in
 // the row is a validation error.
-func (b *builder) applySample(out *loop.Outcome, r *loop.Resolved) {
-	origin := cmp.Or(r.Origin, loop.Synthetic)
+func (b *builder) applySample(out *loop.Outcome, sample *loop.Resolved) {
+	origin := cmp.Or(sample.Origin, loop.Synthetic)
 	if out.Origin != "" && out.Origin != origin {
 		b.addError(originColumn, string(out.Origin), "the sample is %s (leave origin out)", origin)
 	}
 
-	// Merge each factor. v is the sample's numeric value, if ok. A code that the row posted must match the sample's.
+	// Merge the level (code) and the numeric value of each factor. A code that the row posted must match the sample's.
+	// Only an imported sample has an Example, and a sample is Ambiguous if several share its digest.
 	values := b.noValues
-	for f, code := range r.Scenario.Codes {
-		v, ok := b.space.Value(f, r.Scenario)
-		if f < len(r.Values) {
-			v = r.Values[f]
-			ok = true
+	for f, code := range sample.Scenario.Codes {
+		value, hasValue := b.space.Value(f, sample.Scenario)
+		if f < len(sample.Values) {
+			value = sample.Values[f]
+			hasValue = true
 		}
 
-		switch posted := out.Scenario[f]; {
-		case code == loop.Unknown && (r.Example != "" || r.Ambiguous):
+		posted := out.Scenario[f]
+		switch {
+		case code == loop.Unknown && (sample.Example != "" || sample.Ambiguous):
 			// The client may know a value that the importer did not, or which of the ambiguous samples it used.
-			if posted != loop.Unknown || !ok || math.IsNaN(v) {
-				v = out.Values[f]
-				ok = true
+			if posted != loop.Unknown || !hasValue || math.IsNaN(value) {
+				value = out.Values[f]
+				hasValue = true
 			}
 		case posted != loop.Unknown && posted != code:
 			prefix := "the sample was made with"
-			if r.Example != "" {
+			if sample.Example != "" {
 				prefix = "the example was imported with"
 			}
 			b.addError(b.factorNames[f], b.space.Text(f, posted),
@@ -193,7 +196,7 @@ func (b *builder) applySample(out *loop.Outcome, r *loop.Resolved) {
 			out.Scenario[f] = code
 		}
 
-		if !ok || math.IsNaN(v) {
+		if !hasValue || math.IsNaN(value) {
 			continue
 		}
 
@@ -201,23 +204,25 @@ func (b *builder) applySample(out *loop.Outcome, r *loop.Resolved) {
 		if &values[0] == &b.noValues[0] {
 			values = slices.Clone(b.noValues)
 		}
-		values[f] = v
+		values[f] = value
 	}
 
-	if r.Example != "" {
+	if sample.Example != "" {
 		// A row that refers to an imported sample by digest takes the example name given at import.
 		if out.Group == out.Example {
-			out.Group = r.Example
+			out.Group = sample.Example
 		}
-		out.Example = r.Example
-		out.Sample = r.Digest
+		out.Example = sample.Example
+		out.Sample = sample.Digest
 	}
 
 	out.Values = values
-	out.Source = r.Source
+	out.Source = sample.Source
 	out.Origin = origin
-	out.Weight = r.Weight
-	if out.Unseen && r.Domain == loop.Train && !r.Withdrawn {
+	out.Weight = sample.Weight
+
+	// A training sample that the model has not seen yet measures the model on the mixture of scenarios it trains on.
+	if out.Unseen && sample.Domain == loop.Train && !sample.Withdrawn {
 		out.Source = loop.SourceMixture
 	}
 }

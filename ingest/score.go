@@ -60,8 +60,8 @@ func (in *Ingest) handleScores(c huma.Context) (*api.Posted, error) {
 
 // newScoreBuilder makes a builder whose rows name no factor, so a factor or metric that is
 // called score does not hide the column.
-func newScoreBuilder(space *loop.Space, m *validationErrors, maxRows int) *builder {
-	b := newBuilderOf(loop.ScoreColumns, space, nil, m, maxRows)
+func newScoreBuilder(space *loop.Space, errs *validationErrors, maxRows int) *builder {
+	b := newBuilderOf(loop.ScoreColumns, space, nil, errs, maxRows)
 	b.isScores = true
 	b.fields[scoreColumn] = scoreIndex
 	clear(b.factors)
@@ -106,7 +106,7 @@ func (b *builder) applyScoredSample(out *loop.Outcome, r *loop.Resolved) {
 // averageScores gives the rows that share a digest the mean of their scores, since a decision reads one score for each
 // digest. It counts the samples whose rows differed, except where the rows may be of distinct samples with equal bytes.
 func (b *builder) averageScores(byDigest map[loop.Digest]loop.Resolved) {
-	if len(b.digests) == len(b.outcomes) {
+	if len(b.digests) == len(b.outcomes) { // no digest occurs twice
 		return
 	}
 
@@ -135,7 +135,8 @@ func (b *builder) averageScores(byDigest map[loop.Digest]loop.Resolved) {
 		}
 
 		// The rows are of distinct samples if each names its own position, or if none does and the digest is ambiguous.
-		if distinct := len(places) == len(duplicates) || (len(places) == 0 && byDigest[digest].Ambiguous); !distinct {
+		distinct := len(places) == len(duplicates) || (len(places) == 0 && byDigest[digest].Ambiguous)
+		if !distinct {
 			b.averaged++
 		}
 	}

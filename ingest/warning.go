@@ -26,8 +26,6 @@ func (b *builder) warnings() string {
 		return ""
 	}
 
-	var lines []string
-
 	// Count the values outside all bins, by factor and by the edge that they exceed.
 	outOfRange := map[string]int{}
 	for i := range b.outcomes {
@@ -39,6 +37,7 @@ func (b *builder) warnings() string {
 		}
 	}
 
+	var lines []string
 	for _, excess := range lists.SortedKeys(outOfRange) {
 		lines = append(lines,
 			fmt.Sprintf("%d of %d rows have %s, beyond the factor's edges. Their values are kept, and count in a bin once the edges are widened.",
