@@ -16,6 +16,10 @@ import (
 
 // Alignment is the calibrated gate "alignment": it rejects an image that is further from the real images of its
 // class than real images of its stratum are, and marks one for review that is nearer to another class.
+//
+// Fit keeps a feature vector for some reference images of each class. The check distance measures how far a sample is
+// from the vectors of its own class. The check label_ratio, which needs a class factor, is above 1 if another class is
+// nearer. See calibration.go for strata and thresholds.
 type Alignment struct{ Unconfigured }
 
 // Samples are compared with a share of the reference dataset, within limits that bound memory (1.2 KiB per image) and
@@ -60,7 +64,7 @@ func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan,
 		return Plan{}, err
 	}
 
-	class, err := classParameter(space, values)
+	classFactor, err := classParameter(space, values)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -69,16 +73,18 @@ func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan,
 		FitShare: alignmentFitShare,
 		Checks:   []Check{{Name: "distance", Problem: "the image is unlike the reference"}},
 	}
-	if class >= 0 {
+	if classFactor >= 0 {
 		plan.Checks[0].Problem += " images of its class"
 		plan.Checks = append(plan.Checks, Check{Name: "label_ratio", Floor: new(1.0), Flag: ScoreSuspectedLabel})
 	}
 
+	// Without a class factor, the only score is the distance. A NaN distance means that the class has too few
+	// references.
 	checks := len(plan.Checks)
 	plan.Fit = func(ctx context.Context, data *Data) (Scorer, error) {
-		references, err := classReferences(ctx, data, class)
+		references, err := classReferences(ctx, data, classFactor)
 		return scoringImages(func(s *Sample, img image.Image) Scored {
-			distance, ratio := references.Score(classOf(s, class), neighbours.Normalised(img))
+			distance, ratio := references.Score(classOf(s, classFactor), neighbours.Normalised(img))
 			return Scored{Values: []float64{distance, ratio}[:checks], Review: math.IsNaN(distance)}
 		}), err
 	}
@@ -86,26 +92,29 @@ func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan,
 }
 
 // classOf returns a sample's level of the class factor. Without that factor, all samples are of one class.
-func classOf(s *Sample, class int) int {
-	if class < 0 {
+func classOf(s *Sample, classFactor int) int {
+	if classFactor < 0 {
 		return 0
 	}
-	return int(s.Scenario.Codes[class])
+	return int(s.Scenario.Codes[classFactor])
 }
 
 // classReferences reads the references with the lowest digests of each class: a random subset, however the dataset is
 // sorted.
-func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Classes, error) {
+func classReferences(ctx context.Context, data *Data, classFactor int) (*neighbours.Classes, error) {
 	type reference struct {
 		digest loop.Digest
 		vector []float32
 	}
+
 	limit := maxPerClass
-	byClass := map[int][]reference{}
-	problem := "none has a class"
-	if class >= 0 {
-		limit = min(maxPerClass, max(minPerClass, maxNeighbours/len(data.Space.Factors[class].Levels)))
+	if classFactor >= 0 {
+		classCount := len(data.Space.Factors[classFactor].Levels)
+		limit = min(maxPerClass, max(minPerClass, maxNeighbours/classCount))
 	}
+
+	byClass := map[int][]reference{}
+	problem := "none has a class" // reported if no reference is usable
 
 	for s, err := range data.Samples(ctx, "reference") {
 		if err != nil {
@@ -114,11 +123,11 @@ func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Cl
 
 		// Each class's references stay sorted by digest and cut to limit. Skip a sample that would be cut at once,
 		// before decoding it, and one without a class.
-		label := classOf(s, class)
+		label := classOf(s, classFactor)
 		at, _ := slices.BinarySearchFunc(byClass[label], s.Digest, func(r reference, d loop.Digest) int {
 			return bytes.Compare(r.digest[:], d[:])
 		})
-		if at == limit || (class >= 0 && s.Scenario.Codes[class] == loop.Unknown) {
+		if at == limit || (classFactor >= 0 && s.Scenario.Codes[classFactor] == loop.Unknown) {
 			continue
 		}
 

@@ -101,8 +101,8 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 	}
 
 	score := scoringImages(func(_ *Sample, img image.Image) Scored {
-		picture := artifacts.New(img, bits)
-		return Scored{Values: lists.Map(checks, func(c artifactCheck) float64 { return c.score(picture) })}
+		prepared := artifacts.New(img, bits)
+		return Scored{Values: lists.Map(checks, func(c artifactCheck) float64 { return c.score(prepared) })}
 	})
 	return Plan{
 		Checks: lists.Map(checks, func(c artifactCheck) Check { return c.Check }),

@@ -23,7 +23,7 @@ const (
 	defaultAuditSamples = 100_000
 )
 
-// auditor is what the audits of one setup of the gate privacy share (C31).
+// auditor holds the state that all audits with one setup of the gate privacy share (C31).
 //
 // An audit is a membership-inference attack on a dataset version: from the generated samples alone, it tries to tell
 // the members (the protected records, on which the generator was trained) from the holdout (records that it never saw).
@@ -75,10 +75,12 @@ func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
 		if err != nil {
 			return nil, err
 		}
-		if r, err := s.recordOf(ctx, sample, a.recordSide); err != nil {
+		record, err := s.recordOf(ctx, sample, a.recordSide)
+		if err != nil {
 			return nil, err
-		} else if r != nil && !a.protected.Has(r) {
-			attacked.Add(r)
+		}
+		if record != nil && !a.protected.Has(record) {
+			attacked.Add(record)
 		}
 	}
 
@@ -116,7 +118,7 @@ func (s *Stage) recordOf(ctx context.Context, sample *Sample, recordSide int) (*
 func (s *Stage) NewAudit(
 	ctx context.Context, space *loop.Space, names []string, gating *loop.Gating,
 ) (loop.Auditing, error) {
-	if _, builtIn := s.gates[Privacy{}.Name()].(Privacy); !builtIn || !slices.Contains(names, Privacy{}.Name()) {
+	if _, builtIn := s.gates[privacyGate].(Privacy); !builtIn || !slices.Contains(names, privacyGate) {
 		return nil, nil //nolint:nilnil // there is nothing to audit
 	}
 
@@ -128,13 +130,13 @@ func (s *Stage) NewAudit(
 	}
 
 	// Load and calibrate the gate privacy, because the attacks need to know its threshold.
-	c := &all[slices.Index(names, Privacy{}.Name())]
-	loaded := s.findLoad(space, c, true)
+	privacy := &all[slices.Index(names, privacyGate)]
+	loaded := s.findLoad(space, privacy, true)
 	if err := loaded.wait(ctx, 0); err != nil {
 		return nil, err
 	}
 
-	calibrated, err := loaded.result(space, c, gating, shareOfBudget(all, gating))
+	calibrated, err := loaded.result(space, privacy, gating, shareOfBudget(all, gating))
 	if err != nil {
 		return nil, err
 	}
@@ -143,14 +145,15 @@ func (s *Stage) NewAudit(
 		return nil, err
 	}
 
-	// No target has a sample near it yet. The gate's only check scores 1 minus the copy ratio, and has one stratum
-	// (""), so 1 minus its threshold is a copy ratio.
+	// The gate's only check scores 1 minus the copy ratio, and has one stratum (""), so 1 minus its threshold is a copy
+	// ratio. Each target's ratio starts at infinity, because no sample is near it yet.
+	threshold := calibrated.(*Calibrated).Thresholds("")[0].Value
 	return &audit{
 		auditor:  loaded.auditor,
 		stage:    s,
 		attacked: attacked,
 		evidence: slices.Repeat([]membership.Record{{Ratio: math.Inf(1)}}, attacked.Len()),
-		radius:   max(certainCopy, 1-calibrated.(*Calibrated).Thresholds("")[0].Value),
+		radius:   max(certainCopy, 1-threshold),
 	}, nil
 }
 
@@ -169,7 +172,8 @@ type audit struct {
 
 // Limit returns the most samples that the audit reads.
 func (a *audit) Limit() uint64 {
-	switch p := a.parameters; {
+	p := a.parameters
+	switch {
 	case p.AuditSamples != nil:
 		return uint64(min(*p.AuditSamples, 1<<53))
 	case p.MaxTPR != nil: // a subset would understate the leak
@@ -186,17 +190,17 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 
 	for sample, err := range parsedSamples(samples) {
 		if err != nil || groupCtx.Err() != nil {
-			group.Go(func() error { return err })
+			group.Go(func() error { return err }) // reports a read error through Wait
 			break
 		}
 
 		a.samples++
 		group.Go(func() error {
-			r, err := a.stage.recordOf(groupCtx, sample, a.recordSide)
-			if r == nil {
+			record, err := a.stage.recordOf(groupCtx, sample, a.recordSide)
+			if record == nil {
 				return err
 			}
-			matches := a.attacked.Search(r)
+			matches := a.attacked.Search(record)
 			mu.Lock()
 			defer mu.Unlock()
 			a.recordMatches(matches)
@@ -212,12 +216,12 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 // sample is to it than to the second nearest, as a difference of squared distances in units of its spacing.
 func (a *audit) recordMatches(matches []neighbours.Match) {
 	for i, m := range matches {
-		r := &a.evidence[m.Position]
+		evidence := &a.evidence[m.Position]
 		spacing := a.attacked.spacings[m.Position]
-		r.Ratio = min(r.Ratio, m.Distance/spacing)
+		evidence.Ratio = min(evidence.Ratio, m.Distance/spacing)
 		if i == 0 {
 			next := matches[1].Distance
-			r.Margin = max(r.Margin, (next*next-m.Distance*m.Distance)/(spacing*spacing))
+			evidence.Margin = max(evidence.Margin, (next*next-m.Distance*m.Distance)/(spacing*spacing))
 		}
 	}
 }

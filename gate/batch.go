@@ -10,6 +10,10 @@ import (
 	"hone/loop"
 )
 
+// This file forms batches from the queue of a gate's slots (slots.go). Every sample waits for a slot in its own
+// goroutine. The goroutine that is granted a slot removes compatible waiters, its companions, from the queue, calls the
+// gate once for all of them, and then wakes them with their verdicts.
+
 // Batched is a [Slotted] gate that judges several samples in one call, and so in one slot.
 type Batched interface {
 	Slotted
@@ -47,18 +51,18 @@ type batchable struct {
 // callBatched judges a sample in a batch. The sample that is granted a slot takes waiting samples along, so a slot
 // never idles to fill a batch. If a batch fails, its samples are retried alone: only a sample's own failure fails its
 // delivery.
-func (t *deliveryJudge) callBatched(
+func (dj *deliveryJudge) callBatched(
 	ctx context.Context, slots *slots, g Batched, s *Sample,
 ) (ok bool, reason string, scores []loop.Score, err error) {
-	self := &batchable{judge: t, gate: g, sample: s, alone: slots.isSuspect(s.Digest)}
+	self := &batchable{judge: dj, gate: g, sample: s, alone: slots.isSuspect(s.Digest)}
 	for {
 		self.taken = false
-		if err := slots.wait(ctx, &waiter{rank: t.rank, batchable: self}); err != nil {
+		if err := slots.wait(ctx, &waiter{rank: dj.rank, batchable: self}); err != nil {
 			return false, "", nil, err
 		}
 
 		if !self.taken {
-			if err := t.runBatch(ctx, slots, self); err != nil {
+			if err := dj.runBatch(ctx, slots, self); err != nil {
 				return false, "", nil, err
 			}
 		}
@@ -74,7 +78,7 @@ func (t *deliveryJudge) callBatched(
 
 // runBatch uses a granted slot for self and the waiters that join it, and releases the slot. It fails only if self was
 // alone in the batch and failed.
-func (t *deliveryJudge) runBatch(ctx context.Context, slots *slots, self *batchable) error {
+func (dj *deliveryJudge) runBatch(ctx context.Context, slots *slots, self *batchable) error {
 	companions := slots.dequeueBatch(self)
 	members := []*batchable{self}
 	samples := []*Sample{self.sample}
@@ -86,12 +90,15 @@ func (t *deliveryJudge) runBatch(ctx context.Context, slots *slots, self *batcha
 	start := time.Now()
 	verdicts, err := safeJudgeBatch(ctx, self.gate, samples)
 	perSample := time.Since(start) / time.Duration(len(samples))
+
+	// After a failure, the companions wake without a verdict, and queue again to be judged alone. Cancellation is not
+	// the gate's failure, so the samples may then join another batch.
 	failed := err != nil && ctx.Err() == nil
 	for i, m := range members {
 		m.alone = m.alone || failed
 		if err == nil {
 			m.verdict = &verdicts[i]
-			t.stage.latencies.observe(self.gate.Name(), t.definition.Generator, slots.size, perSample)
+			dj.stage.latencies.observe(self.gate.Name(), dj.definition.Generator, slots.size, perSample)
 		}
 	}
 
@@ -126,12 +133,15 @@ func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 	if !self.alone && size > 1 {
 		indices := map[uint64]bool{self.sample.Name.Index: true}
 		s.waiting = slices.DeleteFunc(s.waiting, func(w *waiter) bool {
-			// A waiter stays if the batch is full, it must be judged alone, its index is in the batch, or it needs
-			// another call.
-			if len(indices) == size || w.batchable == nil || w.alone ||
-				indices[w.sample.Name.Index] || !self.sameCall(w.batchable) {
+			if len(indices) == size || w.batchable == nil || w.alone {
 				return false
 			}
+
+			// JudgeBatch requires samples of one campaign, with distinct indices.
+			if indices[w.sample.Name.Index] || !self.sameCall(w.batchable) {
+				return false
+			}
+
 			indices[w.sample.Name.Index] = true
 			companions = append(companions, w)
 			w.taken = true
@@ -145,9 +155,13 @@ func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 
 // sameCall reports whether two samples are of one campaign and for the same configured gate.
 func (a *batchable) sameCall(b *batchable) bool {
-	return a.judge == b.judge ||
-		(a.judge.delivery.Unit.Campaign == b.judge.delivery.Unit.Campaign &&
-			reflect.ValueOf(a.gate).Comparable() && a.gate == b.gate)
+	if a.judge == b.judge { // the same delivery
+		return true
+	}
+
+	// Comparing interface values panics if their type is not comparable.
+	sameCampaign := a.judge.delivery.Unit.Campaign == b.judge.delivery.Unit.Campaign
+	return sameCampaign && reflect.ValueOf(a.gate).Comparable() && a.gate == b.gate
 }
 
 // finish releases a batch's slot. It remembers a sample that failed alone, whose redeliveries would otherwise fail

@@ -64,6 +64,8 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 func rangeOf(img image.Image) uint32 {
 	e := extremes{low: [4]uint32{0xffff, 0xffff, 0xffff, 0xffff}}
 	b := img.Bounds()
+
+	// Scan row by row, and stop once a channel spans the full range. Multiplying by 257 scales 8 bits to 16.
 	for y := b.Min.Y; y < b.Max.Y && e.widest() < 0xffff; y++ {
 		switch img := img.(type) { // the common formats need no interface call per pixel
 		case *image.Gray:
@@ -93,7 +95,8 @@ func rangeOf(img image.Image) uint32 {
 type extremes struct{ low, high [4]uint32 }
 
 func (e *extremes) add(channel int, low, high uint32) {
-	e.low[channel], e.high[channel] = min(e.low[channel], low), max(e.high[channel], high)
+	e.low[channel] = min(e.low[channel], low)
+	e.high[channel] = max(e.high[channel], high)
 }
 
 func (e *extremes) addPixel(red, green, blue, alpha uint32) {
@@ -121,6 +124,7 @@ func (e *extremes) addRGBA(row []byte) {
 	}
 }
 
+// addNRGBA adds a row that is not premultiplied. An opaque row needs no conversion.
 func (e *extremes) addNRGBA(row []byte) {
 	if alpha, _ := byteRange(row[3:]); alpha == 0xff {
 		e.addRGBA(row)
@@ -141,6 +145,7 @@ func byteRange(row []byte) (low, high uint32) {
 	return low, high
 }
 
+// widest returns the largest range of any channel.
 func (e *extremes) widest() uint32 {
 	span := uint32(0)
 	for c := range e.low {

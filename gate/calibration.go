@@ -16,6 +16,19 @@ import (
 	"hone/loop"
 )
 
+// This file turns the scores of a calibrated gate into verdicts, by split conformal prediction (C30).
+//
+// A gate has checks, each of which gives a sample one score; a higher score is worse. Samples are grouped into strata
+// by their factor levels, such as "class=7". For each check and stratum, the threshold is a high quantile of the scores
+// of valid samples, chosen so that a new valid sample exceeds it with a probability of at most alpha. With alpha = 0.01
+// and 199 scores, the threshold is the 198th lowest; with fewer than 99 scores there is none.
+//
+// The scores of valid samples have three sources:
+//
+//   - reference: the samples of the gate's reference dataset;
+//   - reviewed: samples for which the gate had no threshold, and which a reviewer accepted;
+//   - appealed: samples that the gate rejected, and which a reviewer accepted.
+
 // conformalRank returns the 1-based rank, among n ascending scores, of the split conformal threshold:
 // ⌈(n+1)(1-α)⌉ (Bates et al., arXiv 2104.08279). A rank above n means that there are too few scores.
 func conformalRank(n int, alpha float64) int {
@@ -37,23 +50,24 @@ func (c *configuredGate) stratum(s *Sample) string {
 	return stratumOf(s.Space, c.strata, func(f int) string { return s.Space.Text(f, s.Scenario.Codes[f]) })
 }
 
-// strataScores holds scores by stratum and check.
+// strataScores holds scores by stratum and check: s[stratum][check] lists the scores of the stratum's samples.
 type strataScores map[string][][]float64
 
-func (t strataScores) get(stratum string, check int) []float64 {
-	if t[stratum] == nil {
+func (s strataScores) get(stratum string, check int) []float64 {
+	if s[stratum] == nil {
 		return nil
 	}
-	return t[stratum][check]
+	return s[stratum][check]
 }
 
-func (t strataScores) add(stratum string, values []float64) {
-	if t[stratum] == nil {
-		t[stratum] = make([][]float64, len(values))
+// add adds one sample's scores, one per check. It skips NaN, which means that the check does not apply.
+func (s strataScores) add(stratum string, values []float64) {
+	if s[stratum] == nil {
+		s[stratum] = make([][]float64, len(values))
 	}
 	for i, x := range values {
 		if !math.IsNaN(x) {
-			t[stratum][i] = append(t[stratum][i], x)
+			s[stratum][i] = append(s[stratum][i], x)
 		}
 	}
 }
@@ -62,8 +76,12 @@ func (t strataScores) add(stratum string, values []float64) {
 func (c *configuredGate) score(ctx context.Context, scorer Scorer, s *Sample) (scored Scored, err error) {
 	defer recoverAs(&err)
 	scored, err = scorer(ctx, s)
-	if err == nil && scored.Reject == "" && (len(scored.Values) != len(c.plan.Checks) ||
-		slices.ContainsFunc(scored.Values, func(x float64) bool { return math.IsInf(x, 0) })) {
+	if err != nil || scored.Reject != "" {
+		return scored, err
+	}
+
+	hasInfinity := slices.ContainsFunc(scored.Values, func(x float64) bool { return math.IsInf(x, 0) })
+	if hasInfinity || len(scored.Values) != len(c.plan.Checks) {
 		err = fmt.Errorf("expected %d finite scores, got %v", len(c.plan.Checks), scored.Values)
 	}
 	return scored, err
@@ -119,7 +137,7 @@ func (s *Stage) scoreReference(
 	reason := ""
 	samples := data.samples(ctx, c.plan.CalibrateOn, data.forCalibration)
 	err := s.scoreEach(ctx, c, scorer, samples, func(sample *Sample, scored Scored) {
-		reason = max(reason, scored.Reject)
+		reason = max(reason, scored.Reject) // any reason will do, but it must not depend on the order of the calls
 		if scored.Reject == "" {
 			scores.add(c.stratum(sample), scored.Values)
 		}
@@ -223,10 +241,10 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 		return cached.([]Threshold)
 	}
 
-	all := make([]Threshold, len(c.plan.Checks))
+	thresholds := make([]Threshold, len(c.plan.Checks))
 	for i, check := range c.plan.Checks {
-		if x, ok := c.explicit[check.Name]; ok {
-			all[i] = Threshold{Value: x, Set: true, Explicit: true}
+		if value, ok := c.explicit[check.Name]; ok {
+			thresholds[i] = Threshold{Value: value, Set: true, Explicit: true}
 			continue
 		}
 
@@ -234,16 +252,17 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 		if check.Flag != "" {
 			alpha = FlagRate
 		}
-		all[i] = calibrate(alpha, c.reference.get(stratum, i), c.reviewed.get(stratum, i), c.appealed.get(stratum, i))
-		if all[i].Set && check.Floor != nil {
-			all[i].Value = max(all[i].Value, *check.Floor)
+		t := calibrate(alpha, c.reference.get(stratum, i), c.reviewed.get(stratum, i), c.appealed.get(stratum, i))
+		if t.Set && check.Floor != nil {
+			t.Value = max(t.Value, *check.Floor)
 		}
+		thresholds[i] = t
 	}
 
 	if c.reference[stratum] != nil || c.reviewed[stratum] != nil { // other strata are unbounded in number
-		c.thresholds.Store(stratum, all)
+		c.thresholds.Store(stratum, thresholds)
 	}
-	return all
+	return thresholds
 }
 
 // calibrate returns the conformal threshold of one check in one stratum (C30, C32).
@@ -253,6 +272,8 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 // if they are above it. They can then only raise it, which keeps the bound on false rejections.
 func calibrate(alpha float64, reference, reviewed, appealed []float64) Threshold {
 	t := Threshold{Needed: referencesNeeded(alpha)}
+
+	// Fill up a reference that is too small with the earliest reviewed scores.
 	scores := reference
 	if shortfall := min(t.Needed-len(reference), len(reviewed)); shortfall > 0 {
 		scores = slices.Concat(reference, reviewed[:shortfall])
@@ -267,6 +288,8 @@ func calibrate(alpha float64, reference, reviewed, appealed []float64) Threshold
 
 	t.Value = scores[rank-1]
 	t.Set = true
+
+	// Add the appealed scores that exceed the threshold, and take the quantile again.
 	above := slices.DeleteFunc(slices.Clone(appealed), func(x float64) bool { return x <= t.Value })
 	if len(above) > 0 {
 		scores = slices.Concat(scores, above)
@@ -291,22 +314,22 @@ func (c *Calibrated) Judge(ctx context.Context, s *Sample) (ok bool, reason stri
 		flags = append(flags, ScoreReview)
 	}
 
-	for i, t := range c.Thresholds(stratum) {
+	for i, threshold := range c.Thresholds(stratum) {
 		check := c.plan.Checks[i]
-		x := scored.Values[i]
-		if math.IsNaN(x) {
+		value := scored.Values[i]
+		if math.IsNaN(value) {
 			continue
 		}
 
-		scores = append(scores, loop.Score{Name: check.Name, Value: x})
+		scores = append(scores, loop.Score{Name: check.Name, Value: value})
 		switch {
-		case !t.Set:
+		case !threshold.Set:
 			flags = append(flags, ScoreReview)
-		case x <= t.Value:
+		case value <= threshold.Value: // the check passes
 		case check.Flag != "":
 			flags = append(flags, check.Flag)
-		case reason == "":
-			reason = c.reason(check, t, stratum)
+		case reason == "": // the first check that fails gives the reason
+			reason = c.reason(check, threshold, stratum)
 		}
 	}
 
@@ -314,6 +337,7 @@ func (c *Calibrated) Judge(ctx context.Context, s *Sample) (ok bool, reason stri
 		return reason == "", reason, nil, nil
 	}
 
+	// Flags put an accepted sample into the review queue. Each is stored once, as a score of 1.
 	if reason == "" {
 		slices.Sort(flags)
 		for _, flag := range slices.Compact(flags) {
@@ -323,7 +347,8 @@ func (c *Calibrated) Judge(ctx context.Context, s *Sample) (ok bool, reason stri
 	return reason == "", reason, scores, nil
 }
 
-// reason omits the score, which is stored beside it, so that equal rejections are counted together.
+// reason words the rejection by a check. It omits the score, which is stored separately, so that equal rejections are
+// counted together.
 func (c *Calibrated) reason(check Check, t Threshold, stratum string) string {
 	problem := cmp.Or(check.Problem, "check "+check.Name+" failed")
 	switch {

@@ -171,6 +171,7 @@ func (d *Data) forCalibration(digest loop.Digest) bool {
 	return !d.forFitting(digest) && uniformOf(digest, 4)*rest < maxCalibration
 }
 
+// samples streams those samples of a parameter's dataset whose digest keep accepts, or nothing if it is not set.
 func (d *Data) samples(ctx context.Context, parameter string, keep func(loop.Digest) bool) iter.Seq2[*Sample, error] {
 	r, ok := d.Setup.References[parameter]
 	if ok && d.references != nil {

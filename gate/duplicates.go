@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash"
+	"image"
 	"path"
 	"slices"
 	"strings"
@@ -20,6 +22,9 @@ import (
 
 // Duplicates is the gate "duplicates". It only fingerprints each sample: the leader compares the fingerprints, and
 // rejects duplicates, before it publishes a round (C28).
+//
+// A fingerprint has a digest, which exact copies share, and a 256-bit similarity hash of the image or the text, in
+// which near duplicates differ by only a few bits.
 type Duplicates struct{ Unconfigured }
 
 // The parameter distance, in bits of 256. bench/GATES.md has the false rejections of the default.
@@ -100,12 +105,12 @@ func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan
 	}
 
 	slices.Sort(g.members)
+
 	var err error
 	g.within, err = namedFactors(space, "within", p.Within)
 	if err != nil {
 		return Plan{}, err
 	}
-
 	slices.Sort(g.within)
 
 	// Consecutive samples share a sticky factor, such as a scene, and are meant to look alike.
@@ -119,9 +124,10 @@ func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan
 type fingerprinter struct {
 	near     bool
 	distance uint8
-	// members is nil for the default, and within lists factors.
+	// members names the files to compare; nil means the default.
 	members []string
-	within  []int
+	// within lists the factors in whose levels near duplicates must agree.
+	within []int
 }
 
 func (*fingerprinter) Name() string { return loop.DuplicatesGate }
@@ -152,6 +158,7 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 		return f, err
 	}
 
+	// main is the index of the image that is hashed for similarity, or -1.
 	main := slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == imageMember })
 	if main < 0 {
 		main = slices.IndexFunc(members, isImage)
@@ -162,18 +169,13 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 	var all, group []byte
 	var texts []fingerprint.Part
 	for i, m := range members {
-		// An image is digested by its pixels, so that re-encoding it changes nothing. Other files, and images that the
-		// decoder does not support, are digested by their bytes.
 		digest := sha256.New()
-		if !isImage(m) {
-			digest.Write(m.Bytes)
-		} else if img, err := s.Picture(m.Ext); errors.Is(err, imagefile.ErrVariant) {
-			digest.Write(m.Bytes)
-		} else if err != nil {
+		img, err := writeContent(digest, s, m)
+		if err != nil {
 			return f, err
-		} else if err := fingerprint.WritePixels(digest, img); err != nil {
-			return f, err
-		} else if i == main && g.near {
+		}
+
+		if img != nil && i == main && g.near {
 			if spectrum, ok := fingerprint.SpectrumOf(img); ok {
 				f.Hash, f.Tone, f.Near = spectrum.Hash()
 			}
@@ -200,6 +202,23 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 	f.Hash = f.Hash.Within(group)
 	f.Distance = g.distance
 	return f, nil
+}
+
+// writeContent writes the content of a member to its digest. An image is written as its pixels, so that re-encoding it
+// changes nothing, and is returned. Other files, and images that the decoder does not support, are written as bytes.
+func writeContent(digest hash.Hash, s *Sample, m loop.Member) (image.Image, error) {
+	if isImage(m) {
+		img, err := s.Picture(m.Ext)
+		if err == nil {
+			return img, fingerprint.WritePixels(digest, img)
+		}
+		if !errors.Is(err, imagefile.ErrVariant) {
+			return nil, err
+		}
+	}
+
+	_, err := digest.Write(m.Bytes)
+	return nil, err
 }
 
 // comparedMembers returns the members that are compared: those named, else the model's input, else all.
@@ -233,7 +252,8 @@ func isImage(m loop.Member) bool {
 // would be published unchecked, or would make every pass fail.
 func (s *Stage) verifyFingerprint(gates []string, row *loop.SampleRow) error {
 	_, builtIn := s.gates[loop.DuplicatesGate].(Duplicates)
-	if len(row.Fingerprint) == 0 && !(builtIn && slices.Contains(gates, loop.DuplicatesGate)) {
+	required := builtIn && slices.Contains(gates, loop.DuplicatesGate)
+	if len(row.Fingerprint) == 0 && !required {
 		return nil
 	}
 	_, err := fingerprint.Decode(row.Fingerprint)

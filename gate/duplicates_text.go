@@ -16,6 +16,12 @@ import (
 	"hone/loop"
 )
 
+// This file chooses what the gate duplicates compares in samples that contain text. A member is a file of a sample. A
+// dialogue is a JSON member with prompts or messages, and a conversation is a dialogue whose messages have roles.
+//
+// Prose goes into the similarity hash, which tolerates small edits. In JSON, values such as numbers also go into the
+// exact bytes, which near duplicates must share: the question "what is 2 + 3?" does not duplicate "what is 2 + 4?".
+
 var (
 	// dialogueKey matches a key of OpenAI's messages, of ShareGPT's, of Alpaca's records, or of a question or text.
 	dialogueKey = regexp.MustCompile(`"(role|from|instruction|question|prompt|input|query|text)"\s*:\s*"`)
@@ -37,22 +43,27 @@ func isDialogue(m loop.Member) bool { return suffix(m) == ".json" && dialogueKey
 // hasRoles reports whether a member is a conversation. Other dialogues may only tell how a sample was made.
 func hasRoles(m loop.Member) bool { return isDialogue(m) && bytes.Contains(m.Bytes, []byte(`"role"`)) }
 
-// defaultMembers returns the model's input, or nil. To [loop.InputMembers], which returns one kind of file, it adds
-// what may vary while that kind is shared: conversations; in a sample of text also other dialogues and the .txt files;
-// and records, if the only text is a tag.
+// defaultMembers returns the members that form the model's input, or nil. It starts from [loop.InputMembers], which
+// returns one kind of file. Distinct samples may share those files, as two questions share an image, so it adds:
+//
+//   - conversations;
+//   - other dialogues and .txt files, if the input is only text;
+//   - JSON records other than labels, if the input is only short tags.
 func defaultMembers(all []loop.Member) (members []loop.Member) {
 	inputs := loop.InputMembers(all)
 	onlyText := !slices.ContainsFunc(inputs, func(m loop.Member) bool { return !isUTF8(m) })
 	onlyTags := onlyText && !slices.ContainsFunc(inputs, func(m loop.Member) bool { return len(m.Bytes) >= maxTag }) &&
 		!slices.ContainsFunc(all, isDialogue)
+
 	for _, m := range all {
 		compared := slices.ContainsFunc(inputs, func(input loop.Member) bool { return input.Ext == m.Ext })
 		switch {
 		case isDialogue(m):
 			compared = onlyText || hasRoles(m)
 		case onlyText && suffix(m) == ".txt":
-			compared = loop.InputMembers([]loop.Member{m}) != nil &&
-				(len(m.Bytes) >= maxTag || !slices.ContainsFunc(all, hasRoles))
+			canBeInput := loop.InputMembers([]loop.Member{m}) != nil
+			tagsConversation := len(m.Bytes) < maxTag && slices.ContainsFunc(all, hasRoles)
+			compared = canBeInput && !tagsConversation
 		case onlyTags && inputs != nil && suffix(m) == ".json":
 			compared = !strings.HasPrefix(m.Ext, "label")
 		}
@@ -68,7 +79,8 @@ func defaultMembers(all []loop.Member) (members []loop.Member) {
 // isText reports whether a member is hashed as text. Records that differ in one field are distinct, so by default only
 // prose and conversations are: other UTF-8 files must be named in members.
 func (g *fingerprinter) isText(m loop.Member) bool {
-	return (g.members != nil || suffix(m) == ".txt" || suffix(m) == ".md" || isDialogue(m)) && isUTF8(m)
+	isProse := suffix(m) == ".txt" || suffix(m) == ".md"
+	return (g.members != nil || isProse || isDialogue(m)) && isUTF8(m)
 }
 
 // appendText appends a member's prose to parts, and the values in which near duplicates must agree to exact. A file is
@@ -77,36 +89,38 @@ func (g *fingerprinter) isText(m loop.Member) bool {
 func appendText(parts []fingerprint.Part, exact []byte, m loop.Member) ([]fingerprint.Part, []byte) {
 	var document any
 	m.Bytes = bytes.TrimPrefix(m.Bytes, byteOrderMark)
-	values := json.NewDecoder(bytes.NewReader(m.Bytes))
-	values.UseNumber()
-	if suffix(m) != ".json" || !json.Valid(m.Bytes) || values.Decode(&document) != nil {
+	decoder := json.NewDecoder(bytes.NewReader(m.Bytes))
+	decoder.UseNumber()
+	if suffix(m) != ".json" || !json.Valid(m.Bytes) || decoder.Decode(&document) != nil {
 		return append(parts, fingerprint.Part{Text: string(m.Bytes)}), exact
 	}
 
-	// answer is true within an assistant's message, and argument within the arguments of a tool call, where an ID is
-	// data.
-	var walk func(value any, answer, argument bool)
-	walk = func(value any, answer, argument bool) {
+	// walk visits the values in a fixed order. inAnswer is true within an assistant's message, and inArguments within
+	// the arguments of a tool call.
+	var walk func(value any, inAnswer, inArguments bool)
+	walk = func(value any, inAnswer, inArguments bool) {
 		switch value := value.(type) {
 		case nil:
 		case map[string]any:
+			isAnswer := inAnswer || value["role"] == "assistant" || value["from"] == "gpt"
 			for _, key := range lists.SortedKeys(value) {
-				// APIs set these anew for each call.
-				if argument || !slices.Contains([]string{"id", "tool_call_id", "created", "created_at"}, key) {
-					walk(value[key], answer || value["role"] == "assistant" ||
-						value["from"] == "gpt", argument || key == "arguments" || key == "input")
+				// Skip the keys that APIs set anew for each call. Among a tool's arguments, however, an ID is data.
+				if inArguments || !slices.Contains([]string{"id", "tool_call_id", "created", "created_at"}, key) {
+					walk(value[key], isAnswer, inArguments || key == "arguments" || key == "input")
 				}
 			}
 		case []any:
 			for _, item := range value {
-				walk(item, answer, argument)
+				walk(item, inAnswer, inArguments)
 			}
-		default:
-			if text := fmt.Sprint(value); literal.MatchString(text) {
+		default: // a string, number or boolean
+			text := fmt.Sprint(value)
+			switch {
+			case literal.MatchString(text):
 				exact = fmt.Appendln(exact, text)
-			} else if answer {
+			case inAnswer:
 				parts = append(parts, fingerprint.Part{Text: text, Answer: true})
-			} else {
+			default:
 				for line := range strings.Lines(text) {
 					parts = append(parts, fingerprint.Part{Text: line})
 				}
@@ -116,6 +130,7 @@ func appendText(parts []fingerprint.Part, exact []byte, m loop.Member) ([]finger
 			}
 		}
 	}
+
 	walk(document, false, false)
 	return parts, exact
 }

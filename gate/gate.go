@@ -28,7 +28,8 @@ const builtInVersion = "2"
 func versionsOf(gates []Gate) string {
 	names := make([]string, len(gates))
 	for i, g := range gates {
-		switch names[i] = g.Name(); g := g.(type) {
+		names[i] = g.Name()
+		switch g := g.(type) {
 		case Format, Blank:
 			names[i] += "@" + builtInVersion
 		case interface{ Version() string }:

@@ -20,6 +20,7 @@ func (s *Stage) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop
 	if err != nil {
 		return loop.Judged{}, fmt.Errorf("gate: import %s: %w", d.Unit.ID(), err)
 	}
+
 	p := s.newPacker(epoch, judged)
 	p.add(ctx, 0, samples)
 	p.flush(ctx)
@@ -37,16 +38,17 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 	}
 	defer func() { <-s.workerSlots }()
 
-	in, size, err := s.lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
+	bundle, size, err := s.lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %w", loop.ErrStagingGone, err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer in.Close()
+	defer bundle.Close()
 
-	t := &deliveryJudge{stage: s, delivery: d}
+	// The samples must fill the bundle exactly, in order and without gaps. The judge only verifies names and digests.
+	judge := &deliveryJudge{stage: s, delivery: d}
 	samples := make([][]byte, len(d.Samples))
 	offset := int64(0)
 	for i, staged := range d.Samples {
@@ -57,11 +59,11 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 
 		offset += staged.Length
 		samples[i] = make([]byte, staged.Length)
-		if _, err := io.ReadFull(in, samples[i]); err != nil {
+		if _, err := io.ReadFull(bundle, samples[i]); err != nil {
 			return nil, fmt.Errorf("read the bundle: %w", err)
 		}
 
-		members, digest, err := t.read(i, samples[i])
+		members, digest, err := judge.read(i, samples[i])
 		if err != nil {
 			return nil, err
 		}

@@ -21,7 +21,8 @@ import (
 	"hone/loop"
 )
 
-// deliveryJudge is the state for judging one delivery.
+// deliveryJudge judges one delivery: a unit of samples that a worker has staged as one archive, the bundle. For each
+// sample it derives the scenario from the name (expand), verifies the bytes (read), and runs the gates (runGates).
 type deliveryJudge struct {
 	stage      *Stage
 	delivery   *loop.Delivery
@@ -42,10 +43,10 @@ type deliveryJudge struct {
 }
 
 // totalUsage returns the gates' usage.
-func (t *deliveryJudge) totalUsage() loop.Usage {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.usage
+func (dj *deliveryJudge) totalUsage() loop.Usage {
+	dj.mu.Lock()
+	defer dj.mu.Unlock()
+	return dj.usage
 }
 
 // result is the result for one sample.
@@ -61,58 +62,65 @@ var errAbandoned = errors.New("abandoned")
 
 // run reads the bundle sequentially and judges its samples in parallel. If any sample fails, run returns the error
 // with the lowest index.
-func (t *deliveryJudge) run(ctx context.Context) ([]result, error) {
-	d := t.delivery
-	bundle, size, err := t.openBundle(ctx)
+func (dj *deliveryJudge) run(ctx context.Context) ([]result, error) {
+	d := dj.delivery
+	bundle, size, err := dj.openBundle(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer bundle.Close()
+
 	in := bufio.NewReaderSize(bundle, int(min(size, 32<<10))) // saves a system call per small sample
 	if last := d.Samples[len(d.Samples)-1]; last.Offset+last.Length > size {
-		return nil, t.classifyReadError(invalid.Errorf(invalid.Index("samples", len(d.Samples)-1),
-			"bytes %d+%d of a bundle of %d", last.Offset, last.Length, size).
-			WithRemedy("stage the whole bundle before it is delivered"))
+		field := invalid.Index("samples", len(d.Samples)-1)
+		err := invalid.Errorf(field, "bytes %d+%d of a bundle of %d", last.Offset, last.Length, size).
+			WithRemedy("stage the whole bundle before it is delivered")
+		return nil, dj.classifyReadError(err)
 	}
 
-	t.deliveryCtx = ctx
+	dj.deliveryCtx = ctx
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results := make([]result, len(d.Samples))
+
 	// nextIndex is a token that lets one goroutine at a time wait for a worker slot and read its sample. So the bundle
 	// is read in order, and a delivery has one place in the queue for slots.
 	nextIndex := make(chan int, 1)
-	offset := int64(0)
 	nextIndex <- 0
+	offset := int64(0) // guarded by the token
+	results := make([]result, len(d.Samples))
+
 	// step judges the next sample, and reports whether there was one.
 	step := func() bool {
 		i := <-nextIndex
-		if i == len(results) || ctx.Err() != nil || !wait.Send(ctx, t.stage.workerSlots, struct{}{}) {
+		if i == len(results) || ctx.Err() != nil || !wait.Send(ctx, dj.stage.workerSlots, struct{}{}) {
 			nextIndex <- i
 			return false
 		}
 
-		res := &resources{stage: t.stage, hasSlot: true}
+		res := &resources{stage: dj.stage, hasSlot: true}
 		defer res.release()
 
-		b, err := readStaged(in, offset, d.Samples[i])
+		staged, err := readStaged(in, offset, d.Samples[i])
 		offset = d.Samples[i].Offset + d.Samples[i].Length
 		nextIndex <- i + 1
-		results[i].err = t.classifyReadError(err)
+
+		results[i].err = dj.classifyReadError(err)
 		if err == nil {
-			results[i] = t.judgeSample(ctx, res, i, b)
+			results[i] = dj.judgeSample(ctx, res, i, staged)
 		}
 		if results[i].err != nil {
 			cancel()
 		}
 		return true
 	}
+
 	// Goroutines are reused, because growing a new one's stack costs more than a cheap gate. A sample that waits for a
 	// slotted gate keeps its goroutine, so each then needs its own.
 	goroutines := len(results)
-	if t.slots == 0 {
-		goroutines = min(goroutines, cap(t.stage.workerSlots))
+	if dj.slots == 0 {
+		goroutines = min(goroutines, cap(dj.stage.workerSlots))
 	}
+
 	var running sync.WaitGroup
 	for range goroutines {
 		running.Go(func() {
@@ -121,87 +129,91 @@ func (t *deliveryJudge) run(ctx context.Context) ([]result, error) {
 		})
 	}
 	running.Wait()
+
+	// Report the failure itself, not the cancellations that it caused.
 	for i := range results {
 		if err := results[i].err; err != nil && !errors.Is(err, errAbandoned) && !errors.Is(err, context.Canceled) {
 			return nil, err
 		}
 	}
+
 	// Any remaining errors are due to cancellation.
 	return results, ctx.Err()
 }
 
 // openBundle opens the delivered bytes and returns their size.
-func (t *deliveryJudge) openBundle(ctx context.Context) (io.ReadCloser, int64, error) {
-	d := t.delivery
+func (dj *deliveryJudge) openBundle(ctx context.Context) (io.ReadCloser, int64, error) {
+	d := dj.delivery
 	if d.Bytes != nil {
 		return io.NopCloser(bytes.NewReader(d.Bytes)), int64(len(d.Bytes)), nil
 	}
-	in, size, err := t.stage.lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
+	in, size, err := dj.stage.lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, 0, fmt.Errorf("%w: %w", loop.ErrStagingGone, err)
 	}
-	return in, size, t.classifyReadError(err)
+	return in, size, dj.classifyReadError(err)
 }
 
 // classifyReadError classifies a failure to read or verify the bundle. No server has seen the bytes of a direct upload,
 // so the store or the network may be at fault: the bytes count as lost, and the worker resends them through the leader
 // (C9).
-func (t *deliveryJudge) classifyReadError(err error) error {
-	if err == nil || !t.delivery.Direct {
+func (dj *deliveryJudge) classifyReadError(err error) error {
+	if err == nil || !dj.delivery.Direct {
 		return err
 	}
 	return fmt.Errorf("%w: %s", loop.ErrStagingGone, err.Error())
 }
 
 // judgeSample verifies sample i, whose staged bytes are b, and runs the gates on it.
-func (t *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int, b []byte) result {
-	r, err := t.expand(i)
+func (dj *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int, b []byte) result {
+	r, err := dj.expand(i)
 	if err != nil {
 		return result{err: err}
 	}
-	if failure := t.delivery.Samples[i].Error; failure != "" {
+	if failure := dj.delivery.Samples[i].Error; failure != "" {
 		r.verdict = loop.Verdict{Index: r.row.Name.Index, Reason: cleanReason("the generator failed: " + failure)}
 		return r
 	}
 
-	members, digest, err := t.read(i, b)
+	members, digest, err := dj.read(i, b)
 	if err != nil {
-		return result{err: t.classifyReadError(err)}
+		return result{err: dj.classifyReadError(err)}
 	}
 
 	r.row.Digest = digest
-	r.row.Gates = t.versions
+	r.row.Gates = dj.versions
 	s := &Sample{
-		Space:    &t.definition.Space,
+		Space:    &dj.definition.Space,
 		Name:     r.row.Name,
 		Scenario: r.row.Scenario,
 		Members:  members,
 		Digest:   digest,
-		judge:    t,
+		judge:    dj,
 	}
-	r.verdict, err = t.runGates(ctx, res, s)
+	r.verdict, err = dj.runGates(ctx, res, s)
 	if err != nil {
 		return result{err: err}
 	}
 
 	r.row.Scores = r.verdict.Scores
 	r.row.Fingerprint = s.fingerprint
-	if r.verdict.Accepted || t.reviewable(r.verdict.Gate) {
+	if r.verdict.Accepted || dj.reviewable(r.verdict.Gate) {
 		r.bytes = b
 	}
 	return r
 }
 
-// expand derives from the sample's name all fields that the worker must not influence.
-func (t *deliveryJudge) expand(i int) (result, error) {
-	d := t.delivery
+// expand derives from the name of sample i all fields that the worker must not influence. It formats the sampler's
+// error as text, because a wrapped *loop.Error would blame the worker.
+func (dj *deliveryJudge) expand(i int) (result, error) {
+	d := dj.delivery
 	name := d.Unit.Name(i)
-	scenario, err := t.sampler.Scenario(name.Domain, name.Component, name.Index)
+	scenario, err := dj.sampler.Scenario(name.Domain, name.Component, name.Index)
 	if err != nil {
 		return result{}, fmt.Errorf("expand %s: %s", name.Key(), err.Error())
 	}
 
-	weight := t.sampler.ScenarioWeight(name.Domain, name.Component, scenario)
+	weight := dj.sampler.ScenarioWeight(name.Domain, name.Component, scenario)
 	if !(weight > 0) || math.IsInf(weight, 0) {
 		return result{}, fmt.Errorf("expand %s: its importance weight is %v", name.Key(), weight)
 	}
@@ -209,7 +221,7 @@ func (t *deliveryJudge) expand(i int) (result, error) {
 	return result{row: loop.SampleRow{
 		Campaign:  d.Unit.Campaign,
 		Name:      name,
-		Seed:      loop.SampleSeed(t.definition.Seed, name),
+		Seed:      loop.SampleSeed(dj.definition.Seed, name),
 		Scenario:  scenario,
 		Weight:    weight,
 		Worker:    d.Worker,
@@ -220,7 +232,7 @@ func (t *deliveryJudge) expand(i int) (result, error) {
 
 // read parses the sample's bytes and verifies the name and digest that the worker claimed. A mismatch rejects the
 // whole delivery (C16).
-func (t *deliveryJudge) read(i int, b []byte) ([]loop.Member, loop.Digest, error) {
+func (dj *deliveryJudge) read(i int, b []byte) ([]loop.Member, loop.Digest, error) {
 	field := invalid.Index("samples", i)
 	key, members, digest, err := loop.ReadSample(b, loop.MaxSampleBytes)
 	if problem, ok := invalid.As(err); ok {
@@ -229,52 +241,53 @@ func (t *deliveryJudge) read(i int, b []byte) ([]loop.Member, loop.Digest, error
 		return nil, digest, err
 	}
 
-	if want := t.delivery.Unit.Name(i).Key(); key != want {
+	if want := dj.delivery.Unit.Name(i).Key(); key != want {
 		return nil, digest, invalid.Errorf(field, "the bytes are those of %s, not of %s", key, want)
 	}
-	if claimed := t.delivery.Samples[i].Digest; digest != claimed && !fault.Planted("trust a worker's digest") {
+	if claimed := dj.delivery.Samples[i].Digest; digest != claimed && !fault.Planted("trust a worker's digest") {
 		return nil, digest, invalid.Errorf(field+".digest", "the staged bytes have digest %s, not %s", digest, claimed)
 	}
 	return members, digest, nil
 }
 
 // runGates runs the gates in the campaign's order, and stops at the first rejection.
-func (t *deliveryJudge) runGates(ctx context.Context, res *resources, s *Sample) (loop.Verdict, error) {
-	v := loop.Verdict{Index: s.Name.Index, Accepted: true}
-	for _, g := range t.gates {
+func (dj *deliveryJudge) runGates(ctx context.Context, res *resources, s *Sample) (loop.Verdict, error) {
+	verdict := loop.Verdict{Index: s.Name.Index, Accepted: true}
+	for _, g := range dj.gates {
 		if err := ctx.Err(); err != nil {
-			return v, errAbandoned
+			return verdict, errAbandoned
 		}
 
-		ok, reason, scores, err := t.callGate(ctx, res, g, s)
+		ok, reason, scores, err := dj.callGate(ctx, res, g, s)
 		if err != nil {
 			if ctx.Err() != nil {
-				return v, errAbandoned
+				return verdict, errAbandoned
 			}
 			// Do not wrap err: a gate's error must not be mistaken for an invalid delivery or for missing bytes.
-			return v, fmt.Errorf("gate %s on %s: %s", g.Name(), s.Name.Key(), err.Error())
+			return verdict, fmt.Errorf("gate %s on %s: %s", g.Name(), s.Name.Key(), err.Error())
 		}
 
 		for _, score := range scores {
 			score.Name = g.Name() + "." + score.Name
-			v.Scores = append(v.Scores, score)
+			verdict.Scores = append(verdict.Scores, score)
 		}
 
 		if !ok {
-			v.Accepted = false
-			v.Gate = g.Name()
-			v.Reason = cleanReason(reason)
+			verdict.Accepted = false
+			verdict.Gate = g.Name()
+			verdict.Reason = cleanReason(reason)
 			break
 		}
 	}
 
-	lists.SortBy(v.Scores, func(score loop.Score) string { return score.Name })
-	for i, score := range v.Scores {
-		if math.IsNaN(score.Value) || math.IsInf(score.Value, 0) || (i > 0 && score.Name == v.Scores[i-1].Name) {
-			return v, fmt.Errorf("score %s of %s: %v, or given twice", score.Name, s.Name.Key(), score.Value)
+	lists.SortBy(verdict.Scores, func(score loop.Score) string { return score.Name })
+	for i, score := range verdict.Scores {
+		isDuplicate := i > 0 && score.Name == verdict.Scores[i-1].Name
+		if math.IsNaN(score.Value) || math.IsInf(score.Value, 0) || isDuplicate {
+			return verdict, fmt.Errorf("score %s of %s: %v, or given twice", score.Name, s.Name.Key(), score.Value)
 		}
 	}
-	return v, nil
+	return verdict, nil
 }
 
 // resources is what a sample holds in this process: a worker slot, and memory for decoded images.
@@ -282,57 +295,59 @@ type resources struct {
 	stage   *Stage
 	hasSlot bool
 	memory  int64
-	// parked is its share of the stage's parkedMemory.
+	// parked is the memory of the images that the sample keeps while it waits for a slotted gate; see park.
 	parked int64
 }
 
-func (l *resources) acquire(ctx context.Context, s *Sample) error {
-	if !l.hasSlot && !wait.Send(ctx, l.stage.workerSlots, struct{}{}) {
+// acquire waits for a worker slot and for the memory to decode the sample's images, unless the sample holds them.
+func (r *resources) acquire(ctx context.Context, s *Sample) error {
+	if !r.hasSlot && !wait.Send(ctx, r.stage.workerSlots, struct{}{}) {
 		return ctx.Err()
 	}
 
-	l.hasSlot = true
-	if l.memory > 0 {
+	r.hasSlot = true
+	if r.memory > 0 {
 		return nil
 	}
 
 	size := min(s.decodedSize(), maxImageBytes)
-	err := l.stage.imageMemory.Acquire(ctx, size)
+	err := r.stage.imageMemory.Acquire(ctx, size)
 	if err == nil {
-		l.memory = size
-		l.unpark()
+		r.memory = size
+		r.unpark()
 	}
 	return err
 }
 
-func (l *resources) release() {
-	if l.memory > 0 {
-		l.stage.imageMemory.Release(l.memory)
+// release returns everything that the sample holds. It may be called repeatedly.
+func (r *resources) release() {
+	if r.memory > 0 {
+		r.stage.imageMemory.Release(r.memory)
 	}
-	if l.hasSlot {
-		<-l.stage.workerSlots
+	if r.hasSlot {
+		<-r.stage.workerSlots
 	}
-	l.hasSlot = false
-	l.memory = 0
-	l.unpark()
+	r.hasSlot = false
+	r.memory = 0
+	r.unpark()
 }
 
 // callGate acquires capacity and runs a gate. A sample releases its resources while it waits for a slotted gate.
-func (t *deliveryJudge) callGate(
+func (dj *deliveryJudge) callGate(
 	ctx context.Context, res *resources, g Gate, s *Sample,
 ) (ok bool, reason string, scores []loop.Score, err error) {
-	if slots := t.stage.slots[g.Name()]; slots != nil {
-		res.park(s, t.decodesAfter(g))
+	if slots := dj.stage.slots[g.Name()]; slots != nil {
+		res.park(s, dj.decodesAfter(g))
 		if batched, ok := g.(Batched); ok && slots.batch > 1 {
-			return t.callBatched(ctx, slots, batched, s)
+			return dj.callBatched(ctx, slots, batched, s)
 		}
-		if err := slots.acquire(ctx, t.rank); err != nil {
+		if err := slots.acquire(ctx, dj.rank); err != nil {
 			return false, "", nil, err
 		}
 		defer slots.release()
 
 		if g, ok := g.(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
-			ctx = t.deliveryCtx // a call to a paid service is not abandoned before it has reported its usage
+			ctx = dj.deliveryCtx // a call to a paid service is not abandoned before it has reported its usage
 		}
 	} else if err := res.acquire(ctx, s); err != nil {
 		return false, "", nil, err
@@ -341,7 +356,7 @@ func (t *deliveryJudge) callGate(
 	start := time.Now()
 	ok, reason, scores, err = safeJudge(ctx, g, s)
 	if err == nil {
-		t.stage.latencies.observe(g.Name(), t.definition.Generator, t.stage.concurrency(g.Name()), time.Since(start))
+		dj.stage.latencies.observe(g.Name(), dj.definition.Generator, dj.stage.concurrency(g.Name()), time.Since(start))
 	}
 	return ok, reason, scores, err
 }
@@ -363,6 +378,7 @@ func recoverAs(err *error) {
 // maxReason bounds a reason in bytes, because reasons are stored in state and in tables.
 const maxReason = 256
 
+// cleanReason makes a reason fit for storage: not empty, valid UTF-8, and at most maxReason bytes.
 func cleanReason(reason string) string {
 	reason = cmp.Or(reason, "no reason given")
 	return strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")

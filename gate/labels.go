@@ -60,7 +60,8 @@ func (Labels) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error)
 		g.geometry = &annotation.Geometry{Amodal: *params.Geometry == "amodal", Tolerance: defaultTolerance}
 	}
 
-	switch tolerance := params.Tolerance; {
+	tolerance := params.Tolerance
+	switch {
 	case tolerance == nil:
 	case g.geometry == nil:
 		return Plan{}, invalid.Errorf("tolerance", "it has no effect without geometry").

@@ -22,6 +22,10 @@ import (
 
 // likeness is the gate "likeness". It rejects only samples without a readable image, and holds the real images for
 // [Stage.Likeness].
+//
+// The server uses likeness scores for the tilt, which shifts a campaign's next round towards the scenarios whose
+// samples resemble real images. The real images that are compared are said to steer the tilt. A quarter of the
+// reference is held out, and never steers.
 type likeness struct {
 	Unconfigured
 	// Both are nil until the gate is loaded.
@@ -49,7 +53,8 @@ func (likeness) Configure(*loop.Space, json.RawMessage) (Plan, error) {
 	return Plan{
 		Load: loadLikeness,
 		CheckReferences: func(references map[string]loop.Reference) error {
-			switch r := references["reference"]; {
+			r := references["reference"]
+			switch {
 			case r.Protected:
 				return invalid.Errorf("reference", "%s is protected, and the tilt would describe its records", r).
 					WithRemedy("name a dataset that is not protected")
@@ -87,30 +92,33 @@ func steeringSamples(ctx context.Context, data *Data, limit float64) iter.Seq2[*
 	})
 }
 
-// loadLikeness reads the real images that steer.
+// loadLikeness returns the gate with the appearance (a feature vector) of each real image that steers. It reads the
+// images twice: first to find the white level to which 16-bit images are stretched, and then to describe them.
 func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
-	r := data.Setup.References["reference"]
-	var appearances [][]float32
-	problem := errors.New("the others are held out or erased")
 	real := steeringSamples(ctx, data, neighbours.MaxReal)
 	white, err := whiteLevel(real)
 	if err != nil {
 		return nil, err
 	}
 
+	var appearances [][]float32
+	problem := errors.New("the others are held out or erased")
 	for s, err := range real {
 		if err != nil {
 			return nil, err
 		}
-		if img, err := uprightImage(s); err != nil {
+
+		img, err := uprightImage(s)
+		if err != nil {
 			problem = err
-		} else {
-			imagefile.Stretch(img, 0, white)
-			appearances = append(appearances, neighbours.Appearance(img))
+			continue
 		}
+		imagefile.Stretch(img, 0, white)
+		appearances = append(appearances, neighbours.Appearance(img))
 	}
 
 	if len(appearances) < neighbours.K {
+		r := data.Setup.References["reference"]
 		return nil, invalid.Errorf("tilt_by", "%s has only %d usable images: %v", r, len(appearances), problem).
 			WithRemedy("give the gate likeness another reference")
 	}
@@ -118,9 +126,10 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 	return likeness{real: neighbours.NewReal(appearances), views: views}, nil
 }
 
-// Likeness scores a set of samples, as packs store them, by how much more of the reference of the gate likeness than of
-// the set itself resembles each. A score thus depends on the whole set, which is why the gate stores none with a
-// sample. A sample without a readable image scores NaN, and so does one that is alone.
+// Likeness scores a set of samples, given as packs store them, against the reference of the gate likeness. A sample
+// scores high if images that resemble it are more common in the reference than in the set. A score thus depends on the
+// whole set, which is why the gate stores none with a sample. A sample without a readable image scores NaN, and so does
+// the only readable sample of a set.
 func (s *Stage) Likeness(
 	ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error],
 ) ([]float64, error) {
@@ -128,7 +137,8 @@ func (s *Stage) Likeness(
 	if err != nil {
 		return nil, err
 	}
-	all, err := mapSamples(ctx, s, samples, func(_ *Sample, img image.Image) []float32 {
+
+	appearances, err := mapSamples(ctx, s, samples, func(_ *Sample, img image.Image) []float32 {
 		if img == nil {
 			return nil
 		}
@@ -138,10 +148,11 @@ func (s *Stage) Likeness(
 		return nil, err
 	}
 
+	// Score the readable samples as one set, and put each score at its sample's position.
 	var usable [][]float32
 	var positions []int
-	scores := make([]float64, len(all))
-	for i, appearance := range all {
+	scores := make([]float64, len(appearances))
+	for i, appearance := range appearances {
 		scores[i] = math.NaN()
 		if appearance != nil {
 			usable = append(usable, appearance)
@@ -156,6 +167,7 @@ func (s *Stage) Likeness(
 	return scores, nil
 }
 
+// loadedLikeness returns the built-in gate likeness, once its reference is loaded.
 func (s *Stage) loadedLikeness(ctx context.Context, space *loop.Space, gating *loop.Gating) (likeness, error) {
 	if _, builtIn := s.gates[loop.LikenessGate].(likeness); !builtIn {
 		return likeness{}, invalid.Errorf("tilt_by", "a program replaces the built-in gate likeness").
@@ -183,7 +195,7 @@ func mapSamples[T any](
 	group.SetLimit(max(1, cap(s.workerSlots)/2)) // the other half is left to the gates
 	for sample, err := range parsedSamples(samples) {
 		if err != nil || groupCtx.Err() != nil {
-			group.Go(func() error { return err })
+			group.Go(func() error { return err }) // reports a read error through Wait
 			break
 		}
 
@@ -208,6 +220,7 @@ func mapSamples[T any](
 			return nil
 		})
 	}
+
 	if err := cmp.Or(group.Wait(), ctx.Err()); err != nil {
 		return nil, err
 	}

@@ -15,10 +15,15 @@ import (
 	"hone/loop"
 )
 
+// This file compares generated samples with the real images of the gate likeness (likeness.go) in several views. A view
+// is one description of an image as a feature vector; package neighbours defines them. The framing says whether a real
+// image is compared whole or cut into tiles of the samples' size.
+
 // maxRealViews is about the most real images, or tiles of them, that samples are compared with.
 const maxRealViews = 1500
 
-// realViews describes the reference of the gate likeness. That depends on the samples' size, so it happens on demand.
+// realViews caches the views of the real images. They depend on the framing, and so on the samples' size, and are
+// therefore computed on demand.
 type realViews struct {
 	data *Data
 
@@ -37,31 +42,32 @@ func (s *Stage) CompareViews(
 		return nil, nil, err
 	}
 
+	// The image sequences are lazy, so their errors are known only after ChooseFraming has consumed them.
 	var sampleErr, realErr error
-	framing := neighbours.ChooseFraming(
-		imagefile.FullRange(readableImages(parsedSamples(first), &sampleErr)),
-		imagefile.FullRange(readableImages(steeringSamples(ctx, gate.views.data, neighbours.FramingImages), &realErr)),
-	)
+	sampleImages := readableImages(parsedSamples(first), &sampleErr)
+	realImages := readableImages(steeringSamples(ctx, gate.views.data, neighbours.FramingImages), &realErr)
+	framing := neighbours.ChooseFraming(imagefile.FullRange(sampleImages), imagefile.FullRange(realImages))
 	if err := cmp.Or(sampleErr, realErr); err != nil {
 		return nil, nil, err
 	}
+
 	real, err := gate.views.describe(ctx, framing)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	made, err := mapSamples(ctx, s, samples, func(_ *Sample, img image.Image) *neighbours.Views {
+	generated, err := mapSamples(ctx, s, samples, func(_ *Sample, img image.Image) *neighbours.Views {
 		if img == nil {
 			return nil
 		}
 		return framing.Describe(img)
 	})
-	usable = lists.Map(made, func(v *neighbours.Views) bool { return v != nil })
-	made = slices.DeleteFunc(made, func(v *neighbours.Views) bool { return v == nil })
-	if err != nil || len(made) < 2 || len(real) < 2 {
+	usable = lists.Map(generated, func(v *neighbours.Views) bool { return v != nil })
+	generated = slices.DeleteFunc(generated, func(v *neighbours.Views) bool { return v == nil })
+	if err != nil || len(generated) < 2 || len(real) < 2 {
 		return nil, usable, err
 	}
-	return neighbours.Compare(made, real), usable, nil
+	return neighbours.Compare(generated, real), usable, nil
 }
 
 // SummariseLabels describes the labels of stored samples, so that a server's tilt can protect them.
@@ -79,6 +85,7 @@ func (r *realViews) describe(ctx context.Context, framing neighbours.Framing) ([
 		return views, nil
 	}
 
+	// A small reference gives several tiles per image. Passing len(views) to Part varies the tile from call to call.
 	var views []*neighbours.Views
 	var err error
 	perImage := max(1, maxRealViews/int(r.data.Setup.References["reference"].Samples))

@@ -28,7 +28,7 @@ type loadCache struct {
 	byKey map[string]*load
 }
 
-// load is one gate with one setup. Its results are valid once done is closed.
+// load is the loading of one gate with one setup: a campaign's parameters and the dataset versions that they name.
 type load struct {
 	done      chan struct{}
 	startedAt time.Time
@@ -38,6 +38,8 @@ type load struct {
 	// so that retries do not reset the campaign's circuit breaker.
 	previousErr error
 
+	// The results, which are valid once done is closed. gate is set for a plan with Load; scorer, reference and
+	// rescored for a calibrated gate; and auditor for the gate privacy.
 	gate      Gate
 	scorer    Scorer
 	reference strataScores
@@ -67,24 +69,29 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
 
-	now := time.Now()
-
-	// An existing load is reused, unless it failed more than loadRetry ago.
-	if l := s.loads.byKey[key]; !start {
-		return l
-	} else if l != nil && !(l.finished() && l.err != nil && now.Sub(l.endedAt) > loadRetry) {
-		l.lastUsed = now
-		return l
+	existing := s.loads.byKey[key]
+	if !start {
+		return existing
 	}
 
-	l := &load{done: make(chan struct{}), startedAt: now, setup: c.setup, lastUsed: now}
-	if failed := s.loads.byKey[key]; failed != nil {
-		l.previousErr = errors.New(failed.err.Error())
+	// An existing load is reused, unless it failed more than loadRetry ago.
+	now := time.Now()
+	var previousErr error
+	if existing != nil {
+		retryIsDue := existing.finished() && existing.err != nil && now.Sub(existing.endedAt) > loadRetry
+		if !retryIsDue {
+			existing.lastUsed = now
+			return existing
+		}
+		previousErr = errors.New(existing.err.Error())
 	}
 
 	maps.DeleteFunc(s.loads.byKey, func(_ string, l *load) bool {
 		return l.finished() && now.Sub(l.lastUsed) > loadIdle
 	})
+
+	l := &load{done: make(chan struct{}), startedAt: now, setup: c.setup, lastUsed: now}
+	l.previousErr = previousErr
 	s.loads.byKey[key] = l
 	s.loads.active.Go(func() {
 		defer close(l.done)
@@ -92,20 +99,27 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 		defer recoverAs(&l.err)
 
 		// A plan either loads a finished gate, or fits a scorer and then scores the reference, for calibration.
+		ctx := s.loads.ctx
 		data := &Data{Space: space, Setup: c.setup, references: s.references, plan: c.plan}
 		if c.plan.Load != nil {
-			l.gate, l.err = c.plan.Load(s.loads.ctx, data)
-		} else if l.scorer, l.err = c.plan.Fit(s.loads.ctx, data); l.err == nil && c.needsReference() {
-			l.reference, l.err = s.scoreReference(s.loads.ctx, c, data, l.scorer)
+			l.gate, l.err = c.plan.Load(ctx, data)
+		} else {
+			l.scorer, l.err = c.plan.Fit(ctx, data)
+			if l.err == nil && c.needsReference() {
+				l.reference, l.err = s.scoreReference(ctx, c, data, l.scorer)
+			}
 		}
+
 		if l.err == nil {
-			l.rescored, l.err = s.rescore(s.loads.ctx, c, space, l.scorer)
+			l.rescored, l.err = s.rescore(ctx, c, space, l.scorer)
 		}
 		l.auditor = data.auditor
 	})
 
 	return l
 }
+
+// needsReference reports whether some check has no explicit threshold, and so must be calibrated.
 
 func (c *configuredGate) needsReference() bool { return len(c.explicit) < len(c.plan.Checks) }
 
@@ -159,6 +173,7 @@ func (s *Stage) load(
 		return nil, err
 	}
 
+	// Start all loads before waiting for any, so that they run concurrently. A gate without a plan needs no load.
 	started := make([]*load, len(all))
 	labels := make([]string, len(all))
 	for i := range all {
@@ -188,6 +203,7 @@ func (s *Stage) load(
 	return loaded, nil
 }
 
+// wait waits until the load has finished. A timeout other than 0 counts from the start of the load.
 func (l *load) wait(ctx context.Context, timeout time.Duration) error {
 	if l.finished() {
 		return nil
@@ -236,6 +252,7 @@ func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating,
 		return nil, err
 	}
 
+	// A private gate has one stratum, and cannot get its missing thresholds from reviews.
 	for _, t := range g.Thresholds("") {
 		if c.plan.Private && !t.Set {
 			return nil, fmt.Errorf(

@@ -8,14 +8,17 @@ import (
 	"hone/loop"
 )
 
-// packer gathers accepted samples into packs.
+// packer gathers accepted samples into packs: the tar files in which the lake stores samples. It keeps one open pack
+// per group, and writes the pack when it is full.
 type packer struct {
-	lake   Lake
-	epoch  uint64
-	limit  int64
+	lake  Lake
+	epoch uint64
+	limit int64 // of a pack, in bytes
+	// judged are the deliveries' results, to which the packer adds addresses, packs and errors.
 	judged []loop.Judged
-	open   map[group]*pack
-	order  []group
+	// open has each group's open pack, and order lists the groups as they appeared.
+	open  map[group]*pack
+	order []group
 }
 
 // group identifies the samples that may share a pack.
@@ -53,8 +56,8 @@ func (p *packer) add(ctx context.Context, delivery int, samples [][]byte) {
 	rows := p.judged[delivery].Samples // saved here: a failing put clears the field
 	for i, b := range samples {
 		name := rows[i].Name
-		if open.names[name] || len(open.entries) == loop.MaxUnit ||
-			(len(open.entries) > 0 && open.bytes+int64(len(b)) > p.limit) {
+		tooLarge := len(open.entries) > 0 && open.bytes+int64(len(b)) > p.limit
+		if tooLarge || len(open.entries) == loop.MaxUnit || open.names[name] {
 			p.put(ctx, open)
 		}
 		if open.names == nil {

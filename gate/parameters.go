@@ -64,6 +64,8 @@ func gateFieldError(i int, name string, err error) *loop.Error {
 	return &fieldErr
 }
 
+// validate checks the gate's parameters, and sets its plan. For a calibrated gate it also resolves the strata and the
+// explicit thresholds.
 func (c *configuredGate) validate(space *loop.Space) error {
 	g, ok := c.gate.(Configurable)
 	if !ok {
@@ -83,7 +85,7 @@ func (c *configuredGate) validate(space *loop.Space) error {
 	}
 
 	plan, err := g.Configure(space, parameters)
-	if _, fieldErr := invalid.As(err); fieldErr {
+	if _, isFieldErr := invalid.As(err); isFieldErr {
 		return err
 	} else if err != nil { // Configure does no I/O, so the parameters are at fault
 		return &loop.Error{Problem: err.Error()}
@@ -134,6 +136,7 @@ func checkDeclared(gate string, declared []loop.GateParameter, values map[string
 	return nil
 }
 
+// hasType reports whether a decoded JSON value has a parameter's type, and describes that type for an error message.
 func hasType(value any, t loop.ParameterType) (ok bool, want string) {
 	switch t {
 	case loop.ParameterNumber:
@@ -230,16 +233,17 @@ func (c *configuredGate) readThresholds(value any, hasReference bool) error {
 
 	given, _ := value.(map[string]any)
 	for _, name := range lists.SortedKeys(given) {
-		x, ok := given[name].(float64)
-		switch field := "thresholds." + name; {
+		threshold, isNumber := given[name].(float64)
+		field := "thresholds." + name
+		switch {
 		case !slices.Contains(names, name):
 			return invalid.Errorf(field, "gate %q has no check %q", c.gate.Name(), name).
 				WithRemedy("%s", spec.Suggest(name, names))
-		case !ok:
+		case !isNumber:
 			return invalid.Errorf(field, "%s is not a number", jsonText(given[name])).
 				WithRemedy("hone gate test shows the scores of a dataset")
 		}
-		c.explicit[name] = x
+		c.explicit[name] = threshold
 	}
 	return nil
 }

@@ -118,25 +118,26 @@ const maxParkedBytes = 256 << 20
 
 // park releases a sample's resources before it waits for a slotted gate. If keep is true and there is room, the sample
 // keeps its decoded images; otherwise a later gate decodes them again.
-func (l *resources) park(s *Sample, keep bool) {
-	size := l.memory + l.parked
-	l.release()
-	if keep && len(s.decoded) > 0 && l.stage.parkedMemory.TryAcquire(size) {
-		l.parked = size
+func (r *resources) park(s *Sample, keep bool) {
+	size := r.memory + r.parked
+	r.release()
+	if keep && len(s.decoded) > 0 && r.stage.parkedMemory.TryAcquire(size) {
+		r.parked = size
 	} else {
 		s.decoded = nil
 	}
 }
 
-func (l *resources) unpark() {
-	if l.parked > 0 {
-		l.stage.parkedMemory.Release(l.parked)
-		l.parked = 0
+// unpark returns the memory that park reserved.
+func (r *resources) unpark() {
+	if r.parked > 0 {
+		r.stage.parkedMemory.Release(r.parked)
+		r.parked = 0
 	}
 }
 
 // decodesAfter reports whether a gate that runs in this process follows g.
-func (t *deliveryJudge) decodesAfter(g Gate) bool {
-	at := slices.IndexFunc(t.gates, func(other Gate) bool { return other.Name() == g.Name() })
-	return slices.ContainsFunc(t.gates[at+1:], func(later Gate) bool { return t.stage.slots[later.Name()] == nil })
+func (dj *deliveryJudge) decodesAfter(g Gate) bool {
+	at := slices.IndexFunc(dj.gates, func(other Gate) bool { return other.Name() == g.Name() })
+	return slices.ContainsFunc(dj.gates[at+1:], func(later Gate) bool { return dj.stage.slots[later.Name()] == nil })
 }

@@ -105,6 +105,7 @@ func (Privacy) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error
 	}, nil
 }
 
+// checkReferences validates the datasets protected and holdout, and that they are large enough to meet max_tpr.
 func (p privacyParameters) checkReferences(references map[string]loop.Reference) error {
 	protected := references["protected"]
 	holdout := references["holdout"]
@@ -137,6 +138,7 @@ func (p privacyParameters) checkReferences(references map[string]loop.Reference)
 		remedy = "remove max_tpr"
 	}
 
+	// Suggest the smallest dataset size that would suffice, if there is one.
 	for n := 100; n <= maxAttacked; n += 100 {
 		if membership.SmallestBound(max(members, n), max(nonMembers, n)) <= *p.MaxTPR {
 			remedy += fmt.Sprintf(", or use at least %d records in each dataset", n)
@@ -162,7 +164,7 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 
 		img, err := s.mainImage()
 		if err != nil {
-			unreadable = unreadable + 1
+			unreadable++
 			problem = err.Error()
 			continue
 		}
@@ -176,7 +178,8 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 		}
 	}
 
-	switch protected := data.Setup.References["protected"]; {
+	protected := data.Setup.References["protected"]
+	switch {
 	case unreadable > 0:
 		return nil, fmt.Errorf(
 			"%d records of %s cannot be read, so their copies would pass (%s): import them as PNG or JPEG",

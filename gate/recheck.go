@@ -20,7 +20,8 @@ type Excerpt struct {
 
 // Recheck judges selected samples for a second opinion (C29), and returns their verdicts in order. It writes no packs.
 func (s *Stage) Recheck(ctx context.Context, lookup Lookup, excerpts []Excerpt) ([]loop.Verdict, error) {
-	var samples []*deliveryJudge
+	// Each sample becomes a delivery of its own, so that the usual code can judge it.
+	var judges []*deliveryJudge
 	for i := range excerpts {
 		singles, err := s.excerpt(ctx, &excerpts[i])
 		if err != nil {
@@ -32,13 +33,13 @@ func (s *Stage) Recheck(ctx context.Context, lookup Lookup, excerpts []Excerpt) 
 			if err != nil {
 				return nil, fmt.Errorf("gate: recheck %s: %w", singles[j].Unit.ID(), err)
 			}
-			samples = append(samples, judge)
+			judges = append(judges, judge)
 		}
 	}
 
-	verdicts := make([]loop.Verdict, len(samples))
+	verdicts := make([]loop.Verdict, len(judges))
 	group, ctx := errgroup.WithContext(ctx)
-	for i, judge := range samples {
+	for i, judge := range judges {
 		group.Go(func() error {
 			results, err := judge.run(ctx)
 			if err != nil {
@@ -60,22 +61,23 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 		return nil, err
 	}
 
-	in, _, err := (&deliveryJudge{stage: s, delivery: &e.Delivery}).openBundle(ctx)
+	bundle, _, err := (&deliveryJudge{stage: s, delivery: &e.Delivery}).openBundle(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer in.Close()
+	defer bundle.Close()
 
 	singles := make([]loop.Delivery, len(e.Offsets))
 	position := int64(0)
 	for i, offset := range e.Offsets {
-		if offset < 0 || offset >= len(e.Delivery.Samples) || (i > 0 && offset <= e.Offsets[i-1]) {
+		outOfOrder := i > 0 && offset <= e.Offsets[i-1]
+		if offset < 0 || offset >= len(e.Delivery.Samples) || outOfOrder {
 			return nil, fmt.Errorf("offset %d is out of order or beyond the unit", offset)
 		}
 
 		staged := e.Delivery.Samples[offset]
-		seeker, ok := in.(io.Seeker)
-		if ok && staged.Length > 0 && staged.Offset-position > seekAbove {
+		seeker, canSeek := bundle.(io.Seeker)
+		if canSeek && staged.Length > 0 && staged.Offset-position > seekAbove {
 			position, err = seeker.Seek(staged.Offset, io.SeekStart)
 			if err != nil {
 				return nil, err
@@ -83,7 +85,7 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 		}
 
 		single := e.Delivery
-		single.Bytes, err = readStaged(in, position, staged)
+		single.Bytes, err = readStaged(bundle, position, staged)
 		if err != nil {
 			return nil, err
 		}
@@ -109,10 +111,10 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 			len(j.Verdicts), len(j.Samples)+len(j.Rejected), len(d.Samples), d.Unit.ID())
 	}
 
-	t := &deliveryJudge{stage: s, delivery: d, definition: definition}
+	judge := &deliveryJudge{stage: s, delivery: d, definition: definition}
 	if definition != nil {
 		var err error
-		t.sampler, err = s.samplers.get(definition)
+		judge.sampler, err = s.samplers.get(definition)
 		if err != nil {
 			return err
 		}
@@ -125,26 +127,30 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 	for i, v := range j.Verdicts {
 		name := d.Unit.Name(i)
 		staged := d.Samples[i]
+
+		// Only a sample whose generator failed is rejected without a gate.
+		generated := staged.Error == ""
+		needsGate := definition != nil && generated
+
 		var err error
 		switch {
 		case v.Index != name.Index:
 			err = fmt.Errorf("the verdict is for index %d", v.Index)
-		case v.Accepted && (len(accepted) == 0 || staged.Error != ""), !v.Accepted && len(rejected) == 0:
+		case v.Accepted && (len(accepted) == 0 || !generated), !v.Accepted && len(rejected) == 0:
 			err = errors.New("the verdict contradicts the rows or the delivery")
 		case v.Accepted:
-			err = t.verifyRow(i, &accepted[0])
+			err = judge.verifyRow(i, &accepted[0])
 			if err == nil {
 				err = errors.Join(verifyAddress(&accepted[0], staged, j.Packs),
 					s.verifyFingerprint(gates, &accepted[0]))
 			}
 			accepted = accepted[1:]
-		case len(v.Reason) > maxReason || rejected[0].Gate != v.Gate ||
-			(definition != nil && staged.Error == "" && !slices.Contains(gates, v.Gate)):
+		case len(v.Reason) > maxReason, rejected[0].Gate != v.Gate, needsGate && !slices.Contains(gates, v.Gate):
 			err = fmt.Errorf("it was rejected by %q, which is not a gate of the campaign, or with an invalid reason",
 				v.Gate)
 		default:
 			r := &rejected[0]
-			err = t.verifyIdentity(i, &loop.SampleRow{
+			err = judge.verifyIdentity(i, &loop.SampleRow{
 				Campaign: r.Campaign,
 				Name:     r.Name,
 				Worker:   r.Worker,
@@ -161,44 +167,48 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 	return nil
 }
 
-func (t *deliveryJudge) verifyRow(i int, row *loop.SampleRow) error {
-	if want := t.delivery.Samples[i].Digest; row.Digest != want {
+// verifyRow checks the row of sample i, which was accepted.
+func (dj *deliveryJudge) verifyRow(i int, row *loop.SampleRow) error {
+	if want := dj.delivery.Samples[i].Digest; row.Digest != want {
 		return fmt.Errorf("its row has digest %s, not %s", row.Digest, want)
 	}
-	return t.verifyIdentity(i, row, true)
+	return dj.verifyIdentity(i, row, true)
 }
 
 // verifyIdentity compares the fields of a row that follow from the sample's name. Only accepted rows have a seed and a
 // weight.
-func (t *deliveryJudge) verifyIdentity(i int, row *loop.SampleRow, accepted bool) error {
-	d := t.delivery
+func (dj *deliveryJudge) verifyIdentity(i int, row *loop.SampleRow, accepted bool) error {
+	d := dj.delivery
 	if row.Campaign != d.Unit.Campaign || row.Name != d.Unit.Name(i) || row.Worker != d.Worker {
 		return fmt.Errorf("its row is that of %s/%s from %s", row.Campaign, row.Name.Key(), row.Worker)
 	}
-	if t.definition == nil {
+	if dj.definition == nil {
 		return nil
 	}
 
-	want, err := t.expand(i)
+	want, err := dj.expand(i)
 	if err != nil {
 		return err
 	}
 
 	// Weights are floating point, and may differ in the last bits between architectures.
 	ratio := row.Weight / want.row.Weight
-	if !slices.Equal(row.Scenario.Codes, want.row.Scenario.Codes) ||
-		!slices.Equal(row.Scenario.Fractions, want.row.Scenario.Fractions) ||
-		(accepted && (row.Seed != want.row.Seed || !(ratio > 1-1e-9 && ratio < 1+1e-9))) {
+	sameSeedAndWeight := row.Seed == want.row.Seed && ratio > 1-1e-9 && ratio < 1+1e-9
+	sameScenario := slices.Equal(row.Scenario.Codes, want.row.Scenario.Codes) &&
+		slices.Equal(row.Scenario.Fractions, want.row.Scenario.Fractions)
+	if !sameScenario || (accepted && !sameSeedAndWeight) {
 		return errors.New("its row has another scenario, seed or weight than its name implies")
 	}
 	return nil
 }
 
+// verifyAddress checks that a row's address has the staged length, and lies within one of the packs.
 func verifyAddress(row *loop.SampleRow, staged loop.Staged, packs []loop.Object) error {
 	a := row.Address
-	if a.Length != staged.Length || a.Offset < 0 || !slices.ContainsFunc(packs, func(p loop.Object) bool {
+	inPack := slices.ContainsFunc(packs, func(p loop.Object) bool {
 		return p.Key == a.Key && a.Offset <= p.Bytes-a.Length
-	}) {
+	})
+	if a.Length != staged.Length || a.Offset < 0 || !inPack {
 		return fmt.Errorf("its address %s %d+%d is not within the packs, or has the wrong length",
 			a.Key, a.Offset, a.Length)
 	}

@@ -21,6 +21,10 @@ import (
 	"hone/spec"
 )
 
+// A reference is a dataset that a gate's parameter names, such as the real images that calibrate the gate. This file
+// reads references from a server, and pins each to a fixed version, so that a gate's verdicts do not change when the
+// dataset grows.
+
 // ServerReferences implements [References] over the HTTP API. It holds one batch of rows and one sample at a time.
 type ServerReferences struct{ Client *api.Client }
 
@@ -38,6 +42,8 @@ func (s ServerReferences) Samples(
 
 var errStopped = errors.New("the caller stopped iterating")
 
+// stream reads the rows of a dataset version, which have no files, and fetches the files of the kept rows in batches.
+// It returns errStopped if yield returns false.
 func (s ServerReferences) stream(
 	ctx context.Context,
 	r loop.Reference,
@@ -61,6 +67,8 @@ func (s ServerReferences) stream(
 		return err
 	}
 
+	// batch holds the samples that still lack their files, and positions their row numbers. flush fetches and yields
+	// them, and drops each from the batch, so that only one sample's files are in memory.
 	var batch []*Sample
 	var positions []int64
 	flush := func() error {
@@ -73,7 +81,7 @@ func (s ServerReferences) stream(
 			sample := batch[i]
 			sample.Members = fetched.Members
 			batch[i] = nil
-			i = i + 1
+			i++
 			if !yield(sample, nil) {
 				return errStopped
 			}
@@ -138,9 +146,8 @@ func (s ServerReferences) scenarioDecoder(
 
 // decoderBetween returns a function that codes in space the scenarios that are described in rowSpace.
 func decoderBetween(rowSpace, space *loop.Space) func(map[string]any) loop.Scenario {
-	// For each factor of space, find its name in the rows (columns; "" if they lack it), and map the rows' level names
-	// to those of space (levels). Later entries win: a rename in the rows' version, a rename in space, an unchanged
-	// name.
+	// For each factor of space, columns has its name in the rows, or "" if they lack it, and levels maps the rows'
+	// level names to those of space. The field Was is the former name of a renamed factor or level.
 	columns := make([]string, len(space.Factors))
 	levels := make([]map[string]string, len(space.Factors))
 	for f, factor := range space.Factors {
@@ -156,13 +163,14 @@ func decoderBetween(rowSpace, space *loop.Space) func(map[string]any) loop.Scena
 		}
 
 		columns[f] = rowSpace.Factors[i].Name
+
+		// Later entries win: a rename in the rows' version, then a rename in space, then an unchanged name.
 		levels[f] = map[string]string{}
 		for _, l := range rowSpace.Factors[i].Levels {
 			if l.Was != "" {
 				levels[f][l.Name] = l.Was
 			}
 		}
-
 		for _, l := range factor.Levels {
 			if l.Was != "" {
 				levels[f][l.Was] = l.Name
@@ -181,6 +189,8 @@ func decoderBetween(rowSpace, space *loop.Space) func(map[string]any) loop.Scena
 				value = cmp.Or(levels[f][name], name)
 			}
 			scenario.Codes[f], scenario.Fractions[f], _ = api.ReadLevel(&space.Factors[f], value)
+
+			// A row omits a conditional factor that does not apply to it.
 			if column != "" && !present {
 				scenario.Codes[f] = loop.Absent
 			}
@@ -195,7 +205,8 @@ func SplitDataset(text string) (name string, version int, err error) {
 	if versioned {
 		version, err = strconv.Atoi(number)
 	}
-	if err != nil || (versioned && version < 1) || !loop.ValidName(name) {
+	badVersion := versioned && (err != nil || version < 1)
+	if badVersion || !loop.ValidName(name) {
 		return "", 0, invalid.Errorf("", "%.80q is not a dataset", text).WithRemedy("write NAME or NAME@VERSION")
 	}
 	return name, version, nil
@@ -230,6 +241,8 @@ func (s *Stage) Pin(ctx context.Context, space *loop.Space, names []string, setu
 	return pinned, nil
 }
 
+// pin resolves each dataset parameter of a gate to a version, checks that the gate can use that version, and records
+// it in c.setup, both as a reference and as the parameter's value NAME@VERSION.
 func (s *Stage) pin(
 	ctx context.Context, space *loop.Space, c *configuredGate, resolve func(string, int) (loop.Reference, error),
 ) (err error) {
@@ -244,13 +257,15 @@ func (s *Stage) pin(
 			continue
 		}
 
+		// The first of these steps that fails is reported as an error of the parameter.
 		var r loop.Reference
 		name, version, err := SplitDataset(text)
 		if err == nil {
 			r, err = resolve(name, version)
 		}
 
-		if err == nil && r.Protected && c.plan.Fit != nil && !c.plan.Private {
+		showsScores := c.plan.Fit != nil && !c.plan.Private
+		if err == nil && r.Protected && showsScores {
 			err = invalid.Errorf("",
 				"%s is protected, and this gate's scores and thresholds, which are visible in SQL, would describe its records", r).
 				WithRemedy("name a dataset that is not protected")
@@ -294,14 +309,15 @@ func (s *Stage) probe(
 		return errors.New("this stage cannot read datasets")
 	}
 
-	var members, lastMembers []string
+	// Start with everything that the gate needs, and remove what each sample provides.
+	var missingMembers, lastMembers []string
 	if needs, ok := c.gate.(interface{ Members() []string }); ok {
-		members = slices.Clone(needs.Members())
+		missingMembers = slices.Clone(needs.Members())
 	}
 
-	var factors []int
+	var missingFactors []int
 	if c.plan.Fit != nil && parameter == c.plan.CalibrateOn {
-		factors = slices.Clone(c.strata)
+		missingFactors = slices.Clone(c.strata)
 	}
 
 	count := 0
@@ -311,34 +327,36 @@ func (s *Stage) probe(
 		}
 
 		_, hasImage := annotation.MainImage(sample.Members)
-		members = slices.DeleteFunc(members, func(ext string) bool {
+		missingMembers = slices.DeleteFunc(missingMembers, func(ext string) bool {
 			_, ok := sample.Member(ext)
 			return ok || (ext == anyImage && hasImage)
 		})
-		factors = slices.DeleteFunc(factors, func(f int) bool { return sample.Scenario.Codes[f] != loop.Unknown })
+		missingFactors = slices.DeleteFunc(missingFactors, func(f int) bool {
+			return sample.Scenario.Codes[f] != loop.Unknown
+		})
 		lastMembers = lists.Map(sample.Members, func(m loop.Member) string { return m.Ext })
 		count++
-		if len(members)+len(factors) == 0 || count == probeSamples {
+		if len(missingMembers)+len(missingFactors) == 0 || count == probeSamples {
 			break
 		}
 	}
 
-	none := "no sample of " + r.String()
+	noSample := "no sample of " + r.String()
 	if count == probeSamples {
-		none = fmt.Sprintf("none of the first %d samples of %s", count, r)
+		noSample = fmt.Sprintf("none of the first %d samples of %s", count, r)
 	}
 
 	switch {
 	case count == 0:
 		return &loop.Error{Problem: r.String() + " has no samples", Remedy: "name another dataset"}
-	case len(members) > 0:
+	case len(missingMembers) > 0:
 		return invalid.Errorf("", "%s has %s, which the gate reads; the last has %s",
-			none, members[0], humanize.List(lastMembers)).
+			noSample, missingMembers[0], humanize.List(lastMembers)).
 			WithRemedy("import the dataset again with --as MEMBER=%s",
-				strings.Replace(members[0], anyImage, imageMember, 1))
-	case len(factors) > 0:
+				strings.Replace(missingMembers[0], anyImage, imageMember, 1))
+	case len(missingFactors) > 0:
 		return invalid.Errorf("", "%s has a value for factor %q, by which the gate is calibrated",
-			none, space.Factors[factors[0]].Name).
+			noSample, space.Factors[missingFactors[0]].Name).
 			WithRemedy("import the dataset with that column, or set by to other factors; by: [] gives one stratum")
 	}
 	return nil

@@ -19,11 +19,14 @@ func (s *Stage) Repack(ctx context.Context, epoch uint64, before []loop.Judged) 
 		j := &judged[i]
 		j.Samples = slices.Clone(j.Samples)
 		j.Packs = nil
-		if accepted, err := (&deliveryJudge{stage: s, delivery: &j.Delivery}).reread(ctx, j.Verdicts); err != nil {
+
+		judge := &deliveryJudge{stage: s, delivery: &j.Delivery}
+		accepted, err := judge.reread(ctx, j.Verdicts)
+		if err != nil {
 			fail(j, err)
-		} else {
-			packer.add(ctx, i, accepted)
+			continue
 		}
+		packer.add(ctx, i, accepted)
 	}
 
 	packer.flush(ctx)
@@ -34,25 +37,25 @@ func (s *Stage) Repack(ctx context.Context, epoch uint64, before []loop.Judged) 
 }
 
 // reread returns the bytes of the accepted samples.
-func (t *deliveryJudge) reread(ctx context.Context, verdicts []loop.Verdict) (accepted [][]byte, err error) {
-	in, _, err := t.openBundle(ctx)
+func (dj *deliveryJudge) reread(ctx context.Context, verdicts []loop.Verdict) (accepted [][]byte, err error) {
+	in, _, err := dj.openBundle(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
 
 	position := int64(0)
-	for i, staged := range t.delivery.Samples {
+	for i, staged := range dj.delivery.Samples {
 		if !verdicts[i].Accepted {
 			continue
 		}
 
 		b, err := readStaged(in, position, staged)
 		if err == nil {
-			_, _, err = t.read(i, b)
+			_, _, err = dj.read(i, b)
 		}
 		if err != nil {
-			return nil, t.classifyReadError(err)
+			return nil, dj.classifyReadError(err)
 		}
 
 		accepted = append(accepted, b)

@@ -15,8 +15,12 @@ import (
 	"hone/loop"
 )
 
-// Scores of two versions of a gate are not comparable. So when a gate loads, it scores again the reviewed samples that
-// another version scored (C30). The new scores are not stored: every judge derives them from the samples' bytes.
+// Samples that reviewers accepted help to set a calibrated gate's thresholds (calibration.go). But the scores of two
+// versions of a gate are not comparable. So when a gate loads, it scores again the reviewed samples that another
+// version scored (C30). The new scores are not stored: each process derives them from the samples' bytes.
+//
+// A sample records the gates that scored it as a list of labels, such as "format@2,artifacts@2+9f86d081". A label is
+// NAME@VERSION, followed by the ID of the gate's setup (its parameters), if it has one.
 
 // reviewedSource is an extension of [References] that reads reviewed samples.
 type reviewedSource interface {
@@ -38,7 +42,7 @@ const (
 // setupSuffix matches the ID that ends the label of a gate with parameters.
 var setupSuffix = regexp.MustCompile(`\+[0-9a-f]{8}$`)
 
-// originOf classifies a list of gates, as in loop.SampleRow.Gates.
+// originOf classifies a sample's scores by its list of labels, as in loop.SampleRow.Gates.
 func (c *configuredGate) originOf(gates string) scoreOrigin {
 	current := c.label()
 	labels := strings.Split(gates, ",")
@@ -46,6 +50,8 @@ func (c *configuredGate) originOf(gates string) scoreOrigin {
 		return currentScores
 	}
 
+	// Look for the same gate and setup with another version. If the gate has no setup, what looks like a setup ID is
+	// part of its version, and need not match.
 	suffix := setupSuffix.FindString(current)
 	versionEndsLikeID := suffix != "" && c.setup.ID() == ""
 	for _, label := range labels {
@@ -75,7 +81,7 @@ func (c *configuredGate) selectReviewed(gating *loop.Gating) {
 
 	c.campaign = gating.Campaign
 	marked := loop.Score{Name: c.gate.Name() + "." + ScoreReview, Value: 1}
-	origins := map[string]scoreOrigin{}
+	origins := map[string]scoreOrigin{} // caches originOf
 	for i := range gating.Reviewed {
 		r := &gating.Reviewed[i]
 		origin, known := origins[r.Gates]
@@ -128,7 +134,8 @@ func (s *Stage) rescore(
 // checkRecalibrated returns an error if a stratum lacks a threshold that reviewers had set for another version. The
 // gate would accept all samples of that stratum.
 func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Digest][]float64) error {
-	// Only the number of former scores matters, so 0 stands for an unknown one.
+	// Reconstruct the scores that the former version had, and count the checks that the current version added. Only the
+	// number of scores decides whether a threshold is set, so 0 stands in for a score that is not known.
 	former := strataScores{}
 	addedChecks := 0
 	for _, r := range c.accepted {
@@ -155,13 +162,14 @@ func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Dige
 
 	// With fewer checks, each had a larger share of the budget, and needed fewer scores.
 	budget := shareOfBudget(nil, c.gating)
-	formerAlpha := budget / max(1, budget/c.alpha-float64(addedChecks))
+	formerChecks := max(1, budget/c.alpha-float64(addedChecks))
 	before := &Calibrated{
 		configuredGate: c.configuredGate,
 		reference:      c.reference,
 		reviewed:       former,
-		alpha:          formerAlpha,
+		alpha:          budget / formerChecks,
 	}
+
 	for _, stratum := range lists.SortedKeys(former) {
 		for i, t := range c.Thresholds(stratum) {
 			if !t.Set && before.Thresholds(stratum)[i].Set {
@@ -188,12 +196,13 @@ func (s ServerReferences) reviewedSamples(
 	}
 }
 
+// streamReviewed lists the campaign's reviewed samples, and then fetches and yields the wanted ones.
 func (s ServerReferences) streamReviewed(
 	ctx context.Context, campaign string, space *loop.Space, wanted []loop.Digest, yield func(*Sample, error) bool,
 ) error {
 	items := map[loop.Digest]*api.ReviewItem{}
 	filter := api.ReviewFilter{Status: api.ReviewReviewed, Limit: reviewPage}
-	for more := true; more; more = filter.After != "" {
+	for {
 		page, err := s.Client.ReviewQueue(ctx, campaign, filter)
 		if err != nil {
 			return err
@@ -202,6 +211,9 @@ func (s ServerReferences) streamReviewed(
 			if item := &page.Items[i]; !item.Withdrawn {
 				items[item.Digest] = item
 			}
+		}
+		if page.Next == "" {
+			break
 		}
 		filter.After = page.Next
 	}

@@ -8,26 +8,34 @@ import (
 	"hone/loop"
 )
 
+// This file supports human review: it keeps some rejected samples for reviewers to see, and reports how many more
+// reviewed samples each stratum needs for its thresholds (calibration.go).
+
 // privacyGate names the gate that finds copies of protected records, whether it is built in or a program.
 const privacyGate = "privacy"
 
 // reviewable reports whether a sample that this gate rejected may be kept for review. It must have passed every
 // private gate: otherwise it may be a copy of a protected record (C32).
-func (t *deliveryJudge) reviewable(rejectedBy string) bool {
-	at := slices.IndexFunc(t.gates, func(g Gate) bool { return g.Name() == rejectedBy })
-	return at >= 0 && t.definition.Gating != nil && t.definition.Gating.KeepBytes > 0 &&
-		!slices.ContainsFunc(t.gates[at:], func(g Gate) bool {
-			private, ok := g.(interface{ Private() bool })
-			return g.Name() == privacyGate || (ok && private.Private())
-		})
+func (dj *deliveryJudge) reviewable(rejectedBy string) bool {
+	at := slices.IndexFunc(dj.gates, func(g Gate) bool { return g.Name() == rejectedBy })
+	gating := dj.definition.Gating
+	if at < 0 || gating == nil || gating.KeepBytes <= 0 {
+		return false
+	}
+
+	// The sample has not passed the gate that rejected it, nor any later one.
+	return !slices.ContainsFunc(dj.gates[at:], func(g Gate) bool {
+		private, ok := g.(interface{ Private() bool })
+		return g.Name() == privacyGate || (ok && private.Private())
+	})
 }
 
 // keepRejected writes the first sample that each gate rejected in a delivery into a pack of their own, which no
 // dataset version refers to, and adds their digests and addresses to their rows.
-func (t *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop.Judged, results []result) error {
+func (dj *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop.Judged, results []result) error {
 	var rows []*loop.VerdictRow
 	var pack []byte
-	next := 0
+	next := 0 // the index in j.Rejected of the next rejected sample
 	for i := range results {
 		r := &results[i]
 		if r.verdict.Accepted {
@@ -36,14 +44,19 @@ func (t *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop.
 
 		row := &j.Rejected[next]
 		next++
+
+		// Only a reviewable sample still has its bytes.
 		sameGate := func(kept *loop.VerdictRow) bool { return kept.Gate == row.Gate }
-		if r.bytes == nil || slices.ContainsFunc(rows, sameGate) ||
-			int64(len(pack)+len(r.bytes)+len(loop.AppendEnd(nil))) > t.definition.Gating.KeepBytes {
+		if r.bytes == nil || slices.ContainsFunc(rows, sameGate) {
+			continue
+		}
+		packSize := len(pack) + len(r.bytes) + len(loop.AppendEnd(nil))
+		if int64(packSize) > dj.definition.Gating.KeepBytes {
 			continue
 		}
 
 		row.Digest = r.row.Digest
-		row.Gates = t.versions
+		row.Gates = dj.versions
 		row.Address = loop.Address{Offset: int64(len(pack)), Length: int64(len(r.bytes))}
 		rows = append(rows, row)
 		pack = append(pack, r.bytes...)
@@ -53,7 +66,7 @@ func (t *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop.
 		return nil
 	}
 
-	object, err := t.stage.lake.PutPack(ctx, epoch, int64(len(rows)), func(w io.Writer) error {
+	object, err := dj.stage.lake.PutPack(ctx, epoch, int64(len(rows)), func(w io.Writer) error {
 		_, err := w.Write(loop.AppendEnd(pack))
 		return err
 	})
@@ -82,8 +95,10 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 			continue
 		}
 
+		// Before any scores are added, a stratum lacks the full number that calibration needs.
 		g := &Calibrated{configuredGate: c, alpha: alpha}
 		needed := missingScores(g.Thresholds(""))
+
 		var rescored map[loop.Digest][]float64
 		if l := s.findLoad(space, c, false); l != nil && l.finished() {
 			g.reference = l.reference
@@ -95,9 +110,8 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 			Label:  c.label(),
 			Needed: needed,
 			Missing: func(levels map[string]string) int {
-				return missingScores(g.Thresholds(stratumOf(space, c.strata, func(f int) string {
-					return levels[space.Factors[f].Name]
-				})))
+				stratum := stratumOf(space, c.strata, func(f int) string { return levels[space.Factors[f].Name] })
+				return missingScores(g.Thresholds(stratum))
 			},
 		}
 

@@ -28,7 +28,7 @@ type rank struct {
 
 // slots is a semaphore that serves waiters by rank.
 type slots struct {
-	// batch is the number of samples that may share a slot.
+	// size is the number of slots, and batch the number of samples that may share one (batch.go).
 	size, batch int
 
 	mu      sync.Mutex
@@ -39,8 +39,10 @@ type slots struct {
 	suspect   map[loop.Digest]bool
 }
 
+// waiter is a sample in the queue for a slot.
 type waiter struct {
 	rank
+	// ready is closed when the waiter is granted a slot, or when the batch that took it has ended.
 	ready chan struct{}
 	// batchable is nil unless the gate is [Batched].
 	*batchable
@@ -59,7 +61,7 @@ func (s *slots) wait(ctx context.Context, w *waiter) error {
 
 	w.ready = make(chan struct{})
 
-	// The final -1 places the waiter after those of equal rank.
+	// Queue by descending priority, then by arrival. The final -1 places the waiter after those of equal rank.
 	at, _ := slices.BinarySearchFunc(s.waiting, w, func(a, b *waiter) int {
 		return cmp.Or(b.priority-a.priority, cmp.Compare(a.arrival, b.arrival), -1)
 	})
@@ -88,6 +90,7 @@ func (s *slots) wait(ctx context.Context, w *waiter) error {
 	return ctx.Err()
 }
 
+// release passes a slot to the next waiter, or frees it if there is none.
 func (s *slots) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,11 +105,13 @@ func (s *slots) release() {
 // latencies are moving averages of how long gates take for a sample, without the wait for a slot.
 type latencies struct {
 	mu     sync.Mutex
-	byGate map[[2]string]*latency // by gate and generator
+	byGate map[latencyKey]*latency
 }
 
+type latencyKey struct{ gate, generator string }
+
 type latency struct {
-	mean  float64
+	mean  float64 // in nanoseconds
 	calls int
 }
 
@@ -114,15 +119,18 @@ func (l *latencies) observe(gate, generator string, slots int, elapsed time.Dura
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	m := l.byGate[[2]string{gate, generator}]
+	key := latencyKey{gate, generator}
+	m := l.byGate[key]
 	if m == nil {
 		m = new(latency)
-		l.byGate[[2]string{gate, generator}] = m
+		l.byGate[key] = m
 	}
 
 	m.calls++
 	n := m.calls
-	if n > slots { // the first call of each slot includes the start of its process
+
+	// The first call of each slot includes the start of its process, so the mean starts afresh after those calls.
+	if n > slots {
 		n -= slots
 	}
 
@@ -144,7 +152,7 @@ func (s *Stage) Slots() map[string]int {
 func (s *Stage) Interval(gate, generator string) time.Duration {
 	s.latencies.mu.Lock()
 	defer s.latencies.mu.Unlock()
-	if m := s.latencies.byGate[[2]string{gate, generator}]; m != nil {
+	if m := s.latencies.byGate[latencyKey{gate, generator}]; m != nil {
 		return time.Duration(m.mean / float64(s.concurrency(gate)))
 	}
 	return 0

@@ -58,7 +58,8 @@ const DefaultPackBytes = 128 << 20
 // out-of-memory crash would repeat on each new leader.
 const maxImageBytes = 1 << 30
 
-// Stage judges deliveries. It is safe for concurrent use.
+// Stage judges deliveries: it verifies the samples that workers have staged, runs their campaign's gates, and writes
+// the accepted samples into packs. It is safe for concurrent use.
 type Stage struct {
 	lake         Lake
 	gates        map[string]Gate
@@ -84,17 +85,17 @@ func New(o Options) *Stage {
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
 	o.PackBytes = cmp.Or(o.PackBytes, DefaultPackBytes)
 	s := &Stage{
-		lake:        o.Lake,
-		gates:       map[string]Gate{},
-		workerSlots: make(chan struct{}, o.Workers),
-		imageMemory: semaphore.NewWeighted(maxImageBytes),
-		packBytes:   o.PackBytes,
+		lake:         o.Lake,
+		gates:        map[string]Gate{},
+		workerSlots:  make(chan struct{}, o.Workers),
+		imageMemory:  semaphore.NewWeighted(maxImageBytes),
+		parkedMemory: semaphore.NewWeighted(maxParkedBytes),
+		packBytes:    o.PackBytes,
+		slots:        map[string]*slots{},
+		references:   o.References,
+		loadWait:     o.LoadWait,
 	}
-	s.parkedMemory = semaphore.NewWeighted(maxParkedBytes)
-	s.slots = map[string]*slots{}
-	s.latencies.byGate = map[[2]string]*latency{}
-	s.references = o.References
-	s.loadWait = o.LoadWait
+	s.latencies.byGate = map[latencyKey]*latency{}
 	s.loads.byKey = map[string]*load{}
 	s.loads.ctx, s.loads.cancel = context.WithCancel(context.Background())
 
@@ -178,9 +179,11 @@ func (s *Stage) Judge(
 			continue
 		}
 
+		// Only a delivery with slotted gates runs in the background: the others keep all workers busy on their own.
 		var results []result
 		var done sync.WaitGroup
-		if run := func() { results, err = judge.run(ctx) }; judge.slots == 0 {
+		run := func() { results, err = judge.run(ctx) }
+		if judge.slots == 0 {
 			run()
 		} else {
 			done.Go(run)
@@ -225,7 +228,8 @@ func fail(j *loop.Judged, err error) {
 	}
 }
 
-// prepare checks a delivery against its round.
+// prepare checks a delivery against its round, waits for the campaign's gates to load, and returns the delivery's
+// judge.
 func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*deliveryJudge, error) {
 	if err := d.Validate(); err != nil {
 		return nil, err

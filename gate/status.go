@@ -38,13 +38,16 @@ func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, s
 		}
 
 		status := api.GateStatus{Gate: names[i], State: api.GateUnloaded}
-		if l := s.findLoad(space, c, start); l != nil && !l.finished() {
+		l := s.findLoad(space, c, start)
+		switch {
+		case l == nil:
+		case !l.finished():
 			status.State = api.GateLoading
-			if l.previousErr != nil {
+			if l.previousErr != nil { // a retry counts as failed until it succeeds
 				status.State = api.GateFailed
 				status.Problem = l.previousErr.Error()
 			}
-		} else if l != nil {
+		default:
 			status.State = api.GateReady
 			if g, err := l.result(space, c, gating, alpha); err != nil {
 				status.State = api.GateFailed
@@ -95,24 +98,25 @@ func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
 
 	examined := 0
 	for combination := range product(levels) {
-		u := api.Uncalibrated{Stratum: stratumOf(space, c.strata, func(f int) string {
-			return combination[slices.Index(c.strata, f)]
-		})}
-		for i, t := range c.Thresholds(u.Stratum) {
+		levelOf := func(f int) string { return combination[slices.Index(c.strata, f)] }
+		gap := api.Uncalibrated{Stratum: stratumOf(space, c.strata, levelOf)}
+
+		// List the checks without a threshold, and report the counts of the check that lacks the most scores.
+		for i, t := range c.Thresholds(gap.Stratum) {
 			if t.Set {
 				continue
 			}
-			u.Checks = append(u.Checks, c.plan.Checks[i].Name)
-			if t.Needed-t.References > u.Needed-u.References {
-				u.References = t.References
-				u.Needed = t.Needed
+			gap.Checks = append(gap.Checks, c.plan.Checks[i].Name)
+			if t.Needed-t.References > gap.Needed-gap.References {
+				gap.References = t.References
+				gap.Needed = t.Needed
 			}
 		}
 
-		if u.Checks == nil {
+		if gap.Checks == nil {
 			status.Calibrated++
 		} else if len(status.Uncalibrated) < maxUncalibrated {
-			status.Uncalibrated = append(status.Uncalibrated, u)
+			status.Uncalibrated = append(status.Uncalibrated, gap)
 		}
 		examined++
 		if examined == maxStrata {
@@ -124,7 +128,11 @@ func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
 // drawnLevels lists the values that a factor takes in generated samples.
 func drawnLevels(f *loop.Factor) (names []string) {
 	for l, level := range f.Levels {
-		if (f.Pin != nil && *f.Pin == l) || (f.Pin == nil && (level.Target > 0 || f.Given != nil)) {
+		drawn := level.Target > 0 || f.Given != nil
+		if f.Pin != nil { // a pinned factor always has one level
+			drawn = *f.Pin == l
+		}
+		if drawn {
 			names = append(names, level.Name)
 		}
 	}

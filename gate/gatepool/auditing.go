@@ -12,6 +12,10 @@ import (
 	"hone/loop"
 )
 
+// This file connects the pool to package audit, which decides which verdicts of a gate machine a second judge repeats
+// (a recheck), and who is wrong if they differ. The pool sends the rechecks, limits those that run on the server, and
+// holds (cordons) the machines that are found wrong.
+
 const (
 	// The server reads at most firstAllowance staged bytes for routine audits, plus allowanceShare of those that
 	// machines judge, and saves up at most maxAllowance.
@@ -35,76 +39,86 @@ type batchAudit struct {
 	pool *Pool
 	ctx  context.Context
 	job  *job
-	// judges has the machines by name, and positions the delivery and offset of each sample.
-	judges    map[string]*session
-	positions [][2]int
+	// judges has the machines by name.
+	judges map[string]*session
+	// positions locates each sample of the batch in the job.
+	positions []samplePosition
 	// serverBytes counts the staged bytes that the server has read.
 	serverBytes int64
 }
+
+// samplePosition is the index of a delivery in its job, and of a sample in that delivery.
+type samplePosition struct{ delivery, offset int }
 
 // audit has other judges check a machine's result, and holds the machines that are wrong. An error means that the
 // result must be discarded.
 func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judged) error {
 	a := &batchAudit{pool: p, ctx: ctx, job: j, judges: map[string]*session{s.Name: s}}
-	b := &audit.Batch{Machine: s.Name, Server: len(p.missingOnServer(j.gates)) == 0}
+	batch := &audit.Batch{Machine: s.Name, Server: len(p.missingOnServer(j.gates)) == 0}
+
 	// Flatten the deliveries' verdicts into one batch.
-	var staged int64
+	var stagedBytes int64
 	for i := range judged {
 		for offset, v := range judged[i].Verdicts {
-			b.Verdicts = append(b.Verdicts, v)
-			a.positions = append(a.positions, [2]int{i, offset})
-			staged += a.stagedBytes(len(a.positions) - 1)
+			batch.Verdicts = append(batch.Verdicts, v)
+			a.positions = append(a.positions, samplePosition{i, offset})
+			stagedBytes += a.stagedBytes(len(a.positions) - 1)
 		}
 	}
-	if len(b.Verdicts) == 0 {
+	if len(batch.Verdicts) == 0 {
 		return nil
 	}
+
 	// Choose the second judges: other healthy machines with the same gate versions or, without any, the server, which
 	// runs one routine audit at a time and only within its allowance.
 	p.mu.Lock()
-	p.allowance = min(p.allowance+allowanceShare*float64(staged), maxAllowance)
+	p.allowance = min(p.allowance+allowanceShare*float64(stagedBytes), maxAllowance)
 	for _, peer := range p.eligibleFor(j) {
 		sameVersions := !slices.ContainsFunc(j.gates, func(name string) bool {
 			return peer.Gates[name].Version != s.Gates[name].Version
 		})
 		if peer.Name != s.Name && sameVersions && !time.Now().Before(peer.avoidUntil) {
-			b.Peers = append(b.Peers, peer.Name)
+			batch.Peers = append(batch.Peers, peer.Name)
 			a.judges[peer.Name] = peer
 		}
 	}
-	onServer := len(b.Peers) == 0 && b.Server && !p.auditing
+
+	onServer := len(batch.Peers) == 0 && batch.Server && !p.auditing
 	if onServer {
 		p.auditing = true
-		b.ServerLimit = p.serverLimit(j, float64(staged)/float64(len(b.Verdicts)))
+		batch.ServerLimit = p.serverLimit(j, float64(stagedBytes)/float64(len(batch.Verdicts)))
 	}
 	p.mu.Unlock()
-	slices.Sort(b.Peers)
+	slices.Sort(batch.Peers)
 
-	o := p.auditor.Audit(b, a.recheckAll, time.Now())
+	outcome := p.auditor.Audit(batch, a.recheckAll, time.Now())
 
 	// Charge the allowance and update the statistics.
 	p.mu.Lock()
 	p.auditing = p.auditing && !onServer
 	p.allowance = max(0, p.allowance-float64(a.serverBytes))
-	p.checked = p.checked + uint64(o.Checked)
-	p.disputes = p.disputes + uint64(o.Disputes)
-	warn := o.Unstable != "" && time.Since(p.lastWarning) >= time.Minute
+	p.checked += uint64(outcome.Checked)
+	p.disputes += uint64(outcome.Disputes)
+	warn := outcome.Unstable != "" && time.Since(p.lastWarning) >= time.Minute
 	if warn {
 		p.lastWarning = time.Now()
 	}
 	p.mu.Unlock()
+
 	if warn {
-		p.o.Logger.Warn("a gate is not deterministic, so its machines cannot be audited", "why", o.Unstable)
+		p.o.Logger.Warn("a gate is not deterministic, so its machines cannot be audited", "why", outcome.Unstable)
 	}
 	if err := ctx.Err(); err != nil { // the audit is incomplete
 		return err
 	}
-	for _, f := range o.Wrong {
-		p.hold(a.judges[f.Machine], f)
+
+	for _, finding := range outcome.Wrong {
+		p.hold(a.judges[finding.Machine], finding)
 	}
-	if o.Undecided != "" {
-		return fmt.Errorf("%w: %s", errUndecided, o.Undecided)
+	if outcome.Undecided != "" {
+		return fmt.Errorf("%w: %s", errUndecided, outcome.Undecided)
 	}
+
 	// The machine may have been held by this audit, or by a concurrent one.
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -128,35 +142,34 @@ func (p *Pool) serverLimit(j *job, size float64) int {
 
 // stagedBytes returns the size of a sample, or 0 if its bytes came with the delivery.
 func (a *batchAudit) stagedBytes(sample int) int64 {
-	p := &a.job.deliveries[a.positions[sample][0]]
-	if p.Bytes != nil {
+	at := a.positions[sample]
+	d := &a.job.deliveries[at.delivery]
+	if d.Bytes != nil {
 		return 0
 	}
-	return p.Delivery.Samples[a.positions[sample][1]].Length
+	return d.Delivery.Samples[at.offset].Length
 }
 
-// recheckAll implements audit.JudgeFunc.
-func (a *batchAudit) recheckAll(questions []audit.Request) [][]loop.Verdict {
-	verdictLists := make([][]loop.Verdict, len(questions))
+// recheckAll implements audit.JudgeFunc: it sends the requests concurrently. A judge that fails has a nil result.
+func (a *batchAudit) recheckAll(requests []audit.Request) [][]loop.Verdict {
+	verdictLists := make([][]loop.Verdict, len(requests))
 	var running sync.WaitGroup
-	for i, q := range questions {
+	for i, q := range requests {
 		// Build a job with only the requested samples, grouped by delivery.
 		j := *a.job
-		last := -1
 		j.recheck = true
-
 		j.deliveries = nil
+		lastDelivery := -1
 		for _, sample := range q.Samples {
-			delivery := a.positions[sample][0]
-			offset := a.positions[sample][1]
-			if delivery != last {
-				j.deliveries = append(j.deliveries, a.job.deliveries[delivery])
-				last = delivery
+			at := a.positions[sample]
+			if at.delivery != lastDelivery {
+				j.deliveries = append(j.deliveries, a.job.deliveries[at.delivery])
+				lastDelivery = at.delivery
 			}
 
-			p := &j.deliveries[len(j.deliveries)-1]
-			p.Offsets = append(p.Offsets, offset)
-			p.Priority = recheckPriority
+			d := &j.deliveries[len(j.deliveries)-1]
+			d.Offsets = append(d.Offsets, at.offset)
+			d.Priority = recheckPriority
 			if q.Judge == audit.Server {
 				a.serverBytes += a.stagedBytes(sample)
 			}
@@ -187,7 +200,8 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 	p.mu.Lock()
 	timeout := p.assign(s, j)
 
-	// A second opinion skips the machine's queue, and another batch waits for it. Only loading may take long.
+	// Another batch waits for this second opinion, which skips the machine's queue, so use a shorter timeout. Keep the
+	// long one for a machine that may still have to load the gates, unless it has failed before.
 	key := keyOf(j.gates, j.generator())
 	if p.costs[key] != nil && (s.warm[key] || s.failures > 0) {
 		timeout = max(minRecheckTimeout, 8*p.costs[key].perSample*time.Duration(1+j.samples()/s.Slots))
@@ -202,6 +216,7 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 		return nil, err
 	}
 
+	// The response must have exactly one verdict for each requested sample, in order.
 	var indices []uint64
 	for i := range j.deliveries {
 		for _, offset := range j.deliveries[i].Offsets {
@@ -226,12 +241,13 @@ func (p *Pool) hold(s *session, f audit.Finding) {
 	p.auditor.Forget(s.Name)
 	p.o.Leader.GatesChanged()
 	err := p.o.Leader.HoldGateMachine(s.Name, f.Gate, f.Reason, f.Since)
+
+	// The two counters keep refresh from undoing the hold with a status that it read earlier.
 	p.mu.Lock()
 	p.pendingHolds[s.Name]--
 	if p.pendingHolds[s.Name] == 0 {
 		delete(p.pendingHolds, s.Name)
 	}
-
 	p.finishedHolds++
 	p.mu.Unlock()
 

@@ -14,7 +14,13 @@ import (
 	"hone/loop"
 )
 
-// load measures how much slot time a machine's samples get, assuming that they share its slots equally.
+// This file estimates how many slots the campaigns need, which an autoscaler reads from [Pool.Describe]. A slot judges
+// one sample at a time, and a sample's slot time is how long it occupies one. The demand is
+//
+//	slots in use / utilisation + queued samples × slot time / drainTime
+
+// load measures how much slot time a machine's samples get, assuming that they share its slots equally. The slot time
+// of a sample is the increase of served between its request and its response.
 type load struct {
 	// samples counts those in flight.
 	samples int
@@ -32,6 +38,7 @@ func (l *load) advance(now time.Time, slots int) time.Duration {
 	return l.served
 }
 
+// costKey identifies a kind of batch: its comma-separated gates and its generator.
 type costKey struct{ gates, generator string }
 
 func keyOf(gates []string, generator string) costKey {
@@ -41,8 +48,8 @@ func keyOf(gates []string, generator string) costKey {
 // cost is what samples of one generator with one list of gates take on machines, including reading and packing.
 type cost struct {
 	gates []string
-	// perSample is the moving average of a sample's slot time, and batches counts the warm batches behind it. Until
-	// there is one, perSample comes from a batch that included loading.
+	// perSample is the moving average of a sample's slot time, and batches counts the batches in that average. Only
+	// warm batches count (see account). Until the first, perSample comes from a batch that included loading the gates.
 	perSample time.Duration
 	batches   int
 	// busy is the moving average of the slots in use, as of at.
@@ -63,6 +70,7 @@ const (
 	idleSlots = 0.01
 )
 
+// busyAt returns busy, decayed exponentially until now.
 func (c *cost) busyAt(now time.Time) float64 {
 	return c.busy * math.Exp(-now.Sub(c.at).Seconds()/busyWindow.Seconds())
 }
@@ -73,8 +81,8 @@ func (p *Pool) account(s *session, j *job, judged []loop.Judged, perSample time.
 	samples := 0
 	rejected := 0
 	for i := range judged {
-		samples = samples + len(judged[i].Verdicts)
-		rejected = rejected + len(judged[i].Rejected)
+		samples += len(judged[i].Verdicts)
+		rejected += len(judged[i].Rejected)
 	}
 
 	if samples == 0 {
@@ -84,8 +92,9 @@ func (p *Pool) account(s *session, j *job, judged []loop.Judged, perSample time.
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	s.judged = s.judged + uint64(samples)
-	s.rejected = s.rejected + uint64(rejected)
+	s.judged += uint64(samples)
+	s.rejected += uint64(rejected)
+
 	key := keyOf(j.gates, j.generator())
 	now := time.Now()
 	c := p.costs[key]
@@ -119,6 +128,7 @@ func (p *Pool) slotTime(q loop.GateQueue) (sum time.Duration) {
 	}
 
 	for _, name := range q.Gates {
+		// Interval is latency divided by slots. A gate without slots of its own uses the stage's workers, one per CPU.
 		ownSlots := p.Slots()[name] / max(1, p.serverGates[name].Batch)
 		sum += p.Interval(name, q.Generator) * time.Duration(cmp.Or(ownSlots, runtime.GOMAXPROCS(0)))
 	}
@@ -151,7 +161,8 @@ func (p *Pool) wantedSlots(queues []loop.GateQueue, now time.Time) (total float6
 
 		// Add the slots that drain this queue. A queue without machines wants them only if the server lacks one of its
 		// gates or has a long backlog, and then at least one slot.
-		switch onServer := p.serverInterval(q.Gates, q.Generator); {
+		onServer := p.serverInterval(q.Gates, q.Generator)
+		switch {
 		case len(p.eligible(q.Gates)) > 0:
 			add(q.Gates, float64(q.Samples)*perSample.Seconds()/drainTime.Seconds())
 		case len(p.missingOnServer(q.Gates)) > 0, time.Duration(q.Samples)*onServer >= serverBacklog:
@@ -190,6 +201,7 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 		}
 	}
 
+	// List each gate with the machines that can run it now.
 	for _, name := range lists.SortedKeys(known) {
 		_, onServer := p.serverGates[name]
 		g := api.Gate{
@@ -201,12 +213,13 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 		}
 
 		for _, s := range p.eligible([]string{name}) {
-			g.Machines = g.Machines + 1
-			g.Slots = g.Slots + s.Slots
+			g.Machines++
+			g.Slots += s.Slots
 		}
 		out.Gates = append(out.Gates, g)
 	}
 
+	// List each machine with its status (Standing) and the reason for it.
 	for _, name := range lists.SortedKeys(p.sessions) {
 		s := p.sessions[name]
 		m := api.GateMachine{
@@ -227,7 +240,7 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 		}
 
 		switch {
-		case s.status != "":
+		case s.status != "": // the leader's status takes precedence
 		case s.draining:
 			m.Standing = "draining"
 		case now.Before(s.avoidUntil):
@@ -237,11 +250,12 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 			m.Why = p.mismatch(s)
 		}
 
+		// A machine with another version of some gate adds to the pool's slots only if a queue can use it anyway.
 		servesQueue := slices.ContainsFunc(queues, func(q loop.GateQueue) bool { return p.serves(s, q.Gates) })
 		isUsable := servesQueue || p.mismatch(s) == ""
 		if s.status == "" && !s.draining && isUsable {
-			out.Pool.Slots = out.Pool.Slots + m.Slots
-			out.Pool.Busy = out.Pool.Busy + m.Busy
+			out.Pool.Slots += m.Slots
+			out.Pool.Busy += m.Busy
 		}
 		out.Pool.Machines = append(out.Pool.Machines, m)
 	}

@@ -14,6 +14,13 @@ import (
 	"hone/loop/space"
 )
 
+// This file routes work to judges. A judge is a gate machine, represented by its session, or the server's own stage,
+// represented by a nil session. A job, or batch, goes through three layers:
+//
+//   - run gives the deliveries that failed on one judge a second chance on another;
+//   - race finds a judge that returns a result, with retries and hedged requests;
+//   - attempt runs the job on one judge, and verifies and audits the result.
+
 const (
 	// maxJudgeFailures is how many judges may fail a whole batch. The batch itself may be what crashes them.
 	maxJudgeFailures = 4
@@ -81,6 +88,7 @@ func (p *Pool) Judge(
 	return judged, nil
 }
 
+// scatter copies each result to its position in into.
 func scatter(into []loop.Judged, positions []int, results []loop.Judged) {
 	for i := range results {
 		into[positions[i]] = results[i]
@@ -91,7 +99,9 @@ func scatter(into []loop.Judged, positions []int, results []loop.Judged) {
 func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) ([]loop.Judged, error) {
 	// Split the deliveries into parts of at most loop.MaxUnit samples, one job each.
 	var parts [][]loop.Judged
-	for samples, first, i := 0, 0, 0; i < len(before); i++ {
+	samples := 0
+	first := 0
+	for i := range before {
 		samples += before[i].Delivery.Unit.Count
 		if i+1 == len(before) || samples+before[i+1].Delivery.Unit.Count > loop.MaxUnit {
 			parts = append(parts, before[first:i+1])
@@ -140,11 +150,13 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 		}
 	}
 
-	if len(failed) == 0 || first.judge == nil {
+	if len(failed) == 0 || first.judge == nil { // the server's errors are final
 		return first.judged
 	}
+
+	// A gate that is still loading is no reason to pass the bytes through the server, so mark the server as tried.
 	if errors.Is(first.judged[failed[0]].Err, loop.ErrGateLoading) {
-		a.tried = append(a.tried, nil) // that is no reason to pass the bytes through the server
+		a.tried = append(a.tried, nil)
 	}
 
 	second := p.race(ctx, j.subset(failed), &a, true)
@@ -158,6 +170,7 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 		p.avoid(first.judge, first.judged[failed[i]].Err)
 	}
 
+	// The campaign is charged for what both judges used of outside services.
 	for i, at := range failed {
 		second.judged[i].Usage = second.judged[i].Usage.Plus(first.judged[at].Usage)
 	}
@@ -183,7 +196,9 @@ var errOutdated = errors.New("the round is tilted inside numeric bins, or was ca
 func (p *Pool) eligibleFor(j *job) []*session {
 	shaped := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.Shaped(&d.Round) })
 	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool {
-		return (shaped && !s.Shapes) || (!s.Rescores && j.needsRescoring(s))
+		// Machines of older releases lack these features; see hello.
+		lacksShapes := shaped && !s.Shapes
+		return lacksShapes || (!s.Rescores && j.needsRescoring(s))
 	})
 }
 
@@ -202,6 +217,7 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 			return attempt{err: loop.ErrRerouted}
 		}
 
+		// Start one more judge, if any is left. Without one, wait for those that are running.
 		s, timeout, ok := p.choose(j, a)
 		if ok {
 			running = append(running, s)
@@ -211,7 +227,7 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 				wait.Send(ctx, results, attempt{s, judged, err})
 			}()
 		} else if len(running) == 0 {
-			if len(a.tried) == 0 && p.Capacity(j.gates, "").WholeBins {
+			if len(a.tried) == 0 && p.Capacity(j.gates, "").WholeBins { // some machine runs an older release
 				return attempt{err: errOutdated}
 			}
 			return attempt{err: lastErr}
@@ -219,16 +235,10 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 
 		select {
 		case r := <-results:
-			// running is in starting order, so the judges before at were overtaken, and those after it are backups.
+			// running is in starting order, so the judges before at were slower, and those after it are backups.
 			at := slices.Index(running, r.judge)
 			if r.err == nil {
-				if r.judge != nil && !slices.ContainsFunc(r.judged, func(j loop.Judged) bool { return j.Err != nil }) {
-					p.mu.Lock()
-					r.judge.failures = 0
-					r.judge.avoidUntil = time.Time{}
-					p.mu.Unlock()
-				}
-
+				p.recordSuccess(r)
 				for _, slow := range running[:at] {
 					p.avoid(slow, errors.New("another judge finished its batch first"))
 				}
@@ -247,11 +257,23 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 			lastErr = r.err
 			a.failures++
 			p.avoid(r.judge, r.err)
-		case <-time.After(timeout):
+		case <-time.After(timeout): // hedge with another judge
 		case <-ctx.Done():
 			return attempt{err: ctx.Err()}
 		}
 	}
+}
+
+// recordSuccess stops avoiding a machine that has judged every delivery of a job without an error.
+func (p *Pool) recordSuccess(r attempt) {
+	if r.judge == nil || slices.ContainsFunc(r.judged, func(j loop.Judged) bool { return j.Err != nil }) {
+		return
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r.judge.failures = 0
+	r.judge.avoidUntil = time.Time{}
 }
 
 // choose picks the next judge for a job and adds the job to its load. It also returns how long to wait for it. It picks
@@ -265,6 +287,8 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	// A machine's rank is its samples per slot, including half of this job, so that larger machines get large jobs. An
+	// avoided machine ranks after all others.
 	now := time.Now()
 	n := j.samples()
 	rank := func(s *session) float64 {
@@ -276,12 +300,16 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration
 	}
 
 	for _, s := range p.eligibleFor(j) {
-		if !slices.Contains(a.tried, s) &&
-			(best == nil || rank(s) < rank(best) || (rank(s) == rank(best) && s.judged < best.judged)) {
+		if slices.Contains(a.tried, s) {
+			continue
+		}
+		// Among equal ranks, prefer the machine that has judged fewer samples.
+		if best == nil || rank(s) < rank(best) || (rank(s) == rank(best) && s.judged < best.judged) {
 			best = s
 		}
 	}
 
+	// Without a machine, only the server is left, unless it has had the job or lacks a gate.
 	if best == nil && (slices.Contains(a.tried, nil) || len(p.missingOnServer(j.gates)) > 0) {
 		return nil, p.o.HedgeDelay, false
 	}
@@ -304,7 +332,8 @@ func (p *Pool) assign(s *session, j *job) time.Duration {
 	return p.o.HedgeDelay
 }
 
-// avoid makes other machines preferred to one that failed.
+// avoid makes choose prefer other machines to one that failed, for a period that grows with its failures. A gate that
+// is still loading starts such a period too, but does not count as a failure.
 func (p *Pool) avoid(s *session, cause error) {
 	if s == nil {
 		return
@@ -312,10 +341,10 @@ func (p *Pool) avoid(s *session, cause error) {
 
 	p.mu.Lock()
 	now := time.Now()
-	first := !now.Before(s.avoidUntil)
+	newlyAvoided := !now.Before(s.avoidUntil)
 	s.lastError = cause.Error()
 
-	if first {
+	if newlyAvoided {
 		s.avoidUntil = now.Add(avoidFor << min(s.failures, maxDoublings))
 		if !errors.Is(cause, loop.ErrGateLoading) {
 			s.failures++
@@ -323,14 +352,14 @@ func (p *Pool) avoid(s *session, cause error) {
 	}
 	p.mu.Unlock()
 
-	if first && !errors.Is(cause, loop.ErrGateLoading) {
+	if newlyAvoided && !errors.Is(cause, loop.ErrGateLoading) {
 		p.o.Logger.Warn("a gate machine failed; its batch goes to another judge", "machine", s.Name, "error", cause)
 	}
 }
 
 // attempt runs a job on one judge, and verifies and audits a machine's result.
 func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, error) {
-	if s == nil {
+	if s == nil { // the server
 		if !wait.Send(ctx, p.serverJobs, struct{}{}) {
 			return nil, ctx.Err()
 		}
@@ -363,7 +392,7 @@ func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, 
 	switch {
 	case errors.Is(err, errUndecided):
 		return nil, err
-	case err != nil: // as text, so that it cannot blame the worker
+	case err != nil: // not wrapped, because a *loop.Error would blame the worker
 		return nil, fmt.Errorf("gate machine %s: %s", s.Name, err.Error())
 	}
 	return judged, nil

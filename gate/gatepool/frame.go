@@ -87,10 +87,10 @@ func toWire(d *loop.Delivery) wireDelivery {
 	return wireDelivery{Delivery: *d, Bytes: d.Bytes, Priority: d.Priority}
 }
 
-func (p *wireDelivery) delivery() loop.Delivery {
-	d := p.Delivery
-	d.Bytes = p.Bytes
-	d.Priority = p.Priority
+func (w *wireDelivery) delivery() loop.Delivery {
+	d := w.Delivery
+	d.Bytes = w.Bytes
+	d.Priority = w.Priority
 	return d
 }
 
@@ -105,26 +105,33 @@ type response struct {
 // result is a loop.Judged without its delivery, which the leader has, and with an error that can be encoded.
 type result struct {
 	Judged loop.Judged
-	// Error is the error's text. Gone, Loading and Refusal are its kind.
+	// Error is the error's text. The other fields give its kind: Gone is loop.ErrStagingGone, Loading is
+	// loop.ErrGateLoading, and Refusal is a validation error that blames the worker.
 	Error         string
 	Gone, Loading bool
 	Refusal       *loop.Error
 }
 
+// resultOf converts a delivery's result into its wire form.
 func resultOf(j *loop.Judged) result {
 	r := result{Judged: *j}
 	r.Judged.Delivery = loop.Delivery{}
-
 	r.Judged.Err = nil
-	if err := j.Err; err != nil {
-		r.Error = err.Error()
-		r.Gone = errors.Is(err, loop.ErrStagingGone)
-		r.Loading = errors.Is(err, loop.ErrGateLoading)
-		// The lake's errors have remedies too, but do not blame the worker.
-		if !errors.Is(err, loop.ErrUnavailable) && !errors.Is(err, loop.ErrNotFound) &&
-			!errors.Is(err, loop.ErrConflict) {
-			r.Refusal, _ = invalid.As(err)
-		}
+
+	err := j.Err
+	if err == nil {
+		return r
+	}
+
+	r.Error = err.Error()
+	r.Gone = errors.Is(err, loop.ErrStagingGone)
+	r.Loading = errors.Is(err, loop.ErrGateLoading)
+
+	// The lake's errors can be a *loop.Error too, but do not blame the worker.
+	fromLake := errors.Is(err, loop.ErrUnavailable) || errors.Is(err, loop.ErrNotFound) ||
+		errors.Is(err, loop.ErrConflict)
+	if !fromLake {
+		r.Refusal, _ = invalid.As(err)
 	}
 	return r
 }
@@ -147,6 +154,7 @@ func (r *result) judged(d *loop.Delivery, machine string) loop.Judged {
 		j.Err = nil
 	}
 
+	// Usage counts even if the delivery failed.
 	j.Usage = r.Judged.Usage
 	if j.Usage.Validate() != nil {
 		j.Usage = nil

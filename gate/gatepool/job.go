@@ -33,6 +33,7 @@ func (j *job) definition(round int) *loop.Definition {
 	return d
 }
 
+// lookup implements [gate.Lookup] for the job's rounds.
 func (j *job) lookup(campaign string, round int) (*loop.Definition, []string, error) {
 	if d := j.definition(round); d != nil && d.Campaign == campaign {
 		return d, j.gates, nil
@@ -51,10 +52,10 @@ func (j *job) generator() string {
 // samples counts the samples to judge or repack.
 func (j *job) samples() (n int) {
 	for i := range j.deliveries {
-		if p := &j.deliveries[i]; j.recheck {
-			n += len(p.Offsets)
+		if d := &j.deliveries[i]; j.recheck {
+			n += len(d.Offsets)
 		} else {
-			n += p.Delivery.Unit.Count
+			n += d.Delivery.Unit.Count
 		}
 	}
 	return n
@@ -67,8 +68,9 @@ func (j *job) subset(positions []int) *job {
 	return &subset
 }
 
+// request converts the job into its wire form, without an ID.
 func (j *job) request() (*request, error) {
-	q := &request{
+	req := &request{
 		Epoch:      j.epoch,
 		Gates:      j.gates,
 		Deliveries: j.deliveries,
@@ -81,12 +83,12 @@ func (j *job) request() (*request, error) {
 		if err != nil {
 			return nil, fmt.Errorf("encode a definition: %w", err)
 		}
-		q.Rounds = append(q.Rounds, text)
+		req.Rounds = append(req.Rounds, text)
 	}
-	return q, nil
+	return req, nil
 }
 
-// runOn runs the job in this process.
+// runOn runs the job on a stage in this process: a machine's stage, or the server's.
 func (j *job) runOn(ctx context.Context, stage *gate.Stage) (out output, err error) {
 	deliveries := lists.Map(j.deliveries, func(p wireDelivery) loop.Delivery { return p.delivery() })
 	switch {
@@ -118,6 +120,8 @@ func (j *job) needsRescoring(s *session) bool {
 		return false
 	}
 
+	// A reviewed sample lists its gates as comma-separated labels, NAME@VERSION or NAME@VERSION+SETUP. Enclosing the
+	// list in commas lets a substring search match whole labels.
 	for _, name := range j.gates {
 		label := "," + strings.TrimSuffix(name+"@"+s.Gates[name].Version, "@")
 		isOfGate := func(score loop.Score) bool { return strings.HasPrefix(score.Name, name+".") }

@@ -54,15 +54,15 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 	m := &Machine{
 		o: o,
 		hello: hello{
-			Name:    o.Name,
-			Process: rand.Text(),
-			Build:   o.Build,
-			Slots:   o.Slots,
-			Gates:   o.Stage.Declarations(),
+			Name:     o.Name,
+			Process:  rand.Text(),
+			Build:    o.Build,
+			Slots:    o.Slots,
+			Gates:    o.Stage.Declarations(),
+			Shapes:   true,
+			Rescores: true,
 		},
 	}
-	m.hello.Shapes = true
-	m.hello.Rescores = true
 	if err := m.hello.validate(); err != nil {
 		return nil, err
 	}
@@ -101,10 +101,11 @@ func (m *Machine) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // cancellation is the normal way to stop
 		}
-		if time.Since(start) > maxBackoff {
+		if time.Since(start) > maxBackoff { // the connection lasted, so this is a new outage
 			backoff.Reset()
 		}
 
+		// Warn at most once a minute.
 		level := slog.LevelInfo
 		if time.Since(lastWarning) >= time.Minute {
 			level = slog.LevelWarn
@@ -117,12 +118,13 @@ func (m *Machine) Run(ctx context.Context) error {
 	}
 }
 
-// connect serves one connection, and returns why it ended.
+// connect serves one connection, and returns why it ended. When stop ends during the handshake, the connection is
+// aborted. After the handshake, it is drained instead (see watch), so ctx must not end with stop.
 func (m *Machine) connect(stop context.Context) (err error) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(stop))
 	defer cancel(nil)
 
-	disarmAbort := context.AfterFunc(stop, func() { cancel(nil) }) // there is nothing to finish before the hello
+	disarmAbort := context.AfterFunc(stop, func() { cancel(nil) })
 	defer disarmAbort()
 
 	dialer := leadersocket.Dialer{
@@ -137,6 +139,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 		return err
 	}
 
+	// On return, stop the connection's goroutines, and report the first cause of its end.
 	s := &socket{conn: opened.Conn, onRead: opened.Watch.Heard}
 	var running sync.WaitGroup
 	defer func() {
@@ -149,6 +152,8 @@ func (m *Machine) connect(stop context.Context) (err error) {
 
 	context.AfterFunc(opened.Context, s.close)
 	running.Go(func() { s.sendHeartbeats(ctx.Done(), func() {}) })
+
+	// The handshake: the leader names its cluster, and the machine checks its lake and then describes itself.
 	first, err := s.receive()
 	if err != nil {
 		return err
@@ -156,8 +161,13 @@ func (m *Machine) connect(stop context.Context) (err error) {
 	if err := m.confirm(ctx, first.Cluster); err != nil {
 		return err
 	}
-	if err := s.send(&frame{Hello: &m.hello}); err != nil || !disarmAbort() {
+	if err := s.send(&frame{Hello: &m.hello}); err != nil {
 		return err
+	}
+
+	aborted := !disarmAbort()
+	if aborted {
+		return nil
 	}
 	if m.o.Connected != nil {
 		m.o.Connected(opened.Server)
@@ -167,6 +177,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 	return m.listen(ctx, s, &running)
 }
 
+// confirm checks that the machine's lake belongs to the cluster. It returns a foreignLakeError if a retry cannot help.
 func (m *Machine) confirm(ctx context.Context, cluster string) error {
 	err := m.o.CheckLake(ctx, cluster)
 	if _, final := invalid.As(err); final && !errors.Is(err, loop.ErrUnavailable) {
@@ -201,7 +212,7 @@ func (m *Machine) watch(ctx, stop context.Context, s *socket, cluster string) er
 	}
 }
 
-// listen starts a goroutine for each request.
+// listen handles the leader's frames until the connection ends. It starts a goroutine for each request.
 func (m *Machine) listen(ctx context.Context, s *socket, running *sync.WaitGroup) error {
 	var cancels sync.Map // by request ID
 	for {
@@ -239,32 +250,32 @@ func (m *Machine) listen(ctx context.Context, s *socket, running *sync.WaitGroup
 }
 
 // serve runs a request on the stage.
-func (m *Machine) serve(ctx context.Context, q *request) (r response, err error) {
-	rounds := make([]*loop.Definition, len(q.Rounds))
-	for i, text := range q.Rounds {
+func (m *Machine) serve(ctx context.Context, req *request) (resp response, err error) {
+	rounds := make([]*loop.Definition, len(req.Rounds))
+	for i, text := range req.Rounds {
 		if err := json.Unmarshal(text, &rounds[i]); err != nil {
-			return r, fmt.Errorf("decode a definition: %w", err)
+			return resp, fmt.Errorf("decode a definition: %w", err)
 		}
 	}
 
 	j := &job{
-		epoch:      q.Epoch,
-		gates:      q.Gates,
+		epoch:      req.Epoch,
+		gates:      req.Gates,
 		rounds:     rounds,
-		recheck:    q.Recheck,
-		repack:     q.Repack,
-		deliveries: q.Deliveries,
+		recheck:    req.Recheck,
+		repack:     req.Repack,
+		deliveries: req.Deliveries,
 	}
 	out, err := j.runOn(ctx, m.o.Stage)
-	r.Verdicts = out.verdicts
+	resp.Verdicts = out.verdicts
 
 	for i := range out.judged {
-		r.Results = append(r.Results, resultOf(&out.judged[i]))
+		resp.Results = append(resp.Results, resultOf(&out.judged[i]))
 		if err := out.judged[i].Err; err != nil {
 			m.o.Logger.Warn("delivery not judged", "error", err)
 		}
 	}
-	return r, err
+	return resp, err
 }
 
 // Bounds of a hello.

@@ -152,11 +152,13 @@ func (p *Pool) eligible(gates []string) (all []*session) {
 	return all
 }
 
-// Capacity says where a campaign's samples are judged now, and how fast.
+// Capacity reports where a campaign's samples are judged now, and how fast.
 func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	// c.Slots counts the samples that the machines judge at a time, which is more than their slots if a gate takes
+	// batches. c.Team, the lowest name of a machine, is equal for campaigns that compete for the same machines.
 	slots := 0
 	for _, s := range p.eligible(gates) {
 		batch := 1
@@ -167,10 +169,10 @@ func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) 
 		if c.Machines == 0 || s.Name < c.Team {
 			c.Team = s.Name
 		}
-		c.Machines = c.Machines + 1
-		c.Slots = c.Slots + s.Slots*batch
-		slots = slots + s.Slots
-		c.WholeBins = c.WholeBins || !s.Shapes
+		c.Machines++
+		c.Slots += s.Slots * batch
+		slots += s.Slots
+		c.WholeBins = c.WholeBins || !s.Shapes // an older release cannot tilt inside numeric bins
 	}
 
 	if cost := p.costs[keyOf(gates, generator)]; cost != nil && c.Slots > 0 {

@@ -72,12 +72,15 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		warm:        map[costKey]bool{},
 	}
 
+	// The connection closes when this function returns, or when the leader's term ends.
 	var heartbeats sync.WaitGroup
 	defer heartbeats.Wait()
 	defer close(s.closed)
 	defer s.socket.close()
-	defer context.AfterFunc(term, s.socket.close)()
+	unregister := context.AfterFunc(term, s.socket.close)
+	defer unregister()
 
+	// The handshake: name the cluster, and wait for the machine's hello.
 	if s.socket.send(&frame{Cluster: p.o.Cluster}) != nil {
 		return
 	}
@@ -88,13 +91,17 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	if err := p.join(r.Context(), s, f.Hello); errors.Is(err, loop.ErrUnavailable) {
+	err = p.join(r.Context(), s, f.Hello)
+	if errors.Is(err, loop.ErrUnavailable) {
 		return // this node no longer leads
-	} else if err != nil {
+	}
+	if err != nil {
 		_ = s.socket.send(&frame{Refusal: err.Error()}) // the connection closes anyway
 		return
 	}
-	p.leave(s, p.listen(s))
+
+	cause := p.listen(s)
+	p.leave(s, cause)
 }
 
 // join adds a machine to the pool. A process that reconnects replaces its previous session.
@@ -110,11 +117,13 @@ func (p *Pool) join(request context.Context, s *session, h *hello) error {
 	}
 
 	status, reason := p.o.Leader.GateMachineStatus(h.Name, h.Process)
+
 	p.mu.Lock()
-	if old := p.sessions[h.Name]; old != nil && old.Process != h.Process {
-		p.mu.Unlock()
-		return fmt.Errorf("another gate machine named %s is connected: give this one another --name", h.Name)
-	} else if old != nil {
+	if old := p.sessions[h.Name]; old != nil {
+		if old.Process != h.Process {
+			p.mu.Unlock()
+			return fmt.Errorf("another gate machine named %s is connected: give this one another --name", h.Name)
+		}
 		old.socket.close()
 	}
 
@@ -139,6 +148,7 @@ func (p *Pool) join(request context.Context, s *session, h *hello) error {
 	return nil
 }
 
+// notify sends a notice, which the machine logs for its operator.
 func (s *session) notify(text string) {
 	_ = s.socket.send(&frame{Notice: text}) // a failure closes the connection
 }
@@ -148,6 +158,7 @@ func (s *session) notifyStatus(status, reason string) {
 		status, reason, s.Name))
 }
 
+// leave removes a machine from the pool, unless a newer session has replaced s.
 func (p *Pool) leave(s *session, cause error) {
 	p.mu.Lock()
 	if p.sessions[s.Name] == s {
@@ -203,9 +214,9 @@ func (p *Pool) refresh(s *session) {
 	}
 
 	status, reason := p.o.Leader.GateMachineStatus(name, process)
-	p.mu.Lock()
 
 	// The status just read may predate a hold that this pool is recording or has just recorded, and must not undo it.
+	p.mu.Lock()
 	changed := status != s.status && holdsBefore == p.finishedHolds && p.pendingHolds[name] == 0
 	if changed {
 		s.status = status
@@ -223,7 +234,7 @@ func (p *Pool) refresh(s *session) {
 
 // call sends a job to a machine whose load already includes it, and waits for the response. It returns the slot time
 // that each sample took, which a deferred function sets.
-func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost time.Duration, err error) {
+func (p *Pool) call(ctx context.Context, s *session, j *job) (resp *response, slotTime time.Duration, err error) {
 	responses := make(chan *response, 1)
 	p.mu.Lock()
 	p.lastRequestID++
@@ -232,30 +243,31 @@ func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost 
 	s.pending[id] = responses
 	p.mu.Unlock()
 
+	// However the call ends, remove the job from the machine's load.
 	defer func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		delete(s.pending, id)
-		cost = s.load.advance(time.Now(), s.Slots) - servedBefore
+		slotTime = s.load.advance(time.Now(), s.Slots) - servedBefore
 		s.load.samples -= j.samples()
 		s.closeIfDrained()
 	}()
 
-	q, err := j.request()
+	req, err := j.request()
 	if err != nil {
 		return nil, 0, err
 	}
 
-	q.ID = id
-	if err := s.socket.send(&frame{Request: q}); err != nil {
+	req.ID = id
+	if err := s.socket.send(&frame{Request: req}); err != nil {
 		return nil, 0, fmt.Errorf("%w: %w", errDisconnected, err)
 	}
 
 	select {
-	case r = <-responses:
+	case resp = <-responses:
 	case <-s.closed:
 		select {
-		case r = <-responses: // it responded first
+		case resp = <-responses: // it responded first
 		default:
 			return nil, 0, errDisconnected
 		}
@@ -264,8 +276,8 @@ func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost 
 		return nil, 0, ctx.Err()
 	}
 
-	if r.Error != "" {
-		return nil, 0, errors.New(r.Error)
+	if resp.Error != "" {
+		return nil, 0, errors.New(resp.Error)
 	}
-	return r, 0, nil
+	return resp, 0, nil
 }

@@ -32,7 +32,7 @@ func (l MachineLake) OpenStaged(ctx context.Context, worker, unitID, name string
 		return in, size, nil
 	case errors.Is(downloadErr, loop.ErrNotFound):
 		return nil, 0, err
-	default: // as text, so that it cannot blame the worker
+	default: // not wrapped, because a *loop.Error would blame the worker
 		return nil, 0, fmt.Errorf("download a staged file from the leader: %s", downloadErr.Error())
 	}
 }

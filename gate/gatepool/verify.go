@@ -34,10 +34,10 @@ func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]l
 			packs[pack] = true
 		}
 
+		// Repacking keeps the verdicts, and the name of the machine that gave them.
 		if j.repack {
-			if !slices.EqualFunc(result.Verdicts, sent.Judged.Judged.Verdicts, func(a, b loop.Verdict) bool {
-				return a.Accepted == b.Accepted
-			}) {
+			sameVerdict := func(a, b loop.Verdict) bool { return a.Accepted == b.Accepted }
+			if !slices.EqualFunc(result.Verdicts, sent.Judged.Judged.Verdicts, sameVerdict) {
 				return nil, fmt.Errorf("invalid response: repacking changed the verdicts of %s",
 					sent.Delivery.Unit.ID())
 			}
@@ -52,6 +52,7 @@ func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]l
 		}
 	}
 
+	// Deliveries share packs, so check each pack once.
 	for pack := range packs {
 		key, err := lake.ParseKey(pack.Key)
 		if err != nil || key != (lake.Key{Kind: lake.Pack, Epoch: j.epoch, Digest: pack.Digest}) {
@@ -59,13 +60,14 @@ func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]l
 				pack.Key, j.epoch, pack.Digest)
 		}
 
-		if size, err := p.o.Lake.Size(ctx, pack.Key); err != nil && p.o.Leader.Epoch() > j.epoch {
-			// Garbage collection may have deleted it; a pack of a closed epoch is written again before its commit
-			// (C18).
-			continue
-		} else if err != nil {
+		size, err := p.o.Lake.Size(ctx, pack.Key)
+		switch {
+		case err != nil && p.o.Leader.Epoch() > j.epoch:
+		// Garbage collection may have deleted the pack. That is harmless: a pack of a closed epoch is written again
+		// before its commit (C18).
+		case err != nil:
 			return nil, fmt.Errorf("the leader cannot find its pack, so its --lake may be a copy: %w", err)
-		} else if size != pack.Bytes {
+		case size != pack.Bytes:
 			return nil, fmt.Errorf("invalid response: pack %s has %d bytes, not %d", pack.Key, size, pack.Bytes)
 		}
 	}

@@ -12,6 +12,11 @@ import (
 	"hone/loop"
 )
 
+// A gate machine that is broken may accept bad samples or reject good ones. This file chooses which verdicts of a batch
+// a second judge (another machine, or the server) repeats, and compares the two; dispute.go settles disagreements. A
+// known fault is a sample that one machine rejected: other machines prove that their gate works by rejecting it too. To
+// hold a machine is to stop using it. See the package comment for the policy.
+
 // Server is the name of the server as a judge.
 const Server = ""
 
@@ -78,9 +83,11 @@ type Auditor struct {
 	mu       sync.Mutex
 	random   *rand.Rand
 	machines map[string]*machineRecord
-	seq      int
+	// seq counts the requests so far; see machineRecord.lastAsked.
+	seq int
 }
 
+// machineRecord is what the auditor knows about one machine.
 type machineRecord struct {
 	batches, samples int
 	// lastAsked orders machines by when they last gave a second opinion.
@@ -120,86 +127,87 @@ func (a *Auditor) machineRecord(machine string) *machineRecord {
 }
 
 // Audit checks a batch before it is committed. It calls ask without holding a lock.
-func (a *Auditor) Audit(b *Batch, ask JudgeFunc, now time.Time) (o Outcome) {
+func (a *Auditor) Audit(b *Batch, ask JudgeFunc, now time.Time) (outcome Outcome) {
 	if fault.Planted("trust every gate machine") {
-		return o
+		return outcome
 	}
 
-	questions := a.plan(b)
-	if len(questions) == 0 {
-		return o
+	requests := a.plan(b)
+	if len(requests) == 0 {
+		return outcome
 	}
 
-	answers := ask(questions)
-	if first := questions[0]; answers[0] == nil && len(b.Peers) > 1 {
-		// The judge that checks the rejections may just have died.
+	responses := ask(requests)
+	if first := requests[0]; responses[0] == nil && len(b.Peers) > 1 {
+		// The judge that checks the rejections did not respond, and may just have died. Try another peer.
 		peers := lists.Filter(b.Peers, func(p string) bool { return p != first.Judge })
-		questions[0].Judge = peers[0]
-		answers[0] = ask(questions[:1])[0]
+		requests[0].Judge = peers[0]
+		responses[0] = ask(requests[:1])[0]
 	}
 
-	for i, q := range questions {
-		if answers[i] == nil || o.blames(q.Judge) {
+	for i, request := range requests {
+		if responses[i] == nil || outcome.blames(request.Judge) {
 			continue
 		}
 
-		o.Checked += len(q.Samples)
-		if d := a.compare(b, q, answers[i], now); d != nil {
-			o.Disputes++
-			a.settle(d, ask, now, &o)
-			if o.blames(b.Machine) || o.Undecided != "" {
+		outcome.Checked += len(request.Samples)
+		if d := a.compare(b, request, responses[i], now); d != nil {
+			outcome.Disputes++
+			a.settle(d, ask, now, &outcome)
+			if outcome.blames(b.Machine) || outcome.Undecided != "" {
 				break
 			}
 		}
 	}
-	return o
+	return outcome
 }
 
 func (o *Outcome) blames(machine string) bool {
 	return slices.ContainsFunc(o.Wrong, func(f Finding) bool { return f.Machine == machine })
 }
 
-// plan chooses the second opinions on a batch. The first question has the rejections and the random sample.
+// plan chooses the second opinions on a batch. The first request has the rejections and a random sample of the accepted
+// samples. Any further requests show known faults to other machines.
 func (a *Auditor) plan(b *Batch) []Request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	r := a.machineRecord(b.Machine)
-	r.batches++
-	r.samples += len(b.Verdicts)
+	record := a.machineRecord(b.Machine)
+	record.batches++
+	record.samples += len(b.Verdicts)
 
 	var rejected, accepted []int
-	faults := map[string]int{} // a rejected sample of each gate
+	faultOfGate := map[string]int{} // a rejected sample of each gate
 	for i, v := range b.Verdicts {
 		if v.Accepted {
 			accepted = append(accepted, i)
 		} else if v.Gate != "" { // otherwise the generator failed, and there are no bytes
 			rejected = append(rejected, i)
-			faults[v.Gate] = i
+			faultOfGate[v.Gate] = i
 		}
 	}
 
-	// n is the number of accepted samples to check: all of them, a part if the number of a new machine's batch is a
-	// power of two, or none.
-	n := 0
+	// Choose how many accepted samples to check: all, a part in batches 1, 2, 4 and so on of a new machine, or none.
+	sampleSize := 0
+	isPowerOfTwo := record.batches&(record.batches-1) == 0
 	switch {
-	case r.disputed || a.random.Float64() < fullAuditRate:
-		n = len(accepted)
-	case r.batches <= probationBatches && r.batches&(r.batches-1) == 0:
-		n = min(len(accepted), max(minChecked, len(accepted)/4))
+	case record.disputed || a.random.Float64() < fullAuditRate:
+		sampleSize = len(accepted)
+	case record.batches <= probationBatches && isPowerOfTwo:
+		sampleSize = min(len(accepted), max(minChecked, len(accepted)/4))
 	}
 
-	if n > 0 {
+	if sampleSize > 0 {
 		a.random.Shuffle(len(accepted), func(i, j int) { accepted[i], accepted[j] = accepted[j], accepted[i] })
 	}
 
 	if len(b.Peers) == 0 {
-		// The limit is shared, so that neither many rejections nor a large sample hide the other.
-		rejected = lists.Head(rejected, b.ServerLimit-min(n, b.ServerLimit/2))
-		n = min(n, b.ServerLimit-len(rejected))
+		// The server checks at most ServerLimit samples. Up to half of them are reserved for the accepted ones.
+		rejected = lists.Head(rejected, b.ServerLimit-min(sampleSize, b.ServerLimit/2))
+		sampleSize = min(sampleSize, b.ServerLimit-len(rejected))
 	}
 
-	samples := slices.Concat(rejected, accepted[:n])
+	samples := slices.Concat(rejected, accepted[:sampleSize])
 	slices.Sort(samples)
 	if len(samples) == 0 {
 		return nil
@@ -212,18 +220,18 @@ func (a *Auditor) plan(b *Batch) []Request {
 	peers := slices.Clone(b.Peers)
 	lists.SortBy(peers, func(s string) int { return a.machineRecord(s).lastAsked })
 
-	questions := []Request{{peers[0], samples}}
+	requests := []Request{{peers[0], samples}}
 	for _, peer := range peers[1:] {
-		if shown := a.machineRecord(peer).overdueFaults(faults); len(shown) > 0 && len(questions) < maxShown {
-			questions = append(questions, Request{peer, shown})
+		if shown := a.machineRecord(peer).overdueFaults(faultOfGate); len(shown) > 0 && len(requests) < maxShown {
+			requests = append(requests, Request{peer, shown})
 		}
 	}
 
-	for _, q := range questions {
+	for _, q := range requests {
 		a.seq++
 		a.machineRecord(q.Judge).lastAsked = a.seq
 	}
-	return questions
+	return requests
 }
 
 // overdueFaults returns the known faults of the gates with which the machine has not rejected a sample recently.
@@ -238,19 +246,19 @@ func (r *machineRecord) overdueFaults(faults map[string]int) (samples []int) {
 }
 
 // compare records the rejections that a second opinion agrees with, and returns the dispute, if there is one.
-func (a *Auditor) compare(b *Batch, q Request, second []loop.Verdict, now time.Time) *dispute {
-	d := &dispute{batch: b, other: q.Judge}
+func (a *Auditor) compare(b *Batch, request Request, second []loop.Verdict, now time.Time) *dispute {
+	d := &dispute{batch: b, other: request.Judge}
 	agreed := map[string]bool{}
-	for i, at := range q.Samples {
-		v := &b.Verdicts[at]
-		w := &second[i]
-		d.otherAccepts = d.otherAccepts || w.Accepted
+	for i, at := range request.Samples {
+		first := &b.Verdicts[at]
+		other := &second[i]
+		d.otherAccepts = d.otherAccepts || other.Accepted
 		switch {
-		case v.Accepted != w.Accepted && !isRoundingError(v, w) && len(d.samples) < maxDisputed:
-			d.second = append(d.second, *w)
+		case first.Accepted != other.Accepted && !isRoundingError(first, other) && len(d.samples) < maxDisputed:
+			d.second = append(d.second, *other)
 			d.samples = append(d.samples, at)
-		case !v.Accepted && v.Gate == w.Gate:
-			agreed[v.Gate] = true
+		case !first.Accepted && first.Gate == other.Gate:
+			agreed[first.Gate] = true
 		}
 	}
 
@@ -264,10 +272,14 @@ func (a *Auditor) compare(b *Batch, q Request, second []loop.Verdict, now time.T
 	// Both judges have shown that these gates work. Each record keeps the times of the last rejectionsForProof
 	// rejections.
 	for gate := range agreed {
-		for _, judge := range [...]string{b.Machine, q.Judge} {
+		for _, judge := range [...]string{b.Machine, request.Judge} {
 			r := a.machineRecord(judge)
 			g := cmp.Or(r.gates[gate], new(gateRecord))
-			g.samples, g.times = r.samples, append(g.times[max(0, len(g.times)+1-rejectionsForProof):], now)
+			g.samples = r.samples
+			g.times = append(g.times, now)
+			if len(g.times) > rejectionsForProof {
+				g.times = g.times[1:]
+			}
 			r.gates[gate] = g
 			r.disputed = false
 		}

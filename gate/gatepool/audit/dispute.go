@@ -22,7 +22,8 @@ const (
 	tolerance = 1e-4
 )
 
-// dispute holds samples that one judge accepted and another rejected.
+// dispute holds samples that one judge accepted and another rejected. Its two parties are the batch's machine and the
+// judge named other, which gave the second opinion. The jury is the further judges that vote on it.
 type dispute struct {
 	batch *Batch
 	other string
@@ -35,20 +36,20 @@ type dispute struct {
 
 // isRoundingError reports whether two different verdicts are explained by floating-point error at a threshold: the
 // scores of the rejecting gate are close, but not identical.
-func isRoundingError(v, w *loop.Verdict) (differ bool) {
-	if v.Accepted {
-		v, w = w, v
+func isRoundingError(rejection, acceptance *loop.Verdict) (differ bool) {
+	if rejection.Accepted { // the caller may pass the verdicts in either order
+		rejection, acceptance = acceptance, rejection
 	}
 
-	for _, score := range v.Scores {
-		if !strings.HasPrefix(score.Name, v.Gate+".") {
+	for _, score := range rejection.Scores {
+		if !strings.HasPrefix(score.Name, rejection.Gate+".") {
 			continue
 		}
-		i := slices.IndexFunc(w.Scores, func(s loop.Score) bool { return s.Name == score.Name })
-		if i < 0 || math.Abs(score.Value-w.Scores[i].Value) > tolerance*math.Abs(score.Value) {
+		i := slices.IndexFunc(acceptance.Scores, func(s loop.Score) bool { return s.Name == score.Name })
+		if i < 0 || math.Abs(score.Value-acceptance.Scores[i].Value) > tolerance*math.Abs(score.Value) {
 			return false
 		}
-		differ = differ || score.Value != w.Scores[i].Value
+		differ = differ || score.Value != acceptance.Scores[i].Value
 	}
 	return differ
 }
@@ -59,16 +60,16 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 
 	// Ask both parties again, alternately, and then the jury. The first sample with stable verdicts decides the
 	// dispute.
-	var questions []Request
+	var requests []Request
 	for range repeats {
-		questions = append(questions, Request{b.Machine, d.samples}, Request{d.other, d.samples})
+		requests = append(requests, Request{b.Machine, d.samples}, Request{d.other, d.samples})
 	}
 
 	for _, judge := range d.jury(o) {
-		questions = append(questions, Request{judge, d.samples})
+		requests = append(requests, Request{judge, d.samples})
 	}
 
-	answers := ask(questions)
+	responses := ask(requests)
 	for i, at := range d.samples {
 		first := &b.Verdicts[at]
 		second := &d.second[i]
@@ -77,20 +78,20 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 			rejection = second
 		}
 
-		if judge, ok := contradicts(questions[:2*repeats], answers, i, first.Accepted); ok {
+		if judge, ok := contradicts(requests[:2*repeats], responses, i, first.Accepted); ok {
 			o.Unstable = fmt.Sprintf("gate %s gave different verdicts on the sample with index %d on %s",
 				rejection.Gate, first.Index, displayName(judge))
 			continue
 		}
 
-		// A positive margin supports the batch's machine.
+		// Count the votes. A positive margin supports the batch's machine. If the server is a party, it always wins.
 		margin := 0
 		if d.other == Server {
 			margin = -serverVotes
 		}
 
-		for q := 2 * repeats; q < len(questions); q++ {
-			margin += vote(questions[q].Judge, answers[q], i, first.Accepted)
+		for q := 2 * repeats; q < len(requests); q++ {
+			margin += vote(requests[q].Judge, responses[q], i, first.Accepted)
 		}
 
 		if margin == 0 {
@@ -110,14 +111,16 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 
 		wrong := b.Machine
 		right := d.other
-		accepted := first.Accepted
+		wronglyAccepted := first.Accepted
 		if margin > 0 {
-			wrong, right, accepted = right, wrong, !accepted
+			wrong, right = right, wrong
+			wronglyAccepted = !wronglyAccepted
 		}
 
-		// Every token sees the reason of a hold, and the gate's own reason may quote a private sample (C39).
+		// Omit the gate's own reason, which may quote a private sample: every client can read why a machine is held
+		// (C39).
 		reason := fmt.Sprintf("its gate %s rejected a sample that %s accepted", rejection.Gate, displayName(right))
-		if accepted {
+		if wronglyAccepted {
 			reason = fmt.Sprintf("its gate %s accepted a sample that %s rejected", rejection.Gate, displayName(right))
 		}
 
@@ -147,35 +150,38 @@ func (d *dispute) jury(o *Outcome) []string {
 	return jury
 }
 
-// contradicts returns a party whose repeated verdict on a sample differs from its first. The questions alternate
+// contradicts returns a party whose repeated verdict on a sample differs from its first. The requests alternate
 // between the batch's machine, whose first verdict is given, and the other judge.
-func contradicts(questions []Request, answers [][]loop.Verdict, sample int, accepted bool) (judge string, ok bool) {
-	for q := range questions {
-		if answers[q] != nil && (answers[q][sample].Accepted == accepted) != (q%2 == 0) {
-			return questions[q].Judge, true
+func contradicts(requests []Request, responses [][]loop.Verdict, sample int, accepted bool) (judge string, ok bool) {
+	for q := range requests {
+		// The parties disagreed, so the other judge's first verdict is the opposite.
+		firstVerdict := accepted == (q%2 == 0)
+		if responses[q] != nil && responses[q][sample].Accepted != firstVerdict {
+			return requests[q].Judge, true
 		}
 	}
 	return "", false
 }
 
 // vote returns a judge's votes for the verdict of the batch's machine; they are negative if it disagrees.
-func vote(judge string, answer []loop.Verdict, sample int, accepted bool) int {
+func vote(judge string, response []loop.Verdict, sample int, accepted bool) int {
 	votes := 1
 	if judge == Server {
 		votes = serverVotes
 	}
 
 	switch {
-	case answer == nil:
+	case response == nil:
 		return 0
-	case answer[sample].Accepted == accepted:
+	case response[sample].Accepted == accepted:
 		return votes
 	default:
 		return -votes
 	}
 }
 
-// breakTie sides with the judge that rejected, since that keeps bad data out, unless it may reject everything.
+// breakTie returns a margin in favour of the party that rejected the sample, since that keeps bad data out. It returns
+// 0 if that party accepted no sample of the batch, because its gate may then reject everything.
 func (d *dispute) breakTie(firstAccepted bool) int {
 	switch {
 	case firstAccepted && d.otherAccepts:
