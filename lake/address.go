@@ -37,9 +37,11 @@ type addressWriter struct {
 }
 
 func newAddressWriter(out io.Writer, rows int64) (*addressWriter, error) {
-	return &addressWriter{out: out, packs: map[string]int{}}, writeHeader(out, addressHeader{AddressFormat, rows})
+	err := writeHeader(out, addressHeader{AddressFormat, rows})
+	return &addressWriter{out: out, packs: map[string]int{}}, err
 }
 
+// write writes the line of one row, preceded by the line of its pack if that is new.
 func (w *addressWriter) write(a loop.Address) error {
 	w.line = w.line[:0]
 	pack, ok := w.packs[a.Key]
@@ -61,7 +63,7 @@ func (w *addressWriter) write(a loop.Address) error {
 }
 
 func appendPack(b []byte, key string) []byte {
-	return append(append(append(b, `{"pack":"`...), key...), "\"}\n"...)
+	return fmt.Appendf(b, "{\"pack\":\"%s\"}\n", key)
 }
 
 func appendAddress(b []byte, pack int, a loop.Address) []byte {
@@ -97,7 +99,8 @@ func (l *Lake) AddressesFrom(ctx context.Context, key string, first int64) iter.
 	return l.addressesExcept(ctx, key, first, nil)
 }
 
-// addressesExcept is like AddressesFrom, but omits the rows that a delta copies from a listed base, without reading it.
+// addressesExcept is like AddressesFrom, but omits the rows that a delta (delta.go) copies from a base whose key is in
+// listed. Such a base is not read, and its rows arrive here with an empty key.
 func (l *Lake) addressesExcept(
 	ctx context.Context, key string, first int64, listed map[string]bool,
 ) iter.Seq2[loop.Address, error] {
@@ -122,9 +125,11 @@ func (l *Lake) addressesExcept(
 
 // addressReader parses the rows of an address object. It rejects a line unless encoding it again gives the same bytes.
 type addressReader struct {
-	in        *bufio.Reader
-	packs     []string
-	known     map[string]bool
+	in *bufio.Reader
+	// packs lists the keys declared so far, by number, and known is their set.
+	packs []string
+	known map[string]bool
+	// canonical is the buffer for encoding a line again.
 	canonical []byte
 }
 
@@ -148,31 +153,19 @@ func parseNumbers(line []byte) (numbers [3]int64, err error) {
 	return numbers, err
 }
 
-func (d *addressReader) next() (loop.Address, error) {
-	line, err := readLine(d.in)
+// next reads one row, and the line that declares its pack if there is one.
+func (r *addressReader) next() (loop.Address, error) {
+	line, err := readLine(r.in)
 	if err != nil {
 		return loop.Address{}, err
 	}
 
-	newPack := false
-	if line[0] == '{' {
-		var p packLine
-		if err := json.Unmarshal(line, &p); err != nil {
-			return loop.Address{}, &loop.Error{Field: "line", Problem: err.Error()}
-		}
-		if err := checkPack(p.Pack); err != nil {
+	newPack := line[0] == '{'
+	if newPack {
+		if err := r.declarePack(line); err != nil {
 			return loop.Address{}, err
 		}
-
-		d.canonical = appendPack(d.canonical[:0], p.Pack)
-		if d.known[p.Pack] || string(d.canonical) != string(line) {
-			return loop.Address{}, errNotCanonical
-		}
-
-		d.packs = append(d.packs, p.Pack)
-		d.known[p.Pack] = true
-		newPack = true
-		line, err = readLine(d.in)
+		line, err = readLine(r.in)
 		if err != nil {
 			return loop.Address{}, err
 		}
@@ -183,20 +176,42 @@ func (d *addressReader) next() (loop.Address, error) {
 		return loop.Address{}, &loop.Error{Field: "line", Problem: err.Error()}
 	}
 
+	// A pack is declared just before its first row.
 	pack := numbers[0]
-	a := loop.Address{Offset: numbers[1], Length: numbers[2]}
-	if pack < 0 || pack >= int64(len(d.packs)) || (newPack && pack != int64(len(d.packs)-1)) {
+	latest := int64(len(r.packs) - 1)
+	if pack < 0 || pack > latest || (newPack && pack != latest) {
 		return loop.Address{}, invalid.Errorf("pack", "pack %d is not declared yet, or is not the pack just declared",
 			pack)
 	}
+
+	a := loop.Address{Key: r.packs[pack], Offset: numbers[1], Length: numbers[2]}
 	if err := checkAddress(a); err != nil {
 		return loop.Address{}, err
 	}
 
-	a.Key = d.packs[pack]
-	d.canonical = appendAddress(d.canonical[:0], int(pack), a)
-	if string(d.canonical) != string(line) {
+	r.canonical = appendAddress(r.canonical[:0], int(pack), a)
+	if string(r.canonical) != string(line) {
 		return loop.Address{}, errNotCanonical
 	}
 	return a, nil
+}
+
+// declarePack parses a line {"pack":KEY}, and gives the pack the next number.
+func (r *addressReader) declarePack(line []byte) error {
+	var p packLine
+	if err := json.Unmarshal(line, &p); err != nil {
+		return &loop.Error{Field: "line", Problem: err.Error()}
+	}
+	if err := checkPack(p.Pack); err != nil {
+		return err
+	}
+
+	r.canonical = appendPack(r.canonical[:0], p.Pack)
+	if r.known[p.Pack] || string(r.canonical) != string(line) {
+		return errNotCanonical
+	}
+
+	r.packs = append(r.packs, p.Pack)
+	r.known[p.Pack] = true
+	return nil
 }

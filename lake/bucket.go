@@ -55,11 +55,14 @@ var (
 	idleTimeout = time.Minute
 )
 
+// openBucket creates the store for s3://BUCKET/PREFIX from the standard AWS settings, without sending a request. It
+// also wraps the lake's disk, so that the cache shrinks when the disk is full.
 func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
-	rest, ok := strings.CutPrefix(bucketURL, "s3://")
+	rest, isS3 := strings.CutPrefix(bucketURL, "s3://")
 	name, prefix, _ := strings.Cut(strings.TrimRight(rest, "/"), "/")
 	problem := s3utils.CheckValidBucketName(name)
-	if !ok || (prefix != "" && !fs.ValidPath(prefix)) || strings.ContainsAny(prefix, "?#") {
+	validPrefix := (prefix == "" || fs.ValidPath(prefix)) && !strings.ContainsAny(prefix, "?#")
+	if !isS3 || !validPrefix {
 		problem = errors.New("the prefix must be a slash-separated path")
 	}
 	if problem != nil {
@@ -75,16 +78,15 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 		return nil, err
 	}
 
-	custom := settings.endpoint
 	region := settings.region
-	if custom != "" {
+	if settings.endpoint != "" {
 		region = cmp.Or(region, "us-east-1") // the default of S3-compatible stores
 	}
 
-	b := &bucket{lake: l, endpoint: cmp.Or(custom, "https://s3.amazonaws.com"), name: name, prefix: prefix}
+	b := &bucket{lake: l, endpoint: cmp.Or(settings.endpoint, "https://s3.amazonaws.com"), name: name, prefix: prefix}
 	endpoint, err := url.Parse(b.endpoint)
-	if err != nil || endpoint.Host == "" || (endpoint.Scheme != "http" && endpoint.Scheme != "https") ||
-		strings.Trim(endpoint.Path, "/") != "" {
+	isHTTP := err == nil && (endpoint.Scheme == "http" || endpoint.Scheme == "https")
+	if !isHTTP || endpoint.Host == "" || strings.Trim(endpoint.Path, "/") != "" {
 		return nil, invalid.Errorf("AWS_ENDPOINT_URL", "%q is not the URL of a server", b.endpoint).
 			WithRemedy("as in http://127.0.0.1:7071, without a path")
 	}
@@ -98,6 +100,8 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 	}
 
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // concurrent range reads keep their connections
+
+	// Give each connection an idle timeout. A timeout for the whole request would limit the size of objects.
 	dial := transport.DialContext
 	limit := idleTimeout
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -126,10 +130,11 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 		return nil, err
 	}
 
-	// dual-stack hosts may not resolve in private networks.
+	// Use dual-stack endpoints only on request: their host names may not resolve in private networks.
 	dualStack, _ := strconv.ParseBool(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT"))
 	b.client.SetS3EnableDualstack(dualStack)
 	b.multipartClient.SetS3EnableDualstack(dualStack)
+
 	b.google = s3utils.IsGoogleEndpoint(*endpoint)
 	b.cache, err = newCache(l, cacheLimit)
 	if err == nil {
@@ -154,9 +159,9 @@ func (b *bucket) put(ctx context.Context, draft string, key Key, size int64) err
 	entry := b.cache.pin(key.String())
 	defer b.cache.unpin(entry)
 
-	done, err := entry.lock(ctx)
+	unlock, err := entry.lock(ctx)
 	if err == nil {
-		defer done()
+		defer unlock()
 	}
 
 	// Keep a valid cached copy: it must not change under its readers.
@@ -190,6 +195,7 @@ func (b *bucket) upload(
 	return b.mapError(err)
 }
 
+// hold downloads an object into the cache if necessary, and protects it from eviction until done is called.
 func (b *bucket) hold(ctx context.Context, key string) (done func(), err error) {
 	entry := b.cache.pin(key)
 	if err := b.ensureCached(ctx, entry); err != nil {
@@ -201,11 +207,11 @@ func (b *bucket) hold(ctx context.Context, key string) (done func(), err error) 
 
 // ensureCached downloads the object unless the cache has a valid copy.
 func (b *bucket) ensureCached(ctx context.Context, entry *cacheEntry) error {
-	done, err := entry.lock(ctx)
+	unlock, err := entry.lock(ctx)
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer unlock()
 
 	if b.cache.isValid(ctx, entry) {
 		return nil
@@ -268,9 +274,9 @@ func (b *bucket) read(ctx context.Context, key string, offset, length int64) ([]
 	if length > 0 && options.SetRange(offset, offset+length-1) == nil && b.cache.useRangeRequest(key, offset, length) {
 		if in, err := b.open(ctx, key, options); err == nil {
 			defer in.Close()
-			bytes := make([]byte, length)
-			if _, err := io.ReadFull(in, bytes); err == nil {
-				return bytes, nil
+			content := make([]byte, length)
+			if _, err := io.ReadFull(in, content); err == nil {
+				return content, nil
 			}
 		}
 		// On failure, fall back to a full download, which reports the precise error.
@@ -296,10 +302,8 @@ func (b *bucket) walk(ctx context.Context, folder string, visit func(path string
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // stops the listing on an early return
 
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{
-		Prefix:    b.prefix + folder + "/",
-		Recursive: true,
-	}) {
+	options := minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}
+	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
 		if o.Err != nil || !visit(strings.TrimPrefix(o.Key, b.prefix), fileInfo{o.Size, o.LastModified}) {
 			return b.mapError(o.Err)
 		}
@@ -310,10 +314,11 @@ func (b *bucket) walk(ctx context.Context, folder string, visit func(path string
 // remove does not touch the caches of other processes; LRU eviction clears those eventually.
 func (b *bucket) remove(ctx context.Context, key string) error {
 	b.cache.evictIfUnused(key)
-	return ignoring(b.mapError(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})),
-		fs.ErrNotExist)
+	err := b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})
+	return ignoring(b.mapError(err), fs.ErrNotExist)
 }
 
+// open starts a download, bypassing the cache.
 func (b *bucket) open(ctx context.Context, key string, options minio.GetObjectOptions) (io.ReadCloser, error) {
 	in, _, _, err := (&minio.Core{Client: b.client}).GetObject(ctx, b.name, b.prefix+key, options)
 	if err != nil {

@@ -16,12 +16,13 @@ import (
 // cache is an LRU cache of a bucket's objects in the lake's local directory. Any entry may be evicted, because it can
 // be downloaded again.
 type cache struct {
-	lake  *Lake
-	limit int64
+	lake *Lake
 
-	mu    sync.Mutex
+	mu sync.Mutex
+	// bytes is the total size of the cached files.
 	bytes int64
 	// limit is normally configuredLimit, but lower for a while after diskFullAt.
+	limit           int64
 	configuredLimit int64
 	diskFullAt      time.Time
 	entries         map[string]*cacheEntry
@@ -64,9 +65,8 @@ func newCache(l *Lake, limit int64) (*cache, error) {
 		}
 	}
 
-	for _, key := range slices.SortedFunc(maps.Keys(found), func(a, b string) int {
-		return found[a].modTime.Compare(found[b].modTime)
-	}) {
+	oldestFirst := func(a, b string) int { return found[a].modTime.Compare(found[b].modTime) }
+	for _, key := range slices.SortedFunc(maps.Keys(found), oldestFirst) {
 		entry := c.pin(key)
 		c.setSize(entry, found[key].bytes)
 		c.unpin(entry)
@@ -81,13 +81,16 @@ func (c *cache) pin(key string) *cacheEntry {
 	entry := c.entries[key]
 	if entry == nil {
 		entry = &cacheEntry{key: key, sem: make(chan struct{}, 1)}
-		c.entries[key], entry.element = entry, c.lru.PushFront(entry)
+		entry.element = c.lru.PushFront(entry)
+		c.entries[key] = entry
 	}
+
 	c.lru.MoveToFront(entry.element)
 	entry.users++
 	return entry
 }
 
+// unpin ends one use of an entry. The last user removes an entry that has no file, or that clear has marked.
 func (c *cache) unpin(entry *cacheEntry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -135,19 +138,19 @@ type evictingDisk struct {
 	cache *cache
 }
 
-func (y evictingDisk) checkFull(err error) error {
+func (d evictingDisk) checkFull(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		y.cache.onDiskFull()
+		d.cache.onDiskFull()
 	}
 	return err
 }
 
-func (y evictingDisk) create(path string) (file, error) {
-	f, err := y.disk.create(path)
+func (d evictingDisk) create(path string) (file, error) {
+	f, err := d.disk.create(path)
 	if err != nil {
-		return nil, y.checkFull(err)
+		return nil, d.checkFull(err)
 	}
-	return evictingFile{f, y}, nil
+	return evictingFile{f, d}, nil
 }
 
 type evictingFile struct {
@@ -194,6 +197,7 @@ func (c *cache) clear() {
 	}
 }
 
+// setSize records the size of an entry's file, and evicts others if the cache is then too large.
 func (c *cache) setSize(entry *cacheEntry, size int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -246,9 +250,10 @@ func (c *cache) isValid(ctx context.Context, entry *cacheEntry) bool {
 // largeRange is the length from which a range is worth its own request.
 const largeRange = 64 << 10
 
-// useRangeRequest reports whether a range should be read directly rather than by caching the whole object: the object
-// is not cached and has had no recent range read. For a large range, only a read that it continues counts. Otherwise a
-// shuffled epoch that exceeds the cache would download each pack many times. It records the read.
+// useRangeRequest reports whether a range should be read directly rather than by caching the whole object, and records
+// such a read. It returns false if the object is cached, or if a recent read suggests that more will follow. For a
+// small range, that is any read of the object. For a large range, it is only a read that ends where this one begins:
+// otherwise, shuffled reads of a dataset that exceeds the cache would download each pack many times.
 func (c *cache) useRangeRequest(key string, offset, length int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -18,6 +18,10 @@ import (
 	"hone/loop"
 )
 
+// A lake belongs to exactly one cluster, because a cluster garbage-collects the objects that it does not know. A file
+// in the lake names the owner. This file implements claiming, checking and transferring that ownership, first in
+// general, then for a directory, and then for a bucket.
+
 // claimPath is the file that holds the ID of the cluster that owns the lake.
 const claimPath = "cluster"
 
@@ -33,6 +37,7 @@ func (l *Lake) Claim(ctx context.Context, cluster string) error {
 		err = l.checkEmpty(ctx, cluster)
 	}
 
+	// Read the owner back after each attempt, because a concurrent claim may have won.
 	for try := 0; err == nil && owner == "" && try < claimAttempts; try++ {
 		err = l.store.claim(ctx, cluster)
 		if err == nil {
@@ -70,6 +75,7 @@ func (l *Lake) checkEmpty(ctx context.Context, cluster string) error {
 	return nil
 }
 
+// checkOwner turns the result of reading the owner into an error, unless the owner is cluster.
 func (l *Lake) checkOwner(cluster, owner string, err error) error {
 	if err == nil && owner != cluster {
 		err = loop.Conflict("lake",
@@ -202,7 +208,9 @@ func (b *bucket) claim(ctx context.Context, cluster string) error {
 	ifAbsent := minio.PutObjectOptions{}
 	ifAbsent.SetMatchETagExcept("*")
 	err := b.write(ctx, cluster, ifAbsent)
-	switch response, _ := errors.AsType[minio.ErrorResponse](err); response.StatusCode {
+
+	response, _ := errors.AsType[minio.ErrorResponse](err)
+	switch response.StatusCode {
 	case http.StatusPreconditionFailed, http.StatusConflict:
 		return nil // another cluster claimed it first
 	case http.StatusNotImplemented:
@@ -215,6 +223,7 @@ func (b *bucket) setOwner(ctx context.Context, cluster string) error {
 	return b.explain(ctx, b.write(ctx, cluster, minio.PutObjectOptions{}))
 }
 
+// write writes the cluster's ID into the claim file.
 func (b *bucket) write(ctx context.Context, cluster string, options minio.PutObjectOptions) error {
 	_, err := b.client.PutObject(ctx, b.name, b.prefix+claimPath,
 		strings.NewReader(cluster+"\n"), int64(len(cluster)+1), options)

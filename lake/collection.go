@@ -15,9 +15,11 @@ import (
 	"hone/loop"
 )
 
-// Objects streams the objects of a folder (packs, parts, manifests or evidence) whose epoch is at most last, in no
+// This file has what garbage collection needs: listing objects, finding the packs that they refer to, and deleting.
+
+// Objects streams the objects of a folder (packs, parts, manifests or evidence) whose epoch is at most lastEpoch, in no
 // particular order. It skips foreign files and objects deleted during the listing. An error is yielded last.
-func (l *Lake) Objects(ctx context.Context, folder string, last uint64) iter.Seq2[loop.Object, error] {
+func (l *Lake) Objects(ctx context.Context, folder string, lastEpoch uint64) iter.Seq2[loop.Object, error] {
 	return func(yield func(loop.Object, error) bool) {
 		if !slices.ContainsFunc(kinds[:], func(k kindLayout) bool { return k.folder == folder }) {
 			yield(loop.Object{}, invalid.Errorf("kind", "there are no objects of kind %q", folder))
@@ -26,8 +28,10 @@ func (l *Lake) Objects(ctx context.Context, folder string, last uint64) iter.Seq
 
 		err := l.walk(ctx, folder, func(path string, file fileInfo) bool {
 			k, err := ParseKey(path)
-			return err != nil || k.Epoch > last ||
-				yield(loop.Object{Key: path, Digest: k.Digest, Bytes: file.bytes}, nil)
+			if err != nil || k.Epoch > lastEpoch {
+				return true
+			}
+			return yield(loop.Object{Key: path, Digest: k.Digest, Bytes: file.bytes}, nil)
 		})
 		if err != nil {
 			yield(loop.Object{}, err)
@@ -88,7 +92,7 @@ func (l *Lake) Packs(ctx context.Context, key string, listed map[string]bool) (p
 	seen := map[string]bool{}
 	err = l.forEachAddress(ctx, key, listed, func(_ uint32, _ string, a loop.Address) {
 		if !seen[a.Key] {
-			a.Key = strings.Clone(a.Key)
+			a.Key = strings.Clone(a.Key) // the string is valid only during this call
 			seen[a.Key] = true
 			packs = append(packs, a.Key)
 		}
@@ -102,7 +106,8 @@ func (l *Lake) Packs(ctx context.Context, key string, listed map[string]bool) (p
 func (l *Lake) forEachAddress(
 	ctx context.Context, key string, listed map[string]bool, visit func(row uint32, campaign string, a loop.Address),
 ) error {
-	switch k, _ := ParseKey(key); k.Kind {
+	k, _ := ParseKey(key)
+	switch k.Kind {
 	case ManifestDelta:
 		return nil
 	case Addresses, AddressDelta:
@@ -113,8 +118,9 @@ func (l *Lake) forEachAddress(
 			visit(0, "", a)
 		}
 		return nil
-	default: // a part
 	}
+
+	// The object is a part. Read only the four columns that are needed.
 
 	reader, err := l.openPart(ctx, key)
 	if err != nil {
@@ -134,7 +140,8 @@ func (l *Lake) forEachAddress(
 	}
 	defer batches.Release()
 
-	for row := uint32(0); ; {
+	row := uint32(0)
+	for {
 		batch, err := batches.Read()
 		if err != nil {
 			return ignoring(err, io.EOF)

@@ -57,16 +57,16 @@ func loadAWSSettings(ctx context.Context) (awsSettings, error) {
 type awsProvider struct{ provider aws.CredentialsProvider }
 
 // IsExpired always returns true, so that the client asks the provider before each request.
-func (s awsProvider) IsExpired() bool { return true }
+func (p awsProvider) IsExpired() bool { return true }
 
 // Retrieve is [awsProvider.RetrieveWithCredContext].
-func (s awsProvider) Retrieve() (credentials.Value, error) { return s.RetrieveWithCredContext(nil) }
+func (p awsProvider) Retrieve() (credentials.Value, error) { return p.RetrieveWithCredContext(nil) }
 
-func (s awsProvider) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+func (p awsProvider) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), credentialsTimeout)
 	defer cancel()
 
-	v, err := s.provider.Retrieve(ctx)
+	v, err := p.provider.Retrieve(ctx)
 	if err != nil {
 		return credentials.Value{}, err
 	}

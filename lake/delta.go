@@ -18,7 +18,16 @@ import (
 
 // A delta stores a manifest or an address object as its difference from another one, the base, which may be a delta
 // itself (C26). It is NDJSON: a deltaHeader, then the rows in order. A line {"copy":[first,count]} stands for that many
-// rows of the base, counted from 0; copies ascend. Any other line is as in a full object.
+// rows of the base, counted from 0; copies ascend. Any other line, a literal, is as in a full object. For example, this
+// delta keeps rows 0 to 99 of its base, replaces row 100, and keeps the next 50:
+//
+//	{"hone":"delta/1","name":"shapes","rows":151,"base":"manifests/…"}
+//	{"copy":[0,100]}
+//	{"round":2,"component":0,"index":7,…}
+//	{"copy":[101,50]}
+//
+// deltaWriter writes deltas. To read one, a chain opens the object and its bases, and stacks one patch per delta. Each
+// patch is a cursor that takes its rows either from its own literals or from the cursor of its base.
 
 // DeltaFormat is the format of deltas.
 const DeltaFormat = "delta/1"
@@ -65,20 +74,23 @@ func (l *Lake) WriteDelta(
 		return manifest, addresses, false, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
 
-	// Write the two deltas. Meanwhile the full manifest is streamed into sum, which gives its digest and size.
-	sum := &draft{ctx: ctx, sum: sha256.New(), out: bufio.NewWriter(io.Discard)} // only hashed and counted
+	// Write the two deltas. Meanwhile the full manifest is streamed into fullSum, which gives its digest and size.
+	fullSum := &draft{ctx: ctx, sum: sha256.New(), out: bufio.NewWriter(io.Discard)} // only hashed and counted
 	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows,
 		ManifestDelta, AddressDelta, func(lines, addressOut io.Writer) error {
 			w := &deltaWriter{
 				lines:      lines,
 				addressOut: addressOut,
-				full:       bufio.NewWriterSize(sum, 1<<16),
+				full:       bufio.NewWriterSize(fullSum, 1<<16),
 				base:       base,
 				copies:     copies,
 			}
-			err := errors.Join(writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}),
+			err := errors.Join(
+				writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}),
 				writeHeader(addressOut, deltaHeader{DeltaFormat, "", rows, baseAddresses}),
-				writeHeader(w.full, ManifestHeader{ManifestFormat, name, rows}), w.copy())
+				writeHeader(w.full, ManifestHeader{ManifestFormat, name, rows}),
+				w.copy(), // the copies before the first new row
+			)
 			if err != nil {
 				return err
 			}
@@ -89,6 +101,7 @@ func (l *Lake) WriteDelta(
 				newRows -= run.Count
 			}
 
+			// After each new row, write the copies that follow it.
 			err = writeRows(io.MultiWriter(lines, w.full), newRows, samples, func(a loop.Address) error {
 				w.written++
 				return errors.Join(addrWriter.write(a), w.copy())
@@ -102,8 +115,8 @@ func (l *Lake) WriteDelta(
 		return manifest, addresses, false, err
 	}
 
-	manifest.Digest = loop.Digest(sum.sum.Sum(nil))
-	manifest.Bytes = sum.size
+	manifest.Digest = loop.Digest(fullSum.sum.Sum(nil))
+	manifest.Bytes = fullSum.size
 	return manifest, addresses, true, nil
 }
 
@@ -120,14 +133,20 @@ type deltaWriter struct {
 
 // copy writes the copies that begin at the current row.
 func (w *deltaWriter) copy() error {
-	for ; len(w.copies) > 0 && w.copies[0].Row == w.written && w.copies[0].From >= w.read; w.copies = w.copies[1:] {
+	for ; len(w.copies) > 0; w.copies = w.copies[1:] {
+		// A run that goes back in the base is never written, and WriteDelta then reports the missing rows.
 		run := w.copies[0]
+		if run.Row != w.written || run.From < w.read {
+			break
+		}
+
 		if _, err := fmt.Fprintf(io.MultiWriter(w.lines, w.addressOut), copyFormat, run.From, run.Count); err != nil {
 			return err
 		}
+		w.written += run.Count
 
-		// Read the base up to the end of the run, skipping the rows before it.
-		for w.written += run.Count; w.read < run.From+run.Count; w.read++ {
+		// Read the base up to the end of the run, and pass the run's rows to the full manifest.
+		for ; w.read < run.From+run.Count; w.read++ {
 			line, err := w.base()
 			if err == nil && w.read >= run.From {
 				_, err = w.full.Write(line)
@@ -189,6 +208,7 @@ func (p *patch[T]) seek(first int64) (err error) {
 		p.base, err = p.openBase(0)
 	}
 
+	// first counts down the rows that are left to skip. Copied rows are skipped by arithmetic, and literals one by one.
 	for first > 0 && err == nil {
 		if err := p.beginCopy(); err != nil {
 			return err
@@ -227,6 +247,7 @@ func (p *patch[T]) beginCopy() error {
 	return nil
 }
 
+// next returns the next row: a literal, or a row of the base, which it first opens or advances to that row.
 func (p *patch[T]) next() (row T, err error) {
 	if err := p.beginCopy(); err != nil {
 		return row, err
@@ -264,7 +285,7 @@ const maxChain = 256
 
 // open opens an object. If it is a delta, open also reads its header.
 func (c *chain) open(key string) (in *bufio.Reader, delta *deltaHeader, err error) {
-	if len(c.files) > 2*maxChain {
+	if len(c.files) > 2*maxChain { // one chain may hold both a manifest and its addresses
 		return nil, nil, fmt.Errorf("%s: too many deltas depend on each other: %w", key, ErrCorrupt)
 	}
 
@@ -304,8 +325,9 @@ func (c *chain) manifest(key string, first int64) (header ManifestHeader, _ curs
 	if err != nil {
 		return header, nil, err
 	}
+
 	p := &patch[[]byte]{in: in, literal: func() ([]byte, error) { return readLine(in) }}
-	if delta == nil {
+	if delta == nil { // a full object has only literals
 		err := readHeader(in, &header)
 		header.Rows -= first
 		return header, limited(header.Rows, p.literal), cmp.Or(err, p.literal.skip(first))
@@ -325,8 +347,10 @@ func (c *chain) addresses(key string, first int64) (rows int64, _ cursor[loop.Ad
 	if err != nil {
 		return 0, nil, err
 	}
-	p := &patch[loop.Address]{in: in, literal: (&addressReader{in: in, known: map[string]bool{}}).next}
-	if delta == nil {
+
+	reader := &addressReader{in: in, known: map[string]bool{}}
+	p := &patch[loop.Address]{in: in, literal: reader.next}
+	if delta == nil { // a full object has only literals
 		var header addressHeader
 		err := readHeader(in, &header)
 		rows = header.Rows - first
@@ -360,7 +384,7 @@ func (l *Lake) bases(ctx context.Context, key string) (keys []string, err error)
 			return nil, err
 		}
 		key = delta.Base
-		keys = append(keys, delta.Base)
+		keys = append(keys, key)
 	}
 	return keys, nil
 }
@@ -388,7 +412,8 @@ func (l *Lake) expand(ctx context.Context, key string, first int64) (io.ReadClos
 		defer files.close()
 		out := bufio.NewWriterSize(w, 1<<16)
 		err := writeHeader(out, header)
-		for line := []byte(nil); err == nil; {
+		var line []byte
+		for err == nil {
 			line, err = lines()
 			if err == nil {
 				_, err = out.Write(line)

@@ -25,52 +25,53 @@ func newDictBuilder() *dictBuilder {
 }
 
 // add appends a row and reports whether its string is new.
-func (w *dictBuilder) add(text string) (isNew bool) {
-	if len(w.values) == 0 || w.values[w.last] != text {
-		n, known := w.indexOf[text]
+func (b *dictBuilder) add(text string) (isNew bool) {
+	if len(b.values) == 0 || b.values[b.last] != text {
+		n, known := b.indexOf[text]
 		if !known {
-			n = int32(len(w.values))
-			w.indexOf[text] = n
-			w.values = append(w.values, text)
+			n = int32(len(b.values))
+			b.indexOf[text] = n
+			b.values = append(b.values, text)
 		}
-		w.last = n
+		b.last = n
 		isNew = !known
 	}
 
-	w.row(w.last)
+	b.row(b.last)
 	return isNew
 }
 
 // row appends a row with the string at index n.
-func (w *dictBuilder) row(n int32) {
-	w.rows = append(w.rows, n)
-	if w.valid != nil {
-		w.valid = append(w.valid, true)
+func (b *dictBuilder) row(n int32) {
+	b.rows = append(b.rows, n)
+	if b.valid != nil {
+		b.valid = append(b.valid, true)
 	}
 }
 
 // null appends a null row.
-func (w *dictBuilder) null() {
-	for len(w.valid) < len(w.rows) {
-		w.valid = append(w.valid, true)
+func (b *dictBuilder) null() {
+	// valid is created at the first null, so mark the earlier rows now.
+	for len(b.valid) < len(b.rows) {
+		b.valid = append(b.valid, true)
 	}
-	w.rows = append(w.rows, 0)
-	w.valid = append(w.valid, false)
+	b.rows = append(b.rows, 0)
+	b.valid = append(b.valid, false)
 }
 
 // level appends a row for a factor's level code. The string is looked up only once per code.
-func (w *dictBuilder) level(code int, text string) (isNew bool) {
-	if code >= len(w.levels) {
-		w.levels = append(w.levels, make([]int32, code+1-len(w.levels))...)
+func (b *dictBuilder) level(code int, text string) (isNew bool) {
+	if code >= len(b.levels) {
+		b.levels = append(b.levels, make([]int32, code+1-len(b.levels))...)
 	}
 
-	if n := w.levels[code]; n > 0 {
-		w.last = n - 1
-		w.row(w.last)
+	if n := b.levels[code]; n > 0 {
+		b.last = n - 1
+		b.row(b.last)
 		return false
 	}
-	isNew = w.add(text)
-	w.levels[code] = w.last + 1
+	isNew = b.add(text)
+	b.levels[code] = b.last + 1
 	return isNew
 }
 
@@ -83,44 +84,44 @@ const (
 )
 
 // array returns the buffered rows and resets the builder.
-func (w *dictBuilder) array() arrow.Array {
+func (b *dictBuilder) array() arrow.Array {
 	indices := array.NewInt32Builder(memory.DefaultAllocator)
 	defer indices.Release()
 
-	indices.AppendValues(w.rows, w.valid)
+	indices.AppendValues(b.rows, b.valid)
 	rows := indices.NewInt32Array()
 	defer rows.Release()
 
 	values := array.NewStringBuilder(memory.DefaultAllocator)
 	defer values.Release()
 
-	useDictionary := rows.Len() >= minDictRows && len(w.values) > 0 && len(w.values) <= maxDictSize
+	// values gets either the distinct strings, for a dictionary array, or every row's string, for a plain one.
+	useDictionary := rows.Len() >= minDictRows && len(b.values) > 0 && len(b.values) <= maxDictSize
 	if useDictionary {
-		values.AppendValues(w.values, nil)
+		values.AppendValues(b.values, nil)
 	} else {
 		for i := range rows.Len() {
 			if rows.IsNull(i) {
 				values.AppendNull()
 			} else {
-				values.Append(w.values[rows.Value(i)])
+				values.Append(b.values[rows.Value(i)])
 			}
 		}
 	}
 
-	clear(w.indexOf)
-	clear(w.levels)
-	w.values = w.values[:0]
-	w.last = 0
-	w.rows = w.rows[:0]
-	w.valid = nil
+	clear(b.indexOf)
+	clear(b.levels)
+	b.values = b.values[:0]
+	b.last = 0
+	b.rows = b.rows[:0]
+	b.valid = nil
+
 	all := values.NewArray()
 	if !useDictionary {
 		return all
 	}
 	defer all.Release()
 
-	return array.NewDictionaryArray(&arrow.DictionaryType{
-		IndexType: rows.DataType(),
-		ValueType: all.DataType(),
-	}, rows, all)
+	kind := &arrow.DictionaryType{IndexType: rows.DataType(), ValueType: all.DataType()}
+	return array.NewDictionaryArray(kind, rows, all)
 }

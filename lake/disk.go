@@ -66,7 +66,9 @@ type directories struct {
 
 // syncState serialises the syncs of one directory.
 type syncState struct {
-	users   int
+	// users counts the callers of sync; the last one deletes the state.
+	users int
+	// running is held during an fsync. next is the batch that has not started yet, or nil.
 	running sync.Mutex
 	next    *syncBatch
 }
@@ -86,6 +88,7 @@ func (d *directories) sync(path string) error {
 		d.syncStates[path] = state
 	}
 	state.users++
+
 	batch := state.next
 	runsSync := state.next == nil
 	if runsSync {

@@ -27,6 +27,7 @@ type draft struct {
 	size int64
 }
 
+// draft creates an empty draft. Writes to it fail once ctx has ended.
 func (l *Lake) draft(ctx context.Context) (*draft, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -35,7 +36,8 @@ func (l *Lake) draft(ctx context.Context) (*draft, error) {
 	d := &draft{lake: l, ctx: ctx, path: l.draftPath(), sum: sha256.New()}
 	var err error
 	d.file, err = l.disk.create(d.path)
-	// A clean-up may remove the empty folder.
+
+	// An external clean-up job may have removed the folder while it was empty.
 	if errors.Is(err, fs.ErrNotExist) && l.root.MkdirAll("tmp", 0o755) == nil {
 		d.file, err = l.disk.create(d.path)
 	}

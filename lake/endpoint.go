@@ -70,10 +70,13 @@ func profileAddressingStyle(env config.EnvConfig) (style string) {
 
 	profile := cmp.Or(env.SharedConfigProfile, config.DefaultSharedConfigProfile)
 	for _, section := range file.Sections() {
+		// A section is named [profile NAME]. Only the default profile may omit the first word.
 		name := strings.Join(strings.Fields(section.Name()), " ")
-		if name != "profile "+profile && (name != profile || profile != config.DefaultSharedConfigProfile) {
+		isBareDefault := name == profile && profile == config.DefaultSharedConfigProfile
+		if name != "profile "+profile && !isBareDefault {
 			continue
 		}
+
 		for _, line := range section.Key("s3").NestedValues() {
 			key, value, _ := strings.Cut(line, "=")
 			if words := strings.Fields(value); strings.TrimSpace(key) == "addressing_style" && len(words) > 0 {

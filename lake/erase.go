@@ -23,52 +23,57 @@ const tarBlock = 512
 // Erase stores a copy of a pack without some of its samples or assets (C35). Each is replaced by a file of zeros, named
 // erased-OFFSET.zeros, of the same size, so that the copy is a valid tar and the other samples keep their offsets.
 func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error) {
-	from, err := l.openVerified(ctx, pack)
+	source, err := l.openVerified(ctx, pack)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: erase from %s: %w", pack, err)
 	}
-	defer from.Close()
+	defer source.Close()
 
 	samples = slices.SortedFunc(slices.Values(samples), func(a, b loop.Address) int {
 		return cmp.Compare(a.Offset, b.Offset)
 	})
-	return l.Put(ctx, Pack, epoch, 0, func(to io.Writer) error {
-		position := int64(0)
-		for _, s := range samples {
-			if s.Length < tarBlock || s.Offset%tarBlock != 0 || s.Length%tarBlock != 0 {
-				return fmt.Errorf("bytes %d+%d of %s are not a sample", s.Offset, s.Length, pack)
+	return l.Put(ctx, Pack, epoch, 0, func(out io.Writer) error {
+		position := int64(0) // in both the source and the copy
+		for _, sample := range samples {
+			if sample.Length < tarBlock || sample.Offset%tarBlock != 0 || sample.Length%tarBlock != 0 {
+				return fmt.Errorf("bytes %d+%d of %s are not a sample", sample.Offset, sample.Length, pack)
 			}
 
-			overlap := max(0, position-s.Offset) // ranges may overlap: a deleted sample may also lie in an unused range
-			s.Offset = s.Offset + overlap
-			s.Length = s.Length - overlap
-			if s.Length <= 0 {
+			// Ranges may overlap, because a deleted sample may also lie in an unused range. Drop what is erased
+			// already.
+			overlap := max(0, position-sample.Offset)
+			sample.Offset += overlap
+			sample.Length = sample.Length - overlap
+			if sample.Length <= 0 {
 				continue
 			}
-			if _, err := io.CopyN(to, from, s.Offset-position); err != nil {
+
+			// Copy the bytes before the sample, and skip the sample.
+			if _, err := io.CopyN(out, source, sample.Offset-position); err != nil {
 				return err
 			}
-			if _, err := io.CopyN(io.Discard, from, s.Length); err != nil {
+			if _, err := io.CopyN(io.Discard, source, sample.Length); err != nil {
 				return err
 			}
 
-			entry := tar.NewWriter(to) // not closed, which would end the archive
-			if err := entry.WriteHeader(&tar.Header{
-				Name:   fmt.Sprintf("erased-%d.zeros", s.Offset),
-				Size:   s.Length - tarBlock,
+			// Write a tar entry of the same total size in its place.
+			header := &tar.Header{
+				Name:   fmt.Sprintf("erased-%d.zeros", sample.Offset),
+				Size:   sample.Length - tarBlock,
 				Mode:   0o644,
 				Format: tar.FormatUSTAR | tar.FormatGNU,
-			}); err != nil {
+			}
+			entry := tar.NewWriter(out) // not closed, which would end the archive
+			if err := entry.WriteHeader(header); err != nil {
 				return err
 			}
-
-			if _, err := io.CopyN(entry, zeros{}, s.Length-tarBlock); err != nil {
+			if _, err := io.CopyN(entry, zeros{}, header.Size); err != nil {
 				return err
 			}
-			position = s.Offset + s.Length
+			position = sample.Offset + sample.Length
 		}
 
-		_, err := io.Copy(to, from)
+		_, err := io.Copy(out, source)
 		return err
 	})
 }

@@ -75,8 +75,7 @@ func (f *Files) Read(ctx context.Context, name string) ([]byte, error) {
 
 // Remove removes a file, if it is there.
 func (f *Files) Remove(ctx context.Context, name string) error {
-	return ignoring(f.bucket.mapError(f.bucket.client.RemoveObject(ctx, f.bucket.name,
-		f.bucket.prefix+name, minio.RemoveObjectOptions{})), fs.ErrNotExist)
+	return f.bucket.remove(ctx, name)
 }
 
 // Any returns the name of some file in or below a folder, or "" if there is none.

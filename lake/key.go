@@ -3,6 +3,7 @@ package lake
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -59,14 +60,13 @@ func (k Key) String() string {
 // ParseKey is the inverse of String. It rejects anything that String would not produce, and thus any path that could
 // escape the lake.
 func ParseKey(key string) (Key, error) {
-	parts := strings.Split(key, "/")
+	parts := strings.Split(key, "/") // KIND/EPOCH/HH/DIGEST.EXT
 	if len(parts) == 4 {
 		digits, ext, _ := strings.Cut(parts[3], ".")
+		kind := slices.Index(kinds[:], kindLayout{parts[0], ext})
 		epoch, err := strconv.ParseUint(parts[1], 10, 64)
-		for kind, layout := range kinds {
-			if err != nil || layout.folder != parts[0] || layout.ext != ext || len(digits) != 2*len(loop.Digest{}) {
-				continue
-			}
+		if kind >= 0 && err == nil && len(digits) == 2*len(loop.Digest{}) {
+			// Formatting the key again also checks HH, and rejects upper-case digits and leading zeros.
 			k := Key{Kind: Kind(kind), Epoch: epoch}
 			if _, err := hex.Decode(k.Digest[:], []byte(digits)); err == nil && k.String() == key {
 				return k, nil

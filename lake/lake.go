@@ -68,6 +68,7 @@ func Open(o Options) (*Lake, error) {
 	return open(o, func(root *os.Root) disk { return rootDisk{root} })
 }
 
+// open is Open with a replaceable disk, for tests.
 func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 	defer func() {
 		if err != nil {
@@ -105,11 +106,12 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 		disk:       newDisk(root),
 		currentKey: func(key string) string { return key },
 	}
-	l.store = directory{l}
+	l.store = directory{l} // replaced below if there is a bucket
 	l.location = dir
 	l.dirs = &directories{disk: l.disk, durable: map[string]bool{}, syncStates: map[string]*syncState{}}
 	l.session = strconv.FormatInt(int64(os.Getpid()), 36) + "-" + strconv.FormatInt(time.Now().UnixNano(), 36)
 
+	// Drafts and staging areas are local even if the objects are in a bucket.
 	for _, path := range []string{"tmp", "staging"} {
 		if err := l.dirs.ensure(path); err != nil {
 			return nil, errors.Join(err, root.Close())
@@ -130,15 +132,17 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 // mkdirAllSync creates a directory and its ancestors, and syncs the parent of each.
 func mkdirAllSync(dir string) error {
 	parent := filepath.Dir(dir)
-	if err := os.Mkdir(dir, 0o755); errors.Is(err, fs.ErrExist) {
+	err := os.Mkdir(dir, 0o755)
+	switch {
+	case errors.Is(err, fs.ErrExist):
 		// The entry may be a dangling link or not a directory; OpenRoot reports that.
 		return nil
-	} else if errors.Is(err, fs.ErrNotExist) && parent != dir {
+	case errors.Is(err, fs.ErrNotExist) && parent != dir:
 		if err := mkdirAllSync(parent); err != nil {
 			return err
 		}
 		return mkdirAllSync(dir)
-	} else if err != nil {
+	case err != nil:
 		return err
 	}
 
@@ -152,6 +156,7 @@ func mkdirAllSync(dir string) error {
 // Close releases the lake's directory. Readers already handed out stay valid.
 func (l *Lake) Close() error { return l.root.Close() }
 
+// sweepDrafts removes the drafts that are older than staleDraftAge.
 func (l *Lake) sweepDrafts() error {
 	drafts, err := fs.ReadDir(l.root.FS(), "tmp")
 	if err != nil {
@@ -170,6 +175,7 @@ func (l *Lake) sweepDrafts() error {
 	return nil
 }
 
+// draftPath returns a path that no other draft of any process has.
 func (l *Lake) draftPath() string {
 	return "tmp/" + l.session + "-" + strconv.FormatUint(l.drafts.Add(1), 36)
 }

@@ -19,6 +19,9 @@ import (
 	"hone/loop"
 )
 
+// A manifest lists the samples of a dataset version. Where their bytes lie is in a separate address object
+// (address.go).
+//
 // A manifest is canonical NDJSON: a header line, then one line per sample, sorted by (split, round, component, index),
 // with splits in the order of their domains. Numbers are formatted as by encoding/json: floats use the shortest
 // representation that round-trips. A manifest contains no time, key or worker, so equal content has equal bytes (C26).
@@ -112,26 +115,26 @@ func writeRows(
 	onAddress func(loop.Address) error,
 ) error {
 	var line []byte
-	var last loop.ManifestRow
-	n := int64(0)
+	var previous loop.ManifestRow
+	written := int64(0)
 	for row, address := range samples {
-		if err := checkManifestRow(row, last, n == 0); err != nil {
-			return fmt.Errorf("row %d: %w", n, err)
+		if err := checkManifestRow(row, previous, written == 0); err != nil {
+			return fmt.Errorf("row %d: %w", written, err)
 		}
 
-		last = row
+		previous = row
 		line = appendManifestRow(line[:0], row)
 		if _, err := manifest.Write(line); err != nil {
 			return err
 		}
 		if err := onAddress(address); err != nil {
-			return fmt.Errorf("row %d: %w", n, err)
+			return fmt.Errorf("row %d: %w", written, err)
 		}
-		n++
+		written++
 	}
 
-	if n != rows {
-		return invalid.Errorf("rows", "expected %d rows, got %d", rows, n)
+	if written != rows {
+		return invalid.Errorf("rows", "expected %d rows, got %d", rows, written)
 	}
 	return nil
 }
@@ -145,7 +148,8 @@ func writeHeader(w io.Writer, header any) error {
 	return err
 }
 
-func checkManifestRow(r, last loop.ManifestRow, first bool) error {
+// checkManifestRow validates a row, and unless it is the first, that it follows the previous one.
+func checkManifestRow(r, previous loop.ManifestRow, isFirst bool) error {
 	if err := checkName(r.Name); err != nil {
 		return err
 	}
@@ -157,8 +161,8 @@ func checkManifestRow(r, last loop.ManifestRow, first bool) error {
 		return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
 	case r.Digest.IsZero():
 		return invalid.Errorf("digest", "there is none")
-	case !first && compareNames(last.Name, r.Name) >= 0:
-		return invalid.Errorf("index", "%s is out of order after %s", r.Name.Key(), last.Name.Key()).
+	case !isFirst && compareNames(previous.Name, r.Name) >= 0:
+		return invalid.Errorf("index", "%s is out of order after %s", r.Name.Key(), previous.Name.Key()).
 			WithRemedy("rows ascend by split, round, component and index, each once")
 	}
 	return nil
@@ -180,10 +184,10 @@ func appendManifestRow(b []byte, r loop.ManifestRow) []byte {
 	b = append(b, `,"index":`...)
 	b = strconv.AppendUint(b, r.Name.Index, 10)
 	b = append(b, `,"attempt":`...)
-
 	b = strconv.AppendInt(b, int64(r.Name.Attempt), 10)
 	b = append(b, `,"digest":"sha256:`...)
 	b = hex.AppendEncode(b, r.Digest[:])
+
 	b = append(b, `","importance_weight":`...)
 	if r.Weight >= 1e-6 && r.Weight < 1e21 { // encoding/json uses no exponent
 		b = strconv.AppendFloat(b, r.Weight, 'f', -1, 64)
@@ -200,22 +204,25 @@ func appendManifestRow(b []byte, r loop.ManifestRow) []byte {
 // parseManifestRow parses a canonical line, several times as fast as encoding/json. It does not validate the row.
 func parseManifestRow(line []byte) (r loop.ManifestRow, _ error) {
 	rest := strings.TrimSuffix(string(line), "}\n")
-	value := func(key string) (text string) {
+
+	// nextValue consumes the next field, which has the given key. No value contains a comma.
+	nextValue := func(key string) (text string) {
 		text, rest, _ = strings.Cut(rest, ",")
 		return strings.Trim(strings.TrimPrefix(text, key), `"`)
 	}
+
 	var errs [6]error
-	r.Name.Round, errs[0] = strconv.Atoi(value(`{"round":`))
-	r.Name.Component, errs[1] = strconv.Atoi(value(`"component":`))
-	r.Name.Index, errs[2] = strconv.ParseUint(value(`"index":`), 10, 64)
-	r.Name.Attempt, errs[3] = strconv.Atoi(value(`"attempt":`))
-	r.Digest, errs[4] = loop.ParseDigest(value(`"digest":`))
-	r.Weight, errs[5] = strconv.ParseFloat(value(`"importance_weight":`), 64)
+	r.Name.Round, errs[0] = strconv.Atoi(nextValue(`{"round":`))
+	r.Name.Component, errs[1] = strconv.Atoi(nextValue(`"component":`))
+	r.Name.Index, errs[2] = strconv.ParseUint(nextValue(`"index":`), 10, 64)
+	r.Name.Attempt, errs[3] = strconv.Atoi(nextValue(`"attempt":`))
+	r.Digest, errs[4] = loop.ParseDigest(nextValue(`"digest":`))
+	r.Weight, errs[5] = strconv.ParseFloat(nextValue(`"importance_weight":`), 64)
 	if errors.Join(errs[:]...) != nil {
 		return loop.ManifestRow{}, errNotCanonical
 	}
 
-	r.Name.Domain, _ = loop.ParseDomain(value(`"split":`))
+	r.Name.Domain, _ = loop.ParseDomain(nextValue(`"split":`))
 	r.Split = r.Name.Domain.String()
 	return r, nil
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// markFolder has one small file for each leader that has recently written to the lake. The coordinator defines their
-// names and contents (C18).
+// markFolder has one small file, a mark, for each leader that has recently written to the lake. By these marks, servers
+// that run from copies of one data directory notice each other. The coordinator defines their names and contents (C18).
 const markFolder = "leaders"
 
 // PutMark atomically and durably writes a leader's mark.

@@ -19,6 +19,9 @@ import (
 	"hone/loop"
 )
 
+// This file compacts parts (Parquet files of rows), much as an LSM tree compacts its tables. A part is immutable, so
+// the replicated state lists the positions of its rows that no longer count: its void rows. Merging drops them.
+
 // Merge compacts parts of one kind into one part, keeping their order and dropping void rows. Each row gets the
 // sequence and time of the change that added it (loop.SequenceColumn, loop.AtColumn). Merge takes the longest prefix of
 // parts with compatible schemas and returns its length. Parts of two versions of a space are compatible if every column
@@ -32,7 +35,7 @@ func (l *Lake) Merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 	return object, taken, nil
 }
 
-func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, count int, err error) {
+func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, taken int, err error) {
 	var fields []field
 	rows := int64(0)
 
@@ -67,41 +70,41 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 		}
 
 		fields = union
-		count = count + 1
+		taken++
 		rows += parts[i].Part.Object.Rows - int64(len(parts[i].Part.Void))
 	}
 
-	if count < min(2, len(parts)) || rows == 0 {
-		return object, count, nil
+	if taken < min(2, len(parts)) || rows == 0 {
+		return object, taken, nil
 	}
 
 	// Second pass: copy the rows into one part.
 	fields = append(fields, field{name: loop.SequenceColumn, kind: arrow.PrimitiveTypes.Uint64}, int64s(loop.AtColumn))
-	m := &mergeWriter{schema: schemaOf(fields), currentKey: l.currentKey}
+	writer := &mergeWriter{schema: schemaOf(fields), currentKey: l.currentKey}
 	object, err = l.Put(ctx, Part, epoch, rows, func(w io.Writer) error {
-		m.out, err = newPartWriter(w, m.schema, fields)
+		writer.out, err = newPartWriter(w, writer.schema, fields)
 		if err != nil {
 			return err
 		}
 
-		for i := range parts[:count] {
+		for i := range parts[:taken] {
 			if i < len(opened) {
-				err = m.add(ctx, opened[i], &parts[i])
+				err = writer.add(ctx, opened[i], &parts[i])
 			} else {
-				err = m.openAndAdd(ctx, l, &parts[i])
+				err = writer.openAndAdd(ctx, l, &parts[i])
 			}
 			if err != nil {
 				return partError(&parts[i], err)
 			}
 		}
 
-		if m.rows != rows {
-			return fmt.Errorf("got %d rows, expected %d", m.rows, rows)
+		if writer.rows != rows {
+			return fmt.Errorf("got %d rows, expected %d", writer.rows, rows)
 		}
-		return m.out.Close()
+		return writer.out.Close()
 	})
 
-	return object, count, err
+	return object, taken, err
 }
 
 // maxOpenParts is how many parts a merge keeps open.
@@ -130,6 +133,7 @@ func fieldsOf(reader *pqarrow.FileReader) ([]field, error) {
 			continue
 		}
 
+		// The merged part encodes each column as this part does.
 		column, err := file.MetaData().RowGroup(0).ColumnChunk(i)
 		if err != nil {
 			return nil, err
@@ -160,6 +164,7 @@ func unionFields(a, b []field) (union []field, ok bool) {
 		return nil, false
 	}
 
+	// A column that only one side has is filled with nulls for the other side, so it must be nullable.
 	union = slices.Clone(a)
 	for _, f := range b {
 		i := slices.IndexFunc(a, func(g field) bool { return g.name == f.name })
@@ -224,7 +229,8 @@ func (m *mergeWriter) add(ctx context.Context, reader *pqarrow.FileReader, part 
 	}
 	defer batches.Release()
 
-	// ascending.
+	// first is the position in the part of the batch's first row. void lists the remaining void rows in ascending
+	// order, so those of a batch are a prefix of it.
 	first := int64(0)
 	void := part.Part.Void
 	for {
@@ -277,35 +283,37 @@ func withoutRows(ctx context.Context, batch arrow.RecordBatch, first int64, void
 	return compute.FilterRecordBatch(ctx, batch, filter, compute.DefaultFilterOptions())
 }
 
-// write writes the rows of a batch.
+// write writes the rows of a batch in the merged schema. A batch of an already merged part has its own sequence and
+// time columns. Any other column that the batch lacks is filled with nulls.
 func (m *mergeWriter) write(batch arrow.RecordBatch, part *loop.Added) error {
-	n := int(batch.NumRows())
-	if n == 0 {
+	rows := int(batch.NumRows())
+	if rows == 0 {
 		return nil
 	}
 
 	columns := make([]arrow.Array, m.schema.NumFields())
 	for i, f := range m.schema.Fields() {
-		at := batch.Schema().FieldIndices(f.Name)
+		positions := batch.Schema().FieldIndices(f.Name)
 		switch {
-		case len(at) > 0 && f.Name == "pack" && part.Part.Kind == loop.SampleParts:
-			columns[i] = forwardPacks(batch.Column(at[0]).(*array.String), m.currentKey)
-		case len(at) > 0:
-			columns[i] = batch.Column(at[0])
+		case len(positions) > 0 && f.Name == "pack" && part.Part.Kind == loop.SampleParts:
+			// Erase may have replaced some of the packs.
+			columns[i] = forwardPacks(batch.Column(positions[0]).(*array.String), m.currentKey)
+		case len(positions) > 0:
+			columns[i] = batch.Column(positions[0])
 			columns[i].Retain()
 		case f.Name == loop.SequenceColumn:
-			columns[i] = repeated(f.Type, part.Reference, n)
+			columns[i] = repeated(f.Type, part.Reference, rows)
 		case f.Name == loop.AtColumn:
-			columns[i] = repeated(f.Type, part.At, n)
+			columns[i] = repeated(f.Type, part.At, rows)
 		default:
-			columns[i] = array.MakeArrayOfNull(memory.DefaultAllocator, f.Type, n)
+			columns[i] = array.MakeArrayOfNull(memory.DefaultAllocator, f.Type, rows)
 		}
 		defer columns[i].Release()
 	}
 
-	record := array.NewRecordBatch(m.schema, columns, int64(n))
+	record := array.NewRecordBatch(m.schema, columns, int64(rows))
 	defer record.Release()
-	m.rows += int64(n)
+	m.rows += int64(rows)
 	return m.out.WriteBuffered(record)
 }
 

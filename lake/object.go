@@ -52,6 +52,7 @@ func (l *Lake) OpenObject(ctx context.Context, key string) (io.ReadCloser, int64
 	return f, size, nil
 }
 
+// openFile opens the local file of an object, after downloading it if necessary, and returns its size.
 func (l *Lake) openFile(ctx context.Context, key string) (*os.File, int64, error) {
 	if _, err := ParseKey(key); err != nil {
 		return nil, 0, err
@@ -108,9 +109,9 @@ type contextReader struct {
 	r   io.Reader
 }
 
-func (o *contextReader) Read(p []byte) (int, error) {
-	if err := o.ctx.Err(); err != nil {
+func (c *contextReader) Read(p []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
 		return 0, err
 	}
-	return o.r.Read(p)
+	return c.r.Read(p)
 }

@@ -18,6 +18,10 @@ import (
 	"hone/loop"
 )
 
+// This file encodes parts: Parquet files of rows about samples, verdicts or outcomes. A list of fields describes a
+// part's columns (rows.go has the lists). writePart asks a callback for each row, and the callback writes one value per
+// field, in order, through the methods of columns.
+
 // rowGroupSize is the number of rows per Parquet row group. It matches DuckDB's, so that a scan can be split among
 // threads.
 const rowGroupSize = 122_880
@@ -41,20 +45,24 @@ type field struct {
 // usesDictionary reports whether the column is dictionary-encoded.
 func (f *field) usesDictionary() bool { return f.kind.ID() == arrow.STRING && !f.plain }
 
+// These functions construct fields. digest is for any string that rarely repeats.
+
 func text(name string) field    { return field{name: name, kind: arrow.BinaryTypes.String} }
 func digest(name string) field  { return field{name: name, kind: arrow.BinaryTypes.String, plain: true} }
 func int32s(name string) field  { return field{name: name, kind: arrow.PrimitiveTypes.Int32} }
 func int64s(name string) field  { return field{name: name, kind: arrow.PrimitiveTypes.Int64} }
 func doubles(name string) field { return field{name: name, kind: arrow.PrimitiveTypes.Float64} }
+
+// orNull makes a field nullable.
 func orNull(f field) field {
 	f.nullable = true
 	return f
 }
 
-// withFactors appends the space's columns, followed by last. A categorical or ordinal factor has one column, its
+// withFactors appends the space's columns, and then trailing. A categorical or ordinal factor has one column, its
 // level's name; a numeric factor has its value and, in a second column, its level. A null level means unknown, and the
 // string "absent" means absent. A missing value is null.
-func withFactors(fields []field, space *loop.Space, last ...field) ([]field, error) {
+func withFactors(fields []field, space *loop.Space, trailing ...field) ([]field, error) {
 	for _, c := range space.Columns() {
 		name := loop.PartColumn(c.Name)
 		if c.Kind == loop.Numeric {
@@ -64,7 +72,7 @@ func withFactors(fields []field, space *loop.Space, last ...field) ([]field, err
 		fields = append(fields, field{name: name, kind: arrow.BinaryTypes.String, nullable: true, noStats: true})
 	}
 
-	fields = append(fields, last...)
+	fields = append(fields, trailing...)
 	seen := make(map[string]bool, len(fields))
 	for _, f := range fields {
 		if seen[f.name] {
@@ -90,8 +98,9 @@ type columns struct {
 	// Each column uses one of these: dicts if it is dictionary-encoded, builders otherwise.
 	dicts    []*dictBuilder
 	builders []array.Builder
-	next     int
-	err      error
+	// next is the column that the next call writes, and err the first invalid value's error.
+	next int
+	err  error
 }
 
 func newColumns(fields []field) *columns {
@@ -120,20 +129,24 @@ func (c *columns) nextBuilder() array.Builder {
 // text writes a string. Invalid UTF-8 becomes the row's error, because it would make the whole part unreadable to other
 // programs.
 func (c *columns) text(s string) {
-	if w := c.dicts[c.next]; w == nil {
+	dict := c.dicts[c.next]
+	if dict == nil {
 		c.checkUTF8(s)
 		c.nextBuilder().(*array.StringBuilder).Append(s)
-	} else {
-		if w.add(s) {
-			c.checkUTF8(s)
-		}
-		c.next++
+		return
 	}
+
+	isNew := dict.add(s)
+	if isNew {
+		c.checkUTF8(s)
+	}
+	c.next++
 }
 
 // level writes the name of a factor's level.
 func (c *columns) level(code int, s string) {
-	if c.dicts[c.next].level(code, s) {
+	isNew := c.dicts[c.next].level(code, s)
+	if isNew {
 		c.checkUTF8(s)
 	}
 	c.next++
@@ -160,8 +173,8 @@ func (c *columns) bytesOrNull(b []byte) {
 }
 
 func (c *columns) null() {
-	if w := c.dicts[c.next]; w != nil {
-		w.null()
+	if dict := c.dicts[c.next]; dict != nil {
+		dict.null()
 		c.next++
 		return
 	}
@@ -174,10 +187,10 @@ func (c *columns) write(out *pqarrow.FileWriter) error {
 		return err
 	}
 
-	for i, w := range c.dicts {
+	for i, dict := range c.dicts {
 		var column arrow.Array
-		if w != nil {
-			column = w.array()
+		if dict != nil {
+			column = dict.array()
 		} else {
 			column = c.builders[i].NewArray()
 		}
@@ -208,7 +221,9 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 			// A value is stored if it falls in a level, or if it has no level because it lies outside the factor's
 			// range.
 			x, ok := value(f)
-			if ok && !math.IsNaN(x) && (code.IsLevel() || (code == loop.Unknown && space.Factors[f].Beyond(x) != "")) {
+			hasValue := ok && !math.IsNaN(x)
+			outOfRange := hasValue && code == loop.Unknown && space.Factors[f].Beyond(x) != ""
+			if outOfRange || (hasValue && code.IsLevel()) {
 				c.double(x)
 			} else {
 				c.null()
@@ -220,7 +235,7 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 			c.null()
 		case code.IsLevel():
 			c.level(int(code), space.Text(f, code))
-		default:
+		default: // absent
 			c.text(space.Text(f, code))
 		}
 	}
@@ -251,7 +266,7 @@ func (c *columns) metrics(declared []loop.Metric, values []float64) error {
 // writePart encodes rows as one Parquet object. Equal rows give equal bytes, because every encoder option is fixed and
 // no timestamp or library version is written.
 func (l *Lake) writePart(
-	ctx context.Context, epoch uint64, fields []field, rows int, row func(i int, c *columns) error,
+	ctx context.Context, epoch uint64, fields []field, rows int, writeRow func(i int, c *columns) error,
 ) (loop.Object, error) {
 	if rows == 0 {
 		return loop.Object{}, invalid.Errorf("rows", "a part has at least one row")
@@ -264,18 +279,19 @@ func (l *Lake) writePart(
 			return err
 		}
 
+		// Buffer and write one row group at a time, which bounds the memory.
 		c := newColumns(fields)
 		for first := 0; first < rows; first += rowGroupSize {
-			last := min(first+rowGroupSize, rows)
+			end := min(first+rowGroupSize, rows)
 			for _, b := range c.builders {
 				if b != nil {
-					b.Reserve(last - first)
+					b.Reserve(end - first)
 				}
 			}
 
-			for i := first; i < last; i++ {
+			for i := first; i < end; i++ {
 				c.next = 0
-				err := row(i, c)
+				err := writeRow(i, c)
 				if err == nil {
 					err = c.err
 				}
@@ -325,10 +341,11 @@ type noCloseWriter struct{ io.Writer }
 
 // checkName rejects an invalid sample name, so that no part holds a row that cannot be read back.
 func checkName(n loop.Name) error {
-	_, ok := loop.ParseDomain(n.Domain.String())
-	if !ok || n.Round < 1 || n.Round > math.MaxInt32 ||
-		n.Component < 0 || n.Component > math.MaxInt32 || n.Index >= loop.MaxQuota ||
-		n.Attempt < 0 || n.Attempt > loop.MaxAttempt {
+	_, validDomain := loop.ParseDomain(n.Domain.String())
+	validRound := n.Round >= 1 && n.Round <= math.MaxInt32
+	validComponent := n.Component >= 0 && n.Component <= math.MaxInt32
+	validAttempt := n.Attempt >= 0 && n.Attempt <= loop.MaxAttempt
+	if !validDomain || !validRound || !validComponent || !validAttempt || n.Index >= loop.MaxQuota {
 		return invalid.Errorf("name", "%+v is not the name of a sample", n)
 	}
 	return nil

@@ -16,8 +16,11 @@ func readDirect(path string, offset, length int64) []byte {
 	defer func() { _ = unix.Close(fd) }()
 
 	var file unix.Stat_t
-	if unix.Fstat(fd, &file) != nil || file.Mode&unix.S_IFMT != unix.S_IFREG ||
-		offset < 0 || length < 0 || length > file.Size-offset {
+	if err := unix.Fstat(fd, &file); err != nil {
+		return nil
+	}
+	isRegular := file.Mode&unix.S_IFMT == unix.S_IFREG
+	if !isRegular || offset < 0 || length < 0 || length > file.Size-offset {
 		return nil
 	}
 

@@ -14,10 +14,17 @@ import (
 	"hone/loop"
 )
 
-// This file defines the columns of each kind of part. A void refers to a row by its zero-based position in the part
-// (C11), which is not stored as a column.
+// This file defines the columns of each kind of part (a Parquet file; see part.go), and writes their rows. For each
+// kind, a function such as sampleFields lists the columns, and a Write method emits the values in exactly that order.
+// Optional columns are present only if some row needs them. The state voids a row by its zero-based position in the
+// part (C11), which is not stored as a column.
 
-const gatesColumn, contentColumn, fingerprintColumn = "_gates", "_content", "_fingerprint"
+// Optional columns of samples.
+const (
+	gatesColumn       = "_gates"
+	contentColumn     = "_content"
+	fingerprintColumn = "_fingerprint"
+)
 
 // sampleFields returns the columns of generated or imported samples. An extended part has one more column: the gates of
 // generated samples, or the content digest of imported ones. A fingerprinted part has their fingerprints.
@@ -71,12 +78,13 @@ func verdictFields(space *loop.Space, timed, kept bool) ([]field, error) {
 	return withFactors(fields, space)
 }
 
+// postedFields returns the columns of outcomes, observations or scores: the rows that clients post.
 func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 	var fields, metrics []field
-	list := loop.PostedColumns(kind)
-	for i := range list {
-		c := &list[i]
-		if c.Said {
+	declared := loop.PostedColumns(kind)
+	for i := range declared {
+		c := &declared[i]
+		if c.Said { // an input-only column
 			continue
 		}
 
@@ -106,21 +114,22 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 }
 
 // posted writes the columns of postedFields, except factors and metrics.
-func (c *columns) posted(list []loop.OutcomeColumn, p *loop.Post, o *loop.Outcome) {
-	for i := range list {
-		column := &list[i]
-		if column.Get == nil {
+func (c *columns) posted(declared []loop.OutcomeColumn, post *loop.Post, outcome *loop.Outcome) {
+	for i := range declared {
+		column := &declared[i]
+		if column.Get == nil { // the column is not stored
 			continue
 		}
 
-		switch v := column.Get(p, o); {
+		v := column.Get(post, outcome)
+		switch {
 		case !v.Known && (column.Optional || column.Type == loop.OutcomeTruth):
 			c.null()
 		case column.Type == loop.OutcomeText:
 			c.text(v.Text)
 		case column.Type == loop.OutcomeTruth:
 			c.bool(v.Truth)
-		case column.Type == loop.OutcomeExact:
+		case column.Type == loop.OutcomeExact: // fixed point, so that sums do not depend on their order
 			c.int64(int64(math.RoundToEven(v.Number * loop.MicroUnits)))
 		case column.Type == loop.OutcomeWhole, column.Type == loop.OutcomeTime:
 			c.int64(int64(v.Number))
@@ -138,6 +147,7 @@ func (c *columns) posted(list []loop.OutcomeColumn, p *loop.Post, o *loop.Outcom
 func (l *Lake) WriteSamples(
 	ctx context.Context, epoch uint64, space *loop.Space, rows []loop.SampleRow,
 ) (loop.Object, error) {
+	// Choose the optional columns; see sampleFields.
 	imported := len(rows) > 0 && rows[0].Example != ""
 	extended := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return r.Gates != "" || !r.Content.IsZero() })
 	fingerprinted := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return len(r.Fingerprint) > 0 })
@@ -147,70 +157,78 @@ func (l *Lake) WriteSamples(
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
 	}
 
-	object, err := l.writeJudged(ctx, epoch, fields, len(rows),
-		func(i int) string { return rows[i].Judge }, func(i int, c *columns) error {
-			r := &rows[i]
-			if err := checkName(r.Name); err != nil {
-				return err
-			}
-			if !(r.Weight > 0) || math.IsInf(r.Weight, 0) {
-				return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
-			}
-			if len(r.Scenario.Fractions) != len(r.Scenario.Codes) {
-				return invalid.Errorf("scenario", "%d fractions for %d codes", len(r.Scenario.Fractions),
-					len(r.Scenario.Codes))
-			}
-			if (r.Example != "") != imported {
-				return invalid.Errorf("example", "imported samples and others in one part")
-			}
+	judgeOf := func(i int) string { return rows[i].Judge }
+	object, err := l.writeJudged(ctx, epoch, fields, len(rows), judgeOf, func(i int, c *columns) error {
+		r := &rows[i]
+		if err := checkName(r.Name); err != nil {
+			return err
+		}
+		if !(r.Weight > 0) || math.IsInf(r.Weight, 0) {
+			return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
+		}
+		if err := checkFractions(r.Scenario); err != nil {
+			return err
+		}
+		if (r.Example != "") != imported {
+			return invalid.Errorf("example", "imported samples and others in one part")
+		}
 
-			c.text(r.Digest.String())
-			c.text(r.Campaign)
-			c.name(r.Name)
-			c.uint64(r.Seed)
-			c.double(r.Weight)
-			c.text(r.Worker)
-			c.text(r.Generator)
-			c.double(r.Millis)
-			c.text(r.Address.Key)
-			c.int64(r.Address.Offset)
-			c.int64(r.Address.Length)
-			if err := c.scores(r.Scores); err != nil {
-				return err
-			}
+		c.text(r.Digest.String())
+		c.text(r.Campaign)
+		c.name(r.Name)
+		c.uint64(r.Seed)
+		c.double(r.Weight)
+		c.text(r.Worker)
+		c.text(r.Generator)
+		c.double(r.Millis)
+		c.text(r.Address.Key)
+		c.int64(r.Address.Offset)
+		c.int64(r.Address.Length)
+		if err := c.scores(r.Scores); err != nil {
+			return err
+		}
 
-			if imported {
-				c.text(r.Example)
-				c.text(string(r.Origin))
-			}
+		if imported {
+			c.text(r.Example)
+			c.text(string(r.Origin))
+		}
 
-			switch {
-			case imported && !r.Content.IsZero():
-				c.text(r.Content.String())
-			case !imported && r.Gates != "":
-				c.text(r.Gates)
-			case extended:
-				c.null()
-			}
+		// The extra column of an extended part.
+		switch {
+		case imported && !r.Content.IsZero():
+			c.text(r.Content.String())
+		case !imported && r.Gates != "":
+			c.text(r.Gates)
+		case extended:
+			c.null()
+		}
 
-			if fingerprinted {
-				c.bytesOrNull(r.Fingerprint)
-			}
-			if !imported && space.Assets != nil {
-				c.assets(space.AssetSlots(r.Scenario, r.Name.Attempt))
-			}
+		if fingerprinted {
+			c.bytesOrNull(r.Fingerprint)
+		}
+		if !imported && space.Assets != nil {
+			c.assets(space.AssetSlots(r.Scenario, r.Name.Attempt))
+		}
 
-			return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) {
-				if f < len(r.Values) {
-					return r.Values[f], true
-				}
-				return space.Value(f, r.Scenario)
-			})
+		return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) {
+			if f < len(r.Values) {
+				return r.Values[f], true
+			}
+			return space.Value(f, r.Scenario)
 		})
+	})
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
 	}
 	return object, nil
+}
+
+// checkFractions rejects a scenario unless each factor has a fraction: the position of its value within its level.
+func checkFractions(s loop.Scenario) error {
+	if len(s.Fractions) != len(s.Codes) {
+		return invalid.Errorf("scenario", "%d fractions for %d codes", len(s.Fractions), len(s.Codes))
+	}
+	return nil
 }
 
 // assetsColumn holds a sample's slots in its space's list of assets, joined by commas (C37).
@@ -225,7 +243,7 @@ func (c *columns) assets(slots []loop.AssetSlot) {
 	for _, s := range slots {
 		b = strconv.AppendInt(append(b, ','), int64(s.Slot), 10)
 	}
-	c.text(string(b[1:]))
+	c.text(string(b[1:])) // without the leading comma
 }
 
 // judgeColumn names the gate machine of each sample or verdict. It is the last column, and only in parts that need it.
@@ -269,37 +287,36 @@ func (l *Lake) WriteVerdicts(
 		return loop.Object{}, fmt.Errorf("lake: write verdicts: %w", err)
 	}
 
-	object, err := l.writeJudged(ctx, epoch, fields, len(rows),
-		func(i int) string { return rows[i].Judge }, func(i int, c *columns) error {
-			r := &rows[i]
-			if err := checkName(r.Name); err != nil {
-				return err
-			}
-			if len(r.Scenario.Fractions) != len(r.Scenario.Codes) {
-				return invalid.Errorf("scenario", "%d fractions for %d codes", len(r.Scenario.Fractions),
-					len(r.Scenario.Codes))
-			}
+	judgeOf := func(i int) string { return rows[i].Judge }
+	object, err := l.writeJudged(ctx, epoch, fields, len(rows), judgeOf, func(i int, c *columns) error {
+		r := &rows[i]
+		if err := checkName(r.Name); err != nil {
+			return err
+		}
+		if err := checkFractions(r.Scenario); err != nil {
+			return err
+		}
 
-			c.text(r.Campaign)
-			c.name(r.Name)
-			c.text(r.Worker)
-			c.text(r.Generator)
-			c.text(r.Gate)
-			c.text(r.Reason)
-			if err := c.scores(r.Scores); err != nil {
-				return err
-			}
+		c.text(r.Campaign)
+		c.name(r.Name)
+		c.text(r.Worker)
+		c.text(r.Generator)
+		c.text(r.Gate)
+		c.text(r.Reason)
+		if err := c.scores(r.Scores); err != nil {
+			return err
+		}
 
-			if r.Millis > 0 {
-				c.double(r.Millis)
-			} else {
-				c.null()
-			}
-			if kept {
-				c.kept(r)
-			}
-			return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) { return space.Value(f, r.Scenario) })
-		})
+		if r.Millis > 0 {
+			c.double(r.Millis)
+		} else {
+			c.null()
+		}
+		if kept {
+			c.kept(r)
+		}
+		return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) { return space.Value(f, r.Scenario) })
+	})
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write verdicts: %w", err)
 	}
@@ -320,19 +337,20 @@ func (l *Lake) WriteOutcomes(
 		}
 	}
 
-	list := loop.PostedColumns(kind)
+	declared := loop.PostedColumns(kind)
 	fields, err := postedFields(space, kind)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write outcomes: %w", err)
 	}
 
-	metrics := space.Metrics()
 	total := 0
-	post := 0
-	first := 0
 	for i := range posts {
 		total += len(posts[i].Rows)
 	}
+
+	metrics := space.Metrics()
+	post := 0
+	first := 0
 
 	object, err := l.writePart(ctx, epoch, fields, total, func(i int, c *columns) error {
 		// Rows are asked for in order. Advance to the post that has row i; first is the number of rows before that
@@ -348,7 +366,7 @@ func (l *Lake) WriteOutcomes(
 			return invalid.Errorf("posts", "rows of different kinds in one part")
 		}
 
-		c.posted(list, p, r)
+		c.posted(declared, p, r)
 		err := c.factors(space, r.Scenario, func(f int) (float64, bool) {
 			if f >= len(r.Values) {
 				return 0, false // no values were posted

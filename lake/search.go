@@ -29,9 +29,8 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) ([]loop.
 		in:    bufio.NewReaderSize(nil, maxLine),
 	}
 
+	// Search the object, and then its bases in turn: a row that a delta lacks is a copy from its base (delta.go).
 	missing := lists.Indices(len(names))
-
-	// A row that a delta lacks is a copy from its base.
 	for current := key; len(missing) > 0; {
 		if current == "" {
 			return nil, fmt.Errorf("lake: %s lacks sample %s: %w", key, names[missing[0]].Key(), ErrCorrupt)
@@ -64,6 +63,7 @@ type search struct {
 	file  io.ReaderAt
 }
 
+// inFile stores in s.rows those of the wanted rows that the file has.
 func (s *search) inFile(f *os.File, wanted []int) error {
 	size, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
@@ -73,14 +73,15 @@ func (s *search) inFile(f *os.File, wanted []int) error {
 	return s.between(0, size, wanted)
 }
 
-// between searches the lines that begin after the offset low, and not after high.
+// between searches the lines that begin after the byte offset low, and not after high. It bisects the range for all
+// wanted rows at once, until a sequential read is cheaper than further seeks.
 func (s *search) between(low, high int64, wanted []int) error {
 	if len(wanted) == 0 || low >= high {
 		return s.ctx.Err()
 	}
 
 	compare := func(i int, name loop.Name) int { return compareNames(s.names[i], name) }
-	if high-low <= maxLine*int64(len(wanted)) && high-low <= 64*maxLine { // reading on is cheaper than seeking
+	if high-low <= maxLine*int64(min(len(wanted), 64)) {
 		return s.scan(low, high, func(row loop.ManifestRow, _ int64) bool {
 			if at, ok := slices.BinarySearchFunc(wanted, row.Name, compare); ok {
 				s.rows[wanted[at]] = row
@@ -109,14 +110,15 @@ func (s *search) between(low, high int64, wanted []int) error {
 }
 
 // scan calls visit, until it returns false, with the rows whose lines begin after the offset low, and not after high.
-// It skips the header, which begins at 0, and copies.
+// It skips a delta's copy lines, and the first line that it reads, which is the header or may be the end of a row.
 func (s *search) scan(low, high int64, visit func(row loop.ManifestRow, offset int64) bool) error {
 	s.in.Reset(io.NewSectionReader(s.file, low, math.MaxInt64-low))
 	for offset := low; offset <= high; {
 		line, err := readLine(s.in)
-		if errors.Is(err, io.ErrUnexpectedEOF) {
+		if errors.Is(err, io.ErrUnexpectedEOF) { // the end of the file
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 

@@ -15,6 +15,9 @@ import (
 	"hone/loop"
 )
 
+// A staging area holds the files that a worker has uploaded for one unit of work, until the gates have judged them. Its
+// files are at staging/WORKER/UNIT/NAME. Clients choose all three names, so the path functions validate each.
+
 // stagedName matches the valid names of staged files, which never start with a dot.
 var stagedName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}$`)
 
@@ -26,19 +29,19 @@ func workerPath(worker string) (string, error) {
 	return "staging/" + worker, nil
 }
 
-func unitPath(worker, unitID string) (parent, path string, err error) {
-	parent, err = workerPath(worker)
+func unitPath(worker, unitID string) (workerDir, unitDir string, err error) {
+	workerDir, err = workerPath(worker)
 	if err != nil {
 		return "", "", err
 	}
 	if _, err := loop.ParseUnit(unitID); err != nil {
 		return "", "", err
 	}
-	return parent, parent + "/" + unitID, nil
+	return workerDir, workerDir + "/" + unitID, nil
 }
 
-func stagedPath(worker, unitID, name string) (parent, unit, path string, err error) {
-	parent, unit, err = unitPath(worker, unitID)
+func stagedPath(worker, unitID, name string) (workerDir, unitDir, path string, err error) {
+	workerDir, unitDir, err = unitPath(worker, unitID)
 	if err != nil {
 		return "", "", "", err
 	}
@@ -46,24 +49,24 @@ func stagedPath(worker, unitID, name string) (parent, unit, path string, err err
 		return "", "", "", invalid.Errorf("name", "%q is not the name of a staged file", name).
 			WithRemedy("a letter or digit, then up to 62 letters, digits, '_', '.' or '-'")
 	}
-	return parent, unit, unit + "/" + name, nil
+	return workerDir, unitDir, unitDir + "/" + name, nil
 }
 
 // Stage durably and atomically writes a file to a unit's staging area, replacing any file of the same name, and returns
 // its size. It rejects more than Options.StageLimit bytes.
 func (l *Lake) Stage(ctx context.Context, worker, unitID, name string, r io.Reader) (int64, error) {
-	parent, unit, path, err := stagedPath(worker, unitID, name)
+	workerDir, unitDir, path, err := stagedPath(worker, unitID, name)
 	if err != nil {
 		return 0, err
 	}
-	size, err := l.stage(ctx, parent, unit, path, r)
+	size, err := l.stage(ctx, workerDir, unitDir, path, r)
 	if err != nil {
 		return 0, fmt.Errorf("lake: stage %s: %w", path, err)
 	}
 	return size, nil
 }
 
-func (l *Lake) stage(ctx context.Context, parent, unit, path string, r io.Reader) (int64, error) {
+func (l *Lake) stage(ctx context.Context, workerDir, unitDir, path string, r io.Reader) (int64, error) {
 	d, err := l.draft(ctx)
 	if err != nil {
 		return 0, err
@@ -81,7 +84,7 @@ func (l *Lake) stage(ctx context.Context, parent, unit, path string, r io.Reader
 
 	err = d.finish()
 	if err == nil {
-		err = l.renameStaged(parent, unit, d.path, path)
+		err = l.renameStaged(workerDir, unitDir, d.path, path)
 	}
 	if err != nil {
 		_ = l.disk.remove(d.path)
@@ -90,8 +93,9 @@ func (l *Lake) stage(ctx context.Context, parent, unit, path string, r io.Reader
 	return d.size, nil
 }
 
-func (l *Lake) renameStaged(parent, unit, draft, path string) error {
-	err := l.dirs.ensure(parent)
+// renameStaged durably moves a finished draft into a unit's directory, which it creates if necessary.
+func (l *Lake) renameStaged(workerDir, unitDir, draft, path string) error {
+	err := l.dirs.ensure(workerDir)
 	if err != nil {
 		return err
 	}
@@ -99,7 +103,7 @@ func (l *Lake) renameStaged(parent, unit, draft, path string) error {
 	// Sweep removes a unit's directory, so its existence is never cached. Retry if the sweep of an earlier delivery
 	// removes it concurrently.
 	for range stageTries {
-		if err = l.dirs.make(parent, unit); err != nil {
+		if err = l.dirs.make(workerDir, unitDir); err != nil {
 			return err
 		}
 		err = l.disk.rename(draft, path)
@@ -111,9 +115,10 @@ func (l *Lake) renameStaged(parent, unit, draft, path string) error {
 	if err != nil {
 		return err
 	}
-	return l.dirs.sync(unit)
+	return l.dirs.sync(unitDir)
 }
 
+// stageTries bounds the attempts of renameStaged.
 const stageTries = 4
 
 // OpenStaged opens a staged file for reading and returns its size, or fs.ErrNotExist. A bundle that is not in the
@@ -126,8 +131,9 @@ func (l *Lake) OpenStaged(ctx context.Context, worker, unitID, name string) (io.
 
 	var f io.ReadCloser
 	f, size, err := l.openRegular(path)
-	b, ok := l.store.(*bucket)
-	if ok && errors.Is(err, fs.ErrNotExist) && name == loop.Bundle && worker != api.ImportWorker {
+	b, inBucket := l.store.(*bucket)
+	mayBeUploaded := inBucket && name == loop.Bundle && worker != api.ImportWorker
+	if mayBeUploaded && errors.Is(err, fs.ErrNotExist) {
 		f, size, err = b.openUploaded(ctx, path)
 	}
 	if err != nil {

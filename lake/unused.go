@@ -17,17 +17,19 @@ import (
 // UnusedRanges returns, by campaign, the ranges of packs that hold samples to which nothing refers: those withdrawn
 // before they were published, and second copies (C35). parts are the parts of samples and the address objects that
 // refer to packs, each with its void rows in ascending order. It examines only the packs that a part names and whose
-// epoch is at most last. A pack without any sample in use is skipped, unless whole is set.
+// epoch is at most lastEpoch. A pack without any sample in use is skipped, unless includeUnusedPacks is set.
 func (l *Lake) UnusedRanges(
-	ctx context.Context, parts []loop.Part, last uint64, whole bool,
+	ctx context.Context, parts []loop.Part, lastEpoch uint64, includeUnusedPacks bool,
 ) (map[string][]loop.Address, error) {
-	// used holds the tar blocks in use, and campaigns the campaign of each pack; both by the pack's current key.
+	// First mark what is in use. used holds the numbers of the 512-byte tar blocks in use, and campaigns the campaign
+	// of each pack. Both are indexed by the pack's current key, because Erase may have replaced the pack that a row
+	// names.
 	used := map[string]*roaring.Bitmap{}
 	campaigns := map[string]string{}
 	listed := lists.Set(lists.Map(parts, func(p loop.Part) string { return p.Object.Key }))
-	for _, list := range parts {
+	for _, part := range parts {
 		var lastKey, pack string
-		err := l.forEachAddress(ctx, list.Object.Key, listed, func(row uint32, campaign string, a loop.Address) {
+		err := l.forEachAddress(ctx, part.Object.Key, listed, func(row uint32, campaign string, a loop.Address) {
 			if a.Key != lastKey {
 				lastKey = strings.Clone(a.Key)
 				pack = l.currentKey(lastKey)
@@ -39,30 +41,32 @@ func (l *Lake) UnusedRanges(
 			if campaign != "" && campaigns[pack] == "" {
 				campaigns[pack] = strings.Clone(campaign)
 			}
-			if _, void := slices.BinarySearch(list.Void, row); !void {
-				used[pack].AddRange(uint64(a.Offset/tarBlock), uint64((a.Offset+a.Length+tarBlock-1)/tarBlock))
+			if _, void := slices.BinarySearch(part.Void, row); !void {
+				endBlock := (a.Offset + a.Length + tarBlock - 1) / tarBlock
+				used[pack].AddRange(uint64(a.Offset/tarBlock), uint64(endBlock))
 			}
 		})
 		if err != nil {
-			return nil, fmt.Errorf("lake: read %s: %w", list.Object.Key, err)
+			return nil, fmt.Errorf("lake: read %s: %w", part.Object.Key, err)
 		}
 	}
 
+	// Then collect the gaps between the blocks in use.
 	unused := map[string][]loop.Address{}
-	for pack, err := range l.Objects(ctx, "packs", last) {
+	for pack, err := range l.Objects(ctx, "packs", lastEpoch) {
 		if err != nil {
 			return nil, err
 		}
 
 		blocks := used[pack.Key]
 		campaign := campaigns[pack.Key]
-		if campaign == "" || (blocks.IsEmpty() && !whole) {
+		if campaign == "" || (blocks.IsEmpty() && !includeUnusedPacks) {
 			continue
 		}
 
-		// Each gap between blocks in use is an unused range, unless it holds only the placeholder that Erase wrote.
-		blocks.Add(uint32(max(0, pack.Bytes/tarBlock-2))) // two empty blocks end a tar
-		next := int64(0)
+		// Two empty blocks end a tar. Marking the first as used closes the last gap.
+		blocks.Add(uint32(max(0, pack.Bytes/tarBlock-2)))
+		next := int64(0) // the offset after the previous block in use
 		for block := range roaring.Values(blocks) {
 			a := loop.Address{Key: pack.Key, Offset: next, Length: int64(block)*tarBlock - next}
 			next = int64(block+1) * tarBlock
@@ -77,8 +81,11 @@ func (l *Lake) UnusedRanges(
 			if err != nil {
 				return nil, err
 			}
-			if h, err := tar.NewReader(bytes.NewReader(first)).Next(); err != nil ||
-				!strings.HasPrefix(h.Name, "erased-") || h.Size != a.Length-tarBlock {
+
+			// Skip a gap that holds only the placeholder that Erase wrote.
+			header, err := tar.NewReader(bytes.NewReader(first)).Next()
+			isErased := err == nil && strings.HasPrefix(header.Name, "erased-") && header.Size == a.Length-tarBlock
+			if !isErased {
 				unused[campaign] = append(unused[campaign], a)
 			}
 		}

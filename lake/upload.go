@@ -18,6 +18,9 @@ import (
 	"hone/loop"
 )
 
+// This file lets a worker upload its bundle (the archive of a unit's samples) straight into its staging area, so that
+// the bytes do not pass through the leader: by a presigned URL for a bucket, or into a prepared file for a directory.
+
 // presignExpiry is the validity of a presigned URL. S3 checks it when a request begins, so it does not limit the
 // duration of an upload. Temporary credentials are refreshed this long before they expire, so they outlast the URL.
 const presignExpiry = 5 * time.Minute
@@ -27,7 +30,7 @@ const presignExpiry = 5 * time.Minute
 func (l *Lake) UploadTarget(
 	ctx context.Context, worker, unitID string, size int64,
 ) (target loop.UploadTarget, err error) {
-	parent, unit, path, err := stagedPath(worker, unitID, loop.Bundle)
+	workerDir, unitDir, path, err := stagedPath(worker, unitID, loop.Bundle)
 	if err != nil {
 		return target, err
 	}
@@ -41,7 +44,7 @@ func (l *Lake) UploadTarget(
 	} else {
 		target.Dir = l.dir
 		target.Draft = loop.UploadDraftPrefix + rand.Text()
-		err = l.createDraft(parent, unit, target.Draft)
+		err = l.createDraft(workerDir, unitDir, target.Draft)
 	}
 
 	if err != nil {
@@ -52,15 +55,15 @@ func (l *Lake) UploadTarget(
 
 // createDraft creates the empty file that a worker fills. The server owns the file and its directory, so it can always
 // read and sweep them. Nothing is synced: a bundle that a power loss damages is staged again (C9).
-func (l *Lake) createDraft(parent, unit, name string) error {
-	if err := l.dirs.ensure(parent); err != nil {
+func (l *Lake) createDraft(workerDir, unitDir, name string) error {
+	if err := l.dirs.ensure(workerDir); err != nil {
 		return err
 	}
-	if err := ignoring(l.disk.mkdir(unit), fs.ErrExist); err != nil {
+	if err := ignoring(l.disk.mkdir(unitDir), fs.ErrExist); err != nil {
 		return err
 	}
 
-	f, err := l.disk.create(unit + "/" + name)
+	f, err := l.disk.create(unitDir + "/" + name)
 	if err != nil {
 		return err
 	}
@@ -85,8 +88,8 @@ func (l *Lake) Uploaded(ctx context.Context) (map[string][]loop.Unit, error) {
 	}
 
 	units := make(map[string][]loop.Unit)
-	return units, l.walk(ctx, "staging", func(path string, _ fileInfo) bool {
-		// Skip foreign objects.
+	err := l.walk(ctx, "staging", func(path string, _ fileInfo) bool {
+		// Skip foreign objects: a bundle's key is staging/WORKER/UNIT/NAME.
 		parts := strings.Split(path, "/")
 		if len(parts) == 4 && loop.ValidName(parts[1]) && parts[3] == loop.Bundle {
 			if u, err := loop.ParseUnit(parts[2]); err == nil {
@@ -95,6 +98,7 @@ func (l *Lake) Uploaded(ctx context.Context) (map[string][]loop.Unit, error) {
 		}
 		return true
 	})
+	return units, err
 }
 
 // SweepUploaded removes a unit's bundle from the bucket, if there is one. It is separate from Sweep because it costs a

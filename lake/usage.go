@@ -12,8 +12,8 @@ func (l *Lake) Usage(ctx context.Context) ([]api.DiskUse, error) {
 	for _, folder := range []string{"packs", "parts", "manifests", "evidence", snapshotFolder, "staging"} {
 		use := api.DiskUse{Kind: folder}
 		err := l.walk(ctx, folder, func(_ string, file fileInfo) bool {
-			use.Files = use.Files + 1
-			use.Bytes = use.Bytes + file.bytes
+			use.Files++
+			use.Bytes += file.bytes
 			return true
 		})
 		if err != nil {

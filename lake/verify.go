@@ -38,7 +38,12 @@ func (l *Lake) verify(ctx context.Context, r io.Reader, key string) error {
 	if err != nil {
 		return err
 	}
-	if (cached && checksum.Sum32() != want) || (!cached && loop.Digest(digest.Sum(nil)) != k.Digest) {
+
+	intact := checksum.Sum32() == want
+	if !cached {
+		intact = loop.Digest(digest.Sum(nil)) == k.Digest
+	}
+	if !intact {
 		return ErrCorrupt
 	}
 
@@ -55,7 +60,7 @@ func (l *Lake) openVerified(ctx context.Context, key string) (*os.File, error) {
 
 	err = l.verify(ctx, f, key)
 	if errors.Is(err, ErrCorrupt) {
-		err = l.corrupt(key)
+		l.store.invalidate(key)
 	}
 	if err == nil {
 		_, err = f.Seek(0, io.SeekStart)
@@ -65,10 +70,4 @@ func (l *Lake) openVerified(ctx context.Context, key string) (*os.File, error) {
 		return nil, err
 	}
 	return f, nil
-}
-
-// corrupt invalidates any cached copy of the object and returns ErrCorrupt.
-func (l *Lake) corrupt(key string) error {
-	l.store.invalidate(key)
-	return ErrCorrupt
 }
