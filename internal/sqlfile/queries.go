@@ -69,6 +69,11 @@ func (q Queries) Text(name string, args ...any) string {
 	})
 }
 
+// UnionAll returns a query for the rows of all parts. Each part may have its own WITH, ORDER BY and LIMIT clauses.
+func UnionAll(parts []string) string {
+	return "FROM (" + strings.Join(parts, ")\nUNION ALL FROM (") + ")"
+}
+
 // Identifier quotes a schema, table or column name.
 func Identifier(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 

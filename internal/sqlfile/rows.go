@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 )
 
@@ -12,7 +13,8 @@ import (
 //
 // If T is a struct, each column sets the exported field of the same name, ignoring case and underscores: model_line sets
 // ModelLine. A column without a field is an error. If T is any other type, the result must have one column.
-// NULL leaves the zero value; use a pointer to tell the two apart.
+// NULL leaves the zero value; use a pointer to tell the two apart. A column with NaN or infinities needs a float64
+// or a pointer to one.
 func Decode[T any](columns []string, rows [][]any) ([]T, error) {
 	out := make([]T, len(rows))
 	paths, err := fieldPaths[T](columns)
@@ -22,17 +24,34 @@ func Decode[T any](columns []string, rows [][]any) ([]T, error) {
 
 	for i, row := range rows {
 		for column, target := range targets(&out[i], paths) {
-			// A cell has the same JSON form whether it came over HTTP or from the store in this process.
-			cell, err := json.Marshal(row[column])
-			if err == nil {
-				err = json.Unmarshal(cell, target)
-			}
-			if err != nil {
+			if err := decodeCell(row[column], target); err != nil {
 				return nil, fmt.Errorf("reading column %s: %w", columns[column], err)
 			}
 		}
 	}
 	return out, nil
+}
+
+// decodeCell stores a cell in the value that target points to.
+func decodeCell(cell, target any) (err error) {
+	// JSON has no NaN or infinity, so those numbers arrive as strings.
+	if text, ok := cell.(string); ok {
+		switch number := target.(type) {
+		case *float64:
+			*number, err = strconv.ParseFloat(text, 64)
+			return err
+		case **float64:
+			*number = new(float64)
+			return decodeCell(text, *number)
+		}
+	}
+
+	// A cell has the same JSON form whether it came over HTTP or from the store in this process.
+	encoded, err := json.Marshal(cell)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(encoded, target)
 }
 
 // Scan reads the rows of a query on a database connection, and closes them. It takes both results of QueryContext, and

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -85,6 +86,38 @@ func TestDecodeMatchesColumnsByName(t *testing.T) {
 	names, err := sqlfile.Decode[string]([]string{"name"}, [][]any{{"a"}, {"b"}})
 	if err != nil || !reflect.DeepEqual(names, []string{"a", "b"}) {
 		t.Errorf("a single column: got %q, %v", names, err)
+	}
+}
+
+func TestDecodeReadsNaNAndInfinities(t *testing.T) {
+	type row struct {
+		Mean float64
+		Loss *float64
+		Name string
+	}
+
+	got, err := sqlfile.Decode[row]([]string{"mean", "loss", "name"}, [][]any{{"-Infinity", "NaN", "NaN"}})
+	if err != nil || !math.IsInf(got[0].Mean, -1) || !math.IsNaN(*got[0].Loss) || got[0].Name != "NaN" {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if _, err := sqlfile.Decode[row]([]string{"loss"}, [][]any{{"high"}}); err == nil {
+		t.Error("a word was read as a number")
+	}
+}
+
+// BenchmarkDecode decodes a result at the server's default row limit.
+func BenchmarkDecode(b *testing.B) {
+	type row struct {
+		Digest string
+		Round  int
+		Weight float64
+	}
+	rows := slices.Repeat([][]any{{strings.Repeat("a", 71), json.Number("12"), json.Number("0.123456789")}}, 10_000)
+
+	for b.Loop() {
+		if _, err := sqlfile.Decode[row]([]string{"digest", "round", "weight"}, rows); err != nil {
+			b.Fatal(err)
+		}
 	}
 }
 
