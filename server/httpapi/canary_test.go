@@ -294,7 +294,12 @@ func TestCanaryIsCompared(t *testing.T) {
 			}
 		}
 		w.View.Set(func(v *coordinatortest.View) {
-			v.Tables = map[string]api.Table{"main.spaces": {Rows: [][]any{{"lab"}}}, "count(millis)": {Rows: taken}, "o.failed": {Rows: failed}}
+			columns := []string{"round", "component", "samples", "total"}
+			v.Tables = map[string]api.Table{
+				"main.spaces":   {Rows: [][]any{{"lab"}}},
+				"count(millis)": {Columns: columns, Rows: taken},
+				"o.failed":      {Columns: columns, Rows: failed},
+			}
 		})
 		out := asked[api.CanaryComparison](w, "GET", plainRoutes+"canary?campaign=c", "")
 		if len(out.Campaigns) != 1 || len(out.Campaigns[0].Rounds) != 2 {

@@ -188,3 +188,51 @@ func copyTable(t *testing.T, query, path string) {
 		t.Fatal(err)
 	}
 }
+
+// A summary gives each factor's failure rate for known and for unknown values: a difference means that missing values
+// hide failures. Absent values count for neither, and a rate or mean of no rows is null.
+func TestOutcomeSummary(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a server")
+	}
+	t.Parallel()
+	c := newCrew(t, patient(t))
+	c.start("server")
+	c.put([]byte(`
+name: hands
+factors:
+  - {name: glove, levels: {bare: 0.5, gloved: 0.5}}
+  - {name: colour, levels: {blue: 0.5, black: 0.5}, when: {glove: gloved}}
+  - {name: distance, kind: numeric, edges: [0, 5, 10]}
+tasks:
+  - name: detect
+    metrics:
+      - {name: iou, better: higher, fail: 0.5}
+      - {name: error_mm, unit: mm, better: lower, fail: 5}
+`), nil, nil)
+
+	const table = `example,glove,colour,distance,iou
+a,gloved,blue,1,0.75
+b,gloved,black,7,0.25
+c,gloved,,12,0.25
+d,bare,,15,0.75
+e,bare,,-1,0.5
+`
+	flags := []string{"--space", "hands", "--server", c.server, "--output", "json"}
+	push := append([]string{"outcomes", "push", "-", "--format", "csv", "--model", "detector@7"}, flags...)
+	if code, _, stderr := hone(t, table, push...); code != 0 {
+		t.Fatal(stderr)
+	}
+
+	want := `{"model":"detector@7","rows":5,"failures":2,"rate":0.4,"uris":0,"factors":[` +
+		`{"factor":"glove","known":5,"absent":0,"unknown":0,"known_rate":0.4,"unknown_rate":null},` +
+		`{"factor":"colour","known":2,"absent":2,"unknown":1,"known_rate":0.5,"unknown_rate":1},` +
+		`{"factor":"distance","known":2,"absent":0,"unknown":3,"known_rate":0.5,"unknown_rate":0.3333333333333333,` +
+		`"below":1,"above":2,"below_rate":0,"above_rate":0.5}],"metrics":[` +
+		`{"metric":"iou","measured":5,"mean":0.5,"failures":2},` +
+		`{"metric":"error_mm","unit":"mm","measured":0,"mean":null,"failures":0}],"sequence":`
+	code, stdout, stderr := hone(t, "", append([]string{"outcomes", "show", "detector@7"}, flags...)...)
+	if code != 0 || !strings.HasPrefix(stdout, want) {
+		t.Errorf("got\n%s\nwant\n%s\n%s", stdout, want, stderr)
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 
 	"hone/api"
@@ -92,11 +91,10 @@ func CheckLicenses(ctx context.Context, s *route.Server, space *loop.Space, forb
 	if err := license.CheckList("forbid_licenses", forbidden); err != nil || len(forbidden) == 0 || space.Assets == nil {
 		return err
 	}
+
 	var rows bytes.Buffer
-	err := s.Assets.Stream(ctx, fmt.Sprintf(`SELECT license, min(name) AS name, count(DISTINCT name) AS assets FROM main.space_assets JOIN main.asset_versions USING (name, digest)
-		WHERE space = %s AND version = %d AND digest NOT IN (SELECT digest FROM main.asset_withdrawals) GROUP BY license ORDER BY license`,
-		api.SQLText(space.Name), space.Version), s.Node.Sequence(), api.NDJSON, &rows)
-	if err != nil {
+	query := queries.Text("licenses", space.Name, space.Version)
+	if err := s.Assets.Stream(ctx, query, s.Node.Sequence(), api.NDJSON, &rows); err != nil {
 		return err
 	}
 	type licensed struct {

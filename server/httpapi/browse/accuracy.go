@@ -2,13 +2,11 @@ package browse
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
 	"hone/server/httpapi/campaigns"
@@ -96,7 +94,8 @@ func (c *routes) curves(ctx context.Context, subject, control *campaign, slice l
 		basis, err = subject.Basis(ctx, controlSource, exam)
 	}
 	if err == nil && learns {
-		out.Exams, err = subject.exams(ctx)
+		query := queries.Text("exams", subject.Schema, subject.Campaign.Name, maxChoices)
+		out.Exams, err = route.Select[string](ctx, c.Queries, query, subject.Sequence)
 	}
 	if err != nil {
 		return out, err
@@ -158,11 +157,4 @@ func controls(s *state.State, subject *loop.Campaign) (names []string, defaultCo
 		defaultControl = uniform[0]
 	}
 	return names, defaultControl
-}
-
-// exams returns the evaluation sets of the campaign's models, the largest first.
-func (k *campaign) exams(ctx context.Context) ([]string, error) {
-	table, err := k.Query(ctx, fmt.Sprintf(`SELECT split_part(eval_set, '@', 1) FROM %s.examined WHERE campaign = %s AND entry = 0 AND eval_set <> '' GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT %d`,
-		api.SQLName(k.Schema), api.SQLText(k.Campaign.Name), maxChoices), k.Sequence)
-	return lists.Map(table.Rows, func(row []any) string { return route.CellText(row[0]) }), err
 }

@@ -123,11 +123,6 @@ func (k *campaign) factor(field, name string) (int, error) {
 		WithRemedy("%s", spec.Suggest(name, names))
 }
 
-// from is the SQL for the campaign's rows of a table that are in a slice.
-func (k *campaign) from(table string, slice loop.Slice) string {
-	return fmt.Sprintf("%s.%s WHERE campaign = %s AND %s", api.SQLName(k.Schema), table, api.SQLText(k.Campaign.Name), api.InSlice(k.Space, slice))
-}
-
 // cachedResult returns a cached result about a campaign, or computes it. parameters must distinguish it from all other
 // results of its type. compute may use k.Schema.
 func cachedResult[T any](ctx context.Context, c *routes, k *campaign, revision resultcache.Revision, atLeast uint64, parameters []any, compute func(context.Context) (T, error)) (T, error) {

@@ -5,16 +5,15 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/budget"
 	"hone/coordinator/state"
-	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 )
 
 // period is a range of months, including both ends.
@@ -33,11 +32,6 @@ func parsePeriod(text string) (period, error) {
 	}
 	return period{}, invalid.Errorf("period", "%.40q is not a period", text).
 		WithRemedy("a month such as 2027-03, a year such as 2027, or all")
-}
-
-// contains returns a SQL condition on a timestamp column.
-func (p period) contains(column string) string {
-	return fmt.Sprintf("%[1]s >= TIMESTAMPTZ '%[2]s' AND %[1]s < TIMESTAMPTZ '%[3]s'", column, p.first.Start().Format(time.RFC3339), (p.last + 1).Start().Format(time.RFC3339))
 }
 
 // account is what one campaign spent in the period. space is empty if the campaign was deleted.
@@ -69,7 +63,7 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 		campaigns := map[string][]string{} // by space
 		for key, a := range accounts {
 			if a.space != "" {
-				campaigns[a.space] = append(campaigns[a.space], api.SQLText(key.Campaign))
+				campaigns[a.space] = append(campaigns[a.space], key.Campaign)
 			}
 		}
 		for _, space := range lists.SortedKeys(campaigns) {
@@ -122,25 +116,28 @@ func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charg
 	return accounts
 }
 
-// readWork adds the attempts of some campaigns of a space, given as SQL literals, to work. If the result has too many
-// rows, it asks for each half of the campaigns.
+// workRow is a row of the query work.
+type workRow struct {
+	Campaign string
+	budget.Work
+}
+
+// readWork adds the attempts of some campaigns of a space to work. If the result has too many rows, it asks for each
+// half of the campaigns.
 func (c *routes) readWork(ctx context.Context, work map[string][]budget.Work, space string, campaigns []string, months period, sequence uint64) error {
 	schema, err := api.Schema(ctx, c.Queries.Query, space, sequence)
 	if err != nil {
 		return err
 	}
-	table, err := c.Queries.Query(ctx, fmt.Sprintf(`SELECT campaign, coalesce(slice, ''), cause, sum(n)::BIGINT::VARCHAR, (sum(micros) // 1000)::BIGINT::VARCHAR FROM (
-	SELECT campaign, round, split, component, cause, count(*) AS n, coalesce(sum(round(millis * 1000)::HUGEINT), 0) AS micros FROM (
-		SELECT campaign, round, split, component, if(split = 'train', 'training', 'evaluation') AS cause, millis FROM %[1]s.samples WHERE %[2]s
-		UNION ALL SELECT campaign, round, split, component, 'rejected', millis FROM %[1]s.verdicts WHERE %[3]s
-	) WHERE campaign IN (%[4]s) GROUP BY ALL
-) LEFT JOIN main.components USING (campaign, round, split, component) GROUP BY ALL ORDER BY ALL`,
-		api.SQLName(schema), months.contains("committed_at"), months.contains("judged_at"), humanize.List(campaigns)), sequence)
+
+	start := months.first.Start().Format(time.RFC3339)
+	stop := (months.last + 1).Start().Format(time.RFC3339)
+	table, err := c.Queries.Query(ctx, queries.Text("work", schema, campaigns, start, stop), sequence)
 	switch half := len(campaigns) / 2; {
 	case err != nil:
 		return err
 	case table.Truncated && half == 0:
-		return invalid.Errorf("period", "campaign %s has too many slices for one report", campaigns[0]).
+		return invalid.Errorf("period", "campaign '%s' has too many slices for one report", campaigns[0]).
 			WithRemedy("choose a shorter period")
 	case table.Truncated:
 		if err := c.readWork(ctx, work, space, campaigns[:half], months, sequence); err != nil {
@@ -148,14 +145,10 @@ func (c *routes) readWork(ctx context.Context, work map[string][]budget.Work, sp
 		}
 		return c.readWork(ctx, work, space, campaigns[half:], months, sequence)
 	}
-	for _, row := range table.Rows {
-		campaign, w := fmt.Sprint(row[0]), budget.Work{Slice: fmt.Sprint(row[1]), Cause: fmt.Sprint(row[2])}
-		for i, to := range []*uint64{&w.Attempts, &w.Millis} {
-			if *to, err = strconv.ParseUint(fmt.Sprint(row[3+i]), 10, 64); err != nil {
-				return err
-			}
-		}
-		work[campaign] = append(work[campaign], w)
+
+	rows, err := sqlfile.Decode[workRow](table.Columns, table.Rows)
+	for _, row := range rows {
+		work[row.Campaign] = append(work[row.Campaign], row.Work)
 	}
-	return nil
+	return err
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -119,11 +119,12 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 		if err != nil {
 			return err
 		}
-		times, err := c.queryByComponent(ctx, k.timesQuery(schema), k.sequence)
+		timesQuery := queries.Text("generationTimes", schema, k.splitCondition("train"))
+		times, err := c.queryByComponent(ctx, timesQuery, k.sequence)
 		if err != nil {
 			return err
 		}
-		failures := map[[2]int64][2]float64{}
+		var failures map[componentKey]componentSum
 		if query := k.failuresQuery(schema); query != "" {
 			if failures, err = c.queryByComponent(ctx, query, k.sequence); err != nil {
 				return err
@@ -140,13 +141,18 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 					arm = &roundTotals[1]
 				}
 				// Training components give counts and times. Evaluation components drawn from the mixture give failures.
-				key := [2]int64{int64(decided.Number), int64(component.Number)}
+				key := componentKey{decided.Number, component.Number}
 				switch {
 				case component.Domain == loop.Train:
-					arm.add(&armTotals{samples: progress.Quota, accepted: progress.Committed, rejected: progress.Rejected,
-						measured: times[key][0], millis: times[key][1]})
+					arm.add(&armTotals{
+						samples:  progress.Quota,
+						accepted: progress.Committed,
+						rejected: progress.Rejected,
+						measured: times[key].Samples,
+						millis:   times[key].Total,
+					})
 				case component.Source == loop.SourceMixture:
-					arm.add(&armTotals{evaluated: failures[key][0], failed: failures[key][1]})
+					arm.add(&armTotals{evaluated: failures[key].Samples, failed: failures[key].Total})
 				}
 			}
 			for arm, canary := range []bool{false, true} {
@@ -189,46 +195,44 @@ func boostedOnlyBy(space *loop.Space, r *loop.Round, canary bool) (names []strin
 	return names
 }
 
-// queryByComponent runs a query for two numbers per round and component. Results have a row limit, so it paginates with
-// OFFSET, and the query must order its rows.
-func (c *routes) queryByComponent(ctx context.Context, query string, sequence uint64) (map[[2]int64][2]float64, error) {
-	out := make(map[[2]int64][2]float64)
-	for more := true; more; {
+// componentKey identifies a component of a campaign.
+type componentKey struct{ Round, Component int }
+
+// componentSum is the total of a value over some samples of a component.
+type componentSum struct {
+	componentKey
+	Samples, Total float64
+}
+
+// queryByComponent runs a query with one row per component. Results have a row limit, so it paginates with OFFSET, and
+// the query must order its rows.
+func (c *routes) queryByComponent(
+	ctx context.Context, query string, sequence uint64,
+) (map[componentKey]componentSum, error) {
+	out := map[componentKey]componentSum{}
+	for {
 		table, err := c.Queries.Query(ctx, fmt.Sprintf("%s OFFSET %d", query, len(out)), sequence)
 		if err != nil {
 			return nil, err
 		}
-		for _, row := range table.Rows {
-			if len(row) != 4 {
-				return nil, fmt.Errorf("a row of %d columns", len(row))
-			}
-			var numbers [2]float64
-			for i := range numbers {
-				if numbers[i], err = route.CellFloat(row[2+i]); err != nil {
-					return nil, err
-				}
-			}
-			out[[2]int64{route.CellInt(row[0]), route.CellInt(row[1])}] = numbers
+
+		rows, err := sqlfile.Decode[componentSum](table.Columns, table.Rows)
+		for _, row := range rows {
+			out[row.componentKey] = row
 		}
-		more = table.Truncated && len(table.Rows) > 0
+		if !table.Truncated || len(rows) == 0 {
+			return out, err
+		}
 	}
-	return out, nil
 }
 
 // splitCondition returns the SQL condition for the campaign's samples of a split in the compared rounds.
 func (k *canaryTrial) splitCondition(split string) string {
-	numbers := lists.Map(k.rounds, func(r state.Round) string { return strconv.Itoa(r.Decided.Round.Number) })
-	return fmt.Sprintf("campaign = %s AND split = '%s' AND round IN (%s)", api.SQLText(k.campaign.Name), split, humanize.List(numbers))
+	numbers := lists.Map(k.rounds, func(r state.Round) int { return r.Decided.Round.Number })
+	return queries.Text("inRounds", k.campaign.Name, split, numbers)
 }
 
-// timesQuery returns a query for the number of accepted samples with a known generation time, and their total time.
-func (k *canaryTrial) timesQuery(schema string) string {
-	return fmt.Sprintf("SELECT round, component, count(millis), coalesce(sum(millis), 0)::DOUBLE FROM %s.samples WHERE %s GROUP BY ALL ORDER BY ALL", api.SQLName(schema), k.splitCondition("train"))
-}
-
-// failuresQuery returns a query for the number of evaluated and of failed samples in each component. For each model
-// line it uses the newest sealed version that was evaluated on that round. The rows of one sample are not independent
-// and count as one. The query is empty if there is no sealed version.
+// failuresQuery returns the query componentFailures, or "" if there is no sealed version.
 func (k *canaryTrial) failuresQuery(schema string) string {
 	var versions []string
 	for _, line := range k.modelLines() {
@@ -239,12 +243,8 @@ func (k *canaryTrial) failuresQuery(schema string) string {
 	if len(versions) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(`WITH v(line, version, sealed) AS (VALUES %s),
-k AS (%[3]s),
-o AS (SELECT k.round, k.component, o.sample || k.place AS sample, o.model_line, v.sealed, o.failed::INTEGER AS failed
-	FROM %[2]s.judged o JOIN v ON v.line = o.model_line AND v.version = o.model_version JOIN k ON %[5]s
-	WHERE o.campaign = %[4]s
-	QUALIFY v.sealed = max(v.sealed) OVER (PARTITION BY o.model_line, k.round))
-SELECT round, component, count(*), sum(failed)::DOUBLE FROM (SELECT round, component, sample, avg(failed) AS failed FROM o GROUP BY ALL) GROUP BY ALL ORDER BY ALL`,
-		humanize.List(versions), api.SQLName(schema), api.SamplesByPlace(schema, k.splitCondition("evaluation")), api.SQLText(k.campaign.Name), api.OfSample("o", "k"))
+
+	samples := api.SamplesByPlace(schema, k.splitCondition("evaluation"))
+	return queries.Text("componentFailures", schema, k.campaign.Name,
+		humanize.List(versions), samples, api.OfSample("o", "s"))
 }

@@ -2,7 +2,6 @@ package campaigns
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -36,17 +35,24 @@ func newLearningCurves(inputs *forecastInputs, entry int) *learningCurves {
 }
 
 // load fills the curves from the analytics tables.
-func (c *learningCurves) load(ctx context.Context, queries route.Queries, schema string) error {
-	if err := c.loadOutcomes(ctx, queries, schema); err != nil {
+func (c *learningCurves) load(ctx context.Context, view route.Queries, schema string) error {
+	if err := c.loadOutcomes(ctx, view, schema); err != nil {
 		return err
 	}
-	return c.loadSampleCounts(ctx, queries, schema)
+	return c.loadSampleCounts(ctx, view, schema)
+}
+
+// curveRow is a row of the query curves.
+type curveRow struct {
+	// Curve is an index into learningCurves.points.
+	Curve int
+	api.ForecastPoint
 }
 
 // loadOutcomes sets each point's numbers of outcome rows, groups and failures. The overall curve uses only rows drawn
 // from the target distribution, because the mixture oversamples failures. If there are none it falls back to all rows,
 // which are counted in the extra curve after the last slice.
-func (c *learningCurves) loadOutcomes(ctx context.Context, queries route.Queries, schema string) error {
+func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, schema string) error {
 	var selects []string
 	for i := range c.points {
 		condition := "_source = 'target'"
@@ -56,22 +62,20 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, queries route.Queries
 		case i > 0:
 			condition = api.InSlice(c.space, c.slices[i]) + " AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
 		}
-		selects = append(selects, fmt.Sprintf(`SELECT %d, model_version, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed) FROM o WHERE %s GROUP BY ALL`, i, condition))
+		selects = append(selects, queries.Text("curve", i, condition))
 	}
-	table, err := queries.Query(ctx, "WITH o AS ("+c.outcomeSelection(schema).Query()+")\n"+strings.Join(selects, "\nUNION ALL "), c.sequence)
+
+	query := queries.Text("curves", c.outcomeSelection(schema).Query(), strings.Join(selects, " UNION ALL "))
+	rows, err := route.Select[curveRow](ctx, view, query, c.sequence)
 	if err != nil {
 		return err
 	}
-	for _, row := range table.Rows {
-		if len(row) != 5 {
-			return fmt.Errorf("a row of %d columns", len(row))
-		}
-		// The columns are the curve's index, the version, and the numbers of rows, groups and failures.
-		if sliceIndex, versionIndex := route.CellInt(row[0]), slices.Index(c.sealed[c.modelLine], fmt.Sprint(row[1])); versionIndex >= 0 {
-			point := &c.points[sliceIndex][versionIndex]
-			point.Rows, point.Groups, point.Failures = route.CellInt(row[2]), route.CellInt(row[3]), route.CellInt(row[4])
+	for _, row := range rows {
+		if version := slices.Index(c.sealed[c.modelLine], row.ModelVersion); version >= 0 {
+			c.points[row.Curve][version] = row.ForecastPoint
 		}
 	}
+
 	if !slices.ContainsFunc(c.points[0], func(point api.ForecastPoint) bool { return point.Rows > 0 }) {
 		c.points[0] = c.points[len(c.slices)]
 	}
@@ -80,25 +84,19 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, queries route.Queries
 
 // loadSampleCounts sets each point's number of training samples: all samples of the slice that the version could learn
 // from. It also fills latestRoundSamples.
-func (c *learningCurves) loadSampleCounts(ctx context.Context, queries route.Queries, schema string) error {
-	table, err := queries.Query(ctx, c.sampling.Query(c.space, c.slices, c.outcomeSelection(schema)), c.sequence)
+func (c *learningCurves) loadSampleCounts(ctx context.Context, view route.Queries, schema string) error {
+	query := c.sampling.Query(c.space, c.slices, c.outcomeSelection(schema))
+	rows, err := route.Select[sampleCount](ctx, view, query, c.sequence)
 	if err != nil {
 		return err
 	}
-	for _, row := range table.Rows {
-		if len(row) != 4 {
-			return fmt.Errorf("a row of %d columns", len(row))
-		}
-		// The columns are the slice's index, the version, its new samples, and those of them in the latest round.
-		sliceIndex := route.CellInt(row[0])
-		c.latestRoundSamples[sliceIndex] += route.CellInt(row[3])
-		// The version is NULL for samples that no version has trained on yet.
-		if version, ok := row[1].(string); ok {
-			if versionIndex := slices.Index(c.sealed[c.modelLine], version); versionIndex >= 0 {
-				c.points[sliceIndex][versionIndex].Samples = uint64(route.CellInt(row[2]))
-			}
+	for _, row := range rows {
+		c.latestRoundSamples[row.Slice] += row.InLatestRound
+		if version := slices.Index(c.sealed[c.modelLine], row.ModelVersion); version >= 0 {
+			c.points[row.Slice][version].Samples = uint64(row.Samples)
 		}
 	}
+
 	// The query counts a sample only for the first version that could learn from it, so accumulate the counts.
 	for _, points := range c.points[:len(c.slices)] {
 		for i := range points[min(1, len(points)):] {

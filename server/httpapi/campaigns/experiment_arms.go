@@ -2,15 +2,14 @@ package campaigns
 
 import (
 	"context"
-	"fmt"
 	"reflect"
 	"slices"
-	"strconv"
 
 	"hone/api"
 	"hone/coordinator/budget"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 // describeArms lists the settings and held factors in which each arm differs from the control, and notes an arm whose
@@ -54,21 +53,11 @@ func (c *routes) armCost(ctx context.Context, name string) (total, training api.
 	if err != nil {
 		return total, training, err
 	}
-	table, err := c.Queries.Query(ctx, fmt.Sprintf(`SELECT split, count(*)::VARCHAR, coalesce(sum(millis), 0)::BIGINT::VARCHAR FROM (
-	SELECT split, millis FROM %[1]s.samples WHERE campaign = %[2]s UNION ALL SELECT split, millis FROM %[1]s.verdicts WHERE campaign = %[2]s
-) GROUP BY ALL ORDER BY ALL`, api.SQLName(schema), api.SQLText(name)), sequence)
+	splits, err := route.Select[budget.Work](ctx, c.Queries, queries.Text("workBySplit", schema, name), sequence)
 	if err != nil {
 		return total, training, err
 	}
-	splits := make([]budget.Work, len(table.Rows))
-	for i, row := range table.Rows {
-		splits[i].Slice = fmt.Sprint(row[0])
-		for j, to := range []*uint64{&splits[i].Attempts, &splits[i].Millis} {
-			if *to, err = strconv.ParseUint(fmt.Sprint(row[1+j]), 10, 64); err != nil {
-				return total, training, err
-			}
-		}
-	}
+
 	var trainingSpent state.Spent
 	for _, row := range budget.Apportion(campaign.Spent, splits, api.CauseLost) {
 		if row.Slice == loop.Train.String() {

@@ -2,14 +2,13 @@ package campaigns
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/server/comparison"
-	"hone/server/httpapi/route"
 )
 
 // armModel is an arm's newest sealed model version.
@@ -108,22 +107,26 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 	return nil
 }
 
+// groupSums is a row of the query groupSums.
+type groupSums struct {
+	Source loop.Source
+	loop.Grouped
+}
+
 // addRates adds a model's failure rates: on its evaluation set's examples from the target, and on its arm's mixture.
 func addRates(ctx context.Context, source *comparison.Source, outcomes string, m *api.ExperimentModel) error {
-	// The interval needs the sums by group, since rows of a group are not independent.
-	table, err := source.Query(ctx, fmt.Sprintf(`SELECT _source, count(*), sum(n)::DOUBLE, sum(k)::DOUBLE, sum(n*n)::DOUBLE, sum(n*k)::DOUBLE, sum(k*k)::DOUBLE
-FROM (SELECT _source, "group", count(*) AS n, sum(_failed) AS k FROM (%s) WHERE _source = 'target' AND %s OR _source = 'mixture' AND _counts GROUP BY ALL) GROUP BY ALL`,
-		outcomes, api.OnEvalSet("eval_set", api.SQLText(m.EvalSet))), source.Sequence)
-	for _, row := range table.Rows {
-		var sums [6]float64
-		for i := range sums {
-			if sums[i], err = route.CellFloat(row[1+i]); err != nil {
-				return err
-			}
-		}
-		rate := loop.Grouped{Groups: sums[0], N: sums[1], K: sums[2], NN: sums[3], NK: sums[4], KK: sums[5]}.Rate()
-		if loop.Source(fmt.Sprint(row[0])) == loop.SourceTarget {
-			m.Fails, m.Rows = &rate, int64(sums[1])
+	query := queries.Text("groupSums", outcomes, api.OnEvalSet("eval_set", api.SQLText(m.EvalSet)))
+	table, err := source.Query(ctx, query, source.Sequence)
+	if err != nil {
+		return err
+	}
+
+	rows, err := sqlfile.Decode[groupSums](table.Columns, table.Rows)
+	for _, row := range rows {
+		rate := row.Rate()
+		if row.Source == loop.SourceTarget {
+			m.Fails = &rate
+			m.Rows = int64(row.N)
 			m.Accuracy = &loop.Interval{Expected: 1 - rate.Expected, Lower: 1 - rate.Upper, Upper: 1 - rate.Lower}
 		} else {
 			m.Yield = &rate

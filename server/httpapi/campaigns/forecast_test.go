@@ -35,6 +35,11 @@ func TestBoostedSlices(t *testing.T) {
 	}
 }
 
+var (
+	curveColumns       = []string{"curve", "model_version", "rows", "groups", "failures"}
+	sampleCountColumns = []string{"slice", "model_version", "samples", "in_latest_round"}
+)
+
 // Samples accumulate over versions. The overall curve uses the target's rows, or all rows if there are none. Versions
 // that were not requested are omitted.
 func TestCurves(t *testing.T) {
@@ -43,10 +48,10 @@ func TestCurves(t *testing.T) {
 		sealed: map[string][]string{"m": {"1", "2", "3"}}, slices: []loop.Slice{nil, {{Factor: 0, Level: 1}, {Factor: 1, Level: 0}}}, sequence: 7, extraSamples: forecastSamples}
 	k := newLearningCurves(o, 0)
 	err := k.load(t.Context(), routetest.Tables{
-		"WHERE failed": {Rows: [][]any{
+		"FILTER (failed)": {Columns: curveColumns, Rows: [][]any{
 			{n(1), "1", n(40), n(40), n(20)}, {n(1), "3", n(40), n(40), n(8)}, {n(1), "9", n(40), n(40), n(8)},
 			{n(2), "1", n(500), n(500), n(50)}, {n(2), "2", n(500), n(500), n(40)}, {n(2), "3", n(500), n(400), n(30)}}},
-		"ASOF": {Rows: [][]any{
+		"ASOF": {Columns: sampleCountColumns, Rows: [][]any{
 			{n(0), "1", n(1000), n(0)}, {n(0), "2", n(1000), n(0)}, {n(0), "3", n(1000), n(0)}, {n(0), nil, n(500), n(500)},
 			{n(1), "1", n(10), n(0)}, {n(1), "3", n(30), n(0)}, {n(1), nil, n(50), n(50)}}},
 	}, "s")

@@ -2,8 +2,6 @@ package campaigns
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -59,7 +57,7 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 	if err != nil {
 		return out, err
 	}
-	g := gapQueries{queries: c.Queries, space: space, schema: api.SQLName(schema), atLeast: sequence}
+	g := gapQueries{view: c.Queries, space: space, schema: schema, atLeast: sequence}
 	if err := g.addUnderrepresented(ctx, &out, unboosted); err != nil {
 		return out, err
 	}
@@ -84,41 +82,47 @@ func unboostedPart(rounds []state.Round) float64 {
 
 // gapQueries runs the gap queries on the tables of a space.
 type gapQueries struct {
-	queries route.Queries
+	view    route.Queries
 	space   *loop.Space
 	schema  string
 	atLeast uint64
 }
 
+// gapRow is a row of the query gaps.
+type gapRow struct {
+	// Fixed maps the factors of the slice to their levels.
+	Fixed                 map[string]string
+	Things, AllThings     float64
+	Samples, AllSamples   float64
+	Examples, AllExamples float64
+	Sources               []string
+}
+
 // addUnderrepresented finds the under-represented slices.
 func (g *gapQueries) addUnderrepresented(ctx context.Context, out *api.Gaps, unboosted float64) error {
-	// The columns are the slice's levels; the observed items, the training samples and the evaluated examples in it, each
-	// followed by its denominator; and the sources of the observations. The view _things has the observations.
-	table, err := g.queries.Query(ctx, `SELECT to_json(fixed)::VARCHAR, things, _things, samples, _samples, examples, _examples, (SELECT to_json(list(DISTINCT _source ORDER BY _source))::VARCHAR FROM `+g.schema+`._things) FROM `+g.schema+`.gaps
-WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`, g.atLeast)
+	rows, err := route.Select[gapRow](ctx, g.view, queries.Text("gaps", g.schema, out.Campaign), g.atLeast)
 	if err != nil {
 		return err
 	}
-	if len(table.Rows) > 0 {
-		if sources, ok := table.Rows[0][7].(string); ok {
-			if err := json.Unmarshal([]byte(sources), &out.Sources); err != nil {
-				return err
-			}
-		}
+	if len(rows) > 0 {
+		out.Sources = append(out.Sources, rows[0].Sources...)
 	}
+
 	var counts []loop.Represented
-	for _, row := range table.Rows {
-		var fixed map[string]string
-		if err := json.Unmarshal([]byte(fmt.Sprint(row[0])), &fixed); err != nil {
-			return err
-		}
-		slice, ok := g.slice(fixed)
+	for _, row := range rows {
+		slice, ok := g.slice(row.Fixed)
 		if !ok {
 			continue // a level that this version does not have
 		}
-		r := loop.Represented{Slice: slice, Observed: presence(row[1:]), Made: presence(row[3:]), Evaluated: presence(row[5:])}
-		counts, out.Samples = append(counts, r), max(out.Samples, int64(r.Made.Of))
+		counts = append(counts, loop.Represented{
+			Slice:     slice,
+			Observed:  loop.Presence{Count: row.Things, Of: row.AllThings},
+			Made:      loop.Presence{Count: row.Samples, Of: row.AllSamples},
+			Evaluated: loop.Presence{Count: row.Examples, Of: row.AllExamples},
+		})
+		out.Samples = max(out.Samples, int64(row.AllSamples))
 	}
+
 	underrepresented, err := g.space.Underrepresented(counts, unboosted)
 	if err != nil {
 		return err
@@ -134,13 +138,6 @@ WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`,
 		out.Underrepresented = append(out.Underrepresented, u)
 	}
 	return nil
-}
-
-// presence reads a count and its denominator from a row.
-func presence(row []any) loop.Presence {
-	count, _ := route.CellFloat(row[0])
-	total, _ := route.CellFloat(row[1])
-	return loop.Presence{Count: count, Of: total}
 }
 
 // slice converts a map from factor to level into a slice.
@@ -201,21 +198,19 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, e *loop.Evid
 
 // deploymentShares returns each slice's share of deployment.
 func (g *gapQueries) deploymentShares(ctx context.Context, candidates []loop.Slice) ([]float64, error) {
-	shares := make([]float64, len(candidates))
-	if len(candidates) == 0 {
-		return shares, nil
-	}
-	columns := lists.Map(candidates, func(slice loop.Slice) string { return spaces.CountsOf(g.space, slice, "_things") })
-	table, err := g.queries.Query(ctx, "SELECT "+humanize.List(columns)+" FROM "+g.schema+"._things", g.atLeast)
+	observations := queries.Text("observations", g.schema)
+	observed, err := spaces.Presences(ctx, g.view, g.space, candidates, observations, "_things", g.atLeast)
 	if err != nil {
 		return nil, err
 	}
+
+	shares := make([]float64, len(candidates))
 	for i, slice := range candidates {
 		target, err := g.space.Mass(slice)
 		if err != nil {
 			return nil, err
 		}
-		r := loop.Represented{Observed: spaces.PresenceOf(table.Rows[0][spaces.PresenceColumns*i:])}
+		r := loop.Represented{Observed: observed[i]}
 		shares[i] = r.Deployed(target)
 	}
 	return shares, nil

@@ -27,6 +27,13 @@ type spending struct {
 	generators []api.MadeCount
 }
 
+// tally is a row of the query tallies.
+type tally struct {
+	componentKey
+	Generator                  string
+	Accepted, Rejected, Micros int64
+}
+
 // readSpending queries the view for the campaign's generation times, if it has committed samples.
 func (c *routes) readSpending(ctx context.Context, name string) (*spending, error) {
 	p, sequence := &spending{}, uint64(0)
@@ -37,27 +44,30 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	if p.campaign.Total.Committed == 0 {
 		return p, nil
 	}
-	// The columns are the round (0 for evaluation samples), component and generator, the numbers of accepted and rejected
-	// attempts, and the time of the accepted ones.
-	table, err := c.TrustedQueries.Query(ctx, `SELECT if(split = 'train', round, 0), component, generator, sum(if(kind = 'samples', n, 0)), sum(if(kind = 'samples', 0, n)),
-		sum(if(kind = 'samples', micros, 0)) FROM main._tallies WHERE campaign = `+api.SQLText(name)+` GROUP BY ALL HAVING sum(n) > 0`, sequence)
+
+	rows, err := route.Select[tally](ctx, c.TrustedQueries, queries.Text("tallies", name), sequence)
 	if err != nil {
 		return nil, fmt.Errorf("cost of campaign %s: %w", name, err)
 	}
-	sliceByComponent := map[[2]int64]loop.Slice{}
+	sliceByComponent := map[componentKey]loop.Slice{}
 	for i := range p.rounds {
 		round := &p.rounds[i].Decided.Round
 		for _, k := range round.Components {
 			if k.Domain == loop.Train && len(k.Slice) > 0 {
-				sliceByComponent[[2]int64{int64(round.Number), int64(k.Number)}] = k.Slice
+				sliceByComponent[componentKey{round.Number, k.Number}] = k.Slice
 			}
 		}
 	}
 	var evidence loop.Evidence
 	byGenerator := map[string]int64{}
-	for _, row := range table.Rows {
-		evidence.AddMade(loop.Made{Slice: sliceByComponent[[2]int64{route.CellInt(row[0]), route.CellInt(row[1])}], Accepted: route.CellInt(row[3]), Rejected: route.CellInt(row[4]), Millis: route.CellInt(row[5])})
-		byGenerator[fmt.Sprint(row[2])] += route.CellInt(row[3])
+	for _, row := range rows {
+		evidence.AddMade(loop.Made{
+			Slice:    sliceByComponent[row.componentKey],
+			Accepted: row.Accepted,
+			Rejected: row.Rejected,
+			Millis:   row.Micros,
+		})
+		byGenerator[row.Generator] += row.Accepted
 	}
 	for i := range evidence.Made {
 		evidence.Made[i].Millis = (evidence.Made[i].Millis + 500) / 1000 // the tallies have microseconds

@@ -121,14 +121,16 @@ func (inputs *forecastInputs) newSuspectEntry(entry int, r *loop.Remembered) sus
 }
 
 // unlearnable returns the slices that are forecast to be unlearnable, whether or not they are damped.
-func (inputs *forecastInputs) unlearnable(ctx context.Context, queries route.Queries, schema string) ([]suspectEntry, error) {
+func (inputs *forecastInputs) unlearnable(
+	ctx context.Context, view route.Queries, schema string,
+) ([]suspectEntry, error) {
 	var out []suspectEntry
 	for entry := range inputs.campaign.LearnFrom {
 		curves := newLearningCurves(inputs, entry)
 		if len(inputs.sealed[curves.modelLine]) == 0 {
 			continue
 		}
-		if err := curves.load(ctx, queries, schema); err != nil {
+		if err := curves.load(ctx, view, schema); err != nil {
 			return nil, err
 		}
 		for i, slice := range inputs.slices {
@@ -149,42 +151,33 @@ func damped(memory []loop.Remembered) []loop.Remembered {
 	return filtered
 }
 
+// failureRow is a row of the query failures.
+type failureRow struct {
+	api.Failure
+	Total int64
+}
+
 // failures returns failures of the newest version in a slice, and the number of groups that failed. It lists one
 // failure per group, so that they do not all come from one clip. The highest loss comes first, because a confident
 // wrong prediction suggests a wrong label.
-func (c *learningCurves) failures(ctx context.Context, queries route.Queries, schema string, slice loop.Slice, top int) ([]api.Failure, int64, error) {
+func (c *learningCurves) failures(
+	ctx context.Context, view route.Queries, schema string, slice loop.Slice, top int,
+) ([]api.Failure, int64, error) {
 	sealed := c.sealed[c.modelLine]
 	object := "coalesce(object, '')"
 	if c.space.HasColumn("object") { // the column belongs to the space, not to the outcome
 		object = "''"
 	}
-	// g has the worst failure of each group, and f the top ones of those. The last step finds the name of each failure's
-	// sample, if Hone generated it. Of samples with equal digests it prefers the one that the outcome names.
-	const order = `loss DESC NULLS LAST, hash("group"), "group"`
-	table, err := queries.Query(ctx, fmt.Sprintf(`WITH o AS (%s), g AS (SELECT coalesce(eval_set, '') AS eval_set, example, %[7]s AS object, "group", coalesce(sample, '') AS sample, coalesce(uri, '') AS uri, loss, made AS maker
-	FROM o WHERE model_version = %[2]s AND failed AND %[3]s
-	QUALIFY row_number() OVER (PARTITION BY "group" ORDER BY loss DESC NULLS LAST, eval_set, example, object, sample, uri) = 1),
-f AS (SELECT *, count(*) OVER () AS total FROM g ORDER BY %[4]s LIMIT %[5]d)
-SELECT eval_set, f.example, f.sample, uri, loss, coalesce(made, ''), object, total FROM f LEFT JOIN (
-	SELECT m.sample, m.maker, m.example AS named, first(format('{}/r{}-{}{}-i{}-a{}', s.campaign, s.round, left(s.split, 1), s.component, s."index", s.attempt)
-		ORDER BY s.campaign <> m.maker, %[8]s <> m.example, s.campaign, s.round, s.component, s."index") AS made -- of equal ones, its own
-	FROM %[6]s.samples s JOIN (SELECT DISTINCT sample, maker, example FROM f) m ON m.sample = s.digest GROUP BY m.sample, m.maker, m.example
-) s ON s.sample = f.sample AND s.maker = f.maker AND s.named = f.example ORDER BY %[4]s`,
-		c.outcomeSelection(schema).Query(), api.SQLText(sealed[len(sealed)-1]), api.InSlice(c.space, slice), order, top, api.SQLName(schema), object, api.PlaceOf("s")), c.sequence)
-	if err != nil {
-		return nil, 0, err
+
+	query := queries.Text("failures", schema, c.outcomeSelection(schema).Query(), sealed[len(sealed)-1],
+		api.InSlice(c.space, slice), object, api.PlaceOf("s"), top)
+	rows, err := route.Select[failureRow](ctx, view, query, c.sequence)
+
+	out := []api.Failure{}
+	var total int64
+	for _, row := range rows {
+		out = append(out, row.Failure)
+		total = row.Total
 	}
-	out, total := []api.Failure{}, int64(0)
-	for _, row := range table.Rows {
-		if len(row) != 8 {
-			return nil, 0, fmt.Errorf("a row of %d columns", len(row))
-		}
-		text := func(i int) string { s, _ := row[i].(string); return s }
-		f := api.Failure{EvalSet: text(0), Example: text(1), Object: text(6), Sample: text(2), URI: text(3), Made: text(5)}
-		if loss, err := route.CellFloat(row[4]); err == nil { // NULL means no loss was posted
-			f.Loss = &loss
-		}
-		out, total = append(out, f), route.CellInt(row[7])
-	}
-	return out, total, nil
+	return out, total, err
 }

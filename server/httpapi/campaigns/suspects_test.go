@@ -3,6 +3,7 @@ package campaigns
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"reflect"
 	"testing"
 
@@ -34,7 +35,8 @@ func TestFailures(t *testing.T) {
 	o := &forecastInputs{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m"}}}, space: forecastSpace(),
 		sealed: map[string][]string{"m": {"1", "it's 2"}}, sequence: 7}
 	k := &learningCurves{forecastInputs: o, modelLine: "m"}
-	got, total, err := k.failures(t.Context(), routetest.Tables{`model_version = 'it''s 2' AND failed AND true AND "light" IN ('it''s day')`: {Rows: [][]any{
+	columns := []string{"eval_set", "example", "sample", "uri", "loss", "made", "object", "total"}
+	got, total, err := k.failures(t.Context(), routetest.Tables{`model_version = 'it''s 2' AND failed AND true AND "light" IN ('it''s day')`: {Columns: columns, Rows: [][]any{
 		{"field@1", "a", "", "s3://a", json.Number("2.5"), "", "box-3", json.Number("41")},
 		{"", "sha256:1", "sha256:1", "", nil, "c/r1-e0-i3-a0", "", json.Number("41")},
 	}}}, "s", loop.Slice{{Factor: 0, Level: 1}}, 2)
@@ -43,7 +45,14 @@ func TestFailures(t *testing.T) {
 	if err != nil || total != 41 || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v of %d, %v", got, total, err)
 	}
-	if _, _, err := k.failures(t.Context(), routetest.Tables{"": {Rows: [][]any{{"a"}}}}, "s", nil, 2); err == nil || fmt.Sprint(err) != "a row of 1 columns" {
+
+	notANumber := routetest.Tables{"": {Columns: []string{"loss"}, Rows: [][]any{{"NaN"}}}}
+	if got, _, err := k.failures(t.Context(), notANumber, "s", nil, 2); err != nil || !math.IsNaN(*got[0].Loss) {
+		t.Errorf("a loss that is not a number: %+v, %v", got, err)
+	}
+
+	strange := routetest.Tables{"": {Columns: []string{"strange"}, Rows: [][]any{{"a"}}}}
+	if _, _, err := k.failures(t.Context(), strange, "s", nil, 2); err == nil {
 		t.Errorf("a strange answer: %v", err)
 	}
 }
@@ -61,7 +70,10 @@ func TestUnlearnable(t *testing.T) {
 		rows = append(rows, []any{n(0), version, n(4000), n(4000), n(3000 / v)}, []any{n(1), version, n(2000), n(2000), n(1200 + v%2)}, []any{n(2), version, n(2000), n(2000), n(1800 / v)})
 		samples = append(samples, []any{n(0), version, n(1000), n(0)}, []any{n(1), version, n(500), n(0)}, []any{n(2), version, n(500), n(0)})
 	}
-	got, err := o.unlearnable(t.Context(), routetest.Tables{"WHERE failed": {Rows: rows}, "ASOF": {Rows: samples}}, "s")
+	got, err := o.unlearnable(t.Context(), routetest.Tables{
+		"FILTER (failed)": {Columns: curveColumns, Rows: rows},
+		"ASOF":            {Columns: sampleCountColumns, Rows: samples},
+	}, "s")
 	if err != nil || len(got) != 1 || got[0].Name != "light=it's day" || got[0].ModelVersion != "5" || got[0].Damping != 1 || got[0].Sentence == "" {
 		t.Errorf("got %+v, %v", got, err)
 	}

@@ -2,6 +2,7 @@ package datasets
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -79,7 +80,7 @@ func (c *routes) withReviewed(ctx context.Context, samples []loop.KeptSample, di
 }
 
 // scoresOf lists the latest scores of a sample of a campaign or imported dataset.
-func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Digest) (scores []api.SampleScore, err error) {
+func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Digest) ([]api.SampleScore, error) {
 	var space *loop.Space
 	c.View(ctx, func(s *state.State) {
 		scored := func(v state.ModelVersion) bool { return v.Scores > 0 }
@@ -106,19 +107,9 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 	for n := 2; space.HasColumn(column); n++ { // the column is renamed if a factor or metric has its name
 		column = fmt.Sprintf("score_%d", n)
 	}
-	table, err := c.Queries.Query(ctx, fmt.Sprintf(`SELECT model_line || '@' || model_version, arg_max(%s, (_sequence, _row))::VARCHAR FROM %s.scores
-WHERE _digest = '0x%x'::UBIGINT AND sample = '%s' GROUP BY ALL ORDER BY max(_sequence) DESC LIMIT 20`, column, api.SQLName(schema), digest[:8], digest), sequence)
-	if err != nil {
-		return nil, err
-	}
-	for _, row := range table.Rows {
-		score, err := route.CellFloat(row[1])
-		if err != nil {
-			return nil, err
-		}
-		scores = append(scores, api.SampleScore{Model: fmt.Sprint(row[0]), Score: score})
-	}
-	return scores, nil
+
+	query := queries.Text("scores", schema, column, binary.BigEndian.Uint64(digest[:]), digest.String())
+	return route.Select[api.SampleScore](ctx, c.Queries, query, sequence)
 }
 
 // notCommitted returns the error for a digest that no committed sample has.

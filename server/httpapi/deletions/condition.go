@@ -3,11 +3,9 @@ package deletions
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -22,23 +20,21 @@ var lostColumns = regexp.MustCompile(`(?i)\b(seed|importance_weight|worker|gener
 // maxWithdrawnPerQuery bounds the withdrawn samples in the text of one query.
 const maxWithdrawnPerQuery = 5000
 
-// attempts returns a subquery for the committed and the rejected samples of the request's space.
-func (s *traceSearch) attempts(ctx context.Context) (string, error) {
-	schema, err := s.schemaOf(ctx, s.request.Space, s.Node.Sequence())
-	return fmt.Sprintf("(FROM %[1]s.samples UNION ALL BY NAME FROM %[1]s.verdicts)", api.SQLName(schema)), err
-}
-
 // matchingDigests returns the digests that the request's condition selects, among committed, rejected and withdrawn
 // samples.
 func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error) {
 	if err := checkCondition(s.request.Where); err != nil {
 		return nil, err
 	}
-	// First the samples that have a row: the committed and the rejected ones.
-	attempts, err := s.attempts(ctx)
-	if err == nil {
-		err = s.match(ctx, attempts, false)
+	schema, err := s.schemaOf(ctx, s.request.Space)
+	if err != nil {
+		return nil, err
 	}
+
+	// First the samples that have a row: the committed and the rejected ones.
+	attempts := queries.Text("attempts", schema)
+	err = s.match(ctx, attempts, false)
+
 	// Then those that were withdrawn after a version published them, which only its manifest knows.
 	var published []occurrence
 	for _, v := range s.versions() {
@@ -63,20 +59,23 @@ func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error
 	return slices.Collect(maps.Keys(s.wanted)), err
 }
 
+// matchingDigest is a row of the query matchingDigests. Match is nil if the condition is NULL.
+type matchingDigest struct {
+	Digest loop.Digest
+	Match  *bool
+}
+
 // match adds the digests of a subquery's rows that match the condition. If strict is set, a row for which the condition
 // is NULL is an error.
 func (s *traceSearch) match(ctx context.Context, from string, strict bool) error {
-	rows, err := s.query(ctx, s.request.Space, loop.SampleParts, fmt.Sprintf("SELECT DISTINCT digest, _match FROM (SELECT digest, %%[2]s::BOOLEAN AS _match FROM %s samples) WHERE digest IS NOT NULL AND coalesce(_match, %t)",
-		strings.ReplaceAll(from, "%", "%%"), strict), s.request.Where)
+	query := queries.Text("matchingDigests", from, s.request.Where, strict)
+	rows, err := selectRows[matchingDigest](ctx, s.routes, query)
 	for _, row := range rows {
-		digest, err := loop.ParseDigest(route.CellText(row[0]))
-		if err != nil {
-			return err
-		}
-		if s.wanted[digest] = true; row[1] == nil {
+		s.wanted[row.Digest] = true
+		if row.Match == nil {
 			column := lostColumns.FindString(s.request.Where)
 			return invalid.Errorf("where",
-				"the withdrawn sample %s may match, but its %s is no longer known; nothing was erased", digest,
+				"the withdrawn sample %s may match, but its %s is no longer known; nothing was erased", row.Digest,
 				column).
 				WithRemedy("select by campaign, round or factors; or add AND %s IS NOT NULL to leave out withdrawn samples",
 					api.SQLName(column))
@@ -121,14 +120,15 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all [
 	}
 	// Pass the rows to the query as JSON, in chunks. They get the tables' own types, which keep the order of ordinal
 	// levels. If the condition names a lost column, the match is strict.
-	types, err := s.Queries.Query(ctx, "SELECT json_array(json_group_object(column_name, column_type))::VARCHAR FROM (DESCRIBE FROM "+attempts+")", s.Node.Sequence())
+	types, err := route.Select[string](ctx, s.Queries, queries.Text("columnTypes", attempts), s.Node.Sequence())
 	for chunk := range slices.Chunk(slices.Collect(maps.Values(rows)), maxWithdrawnPerQuery) {
 		var list []byte
 		if err == nil {
 			list, err = json.Marshal(chunk)
 		}
 		if err == nil {
-			err = s.match(ctx, fmt.Sprintf("(SELECT unnest(r) FROM (SELECT unnest(from_json(%s, %s)) AS r))", api.SQLText(string(list)), api.SQLText(route.CellText(types.Rows[0][0]))), lostColumns.MatchString(s.request.Where))
+			from := queries.Text("rowsFromJSON", string(list), types[0])
+			err = s.match(ctx, from, lostColumns.MatchString(s.request.Where))
 		}
 	}
 	return err

@@ -15,7 +15,6 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/httpapi/route"
 )
 
 type eraseRequest struct {
@@ -216,46 +215,52 @@ func (s *traceSearch) namesSampleCondition(table loop.PartKind) string {
 	return condition
 }
 
+// storedSample is a row of the query addresses.
+type storedSample struct {
+	Digest loop.Digest
+	loop.Address
+}
+
 // addTableTraces adds the traces in a space's tables.
 func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
+	schema, err := s.schemaOf(ctx, space)
+	if err != nil {
+		return err
+	}
+
 	command := s.command
 	for _, table := range []loop.PartKind{loop.SampleParts, loop.VerdictParts} {
-		rows, err := s.query(ctx, space, table, `SELECT DISTINCT digest, pack, "offset", _length FROM %s WHERE %s ORDER BY ALL`, s.namesSampleCondition(table))
+		query := queries.Text("addresses", schema, table, s.namesSampleCondition(table))
+		rows, err := selectRows[storedSample](ctx, s.routes, query)
 		if err != nil {
 			return err
 		}
+
 		for _, row := range rows {
-			digest, err := loop.ParseDigest(route.CellText(row[0]))
-			if err != nil {
-				return err
-			}
-			a := loop.Address{Key: route.CellText(row[1]), Offset: int64(cellUint(row[2])), Length: int64(cellUint(row[3]))}
 			if table == loop.SampleParts {
-				s.add(digest, a)
+				s.add(row.Digest, row.Address)
 				continue
 			}
+
 			// A rejected sample counts as erased already, unless the state still refers to its pack.
+			s.erased[row.Digest] = true
 			s.Node.View(func(current *state.State) {
-				if s.erased[digest] = true; current.References(a.Key) { // the whole pack of rejected samples is deleted
-					s.present[digest], command.Kept, command.Bytes = true, append(command.Kept, a.Key), command.Bytes+uint64(a.Length)
+				if current.References(row.Key) { // the whole pack of rejected samples is deleted
+					s.present[row.Digest] = true
+					command.Kept = append(command.Kept, row.Key)
+					command.Bytes += uint64(row.Length)
 				}
 			})
 		}
 	}
+
 	// A gate's reason may quote the sample, even if its bytes were not kept.
 	rejected := s.namesSampleCondition(loop.VerdictParts)
 	if space == s.request.Space {
-		attempts, err := s.attempts(ctx)
-		if err != nil {
-			return err
-		}
-		// The reference of its part and its number there identify a row.
-		rejected += fmt.Sprintf(" OR (_reference << 32) + _row IN (SELECT (_reference << 32) + _row FROM %s samples WHERE (%s\n))", attempts, s.request.Where)
+		rejected += " OR " + queries.Text("isMatchingAttempt", queries.Text("attempts", schema), s.request.Where)
 	}
-	quoting, err := s.query(ctx, space, loop.VerdictParts, "SELECT DISTINCT campaign FROM %s WHERE %s ORDER BY ALL", rejected)
-	for _, row := range quoting {
-		command.Quoting = append(command.Quoting, route.CellText(row[0]))
-	}
+	quoting, err := selectRows[string](ctx, s.routes, queries.Text("rejectingCampaigns", schema, rejected))
+	command.Quoting = append(command.Quoting, quoting...)
 	if len(quoting) > 0 && err == nil {
 		err = s.addRows(ctx, command, space, loop.VerdictParts, rejected)
 	}
@@ -267,7 +272,8 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 	if err != nil {
 		return err
 	}
-	return s.addExamples(ctx, command, space, namedBy(s.namesSampleCondition(loop.SampleParts)))
+	namesExample := queries.Text("namedBy", s.namesSampleCondition(loop.SampleParts))
+	return s.addExamples(ctx, command, space, namesExample)
 }
 
 // addVersionTraces adds the traces in a dataset version. live are the indices of the wanted samples that are committed.

@@ -69,7 +69,7 @@ func (c *routes) delete(ctx context.Context, request *api.Delete, kind state.Del
 	}
 	if kind != state.DeleteSeal && kind != state.DeleteRejected {
 		// Let the view catch up before compaction pauses.
-		if _, err := c.Queries.Query(ctx, "SELECT 1", c.Node.Sequence()); err != nil {
+		if _, err := c.Queries.Query(ctx, queries.Text("awaitView"), c.Node.Sequence()); err != nil {
 			return api.Deletion{}, err
 		}
 	}
@@ -100,7 +100,7 @@ func (c *routes) delete(ctx context.Context, request *api.Delete, kind state.Del
 	}
 	if !request.DryRun && kind != state.DeleteSeal && kind != state.DeleteRejected {
 		// Queries may lag the view. Once the view has the deletion, none shows the deleted rows. The deletion stands even if this fails.
-		_, _ = c.TrustedQueries.Query(ctx, "SELECT 1", d.Sequence)
+		_, _ = c.TrustedQueries.Query(ctx, queries.Text("awaitView"), d.Sequence)
 	}
 	out := Describe(&d, 0)
 	if request.DryRun {
@@ -214,7 +214,9 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 			return err
 		}
 		// An example keeps its labels while another imported version has it.
-		return c.addExamples(ctx, command, space, namedBy(deleted)+" AND NOT "+namedBy("NOT ("+deleted+")"))
+		inDeleted := queries.Text("namedBy", deleted)
+		inOthers := queries.Text("namedBy", "NOT ("+deleted+")")
+		return c.addExamples(ctx, command, space, inDeleted+" AND NOT "+inOthers)
 	})
 }
 
@@ -222,6 +224,9 @@ type campaignRequest struct {
 	Name string `path:"name" example:"loop"`
 	Body api.DeleteCampaign
 }
+
+// campaignSize is the row of the query campaignSize.
+type campaignSize struct{ Samples, Bytes uint64 }
 
 func (c *routes) deleteCampaign(ctx context.Context, in *campaignRequest) (api.Deletion, error) {
 	if in.Body.OnlyRejected {
@@ -239,12 +244,20 @@ func (c *routes) deleteCampaign(ctx context.Context, in *campaignRequest) (api.D
 		if refusal != nil && refusal.Reason != state.Stale { // stale: the rows are not listed yet
 			return *refusal
 		}
-		space, ofCampaign := campaign.Campaign.Space, "campaign = "+api.SQLText(in.Name)
-		sums, err := c.query(ctx, space, loop.SampleParts, "SELECT count(*), coalesce(sum(_length), 0)::BIGINT FROM %s WHERE %s", ofCampaign)
+
+		space := campaign.Campaign.Space
+		schema, err := c.schemaOf(ctx, space)
 		if err != nil {
 			return err
 		}
-		command.Samples, command.Bytes = cellUint(sums[0][0])+uint64(kept.Samples), cellUint(sums[0][1])+uint64(kept.Bytes)
+		size, err := selectRows[campaignSize](ctx, c, queries.Text("campaignSize", schema, in.Name))
+		if err != nil {
+			return err
+		}
+		command.Samples = size[0].Samples + uint64(kept.Samples)
+		command.Bytes = size[0].Bytes + uint64(kept.Bytes)
+
+		ofCampaign := "campaign = " + api.SQLText(in.Name)
 		if err := c.addRows(ctx, command, space, loop.SampleParts, ofCampaign); err != nil {
 			return err
 		}

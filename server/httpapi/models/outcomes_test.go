@@ -24,8 +24,7 @@ tasks:
       - {name: error_mm, unit: mm, better: lower, fail: 5}
 `
 
-// A summary gives each factor's failure rate for known and for unknown values: a difference means that missing values
-// hide failures.
+// TestOutcomeSummary in the integration tests checks the numbers, which the queries compute.
 func TestSummarise(t *testing.T) {
 	space, err := spec.ParseSpace([]byte(partsSpace))
 	if err != nil {
@@ -33,23 +32,32 @@ func TestSummarise(t *testing.T) {
 	}
 	view := routetest.Tables{
 		"main.spaces": {Rows: [][]any{{"parts"}}},
-		"GROUP BY":    {Rows: [][]any{{"detect", "field@3", int64(9), int64(4), int64(8)}, {"detect", "", int64(2), int64(0), int64(0)}}},
-		"count(uri)":  {Rows: [][]any{{10, 4, 3, 10, 9, 2, 3, 7, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 10, 0, 0, 0, 2, 1, 2, 10, 0.75, 2, 0, nil, 0}}, Sequence: 7},
+		"GROUP BY": {
+			Columns: []string{"task", "eval_set", "rows", "failures", "rate"},
+			Rows:    [][]any{{"detect", "field@3", 9, 4, 0.5}, {"detect", "", 2, 0, nil}},
+		},
+		"count(uri)": {
+			Columns: []string{"rows", "failures", "rate", "uris", "factors", "metrics"},
+			Rows: [][]any{{10, 4, 0.4, 3,
+				[]any{map[string]any{"factor": "glove", "known": 7, "absent": 2, "unknown": 1, "unknown_rate": 1}},
+				[]any{map[string]any{"metric": "iou", "unit": "", "measured": 10, "mean": 0.75, "failures": 2}},
+			}},
+			Sequence: 7,
+		},
 	}
 	got, err := summarise(t.Context(), view, &space, &outcomesRequest{ModelPath: route.ModelPath{Line: "detector", Version: "7"}}, 7)
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := `{"model":"detector@7","rows":10,"failures":4,"rate":0.4,"uris":3,"factors":[` +
-		`{"factor":"glove","known":7,"absent":2,"unknown":1,"known_rate":0.42857142857142855,"unknown_rate":1},` +
-		`{"factor":"distance","known":0,"absent":0,"unknown":10,"known_rate":null,"unknown_rate":0.4,"above":2,"above_rate":0.5}],"metrics":[` +
-		`{"metric":"iou","measured":10,"mean":0.75,"failures":2},{"metric":"error_mm","unit":"mm","measured":0,"mean":null,"failures":0}],"sequence":7,"sets":[` +
+		`{"factor":"glove","known":7,"absent":2,"unknown":1,"known_rate":null,"unknown_rate":1}],"metrics":[` +
+		`{"metric":"iou","measured":10,"mean":0.75,"failures":2}],"sequence":7,"sets":[` +
 		`{"task":"detect","eval_set":"field@3","rows":9,"failures":4,"rate":0.5},{"task":"detect","rows":2,"failures":0,"rate":null}]}`
 	if text, err := json.Marshal(got); string(text) != want || err != nil {
 		t.Errorf("%v\n%s, want\n%s", err, text, want)
 	}
 
-	view["count(uri)"] = api.Table{Rows: [][]any{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, nil, 0, 0, nil, 0}}}
+	view["count(uri)"] = api.Table{Columns: []string{"rows"}, Rows: [][]any{{0}}}
 	if _, err := summarise(t.Context(), view, &space, &outcomesRequest{ModelPath: route.ModelPath{Line: "detector", Version: "8"}}, 7); !errors.Is(err, loop.ErrNotFound) {
 		t.Errorf("a version without outcomes: %v", err)
 	}

@@ -1,7 +1,6 @@
 package route
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -87,20 +86,3 @@ var BuiltInPolicies = map[string]string{
 	"tail":    "# Built in.\nname: tail\nobjective: tail\n",
 	"uniform": "# Built in: samples all levels equally, whatever the evidence.\nname: uniform\nstrategy: uniform\n",
 }
-
-// CellText returns a cell of a query's result as text. NULL is "".
-func CellText(cell any) string {
-	if cell == nil {
-		return ""
-	}
-	return fmt.Sprint(cell)
-}
-
-// CellInt returns a cell of a query's result as an integer. Any other value is 0.
-func CellInt(cell any) int64 {
-	n, _ := strconv.ParseInt(CellText(cell), 10, 64)
-	return n
-}
-
-// CellFloat returns a cell of a query's result as a number. NULL is an error.
-func CellFloat(cell any) (float64, error) { return strconv.ParseFloat(fmt.Sprint(cell), 64) }

@@ -2,12 +2,9 @@ package spaces
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -108,55 +105,55 @@ func beyondEdges(space *loop.Space) string {
 	return cases + " ELSE value END"
 }
 
+// observedValue is a row of the query observedValues.
+type observedValue struct {
+	Factor, Value    string
+	Things           *float64
+	Sources          []string
+	Earliest, Latest int64
+}
+
 // factorDrift compares each factor's observed values with the target. Query results have a row limit, so a value that
 // is rarer than thousands of others is not reported.
-func factorDrift(ctx context.Context, queries route.Queries, space *loop.Space, in *driftRequest, atLeast uint64) (driftResult, error) {
+func factorDrift(
+	ctx context.Context, view route.Queries, space *loop.Space, in *driftRequest, atLeast uint64,
+) (driftResult, error) {
 	where, err := in.condition("source", time.Now())
 	if err != nil {
 		return driftResult{}, err
 	}
-	schema, err := api.Schema(ctx, queries.Query, space.Name, atLeast)
+	schema, err := api.Schema(ctx, view.Query, space.Name, atLeast)
 	if err != nil {
 		return driftResult{}, err
 	}
-	// In the table, counted is the number of observed items and things that number times their weight. Scale the
-	// weights to at most 1. Otherwise an item with weight ten would count as ten independent observations.
-	from := " FROM (SELECT * REPLACE (" + beyondEdges(space) + " AS value) FROM " + api.SQLName(schema) + ".observed) WHERE " + where
-	table, err := queries.Query(ctx, `SELECT factor, value, sum(things) / max(max(things / counted)) OVER () AS things,
-		to_json(list(DISTINCT source ORDER BY source))::VARCHAR, epoch_us(min(observed_from)), epoch_us(max(observed_until))`+from+` GROUP BY factor, value ORDER BY things DESC, factor, value`, atLeast)
+
+	query := queries.Text("observedValues", schema, beyondEdges(space), where)
+	rows, err := route.Select[observedValue](ctx, view, query, atLeast)
 	if err != nil {
 		return driftResult{}, err
 	}
+
 	var sightings []loop.Sighting
 	var sources []string
-	earliest, latest := int64(math.MaxInt64), int64(math.MinInt64)
-	for _, row := range table.Rows {
-		var rowSources []string
-		if err := json.Unmarshal([]byte(fmt.Sprint(row[3])), &rowSources); err != nil {
-			return driftResult{}, err
+	earliest := int64(math.MaxInt64)
+	latest := int64(math.MinInt64)
+	for _, row := range rows {
+		sources = append(sources, row.Sources...)
+		earliest = min(earliest, row.Earliest)
+		latest = max(latest, row.Latest)
+
+		// This version of the space may not have the factor.
+		if f := space.Factor(row.Factor); f >= 0 && row.Things != nil {
+			sightings = append(sightings, loop.Sighting{Factor: f, Value: row.Value, Things: *row.Things})
 		}
-		sources = append(sources, rowSources...)
-		first, err1 := strconv.ParseInt(fmt.Sprint(row[4]), 10, 64)
-		last, err2 := strconv.ParseInt(fmt.Sprint(row[5]), 10, 64)
-		if err := errors.Join(err1, err2); err != nil {
-			return driftResult{}, err
-		}
-		earliest, latest = min(earliest, first), max(latest, last)
-		name, _ := row[0].(string)
-		value, _ := row[1].(string)
-		weight, err := route.CellFloat(row[2])
-		f := space.Factor(name)
-		if f < 0 || err != nil {
-			continue // a factor that this version does not have
-		}
-		sightings = append(sightings, loop.Sighting{Factor: f, Value: value, Things: weight})
 	}
+
 	drift, err := space.Drift(sightings)
 	if err != nil {
 		return driftResult{}, err
 	}
 	out := api.DriftOf(space, &drift)
-	if len(table.Rows) > 0 {
+	if len(rows) > 0 {
 		slices.Sort(sources)
 		out.Sources, out.From, out.Until = slices.Compact(sources), route.RFC3339(earliest), route.RFC3339(latest)
 	}

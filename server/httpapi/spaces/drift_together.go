@@ -2,16 +2,12 @@ package spaces
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/internal/humanize"
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -23,14 +19,21 @@ const (
 	maxNotableSlices = 100
 )
 
+// levelPair is a row of the query levelPairs.
+type levelPair struct {
+	FirstFactor, SecondFactor int
+	FirstLevel, SecondLevel   string
+	Things                    *float64
+}
+
 // addJointDrift adds the drift of factor pairs and of notable slices to out, and returns the drift of the pairs.
 func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *driftRequest, schema string, atLeast uint64, out *api.Drift) ([]loop.PairDrift, error) {
 	where, err := in.condition("_source", time.Now())
 	if err != nil {
 		return nil, err
 	}
-	// Scale the weights to at most 1, as in factorDrift.
-	withWeights := "WITH t AS MATERIALIZED (SELECT *, _things / max(_things / _counted) OVER () AS n FROM " + api.SQLName(schema) + "._things WHERE " + where + ")\n"
+	observations := queries.Text("observations", schema, where)
+
 	// Count the observations of each pair of levels, for as many pairs of factors as fit into one result.
 	var pairs []string
 	levelPairs := 0
@@ -41,43 +44,44 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 				continue
 			}
 			levelPairs += len(first.Levels) * len(second.Levels)
-			pairs = append(pairs, fmt.Sprintf("SELECT %d, %d, %s::VARCHAR, %s::VARCHAR, sum(n) FROM t GROUP BY ALL", f, g, api.LevelColumn(first), api.LevelColumn(second)))
+			pairs = append(pairs, queries.Text("factorPair", f, g, api.LevelColumn(first), api.LevelColumn(second)))
 		}
 	}
+
 	var pairSightings []loop.PairSighting
 	if len(pairs) > 0 {
-		table, err := c.Queries.Query(ctx, withWeights+"SELECT * FROM (\n"+strings.Join(pairs, "\nUNION ALL ")+"\n) AS p(f, g, a, b, n) WHERE a IS NOT NULL AND b IS NOT NULL ORDER BY g, f", atLeast)
+		query := queries.Text("levelPairs", observations, strings.Join(pairs, " UNION ALL "))
+		rows, err := route.Select[levelPair](ctx, c.Queries, query, atLeast)
 		if err != nil {
 			return nil, err
 		}
-		for _, row := range table.Rows {
-			var s loop.PairSighting
-			for i := range s.Factors {
-				if s.Factors[i], err = strconv.Atoi(fmt.Sprint(row[i])); err != nil {
-					return nil, err
-				}
-				s.Levels[i] = space.Factors[s.Factors[i]].Held(fmt.Sprint(row[2+i]))
-			}
-			if s.Things, err = route.CellFloat(row[4]); err == nil && s.Levels[0] >= 0 && s.Levels[1] >= 0 {
-				pairSightings = append(pairSightings, s)
+
+		for _, row := range rows {
+			first := space.Factors[row.FirstFactor].Held(row.FirstLevel)
+			second := space.Factors[row.SecondFactor].Held(row.SecondLevel)
+			if row.Things != nil && first >= 0 && second >= 0 {
+				pairSightings = append(pairSightings, loop.PairSighting{
+					Factors: [2]int{row.FirstFactor, row.SecondFactor},
+					Levels:  [2]int{first, second},
+					Things:  *row.Things,
+				})
 			}
 		}
 	}
+
 	// Count the observations in each notable slice.
 	notableSlices := c.notableSlices(ctx, space)
-	columns := lists.Map(notableSlices, func(slice loop.Slice) string { return CountsOf(space, slice, "n") })
+	presences, err := Presences(ctx, c.Queries, space, notableSlices, observations, "_scaled_weight", atLeast)
+	if err != nil {
+		return nil, err
+	}
 	var sliceSightings []loop.SliceSighting
-	if len(columns) > 0 {
-		table, err := c.Queries.Query(ctx, withWeights+"SELECT "+humanize.List(columns)+" FROM t", atLeast)
-		if err != nil {
-			return nil, err
-		}
-		for i, slice := range notableSlices {
-			if p := PresenceOf(table.Rows[0][PresenceColumns*i:]); p.Of > 0 {
-				sliceSightings = append(sliceSightings, loop.SliceSighting{Slice: slice, Seen: p})
-			}
+	for i, presence := range presences {
+		if presence.Of > 0 {
+			sliceSightings = append(sliceSightings, loop.SliceSighting{Slice: notableSlices[i], Seen: presence})
 		}
 	}
+
 	// Test both against the target.
 	byPair, err := space.DriftOfPairs(pairSightings)
 	if err != nil {

@@ -2,27 +2,32 @@ package spaces
 
 import (
 	"context"
-	"fmt"
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
+// levelUses is a row of the query levelUses.
+type levelUses struct {
+	Factor, Level string
+	api.Uses
+}
+
 // addLevelUses adds each level's uses to d. The uses of a level or slice are its shares of three sets: the training
 // samples that rounds requested (Requested), the committed training samples (Made), and the examples that models were
 // evaluated on (Evaluated).
 func (c *routes) addLevelUses(ctx context.Context, schema string, atLeast uint64, d *api.Drift) error {
-	result, err := c.Queries.Query(ctx, "SELECT factor, level, requested, made, evaluated FROM "+api.SQLName(schema)+".drift", atLeast)
+	rows, err := route.Select[levelUses](ctx, c.Queries, queries.Text("levelUses", schema), atLeast)
 	if err != nil {
 		return err
 	}
-	levels := make(map[[2]string]api.Uses, len(result.Rows))
-	for _, row := range result.Rows {
-		levels[[2]string{fmt.Sprint(row[0]), fmt.Sprint(row[1])}] = api.Uses{Requested: share(row[2]), Made: share(row[3]), Evaluated: share(row[4])}
+
+	levels := map[[2]string]api.Uses{}
+	for _, row := range rows {
+		levels[[2]string{row.Factor, row.Level}] = row.Uses
 	}
 	for i := range d.Factors {
 		for l := range d.Factors[i].Levels {
@@ -33,10 +38,10 @@ func (c *routes) addLevelUses(ctx context.Context, schema string, atLeast uint64
 	return nil
 }
 
-// share parses a nullable number from a query result.
-func share(value any) *float64 {
-	if x, err := route.CellFloat(value); err == nil {
-		return &x
+// share returns a presence's share, or nil if there is nothing to take a share of.
+func share(presence loop.Presence) *float64 {
+	if presence.Of > 0 {
+		return new(presence.Share())
 	}
 	return nil
 }
@@ -47,26 +52,20 @@ func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string
 	if len(wanted) == 0 {
 		return uses, nil
 	}
-	// Each slice gets PresenceColumns columns of counts. "1" is the SQL for a row's weight: every row counts once.
-	columns := lists.Map(wanted, func(slice loop.Slice) string { return CountsOf(space, slice, "1") })
-	// The result's first row counts the training samples, and its second the outcomes. The leading column,
-	// 1 or 2, only puts them in that order.
-	const query = "SELECT 1, %[1]s FROM %[2]s.samples WHERE split = 'train' UNION ALL SELECT 2, %[1]s FROM %[2]s.outcomes ORDER BY 1"
-	result, err := c.Queries.Query(ctx, fmt.Sprintf(query, humanize.List(columns), api.SQLName(schema)), atLeast)
+
+	// Every row has the weight 1.
+	made, err := Presences(ctx, c.Queries, space, wanted, queries.Text("trainingSamples", schema), "1", atLeast)
 	if err != nil {
 		return nil, err
 	}
-	// shareAt returns the share of slice i in a row of the result, or nil if there is nothing to take a share of.
-	shareAt := func(row, i int) *float64 {
-		// Skip the ordering column and the columns of the earlier slices.
-		if presence := PresenceOf(result.Rows[row][1+PresenceColumns*i:]); presence.Of > 0 {
-			return new(presence.Share())
-		}
-		return nil
+	evaluated, err := Presences(ctx, c.Queries, space, wanted, queries.Text("outcomes", schema), "1", atLeast)
+	if err != nil {
+		return nil, err
 	}
+
 	requested := c.requestedShares(ctx, space, wanted)
 	for i := range uses {
-		uses[i] = api.Uses{Requested: requested[i], Made: shareAt(0, i), Evaluated: shareAt(1, i)}
+		uses[i] = api.Uses{Requested: requested[i], Made: share(made[i]), Evaluated: share(evaluated[i])}
 	}
 	return uses, nil
 }

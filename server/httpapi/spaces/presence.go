@@ -1,20 +1,43 @@
 package spaces
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
-// PresenceColumns is the number of columns that [CountsOf] returns.
-const PresenceColumns = 4
+// sliceCounts is a row of the query presences.
+type sliceCounts struct {
+	InSlice, Recorded, Expected, Known float64
+}
 
-// CountsOf returns SQL columns that count the rows in a slice, each with weight n. [PresenceOf] parses the result.
-func CountsOf(space *loop.Space, slice loop.Slice, n string) string {
+// Presences returns the presence of each slice among the rows of a query. weight is the SQL expression for a row's
+// weight.
+func Presences(
+	ctx context.Context, view route.Queries, space *loop.Space, slices []loop.Slice, rows, weight string, atLeast uint64,
+) ([]loop.Presence, error) {
+	if len(slices) == 0 {
+		return nil, nil
+	}
+
+	expressions := lists.Map(slices, func(slice loop.Slice) string { return countsOf(space, slice, weight) })
+	query := queries.Text("presences", humanize.List(expressions), rows)
+	counts, err := route.Select[sliceCounts](ctx, view, query, atLeast)
+	return lists.Map(counts, sliceCounts.presence), err
+}
+
+func (c sliceCounts) presence() loop.Presence {
+	return loop.PresenceAmong(c.InSlice, c.Recorded, c.Expected-c.Recorded, c.Known-c.Recorded)
+}
+
+// countsOf returns the SQL expression for the [sliceCounts] of a slice.
+func countsOf(space *loop.Space, slice loop.Slice, weight string) string {
 	// The conditions on a row: known, that each factor has a level or is known to be absent; present, that no
 	// conditional factor is absent; expected, that the row has the factors, whether or not their levels are recorded.
 	known, present, expected := []string{"true"}, []string{"true"}, []string{"true"}
@@ -30,15 +53,7 @@ func CountsOf(space *loop.Space, slice loop.Slice, n string) string {
 		// If the factor's own level is unknown, it counts as present when its parent's level is known.
 		expected = append(expected, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)", column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
 	}
-	sum := func(where ...string) string { return "sum(" + n + ") FILTER (" + strings.Join(where, " AND ") + ")" }
-	return humanize.List([]string{sum(api.InSlice(space, slice)), sum(append(known, present...)...), sum(expected...), sum(known...)})
-}
 
-// PresenceOf parses the columns of [CountsOf].
-func PresenceOf(row []any) loop.Presence {
-	var n [PresenceColumns]float64
-	for i := range n {
-		n[i], _ = route.CellFloat(row[i]) // NULL counts as 0
-	}
-	return loop.PresenceAmong(n[0], n[1], n[2]-n[1], n[3]-n[1])
+	return queries.Text("sliceCounts", weight, api.InSlice(space, slice),
+		strings.Join(known, " AND "), strings.Join(present, " AND "), strings.Join(expected, " AND "))
 }

@@ -1,0 +1,37 @@
+-- In this package, a line break follows each condition that a user may have written. It ends a trailing comment.
+-- example: table = outcomes
+-- example: condition = example = 'a17'
+
+-- name: matchesByPart(schema, table, condition)
+-- The number of matching rows in each part of a table.
+SELECT _reference, count(*) AS _matches
+FROM "$schema"."$table"
+WHERE (
+	{condition}
+)
+GROUP BY _reference
+ORDER BY _reference
+
+-- name: matchingRows(schema, table, condition, model, first_part, last_part, word_rows)
+-- The numbers of the matching rows in a range of parts, as a bitmap for each part and model version.
+-- example: model = model_line AS _line, model_version AS _version
+WITH matching AS (
+	FROM "$schema"."$table"
+	WHERE (
+		{condition}
+	)
+),
+words AS (
+	SELECT
+		_reference,
+		{model},
+		(_row // $word_rows)::BIGINT AS _word,
+		bit_or(1::BIGINT << (_row % $word_rows)::BIGINT) AS _bits
+	FROM matching
+	WHERE _reference BETWEEN $first_part AND $last_part
+	GROUP BY ALL
+)
+SELECT _reference, _line, _version, list([_word, _bits] ORDER BY _word) AS bitmap
+FROM words
+GROUP BY _reference, _line, _version
+ORDER BY _reference, _line, _version
