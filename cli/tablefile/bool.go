@@ -35,7 +35,7 @@ func verdictSQL(text string) string {
 func booleanCandidates(sample []valueCount, col *columnScan) []candidate {
 	hasTrueFalse := col.declaration.kind == "yes-no"
 	for _, s := range sample {
-		word := strings.ToLower(s.text)
+		word := strings.ToLower(s.Text)
 		if _, ok := spec.Truth(word); !ok && col.declaration.kind == "" {
 			return nil
 		}
@@ -57,7 +57,7 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	// Strings with the same key are spellings of one word. If all strings are words for yes or no, the key is their
 	// meaning. Otherwise it is the folded string, except for strings whose case seems to matter.
 	key := spec.Fold
-	if !slices.ContainsFunc(sample, func(s valueCount) bool { _, ok := spec.Truth(s.text); return !ok }) {
+	if !slices.ContainsFunc(sample, func(s valueCount) bool { _, ok := spec.Truth(s.Text); return !ok }) {
 		c.kind = KindYesNo
 		key = func(s string) string {
 			yes, _ := spec.Truth(s)
@@ -80,17 +80,17 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	var example string
 	spellings, rows := 0, int64(0)
 	for _, s := range sample { // the most frequent first
-		canonical, ok := canonicalOf[key(s.text)]
+		canonical, ok := canonicalOf[key(s.Text)]
 		if !ok {
-			canonicalOf[key(s.text)] = s.text
+			canonicalOf[key(s.Text)] = s.Text
 			continue
 		}
 		spellings++
-		rows += s.rows
+		rows += s.Rows
 		if example == "" {
-			example = fmt.Sprintf("%q is read as %q", truncate(s.text), truncate(canonical))
+			example = fmt.Sprintf("%q is read as %q", truncate(s.Text), truncate(canonical))
 		}
-		cases.WriteString(" WHEN " + literal(s.text) + " THEN " + literal(canonical))
+		cases.WriteString(" WHEN " + literal(s.Text) + " THEN " + literal(canonical))
 	}
 	if spellings == 0 || spellings > maxSpellings || len(canonicalOf) > manyLevels {
 		return c
@@ -112,15 +112,15 @@ func distinctCases(sample []valueCount) (caseSensitive []string) {
 	var frequent []string
 	varying := map[string]bool{}
 	for _, s := range sample { // the most frequent first
-		key := strings.ToLower(s.text)
+		key := strings.ToLower(s.Text)
 		canonical, ok := canonicalOf[key]
 		switch {
 		case !ok:
 			canonicalOf[key] = s
 		case utf8.RuneCountInString(key) == 1:
-			caseSensitive = append(caseSensitive, canonical.text, s.text)
-		case s.rows >= rareLevel && s.rows*4 >= canonical.rows:
-			frequent = append(frequent, canonical.text, s.text)
+			caseSensitive = append(caseSensitive, canonical.Text, s.Text)
+		case s.Rows >= rareLevel && s.Rows*4 >= canonical.Rows:
+			frequent = append(frequent, canonical.Text, s.Text)
 			fallthrough
 		default:
 			varying[key] = true

@@ -220,7 +220,7 @@ func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
 		return e.invalid(fmt.Sprintf("the expression has type %s; a condition such as 'correct = false', 0 or 1, or a loss is expected", strings.ToLower(e.kind)))
 	}
 	var low, high *float64
-	if err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT min(%s), max(%[1]s) FILTER (isfinite(%[1]s)) FROM evals", e.text)).Scan(&low, &high); err != nil {
+	if err := t.conn.QueryRowContext(ctx, queries.Text("lossRange", e.text)).Scan(&low, &high); err != nil {
 		return e.evalError(ctx, err)
 	}
 	switch {
@@ -289,7 +289,7 @@ func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded
 	}
 	groups := make(map[string]uint32)
 	ungrouped := uint32(0)
-	err := duck.ReadArrow(ctx, t.conn, "SELECT "+humanize.List(columns)+" FROM "+relation, nil, func(b arrow.RecordBatch) error {
+	err := duck.ReadArrow(ctx, t.conn, selectFrom(relation, columns...), nil, func(b arrow.RecordBatch) error {
 		errors, ok := b.Column(0).(*array.Float64)
 		names, ok2 := b.Column(1).(*array.String)
 		if !ok || !ok2 {

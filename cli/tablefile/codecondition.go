@@ -12,6 +12,7 @@ import (
 	"hone/internal/duck"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -25,7 +26,7 @@ func quoteIfNeeded(name string) string {
 
 // levelCondition returns a function that renders predicates as SQL, for a column whose values are the levels.
 func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(loop.Predicate) string {
-	column, text := quoteIfNeeded(p.Name), func(l int) string { return literal(values[l].text) }
+	column, text := quoteIfNeeded(p.Name), func(l int) string { return literal(values[l].Text) }
 	switch {
 	case p.family == timestampFamily || p.family == timeOfDayFamily:
 		// The levels are calendar periods or hours, so the condition compares p.value, the SQL that formats a time as its
@@ -93,6 +94,14 @@ type Example struct {
 	Values json.RawMessage `json:"values"`
 }
 
+// exampleRow is a row of the query examples.
+type exampleRow struct {
+	ID       *string
+	Position *int64
+	// Fields is a JSON object.
+	Fields []byte
+}
+
 // Examples returns up to n rows that meet a condition and fail, the greatest errors first. After
 // [LoadedTable.Pair] these are rows that got worse; with unknown, rows whose error is not known.
 // The table must still be open.
@@ -122,27 +131,22 @@ func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, 
 	if c.identifier != "" {
 		name = ident(c.identifier) + "::VARCHAR"
 	}
-	rows, err := t.conn.QueryContext(ctx, fmt.Sprintf("SELECT %[1]s, _hone_at, json_object(%[3]s)::VARCHAR FROM (SELECT *, %[2]s::BIGINT AS _hone_at FROM evals WHERE (%[4]s) AND %[5]s ORDER BY %[6]s DESC, _hone_at LIMIT %[7]d)",
-		name, position, humanize.List(values), condition, failed, excess, n))
+
+	query := queries.Text("examples", name, position, humanize.List(values), condition, failed, excess, n)
+	rows, err := sqlfile.Scan[exampleRow](t.conn.QueryContext(ctx, query))
 	if err != nil {
 		return nil, fmt.Errorf("examples: %w", err)
 	}
-	defer rows.Close()
+
 	examples := []Example{}
-	for rows.Next() {
-		var id *string
-		var at *int64
-		var values string
-		if err := rows.Scan(&id, &at, &values); err != nil {
-			return nil, err
-		}
-		e := Example{Values: json.RawMessage(values)}
-		if id != nil {
-			e.Name = c.identifier + "=" + truncate(*id)
-		} else if at != nil {
-			e.Name = t.File.Position(*at + 1)
+	for _, row := range rows {
+		e := Example{Values: row.Fields}
+		if row.ID != nil {
+			e.Name = c.identifier + "=" + truncate(*row.ID)
+		} else if row.Position != nil {
+			e.Name = t.File.Position(*row.Position + 1)
 		}
 		examples = append(examples, e)
 	}
-	return examples, rows.Err()
+	return examples, nil
 }

@@ -10,6 +10,9 @@ import (
 	"hone/loop"
 )
 
+// missingCorrelations is the row of the query missingCorrelations.
+type missingCorrelations struct{ WithError, WithUnknown, Rows float64 }
+
 // addMissingIndicators adds the indicator factor "COLUMN is missing" for each column whose missing values correlate
 // with higher or unknown errors, with a z-score of 2 or more. The search then tests it like any other factor. Adding it
 // for every column with missing values would cost statistical power.
@@ -25,14 +28,13 @@ func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) 
 		if p.nonNull == 0 || int64(t.Rows)-p.nonNull < rareLevel || fileColumn.tagOf != "" || len(c.factors) >= loop.MaxFactors {
 			continue
 		}
-		var errorCorr, unknownCorr, n float64
-		err := t.conn.QueryRowContext(ctx, "SELECT corr(missing, e), corr(missing, (e IS NULL)::INT), count(*) FROM (SELECT ("+p.value+" IS NULL)::INT AS missing, "+errorSQL+" AS e FROM evals)").
-			Scan(orZero{&errorCorr}, orZero{&unknownCorr}, &n)
+		r, err := selectRow[missingCorrelations](ctx, t.conn, queries.Text("missingCorrelations", p.value, errorSQL))
 		if err != nil {
 			return err
 		}
 		// A correlation times √n is approximately its z-score.
-		if significant := func(correlation float64) bool { return correlation*math.Sqrt(n) >= 2 }; !significant(errorCorr) && !significant(unknownCorr) {
+		significant := func(correlation float64) bool { return correlation*math.Sqrt(r.Rows) >= 2 }
+		if !significant(r.WithError) && !significant(r.WithUnknown) {
 			continue
 		}
 		name, missing := p.Name+" is missing", quoteIfNeeded(p.Name)+" IS NULL"

@@ -105,12 +105,13 @@ func (t *LoadedTable) joinBaseline(ctx context.Context, source *LoadedTable, b B
 			shared, copied = append(shared, c.Name), append(copied, ident(c.Name)+"::VARCHAR AS "+ident(c.Name))
 		}
 	}
-	file := literal(filepath.Join(t.store.dir, "baseline.parquet"))
+	file := filepath.Join(t.store.dir, "baseline.parquet")
 	copied = append(copied, errorSQL+" AS "+baselineColumn)
-	if _, err := source.conn.ExecContext(ctx, "COPY (SELECT "+humanize.List(copied)+" FROM evals WHERE "+baselineFilter+") TO "+file); err != nil {
+	statement := queries.Text("copyBaseline", humanize.List(copied), baselineFilter, file)
+	if _, err := source.conn.ExecContext(ctx, statement); err != nil {
 		return "", cleanDuckError(err)
 	}
-	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW baseline AS FROM read_parquet("+file+")"); err != nil {
+	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW baseline AS FROM read_parquet("+literal(file)+")"); err != nil {
 		return "", err
 	}
 	// If one table holds both models, keep only the model's rows, now that the baseline's are copied.
@@ -128,7 +129,7 @@ func (t *LoadedTable) joinBaseline(ctx context.Context, source *LoadedTable, b B
 		return "", err
 	}
 	joinConditions := lists.Map(keys, func(key string) string { return "evals." + ident(key) + "::VARCHAR = baseline." + ident(key) })
-	_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = baseline."+baselineColumn+" FROM baseline WHERE "+strings.Join(joinConditions, " AND "))
+	_, err = t.conn.ExecContext(ctx, queries.Text("pairRows", baselineColumn, strings.Join(joinConditions, " AND ")))
 	return "Examples are paired by " + strings.Join(keys, " and ") + ".", err
 }
 
@@ -139,7 +140,7 @@ func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) 
 	if err != nil {
 		return "", err
 	}
-	names := lists.Map(values, func(v valueCount) string { return v.text })
+	names := lists.Map(values, func(v valueCount) string { return v.Text })
 	if !slices.Contains(names, value) {
 		return "", invalid.Errorf("--compare", "no row has %s=%s", column, value).
 			WithRemedy("%s", spec.Suggest(value, names))
@@ -152,8 +153,7 @@ func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) 
 func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []string) ([]string, error) {
 	unique := func(columns ...string) (ok bool, err error) {
 		keys := lists.Map(columns, ident)
-		side := "(SELECT count(*) = count(DISTINCT row(" + humanize.List(keys) + ")) FROM "
-		err = t.conn.QueryRowContext(ctx, "SELECT "+side+"evals) AND "+side+"baseline)").Scan(&ok)
+		err = t.conn.QueryRowContext(ctx, queries.Text("isUniqueKey", humanize.List(keys))).Scan(&ok)
 		return ok, err
 	}
 	remedy := "name the columns that identify an example together, as --example doc_id,filter, or select rows with --where; both sides have " + joinNames(shared)

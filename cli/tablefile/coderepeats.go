@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"hone/internal/humanize"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -27,7 +28,10 @@ const minGroups = 30
 // groupStats describes the groups of rows that share a value in a column.
 type groupStats struct {
 	column                    string
-	groups, smallest, largest float64
+	Groups, Smallest, Largest float64
+	// These are the sums of the group sizes and their squares, of the errors and their squares, and of each group's
+	// squared sum divided by its size.
+	Rows, SquaredSizes, Sum, Squares, GroupSquares float64
 	// designEffect is the factor by which the groups multiply the variance of a mean error. It is 1 unless errors within a
 	// group correlate significantly.
 	designEffect float64
@@ -37,17 +41,21 @@ type groupStats struct {
 // about three standard deviations above 1, it sets the design effect to 1 + (m - 1) × ICC, where m is the size-weighted
 // mean group size and ICC the intraclass correlation.
 func (c *Encoded) measureGroups(ctx context.Context, p *profile) (r groupStats, err error) {
-	var n, sumSquaredSizes, sum, sumSquares, groupSquares float64
-	err = c.table.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT count(*), min(n), max(n), sum(n)::DOUBLE, sum(n * n)::DOUBLE, sum(s), sum(q), sum(s * s / n) FROM "+
-		"(SELECT count(*) AS n, sum(e) AS s, sum(e * e) AS q FROM (SELECT %s AS k, %s AS e FROM evals) WHERE k IS NOT NULL AND isfinite(e) GROUP BY k)", p.value, c.errorSQL)).
-		Scan(&r.groups, orZero{&r.smallest}, orZero{&r.largest}, orZero{&n}, orZero{&sumSquaredSizes}, orZero{&sum}, orZero{&sumSquares}, orZero{&groupSquares})
-	r.column, r.designEffect = p.Name, 1
-	if err != nil || r.groups < minGroups || n <= r.groups {
+	rows, err := sqlfile.Scan[groupStats](c.table.conn.QueryContext(ctx, queries.Text("groupSums", p.value, c.errorSQL)))
+	if len(rows) > 0 {
+		r = rows[0]
+	}
+	r.column = p.Name
+	r.designEffect = 1
+	n := r.Rows
+	if err != nil || r.Groups < minGroups || n <= r.Groups {
 		return r, err
 	}
-	msBetween, msWithin := (groupSquares-sum*sum/n)/(r.groups-1), max(0, sumSquares-groupSquares)/(n-r.groups)
-	if msBetween > msWithin*(1+3*math.Sqrt(2/(r.groups-1)+2/(n-r.groups))) {
-		r.designEffect += (sumSquaredSizes/n - 1) * (msBetween - msWithin) / (msBetween + (n/r.groups-1)*msWithin)
+
+	msBetween := (r.GroupSquares - r.Sum*r.Sum/n) / (r.Groups - 1)
+	msWithin := max(0, r.Squares-r.GroupSquares) / (n - r.Groups)
+	if msBetween > msWithin*(1+3*math.Sqrt(2/(r.Groups-1)+2/(n-r.Groups))) {
+		r.designEffect += (r.SquaredSizes/n - 1) * (msBetween - msWithin) / (msBetween + (n/r.Groups-1)*msWithin)
 	}
 	return r, nil
 }
@@ -71,17 +79,17 @@ func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, reques
 		}
 		factorIndex := slices.IndexFunc(c.factors, func(f codedColumn) bool { return f.column.Name == p.Name })
 		searched := factorIndex >= 0 && c.factors[factorIndex].factor.Kind != loop.Numeric || slices.Contains(requested, p.Name)
-		balanced := r.smallest == r.largest
+		balanced := r.Smallest == r.Largest
 		// Skip a column if its groups barely matter, or one of them has over a tenth of the rows. Group by it if its values
 		// are not searched as levels and it is clearly an identifier: by its name, or because it is no factor and every value
 		// has the same number of rows. Any one of these signs is enough for a warning, given 100 groups.
 		switch {
-		case r.designEffect < minEffect || r.largest*10 > float64(p.nonNull):
+		case r.designEffect < minEffect || r.Largest*10 > float64(p.nonNull):
 		case !searched && (p.looksLikeID() || balanced && factorIndex < 0):
 			if r.designEffect > best.designEffect {
 				best = r
 			}
-		case (p.looksLikeID() || balanced || factorIndex < 0) && r.groups >= 100 && r.designEffect > suspect.designEffect:
+		case (p.looksLikeID() || balanced || factorIndex < 0) && r.Groups >= 100 && r.designEffect > suspect.designEffect:
 			suspect = r
 		}
 	}
@@ -90,10 +98,10 @@ func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, reques
 		c.factors = slices.DeleteFunc(c.factors, func(f codedColumn) bool { return f.column.Name == best.column })
 		c.LeftOut = append(slices.DeleteFunc(c.LeftOut, func(l LeftOut) bool { return l.Column == best.column }), LeftOut{best.column, "the rows are grouped by it", true})
 		c.Notes = append(c.Notes, fmt.Sprintf("%s: %.0f values repeat in %d rows, and rows with the same value fail together, so they are grouped as by --group %s; --ignore %[4]s counts them as independent",
-			best.column, best.groups, c.table.Rows, humanize.ShellQuote(best.column)))
+			best.column, best.Groups, c.table.Rows, humanize.ShellQuote(best.column)))
 	case suspect.column != "":
 		c.Notes = append(c.Notes, fmt.Sprintf("Warning: rows with the same %s fail together (%.0f values). If it identifies an example, findings may be chance: add --group %s",
-			suspect.column, suspect.groups, humanize.ShellQuote(suspect.column)))
+			suspect.column, suspect.Groups, humanize.ShellQuote(suspect.column)))
 	}
 	return best.column, nil
 }

@@ -107,7 +107,7 @@ func dateCandidates(sample []valueCount, col *columnScan) []candidate {
 	}
 	d := dateFormats{orders: make(map[string][]string)}
 	for _, s := range sample {
-		d.observe(s.text)
+		d.observe(s.Text)
 	}
 	if d.matched*2 <= len(sample) {
 		return namedMonthCandidates(rawSQL, sample)
@@ -126,9 +126,9 @@ func dateCandidates(sample []valueCount, col *columnScan) []candidate {
 		if !d.hasTime {
 			c.sql += "::DATE"
 		}
-		if order != "ymd" && len(sample) > 0 && digitsDate.MatchString(sample[0].text) {
+		if order != "ymd" && len(sample) > 0 && digitsDate.MatchString(sample[0].Text) {
 			first := map[string]string{"dmy": "day", "mdy": "month"}[order]
-			c.note = fmt.Sprintf("its dates begin with the %s (%q)", first, truncate(sample[0].text))
+			c.note = fmt.Sprintf("its dates begin with the %s (%q)", first, truncate(sample[0].Text))
 			if d.maybeVersion {
 				c.note += fmt.Sprintf("; if they are not dates, use --column %s=text", col.shellName())
 			}
@@ -179,7 +179,7 @@ func timeCandidates(rawSQL string, sample []valueCount) []candidate {
 	var formats []string
 	matched := 0
 	for _, s := range sample {
-		if f := clockFormat(s.text); f != "" {
+		if f := clockFormat(s.Text); f != "" {
 			matched++
 			if !slices.Contains(formats, f) {
 				formats = append(formats, f)

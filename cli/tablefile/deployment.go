@@ -36,7 +36,7 @@ func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOpt
 	if len(shared) == 0 {
 		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "the columns of " + path + " are " + joinNames(columnNames(columns))}
 	}
-	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW pooled AS SELECT * FROM evals UNION ALL BY NAME SELECT "+humanize.List(shared)+" FROM field"); err != nil {
+	if _, err := t.conn.ExecContext(ctx, queries.Text("createPooled", humanize.List(shared))); err != nil {
 		return nil, cleanDuckError(err)
 	}
 	t.pooled, err = describe(ctx, t.conn, "pooled")
@@ -62,7 +62,7 @@ func (t *LoadedTable) alignDeployment(ctx context.Context, f *TableFile) error {
 			if len(words) > manyLevels {
 				continue
 			}
-			levels := lists.Map(words, func(w valueCount) string { return w.text })
+			levels := lists.Map(words, func(w valueCount) string { return w.Text })
 			if c.sql, err = f.levelSQL(ctx, c, levels); err != nil {
 				return err
 			}

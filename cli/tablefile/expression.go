@@ -48,8 +48,7 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 			}
 		}
 	}
-	var name, null, key, def, extra any
-	err = t.conn.QueryRowContext(ctx, "DESCRIBE SELECT ("+text+"\n) AS e FROM evals").Scan(&name, &e.kind, &null, &key, &def, &extra)
+	err = t.conn.QueryRowContext(ctx, queries.Text("expressionType", text)).Scan(&e.kind)
 	if err == nil {
 		return e, nil
 	}
@@ -124,7 +123,7 @@ func joinFirst(names []string, limit int) string {
 // references returns the column names in an expression, as spelled there.
 func (t *LoadedTable) references(ctx context.Context, text string) ([]string, error) {
 	var tree string
-	if err := t.conn.QueryRowContext(ctx, "SELECT json_serialize_sql("+literal("SELECT ("+text+"\n)")+"::VARCHAR)::VARCHAR").Scan(&tree); err != nil {
+	if err := t.conn.QueryRowContext(ctx, queries.Text("syntaxTree", text)).Scan(&tree); err != nil {
 		return nil, err
 	}
 	var root any

@@ -179,7 +179,7 @@ func (s *fileStore) read(ctx context.Context, relation, path string, r ReadOptio
 		if err := f.load(ctx, part, file, name, r); err != nil {
 			return nil, f.userError(ctx, name, err)
 		}
-		parts = append(parts, "SELECT * FROM "+part)
+		parts = append(parts, "FROM "+part)
 	}
 	if len(files) > 1 {
 		f.lineNumbers = lineIndex{}
@@ -188,7 +188,7 @@ func (s *fileStore) read(ctx context.Context, relation, path string, r ReadOptio
 		err = f.flatten(ctx, relation+"_parts", r.RawRows)
 	}
 	if err == nil {
-		err = s.conn.QueryRowContext(ctx, "SELECT count(*) FROM "+relation).Scan(&f.Rows)
+		err = s.conn.QueryRowContext(ctx, queries.Text("countRows", relation)).Scan(&f.Rows)
 	}
 	if err == nil {
 		err = f.inferColumns(ctx, r)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 
-	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -30,7 +29,7 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 				continue
 			}
 			flat = false
-			members, err := describeQuery(ctx, conn, "SELECT unnest("+ident(c.Name)+") FROM "+from)
+			members, err := describe(ctx, conn, selectFrom(from, "unnest("+ident(c.Name)+")"))
 			if err != nil {
 				return err
 			}
@@ -55,7 +54,7 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 				}
 			}
 		}
-		if _, err := conn.ExecContext(ctx, "CREATE VIEW "+name+" AS SELECT "+humanize.List(selects)+" FROM "+from); err != nil {
+		if _, err := conn.ExecContext(ctx, "CREATE VIEW "+name+" AS "+selectFrom(from, selects...)); err != nil {
 			return err
 		}
 		if flat {

@@ -12,6 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 )
 
 // candidate is one possible interpretation of a column's strings: as booleans, numbers, dates, times or text. Type
@@ -61,7 +62,7 @@ func placeholders(col *columnScan, sample []valueCount) []string {
 	const maxWords = 5
 	var words []string
 	for _, s := range sample {
-		if word := strings.ToLower(s.text); !strings.ContainsFunc(word, unicode.IsDigit) && !slices.Contains(words, word) {
+		if word := strings.ToLower(s.Text); !strings.ContainsFunc(word, unicode.IsDigit) && !slices.Contains(words, word) {
 			if words = append(words, word); len(words) > maxWords {
 				break
 			}
@@ -109,7 +110,7 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 	// Propose candidates from the sample, and count the rows that each parses. Placeholders are left out of the sample:
 	// they mark a missing value if the other values are not words.
 	col.placeholders = placeholders(col, sample)
-	rest := lists.Filter(sample, func(t valueCount) bool { return !slices.Contains(col.placeholders, strings.ToLower(t.text)) })
+	rest := lists.Filter(sample, func(t valueCount) bool { return !slices.Contains(col.placeholders, strings.ToLower(t.Text)) })
 	candidates := f.candidates(col, rest)
 	if col.numbers > 0 {
 		c, err := f.plainNumberCandidate(ctx, col)
@@ -202,30 +203,27 @@ func (col *columnScan) plainCandidate() candidate {
 
 // valueCount is a distinct string of a column, with its row count.
 type valueCount struct {
-	text string
-	rows int64
+	Text string
+	Rows int64
 }
-
-func (p *valueCount) fields() []any { return []any{&p.text, &p.rows} }
 
 // sample returns distinct strings of the column, most frequent first. If the column mixes numbers with other strings,
 // it returns only the other strings. complete reports whether the sample has all distinct values.
 func (f *TableFile) sample(ctx context.Context, col *columnScan) (sample []valueCount, complete bool, err error) {
-	from := f.valuesSQL(col)
-	where := " WHERE k IS NOT NULL"
-	if col.numbers < col.nonNull && col.numbers > 0 {
-		where += " AND NOT coalesce(isfinite(TRY_CAST(k AS DOUBLE)), false)"
-	}
+	omitNumbers := col.numbers < col.nonNull && col.numbers > 0
+	var maxRows *int
 	if col.distinct > 2*manyLevels {
-		from = "(SELECT k FROM " + from + where + " LIMIT 20000)"
+		maxRows = new(20000)
 	}
-	sample, err = queryAll(ctx, f.store.conn, "SELECT k, count(*) FROM "+from+where+" GROUP BY k ORDER BY count(*) DESC, k LIMIT "+fmt.Sprint(2*manyLevels+1), (*valueCount).fields)
+
+	query := queries.Text("commonTexts", f.valuesSQL(col), omitNumbers, maxRows, 2*manyLevels+1)
+	sample, err = sqlfile.Scan[valueCount](f.store.conn.QueryContext(ctx, query))
 	return sample, col.distinct <= 2*manyLevels && len(sample) <= 2*manyLevels && (col.numbers == 0 || col.numbers == col.nonNull), err
 }
 
 // valuesSQL returns a subquery of a column's text, in a column k.
 func (f *TableFile) valuesSQL(col *columnScan) string {
-	return "(SELECT " + col.raw + " AS k FROM " + f.relation + ")"
+	return queries.Text("texts", col.raw, f.relation)
 }
 
 // candidates returns the candidate interpretations of the sample, most likely first.
@@ -251,12 +249,13 @@ func (f *TableFile) countMatches(ctx context.Context, col *columnScan, candidate
 		selects = append(selects, "count("+strings.ReplaceAll(candidates[i].sql, col.raw, "k")+")")
 		dest = append(dest, &candidates[i].matched)
 	}
-	return placeholderRows, f.store.conn.QueryRowContext(ctx, "SELECT "+humanize.List(selects)+" FROM "+f.valuesSQL(col)).Scan(dest...)
+	return placeholderRows, f.store.conn.QueryRowContext(ctx, selectFrom(f.valuesSQL(col), selects...)).Scan(dest...)
 }
 
 // unparsedValue returns a string that the candidate cannot parse.
 func (f *TableFile) unparsedValue(ctx context.Context, col *columnScan, c candidate) (value string, err error) {
-	err = f.store.conn.QueryRowContext(ctx, "SELECT k FROM "+f.valuesSQL(col)+" WHERE k IS NOT NULL AND ("+strings.ReplaceAll(c.sql, col.raw, "k")+") IS NULL LIMIT 1").Scan(&value)
+	query := queries.Text("unparsedText", f.valuesSQL(col), strings.ReplaceAll(c.sql, col.raw, "k"))
+	err = f.store.conn.QueryRowContext(ctx, query).Scan(&value)
 	return value, err
 }
 
@@ -294,21 +293,21 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 }
 
 func firstPlaceholder(sample []valueCount, words []string) string {
-	found, _ := lists.First(sample, func(s valueCount) bool { return slices.Contains(words, strings.ToLower(s.text)) })
-	return found.text
+	found, _ := lists.First(sample, func(s valueCount) bool { return slices.Contains(words, strings.ToLower(s.Text)) })
+	return found.Text
 }
 
 func commonestValue(sample []valueCount) string {
 	if len(sample) == 0 {
 		return ""
 	}
-	return truncate(sample[0].text)
+	return truncate(sample[0].Text)
 }
 
 func firstZeroPadded(sample []valueCount) string {
 	for _, s := range sample {
-		if len(s.text) > 1 && s.text[0] == '0' && s.text[1] >= '0' && s.text[1] <= '9' {
-			return s.text
+		if len(s.Text) > 1 && s.Text[0] == '0' && s.Text[1] >= '0' && s.Text[1] <= '9' {
+			return s.Text
 		}
 	}
 	return commonestValue(sample)

@@ -122,12 +122,11 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 		return err
 	}
 	conn := f.store.conn
-	objects := "read_json_objects(" + literal(copied) + ", maximum_object_size = 268435456)"
-	var structure, kind *string
-	if err := conn.QueryRowContext(ctx, "SELECT json_group_structure(json)::VARCHAR, min(json_type(json)) FROM "+objects).Scan(&structure, &kind); err != nil {
+	var structure *string
+	if err := conn.QueryRowContext(ctx, queries.Text("jsonStructure", copied)).Scan(&structure); err != nil {
 		return invalid.Errorf(name, "cannot be read as JSON: %s", internalErrorParts.ReplaceAllString(cleanDuckError(err).Error(), ""))
 	}
-	if structure == nil || kind == nil {
+	if structure == nil {
 		return invalid.Errorf(name, "the file has no rows")
 	}
 	if !strings.HasPrefix(*structure, "{") {
@@ -149,6 +148,7 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 	if keepRaw {
 		row = "json::VARCHAR AS " + ident(RawRowColumn) + ", "
 	}
-	_, err = conn.ExecContext(ctx, "CREATE TABLE "+part+" AS SELECT "+row+"unnest(json_transform(json, "+literal(unknownType.ReplaceAllString(*structure, `$1"VARCHAR"`))+")) FROM "+objects)
+	columns := unknownType.ReplaceAllString(*structure, `$1"VARCHAR"`)
+	_, err = conn.ExecContext(ctx, queries.Text("createFromJSON", part, row, columns, copied))
 	return errors.Join(err, os.Remove(copied))
 }

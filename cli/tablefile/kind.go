@@ -214,12 +214,12 @@ func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
 		default:
 			inner = append(inner, "CASE WHEN "+col.raw+" IS NOT NULL THEN '' END AS "+k, "NULL::DOUBLE AS "+n)
 		}
-		// The nine aggregates match the nine destinations below, in order. In the format, [1] is the raw value, [2] its
-		// number, and [3] to [5] are the conditions zeroPadded, withPoint and none.
-		outer = append(outer, fmt.Sprintf("count(%[1]s), count(%[2]s), count(*) FILTER (%[2]s = trunc(%[2]s)), count(CASE WHEN %[3]s THEN 1 END), count(CASE WHEN %[4]s THEN 1 END), count(CASE WHEN %[5]s THEN 1 END), approx_count_distinct(%[1]s), min(%[2]s), max(%[2]s)", k, n, zeroPadded, withPoint, none))
+		outer = append(outer, queries.Text("columnStatistics", k, n, zeroPadded, withPoint, none))
 		dest = append(dest, &col.nonNull, &col.numbers, &col.integers, &col.zeroPadded, &col.withPoint, &col.nones, &col.distinct, orZero{&col.low}, orZero{&col.high})
 	}
-	return f.store.conn.QueryRowContext(ctx, "SELECT "+humanize.List(outer)+" FROM (SELECT "+humanize.List(inner)+" FROM "+f.relation+")").Scan(dest...)
+
+	values := "(" + selectFrom(f.relation, inner...) + ")"
+	return f.store.conn.QueryRowContext(ctx, selectFrom(values, outer...)).Scan(dest...)
 }
 
 // rowIndexReason returns the reason to drop a column that is a generated row index, or "" for any other column. In text

@@ -49,7 +49,7 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOpt
 		if err != nil {
 			return err
 		}
-		_, err = f.store.conn.ExecContext(ctx, "CREATE VIEW "+part+" AS SELECT * FROM read_parquet("+literal(link)+", hive_partitioning = false)")
+		_, err = f.store.conn.ExecContext(ctx, queries.Text("createFromParquet", part, link))
 		if err != nil {
 			return fmt.Errorf("cannot be read as Parquet: %w", cleanDuckError(err))
 		}

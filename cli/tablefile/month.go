@@ -73,7 +73,7 @@ func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 	for _, layout := range dateLayouts {
 		matched, clocks := 0, []string{""}
 		for _, s := range sample {
-			m := layout.pattern.FindStringSubmatch(strings.ToLower(s.text))
+			m := layout.pattern.FindStringSubmatch(strings.ToLower(s.Text))
 			// The month must be a known name or start with a digit.
 			if m == nil || months[m[layout.month]] == 0 && m[layout.month][0] > '9' {
 				continue

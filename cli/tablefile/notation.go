@@ -12,6 +12,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 )
 
 // Text that parses as a number may still mean something else: 2.000 is two thousand in
@@ -46,25 +47,20 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 	if len(texts) == 0 {
 		return nil
 	}
-	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT %s FROM %s LIMIT %d", humanize.List(selects), f.relation, headRows))
+
+	query := queries.Text("firstRows", humanize.List(selects), f.relation, headRows)
+	rows, err := sqlfile.Scan[[]any](f.store.conn.QueryContext(ctx, query))
 	if err != nil {
 		return err
 	}
-	defer rows.Close()
-	cells, dest := make([]*string, len(texts)), make([]any, len(texts))
-	for i := range dest {
-		dest[i] = &cells[i]
-	}
-	for rows.Next() {
-		if err := rows.Scan(dest...); err != nil {
-			return err
-		}
+	for _, cells := range rows {
 		for i, cell := range cells {
-			if cell != nil {
-				texts[i].head = append(texts[i].head, *cell)
+			if text, ok := cell.(string); ok {
+				texts[i].head = append(texts[i].head, text)
 			}
 		}
 	}
+
 	// A column votes for a decimal sign if that sign is certain in over a quarter of its first values.
 	commas, points := 0, 0
 	for _, col := range texts {
@@ -81,7 +77,7 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 	if commas != points {
 		f.decimalComma, f.decimalPoint = commas > points, points > commas
 	}
-	return rows.Err()
+	return nil
 }
 
 // plainNumberCandidate returns the candidate for the values of a column that parse as plain numbers. The candidate is
@@ -112,6 +108,12 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 	return c, nil
 }
 
+// pointUsage is the row of the query pointUsage.
+type pointUsage struct {
+	AllGrouped, TrailingZero bool
+	Example                  string
+}
+
 // pointAsThousands returns the candidate for a column in which every point could be a thousands separator. ok is false
 // for any other column.
 func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c candidate, ok bool, err error) {
@@ -119,16 +121,15 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 	if col.low <= -1000 || col.high >= 1000 || slices.ContainsFunc(col.head, func(text string) bool { return plainNumber.MatchString(text) && !pointGrouped.MatchString(text) }) {
 		return c, false, nil
 	}
-	var allGrouped, trailingZero bool
-	var example string
-	err = f.store.conn.QueryRowContext(ctx, "SELECT bool_and(regexp_full_match(k, "+literal(pointThousands)+")), bool_or(k LIKE '%.%0'), coalesce(min(k) FILTER (k LIKE '%.%'), '') FROM "+
-		f.valuesSQL(col)+" WHERE k < ':' AND TRY_CAST(k AS DOUBLE) IS NOT NULL").Scan(&allGrouped, &trailingZero, &example)
-	if err != nil || !allGrouped || example == "" {
+
+	points, err := selectRow[pointUsage](ctx, f.store.conn, queries.Text("pointUsage", f.valuesSQL(col), pointThousands))
+	example := points.Example
+	if err != nil || !points.AllGrouped || example == "" {
 		return c, false, err
 	}
 	// No program writes the decimal 2.000 in the same column as 500: a fixed format writes 500.000, and the shortest
 	// format writes 2. A workbook stores numbers in the shortest format. So such a point separates thousands.
-	unformatted := trailingZero && (col.withPoint < col.numbers || f.workbook)
+	unformatted := points.TrailingZero && (col.withPoint < col.numbers || f.workbook)
 	readAs, alternative := example, "comma"
 	switch c = col.plainCandidate(); {
 	case col.declaration.detail == "comma" || f.decimalComma || unformatted:
@@ -155,7 +156,7 @@ func versionAmong(column string, sample []valueCount) string {
 	minors, widths := map[string][]int{}, map[int]bool{}
 	var zeros [][]string
 	for _, s := range sample {
-		m := majorMinor.FindStringSubmatch(s.text)
+		m := majorMinor.FindStringSubmatch(s.Text)
 		if m == nil {
 			return ""
 		}
@@ -184,14 +185,14 @@ func versionAmong(column string, sample []valueCount) string {
 func twoSpellings(sample []valueCount) (a, b string) {
 	first := make(map[float64]string)
 	for _, s := range sample {
-		x, err := strconv.ParseFloat(s.text, 64)
+		x, err := strconv.ParseFloat(s.Text, 64)
 		if err != nil || x == float64(int64(x)) {
 			continue
 		}
 		if other, ok := first[x]; ok {
-			return other, s.text
+			return other, s.Text
 		}
-		first[x] = s.text
+		first[x] = s.Text
 	}
 	return "", ""
 }

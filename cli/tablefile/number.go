@@ -52,7 +52,7 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 	needsNormalising := false
 	prefixes, suffixes := map[string]int{}, map[string]int{}
 	for _, s := range sample {
-		plain := toASCIISigns(s.text)
+		plain := toASCIISigns(s.Text)
 		m := numberText.FindStringSubmatch(plain)
 		if m == nil || m[3] != "" && strings.HasSuffix(m[2], ".") { // a file name such as 0012.png
 			continue
@@ -63,7 +63,7 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 		} else if inner, ok := strings.CutSuffix(body, "-"); ok {
 			body = "-" + inner
 		}
-		needsNormalising = needsNormalising || body != m[2] || plain != s.text
+		needsNormalising = needsNormalising || body != m[2] || plain != s.Text
 		prefixes[strings.TrimSpace(m[1])]++
 		suffixes[strings.TrimSpace(m[3])]++
 		bodies = append(bodies, strings.TrimSpace(body))
@@ -111,7 +111,7 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 	case note != "":
 		c.note = note
 	case c.unit != "":
-		c.note = fmt.Sprintf("%q is the number %s; its unit is left out", truncate(sample[0].text), strings.TrimSpace(strings.TrimPrefix(strings.TrimSuffix(toASCIISigns(sample[0].text), style.suffix), style.prefix)))
+		c.note = fmt.Sprintf("%q is the number %s; its unit is left out", truncate(sample[0].Text), strings.TrimSpace(strings.TrimPrefix(strings.TrimSuffix(toASCIISigns(sample[0].Text), style.suffix), style.prefix)))
 	}
 	candidates[0] = c
 	return candidates

@@ -450,7 +450,8 @@ func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) erro
 	}
 
 	var repeats int64
-	if err := f.store.conn.QueryRowContext(ctx, "SELECT count(*) - count(DISTINCT k) FROM (SELECT row("+humanize.List(keys)+") AS k FROM "+f.relation+")").Scan(&repeats); err != nil {
+	query := queries.Text("countRepeats", humanize.List(keys), f.relation)
+	if err := f.store.conn.QueryRowContext(ctx, query).Scan(&repeats); err != nil {
 		return f.userError(ctx, f.Name, err)
 	}
 	if repeats > 0 {

@@ -17,6 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"hone/internal/invalid"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -32,7 +33,7 @@ func tableFiles(ctx context.Context, conn *sql.Conn, path string) ([]string, err
 	case !strings.ContainsAny(path, "*?["):
 		return nil, err
 	}
-	files, globErr := queryAll(ctx, conn, "SELECT file FROM glob("+literal(path)+") ORDER BY file", stringField)
+	files, globErr := sqlfile.Scan[string](conn.QueryContext(ctx, queries.Text("matchingFiles", path)))
 	if globErr != nil {
 		return nil, cleanDuckError(globErr)
 	}

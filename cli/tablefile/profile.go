@@ -13,6 +13,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -124,7 +125,7 @@ func valueOf(c Column, s typeFamily) string {
 
 // profiles computes the profiles of all columns in one pass.
 func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []Column) ([]profile, error) {
-	query := "SELECT 0"
+	aggregates := "0"
 	all := make([]profile, len(columns))
 	dest := []any{new(int)}
 	for i, c := range columns {
@@ -147,13 +148,13 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 		case timeOfDayFamily, unsupportedFamily:
 		}
 		if p.family == unsupportedFamily {
-			query += ", 0, 0, " + numbers
+			aggregates += ", 0, 0, " + numbers
 		} else {
-			query += fmt.Sprintf(", count(%s), approx_count_distinct(%[1]s), %s", p.value, numbers)
+			aggregates += fmt.Sprintf(", count(%s), approx_count_distinct(%[1]s), %s", p.value, numbers)
 		}
 		dest = append(dest, &p.nonNull, &p.distinct, orZero{&p.low}, orZero{&p.high}, orZero{&p.length}, orZero{&p.spaces})
 	}
-	if err := t.conn.QueryRowContext(ctx, query+" FROM "+relation).Scan(dest...); err != nil {
+	if err := t.conn.QueryRowContext(ctx, selectFrom(relation, aggregates)).Scan(dest...); err != nil {
 		return nil, fmt.Errorf("profile: %w", err)
 	}
 	for i := range all {
@@ -163,7 +164,8 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 			continue
 		}
 		// Detecting an identifier column needs the exact count.
-		if err := t.conn.QueryRowContext(ctx, "SELECT count(DISTINCT "+p.value+") FROM "+relation).Scan(&p.distinct); err != nil {
+		query := queries.Text("countDistinct", p.value, relation)
+		if err := t.conn.QueryRowContext(ctx, query).Scan(&p.distinct); err != nil {
 			return nil, fmt.Errorf("profile: %w", err)
 		}
 	}
@@ -191,7 +193,8 @@ var (
 func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, requested bool) (codedColumn, string, error) {
 	isTopic := false // subject means an exam topic, not a study participant
 	if p.family == textFamily && strings.EqualFold(p.Name, "subject") {
-		if err := t.conn.QueryRowContext(ctx, "SELECT count(*) = 0 FROM "+relation+" WHERE regexp_matches("+p.value+", '[0-9]')").Scan(&isTopic); err != nil {
+		query := queries.Text("hasNoDigits", p.value, relation)
+		if err := t.conn.QueryRowContext(ctx, query).Scan(&isTopic); err != nil {
 			return codedColumn{}, "", err
 		}
 	}
@@ -258,8 +261,8 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 		if !requested && len(values) > 100 {
 			common := int64(0)
 			for _, v := range values {
-				if v.rows >= rareLevel {
-					common += v.rows
+				if v.Rows >= rareLevel {
+					common += v.Rows
 				}
 			}
 			if common < p.nonNull/4 {
@@ -282,8 +285,8 @@ func (p *profile) isClassIDs(values int) bool {
 }
 
 func (t *LoadedTable) distinct(ctx context.Context, relation, value, order string) ([]valueCount, error) {
-	values, err := queryAll(ctx, t.conn, fmt.Sprintf("SELECT (%s)::VARCHAR, count(*) FROM %s WHERE %[1]s IS NOT NULL GROUP BY %[1]s ORDER BY %[3]s",
-		value, relation, order), (*valueCount).fields)
+	query := queries.Text("distinctValues", value, relation, order)
+	values, err := sqlfile.Scan[valueCount](t.conn.QueryContext(ctx, query))
 	if err != nil {
 		return nil, fmt.Errorf("levels: %w", err)
 	}
@@ -299,15 +302,15 @@ func levelsFromValues(c codedColumn, p *profile, values []valueCount) (codedColu
 		return value
 	}
 	if len(values) == 1 {
-		return c, fmt.Sprintf("it is always %q", truncate(levelName(values[0].text))), nil
+		return c, fmt.Sprintf("it is always %q", truncate(levelName(values[0].Text))), nil
 	}
 	if len(values) > loop.MaxLevels {
 		return c, fmt.Sprintf("%d different values", len(values)), nil
 	}
 	quoted := make([]string, len(values))
 	for i, v := range values {
-		quoted[i] = literal(v.text)
-		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: levelName(v.text)})
+		quoted[i] = literal(v.Text)
+		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: levelName(v.Text)})
 	}
 	c.condition = p.levelCondition(c.factor.Levels, values)
 	c.enum = "ENUM (" + humanize.List(quoted) + ")"
@@ -346,20 +349,15 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 	// quantiles returns points+1 evenly spaced quantiles, from the minimum to the maximum.
 	const points = 32
 	probabilities := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
-	quantiles := func(where string) ([]float64, error) {
-		var list sql.Null[[]any]
-		err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT quantile_disc(%s, [%s]) FROM %s WHERE %[1]s IS NOT NULL%[4]s",
-			p.value, humanize.List(probabilities), relation, where)).Scan(&list)
+	quantiles := func(omitted *float64) ([]float64, error) {
+		query := queries.Text("quantiles", p.value, relation, humanize.List(probabilities), omitted)
+		q, err := sqlfile.Scan[float64](t.conn.QueryContext(ctx, query))
 		if err != nil {
 			return nil, fmt.Errorf("quantiles of %s: %w", p.Name, err)
 		}
-		q := make([]float64, len(list.V))
-		for i, v := range list.V {
-			q[i], _ = v.(float64)
-		}
 		return q, nil
 	}
-	q, err := quantiles("")
+	q, err := quantiles(nil)
 	if err != nil {
 		return c, "", err
 	}
@@ -385,7 +383,8 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 	// proportion to their share, at their own quantiles.
 	if modeRun > points/bins {
 		var above sql.NullFloat64
-		if err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT min(%s) FROM %s WHERE %[1]s > %[3]s", p.value, relation, double(mode))).Scan(&above); err != nil {
+		query := queries.Text("nextValue", p.value, relation, mode)
+		if err := t.conn.QueryRowContext(ctx, query).Scan(&above); err != nil {
 			return c, "", fmt.Errorf("bins of %s: %w", p.Name, err)
 		}
 		edges = append(edges, mode)
@@ -395,7 +394,8 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 		for bins > 1 && float64(bins) > 8*(1-float64(modeRun)/points)+1 {
 			bins /= 2
 		}
-		if q, err = quantiles(" AND " + p.value + " <> " + double(mode)); err != nil {
+		q, err = quantiles(&mode)
+		if err != nil {
 			return c, "", err
 		}
 	}

@@ -210,7 +210,7 @@ func (b *batches) createTable(ctx context.Context, conn *sql.Conn, table string)
 		return err
 	}
 	defer drop()
-	_, err = conn.ExecContext(ctx, "CREATE TABLE "+table+" AS SELECT * FROM _arrow")
+	_, err = conn.ExecContext(ctx, "CREATE TABLE "+table+" AS FROM _arrow")
 	if b.err != nil { // prefer the original error; DuckDB keeps only its text
 		err = b.err
 	}

@@ -13,6 +13,8 @@ import (
 
 	"hone/api"
 	"hone/internal/duck"
+	"hone/internal/humanize"
+	"hone/internal/sqlfile"
 )
 
 // fileStore is a private, in-process DuckDB instance for reading files.
@@ -90,33 +92,21 @@ type Column struct {
 	Type string
 }
 
-// describe lists the columns of a table or view.
-func describe(ctx context.Context, conn *sql.Conn, table string) ([]Column, error) {
-	return describeQuery(ctx, conn, "SELECT * FROM "+table)
+// describe lists the columns of a table, view or query.
+func describe(ctx context.Context, conn *sql.Conn, relation string) ([]Column, error) {
+	return sqlfile.Scan[Column](conn.QueryContext(ctx, queries.Text("describe", relation)))
 }
 
-// describeQuery lists the columns that a query gives.
-func describeQuery(ctx context.Context, conn *sql.Conn, query string) ([]Column, error) {
-	return queryAll(ctx, conn, "SELECT column_name, column_type FROM (DESCRIBE "+query+")", func(c *Column) []any { return []any{&c.Name, &c.Type} })
+// selectFrom returns a query for some expressions over all rows of a relation.
+func selectFrom(relation string, expressions ...string) string {
+	return queries.Text("select", humanize.List(expressions), relation)
 }
 
-// queryAll returns the rows of a query. fields returns the Scan destinations for a row.
-func queryAll[T any](ctx context.Context, conn *sql.Conn, query string, fields func(*T) []any) ([]T, error) {
-	rows, err := conn.QueryContext(ctx, query)
+// selectRow runs a query that always has one row.
+func selectRow[T any](ctx context.Context, conn *sql.Conn, query string) (row T, err error) {
+	rows, err := sqlfile.Scan[T](conn.QueryContext(ctx, query))
 	if err != nil {
-		return nil, err
+		return row, err
 	}
-	defer rows.Close()
-	var all []T
-	for rows.Next() {
-		var row T
-		if err := rows.Scan(fields(&row)...); err != nil {
-			return nil, err
-		}
-		all = append(all, row)
-	}
-	return all, rows.Err()
+	return rows[0], nil
 }
-
-// stringField is queryAll's fields function for rows with a single string.
-func stringField(text *string) []any { return []any{text} }

@@ -11,7 +11,6 @@ import (
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
-	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -72,7 +71,7 @@ func (f *TableFile) createTypedTable(ctx context.Context, table string) ([]Colum
 		}
 	}
 	conn := f.store.conn
-	if _, err := conn.ExecContext(ctx, "CREATE TABLE "+table+" AS SELECT "+humanize.List(selects)+" FROM "+f.relation); err != nil {
+	if _, err := conn.ExecContext(ctx, "CREATE TABLE "+table+" AS "+selectFrom(f.relation, selects...)); err != nil {
 		return nil, f.userError(ctx, f.Name, err)
 	}
 	for _, part := range f.tables {
@@ -96,11 +95,11 @@ func (t *LoadedTable) restrict(ctx context.Context, where string) error {
 		if err := t.numberRows(ctx); err != nil {
 			return err
 		}
-		if _, err := t.conn.ExecContext(ctx, "DELETE FROM evals WHERE ("+e.text+"\n) IS NOT TRUE"); err != nil {
+		if _, err := t.conn.ExecContext(ctx, queries.Text("keepRows", e.text)); err != nil {
 			return e.evalError(ctx, err)
 		}
 	}
-	return t.conn.QueryRowContext(ctx, "SELECT count(*) FROM evals").Scan(&t.Rows)
+	return t.conn.QueryRowContext(ctx, queries.Text("countRows", "evals")).Scan(&t.Rows)
 }
 
 // numberRows stores each row's position before rows are deleted, which may change rowid.
@@ -146,10 +145,10 @@ func (t *LoadedTable) FailureExpression(ctx context.Context, name string) (expre
 	}
 	var failed []string
 	for _, v := range values {
-		if passed, ok := parseVerdict(v.text); !ok {
-			others = append(others, truncate(v.text))
+		if passed, ok := parseVerdict(v.Text); !ok {
+			others = append(others, truncate(v.Text))
 		} else if !passed {
-			failed = append(failed, v.text)
+			failed = append(failed, v.Text)
 		}
 	}
 	switch {

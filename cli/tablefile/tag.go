@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/spec"
 )
@@ -49,8 +50,8 @@ func (f *TableFile) findTags(ctx context.Context, col *columnScan, c *FileColumn
 	if elements == "" {
 		return nil
 	}
-	tags, err := queryAll(ctx, f.store.conn, fmt.Sprintf("SELECT tag FROM (SELECT unnest(list_distinct(%s)) AS tag FROM %s) WHERE tag <> '' GROUP BY tag ORDER BY count(*) DESC, tag LIMIT %d",
-		elements, f.relation, maxVocabulary+1), stringField)
+	query := queries.Text("commonTags", elements, f.relation, maxVocabulary+1)
+	tags, err := sqlfile.Scan[string](f.store.conn.QueryContext(ctx, query))
 	if err != nil || len(tags) == 0 {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/spec"
 )
 
@@ -97,7 +98,7 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 	if len(selects) == 0 {
 		return 0, invalid.Errorf(f.Name, "the table has no usable column")
 	}
-	result, err := f.store.conn.ExecContext(ctx, fmt.Sprintf("COPY (SELECT %s FROM %s) TO %s (FORMAT json)", humanize.List(selects), f.relation, literal(path)))
+	result, err := f.store.conn.ExecContext(ctx, queries.Text("writeJSON", humanize.List(selects), f.relation, path))
 	if err != nil {
 		return 0, f.userError(ctx, f.Name, err)
 	}
@@ -115,8 +116,10 @@ func (f *TableFile) Pairs(ctx context.Context, first, second string) ([][2]strin
 		texts = append(texts, "coalesce("+c.text+", '')")
 	}
 
-	query := "SELECT " + humanize.List(texts) + " FROM " + f.relation
-	return queryAll(ctx, f.store.conn, query, func(pair *[2]string) []any { return []any{&pair[0], &pair[1]} })
+	type pair struct{ First, Second string }
+	query := queries.Text("pairs", texts[0], texts[1], f.relation)
+	rows, err := sqlfile.Scan[pair](f.store.conn.QueryContext(ctx, query))
+	return lists.Map(rows, func(p pair) [2]string { return [2]string{p.First, p.Second} }), err
 }
 
 // rowName returns the generated name of a row, or only the prefix if number is 0.
@@ -177,28 +180,26 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputFi
 
 // levelSQL returns SQL that maps a column's values to levels.
 func (f *TableFile) levelSQL(ctx context.Context, c *FileColumn, levels []string) (string, error) {
-	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT DISTINCT %s, (%s)::VARCHAR FROM %s LIMIT %d", c.text, c.sql, f.relation, 2*manyLevels))
+	type spelling struct{ Text, Value *string }
+	query := queries.Text("spellings", c.text, c.sql, f.relation, 2*manyLevels)
+	rows, err := sqlfile.Scan[spelling](f.store.conn.QueryContext(ctx, query))
 	if err != nil {
 		return "", err
 	}
-	defer rows.Close()
+
 	var cases strings.Builder
-	for rows.Next() {
-		var text, value *string
-		if err := rows.Scan(&text, &value); err != nil {
-			return "", err
-		}
-		if text == nil || slices.Contains(levels, *text) {
+	for _, row := range rows {
+		if row.Text == nil || slices.Contains(levels, *row.Text) {
 			continue
 		}
-		if level, ok := levelOf(*text, value, c.Kind, levels); ok {
-			cases.WriteString(" WHEN " + literal(*text) + " THEN " + literal(level))
+		if level, ok := levelOf(*row.Text, row.Value, c.Kind, levels); ok {
+			cases.WriteString(" WHEN " + literal(*row.Text) + " THEN " + literal(level))
 		}
 	}
 	if cases.Len() == 0 {
-		return c.text, rows.Err()
+		return c.text, nil
 	}
-	return "CASE " + c.text + cases.String() + " ELSE " + c.text + " END", rows.Err()
+	return "CASE " + c.text + cases.String() + " ELSE " + c.text + " END", nil
 }
 
 // levelOf returns the level that matches a string, or else its parsed value.

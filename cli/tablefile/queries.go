@@ -1,0 +1,14 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"embed"
+
+	"hone/internal/sqlfile"
+)
+
+//go:embed *.sql
+var sqlFiles embed.FS
+
+var queries = sqlfile.MustParse(sqlFiles)
