@@ -132,16 +132,17 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 	if err != nil {
 		return nil, err
 	}
+
 	missing := map[string]bool{}
-	var literals []string
 	for _, arg := range c.Args().Slice() {
-		missing[arg], literals = true, append(literals, api.SQLText(arg))
+		missing[arg] = true
 	}
-	where := "(\n" + c.String("where") + "\n)"
-	if len(literals) > 0 {
-		where = fmt.Sprintf("name IN (%s) OR digest IN (%[1]s)", humanize.List(literals))
+	where := c.String("where")
+	if len(missing) > 0 {
+		where = queries.Text("isNamed", c.Args().Slice())
 	}
-	for a, err := range api.QueryRows[loop.Asset](c.Context, client, "SELECT name, digest FROM (SELECT *, digest IN (SELECT digest FROM main.asset_withdrawals) AS withdrawn FROM main.asset_versions) assets WHERE "+where+" ORDER BY digest", status.Sequence) {
+
+	for a, err := range api.QueryRows[loop.Asset](c.Context, client, queries.Text("assets", where), status.Sequence) {
 		if err != nil {
 			return nil, err
 		}

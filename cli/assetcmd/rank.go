@@ -42,27 +42,6 @@ type Effect struct {
 // falseDiscoveryRate is the false discovery rate of each list.
 const falseDiscoveryRate = 0.05
 
-// effectsQuery averages a value over the samples of each asset. Its arguments are the schema, the campaigns that made
-// the samples, and one of the queries below, which selects sample, value and expected, with one row per sample.
-const effectsQuery = `SELECT factor, name, count(*) AS samples, avg(value) AS mean, avg(expected) AS expected
-FROM (SELECT DISTINCT sample, factor, name FROM %[1]s.sample_assets WHERE campaign IN (%[2]s)) JOIN (%[3]s) USING (sample) GROUP BY ALL ORDER BY factor, name`
-
-// The arguments of these queries are the schema, the campaign and, for scoresQuery, the column of scores. The value of
-// failuresQuery is 1 for a failure and 0 otherwise. That of scoresQuery is the score's percentile among the scores of
-// the same model version, in which ties share their middle rank.
-//
-// Each sample counts once, with the newest model that evaluated or scored it: repeated results are not independent.
-const (
-	failuresQuery = `SELECT sample, failed::INTEGER AS value, avg(failed::INTEGER) OVER (PARTITION BY model_line, model_version) AS expected
-	FROM %s.judged WHERE campaign = %s AND entry = 0 AND failed IS NOT NULL AND sample IS NOT NULL
-	QUALIFY row_number() OVER (PARTITION BY sample ORDER BY age, _sequence DESC, _row DESC) = 1`
-	scoresQuery = `SELECT sample, (rank() OVER ordered - 1 + cume_dist() OVER ordered * count(*) OVER version) / (2 * count(*) OVER version) AS value, 0.5::DOUBLE AS expected
-	FROM (SELECT * FROM %[1]s.scores WHERE model_line IN (SELECT model_line FROM main.learned_from WHERE campaign = %[2]s)
-		AND sample IN (SELECT digest FROM %[1]s.samples WHERE campaign = %[2]s)
-		QUALIFY row_number() OVER (PARTITION BY sample ORDER BY _sequence DESC, _row DESC) = 1)
-	WINDOW version AS (PARTITION BY model_line, model_version), ordered AS (PARTITION BY model_line, model_version ORDER BY %[3]s)`
-)
-
 func rankCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "rank",
@@ -108,12 +87,14 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
-	schema, campaignSQL, score := api.SQLName(schema), api.SQLText(name), "score"
+
+	score := "score"
 	if space.HasColumn(score) {
 		score += "_2"
 	}
 	effects := func(campaigns, values string) (all []Effect, err error) {
-		for e, err := range api.QueryRows[Effect](c.Context, client, fmt.Sprintf(effectsQuery, schema, campaigns, values), status.Sequence) {
+		query := queries.Text("effects", schema, campaigns, values)
+		for e, err := range api.QueryRows[Effect](c.Context, client, query, status.Sequence) {
 			if err != nil {
 				return nil, err
 			}
@@ -121,11 +102,12 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 		}
 		return all, nil
 	}
-	evaluated, err := effects("SELECT made FROM main.campaign_models WHERE campaign = "+campaignSQL, fmt.Sprintf(failuresQuery, schema, campaignSQL))
+
+	evaluated, err := effects(queries.Text("evaluatedCampaigns", name), queries.Text("failures", schema, name))
 	if err != nil {
 		return nil, err
 	}
-	scored, err := effects(campaignSQL, fmt.Sprintf(scoresQuery, schema, campaignSQL, score))
+	scored, err := effects(api.SQLText(name), queries.Text("scores", schema, name, score))
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package demo
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"hone/examples/shapes"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -119,16 +119,18 @@ func (d *demo) countManifest(ctx context.Context, arm string) (listed, distinct 
 func (d *demo) noiseShare(ctx context.Context, arm string, minSequence uint64) (float64, error) {
 	slice := shapes.Unlearnable()
 	conditions := lists.Map(lists.SortedKeys(slice), func(factor string) string { return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]) })
-	table, err := d.client.SQL(ctx, fmt.Sprintf(
-		`select avg((coalesce(%s, false))::int)::double from shapes.samples where campaign = '%s' and split = 'train'`,
-		strings.Join(conditions, " and "), arm), minSequence)
+	query := queries.Text("sliceShare", "shapes", arm, strings.Join(conditions, " AND "))
+	table, err := d.client.SQL(ctx, query, minSequence)
 	if err != nil {
 		return 0, err
 	}
-	if len(table.Rows) == 1 && len(table.Rows[0]) == 1 {
-		if share, ok := table.Rows[0][0].(json.Number); ok {
-			return share.Float64()
-		}
+
+	shares, err := sqlfile.Decode[float64](table.Columns, table.Rows)
+	if err != nil {
+		return 0, err
+	}
+	if len(shares) == 1 {
+		return shares[0], nil
 	}
 	return 0, fmt.Errorf("compute the unlearnable slice's share of campaign %s: the query returned no number", arm)
 }

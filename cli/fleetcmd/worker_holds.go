@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -42,21 +43,16 @@ func findWorker(ctx context.Context, client *api.Client, name string) (shownWork
 			worker.Worker, connected = w, true
 		}
 	}
-	table, err := client.OwnSQL(ctx, `SELECT held_at, until, coalesce(generator, ''), concat_ws(': ', author, nullif(reason, '')),
-	(SELECT count(*) FROM doubtful d WHERE d.worker = h.worker AND d.held_at = h.held_at AND starts_with(d.generator, h.generator || '@'))
-FROM holds h WHERE worker = `+api.SQLText(name)+` ORDER BY held_at DESC LIMIT 20`, 0)
+
+	table, err := client.OwnSQL(ctx, queries.Text("holds", name), 0)
 	if err != nil {
 		return worker, err
 	}
-	for _, row := range table.Rows {
-		text := make([]string, 5)
-		for i := range min(len(row), len(text)) {
-			if row[i] != nil {
-				text[i] = fmt.Sprint(row[i])
-			}
-		}
-		worker.Holds = append(worker.Holds, shownHold{text[0], text[1], text[2], text[3], json.Number(text[4])})
+	worker.Holds, err = sqlfile.Decode[shownHold](table.Columns, table.Rows)
+	if err != nil {
+		return worker, err
 	}
+
 	if !connected && len(worker.Holds) == 0 {
 		return worker, fmt.Errorf("no worker %q is connected: %w", name, loop.ErrNotFound)
 	}

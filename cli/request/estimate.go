@@ -2,7 +2,6 @@ package request
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -62,24 +62,24 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 		e.Unknown = err.Error()
 		return e, ctx.Err()
 	}
+
 	// Measure the samples that were made with the same settings or, if there are none, all of the generator's.
-	condition := "starts_with(generator, " + api.SQLText(generator+"@") + ")"
-	n, millis, rejected, err := measureLatest(queryCtx, server, schema, condition+" AND campaign IN ("+sameSettingsQuery(settings)+")", status.Sequence)
-	if n == 0 { // also the case if the server is too old to record settings
-		n, millis, rejected, err = measureLatest(queryCtx, server, schema, condition, status.Sequence)
-		e.OtherSettings = n > 0
+	latest, err := measureLatest(queryCtx, server, schema, generator, hasSettings(settings), status.Sequence)
+	if latest.Samples == 0 { // also the case if the server is too old to record settings
+		latest, err = measureLatest(queryCtx, server, schema, generator, "true", status.Sequence)
+		e.OtherSettings = latest.Samples > 0
 	}
 	if err != nil {
 		e.Unknown = err.Error()
 		return e, ctx.Err()
 	}
-	if n == 0 || millis <= 0 {
+	if latest.Samples == 0 || latest.Millis <= 0 {
 		return e, nil
 	}
-	e.Measured = int64(n)
-	e.Rejected = rejected / (n + rejected)
-	// millis is the time for one sample, whether or not the gates accept it.
-	e.Rate = 1000 / millis * (1 - e.Rejected)
+	e.Measured = int64(latest.Samples)
+	e.Rejected = latest.Rejected / (latest.Samples + latest.Rejected)
+	// Millis is the time for one sample, whether or not the gates accept it.
+	e.Rate = 1000 / latest.Millis * (1 - e.Rejected)
 	e.SlotHours = float64(samples) / e.Rate / 3600
 	if e.Slots > 0 {
 		e.Seconds = float64(samples) / e.Rate / float64(e.Slots)
@@ -90,32 +90,32 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 	return e, nil
 }
 
-// sameSettingsQuery returns SQL that selects the campaigns with exactly these generator settings.
-func sameSettingsQuery(settings loop.Settings) string {
-	query := fmt.Sprintf("SELECT campaign FROM main.rounds WHERE len(settings_for) = 0 AND cardinality(settings) = %d", len(settings))
+// hasSettings returns the SQL condition that a row's campaign has exactly these generator settings.
+func hasSettings(settings loop.Settings) string {
+	condition := "true"
 	for _, name := range lists.SortedKeys(settings) {
-		query += " AND settings[" + api.SQLText(name) + "] = " + api.SQLText(settings[name])
+		condition += " AND settings[" + api.SQLText(name) + "] = " + api.SQLText(settings[name])
 	}
-	return query
+	return queries.Text("hasSettings", len(settings), condition)
 }
 
-// measureLatest queries the most recent samples that satisfy an SQL condition. It returns their count, their mean
-// generation time and the number of rejections in the same period.
-func measureLatest(ctx context.Context, server Measurer, schema, condition string, minSequence uint64) (n, millis, rejected float64, err error) {
-	from := "FROM " + api.SQLName(schema) + "."
-	table, err := server.SQL(ctx, fmt.Sprintf(`WITH latest AS (SELECT millis, committed_at %ssamples WHERE %s AND millis IS NOT NULL ORDER BY committed_at DESC LIMIT %d)
-		SELECT count(*), coalesce(avg(millis), 0)::DOUBLE, (SELECT count(*) %sverdicts WHERE %s AND judged_at >= (SELECT min(committed_at) FROM latest)) FROM latest`,
-		from, condition, measuredSamples, from, condition), minSequence)
-	if err == nil && len(table.Rows) == 1 && len(table.Rows[0]) == 3 {
-		n, millis, rejected = cellFloat(table.Rows[0][0]), cellFloat(table.Rows[0][1]), cellFloat(table.Rows[0][2])
-	}
-	return n, millis, rejected, err
-}
+// throughput is the row of the query throughput.
+type throughput struct{ Samples, Millis, Rejected float64 }
 
-func cellFloat(cell any) float64 {
-	number, _ := cell.(json.Number)
-	x, _ := number.Float64() // the server sends valid numbers
-	return x
+// measureLatest measures a generator's most recent samples that satisfy an SQL condition.
+func measureLatest(
+	ctx context.Context, server Measurer, schema, generator, condition string, minSequence uint64,
+) (throughput, error) {
+	table, err := server.SQL(ctx, queries.Text("throughput", schema, generator, condition, measuredSamples), minSequence)
+	if err != nil {
+		return throughput{}, err
+	}
+
+	rows, err := sqlfile.Decode[throughput](table.Columns, table.Rows)
+	if len(rows) == 0 {
+		return throughput{}, err
+	}
+	return rows[0], nil
 }
 
 // slotsOf counts the connected slots that have a generator, of any version.

@@ -36,11 +36,11 @@ func (m *measured) SQL(_ context.Context, query string, _ uint64) (api.Table, er
 	row := []any{json.Number("200"), json.Number("500"), json.Number("0")}
 	switch {
 	case strings.Contains(query, "main.spaces"):
-		row = []any{"lab"}
+		return api.Table{Columns: []string{"schema"}, Rows: [][]any{{"lab"}}}, nil
 	case strings.Contains(query, `settings['fidelity'] = 'final'`):
 		row[0] = json.Number("0")
 	}
-	return api.Table{Rows: [][]any{row}}, nil
+	return api.Table{Columns: []string{"samples", "millis", "rejected"}, Rows: [][]any{row}}, nil
 }
 
 // A final image may take a hundred times as long as a draft. The estimate uses samples with the same settings; if

@@ -148,7 +148,7 @@ func (h *sqlHistory) close() {
 
 // sqlNames returns the table and column names for tab completion, ignoring query errors.
 func sqlNames(runQuery func(query string) (api.Table, error)) (names []string) {
-	for _, query := range []string{sqlconsole.TablesQuery, "SELECT DISTINCT column_name, NULL FROM duckdb_columns() WHERE NOT starts_with(column_name, '_')"} {
+	for _, query := range []string{sqlconsole.TablesQuery, queries.Text("columnNames")} {
 		t, err := runQuery(query)
 		if err != nil {
 			continue

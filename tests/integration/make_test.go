@@ -24,7 +24,7 @@ func newMaker(t *testing.T) *service {
 	s.answer("GET /v1/campaigns/", api.NewProblem(http.StatusNotFound, "there is no campaign"))
 	s.answer("GET /v1/status", api.Status{Workers: []api.Worker{{Name: "a", Slots: 3, Generators: []string{"shapes@1"}}, {Name: "b", Slots: 9, Generators: []string{"shapes2@1"}}}})
 	s.mux.HandleFunc("POST /v1/sql", func(w http.ResponseWriter, _ *http.Request) {
-		measured := api.Table{Columns: []string{"n", "millis", "rejected"}, Rows: [][]any{{1000, 250., 250}}}
+		measured := api.Table{Columns: []string{"samples", "millis", "rejected"}, Rows: [][]any{{1000, 250., 250}}}
 		if strings.Contains(string(s.body), "main.spaces") {
 			measured = api.Table{Columns: []string{"schema"}, Rows: [][]any{{"shapes"}}}
 		}
