@@ -42,27 +42,6 @@ type Effect struct {
 // falseDiscoveryRate is the false discovery rate of each list.
 const falseDiscoveryRate = 0.05
 
-// effectsQuery averages a value over the samples of each asset. Its arguments are the schema, the campaigns that made
-// the samples, and one of the queries below, which selects sample, value and expected, with one row per sample.
-const effectsQuery = `SELECT factor, name, count(*) AS samples, avg(value) AS mean, avg(expected) AS expected
-FROM (SELECT DISTINCT sample, factor, name FROM %[1]s.sample_assets WHERE campaign IN (%[2]s)) JOIN (%[3]s) USING (sample) GROUP BY ALL ORDER BY factor, name`
-
-// The arguments of these queries are the schema, the campaign and, for scoresQuery, the column of scores. The value of
-// failuresQuery is 1 for a failure and 0 otherwise. That of scoresQuery is the score's percentile among the scores of
-// the same model version, in which ties share their middle rank.
-//
-// Each sample counts once, with the newest model that evaluated or scored it: repeated results are not independent.
-const (
-	failuresQuery = `SELECT sample, failed::INTEGER AS value, avg(failed::INTEGER) OVER (PARTITION BY model_line, model_version) AS expected
-	FROM %s.judged WHERE campaign = %s AND entry = 0 AND failed IS NOT NULL AND sample IS NOT NULL
-	QUALIFY row_number() OVER (PARTITION BY sample ORDER BY age, _sequence DESC, _row DESC) = 1`
-	scoresQuery = `SELECT sample, (rank() OVER ordered - 1 + cume_dist() OVER ordered * count(*) OVER version) / (2 * count(*) OVER version) AS value, 0.5::DOUBLE AS expected
-	FROM (SELECT * FROM %[1]s.scores WHERE model_line IN (SELECT model_line FROM main.learned_from WHERE campaign = %[2]s)
-		AND sample IN (SELECT digest FROM %[1]s.samples WHERE campaign = %[2]s)
-		QUALIFY row_number() OVER (PARTITION BY sample ORDER BY _sequence DESC, _row DESC) = 1)
-	WINDOW version AS (PARTITION BY model_line, model_version), ordered AS (PARTITION BY model_line, model_version ORDER BY %[3]s)`
-)
-
 func rankCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "rank",
@@ -79,9 +58,7 @@ Example:
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, ranking, func(w io.Writer) {
-				ranking.write(w, int(min(c.Uint("top"), math.MaxInt32)))
-			})
+			return cmdutil.Show(c, ranking, func(w io.Writer) { ranking.write(w, int(min(c.Uint("top"), math.MaxInt32))) })
 		}),
 	}
 }
@@ -91,7 +68,6 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
-
 	status, err := client.Status(c.Context)
 	if err != nil {
 		return nil, err
@@ -100,7 +76,6 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
-
 	space, err := cmdutil.FetchSpace(c, client, spaceName, version)
 	if err != nil {
 		return nil, err
@@ -108,22 +83,18 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if !space.DrawsAssets() {
 		return nil, usage.Errorf("the space of campaign %s draws no assets", name)
 	}
-
 	schema, err := api.Schema(c.Context, client.SQL, spaceName, status.Sequence)
 	if err != nil {
 		return nil, err
 	}
 
-	schema = api.SQLName(schema)
-	campaignSQL := api.SQLText(name)
 	score := "score"
 	if space.HasColumn(score) {
 		score += "_2"
 	}
-
 	effects := func(campaigns, values string) (all []Effect, err error) {
-		for e, err := range api.QueryRows[Effect](c.Context, client,
-			fmt.Sprintf(effectsQuery, schema, campaigns, values), status.Sequence) {
+		query := queries.Text("effects", schema, campaigns, values)
+		for e, err := range api.QueryRows[Effect](c.Context, client, query, status.Sequence) {
 			if err != nil {
 				return nil, err
 			}
@@ -131,23 +102,16 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 		}
 		return all, nil
 	}
-	evaluated, err := effects("SELECT made FROM main.campaign_models WHERE campaign = "+campaignSQL,
-		fmt.Sprintf(failuresQuery, schema, campaignSQL))
+
+	evaluated, err := effects(queries.Text("evaluatedCampaigns", name), queries.Text("failures", schema, name))
 	if err != nil {
 		return nil, err
 	}
-
-	scored, err := effects(campaignSQL, fmt.Sprintf(scoresQuery, schema, campaignSQL, score))
+	scored, err := effects(api.SQLText(name), queries.Text("scores", schema, name, score))
 	if err != nil {
 		return nil, err
 	}
-
-	return &Ranking{
-		Evaluated: len(evaluated),
-		Scored:    len(scored),
-		Failing:   significant(evaluated, failureTail),
-		Helpful:   significant(scored, scoreTail),
-	}, nil
+	return &Ranking{Evaluated: len(evaluated), Scored: len(scored), Failing: significant(evaluated, failureTail), Helpful: significant(scored, scoreTail)}, nil
 }
 
 // failureTail is the probability of at least as many failures. If the model versions differ in their rates, it is an
@@ -193,21 +157,11 @@ func (r *Ranking) write(w io.Writer, top int) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-
-		fmt.Fprintf(w, "%s: %s of %s with %s.\n",
-			list.title, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.evidence)
+		fmt.Fprintf(w, "%s: %s of %s with %s.\n", list.title, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.evidence)
 		if shown := lists.Head(list.effects, top); len(shown) > 0 {
-			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"},
-				shown, func(e Effect) []string {
-					return []string{
-						e.Factor,
-						e.Name,
-						humanize.Thousands(e.Samples),
-						humanize.Percent(e.Mean),
-						humanize.Percent(e.Expected),
-						fmt.Sprintf("%.2g", e.Q),
-					}
-				})
+			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"}, shown, func(e Effect) []string {
+				return []string{e.Factor, e.Name, humanize.Thousands(e.Samples), humanize.Percent(e.Mean), humanize.Percent(e.Expected), fmt.Sprintf("%.2g", e.Q)}
+			})
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -36,38 +37,20 @@ func findWorker(ctx context.Context, client *api.Client, name string) (shownWork
 	if err != nil {
 		return worker, err
 	}
-
 	connected := false
 	for _, w := range status.Workers {
 		if w.Name == name {
-			worker.Worker = w
-			connected = true
+			worker.Worker, connected = w, true
 		}
 	}
 
-	table, err := client.OwnSQL(ctx,
-		`SELECT held_at, until, coalesce(generator, ''), concat_ws(': ', author, nullif(reason, '')),
-	(SELECT count(*) FROM doubtful d WHERE d.worker = h.worker AND d.held_at = h.held_at AND starts_with(d.generator, h.generator || '@'))
-FROM holds h WHERE worker = `+api.SQLText(name)+` ORDER BY held_at DESC LIMIT 20`, 0)
+	table, err := client.OwnSQL(ctx, queries.Text("holds", name), 0)
 	if err != nil {
 		return worker, err
 	}
-
-	for _, row := range table.Rows {
-		text := make([]string, 5)
-		for i := range min(len(row), len(text)) {
-			if row[i] != nil {
-				text[i] = fmt.Sprint(row[i])
-			}
-		}
-
-		worker.Holds = append(worker.Holds, shownHold{
-			Since:     text[0],
-			Until:     text[1],
-			Generator: text[2],
-			Why:       text[3],
-			Doubtful:  json.Number(text[4]),
-		})
+	worker.Holds, err = sqlfile.Decode[shownHold](table.Columns, table.Rows)
+	if err != nil {
+		return worker, err
 	}
 
 	if !connected && len(worker.Holds) == 0 {
@@ -81,16 +64,12 @@ func writeHolds(w io.Writer, worker shownWorker) {
 	if len(worker.Holds) == 0 {
 		return
 	}
-
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"},
-		worker.Holds, func(h shownHold) []string {
-			return []string{cmdutil.UTC(h.Since), cmdutil.UTC(h.Until), h.Generator, h.Doubtful.String(), h.Why}
-		})
-
+	cmdutil.WriteList(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"}, worker.Holds, func(h shownHold) []string {
+		return []string{cmdutil.UTC(h.Since), cmdutil.UTC(h.Until), h.Generator, h.Doubtful.String(), h.Why}
+	})
 	if slices.ContainsFunc(worker.Holds, func(h shownHold) bool { return h.Doubtful != "0" }) {
 		fmt.Fprintf(w, "\nDoubtful samples passed the gates while the worker was already suspect. To list them:\n"+
-			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n",
-			humanize.Printable(worker.Name))
+			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n", humanize.Printable(worker.Name))
 	}
 }

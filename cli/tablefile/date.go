@@ -23,7 +23,6 @@ func clockFormat(s string) string {
 	if m == nil {
 		return ""
 	}
-
 	format := "%H:%M"
 	if m[3] != "" {
 		format = "%I:%M"
@@ -67,13 +66,11 @@ func (d *dateFormats) observe(s string) {
 			d.hasTime = true
 			timeFormat = zone.ReplaceAllString(m[7], "")
 			d.hasZone = d.hasZone || timeFormat != m[7]
-			timeFormat = clockFormat(strings.TrimSpace(timeFormat))
-			if timeFormat == "" {
+			if timeFormat = clockFormat(strings.TrimSpace(timeFormat)); timeFormat == "" {
 				return
 			}
 			timeFormat = m[6] + timeFormat
 		}
-
 		sep := m[2]
 		switch {
 		case len(m[1]) == 4 && len(m[5]) <= 2:
@@ -91,7 +88,6 @@ func (d *dateFormats) observe(s string) {
 					d.add("ymd", "%y-%m-%d"+timeFormat)
 				}
 			}
-
 			d.add("dmy", "%d"+sep+"%m"+sep+year+timeFormat)
 			if sep != "." {
 				d.add("mdy", "%m"+sep+"%d"+sep+year+timeFormat)
@@ -109,52 +105,44 @@ func dateCandidates(sample []valueCount, col *columnScan) []candidate {
 	if col.declaration.kind == "date" && col.numbers == col.nonNull {
 		return serialDateCandidates(col)
 	}
-
 	d := dateFormats{orders: make(map[string][]string)}
 	for _, s := range sample {
-		d.observe(s.text)
+		d.observe(s.Text)
 	}
-
 	if d.matched*2 <= len(sample) {
 		return namedMonthCandidates(rawSQL, sample)
 	}
 	if d.iso && d.orders["dmy"] == nil && (col.declaration.detail == "" || col.declaration.detail == "ymd") {
 		return []candidate{d.isoCandidate(rawSQL)}
 	}
-
 	// Propose each order of day, month and year that was seen. The caller finds out which of them parse all rows.
 	var candidates []candidate
 	for _, order := range []string{"dmy", "mdy", "ymd"} {
 		formats := d.orders[order]
-		if formats == nil || (col.declaration.detail != "" && col.declaration.detail != order) || d.hasZone {
+		if formats == nil || col.declaration.detail != "" && col.declaration.detail != order || d.hasZone {
 			continue
 		}
-
 		c := candidate{kind: KindDate, sql: "try_strptime(" + rawSQL + ", [" + quotedWords(formats) + "])"}
 		if !d.hasTime {
 			c.sql += "::DATE"
 		}
-
-		if order != "ymd" && len(sample) > 0 && digitsDate.MatchString(sample[0].text) {
+		if order != "ymd" && len(sample) > 0 && digitsDate.MatchString(sample[0].Text) {
 			first := map[string]string{"dmy": "day", "mdy": "month"}[order]
-			c.note = fmt.Sprintf("its dates begin with the %s (%q)", first, truncate(sample[0].text))
+			c.note = fmt.Sprintf("its dates begin with the %s (%q)", first, truncate(sample[0].Text))
 			if d.maybeVersion {
 				c.note += fmt.Sprintf("; if they are not dates, use --column %s=text", col.shellName())
 			}
 		}
 		candidates = append(candidates, c)
 	}
-
 	return candidates
 }
 
 // isoCandidate returns the candidate that parses ISO 8601 dates.
 func (d *dateFormats) isoCandidate(rawSQL string) candidate {
 	c := candidate{kind: KindDate}
-
 	// Only text that starts with a four-digit year is cast.
-	guarded := "CASE WHEN " + rawSQL + " >= '1000' AND substr(" + rawSQL +
-		", 5, 1) IN ('-', '/') THEN " + rawSQL + " END"
+	guarded := "CASE WHEN " + rawSQL + " >= '1000' AND substr(" + rawSQL + ", 5, 1) IN ('-', '/') THEN " + rawSQL + " END"
 	switch {
 	case d.hasZone:
 		c.sql = "TRY_CAST(" + guarded + " AS TIMESTAMPTZ)"
@@ -191,14 +179,13 @@ func timeCandidates(rawSQL string, sample []valueCount) []candidate {
 	var formats []string
 	matched := 0
 	for _, s := range sample {
-		if f := clockFormat(s.text); f != "" {
+		if f := clockFormat(s.Text); f != "" {
 			matched++
 			if !slices.Contains(formats, f) {
 				formats = append(formats, f)
 			}
 		}
 	}
-
 	if matched*2 <= len(sample) || matched == 0 {
 		return nil
 	}

@@ -49,11 +49,9 @@ func (b *batches) Next() (more bool) {
 	// The Arrow reader may panic on a damaged file; report that as an input error.
 	defer func() {
 		if p := recover(); p != nil {
-			b.err = fmt.Errorf("damaged: %v", p)
-			more = false
+			b.err, more = fmt.Errorf("damaged: %v", p), false
 		}
 	}()
-
 	if b.current != nil {
 		b.current.Release()
 		b.current = nil
@@ -64,13 +62,11 @@ func (b *batches) Next() (more bool) {
 	if b.err != nil {
 		return false
 	}
-
 	next, err := b.next()
 	if errors.Is(err, io.EOF) {
 		return false
 	}
-	b.current = next
-	b.err = err
+	b.current, b.err = next, err
 	return err == nil
 }
 
@@ -85,7 +81,6 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 	for i := range columns {
 		columns[i], _ = builder.Field(i).(*array.StringBuilder)
 	}
-
 	b.next = func() (arrow.RecordBatch, error) {
 		for n := range batchRows {
 			r, err := next()
@@ -95,7 +90,6 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 			if err != nil {
 				return nil, err
 			}
-
 			for i, column := range columns {
 				cell := strings.TrimSpace(r.cells[i])
 				if len(cell) > maxMarkerLength || !f.missing[cell] {
@@ -108,10 +102,8 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 				}
 			}
 		}
-
 		return builder.NewRecordBatch(), nil
 	}
-
 	return b
 }
 
@@ -133,17 +125,14 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 			err = fmt.Errorf("damaged: %v", p)
 		}
 	}()
-
 	b = &batches{ctx: ctx}
 	if format == formatArrowFile {
 		r, err := ipc.NewFileReader(f)
 		if err != nil {
 			return nil, err
 		}
-
 		at := 0
-		b.schema = r.Schema()
-		b.next = func() (arrow.RecordBatch, error) {
+		b.schema, b.next = r.Schema(), func() (arrow.RecordBatch, error) {
 			if at == r.NumRecords() {
 				return nil, io.EOF
 			}
@@ -155,9 +144,7 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 		if err != nil {
 			return nil, err
 		}
-
-		b.schema = r.Schema()
-		b.next = func() (arrow.RecordBatch, error) {
+		b.schema, b.next = r.Schema(), func() (arrow.RecordBatch, error) {
 			if !r.Next() {
 				return nil, cmp.Or(r.Err(), io.EOF)
 			}
@@ -165,26 +152,21 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 			return r.RecordBatch(), nil
 		}
 	}
-
 	b.widenFloat16()
 	return b, nil
 }
 
 // widenFloat16 converts float16 columns to float32.
 func (b *batches) widenFloat16() {
-	fields := b.schema.Fields()
-	narrow := false
+	fields, narrow := b.schema.Fields(), false
 	for i := range fields {
 		if fields[i].Type.ID() == arrow.FLOAT16 {
-			fields[i].Type = arrow.PrimitiveTypes.Float32
-			narrow = true
+			fields[i].Type, narrow = arrow.PrimitiveTypes.Float32, true
 		}
 	}
-
 	if !narrow {
 		return
 	}
-
 	b.schema = arrow.NewSchema(fields, nil)
 	next := b.next
 	b.next = func() (arrow.RecordBatch, error) {
@@ -193,7 +175,6 @@ func (b *batches) widenFloat16() {
 			return nil, err
 		}
 		defer batch.Release()
-
 		columns := slices.Clone(batch.Columns())
 		for i := range columns {
 			if half, ok := columns[i].(*array.Float16); ok {
@@ -229,8 +210,7 @@ func (b *batches) createTable(ctx context.Context, conn *sql.Conn, table string)
 		return err
 	}
 	defer drop()
-
-	_, err = conn.ExecContext(ctx, "CREATE TABLE "+table+" AS SELECT * FROM _arrow")
+	_, err = conn.ExecContext(ctx, "CREATE TABLE "+table+" AS FROM _arrow")
 	if b.err != nil { // prefer the original error; DuckDB keeps only its text
 		err = b.err
 	}

@@ -13,13 +13,13 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/spec"
 )
 
 // OutputField is a field of the JSON objects that [TableFile.Write] writes, one object per row.
 type OutputField struct {
-	// Name is the field's name. Parent names the nested object that holds it, such as scenario; empty means the top
-	// level.
+	// Name is the field's name. Parent names the nested object that holds it, such as scenario; empty means the top level.
 	Name, Parent string
 	// Column is the source column. The values of the columns in Joined are appended, each after a slash.
 	Column string
@@ -67,7 +67,6 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 			}
 		}
 	}
-
 	var selects []string
 	nested := make(map[string][]string)
 	for _, m := range fields {
@@ -75,7 +74,6 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 			selects = append(selects, literal(f.rowName(0))+" || row_number() OVER () AS "+ident(m.Name))
 			continue
 		}
-
 		c := f.Column(m.Column)
 		if c == nil {
 			return 0, invalid.Errorf(f.Name, "there is no column %q", m.Column)
@@ -88,23 +86,19 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 			selects = append(selects, text+" AS "+ident(m.Name))
 			continue
 		}
-
 		// The parent's name holds its place in selects until all of its fields are known, and is replaced below.
 		if nested[m.Parent] == nil {
 			selects = append(selects, m.Parent)
 		}
 		nested[m.Parent] = append(nested[m.Parent], literal(m.Name), text)
 	}
-
 	for parent, fields := range nested {
 		selects[slices.Index(selects, parent)] = "json_object(" + humanize.List(fields) + ") AS " + ident(parent)
 	}
-
 	if len(selects) == 0 {
 		return 0, invalid.Errorf(f.Name, "the table has no usable column")
 	}
-	result, err := f.store.conn.ExecContext(ctx,
-		fmt.Sprintf("COPY (SELECT %s FROM %s) TO %s (FORMAT json)", humanize.List(selects), f.relation, literal(path)))
+	result, err := f.store.conn.ExecContext(ctx, queries.Text("writeJSON", humanize.List(selects), f.relation, path))
 	if err != nil {
 		return 0, f.userError(ctx, f.Name, err)
 	}
@@ -122,8 +116,10 @@ func (f *TableFile) Pairs(ctx context.Context, first, second string) ([][2]strin
 		texts = append(texts, "coalesce("+c.text+", '')")
 	}
 
-	query := "SELECT " + humanize.List(texts) + " FROM " + f.relation
-	return queryAll(ctx, f.store.conn, query, func(pair *[2]string) []any { return []any{&pair[0], &pair[1]} })
+	type pair struct{ First, Second string }
+	query := queries.Text("pairs", texts[0], texts[1], f.relation)
+	rows, err := sqlfile.Scan[pair](f.store.conn.QueryContext(ctx, query))
+	return lists.Map(rows, func(p pair) [2]string { return [2]string{p.First, p.Second} }), err
 }
 
 // rowName returns the generated name of a row, or only the prefix if number is 0.
@@ -151,9 +147,7 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputFi
 		if c.Kind != KindNumber {
 			number = "TRY_CAST(" + c.text + " AS DOUBLE)"
 		}
-		return fmt.Sprintf(
-			"CASE WHEN isfinite((%s)::DOUBLE) THEN to_json(%[1]s) WHEN NOT coalesce(isnan((%[1]s)::DOUBLE), false) THEN to_json(%s) END",
-			number, c.text), nil
+		return fmt.Sprintf("CASE WHEN isfinite((%s)::DOUBLE) THEN to_json(%[1]s) WHEN NOT coalesce(isnan((%[1]s)::DOUBLE), false) THEN to_json(%s) END", number, c.text), nil
 	case AsBool:
 		if c.storedType == "BOOLEAN" {
 			return c.sql, nil
@@ -178,7 +172,6 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputFi
 		}
 	case AsValue, AsRow:
 	}
-
 	if c.Kind == KindNumber {
 		return "CASE WHEN isfinite((" + c.sql + ")::DOUBLE) THEN " + c.sql + " END", nil
 	}
@@ -187,40 +180,34 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputFi
 
 // levelSQL returns SQL that maps a column's values to levels.
 func (f *TableFile) levelSQL(ctx context.Context, c *FileColumn, levels []string) (string, error) {
-	rows, err := f.store.conn.QueryContext(ctx,
-		fmt.Sprintf("SELECT DISTINCT %s, (%s)::VARCHAR FROM %s LIMIT %d", c.text, c.sql, f.relation, 2*manyLevels))
+	type spelling struct{ Text, Value *string }
+	query := queries.Text("spellings", c.text, c.sql, f.relation, 2*manyLevels)
+	rows, err := sqlfile.Scan[spelling](f.store.conn.QueryContext(ctx, query))
 	if err != nil {
 		return "", err
 	}
-	defer rows.Close()
 
 	var cases strings.Builder
-	for rows.Next() {
-		var text, value *string
-		if err := rows.Scan(&text, &value); err != nil {
-			return "", err
-		}
-		if text == nil || slices.Contains(levels, *text) {
+	for _, row := range rows {
+		if row.Text == nil || slices.Contains(levels, *row.Text) {
 			continue
 		}
-		if level, ok := levelOf(*text, value, c.Kind, levels); ok {
-			cases.WriteString(" WHEN " + literal(*text) + " THEN " + literal(level))
+		if level, ok := levelOf(*row.Text, row.Value, c.Kind, levels); ok {
+			cases.WriteString(" WHEN " + literal(*row.Text) + " THEN " + literal(level))
 		}
 	}
-
 	if cases.Len() == 0 {
-		return c.text, rows.Err()
+		return c.text, nil
 	}
-	return "CASE " + c.text + cases.String() + " ELSE " + c.text + " END", rows.Err()
+	return "CASE " + c.text + cases.String() + " ELSE " + c.text + " END", nil
 }
 
 // levelOf returns the level that matches a string, or else its parsed value.
 func levelOf(text string, value *string, kind Kind, levels []string) (string, bool) {
 	level, ok := spec.LevelOf(text, levels)
-	if value == nil || (ok && spec.Fold(level) == spec.Fold(text)) {
+	if value == nil || ok && spec.Fold(level) == spec.Fold(text) {
 		return level, ok
 	}
-
 	parsed := *value
 	switch kind {
 	case KindTime:
@@ -229,10 +216,7 @@ func levelOf(text string, value *string, kind Kind, levels []string) (string, bo
 		parsed = strings.TrimSuffix(parsed, ".0")
 	default:
 	}
-
-	if found, ok := lists.First(levels, func(l string) bool {
-		return l == parsed || (kind == KindNumber && strings.TrimSuffix(l, ".0") == parsed)
-	}); ok {
+	if found, ok := lists.First(levels, func(l string) bool { return l == parsed || kind == KindNumber && strings.TrimSuffix(l, ".0") == parsed }); ok {
 		return found, true
 	}
 	return level, ok

@@ -2,7 +2,6 @@ package campaigns
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -27,34 +26,33 @@ type learningCurves struct {
 
 func newLearningCurves(inputs *forecastInputs, entry int) *learningCurves {
 	modelLine := inputs.campaign.LearnFrom[entry].ModelLine
-	c := &learningCurves{
-		forecastInputs:     inputs,
-		entry:              entry,
-		modelLine:          modelLine,
-		latestRoundSamples: make([]int64, len(inputs.slices)),
-	}
-
+	c := &learningCurves{forecastInputs: inputs, entry: entry, modelLine: modelLine, latestRoundSamples: make([]int64, len(inputs.slices))}
 	// There is one more curve than slices: the last is the fallback for the overall curve. See loadOutcomes.
 	for range len(inputs.slices) + 1 {
-		c.points = append(c.points, lists.Map(inputs.sealed[modelLine], func(version string) api.ForecastPoint {
-			return api.ForecastPoint{ModelVersion: version}
-		}))
+		c.points = append(c.points, lists.Map(inputs.sealed[modelLine], func(version string) api.ForecastPoint { return api.ForecastPoint{ModelVersion: version} }))
 	}
 	return c
 }
 
 // load fills the curves from the analytics tables.
-func (c *learningCurves) load(ctx context.Context, queries route.Queries, schema string) error {
-	if err := c.loadOutcomes(ctx, queries, schema); err != nil {
+func (c *learningCurves) load(ctx context.Context, view route.Queries, schema string) error {
+	if err := c.loadOutcomes(ctx, view, schema); err != nil {
 		return err
 	}
-	return c.loadSampleCounts(ctx, queries, schema)
+	return c.loadSampleCounts(ctx, view, schema)
+}
+
+// curveRow is a row of the query curves.
+type curveRow struct {
+	// Curve is an index into learningCurves.points.
+	Curve int
+	api.ForecastPoint
 }
 
 // loadOutcomes sets each point's numbers of outcome rows, groups and failures. The overall curve uses only rows drawn
 // from the target distribution, because the mixture oversamples failures. If there are none it falls back to all rows,
 // which are counted in the extra curve after the last slice.
-func (c *learningCurves) loadOutcomes(ctx context.Context, queries route.Queries, schema string) error {
+func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, schema string) error {
 	var selects []string
 	for i := range c.points {
 		condition := "_source = 'target'"
@@ -62,34 +60,19 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, queries route.Queries
 		case i == len(c.slices):
 			condition = "true"
 		case i > 0:
-			condition = api.InSlice(c.space, c.slices[i]) +
-				" AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
+			condition = api.InSlice(c.space, c.slices[i]) + " AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
 		}
-
-		selects = append(selects,
-			fmt.Sprintf(`SELECT %d, model_version, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed) FROM o WHERE %s GROUP BY ALL`,
-				i, condition))
+		selects = append(selects, queries.Text("curve", i, condition))
 	}
 
-	table, err := queries.Query(ctx,
-		"WITH o AS ("+c.outcomeSelection(schema).Query()+")\n"+strings.Join(selects, "\nUNION ALL "), c.sequence)
+	query := queries.Text("curves", c.outcomeSelection(schema).Query(), strings.Join(selects, " UNION ALL "))
+	rows, err := route.Select[curveRow](ctx, view, query, c.sequence)
 	if err != nil {
 		return err
 	}
-
-	for _, row := range table.Rows {
-		if len(row) != 5 {
-			return fmt.Errorf("a row of %d columns", len(row))
-		}
-
-		// The columns are the curve's index, the version, and the numbers of rows, groups and failures.
-		sliceIndex := route.CellInt(row[0])
-		versionIndex := slices.Index(c.sealed[c.modelLine], fmt.Sprint(row[1]))
-		if versionIndex >= 0 {
-			point := &c.points[sliceIndex][versionIndex]
-			point.Rows = route.CellInt(row[2])
-			point.Groups = route.CellInt(row[3])
-			point.Failures = route.CellInt(row[4])
+	for _, row := range rows {
+		if version := slices.Index(c.sealed[c.modelLine], row.ModelVersion); version >= 0 {
+			c.points[row.Curve][version] = row.ForecastPoint
 		}
 	}
 
@@ -101,26 +84,16 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, queries route.Queries
 
 // loadSampleCounts sets each point's number of training samples: all samples of the slice that the version could learn
 // from. It also fills latestRoundSamples.
-func (c *learningCurves) loadSampleCounts(ctx context.Context, queries route.Queries, schema string) error {
-	table, err := queries.Query(ctx, c.sampling.Query(c.space, c.slices, c.outcomeSelection(schema)), c.sequence)
+func (c *learningCurves) loadSampleCounts(ctx context.Context, view route.Queries, schema string) error {
+	query := c.sampling.Query(c.space, c.slices, c.outcomeSelection(schema))
+	rows, err := route.Select[sampleCount](ctx, view, query, c.sequence)
 	if err != nil {
 		return err
 	}
-
-	for _, row := range table.Rows {
-		if len(row) != 4 {
-			return fmt.Errorf("a row of %d columns", len(row))
-		}
-
-		// The columns are the slice's index, the version, its new samples, and those of them in the latest round.
-		sliceIndex := route.CellInt(row[0])
-		c.latestRoundSamples[sliceIndex] += route.CellInt(row[3])
-
-		// The version is NULL for samples that no version has trained on yet.
-		if version, ok := row[1].(string); ok {
-			if versionIndex := slices.Index(c.sealed[c.modelLine], version); versionIndex >= 0 {
-				c.points[sliceIndex][versionIndex].Samples = uint64(route.CellInt(row[2]))
-			}
+	for _, row := range rows {
+		c.latestRoundSamples[row.Slice] += row.InLatestRound
+		if version := slices.Index(c.sealed[c.modelLine], row.ModelVersion); version >= 0 {
+			c.points[row.Slice][version].Samples = uint64(row.Samples)
 		}
 	}
 
@@ -136,26 +109,14 @@ func (c *learningCurves) loadSampleCounts(ctx context.Context, queries route.Que
 // outcomeSelection selects the outcomes of the model line's sealed versions that the campaign learns from.
 func (c *learningCurves) outcomeSelection(schema string) *api.JudgedBy {
 	versions := lists.Map(c.sealed[c.modelLine], api.SQLText)
-	return &api.JudgedBy{
-		Schema:   schema,
-		Campaign: c.campaign,
-		Entry:    c.entry,
-		Where:    "model_version IN (" + humanize.List(versions) + ")",
-	}
+	return &api.JudgedBy{Schema: schema, Campaign: c.campaign, Entry: c.entry, Where: "model_version IN (" + humanize.List(versions) + ")"}
 }
 
 // forecast extrapolates the curve of the i-th slice to the additional samples. A slice gets the same share of those as
 // it has in the latest round.
 func (c *learningCurves) forecast(i int) api.SliceForecast {
 	learnFrom := &c.campaign.LearnFrom[c.entry]
-	out := api.SliceForecast{
-		ModelLine: learnFrom.ModelLine,
-		Task:      learnFrom.Task,
-		Metric:    learnFrom.Metric,
-		Name:      c.space.Describe(c.slices[i]),
-		Slice:     c.space.Names(c.slices[i]),
-		Curve:     c.points[i],
-	}
+	out := api.SliceForecast{ModelLine: learnFrom.ModelLine, Task: learnFrom.Task, Metric: learnFrom.Metric, Name: c.space.Describe(c.slices[i]), Slice: c.space.Names(c.slices[i]), Curve: c.points[i]}
 	if c.campaign.SearchRounds > 0 {
 		// The versions that were trained on the search have none of the training set's samples.
 		searchVersions := lists.Count(c.points[0], func(p api.ForecastPoint) bool { return p.Samples == 0 })
@@ -164,12 +125,7 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 
 	points := make([]loop.CurvePoint, len(out.Curve))
 	for j, point := range out.Curve {
-		points[j] = loop.CurvePoint{
-			Samples:  point.Samples,
-			Rows:     point.Rows,
-			Groups:   point.Groups,
-			Failures: point.Failures,
-		}
+		points[j] = loop.CurvePoint{Samples: point.Samples, Rows: point.Rows, Groups: point.Groups, Failures: point.Failures}
 		out.Samples = max(out.Samples, point.Samples)
 	}
 	out.Estimated = i > 0 && c.sampling != Sampling{}
@@ -179,13 +135,9 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 		out.More = (c.extraSamples*uint64(c.latestRoundSamples[i]) + total/2) / total
 	}
 	extrapolation := loop.Extrapolate(points, out.More)
-	out.Outlook = extrapolation.Outlook
-	out.Sentence = extrapolation.Sentence(out.Name)
+	out.Outlook, out.Sentence = extrapolation.Outlook, extrapolation.Sentence(out.Name)
 	if extrapolation.Enough {
-		out.Now = &extrapolation.Now
-		out.Then = &extrapolation.Then
-		out.Gain = &extrapolation.Gain
-		out.Best = &extrapolation.Best
+		out.Now, out.Then, out.Gain, out.Best = &extrapolation.Now, &extrapolation.Then, &extrapolation.Gain, &extrapolation.Best
 	}
 	return out
 }

@@ -27,65 +27,58 @@ type spending struct {
 	generators []api.MadeCount
 }
 
+// tally is a row of the query tallies.
+type tally struct {
+	componentKey
+	Generator                  string
+	Accepted, Rejected, Micros int64
+}
+
 // readSpending queries the view for the campaign's generation times, if it has committed samples.
 func (c *routes) readSpending(ctx context.Context, name string) (*spending, error) {
-	p := &spending{}
-	sequence := uint64(0)
+	p, sequence := &spending{}, uint64(0)
 	c.View(ctx, func(s *state.State) {
 		p.campaign, _ = s.Campaign(name)
-		p.rounds = s.Rounds(name)
-		sequence = s.Sequence()
+		p.rounds, sequence = s.Rounds(name), s.Sequence()
 	})
-
 	if p.campaign.Total.Committed == 0 {
 		return p, nil
 	}
 
-	// The columns are the round (0 for evaluation samples), component and generator, the numbers of accepted and
-	// rejected attempts, and the time of the accepted ones.
-	table, err := c.TrustedQueries.Query(ctx,
-		`SELECT if(split = 'train', round, 0), component, generator, sum(if(kind = 'samples', n, 0)), sum(if(kind = 'samples', 0, n)),
-		sum(if(kind = 'samples', micros, 0)) FROM main._tallies WHERE campaign = `+api.SQLText(name)+
-			` GROUP BY ALL HAVING sum(n) > 0`, sequence)
+	rows, err := route.Select[tally](ctx, c.TrustedQueries, queries.Text("tallies", name), sequence)
 	if err != nil {
 		return nil, fmt.Errorf("cost of campaign %s: %w", name, err)
 	}
-
-	sliceByComponent := map[[2]int64]loop.Slice{}
+	sliceByComponent := map[componentKey]loop.Slice{}
 	for i := range p.rounds {
 		round := &p.rounds[i].Decided.Round
 		for _, k := range round.Components {
 			if k.Domain == loop.Train && len(k.Slice) > 0 {
-				sliceByComponent[[2]int64{int64(round.Number), int64(k.Number)}] = k.Slice
+				sliceByComponent[componentKey{round.Number, k.Number}] = k.Slice
 			}
 		}
 	}
-
 	var evidence loop.Evidence
 	byGenerator := map[string]int64{}
-	for _, row := range table.Rows {
+	for _, row := range rows {
 		evidence.AddMade(loop.Made{
-			Slice:    sliceByComponent[[2]int64{route.CellInt(row[0]), route.CellInt(row[1])}],
-			Accepted: route.CellInt(row[3]),
-			Rejected: route.CellInt(row[4]),
-			Millis:   route.CellInt(row[5]),
+			Slice:    sliceByComponent[row.componentKey],
+			Accepted: row.Accepted,
+			Rejected: row.Rejected,
+			Millis:   row.Micros,
 		})
-		byGenerator[fmt.Sprint(row[2])] += route.CellInt(row[3])
+		byGenerator[row.Generator] += row.Accepted
 	}
-
 	for i := range evidence.Made {
 		evidence.Made[i].Millis = (evidence.Made[i].Millis + 500) / 1000 // the tallies have microseconds
 	}
-
 	for _, generator := range lists.SortedKeys(byGenerator) {
 		if n := byGenerator[generator]; n > 0 {
 			p.generators = append(p.generators, api.MadeCount{MadeBy: api.MadeBy{Generator: generator}, Samples: n})
 		}
 	}
-
 	lists.SortByDescending(p.generators, func(c api.MadeCount) int64 { return c.Samples })
-	p.generationTimes = evidence.Made
-	p.progress = leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
+	p.generationTimes, p.progress = evidence.Made, leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
 	leader.SetSpending(&p.progress, p.campaign.Campaign, p.generationTimes, p.campaign.Spent)
 	return p, nil
 }
@@ -107,8 +100,7 @@ func metered(c *loop.Campaign, spent state.Spent) api.Cost {
 func costOf(price *loop.Price, millis float64) api.Cost {
 	out := api.Cost{GPUSeconds: millis / 1000}
 	if price.Known() {
-		out.Money = new(price.Of(millis))
-		out.Currency = price.Currency
+		out.Money, out.Currency = new(price.Of(millis)), price.Currency
 	}
 	return out
 }
@@ -129,8 +121,7 @@ func (p *spending) samplesFor(money float64) (uint64, error) {
 		return 0, invalid.Errorf("money", "campaign %q has no price", p.campaign.Campaign.Name).
 			WithRemedy("forecast by samples instead; a new campaign can set price: {gpu_hour: 2.50}")
 	case p.progress.Samples == 0 || !(p.progress.Money > 0):
-		return 0, loop.Conflict("money", "the cost per sample of campaign %q is unknown until it has generated some",
-			p.campaign.Campaign.Name)
+		return 0, loop.Conflict("money", "the cost per sample of campaign %q is unknown until it has generated some", p.campaign.Campaign.Name)
 	}
 	return uint64(min(max(1, money/p.progress.Money*float64(p.progress.Samples)), float64(loop.MaxQuota))), nil
 }
@@ -140,20 +131,11 @@ func (p *spending) total() *api.Spent {
 	if !(p.progress.Millis > 0) {
 		return nil
 	}
-
 	definition := p.campaign.Campaign
-	out := &api.Spent{
-		Cost:       p.cost(p.progress.Millis),
-		Samples:    p.progress.Samples,
-		Evaluation: p.progress.Evaluation,
-		Most:       definition.Money,
-	}
-
+	out := &api.Spent{Cost: p.cost(p.progress.Millis), Samples: p.progress.Samples, Evaluation: p.progress.Evaluation, Most: definition.Money}
 	if affordable, ok := definition.Pays(&p.progress); ok {
 		left := definition.Samples - min(definition.Samples, p.progress.Samples)
-		out.Pays = &affordable
-		out.Left = &left
-		out.Binds = "samples"
+		out.Pays, out.Left, out.Binds = &affordable, &left, "samples"
 		if affordable < left || definition.ByMoney {
 			out.Binds = "money"
 		}
@@ -174,47 +156,36 @@ func (p *spending) sliceTime(slice loop.Slice) (millis, perSample float64) {
 
 // flatSlices returns the slices that more samples do not help, with their cost: those that are damped or quarantined,
 // and those that are forecast not to improve. forecastedSlices has the slice of each forecast.
-func (p *spending) flatSlices(
-	space *loop.Space, forecasts []api.SliceForecast, forecastedSlices []loop.Slice,
-) []api.FlatSlice {
+func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, forecastedSlices []loop.Slice) []api.FlatSlice {
 	var memory []loop.Remembered
 	if n := len(p.rounds); n > 0 {
 		memory = p.rounds[n-1].Decided.Round.Memory.Slices
 	}
-
 	out := []api.FlatSlice{}
 	add := func(slice loop.Slice, why string) {
 		f := api.FlatSlice{Name: space.Describe(slice), Slice: space.Names(slice), Why: why}
 		if slices.ContainsFunc(out, func(o api.FlatSlice) bool { return o.Name == f.Name }) {
 			return
 		}
-
 		for i := range p.rounds {
-			round := &p.rounds[i].Decided.Round
-			quota := uint64(0)
+			round, quota := &p.rounds[i].Decided.Round, uint64(0)
 			for _, k := range round.Components {
 				if k.Domain == loop.Train && k.Slice.Equal(slice) {
 					quota += k.Quota
 				}
 			}
-
-			f.Samples = f.Samples + quota
-			f.Latest = quota
+			f.Samples, f.Latest = f.Samples+quota, quota
 			if quota > 0 && f.Since == 0 {
 				f.Since = round.Number
 			}
 			if quota > f.Most {
-				f.Most = quota
-				f.MostRound = round.Number
+				f.Most, f.MostRound = quota, round.Number
 			}
 		}
-
 		millis, perSample := p.sliceTime(slice)
-		f.Cost = p.cost(millis)
-		f.Saved = p.cost(perSample * float64(f.Most-f.Latest))
+		f.Cost, f.Saved = p.cost(millis), p.cost(perSample*float64(f.Most-f.Latest))
 		out = append(out, f)
 	}
-
 	for _, r := range damped(memory) {
 		why := fmt.Sprintf("damped to %.0f%%", 100*r.Damping)
 		if r.Quarantined {
@@ -222,7 +193,6 @@ func (p *spending) flatSlices(
 		}
 		add(r.Slice, why)
 	}
-
 	for i, f := range forecasts {
 		if len(forecastedSlices[i]) > 0 && (f.Outlook == loop.NoLongerPays || f.Outlook == loop.Unlearnable) {
 			add(forecastedSlices[i], string(f.Outlook))
@@ -234,11 +204,9 @@ func (p *spending) flatSlices(
 // usageOf lists a campaign's usage by name, with the cost of what has a price.
 func usageOf(campaign *state.Campaign) (all []api.Usage) {
 	for _, name := range lists.SortedKeys(campaign.Usage) {
-		u := api.Usage{Name: name, Amount: campaign.Usage[name]}
-		price := &campaign.Campaign.Price
+		u, price := api.Usage{Name: name, Amount: campaign.Usage[name]}, &campaign.Campaign.Price
 		if money, ok := price.OfAmount(name, u.Amount); ok {
-			u.Money = &money
-			u.Currency = price.Currency
+			u.Money, u.Currency = &money, price.Currency
 		}
 		all = append(all, u)
 	}
