@@ -92,11 +92,12 @@ type Agent struct {
 	// client calls the servers and holds their addresses.
 	client     *api.Client
 	generators map[string]Generator
-	// process distinguishes this run of the agent from the next.
+	// process is a random ID that distinguishes this run of the agent from the next.
 	process string
 	spool   *spool
 	assets  assetProvider
-	tasks   chan task
+	// tasks is the queue of units that wait for a slot.
+	tasks chan task
 	// uploads is a semaphore that limits concurrent bundle uploads.
 	uploads chan struct{}
 	// customStage reports that the options have a Stage, which then receives every bundle.
@@ -124,8 +125,10 @@ type Agent struct {
 	paces         loop.Paces
 	lastUnitTime  time.Duration
 	prefetchTimer *time.Timer
-	draining      bool
-	abandoned     int
+	// draining reports that the agent is stopping, and accepts no more units.
+	draining bool
+	// abandoned counts the generator calls that ignored their cancellation and have not returned yet.
+	abandoned int
 	// meters holds the generator time and the usage that this process has spent on each campaign.
 	meters map[meterKey]meter
 	// gpus is the latest GPU telemetry.
@@ -179,7 +182,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	}
 
 	client.SetTransport(o.Transport)
-	client.Patience = 0
+	client.Patience = 0 // no retries in the client: the agent has its own backoff
 	customStage := o.Stage != nil
 	if !customStage {
 		o.Stage = stageOverHTTP(client, o.Name)
@@ -200,6 +203,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		changes:     make(chan struct{}),
 	}
 
+	// Requests for assets do retry, so that a failover does not fail a unit.
 	retrying := *client
 	retrying.Patience = time.Minute
 	a.assets.client = &retrying
@@ -222,7 +226,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 
 // hello builds the agent's hello frame. The caller holds the lock, or has exclusive access to the agent.
 func (a *Agent) hello(instance string) *wire.Hello {
-	h := &wire.Hello{
+	frame := &wire.Hello{
 		Name:        a.o.Name,
 		Instance:    instance,
 		Slots:       a.o.Slots,
@@ -237,12 +241,13 @@ func (a *Agent) hello(instance string) *wire.Hello {
 		Metered:     true,
 	}
 	if a.o.Pool != (loop.Pool{}) {
-		h.Pool = new(wire.Pool(a.o.Pool))
+		frame.Pool = new(wire.Pool(a.o.Pool))
 	}
 
+	// Describe each generator, with whatever its optional methods declare (see [Generator]).
 	for _, g := range a.o.Generators {
-		d := g.Describe()
-		entry := wire.GeneratorOf(d)
+		description := g.Describe()
+		entry := wire.GeneratorOf(description)
 		if declarer, ok := g.(interface{ Need() loop.Need }); ok {
 			need := declarer.Need()
 			entry.Batch = need.Batch
@@ -253,30 +258,31 @@ func (a *Agent) hello(instance string) *wire.Hello {
 			entry.Settings = declarer.Settings()
 		}
 
-		h.Generators = append(h.Generators, entry)
+		frame.Generators = append(frame.Generators, entry)
 		if declarer, ok := g.(interface{ Outputs() []string }); ok && len(declarer.Outputs()) > 0 {
-			if h.Outputs == nil {
-				h.Outputs = make(map[string][]string)
+			if frame.Outputs == nil {
+				frame.Outputs = make(map[string][]string)
 			}
-			h.Outputs[d.Name] = declarer.Outputs()
+			frame.Outputs[description.Name] = declarer.Outputs()
 		}
 	}
 
+	// Announce the units that this worker already has, so that the leader does not lease them to another.
 	for u := range a.spooled {
-		h.Announced = append(h.Announced, u.ID())
+		frame.Announced = append(frame.Announced, u.ID())
 	}
-
 	for u := range a.busy {
-		h.Announced = append(h.Announced, u.ID())
+		frame.Announced = append(frame.Announced, u.ID())
 	}
+	frame.Announced = lists.Head(frame.Announced, wire.MaxAnnounced)
 
-	h.Announced = lists.Head(h.Announced, wire.MaxAnnounced)
+	// The saved throughput may include generators that this worker no longer runs.
 	for _, p := range a.paces {
 		if a.generators[p.Generator] != nil {
-			h.Throughput = append(h.Throughput, p)
+			frame.Throughput = append(frame.Throughput, p)
 		}
 	}
-	return h
+	return frame
 }
 
 // Run works until ctx is done and then drains: it accepts no more units, finishes and delivers those in
@@ -293,22 +299,28 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	defer spool.close()
 	a.spool = spool
+
 	leftover, err := spool.load(a.o.Name, a.o.Logger)
 	if err != nil {
 		return fmt.Errorf("gpuworker: %s: %w", a.o.Dir, err)
 	}
+
 	a.paces = spool.loadPaces(a.o.Logger)
 	defer func() { spool.savePaces(a.paces, a.o.Logger) }()
+
 	// The three contexts end in stages: stopCtx with ctx, graceCtx Grace later, and runCtx once draining is over. A
 	// fatal error ends runCtx at once, and stopCtx with it.
 	a.runCtx, a.fail = context.WithCancelCause(context.WithoutCancel(ctx))
+
 	stopCtx, cancelStop := context.WithCancel(ctx)
 	defer cancelStop()
 	defer context.AfterFunc(a.runCtx, cancelStop)()
 	a.stopCtx = stopCtx
+
 	graceCtx, endGrace := context.WithCancel(context.WithoutCancel(ctx))
 	defer endGrace()
 	a.graceCtx = graceCtx
+
 	for _, spooled := range leftover {
 		a.spooled[spooled.delivery.Unit] = spooled
 		a.wg.Go(func() { a.deliver(spooled) })
@@ -316,6 +328,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	if len(leftover) > 0 {
 		a.o.Logger.Info("redelivering spooled units from an earlier run", "units", len(leftover))
 	}
+
 	for range a.o.Slots {
 		a.wg.Go(a.runSlot)
 	}
@@ -330,6 +343,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		a.drain()
 	case <-a.runCtx.Done():
 	}
+
 	a.fail(errDone) // no effect if runCtx already has a cause
 	a.wg.Wait()
 	if cause := context.Cause(a.runCtx); !errors.Is(cause, errDone) {
@@ -360,9 +374,9 @@ func (a *Agent) sendCreditsWith(post func(*socket, wire.Frame)) {
 	if l == nil || !l.welcomed || a.draining {
 		return
 	}
-	if n := a.freeCapacity() - l.credit; n > 0 {
-		l.credit += n
-		post(l.socket, wire.Frame{Credit: &wire.Credit{Free: n}})
+	if unrequested := a.freeCapacity() - l.credit; unrequested > 0 {
+		l.credit += unrequested
+		post(l.socket, wire.Frame{Credit: &wire.Credit{Free: unrequested}})
 	}
 }
 

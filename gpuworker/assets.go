@@ -24,7 +24,9 @@ const maxCachedLists = 4
 // withdrawalsTimeout bounds the request for newly withdrawn assets, so that a unit can begin during a failover.
 const withdrawalsTimeout = 2 * time.Second
 
-// assetProvider provides the assets of units (C37).
+// assetProvider provides the assets of units (C37). An asset is an input file, such as a mesh or a texture, that a
+// sample draws from the space's list of assets. The provider fetches the lists, skips samples whose asset has been
+// withdrawn, and keeps the files in a cache on disk.
 type assetProvider struct {
 	// client retries, so that a failover does not fail a unit.
 	client *api.Client
@@ -51,39 +53,40 @@ type drawnSamples struct {
 
 // drawAssets determines the assets of a unit's samples. It calls skip for each sample with a withdrawn asset.
 func (a *Agent) drawAssets(
-	ctx context.Context, t task, w *Work, skip func(index uint64, cause error) error,
+	ctx context.Context, t task, work *Work, skip func(index uint64, cause error) error,
 ) (out drawnSamples, err error) {
-	s := &a.assets
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	provider := &a.assets
+	provider.mu.Lock()
+	defer provider.mu.Unlock()
 
-	if s.cache == nil {
-		s.cache, err = assetcache.Open(filepath.Join(a.o.Dir, "assets"), a.o.AssetCache, s.client.AssetContent)
+	if provider.cache == nil {
+		dir := filepath.Join(a.o.Dir, "assets")
+		provider.cache, err = assetcache.Open(dir, a.o.AssetCache, provider.client.AssetContent)
 		if err != nil {
-			s.cache = nil
+			provider.cache = nil
 			return out, err
 		}
 	}
 
-	list, err := s.list(ctx, w.Space)
+	list, err := provider.list(ctx, work.Space)
 	if err != nil {
 		return out, err
 	}
-	if err := s.refresh(ctx, t.cluster); err != nil {
+	if err := provider.refresh(ctx, t.cluster); err != nil {
 		a.o.Logger.Info("cannot learn of withdrawn assets; using the last known", "error", err)
 	}
 
-	for _, sample := range w.Samples {
-		assets, err := list.Drawn(w.Space, sample.Scenario, sample.Name.Attempt)
+	for _, sample := range work.Samples {
+		assets, err := list.Drawn(work.Space, sample.Scenario, sample.Name.Attempt)
 		if err != nil {
 			return out, err
 		}
 
-		i := slices.IndexFunc(assets, func(a loop.ListedAsset) bool { return s.withdrawn[a.Digest] })
-		if i < 0 {
+		asset, isWithdrawn := lists.First(assets, func(a loop.ListedAsset) bool { return provider.withdrawn[a.Digest] })
+		if !isWithdrawn {
 			out.samples = append(out.samples, sample)
 			out.assets = append(out.assets, assets)
-		} else if err := skip(sample.Name.Index, fmt.Errorf("asset %s is withdrawn", assets[i].Name)); err != nil {
+		} else if err := skip(sample.Name.Index, fmt.Errorf("asset %s is withdrawn", asset.Name)); err != nil {
 			return out, err
 		}
 	}
@@ -102,8 +105,10 @@ func (s *assetProvider) list(ctx context.Context, space *loop.Space) (assetcache
 		return nil, fmt.Errorf("fetch the list of assets: %w", err)
 	}
 	list := assetcache.ParseList(lines.Bytes())
-	s.lists = append(slices.Delete(s.lists, 0, max(0, len(s.lists)+1-maxCachedLists)),
-		assetList{space.Assets.Digest, list})
+	if len(s.lists) == maxCachedLists {
+		s.lists = slices.Delete(s.lists, 0, 1) // evict the oldest
+	}
+	s.lists = append(s.lists, assetList{space.Assets.Digest, list})
 	return list, nil
 }
 
@@ -169,11 +174,12 @@ func (a *Agent) makeWithAssets(
 		}
 	}
 
-	return makeParts(ctx, t.generator, fitting, func(i int) (func(), error) {
+	acquire := func(i int) (func(), error) {
 		local, release, err := a.assets.cache.Acquire(ctx, assets[i])
 		for k := range local {
 			fitting[i].Samples[k].Assets = local[k]
 		}
 		return release, err
-	}, timer, emit)
+	}
+	return makeParts(ctx, t.generator, fitting, acquire, timer, emit)
 }

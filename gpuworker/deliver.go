@@ -18,19 +18,19 @@ import (
 type replyKind int
 
 const (
-	replyStaged replyKind = iota
-	replyCommitted
-	replyAgain
-	replyRefused
-	replyLater
+	replyStaged    replyKind = iota // the delivery is queued for the gates; one of the other responses follows
+	replyCommitted                  // the verdicts are durable
+	replyAgain                      // the bundle's bytes were lost, and the unit is open again
+	replyRefused                    // the delivery is invalid
+	replyLater                      // the outcome is unknown, so the worker must deliver again
 )
 
 // reply is one response to a delivery.
 type reply struct {
-	link     *link
-	kind     replyKind
-	problem  string
-	standing *wire.SampleCounts
+	link    *link
+	kind    replyKind
+	problem string
+	counts  *wire.SampleCounts
 }
 
 // spooledUnit is a finished unit in the spool directory that awaits its verdict.
@@ -51,23 +51,23 @@ type spooledUnit struct {
 
 // deliver stages and delivers a unit, retrying across connections until it has a final response (C9). A bundle
 // staged through an earlier leader is staged again, because that leader may have kept it on its own disk.
-func (a *Agent) deliver(su *spooledUnit) {
-	u := su.delivery.Unit
+func (a *Agent) deliver(spooled *spooledUnit) {
+	u := spooled.delivery.Unit
 	log := a.o.Logger.With("unit", u.ID())
 	backoff := wait.Backoff{Min: a.o.MinBackoff, Max: a.o.MaxBackoff}
-	rows, err := wire.EncodeRows(su.delivery.Samples)
+	rows, err := wire.EncodeRows(spooled.delivery.Samples)
 	if err != nil {
-		a.dropFailed(su, err)
+		a.dropFailed(spooled, err)
 		return
 	}
 
 	finished := wire.FinishedUnit{
 		Unit:    u.ID(),
-		Millis:  su.delivery.Millis,
-		Loading: su.delivery.Loading,
-		Usage:   su.delivery.Usage,
-		Meter:   su.delivery.Meter,
-		Errors:  wire.SampleErrors(su.delivery.Samples),
+		Millis:  spooled.delivery.Millis,
+		Loading: spooled.delivery.Loading,
+		Usage:   spooled.delivery.Usage,
+		Meter:   spooled.delivery.Meter,
+		Errors:  wire.SampleErrors(spooled.delivery.Samples),
 	}
 
 	var stagedOver *link // the connection over which the bundle was staged
@@ -79,27 +79,27 @@ func (a *Agent) deliver(su *spooledUnit) {
 
 		// Give up a unit that this hub cannot take: it is of another cluster, or has failed samples that an old hub
 		// rejects.
-		from := su.delivery.Cluster
-		if from != "" && l.cluster != "" && from != l.cluster {
-			a.dropFailed(su,
-				fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", from, l.server, l.cluster))
+		madeFor := spooled.delivery.Cluster
+		if madeFor != "" && l.cluster != "" && madeFor != l.cluster {
+			a.dropFailed(spooled,
+				fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", madeFor, l.server, l.cluster))
 			return
 		}
 
 		if len(finished.Errors) > 0 && !l.acceptsErrors {
 			first := finished.Errors[0]
-			a.dropFailed(su, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)",
+			a.dropFailed(spooled, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)",
 				first.Index, first.Error))
 			return
 		}
 
 		// Stage the bundle once per connection. A direct upload (uploadStart is set) is in the lake and not on a
 		// leader's disk, so it still serves a new connection that allows direct uploads.
-		needsStaging := l != stagedOver && (su.uploadStart.IsZero() || !l.direct)
+		needsStaging := l != stagedOver && (spooled.uploadStart.IsZero() || !l.direct)
 		if needsStaging {
-			su.uploadStart = time.Time{}
-			finished.Bundle, err = a.upload(l, su)
-			finished.Direct = !su.uploadStart.IsZero()
+			spooled.uploadStart = time.Time{}
+			finished.Bundle, err = a.upload(l, spooled)
+			finished.Direct = !spooled.uploadStart.IsZero()
 		}
 
 		if err != nil {
@@ -109,7 +109,7 @@ func (a *Agent) deliver(su *spooledUnit) {
 			case l.socket.ctx.Err() != nil:
 				continue // stage it with the next leader
 			case isRefusal(err):
-				a.dropFailed(su, fmt.Errorf("stage: %w", err))
+				a.dropFailed(spooled, fmt.Errorf("stage: %w", err))
 				return
 			}
 
@@ -121,55 +121,55 @@ func (a *Agent) deliver(su *spooledUnit) {
 		}
 
 		stagedOver = l
-		if l.socket.send(a.runCtx, wire.Frame{Delivery: &wire.Delivery{
+		delivery := &wire.Delivery{
 			Worker:    a.o.Name,
-			Generator: wire.GeneratorOf(su.delivery.Generator),
+			Generator: wire.GeneratorOf(spooled.delivery.Generator),
 			Rows:      rows,
 			Units:     []wire.FinishedUnit{finished},
-		}}) != nil {
-			continue
+		}
+		if l.socket.send(a.runCtx, wire.Frame{Delivery: delivery}) != nil {
+			continue // the connection has ended: wait for the next
 		}
 
-		r, ok := a.awaitReply(l, su)
+		response, ok := a.awaitReply(l, spooled)
 		if !ok {
 			continue
 		}
 
-		switch r.kind {
+		switch response.kind {
 		case replyCommitted:
-			log.Debug("committed", "standing", r.standing)
+			log.Debug("committed", "standing", response.counts)
 			faults.Record("verdict", 0, []byte(u.ID()))
 			// The gates have read the bundle, which shows that a direct upload worked.
-			if r.standing != nil && r.standing.Fresh > 0 {
-				a.breaker.reset(su.uploadStart)
+			if response.counts != nil && response.counts.Fresh > 0 {
+				a.breaker.reset(spooled.uploadStart)
 			}
-			a.finishDelivery(su, false)
+			a.finishDelivery(spooled, false)
 			return
 		case replyAgain:
 			if finished.Direct {
-				a.directFailed(su.uploadStart,
+				a.directFailed(spooled.uploadStart,
 					errors.New("the gates could not read an uploaded bundle; the server's log has the cause"))
 			}
 
 			// If the bytes were uploaded directly, or staged before this attempt, staging through the leader may still
 			// help.
 			if !needsStaging || finished.Direct {
-				// Stage the bytes again.
 				stagedOver = nil
-				su.uploadStart = time.Time{}
-				su.lost = true
+				spooled.uploadStart = time.Time{}
+				spooled.lost = true
 				continue
 			}
 
 			log.Info("the server lost the staged bytes; dropping the unit")
-			a.finishDelivery(su, true)
+			a.finishDelivery(spooled, true)
 			return
 		case replyRefused:
-			log.Error("the delivery was refused", "problem", r.problem)
-			a.finishDelivery(su, true)
+			log.Error("the delivery was refused", "problem", response.problem)
+			a.finishDelivery(spooled, true)
 			return
 		case replyStaged, replyLater:
-			log.Debug("delivering again", "problem", r.problem)
+			log.Debug("delivering again", "problem", response.problem)
 			if !a.backOff(&backoff) {
 				return
 			}
@@ -179,14 +179,14 @@ func (a *Agent) deliver(su *spooledUnit) {
 
 // awaitReply waits for the final response to a delivery over a link. ok is false if the link or the agent stops
 // first.
-func (a *Agent) awaitReply(l *link, su *spooledUnit) (r reply, ok bool) {
+func (a *Agent) awaitReply(l *link, spooled *spooledUnit) (r reply, ok bool) {
 	for {
 		select {
-		case r = <-su.replies:
+		case r = <-spooled.replies:
 		case <-l.socket.ctx.Done():
 			// A response that was read before the link closed still counts.
 			select {
-			case r = <-su.replies:
+			case r = <-spooled.replies:
 			default:
 				return reply{}, false
 			}
@@ -225,8 +225,8 @@ func (a *Agent) awaitLink() *link {
 
 // upload stages a unit's bundle, and is cancelled if the link closes. A small bundle is returned instead, to be
 // sent inline with the delivery.
-func (a *Agent) upload(l *link, su *spooledUnit) (bundle []byte, err error) {
-	f, err := su.open()
+func (a *Agent) upload(l *link, spooled *spooledUnit) (bundle []byte, err error) {
+	file, err := spooled.open()
 	if errors.Is(err, fs.ErrNotExist) {
 		// The bundle is missing from the worker's own disk, so a retry cannot help.
 		return nil, &loop.Error{Field: "bundle", Problem: err.Error()}
@@ -234,11 +234,11 @@ func (a *Agent) upload(l *link, su *spooledUnit) (bundle []byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("open: %w", err) // too many open files, or an unavailable disk
 	}
-	defer f.Close()
+	defer file.Close()
 
-	if su.size <= int64(l.maxInline) {
-		bundle = make([]byte, su.size)
-		if _, err := io.ReadFull(f, bundle); err != nil {
+	if spooled.size <= int64(l.maxInline) {
+		bundle = make([]byte, spooled.size)
+		if _, err := io.ReadFull(file, bundle); err != nil {
 			return nil, &loop.Error{Field: "bundle", Problem: err.Error()}
 		}
 		return bundle, nil
@@ -248,33 +248,33 @@ func (a *Agent) upload(l *link, su *spooledUnit) (bundle []byte, err error) {
 	defer cancel()
 	defer context.AfterFunc(l.socket.ctx, cancel)()
 
-	a.setUploading(su, true)
-	defer a.setUploading(su, false)
+	a.setUploading(spooled, true)
+	defer a.setUploading(spooled, false)
 
 	if !wait.Send(ctx, a.uploads, struct{}{}) {
 		return nil, fmt.Errorf("stage: %w", ctx.Err())
 	}
 	defer func() { <-a.uploads }()
 
-	if a.tryDirect(ctx, l, su, f) {
+	if a.tryDirect(ctx, l, spooled, file) {
 		return nil, nil
 	}
-	if err := a.o.Stage(ctx, su.delivery.Unit, f, su.size); err != nil {
+	if err := a.o.Stage(ctx, spooled.delivery.Unit, file, spooled.size); err != nil {
 		return nil, fmt.Errorf("stage: %w", err)
 	}
 	return nil, nil
 }
 
 // setUploading adds a bundle to the count of pending uploads, or removes it.
-func (a *Agent) setUploading(su *spooledUnit, queued bool) {
+func (a *Agent) setUploading(spooled *spooledUnit, queued bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	if su.queued == queued {
+	if spooled.queued == queued {
 		return
 	}
 
-	su.queued = queued
+	spooled.queued = queued
 	if queued {
 		a.uploading++
 	} else {
@@ -286,12 +286,12 @@ func (a *Agent) setUploading(su *spooledUnit, queued bool) {
 
 // finishDelivery forgets a unit that has had its final response. If the unit is still open and has been leased again,
 // it is made again. If it was committed, a new lease is stale and is ignored.
-func (a *Agent) finishDelivery(su *spooledUnit, open bool) {
-	a.unspool(su)
+func (a *Agent) finishDelivery(spooled *spooledUnit, reopened bool) {
+	a.unspool(spooled)
 	a.mu.Lock()
-	delete(a.spooled, su.delivery.Unit)
-	nextLease := su.nextLease
+	delete(a.spooled, spooled.delivery.Unit)
 
+	nextLease := spooled.nextLease
 	// A lease of an earlier connection was not announced over this one: the hub may have
 	// given it to another worker.
 	leaseValid := nextLease != nil && nextLease.link == a.link
@@ -299,27 +299,27 @@ func (a *Agent) finishDelivery(su *spooledUnit, open bool) {
 	a.sendCredits()
 	a.mu.Unlock()
 
-	if open && leaseValid {
+	if reopened && leaseValid {
 		if err := a.accept(*nextLease); err != nil {
-			a.reportFailed(su.delivery.Unit, err)
+			a.reportFailed(spooled.delivery.Unit, err)
 		}
 	}
 }
 
 // unspool removes a unit from the spool. If that fails, the unit is redelivered after the next start, which is
 // harmless.
-func (a *Agent) unspool(su *spooledUnit) {
-	a.setUploading(su, false)
-	if err := a.spool.remove(su); err != nil {
-		a.o.Logger.Warn("a unit's files were not removed", "unit",
-			su.delivery.Unit.ID(), "error", fmt.Errorf("remove: %w", err))
+func (a *Agent) unspool(spooled *spooledUnit) {
+	a.setUploading(spooled, false)
+	if err := a.spool.remove(spooled); err != nil {
+		a.o.Logger.Warn("a unit's files were not removed",
+			"unit", spooled.delivery.Unit.ID(), "error", fmt.Errorf("remove: %w", err))
 	}
 }
 
 // dropFailed removes a unit that cannot be delivered from the spool, and reports it as failed.
-func (a *Agent) dropFailed(su *spooledUnit, problem error) {
-	a.unspool(su)
-	a.reportFailed(su.delivery.Unit, problem)
+func (a *Agent) dropFailed(spooled *spooledUnit, problem error) {
+	a.unspool(spooled)
+	a.reportFailed(spooled.delivery.Unit, problem)
 }
 
 // backOff waits before a delivery is retried, at most a second while the agent is stopping. It reports false if

@@ -17,17 +17,19 @@ import (
 // order.
 const maxReorderBytes = 256 << 20
 
-// draft is a bundle under construction. emit may be called from any goroutine.
+// draft is a bundle under construction: the tar archive of a unit's samples, in index order. A generator may emit
+// samples in any order and from any goroutine, so a sample that arrives early is buffered until its predecessors have
+// been written.
 type draft struct {
 	unit loop.Unit
 	dir  string
 
 	mu              sync.Mutex
 	file            io.WriteCloser
-	rows            []loop.Staged
+	rows            []loop.Staged // one for each sample written to file
 	outOfOrder      map[uint64]pendingSample
 	outOfOrderBytes int64 // total size of outOfOrder
-	size            int64
+	size            int64 // bytes written to file
 	// failed is how many of the samples the generator could not make.
 	failed int
 	// lastEmit is when the latest sample was emitted.
@@ -83,6 +85,7 @@ func (d *draft) fail(index uint64, cause error, generatorWorks bool) error {
 	return d.err
 }
 
+// add writes or buffers a sample: its members or, if it could not be made, the failure. The caller holds the lock.
 func (d *draft) add(index uint64, members []loop.Member, failure string) (err error) {
 	if d.closed {
 		return errors.New("emitted after Make had returned")
@@ -97,48 +100,48 @@ func (d *draft) add(index uint64, members []loop.Member, failure string) (err er
 		return fmt.Errorf("emitted index %d twice", index)
 	}
 
-	e := pendingSample{failure: failure}
+	sample := pendingSample{failure: failure}
 	if failure == "" {
 		name := d.unit.Name(int(index - d.unit.First))
-		e.bytes, e.digest, err = loop.AppendSample(nil, name.Key(), members)
+		sample.bytes, sample.digest, err = loop.AppendSample(nil, name.Key(), members)
 		if err != nil {
 			return fmt.Errorf("sample %s: %w", name.Key(), err)
 		}
 	}
 
 	if index > next {
-		d.outOfOrderBytes += int64(len(e.bytes))
+		d.outOfOrderBytes += int64(len(sample.bytes))
 		if d.outOfOrderBytes > maxReorderBytes {
 			return fmt.Errorf("more than %d bytes were emitted before index %d", maxReorderBytes, next)
 		}
-		d.outOfOrder[index] = e
+		d.outOfOrder[index] = sample
 		return nil
 	}
 
 	// Write this sample, and then the buffered samples that follow it without a gap.
 	for {
-		if _, err := d.file.Write(e.bytes); err != nil {
+		if _, err := d.file.Write(sample.bytes); err != nil {
 			return fmt.Errorf("bundle: %w", err)
 		}
 
 		d.rows = append(d.rows, loop.Staged{
 			Index:  index,
-			Digest: e.digest,
+			Digest: sample.digest,
 			Offset: d.size,
-			Length: int64(len(e.bytes)),
-			Error:  e.failure,
+			Length: int64(len(sample.bytes)),
+			Error:  sample.failure,
 		})
 
-		d.size += int64(len(e.bytes))
+		d.size += int64(len(sample.bytes))
 		index++
 		var ok bool
-		e, ok = d.outOfOrder[index]
+		sample, ok = d.outOfOrder[index]
 		if !ok {
 			return nil
 		}
 
 		delete(d.outOfOrder, index)
-		d.outOfOrderBytes -= int64(len(e.bytes))
+		d.outOfOrderBytes -= int64(len(sample.bytes))
 	}
 }
 

@@ -29,6 +29,7 @@ func (a *Agent) cancelLateUnits(timeLeft time.Duration) {
 	for u, j := range a.busy {
 		switch {
 		case j.cancel == nil || j.phase == spooling:
+			// Nothing to cancel: the generator does not have the unit yet, or has finished it.
 		case j.phase == waiting:
 			j.cancel(errUnitReturned)
 		default:

@@ -8,12 +8,17 @@ import (
 	"hone/loop"
 )
 
-// Generator makes samples. One value serves all slots of a worker, so Make is called concurrently. It may also
-// have these methods. Outputs() []string names the members of every sample, so that no campaign requests
-// samples that a gate would reject for a missing member. Need() [loop.Need] declares what it needs to run at
-// full speed. Settings() [loop.Choices] declares the settings that campaigns may set. DownUntil() [time.Time]
-// reports, after a failure, until when it cannot begin a unit; the worker does not wait for it meanwhile.
-// Concurrency() int, if positive, says that an [Ahead] generator overlaps units, so the next is always prefetched.
+// Generator makes samples. One value serves all slots of a worker, so Make is called concurrently.
+//
+// A generator may also have these methods:
+//
+//   - Outputs() []string names the members of every sample, so that no campaign requests samples that a gate would
+//     reject for a missing member.
+//   - Need() [loop.Need] declares what the generator needs to run at full speed.
+//   - Settings() [loop.Choices] declares the settings that campaigns may set.
+//   - DownUntil() [time.Time] reports, after a failure, until when the generator cannot begin a unit; the worker does
+//     not wait for it meanwhile.
+//   - Concurrency() int, if positive, says that an [Ahead] generator overlaps units, so the next is always prefetched.
 type Generator interface {
 	// Describe names the generator and its version; it is constant.
 	Describe() loop.Generator
@@ -51,6 +56,7 @@ type Work struct {
 	// with a withdrawn asset are left out.
 	Samples []Sample
 
+	// The agent's callbacks behind Begin, Take, Took, Fail, Use and Wait. Each may be nil.
 	onBegin func(loading time.Duration)
 	onTake  func()
 	onTook  func(time.Duration)

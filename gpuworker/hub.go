@@ -68,9 +68,9 @@ type Hub struct {
 	goroutinePool *goroutinePool
 
 	mu          sync.Mutex
-	leasing     context.Context // done when leasing stops; nil unless running
-	open        map[*session]bool
-	judging     int
+	leasing     context.Context     // done when leasing stops; nil unless running
+	open        map[*session]bool   // all connections, including those still in their handshake
+	judging     int                 // deliveries that await the gates' verdicts
 	inlineBytes int                 // of the bundles being judged
 	sessions    map[string]*session // by worker
 	// definitions caches the latest encoded definitions.
@@ -121,14 +121,17 @@ func (h *Hub) Run(ctx context.Context) error {
 
 	<-ctx.Done()
 	stopLeasing(ErrStopping)
+
+	// Signal what is already true: no later event would close these channels.
 	h.mu.Lock()
-	// The last delivery or connection may have ended since leasing was cancelled.
 	if h.judging == 0 {
 		closeOnce(h.idle)
 	}
 	if len(h.open) == 0 {
 		closeOnce(h.empty)
 	}
+
+	// Say goodbye to all workers, and revoke the credits of those that the dispatcher has admitted.
 	var joined []string
 	for s := range h.open {
 		if s.term != nil {
@@ -144,6 +147,7 @@ func (h *Hub) Run(ctx context.Context) error {
 	if !wait.Within(h.o.Grace, h.idle) {
 		h.o.Logger.Warn("deliveries are still being judged; their workers will deliver again", "after", h.o.Grace)
 	}
+
 	h.mu.Lock()
 	for s := range h.open {
 		s.socket.end(ErrStopping)
@@ -157,14 +161,14 @@ func (h *Hub) Run(ctx context.Context) error {
 func (h *Hub) hasCapacity() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.leasing != nil && h.leasing.Err() == nil && len(h.open) < h.o.MaxWorkers
+	return h.leasing != nil && !h.stopping() && len(h.open) < h.o.MaxWorkers
 }
 
 // register adds a connection, if the hub still has capacity.
 func (h *Hub) register(s *session) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.leasing.Err() != nil || len(h.open) >= h.o.MaxWorkers {
+	if h.stopping() || len(h.open) >= h.o.MaxWorkers {
 		return false
 	}
 	h.open[s] = true
@@ -175,7 +179,7 @@ func (h *Hub) unregister(s *session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.open, s)
-	if len(h.open) == 0 && h.leasing.Err() != nil {
+	if len(h.open) == 0 && h.stopping() {
 		closeOnce(h.empty)
 	}
 }
@@ -216,7 +220,7 @@ func (h *Hub) stopping() bool { return h.leasing.Err() != nil }
 func (h *Hub) beginDelivery(inlineBytes int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.leasing.Err() != nil || h.inlineBytes+inlineBytes > maxInlineBytes {
+	if h.stopping() || h.inlineBytes+inlineBytes > maxInlineBytes {
 		return false
 	}
 	h.judging++
@@ -229,7 +233,7 @@ func (h *Hub) endDelivery(inlineBytes int) {
 	defer h.mu.Unlock()
 	h.inlineBytes -= inlineBytes
 	h.judging--
-	if h.judging == 0 && h.leasing.Err() != nil {
+	if h.judging == 0 && h.stopping() {
 		closeOnce(h.idle)
 	}
 }
@@ -265,6 +269,8 @@ func (h *Hub) claimName(ctx context.Context, s *session) error {
 		if !wait.For(ctx, old.done) {
 			return context.Cause(ctx)
 		}
+
+		// If the old session ended for another reason first, it has already left the dispatcher.
 		s.inheritedID = ""
 		if errors.Is(context.Cause(old.socket.ctx), errReplaced) {
 			s.inheritedID = old.id
@@ -301,12 +307,12 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return // the upgrader has answered
 	}
 
+	intervals := timingOf(cmp.Or(h.o.BeatEvery, defaultHeartbeat), h.o.PingEvery, h.o.PongWithin, h.o.WriteWithin)
 	s := &session{
 		hub:    h,
 		remote: r.RemoteAddr,
-		socket: newSocket(conn, timingOf(cmp.Or(h.o.BeatEvery, defaultHeartbeat),
-			h.o.PingEvery, h.o.PongWithin, h.o.WriteWithin), h.goroutinePool.do),
-		done: make(chan struct{}),
+		socket: newSocket(conn, intervals, h.goroutinePool.do),
+		done:   make(chan struct{}),
 	}
 	s.open(r.Context())
 }

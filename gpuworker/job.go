@@ -20,13 +20,14 @@ type job struct {
 	usage loop.Usage
 }
 
+// phase is the state of a [job].
 type phase int
 
 const (
 	waiting   phase = iota // for a slot, or a process
 	postponed              // until its generator's backoff ends
-	making
-	spooling // finished, and being written to the spool
+	making                 // the generator works on it
+	spooling               // finished, and being written to the spool
 )
 
 // errUnitReturned cancels a unit that would not finish before the worker must exit.
@@ -97,15 +98,17 @@ func (a *Agent) prefetchCount() int {
 	soonestEnd := a.lastUnitTime
 	running := false
 	for u, j := range a.busy {
-		if j.phase == making && j.draft != nil && !a.isDown(j) {
-			if g, ok := a.generators[j.generator].(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
-				return 1 // a generator with its own concurrency can accept the next unit long before this one ends
-			}
-			needed := j.remaining(u.Count, a.paces.Latest(j.generator))
-			if !running || needed < soonestEnd {
-				soonestEnd = needed
-				running = true
-			}
+		if j.phase != making || j.draft == nil || a.isDown(j) {
+			continue
+		}
+		if g, ok := a.generators[j.generator].(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
+			return 1 // a generator with its own concurrency can accept the next unit long before this one ends
+		}
+
+		needed := j.remaining(u.Count, a.paces.Latest(j.generator))
+		if !running || needed < soonestEnd {
+			soonestEnd = needed
+			running = true
 		}
 	}
 
@@ -142,5 +145,6 @@ func (a *Agent) freeCapacity() int {
 
 	// There is room for one unit per slot, plus the prefetch. Units that a program has pipelined beyond the slots do
 	// not use any. The capacity of tasks is the limit at which accept rejects a lease.
-	return min(a.o.Slots+a.prefetchCount()-count[waiting]-min(count[making], a.o.Slots), cap(a.tasks)-len(a.busy))
+	occupied := count[waiting] + min(count[making], a.o.Slots)
+	return min(a.o.Slots+a.prefetchCount()-occupied, cap(a.tasks)-len(a.busy))
 }

@@ -45,12 +45,14 @@ type link struct {
 	direct  bool
 	targets sync.Map
 
+	// expanders holds the rounds whose definitions the hub has sent.
 	expanders   roundCache[*expander]
 	chunks      []byte   // chunks of the definition being received
 	chunksRound roundKey // the round that chunks belongs to
 }
 
-// expander turns the units of a round into work.
+// expander turns the units of a round into work. A lease names only a range of indices; the scenario and the seed of
+// each sample are derived here, from the round's definition.
 type expander struct {
 	definition loop.Definition
 	once       sync.Once
@@ -140,23 +142,25 @@ func (a *Agent) connect() error {
 		SilenceTimeout: a.o.Silence,
 		Wrap:           func(conn net.Conn) net.Conn { return &stream{Conn: conn} },
 	}
-	o, err := dialer.Dial(a.runCtx)
+	dialed, err := dialer.Dial(a.runCtx)
 	if err != nil {
 		return fmt.Errorf("connect: %w", err)
 	}
-	defer o.Release()
+	defer dialed.Release()
+
+	intervals := timingOf(0, a.o.PingEvery, a.o.PongWithin, a.o.WriteWithin) // only the hub sends heartbeats
 	l := &link{
 		agent:  a,
-		server: o.Server,
-		socket: newSocket(o.Conn, timingOf(0, a.o.PingEvery, a.o.PongWithin, a.o.WriteWithin), func(write func()) {
-			go write()
-		}),
+		server: dialed.Server,
+		socket: newSocket(dialed.Conn, intervals, func(write func()) { go write() }),
 	}
-	l.socket.onRead = o.Watch.Heard
+	l.socket.onRead = dialed.Watch.Heard
+
 	// A server that ignores the close handshake must not prolong shutdown beyond Grace.
-	defer context.AfterFunc(a.graceCtx, func() { _ = o.Conn.Close() })()
+	defer context.AfterFunc(a.graceCtx, func() { _ = dialed.Conn.Close() })()
 	defer func() { <-l.socket.closed }()
-	defer context.AfterFunc(o.Context, func() { l.socket.end(context.Cause(o.Context)) })()
+	// The dialer cancels its context when the agent stops, or when another node has become the leader.
+	defer context.AfterFunc(dialed.Context, func() { l.socket.end(context.Cause(dialed.Context)) })()
 
 	// From here on, units are returned over this link: each is listed in its hello or leased over it.
 	a.mu.Lock()
@@ -166,10 +170,13 @@ func (a *Agent) connect() error {
 
 	err = l.listen()
 	l.socket.end(err)
+
 	a.mu.Lock()
 	a.link = nil
 	a.broadcast()
 	a.mu.Unlock()
+
+	// A fault is the hub's own reason for closing the connection, and says more than the socket's cause.
 	a.client.Servers.Failed(l.server)
 	if _, ok := errors.AsType[*wire.Fault](err); ok {
 		return err
@@ -177,6 +184,7 @@ func (a *Agent) connect() error {
 	return context.Cause(l.socket.ctx)
 }
 
+// listen handles the hub's frames until the connection ends or a frame is invalid.
 func (l *link) listen() error {
 	for {
 		f, err := l.socket.read(wire.MaxFrame)
@@ -217,19 +225,20 @@ func (l *link) listen() error {
 	}
 }
 
-func (l *link) handleWelcome(g *wire.Greeting) {
+// handleWelcome records what the hub supports, and sends what could not be sent without a connection.
+func (l *link) handleWelcome(greeting *wire.Greeting) {
 	a := l.agent
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
 	l.welcomed = true
-	l.maxInline = g.MaxInline
-	l.cluster = g.Cluster
-	l.wantsGPUs = g.GPUs
-	l.acceptsErrors = g.Errors
-	l.direct = g.Direct && !a.customStage
-	l.wantsRateLimits = g.Waiting
-	l.metered = g.Metered
+	l.maxInline = greeting.MaxInline
+	l.cluster = greeting.Cluster
+	l.wantsGPUs = greeting.GPUs
+	l.acceptsErrors = greeting.Errors
+	l.direct = greeting.Direct && !a.customStage
+	l.wantsRateLimits = greeting.Waiting
+	l.metered = greeting.Metered
 	a.sendMeters()
 	l.sendGPUs()
 	a.o.Logger.Info("connected", "server", l.server, "holds", len(a.spooled)+len(a.busy))
@@ -241,6 +250,7 @@ func (l *link) handleWelcome(g *wire.Greeting) {
 	a.sendCredits()
 }
 
+// handleDefinition collects the chunks of a round's definition, and decodes it after the last.
 func (l *link) handleDefinition(d *wire.Definition) error {
 	key := roundKey{d.Campaign, d.Round}
 	if len(l.chunks) > 0 && key != l.chunksRound {
@@ -280,11 +290,13 @@ func (l *link) handleLeases(leases []wire.Lease) error {
 		}
 
 		t := task{unit: u, link: l, cluster: l.cluster}
-		var problem error
 		t.generator = a.generators[item.Generator]
+		t.expander, _ = l.expanders.get(roundKey{u.Campaign, u.Round})
+
+		var problem error
 		if t.generator == nil {
 			problem = fmt.Errorf("this worker has no generator %q", wire.Clip(item.Generator))
-		} else if t.expander, _ = l.expanders.get(roundKey{u.Campaign, u.Round}); t.expander == nil {
+		} else if t.expander == nil {
 			problem = errors.New("the round has not been defined")
 		}
 
@@ -309,9 +321,12 @@ func (l *link) handleLeases(leases []wire.Lease) error {
 // within reports whether u equals outer or is a part of it: a unit whose lease has ended may be leased again in
 // halves.
 func within(u, outer loop.Unit) bool {
-	return u.First >= outer.First && u.First+uint64(u.Count) <= outer.First+uint64(outer.Count) &&
-		u.Campaign == outer.Campaign && u.Round == outer.Round && u.Domain == outer.Domain &&
-		u.Component == outer.Component && u.Attempt == outer.Attempt
+	inRange := u.First >= outer.First && u.First+uint64(u.Count) <= outer.First+uint64(outer.Count)
+
+	// Apart from their ranges, the units must be equal.
+	u.First = outer.First
+	u.Count = outer.Count
+	return inRange && u == outer
 }
 
 // accept queues a task. A unit that is in progress or finished is not made twice, since its delivery will
@@ -327,9 +342,9 @@ func (a *Agent) accept(t task) error {
 		}
 	}
 
-	for u, h := range a.spooled {
+	for u, spooled := range a.spooled {
 		if within(t.unit, u) {
-			h.nextLease = &t
+			spooled.nextLease = &t
 			return nil
 		}
 	}
@@ -348,23 +363,23 @@ func (a *Agent) accept(t task) error {
 }
 
 // handleReplies routes responses to the goroutines that deliver their units.
-func (l *link) handleReplies(answers []wire.UnitStatus, k replyKind) error {
-	for _, item := range answers {
+func (l *link) handleReplies(responses []wire.UnitStatus, kind replyKind) error {
+	for _, item := range responses {
 		u, err := loop.ParseUnit(item.Unit)
 		if err != nil {
 			return err
 		}
 
 		l.agent.mu.Lock()
-		h := l.agent.spooled[u]
+		spooled := l.agent.spooled[u]
 		l.agent.mu.Unlock()
 
-		if h == nil {
+		if spooled == nil {
 			continue // answered before, on a connection that was lost
 		}
 
 		select {
-		case h.replies <- reply{link: l, kind: k, problem: item.Problem, standing: item.Counts}:
+		case spooled.replies <- reply{link: l, kind: kind, problem: item.Problem, counts: item.Counts}:
 		default:
 			return invalid.Errorf("unit", "more answers about %s than it was delivered for", u.ID())
 		}

@@ -11,11 +11,14 @@ import (
 	"hone/loop"
 )
 
+// This file takes a leased unit through its generator: runSlot → serve → makeUnit → generate → callGenerator. The
+// finished unit then goes to spoolAndDeliver, in the background.
+
 // task is a unit that waits for a slot.
 type task struct {
 	unit      loop.Unit
-	link      *link // that delivered the lease
-	cluster   string
+	link      *link  // that delivered the lease
+	cluster   string // the ID of the cluster that granted the lease
 	generator Generator
 	expander  *expander
 }
@@ -108,6 +111,8 @@ func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
 	a.spooled[d.unit] = spooled
 	a.broadcast()
 
+	// The unit no longer occupies a slot, so ask for another. A bundle that needs staging is counted as an upload
+	// first, because pending uploads limit the capacity.
 	switch {
 	case a.link == nil:
 	case spooled.size <= int64(a.link.maxInline):
@@ -134,6 +139,8 @@ func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
 	}
 
 	a.trackAttempt(t, d, timer, cancel)
+
+	// The generator runs on its own goroutine, so that a call that hangs can be abandoned.
 	done := make(chan error, 1)
 	go func() { done <- a.callGenerator(ctx, t, d, timer) }()
 
@@ -176,13 +183,13 @@ func (a *Agent) abandon(done chan error) {
 	}()
 }
 
-// unitTimer measures a unit's working time and load time, and enforces its timeout. elapsed is 0 until the unit has
-// ended, and reported until the generator reports a time; both are therefore set to at least 1 ns.
+// unitTimer measures a unit's working time and load time, and enforces its timeout. In elapsed and reported, 0 means
+// "not yet", so a real value is at least 1 ns.
 type unitTimer struct {
 	mu       sync.Mutex // an abandoned generator may still call in
 	began    time.Time
-	elapsed  time.Duration
-	reported time.Duration
+	elapsed  time.Duration // the final working time, set when the unit ends
+	reported time.Duration // the working time according to the generator, which overrides the measured one
 	loading  time.Duration
 	timeout  time.Duration
 	timer    *time.Timer
@@ -204,6 +211,7 @@ func (s *unitTimer) setTimeout(timeout time.Duration, onTimeout func()) {
 // suspend stops the timeout while the unit is queued; begin restarts it.
 func (s *unitTimer) suspend() { s.timer.Stop() }
 
+// begin restarts the unit's clock and timeout, and adds to its load time.
 func (s *unitTimer) begin(loading time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -252,31 +260,37 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 		}
 	}()
 
-	w, err := t.expander.work(t.unit)
+	work, err := t.expander.work(t.unit)
 	if err != nil {
 		return err
 	}
 
-	w.onBegin = timer.begin
-	w.onTook = timer.report
-	w.onTake = func() { a.markTaken(t.unit) }
-	w.onUse = func(used loop.Usage) { a.addUsage(t.unit, timer, used) }
-	w.onWait = func(reason string) {
+	work.onBegin = timer.begin
+	work.onTook = timer.report
+	work.onTake = func() { a.markTaken(t.unit) }
+	work.onUse = func(used loop.Usage) { a.addUsage(t.unit, timer, used) }
+	work.onWait = func(reason string) {
 		timer.renew()
 		a.reportRateLimited(t.unit, reason)
 	}
-	h := &t.expander.health
-	w.onFail = func(index uint64, err error) error { return d.fail(index, err, h.sampleFailed(t.unit.Attempt > 0)) }
+
+	health := &t.expander.health
+	work.onFail = func(index uint64, err error) error {
+		generatorWorks := health.sampleFailed(t.unit.Attempt > 0)
+		return d.fail(index, err, generatorWorks)
+	}
 	emit := func(index uint64, members []loop.Member) error {
-		h.sampleMade()
+		health.sampleMade()
 		return d.emit(index, members)
 	}
+
+	// The unit is made in parts if its samples have assets, or may differ in their settings.
 	rules := t.expander.definition.SettingsFor
-	if w.Space.Assets != nil {
-		return a.makeWithAssets(ctx, t, bySettings(&w, rules), d, timer, emit)
+	if work.Space.Assets != nil {
+		return a.makeWithAssets(ctx, t, bySettings(&work, rules), d, timer, emit)
 	}
 	if len(rules) > 0 {
-		return makeParts(ctx, t.generator, bySettings(&w, rules), nil, timer, emit)
+		return makeParts(ctx, t.generator, bySettings(&work, rules), nil, timer, emit)
 	}
-	return t.generator.Make(ctx, w, emit)
+	return t.generator.Make(ctx, work, emit)
 }

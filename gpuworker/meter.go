@@ -50,7 +50,7 @@ func (a *Agent) addToMeter(t task) *loop.Meter {
 	m.Campaign = key.campaign
 	m.updatedAt = time.Now()
 
-	// So that a Failed frame does not report it again.
+	// Move the usage from the job to the meter, so that a Failed frame does not report it again.
 	m.Usage = m.Usage.Plus(j.usage)
 	j.usage = nil
 	a.meters[key] = m
@@ -61,19 +61,21 @@ func (a *Agent) addToMeter(t task) *loop.Meter {
 // is called after a unit has failed, when there is no delivery, and on a new connection, because the last leader may
 // have died before it replicated the readings. The caller holds the lock.
 func (a *Agent) sendMeters() {
+	l := a.link
+	if l == nil || !l.metered {
+		return
+	}
+
 	var recent []loop.Meter
 	for key, m := range a.meters {
-		// The hub must accept readings and belong to the meter's cluster, and a frame holds at most MaxAnnounced
-		// readings.
-		l := a.link
-		if l != nil && l.metered && l.cluster == key.cluster && time.Since(m.updatedAt) < resendWindow &&
-			len(recent) < wire.MaxAnnounced {
+		// The hub must belong to the meter's cluster, and a frame holds at most MaxAnnounced readings.
+		if l.cluster == key.cluster && time.Since(m.updatedAt) < resendWindow && len(recent) < wire.MaxAnnounced {
 			recent = append(recent, m.Meter)
 		}
 	}
 
 	if recent != nil {
-		a.link.socket.post(wire.Frame{Meters: recent})
+		a.post(wire.Frame{Meters: recent})
 	}
 }
 

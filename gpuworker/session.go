@@ -23,7 +23,7 @@ type session struct {
 	hub      *Hub
 	socket   *socket
 	remote   string
-	instance string
+	instance string // the secret that identifies the worker's spool directory
 	worker   loop.Worker
 	id       string          // assigned by the dispatcher
 	term     context.Context // the term of admission; guarded by the hub's lock
@@ -38,7 +38,7 @@ type session struct {
 
 	mu      sync.Mutex
 	credits int // unused credits
-	judging int
+	judging int // delivered units that await the gates' verdicts
 	// authorising counts the unanswered requests for upload targets.
 	authorising int
 	// leases counts each unit's unanswered leases on this connection, including its announcement in the hello; nil
@@ -120,6 +120,7 @@ func (s *session) handshake(request context.Context) error {
 		}
 	}
 
+	// Become the worker's only session, which replaces a dead connection of the same worker.
 	s.instance = f.Hello.Instance
 	if err := s.hub.claimName(s.hub.leasing, s); err != nil {
 		return err
@@ -128,6 +129,7 @@ func (s *session) handshake(request context.Context) error {
 	var term context.Context
 	s.id, term, err = s.hub.o.Dispatcher.Join(s.hub.leasing, s.worker, s.sendLeases)
 	if err != nil {
+		// A successful Join would have ended the replaced session.
 		if s.inheritedID != "" {
 			s.hub.o.Dispatcher.Leave(s.inheritedID, errReplaced)
 		}
@@ -135,11 +137,14 @@ func (s *session) handshake(request context.Context) error {
 		return fmt.Errorf("join: %w", err)
 	}
 
+	// The units that the worker announced count as leased, so that it may upload or return them.
 	for _, u := range s.worker.Holds {
 		s.addLease(u)
 	}
 
 	s.hub.bindToTerm(s, term)
+
+	// The welcome tells the worker which optional parts of the protocol this hub supports.
 	_, wantsGPUs := s.hub.o.Dispatcher.(CardWatcher)
 	_, metered := s.hub.o.Receiver.(meterReader)
 	s.socket.post(wire.Frame{Welcome: &wire.Greeting{
@@ -264,14 +269,14 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 			WithRemedy("a worker delivers what lies in its own staging area")
 	}
 
-	bytes := 0
+	inlineBytes := 0
 	for i := range delivery.Units {
 		n := len(delivery.Units[i].Bundle)
 		if limit := s.hub.o.Small; n > limit {
 			return invalid.Errorf("delivery.bundle", "%d bytes; at most %d come in a delivery", n, limit).
 				WithRemedy("stage larger bundles")
 		}
-		bytes += n
+		inlineBytes += n
 	}
 
 	deliveries, err := delivery.Parse()
@@ -285,6 +290,7 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 			"unit", deliveries[0].Unit.ID(), "generator", deliveries[0].Generator)
 	}
 
+	// Admission control, for this worker and then for the whole hub. Over either limit, the worker must deliver later.
 	s.mu.Lock()
 	full := s.judging+len(deliveries) > maxJudging
 	if !full {
@@ -292,7 +298,7 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 	}
 	s.mu.Unlock()
 
-	if full || !s.hub.beginDelivery(bytes) {
+	if full || !s.hub.beginDelivery(inlineBytes) {
 		if !full {
 			s.endJudging(len(deliveries))
 		}
@@ -303,10 +309,11 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 		return nil
 	}
 
-	s.hub.o.Receiver.Deliver(s.id, deliveries, func() { s.sendStaged(deliveries) }, func(answers []loop.Answer) {
+	onStaged := func() { s.sendStaged(deliveries) }
+	s.hub.o.Receiver.Deliver(s.id, deliveries, onStaged, func(answers []loop.Answer) {
 		s.sendFinal(deliveries, answers)
 		s.endJudging(len(deliveries))
-		s.hub.endDelivery(bytes)
+		s.hub.endDelivery(inlineBytes)
 	})
 	return nil
 }
@@ -330,31 +337,31 @@ func (s *session) sendFinal(deliveries []loop.Delivery, answers []loop.Answer) {
 	var committed, again, refused, later []wire.UnitStatus
 	for i, result := range answers {
 		u := deliveries[i].Unit
-		st := result.Standing
-		a := wire.UnitStatus{Unit: u.ID()}
+		standing := result.Standing
+		status := wire.UnitStatus{Unit: u.ID()}
 		if result.Err != nil {
-			a.Problem = wire.Clip(result.Err.Error())
+			status.Problem = wire.Clip(result.Err.Error())
 		}
 
 		switch {
-		case result.Err == nil && st.Again:
-			again = append(again, a)
+		case result.Err == nil && standing.Again:
+			again = append(again, status)
 		case result.Err == nil:
-			a.Counts = &wire.SampleCounts{
-				Fresh:     st.Fresh,
-				Duplicate: st.Duplicate,
-				Stale:     st.Stale,
-				Closed:    st.Closed,
-				Rejected:  st.Rejected,
+			status.Counts = &wire.SampleCounts{
+				Fresh:     standing.Fresh,
+				Duplicate: standing.Duplicate,
+				Stale:     standing.Stale,
+				Closed:    standing.Closed,
+				Rejected:  standing.Rejected,
 			}
-			committed = append(committed, a)
+			committed = append(committed, status)
 		case isRefusal(result.Err):
-			refused = append(refused, a)
+			refused = append(refused, status)
 			s.log().Warn("refused a delivery", "unit", u.ID(), "error", result.Err)
 		default:
-			later = append(later, a)
+			later = append(later, status)
 			s.log().Debug("a delivery's outcome is unknown", "unit", u.ID(), "error", result.Err)
-			continue
+			continue // the unit stays leased, because the worker will deliver it again
 		}
 
 		s.mu.Lock()
@@ -362,6 +369,7 @@ func (s *session) sendFinal(deliveries []loop.Delivery, answers []loop.Answer) {
 		s.mu.Unlock()
 	}
 
+	// Send one frame for each kind of response that occurred.
 	for _, f := range [...]wire.Frame{{Committed: committed}, {Again: again}, {Refused: refused}, {Later: later}} {
 		if len(f.Committed)+len(f.Again)+len(f.Refused)+len(f.Later) > 0 {
 			s.socket.post(f)
@@ -392,17 +400,17 @@ func (s *session) removeLease(u loop.Unit) bool {
 }
 
 // handleRateLimited handles a report that a unit's generator is rate limited.
-func (s *session) handleRateLimited(a *wire.UnitStatus) error {
-	u, err := loop.ParseUnit(a.Unit)
+func (s *session) handleRateLimited(status *wire.UnitStatus) error {
+	u, err := loop.ParseUnit(status.Unit)
 	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && err == nil {
-		keeper.RateLimited(s.id, u, wire.Clip(a.Problem))
+		keeper.RateLimited(s.id, u, wire.Clip(status.Problem))
 	}
 	return err
 }
 
 // handleFailed handles a returned unit. A worker may return only its own units.
-func (s *session) handleFailed(a *wire.UnitStatus) error {
-	u, err := loop.ParseUnit(a.Unit)
+func (s *session) handleFailed(status *wire.UnitStatus) error {
+	u, err := loop.ParseUnit(status.Unit)
 	if err != nil {
 		return err
 	}
@@ -414,21 +422,25 @@ func (s *session) handleFailed(a *wire.UnitStatus) error {
 	if !owned {
 		return invalid.Errorf("failed.unit", "unit %s is not with this worker", u.ID())
 	}
-	problem := wire.Clip(a.Problem)
+
+	problem := wire.Clip(status.Problem)
 	if problem != "" {
 		s.log().Warn("a worker failed a unit", "unit", u.ID(), "problem", problem)
 	}
-	if err := a.Usage.Validate(); err != nil {
+
+	// Account for what the unit has cost before it is reopened.
+	if err := status.Usage.Validate(); err != nil {
 		return err
 	}
-	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && len(a.Usage) > 0 {
-		keeper.Used(s.id, u, a.Usage)
+	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && len(status.Usage) > 0 {
+		keeper.Used(s.id, u, status.Usage)
 	}
 
 	keeper, ok := s.hub.o.Receiver.(Timekeeper)
-	if ok && a.Begun && problem == "" {
+	if ok && status.Begun && problem == "" {
 		keeper.Unfinished(s.id, u)
 	}
+
 	if err := s.hub.o.Receiver.Fail(s.hub.leasing, s.id, u, problem); err != nil {
 		return fmt.Errorf("fail %s: %w", u.ID(), err)
 	}

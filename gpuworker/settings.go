@@ -46,6 +46,7 @@ func makeParts(
 	_, pipelined := g.(Ahead)
 	var worked time.Duration
 	for i, part := range parts {
+		// Time each part separately. The generator may call back from any goroutine, hence the atomics.
 		var began atomic.Pointer[time.Time]
 		var reported atomic.Int64
 		began.Store(new(time.Now()))
@@ -54,6 +55,8 @@ func makeParts(
 			timer.begin(loading)
 		}
 		part.onTook = func(elapsed time.Duration) { reported.Store(int64(max(1, elapsed))) }
+
+		// Only the first part reports that the unit has been taken.
 		if pipelined && i > 0 {
 			part.onTake = nil
 			timer.suspend() // it may wait behind the next unit
@@ -76,6 +79,8 @@ func makeParts(
 		if err != nil {
 			return err
 		}
+
+		// Prefer the time that the generator reported to the measured one.
 		worked += cmp.Or(time.Duration(reported.Load()), time.Since(*began.Load()))
 	}
 

@@ -41,6 +41,11 @@ var errSlow = errors.New("the peer reads too slowly")
 
 // socket is one end of a connection. One goroutine reads; at most one writes, and only while there is something
 // to write. ctx is done when the socket ends, and its cause says why.
+//
+// There is no permanent writer goroutine, because a hub has thousands of mostly idle sockets. The goroutine that sets
+// the flag writing becomes responsible for a call of write, which clears the flag when nothing is pending. Frames are
+// queued in three ways: send waits while the queue is full, post disconnects a peer whose queue is full, and
+// postLazily is like post but lets the frame wait for a later write.
 type socket struct {
 	conn   *websocket.Conn
 	stream *stream // underlies conn; nil if writes are not coalesced
@@ -69,10 +74,10 @@ type socket struct {
 	ticks                 int
 }
 
-func newSocket(conn *websocket.Conn, p timing, spawn func(func())) *socket {
+func newSocket(conn *websocket.Conn, intervals timing, spawn func(func())) *socket {
 	s := &socket{
 		conn:     conn,
-		timing:   p,
+		timing:   intervals,
 		spawn:    spawn,
 		dequeued: make(chan struct{}, 1),
 		closed:   make(chan struct{}),
@@ -161,10 +166,12 @@ func (s *socket) tick() {
 	}
 
 	s.ticks++
-	s.ping = s.ping || s.ticks%max(1, int(s.timing.pingEvery/s.tickInterval())) == 0
+	ticksPerPing := max(1, int(s.timing.pingEvery/s.tickInterval()))
+	s.ping = s.ping || s.ticks%ticksPerPing == 0
 	s.heartbeat = s.timing.heartbeat > 0
-	s.urgent = true
+	s.urgent = true // lazily posted frames leave with the ping or heartbeat
 	s.timer.Reset(s.tickInterval())
+
 	isWriter := (s.ping || s.heartbeat) && !s.writing
 	s.writing = s.writing || isWriter
 	s.mu.Unlock()
@@ -193,7 +200,6 @@ func (s *socket) write() {
 
 		// Each pass writes the pending control frames if there are any, else one urgent frame, else flushes the stream.
 		// With none of these to do, the writer exits.
-		var b []byte
 		ping := s.ping
 		heartbeat := s.heartbeat
 		pong := s.pong
@@ -203,11 +209,13 @@ func (s *socket) write() {
 		s.pong = false
 		s.pongPayload = nil
 
-		if !ping && !heartbeat && !pong {
+		var frame []byte
+		hasControl := ping || heartbeat || pong
+		if !hasControl {
 			if s.urgent {
-				b = s.dequeue()
+				frame = s.dequeue()
 			}
-			if b == nil && !s.stream.hasBuffered() {
+			if frame == nil && !s.stream.hasBuffered() {
 				s.writing = false
 				s.mu.Unlock()
 				return
@@ -217,9 +225,9 @@ func (s *socket) write() {
 
 		var err error
 		switch {
-		case b != nil:
-			err = s.writeFrame(b)
-		case !ping && !heartbeat && !pong:
+		case frame != nil:
+			err = s.writeFrame(frame)
+		case !hasControl:
 			err = s.stream.flush()
 		case heartbeat:
 			// Bypass the library, which would allocate for each heartbeat. This goroutine is the only writer.
@@ -311,8 +319,8 @@ func (s *socket) closeGracefully() {
 	}
 
 	deadline := time.Now().Add(linger)
-	if s.conn.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""),
-		deadline) != nil || s.stream.flush() != nil {
+	goodbye := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
+	if s.conn.WriteControl(websocket.CloseMessage, goodbye, deadline) != nil || s.stream.flush() != nil {
 		return
 	}
 
@@ -371,7 +379,7 @@ func (s *socket) postLazily(f wire.Frame) {
 	}
 }
 
-// await waits until there is something to read.
+// await waits until there is something to read, other than a pong.
 func (s *socket) await() error {
 	for {
 		err := s.stream.await()
@@ -399,7 +407,7 @@ func (s *socket) read(limit int64) (wire.Frame, error) {
 
 	b := readBuffers.Get().(*bytes.Buffer)
 	defer func() {
-		if b.Cap() <= len(buffer{}) {
+		if b.Cap() <= len(buffer{}) { // a buffer that a large frame has grown is not pooled
 			b.Reset()
 			readBuffers.Put(b)
 		}

@@ -131,7 +131,7 @@ func (s *spool) load(worker string, log *slog.Logger) ([]*spooledUnit, error) {
 
 	var units []*spooledUnit
 	for _, e := range entries {
-		h, err := readSpooled(filepath.Join(s.dir, heldDir, e.Name()), worker)
+		spooled, err := readSpooled(filepath.Join(s.dir, heldDir, e.Name()), worker)
 		if _, isIO := errors.AsType[*fs.PathError](err); isIO && !errors.Is(err, fs.ErrNotExist) {
 			log.Warn("a unit on disk cannot be read; the next start tries again", "unit", e.Name(), "error", err)
 			continue
@@ -144,7 +144,7 @@ func (s *spool) load(worker string, log *slog.Logger) ([]*spooledUnit, error) {
 			}
 			continue
 		}
-		units = append(units, h)
+		units = append(units, spooled)
 	}
 
 	return units, nil
@@ -169,28 +169,28 @@ func readSpooled(dir, worker string) (*spooledUnit, error) {
 		return nil, fmt.Errorf("read: %w", err)
 	}
 
-	var d loop.Delivery
+	var delivery loop.Delivery
 	decoder := json.NewDecoder(bytes.NewReader(b))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&d); err != nil {
+	if err := decoder.Decode(&delivery); err != nil {
 		return nil, fmt.Errorf("description: %w", err)
 	}
-	if err := d.Validate(); err != nil {
+	if err := delivery.Validate(); err != nil {
 		return nil, err
 	}
-	if d.Unit != u {
-		return nil, fmt.Errorf("the description is of unit %s", d.Unit.ID())
+	if delivery.Unit != u {
+		return nil, fmt.Errorf("the description is of unit %s", delivery.Unit.ID())
 	}
 
-	d.Worker = worker // the worker may have been renamed
+	delivery.Worker = worker // the worker may have been renamed
 	info, err = os.Stat(filepath.Join(dir, loop.Bundle))
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}
-	if last := d.Samples[len(d.Samples)-1]; info.Size() < last.Offset+last.Length {
+	if last := delivery.Samples[len(delivery.Samples)-1]; info.Size() < last.Offset+last.Length {
 		return nil, fmt.Errorf("the bundle has %d bytes; its samples end at %d", info.Size(), last.Offset+last.Length)
 	}
-	return newSpooled(d, dir, info.Size()), nil
+	return newSpooled(delivery, dir, info.Size()), nil
 }
 
 func newSpooled(d loop.Delivery, dir string, size int64) *spooledUnit {
@@ -249,12 +249,12 @@ func (s *spool) put(d *draft, delivery loop.Delivery) (*spooledUnit, error) {
 
 // remove deletes a unit from the spool. A crash may bring it back, in which case it is redelivered and judged a
 // duplicate.
-func (s *spool) remove(h *spooledUnit) error {
-	trash := filepath.Join(s.dir, makingDir, h.delivery.Unit.ID()+".gone")
+func (s *spool) remove(spooled *spooledUnit) error {
+	trash := filepath.Join(s.dir, makingDir, spooled.delivery.Unit.ID()+".gone")
 	if err := os.RemoveAll(trash); err != nil {
 		return err
 	}
-	if err := os.Rename(h.dir, trash); err != nil {
+	if err := os.Rename(spooled.dir, trash); err != nil {
 		return err
 	}
 	return os.RemoveAll(trash)

@@ -47,6 +47,7 @@ func (s *stream) skipPong() bool {
 		return false
 	}
 
+	// The first byte of a frame has its type, and the second the mask bit and the length of the payload.
 	header, _ := s.reader.Peek(min(2, s.reader.Buffered()))
 	if len(header) < 2 || header[0] != heartbeatFrame[0] || header[1]&masked == 0 {
 		return false
@@ -66,6 +67,7 @@ const (
 	maxControl = 2 + 4 + 125
 )
 
+// Write buffers p until the next flush, or until the buffer is full.
 func (s *stream) Write(p []byte) (int, error) {
 	if !s.coalesce {
 		return s.Conn.Write(p)

@@ -24,6 +24,10 @@ import (
 	"hone/loop"
 )
 
+// This file is the worker's end of a direct upload, which puts a bundle into the lake (the cluster's object store)
+// without passing through the leader. The worker asks the hub for a target, and gets either a presigned URL or the name
+// of an empty file, a draft, in a shared directory. The hub's end is in target.go.
+
 const (
 	// uploadHeartbeat is how often a worker tells the leader that a direct upload makes progress, and uploadStall how
 	// long an upload may go without progress.
@@ -85,22 +89,23 @@ func (b *uploadBreaker) reset(began time.Time) {
 
 // tryDirect uploads a bundle into the lake, if the hub offers that and it has not failed lately. If it reports false,
 // the caller stages through the leader (C19).
-func (a *Agent) tryDirect(ctx context.Context, l *link, h *spooledUnit, bundle io.ReaderAt) bool {
+func (a *Agent) tryDirect(ctx context.Context, l *link, spooled *spooledUnit, bundle io.ReaderAt) bool {
 	began := time.Now()
-	if !l.direct || h.lost || !a.breaker.allows(began) {
+	if !l.direct || spooled.lost || !a.breaker.allows(began) {
 		return false
 	}
 
-	if err := a.uploadDirectly(ctx, l, h, bundle); err != nil {
+	if err := a.uploadDirectly(ctx, l, spooled, bundle); err != nil {
 		if ctx.Err() == nil {
 			a.directFailed(began, err)
 		}
 		return false
 	}
-	h.uploadStart = began
+	spooled.uploadStart = began
 	return true
 }
 
+// directFailed trips the breaker, and logs the failure unless a concurrent one has already done so.
 func (a *Agent) directFailed(began time.Time, err error) {
 	level := slog.LevelWarn
 	if errors.Is(err, errNotShared) && a.o.Lake == "" {
@@ -114,32 +119,37 @@ func (a *Agent) directFailed(began time.Time, err error) {
 
 // uploadDirectly requests a target and transfers the bundle. The transfer has its own goroutine, because a write to an
 // unreachable network file system cannot be cancelled.
-func (a *Agent) uploadDirectly(ctx context.Context, l *link, h *spooledUnit, bundle io.ReaderAt) error {
+func (a *Agent) uploadDirectly(ctx context.Context, l *link, spooled *spooledUnit, bundle io.ReaderAt) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	unit := h.delivery.Unit
+
+	unit := spooled.delivery.Unit
 	targets := l.expectTarget(unit)
 	defer l.targets.Delete(unit.ID())
-	l.socket.post(wire.Frame{Upload: &wire.Upload{Unit: unit.ID(), Size: h.size}})
+	l.socket.post(wire.Frame{Upload: &wire.Upload{Unit: unit.ID(), Size: spooled.size}})
 
 	body := &progressReader{ctx: ctx, in: bundle}
 	done := make(chan error, 1)
 	ticker := time.NewTicker(uploadHeartbeat)
 	defer ticker.Stop()
+
 	var stalled time.Duration
 	for {
 		select {
 		case target := <-targets:
 			targets = nil
-			go func() { done <- a.transfer(ctx, target, unit, body, h.size) }()
+			go func() { done <- a.transfer(ctx, target, unit, body, spooled.size) }()
 		case err := <-done:
 			return err
 		case <-ticker.C:
+			stalled += uploadHeartbeat
 			if body.advanced.Swap(false) {
 				stalled = 0
-			} else if stalled += uploadHeartbeat; stalled >= uploadStall {
+			}
+			if stalled >= uploadStall {
 				return fmt.Errorf("no progress for %s", stalled)
 			}
+
 			// An Upload frame without a size is the heartbeat.
 			l.socket.post(wire.Frame{Upload: &wire.Upload{Unit: unit.ID()}})
 		case <-ctx.Done():
@@ -162,6 +172,7 @@ func (l *link) handleTarget(t *wire.Target) {
 	}
 }
 
+// transfer writes a bundle to its target. A PUT is retried after transient errors.
 func (a *Agent) transfer(ctx context.Context, t *wire.Target, u loop.Unit, body io.ReaderAt, size int64) error {
 	switch {
 	case t.URL != "":
@@ -189,8 +200,8 @@ var transientStatuses = []int{http.StatusRequestTimeout, http.StatusTooManyReque
 // is a credential. transient reports whether it failed in a way that a retry may fix.
 func (a *Agent) put(ctx context.Context, presigned string, body io.Reader, size int64) (transient bool, _ error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPut, presigned, body)
-	if invalid, ok := errors.AsType[*url.Error](err); ok {
-		return false, fmt.Errorf("the upload URL: %w", invalid.Err)
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
+		return false, fmt.Errorf("the upload URL: %w", urlErr.Err)
 	} else if err != nil {
 		return false, err
 	}
@@ -209,8 +220,8 @@ func (a *Agent) put(ctx context.Context, presigned string, body io.Reader, size 
 
 	transient = slices.Contains(transientStatuses, response.StatusCode)
 	if code := errorCode.FindSubmatch(document); code != nil {
-		return transient || string(code[1]) == "RequestTimeout", fmt.Errorf("PUT to %s: %s: %s",
-			request.URL.Host, response.Status, code[1])
+		transient = transient || string(code[1]) == "RequestTimeout" // S3 reports this with status 400
+		return transient, fmt.Errorf("PUT to %s: %s: %s", request.URL.Host, response.Status, code[1])
 	}
 	return transient, fmt.Errorf("PUT to %s: %s", request.URL.Host, response.Status)
 }
@@ -242,6 +253,7 @@ func fillDraft(dir, worker string, u loop.Unit, draft string, body io.Reader) (e
 		return errors.Join(fmt.Errorf("%s in %s is not an empty file", draft, dir), err, f.Close())
 	}
 
+	// The wrapper hides the file's ReadFrom method, which would ignore the large buffer.
 	_, err = io.CopyBuffer(struct{ io.Writer }{f}, body, make([]byte, 256<<10))
 	err = errors.Join(err, f.Close())
 	if err == nil {

@@ -46,7 +46,7 @@ type entry struct {
 	element *list.Element // in idle
 	// lock is held while the asset is fetched or verified. It guards the remaining fields while there are users.
 	lock     chan struct{}
-	name     string // of the directory; empty until it exists
+	name     string // of the asset's directory, KEY.HASH; empty until the directory exists
 	verified bool
 }
 
@@ -76,22 +76,27 @@ func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
 		released: make(chan struct{}),
 	}
 
+	// Adopt the assets of an earlier process, and remove everything else. A finished download is named KEY.HASH; an
+	// interrupted one has no dot in its name.
 	for _, d := range found {
 		key, _, complete := strings.Cut(d.Name(), ".")
-		size, err := diskUse(filepath.Join(dir, d.Name()))
+		path := filepath.Join(dir, d.Name())
+		size, err := diskUse(path)
 		if !complete || err != nil || c.entries[key] != nil {
-			if err := os.RemoveAll(filepath.Join(dir, d.Name())); err != nil {
+			if err := os.RemoveAll(path); err != nil {
 				return nil, fmt.Errorf("open the asset cache: %w", err)
 			}
 			continue
 		}
+
 		e := c.add(key, size)
-		e.name, e.element = d.Name(), c.idle.PushBack(e)
+		e.name = d.Name()
+		e.element = c.idle.PushBack(e)
 	}
 
 	var disk syscall.Statfs_t
 	if syscall.Statfs(dir, &disk) == nil {
-		// Finished units need room too.
+		// Use at most 80 % of the free space, because finished units need space too.
 		c.budget = min(budget, c.used+int64(float64(disk.Bavail)*float64(disk.Bsize)*0.8))
 	}
 	return c, c.evict()
@@ -141,6 +146,7 @@ func (c *Cache) Acquire(
 			fmt.Errorf("the assets of %d samples do not fit in %s", len(samples), humanize.Size(c.budget)))
 	}
 
+	// Samples often share assets: reserve and load each asset once.
 	wanted := map[string]*loop.Asset{}
 	for _, assets := range samples {
 		for k := range assets {
@@ -164,6 +170,7 @@ func (c *Cache) Acquire(
 		return nil, nil, err
 	}
 
+	// Give each sample the local paths of its assets.
 	local = make([]map[string]loop.LocalAsset, len(samples))
 	for i, assets := range samples {
 		local[i] = make(map[string]loop.LocalAsset, len(assets))
@@ -188,6 +195,7 @@ func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[str
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
+	// Wait until the budget has space for all wanted assets at once. Those that are already pinned need none.
 	for {
 		needed := int64(0)
 		for key, a := range wanted {
@@ -202,7 +210,6 @@ func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[str
 
 		released := c.released
 		c.mu.Unlock()
-
 		wait.For(ctx, released)
 		c.mu.Lock()
 		if ctx.Err() != nil {
@@ -217,6 +224,7 @@ func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[str
 			e = c.add(key, 0)
 		}
 
+		// The first user takes the entry off the idle list, and accounts for it at its declared size.
 		e.users++
 		if e.users == 1 {
 			if e.element != nil {
@@ -294,6 +302,7 @@ func (c *Cache) load(ctx context.Context, e *entry, a *loop.Asset) (err error) {
 		return nil
 	}
 
+	// The asset was left by an earlier process. Keep it if its files still have the hash in its name.
 	if e.name != "" {
 		old := filepath.Join(c.dir, e.name)
 		if sum, err := hashFiles(old); err == nil && e.name == e.key+"."+sum {

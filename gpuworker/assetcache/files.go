@@ -34,11 +34,12 @@ func (c *Cache) download(ctx context.Context, key string, a *loop.Asset) (name s
 	}
 	defer os.RemoveAll(draft)
 
-	content, to := io.Pipe()
+	// Unpack the content while it arrives. Each side closes the pipe when it ends, which unblocks the other.
+	content, writer := io.Pipe()
 	fetched := make(chan error, 1)
 	go func() {
-		err := c.fetch(ctx, a.Digest, a.Bytes, to)
-		to.CloseWithError(err)
+		err := c.fetch(ctx, a.Digest, a.Bytes, writer)
+		writer.CloseWithError(err)
 		fetched <- err
 	}()
 
@@ -59,10 +60,11 @@ func (c *Cache) download(ctx context.Context, key string, a *loop.Asset) (name s
 	if err != nil {
 		return "", err
 	}
-	if err := os.Rename(draft, filepath.Join(c.dir, key+"."+sum)); err != nil {
+	name = key + "." + sum
+	if err := os.Rename(draft, filepath.Join(c.dir, name)); err != nil {
 		return "", err
 	}
-	return key + "." + sum, nil
+	return name, nil
 }
 
 // unpack writes an asset's files. It trusts neither their names nor their sizes.
@@ -77,6 +79,7 @@ func unpack(dir string, a *loop.Asset, content io.Reader) error {
 	for {
 		h, err := archive.Next()
 		if errors.Is(err, io.EOF) {
+			// The archive must have contained the asset's main file.
 			_, err := os.Stat(filepath.Join(dir, filepath.FromSlash(a.File)))
 			return err
 		}
@@ -84,8 +87,8 @@ func unpack(dir string, a *loop.Asset, content io.Reader) error {
 			return err
 		}
 
-		files = files + 1
-		remaining = remaining - h.Size
+		files++
+		remaining -= h.Size
 		if h.Typeflag != tar.TypeReg || files > a.Files || remaining < 0 {
 			return fmt.Errorf("its entry %q is not a plain file, or exceeds the declared size", h.Name)
 		}

@@ -88,30 +88,32 @@ type amdGPU struct {
 	hipUUID string
 }
 
-// listAMD lists all GPUs in the runtime's order: by their KFD nodes, not by amd-smi's numbers.
+// listAMD lists all GPUs in the order of AMD's runtime, ROCm: by their nodes in the kernel driver (KFD), not by
+// amd-smi's numbers.
 func listAMD(ctx context.Context) ([]amdGPU, error) {
 	listed, err := runAMD(ctx, "list", "-e")
 	if err != nil && !isTimeout(err) {
 		listed, err = runAMD(ctx, "list") // older versions have no -e
 	}
 
-	uuids := make(map[string]int)
+	uuidCount := make(map[string]int)
 	for _, entry := range listed {
-		uuids[entry.at("uuid")]++
+		uuidCount[entry.at("uuid")]++
 	}
 
-	// A GPU without a node, which the runtime does not see, must not shift the others' numbers.
-	key := func(t jsonObject, name string) uint {
+	// A GPU without a node, which the runtime does not see, must not shift the others' numbers. Its number is parsed
+	// as -1, which sorts last as a uint.
+	sortKey := func(t jsonObject, name string) uint {
 		return uint(parseNumber[int](t.at(name)))
-	} //nolint:gosec // -1 sorts last
+	}
 	slices.SortStableFunc(listed, func(a, b jsonObject) int {
-		return cmp.Or(cmp.Compare(key(a, "node_id"), key(b, "node_id")),
-			cmp.Compare(key(a, "hip_id"), key(b, "hip_id")))
+		return cmp.Or(cmp.Compare(sortKey(a, "node_id"), sortKey(b, "node_id")),
+			cmp.Compare(sortKey(a, "hip_id"), sortKey(b, "hip_id")))
 	})
 
 	var gpus []amdGPU
 	for _, entry := range listed {
-		c := Device{
+		device := Device{
 			Index:  parseNumber[int](entry.at("gpu")),
 			ID:     entry.at("uuid"),
 			Bus:    entry.at("bdf"),
@@ -120,11 +122,12 @@ func listAMD(ctx context.Context) ([]amdGPU, error) {
 		}
 
 		// Partitions may share a UUID, and it is made from a serial number that some GPUs lack.
-		if c.ID == "" || c.ID == "N/A" || uuids[c.ID] > 1 || strings.HasSuffix(c.ID, "-000000000000") {
-			c.ID = syntheticID(c.Bus, c.Index)
+		lacksUUID := device.ID == "" || device.ID == "N/A" || strings.HasSuffix(device.ID, "-000000000000")
+		if lacksUUID || uuidCount[device.ID] > 1 {
+			device.ID = syntheticID(device.Bus, device.Index)
 		}
-		c.PhysicalID = c.ID
-		gpus = append(gpus, amdGPU{c, entry.at("hip_uuid")})
+		device.PhysicalID = device.ID
+		gpus = append(gpus, amdGPU{device, entry.at("hip_uuid")})
 	}
 
 	return gpus, err
@@ -138,23 +141,23 @@ func findAMD(ctx context.Context) ([]Device, error) {
 	}
 
 	static, err := runAMD(ctx, "static", "-g", "all")
-	cards := make([]Device, len(gpus))
+	devices := make([]Device, len(gpus))
 	for i, g := range gpus {
-		s := entryOf(static, g.Index)
-		g.Name = cmp.Or(s.at("asic", "market_name"), "AMD GPU")
-		g.Memory = parseNumber[int64](s.at("vram", "size"))
-		g.Driver = s.at("driver", "version")
-		cards[i] = g.Device
+		entry := entryOf(static, g.Index)
+		g.Name = cmp.Or(entry.at("asic", "market_name"), "AMD GPU")
+		g.Memory = parseNumber[int64](entry.at("vram", "size"))
+		g.Driver = entry.at("driver", "version")
+		devices[i] = g.Device
 	}
 
-	lists.SortBy(cards, func(c Device) int { return c.Index })
-	return cards, err
+	lists.SortBy(devices, func(d Device) int { return d.Index })
+	return devices, err
 }
 
 // readAMD reads the GPUs. It leaves Throttled empty: amd-smi's throttle_status does not tell heat from
 // the normal power limit, and on some models it is THROTTLED even when they idle.
-func readAMD(ctx context.Context, cards []Device) ([]Reading, error) {
-	if len(cards) == 0 {
+func readAMD(ctx context.Context, devices []Device) ([]Reading, error) {
+	if len(devices) == 0 {
 		return nil, nil
 	}
 
@@ -165,20 +168,20 @@ func readAMD(ctx context.Context, cards []Device) ([]Reading, error) {
 
 	metrics, err := runAMD(ctx, "metric", "-g", "all")
 	var out []Reading
-	for _, c := range cards {
+	for _, d := range devices {
 		// The numbers shift when a GPU is lost, and with them synthetic IDs; the address stays.
-		i := slices.IndexFunc(listed, func(g amdGPU) bool { return g.ID == c.ID })
+		i := slices.IndexFunc(listed, func(g amdGPU) bool { return g.ID == d.ID })
 		if i < 0 {
-			i = slices.IndexFunc(listed, func(g amdGPU) bool { return g.Bus == c.Bus })
+			i = slices.IndexFunc(listed, func(g amdGPU) bool { return g.Bus == d.Bus })
 		}
 
 		if i < 0 {
-			r := emptyReading(c.ID)
+			r := emptyReading(d.ID)
 			r.Fault = "amd-smi no longer lists this GPU"
 			out = append(out, r)
 		} else if m := entryOf(metrics, listed[i].Index); m != nil {
 			out = append(out, Reading{
-				ID:          c.ID,
+				ID:          d.ID,
 				Utilisation: parseNumber[int](m.at("usage", "gfx_activity")),
 				Used:        parseNumber[int64](m.at("mem_usage", "used_vram")),
 				Celsius:     parseNumber[int](m.at("temperature", "hotspot")),

@@ -51,23 +51,23 @@ const (
 
 // Environment makes a GPU the only one that CUDA or HIP shows to a process. EGL and Vulkan ignore
 // those variables, so it also has the GPU's number and PCI address, for a renderer to select it by.
-func (c *Device) Environment() []string {
+func (d *Device) Environment() []string {
 	var env []string
-	if c.Vendor == AMD {
+	if d.Vendor == AMD {
 		// ROCR_VISIBLE_DEVICES is inherited, and the number counts within it. HIP reads
 		// CUDA_VISIBLE_DEVICES as an alias, and some frameworks require the two to agree.
-		env = []string{fmt.Sprint(hipVisible, "=", c.ordinal), fmt.Sprint(cudaVisible, "=", c.ordinal)}
+		env = []string{fmt.Sprint(hipVisible, "=", d.ordinal), fmt.Sprint(cudaVisible, "=", d.ordinal)}
 	} else {
 		// A UUID names the same GPU after another one is lost; a number may not. The order makes
 		// HONE_GPU_INDEX a valid substitute for programs that need a number.
-		device := c.ID
+		device := d.ID
 		if !isUUID(device) {
-			device = strconv.Itoa(c.Index)
+			device = strconv.Itoa(d.Index)
 		}
 		env = []string{cudaVisible + "=" + device, cudaOrder + "=" + byBus}
 	}
 
-	return append(env, fmt.Sprint("HONE_GPU_INDEX=", c.Index), "HONE_GPU_BUS_ID="+busAddress(c.Bus))
+	return append(env, fmt.Sprint("HONE_GPU_INDEX=", d.Index), "HONE_GPU_BUS_ID="+busAddress(d.Bus))
 }
 
 // Find lists the GPUs that the scheduler's *_VISIBLE_DEVICES variables leave to this process,
@@ -102,13 +102,13 @@ func busAddress(text string) string {
 
 // Choose selects GPUs by the value of --gpus: "all", or a comma-separated list of indexes and IDs. An ID may be
 // abbreviated to a unique prefix.
-func Choose(cards []Device, selection string) ([]Device, error) {
-	if len(cards) == 0 {
+func Choose(devices []Device, selection string) ([]Device, error) {
+	if len(devices) == 0 {
 		return nil, invalid.Errorf("--gpus", "found no GPU: %s", explainNoGPUs()).
 			WithRemedy("without --gpus a worker runs on the CPU")
 	}
 	if selection == "all" {
-		return cards, nil
+		return devices, nil
 	}
 
 	var chosen []Device
@@ -117,36 +117,38 @@ func Choose(cards []Device, selection string) ([]Device, error) {
 
 		// A number selects by index, and any other word by a prefix of the ID. The MIG instances of a GPU share its
 		// index.
-		found := lists.Filter(cards, func(c Device) bool {
+		found := lists.Filter(devices, func(d Device) bool {
 			if number, err := strconv.Atoi(word); err == nil {
-				return c.Index == number
+				return d.Index == number
 			}
-			return word != "" && strings.HasPrefix(strings.ToLower(c.ID), strings.ToLower(word))
+			return word != "" && strings.HasPrefix(strings.ToLower(d.ID), strings.ToLower(word))
 		})
-		if len(found) == 0 && isUUID(word) { // the driver no longer reports the UUID of a lost GPU
-			i := slices.IndexFunc(cards, func(c Device) bool {
-				return c.Fault != "" && !isUUID(c.ID) && !slices.Contains(chosen, c)
+
+		// The driver no longer reports the UUID of a lost GPU, so an unknown UUID selects the next lost GPU.
+		if len(found) == 0 && isUUID(word) {
+			i := slices.IndexFunc(devices, func(d Device) bool {
+				return d.Fault != "" && !isUUID(d.ID) && !slices.Contains(chosen, d)
 			})
 			if i >= 0 {
-				found = cards[i : i+1]
+				found = devices[i : i+1]
 			}
 		}
 
 		if len(found) == 0 {
 			return nil, invalid.Errorf("--gpus", "there is no GPU %q", word).
-				WithRemedy("all, or some of %s", describeCards(cards))
+				WithRemedy("all, or some of %s", describeDevices(devices))
 		}
 		if len(found) > 1 && found[0].Index != found[len(found)-1].Index {
 			return nil, invalid.Errorf("--gpus", "%d GPUs have IDs that begin with %q", len(found), word).
 				WithRemedy("give a longer prefix")
 		}
 
-		for _, c := range found {
-			if slices.ContainsFunc(chosen, func(other Device) bool { return other.ID == c.ID }) {
+		for _, d := range found {
+			if slices.ContainsFunc(chosen, func(other Device) bool { return other.ID == d.ID }) {
 				return nil, invalid.Errorf("--gpus", "GPU %q is named twice", word).
 					WithRemedy("name it once; --per-gpu 2 runs two processes on each")
 			}
-			chosen = append(chosen, c)
+			chosen = append(chosen, d)
 		}
 	}
 
@@ -172,8 +174,8 @@ func explainNoGPUs() string {
 	return why
 }
 
-func describeCards(cards []Device) string {
-	return humanize.List(lists.Map(cards, func(c Device) string {
-		return fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID)
+func describeDevices(devices []Device) string {
+	return humanize.List(lists.Map(devices, func(d Device) string {
+		return fmt.Sprintf("%d (%s, %s)", d.Index, d.Name, d.ID)
 	}))
 }

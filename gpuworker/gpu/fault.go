@@ -36,7 +36,7 @@ func faults() map[string]string {
 	defer syscall.Close(log)
 
 	found := make(map[string]string)
-	const maxRecords = 1 << 16 // records: more than any kernel keeps
+	const maxRecords = 1 << 16 // more than any kernel keeps
 	record := make([]byte, 16<<10)
 	for range maxRecords {
 		n, err := syscall.Read(log, record)
@@ -48,10 +48,13 @@ func faults() map[string]string {
 			break
 		}
 
-		for _, f := range xid.FindAllStringSubmatch(string(record[:n]), -1) {
-			if micros, err := strconv.ParseInt(f[1], 10, 64); err == nil && !slices.Contains(ignoredXids, f[3]) {
-				found[busAddress(f[2])] = fmt.Sprintf("Xid %s, %s after the machine's start: %.100s",
-					f[3], time.Duration(micros)*time.Microsecond/time.Second*time.Second, f[4])
+		// The groups of a match: 1 microseconds since boot, 2 PCI address, 3 Xid number, 4 message.
+		for _, match := range xid.FindAllStringSubmatch(string(record[:n]), -1) {
+			micros, err := strconv.ParseInt(match[1], 10, 64)
+			if err == nil && !slices.Contains(ignoredXids, match[3]) {
+				uptime := time.Duration(micros) * time.Microsecond
+				found[busAddress(match[2])] = fmt.Sprintf("Xid %s, %s after the machine's start: %.100s",
+					match[3], uptime.Truncate(time.Second), match[4])
 			}
 		}
 	}

@@ -14,22 +14,27 @@ import (
 	"hone/loop"
 )
 
+// This file discovers and reads NVIDIA GPUs through nvidia-smi, in three forms: -L lists the GPUs and their MIG
+// instances (the partitions of a GPU), --query-gpu prints chosen fields as CSV, and -q -x prints an XML report
+// (report.go). A lost GPU, one that the driver can no longer reach, makes nvidia-smi fail or omit rows, so the code
+// compares the forms and keeps such a GPU in the list, with a fault.
+
 // isUUID reports whether CUDA accepts id as a UUID. Jetson modules report one without a prefix.
 func isUUID(id string) bool { return strings.HasPrefix(id, "GPU-") || strings.HasPrefix(id, "MIG-") }
 
-// selector is the argument that restricts nvidia-smi to the whole GPU of c.
-func selector(c *Device) string {
-	if isUUID(c.PhysicalID) {
-		return "--id=" + c.PhysicalID
+// selector is the argument that restricts nvidia-smi to the whole GPU of d.
+func selector(d *Device) string {
+	if isUUID(d.PhysicalID) {
+		return "--id=" + d.PhysicalID
 	}
-	return "--id=" + strconv.Itoa(c.Index)
+	return "--id=" + strconv.Itoa(d.Index)
 }
 
-// physicalGPUs keeps one element of cards for each physical GPU.
-func physicalGPUs(cards []Device) (physical []Device) {
-	for _, c := range cards {
-		if !slices.ContainsFunc(physical, func(other Device) bool { return other.PhysicalID == c.PhysicalID }) {
-			physical = append(physical, c)
+// physicalGPUs keeps one device for each physical GPU.
+func physicalGPUs(devices []Device) (physical []Device) {
+	for _, d := range devices {
+		if !slices.ContainsFunc(physical, func(other Device) bool { return other.PhysicalID == d.PhysicalID }) {
+			physical = append(physical, d)
 		}
 	}
 	return physical
@@ -39,17 +44,17 @@ func physicalGPUs(cards []Device) (physical []Device) {
 const unknownField = "not a valid field"
 
 // runNVIDIA runs nvidia-smi for all GPUs. One lost GPU makes that fail, so it then runs it for each
-// of cards, and returns the outputs of those that answer.
-func runNVIDIA(ctx context.Context, cards []Device, arguments ...string) (string, error) {
+// of the devices, and returns the outputs of those that answer.
+func runNVIDIA(ctx context.Context, devices []Device, arguments ...string) (string, error) {
 	out, err := runTool(ctx, "nvidia-smi", arguments...)
-	if err == nil || isTimeout(err) || len(cards) == 0 || strings.Contains(err.Error(), unknownField) {
+	if err == nil || isTimeout(err) || len(devices) == 0 || strings.Contains(err.Error(), unknownField) {
 		return out, err
 	}
 
 	var outputs strings.Builder
 	var firstErr error
-	for _, c := range physicalGPUs(cards) {
-		out, err := runTool(ctx, "nvidia-smi", append([]string{selector(&c)}, arguments...)...)
+	for _, d := range physicalGPUs(devices) {
+		out, err := runTool(ctx, "nvidia-smi", append([]string{selector(&d)}, arguments...)...)
 		if isTimeout(err) {
 			return outputs.String(), err
 		}
@@ -62,8 +67,10 @@ func runNVIDIA(ctx context.Context, cards []Device, arguments ...string) (string
 }
 
 // query runs nvidia-smi --query-SUBJECT and returns one row of fields per GPU or other listed item.
-func query(ctx context.Context, cards []Device, subject string, fields ...string) ([][]string, error) {
-	out, err := runNVIDIA(ctx, cards, "--query-"+subject+"="+strings.Join(fields, ","), "--format=csv,noheader,nounits")
+func query(ctx context.Context, devices []Device, subject string, fields ...string) ([][]string, error) {
+	flag := "--query-" + subject + "=" + strings.Join(fields, ",")
+	out, err := runNVIDIA(ctx, devices, flag, "--format=csv,noheader,nounits")
+
 	var rows [][]string
 	for line := range strings.Lines(out) {
 		row := strings.Split(strings.TrimSpace(line), ", ")
@@ -74,10 +81,10 @@ func query(ctx context.Context, cards []Device, subject string, fields ...string
 	return rows, err
 }
 
-// rowOf is the row that begins with the UUID of c's whole GPU, or nil.
-func rowOf(rows [][]string, c *Device) []string {
+// rowOf is the row that begins with the UUID of d's whole GPU, or nil.
+func rowOf(rows [][]string, d *Device) []string {
 	row, _ := lists.First(rows, func(row []string) bool {
-		return row[0] == c.PhysicalID || (!isUUID(row[0]) && !isUUID(c.PhysicalID))
+		return row[0] == d.PhysicalID || (!isUUID(row[0]) && !isUUID(d.PhysicalID))
 	})
 	return row
 }
@@ -144,74 +151,75 @@ func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
 
 	var gpus []Device
 	for _, row := range rows {
-		c := newNVIDIA(parseNumber[int](row[0]), row[1], row[2], row[5])
-		c.Memory = parseNumber[int64](row[3])
-		c.Driver = row[4]
-		c.Fault = unusable.FindString(strings.Join(row, "\n"))
-		gpus = append(gpus, c)
+		d := newNVIDIA(parseNumber[int](row[0]), row[1], row[2], row[5])
+		d.Memory = parseNumber[int64](row[3])
+		d.Driver = row[4]
+		d.Fault = unusable.FindString(strings.Join(row, "\n"))
+		gpus = append(gpus, d)
 	}
 
 	// Add, as faulty, the GPUs that are listed but did not answer the query, and then those that are reported as lost.
-	has := func(i int) bool { return slices.ContainsFunc(gpus, func(c Device) bool { return c.Index == i }) }
-	for _, c := range listed {
-		if !has(c.Index) {
-			c.Fault = cmp.Or(err, errors.New("nvidia-smi lists it, but reports nothing about it")).Error()
-			gpus = append(gpus, c)
+	hasIndex := func(i int) bool { return slices.ContainsFunc(gpus, func(d Device) bool { return d.Index == i }) }
+	for _, d := range listed {
+		if !hasIndex(d.Index) {
+			d.Fault = cmp.Or(err, errors.New("nvidia-smi lists it, but reports nothing about it")).Error()
+			gpus = append(gpus, d)
 		}
 	}
 
 	for index := 0; len(lost) > 0; index++ { // lost GPUs leave gaps in the numbering
-		if !has(index) {
-			c := newNVIDIA(index, "", "NVIDIA GPU", busAddress(lost[0]))
-			c.Fault = lost[0]
+		if !hasIndex(index) {
+			d := newNVIDIA(index, "", "NVIDIA GPU", busAddress(lost[0]))
+			d.Fault = lost[0]
 			lost = lost[1:]
-			gpus = append(gpus, c)
+			gpus = append(gpus, d)
 		}
 	}
 
-	lists.SortBy(gpus, func(c Device) int { return c.Index })
+	lists.SortBy(gpus, func(d Device) int { return d.Index })
 	return gpus, instances, nil
 }
 
+// findNVIDIA lists the devices that a program can be given: whole GPUs and MIG instances, with their usable memory.
 func findNVIDIA(ctx context.Context) ([]Device, error) {
 	gpus, instances, err := listNVIDIA(ctx)
 	if len(gpus) == 0 {
 		return nil, err
 	}
 
-	responsive := lists.Filter(gpus, func(c Device) bool { return c.Fault == "" })
+	responsive := lists.Filter(gpus, func(d Device) bool { return d.Fault == "" })
 	readings, readErr := readNVIDIA(ctx, responsive)
 	details, reportErr := queryReport(ctx, responsive)
-	var cards []Device
-	for _, c := range gpus {
-		if r, ok := lists.First(readings, func(r Reading) bool { return r.ID == c.ID }); ok {
-			c.Fault = r.Fault
+	var devices []Device
+	for _, d := range gpus {
+		if r, ok := lists.First(readings, func(r Reading) bool { return r.ID == d.ID }); ok {
+			d.Fault = r.Fault
 		}
 
 		// A GPU with MIG instances is replaced by them.
-		detail := details[c.ID]
-		for _, instance := range instances[c.ID] {
-			part := c
+		detail := details[d.ID]
+		for _, instance := range instances[d.ID] {
+			part := d
 			part.ID = instance.ID
-			part.Name = c.Name + instance.Name
+			part.Name = d.Name + instance.Name
 			part.ordinal = instance.ordinal
 			part.Memory, _ = detail.instanceMemory(part.ordinal)
-			cards = append(cards, part)
+			devices = append(devices, part)
 		}
-
-		if len(instances[c.ID]) > 0 {
+		if len(instances[d.ID]) > 0 {
 			continue
 		}
-		if reserved := parseNumber[int64](detail.Memory.Reserved); reserved > 0 && reserved < c.Memory {
-			c.Memory -= reserved
+
+		if reserved := parseNumber[int64](detail.Memory.Reserved); reserved > 0 && reserved < d.Memory {
+			d.Memory -= reserved
 		}
 		if detail.MIG == "Enabled" {
-			c.Fault = cmp.Or(c.Fault, "MIG is enabled, but there is no instance")
+			d.Fault = cmp.Or(d.Fault, "MIG is enabled, but there is no instance")
 		}
-		cards = append(cards, c)
+		devices = append(devices, d)
 	}
 
-	return cards, cmp.Or(readErr, reportErr)
+	return devices, cmp.Or(readErr, reportErr)
 }
 
 // throttleReasons lists the throttle reasons that indicate a problem, as bits of the driver's mask. The other bits mean
@@ -220,14 +228,19 @@ func findNVIDIA(ctx context.Context) ([]Device, error) {
 var throttleReasons = []struct {
 	bits   uint64
 	reason string
-}{{0x80, "its power supply"}, {0x8 | 0x40, "heat or power, by the hardware"}, {0x20, "heat"}, {0x4, loop.AtPowerLimit}}
+}{
+	{0x80, "its power supply"},
+	{0x8 | 0x40, "heat or power, by the hardware"},
+	{0x20, "heat"},
+	{0x4, loop.AtPowerLimit},
+}
 
 // recoveryActions are the values of gpu_recovery_action with which a GPU must get no new process.
 var recoveryActions = []string{"Reset", "Reboot", "Drain P2P", "Drain and Reset"}
 
-// readNVIDIA reads the physical GPUs of cards. Fault is set for those that are unusable now.
-func readNVIDIA(ctx context.Context, cards []Device) ([]Reading, error) {
-	if len(cards) == 0 {
+// readNVIDIA reads the physical GPUs of devices. Fault is set for those that are unusable now.
+func readNVIDIA(ctx context.Context, devices []Device) ([]Reading, error) {
+	if len(devices) == 0 {
 		return nil, nil
 	}
 
@@ -240,25 +253,25 @@ func readNVIDIA(ctx context.Context, cards []Device) ([]Reading, error) {
 		"ecc.errors.uncorrected.volatile.total",
 		"clocks_event_reasons.active",
 	}
-	rows, err := query(ctx, cards, "gpu", fields...)
+	rows, err := query(ctx, devices, "gpu", fields...)
 	if err != nil && strings.Contains(err.Error(), unknownField) {
 		fields[len(fields)-1] = "clocks_throttle_reasons.active" // drivers before 535
-		rows, err = query(ctx, cards, "gpu", fields...)
+		rows, err = query(ctx, devices, "gpu", fields...)
 	}
 
 	if isTimeout(err) {
 		return nil, err
 	}
 
-	actions, _ := query(ctx, cards, "gpu", "uuid", "gpu_recovery_action") // older drivers reject the field
+	actions, _ := query(ctx, devices, "gpu", "uuid", "gpu_recovery_action") // older drivers reject the field
 	var out []Reading
-	for _, c := range physicalGPUs(cards) {
-		row := rowOf(rows, &c)
+	for _, d := range physicalGPUs(devices) {
+		row := rowOf(rows, &d)
 
 		// The GPU did not answer. Ask for it alone, to see whether nvidia-smi says why.
 		if row == nil {
-			r := emptyReading(c.PhysicalID)
-			output, runErr := runTool(ctx, "nvidia-smi", selector(&c), "--query-gpu=uuid", "--format=csv,noheader")
+			r := emptyReading(d.PhysicalID)
+			output, runErr := runTool(ctx, "nvidia-smi", selector(&d), "--query-gpu=uuid", "--format=csv,noheader")
 			if exit, ok := errors.AsType[*toolError](runErr); ok {
 				output = exit.output
 			}
@@ -269,8 +282,9 @@ func readNVIDIA(ctx context.Context, cards []Device) ([]Reading, error) {
 			continue
 		}
 
+		// The row has the values of fields, in that order.
 		r := Reading{
-			ID:          c.PhysicalID,
+			ID:          d.PhysicalID,
 			Utilisation: parseNumber[int](row[1]),
 			Used:        parseNumber[int64](row[2]),
 			Celsius:     parseNumber[int](row[3]),
@@ -279,7 +293,7 @@ func readNVIDIA(ctx context.Context, cards []Device) ([]Reading, error) {
 			Fault:       unusable.FindString(strings.Join(row, "\n")),
 		}
 
-		action := rowOf(actions, &c)
+		action := rowOf(actions, &d)
 		if r.Fault == "" && action != nil && slices.Contains(recoveryActions, action[1]) {
 			r.Fault = fmt.Sprintf("the driver asks for the recovery action %q", action[1])
 		}

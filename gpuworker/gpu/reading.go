@@ -42,28 +42,30 @@ func emptyReading(id string) Reading {
 
 // Read samples the GPUs' telemetry. A GPU that does not respond is omitted, or has only its Fault if that is known; the
 // error gives the cause.
-func Read(ctx context.Context, cards []Device) ([]Reading, error) {
-	nvidia, nvidiaErr := readNVIDIA(ctx, filterByVendor(NVIDIA, cards))
-	amd, amdErr := readAMD(ctx, filterByVendor(AMD, cards))
+func Read(ctx context.Context, devices []Device) ([]Reading, error) {
+	nvidia, nvidiaErr := readNVIDIA(ctx, filterByVendor(NVIDIA, devices))
+	amd, amdErr := readAMD(ctx, filterByVendor(AMD, devices))
 	physical := append(nvidia, amd...)
 	xids := faults()
+
+	// MIG instances, whose IDs differ from those of their GPUs, have their memory use only in the XML report.
 	var instances report
-	if !isTimeout(nvidiaErr) && slices.ContainsFunc(cards, func(c Device) bool { return c.ID != c.PhysicalID }) {
-		instances, _ = queryReport(ctx, filterByVendor(NVIDIA, cards)) // without it, their memory use is unknown
+	if !isTimeout(nvidiaErr) && slices.ContainsFunc(devices, func(d Device) bool { return d.ID != d.PhysicalID }) {
+		instances, _ = queryReport(ctx, filterByVendor(NVIDIA, devices)) // without it, their memory use is unknown
 	}
 
 	var out []Reading
-	for _, c := range cards {
-		r := emptyReading(c.ID)
-		reading, isRead := lists.First(physical, func(r Reading) bool { return r.ID == c.PhysicalID })
+	for _, d := range devices {
+		r := emptyReading(d.ID)
+		reading, isRead := lists.First(physical, func(r Reading) bool { return r.ID == d.PhysicalID })
 		if isRead {
 			r = reading
-			r.ID = c.ID
+			r.ID = d.ID
 		}
-		if c.ID != c.PhysicalID {
-			_, r.Used = instances[c.PhysicalID].instanceMemory(c.ordinal)
+		if d.ID != d.PhysicalID {
+			_, r.Used = instances[d.PhysicalID].instanceMemory(d.ordinal)
 		}
-		if xid := xids[busAddress(c.Bus)]; xid != "" {
+		if xid := xids[busAddress(d.Bus)]; xid != "" {
 			r.Fault = strings.TrimSuffix(xid+"; "+r.Fault, "; ")
 		}
 		if isRead || r.Fault != "" {
@@ -74,23 +76,23 @@ func Read(ctx context.Context, cards []Device) ([]Reading, error) {
 	return out, errors.Join(nvidiaErr, amdErr)
 }
 
-func filterByVendor(maker Vendor, cards []Device) []Device {
-	return lists.Filter(cards, func(c Device) bool { return c.Vendor == maker })
+func filterByVendor(vendor Vendor, devices []Device) []Device {
+	return lists.Filter(devices, func(d Device) bool { return d.Vendor == vendor })
 }
 
 // CheckUsable says why no new process can use a GPU: it is lost, or needs a reset. It returns nil if the
 // GPU works, and if that is unknown, since a driver that hangs may come back.
-func CheckUsable(ctx context.Context, c *Device) error {
+func CheckUsable(ctx context.Context, d *Device) error {
 	read := readNVIDIA
-	if c.Vendor == AMD {
+	if d.Vendor == AMD {
 		read = readAMD
 	}
 
-	readings, err := read(ctx, []Device{*c})
+	readings, err := read(ctx, []Device{*d})
 	switch {
 	case len(readings) > 0 && readings[0].Fault != "":
 		return errors.New(readings[0].Fault)
-	case len(readings) == 0 && c.Vendor == NVIDIA && !isTimeout(err):
+	case len(readings) == 0 && d.Vendor == NVIDIA && !isTimeout(err):
 		return err
 	}
 	return nil

@@ -42,11 +42,11 @@ type instanceReport struct {
 	Memory memoryReport `xml:"fb_memory_usage"`
 }
 
-func queryReport(ctx context.Context, cards []Device) (report, error) {
-	if len(cards) == 0 {
+func queryReport(ctx context.Context, devices []Device) (report, error) {
+	if len(devices) == 0 {
 		return nil, nil
 	}
-	out, err := runNVIDIA(ctx, cards, "-q", "-x")
+	out, err := runNVIDIA(ctx, devices, "-q", "-x")
 	return parseReport(out), err
 }
 

@@ -20,25 +20,25 @@ const (
 
 // visibleToCUDA keeps the NVIDIA GPUs that CUDA_VISIBLE_DEVICES names, if it is set. An error that
 // comes with GPUs is a warning.
-func visibleToCUDA(cards []Device) ([]Device, error) {
+func visibleToCUDA(devices []Device) ([]Device, error) {
 	visible, set := os.LookupEnv(cudaVisible)
-	if !set || len(cards) == 0 {
-		return cards, nil
+	if !set || len(devices) == 0 {
+		return devices, nil
 	}
 	if visible == "" || visible == "-1" {
 		return nil, nil
 	}
 
-	chosen, err := Choose(cards, visible)
+	chosen, err := Choose(devices, visible)
 	if err != nil {
 		return nil, fmt.Errorf("%s=%s: %w", cudaVisible, visible, err)
 	}
 
 	// By default CUDA numbers the fastest GPU first, by a heuristic that it does not publish.
-	mixed := slices.ContainsFunc(cards, func(c Device) bool {
-		return c.Fault == "" && c.ID == c.PhysicalID && c.Name != chosen[0].Name
+	mixed := slices.ContainsFunc(devices, func(d Device) bool {
+		return d.Fault == "" && d.ID == d.PhysicalID && d.Name != chosen[0].Name
 	})
-	if mixed && len(chosen) < len(cards) && !isUUID(visible) && os.Getenv(cudaOrder) != byBus {
+	if mixed && len(chosen) < len(devices) && !isUUID(visible) && os.Getenv(cudaOrder) != byBus {
 		err = fmt.Errorf(
 			"%s=%s is read as nvidia-smi's numbers, but CUDA may number different models differently: set %s=%s for all programs on this machine",
 			cudaVisible, visible, cudaOrder, byBus)

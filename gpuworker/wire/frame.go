@@ -74,7 +74,8 @@ type Hello struct {
 	Slots      int         `cbor:"3,keyasint"`
 	Type       string      `cbor:"4,keyasint,omitempty"`
 	Generators []Generator `cbor:"5,keyasint"`
-	Announced  []string    `cbor:"6,keyasint,omitempty"`
+	// Announced lists the IDs of the units that the worker is making, or has finished without getting a verdict.
+	Announced []string `cbor:"6,keyasint,omitempty"`
 	// Outputs are the members that every sample of a generator has, by its name.
 	Outputs map[string][]string `cbor:"7,keyasint,omitempty"`
 	// Process changes each time the worker starts.
@@ -315,10 +316,14 @@ func Decode(b []byte) (Frame, error) {
 			WithRemedy("this end speaks version %d: use equal builds", Version)
 	}
 
-	present := []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
+	present := []bool{
+		// From the worker:
+		f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
+		f.GPUs != nil, f.Upload != nil, f.Waiting != nil, f.Meters != nil,
+		// From the hub:
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
-		f.GPUs != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,
-		f.Upload != nil, f.Target != nil, f.Waiting != nil, f.Meters != nil}
+		f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Target != nil, f.Error != nil,
+	}
 	if kinds := lists.Count(present, func(set bool) bool { return set }); kinds != 1 {
 		return Frame{}, invalid.Errorf("", "a frame of %d known kinds; it has exactly one", kinds)
 	}

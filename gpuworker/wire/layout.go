@@ -10,10 +10,11 @@ import (
 )
 
 // layout holds the column offsets in a stream from writeRows. All such streams with the same number of rows
-// have the same layout.
+// have the same layout, and differ only in the values of their four columns. So rows can be encoded by patching a
+// cached stream, and decoded at fixed offsets, without Arrow's much slower writer and reader.
 type layout struct {
-	stream []byte
-	count  int
+	stream []byte // a complete stream, which serves as the template
+	count  int    // of rows
 	// The start of each column, and the end of the last.
 	index, digest, offset, length, end int
 }
@@ -36,18 +37,18 @@ func layoutOf(count int) *layout {
 
 // findLayout locates the columns by encoding marker values that occur nowhere else in a stream.
 func findLayout(count int) *layout {
-	mark := func(column uint64) uint64 { return 0xB5E2_9D46_1FC8_73A0 + column }
-	row := loop.Staged{Index: mark(0), Offset: int64(mark(2)), Length: int64(mark(3))}
-	binary.LittleEndian.PutUint64(row.Digest[:], mark(1))
+	marker := func(column uint64) uint64 { return 0xB5E2_9D46_1FC8_73A0 + column }
+	row := loop.Staged{Index: marker(0), Offset: int64(marker(2)), Length: int64(marker(3))}
+	binary.LittleEndian.PutUint64(row.Digest[:], marker(1))
 	stream, err := writeRows(slices.Repeat([]loop.Staged{row}, count))
 	if err != nil {
 		return nil
 	}
 
 	l := &layout{stream: stream, count: count}
-	for column, at := range []*int{&l.index, &l.digest, &l.offset, &l.length} {
-		*at = bytes.Index(stream, binary.LittleEndian.AppendUint64(nil, mark(uint64(column))))
-		if *at < 0 {
+	for column, start := range []*int{&l.index, &l.digest, &l.offset, &l.length} {
+		*start = bytes.Index(stream, binary.LittleEndian.AppendUint64(nil, marker(uint64(column))))
+		if *start < 0 {
 			return nil
 		}
 	}
@@ -71,6 +72,7 @@ func (l *layout) write(samples []loop.Staged) []byte {
 
 // read decodes a stream; ok is false if the stream has another layout. The bytes between columns are padding.
 func (l *layout) read(b []byte) (samples []loop.Staged, ok bool) {
+	// Everything before and after the columns must equal the template.
 	if len(b) != len(l.stream) || !bytes.Equal(b[:l.index], l.stream[:l.index]) ||
 		!bytes.Equal(b[l.end:], l.stream[l.end:]) {
 		return nil, false

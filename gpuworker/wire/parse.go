@@ -39,6 +39,8 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		Assets:      h.Assets,
 		Usage:       h.Usage,
 	}
+
+	// Meters are kept by process, so they need a valid process ID.
 	w.Metered = h.Metered && (&loop.Meter{Process: h.Process}).Validate() == nil
 
 	switch {
@@ -68,6 +70,8 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		}
 	}
 
+	// Each generator may declare what it needs to run, its settings, and the members of its samples. The worker's maps
+	// stay nil until a generator declares something.
 	seen := make(map[string]bool)
 	for _, item := range h.Generators {
 		g, err := item.Parse()
@@ -106,6 +110,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 					len(outputs), g.Name, loop.MaxMembers)
 			}
 
+			// Hashing an empty member validates its name.
 			for _, name := range outputs {
 				if _, err := loop.SampleDigest([]loop.Member{{Ext: Clip(name)}}); err != nil {
 					return w, err
@@ -137,67 +142,69 @@ func (h *Hello) Parse() (loop.Worker, error) {
 
 // Parse validates a delivery and converts it.
 func (d *Delivery) Parse() ([]loop.Delivery, error) {
-	g, err := d.Generator.Parse()
+	generator, err := d.Generator.Parse()
 	if err != nil {
 		return nil, err
 	}
 
-	out := make([]loop.Delivery, len(d.Units))
-	count := 0
+	deliveries := make([]loop.Delivery, len(d.Units))
+	sampleCount := 0
 	for i := range d.Units {
-		m := &d.Units[i]
-		u, err := loop.ParseUnit(m.Unit)
+		finished := &d.Units[i]
+		u, err := loop.ParseUnit(finished.Unit)
 		if err != nil {
 			return nil, err
 		}
-		if m.Millis < 0 || m.Loading < 0 {
-			return nil, invalid.Errorf("millis", "%d is not a time", min(m.Millis, m.Loading))
+		if finished.Millis < 0 || finished.Loading < 0 {
+			return nil, invalid.Errorf("millis", "%d is not a time", min(finished.Millis, finished.Loading))
 		}
 
-		out[i] = loop.Delivery{
+		deliveries[i] = loop.Delivery{
 			Worker:    d.Worker,
 			Unit:      u,
-			Generator: g,
-			Millis:    m.Millis,
-			Loading:   m.Loading,
-			Usage:     m.Usage,
-			Meter:     m.Meter,
+			Generator: generator,
+			Millis:    finished.Millis,
+			Loading:   finished.Loading,
+			Usage:     finished.Usage,
+			Meter:     finished.Meter,
 		}
 
-		if len(m.Bundle) > 0 {
-			out[i].Bytes = m.Bundle
+		// A bundle is either inline or staged, and only a staged one can have been uploaded directly.
+		if len(finished.Bundle) > 0 {
+			deliveries[i].Bytes = finished.Bundle
 		} else {
-			out[i].Direct = m.Direct
+			deliveries[i].Direct = finished.Direct
 		}
-		count += u.Count
+		sampleCount += u.Count
 	}
 
-	if len(out) == 0 || count > loop.MaxUnit {
-		return nil, invalid.Errorf("made", "%d units of %d samples", len(out), count).
+	if len(deliveries) == 0 || sampleCount > loop.MaxUnit {
+		return nil, invalid.Errorf("made", "%d units of %d samples", len(deliveries), sampleCount).
 			WithRemedy("at least one unit, and at most %d samples in a delivery", loop.MaxUnit)
 	}
-	samples, err := decodeRows(d.Rows, count)
+	samples, err := decodeRows(d.Rows, sampleCount)
 	if err != nil {
 		return nil, err
 	}
 
-	for i := range out {
-		n := out[i].Unit.Count
-		out[i].Samples = samples[:n:n]
+	// The rows of all units form one stream: give each unit its part, and attach the errors of its failed samples.
+	for i := range deliveries {
+		n := deliveries[i].Unit.Count
+		deliveries[i].Samples = samples[:n:n]
 		samples = samples[n:]
 
 		for _, e := range d.Units[i].Errors {
-			at := e.Index - out[i].Unit.First
-			if at >= uint64(n) {
-				return nil, invalid.Errorf("errors", "index %d is not of unit %s", e.Index, out[i].Unit.ID())
+			row := e.Index - deliveries[i].Unit.First // an index below First wraps around, and is rejected too
+			if row >= uint64(n) {
+				return nil, invalid.Errorf("errors", "index %d is not of unit %s", e.Index, deliveries[i].Unit.ID())
 			}
-			out[i].Samples[at].Error = e.Error
+			deliveries[i].Samples[row].Error = e.Error
 		}
 
-		if err := out[i].Validate(); err != nil {
+		if err := deliveries[i].Validate(); err != nil {
 			return nil, err
 		}
 	}
 
-	return out, nil
+	return deliveries, nil
 }

@@ -74,44 +74,45 @@ func decodeRows(b []byte, count int) ([]loop.Staged, error) {
 // input, so readRows inspects the structure first, limits allocations, and turns a panic into a validation
 // error.
 func readRows(b []byte, count int) (samples []loop.Staged, err error) {
-	bad := func(format string, args ...any) error {
+	reject := func(format string, args ...any) error {
 		return invalid.Errorf("rows", format, args...).
 			WithRemedy("an uncompressed Arrow IPC stream of index uint64, digest fixed_size_binary[32], offset int64, length int64")
 	}
 	if len(b) > maxRowBytes {
-		return nil, bad("%d bytes; at most %d are allowed", len(b), maxRowBytes)
+		return nil, reject("%d bytes; at most %d are allowed", len(b), maxRowBytes)
 	}
 
 	defer func() {
 		if p := recover(); p != nil {
-			err = bad("not readable: %v", p)
+			err = reject("not readable: %v", p)
 			samples = nil
 		}
 	}()
 
 	if problem := inspect(b); problem != "" {
-		return nil, bad("%s", problem)
+		return nil, reject("%s", problem)
 	}
-	r, err := ipc.NewReader(bytes.NewReader(b), ipc.WithAllocator(&limitedAllocator{remaining: maxRowMemory}),
+	reader, err := ipc.NewReader(bytes.NewReader(b), ipc.WithAllocator(&limitedAllocator{remaining: maxRowMemory}),
 		ipc.WithMetadataSizeLimit(maxRowBytes), ipc.WithBodySizeLimit(maxRowBytes))
 	if err != nil {
-		return nil, bad("not readable: %v", err)
+		return nil, reject("not readable: %v", err)
 	}
-	defer r.Release()
+	defer reader.Release()
 
-	if !r.Schema().Equal(rowSchema) {
-		return nil, bad("the columns are %v", r.Schema())
+	if !reader.Schema().Equal(rowSchema) {
+		return nil, reject("the columns are %v", reader.Schema())
 	}
 
-	for r.Next() {
-		batch := r.RecordBatch()
+	// Another encoder may have split the rows into several batches.
+	for reader.Next() {
+		batch := reader.RecordBatch()
 		if int64(len(samples))+batch.NumRows() > int64(count) {
-			return nil, bad("more than %d rows", count)
+			return nil, reject("more than %d rows", count)
 		}
 
 		for i, column := range batch.Columns() {
 			if column.NullN() != 0 {
-				return nil, bad("column %q has nulls", batch.ColumnName(i))
+				return nil, reject("column %q has nulls", batch.ColumnName(i))
 			}
 		}
 
@@ -129,11 +130,11 @@ func readRows(b []byte, count int) (samples []loop.Staged, err error) {
 		}
 	}
 
-	if err := r.Err(); err != nil {
-		return nil, bad("not readable: %v", err)
+	if err := reader.Err(); err != nil {
+		return nil, reject("not readable: %v", err)
 	}
 	if len(samples) != count {
-		return nil, bad("%d rows for %d samples", len(samples), count)
+		return nil, reject("%d rows for %d samples", len(samples), count)
 	}
 	return samples, nil
 }
