@@ -17,6 +17,10 @@ import (
 	"hone/loop"
 )
 
+// This file is the conformance checker for generators. It runs a program on one small test unit, several times, and
+// reports a [Finding] for each check: one for each protocol [Rule], and others for determinism, seeds, speed and
+// shutdown. check_gate.go does the same for gates.
+
 // Finding is the outcome of one check of a program.
 type Finding struct {
 	Check string `json:"check"`
@@ -29,7 +33,8 @@ type Finding struct {
 	Remedy string `json:"remedy"`
 }
 
-// Complete reports whether all checks ran, that is, none was skipped after an earlier failure.
+// Complete reports whether all checks ran, that is, none was skipped after an earlier failure. The speed is reported
+// only in that case.
 func Complete(findings []Finding) bool {
 	return slices.ContainsFunc(findings, func(f Finding) bool { return f.Check == checkSpeed })
 }
@@ -60,8 +65,8 @@ var checkOf = map[Rule]string{
 	RuleFiles:       "leaves plain files in its directory",
 }
 
-// protocolRules are the rules that apply to every unit.
-var protocolRules = []Rule{RuleMade, RuleTime, RuleAlive, RuleMessages, RuleIndices}
+// programRules are the rules that apply to every request to a program.
+var programRules = []Rule{RuleMade, RuleTime, RuleAlive, RuleMessages, RuleIndices, RuleOutputs, RuleFiles}
 
 // checker runs conformance checks and collects their findings.
 type checker struct {
@@ -134,27 +139,24 @@ func (x *checker) reportRules(rules []Rule, units int) {
 
 	for _, rule := range lists.SortedKeys(x.violations) {
 		violation := x.violations[rule]
-		x.add(Finding{
-			Check:    x.names[rule],
-			Expected: violation.Expected,
-			Got:      violation.gotWithStderr(),
-			Remedy:   x.hint(rule, violation.Remedy),
-		})
+		x.fail(x.names[rule], violation.Expected, violation.gotWithStderr(), x.hint(rule, violation.Remedy))
 	}
 
 	if x.otherErr != nil {
 		x.fail(x.names[RuleMade], "no error", x.otherErr.Error(), x.hint(RuleMade, ""))
 	}
 
-	if len(x.violations) == 0 && x.otherErr == nil {
-		for _, rule := range rules {
-			if printed := x.firstPrint(); rule == RuleMessages && printed != "" {
-				x.warn(x.names[rule], "nothing else on standard output", quoted(printed),
-					"Hone logs it, which is harmless; print to standard error instead, so that it cannot corrupt a message")
-				continue
-			}
-			x.pass(x.names[rule], "true of every unit", fmt.Sprintf("true of all %d units", units))
+	if len(x.violations) > 0 || x.otherErr != nil {
+		return
+	}
+
+	for _, rule := range rules {
+		if printed := x.firstPrint(); rule == RuleMessages && printed != "" {
+			x.warn(x.names[rule], "nothing else on standard output", quoted(printed),
+				"Hone logs it, which is harmless; print to standard error instead, so that it cannot corrupt a message")
+			continue
 		}
+		x.pass(x.names[rule], "true of every unit", fmt.Sprintf("true of all %d units", units))
 	}
 }
 
@@ -196,6 +198,8 @@ func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Findin
 	d := generator.Describe()
 	x.pass(checkDescribes, "a description with a version",
 		fmt.Sprintf("version %s, outputs %v, deterministic %v", d.Version, generator.Outputs(), d.Deterministic))
+	x.reportLoadTime(generator.pool)
+
 	openFresh := func() (Maker, func() error, error) {
 		second, err := OpenGenerator(ctx, o)
 		if err != nil {
@@ -204,9 +208,8 @@ func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Findin
 		return second, second.Close, nil
 	}
 
-	// The remaining checks need a process that can make units.
-	x.reportLoadTime(generator.pool)
-	if x.checkGeneration(generator, space, openFresh, slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles})) {
+	if x.checkGeneration(generator, space, openFresh, programRules) {
+		// These checks need a process that can make units.
 		x.reportMemory(generator.pool)
 		x.checkShutdown(generator.pool)
 	}
@@ -224,10 +227,10 @@ func CheckMaker(ctx context.Context, m Maker, space *loop.Space) ([]Finding, err
 		x.fail(checkDescribes, "a name and a version", fmt.Sprintf("%q and %q", d.Name, d.Version), "")
 	}
 
-	x.checkGeneration(indexCheckingMaker{m}, space, func() (Maker, func() error, error) {
-		return indexCheckingMaker{m}, func() error { return nil }, nil
-	},
-		[]Rule{RuleMade, RuleIndices})
+	// A Go generator has no process to start afresh, so the same one is used again.
+	maker := indexCheckingMaker{m}
+	reuse := func() (Maker, func() error, error) { return maker, func() error { return nil }, nil }
+	x.checkGeneration(maker, space, reuse, []Rule{RuleMade, RuleIndices})
 	return x.findings, ctx.Err()
 }
 
@@ -332,10 +335,10 @@ func (x *checker) checkLabels() {
 // checkGeneration runs a generator on units drawn from a space, and reports whether it succeeded. openFresh starts a
 // second instance of the generator, and rules lists the rules to report as passed if nothing violates them.
 func (x *checker) checkGeneration(
-	m Maker, space *loop.Space, openFresh func() (Maker, func() error, error), rules []Rule,
+	maker Maker, space *loop.Space, openFresh func() (Maker, func() error, error), rules []Rule,
 ) bool {
 	x.space = space.Name
-	u, absent, err := checkUnit(space)
+	testUnit, hasAbsentFactor, err := checkUnit(space)
 	if err != nil {
 		x.fail(x.names[RuleMade], "scenarios of the space", err.Error(), "")
 		return false
@@ -344,31 +347,26 @@ func (x *checker) checkGeneration(
 	// Make the unit five times, up to the first failure: once, again, in reverse order, with other seeds, and in a
 	// fresh process. The results are compared below.
 	start := time.Now()
-	first, ok := x.makeUnit(m, u)
+	first, ok := x.makeUnit(maker, testUnit)
 	firstElapsed := time.Since(start)
-	repeated := digests{}
-	backward := digests{}
-	reseededRun := digests{}
-	if ok {
-		repeated, ok = x.makeUnit(m, u)
-	}
-	if ok {
-		backward, ok = x.makeUnit(m, reversed(u))
-	}
 
+	var repeated, backward, reseededRun, freshRun digests
 	if ok {
-		reseededRun, ok = x.makeUnit(m, reseeded(u))
+		repeated, ok = x.makeUnit(maker, testUnit)
 	}
-
-	freshRun := digests{}
 	if ok {
-		var second Maker
-		var closeFresh func() error
-		second, closeFresh, err = openFresh()
-		if !x.recordError(err) {
-			freshRun, ok = x.makeUnit(second, u)
-			ok = !x.recordError(closeFresh()) && ok
-		} else {
+		backward, ok = x.makeUnit(maker, reversed(testUnit))
+	}
+	if ok {
+		reseededRun, ok = x.makeUnit(maker, reseeded(testUnit))
+	}
+	if ok {
+		second, closeFresh, err := openFresh()
+		if err == nil {
+			freshRun, ok = x.makeUnit(second, testUnit)
+			err = closeFresh()
+		}
+		if x.recordError(err) {
 			ok = false
 		}
 	}
@@ -378,28 +376,30 @@ func (x *checker) checkGeneration(
 	samples := 0
 	start = time.Now()
 	for i := 0; ok && i < checkUnits && time.Since(start) < checkDuration; i++ {
-		_, ok = x.makeUnit(m, u)
-		units = units + 1
-		samples = samples + len(u.Samples)
+		_, ok = x.makeUnit(maker, testUnit)
+		units++
+		samples += len(testUnit.Samples)
 	}
-
 	elapsed := time.Since(start)
+
 	x.reportRules(rules, units)
 	if !ok {
 		return false
 	}
 
 	x.checkLabels()
-	if absent {
+	if hasAbsentFactor {
 		x.pass("takes absent factors", "samples also where a conditional factor is absent", "samples with and without")
 	}
 
-	x.checkDeterminism(m.Describe().Deterministic, u, first, []rerun{
-		{"in the same process", repeated}, {"in another order", backward}, {"in a fresh process", freshRun},
+	x.checkDeterminism(maker.Describe().Deterministic, testUnit, first, []rerun{
+		{"in the same process", repeated},
+		{"in another order", backward},
+		{"in a fresh process", freshRun},
 	})
-	x.checkSeeds(u, first, reseededRun)
+	x.checkSeeds(testUnit, first, reseededRun)
 	x.pass(checkSpeed, "for information", fmt.Sprintf("%s samples/s in one process; the first unit of %d took %s",
-		perSecond(samples, elapsed), len(u.Samples), firstElapsed.Round(time.Millisecond)))
+		perSecond(samples, elapsed), len(testUnit.Samples), firstElapsed.Round(time.Millisecond)))
 	return true
 }
 
@@ -473,8 +473,8 @@ func (x *checker) checkShutdown(p *pool) {
 		f.Got += " and " + result.signalled
 		f.Remedy = "read standard input until it ends, then exit; stop any threads that keep the process alive"
 	}
-
 	x.add(f)
+
 	f = Finding{
 		Check:    checkLeaves,
 		OK:       !process.survivors,
@@ -507,7 +507,8 @@ func checkUnit(space *loop.Space) (u Unit, absent bool, err error) {
 		presentAt := slices.IndexFunc(drawn, func(s loop.Scenario) bool { return !isAbsent(s) })
 		if absentAt >= 0 && presentAt >= 0 {
 			later := max(presentAt, absentAt) // the earlier of the two is drawn[0]
-			drawn[1], drawn[later], absent = drawn[later], drawn[1], true
+			drawn[1], drawn[later] = drawn[later], drawn[1]
+			absent = true
 			break
 		}
 	}
@@ -547,6 +548,7 @@ func reseeded(u Unit) Unit {
 	return u
 }
 
+// perSecond formats a rate, with two significant digits if it is below 10.
 func perSecond(n int, elapsed time.Duration) string {
 	rate := float64(n) / elapsed.Seconds()
 	if rate < 10 {

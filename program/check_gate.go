@@ -27,8 +27,10 @@ func CheckGate(ctx context.Context, o Options, samples []TestSample) ([]Finding,
 	x.firstPrint = g.pool.firstPrinted
 	x.pass(checkDescribes,
 		"a description with a version", fmt.Sprintf("version %s, scores %v", g.Version(), g.pool.description.Scores))
-	required, ok := lists.First(g.Parameters(), func(p loop.GateParameter) bool { return p.Required })
-	if ok {
+
+	// A gate that requires a parameter cannot judge anything here, because only a campaign supplies parameters.
+	required, requiresParameter := lists.First(g.Parameters(), func(p loop.GateParameter) bool { return p.Required })
+	if requiresParameter {
 		x.warn("judges samples", "a gate that runs without parameters",
 			"not tried: it requires the parameter "+required.Name, "hone gate test runs it with parameters")
 		x.checkShutdown(g.pool)
@@ -44,9 +46,12 @@ type comparableVerdict struct {
 	reason, scores string
 }
 
-// judgeEach runs a gate on the samples, in order.
-func (x *checker) judgeEach(g *Gate, samples []TestSample) (map[uint64]comparableVerdict, bool) {
-	out := map[uint64]comparableVerdict{}
+// verdictsByIndex is the result of one run of a gate over the samples.
+type verdictsByIndex map[uint64]comparableVerdict
+
+// judgeEach runs a gate on the samples, in order, and reports whether it judged them all. It records any error.
+func (x *checker) judgeEach(g *Gate, samples []TestSample) (verdictsByIndex, bool) {
+	out := verdictsByIndex{}
 	for _, s := range samples {
 		accepted, reason, scores, err := g.Judge(x.ctx, s)
 		if x.recordError(err) {
@@ -55,9 +60,9 @@ func (x *checker) judgeEach(g *Gate, samples []TestSample) (map[uint64]comparabl
 
 		for _, score := range scores {
 			if declared := g.pool.description.Scores; !slices.Contains(declared, score.Name) {
-				return nil, !x.recordError(RuleOutputs.violated(fmt.Sprintf("scores of the description, %v", declared),
-					score.Name).
+				x.recordError(RuleOutputs.violated(fmt.Sprintf("scores of the description, %v", declared), score.Name).
 					withRemedy("name every score in the description's scores"))
+				return nil, false
 			}
 		}
 		out[s.Index] = comparableVerdict{accepted, reason, fmt.Sprint(scores)}
@@ -67,8 +72,8 @@ func (x *checker) judgeEach(g *Gate, samples []TestSample) (map[uint64]comparabl
 }
 
 // judgeBatches runs a gate on the samples in batches of its declared size.
-func (x *checker) judgeBatches(g *Gate, samples []TestSample) (map[uint64]comparableVerdict, bool) {
-	out := map[uint64]comparableVerdict{}
+func (x *checker) judgeBatches(g *Gate, samples []TestSample) (verdictsByIndex, bool) {
+	out := verdictsByIndex{}
 	for batch := range slices.Chunk(samples, g.Batch()) {
 		verdicts, err := g.JudgeBatch(x.ctx, batch)
 		if x.recordError(err) {
@@ -91,7 +96,7 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 	start := time.Now()
 	first, ok := x.judgeEach(g, samples)
 	elapsed := time.Since(start)
-	reruns := map[string]map[uint64]comparableVerdict{}
+	reruns := map[string]verdictsByIndex{}
 	if ok {
 		reruns["in the same process"], ok = x.judgeEach(g, samples)
 	}
@@ -103,10 +108,12 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 	}
 
 	if ok {
-		if second, err := OpenGate(x.ctx, o); !x.recordError(err) {
+		second, err := OpenGate(x.ctx, o)
+		if err == nil {
 			reruns["in a fresh process"], ok = x.judgeEach(second, samples)
-			ok = !x.recordError(second.Close()) && ok
-		} else {
+			err = second.Close()
+		}
+		if x.recordError(err) {
 			ok = false
 		}
 	}
@@ -115,7 +122,7 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 		reruns["in a batch"], ok = x.judgeBatches(g, samples)
 	}
 
-	x.reportRules(slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles}), 3*len(samples))
+	x.reportRules(programRules, 3*len(samples))
 	if !ok {
 		return false
 	}
@@ -151,8 +158,9 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 	return true
 }
 
+// checkRepeatable checks that each rerun, named by how it differed, gave the verdicts of the first run.
 func (x *checker) checkRepeatable(
-	samples []TestSample, first map[uint64]comparableVerdict, reruns map[string]map[uint64]comparableVerdict,
+	samples []TestSample, first verdictsByIndex, reruns map[string]verdictsByIndex,
 ) {
 	const check = "same sample, same verdict"
 	const expected = "the same verdict and scores whenever a sample is judged again"

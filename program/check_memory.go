@@ -33,7 +33,9 @@ func (x *checker) reportMemory(p *pool) {
 	declared := p.description.Memory
 	measured := p.o.Room.peakMemory(p.tenant)
 	f := Finding{Check: checkMemory, OK: true, Expected: "for information"}
-	switch remedy := fmt.Sprintf("declare memory: %d", withHeadroom(measured)); {
+	remedy := fmt.Sprintf("declare memory: %d", withHeadroom(measured))
+
+	switch {
 	case measured == 0 && declared == 0:
 		f.Got = "no GPU memory use observed"
 	case measured == 0:
@@ -70,7 +72,8 @@ func (p *pool) peakRSS() (peak int64) {
 	defer p.mu.Unlock()
 
 	for _, process := range p.idle {
-		sum := int64(0)
+		// Sum the peak resident set size (VmHWM, in KiB) over the members of the process's group.
+		totalKiB := int64(0)
 		paths, _ := filepath.Glob("/proc/[0-9]*/status")
 		for _, path := range paths {
 			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path)))
@@ -80,10 +83,10 @@ func (p *pool) peakRSS() (peak int64) {
 			text, _ := os.ReadFile(path)
 			if _, rest, ok := strings.Cut(string(text), "VmHWM:"); ok {
 				kib, _ := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-				sum += kib
+				totalKiB += kib
 			}
 		}
-		peak = max(peak, sum>>10)
+		peak = max(peak, totalKiB>>10)
 	}
 
 	return peak

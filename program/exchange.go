@@ -15,6 +15,11 @@ import (
 const extensions = "concurrency,inline,usage,waiting"
 
 // exchange is a request that has been sent to a process, and the source of its responses.
+//
+// A line from the process reaches its exchange in one of two ways. An ordinary program responds in request order, so
+// the exchange whose turn it is reads [process.lines]. A concurrent program interleaves its responses and puts the
+// request's "id" in each; the process's reader passes those to the right exchange through an [exchangeRouter]. Notices
+// are always routed by ID.
 type exchange struct {
 	request *request
 	process *process
@@ -33,6 +38,9 @@ type exchange struct {
 	// resetTimeout restarts the request's timeout; nil before the request has begun.
 	resetTimeout func()
 }
+
+// isConcurrent reports whether the program works on several requests at once.
+func (x *exchange) isConcurrent() bool { return x.responses != nil }
 
 // exchangeRouter routes the messages that name their request. The zero value is ready for use.
 type exchangeRouter struct{ byID sync.Map }
@@ -149,17 +157,17 @@ func (x *exchange) withTimeout(
 
 // next reads the request's next response, as [process.next] does.
 func (x *exchange) next(ctx context.Context, awaited map[string]any) (kind string, err error) {
-	if x.responses == nil {
-		kind, err = x.process.next(ctx, awaited)
-	} else {
+	if x.isConcurrent() {
 		kind, err = x.nextRouted(ctx, awaited)
+	} else {
+		kind, err = x.process.next(ctx, awaited)
 	}
 
 	switch {
 	case kind == "done" || kind == "failed":
 		x.finished = true
-	// A concurrent program has answered one sample, which makes room for another.
-	case err == nil && x.responses != nil && x.unanswered > 0:
+	case err == nil && x.isConcurrent() && x.unanswered > 0:
+		// A concurrent program has answered one sample, which makes room for another.
 		x.unanswered--
 		x.onAnswer()
 	}
@@ -170,9 +178,9 @@ func (x *exchange) next(ctx context.Context, awaited map[string]any) (kind strin
 // could not be routed, so it is always a violation; the checks only choose the most precise one.
 func (x *exchange) nextRouted(ctx context.Context, awaited map[string]any) (kind string, err error) {
 	select {
-	case l := <-x.responses:
-		return parse(l, awaited)
-	case l, ok := <-x.process.lines:
+	case line := <-x.responses:
+		return parse(line, awaited)
+	case line, ok := <-x.process.lines:
 		switch {
 		case !ok && len(x.responses) > 0: // the process responded before it ended
 			return parse(<-x.responses, awaited)
@@ -180,13 +188,13 @@ func (x *exchange) nextRouted(ctx context.Context, awaited map[string]any) (kind
 			return "", x.process.eofError("a line with " + oneOf(awaited))
 		}
 
-		if err := misplacedNotice(l); err != nil {
+		if err := misplacedNotice(line); err != nil {
 			return "", err
 		}
-		if _, err := parse(l, awaited); err != nil {
+		if _, err := parse(line, awaited); err != nil {
 			return "", err
 		}
-		return "", RuleMessages.violated("a response to a request in progress", quoted(l)).
+		return "", RuleMessages.violated("a response to a request in progress", quoted(line)).
 			withRemedy(`a program that declares concurrency repeats the request's "id" in each response`)
 	case <-ctx.Done():
 		return "", context.Cause(ctx)

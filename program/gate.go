@@ -16,7 +16,7 @@ import (
 // Gate is a program that judges samples.
 type Gate struct {
 	pool   *pool
-	lastID *atomic.Int64
+	lastID *atomic.Int64 // of a request; shared with the gates that With returns
 	// verifyFiles makes the gate verify that the program did not modify a sample's files.
 	verifyFiles bool
 	// setup and warmUp (see [request]) are set by With. references maps datasets to their *referenceDir.
@@ -86,6 +86,7 @@ func (g *Gate) Judge(ctx context.Context, s TestSample) (accepted bool, reason s
 // verdicts are in the samples' order. After an error there are none: a program that breaks the protocol may have
 // confused the samples.
 func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts []loop.Verdict, err error) {
+	// positions has fewer entries than samples if an index is repeated.
 	positions := make(map[uint64]int, len(samples))
 	for i := range samples {
 		positions[samples[i].Index] = i

@@ -16,8 +16,8 @@ type Check struct {
 	Flag    string   `json:"flag"`
 }
 
-// Checks returns the checks that the program declares, and the share of its reference that it reads. Hone calibrates
-// the checks on the rest.
+// Checks returns the checks that the program declares, and its fit share: the fraction of the reference dataset that
+// the program reads to fit itself. Hone calibrates the checks on the other samples.
 func (g *Gate) Checks() (checks []Check, fitShare float64) {
 	return g.pool.description.Checks, g.pool.description.FitShare
 }
@@ -28,7 +28,9 @@ func (d *description) validateChecks() error {
 		return RuleDescription.violated(expected, got).
 			withRemedy(`write "scores":["far"],"checks":[{"name":"far"}],"parameters":[{"name":"reference","type":"dataset"}]`)
 	}
-	if !(d.FitShare >= 0 && d.FitShare < 1) || (d.FitShare > 0 && len(d.Checks) == 0) {
+
+	isShare := d.FitShare >= 0 && d.FitShare < 1
+	if !isShare || (d.FitShare > 0 && len(d.Checks) == 0) {
 		return violation("a fit_share from 0 to below 1, and only with checks", fmt.Sprint(d.FitShare))
 	}
 	if len(d.Checks) == 0 {
@@ -51,9 +53,8 @@ func (d *description) validateChecks() error {
 		return violation("one check for each score", fmt.Sprintf("checks %v for scores %v", names, d.Scores))
 	}
 
-	if !slices.ContainsFunc(d.Parameters, func(p loop.GateParameter) bool {
-		return p.Name == "reference" && p.Type == loop.ParameterDataset
-	}) {
+	isReference := func(p loop.GateParameter) bool { return p.Name == "reference" && p.Type == loop.ParameterDataset }
+	if !slices.ContainsFunc(d.Parameters, isReference) {
 		return violation("a dataset parameter named reference, which calibrates the checks", "none")
 	}
 

@@ -16,6 +16,10 @@ import (
 	"hone/loop"
 )
 
+// This file passes a campaign's parameters to a gate program. A parameter of type dataset is called a reference, such
+// as real images to compare with. Its samples are written to a local directory once, and each "judge" message names
+// that directory.
+
 // maxParameters bounds the parameters that a gate declares.
 const maxParameters = 64
 
@@ -57,13 +61,15 @@ func (g *Gate) With(
 
 		// Setups share a directory if they would write the same content: the same dataset version, in the same version
 		// of a space, and either all of it or only the fit share.
-		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name,
-			space.Version, g.getsFitShare(parameter)), &referenceDir{dataset: r.String()})
+		key := fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.getsFitShare(parameter))
+		entry, _ := g.references.LoadOrStore(key, &referenceDir{dataset: r.String()})
 		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", parameter, err)
 		}
 		configured.setup.References[parameter] = reference{Dataset: r.String(), Manifest: r.Manifest.String(), Dir: dir}
+
+		// A process may be slow the first time that it sees this setup and directory, while it loads the reference.
 		configured.warmUp += setup.Key() + dir
 	}
 	return configured, nil
@@ -129,14 +135,15 @@ func writeReference(dir string, samples iter.Seq2[TestSample, error]) (err error
 			return err
 		}
 
+		// The first sample of each subdirectory creates it.
 		folder := strconv.FormatUint(row/1000, 10)
-		files := map[string]string{}
 		if row%1000 == 0 {
 			if err := os.Mkdir(filepath.Join(dir, folder), 0o750); err != nil {
 				return err
 			}
 		}
 
+		files := map[string]string{} // paths relative to dir, by member name
 		for _, m := range s.Members {
 			if err := checkMember(m.Ext); err != nil {
 				return err

@@ -113,10 +113,11 @@ func (g *Generator) DownUntil() time.Time {
 	p := g.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if slices.ContainsFunc(slices.Concat(p.slots...), func(process *process) bool {
-		return !process.broken && !process.isGone()
-	}) {
-		return time.Time{}
+
+	for _, process := range slices.Concat(p.slots...) {
+		if !process.broken && !process.isGone() {
+			return time.Time{}
+		}
 	}
 	return p.nextStart
 }
@@ -219,6 +220,7 @@ func (g *Generator) receive(
 			return cmp.Or(validateDone(end.done, len(u.Samples), pending), unitErr)
 		}
 
+		// The response is a sample. Once the unit has failed, further samples are only counted.
 		if err := cmp.Or(response.validate(), markAnswered(response.Index, len(u.Samples), pending)); err != nil {
 			return err
 		}
@@ -233,6 +235,7 @@ func (g *Generator) receive(
 			continue
 		}
 
+		// The sample has files. Check that they include every declared output, and emit them.
 		for _, name := range g.pool.description.Outputs {
 			if _, ok := response.Files[name]; !ok {
 				return RuleOutputs.violated(fmt.Sprintf("%s in every sample, as the description says", name),
@@ -286,12 +289,12 @@ func markAnswered(index *uint64, requested int, pending map[uint64]bool) error {
 	return nil
 }
 
-// eachOnce words what RuleIndices expects.
+// eachOnce describes what RuleIndices expects, for error messages.
 func eachOnce(requested int) string {
 	return fmt.Sprintf("each of the %d samples that were asked for, once", requested)
 }
 
-// validateDone validates a "done" message.
+// validateDone validates a "done" message: every requested sample has been answered, and the count agrees.
 func validateDone(end done, requested int, pending map[uint64]bool) error {
 	for _, index := range lists.SortedKeys(pending) {
 		if pending[index] {
@@ -311,6 +314,7 @@ func validateDone(end done, requested int, pending map[uint64]bool) error {
 	return nil
 }
 
+// failedError converts a "failed" message to a violation of RuleMade.
 func failedError(f failed) error {
 	return RuleMade.violated("an answer", "the program says that it failed: "+cmp.Or(f.Error, "without a reason"))
 }

@@ -45,7 +45,10 @@ func groupAlive(group int) bool {
 		}
 		// The format is: pid (name) state parent group. The name may contain any character.
 		fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
-		if len(fields) > 2 && string(fields[2]) == strconv.Itoa(group) && fields[0][0] != 'Z' && fields[0][0] != 'X' {
+		if len(fields) <= 2 || string(fields[2]) != strconv.Itoa(group) {
+			continue
+		}
+		if state := fields[0][0]; state != 'Z' && state != 'X' { // neither a zombie nor dead
 			return true
 		}
 	}

@@ -3,7 +3,6 @@ package program
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -26,7 +25,7 @@ func readLine(r *bufio.Reader, limit int) ([]byte, error) {
 			return line[:limit], errLongLine
 		case err == nil:
 			return line[:len(line)-1], nil
-		case errors.Is(err, bufio.ErrBufferFull):
+		case errors.Is(err, bufio.ErrBufferFull): // the line continues
 		case errors.Is(err, io.EOF) && len(line) > 0:
 			return line, nil
 		default:
@@ -92,7 +91,7 @@ func (w *outputLog) logLine(line []byte) (text string) {
 	if w.logged > linesPerWindow {
 		w.dropped++
 	} else {
-		w.log.Log(context.Background(), slog.LevelInfo, "the program says", "text", text)
+		w.log.Info("the program says", "text", text)
 	}
 	return text
 }
@@ -120,16 +119,15 @@ func (w *outputLog) logWaiting(reason string) {
 	defer w.mu.Unlock()
 	if now := time.Now(); now.Sub(w.lastWarning) >= time.Minute {
 		w.lastWarning = now
-		w.log.Warn("the program is rate limited, and waits", "reason",
-			strings.ToValidUTF8(reason[:min(len(reason), maxLogLine)], ""))
+		w.log.Warn("the program is rate limited, and waits",
+			"reason", strings.ToValidUTF8(reason[:min(len(reason), maxLogLine)], ""))
 	}
 }
 
 // splitMessage splits a line into its protocol message, recognised by the "type" field, and the rest: output of a
 // library, or text before the message without a line break, as from a progress bar.
 func splitMessage(line []byte) (message, rest []byte) {
-	at := bytes.Index(line, []byte(`"type"`))
-	if at < 0 {
+	if !bytes.Contains(line, []byte(`"type"`)) {
 		return nil, line
 	}
 	if begin := bytes.Index(line, []byte(`{"type"`)); begin > 0 && line[0] != '{' {

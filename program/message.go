@@ -68,8 +68,8 @@ type (
 		Files map[string]string `json:"files"`
 	}
 
-	// conditions is a scenario keyed by factor name: the level name of a categorical or ordinal factor, or the
-	// concrete value of a numeric one, whose bin is in Levels.
+	// conditions is a scenario keyed by factor name. Scenario has the level name of a categorical or ordinal factor,
+	// or the concrete value of a numeric one, whose bin is in Levels. Labels has the values of derived labels.
 	conditions struct {
 		Scenario map[string]any    `json:"scenario"`
 		Levels   map[string]string `json:"levels"`
@@ -185,6 +185,7 @@ func conditionsOf(s *loop.Space, scenario loop.Scenario) (conditions, error) {
 	return c, nil
 }
 
+// seedText formats a seed as a string, because many JSON parsers round 64-bit integers.
 func seedText(seed uint64) string { return strconv.FormatUint(seed, 10) }
 
 // encodeLine encodes a message, with its line break.
@@ -224,6 +225,7 @@ func parse(line []byte, awaited map[string]any) (kind string, err error) {
 		return violation("a line that is not UTF-8: "+quoted(line), "write text as UTF-8, and bytes into files")
 	}
 
+	// Decode twice: first the type alone, which selects the target, and then the whole message, strictly.
 	var envelope struct {
 		Type string `json:"type"`
 	}
@@ -241,7 +243,6 @@ func parse(line []byte, awaited map[string]any) (kind string, err error) {
 	const seeSchema = "`hone schema generator` and `hone schema gate` print what messages look like"
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
-
 	if err := decoder.Decode(target); err != nil {
 		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {
 			return violation(fmt.Sprintf("%s, where %q is a %s", quoted(line), typeErr.Field, typeErr.Value),
@@ -271,9 +272,8 @@ func (d *description) validate() error {
 	case len(d.Outputs) > loop.MaxMembers:
 		return RuleDescription.tooMany("outputs", len(d.Outputs), loop.MaxMembers)
 	case d.Concurrency < 0 || d.Concurrency > maxConcurrency:
-		return RuleDescription.violated(fmt.Sprintf("a concurrency of at most %d", maxConcurrency),
-			strconv.Itoa(d.Concurrency)).
-			withRemedy("run more processes instead")
+		expected := fmt.Sprintf("a concurrency of at most %d", maxConcurrency)
+		return RuleDescription.violated(expected, strconv.Itoa(d.Concurrency)).withRemedy("run more processes instead")
 	case d.Concurrency > 0 && d.Batch > 0:
 		return RuleDescription.violated("batch or concurrency", "both").
 			withRemedy("a batch ends with its slowest sample, and concurrent samples do not; leave one out")
@@ -281,6 +281,7 @@ func (d *description) validate() error {
 		return RuleDescription.tooMany("scores", len(d.Scores), maxScores)
 	}
 
+	// A description does not say whether the program is a gate or a generator, so the fields of both are validated.
 	if err := validateParameters(d.Parameters); err != nil {
 		return err
 	}
@@ -323,7 +324,7 @@ func (s *sample) validate() error {
 	return nil
 }
 
-// checkMember validates a member name.
+// checkMember validates a member name, by hashing an empty member of that name.
 func checkMember(name string) error {
 	_, err := loop.SampleDigest([]loop.Member{{Ext: name}})
 	return err

@@ -90,74 +90,71 @@ func (t *tenant) maxWait() time.Duration {
 // decide goes through the queued units, oldest first, and updates the state as if its decisions were carried out. A
 // unit gets an idle process, or waits for one that is loading, or has a new one loaded. If none of these is possible
 // and the unit is overdue, a GPU is reserved for it.
-func (p *placement) decide(now time.Time) (out []decision) {
-	gpus, loads, spare := p.utilisation()
+func (p *placement) decide(now time.Time) (decisions []decision) {
+	// gpus, loading and spare are kept up to date, so that each unit sees the decisions for the older ones.
+	gpus, loading, spare := p.utilisation()
 
-	// Deleting a ticket from the queue (true) means that its unit has got a process. gpus, loads and spare are kept up
-	// to date, so that each unit sees the decisions for the older ones.
+	// A ticket leaves the queue (true) only when its unit gets a process. After a load it stays until the process is
+	// idle.
 	p.queue = slices.DeleteFunc(p.queue, func(t *ticket) bool {
 		if res := p.bestIdle(t.tenant, gpus); res != nil {
 			res.state = stateBusy
-			gpus[p.card(res.slot)].busy++
-			out = append(out, decision{ticket: t, resident: res})
+			gpus[p.gpuOf(res.slot)].busy++
+			decisions = append(decisions, decision{ticket: t, resident: res})
 			return true
 		}
 
 		// Each loading process is set aside for one waiting unit.
-		if loads[t.tenant] > 0 {
-			loads[t.tenant]--
+		if loading[t.tenant] > 0 {
+			loading[t.tenant]--
 			return false
 		}
-
-		// The wait counts from the last eviction too, which gives the program that was loaded then time to work.
-		overdue := now.Sub(laterOf(t.queuedAt, p.lastEviction)) > t.tenant.maxWait()
 		if now.Before(t.tenant.backoffUntil) {
 			return false
 		}
 
-		if target, ok := p.findVacancy(t.tenant, gpus, spare, overdue); ok {
-			// Plan to load a new process: release the victims' memory, and charge its own.
-			res := &resident{tenant: t.tenant, slot: target.slot}
-			gpu := &gpus[p.card(res.slot)]
-			if len(target.victims) > 0 {
-				p.lastEviction = now
+		// The wait counts from the last eviction too, which gives the program that was loaded then time to work.
+		waited := min(now.Sub(t.queuedAt), now.Sub(p.lastEviction))
+		overdue := waited > t.tenant.maxWait()
+		target, ok := p.findVacancy(t.tenant, gpus, spare, overdue)
+		if !ok {
+			if overdue {
+				p.reserveGPU(t.tenant, gpus)
 			}
-
-			for _, victim := range target.victims {
-				spare[victim.tenant]--
-				gpu.usedMemory -= p.need(victim.tenant, res.slot)
-			}
-
-			gpu.usedMemory += p.need(t.tenant, res.slot)
-			gpu.unknownNeed = gpu.unknownNeed || t.tenant.memory == 0
-			p.residents = append(slices.DeleteFunc(p.residents, func(other *resident) bool {
-				return slices.Contains(target.victims, other)
-			}), res)
-			out = append(out, decision{resident: res, victims: target.victims})
-		} else if overdue {
-			p.reserveGPU(t.tenant, gpus)
+			return false
 		}
 
+		// Plan to load a new process: release the victims' memory, and charge its own.
+		res := &resident{tenant: t.tenant, slot: target.slot}
+		gpu := &gpus[p.gpuOf(res.slot)]
+		if len(target.victims) > 0 {
+			p.lastEviction = now
+		}
+
+		for _, victim := range target.victims {
+			spare[victim.tenant]--
+			gpu.usedMemory -= p.need(victim.tenant, res.slot)
+		}
+
+		gpu.usedMemory += p.need(t.tenant, res.slot)
+		gpu.unknownNeed = gpu.unknownNeed || t.tenant.memory == 0
+
+		isVictim := func(other *resident) bool { return slices.Contains(target.victims, other) }
+		p.residents = append(slices.DeleteFunc(p.residents, isVictim), res)
+		decisions = append(decisions, decision{resident: res, victims: target.victims})
 		return false
 	})
 
-	return out
+	return decisions
 }
 
-func laterOf(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return b
-	}
-	return a
-}
-
-// card returns the GPU of a slot.
-func (p *placement) card(slot int) int { return slot % len(p.sizes) }
+// gpuOf returns the index of the GPU that a slot is on.
+func (p *placement) gpuOf(slot int) int { return slot % len(p.sizes) }
 
 // gpuUsage is the utilisation of one GPU.
 type gpuUsage struct {
 	usedMemory int64
-	busy       int
+	busy       int // processes that are making a unit
 	// unknownNeed means that a process with unknown memory needs is loading on the GPU.
 	unknownNeed bool
 	// reserved means that the GPU is reserved for an overdue unit, so no other work starts on it.
@@ -166,16 +163,16 @@ type gpuUsage struct {
 
 // utilisation returns the utilisation of each GPU and, for each program, the number of loading processes and the
 // number of idle processes minus queued units.
-func (p *placement) utilisation() (gpus []gpuUsage, loads, spare map[*tenant]int) {
+func (p *placement) utilisation() (gpus []gpuUsage, loading, spare map[*tenant]int) {
 	gpus = make([]gpuUsage, len(p.sizes))
-	loads = make(map[*tenant]int)
+	loading = make(map[*tenant]int)
 	spare = make(map[*tenant]int)
 	for _, res := range p.residents {
-		gpu := &gpus[p.card(res.slot)]
+		gpu := &gpus[p.gpuOf(res.slot)]
 		gpu.usedMemory += p.need(res.tenant, res.slot)
 		switch res.state {
 		case stateLoading:
-			loads[res.tenant]++
+			loading[res.tenant]++
 			gpu.unknownNeed = gpu.unknownNeed || res.tenant.memory == 0
 		case stateIdle:
 			spare[res.tenant]++
@@ -187,37 +184,41 @@ func (p *placement) utilisation() (gpus []gpuUsage, loads, spare map[*tenant]int
 	for _, t := range p.queue {
 		spare[t.tenant]--
 	}
-	return gpus, loads, spare
+	return gpus, loading, spare
 }
 
 // need returns the GPU memory of a process. If that is unknown, it assumes the largest need of any program.
 func (p *placement) need(t *tenant, slot int) int64 {
-	size := p.sizes[p.card(slot)]
+	size := p.sizes[p.gpuOf(slot)]
 	if t.exclusive {
 		return size
 	}
+
 	need := t.memory
-	for i := 0; t.memory == 0 && i < len(p.tenants); i++ {
-		need = max(need, p.tenants[i].memory)
+	if need == 0 {
+		for _, other := range p.tenants {
+			need = max(need, other.memory)
+		}
 	}
 	return min(need, size)
 }
 
 // maxConcurrent returns how many units of a program may run concurrently on a GPU: the number of its slots there.
-func (p *placement) maxConcurrent(t *tenant, card int) int {
-	return (t.slots - card + len(p.sizes) - 1) / len(p.sizes)
+func (p *placement) maxConcurrent(t *tenant, gpuIndex int) int {
+	return (t.slots - gpuIndex + len(p.sizes) - 1) / len(p.sizes)
 }
 
 // bestIdle returns the best idle process for a program's next unit, or nil. It prefers the least busy GPU, and then
 // the most recently used process.
 func (p *placement) bestIdle(t *tenant, gpus []gpuUsage) (best *resident) {
 	for _, res := range p.residents {
-		card := p.card(res.slot)
-		gpu := gpus[card]
-		if res.tenant != t || res.state != stateIdle || gpu.reserved || gpu.busy >= p.maxConcurrent(t, card) {
+		gpuIndex := p.gpuOf(res.slot)
+		gpu := gpus[gpuIndex]
+		gpuAvailable := !gpu.reserved && gpu.busy < p.maxConcurrent(t, gpuIndex)
+		if res.tenant != t || res.state != stateIdle || !gpuAvailable {
 			continue
 		}
-		if best == nil || cmp.Or(gpu.busy-gpus[p.card(best.slot)].busy, best.lastUsed.Compare(res.lastUsed)) < 0 {
+		if best == nil || cmp.Or(gpu.busy-gpus[p.gpuOf(best.slot)].busy, best.lastUsed.Compare(res.lastUsed)) < 0 {
 			best = res
 		}
 	}
@@ -246,17 +247,19 @@ func (p *placement) findVacancy(
 
 	var bestRank []int64
 	for slot := range t.slots {
-		card := p.card(slot)
-		gpu := gpus[card]
-		full := gpu.busy >= p.maxConcurrent(t, card)
+		gpuIndex := p.gpuOf(slot)
+		gpu := gpus[gpuIndex]
+		full := gpu.busy >= p.maxConcurrent(t, gpuIndex)
 
-		// Skip a slot that is taken or lost, or whose GPU is reserved. On a full GPU, another process is pointless if
-		// the program has an idle one. Nor are two processes of unknown size loaded on a GPU of known size at the same
-		// time.
-		if occupied[slot] || slices.Contains(t.lostSlots, slot) || gpu.reserved ||
-			(full && hasIdle) || (gpu.unknownNeed && t.memory == 0 && p.sizes[card] > 0) {
+		unavailable := occupied[slot] || slices.Contains(t.lostSlots, slot) || gpu.reserved
+		// On a full GPU, a new process could not run any sooner than the idle one that the program already has.
+		pointless := full && hasIdle
+		// Two processes of unknown size that load at the same time might not fit together.
+		mayNotFit := gpu.unknownNeed && t.memory == 0 && p.sizes[gpuIndex] > 0
+		if unavailable || pointless || mayNotFit {
 			continue
 		}
+
 		victims, fits := p.victims(t, slot, gpu.usedMemory, spare, overdue)
 		if !fits {
 			continue
@@ -287,21 +290,22 @@ func (p *placement) findVacancy(
 func (p *placement) victims(
 	t *tenant, slot int, usedMemory int64, spare map[*tenant]int, overdue bool,
 ) (victims []*resident, fits bool) {
-	size := p.sizes[p.card(slot)]
+	size := p.sizes[p.gpuOf(slot)]
 	free := size - usedMemory - p.need(t, slot)
 	if size == 0 || free >= 0 {
 		return nil, true
 	}
 
 	idle := lists.Filter(p.residents, func(r *resident) bool {
-		return r.state == stateIdle && r.tenant != t && p.card(r.slot) == p.card(slot)
+		return r.state == stateIdle && r.tenant != t && p.gpuOf(r.slot) == p.gpuOf(slot)
 	})
 	slices.SortStableFunc(idle, func(a, b *resident) int { return a.lastUsed.Compare(b.lastUsed) })
 
 	evicted := make(map[*tenant]int)
 	for _, res := range idle {
 		// A process that its own program needs is evicted only for an overdue unit, and never before it has made one.
-		if evicted[res.tenant] >= spare[res.tenant] && (!overdue || res.lastUsed.IsZero()) {
+		needed := evicted[res.tenant] >= spare[res.tenant]
+		if needed && (!overdue || res.lastUsed.IsZero()) {
 			continue
 		}
 		evicted[res.tenant]++
@@ -319,10 +323,10 @@ func (p *placement) victims(
 func (p *placement) reserveGPU(t *tenant, gpus []gpuUsage) {
 	best := -1
 	for slot := range t.slots {
-		card := p.card(slot)
-		if !gpus[card].reserved && !slices.Contains(t.lostSlots, slot) &&
-			(best < 0 || gpus[card].busy < gpus[best].busy) {
-			best = card
+		gpuIndex := p.gpuOf(slot)
+		available := !gpus[gpuIndex].reserved && !slices.Contains(t.lostSlots, slot)
+		if available && (best < 0 || gpus[gpuIndex].busy < gpus[best].busy) {
+			best = gpuIndex
 		}
 	}
 

@@ -51,7 +51,7 @@ func (p *play) run(until time.Duration, done func(of *tenant)) {
 					said = "end " + p.name(g.tenant) + ", " + said
 				}
 			}
-			p.log = append(p.log, fmt.Sprintf("%s on %d", said, p.card(m.resident.slot)))
+			p.log = append(p.log, fmt.Sprintf("%s on %d", said, p.gpuOf(m.resident.slot)))
 			p.events = append(p.events, event{p.now.Add(takes), m.resident})
 		}
 		if len(p.events) == 0 {

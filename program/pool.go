@@ -141,6 +141,7 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 		return nil, invalid.Errorf("options", "a number is negative")
 	}
 
+	// The scratch directory holds the units' files, and the reaper kills the program's processes if this one dies.
 	scratch, err := openScratch(o.Dir)
 	if err != nil {
 		return nil, err
@@ -167,8 +168,11 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 	}
 	p.tenant = o.Room.admit(p)
 	p.ctx, p.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+
+	// StopWithin counts from the end of ctx or from close, whichever calls deadline first.
 	p.deadline = sync.OnceValue(func() time.Time { return time.Now().Add(o.StopWithin) })
 	p.unwatch = context.AfterFunc(ctx, func() { p.deadline() })
+
 	if err := p.load(ctx); err != nil {
 		return nil, errors.Join(err, p.close())
 	}
@@ -188,8 +192,8 @@ func (p *pool) load(ctx context.Context) error {
 	for i := range n {
 		starting.Go(func() { started[i], errs[i] = p.acquire(ctx) })
 	}
-
 	starting.Wait()
+
 	for i, process := range started {
 		if errs[i] == nil {
 			p.release(process)
@@ -310,12 +314,13 @@ func (p *pool) removeIdle(process *process) bool {
 // evict stops an idle process and waits until it is gone.
 func (p *pool) evict(process *process) {
 	done := make(chan struct{})
-	if p.spawn(func() {
+	spawned := p.spawn(func() {
 		defer close(done)
 		if p.claimIfIdle(process) {
 			process.stop()
 		}
-	}) {
+	})
+	if spawned { // otherwise close stops the process
 		<-done
 	}
 }
@@ -338,6 +343,7 @@ func (p *pool) release(process *process) {
 	}
 }
 
+// addIdle puts a process on the idle stack and watches it there. If the pool has been closed, it stops the process.
 func (p *pool) addIdle(process *process) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -378,19 +384,19 @@ func (p *pool) watch(process *process) {
 	select {
 	case <-process.claimed:
 		return
-	case l, ok := <-process.lines:
+	case line, ok := <-process.lines:
 		if ok {
-			violation = RuleMessages.violated("no line before the next unit", quoted(l)).
+			violation = RuleMessages.violated("no line before the next unit", quoted(line)).
 				withRemedy("standard output is for the protocol alone; print everything else to standard error")
-		} else if violation, ok = errors.AsType[*ProtocolViolation](
-			process.eofError("that it waits for the next unit")); !ok {
-			violation = &ProtocolViolation{Rule: RuleAlive}
+		} else {
+			violation = process.eofError("that it waits for the next unit")
 		}
 	}
 
 	p.removeIdle(process)
 	close(process.lost)
 	p.discard(process, violation)
+
 	p.mu.Lock()
 	p.firstIdleViolation = cmp.Or(p.firstIdleViolation, violation)
 	p.mu.Unlock()
@@ -436,6 +442,7 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	// Forget the processes that are gone, and find the usable slot with the fewest left.
 	fewest := -1
 	for i := range p.slots {
 		p.slots[i] = slices.DeleteFunc(p.slots[i], (*process).isGone)
@@ -479,18 +486,17 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 	})
 	defer slow.Stop()
 
-	ctx, cancel := context.WithTimeoutCause(ctx, p.o.StartTimeout,
-		RuleTime.violated(fmt.Sprintf("a description within %v", p.o.StartTimeout),
-			"none").
-			withRemedy("answer \"describe\" when everything is loaded, or allow more by --start-timeout"))
+	timeoutErr := RuleTime.violated(fmt.Sprintf("a description within %v", p.o.StartTimeout), "none").
+		withRemedy("answer \"describe\" when everything is loaded, or allow more by --start-timeout")
+	ctx, cancel := context.WithTimeoutCause(ctx, p.o.StartTimeout, timeoutErr)
 	defer cancel()
 
-	l, err := encodeLine(describe{Type: "describe", Protocol: Protocol})
+	line, err := encodeLine(describe{Type: "describe", Protocol: Protocol})
 	if err != nil {
 		return nil, err
 	}
 
-	process.send(l)
+	process.send(line)
 	d := new(description)
 	failure := new(failed)
 	kind, err := process.next(ctx, map[string]any{"description": d, "failed": failure})
@@ -507,13 +513,13 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	// The first process defines the description. A later one differs if the program was edited in the meantime.
 	if p.description == nil {
 		p.description = d
 	}
-
 	if !reflect.DeepEqual(d, p.description) {
-		return nil, RuleDescription.violated(fmt.Sprintf("the description it began with, %+v", *p.description),
-			fmt.Sprintf("%+v", *d)).
+		expected := fmt.Sprintf("the description it began with, %+v", *p.description)
+		return nil, RuleDescription.violated(expected, fmt.Sprintf("%+v", *d)).
 			withRemedy("start Hone's process again to run the new version")
 	}
 	return d, nil

@@ -21,7 +21,8 @@ import (
 // forever.
 const drainTimeout = 500 * time.Millisecond
 
-// process is one run of a program: a process group of its own, and three pipes.
+// process is one run of a program: a process group of its own, and three pipes. This file starts, reads and stops it.
+// Many of its fields are the bookkeeping of its pool (pool.go) and of the requests sent to it (request.go).
 type process struct {
 	cmd *exec.Cmd
 	// grace is the delay between closing standard input and SIGTERM, and between SIGTERM and SIGKILL.
@@ -32,15 +33,17 @@ type process struct {
 	lines     chan []byte
 	readErr   *ProtocolViolation
 	outputLog *outputLog
+
 	// stopping is closed when lines no longer has a receiver.
 	stopping chan struct{}
-	once     sync.Once
+	once     sync.Once // closes stopping
 	// exited is closed when the process has exited; gone, when the rest of its group has been killed and its pipes
 	// are closed too.
 	exited, gone chan struct{}
 	// claimed and lost apply to an idle process: a send on claimed takes it for a request, and lost is closed if it
 	// exits or sends an unsolicited message.
 	claimed, lost chan struct{}
+
 	// exchanges are its outstanding requests.
 	exchanges exchangeRouter
 	// loadTime is the startup time. It is reset once it has been reported with a unit. Once the process has a request,
@@ -51,11 +54,13 @@ type process struct {
 	// failures counts consecutive "failed" responses, and firstFailure is the time of the first.
 	failures     int
 	firstFailure time.Time
+
 	// survivors reports that other processes of its group outlived it.
 	survivors bool
 	// resident is the process's entry in its Room, if any. used reports that it has been given a unit.
 	resident *resident
 	used     bool
+
 	// onMore handles a "more" message; it is nil if the process may not send one.
 	onMore func(samples int)
 	// outstanding counts the unfinished requests, and lastDone is closed when the newest finishes. credit is how many
@@ -106,11 +111,12 @@ func startProcess(
 
 	cmd := child.Command(context.Background(), "/bin/sh", "-c", registration+shellCommand(commandLine))
 	cmd.Env = environment
-	cmd.ExtraFiles = []*os.File{groupReaper.input}
+	cmd.ExtraFiles = []*os.File{groupReaper.input} // file descriptor 3, for the registration
 	cmd.Stdin = childEnds[0]
 	cmd.Stdout = childEnds[1]
 	cmd.Stderr = childEnds[2]
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+
 	err := cmd.Start()
 	closeAll(childEnds)
 	if err != nil {
@@ -228,7 +234,8 @@ func (p *process) send(line []byte) {
 	}()
 }
 
-// next reads the next message, as parse does. Its error is a *ProtocolViolation, or the cause of ctx.
+// next reads the next message, as parse does, and handles any "more" messages before it. Its error is a
+// *ProtocolViolation, or the cause of ctx.
 func (p *process) next(ctx context.Context, awaited map[string]any) (kind string, err error) {
 	var request more
 	if p.onMore != nil {
@@ -237,19 +244,19 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 
 	for {
 		select {
-		case l, ok := <-p.lines:
+		case line, ok := <-p.lines:
 			if !ok {
 				return "", p.eofError("a line with " + oneOf(awaited))
 			}
 
-			kind, err = parse(l, awaited)
+			kind, err = parse(line, awaited)
 			if err != nil {
-				return "", cmp.Or(misplacedNotice(l), err)
+				return "", cmp.Or(misplacedNotice(line), err)
 			}
 
 			if kind == "more" {
 				if request.Samples < 1 {
-					return "", RuleMessages.violated(`"more" with samples, 1 at least`, quoted(l))
+					return "", RuleMessages.violated(`"more" with samples, 1 at least`, quoted(line))
 				}
 				p.onMore(request.Samples)
 				continue
@@ -262,7 +269,7 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 }
 
 // eofError explains why standard output has ended.
-func (p *process) eofError(expected string) error {
+func (p *process) eofError(expected string) *ProtocolViolation {
 	if p.readErr != nil {
 		return new(*p.readErr) // each concurrent request gets its own
 	}
@@ -308,23 +315,23 @@ func (p *process) awaitGone() {
 }
 
 // stop shuts the process down gracefully, as docs/generators.md specifies, and waits until it is gone.
-func (p *process) stop() (e stopResult) {
+func (p *process) stop() (result stopResult) {
 	startedAt := time.Now()
 	p.once.Do(func() { close(p.stopping) })
 	_ = p.stdin.Close()
 
 	if !wait.Within(p.grace, p.exited) {
-		e.signalled = "SIGTERM"
+		result.signalled = "SIGTERM"
 		p.signal(syscall.SIGTERM)
 		if !wait.Within(p.grace, p.exited) {
-			e.signalled = "SIGKILL"
+			result.signalled = "SIGKILL"
 			p.signal(syscall.SIGKILL)
 		}
 	}
 
-	e.elapsed = time.Since(startedAt)
+	result.elapsed = time.Since(startedAt)
 	p.awaitGone()
-	return e
+	return result
 }
 
 // awaitEnd waits until the process is gone, or has been stopped and failed to exit in time.

@@ -74,7 +74,6 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 		p.mu.Unlock()
 		return false, errClosed
 	}
-
 	p.wg.Add(1)
 	p.mu.Unlock()
 
@@ -148,17 +147,14 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	case err == nil:
 		p.succeeded(t)
 		p.finish(t)
-	// The program answered "failed". Keep the process, unless it needs a GPU to itself or has failed too often.
-	case isViolation && violation.Rule == RuleMade && !p.o.Room.noteOutOfMemory(process.resident, violation) &&
-		p.tolerateFailure(process):
+	case isViolation && p.tolerate(process, violation):
 		p.finish(t)
 	case isViolation:
 		p.abort(t, func() { p.discard(process, violation) })
 		p.o.Room.noteOutOfMemory(process.resident, violation) // again, now with the tail of standard error
-	// The error is not the program's fault. If responses are still to come, they must be drained.
-	case t.finished:
+	case t.finished: // the error is not the program's fault
 		p.finish(t)
-	default:
+	default: // likewise, but responses are still to come
 		drain()
 	}
 
@@ -172,7 +168,7 @@ func (p *pool) begin(t *turn) (timeout time.Duration, ok bool) {
 
 	process := t.process
 	warmUp := t.request.warmUp
-	if process.broken && t.responses == nil {
+	if process.broken && !t.isConcurrent() {
 		return 0, false
 	}
 
@@ -183,7 +179,7 @@ func (p *pool) begin(t *turn) (timeout time.Duration, ok bool) {
 	if warmUp == "" || slices.Contains(process.warmedUp, warmUp) {
 		return p.o.UnitTimeout, true
 	}
-	if t.responses == nil { // concurrent requests all wait for the data, until one has succeeded
+	if !t.isConcurrent() { // concurrent requests all wait for the data, until one has succeeded
 		process.warmedUp = append(process.warmedUp, warmUp)
 	}
 	return p.o.UnitTimeout + p.o.StartTimeout, true
@@ -200,8 +196,13 @@ func (p *pool) succeeded(t *turn) {
 	}
 }
 
-// tolerateFailure counts a "failed" response, and reports whether the process is kept.
-func (p *pool) tolerateFailure(process *process) bool {
+// tolerate records a violation, and reports whether the process is kept. Only a "failed" response is tolerated, and
+// only if the process neither needs a GPU to itself nor has failed too often.
+func (p *pool) tolerate(process *process, violation *ProtocolViolation) bool {
+	if violation.Rule != RuleMade || p.o.Room.noteOutOfMemory(process.resident, violation) {
+		return false
+	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	process.failures++
@@ -224,13 +225,14 @@ var errMore = errors.New("a busy process requested more samples")
 func (p *pool) dispatch(ctx context.Context, req *request, payload []byte) (*turn, error) {
 	for {
 		p.mu.Lock()
-		t, creditAdded := p.tryPipeline(req, payload), p.creditAdded
+		if process := p.pipelineTarget(req); process != nil {
+			defer p.mu.Unlock()
+			return p.send(process, req, payload), nil
+		}
+		creditAdded := p.creditAdded
 		p.mu.Unlock()
 
-		if t != nil {
-			return t, nil
-		}
-
+		// Wait for the right to use an idle process, or until a busy one gains credit.
 		select {
 		case p.semaphore <- struct{}{}:
 		case <-creditAdded:
@@ -286,6 +288,7 @@ func (p *pool) acquireOrPipeline(ctx context.Context, req *request) (*process, e
 
 // pipelineTarget returns the busy process with the most credit that can take the request, or nil. The caller holds mu.
 func (p *pool) pipelineTarget(req *request) (best *process) {
+	// While another program waits in the Room, a process must be allowed to become idle, so that it can be evicted.
 	if !p.canPipeline(req) || (p.o.Room != nil && p.o.Room.contested(p.tenant)) {
 		return nil
 	}
@@ -295,21 +298,15 @@ func (p *pool) pipelineTarget(req *request) (best *process) {
 			if p.description.Concurrency > 0 && process.exchanges.find(req.id) != nil {
 				continue // it is still working on an abandoned request with this ID
 			}
-			if process.credit > 0 && process.outstanding > 0 && !process.noPipelining &&
-				!process.broken && (best == nil || process.credit > best.credit) {
+
+			wantsMore := process.credit > 0 && process.outstanding > 0
+			canTakeMore := wantsMore && !process.noPipelining && !process.broken
+			if canTakeMore && (best == nil || process.credit > best.credit) {
 				best = process
 			}
 		}
 	}
 	return best
-}
-
-// tryPipeline pipelines the request to a busy process, if one has asked for more. The caller holds mu.
-func (p *pool) tryPipeline(req *request, payload []byte) *turn {
-	if process := p.pipelineTarget(req); process != nil {
-		return p.send(process, req, payload)
-	}
-	return nil
 }
 
 // send sends the request to a process and returns its turn. The caller holds mu.
@@ -362,7 +359,7 @@ func (p *pool) finish(t *turn) {
 	p.mu.Lock()
 
 	// Return the credit of the samples that a concurrent program has left unanswered.
-	if t.responses != nil {
+	if t.isConcurrent() {
 		t.process.credit += t.unanswered
 		p.announceCredit()
 	}
@@ -395,13 +392,13 @@ func (p *pool) abort(t *turn, terminate func()) {
 func (p *pool) drain(t *turn) {
 	<-t.previousDone
 	process := t.process
-	if t.responses == nil && process.broken {
+	if !t.isConcurrent() && process.broken {
 		close(t.done)
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(p.ctx, p.o.linger)
-	if t.responses != nil { // the request delays no other, and ending the process would fail them all
+	if t.isConcurrent() { // the request delays no other, and ending the process would fail them all
 		cancel()
 		ctx, cancel = t.withTimeout(p.ctx, p.o.UnitTimeout, context.DeadlineExceeded)
 	}

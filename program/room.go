@@ -31,6 +31,9 @@ type Taken struct {
 // A process stays loaded after its unit, since reloading may take minutes. It is evicted when another program
 // needs its memory: least recently used first, and only once its own queue is empty or the other program has
 // waited too long. Programs that fit together run concurrently.
+//
+// The Room does the I/O: it loads, evicts and measures processes. The decisions, and the terms tenant, resident and
+// ticket, are in placement.go.
 type Room struct {
 	memory Memory
 
@@ -78,7 +81,7 @@ func (r *Room) acquire(ctx context.Context, p *pool) (*process, error) {
 	for {
 		r.mu.Lock()
 		i, _ := slices.BinarySearchFunc(r.queue, t, func(a, b *ticket) int {
-			return cmp.Or(a.queuedAt.Compare(b.queuedAt), -1)
+			return cmp.Or(a.queuedAt.Compare(b.queuedAt), -1) // after any ticket with the same time
 		})
 		r.queue = slices.Insert(r.queue, i, t)
 		r.mu.Unlock()
@@ -129,7 +132,11 @@ func (r *Room) schedule() {
 	r.mu.Unlock()
 
 	for _, d := range decisions {
-		if d.ticket == nil && !d.resident.tenant.pool.spawn(func() { r.evictAndLoad(d) }) {
+		if d.ticket != nil {
+			continue
+		}
+		spawned := d.resident.tenant.pool.spawn(func() { r.evictAndLoad(d) })
+		if !spawned {
 			r.failLoad(d.resident, errClosed) // otherwise its queued ticket would trigger the same decision forever
 		}
 	}
@@ -141,8 +148,8 @@ func (r *Room) evictAndLoad(d decision) {
 	for _, res := range d.victims {
 		evictions.Go(func() { res.tenant.pool.evict(res.process) })
 	}
-
 	evictions.Wait()
+
 	p := d.resident.tenant.pool
 	if r.aloneOnGPU(d.resident) {
 		r.measure(p.ctx, d.resident)
@@ -220,7 +227,7 @@ func (r *Room) noteOutOfMemory(res *resident, violation *ProtocolViolation) bool
 // sharesGPU reports whether other programs are on a process's GPU. The caller holds mu.
 func (r *Room) sharesGPU(res *resident) bool {
 	return slices.ContainsFunc(r.residents, func(o *resident) bool {
-		return o.tenant != res.tenant && r.card(o.slot) == r.card(res.slot)
+		return o.tenant != res.tenant && r.gpuOf(o.slot) == r.gpuOf(res.slot)
 	})
 }
 
@@ -234,8 +241,8 @@ func (r *Room) markIdle(res *resident) {
 	res.state = stateIdle
 
 	// Measure after a program's first unit, and periodically from then on, if the GPU's capacity is known.
-	measure := !res.lastUsed.IsZero() && r.sizes[r.card(res.slot)] > 0 &&
-		(!res.tenant.measured || time.Since(r.lastMeasured) > measureEvery)
+	due := !res.tenant.measured || time.Since(r.lastMeasured) > measureEvery
+	measure := due && !res.lastUsed.IsZero() && r.sizes[r.gpuOf(res.slot)] > 0
 	r.mu.Unlock()
 
 	if measure {
@@ -260,10 +267,10 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 	sizes := r.memory.Sizes()
 
 	// Sum the use by process group, so that a program's children count as its own.
-	groups := make(map[int]int64)
+	useByGroup := make(map[int]int64)
 	for pid, mib := range taken.Processes {
 		if group, err := syscall.Getpgid(pid); err == nil {
-			groups[group] += mib
+			useByGroup[group] += mib
 		}
 	}
 
@@ -276,13 +283,13 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 	residentCount := make([]int, len(sizes))
 	for _, res := range r.residents {
 		if res != except {
-			residentCount[r.card(res.slot)]++
+			residentCount[r.gpuOf(res.slot)]++
 		}
 	}
 
-	for card, mib := range taken.Cards {
-		if residentCount[card] == 0 {
-			r.baseline[card] = mib
+	for gpuIndex, mib := range taken.Cards {
+		if residentCount[gpuIndex] == 0 {
+			r.baseline[gpuIndex] = mib
 		}
 	}
 
@@ -292,12 +299,12 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 		}
 
 		res.tenant.measured = res.tenant.measured || !res.lastUsed.IsZero()
-		mib := groups[res.process.cmd.Process.Pid]
+		mib := useByGroup[res.process.cmd.Process.Pid]
 
 		// If the driver does not list the process, but it is alone on its GPU, all use above the baseline is its own.
-		card := r.card(res.slot)
-		if mib == 0 && residentCount[card] == 1 && r.baseline[card] >= 0 {
-			mib = taken.Cards[card] - r.baseline[card]
+		gpuIndex := r.gpuOf(res.slot)
+		if mib == 0 && residentCount[gpuIndex] == 1 && r.baseline[gpuIndex] >= 0 {
+			mib = taken.Cards[gpuIndex] - r.baseline[gpuIndex]
 		}
 
 		if mib > 0 {
@@ -313,9 +320,9 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 func (r *Room) aloneOnGPU(res *resident) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	card := r.card(res.slot)
-	return r.sizes[card] > 0 && !slices.ContainsFunc(r.residents, func(other *resident) bool {
-		return other != res && r.card(other.slot) == card
+	gpuIndex := r.gpuOf(res.slot)
+	return r.sizes[gpuIndex] > 0 && !slices.ContainsFunc(r.residents, func(other *resident) bool {
+		return other != res && r.gpuOf(other.slot) == gpuIndex
 	})
 }
 

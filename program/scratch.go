@@ -49,6 +49,7 @@ func openScratch(base string) (*scratch, error) {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
 
+	// A directory that can be locked belongs to no live process, and is a leftover.
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), "units-") { // not a pool's directory
 			continue
@@ -118,7 +119,7 @@ func removeAll(dir string) error {
 // collector reads the files of one unit's samples.
 type collector struct {
 	root *os.Root
-	seen map[string]bool
+	seen map[string]bool // the paths that have been read
 }
 
 func newCollector(dir string) (*collector, error) {
@@ -147,7 +148,7 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 			return nil, RuleFiles.violated("a member's name", err.Error())
 		}
 
-		// The extension inline: a data URL in place of a path.
+		// With the protocol extension "inline", a data URL takes the place of a path.
 		if encoded, ok := strings.CutPrefix(path, "data:;base64,"); ok {
 			content, err := base64.StdEncoding.DecodeString(encoded)
 			remaining -= int64(len(content))
@@ -162,6 +163,7 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 			return nil, RuleFiles.violated("a path below dir for "+name, quoted(path)).
 				withRemedy("paths are relative to the unit's dir and stay in it")
 		}
+
 		clean := filepath.Clean(path)
 		if c.seen[clean] {
 			return nil, RuleFiles.violated("a file of its own for every member of every sample",
@@ -169,6 +171,7 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 				withRemedy("Hone may still be reading it; put the index into its name")
 		}
 		c.seen[clean] = true
+
 		b, err := c.read(path, remaining)
 		if err != nil {
 			return nil, err
@@ -210,6 +213,7 @@ func (c *collector) read(path string, limit int64) ([]byte, error) {
 	}
 	defer f.Close()
 
+	// The program may have replaced the file since Lstat.
 	opened, err := f.Stat()
 	if err != nil || !opened.Mode().IsRegular() || !os.SameFile(info, opened) {
 		return violation("a plain file", quoted(path)+", which became another", closeFirst)

@@ -45,15 +45,15 @@ var redirection = regexp.MustCompile(`^exec 2>>\S+; `)
 // program that speaks the protocol.
 func parseScript(line string) (*script, string) {
 	prefix := redirection.FindString(line)
-	own := line[len(prefix):]
-	s := &script{command: placeholder.Parse(own)}
+	command := line[len(prefix):] // the user's command
+	s := &script{command: placeholder.Parse(command)}
 	s.perUnit = s.command.Passes("scenarios", "scenarios.csv", "scenarios.json")
 
 	switch {
 	case s.perUnit:
-		return s, prefix + fmt.Sprintf(adapter, scriptVersion(own), scriptBatch)
+		return s, prefix + fmt.Sprintf(adapter, scriptVersion(command), scriptBatch)
 	case s.command.Passes("dir"):
-		return s, prefix + fmt.Sprintf(adapter, scriptVersion(own), 0)
+		return s, prefix + fmt.Sprintf(adapter, scriptVersion(command), 0)
 	}
 	return nil, line
 }
@@ -89,6 +89,7 @@ func (s *script) logOf(row int) string {
 
 // encode writes the shell commands that make a unit, and returns the line that has the adapter run them.
 func (s *script) encode(dir string, u *Unit) ([]byte, error) {
+	// Each sample is a row: its values by placeholder, and an output folder.
 	var rows []map[string]any
 	for i := range u.Samples {
 		out := filepath.Join(dir, outputDir(i))
@@ -99,6 +100,7 @@ func (s *script) encode(dir string, u *Unit) ([]byte, error) {
 		rows = append(rows, row)
 	}
 
+	// The command is called once for each row, or once for the unit, with the rows in a file.
 	calls := lists.Map(rows, asText)
 	if s.perUnit {
 		values, err := writeScenarios(dir, rows)
@@ -108,6 +110,8 @@ func (s *script) encode(dir string, u *Unit) ([]byte, error) {
 		calls = []map[string]string{values}
 	}
 
+	// Each call logs to a file, and leaves its exit status in $status. Each sample is then reported with the status of
+	// the latest call.
 	var commands bytes.Buffer
 	for i := range u.Samples {
 		if i < len(calls) {
@@ -137,7 +141,7 @@ func scriptValues(u *Unit, row int, dir string) (map[string]any, error) {
 
 	values := map[string]any{"dir": dir, "seed": scriptSeed(sample.Seed)}
 	for _, column := range u.Space.Columns() {
-		if values[column.Name] != nil {
+		if values[column.Name] != nil { // "dir" or "seed"
 			return nil, fmt.Errorf("the factor %s has the name of a placeholder: rename it", column.Name)
 		}
 		values[column.Name] = c.Scenario[column.Name]

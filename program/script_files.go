@@ -15,6 +15,10 @@ import (
 	"hone/internal/lists"
 )
 
+// This file finds the files that a [script] has written, and names them as the members of samples. A row is a sample's
+// position in its unit. For example, out/3/Depth_3912.PNG becomes the member depth.png of row 3, if 3912 is that row's
+// seed.
+
 var (
 	digits = regexp.MustCompile(`\d+`)
 	// notInName matches what a member's name cannot contain.
@@ -36,6 +40,8 @@ func (s *script) collect(dir string, u *Unit, response *sample) error {
 	} else if s.perUnit && row == 0 {
 		err = sortIntoRows(dir, u.Samples)
 	}
+
+	// If one call makes the whole unit, its failure is the unit's. Any other failure is only this sample's.
 	if err != nil && s.perUnit {
 		return failedError(failed{Error: err.Error()})
 	}
@@ -79,10 +85,10 @@ func sortIntoRows(dir string, samples []Sample) error {
 		return err
 	}
 
-	rows := map[uint64]int{} // by number
+	rowByNumber := map[uint64]int{}
 	for row := range samples {
-		rows[uint64(row)] = row
-		rows[scriptSeed(samples[row].Seed)] = row
+		rowByNumber[uint64(row)] = row
+		rowByNumber[scriptSeed(samples[row].Seed)] = row
 	}
 
 	for _, path := range paths {
@@ -93,7 +99,7 @@ func sortIntoRows(dir string, samples []Sample) error {
 		}
 
 		number, _ := strconv.ParseUint(numbers[0], 10, 64) // one that is too large is no row either
-		row, isRow := rows[number]
+		row, isRow := rowByNumber[number]
 		if isRow && strings.HasPrefix(path, fmt.Sprint(row, "/")) {
 			continue // it is in the row's folder already
 		}
@@ -104,8 +110,8 @@ func sortIntoRows(dir string, samples []Sample) error {
 		}
 
 		// Unlike Rename, Link replaces no file.
-		if err := os.Link(filepath.Join(out, path),
-			filepath.Join(dir, outputDir(row), memberName(path, number))); err != nil {
+		target := filepath.Join(dir, outputDir(row), memberName(path, number))
+		if err := os.Link(filepath.Join(out, path), target); err != nil {
 			return err
 		}
 	}
