@@ -6,6 +6,7 @@ func (p *Image) Banding() float64 {
 	score := 1.0
 	scored := false
 	for _, counts := range p.histograms {
+		// step is the number of histogram entries per level.
 		step := p.step
 		if len(counts) == 1<<8 {
 			step = 1
@@ -34,15 +35,15 @@ func unusedLevels(counts []uint32, step float64) (share float64, ok bool) {
 	// low and high become the values at the 5th and the 95th percentile.
 	low := 0
 	high := 0
-	below := 0
+	pixelsBelow := 0
 	for v, n := range counts {
-		if below <= total/20 {
+		if pixelsBelow <= total/20 {
 			low = v
 		}
-		if below < total-total/20 {
+		if pixelsBelow < total-total/20 {
 			high = v
 		}
-		below += int(n)
+		pixelsBelow += int(n)
 	}
 
 	// A tiny image has too few pixels to use every level, so its levels are merged.
@@ -53,12 +54,13 @@ func unusedLevels(counts []uint32, step float64) (share float64, ok bool) {
 		return 0, false
 	}
 
+	// Count the levels between the percentiles that at least one pixel has.
 	used := 0
-	last := -1
+	lastLevel := -1
 	for v := low; v <= high; v++ {
-		if counts[v] > 0 && levelOf(v) != last {
-			used = used + 1
-			last = levelOf(v)
+		if counts[v] > 0 && levelOf(v) != lastLevel {
+			used++
+			lastLevel = levelOf(v)
 		}
 	}
 	return 1 - float64(used)/float64(levels), true

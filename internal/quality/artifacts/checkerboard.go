@@ -1,10 +1,17 @@
 package artifacts
 
 import (
+	"image"
 	"math"
 
 	"hone/internal/lists"
 )
+
+// A checkerboard pattern alternates from pixel to pixel, so it shows in the image's Fourier spectrum as a narrow peak
+// at the highest possible frequency, half a cycle per pixel (the Nyquist frequency). The score compares that bin with
+// its neighbours. Only about a hundred bins around each of three frequencies are needed, so [Image.spectra] computes
+// them directly, in one pass over the pixels, in place of a full FFT. A Hann window fades the image towards its border,
+// whose discontinuity would otherwise leak into every bin.
 
 // radius is the largest distance, in frequency bins, of the neighbours that a peak is compared with.
 const radius = 6
@@ -31,9 +38,9 @@ func (p *Image) Checkerboard() float64 {
 	reachY := min(radius, height/4)
 	score := 0.0
 
-	// nyquist is the frequency along x and y, in half cycles per pixel.
-	for _, nyquist := range [][2]int{{1, 1}, {1, 0}, {0, 1}} {
-		spectrum := &spectra[nyquist[0]][nyquist[1]]
+	// peak is the frequency along x and y, in half cycles per pixel. kx and ky are offsets from it, in bins.
+	for _, peak := range []image.Point{{1, 1}, {1, 0}, {0, 1}} {
+		spectrum := &spectra[peak.X][peak.Y]
 		var around, axis mean
 		for kx := -reachX; kx <= reachX; kx++ {
 			for ky := -reachY; ky <= reachY; ky++ {
@@ -41,8 +48,10 @@ func (p *Image) Checkerboard() float64 {
 					continue
 				}
 				around.add(spectrum.power(kx, ky))
+
 				// A horizontal or vertical edge puts its power on a whole axis of the spectrum, and is no peak.
-				if (nyquist[1] == 0 && ky == 0) || (nyquist[0] == 0 && kx == 0) {
+				onAxis := (peak.Y == 0 && ky == 0) || (peak.X == 0 && kx == 0)
+				if onAxis {
 					axis.add(spectrum.power(kx, ky))
 				}
 			}
@@ -53,12 +62,14 @@ func (p *Image) Checkerboard() float64 {
 	return score
 }
 
+// mean is a running mean, which is 0 without values.
 type mean struct{ sum, count float64 }
 
 func (m *mean) add(v float64) {
-	m.sum = m.sum + v
-	m.count = m.count + 1
+	m.sum += v
+	m.count++
 }
+
 func (m *mean) value() float64 { return m.sum / max(1, m.count) }
 
 // spectrum holds the bins around one frequency, for horizontal offsets of 0 to radius and vertical offsets of -radius
@@ -79,6 +90,8 @@ type basis struct{ cos, sin [radius + 1]float64 }
 
 func basisAt(position, size int) (b basis) {
 	sin, cos := math.Sincos(2 * math.Pi * float64(position) / float64(size))
+
+	// z starts as the Hann window's value at the position, and each multiplication rotates it to the next bin.
 	z := complex((1-cos)/2, 0)
 	for k := range b.cos {
 		b.cos[k] = real(z)
@@ -94,10 +107,11 @@ func basisAt(position, size int) (b basis) {
 func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 	// The basis of a very wide image is computed in chunks, to bound its memory.
 	const chunkSize = 2048
-	var phases [2][2]spectrum // by the parity of x and y
+	var byParity [2][2]spectrum // by the parity of x and y
 	bases := make([]basis, min(chunkSize, width/2+1))
 
-	// Transform the pixels of each parity separately: each row horizontally, and its result vertically.
+	// Transform the pixels of each parity separately: each row horizontally, and its result vertically. from runs over
+	// the left half of a row only, because transformRow includes the mirrored pixels.
 	for from := 1; from <= width/2; from += len(bases) { // the window is 0 at position 0
 		bases = lists.Head(bases, width/2+1-from)
 		for i := range bases {
@@ -112,12 +126,13 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 		for y := 1; y < height; y++ {
 			vertical := basisAt(y, height)
 			for first := range 2 {
-				phase := &phases[(from+first)%2][y%2]
-				for kx, c := range transformRow(p.luma[y*p.width:][:width], bases, from, first) {
+				sums := &byParity[(from+first)%2][y%2]
+				horizontal := transformRow(p.luma[y*p.width:][:width], bases, from, first)
+				for kx, c := range horizontal {
 					for ky := range vertical.cos {
-						phase[kx][radius+ky] += c * complex(vertical.cos[ky], -vertical.sin[ky])
+						sums[kx][radius+ky] += c * complex(vertical.cos[ky], -vertical.sin[ky])
 						if ky > 0 {
-							phase[kx][radius-ky] += c * complex(vertical.cos[ky], vertical.sin[ky])
+							sums[kx][radius-ky] += c * complex(vertical.cos[ky], vertical.sin[ky])
 						}
 					}
 				}
@@ -128,13 +143,13 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 	// Combine the four transforms. Along an axis that is shifted by half a cycle, the odd pixels count negatively.
 	for kx := range radius + 1 {
 		for ky := range 2*radius + 1 {
-			a := phases[0][0][kx][ky]
-			b := phases[1][0][kx][ky]
-			c := phases[0][1][kx][ky]
-			d := phases[1][1][kx][ky]
-			spectra[1][0][kx][ky] = a - b + c - d
-			spectra[0][1][kx][ky] = a + b - c - d
-			spectra[1][1][kx][ky] = a - b - c + d
+			even := byParity[0][0][kx][ky]
+			oddX := byParity[1][0][kx][ky]
+			oddY := byParity[0][1][kx][ky]
+			oddXY := byParity[1][1][kx][ky]
+			spectra[1][0][kx][ky] = even - oddX + oddY - oddXY
+			spectra[0][1][kx][ky] = even + oddX - oddY - oddXY
+			spectra[1][1][kx][ky] = even - oddX - oddY + oddXY
 		}
 	}
 	return spectra
@@ -144,32 +159,38 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 // window and the cosines are symmetric, and the sines antisymmetric. bases starts at position from. The loop is
 // unrolled to keep the sums in registers.
 func transformRow(row []uint16, bases []basis, from, first int) [radius + 1]complex128 {
+	// cK and sK are the cosine and the sine sum of bin K.
 	var c0, c1, c2, c3, c4, c5, c6, s1, s2, s3, s4, s5, s6 float64
 	for i := first; i < len(bases); i += 2 {
 		b := &bases[i]
 		sum := float64(int(row[from+i]) + int(row[len(row)-from-i]))
-		c0 = c0 + sum*b.cos[0]
-		c1 = c1 + sum*b.cos[1]
-		c2 = c2 + sum*b.cos[2]
-		c3 = c3 + sum*b.cos[3]
-		c4 = c4 + sum*b.cos[4]
-		c5 = c5 + sum*b.cos[5]
-		c6 = c6 + sum*b.cos[6]
+		c0 += sum * b.cos[0]
+		c1 += sum * b.cos[1]
+		c2 += sum * b.cos[2]
+		c3 += sum * b.cos[3]
+		c4 += sum * b.cos[4]
+		c5 += sum * b.cos[5]
+		c6 += sum * b.cos[6]
 	}
 
 	for i := first; i < len(bases); i += 2 {
 		b := &bases[i]
 		difference := float64(int(row[len(row)-from-i]) - int(row[from+i]))
-		s1 = s1 + difference*b.sin[1]
-		s2 = s2 + difference*b.sin[2]
-		s3 = s3 + difference*b.sin[3]
-		s4 = s4 + difference*b.sin[4]
-		s5 = s5 + difference*b.sin[5]
-		s6 = s6 + difference*b.sin[6]
+		s1 += difference * b.sin[1]
+		s2 += difference * b.sin[2]
+		s3 += difference * b.sin[3]
+		s4 += difference * b.sin[4]
+		s5 += difference * b.sin[5]
+		s6 += difference * b.sin[6]
 	}
 
 	return [...]complex128{
-		complex(c0, 0), complex(c1, s1), complex(c2, s2), complex(c3,
-			s3), complex(c4, s4), complex(c5, s5), complex(c6, s6),
+		complex(c0, 0),
+		complex(c1, s1),
+		complex(c2, s2),
+		complex(c3, s3),
+		complex(c4, s4),
+		complex(c5, s5),
+		complex(c6, s6),
 	}
 }

@@ -9,6 +9,7 @@ import (
 // √(π/2) / 6, where L is the result of [Image.laplacian], to blocks of 8 x 8 pixels. It returns the 10th percentile,
 // because edges and texture raise the estimate only where they are, and noise raises it everywhere.
 func (p *Image) Noise() float64 {
+	// L is two pixels narrower and shorter than the image.
 	blockWidth := min(8, p.width-2)
 	blockHeight := min(8, p.height-2)
 	if blockWidth < 1 || blockHeight < 1 {
@@ -18,7 +19,7 @@ func (p *Image) Noise() float64 {
 	columns := (p.width - 2) / blockWidth
 	rows := (p.height - 2) / blockHeight
 	row := make([]int32, columns*blockWidth)
-	sums := make([]int32, columns*blockWidth)
+	sums := make([]int32, columns*blockWidth) // of |L| down each pixel column, within one row of blocks
 
 	// blocks has the sum of |L| of each block without a transparent pixel.
 	blocks := make([]int32, 0, columns*rows)
@@ -35,6 +36,7 @@ func (p *Image) Noise() float64 {
 			if p.hasTransparent(c*blockWidth, r*blockHeight, blockWidth+2, blockHeight+2) {
 				continue
 			}
+
 			sum := int32(0)
 			for _, v := range sums[c*blockWidth:][:blockWidth] {
 				sum += v
@@ -47,7 +49,8 @@ func (p *Image) Noise() float64 {
 		return 0
 	}
 	slices.Sort(blocks)
-	return float64(blocks[len(blocks)/10]) / float64(blockWidth*blockHeight) * math.Sqrt(math.Pi/2) / 6 / p.level
+	meanAbs := float64(blocks[len(blocks)/10]) / float64(blockWidth*blockHeight)
+	return meanAbs * math.Sqrt(math.Pi/2) / 6 / p.level
 }
 
 // hasTransparent reports whether a rectangle has a wholly transparent pixel.

@@ -10,7 +10,8 @@ import (
 	"hone/internal/lists"
 )
 
-// Image holds what the scores need of an image.
+// Image holds what the scores need of an image: its luma (brightness), and histograms of its colours. A level is 1/255
+// of white, whatever the bit depth.
 type Image struct {
 	width, height int
 	// luma has 16 bits per pixel, in row-major order.
@@ -41,24 +42,26 @@ func New(img image.Image, significant int) *Image {
 	}
 
 	channels := 3
-	values := 1 << 8
+	histogramSize := 1 << 8
 	switch img.(type) {
 	case *image.Gray:
 		channels = 1
 	case *image.Gray16:
 		channels = 1
-		values = 1 << 16
+		histogramSize = 1 << 16
 	case *image.RGBA64, *image.NRGBA64:
-		values = 1 << 16
+		histogramSize = 1 << 16
 	}
 
 	for range channels {
-		p.histograms = append(p.histograms, make([]uint32, values))
+		p.histograms = append(p.histograms, make([]uint32, histogramSize))
 	}
 
 	p.read(img)
+
+	// A 16-bit image may use fewer bits, which makes its levels smaller.
 	switch {
-	case values == 1<<8:
+	case histogramSize == 1<<8:
 	case significant > 0:
 		p.level = float64(int(1)<<significant-1) / 255
 		p.step = p.level
@@ -78,6 +81,7 @@ func (p *Image) read(img image.Image) {
 		}
 	}
 
+	// Read the common image types directly from their bytes: img.At would allocate for every pixel.
 	var converted []byte
 	for y := b.Min.Y; y < b.Max.Y; y++ {
 		at := (y - b.Min.Y) * p.width
@@ -189,13 +193,13 @@ func (p *Image) markTransparent(index int) {
 func inferStep(histograms [][]uint32) float64 {
 	var used []int
 	highest := 0
-	union := 0
+	union := 0 // the bitwise OR of all values
 	for _, channel := range histograms {
 		for v, n := range channel {
 			if n > 0 {
 				used = append(used, v)
 				highest = max(highest, v)
-				union = union | v
+				union |= v
 			}
 		}
 	}
@@ -214,6 +218,7 @@ func inferStep(histograms [][]uint32) float64 {
 // scaledFrom reports whether all values result from scaling integers up to white to 16 bits, with any rounding.
 func scaledFrom(values []int, white int) bool {
 	for _, v := range values {
+		// v·white/65535 must be nearly whole: v is less than 1 away from an exactly scaled integer.
 		if rest := v * white % 0xffff; min(rest, 0xffff-rest) >= white {
 			return false
 		}
@@ -224,12 +229,14 @@ func scaledFrom(values []int, white int) bool {
 // laplacian writes the first len(out) values of row y of L, the luma filtered by [1 -2 1] along both axes. L has two
 // rows and two columns fewer than the image. It is 0 wherever the luma is linear along one axis.
 func (p *Image) laplacian(out []int32, y int) {
+	// left, middle and right are the vertical second differences of three adjacent columns.
 	above := p.luma[y*p.width:]
 	row := p.luma[(y+1)*p.width:]
 	below := p.luma[(y+2)*p.width:]
 	left := int32(above[0]) - 2*int32(row[0]) + int32(below[0])
-
 	middle := int32(above[1]) - 2*int32(row[1]) + int32(below[1])
+
+	// Slices of equal length, so that the loop needs no bounds checks.
 	above = above[2:][:len(out)]
 	row = row[2:][:len(out)]
 	below = below[2:][:len(out)]
@@ -241,6 +248,7 @@ func (p *Image) laplacian(out []int32, y int) {
 	}
 }
 
+// abs returns the absolute value without a branch, which noise would make unpredictable.
 func abs(v int32) int32 {
 	sign := v >> 31
 	return (v ^ sign) - sign

@@ -5,6 +5,11 @@ import (
 	"slices"
 )
 
+// This file detects copied patches. Each small window of the image gets a key that describes its fine detail, so a
+// patch and its copy have windows with equal keys, all at the same offset from each other. Key and position are packed
+// into one integer, an entry, and sorting the entries brings equal keys together. Each pair then votes for its offset.
+// Chance matches scatter their votes, whereas a copy concentrates them.
+
 const (
 	// window is the side of a square of L, the filtered luma: see [Image.laplacian]. The square's signs are its key.
 	window = 6
@@ -31,29 +36,30 @@ func (p *Image) Repeats() float64 {
 
 	// Each window votes for its offset from the first window with its key.
 	var offsets []int32
-	first := 0
+	first := 0 // the index of the first entry with the current key
 	for i, entry := range entries {
 		if entry>>positionBits != entries[first]>>positionBits {
 			first = i
 		}
+
 		from := int(entries[first] % (1 << positionBits))
 		to := int(entry % (1 << positionBits))
 		dx := to%width - from%width
 		dy := to/width - from/width
 		if max(dx, -dx, dy) >= minDistance {
-			offsets = append(offsets, int32(dy*2*width+dx))
+			offsets = append(offsets, int32(dy*2*width+dx)) // unique, since dx lies between -width and width
 		}
 	}
 
 	// The score is the number of votes for the most common offset.
 	slices.Sort(offsets)
 	maxVotes := 0
-	from := 0
+	runStart := 0
 	for i := range offsets {
-		if offsets[i] != offsets[from] {
-			from = i
+		if offsets[i] != offsets[runStart] {
+			runStart = i
 		}
-		maxVotes = max(maxVotes, i-from+1)
+		maxVotes = max(maxVotes, i-runStart+1)
 	}
 	return float64(maxVotes)
 }
@@ -81,14 +87,18 @@ func (p *Image) windows() []uint64 {
 			const rowMask = 1<<window - 1
 			const keyMask = 1<<(window*window) - 1
 
-			// Shift in one bit for v. The sign bit of a difference stands in for a comparison.
+			// Shift one bit for v into the window's bottom row, and that row into the window. The sign bit of a
+			// difference replaces a branch: -v is negative if v > 0, and weak-|v| if |v| > weak.
 			rowSigns = (rowSigns<<1 | uint64(uint32(-v)>>31)) & rowMask
 			rowStrong = (rowStrong<<1 | uint64(uint32(weak-abs(v))>>31)) & rowMask
-			signs[x], strong[x] = (signs[x]<<window|rowSigns)&keyMask, (strong[x]<<window|rowStrong)&keyMask
+			signs[x] = (signs[x]<<window | rowSigns) & keyMask
+			strong[x] = (strong[x]<<window | rowStrong) & keyMask
 
 			// Keep a window that is complete, is in the subset, and has mostly strong values, while there is room.
-			if x >= window-1 && y >= window-1 && hash(signs[x])>>24&sparsity == 0 &&
-				bits.OnesCount64(strong[x]) > window*window/2 && len(entries) < cap(entries) {
+			if x < window-1 || y < window-1 || hash(signs[x])>>24&sparsity != 0 {
+				continue
+			}
+			if bits.OnesCount64(strong[x]) > window*window/2 && len(entries) < cap(entries) {
 				entries = append(entries, signs[x]<<positionBits|uint64(y*width+x))
 			}
 		}
@@ -103,10 +113,12 @@ func hash(key uint64) uint64 { return key * 0x9e3779b97f4a7c15 }
 // withoutUniqueKeys removes most of the entries whose key no other entry has, in place. Its two bit sets fit in the
 // processor's cache, which a hash table of all keys does not.
 func withoutUniqueKeys(entries []uint64) []uint64 {
-	size := bits.Len(uint(len(entries))/8 + 1)
-	words := make([]struct{ once, twice uint64 }, 1<<size)
+	// Each key hashes to one bit. once has the bits that were hit, and twice those that were hit again. A collision
+	// only keeps an entry that could have been removed.
+	wordBits := bits.Len(uint(len(entries))/8 + 1)
+	words := make([]struct{ once, twice uint64 }, 1<<wordBits)
 	locate := func(entry uint64) (word, bit uint64) {
-		h := hash(entry>>positionBits) >> (64 - 6 - size)
+		h := hash(entry>>positionBits) >> (64 - 6 - wordBits) // 6 bits select the bit, and the others the word
 		return h / 64, 1 << (h % 64)
 	}
 	for _, entry := range entries {

@@ -61,8 +61,10 @@ func (f *File) decodeCommon() image.Image {
 
 	decoded, pix, stride := f.allocate()
 	size := int(f.rowBytes())
-
 	pixelBytes := channels[f.colour] * f.depth / 8
+
+	// The decompressed stream has, for each row, a byte that names its filter and then its filtered pixels. Filters
+	// refer to the row above, which is all zeros for the first.
 	row := make([]byte, 1+size)
 	above := make([]byte, 1+size)
 	checksum := adler32.New()
@@ -76,6 +78,7 @@ func (f *File) decodeCommon() image.Image {
 			return nil
 		}
 
+		// Package image has no type for RGB without alpha.
 		switch {
 		case f.colour != rgb:
 			copy(out, row[1:])
@@ -101,12 +104,12 @@ func (f *File) decodeCommon() image.Image {
 func (d *decoder) open(f *File) bool {
 	d.stream = slices.Grow(d.stream[:0], f.compressed)
 	chunkIndex := 0
-	lastData := 0
+	lastData := 0 // the index of the latest IDAT chunk
 	for c := range f.chunks() {
 		// Every checksum must match, IHDR must be the first chunk and only that, and the IDAT chunks must be
 		// consecutive.
-		if crc32.ChecksumIEEE(c[4:len(c)-4]) != binary.BigEndian.Uint32(c[len(c)-4:]) ||
-			c.is("IHDR") != (chunkIndex == 0) {
+		intact := crc32.ChecksumIEEE(c[4:len(c)-4]) == binary.BigEndian.Uint32(c[len(c)-4:])
+		if !intact || c.is("IHDR") != (chunkIndex == 0) {
 			return false
 		}
 
@@ -120,7 +123,8 @@ func (d *decoder) open(f *File) bool {
 		chunkIndex++
 	}
 
-	// The header declares DEFLATE with a window of at most 32 KiB, and no preset dictionary (RFC 1950).
+	// The stream needs at least its 2-byte header and its 4-byte checksum. The header must declare DEFLATE with a
+	// window of at most 32 KiB, have no preset dictionary, and be a multiple of 31 (RFC 1950).
 	s := d.stream
 	if len(s) < 6 || s[0]&0x8f != 8 || s[1]&0x20 != 0 || binary.BigEndian.Uint16(s)%31 != 0 {
 		return false
@@ -156,13 +160,15 @@ func (f *File) allocate() (image.Image, []byte, int) {
 
 // addAlpha8 copies 8-bit RGB pixels to opaque RGBA pixels.
 func addAlpha8(out, row []byte) {
+	// Move a whole word for each pixel, and set its last byte. The last pixel has no fourth byte to read.
 	for ; len(row) >= 4 && len(out) >= 4; row, out = row[3:], out[4:] {
 		binary.LittleEndian.PutUint32(out, binary.LittleEndian.Uint32(row)|0xff<<24)
 	}
-	out[0], out[1], out[2], out[3] = row[0], row[1], row[2], 0xff
+	copy(out, row)
+	out[3] = 0xff
 }
 
-// addAlpha16 copies 16-bit RGB pixels to opaque RGBA pixels.
+// addAlpha16 is addAlpha8 for 16 bits.
 func addAlpha16(out, row []byte) {
 	for ; len(row) >= 8 && len(out) >= 8; row, out = row[6:], out[8:] {
 		binary.LittleEndian.PutUint64(out, binary.LittleEndian.Uint64(row)|0xffff<<48)

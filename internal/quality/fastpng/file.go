@@ -74,6 +74,7 @@ func Parse(content []byte, maxPixels int64) (*File, error) {
 		}
 	}
 
+	// Reject a small file that claims a huge image, before anything is allocated for it.
 	switch {
 	case !ended:
 		return nil, errors.New("is truncated: the IEND chunk is missing")
@@ -90,6 +91,7 @@ func (f *File) rowBytes() int64 {
 
 // Memory returns an upper bound of the bytes that Decode uses at once.
 func (f *File) Memory() int64 {
+	// A decoded image has four channels, unless it is indexed or opaque grey.
 	pixelBytes := int64(max(1, f.depth/8))
 	if f.colour != indexed && (f.colour != grey || f.transparent) {
 		pixelBytes *= 4
@@ -119,7 +121,9 @@ func (f *File) chunks() iter.Seq[chunk] {
 			if size > int64(len(rest)) {
 				return
 			}
-			if c := chunk(rest[:size]); !yield(c) || c.is("IEND") {
+
+			c := chunk(rest[:size])
+			if !yield(c) || c.is("IEND") {
 				return
 			}
 			rest = rest[size:]
@@ -129,6 +133,6 @@ func (f *File) chunks() iter.Seq[chunk] {
 
 // invalidError rewords an error of image/png.
 func invalidError(err error) error {
-	return errors.New(
-		"is not a PNG: " + strings.TrimPrefix(strings.TrimPrefix(err.Error(), "png: "), "invalid format: "))
+	text := strings.TrimPrefix(err.Error(), "png: ")
+	return errors.New("is not a PNG: " + strings.TrimPrefix(text, "invalid format: "))
 }

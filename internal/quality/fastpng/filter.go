@@ -5,11 +5,14 @@ package fastpng
 func unfilter(filter byte, row, above []byte, pixelBytes int) bool {
 	above = above[:len(row)]
 
-	// Slices of equal length, so that the loops need no bounds checks.
+	// A filter stores each byte as its difference from a prediction, which uses the same byte of the pixels to the
+	// left, above (up) and above left (corner). rest is the row without its first pixel, which has no left neighbour.
+	// The slices have equal lengths, so that the loops need no bounds checks.
 	rest := row[pixelBytes:]
 	left := row[:len(rest)]
 	up := above[pixelBytes:][:len(rest)]
 	corner := above[:len(rest)]
+
 	switch filter {
 	case 0: // none
 	case 1: // sub

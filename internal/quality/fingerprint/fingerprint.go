@@ -62,7 +62,10 @@ var blockStart = [blocks + 1]int{0, 22, 43, 64}
 // Matches reports whether f is a duplicate of kept: an exact copy, or a candidate within f.Distance that has a similar
 // tone.
 func (f *Fingerprint) Matches(kept *Fingerprint) bool {
-	return f.Digest == kept.Digest || (f.Near && kept.Near && f.near(&kept.Hash, kept.Tone))
+	if f.Digest == kept.Digest {
+		return true
+	}
+	return f.Near && kept.Near && f.near(&kept.Hash, kept.Tone)
 }
 
 // near reports whether a hash and tone are within f's tolerances, and the hash is a candidate: see [blocks].
@@ -79,7 +82,8 @@ func (f *Fingerprint) near(h *Hash, t Tone) bool {
 
 	for b := range blocks {
 		length := blockStart[b+1] - blockStart[b]
-		if bits.OnesCount64((f.Hash[0]^h[0])>>blockStart[b]&(1<<length-1)) <= 1 {
+		differing := (f.Hash[0] ^ h[0]) >> blockStart[b] & (1<<length - 1)
+		if bits.OnesCount64(differing) <= 1 {
 			return true
 		}
 	}

@@ -9,6 +9,15 @@ import (
 	"slices"
 )
 
+// This file computes the perceptual hash of an image, in three steps:
+//
+//  1. The luma is averaged to a grid of at most 64 x 64 cells.
+//  2. A discrete cosine transform (DCT) of the grid gives 16 x 16 low-frequency coefficients: the [Spectrum].
+//  3. Each coefficient becomes one bit, which says whether it is above the median: [Spectrum.Hash].
+//
+// Compression, noise and resizing barely change low frequencies, so they flip few bits. All arithmetic is in fixed
+// point, so that every machine computes the same hash.
+
 const (
 	// grid is the number of cells per side to which a larger image is averaged.
 	grid = 64
@@ -58,24 +67,26 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 	}
 
 	// Sum the luma of each cell of the grid, and the colours of the whole image.
-	xs := axisOf(size.X)
-	ys := axisOf(size.Y)
+	xAxis := axisOf(size.X)
+	yAxis := axisOf(size.Y)
 	pixels := int64(size.X) * int64(size.Y)
 
 	var cells [grid][grid]int64
 	var total [3]int64
 	row := make([][3]uint32, size.X)
-	for j := range ys.cells {
-		for y := ys.edges[j]; y < ys.edges[j+1]; y++ {
+	for j := range yAxis.cells {
+		for y := yAxis.edges[j]; y < yAxis.edges[j+1]; y++ {
 			readRow(img, img.Bounds().Min.Y+y, row)
-			for i := range xs.cells {
+			for i := range xAxis.cells {
 				var r, g, b int64
-				for _, p := range row[xs.edges[i]:xs.edges[i+1]] {
-					r = r + int64(p[0])
-					g = g + int64(p[1])
-					b = b + int64(p[2])
+				for _, p := range row[xAxis.edges[i]:xAxis.edges[i+1]] {
+					r += int64(p[0])
+					g += int64(p[1])
+					b += int64(p[2])
 				}
-				total[0], total[1], total[2] = total[0]+r, total[1]+g, total[2]+b
+				total[0] += r
+				total[1] += g
+				total[2] += b
 				cells[j][i] += luma(r, g, b)
 			}
 		}
@@ -88,19 +99,19 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 	// Average each cell, and transform the rows. The mean is subtracted, because it would otherwise leak into the
 	// coefficients through rounding and unequal cells.
 	mean := luma(total[0], total[1], total[2]) / pixels
-	var partial [frequencies][grid]int64
-	for j := range ys.cells {
-		for i := range xs.cells {
-			cells[j][i] = (cells[j][i]/int64(xs.width(i)*ys.width(j)) - mean) / lumaScale
+	var rowTransforms [frequencies][grid]int64
+	for j := range yAxis.cells {
+		for i := range xAxis.cells {
+			cells[j][i] = (cells[j][i]/int64(xAxis.width(i)*yAxis.width(j)) - mean) / lumaScale
 		}
 		for u := range frequencies {
-			partial[u][j] = dot(&cells[j], &xs.basis[u])
+			rowTransforms[u][j] = dot(&cells[j], &xAxis.basis[u])
 		}
 	}
 
 	// Transform the columns. low and high are the next free positions for the 8 x 8 lowest frequencies and for the
 	// rest.
-	divisor := int64(xs.cells*ys.cells) * basisOne * basisOne >> fractionBits
+	divisor := int64(xAxis.cells*yAxis.cells) * basisOne * basisOne >> fractionBits
 	low := 0
 	high := lowFrequencies * lowFrequencies
 	for v := range frequencies {
@@ -109,7 +120,7 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 			if u < lowFrequencies && v < lowFrequencies {
 				next = &low
 			}
-			s.Coefficients[*next] = int32(dot(&partial[u], &ys.basis[v]) / divisor)
+			s.Coefficients[*next] = int32(dot(&rowTransforms[u], &yAxis.basis[v]) / divisor)
 			*next++
 		}
 	}
@@ -132,8 +143,8 @@ func dot(a, b *[grid]int64) (sum int64) {
 // their true centres and weighted by their widths.
 type axis struct {
 	cells int
-	edges [grid + 1]int
-	basis [frequencies][grid]int64
+	edges [grid + 1]int            // the first pixel of each cell, and the end of the last
+	basis [frequencies][grid]int64 // the cosine of each frequency at each cell, in units of 1/basisOne
 }
 
 func (a *axis) width(cell int) int { return a.edges[cell+1] - a.edges[cell] }
@@ -143,6 +154,7 @@ func axisOf(pixels int) (a axis) {
 	for i := range a.cells {
 		a.edges[i+1] = (i + 1) * pixels / a.cells
 		for k := range frequencies {
+			// The DCT-II's cos(π (k+1) centre/pixels), where the cell's centre is half the sum of its edges.
 			phase := (k + 1) * (a.edges[i] + a.edges[i+1]) * len(cosines) / (4 * pixels)
 			a.basis[k][i] = int64(cosines[phase%len(cosines)]) * int64(a.width(i)*a.cells) / int64(pixels)
 		}
@@ -205,26 +217,27 @@ func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
 		floor /= 16
 	}
 
-	scratch := s.Coefficients
+	scratch := s.Coefficients // a copy, because median reorders its values
 	medians := [2]int32{median(scratch[:64]), median(scratch[64:])}
-	var sum int64
+	var lowMagnitude int64
 	for i, c := range s.Coefficients {
-		above := c - medians[min(i/64, 1)]
-		if above > 0 {
+		aboveMedian := c - medians[min(i/64, 1)]
+		if aboveMedian > 0 {
 			h[i/64] |= 1 << (i % 64)
 		}
-		if max(above, -above) < floor {
+		if max(aboveMedian, -aboveMedian) < floor {
 			weakBits++
 		}
 		if i < 64 {
-			sum += int64(max(c, -c))
+			lowMagnitude += int64(max(c, -c))
 		}
 	}
 
+	// The tone is the mean colour, and the contrast as measured by the lowest frequencies.
 	for c, mean := range s.Mean {
 		t[c] = uint8((mean + level/2) / level)
 	}
-	t[3] = eighthOctaves(sum)
+	t[3] = eighthOctaves(lowMagnitude)
 	return h, t, weakBits <= maxWeakBits
 }
 
@@ -241,6 +254,7 @@ func eighthOctaves(x int64) uint8 {
 func median(values []int32) int32 {
 	k := len(values)/2 - 1
 	for len(values) > 8 {
+		// Move the values below the pivot to the front, and continue in the part that has position k.
 		pivot := values[k]
 		below := 0
 		for i, v := range values {
@@ -257,7 +271,7 @@ func median(values []int32) int32 {
 			values = values[:below]
 		default:
 			values = values[below:]
-			k = k - below
+			k -= below
 		}
 	}
 
@@ -269,6 +283,8 @@ func median(values []int32) int32 {
 // have the same digest.
 func WritePixels(digest io.Writer, img image.Image) error {
 	r := img.Bounds()
+
+	// For the common formats, the image's own bytes are hashed.
 	var pix []byte
 	var format string
 	switch img := img.(type) {
@@ -294,6 +310,7 @@ func WritePixels(digest io.Writer, img image.Image) error {
 		return err
 	}
 
+	// Any other image is converted to 16-bit RGBA, a row at a time.
 	at := func(x, y int) (r, g, b, a uint32) { return img.At(x, y).RGBA() }
 	if fast, ok := img.(image.RGBA64Image); ok {
 		at = func(x, y int) (r, g, b, a uint32) { return fast.RGBA64At(x, y).RGBA() }

@@ -10,10 +10,15 @@ import (
 // Index is a set of fingerprints, each with an ID that the caller chooses. The zero value is empty. It is not safe for
 // concurrent use.
 //
-// Digests are in a hash table. Hashes are in three binary tries, one per block: a trie branches on the bits of its
-// block first, and then on the other bits. Real hashes cluster, so that a table of blocks alone would have buckets of
-// any size; a trie keeps dividing them. A node is a leaf if and only if at most leafSize hashes have its prefix, so the
-// shape does not depend on the order of insertion.
+// Digests are in a hash table, which finds exact copies. Similarity hashes are in three binary tries, which find near
+// duplicates. There is one trie for each block, a third of a hash's first word (see [blocks]): a near duplicate must
+// differ from the query in at most one bit of some block. A trie branches on the bits of its block first, and then on
+// the other bits. A search follows the query's own bits to a leaf, and then tries the paths that differ from them in
+// one bit, in two, and so on.
+//
+// Real hashes cluster, so a table of blocks alone would have buckets of any size; a trie keeps dividing them. A node is
+// a leaf if and only if at most leafSize hashes have its prefix, so the shape does not depend on the order of
+// insertion.
 type Index struct {
 	// Removed, if not nil, reports whether the fingerprint with an ID no longer counts. It is called only for matches,
 	// so removing one costs nothing. A removed fingerprint still counts towards MaxSteps.
@@ -24,7 +29,7 @@ type Index struct {
 	digests []uint32
 
 	roots  [blocks]link
-	nodes  chunks[[2]link]
+	nodes  chunks[[2]link] // the children for the bits 0 and 1
 	leaves chunks[leaf]
 	// queue is Search's buffer.
 	queue []branch
@@ -32,6 +37,7 @@ type Index struct {
 	prefetchSink uint64
 }
 
+// entry is a stored fingerprint, with its ID.
 type entry struct {
 	hash   Hash
 	id     uint64
@@ -94,8 +100,11 @@ func (x *Index) removed(e *entry) bool { return x.Removed != nil && x.Removed(e.
 
 // slot returns the slot that has a digest's entry, or else the free slot for it.
 func (x *Index) slot(d *Digest) *uint32 {
-	for i := mix(binary.BigEndian.Uint64(d[:]) ^ binary.BigEndian.Uint64(d[4:])<<1); ; i++ {
-		if slot := &x.digests[i&uint64(len(x.digests)-1)]; *slot == 0 || x.entries.at(*slot).digest == *d {
+	// Linear probing. The table's size is a power of two, and it is never full.
+	start := mix(binary.BigEndian.Uint64(d[:]) ^ binary.BigEndian.Uint64(d[4:])<<1)
+	for i := start; ; i++ {
+		slot := &x.digests[i&uint64(len(x.digests)-1)]
+		if *slot == 0 || x.entries.at(*slot).digest == *d {
 			return slot
 		}
 	}
@@ -103,6 +112,7 @@ func (x *Index) slot(d *Digest) *uint32 {
 
 // insert adds entry n to the subtree at a depth.
 func (x *Index) insert(subtree *link, trie, depth int, n uint32) {
+	// Follow the entry's bits down to a leaf, and create the leaf if the subtree is empty.
 	e := x.entries.at(n)
 	for ; *subtree > 0; depth++ {
 		subtree = &x.nodes.at(uint32(*subtree))[e.bit(trie, depth)]
@@ -121,7 +131,8 @@ func (x *Index) insert(subtree *link, trie, depth int, n uint32) {
 		}
 	}
 
-	// Split the full leaf. It becomes the child on the side of its first entry.
+	// The leaf is full: replace it by a node, and insert its entries again. The emptied leaf is reused as the child on
+	// the side of its first entry.
 	full := l.entries
 	*l = leaf{}
 	var children [2]link
@@ -192,7 +203,8 @@ func (x *Index) Search(f *Fingerprint) Match {
 			return Match{Truncated: true}
 		}
 
-		// The roots are done, so the rest of the queue differs from the query in exactly one bit.
+		// Once the roots are done, all queued branches differ from the query in exactly one bit. Advancing them
+		// together is only an optimisation.
 		if next == blocks {
 			x.descend(&query, x.queue[next:])
 		}
@@ -201,17 +213,22 @@ func (x *Index) Search(f *Fingerprint) Match {
 		steps += int(b.steps)
 		trie := int(b.trie)
 		blockBits := uint16(blockStart[b.trie+1] - blockStart[b.trie])
-		for ; b.subtree > 0; b.depth, steps = b.depth+1, steps+1 {
+		for b.subtree > 0 {
 			children := x.nodes.at(uint32(b.subtree))
 			bit := query.bit(trie, int(b.depth))
 			sibling := branch{subtree: children[1-bit], trie: b.trie, depth: b.depth + 1, differing: b.differing + 1}
+
 			// The sibling differs in one more bit. A candidate may differ in one bit of the trie's block, and in
 			// f.Distance bits of the whole hash. The bits of the digest, which follow the hash, do not count.
-			if sibling.subtree != 0 && (b.depth >= blockBits || b.differing == 0) &&
-				(b.depth >= HashBits || b.differing < uint16(f.Distance)) {
+			blockAllows := b.depth >= blockBits || b.differing == 0
+			distanceAllows := b.depth >= HashBits || b.differing < uint16(f.Distance)
+			if sibling.subtree != 0 && blockAllows && distanceAllows {
 				x.queue = append(x.queue, sibling)
 			}
+
 			b.subtree = children[bit]
+			b.depth++
+			steps++
 		}
 
 		if b.subtree == 0 {
@@ -236,13 +253,14 @@ func (x *Index) descend(query *entry, branches []branch) {
 			b := &branches[i]
 			if bit := blockStart[b.trie] + int(b.depth); b.subtree > 0 && bit < blockStart[b.trie+1] {
 				b.subtree = x.nodes.at(uint32(b.subtree))[query.hash[0]>>bit&1]
-				b.depth = b.depth + 1
-				b.steps = b.steps + 1
+				b.depth++
+				b.steps++
 				moved = true
 			}
 		}
 	}
 
+	// Prefetch the leaves that were reached.
 	for _, b := range branches {
 		if b.subtree < 0 {
 			l := x.leaves.at(uint32(-b.subtree))
@@ -264,13 +282,12 @@ func (x *Index) nearest(f *Fingerprint, l *leaf) (best *entry, compared int) {
 			continue
 		}
 		e := x.entries.at(n)
-		if f.Hash.Distance(&e.hash) > int(f.Distance) || !f.near(&e.hash, e.tone) || x.removed(e) {
+		distance := f.Hash.Distance(&e.hash)
+		if distance > int(f.Distance) || !f.near(&e.hash, e.tone) || x.removed(e) {
 			continue
 		}
 
-		if best == nil ||
-			cmp.Or(f.Hash.Distance(&e.hash)-f.Hash.Distance(&best.hash),
-				bytes.Compare(e.digest[:], best.digest[:])) < 0 {
+		if best == nil || cmp.Or(distance-f.Hash.Distance(&best.hash), bytes.Compare(e.digest[:], best.digest[:])) < 0 {
 			best = e
 		}
 	}

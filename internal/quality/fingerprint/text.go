@@ -8,6 +8,11 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
+// This file computes the similarity hash of a text. The text is treated as the set of its shingles: all overlapping
+// runs of a few characters. For each of 256 hash functions, MinHash finds the shingle with the least hash, and keeps
+// that hash's lowest bit. Two texts have the same least shingle with a probability equal to their Jaccard similarity,
+// the share of their shingles that they have in common, so similar texts agree in most bits.
+
 // Shingles are runs of characters, so they need no word boundaries. Unrelated long texts share most short shingles,
 // and therefore get longer ones (Leskovec, Rajaraman and Ullman, Mining of Massive Datasets, section 3.2.2).
 const (
@@ -70,19 +75,23 @@ func HashParts(parts []Part) (h Hash, ok bool) {
 
 		characters := joinWords(normalise(norm.NFKC.String(part.Text)))
 		significant += len(string(characters)) // in bytes, so that an ideograph counts as several letters
+		if len(characters) == 0 {
+			continue
+		}
+
 		pieces := [][]rune{characters}
 		if n := len(characters); n > longPart && !part.Answer {
 			pieces = append(pieces, characters[:edgeLength], characters[n-edgeLength:])
 		}
 
-		for i := 0; len(characters) > 0 && i < len(pieces); i++ {
-			for word, bits := range minHash(pieces[i], salt+uint64(i)) {
+		for i, piece := range pieces {
+			for word, bits := range minHash(piece, salt+uint64(i)) {
 				h[word] ^= bits
 			}
 		}
 
-		// A part has up to three pieces, each with a salt of its own. An empty part uses none.
-		salt += 3 * uint64(min(1, len(characters))) // without it, a repeated part would cancel itself
+		// A part has up to three pieces, each with its own salt. Without salts, a repeated part would cancel itself.
+		salt += 3
 	}
 
 	return h, significant >= minText
@@ -95,7 +104,8 @@ func joinWords(characters []rune) (joined []rune) {
 			unicode.Hangul, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar)
 	}
 	for i, c := range characters { // normalise leaves no space at either end
-		if !unicode.Is(unicode.Cf, c) && (c != ' ' || (!unspaced(characters[i-1]) && !unspaced(characters[i+1]))) {
+		optionalSpace := c == ' ' && (unspaced(characters[i-1]) || unspaced(characters[i+1]))
+		if !optionalSpace && !unicode.Is(unicode.Cf, c) {
 			joined = append(joined, c)
 		}
 	}
@@ -120,14 +130,14 @@ func minHash(characters []rune, salt uint64) (h Hash) {
 	shingles = slices.Compact(shingles)
 
 	// Each bit of the hash has its own seed, and is the lowest bit of the least shingle hash under that seed.
-	for first := uint64(0); first < HashBits; first += lanes {
+	for firstBit := uint64(0); firstBit < HashBits; firstBit += lanes {
 		var values [lanes]uint64
 		for i := range values {
-			values[i] = mix(salt*HashBits + first + uint64(i))
+			values[i] = mix(salt*HashBits + firstBit + uint64(i))
 		}
 		minima(shingles, &values)
 		for i, minimum := range values {
-			h[first/64] |= minimum & 1 << (first%64 + uint64(i))
+			h[firstBit/64] |= (minimum & 1) << (firstBit%64 + uint64(i))
 		}
 	}
 	return h

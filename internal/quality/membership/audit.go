@@ -10,6 +10,11 @@ import (
 	"hone/internal/lists"
 )
 
+// An attack gives each record a score, and flags the records whose score is below a threshold. The records that it
+// should flag are its positives, and the others its negatives. The threshold is set so that 1 % of the negatives are
+// flagged; the share of the positives that is then flagged is the attack's true-positive rate. A rate near 1 % means
+// that the attack does no better than chance. The copy filter is the gate that rejects samples too near to a member.
+
 // FalsePositives is the false-positive rate at which attacks are compared.
 const FalsePositives = 0.01
 
@@ -87,8 +92,8 @@ func Audit(members, holdout []Record, radius float64) Result {
 	var best Result
 	for _, a := range attacks {
 		// The lower limit holds for all attacks at once (Bonferroni). The upper limit need only hold for the best one.
-		rate, lower, upper := truePositives(sorted(a.positives, a.score),
-			sorted(a.negatives, a.score), tail/float64(len(attacks)))
+		lowerTail := tail / float64(len(attacks))
+		rate, lower, upper := truePositives(sorted(a.positives, a.score), sorted(a.negatives, a.score), lowerTail)
 		if upper > best.Upper {
 			best.Attack = a.name
 			best.Upper = upper
@@ -105,18 +110,21 @@ func Audit(members, holdout []Record, radius float64) Result {
 func truePositives(positives, negatives []float64, lowerTail float64) (rate, lower, upper float64) {
 	numPositives := len(positives)
 	numNegatives := len(negatives)
-	below := func(x float64) int { return sort.SearchFloat64s(positives, x) }
-	rate = float64(below(negatives[int(FalsePositives*float64(numNegatives))])) / float64(numPositives)
+	below := func(x float64) int { return sort.SearchFloat64s(positives, x) } // counts the positives below x
+	threshold := negatives[int(FalsePositives*float64(numNegatives))]
+	rate = float64(below(threshold)) / float64(numPositives)
 
-	if rank := binomialQuantile(numNegatives, lowerTail/2); rank > 0 {
-		lower = 1 - upperLimit(numPositives-below(negatives[rank-1]), numPositives, lowerTail/2)
-	} else {
+	// The lower limit uses a threshold that is almost surely too low: 1 minus the upper limit of the missed share.
+	rank := binomialQuantile(numNegatives, lowerTail/2)
+	missed := numPositives - below(negatives[max(0, rank-1)])
+	lower = 1 - upperLimit(missed, numPositives, lowerTail/2)
+	if rank == 0 {
 		// Even the lowest negative may be above the true threshold. An attacker can flag what is below it at random,
 		// just often enough to stay within the false-positive rate.
-		lower = (1 - upperLimit(numPositives-below(negatives[0]), numPositives, lowerTail/2)) * min(1,
-			FalsePositives/upperLimit(0, numNegatives, lowerTail/2))
+		lower *= min(1, FalsePositives/upperLimit(0, numNegatives, lowerTail/2))
 	}
 
+	// The upper limit uses a threshold that is almost surely too high, and counts ties as flagged.
 	flagged := numPositives
 	if rank := upperRank(numNegatives); rank <= numNegatives {
 		flagged = below(math.Nextafter(negatives[rank-1], math.Inf(1)))
@@ -145,6 +153,7 @@ func upperLimit(k, n int, alpha float64) float64 {
 // SmallestBound returns a bound that the upper limit stays within in about 99 of 100 audits with these numbers of
 // records, if nothing leaks. A smaller bound would withhold harmless datasets by chance.
 func SmallestBound(members, holdout int) float64 {
+	// oneWay is the bound for m positives and n negatives. The attack Hole swaps the roles of the two sets.
 	oneWay := func(m, n int) float64 {
 		rank := upperRank(n)
 		if rank > n {

@@ -50,10 +50,12 @@ func (c *Classes) Score(label int, vector []float32) (distance, ratio float64) {
 	return distance, max(distance, epsilon) / max(nearestOther, epsilon)
 }
 
+// distance returns the mean distance from a vector to the K nearest references of the class.
 func (c *class) distance(vector []float32) (mean float64) {
 	squaredNorm := dot(vector, vector)
 	best := newShortlist(K)
 	for i, reference := range c.vectors {
+		// |a-b|² = |a|² + |b|² - 2 a·b. Rounding can make that slightly negative.
 		best.offer(i, squaredNorm+c.squaredNorms[i]-2*dot(vector, reference))
 	}
 	for _, neighbour := range best.entries {
@@ -72,6 +74,7 @@ type entry struct {
 
 func newShortlist(size int) shortlist { return shortlist{make([]entry, 0, size)} }
 
+// offer inserts an entry in order, and drops the costliest if the list is full.
 func (s *shortlist) offer(id int, cost float32) {
 	if n := len(s.entries); n < cap(s.entries) {
 		s.entries = s.entries[:n+1]

@@ -8,6 +8,14 @@ import (
 	"hone/internal/lists"
 )
 
+// This file scores how much each generated sample resembles a set of real images, in each view (see views.go):
+//
+//	score = mean squared distance to the nearest other samples - that to the nearest real images
+//
+// The score is high where real images are dense and samples are sparse, which is where more samples are wanted. Some
+// real images, the probes, are scored in the same way. If they score clearly higher than the samples, the view has a
+// gap: the two sets differ in that respect.
+
 const (
 	// maxProbes bounds the real images that are scored like samples, to measure a gap.
 	maxProbes = 200
@@ -59,24 +67,24 @@ func roundScore(score float64) float64 { return math.Round(score*1e4) / 1e4 }
 
 // distances holds mean squared distances to nearest neighbours: of each sample, and of some real images.
 type distances struct {
-	amongSamples, toReal []float64
-	amongReal, toSamples []float64
+	amongSamples, toReal []float64 // by sample: to the other samples, and to the real images
+	amongReal, toSamples []float64 // by probe: to the other real images, and to the samples
 }
 
 // measure finds the distances in one view. With discount, a statistic counts less the further its real mean lies
 // outside the samples' range.
 func measure(view int, samples, real []*Views, discount bool) *distances {
-	made := lists.Map(samples, func(v *Views) []float32 { return v[view] })
-	wanted := lists.Map(real, func(v *Views) []float32 { return v[view] })
+	sampleVectors := lists.Map(samples, func(v *Views) []float32 { return v[view] })
+	realVectors := lists.Map(real, func(v *Views) []float32 { return v[view] })
 
 	// Statistics count in units of their spread among the real images.
-	dimensions := len(wanted[0])
+	dimensions := len(realVectors[0])
 	metric := &Real{means: make([]float32, dimensions), scale: slices.Repeat([]float32{1}, dimensions)}
 	if view >= viewTone {
 		for i := range dimensions {
-			mean, variance := moments(lists.Map(wanted, func(vector []float32) float32 { return vector[i] }))
+			mean, variance := moments(lists.Map(realVectors, func(vector []float32) float32 { return vector[i] }))
 			if discount {
-				values := lists.Map(made, func(vector []float32) float64 { return float64(vector[i]) })
+				values := lists.Map(sampleVectors, func(vector []float32) float64 { return float64(vector[i]) })
 				outside := max(0, slices.Min(values)-mean, mean-slices.Max(values))
 				variance += outside * outside
 			}
@@ -85,36 +93,38 @@ func measure(view int, samples, real []*Views, discount bool) *distances {
 		}
 	}
 
-	probes := lists.Head(wanted, maxProbes)
-	nearSamples := neighbourCount(len(made) - 1)
-	nearReal := neighbourCount(len(wanted) - 1)
+	probes := lists.Head(realVectors, maxProbes)
+	sampleNeighbours := neighbourCount(len(sampleVectors) - 1)
+	realNeighbours := neighbourCount(len(realVectors) - 1)
 	return &distances{
-		amongSamples: metric.nearest(made, made, nearSamples, true),
-		toReal:       metric.nearest(made, wanted, nearReal, false),
-		amongReal:    metric.nearest(probes, wanted, nearReal, true),
-		toSamples:    metric.nearest(probes, made, nearSamples, false),
+		amongSamples: metric.nearest(sampleVectors, sampleVectors, sampleNeighbours, true),
+		toReal:       metric.nearest(sampleVectors, realVectors, realNeighbours, false),
+		amongReal:    metric.nearest(probes, realVectors, realNeighbours, true),
+		toSamples:    metric.nearest(probes, sampleVectors, sampleNeighbours, false),
 	}
 }
 
 // gap is a Mann-Whitney test of the real images' scores against the samples'.
 func (d *distances) gap() float64 {
+	// lead is the number of pairs in which the real image scores higher, minus that in which the sample does.
 	lead := 0.0
 	for i := range d.amongReal {
-		real := roundScore(d.toSamples[i] - d.amongReal[i])
+		realScore := roundScore(d.toSamples[i] - d.amongReal[i])
 		for j := range d.amongSamples {
-			switch sample := roundScore(d.amongSamples[j] - d.toReal[j]); {
-			case real > sample:
+			sampleScore := roundScore(d.amongSamples[j] - d.toReal[j])
+			switch {
+			case realScore > sampleScore:
 				lead++
-			case real < sample:
+			case realScore < sampleScore:
 				lead--
 			}
 		}
 	}
 
-	reals := float64(len(d.amongReal))
-	samples := float64(len(d.amongSamples))
-	gap := lead / (reals * samples)
-	if standardError := math.Sqrt((1/reals + 1/samples) / 3); gap < minGapZ*standardError {
+	probeCount := float64(len(d.amongReal))
+	sampleCount := float64(len(d.amongSamples))
+	gap := lead / (probeCount * sampleCount)
+	if standardError := math.Sqrt((1/probeCount + 1/sampleCount) / 3); gap < minGapZ*standardError {
 		return 0
 	}
 	return gap

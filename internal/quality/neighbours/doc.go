@@ -5,5 +5,7 @@
 // Every image is first reduced to a [Thumbnail], so time and memory per reference do not depend on the image's size.
 // Searches are linear in the number of references. Results depend only on the inputs and their order.
 //
+// Luma is an image's brightness, and chroma its colour differences. A plane is a square of either, in row-major order.
+//
 // The package has no failure modes, and gives no verdict on a sample: package gate calibrates those (C30).
 package neighbours

@@ -9,6 +9,10 @@ import (
 	"hone/internal/lists"
 )
 
+// Real images are often much larger than generated samples. A sample may then show the whole scene at a lower
+// resolution, or only a tile of it, as with patches of a surface under an inspection camera. This file decides which:
+// it cuts the real images in each candidate way, and keeps the way that brings them nearest to the samples.
+
 // FramingImages is the number of samples and of real images that suffice for [ChooseFraming].
 const FramingImages = 100
 
@@ -18,7 +22,7 @@ const (
 	maxSide = 128
 	// Tiles are considered if a real image has room for this many.
 	minTiles = 2
-	// clearlyBetter is the part of the expected framing's mismatch that another framing must stay below.
+	// clearlyBetter is the fraction of the expected framing's mismatch that another framing must stay below to win.
 	clearlyBetter = 0.75
 	// maxUnevenness is the greatest unevenness of an image of a surface.
 	maxUnevenness = 0.26
@@ -30,22 +34,23 @@ type Framing struct {
 	Tile image.Point
 	// Large reports that the real images have room for several samples, so that there was a choice.
 	Large bool
-	side  int
+	side  int // the resolution: images are compared at side x side pixels
 }
 
 // ChooseFraming decides whether samples show what whole real images show, or only a tile of one, at its resolution or
 // half or a quarter of it. Wide ranges often cover several of these, so it departs from the expected framing only on
 // clear evidence. It may iterate over each set twice.
 func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
-	sample := medianSize(samples)
-	photo := medianSize(real)
-	whole := Framing{side: max(minSide, min(maxSide, sample.X, sample.Y, photo.X, photo.Y))}
+	sampleSize := medianSize(samples)
+	realSize := medianSize(real)
+	whole := Framing{side: max(minSide, min(maxSide, sampleSize.X, sampleSize.Y, realSize.X, realSize.Y))}
 
+	// The candidates are the whole image, and tiles of 1, 2 and 4 times the sample's size, where they fit.
 	candidates := []Framing{whole}
 	for _, zoom := range []int{1, 2, 4} {
-		tile := sample.Mul(zoom)
-		fits := tile.X > 0 && tile.X <= photo.X && tile.Y <= photo.Y
-		if fits && minTiles*tile.X*tile.Y <= photo.X*photo.Y {
+		tile := sampleSize.Mul(zoom)
+		fits := tile.X > 0 && tile.X <= realSize.X && tile.Y <= realSize.Y
+		if fits && minTiles*tile.X*tile.Y <= realSize.X*realSize.Y {
 			candidates = append(candidates, Framing{Tile: tile, side: whole.side})
 		}
 	}
@@ -53,33 +58,36 @@ func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
 		return whole
 	}
 
-	var made []*Views
+	// Describe the samples, and one part of each real image for each candidate.
+	var sampleViews []*Views
 	for img := range samples {
-		made = append(made, whole.Describe(img))
+		sampleViews = append(sampleViews, whole.Describe(img))
 	}
-	parts := make([][]*Views, len(candidates))
-	surfaces := 0
+
+	realViews := make([][]*Views, len(candidates))
+	surfaces := 0 // real images that show an even surface
 	for img := range real {
 		if unevenness(img) < maxUnevenness {
 			surfaces++
 		}
 		for i, f := range candidates {
-			parts[i] = append(parts[i], f.Describe(f.Part(img, len(parts[i]))))
+			realViews[i] = append(realViews[i], f.Describe(f.Part(img, len(realViews[i]))))
 		}
 	}
-	if len(made) < 2 || len(parts[0]) < 2 {
+	if len(sampleViews) < 2 || len(realViews[0]) < 2 {
 		return whole
 	}
 
 	// Samples of a surface usually show tiles at the camera's resolution, unless they have the camera's format.
 	aspect := func(size image.Point) float64 { return math.Log(float64(size.X) / float64(size.Y)) }
-	sameFormat := sample.X != sample.Y && math.Abs(aspect(sample)-aspect(photo)) < 0.05
+	sameFormat := sampleSize.X != sampleSize.Y && math.Abs(aspect(sampleSize)-aspect(realSize)) < 0.05
 	expected := 0
-	if 2*surfaces > len(parts[0]) && !sameFormat {
-		expected = 1
+	if 2*surfaces > len(realViews[0]) && !sameFormat {
+		expected = 1 // the smallest tile
 	}
 
-	mismatches := lists.Map(parts, func(real []*Views) float64 { return mismatch(made, real) })
+	// Choose the candidate with the least mismatch, after a discount for the expected one.
+	mismatches := lists.Map(realViews, func(real []*Views) float64 { return mismatch(sampleViews, real) })
 	mismatches[expected] *= clearlyBetter
 	chosen := candidates[slices.Index(mismatches, slices.Min(mismatches))]
 	chosen.Large = true
@@ -91,7 +99,8 @@ func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
 func unevenness(img image.Image) float64 {
 	const side = 64
 	across, down := plane{side, NewThumbnail(img, side).luma}.gradient()
-	mean, variance := moments(across.combine(down, length).shrink(4).values)
+	edgeStrength := across.combine(down, length).shrink(4)
+	mean, variance := moments(edgeStrength.values)
 	return math.Sqrt(variance) / mean
 }
 
@@ -143,9 +152,9 @@ func (f Framing) Part(img image.Image, number int) image.Image {
 	}
 
 	// These irrational steps form a low-discrepancy sequence in the plane.
-	room := img.Bounds().Size().Sub(f.Tile)
+	slack := img.Bounds().Size().Sub(f.Tile)
 	_, x := math.Modf(0.5 + 0.7548776662*float64(number))
 	_, y := math.Modf(0.5 + 0.5698402910*float64(number))
-	corner := img.Bounds().Min.Add(image.Pt(int(x*float64(max(0, room.X))), int(y*float64(max(0, room.Y)))))
+	corner := img.Bounds().Min.Add(image.Pt(int(x*float64(max(0, slack.X))), int(y*float64(max(0, slack.Y)))))
 	return cropper.SubImage(image.Rectangle{Min: corner, Max: corner.Add(f.Tile)})
 }

@@ -6,6 +6,10 @@ import (
 	"slices"
 )
 
+// This file compares samples with real images by one feature vector per image, its [Appearance]. [Real] scales the
+// vector's dimensions by their spread among the real images, and finds nearest neighbours in that metric.
+// comparison.go does the same with several vectors per image.
+
 // Limits on the real images that samples are compared with.
 const (
 	MinReal = 20
@@ -43,7 +47,8 @@ func Appearance(img image.Image) []float32 {
 	// The strength of edges is the root mean square difference of adjacent pixels, relative to the contrast, which is
 	// the luma's standard deviation.
 	contrast := float64(vector[layoutLength+1])
-	for side, plane := appearanceSide, t.luma; side >= 4; side, plane = side/2, shrink(plane, side, side/2) {
+	plane := t.luma
+	for side := appearanceSide; side >= 4; side /= 2 {
 		var sum float32
 		for i := range side {
 			for j := range side - 1 {
@@ -52,7 +57,11 @@ func Appearance(img image.Image) []float32 {
 				sum += across*across + down*down
 			}
 		}
-		vector = append(vector, float32((math.Sqrt(float64(sum)/float64(side*(side-1)))+0.001)/(contrast+0.01)))
+
+		// The small offsets keep the ratio stable for a nearly flat image.
+		strength := math.Sqrt(float64(sum) / float64(side*(side-1)))
+		vector = append(vector, float32((strength+0.001)/(contrast+0.01)))
+		plane = shrink(plane, side, side/2)
 	}
 	return vector
 }
@@ -71,7 +80,7 @@ func moments(values []float32) (mean, variance float64) {
 // use.
 type Real struct {
 	appearances  [][]float32
-	means, scale []float32
+	means, scale []float32 // by dimension: a vector is compared as (value - mean) × scale
 }
 
 // NewReal retains the results of [Appearance], of which there must be at least one.
@@ -81,7 +90,7 @@ func NewReal(appearances [][]float32) *Real {
 	n := len(appearances[0])
 	r := &Real{appearances, make([]float32, n), make([]float32, n)}
 	column := make([]float32, len(appearances))
-	layoutVariance := 0.01
+	layoutVariance := 0.01 // a floor, in case all layouts are equal
 	for i := range n {
 		for j, a := range appearances {
 			column[j] = a[i]
@@ -135,29 +144,30 @@ func squareRoots(squares []float64) []float64 {
 // nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, others starts with
 // images, and an image is not its own neighbour.
 func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float64 {
-	scaled := new(class)
-	out := make([]float64, len(images))
+	candidates := new(class)
 	for _, other := range others {
 		v := r.scaled(other)
-		scaled.vectors = append(scaled.vectors, v)
-		scaled.squaredNorms = append(scaled.squaredNorms, dot(v, v))
+		candidates.vectors = append(candidates.vectors, v)
+		candidates.squaredNorms = append(candidates.squaredNorms, dot(v, v))
 	}
 
+	meanSquared := make([]float64, len(images))
 	for i := range images {
 		v := r.scaled(images[i])
 		best := newShortlist(k)
 		squaredNorm := dot(v, v)
-		for j, other := range scaled.vectors {
+		for j, other := range candidates.vectors {
 			if !skipSelf || i != j {
-				best.offer(j, squaredNorm+scaled.squaredNorms[j]-2*dot(v, other))
+				// |a-b|² = |a|² + |b|² - 2 a·b. Rounding can make that slightly negative.
+				best.offer(j, squaredNorm+candidates.squaredNorms[j]-2*dot(v, other))
 			}
 		}
 
 		for _, neighbour := range best.entries {
-			out[i] += float64(max(0, neighbour.cost)) / float64(k)
+			meanSquared[i] += float64(max(0, neighbour.cost)) / float64(k)
 		}
 	}
-	return out
+	return meanSquared
 }
 
 func (r *Real) scaled(appearance []float32) []float32 {

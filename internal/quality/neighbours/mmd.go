@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+
+	"hone/internal/lists"
 )
 
 // Weighted is a vector with a positive importance weight.
@@ -24,10 +26,14 @@ type Discrepancy struct {
 // MMDLevel is the significance level of [MMD].
 const MMDLevel = 0.01
 
+// bootstraps is the number of draws from the null distribution. With the observed statistic they make 500, of which
+// MMDLevel is a whole number.
 const bootstraps = 499
 
-// MMD compares weighted samples with a weighted reference, with a Gaussian kernel whose bandwidth is the median
-// distance between references. Each set needs two vectors. Time and memory are quadratic in their total.
+// MMD tests whether weighted samples and a weighted reference follow the same distribution, by their maximum mean
+// discrepancy: the distance between the two sets' means in the feature space of a kernel. The kernel is Gaussian, and
+// its bandwidth is the median distance between references. Each set needs two vectors. Time and memory are quadratic in
+// their total.
 //
 // The threshold is from a wild bootstrap, which keeps each weight with its vector. A permutation test would be invalid:
 // weights depend on scenarios, so samples and references are not exchangeable.
@@ -39,35 +45,34 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 	// The discrepancy is the squared length of the sum of the feature vectors, each times its signed share: its weight
 	// over its set's total, positive for a sample and negative for a reference.
 	shares := make([]float64, 0, n)
-	squares := 0.0
 	for k, set := range [][]Weighted{samples, reference} {
-		total := 0.0
+		sign := float64(1 - 2*k)
+		total := lists.SumOf(set, func(x Weighted) float64 { return x.Weight })
 		for _, x := range set {
-			total += x.Weight
-		}
-		for _, x := range set {
-			shares = append(shares, float64(1-2*k)*x.Weight/total)
+			shares = append(shares, sign*x.Weight/total)
 		}
 	}
 
 	// The effective size is the inverse of the sum of the samples' squared shares (Kish).
+	squares := 0.0
 	for _, share := range shares[:len(samples)] {
 		squares += share * share
 	}
 
 	// Centre the features on the mean of both sets, and drop each vector's product with itself, which is a bias.
-	means := make([]float64, n)
-	mean := 0.0
+	rowMeans := make([]float64, n)
+	grandMean := 0.0
 	for i := range n {
 		for j, share := range shares {
-			means[i] += math.Abs(share) / 2 * float64(kernel[i*n+j])
+			rowMeans[i] += math.Abs(share) / 2 * float64(kernel[i*n+j])
 		}
-		mean += math.Abs(shares[i]) / 2 * means[i]
+		grandMean += math.Abs(shares[i]) / 2 * rowMeans[i]
 	}
 
 	for i := range n {
 		for j := range i {
-			kernel[i*n+j] = float32(2 * shares[i] * shares[j] * (float64(kernel[i*n+j]) - means[i] - means[j] + mean))
+			centred := float64(kernel[i*n+j]) - rowMeans[i] - rowMeans[j] + grandMean
+			kernel[i*n+j] = float32(2 * shares[i] * shares[j] * centred)
 		}
 	}
 
@@ -91,7 +96,11 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 	}
 
 	slices.Sort(null)
-	return Discrepancy{Squared: observed, Threshold: null[int((bootstraps+1)*(1-MMDLevel))-1], Effective: 1 / squares}
+	return Discrepancy{
+		Squared:   observed,
+		Threshold: null[int((bootstraps+1)*(1-MMDLevel))-1],
+		Effective: 1 / squares,
+	}
 }
 
 // gaussianKernel returns the kernel matrix. The vectors from the index firstReference on set the bandwidth.
@@ -105,7 +114,7 @@ func gaussianKernel(all []Weighted, firstReference int) []float32 {
 	for i := range n {
 		for j := range i {
 			copy(difference, all[i].Vector)
-			blas.Saxpy(len(difference), -1, all[j].Vector, 1, difference, 1)
+			blas.Saxpy(len(difference), -1, all[j].Vector, 1, difference, 1) // difference -= all[j].Vector
 			kernel[i*n+j] = dot(difference, difference)
 			if j >= firstReference && kernel[i*n+j] > 0 {
 				referenceDistances = append(referenceDistances, kernel[i*n+j])

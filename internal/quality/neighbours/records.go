@@ -10,6 +10,11 @@ import (
 	"sync"
 )
 
+// This file detects samples that copy a real image, such as one that the generator was trained on. Each real image is
+// reduced to a small [Record]. A sample is a copy if it is much nearer to a record than other records are
+// ([Records.CopyRatio]). A search has two stages: coarse summaries select a shortlist, and only the shortlisted records
+// are compared in full, with the query mirrored and shifted.
+
 const (
 	// recordSide is the largest side of a record, and coarseSide that of the summary by which records are shortlisted.
 	recordSide = 32
@@ -24,8 +29,8 @@ const (
 // length 1. It takes 2.3 KiB.
 type Record struct {
 	side   int
-	pixels []int16
-	coarse []float32
+	pixels []int16   // in units of 1/quantum
+	coarse []float32 // the 8 x 8 summary, of length 1
 }
 
 // RecordSide returns the side of the records for images like this one. Small images are not enlarged, so that a shift
@@ -66,6 +71,7 @@ func (r *Record) variants() []*Record {
 			continue
 		}
 
+		// Pixels that are shifted in from outside repeat the border.
 		for y := range r.side {
 			row := r.pixels[min(max(y+dy, 0), r.side-1)*r.side:]
 			for x := range r.side {
@@ -147,6 +153,8 @@ type Match struct {
 // may miss a nearer record if more than 16 others have a more similar summary.
 func (s *Records) Search(query *Record) []Match {
 	variants := query.variants()
+
+	// Summaries have length 1, so their dot product is their cosine similarity. The shortlist keeps the lowest costs.
 	best := newShortlist(shortlistSize)
 	for i, r := range s.all {
 		maxSimilarity := float32(-1)

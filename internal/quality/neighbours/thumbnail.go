@@ -30,7 +30,12 @@ func NewThumbnail(img image.Image, side int) *Thumbnail {
 
 	planes := resample(b.Dx(), b.Dy(), channels, side, func(y int, rows [][]float32) { readRow(img, b.Min.Y+y, rows) })
 	t := &Thumbnail{side: side, luma: planes[0], blue: make([]float32, side*side), red: make([]float32, side*side)}
-	for i := 0; channels == 3 && i < len(t.luma); i++ {
+	if channels == 1 {
+		return t
+	}
+
+	// Convert RGB to luma (ITU-R BT.601) and colour differences. The luma overwrites the red plane.
+	for i := range t.luma {
 		r := planes[0][i]
 		g := planes[1][i]
 		b := planes[2][i]
@@ -89,7 +94,8 @@ func readRow(img image.Image, y int, rows [][]float32) {
 	}
 }
 
-// resample averages an image by area to one plane of side x side per channel. It holds one row at a time.
+// resample averages an image by area to one plane of side x side cells per channel: each source pixel counts towards a
+// cell by how much of the cell it covers. read supplies row y, one slice per channel; only one row is held at a time.
 func resample(width, height, channels, side int, read func(y int, rows [][]float32)) [][]float32 {
 	rows := make([][]float32, channels)
 	sums := make([]float64, channels*side*side)

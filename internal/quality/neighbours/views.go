@@ -14,14 +14,14 @@ import (
 // before viewTone are maps, which suit centred objects and fixed cameras. The others are statistics, which do not
 // depend on positions.
 const (
-	viewLayout = iota
-	viewDetail
-	viewColourLayout
-	viewEdges
-	viewOrientation
-	viewTone
-	viewColour
-	viewTexture
+	viewLayout       = iota // the luma at 16 x 16
+	viewDetail              // the layout minus its blurred copy
+	viewColourLayout        // the red and blue colour differences
+	viewEdges               // where edges are strong
+	viewOrientation         // the direction of edges
+	viewTone                // percentiles of the luma, and the contrast
+	viewColour              // percentiles of the colour differences
+	viewTexture             // the strength of detail, by direction and by scale
 	numViews
 )
 
@@ -56,6 +56,7 @@ func (f Framing) Describe(img image.Image) *Views {
 	return v
 }
 
+// setMaps sets the views that are small images. Each is scaled to length 1, so that contrast does not count.
 func (v *Views) setMaps(luma, red, blue plane) {
 	const fine = 16
 	const coarse = 8
@@ -68,12 +69,14 @@ func (v *Views) setMaps(luma, red, blue plane) {
 	across, down := luma.shrink(min(luma.side, 4*fine)).gradient()
 	straight := across.combine(down, func(x, y float32) float32 { return (x*x - y*y) / length(x, y) })
 	diagonal := across.combine(down, func(x, y float32) float32 { return 2 * x * y / length(x, y) })
-	v[viewEdges] = direction(across.combine(down, length).shrink(fine))
+	edgeStrength := across.combine(down, length)
+	v[viewEdges] = direction(edgeStrength.shrink(fine))
 	v[viewOrientation] = slices.Concat(straight.shrink(coarse).values, diagonal.shrink(coarse).values)
 	scaleToUnit(v[viewOrientation])
 }
 
-// setStatistics takes logarithms, with small offsets below which differences are invisible.
+// setStatistics sets the views that are statistics of the whole image. Most are logarithms, so that a distance measures
+// a ratio. The small constants that are added are the sizes below which a difference is invisible.
 func (v *Views) setStatistics(luma, red, blue plane) {
 	add := func(view int, value float64) { v[view] = append(v[view], float32(value)) }
 	mean, variance := moments(luma.values)
@@ -87,6 +90,7 @@ func (v *Views) setStatistics(luma, red, blue plane) {
 
 	magenta := red.combine(blue, func(r, b float32) float32 { return r + b })
 	for _, chroma := range []plane{red, blue, magenta, red.combine(blue, subtract)} {
+		// The lowest, median and highest value. Asinh is like a logarithm, but allows negative values.
 		q := chroma.quantiles()
 		for _, value := range []float64{q[0], q[2], q[4]} {
 			add(viewColour, math.Asinh(4*value/brightness))
@@ -98,7 +102,8 @@ func (v *Views) setStatistics(luma, red, blue plane) {
 	add(viewTexture, math.Log(red.roughness()/contrast+0.01))
 	add(viewTexture, math.Log(blue.roughness()/contrast+0.01))
 
-	// Each band of a Laplacian pyramid has its typical, darkest and brightest detail. The first measures noise.
+	// Build a Laplacian pyramid: each band is the image minus its blurred copy, at half the previous resolution. Record
+	// each band's typical detail (the interquartile range), its darkest and its brightest. The first measures noise.
 	for luma.side >= 3 {
 		smooth := luma.blur(0.25)
 		q := luma.combine(smooth, subtract).quantiles()
@@ -131,6 +136,7 @@ func (p plane) shrink(side int) plane {
 	return plane{side, shrink(p.values, p.side, side)}
 }
 
+// combine applies f to the corresponding values of two planes of the same side.
 func (p plane) combine(other plane, f func(a, b float32) float32) plane {
 	return plane{p.side, lists.Tabulate(len(p.values), func(i int) float32 { return f(p.values[i], other.values[i]) })}
 }
@@ -157,6 +163,7 @@ func (p plane) blur(weight float32) plane {
 	return p.filter(1, 0, weights).filter(0, 1, weights)
 }
 
+// gradient returns the horizontal and the vertical derivative, as central differences.
 func (p plane) gradient() (across, down plane) {
 	weights := [3]float32{-0.5, 0, 0.5}
 	return p.filter(1, 0, weights), p.filter(0, 1, weights)
