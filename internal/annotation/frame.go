@@ -19,8 +19,8 @@ type OutOfBounds struct {
 
 // Add adds other counts to these.
 func (n *OutOfBounds) Add(other OutOfBounds) {
-	n.Boxes = n.Boxes + other.Boxes
-	n.Keypoints = n.Keypoints + other.Keypoints
+	n.Boxes += other.Boxes
+	n.Keypoints += other.Keypoints
 }
 
 // Clip restricts an object to an image of that size, as in COCO: the box is clipped, and a keypoint outside the image
@@ -52,7 +52,7 @@ func (o *Object) Clip(width, height int) (outside OutOfBounds) {
 	return outside
 }
 
-// clipSpan clips an interval to that from 0 to size.
+// clipSpan clips an interval to the range from 0 to size, and returns its new start and length.
 func clipSpan(from, length, size float64) (float64, float64) {
 	if from >= 0 && from+length <= size {
 		return from, length
@@ -61,6 +61,7 @@ func clipSpan(from, length, size float64) (float64, float64) {
 	return start, max(0, min(size, from+length)-start)
 }
 
+// within reports whether the point lies in an image of w x h pixels, allowing for rounding.
 func (p Point) within(w, h float64) bool {
 	return p.X >= -roundingSlack && p.Y >= -roundingSlack && p.X <= w+roundingSlack && p.Y <= h+roundingSlack
 }

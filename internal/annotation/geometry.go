@@ -35,13 +35,16 @@ func (g *Geometry) check(p *Picture, files map[Kind]loop.Member, mask *instanceM
 			return fileError(files[file].Ext,
 				fmt.Sprintf("object %d, %s: ", i+1, o.Class)+fmt.Sprintf(format, args...), remedy)
 		}
-		var maskBox Box
+
+		var maskBox Box // the bounding box of the object's mask pixels
 		if mask != nil {
 			r := extents[i]
 			maskBox = Box{float64(r.Min.X), float64(r.Min.Y), float64(r.Dx()), float64(r.Dy())}
 		}
+
 		hasBox := o.Box != Box{}
 		hasPixels := maskBox != Box{}
+		isThin := min(o.Box.Width, o.Box.Height) <= MinTolerance // such an object may cover no pixel
 		tolerance := max(MinTolerance, g.Tolerance*max(o.Box.Width, o.Box.Height, maskBox.Width, maskBox.Height))
 
 		// Compare the box with the mask. An empty case skips the checks below it.
@@ -54,20 +57,23 @@ func (g *Geometry) check(p *Picture, files map[Kind]loop.Member, mask *instanceM
 		case g.Amodal:
 		case hasPixels && maskBox.overhang(o.Box) > tolerance:
 			return mismatch(Boxes, amodalRemedy, "its box extends %.1f pixels beyond its mask", maskBox.overhang(o.Box))
-		case !hasPixels && min(o.Box.Width, o.Box.Height) > MinTolerance: // a thinner object may cover no pixel
+		case !hasPixels && !isThin:
 			return mismatch(Boxes, amodalRemedy, "it has a box but no mask pixels")
 		}
 
 		// Compare each visible keypoint with the box and the mask.
 		for _, name := range o.Order {
 			const remedy = "mark a hidden keypoint as occluded: [x, y, 1]"
-			switch point := o.Points[name]; {
-			case point == nil || point.Occluded:
-			case hasBox && o.Box.overhang(Box{X: point.X, Y: point.Y}) > tolerance:
-				return mismatch(Keypoints, remedy, "keypoint %s is %.1f pixels outside its box",
-					name, o.Box.overhang(Box{X: point.X, Y: point.Y}))
-			// There may be no pixels to compare with: no mask, or an object too thin to cover any.
-			case mask == nil || (hasBox && !hasPixels && min(o.Box.Width, o.Box.Height) <= MinTolerance):
+			point := o.Points[name]
+			if point == nil || point.Occluded {
+				continue
+			}
+
+			outsideBox := o.Box.overhang(Box{X: point.X, Y: point.Y})
+			switch {
+			case hasBox && outsideBox > tolerance:
+				return mismatch(Keypoints, remedy, "keypoint %s is %.1f pixels outside its box", name, outsideBox)
+			case mask == nil, hasBox && !hasPixels && isThin: // there are no pixels to compare with
 			case !mask.near(i+1, image.Pt(int(point.X), int(point.Y)), int(tolerance), extents[i]):
 				return mismatch(Keypoints, remedy, "the visible keypoint %s is more than %d pixels from its mask",
 					name, int(tolerance))
@@ -86,8 +92,8 @@ func (b Box) overhang(inner Box) float64 {
 // near reports whether a pixel with the value lies within maxDistance of a point, along both axes. All pixels with the
 // value are in extent. The square that is searched doubles, so a point on or close to its mask costs little.
 func (m *instanceMask) near(value int, point image.Point, maxDistance int, extent image.Rectangle) bool {
-	for r := 0; ; r = min(maxDistance, 2*r+1) {
-		square := image.Rect(-r, -r, r+1, r+1).Add(point).Intersect(extent)
+	for radius := 0; ; radius = min(maxDistance, 2*radius+1) {
+		square := image.Rect(-radius, -radius, radius+1, radius+1).Add(point).Intersect(extent)
 		for y := square.Min.Y; y < square.Max.Y; y++ {
 			for x := square.Min.X; x < square.Max.X; x++ {
 				if m.at(x, y) == value {
@@ -96,7 +102,7 @@ func (m *instanceMask) near(value int, point image.Point, maxDistance int, exten
 			}
 		}
 
-		if r == maxDistance {
+		if radius == maxDistance {
 			return false
 		}
 	}

@@ -45,10 +45,12 @@ func newObjectGrid(pixels image.Point) *objectGrid {
 	return &objectGrid{pixels: pixels, size: size, step: step, cells: cells}
 }
 
+// cover marks the cell of a pixel as covered, and makes that pixel represent the cell.
 func (g *objectGrid) cover(x, y int) {
 	g.cells[y/g.step*g.size.X+x/g.step] = gridCell{covered: true, x: int32(x), y: int32(y)}
 }
 
+// gridOfMask returns the grid in which the mask's non-zero pixels are objects.
 func gridOfMask(mask image.Image) *objectGrid {
 	g := newObjectGrid(mask.Bounds().Size())
 	for y := range g.pixels.Y {
@@ -79,6 +81,7 @@ func colourAt(img image.Image, x, y int) [3]float64 {
 	return [3]float64{float64(r) / 0xffff, float64(g) / 0xffff, float64(b) / 0xffff}
 }
 
+// gridOfBoxes returns the grid in which the objects fill their boxes, for an image of the given size.
 func gridOfBoxes(objects []Object, pixels image.Point) *objectGrid {
 	g := newObjectGrid(pixels)
 	for i, o := range objects {
@@ -92,6 +95,7 @@ func gridOfBoxes(objects []Object, pixels image.Point) *objectGrid {
 			continue
 		}
 
+		// Cover one pixel in each cell that the box touches: each step leads to the start of the next cell.
 		right := min(pixels.X, int(math.Ceil(o.Box.X+o.Box.Width)))
 		bottom := min(pixels.Y, int(math.Ceil(o.Box.Y+o.Box.Height)))
 		for y := int(o.Box.Y); y < bottom; y += g.step - y%g.step {
@@ -128,6 +132,7 @@ func (g *objectGrid) regions() [][]int {
 			continue
 		}
 
+		// A breadth-first search, in which the region is its own queue.
 		visited[start] = true
 		region := []int{start}
 		for i := 0; i < len(region); i++ {
@@ -146,6 +151,7 @@ func (g *objectGrid) regions() [][]int {
 
 // contrast returns [Summary.Contrast] and [Summary.Background], which are NaN if the objects leave no background.
 func (g *objectGrid) contrast(regions [][]int, img image.Image) (contrast, meanBrightness float64) {
+	// The grid may come from a mask of another size than the image, so positions are scaled.
 	size := img.Bounds().Size()
 	colourOf := func(cell int) [3]float64 {
 		return colourAt(img, int(g.cells[cell].x)*size.X/g.pixels.X, int(g.cells[cell].y)*size.Y/g.pixels.Y)

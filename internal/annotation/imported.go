@@ -11,8 +11,13 @@ import (
 	"strings"
 
 	"hone/internal/imagefile"
+	"hone/internal/lists"
 	"hone/loop"
 )
+
+// This file reads the labels of imported samples, which keep the format of their source. COCO annotations are JSON
+// objects in label.json, in pixels. YOLO labels are lines of numbers in a text file, in fractions of the image. Both
+// become [Object] values.
 
 // YOLOLabel is the metadata needed to interpret a YOLO label file. An import stores it with each sample, in the field
 // yolo of label.json.
@@ -23,7 +28,8 @@ type YOLOLabel struct {
 	Shape [2]int `json:"kpt_shape,omitzero"`
 	// Keypoints maps class numbers to keypoint names. Unnamed keypoints are numbered from 0.
 	Keypoints map[string][]string `json:"kpt_names,omitempty"`
-	Flip      []int               `json:"flip_idx,omitempty"`
+	// Flip is flip_idx: for each keypoint, the keypoint that it becomes when the image is mirrored.
+	Flip []int `json:"flip_idx,omitempty"`
 }
 
 // Class returns the class with the given number.
@@ -106,19 +112,21 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 
 	var label importedLabel
 	if i := indexOf("label.json"); i >= 0 {
-		if err := json.Unmarshal(members[i].Bytes, &label); err != nil &&
-			bytes.Contains(members[i].Bytes, []byte(`"annotations"`)) {
+		// label.json may have any format, so a failure matters only if the file seems to be COCO.
+		err := json.Unmarshal(members[i].Bytes, &label)
+		if err != nil && bytes.Contains(members[i].Bytes, []byte(`"annotations"`)) {
 			return nil, fileError("label.json", "its annotations are not in COCO format: "+err.Error(), "")
 		}
 	}
 
-	switch labelsIndex := max(indexOf("txt"), indexOf("labels.txt")); {
+	labelsIndex := max(indexOf("txt"), indexOf("labels.txt"))
+	switch {
 	case label.Annotations != nil:
 		err = p.addCOCO(&label)
 	case labelsIndex >= 0:
 		err = p.addYOLO(members[labelsIndex], cmp.Or(label.YOLO, &YOLOLabel{}))
-	// There are no labels. With YOLO metadata, that means an image without objects, and Boxes is added below.
 	case label.YOLO == nil:
+		// The image is unlabelled. With YOLO metadata, a missing label file would mean an image without objects.
 		return p, nil
 	}
 
@@ -139,9 +147,10 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 	width := number(label.Width)
 	height := number(label.Height)
 	switch {
-	case width == 0 || height == 0 || (width == p.Width && height == p.Height):
+	case width == 0, height == 0: // the size is not given
+	case width == p.Width && height == p.Height:
 	case p.Orientation >= 5 && width == p.Height && height == p.Width:
-		// The labelling tool ignored the orientation, so loaders must ignore it too.
+		// The orientation swaps the axes, and the labelling tool ignored it. So loaders must ignore it too.
 		p.Content = imagefile.WithoutOrientation(p.Content)
 		p.Width = width
 		p.Height = height
@@ -152,23 +161,24 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 				width, height, p.Width, p.Height), "import the images that were annotated")
 	}
 
-	for _, a := range *label.Annotations {
-		crowd := string(a.Crowd)
+	for _, annotation := range *label.Annotations {
+		crowd := string(annotation.Crowd)
 		o := Object{
-			Class: cmp.Or(a.Category, strings.Trim(string(a.CategoryID), `"`), "object"),
+			Class: cmp.Or(annotation.Category, strings.Trim(string(annotation.CategoryID), `"`), "object"),
 			Crowd: crowd == "1" || crowd == "true",
 		}
-		o.Area, _ = a.Area.Float64() // 0 if missing
-		if segmentation := string(a.Segmentation); segmentation != "null" && segmentation != "[]" {
-			o.Segmentation = a.Segmentation
+		o.Area, _ = annotation.Area.Float64() // 0 if missing
+		if segmentation := string(annotation.Segmentation); segmentation != "null" && segmentation != "[]" {
+			o.Segmentation = annotation.Segmentation
 		}
 
-		if len(a.Box) >= 4 {
-			for i, to := range []*float64{&o.Box.X, &o.Box.Y, &o.Box.Width, &o.Box.Height} {
-				*to, _ = a.Box[i].Float64() // already validated by the decoder
+		if len(annotation.Box) >= 4 {
+			for i, field := range []*float64{&o.Box.X, &o.Box.Y, &o.Box.Width, &o.Box.Height} {
+				*field, _ = annotation.Box[i].Float64() // already validated by the decoder
 			}
-			// CVAT writes the box before its rotation, unless the shape has a segmentation.
-			attributes, _ := a.Attributes.(map[string]any)
+
+			// CVAT, a labelling tool, writes the box before its rotation, unless the shape has a segmentation.
+			attributes, _ := annotation.Attributes.(map[string]any)
 			degrees, _ := strconv.ParseFloat(fmt.Sprint(attributes["rotation"]), 64) // 0 if missing
 			if math.Abs(degrees) > 0 && math.Abs(degrees) <= 360 && o.Segmentation == nil {
 				o.Box = o.Box.rotated(degrees)
@@ -177,11 +187,11 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 			o.Box = boundingBox(slices.Concat(o.Polygons()...))
 		}
 
-		if n := len(a.Keypoints) / 3; n > 0 {
-			if len(a.Names) != n {
-				a.Names = numberedNames(n)
+		if n := len(annotation.Keypoints) / 3; n > 0 { // each keypoint is x, y and visibility
+			if len(annotation.Names) != n {
+				annotation.Names = numberedNames(n)
 			}
-			o.setPoints(a.Names, a.Keypoints, 3)
+			o.setPoints(annotation.Names, annotation.Keypoints, 3)
 		}
 		o.deriveBox(p.Height)
 		p.Objects = append(p.Objects, o)
@@ -196,9 +206,14 @@ func (o *Object) setPoints(names []string, values []float64, stride int) {
 	o.Points = make(map[string]*Point, len(names))
 	for i, name := range names {
 		v := values[i*stride:]
+
 		// A point stays nil (unlabelled) if its visibility is 0 or, in a list without visibility, if it is at (0, 0).
 		o.Points[name] = nil
-		if (stride == 3 && v[2] > 0) || (stride == 2 && (v[0] != 0 || v[1] != 0)) {
+		labelled := v[0] != 0 || v[1] != 0
+		if stride == 3 {
+			labelled = v[2] > 0
+		}
+		if labelled {
 			o.Points[name] = &Point{X: v[0], Y: v[1], Occluded: stride == 3 && v[2] == 1}
 		}
 	}
@@ -235,13 +250,17 @@ func boundingBox(xy []float64) Box {
 // rounded removes the floating-point noise of converting normalised coordinates to pixels.
 func rounded(pixels float64) float64 { return math.Round(pixels*1e4) / 1e4 }
 
+// isAngle reports whether the value after a YOLO box is neither a confidence, from 0 to 1, nor the ID of a track.
+func isAngle(x float64) bool { return x < 0 || (x > 1 && x != math.Trunc(x)) }
+
 // addYOLO parses YOLO label lines: a class followed by a box, a box with keypoints, or a polygon, in normalised
 // coordinates.
-func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
+func (p *Picture) addYOLO(file loop.Member, metadata *YOLOLabel) error {
 	size := [2]float64{float64(p.Width), float64(p.Height)}
-	for n, line := range strings.FieldsFunc(strings.TrimPrefix(string(m.Bytes), "\ufeff"), func(r rune) bool {
-		return r == '\n' || r == '\r'
-	}) {
+	text := strings.TrimPrefix(string(file.Bytes), "\ufeff") // without a byte order mark
+	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
+
+	for n, line := range lines {
 		var values []float64
 		valid := true
 		for word := range strings.FieldsSeq(line) {
@@ -256,30 +275,36 @@ func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 
 		// The number of values tells the form of the line. After the class come a box and keypoints (a pose), three or
 		// more x, y pairs (a polygon), or a box with at most one more value, which is ignored.
-		points := y.Shape[0]
-		stride := y.Shape[1]
-		pose := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3) &&
-			len(values) == 5+points*stride
+		points := metadata.Shape[0]
+		stride := metadata.Shape[1]
+		hasKeypoints := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3)
+		pose := hasKeypoints && len(values) == 5+points*stride
 		polygon := !pose && len(values) >= 7 && len(values)%2 == 1
+		valid = valid && (pose || polygon || len(values) == 5 || len(values) == 6)
 
 		// Only keypoints may be NaN.
 		if firstNaN := slices.IndexFunc(values, math.IsNaN); firstNaN >= 0 {
 			valid = valid && pose && firstNaN >= 5
 		}
 
-		// A sixth value that is neither a confidence nor a track's ID is an angle, whose unit is unknown.
-		if len(values) == 6 && (values[5] < 0 || (values[5] > 1 && values[5] != math.Trunc(values[5]))) {
-			return fileError(m.Ext, fmt.Sprintf("line %d has an angle", n+1), "write a rotated box as its four corners")
+		// A box with an angle cannot be converted, because the angle's unit is unknown.
+		if len(values) == 6 && isAngle(values[5]) {
+			return fileError(file.Ext, fmt.Sprintf("line %d has an angle", n+1),
+				"write a rotated box as its four corners")
 		}
 
 		// The class must be a whole number from 0. Coordinates are fractions of the image, so 1.5 is far outside it.
-		if !valid || values[0] < 0 || values[0] != math.Trunc(values[0]) || (!pose && !polygon && len(values) != 5 &&
-			len(values) != 6) || slices.Max(values[1:5]) > 1.5 || (polygon && slices.Max(values[1:]) > 1.5) {
-			return fileError(m.Ext, fmt.Sprintf("line %d is not a YOLO label: %.60q", n+1, line),
+		valid = valid && values[0] >= 0 && values[0] == math.Trunc(values[0])
+		coordinates := values[1:]
+		if !polygon {
+			coordinates = lists.Head(coordinates, 4) // only the box: keypoints may lie anywhere
+		}
+		if !valid || slices.Max(coordinates) > 1.5 {
+			return fileError(file.Ext, fmt.Sprintf("line %d is not a YOLO label: %.60q", n+1, line),
 				"a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
 		}
 
-		class := y.Class(strconv.Itoa(int(values[0])))
+		class := metadata.Class(strconv.Itoa(int(values[0])))
 		o := Object{Class: class.Name}
 
 		// Drop the class, and convert to pixels. A YOLO box is its centre, width and height.
@@ -302,7 +327,8 @@ func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 		if pose {
 			for i := 4; i < len(values); i += stride {
 				if isPlaceholder := values[i] == -1 && values[i+1] == -1; !isPlaceholder {
-					values[i], values[i+1] = rounded(values[i]*size[0]), rounded(values[i+1]*size[1])
+					values[i] = rounded(values[i] * size[0])
+					values[i+1] = rounded(values[i+1] * size[1])
 				}
 			}
 			o.setPoints(class.Keypoints, values[4:], stride)

@@ -64,6 +64,7 @@ func MainImage(members []loop.Member) (loop.Member, bool) {
 		return m, true
 	}
 
+	// Look for a name such as image.jpg first, and then for a bare extension such as jpg.
 	for _, prefix := range []string{"", "image."} {
 		m, ok := lists.First(members, func(m loop.Member) bool {
 			return KindOf(prefix+m.Ext) == Image || prefix+m.Ext == "image.bmp"

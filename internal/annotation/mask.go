@@ -52,7 +52,8 @@ func (p *Picture) openMask(file loop.Member, decode func(loop.Member) (image.Ima
 		objectsListed: slices.Contains(p.Kinds, Boxes) || slices.Contains(p.Kinds, Keypoints),
 	}
 
-	const bitDepthOffset = 24
+	// The decoder stretches grey values of fewer than 8 bits to 0-255, which would change the objects' numbers.
+	const bitDepthOffset = 24 // in a PNG file
 	_, grey := plane.(*image.Gray)
 	if grey && fastpng.HasSignature(file.Bytes) && file.Bytes[bitDepthOffset] < 8 {
 		mask.greyScale = 255 / (1<<file.Bytes[bitDepthOffset] - 1)
@@ -95,11 +96,13 @@ func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
 			case value == 0:
 			case value > objects:
 				return nil, m.unlistedValueError(value, objects)
-			case extents[value-1].Max.Y == 0:
+			case extents[value-1].Max.Y == 0: // the object's first pixel
 				extents[value-1] = image.Rect(x, y, x+1, y+1)
 			default:
 				r := &extents[value-1]
-				r.Min.X, r.Max.X, r.Max.Y = min(r.Min.X, x), max(r.Max.X, x+1), y+1
+				r.Min.X = min(r.Min.X, x)
+				r.Max.X = max(r.Max.X, x+1)
+				r.Max.Y = y + 1
 			}
 		}
 	}
@@ -125,6 +128,7 @@ func (p *Picture) addMask(mask *instanceMask) error {
 			p.Objects = append(p.Objects, Object{Class: class})
 		}
 
+		// Extend the object's last run if it ends just before this pixel, or else start a new run.
 		o := &p.Objects[value-1]
 		if last := len(o.Runs) - 1; last >= 0 && o.Runs[last].From+o.Runs[last].Length == i {
 			o.Runs[last].Length++

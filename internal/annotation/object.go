@@ -101,8 +101,10 @@ func (o *orderedPoints) UnmarshalJSON(text []byte) error {
 	}
 
 	o.points = make(map[string]*Point, len(members))
+
+	// A map loses the order of its keys, so read the object again, token by token.
 	d := json.NewDecoder(bytes.NewReader(text))
-	if _, err := d.Token(); err != nil {
+	if _, err := d.Token(); err != nil { // the opening brace
 		return err
 	}
 
@@ -245,7 +247,8 @@ func (o *Object) dropPlaceholders() {
 			continue
 		}
 		atOrigin := p.X == 0 && p.Y == 0
-		if (p.X == -1 && p.Y == -1) || math.IsNaN(p.X+p.Y) || (atOrigin && boxIsElsewhere) {
+		atMinusOne := p.X == -1 && p.Y == -1
+		if atMinusOne || math.IsNaN(p.X+p.Y) || (atOrigin && boxIsElsewhere) {
 			o.Points[name] = nil
 		}
 	}
@@ -274,30 +277,30 @@ func (o *Object) deriveBox(height int) {
 	top := math.Inf(1)
 	right := math.Inf(-1)
 	bottom := math.Inf(-1)
-	addRun := func(x, y, length int) {
-		left = min(left, float64(x))
-		right = max(right, float64(x+1))
-		top = min(top, float64(y))
-		bottom = max(bottom, float64(y+length))
+	include := func(x, y float64) {
+		left = min(left, x)
+		top = min(top, y)
+		right = max(right, x)
+		bottom = max(bottom, y)
 	}
 
+	// Split each run into its pieces in single columns, and include two opposite corners of each piece.
 	for _, r := range o.Runs {
 		for r.Length > 0 {
+			x := r.From / height
 			y := r.From % height
 			inColumn := min(r.Length, height-y)
-			addRun(r.From/height, y, inColumn)
-			r.From = r.From + inColumn
-			r.Length = r.Length - inColumn
+			include(float64(x), float64(y))
+			include(float64(x+1), float64(y+inColumn))
+			r.From += inColumn
+			r.Length -= inColumn
 		}
 	}
 
 	if len(o.Runs) == 0 {
 		for _, p := range o.Points {
 			if p != nil {
-				left = min(left, p.X)
-				top = min(top, p.Y)
-				right = max(right, p.X)
-				bottom = max(bottom, p.Y)
+				include(p.X, p.Y)
 			}
 		}
 	}

@@ -44,6 +44,7 @@ func Parse(file []byte) []Message {
 	return messages
 }
 
+// text returns the content, which is either a string or a list of parts, followed by the calls of tools.
 func (m *wireMessage) text() string {
 	var lines []string
 	var parts []struct{ Type, Text string }

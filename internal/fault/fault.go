@@ -75,6 +75,7 @@ type failpoint struct {
 	hits       atomic.Int64
 }
 
+// failpoints parses HONE_FAULT, and panics if it is invalid.
 var failpoints = sync.OnceValue(func() map[string]*failpoint {
 	byPlace := map[string]*failpoint{}
 	for _, entry := range strings.Split(getenv("HONE_FAULT"), ",") {
@@ -173,9 +174,11 @@ func Record(place string, index uint64, b []byte) {
 		recordFiles[place] = file
 	}
 
-	head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, index), uint32(len(b)))
+	head := binary.BigEndian.AppendUint64(nil, index)
+	head = binary.BigEndian.AppendUint32(head, uint32(len(b)))
 	sum := crc32.Update(crc32.ChecksumIEEE(head), crc32.IEEETable, b)
-	if _, err := file.Write(append(binary.BigEndian.AppendUint32(head, sum), b...)); err != nil {
+	head = binary.BigEndian.AppendUint32(head, sum)
+	if _, err := file.Write(append(head, b...)); err != nil {
 		panic("fault: record: " + err.Error())
 	}
 }

@@ -8,14 +8,14 @@ import (
 	"math/bits"
 )
 
-// Limits on the images that WhiteLevel reads: in all, and while none has 16 bits.
+// Limits on the number of images that WhiteLevel reads.
 const (
 	maxProbed  = 1000
-	maxShallow = 8
+	maxShallow = 8 // if none of the first images has 16 bits, the set is assumed to have none
 )
 
 // WhiteLevel returns the value that stands for white in a set's 16-bit images, such as 4095 if they use the low 12
-// bits, as sensors often do. One image does not tell, since it may be dark.
+// bits, as sensors often do, or 0 if it finds no 16-bit image. A single image is not enough, since it may be dark.
 func WhiteLevel(images iter.Seq[image.Image]) int {
 	white := 0
 	count := 0
@@ -24,21 +24,24 @@ func WhiteLevel(images iter.Seq[image.Image]) int {
 			white = max(white, WhiteFor(high))
 		}
 		count++
-		if white == math.MaxUint16 || count == maxProbed || (white == 0 && count == maxShallow) {
+
+		allShallow := white == 0 && count == maxShallow
+		if white == math.MaxUint16 || count == maxProbed || allShallow {
 			break
 		}
 	}
 	return white
 }
 
-// WhiteFor returns the highest value of the least depth that holds a value: 8, 10, 12, 14 or 16 bits.
+// WhiteFor returns the white level of the smallest bit depth (8, 10, 12, 14 or 16) that can hold a value. For example,
+// 3000 needs 12 bits, whose white is 4095.
 func WhiteFor(value int) int {
 	depth := max(8, bits.Len(uint(value)))
 	return 1<<(depth+depth%2) - 1
 }
 
-// FullRange yields a set's images, of which it stretches those with 16 bits to their [WhiteLevel]. It iterates over the
-// set twice.
+// FullRange yields a set's images, after stretching the 16-bit ones so that the set's [WhiteLevel] becomes white. It
+// iterates over the set twice.
 func FullRange(images iter.Seq[image.Image]) iter.Seq[image.Image] {
 	return func(yield func(image.Image) bool) {
 		white := WhiteLevel(images)
@@ -67,7 +70,8 @@ func values16Bit(img image.Image) iter.Seq[[]byte] {
 
 	return func(yield func([]byte) bool) {
 		for i := 0; i < len(pix); i += 2 {
-			if alpha := i/2%channels == 3; !alpha && !yield(pix[i:]) {
+			isAlpha := i/2%channels == 3
+			if !isAlpha && !yield(pix[i:]) {
 				return
 			}
 		}

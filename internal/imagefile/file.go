@@ -55,11 +55,10 @@ func Open(content []byte, maxPixels int64) (*File, error) {
 			config.Width, config.Height, maxPixels)
 	}
 
-	// The orientations 5 to 8 swap the axes.
 	f.Width = config.Width
 	f.Height = config.Height
 	f.Model = config.ColorModel
-	if f.Orientation >= 5 {
+	if f.Orientation >= 5 { // the orientations 5 to 8 swap the axes
 		f.Width, f.Height = f.Height, f.Width
 	}
 	return f, nil
@@ -83,9 +82,10 @@ func (f *File) readHeader(b []byte, maxPixels int64) (config image.Config, err e
 	const animated = 2 // a flag of the chunk VP8X
 	switch {
 	case err != nil:
-		// A WebP is truncated if its RIFF header declares more bytes than follow.
-	case f.Format == "jpeg" && lacksEndMarker(b),
-		f.Format == "webp" && int64(binary.LittleEndian.Uint32(b[4:])) > int64(len(b)-8):
+	case f.Format == "jpeg" && lacksEndMarker(b):
+		f.Problem = errTruncated
+	case f.Format == "webp" && int64(binary.LittleEndian.Uint32(b[4:])) > int64(len(b)-8):
+		// The RIFF header declares more bytes than follow.
 		f.Problem = errTruncated
 	case f.Format == "webp" && string(b[12:16]) == "VP8X" && b[20]&animated != 0:
 		f.Problem = variantError(errors.New("an animated WebP"))
@@ -143,7 +143,8 @@ func Decode(content []byte, maxPixels int64) (image.Image, error) {
 		return nil, variantError(err)
 	case err != nil && f.Format == "jpeg" && bytes.Contains(content, []byte("\xff\xc2")) &&
 		bytes.Contains(content, []byte("\xff\xdd\x00\x04")):
-		// Package jpeg miscounts them in subsampled scans.
+		// The markers of a progressive frame (FF C2) and of a restart interval (FF DD). Package jpeg miscounts restart
+		// markers in subsampled scans.
 		return nil, variantError(errors.New("a progressive JPEG with restart markers"))
 	case err != nil:
 		return nil, fmt.Errorf("cannot be decoded: %w", err)

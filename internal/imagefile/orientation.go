@@ -18,7 +18,8 @@ func exifRange(file []byte) (from, to int) {
 		// JPEG: a segment is FF, a marker and a 2-byte length. EXIF is in APP1 (E1), before the first scan (DA).
 		for at := 2; at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda; {
 			end := at + 2 + int(binary.BigEndian.Uint16(file[at+2:]))
-			if file[at+1] == 0xe1 && end <= len(file) && end >= at+10 && string(file[at+4:at+10]) == "Exif\x00\x00" {
+			isAPP1 := file[at+1] == 0xe1 && end <= len(file)
+			if isAPP1 && end >= at+10 && string(file[at+4:at+10]) == "Exif\x00\x00" {
 				return at + 10, end
 			}
 			at = end
@@ -64,9 +65,10 @@ func WithoutOrientation(file []byte) []byte {
 		return file
 	}
 
+	// Overwrite the tag's value in place.
 	from, to := exifRange(file)
-	f := directory(file[from:to]).find(tagOrientation)
-	value := file[from:to][f.at:][:f.size]
+	field := directory(file[from:to]).find(tagOrientation)
+	value := file[from:to][field.at:][:field.size]
 	value[bytes.IndexByte(value, byte(Orientation(file)))] = 1 // the other bytes are 0, in either byte order
 
 	// A PNG chunk ends with a checksum of its type and data.
@@ -92,7 +94,8 @@ func Upright(in image.Image, file []byte) image.Image {
 	}
 
 	var out draw.RGBA64Image
-	switch r := image.Rect(0, 0, width, height); in.(type) {
+	r := image.Rect(0, 0, width, height)
+	switch in.(type) {
 	case *image.Gray16:
 		out = image.NewGray16(r)
 	case *image.RGBA64, *image.NRGBA64:

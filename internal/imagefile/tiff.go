@@ -10,6 +10,10 @@ import (
 	"golang.org/x/image/tiff"
 )
 
+// This file is a minimal reader of a TIFF file's first directory, the table of tags that describes its image. Package
+// tiff decodes the pixels, but does not expose tags, and so cannot tell the orientation, or a damaged file from an
+// unsupported variant. All offsets are untrusted, and reads outside the data yield 0.
+
 // The tags of TIFF 6.0 that are read here.
 const (
 	tagWidth        = 256
@@ -25,6 +29,7 @@ const (
 	tagTileSize     = 325
 )
 
+// isTIFF recognises the header: the byte order (II or MM), and then 42 ('*') for TIFF or 43 ('+') for BigTIFF.
 func isTIFF(b []byte) bool {
 	return len(b) >= 8 && slices.Contains([]string{"II*\x00", "MM\x00*", "II+\x00", "MM\x00+"}, string(b[:4]))
 }
@@ -67,6 +72,7 @@ func (d directory) find(tag uint64) field {
 	// The header ends with the directory's offset. The directory is a count of entries, followed by the entries: a tag
 	// (2 bytes), a type (2 bytes), the number of values (a word), and the values or their offset (a word).
 	start := d.number(wordSize, wordSize)
+	// An entry has at least 12 bytes, which bounds a false count.
 	for i := range min(d.number(start, countSize), uint64(len(d))/12) {
 		entry := start + countSize + i*(4+2*wordSize)
 		if d.number(entry, 2) != tag {
@@ -106,10 +112,14 @@ func (d directory) complete() bool {
 
 	inside := func(at, size uint64) bool { return at <= uint64(len(d)) && size <= uint64(len(d))-at }
 	for i := range offsets.count {
-		if !inside(d.number(offsets.at+i*offsets.size, offsets.size), d.number(sizes.at+i*sizes.size, sizes.size)) {
+		offset := d.number(offsets.at+i*offsets.size, offsets.size)
+		size := d.number(sizes.at+i*sizes.size, sizes.size)
+		if !inside(offset, size) {
 			return false
 		}
 	}
+
+	// The two lists must lie within the file too.
 	return offsets.count > 0 && inside(offsets.at, offsets.size*offsets.count) &&
 		inside(sizes.at, sizes.size*sizes.count)
 }
@@ -123,7 +133,8 @@ func (f *File) readTIFFHeader(d directory) (image.Config, error) {
 
 	const fax3 = 3
 	const fax4 = 4
-	switch compression := d.value(tagCompression); {
+	compression := d.value(tagCompression)
+	switch {
 	case config.Width == 0:
 		return config, errors.New("its TIFF directory is missing")
 	case !d.complete(), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
@@ -132,9 +143,10 @@ func (f *File) readTIFFHeader(d directory) (image.Config, error) {
 		f.Problem = variantError(errors.New("a BigTIFF"))
 	case err != nil:
 		f.Problem = variantError(err)
-	// Package tiff ignores the following tags, and would return wrong pixels.
+
 	case d.value(tagPlanar) == 2 && d.value(tagSamples) > 1,
 		d.value(tagFillOrder) == 2 && compression != fax3 && compression != fax4:
+		// Package tiff ignores these tags, and would return wrong pixels.
 		f.Problem = variantError(errors.New("a TIFF with separate colour planes or reversed bit order"))
 	}
 

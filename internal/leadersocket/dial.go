@@ -71,8 +71,8 @@ func (s *Socket) Release() {
 func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 	tried := make(map[string]bool)
 	var rejection error // the most informative error: a rejected token, or else the first
-	tokenRefused := false
-	allUntrusted := true
+
+	allUntrusted := true // no server so far has a trusted certificate
 	for _, server := range d.Client.Servers.Turn() {
 		// Follow the redirects that start at this server.
 		for hops := 0; server != "" && !tried[server]; hops++ {
@@ -85,27 +85,28 @@ func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 
 			d.Client.Servers.Failed(server)
 			_, isTrustErr := errors.AsType[*api.TrustError](dialErr)
+			allUntrusted = allUntrusted && isTrustErr
+
 			dialErr = fmt.Errorf("%s: %w", server, dialErr)
 			if rejection == nil || refusesToken(dialErr) {
 				rejection = dialErr
 			}
 
-			tokenRefused = refusesToken(rejection)
-			allUntrusted = allUntrusted && isTrustErr
-
-			// err collects the errors of all servers. Stop at a follower that names no leader, or at maxHops.
+			// err collects the errors of all servers.
 			if err != nil {
 				dialErr = fmt.Errorf("%w; %w", err, dialErr)
 			}
 			err = dialErr
-			if (next == "" && errors.Is(err, errNotLeading)) || hops == maxHops || ctx.Err() != nil {
+
+			leaderUnknown := next == "" && errors.Is(err, errNotLeading)
+			if leaderUnknown || hops == maxHops || ctx.Err() != nil {
 				return nil, err
 			}
 			server = next
 		}
 	}
 
-	if (tokenRefused || allUntrusted) && api.IsToken(d.Client.Token) {
+	if (refusesToken(rejection) || allUntrusted) && api.IsToken(d.Client.Token) {
 		return nil, fmt.Errorf("%w: %w", ErrRejected, rejection)
 	}
 	return nil, err
@@ -157,8 +158,8 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		}
 	}()
 
-	t := d.Transport
-	connect := t.DialContext
+	transport := d.Transport
+	connect := transport.DialContext
 	if connect == nil {
 		connect = new(net.Dialer).DialContext
 	}
@@ -197,7 +198,7 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	}
 
 	dialer := websocket.Dialer{
-		Proxy:            t.Proxy,
+		Proxy:            transport.Proxy,
 		NetDialContext:   open(nil),
 		TLSClientConfig:  d.tlsConfig(),
 		HandshakeTimeout: handshakeTimeout,
@@ -229,8 +230,8 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		return socket, "", nil
 	case errors.Is(context.Cause(socket.Context), ErrLeaderChanged):
 		return nil, leader, fmt.Errorf("%w: %s", ErrLeaderChanged, leader)
-		// The socket opened, but its context has ended, which closes the connection.
 	case err == nil:
+		// The socket opened, but its context has ended, which closes the connection.
 		return nil, "", context.Cause(socket.Context)
 	case resp == nil:
 		return nil, "", err

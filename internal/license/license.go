@@ -28,6 +28,7 @@ func Normalise(expression string) (string, error) {
 			WithRemedy("give --license, or a column license: %s", remedy)
 	}
 
+	// Terms and operators alternate, so n terms are 2n-1 words.
 	if len(expression) <= maxLength && len(strings.Fields(expression)) < 2*maxTerms {
 		valid, _ := spdxexp.ValidateAndNormalizeLicensesWithOptions([]string{expression},
 			spdxexp.ValidateLicensesOptions{})
@@ -47,14 +48,17 @@ func CheckList(field string, list []string) error {
 		// An entry must be an SPDX identifier. A pattern's text before the * must start one, or be a custom reference.
 		id, _ := Normalise(entry)
 		valid := id != "" && (strings.EqualFold(id, entry) || parseLicence(id) == parseLicence(entry))
-		if prefix, _, isPattern := strings.Cut(strings.ToLower(entry), "*"); isPattern {
-			valid = strings.Contains(prefix, "ref-") || slices.ContainsFunc(append(identifiers(),
-				"LicenseRef", "DocumentRef"), func(id string) bool { return matches(prefix+"*", id) })
+		lower := strings.ToLower(entry)
+		if prefix, _, isPattern := strings.Cut(lower, "*"); isPattern {
+			known := append(identifiers(), "LicenseRef", "DocumentRef")
+			valid = strings.Contains(prefix, "ref-") ||
+				slices.ContainsFunc(known, func(id string) bool { return matches(prefix+"*", id) })
+
 			// A word of a licence's title, as in *NonCommercial*, is not part of its identifier.
-			valid = valid && (prefix != "" || abbreviations.Replace(strings.ToLower(entry)) == strings.ToLower(entry))
+			valid = valid && (prefix != "" || abbreviations.Replace(lower) == lower)
 		}
 
-		_, err := path.Match(entry, "")
+		_, err := path.Match(entry, "") // fails if the pattern is malformed
 		if err != nil || !valid || strings.ContainsAny(entry, " ()") {
 			return invalid.Errorf(field, "%.80q is not an SPDX identifier", entry).
 				WithRemedy("for example %s", cmp.Or(identify(entry), "CC-BY-NC-4.0, or CC-BY-NC* for all its variants"))
@@ -88,12 +92,18 @@ var term = regexp.MustCompile(`([^\s()]+)( WITH [^\s()]+)?`)
 // satisfied evaluates a normalised expression, ignoring exceptions. Each licence is first replaced by MIT for true or
 // ISC for false, because the library would let a usable GPL-2.0-or-later stand for an unusable GPL-3.0-only.
 func satisfied(expression string, usable func(id string) bool) bool {
-	ok, _ := spdxexp.Satisfies(term.ReplaceAllStringFunc(expression, func(word string) string {
-		if id, _, _ := strings.Cut(word, " "); id != "AND" && id != "OR" {
-			return map[bool]string{true: "MIT", false: "ISC"}[usable(id)]
+	substituted := term.ReplaceAllStringFunc(expression, func(word string) string {
+		id, _, _ := strings.Cut(word, " ")
+		switch {
+		case id == "AND", id == "OR":
+			return word
+		case usable(id):
+			return "MIT"
 		}
-		return word
-	}), []string{"MIT"})
+		return "ISC"
+	})
+
+	ok, _ := spdxexp.Satisfies(substituted, []string{"MIT"})
 	return ok
 }
 
@@ -106,10 +116,10 @@ func matches(pattern, id string) bool {
 func namesLicence(entry, id string) bool {
 	l := parseLicence(id)
 	spellings := []string{id, l.name}
-	// only is set if SPDX also lists the licence as NAME-only.
-	if only, _ := spdxexp.ActiveLicense(l.name + "-only"); l.later {
+	hasOnlyForm, _ := spdxexp.ActiveLicense(l.name + "-only") // as GPL-2.0 is also listed as GPL-2.0-only
+	if l.later {
 		spellings = append(spellings, l.name+"+", l.name+"-or-later")
-	} else if only {
+	} else if hasOnlyForm {
 		spellings = append(spellings, l.name+"-only")
 	}
 	return slices.ContainsFunc(spellings, func(s string) bool { return matches(entry, s) })
@@ -134,7 +144,8 @@ var renamed = map[string]string{
 	"wxwindows":            "lgpl-2.0+",
 }
 
-// identifierParts matches any identifier. It captures the name, family, version, variant and range.
+// identifierParts matches any identifier. It captures the name, family, version, variant and range. For example,
+// gpl-2.0-or-later has the name gpl-2.0, the family gpl, the version 2.0, no variant, and the range -or-later.
 var identifierParts = regexp.MustCompile(
 	`(?s)^((.*?)(?:-(\d+\.[\d.]+[a-z]?)(-.*?)??)?)(?:-with-\w+-exception)?(?:-only)?(-or-later\+?|\+)?$`)
 
@@ -152,6 +163,7 @@ func parseLicence(id string) licence {
 
 // covers reports whether forbidding l forbids other. SPDX's versions within a family sort as text.
 func (l licence) covers(other licence) bool {
-	return l.family == other.family && (l.variant == "" || l.variant == other.variant) &&
-		(l.version == other.version || (l.later && l.version < other.version))
+	coversVariant := l.variant == "" || l.variant == other.variant
+	coversVersion := l.version == other.version || (l.later && l.version < other.version)
+	return l.family == other.family && coversVariant && coversVersion
 }

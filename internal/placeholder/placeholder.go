@@ -24,6 +24,12 @@ type Command struct {
 var token = regexp.MustCompile(`(?s)\\[^']|\\?'|"|\$\{|\{\{\pL[\pL\d_.-]*\}\}|\{\pL[\pL\d_.-]*\}`)
 
 // Parse finds the placeholders of a command. {{name}} stands for the text {name}; all other braces are left alone.
+//
+// It replaces each placeholder by a shell variable, and tracks the shell's quoting to do so correctly. For example,
+//
+//	render --out {dir}
+//
+// becomes render --out "${hone_0}", and [Command.Fill] puts the assignment of hone_0 in front.
 func Parse(line string) *Command {
 	c := &Command{}
 	var text strings.Builder
@@ -38,9 +44,9 @@ func Parse(line string) *Command {
 		last := word[len(word)-1:]
 
 		switch {
-		case strings.HasPrefix(word, "{{"):
+		case strings.HasPrefix(word, "{{"): // escaped braces
 			word = word[1 : len(word)-1]
-		case word[0] == '{':
+		case word[0] == '{': // a placeholder
 			name := word[1 : len(word)-1]
 			isInQuotedText := quote != "" && strings.ContainsAny(line[quotedFrom:match[0]], " \t\n'\"")
 			if !isInQuotedText {
@@ -48,9 +54,9 @@ func Parse(line string) *Command {
 			}
 			word = reference(len(c.names), quote)
 			c.names = append(c.names, name)
-		case word == quote, quote == "'" && last == "'": // a backslash escapes nothing in single quotes
+		case word == quote, quote == "'" && last == "'": // a closing quote; in single quotes, \' is one too
 			quote = ""
-		case quote == "" && (word == "'" || word == `"`):
+		case quote == "" && (word == "'" || word == `"`): // an opening quote
 			quote = word
 			quotedFrom = position
 		}
@@ -66,6 +72,8 @@ func reference(variable int, quote string) string {
 	if quote == `"` {
 		return fmt.Sprintf("${hone_%d}", variable)
 	}
+
+	// Single quotes expand nothing, so they are closed before the variable and reopened after it.
 	return fmt.Sprintf(`%s"${hone_%d}"%[1]s`, quote, variable)
 }
 

@@ -31,7 +31,7 @@ func Noticed(t *testing.T, folder string) {
 	var table strings.Builder
 	for _, plant := range plants {
 		test := detectingTests[plant].test
-		if detectingTests[plant].folder != folder {
+		if detectingTests[plant].folder != folder { // a bug of coordinator/state: see Plants
 			test = simulation.test
 		}
 
@@ -56,10 +56,11 @@ func Noticed(t *testing.T, folder string) {
 // Plants returns the bugs that the tests of the package in folder must detect. With HONE_PLANTS=simulation, the
 // simulation must also detect those of coordinator/state; it finds them all, but may take minutes.
 func Plants(folder string) []string {
+	includeState := folder == simulation.folder && os.Getenv("HONE_PLANTS") == "simulation"
+
 	var out []string
 	for plant, detector := range detectingTests {
-		if detector.folder == folder || (folder == simulation.folder && detector.folder == "coordinator/state" &&
-			os.Getenv("HONE_PLANTS") == "simulation") {
+		if detector.folder == folder || (includeState && detector.folder == "coordinator/state") {
 			out = append(out, plant)
 		}
 	}
@@ -84,9 +85,9 @@ func run(t *testing.T, binary, test, plant string) (passed bool, output string) 
 	command.Env = append(os.Environ(), "HONE_PLANT="+plant,
 		"HONE_SIMULATION=5000") // detection may need more seeds than -short runs
 	out, err := command.CombinedOutput()
-	failed := strings.Contains(string(out), "\n--- FAIL: "+test)
 
 	// The output must report exactly one of the two results, and the exit status must agree with it.
+	failed := strings.Contains(string(out), "\n--- FAIL: "+test)
 	passed = strings.Contains(string(out), "\n--- PASS: "+test)
 	if passed == failed || passed != (err == nil) {
 		t.Errorf("with %q planted %s did neither pass nor fail: %v\n%s", plant, test, err, out)
