@@ -23,16 +23,16 @@ func selectionSQL(l *layout, s *loop.Selection) (from string, args []any) {
 func (v *View) MadeRuns(ctx context.Context, s loop.Selection) (runs []loop.MadeRun, err error) {
 	_, err = v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		from, args := selectionSQL(l, &s)
-		versions := "coalesce(generator, '') AS g, coalesce(" + ident(l.builtinName("gates")) + ", '') AS v"
+		versions := "coalesce(generator, '') AS _g, coalesce(" + ident(l.builtinName("gates")) + ", '') AS _v"
 		// First look for two distinct pairs of versions. If there is only one, this query's row is the single run.
 		if runs, err = scanRuns(ctx, conn, fmt.Sprintf("SELECT DISTINCT 0, 0, 0, %d, %s%s LIMIT 2", int64(math.MaxInt64), versions, from), args); err != nil || len(runs) < 2 {
 			return err
 		}
 		// Find consecutive indices with the same versions (gaps and islands): within such a run, the index minus its
 		// rank is constant.
-		runs, err = scanRuns(ctx, conn, `SELECT round, component, min(i), max(i), g, v FROM (
-			SELECT round, component, "index"::BIGINT AS i, `+versions+`, i - row_number() OVER (PARTITION BY round, component, g, v ORDER BY i) AS run`+from+`
-		) GROUP BY round, component, g, v, run ORDER BY 1, 2, 3`, args)
+		runs, err = scanRuns(ctx, conn, `SELECT round, component, min(_i), max(_i), _g, _v FROM (
+			SELECT round, component, "index"::BIGINT AS _i, `+versions+`, _i - row_number() OVER (PARTITION BY round, component, _g, _v ORDER BY _i) AS run`+from+`
+		) GROUP BY round, component, _g, _v, run ORDER BY 1, 2, 3`, args)
 		return err
 	})
 	if err != nil {
