@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	duckdb "github.com/duckdb/duckdb-go/v2"
+
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
@@ -181,15 +183,12 @@ func (v *View) JudgedModels(ctx context.Context, c *loop.Campaign, sealed map[st
 		return eachRow(ctx, conn, judgedModelsQuery(c, l.current, sealedRows), nil, func(rows *sql.Rows) error {
 			var model loop.JudgedModel
 			var allSetsUsable bool
-			var usableSets []any
+			var usableSets duckdb.Composite[[]string] // NULL if no set is usable
 			if err := rows.Scan(&model.ModelLine, &model.Version, &allSetsUsable, &usableSets); err != nil {
 				return err
 			}
 			if !allSetsUsable {
-				model.EvalSets = []string{} // not nil, which would mean all sets
-				for _, set := range usableSets {
-					model.EvalSets = append(model.EvalSets, fmt.Sprint(set))
-				}
+				model.EvalSets = append([]string{}, usableSets.Get()...) // not nil, which would mean all sets
 				slices.Sort(model.EvalSets)
 			}
 			judged = append(judged, model)

@@ -4,6 +4,7 @@ package analytics
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
 
 	"hone/api"
@@ -110,6 +111,27 @@ func TestJudgedVersions(t *testing.T) {
 		if err != nil || fmt.Sprint(got) != want {
 			t.Errorf("%s is judged by %v, want %s; %v", name, got, want, err)
 		}
+	}
+}
+
+// A campaign that learns from another campaign's evaluation set is judged by a version that has no set of its own.
+func TestJudgedOnlyOnAnotherCampaignsSet(t *testing.T) {
+	w := newWorld(t)
+	s := shapes()
+	w.addSpace(s)
+	w.round(s, "night", 1, loop.LearnFrom{ModelLine: "net"})
+	w.evaluated(s, "net", "1", "night.eval@1", 10, 5)
+	v := w.run(t.TempDir()).latest(w)
+
+	guest := &loop.Campaign{
+		Name:      "guest",
+		Space:     s.Name,
+		LearnFrom: []loop.LearnFrom{{ModelLine: "net", EvalSet: "night.eval"}},
+	}
+	got, err := v.JudgedModels(t.Context(), guest, map[string][]string{"net": {"1"}}, 0)
+	want := []loop.JudgedModel{{ModelLine: "net", Version: "1", EvalSets: []string{}}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %#v, %v", got, err)
 	}
 }
 
