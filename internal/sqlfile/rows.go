@@ -37,6 +37,7 @@ func Decode[T any](columns []string, rows [][]any) ([]T, error) {
 
 // Scan reads the rows of a query on a database connection, and closes them. It takes both results of QueryContext, and
 // matches columns with fields as [Decode] does. A column that can be NULL needs a pointer or an [sql.Null].
+// A field that implements UnmarshalText, such as a digest, is parsed from a string.
 func Scan[T any](rows *sql.Rows, err error) ([]T, error) {
 	if err != nil {
 		return nil, err
@@ -52,7 +53,7 @@ func Scan[T any](rows *sql.Rows, err error) ([]T, error) {
 	var out []T
 	for rows.Next() {
 		var row T
-		if err := rows.Scan(targets(&row, paths)...); err != nil {
+		if err := scanInto(rows, targets(&row, paths)); err != nil {
 			return nil, err
 		}
 		out = append(out, row)
