@@ -153,7 +153,7 @@ func (c *Client) downloadVerified(ctx context.Context, path string, digest loop.
 // Assets yields the rows of the view assets that an SQL condition selects, by name, as of a sequence. A limit of 0
 // means all.
 func (c *Client) Assets(ctx context.Context, where string, limit int, atLeast uint64) iter.Seq2[CatalogueAsset, error] {
-	query := "SELECT * EXCLUDE (_fingerprint), to_base64(_fingerprint) AS fingerprint FROM main.assets WHERE (\n" + where + "\n) ORDER BY name"
+	query := queries.Text("assets", where)
 	if limit > 0 {
 		query += " LIMIT " + number(limit)
 	}

@@ -2,24 +2,31 @@ package api
 
 import (
 	"context"
+	"embed"
 	"fmt"
 	"strings"
 
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
 // This file has helpers that build queries for [Client.SQL]: quoting, and conditions on the rows of a space.
 
+//go:embed *.sql
+var sqlFiles embed.FS
+
+var queries = sqlfile.MustParse(sqlFiles)
+
 // SQLName quotes a schema, table or column name.
-func SQLName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+func SQLName(name string) string { return sqlfile.Identifier(name) }
 
 // SQLText quotes a string literal.
-func SQLText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+func SQLText(text string) string { return sqlfile.Literal(text) }
 
 // Schema returns the SQL schema that holds a space's tables, whose name can differ from the space's. runQuery runs a
 // query, as [Client.SQL] does.
 func Schema(ctx context.Context, runQuery func(ctx context.Context, query string, atLeast uint64) (Table, error), space string, atLeast uint64) (string, error) {
-	table, err := runQuery(ctx, "SELECT min(schema) FROM main.spaces WHERE space = "+SQLText(space), atLeast)
+	table, err := runQuery(ctx, queries.Text("schema_of_space", space), atLeast)
 	if err != nil {
 		return "", err
 	}
@@ -44,9 +51,9 @@ func Fails(m *loop.Metric, column string) string {
 	case m.Fail == nil:
 		return "false"
 	case m.Better == loop.Lower:
-		return fmt.Sprintf("%s > '%v'::DOUBLE", column, *m.Fail)
+		return column + " > " + sqlfile.Literal(m.Fail)
 	default:
-		return fmt.Sprintf("%s < '%v'::DOUBLE", column, *m.Fail)
+		return column + " < " + sqlfile.Literal(m.Fail)
 	}
 }
 
@@ -107,14 +114,10 @@ func (j *JudgedBy) Query() string {
 	} else if j.AnySet {
 		view = "examined"
 	}
-	// o is the outcomes, and k is the evaluation samples with the levels that their components fix.
-	return fmt.Sprintf(`SELECT o.*, coalesce(k.fixed, MAP {}) AS _fixed FROM (
-	SELECT * FROM %[1]s.%[2]s WHERE campaign = %[4]s AND entry = %[5]d AND %[6]s
-) o LEFT JOIN (
-	SELECT s.digest, s.place, c.levels AS fixed FROM (%[7]s) s
-	JOIN (SELECT * FROM main.components WHERE campaign = %[3]s AND split = 'evaluation') c USING (round, component)
-) k ON %[8]s`, SQLName(j.Schema), view, SQLText(generatedBy), SQLText(j.Campaign.Name), j.Entry, where,
-		SamplesByPlace(j.Schema, "campaign = "+SQLText(generatedBy)+" AND split = 'evaluation'"), OfSample("o", "k"))
+
+	evaluated := SamplesByPlace(j.Schema, "campaign = "+SQLText(generatedBy)+" AND split = 'evaluation'")
+	return queries.Text("judged_outcomes", j.Schema, view, j.Campaign.Name, j.Entry, where,
+		evaluated, generatedBy, OfSample("outcomes", "evaluated"))
 }
 
 // PlaceOf returns the SQL equivalent of [loop.Place.String] for a row of the table samples. A sample's place is its
@@ -127,8 +130,7 @@ func PlaceOf(samples string) string {
 // join with outcomes by [OfSample]. Its columns are digest, round, component and place. Each sample
 // has a row with its place; the first sample of each digest has another with an empty one.
 func SamplesByPlace(schema, where string) string {
-	return fmt.Sprintf(`SELECT digest, round, component, %[3]s AS place FROM %[1]s.samples s WHERE %[2]s
-	UNION ALL SELECT digest, min((round, component))[1], min((round, component))[2], '' FROM %[1]s.samples WHERE %[2]s GROUP BY digest`, SQLName(schema), where, PlaceOf("s"))
+	return queries.Text("samples_by_place", PlaceOf("samples"), schema, where)
 }
 
 // OfSample returns the condition that joins outcomes with [SamplesByPlace]: by digest and place if the example
@@ -141,8 +143,7 @@ func OfSample(outcomes, samples string) string {
 // Versions returns a query for the model versions that match Where and that the campaign learns from, or that took
 // its exam, with the time of their first_post.
 func (j *JudgedBy) Versions() string {
-	return fmt.Sprintf("SELECT model_version, min(first_post) AS first_post FROM main.campaign_models WHERE campaign = %s AND entry = %d AND %s GROUP BY ALL",
-		SQLText(j.Campaign.Name), j.Entry, j.Where)
+	return queries.Text("model_versions", j.Campaign.Name, j.Entry, j.Where)
 }
 
 // Learned returns a query for the campaign's training samples with the column learned_by: the first of
@@ -150,8 +151,7 @@ func (j *JudgedBy) Versions() string {
 // If the campaign waits for its model, that version was the first to train on the sample; otherwise it is the first
 // that could have.
 func (j *JudgedBy) Learned() string {
-	return fmt.Sprintf("SELECT s.*, v.model_version AS learned_by FROM %s.samples s ASOF LEFT JOIN (%s) v ON s.committed_at <= v.first_post WHERE s.campaign = %s AND s.split = 'train'",
-		SQLName(j.Schema), j.Versions(), SQLText(j.Campaign.Name))
+	return queries.Text("learned_samples", j.Schema, j.Versions(), j.Campaign.Name)
 }
 
 // StandsFor returns a condition that selects the rows of a [JudgedBy] that are representative of a slice. It
@@ -160,16 +160,16 @@ func (j *JudgedBy) Learned() string {
 func StandsFor(space *loop.Space, slice loop.Slice, quotaBy string) string {
 	var factors, rangeConditions []string
 	if quotaBy != "" {
-		factors = append(factors, SQLText(quotaBy)) // every component fixes one level of this factor
+		factors = append(factors, quotaBy) // every component fixes one level of this factor
 	}
 	for _, p := range slice {
 		f := &space.Factors[p.Factor]
-		factors = append(factors, SQLText(f.Name))
+		factors = append(factors, f.Name)
 		// The predicate is a range of levels. If the component fixes this factor, it must allow the whole range.
 		if p.Run > 0 {
 			rangeConditions = append(rangeConditions, fmt.Sprintf(" AND coalesce(list_has_all(_fixed[%s], list_value%s), true)", SQLText(f.Name), levelNames(f, p)))
 		}
 	}
 	// Every factor that the component fixes must be one of factors.
-	return "list_has_all([" + strings.Join(factors, ", ") + "], map_keys(_fixed))" + strings.Join(rangeConditions, "")
+	return "list_has_all(" + sqlfile.Literal(factors) + ", map_keys(_fixed))" + strings.Join(rangeConditions, "")
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"hone/loop"
@@ -38,7 +39,7 @@ func TestSliceInSQL(t *testing.T) {
 func TestSchema(t *testing.T) {
 	resp := Table{Rows: [][]any{{"Parts_2"}}}
 	ask := func(_ context.Context, query string, _ uint64) (Table, error) {
-		if query != `SELECT min(schema) FROM main.spaces WHERE space = 'Parts'` {
+		if strings.Join(strings.Fields(query), " ") != `SELECT min(schema) FROM main.spaces WHERE space = 'Parts'` {
 			t.Errorf("asked %s", query)
 		}
 		return resp, nil

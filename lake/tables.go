@@ -2,6 +2,7 @@ package lake
 
 import (
 	"context"
+	"embed"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,12 +11,18 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"hone/api"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
 // tablesPath is a SQL script that lets DuckDB read the lake's rows without Hone. Only the catalogue knows which parts
 // and rows are live, so reading all files would return some rows twice.
 const tablesPath = "tables.sql"
+
+//go:embed *.sql
+var sqlFiles embed.FS
+
+var queries = sqlfile.MustParse(sqlFiles)
 
 // WriteTables rewrites tables.sql as of a sequence, with one view per space and kind of part.
 func (l *Lake) WriteTables(ctx context.Context, sequence uint64, parts []loop.Added) error {
@@ -92,10 +99,12 @@ func selectParts(prefix string, kind loop.PartKind, parts []loop.Part) string {
 		if i > 0 {
 			files.WriteString(",")
 		}
-		fmt.Fprintf(&files, "\n\t%s", api.SQLText(prefix+p.Object.Key))
+		path := sqlfile.Literal(prefix + p.Object.Key)
+		files.WriteString("\n\t" + path)
 		if len(p.Void) > 0 {
-			fmt.Fprintf(&void, "\n\tAND NOT (_filename = %s AND file_row_number IN (%s))", api.SQLText(prefix+p.Object.Key), strings.Trim(strings.Join(strings.Fields(fmt.Sprint(p.Void)), ", "), "[]"))
+			rows := strings.Trim(sqlfile.Literal(p.Void), "[]")
+			fmt.Fprintf(&void, "\n\tAND NOT (_filename = %s AND file_row_number IN (%s))", path, rows)
 		}
 	}
-	return fmt.Sprintf("\nSELECT * EXCLUDE (_filename, file_row_number)%s FROM read_parquet([%s],\n\tunion_by_name = true, filename = '_filename', file_row_number = true) WHERE true%s", columnAliases[kind], files.String(), void.String())
+	return "\n" + queries.Text("live_rows", columnAliases[kind], files.String(), void.String())
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"embed"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -93,11 +95,15 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 	return out, nil
 }
 
+//go:embed *.sql
+var sqlFiles embed.FS
+
+var queries = sqlfile.MustParse(sqlFiles)
+
 // runAssetQuery returns the assets that a query matches: at least one, or an error.
 func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (rows []assetRow, err error) {
 	levels := lists.Map(q.Match, func(m loop.AssetMatch) string { return "(" + m.Level + "\n)::VARCHAR" })
-	result, err := run("SELECT name, digest, bytes, kind, file, files, attributes, [" + strings.Join(levels, ", ") +
-		"]::VARCHAR[] AS levels FROM (SELECT * FROM main.assets WHERE NOT withdrawn) assets WHERE (\n" + q.Where + "\n)")
+	result, err := run(queries.Text("matching_assets", strings.Join(levels, ", "), q.Where))
 	if err != nil {
 		return nil, err
 	}
