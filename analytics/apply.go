@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"hone/api"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -237,9 +238,12 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	if r.EvidenceRows == 0 || r.Focus != nil || slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, r.Strategy) {
 		failureRate = nil
 	}
-	if err := b.exec(ctx, `INSERT INTO rounds VALUES (?, ?, ?, ?, ?, ?, ?, coalesce(?::JSON::MAP(VARCHAR, VARCHAR), MAP {}), ?::JSON::`+settingsRulesType+`, ?, nullif(?, ''), ?, ?, ?::UBIGINT, ?, ?, ?, make_timestamptz(?::BIGINT))`,
-		r.Campaign, r.Number, c.Round.Space, r.SpaceVersion, c.Round.Policy, r.PolicyVersion, r.Strategy, string(settings), string(rules), evidence, c.Round.EvidenceKey,
-		c.Round.Sequence, r.EvidenceRows, strconv.FormatUint(r.Seed, 10), r.Step, r.KL, failureRate, c.At); err != nil {
+	err = b.exec(ctx, queries.Text("insert_round", settingsRulesType),
+		r.Campaign, r.Number, c.Round.Space, r.SpaceVersion, c.Round.Policy, r.PolicyVersion, r.Strategy,
+		string(settings), string(rules),
+		evidence, c.Round.EvidenceKey, c.Round.Sequence, r.EvidenceRows,
+		strconv.FormatUint(r.Seed, 10), r.Step, r.KL, failureRate, c.At)
+	if err != nil {
 		return err
 	}
 	if err := b.insertComponents(ctx, r, space); err != nil {
@@ -312,12 +316,11 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 	if err != nil {
 		return err
 	}
-	return b.exec(ctx, `INSERT INTO components SELECT ?, ?, c.split, c.component, c.slice, c.share, c.quota, nullif(c.source, ''),
-		c.rows, c.failures, c.rate, c.lift, c.q, c.sentence, map(c.factors, c.fixed), map(c.factors, c.levels)
-		FROM (SELECT unnest(from_json(?::JSON, '[{"split":"VARCHAR","component":"INTEGER","slice":"VARCHAR","share":"DOUBLE","quota":"UBIGINT","source":"VARCHAR",
-			"rows":"BIGINT","failures":"BIGINT","rate":"DOUBLE","lift":"DOUBLE","q":"DOUBLE","sentence":"VARCHAR","factors":["VARCHAR"],"fixed":["VARCHAR"],"levels":[["VARCHAR"]]}]')) AS c)`,
-		r.Campaign, r.Number, string(text))
+	return b.exec(ctx, queries.Text("insert_components"), r.Campaign, r.Number, string(text))
 }
+
+// deleteParts deletes a table's parts whose rows were first added in a range of sequences.
+const deleteParts = "DELETE FROM parts WHERE kind = ? AND space = ? AND _first BETWEEN ? AND ?"
 
 // applyReplace substitutes the rows of a merged (compacted) part for the rows of the parts that it replaces.
 func (b *batch) applyReplace(ctx context.Context, c *loop.Change) error {
@@ -329,7 +332,7 @@ func (b *batch) applyReplace(ctx context.Context, c *loop.Change) error {
 	if partTables[r.Part.Kind] == nil {
 		return fmt.Errorf("unknown kind of part %q", r.Part.Kind)
 	}
-	if err := b.exec(ctx, `DELETE FROM parts WHERE kind = ? AND space = ? AND _first BETWEEN ? AND ?`, string(r.Part.Kind), r.Part.Space, r.First, r.Last); err != nil {
+	if err := b.exec(ctx, deleteParts, string(r.Part.Kind), r.Part.Space, r.First, r.Last); err != nil {
 		return err
 	}
 	// A complete file has exactly the rows of the replaced parts, so only their references change.
@@ -344,12 +347,10 @@ func (b *batch) applyReplace(ctx context.Context, c *loop.Change) error {
 }
 
 // renumber points existing rows to their positions in a merged part. All rows are present, and reinserting them would
-// take as long as the original inserts. It does not join on rowid, which may be the name of a factor.
+// take as long as the original inserts.
 func (b *batch) renumber(ctx context.Context, table string, c *loop.Change) error {
 	r := c.Replace
-	result, err := b.conn.ExecContext(ctx, fmt.Sprintf(`UPDATE %[1]s AS t SET _reference = %[3]d, _row = n.place
-FROM (SELECT %[2]s, _row, row_number() OVER (ORDER BY %[2]s, _row) - 1 AS place FROM %[1]s WHERE %[2]s BETWEEN %[4]d AND %[5]d) n
-WHERE t.%[2]s BETWEEN %[4]d AND %[5]d AND t.%[2]s = n.%[2]s AND t._row = n._row`, table, sequenceColumn, c.Sequence, r.First, r.Last))
+	result, err := b.conn.ExecContext(ctx, queries.Text("renumber", table, c.Sequence, r.First, r.Last))
 	if err != nil {
 		return err
 	}
@@ -361,8 +362,8 @@ WHERE t.%[2]s BETWEEN %[4]d AND %[5]d AND t.%[2]s = n.%[2]s AND t._row = n._row`
 
 // applyVoid deletes the voided rows of a part, if they are still present.
 func (b *batch) applyVoid(ctx context.Context, v *loop.Void) error {
-	var space, kind string
-	switch err := b.conn.QueryRowContext(ctx, `SELECT space, kind FROM parts WHERE reference = ?`, v.Reference).Scan(&space, &kind); {
+	var part loop.Part
+	switch err := sqlfile.ScanRow(ctx, b.conn, &part, queries.Text("table_of_part"), v.Reference); {
 	case errors.Is(err, sql.ErrNoRows) && b.scope != nil: // a part of another space
 		return nil
 	case errors.Is(err, sql.ErrNoRows):
@@ -370,15 +371,16 @@ func (b *batch) applyVoid(ctx context.Context, v *loop.Void) error {
 	case err != nil:
 		return err
 	}
-	l, err := b.layout(space)
+	l, err := b.layout(part.Space)
 	if err != nil {
 		return err
 	}
-	const voided = `_reference = ?::UBIGINT AND _row IN (SELECT unnest(?::UINTEGER[]))`
-	if err := b.tally(ctx, l, loop.PartKind(kind), -1, voided, v.Reference, v.Rows); err != nil {
+
+	voided := queries.Text("is_voided")
+	if err := b.tally(ctx, l, part.Kind, -1, voided, v.Reference, v.Rows); err != nil {
 		return err
 	}
-	return b.exec(ctx, `DELETE FROM `+l.table(kind)+` WHERE `+voided, v.Reference, v.Rows)
+	return b.exec(ctx, `DELETE FROM `+l.table(string(part.Kind))+` WHERE `+voided, v.Reference, v.Rows)
 }
 
 // applyDeletion removes the rows that a deletion has taken out of the catalogue, if they are present (C35).
@@ -396,11 +398,10 @@ func (b *batch) applyDeletion(ctx context.Context, d *loop.Deleted) (err error) 
 	for _, l := range sortedLayouts(b.spaces) {
 		if d.Space == l.space && err == nil {
 			err = b.removeAdded(ctx, l, d.Kind, d.First, d.Last)
-			exec(`DELETE FROM parts WHERE kind = ? AND space = ? AND _first BETWEEN ? AND ?`, string(d.Kind), d.Space, d.First, d.Last)
+			exec(deleteParts, string(d.Kind), d.Space, d.First, d.Last)
 		}
 		if d.Outcomes {
-			exec(`DELETE FROM evaluated_on e WHERE space = ? AND NOT EXISTS (FROM `+l.table(string(loop.OutcomeParts))+` o
-				WHERE o.model_line = e.model_line AND o.model_version = e.model_version AND coalesce(o.eval_set, '') = e.eval_set)`, l.space)
+			exec(queries.Text("delete_unused_evaluations", l.schema), l.space)
 		}
 	}
 	return err

@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -66,9 +68,6 @@ var assetsView = sqlTable{name: "assets", view: true, comment: "The asset catalo
 	viewColumn("withdrawn", "Whether it is withdrawn. The queries of spaces leave such assets out."),
 })}
 
-const createAssetsView = `CREATE VIEW assets AS SELECT * EXCLUDE (replaced, _content, _thumbnail), _thumbnail IS NOT NULL AS thumbnail,
-	digest IN (SELECT digest FROM main.asset_withdrawals) AS withdrawn FROM main.asset_versions WHERE NOT replaced`
-
 // sampleAssetsView is in the schema of each space.
 var sampleAssetsView = sqlTable{name: "sample_assets", view: true, comment: "The assets of each committed sample: one row per sample and factor that draws assets.", columns: []sqlColumn{
 	viewColumn("sample", "The sample's digest."),
@@ -79,18 +78,10 @@ var sampleAssetsView = sqlTable{name: "sample_assets", view: true, comment: "The
 	viewColumn("digest", "The asset's digest."),
 }}
 
-// sampleAssetsDDL returns the statement that creates the view sample_assets (C37).
-func (l *layout) sampleAssetsDDL() string {
-	return fmt.Sprintf(`CREATE VIEW %s AS SELECT s.* EXCLUDE (_slot), a.factor, a.name, a.digest
-FROM (SELECT digest AS sample, campaign, round, split, component, "index", attempt, unnest(_assets) AS _slot FROM %s) s
-JOIN main.rounds r USING (campaign, round)
-JOIN main.space_assets a ON a.space = r.space AND a.version = r.space_version AND a._slot = s._slot`, l.table(sampleAssetsView.name), l.table("samples"))
-}
-
 // applyAssets applies an import or a withdrawal.
 func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 	if w := c.Assets.Withdrawal; w != nil {
-		return b.exec(ctx, `INSERT INTO asset_withdrawals SELECT unnest(?::VARCHAR[]), ?, nullif(?, ''), nullif(?, ''), make_timestamptz(?::BIGINT)`,
+		return b.exec(ctx, queries.Text("insert_withdrawals"),
 			digestStrings(w.Digests), w.Samples, w.Author, w.Reason, c.At)
 	}
 	// An import is a list in the lake, with one JSON object per asset. Build the read_json call that parses it ($1 is
@@ -98,23 +89,18 @@ func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 	var m columnMapping
 	types := "content: " + literal(addressType) + ", thumbnail: " + literal(addressType) + ", fingerprint: 'VARCHAR'"
 	for _, column := range assetVersionsTable.columns {
-		if column.source == "" {
-			column.source = ident(column.name)
-		}
-		m.add(column.name, column.source)
+		m.add(column.name, cmp.Or(column.source, ident(column.name)))
 		types += ", " + literal(column.name) + ": " + literal(column.kind)
 	}
 	list := "read_json($1, format = 'newline_delimited', columns = {" + types + "})"
 	return b.readList(ctx, &c.Assets.Import.List, func(path string) (sql.Result, error) {
-		// Drop the old description of content that is imported again, mark the other contents of these names as
-		// replaced, and insert the list.
-		if err := b.exec(ctx, `DELETE FROM asset_versions v USING `+list+` n WHERE v.name = n.name AND v.digest = n.digest`, path); err != nil {
+		if err := b.exec(ctx, queries.Text("delete_reimported_assets", list), path); err != nil {
 			return nil, err
 		}
-		if err := b.exec(ctx, `UPDATE asset_versions SET replaced = true WHERE NOT replaced AND name IN (SELECT name FROM `+list+`)`, path); err != nil {
+		if err := b.exec(ctx, queries.Text("mark_replaced_assets", list), path); err != nil {
 			return nil, err
 		}
-		return b.conn.ExecContext(ctx, "INSERT INTO asset_versions("+m.columns()+") SELECT "+m.expressions()+" FROM "+list, path, c.At)
+		return b.conn.ExecContext(ctx, m.insertSQL("asset_versions", list), path, c.At)
 	})
 }
 
@@ -124,8 +110,7 @@ func (b *batch) insertSpaceAssets(ctx context.Context, s *loop.Space) error {
 		return nil
 	}
 	return b.readList(ctx, (*loop.Object)(s.Assets), func(path string) (sql.Result, error) {
-		return b.conn.ExecContext(ctx, `INSERT INTO space_assets SELECT $2, $3, factor, name, digest, slot FROM read_json($1, format = 'newline_delimited',
-			columns = {factor: 'VARCHAR', name: 'VARCHAR', digest: 'VARCHAR', slot: 'INTEGER'})`, path, s.Name, s.Version)
+		return b.conn.ExecContext(ctx, queries.Text("insert_space_assets"), path, s.Name, s.Version)
 	})
 }
 
@@ -149,24 +134,26 @@ func (b *batch) readList(ctx context.Context, list *loop.Object, insert func(pat
 // Assets returns the name, licence, attribution, source and addresses of the assets with these digests, including
 // replaced ones. Unknown digests are omitted.
 func (v *View) Assets(ctx context.Context, digests []loop.Digest, atLeast uint64) (found []loop.StoredAsset, err error) {
-	where, arg := "IN (SELECT unnest(?::VARCHAR[]))", any(digestStrings(digests))
+	condition := queries.Text("digest_is_listed")
+	var arg any = digestStrings(digests)
 	if len(digests) == 1 { // the case of every download; a scan applies this filter without a join
-		where, arg = "= ?", digests[0].String()
+		condition = "digest = ?"
+		arg = digests[0].String()
+	}
+
+	type assetRow struct {
+		loop.Asset
+		loop.Address
+		ThumbnailOffset, ThumbnailLength int64
 	}
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
+		rows, err := sqlfile.Scan[assetRow](conn.QueryContext(ctx, queries.Text("stored_assets", condition), arg))
 		found = nil
-		return eachRow(ctx, conn, `SELECT name, digest, license, coalesce(attribution, ''), coalesce(source, ''), _content.key, _content."offset", _content.length,
-			coalesce(_thumbnail."offset", 0), coalesce(_thumbnail.length, 0) FROM asset_versions WHERE digest `+where+` ORDER BY name, digest`, []any{arg}, func(rows *sql.Rows) error {
-			var a loop.StoredAsset
-			var digest string
-			if err := rows.Scan(&a.Name, &digest, &a.License, &a.Attribution, &a.Source, &a.Content.Key, &a.Content.Offset, &a.Content.Length, &a.Thumbnail.Offset, &a.Thumbnail.Length); err != nil {
-				return err
-			}
-			a.Digest, err = loop.ParseDigest(digest)
-			a.Thumbnail.Key = a.Content.Key
-			found = append(found, a)
-			return err
-		})
+		for _, row := range rows {
+			thumbnail := loop.Address{Key: row.Key, Offset: row.ThumbnailOffset, Length: row.ThumbnailLength}
+			found = append(found, loop.StoredAsset{Asset: row.Asset, Content: row.Address, Thumbnail: thumbnail})
+		}
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find assets: %w", err)
@@ -177,17 +164,23 @@ func (v *View) Assets(ctx context.Context, digests []loop.Digest, atLeast uint64
 // AssetPage returns a page of the assets whose name, kind, licence, tags or attributes (as NAME=VALUE) contain every
 // word of the search, in any case.
 func (v *View) AssetPage(ctx context.Context, q api.ListQuery, atLeast uint64) (page api.AssetPage, err error) {
-	from, args := " FROM assets WHERE true", []any{}
+	const searched = "concat_ws(' ', name, kind, license, tags::VARCHAR, attributes::VARCHAR)"
+	condition := "true"
+	var args []any
 	for word := range strings.FieldsSeq(q.Search) {
-		from, args = from+" AND contains(lower(concat_ws(' ', name, kind, license, tags::VARCHAR, attributes::VARCHAR)), lower(?))", append(args, word)
+		condition += " AND contains(lower(" + searched + "), lower(?))"
+		args = append(args, word)
 	}
+	matching := queries.Text("matching_assets", condition)
+
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
-		var rows string
-		if err := conn.QueryRowContext(ctx, "SELECT count(*)"+from, args...).Scan(&page.Total); err != nil {
+		err := conn.QueryRowContext(ctx, queries.Text("count_rows", matching), args...).Scan(&page.Total)
+		if err != nil {
 			return err
 		}
-		err := conn.QueryRowContext(ctx, fmt.Sprintf(`SELECT to_json(coalesce(list(a ORDER BY name), []))::VARCHAR
-			FROM (SELECT * EXCLUDE (_fingerprint, imported_at)%s ORDER BY name LIMIT %d OFFSET %d) a`, from, q.Limit, q.Offset), args...).Scan(&rows)
+
+		var rows string
+		err = conn.QueryRowContext(ctx, queries.Text("asset_page", matching, q.Limit, q.Offset), args...).Scan(&rows)
 		if err != nil {
 			return err
 		}
@@ -212,17 +205,20 @@ func (v *View) SamplesContaining(ctx context.Context, assets []loop.Digest, camp
 			if !usesAssets {
 				continue
 			}
-			join := ` SEMI JOIN (SELECT * FROM ` + l.table(sampleAssetsView.name) + ` WHERE digest IN (SELECT unnest($1::VARCHAR[])) AND $2::VARCHAR IN ('', campaign)) a
-				USING (campaign, round, split, component, "index")`
+
+			query := queries.Text("samples_containing", l.keptQuery(), l.schema)
+			args := []any{digestStrings(assets), campaign}
 			var n int64
-			if err := conn.QueryRowContext(ctx, "SELECT count(*) FROM "+l.table("samples")+join, digestStrings(assets), campaign).Scan(&n); err != nil {
+			if err := conn.QueryRowContext(ctx, queries.Text("count_rows", query), args...).Scan(&n); err != nil {
 				return err
 			}
-			if total += n; n == 0 {
+			if n == 0 {
 				continue
 			}
-			if err := eachRow(ctx, conn, selectKept(l)+join+fmt.Sprintf(` ORDER BY campaign, round, split, component, "index" LIMIT %d`, limit-len(samples)),
-				[]any{digestStrings(assets), campaign}, appendKept(&samples)); err != nil {
+			total += n
+
+			query += fmt.Sprintf(` ORDER BY campaign, round, split, component, "index" LIMIT %d`, limit-len(samples))
+			if err := appendKept(ctx, conn, &samples, query, args...); err != nil {
 				return err
 			}
 		}

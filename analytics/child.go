@@ -25,6 +25,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/invalid"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -295,12 +296,15 @@ func (q *request) openSandboxed(ctx context.Context) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	var mode string
-	var external, locked bool
-	err = db.QueryRowContext(ctx, `SELECT current_setting('access_mode'), current_setting('enable_external_access')::BOOLEAN,
-		current_setting('lock_configuration')::BOOLEAN`).Scan(&mode, &external, &locked)
-	if err == nil && (mode != "read_only" || external || !locked) {
-		err = fmt.Errorf("the copy is not locked down: access mode %q, external access %v, configuration locked %v", mode, external, locked)
+
+	var got struct {
+		AccessMode       string
+		External, Locked bool
+	}
+	err = sqlfile.ScanRow(ctx, db, &got, queries.Text("sandbox_settings"))
+	if err == nil && (got.AccessMode != "read_only" || got.External || !got.Locked) {
+		err = fmt.Errorf("the copy is not locked down: access mode %q, external access %v, configuration locked %v",
+			got.AccessMode, got.External, got.Locked)
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())

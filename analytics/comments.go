@@ -34,7 +34,7 @@ func (s *store) writeComments(ctx context.Context) error {
 	fmt.Fprint(sum, tables)
 	tables[0].comment += fmt.Sprintf(" Its comments are %08x.", sum.Sum32())
 	var stored sql.NullString
-	if err := s.db.QueryRowContext(ctx, "SELECT max(comment) FROM duckdb_tables() WHERE table_name = ?", viewTable.name).Scan(&stored); err != nil {
+	if err := s.db.QueryRowContext(ctx, queries.Text("table_comment"), viewTable.name).Scan(&stored); err != nil {
 		return err
 	}
 	if stored.String == tables[0].comment {

@@ -157,7 +157,7 @@ func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
 	}
 	// Keep an existing copy if inserting the rows and changes that it lacks costs less than copying the file.
 	var rows int64
-	err = s.db.QueryRowContext(ctx, `SELECT coalesce(sum(rows), 0)::BIGINT FROM parts WHERE reference > ?`, copySequence).Scan(&rows)
+	err = s.db.QueryRowContext(ctx, queries.Text("rows_added_after"), copySequence).Scan(&rows)
 	if err != nil || copySequence > 0 && rows+rowsPerChange*int64(latest-copySequence) < rowsPerClone+info.Size()/bytesPerRow {
 		return err
 	}

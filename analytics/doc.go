@@ -59,6 +59,9 @@
 // page and the tables, views and comments in DuckDB are generated from the definitions in
 // reference.go.
 //
+// The queries of NAME.go are in NAME.sql (see package sqlfile). A file's format is a hash of the statements that
+// create its tables and views, so a change to their text, other than to comment lines, rebuilds every view once.
+//
 // The current state of workers ([Machines]) is not stored in any file. A query that names one
 // of its tables receives the rows with its request, and its process creates temporary tables.
 //
@@ -74,7 +77,7 @@
 // compacted (C21).
 //
 // One rule selects the outcomes that a campaign is judged by, for decisions, conditions,
-// forecasts, reports and SQL alike: see campaignModels. A campaign appears with its first
+// forecasts, reports and SQL alike: see campaign_models in judged.sql. A campaign appears with its first
 // round. The view lineage leads from a sample to the outcomes that caused it or, filtered the
 // other way, from an outcome to samples (I10). It omits outcomes that were voided after the
 // decision.

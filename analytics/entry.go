@@ -8,9 +8,10 @@ import (
 	"database/sql"
 	"fmt"
 	"slices"
-	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -68,56 +69,29 @@ func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
 	return x, nil
 }
 
-// sqlBuilder accumulates a statement and its arguments, in placeholder order.
-type sqlBuilder struct {
-	strings.Builder
-	args []any
-}
-
-func (s *sqlBuilder) add(text string, args ...any) {
-	s.WriteString(text)
-	s.args = append(s.args, args...)
-}
-
-// withOutcomes starts a statement with the CTE o of the entry's outcomes. It has the given columns, _age, _drawn (the
-// index in evidenceSources), and _value if the entry has a metric.
-func (x *evidenceEntry) withOutcomes(r *evidenceReader, columns string) *sqlBuilder {
-	s := &sqlBuilder{}
-	s.add("WITH o AS ")
-	x.addSubquery(r, s, columns)
-	return s
-}
-
-// addSubquery appends the subquery of that CTE, without a name.
-func (x *evidenceEntry) addSubquery(r *evidenceReader, s *sqlBuilder, columns string) {
-	s.add("(SELECT * FROM (SELECT " + columns)
+// outcomesQuery returns a query for the entry's outcomes. It has the given columns, _age, _drawn (the index in
+// evidenceSources), and _measured and _value if the entry has a metric.
+func (x *evidenceEntry) outcomesQuery(r *evidenceReader, columns string) string {
+	judgedBy := "correct"
 	if x.metric != nil {
-		// Values are clamped so that their sums cannot overflow. Failures use _measured, because a threshold may lie
-		// outside the clamped range.
-		s.add(", "+x.value+" AS _measured, greatest(least(_measured, ?), ?) AS _value", loop.MaxMeasured, -loop.MaxMeasured)
+		judgedBy = x.value
+		columns += ", " + queries.Text("measured_columns", x.value, loop.MaxMeasured)
 	}
-	s.add(", " + x.ageSQL() + " AS _age, map_extract_value(MAP {" + indexMapSQL(evidenceSources) + "}, _source) AS _drawn FROM " + r.layout.table("outcomes") +
-		" WHERE model_line IN (" + literals(x.distinctValues(func(m *loop.EvidenceModel) string { return m.ModelLine })) + ")")
+
+	condition := "model_line IN " + x.distinctValues(func(m loop.EvidenceModel) string { return m.ModelLine })
 	if !x.isMajority {
 		// DuckDB does not infer this filter from _age. It lets the scan skip rows of other versions.
-		s.add(" AND model_version IN (" + literals(x.distinctValues(func(m *loop.EvidenceModel) string { return m.Version })) + ")")
+		condition += " AND model_version IN " + x.distinctValues(func(m loop.EvidenceModel) string { return m.Version })
 	}
-	if x.metric != nil {
-		s.add(" AND " + x.value + " IS NOT NULL")
-	} else {
-		s.add(" AND correct IS NOT NULL")
-	}
-	s.add(") WHERE _age IS NOT NULL AND _drawn IS NOT NULL)\n")
+	condition += " AND " + judgedBy + " IS NOT NULL"
+
+	return queries.Text("entry_outcomes", columns, x.ageSQL(), indexMapSQL(evidenceSources), r.layout.schema, condition)
 }
 
-// distinctValues returns the distinct values of a field of the entry's models.
-func (x *evidenceEntry) distinctValues(field func(*loop.EvidenceModel) string) (all []string) {
-	for i := range x.models {
-		if text := field(&x.models[i]); !slices.Contains(all, text) {
-			all = append(all, text)
-		}
-	}
-	return all
+// distinctValues returns the distinct values of a field of the entry's models, as an SQL list.
+func (x *evidenceEntry) distinctValues(field func(loop.EvidenceModel) string) string {
+	values := lists.Set(lists.Map(x.models, field))
+	return "(" + literals(lists.SortedKeys(values)) + ")"
 }
 
 // ageSQL returns SQL for the age of the first model that matches a row. It uses a map because DuckDB then looks up each
@@ -127,7 +101,6 @@ func (x *evidenceEntry) ageSQL() string {
 	for rest := x.models; len(rest) > 0; {
 		// Take the next run of models that differ only in version and age: they share a map. A repeated version also
 		// ends the run, because a map's keys must be unique.
-		// Models that differ only in version share a map.
 		first, versions := rest[0], []string(nil)
 		first.Version, first.Age = "", 0
 		for seen := map[string]bool{}; len(rest) > 0 && !seen[rest[0].Version]; rest = rest[1:] {
@@ -147,7 +120,8 @@ func (x *evidenceEntry) ageSQL() string {
 			where += " AND _task = " + literal(first.Task)
 		}
 		age := "map_extract_value(MAP {" + sqlList(versions) + "}, model_version)"
-		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" { // a sole, unfiltered run needs no CASE: addSubquery selects its model line
+		// A sole, unfiltered run needs no CASE: outcomesQuery selects its model line.
+		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" {
 			age = "CASE WHEN " + where + " THEN " + age + " END"
 		}
 		all = append(all, age)
@@ -176,107 +150,86 @@ func (x *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) 
 	if x.metric.Better == loop.Higher {
 		best, worse, quantile = "quantile_disc(_value, 0.99)", "<", "0.01"
 	}
-	s := x.withOutcomes(r, "1")
-	s.add(`, n AS (SELECT _value FROM o WHERE _age = (SELECT min(_age) FROM o)),
-	b AS (SELECT ` + best + ` AS _best FROM n)
-SELECT any_value(_best), quantile_disc(_value, ` + quantile + `) FILTER (_value ` + worse + ` _best) FROM n, b`)
-	var bestValue, capValue sql.NullFloat64
-	if err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&bestValue, &capValue); err != nil {
-		return err
-	}
-	if bestValue.Valid {
-		x.learned.Best, x.learned.Cap = bestValue.Float64, bestValue.Float64
-	}
-	if capValue.Valid {
-		x.learned.Cap = capValue.Float64
-	}
-	return nil
+
+	var found struct{ Best, Cap sql.NullFloat64 }
+	query := queries.Text("metric_range", x.outcomesQuery(r, "1"), best, quantile, worse)
+	err := sqlfile.ScanRow(ctx, r.conn, &found, query)
+
+	x.learned.Best = found.Best.Float64
+	x.learned.Cap = cmp.Or(found.Cap, found.Best).Float64
+	return err
 }
 
 // loadStats counts the entry's outcomes and fills in entryStats.
 func (x *evidenceEntry) loadStats(ctx context.Context, r *evidenceReader) error {
-	s, losses, total, scenarios := x.withOutcomes(r, "loss"), 0, 0, 1.
-	s.add("SELECT count(*), count(loss), (SELECT count(*) FROM " + r.layout.table("outcomes") + ") FROM o")
-	err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&x.rows, &losses, &total)
-	if err != nil || x.rows == 0 {
+	var counts struct{ Rows, Losses, SpaceRows int }
+	query := queries.Text("entry_counts", r.layout.schema, x.outcomesQuery(r, "loss"))
+	if err := sqlfile.ScanRow(ctx, r.conn, &counts, query); err != nil {
 		return err
 	}
+
+	scenarios := 1.
 	for _, factor := range r.space.Factors {
 		scenarios *= float64(len(factor.Levels))
 	}
-	x.isMajority, x.noLoss, x.preaggregate = x.rows > total/2, losses == 0 && x.metric == nil, float64(x.rows) > r.preaggregateRatio*scenarios
+	x.rows = counts.Rows
+	x.isMajority = x.rows > counts.SpaceRows/2
+	x.noLoss = counts.Losses == 0 && x.metric == nil
+	x.preaggregate = float64(x.rows) > r.preaggregateRatio*scenarios
 	return nil
 }
 
 // rowsQuery builds the query for the entry's evidence rows. Its columns are the packed codes, the group, the sums
 // (failures and, where needed, loss, severity, squared severity and row count), and age, source, origin and weight.
-func (x *evidenceEntry) rowsQuery(r *evidenceReader) *sqlBuilder {
-	// The CTE o has each outcome's levels, group, origin and importance weight. The weight is in micro-units, and is 1
-	// for an outcome that was drawn from the target or has no weight.
-	var levels strings.Builder
+func (x *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) {
+	columns := ""
 	for f := range r.space.Factors {
-		levels.WriteString(r.layout.levelSQL(&r.space.Factors[f]) + " AS " + r.levelColumn(f) + ", ")
+		columns += r.layout.levelSQL(&r.space.Factors[f]) + " AS " + r.levelColumn(f) + ", "
 	}
-	s := x.withOutcomes(r, levels.String()+fmt.Sprintf(`"group" AS _name, _group, loss, NOT correct AS _wrong,
-	coalesce(map_extract_value(MAP {%[2]s}, origin), 0::UTINYINT) AS _origin,
-	CASE WHEN map_extract_value(MAP {'target': true}, _source) OR importance_weight IS NULL THEN %[1]d
-		ELSE greatest(least(round(importance_weight * %[1]d), 1e12), 1)::BIGINT END AS _weight`, loop.MicroUnits, indexMapSQL(evidenceOrigins)))
-	// Normally the query returns the hash of the group's name, and groupNumbers numbers the groups. If DuckDB merges
-	// rows, it must number them first: the CTE g does, and a row that is alone in its group gets 0.
-	group, join := "_group, ", ""
-	if x.preaggregate {
-		// Group names are long and most occur once, so compare only names whose hash occurs more than once.
-		s.add(", n AS ")
-		x.addSubquery(r, s, `"group" AS _name, _group`)
-		s.add(`, g AS (SELECT _name, row_number() OVER (ORDER BY _name) AS _number FROM n
-	WHERE _group IN (SELECT _group FROM n GROUP BY ALL HAVING count(*) > 1) GROUP BY _name HAVING count(*) > 1)`)
-		group, join = "coalesce(_number, 0)::UINTEGER, ", " LEFT JOIN g USING (_name)"
-	}
-	// The CTE l adds whether each outcome failed and, for graded evidence, how severely.
-	failed, loss := "_wrong", "loss"
+	columns += queries.Text("evidence_columns", indexMapSQL(evidenceOrigins), loop.MicroUnits)
+
+	failed := "_wrong"
+	loss := "loss"
 	if x.metric != nil {
-		if loss = "_value"; x.metric.Fail != nil {
+		loss = "_value"
+		if x.metric.Fail != nil {
 			failed = api.Fails(x.metric, "_measured")
 		}
 	}
-	s.add(", l AS (SELECT *, (" + failed + ") AS _failed")
-	sums := []string{"coalesce(_failed, false)"}
+	severity, args := x.severitySQL()
+	outcomes := queries.Text("graded_outcomes", failed, severity, x.outcomesQuery(r, columns))
+
+	values := []string{"coalesce(_failed, false)::BIGINT"}
 	if !x.noLoss {
-		sums = append(sums, fmt.Sprintf("coalesce(round(%s * %d), 0)", loss, loop.MicroUnits))
+		values = append(values, fmt.Sprintf("coalesce(round(%s * %d), 0)::BIGINT", loss, loop.MicroUnits))
 	}
 	if r.graded {
-		s.add(", ")
-		x.addSeverity(s)
-		sums = append(sums, "_severity", fmt.Sprintf("round(_severity * _severity / %d)", loop.MicroUnits))
+		values = append(values, "_severity", fmt.Sprintf("round(_severity * _severity / %d)::BIGINT", loop.MicroUnits))
 	}
-	if x.preaggregate {
-		sums = append(sums, "1")
+
+	codes := r.codes.selectWords(r.levelColumn)
+	if !x.preaggregate {
+		return queries.Text("evidence_rows", codes, sqlList(values), outcomes), args
 	}
-	// Without preaggregation, each "sum" is the value of a single outcome.
-	groupBy := ""
-	for i, sum := range sums {
-		if sums[i] = sum + "::BIGINT"; x.preaggregate {
-			// A sum of BIGINT is a HUGEINT, which Arrow has only as a decimal. Cast it back, saturating on overflow.
-			sums[i], groupBy = "greatest(least(sum("+sums[i]+"), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT", " GROUP BY ALL"
-		}
-	}
-	s.add(" FROM o)\nSELECT " + r.codes.selectWords(r.levelColumn) + group + sqlList(sums) + ", _age, _drawn, _origin, _weight" +
-		"\nFROM l" + join + groupBy)
-	return s
+
+	// A sum of BIGINT is a HUGEINT, which Arrow has only as a decimal. Cast it back, saturating on overflow.
+	sums := lists.Map(append(values, "1::BIGINT"), func(value string) string {
+		return "greatest(least(sum(" + value + "), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT"
+	})
+	return queries.Text("preaggregated_evidence_rows", x.groupsQuery(r), codes, sqlList(sums), outcomes), args
 }
 
-// addSeverity appends the column of a row's failure severity, in micro-units: see loop.Learned. A graded metric scales
+// severitySQL returns SQL for a row's failure severity, in micro-units: see loop.Learned. A graded metric scales
 // linearly from 0 at Best to 1 at Cap. If the two are equal, any worse value has severity 1.
-func (x *evidenceEntry) addSeverity(s *sqlBuilder) {
+func (x *evidenceEntry) severitySQL() (expression string, args []any) {
 	switch l := &x.learned; {
 	case !l.Graded():
-		s.add("(CASE WHEN _failed THEN ? ELSE 0 END)", loop.MicroUnits)
+		return "if(_failed, ?, 0)", []any{loop.MicroUnits}
 	case l.Best == l.Cap && l.Better == loop.Higher:
-		s.add("(CASE WHEN _value < ? THEN ? ELSE 0 END)", l.Best, loop.MicroUnits)
+		return "if(_value < ?, ?, 0)", []any{l.Best, loop.MicroUnits}
 	case l.Best == l.Cap:
-		s.add("(CASE WHEN _value > ? THEN ? ELSE 0 END)", l.Best, loop.MicroUnits)
+		return "if(_value > ?, ?, 0)", []any{l.Best, loop.MicroUnits}
 	default:
-		s.add("round(greatest(least((_value - ?) / ?, 1), 0) * ?)", l.Best, l.Cap-l.Best, loop.MicroUnits)
+		return "round(greatest(least((_value - ?) / ?, 1), 0) * ?)", []any{l.Best, l.Cap - l.Best, loop.MicroUnits}
 	}
-	s.add("::BIGINT AS _severity")
 }

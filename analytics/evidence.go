@@ -14,6 +14,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -149,8 +150,8 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 	var groupHashes []uint64 // the hashes of the groups' names
 	columns := append(r.appenders(entry, &groupHashes), columnAppender(&kinds[0], 0, (*array.Uint8).Uint8Values), columnAppender(&kinds[1], 0, (*array.Uint8).Uint8Values),
 		columnAppender(&kinds[2], 0, (*array.Uint8).Uint8Values), columnAppender(&weights, 0, (*array.Int64).Int64Values))
-	s := entry.rowsQuery(r)
-	err := duck.ReadArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
+	query, args := entry.rowsQuery(r)
+	err := duck.ReadArrow(ctx, r.conn, query, args, func(b arrow.RecordBatch) error {
 		kinds, weights = [3][]uint8{kinds[0][:0], kinds[1][:0], kinds[2][:0]}, weights[:0]
 		for i, appendColumn := range columns {
 			if !appendColumn(b.Column(i)) {
@@ -232,33 +233,31 @@ func (r *evidenceReader) readGenerationStats(ctx context.Context, q *loop.Eviden
 	if q.Campaign == "" {
 		return nil
 	}
+
 	type componentKey struct {
-		split            string
-		round, component int
+		Split            string
+		Round, Component int
 	}
 	sliceOf := make(map[componentKey]loop.Slice, len(q.Sliced))
 	for _, s := range q.Sliced {
 		sliceOf[componentKey{s.Domain.String(), s.Round, s.Component}] = s.Slice
 	}
-	const where = ` WHERE campaign = $1 AND round BETWEEN $2 AND $3`
-	err := eachRow(ctx, r.conn, `SELECT split, round, component, sum(accepted)::BIGINT AS a, sum(rejected)::BIGINT AS r, sum(abandoned)::BIGINT, sum(micros)::BIGINT
-FROM (
-	SELECT split, round, component, if(kind = 'samples', n, 0) AS accepted, if(kind = 'samples', 0, n) AS rejected, 0 AS abandoned, if(kind = 'samples', micros, 0) AS micros
-	FROM _tallies`+where+` AND space = $4
-	UNION ALL SELECT split, round, component, 0, 0, count(DISTINCT "index"), 0 FROM (FROM `+r.layout.table("verdicts")+where+`) v
-	ANTI JOIN (FROM `+r.layout.table("samples")+where+`) s USING (split, round, component, "index") GROUP BY ALL
-) GROUP BY split, round, component HAVING a + r > 0`, []any{q.Campaign, q.FirstRound, q.LastRound, r.layout.space}, func(rows *sql.Rows) error {
-		var key componentKey
-		var m loop.Made
-		if err := rows.Scan(&key.split, &key.round, &key.component, &m.Accepted, &m.Rejected, &m.Abandoned, &m.Millis); err != nil {
-			return err
+
+	type statsRow struct {
+		componentKey
+		loop.Made
+	}
+	query := queries.Text("generation_stats", r.layout.schema)
+	rows, err := sqlfile.Scan[statsRow](r.conn.QueryContext(ctx, query,
+		q.Campaign, q.FirstRound, q.LastRound, r.layout.space))
+	for _, row := range rows {
+		row.Slice = sliceOf[row.componentKey]
+		if !q.Timed {
+			row.Millis = 0
 		}
-		if m.Slice = sliceOf[key]; !q.Timed {
-			m.Millis = 0
-		}
-		r.evidence.AddMade(m)
-		return nil
-	})
+		r.evidence.AddMade(row.Made)
+	}
+
 	// Millis has held microseconds so far, so that the sums are rounded only once.
 	for i := range r.evidence.Made {
 		m := &r.evidence.Made[i]

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/duck"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -28,18 +29,17 @@ func (x *evidenceEntry) groupNumbers(ctx context.Context, r *evidenceReader, has
 	if !rows.hasDuplicate(r.executor) {
 		return nil, nil
 	}
-	var first, last string
-	s := x.withOutcomes(r, `"group" AS _name`)
-	s.add("SELECT coalesce(min(_name), ''), coalesce(max(_name), '') FROM o")
-	if err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&first, &last); err != nil {
+
+	groups := x.groupsQuery(r)
+	var names struct{ First, Last string }
+	if err := sqlfile.ScanRow(ctx, r.conn, &names, queries.Text("group_name_range", groups)); err != nil {
 		return nil, err
 	}
-	// DuckDB sorts names faster without their common prefix, such as sha256.
-	s = x.withOutcomes(r, `"group" AS _name, _group`)
-	s.add(fmt.Sprintf("SELECT _group FROM (SELECT _name, _group FROM o WHERE _name IS NOT NULL GROUP BY ALL HAVING count(*) > 1) ORDER BY substr(_name, %d)", commonPrefixLen(first, last)+1))
+
+	query := queries.Text("repeated_groups", groups, commonPrefixLen(names.First, names.Last)+1)
 	var repeated []uint64
 	appendHashes := columnAppender(&repeated, 0, (*array.Uint64).Uint64Values)
-	err := duck.ReadArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
+	err := duck.ReadArrow(ctx, r.conn, query, nil, func(b arrow.RecordBatch) error {
 		if !appendHashes(b.Column(0)) {
 			return fmt.Errorf("hashes are %s", b.Column(0).DataType())
 		}
@@ -49,6 +49,11 @@ func (x *evidenceEntry) groupNumbers(ctx context.Context, r *evidenceReader, has
 		return nil, err
 	}
 	return rows.numbers(repeated, r.executor), nil
+}
+
+// groupsQuery returns a query for the name and the hash of each outcome's group.
+func (x *evidenceEntry) groupsQuery(r *evidenceReader) string {
+	return x.outcomesQuery(r, `"group" AS _name, _group`)
 }
 
 // commonPrefixLen returns the length of the common prefix of two strings, in runes.

@@ -5,7 +5,6 @@ package analytics
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"iter"
 	"math"
@@ -16,36 +15,36 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/duck"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
-
-// fingerprintOrder is an SQL expression that ascends in the order of loop.FingerprintQuery.
-const fingerprintOrder = `(round::HUGEINT << 96) + ((CASE split WHEN 'evaluation' THEN 0 WHEN 'probe' THEN 1 ELSE 2 END)::HUGEINT << 88) +
-	(attempt::HUGEINT << 64) + (component::HUGEINT << 32) + "index"::HUGEINT`
 
 // Fingerprints yields the fingerprints that a query selects, in its order. It reads them a page at a time, each from a
 // new snapshot, so a slow consumer holds no transaction open. An error is always the last item.
 func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error] {
 	return func(yield func(loop.Fingerprinted, error) bool) {
-		// read calls f on a new snapshot, with the FROM and WHERE clauses that select the query's samples.
-		read := func(f func(ctx context.Context, conn *sql.Conn, from string) error) error {
+		// Samples are counted by block, whose width is the largest power of two that fits a page, because dividing
+		// 128 bits is slow.
+		blockBits := bits.Len(uint(v.pageSize)) - 1
+
+		// read calls f on a new snapshot, with the SQL that selects the query's samples.
+		read := func(f func(ctx context.Context, conn *sql.Conn, selected string) error) error {
 			_, err := v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-				return f(ctx, conn, fmt.Sprintf(` FROM %s WHERE campaign = %s AND _sequence > %d AND _sequence <= %d AND _fingerprint IS NOT NULL`,
-					l.table("samples"), literal(q.Campaign), q.After, q.Through))
+				return f(ctx, conn, queries.Text("fingerprinted", blockBits, l.schema, q.Campaign, q.After, q.Through))
 			})
 			return err
 		}
 		var pages []string
-		err := read(func(ctx context.Context, conn *sql.Conn, from string) (err error) {
-			pages, err = fingerprintPages(ctx, conn, from, v.pageSize)
+		err := read(func(ctx context.Context, conn *sql.Conn, selected string) (err error) {
+			pages, err = fingerprintPages(ctx, conn, selected, v.pageSize)
 			return err
 		})
 		var samples []loop.Fingerprinted
 		for ; err == nil && len(pages) > 0; pages = pages[1:] {
-			err = read(func(ctx context.Context, conn *sql.Conn, from string) error {
+			err = read(func(ctx context.Context, conn *sql.Conn, selected string) error {
 				samples = samples[:0]
-				return duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, split, attempt::BIGINT, component::BIGINT, "index"::BIGINT, _fingerprint, digest`+
-					from+` AND `+pages[0]+` ORDER BY `+fingerprintOrder, nil, func(b arrow.RecordBatch) (err error) {
+				query := queries.Text("fingerprint_page", selected, pages[0])
+				return duck.ReadArrow(ctx, conn, query, nil, func(b arrow.RecordBatch) (err error) {
 					samples, err = appendFingerprints(samples, b)
 					return err
 				})
@@ -62,32 +61,31 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 	}
 }
 
-// fingerprintPages returns SQL conditions that split the samples, in order, into pages of at most size.
-func fingerprintPages(ctx context.Context, conn *sql.Conn, from string, size int) (pages []string, err error) {
-	// Samples are counted by block: a range of fingerprintOrder, whose width is the largest power of two that fits a
-	// page, because dividing 128 bits is slow. A page is a run of consecutive blocks.
-	block := fmt.Sprintf(`((%s) >> %d)`, fingerprintOrder, bits.Len(uint(size))-1)
-	rows, err := conn.QueryContext(ctx, `SELECT min(round), max(round), block::VARCHAR, count(*) FROM (SELECT round, `+block+` AS block`+from+`) GROUP BY block ORDER BY block`)
-	if err != nil {
-		return nil, err
+// fingerprintPages returns SQL conditions that split the samples, in order, into pages of at most size. A page
+// is a run of consecutive blocks.
+func fingerprintPages(ctx context.Context, conn *sql.Conn, selected string, size int) (pages []string, err error) {
+	type block struct {
+		FirstRound, LastRound, Samples int
+		Number                         string // has up to 128 bits
 	}
-	defer rows.Close()
-	var first string
-	firstRound, count := 0, size // as if a page were full, so that the first block opens one
-	for rows.Next() {
-		var low, high, n int
-		var last string
-		if err := rows.Scan(&low, &high, &last, &n); err != nil {
-			return nil, err
-		}
+	blocks, err := sqlfile.Scan[block](conn.QueryContext(ctx, queries.Text("fingerprint_blocks", selected)))
+
+	var first block
+	count := size // as if a page were full, so that the first block opens one
+	for _, last := range blocks {
 		// Open a new page if this block does not fit. Then extend the last page's condition to cover the block.
-		if count += n; count > size {
-			pages, first, firstRound, count = append(pages, ""), last, low, n
+		count += last.Samples
+		if count > size {
+			pages = append(pages, "")
+			first = last
+			count = last.Samples
 		}
+
 		// The condition on round lets DuckDB skip other row groups.
-		pages[len(pages)-1] = fmt.Sprintf(`round BETWEEN %d AND %d AND %s BETWEEN %s AND %s`, firstRound, high, block, first, last)
+		pages[len(pages)-1] = fmt.Sprintf("round BETWEEN %d AND %d AND _block BETWEEN %s AND %s",
+			first.FirstRound, last.LastRound, first.Number, last.Number)
 	}
-	return pages, errors.Join(rows.Err(), rows.Close())
+	return pages, err
 }
 
 func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]loop.Fingerprinted, error) {
@@ -129,9 +127,8 @@ func (v *View) SamplesByName(ctx context.Context, space, campaign string, names 
 	}
 	var samples []loop.KeptSample
 	_, err := v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		return eachRow(ctx, conn, selectKept(l)+` SEMI JOIN (SELECT unnest(?::BIGINT[]) AS round, unnest(?::VARCHAR[]) AS split, unnest(?::BIGINT[]) AS component,
-			unnest(?::UBIGINT[]) AS "index", unnest(?::BIGINT[]) AS attempt) USING (round, split, component, "index", attempt)
-			WHERE campaign = ? AND round BETWEEN ? AND ?`, []any{rounds, splits, components, indices, attempts, campaign, first, last}, appendKept(&samples))
+		return appendKept(ctx, conn, &samples, queries.Text("samples_by_name", l.keptQuery()),
+			rounds, splits, components, indices, attempts, campaign, first, last)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find samples by name: %w", err)

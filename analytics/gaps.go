@@ -49,7 +49,8 @@ func (l *layout) gapsDDL() string {
 	// counts for: each fn alone, and each pair, with the earlier factor in the upper 32 bits.
 	// A list needs at least one element, and the space may have no eligible factor.
 	columns, keys := []string{"NULL::BIGINT AS f0"}, []string{"f0"}
-	var factors, levels []string
+	var factors []string
+	var levels [][]string
 	totalLevels, pairs := 0, 0
 	for i := range l.current.Factors {
 		f := &l.current.Factors[i]
@@ -58,7 +59,8 @@ func (l *layout) gapsDDL() string {
 			continue
 		}
 		totalLevels, pairs = totalLevels+len(of), pairs+totalLevels*len(of)
-		factors, levels = append(factors, f.Name), append(levels, "["+literals(of)+"]")
+		factors = append(factors, f.Name)
+		levels = append(levels, of)
 		code := fmt.Sprintf("f%d", len(factors))
 		level := l.levelSQL(f)
 		coded := fmt.Sprintf("CASE WHEN %s = %s THEN %d ELSE enum_code(%[1]s) END", level, literal(loop.AbsentName), gapAbsent)
@@ -71,58 +73,35 @@ func (l *layout) gapsDDL() string {
 		}
 		keys = append(keys, code)
 	}
-	of := sqlList(columns)
-	// decodeLevel returns SQL that turns an encoded level back into the names of its factor (k) and its level (v).
-	decodeLevel := func(key string) string {
-		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}", literals(append(factors, "")), key, sqlList(append(levels, "['']")))
-	}
+
+	// The lists get a last element, so that they have a type even without an eligible factor.
+	factors = append(factors, "")
+	levels = append(levels, []string{""})
+
 	var judged []string // the columns of judged, renamed to their names in outcomes
 	for _, c := range l.outcomeColumnsAfter(examinedView.columns) {
 		judged = append(judged, ident(c.name)+" AS "+ident(c.source))
 	}
-	// denominator returns SQL for the total of a column over the slices of one factor or pair of factors. Rows with an
-	// unreported level count in proportion to the reported rows that have the factor. In the SQL, lacks means absent,
-	// and hides means unreported.
-	denominator := func(column string) string {
-		sum := func(where string) string {
-			return fmt.Sprintf("coalesce(sum(%s) FILTER (WHERE %s) OVER f, 0)", column, where)
-		}
-		reported, unreported := sum("NOT lacks AND NOT hides"), sum("NOT lacks AND hides")
-		return fmt.Sprintf("%[1]s + %[3]s * coalesce(%[1]s / nullif(%[1]s + %[2]s, 0), 1)", reported, unreported, sum("lacks AND NOT hides"))
+
+	return queries.Text("create_gaps",
+		l.schema, sqlList(columns), l.riskSQL(), sqlList(judged), sqlList(keys), gapAbsent, gapUnreported,
+		gapDenominator("totals.samples"),
+		gapDenominator("totals.examples"),
+		gapDenominator("observed.things"),
+		queries.Text("decoded_level", factors, levels, "(key >> 32)"),
+		queries.Text("decoded_level", factors, levels, "(key & 4294967295)"),
+		targetPriorWeight)
+}
+
+// gapDenominator returns SQL for the denominator of a column's share.
+func gapDenominator(column string) string {
+	sum := func(where string) string {
+		return fmt.Sprintf("coalesce(sum(%s) FILTER (WHERE %s) OVER same_factors, 0)", column, where)
 	}
-	// The CTEs are:
-	//   - r: a row for each training sample, evaluation example and observation. Observations belong to no campaign.
-	//   - c: their totals by campaign and slice (key). The column "of" identifies the slice's factor or pair of
-	//     factors.
-	//   - s: every slice for every campaign, with the denominators of its shares.
-	//   - n: the slices whose levels are all present and reported, with their names.
-	return fmt.Sprintf(`CREATE VIEW %[1]s AS WITH r AS (
-	SELECT campaign, %[2]s, 1 AS samples, importance_weight AS target, 0 AS examples, 0 AS failures, 0 AS cost, 0 AS things FROM %[3]s WHERE split = 'train'
-	UNION ALL SELECT _campaign, %[2]s, 0, 0, 1, _failed::INT, CASE WHEN _failed THEN %[4]s ELSE 0 END, 0
-	FROM (SELECT campaign AS _campaign, failed AS _failed, %[5]s FROM %[6]s WHERE age = 0) WHERE _source = 'target'
-	UNION ALL SELECT NULL, %[2]s, 0, 0, 0, 0, 0, _things FROM %[7]s
-), c AS (
-	SELECT campaign, key, ((key >> 48) << 16) | ((key >> 16) & 65535) AS of, sum(samples) AS samples, sum(target) AS target,
-		sum(examples) AS examples, sum(failures) AS failures, sum(cost) AS cost, sum(things) AS things
-	FROM (SELECT campaign, unnest([%[8]s]) AS key, samples, target, examples, failures, cost, things FROM r) WHERE key IS NOT NULL GROUP BY ALL
-), s AS ( -- what one campaign lacks, others or deployment may have
-	SELECT campaign, key, of, lacks, hides, coalesce(c.samples, 0) AS samples, %[13]s AS _samples, coalesce(c.examples, 0) AS examples, %[14]s AS _examples,
-		coalesce(o.things, 0) AS things, %[15]s AS _things, coalesce(c.failures, 0) AS failures, c.cost / nullif(c.examples, 0) AS cost,
-		coalesce(c.target / nullif(sum(c.target) OVER f, 0), 0) AS target
-	FROM (SELECT DISTINCT campaign FROM c WHERE campaign IS NOT NULL) CROSS JOIN (
-		SELECT DISTINCT key, of, %[12]d IN (key & 65535, (key >> 32) & 65535) AS lacks, %[16]d IN (key & 65535, (key >> 32) & 65535) AS hides FROM c)
-	LEFT JOIN c USING (campaign, key, of) LEFT JOIN (SELECT key, things FROM c WHERE campaign IS NULL) o USING (key)
-	WINDOW f AS (PARTITION BY campaign, of)
-), n AS (
-	SELECT *, list_filter([CASE WHEN key >> 32 > 0 THEN %[10]s END, %[11]s], lambda x: x IS NOT NULL) AS named FROM s WHERE NOT lacks AND NOT hides
-)
-SELECT campaign, array_to_string(list_transform(named, lambda x: x.k || '=' || x.v), ' ∧ ') AS slice, map_from_entries(named) AS fixed,
-	(things + %[9]d * target) / (_things + %[9]d) AS deployment, samples / nullif(_samples, 0) AS made, examples / nullif(_examples, 0) AS evaluated,
-	failures / nullif(examples, 0) AS failing, 1000 * deployment * cost AS cost, things, samples::BIGINT AS samples, examples::BIGINT AS examples, failures::BIGINT AS failures,
-	_things, _samples::BIGINT AS _samples, _examples::BIGINT AS _examples
-FROM n`,
-		l.table(gapsView.name), of, l.table("samples"), l.riskSQL(), sqlList(judged), l.table("judged"), l.table(thingsView.name),
-		sqlList(keys), targetPriorWeight, decodeLevel("(key >> 32)"), decodeLevel("(key & 4294967295)"), gapAbsent, denominator("c.samples"), denominator("c.examples"), denominator("o.things"), gapUnreported)
+	return queries.Text("gap_denominator",
+		sum("NOT is_absent AND NOT is_unreported"),
+		sum("is_absent AND NOT is_unreported"),
+		sum("NOT is_absent AND is_unreported"))
 }
 
 // riskSQL returns SQL for the risk weight of a row.

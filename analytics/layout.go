@@ -70,6 +70,11 @@ func (c *column) valueColumn() string {
 	return c.base + valueSuffix
 }
 
+// enumType is the SQL type of the column that holds the level.
+func (c *column) enumType() string {
+	return enum(append(slices.Clone(c.levels), loop.AbsentName))
+}
+
 // withVersion returns the layout after adding a version: that version's factors and levels in its order, then those of
 // earlier versions only. Derived labels come from that version alone, since they store no data.
 func (l *layout) withVersion(s *loop.Space) *layout {
@@ -281,11 +286,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 	}
 	// Translate the names that other versions use for the levels.
 	if renamed := l.levelRenames(f); len(renamed) > 0 {
-		cases := ""
-		for _, old := range lists.SortedKeys(renamed) {
-			cases += " WHEN " + literal(old) + " THEN " + literal(renamed[old])
-		}
-		label = "(CASE " + label + "::VARCHAR" + cases + " ELSE " + label + "::VARCHAR END)::" + enum(append(slices.Clone(c.levels), loop.AbsentName))
+		label = renameSQL(label+"::VARCHAR", renamed) + "::" + c.enumType()
 	}
 	rebinned := false
 	for _, s := range l.versions {
@@ -310,8 +311,21 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 		}
 		s.WriteString(" WHEN " + value + " >= " + number(bin.Low) + " AND " + value + upperOp + number(bin.High) + " THEN " + literal(bin.Name))
 	}
-	s.WriteString(" END)::" + enum(append(slices.Clone(c.levels), loop.AbsentName)))
+	s.WriteString(" END)::" + c.enumType())
 	return s.String()
+}
+
+// renameSQL returns SQL that translates the names that an expression yields, and keeps all other names.
+func renameSQL(expression string, renamed map[string]string) string {
+	if len(renamed) == 0 {
+		return expression
+	}
+
+	cases := ""
+	for _, old := range lists.SortedKeys(renamed) {
+		cases += " WHEN " + literal(old) + " THEN " + literal(renamed[old])
+	}
+	return "(CASE " + expression + cases + " ELSE " + expression + " END)"
 }
 
 // codes maps the values of a factor's ENUM to the codes of one version of the space. A level that the version

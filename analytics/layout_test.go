@@ -236,7 +236,7 @@ func TestDerivedProperty(t *testing.T) {
 			filled.add(l.columns[i].levelColumn(), "")
 		}
 		for _, statement := range []string{"DROP SCHEMA IF EXISTS s CASCADE", "CREATE SCHEMA s", l.createSQL(loop.SampleParts, "samples"),
-			"INSERT INTO s.samples(" + filled.columns() + ") VALUES " + strings.Join(rows, ", ")} {
+			"INSERT INTO s.samples(" + sqlList(filled.into) + ") VALUES " + strings.Join(rows, ", ")} {
 			if _, err := db.Exec(statement); err != nil {
 				rt.Fatalf("%s: %v", statement, err)
 			}
@@ -291,4 +291,42 @@ func TestDerivedProperty(t *testing.T) {
 			rt.Fatalf("%d of %d rows (%v)", n, len(rows), read.Err())
 		}
 	})
+}
+
+// A space and its factors may be named like the tables and aliases that the queries use.
+func TestNamesLikeAliases(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	s := &loop.Space{Name: "samples", Version: 1}
+	for _, name := range []string{"samples", "outcomes", "rounds", "components", "models", "listed", "key", "levels"} {
+		levels := []loop.Level{{Name: "a", Target: .5}, {Name: "b", Target: .5}}
+		s.Factors = append(s.Factors, loop.Factor{Name: name, Kind: loop.Categorical, Levels: levels})
+	}
+	w.addSpace(s)
+	w.round(s, "c", 1, loop.LearnFrom{ModelLine: "net"})
+
+	codes := slices.Repeat([]loop.Code{1}, len(s.Factors))
+	row := sample("c", loop.Name{Domain: loop.Evaluation, Round: 1}, codes...)
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, row))
+	w.evaluated(s, "net", "1", "c.eval@1", 4, 1)
+	v := w.run(t.TempDir()).latest(w)
+
+	for query, want := range map[string]string{
+		"SELECT count(*), count(settings) FROM samples.lineage":                  "1|1",
+		"SELECT count(*) FROM samples.lineage_of('" + row.Digest.String() + "')": "1",
+		"SELECT examples, failures FROM samples.gaps WHERE slice = 'key=a'":      "4|1",
+		"SELECT evaluated FROM samples.drift WHERE factor = 'key' LIMIT 1":       "1",
+		"SELECT count(*) FROM samples.sample_assets":                             "0",
+	} {
+		equalLines(t, query, v.table(query), []string{want})
+	}
+
+	resolved, err := v.Resolve(t.Context(), s.Name, "c.eval@1", []loop.Digest{row.Digest})
+	if err != nil || !slices.Equal(resolved[row.Digest].Scenario.Codes, codes) {
+		t.Errorf("resolved %v, %v", resolved, err)
+	}
+	located, err := v.Locate(t.Context(), []loop.Digest{row.Digest, {}})
+	if err != nil || located[row.Digest] != row.Address {
+		t.Errorf("located %v, %v", located, err)
+	}
 }

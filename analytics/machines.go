@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -156,15 +157,17 @@ func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Con
 	if len(l) == 0 {
 		return nil
 	}
-	schemas, err := schemasOf(ctx, conn)
+	schemas, err := sqlfile.Scan[string](conn.QueryContext(ctx, queries.Text("schemas")))
 	if err != nil {
 		return err
 	}
+	views := liveViews(schemas)
+
 	for _, t := range liveTables {
 		temporary := *t
 		temporary.name, temporary.temporary = "temp.main."+t.name, true
 		rows, hasRows := l[t.name]
-		view, isView := liveViews[t]
+		view, isView := views[t]
 		// Create a table if its rows were sent, and a view if the rows of the table that it reads were.
 		switch {
 		case hasRows:
@@ -175,7 +178,7 @@ func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Con
 				return err
 			}
 		case isView && l[view.table.name] != nil:
-			if _, err := target.ExecContext(ctx, "CREATE TEMP VIEW "+temporary.name+" AS "+view.query(schemas)); err != nil {
+			if _, err := target.ExecContext(ctx, "CREATE TEMP VIEW "+temporary.name+" AS "+view.query); err != nil {
 				return err
 			}
 		default:
@@ -190,34 +193,15 @@ func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Con
 	return nil
 }
 
-func schemasOf(ctx context.Context, conn *sql.Conn) (schemas []string, err error) {
-	err = eachRow(ctx, conn, "SELECT DISTINCT schema FROM main.spaces ORDER BY schema", nil, func(rows *sql.Rows) error {
-		schemas = append(schemas, "")
-		return rows.Scan(&schemas[len(schemas)-1])
-	})
-	return schemas, err
-}
-
 // insertSQL returns the statement that inserts rows from one JSON parameter, a list of objects. For a live table, a
 // column's part is the name of its field in these objects, and p in its source is the object.
 func (t *sqlTable) insertSQL() string {
-	parts, values := make([]string, len(t.columns)), make([]string, len(t.columns))
-	for i, c := range t.columns {
-		part := cmp.Or(c.part, c.name)
-		if values[i] = c.source; c.source == "" {
-			values[i] = "p." + ident(part)
-		}
-		parts[i] = fmt.Sprintf("%q: %q", part, c.kind)
+	var m columnMapping
+	var fields []string
+	for _, c := range t.columns {
+		field := cmp.Or(c.part, c.name)
+		m.add(c.name, cmp.Or(c.source, "p."+ident(field)))
+		fields = append(fields, fmt.Sprintf("%q: %q", field, c.kind))
 	}
-	return "INSERT INTO " + t.name + " SELECT " + sqlList(values) +
-		" FROM (SELECT unnest(from_json(?, " + literal("[{"+sqlList(parts)+"}]") + "), recursive := true)) p"
-}
-
-// doubtfulQuery returns the query for the samples, in all spaces, that workers made shortly before they were held.
-func doubtfulQuery(schemas []string) string {
-	return `SELECT s.worker, s.generator, s.space, s.campaign, s.round, s.split, s.digest, s.committed_at, h.held_at, h.reason
-FROM temp.main.holds h JOIN ` + unionOverSpaces(schemas,
-		"NULL::VARCHAR AS space, NULL::VARCHAR AS worker, NULL::VARCHAR AS generator, NULL::VARCHAR AS campaign, NULL::INTEGER AS round, NULL::VARCHAR AS split, NULL::VARCHAR AS digest, NULL::TIMESTAMPTZ AS committed_at",
-		"SCHEMA, worker, generator, campaign, round, split, digest, committed_at", &samplesTable) + ` s
-ON s.worker = h.worker AND starts_with(s.generator, h.generator || '@') AND s.committed_at > h.clean_at AND s.committed_at <= h.held_at`
+	return m.insertSQL(t.name, queries.Text("json_rows", "[{"+sqlList(fields)+"}]"))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/internal/duck"
+	"hone/internal/sqlfile"
 )
 
 // This file makes order comparisons of levels follow the order of the space. DuckDB sorts an ENUM in the order of its
@@ -151,18 +152,18 @@ func rewriteLevelComparisons(ctx context.Context, conn *sql.Conn, query string) 
 	if len(found) == 0 {
 		return query, nil
 	}
-	var enumColumns, enumTypes string
-	err := conn.QueryRowContext(ctx, `SELECT coalesce(lower(string_agg(DISTINCT '"' || column_name || '"')), ''), coalesce(string_agg(DISTINCT data_type), '')
-		FROM duckdb_columns() WHERE database_name = current_database() AND starts_with(data_type, 'ENUM')`).Scan(&enumColumns, &enumTypes)
-	if err != nil {
+
+	var enums struct{ Columns, Types string }
+	if err := sqlfile.ScanRow(ctx, conn, &enums, queries.Text("enums")); err != nil {
 		return "", err
 	}
 	var out strings.Builder
 	copied := 0
 	for _, c := range found {
 		token := t[c.literal]
-		isLevel := strings.Contains(enumTypes, token.text)
-		isEnumColumn := t.isName(c.operandLast) && strings.Contains(enumColumns, `"`+strings.Trim(t.at(c.operandLast), `"`)+`"`)
+		isLevel := strings.Contains(enums.Types, token.text)
+		isEnumColumn := t.isName(c.operandLast) &&
+			strings.Contains(enums.Columns, `"`+strings.Trim(t.at(c.operandLast), `"`)+`"`)
 		if (isLevel || isEnumColumn) && token.start >= copied {
 			out.WriteString(query[copied:token.start] + "cast_to_type(" + token.text + ", " + query[t[c.operandFirst].start:t[c.operandLast].end] + ")")
 			copied = token.end

@@ -14,6 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/file"
 
 	"hone/internal/fault"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -184,7 +185,7 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 	}
 	var args []any
 	if len(void) > 0 {
-		statement += " WHERE (p._file::UBIGINT << 32) + p._position::UBIGINT NOT IN (SELECT unnest(?::UBIGINT[]))"
+		statement += " WHERE " + queries.Text("is_not_voided")
 		args = append(args, void)
 	}
 	// DuckDB reads each file as a separate chunk, however small, and a table with derived labels rebinds their
@@ -208,12 +209,16 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 func (s *insertGroup) insertSQL(l *layout) (string, error) {
 	kind, columnTypes := s.parts[0].part.Kind, s.parts[0].columns
 	// Per-part values, as lists indexed by _file.
-	paths, references, times := make([]string, len(s.parts)), make([]string, len(s.parts)), make([]string, len(s.parts))
-	for i, pending := range s.parts {
-		paths[i], references[i], times[i] = pending.path, fmt.Sprint(pending.change.Sequence), fmt.Sprint(pending.change.At)
+	var paths []string
+	var references []uint64
+	var times []int64
+	for _, pending := range s.parts {
+		paths = append(paths, pending.path)
+		references = append(references, pending.change.Sequence)
+		times = append(times, pending.change.At)
 	}
-	perFile := func(values []string, sql string) string {
-		return fmt.Sprintf("([%s]::%s[])[p._file::BIGINT + 1]", sqlList(values), sql)
+	perFile := func(values any, sqlType string) string {
+		return fmt.Sprintf("(%s::%s[])[p._file::BIGINT + 1]", sqlfile.Literal(values), sqlType)
 	}
 	reference := perFile(references, "UBIGINT")
 	// A merged part stores the sequence and time of each row. Other parts take them from their change.
@@ -268,10 +273,13 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 		}
 		m.add(l.builtinName(c.name), cmp.Or(c.source, "p."+ident(c.name)))
 	}
+	m.add("_reference", reference)
+	m.add("_row", "p._position")
+	m.add(sequenceColumn, columnOr(sequenceColumn, reference))
+
 	position := "file_index AS _file, file_row_number AS _position"
 	if s.parts[0].hidesVirtualColumns() {
 		position = "0 AS _file, row_number() OVER () - 1 AS _position"
 	}
-	return fmt.Sprintf("INSERT INTO %s(%s, _reference, _row, %s) SELECT %s, %s, p._position, %s FROM (SELECT *, %s FROM read_parquet([%s])) p",
-		l.table(string(kind)), m.columns(), sequenceColumn, m.expressions(), reference, columnOr(sequenceColumn, reference), position, literals(paths)), nil
+	return m.insertSQL(l.table(string(kind)), queries.Text("part_rows", position, paths)), nil
 }

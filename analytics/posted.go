@@ -12,6 +12,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -32,18 +33,26 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 			}
 			for i := range sets {
 				set := &sets[i]
+				set.Space = l.space
+				outcomes := queries.Text("set_outcomes", l.schema)
+				args := []any{line, version, set.Task, set.EvalSet}
+
 				// Normally each distinct outcome is one example. Otherwise the examples need a query of their own.
-				set.Examples = set.distinct
-				if set.usesOtherKeys {
-					if err := l.countExamples(ctx, conn, line, version, set); err != nil {
+				set.Examples = set.Distinct
+				if set.UsesOtherKeys {
+					query := queries.Text("count_examples", l.keySQL(ident), outcomes)
+					if err := sqlfile.ScanRow(ctx, conn, set, query, args...); err != nil {
 						return err
 					}
 				}
 				posted.Sets = append(posted.Sets, set.PostedSet)
-				if set.Rows == set.distinct {
+				if set.Rows == set.Distinct {
 					continue
 				}
-				if err := l.voidDuplicates(ctx, conn, line, version, set, voids); err != nil {
+
+				// Partition by MD5 digests, because a window over ten million long names would not fit in memory.
+				key := l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
+				if err := voidSuperseded(ctx, conn, outcomes, key, args, voids); err != nil {
 					return err
 				}
 			}
@@ -65,23 +74,17 @@ func byReference(voids map[uint64]*loop.Void) (all []loop.Void) {
 	return all
 }
 
-// whereVersion selects a model version's outcomes, whereSet those of one task and evaluation set.
-const (
-	whereVersion = "model_line = ? AND model_version = ?"
-	whereSet     = whereVersion + " AND coalesce(_task, '') = ? AND coalesce(eval_set, '') = ?"
-)
-
-// postedSet holds the counts of one set: a model version's outcomes of one task and evaluation set. distinct is the
-// number of outcomes after deduplication. usesOtherKeys is set if rows use key columns other than example, so that an
+// postedSet holds the counts of one set: a model version's outcomes of one task and evaluation set. Distinct is the
+// number of outcomes after deduplication. UsesOtherKeys is set if rows use key columns other than example, so that an
 // example may have several outcomes.
 type postedSet struct {
 	loop.PostedSet
-	distinct      int64
-	usesOtherKeys bool
+	Distinct      int64
+	UsesOtherKeys bool
 }
 
 // postedSets returns the counts of each set of a model version's outcomes.
-func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version string) (sets []postedSet, err error) {
+func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version string) ([]postedSet, error) {
 	usesOtherKeys := "false"
 	for _, column := range l.keyColumns()[1:] {
 		usesOtherKeys += " OR " + ident(column) + " IS NOT NULL"
@@ -95,26 +98,9 @@ func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version s
 			known += " OR " + ident(c.valueColumn()) + " IS NOT NULL"
 		}
 	}
-	query := `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*),
-			count(DISTINCT hash(` + l.keySQL(ident) + `)) AS _distinct,
-			coalesce(bool_or(example = sample), false) AS _named_by_digest,
-			coalesce(bool_or(_source = 'mixture'), false) AS _mixture,
-			bool_or(` + usesOtherKeys + `) AS _uses_other_keys,
-			NOT bool_or(` + known + `) AS _factorless
-		FROM ` + l.table("outcomes") + ` WHERE ` + whereVersion + ` GROUP BY ALL ORDER BY ALL`
-	err = eachRow(ctx, conn, query, []any{line, version}, func(rows *sql.Rows) error {
-		set := postedSet{PostedSet: loop.PostedSet{Space: l.space}}
-		err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.usesOtherKeys, &set.Factorless)
-		sets = append(sets, set)
-		return err
-	})
-	return sets, err
-}
 
-// countExamples counts the distinct examples of a set, and the maximum number of outcomes per example.
-func (l *layout) countExamples(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet) error {
-	return conn.QueryRowContext(ctx, `SELECT count(*), max(n) FROM (SELECT count(DISTINCT hash(`+l.keySQL(ident)+`)) AS n FROM `+l.table("outcomes")+` WHERE `+whereSet+` GROUP BY hash(example))`,
-		line, version, set.Task, set.EvalSet).Scan(&set.Examples, &set.Objects)
+	query := queries.Text("posted_sets", l.keySQL(ident), usesOtherKeys, known, l.schema)
+	return sqlfile.Scan[postedSet](conn.QueryContext(ctx, query, line, version))
 }
 
 // keyColumns returns the key columns of [loop.OutcomeColumns], example first, by their names in this space.
@@ -138,33 +124,24 @@ func (l *layout) keySQL(render func(column string) string) string {
 	return sqlList(columns)
 }
 
-// voidDuplicates adds to voids the rows of a set that a later duplicate supersedes. It partitions by MD5 digests,
-// because a window over ten million long names would not fit in memory.
-func (l *layout) voidDuplicates(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet, voids map[uint64]*loop.Void) error {
-	key := l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
-	return voidSuperseded(ctx, conn, " FROM "+l.table("outcomes")+" WHERE "+whereSet, key, []any{line, version, set.Task, set.EvalSet}, voids)
-}
-
 // voidSuperseded adds to voids the rows of a FROM clause that a later row with the same key supersedes.
 func voidSuperseded(ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void) error {
-	return duck.ReadArrow(ctx, conn, `SELECT _reference::UBIGINT, _row::UINTEGER`+from+`
-		QUALIFY row_number() OVER (PARTITION BY `+key+` ORDER BY `+sequenceColumn+` DESC, _row DESC) > 1 ORDER BY ALL`,
-		args, func(b arrow.RecordBatch) error {
-			references, ok0 := b.Column(0).(*array.Uint64)
-			rows, ok1 := b.Column(1).(*array.Uint32)
-			if !ok0 || !ok1 {
-				return unexpectedTypes(b)
+	return duck.ReadArrow(ctx, conn, queries.Text("superseded_rows", from, key), args, func(b arrow.RecordBatch) error {
+		references, ok0 := b.Column(0).(*array.Uint64)
+		rows, ok1 := b.Column(1).(*array.Uint32)
+		if !ok0 || !ok1 {
+			return unexpectedTypes(b)
+		}
+		for i, reference := range references.Uint64Values() {
+			void := voids[reference]
+			if void == nil {
+				void = &loop.Void{Reference: reference}
+				voids[reference] = void
 			}
-			for i, reference := range references.Uint64Values() {
-				void := voids[reference]
-				if void == nil {
-					void = &loop.Void{Reference: reference}
-					voids[reference] = void
-				}
-				void.Rows = append(void.Rows, rows.Value(i))
-			}
-			return nil
-		})
+			void.Rows = append(void.Rows, rows.Value(i))
+		}
+		return nil
+	})
 }
 
 // CountUnposted counts the outcomes of a post that are not yet stored for its model version, task and evaluation set,
@@ -193,8 +170,11 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 			joinColumns, args = append(joinColumns, name), append(args, texts)
 		}
 		args = append(args, p.ModelLine, p.Version, p.Task, p.EvalSet)
-		return conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT `+sqlList(postedColumns)+`) q
-			ANTI JOIN (SELECT `+sqlList(storedColumns)+` FROM `+l.table("outcomes")+` WHERE `+whereSet+`) o USING (`+sqlList(joinColumns)+`)`, args...).Scan(&n)
+
+		stored := queries.Text("set_outcomes", l.schema)
+		query := queries.Text("count_unposted",
+			sqlList(postedColumns), sqlList(storedColumns), stored, sqlList(joinColumns))
+		return conn.QueryRowContext(ctx, query, args...).Scan(&n)
 	})
 	if err != nil {
 		return 0, fmt.Errorf("unposted: %w", err)

@@ -141,51 +141,32 @@ var recordTables = []*sqlTable{&campaignsTable, &datasetsTable, &contentsTable, 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
 var liveTables = append(append([]*sqlTable{}, machineTables...), recordTables...)
 
-// liveViews defines the views of live tables. Most join one with the tables of all spaces.
-var liveViews = map[*sqlTable]struct {
+// liveView is the definition of a view of a live table.
+type liveView struct {
 	table *sqlTable
-	query func(schemas []string) string
-}{
-	&cardsView:    {&gpusTable, func([]string) string { return "FROM temp.main.gpus" }},
-	&doubtfulView: {&holdsTable, doubtfulQuery},
-	&spendingView: {&campaignsTable, spendingQuery},
-	&gatesView:    {&campaignsTable, gatesQuery},
+	query string
 }
 
-// unionOverSpaces returns the union of the given columns of a table over all spaces. The word SCHEMA in columns stands
-// for the name of each space's schema. nulls is a select list of typed NULLs, which keeps the query valid when there is
-// no space.
-func unionOverSpaces(schemas []string, nulls, columns string, table *sqlTable) string {
-	selects := []string{"SELECT " + nulls + " WHERE false"}
-	for _, schema := range schemas {
-		selects = append(selects, "SELECT "+strings.ReplaceAll(columns, "SCHEMA", literal(schema))+" FROM "+ident(schema)+"."+table.name)
+// liveViews defines the views of live tables. Most join one with the tables of all spaces.
+func liveViews(schemas []string) map[*sqlTable]liveView {
+	samples := unionOverSpaces(schemas, "samples", "committed_at")
+	verdicts := unionOverSpaces(schemas, "verdicts", "gate")
+
+	return map[*sqlTable]liveView{
+		&cardsView:    {&gpusTable, "FROM temp.main.gpus"},
+		&doubtfulView: {&holdsTable, queries.Text("doubtful", samples)},
+		&spendingView: {&campaignsTable, queries.Text("spending", samples)},
+		&gatesView:    {&campaignsTable, queries.Text("gates", samples, verdicts)},
 	}
-	return "(" + strings.Join(selects, " UNION ALL ") + ")"
 }
 
-// spendingQuery returns the query of the view spending. It splits the seconds and money of a campaign (c) among the
-// slices of its components (k), by their samples' (s) share of the generation time of all its samples (a).
-func spendingQuery(schemas []string) string {
-	return `SELECT s.campaign, any_value(c.owner) AS owner, s.split, coalesce(k.slice, 'everything') AS slice, count(*) AS samples,
-coalesce(any_value(c.seconds) * sum(s.millis) / nullif(any_value(a.millis), 0), 0) AS seconds, any_value(c.spent) * sum(s.millis) / nullif(any_value(a.millis), 0) AS money, any_value(c.currency) AS currency
-FROM ` + unionOverSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::INTEGER AS round, NULL::VARCHAR AS split, NULL::INTEGER AS component, NULL::DOUBLE AS millis",
-		"campaign, round, split::VARCHAR, component, millis", &samplesTable) + ` s
-JOIN temp.main.campaigns c ON c.campaign = s.campaign
-JOIN (SELECT campaign, sum(millis) AS millis FROM ` + unionOverSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::DOUBLE AS millis", "campaign, millis", &samplesTable) + ` GROUP BY campaign) a ON a.campaign = s.campaign
-LEFT JOIN main.components k ON k.campaign = s.campaign AND k.round = s.round AND k.split::VARCHAR = s.split AND k.component = s.component
-GROUP BY s.campaign, s.split, coalesce(k.slice, 'everything')`
-}
-
-// gatesQuery returns the query of the view gates. It joins the samples that passed each gate (p) with the attempts that
-// it rejected (r), and prices those attempts by their share of the generator time of the campaign (k).
-func gatesQuery(schemas []string) string {
-	return `SELECT coalesce(p.campaign, r.campaign) AS campaign, coalesce(p.generator, r.generator) AS generator, coalesce(p.gate, r.gate) AS gate, coalesce(p.passed, 0) AS passed, coalesce(r.rejected, 0) AS rejected, r.seconds, k.spent * r.seconds / nullif(k.seconds, 0) AS money, k.currency
-FROM (SELECT s.campaign, s.generator, unnest(c.gates) AS gate, s.passed FROM (SELECT campaign, generator, count(*) AS passed FROM ` +
-		unionOverSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::VARCHAR AS generator", "campaign, generator::VARCHAR", &samplesTable) + ` GROUP BY ALL) s JOIN temp.main.campaigns c ON c.campaign = s.campaign) p
-FULL JOIN (SELECT campaign, generator, gate, count(*) AS rejected, round(sum(millis)) / 1000 AS seconds FROM ` +
-		unionOverSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::VARCHAR AS generator, NULL::VARCHAR AS gate, NULL::DOUBLE AS millis", "campaign, generator::VARCHAR, gate, millis", &verdictsTable) + ` WHERE gate <> '' GROUP BY ALL) r
-ON r.campaign = p.campaign AND r.generator = p.generator AND r.gate = p.gate
-LEFT JOIN temp.main.campaigns k ON k.campaign = coalesce(p.campaign, r.campaign)`
+// unionOverSpaces returns a query for the samples or verdicts of all spaces: their common columns, and one more.
+func unionOverSpaces(schemas []string, table, column string) string {
+	selects := []string{queries.Text("no_rows")}
+	for _, schema := range schemas {
+		selects = append(selects, queries.Text("rows_of_space", schema, column, table))
+	}
+	return strings.Join(selects, " UNION ALL BY NAME ")
 }
 
 // addRecordTables calls addTable with the rows of each record table that the query needs.

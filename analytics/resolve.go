@@ -29,24 +29,21 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 	resolved := make(map[loop.Digest]loop.Resolved, len(digests))
 	set, version, _ := strings.Cut(evalSet, "@")
 	campaign := loop.EvaluatedCampaign(evalSet)
-	// lookup resolves the remaining digests among the samples that match filter, a WHERE clause or "". Samples arrive
+	// lookup resolves the remaining digests among the samples that match an SQL condition. Samples arrive
 	// in order of preference, so the first with a digest wins. A later one makes it ambiguous only if it is of the same
 	// campaign, is on the same side of the train/evaluation divide and, if imported, is of the same version.
-	lookup := func(filter string, args ...any) error {
+	lookup := func(condition string, args ...any) error {
 		unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := resolved[d]; return ok })
 		if len(unresolved) == 0 {
 			return nil
 		}
 		found := make(map[loop.Digest]loop.Resolved, len(unresolved))
 		var campaignOf map[loop.Digest]string
-		// _hits reads only integers, and its condition makes DuckDB push a Bloom filter into the scan. _found then reads
-		// the other columns only in the row groups between the first and the last sequence that has a hit.
-		err := v.resolve(ctx, space, `FROM (WITH _samples AS NOT MATERIALIZED (SELECT * FROM %s`+filter+`),
-			_hits AS MATERIALIZED (SELECT _sequence, _digest FROM _samples s
-			JOIN (FROM (SELECT DISTINCT unnest(string_split(?, ', ')::UBIGINT[]) AS _prefix) WHERE _prefix IS NOT NULL) q ON s._digest = q._prefix),
-			_found AS MATERIALIZED (FROM _samples SEMI JOIN _hits USING (_sequence, _digest))
-			FROM _found WHERE digest IN (SELECT unnest(?::VARCHAR[]))) s`,
-			preferSet, slices.Concat(args, []any{digestPrefixes(unresolved), digestStrings(unresolved)}, preferSetArgs(evalSet)), func(sample *loop.Resolved, campaign string) {
+		samples := func(schema string) string { return queries.Text("samples_with_digests", schema, condition) }
+		args = append(args, digestPrefixes(unresolved), digestStrings(unresolved))
+		args = append(args, preferSetArgs(evalSet)...)
+		err := v.resolve(ctx, space, samples, queries.Text("prefer_set"), args,
+			func(sample *loop.Resolved, campaign string) {
 				if first, ok := found[sample.Digest]; !ok {
 					found[sample.Digest], campaignOf[sample.Digest] = *sample, campaign
 				} else if campaign == campaignOf[sample.Digest] && (sample.Domain == loop.Train) == (first.Domain == loop.Train) && (sample.Example == "" || sample.Place.Round == first.Place.Round) {
@@ -58,20 +55,19 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 	}
 	// Try the set's round first: lookups within one round take the same time, regardless of the table's size.
 	if round, err := strconv.Atoi(version); err == nil {
-		if err := lookup(` WHERE round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train') OR campaign = ? AND split = 'evaluation')`, round, set, campaign); err != nil {
+		const inSet = `round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train')
+			OR campaign = ? AND split = 'evaluation')`
+		if err := lookup(inSet, round, set, campaign); err != nil {
 			return nil, fmt.Errorf("resolve: %w", err)
 		}
 	}
-	if err := lookup(""); err != nil {
+	if err := lookup("true"); err != nil {
 		return nil, fmt.Errorf("resolve: %w", err)
 	}
 	return resolved, nil
 }
 
-// preferSet is an ORDER BY prefix that puts the samples of an evaluation set first. The set may be a campaign's
-// evaluation samples or its training samples. preferSetArgs returns its arguments.
-const preferSet = `s.campaign = ? DESC, s.split = 'train' AND (s.campaign = ? AND s.example IS NULL OR ?) DESC, `
-
+// preferSetArgs returns the arguments of the fragment prefer_set.
 func preferSetArgs(evalSet string) []any {
 	set, _, _ := strings.Cut(evalSet, "@")
 	return []any{loop.EvaluatedCampaign(evalSet), set, evalSet == loop.AnyTrainingSet}
@@ -100,9 +96,10 @@ func (v *View) ResolvePlaced(ctx context.Context, space, evalSet string, samples
 		digests[i], places[i] = s.Digest.String(), s.Place.String()
 		first, last = min(first, s.Place.Round), max(last, s.Place.Round)
 	}
-	err := v.resolve(ctx, space, `FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest, unnest(?::VARCHAR[]) AS place) q
-		JOIN (SELECT * FROM %s WHERE round BETWEEN ? AND ?) s ON s.digest = q.digest AND `+api.PlaceOf("s")+` = q.place`,
-		preferSet, append([]any{digests, places, first, last}, preferSetArgs(evalSet)...), func(sample *loop.Resolved, _ string) {
+
+	placed := func(schema string) string { return queries.Text("samples_at_places", schema, api.PlaceOf("samples")) }
+	err := v.resolve(ctx, space, placed, queries.Text("prefer_set"),
+		append([]any{digests, places, first, last}, preferSetArgs(evalSet)...), func(sample *loop.Resolved, _ string) {
 			key := loop.PlacedSample{Digest: sample.Digest, Place: sample.Place}
 			if _, ok := found[key]; !ok {
 				found[key] = *sample
@@ -120,8 +117,9 @@ func (v *View) ResolveExamples(ctx context.Context, space, set string, version i
 	if len(examples) == 0 {
 		return resolved, nil
 	}
-	err := v.resolve(ctx, space, `FROM %s s JOIN (SELECT DISTINCT unnest(?::VARCHAR[]) AS example) q
-		ON s.example = q.example AND s.campaign = ? AND s.round = ?`, "", []any{examples, set, version},
+
+	samples := func(schema string) string { return queries.Text("samples_of_examples", schema) }
+	err := v.resolve(ctx, space, samples, "", []any{examples, set, version},
 		func(sample *loop.Resolved, _ string) { resolved[sample.Example] = *sample }, func() { clear(resolved) })
 	if err != nil {
 		return nil, fmt.Errorf("examples: %w", err)
@@ -129,13 +127,16 @@ func (v *View) ResolveExamples(ctx context.Context, space, set string, version i
 	return resolved, nil
 }
 
-// resolve calls onSample with the samples s that the clause from yields, sorted by order and then by name. It calls
-// begin first, and again if the read is retried.
-func (v *View) resolve(ctx context.Context, space, from, order string, args []any, onSample func(sample *loop.Resolved, campaign string), begin func()) error {
+// resolve calls onSample with the rows of the query that samples returns for the space's schema, sorted by order and
+// then by name. It calls begin first, and again if the read is retried.
+func (v *View) resolve(
+	ctx context.Context, space string, samples func(schema string) string, order string, args []any,
+	onSample func(sample *loop.Resolved, campaign string), begin func(),
+) error {
 	_, err := v.readSpace(ctx, space, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		r := newResolver(l)
 		begin()
-		return eachRow(ctx, conn, r.query(fmt.Sprintf(from, l.table("samples")), order), args, func(rows *sql.Rows) error {
+		return eachRow(ctx, conn, r.query(samples(l.schema), order), args, func(rows *sql.Rows) error {
 			sample, err := r.scan(rows)
 			if err == nil {
 				onSample(&sample, r.campaign)
@@ -168,20 +169,17 @@ func newResolver(l *layout) *resolver {
 	return r
 }
 
-// query returns the SELECT for the samples s of the clause from.
-func (r *resolver) query(from, order string) string {
+// query returns the query whose rows scan decodes, for a query of samples.
+func (r *resolver) query(samples, order string) string {
 	columns := ""
 	for f := range r.l.current.Factors {
 		c := r.l.column(r.l.current.Factors[f].Name)
-		columns += ", enum_code(s." + ident(c.levelColumn()) + ")::BIGINT"
+		columns += ", enum_code(samples." + ident(c.levelColumn()) + ")::BIGINT"
 		if c.numeric {
-			columns += ", s." + ident(c.valueColumn())
+			columns += ", samples." + ident(c.valueColumn())
 		}
 	}
-	return `SELECT s.digest, s.split, s.campaign, s.round, s.component, s.index, coalesce(s._content, ''), coalesce(s.importance_weight, 0), coalesce(s.example, ''), coalesce(s.origin, 'synthetic'),
-		coalesce(c.source, CASE WHEN s.example IS NOT NULL AND s.split = 'evaluation' THEN 'target' END, '')` + columns + ` ` + from + `
-		LEFT JOIN main.components c ON c.campaign = s.campaign AND c.round = s.round AND c.split = s.split AND c.component = s.component
-		ORDER BY ` + order + `s.campaign, s.round, s.split, s.component, s.index`
+	return queries.Text("resolved_samples", columns, samples, order)
 }
 
 // scan decodes the current row of a query that resolver.query built.

@@ -7,13 +7,11 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 
-	duckdb "github.com/duckdb/duckdb-go/v2"
-
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -44,25 +42,32 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		found = nil
 		// read appends a query's rows to found. flag is the index in q.Flags that selected them, or -1 for none.
 		read := func(flag int, query string, args ...any) error {
-			return eachRow(ctx, conn, query, args, func(rows *sql.Rows) error {
-				r, err := scanReviewRow(rows, flag)
-				found = append(found, r)
-				return err
-			})
+			rows, err := sqlfile.Scan[reviewRow](conn.QueryContext(ctx, query, args...))
+			for _, row := range rows {
+				row.Flag = flag
+				if err := row.complete(); err != nil {
+					return err
+				}
+				found = append(found, row.ReviewRow)
+			}
+			return err
 		}
-		const selectColumns = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", _length, coalesce(scores::VARCHAR, '{}'), _reference, _row, coalesce(generator, ''), `
-		gates := ident(l.builtinName("gates"))
-		committed := selectColumns + `coalesce(` + gates + `, ''), '', '' FROM ` + l.table("samples") + ` s `
+		gates := l.builtinName("gates")
+		columns := queries.Text("review_columns", gates)
+
 		// First, the committed samples that the query names. With q.Only, no later sample can affect their ranks below,
 		// so rankFilter excludes those.
 		placeJoin, rankFilter := "", ""
 		if len(q.Places) > 0 {
 			last := slices.MaxFunc(q.Places, func(a, b loop.Name) int { return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Index, b.Index)) })
-			placeJoin = `SEMI JOIN (VALUES ` + placeValues(q.Places) + `) p(r, d, c, i) ON s.round = p.r AND s.split::VARCHAR = p.d AND s.component = p.c AND s."index" = p.i `
+			places := lists.Map(q.Places, func(n loop.Name) string {
+				return valuesRow(n.Round, n.Domain.String(), n.Component, n.Index)
+			})
+			placeJoin = queries.Text("place_join", sqlList(places))
 			if q.Only { // the first condition lets DuckDB skip row groups
 				rankFilter = fmt.Sprintf(` AND round <= %d AND (round < %[1]d OR "index" <= %d)`, last.Round, last.Index)
 			}
-			if err := read(-1, committed+placeJoin+`WHERE campaign = ?`, q.Campaign); err != nil {
+			if err := read(-1, queries.Text("named_samples", columns, l.schema, placeJoin), q.Campaign); err != nil {
 				return err
 			}
 		}
@@ -70,7 +75,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		// with q.Only, if no named sample has the flag.
 		requestedRows, flagged := found, q.Only
 		if len(q.Flags) > 0 && !q.Only {
-			if err := conn.QueryRowContext(ctx, `SELECT coalesce(sum(flagged), 0) > 0 FROM _tallies WHERE kind = 'samples' AND campaign = ?`, q.Campaign).Scan(&flagged); err != nil {
+			if err := conn.QueryRowContext(ctx, queries.Text("has_flags"), q.Campaign).Scan(&flagged); err != nil {
 				return err
 			}
 		}
@@ -87,19 +92,14 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 				}
 				strata = append(strata, ident(c.levelColumn()))
 			}
-			// The text of scores is canonical, so a substring search finds a flag without parsing JSON. Only narrow
-			// columns are ranked.
 			name, err := json.Marshal(f.Score)
 			if err != nil {
 				return err
 			}
-			// Keep the first f.PerStratum flagged samples of each stratum, and take f.Total of them, lowest ranks
-			// first.
-			const order = `round, "index", split, component`
-			if err := read(i, committed+`JOIN (SELECT _reference AS _at, _row AS _in, row_number() OVER (PARTITION BY `+sqlList(strata)+` ORDER BY `+order+`) AS _rank
-				FROM `+l.table("samples")+` WHERE campaign = $1`+rankFilter+` AND (contains(scores::VARCHAR, $2 || ':1,') OR suffix(scores::VARCHAR, $2 || ':1}'))
-				AND ($3 = '' OR contains(',' || `+gates+` || ',', ',' || $3 || ',')) QUALIFY _rank <= `+fmt.Sprint(f.PerStratum)+`) k ON s._reference = k._at AND s._row = k._in
-				ORDER BY k._rank, `+order+` LIMIT `+fmt.Sprint(f.Total), q.Campaign, string(name), f.Gate); err != nil {
+
+			query := queries.Text("flagged_samples",
+				columns, l.schema, sqlList(strata), rankFilter, gates, f.PerStratum, f.Total)
+			if err := read(i, query, q.Campaign, string(name), f.Gate); err != nil {
 				return err
 			}
 		}
@@ -110,7 +110,8 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		if !q.Only {
 			placeJoin = ""
 		}
-		return read(-1, selectColumns+`coalesce(_gates, ''), gate, reason FROM `+l.table("verdicts")+` s `+placeJoin+`WHERE campaign = ? AND pack IS NOT NULL`, q.Campaign)
+		columns = queries.Text("review_columns", "_gates")
+		return read(-1, queries.Text("kept_rejections", columns, l.schema, placeJoin), q.Campaign)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the review queue: %w", err)
@@ -119,37 +120,31 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 }
 
 // MayBeFlagged returns the names of the campaigns, of all spaces, whose gates may have flagged samples for review.
-func (v *View) MayBeFlagged(ctx context.Context, atLeast uint64) ([]string, error) {
-	var campaigns duckdb.Composite[[]string]
-	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
-		return conn.QueryRowContext(ctx, `SELECT coalesce(list(campaign), []) FROM (SELECT campaign FROM _tallies WHERE kind = 'samples' AND flagged <> 0
-			GROUP BY ALL HAVING sum(flagged) > 0)`).Scan(&campaigns)
+func (v *View) MayBeFlagged(ctx context.Context, atLeast uint64) (campaigns []string, err error) {
+	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
+		campaigns, err = sqlfile.Scan[string](conn.QueryContext(ctx, queries.Text("campaigns_with_flags")))
+		return err
 	})
-	return campaigns.Get(), err
+	return campaigns, err
 }
 
-// placeValues returns SQL rows of the names' round, split, component and index.
-func placeValues(names []loop.Name) string {
-	rows := make([]string, len(names))
-	for i, n := range names {
-		rows[i] = fmt.Sprintf("(%d, '%s', %d, %d)", n.Round, n.Domain, n.Component, n.Index)
-	}
-	return sqlList(rows)
+// reviewRow has the columns of the queries for ReviewRows.
+type reviewRow struct {
+	loop.ReviewRow
+	loop.Name
+	loop.Address
+	ScoresJSON []byte
 }
 
-func scanReviewRow(rows *sql.Rows, flag int) (loop.ReviewRow, error) {
-	r := loop.ReviewRow{Flag: flag}
-	var split, digest, text string
-	err := rows.Scan(&split, &r.Name.Round, &r.Name.Component, &r.Name.Index, &r.Name.Attempt, &digest, &r.Address.Key, &r.Address.Offset, &r.Address.Length,
-		&text, &r.Reference, &r.Row, &r.Generator, &r.Gates, &r.RejectedBy, &r.Reason)
-	if err != nil {
-		return r, err
-	}
+// complete sets the fields of ReviewRow that are not single columns.
+func (r *reviewRow) complete() error {
+	r.ReviewRow.Name = r.Name
+	r.ReviewRow.Address = r.Address
+
 	var scores map[string]float64
-	r.Digest, err = loop.ParseDigest(digest)
-	err = errors.Join(err, r.Name.Domain.UnmarshalText([]byte(split)), json.Unmarshal([]byte(text), &scores))
+	err := json.Unmarshal(r.ScoresJSON, &scores)
 	for _, name := range lists.SortedKeys(scores) {
 		r.Scores = append(r.Scores, loop.Score{Name: name, Value: scores[name]})
 	}
-	return r, err
+	return err
 }

@@ -20,6 +20,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -35,8 +36,9 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint6
 			}
 			last := loop.Name{Round: -1}
 			for _, page := range pages {
-				err := duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, component::BIGINT, "index"::UBIGINT, attempt::BIGINT, digest, importance_weight, pack, "offset", _length
-				FROM `+l.table("samples")+` WHERE campaign = ? AND split = ? AND `+page+` ORDER BY round, component, "index"`, []any{s.Campaign, s.Domain.String()}, func(b arrow.RecordBatch) error {
+				query := queries.Text("committed_page", l.schema, page)
+				args := []any{s.Campaign, s.Domain.String()}
+				err := duck.ReadArrow(ctx, conn, query, args, func(b arrow.RecordBatch) error {
 					return eachCommitted(b, s.Domain, func(c loop.CommittedSample) error {
 						name := c.Row.Name
 						if name.Round == last.Round && name.Component == last.Component && name.Index == last.Index {
@@ -64,16 +66,16 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint6
 // committedPages returns SQL conditions that split a selection, in order, into pages of at most size samples.
 func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, indices []uint64, size int) (pages []string, err error) {
 	if len(indices) > 0 {
-		list := strings.ReplaceAll(strings.Trim(fmt.Sprint(indices), "[]"), " ", ", ")
+		list := strings.Trim(sqlfile.Literal(indices), "[]")
 		return []string{fmt.Sprintf(`round BETWEEN %d AND %d AND "index" IN (%s)`, s.FirstRound, s.LastRound, list)}, nil
 	}
-	// Count the samples by block: a range of size indices of one component. A page is a run of consecutive blocks.
-	rows, err := conn.QueryContext(ctx, `SELECT round::BIGINT, component::BIGINT, ("index" // ?)::BIGINT, count(*) FROM `+l.table("samples")+`
-		WHERE campaign = ? AND split = ? AND round BETWEEN ? AND ? GROUP BY ALL ORDER BY ALL`, size, s.Campaign, s.Domain.String(), s.FirstRound, s.LastRound)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
+
+	// A page is a run of consecutive blocks.
+	type block struct{ Round, Component, Number, Samples int }
+	selected, args := selectionQuery(l, s)
+	query := queries.Text("committed_blocks", selected)
+	blocks, err := sqlfile.Scan[block](conn.QueryContext(ctx, query, append([]any{size}, args...)...))
+
 	// A page's end is a condition that holds for all samples before the next page. The page is thus the samples that
 	// satisfy its own end, but not the previous page's. The first page has no previous end, and the last no end.
 	previousEnd, first, count := "", s.FirstRound, 0
@@ -87,20 +89,20 @@ func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Sele
 		}
 		pages = append(pages, page)
 	}
-	for rows.Next() {
-		var round, component, indices, n int
-		if err := rows.Scan(&round, &component, &indices, &n); err != nil {
-			return nil, err
+	for _, b := range blocks {
+		if count > 0 && count+b.Samples > size {
+			end := fmt.Sprintf(
+				`(round < %[1]d OR round = %[1]d AND (component < %[2]d OR component = %[2]d AND "index" < %[3]d))`,
+				b.Round, b.Component, b.Number*size)
+			endPage(b.Round, end)
+			previousEnd = end
+			first = b.Round
+			count = 0
 		}
-		if count > 0 && count+n > size {
-			end := fmt.Sprintf(`(round < %[1]d OR round = %[1]d AND (component < %[2]d OR component = %[2]d AND "index" < %[3]d))`, round, component, indices*size)
-			endPage(round, end)
-			previousEnd, first, count = end, round, 0
-		}
-		count += n
+		count += b.Samples
 	}
 	endPage(s.LastRound, "")
-	return pages, errors.Join(rows.Err(), rows.Close())
+	return pages, err
 }
 
 // errStopRead stops a read whose consumer needs no more rows.
@@ -143,8 +145,8 @@ func (v *View) ImportedSamples(ctx context.Context, space, set string, version i
 	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		current, samples = l.current, nil
 		r := newResolver(l)
-		return eachRow(ctx, conn, r.query(`FROM (SELECT * FROM `+l.table("samples")+` WHERE campaign = ? AND round = ? AND "index" >= ?::UBIGINT
-			ORDER BY "index" LIMIT ?) s`, ""), []any{set, version, from, limit}, func(rows *sql.Rows) error {
+		query := r.query(queries.Text("imported_page", l.schema), "")
+		return eachRow(ctx, conn, query, []any{set, version, from, limit}, func(rows *sql.Rows) error {
 			sample, err := r.scan(rows)
 			if err != nil {
 				return err
@@ -167,19 +169,29 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 	if len(digests) == 0 {
 		return located, nil
 	}
+
+	type addressRow struct {
+		Digest loop.Digest
+		loop.Address
+	}
 	_, err := v.read(ctx, 0, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		clear(located)
 		for _, l := range sortedLayouts(spaces) {
-			query, args := `SELECT s.digest, s.pack, s."offset", s._length
-				FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN `+l.table("samples")+` s ON s.digest = q.digest
-				WHERE s._digest IN (`+digestPrefixes(digests)+`)
-				ORDER BY s._sequence, s._row`, []any{digestStrings(digests)}
+			query := queries.Text("addresses", l.schema, digestPrefixes(digests))
+			args := []any{digestStrings(digests)}
 			if len(digests) == 1 { // as for each thumbnail of a page: planning the join would take longer than the lookup
-				query, args = `SELECT digest, pack, "offset", _length FROM `+l.table("samples")+` WHERE _digest = `+digestPrefixes(digests)+
-					`::UBIGINT AND digest || '' = `+literal(digests[0].String())+` ORDER BY _sequence, _row`, nil
+				query = queries.Text("address", l.schema, digestPrefixes(digests), digests[0].String())
+				args = nil
 			}
-			if err := eachRow(ctx, conn, query, args, addAddress(located)); err != nil {
+
+			rows, err := sqlfile.Scan[addressRow](conn.QueryContext(ctx, query, args...))
+			if err != nil {
 				return err
+			}
+			for _, row := range rows {
+				if _, seen := located[row.Digest]; !seen {
+					located[row.Digest] = row.Address
+				}
 			}
 		}
 		return nil
@@ -195,8 +207,8 @@ func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLea
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		samples = nil
 		for _, l := range sortedLayouts(spaces) {
-			if err := eachRow(ctx, conn, selectKept(l)+` WHERE _digest IN (`+digestPrefixes(digests)+`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`,
-				[]any{digestStrings(digests)}, appendKept(&samples)); err != nil {
+			query := queries.Text("samples_by_digest", l.keptQuery(), digestPrefixes(digests))
+			if err := appendKept(ctx, conn, &samples, query, digestStrings(digests)); err != nil {
 				return err
 			}
 		}
@@ -214,42 +226,23 @@ func digestPrefixes(digests []loop.Digest) string {
 	return sqlList(all)
 }
 
-// selectKept returns the SELECT and FROM clauses whose rows appendKept reads.
-func selectKept(l *layout) string {
-	return `SELECT digest, campaign, split, round, component, "index", attempt, _reference, _row, origin IS NOT NULL,
-		coalesce(generator, ''), coalesce(` + ident(l.builtinName("gates")) + `, ''), coalesce(worker, ''), coalesce(millis, 0) FROM ` + l.table("samples")
+// keptQuery returns the SELECT and FROM clauses whose rows appendKept reads.
+func (l *layout) keptQuery() string {
+	return queries.Text("kept_samples", l.builtinName("gates"), l.schema)
 }
 
-// appendKept returns a scan function that appends each row of selectKept to samples.
-func appendKept(samples *[]loop.KeptSample) func(*sql.Rows) error {
-	return func(rows *sql.Rows) error {
-		var k loop.KeptSample
-		var digest, split string
-		err := rows.Scan(&digest, &k.Campaign, &split, &k.Name.Round, &k.Name.Component, &k.Name.Index, &k.Name.Attempt, &k.Reference, &k.Row, &k.Imported, &k.Generator, &k.Gates, &k.Worker, &k.Millis)
-		if err != nil {
-			return err
-		}
-		k.Digest, err = loop.ParseDigest(digest)
-		k.Name.Domain, _ = loop.ParseDomain(split)
-		*samples = append(*samples, k)
-		return err
+// appendKept appends to samples the rows of a query that starts with keptQuery.
+func appendKept(ctx context.Context, conn *sql.Conn, samples *[]loop.KeptSample, query string, args ...any) error {
+	type keptRow struct {
+		loop.KeptSample
+		loop.Name
 	}
-}
-
-// addAddress returns a scan function that records the first address of each digest.
-func addAddress(addresses map[loop.Digest]loop.Address) func(*sql.Rows) error {
-	return func(rows *sql.Rows) error {
-		var digest string
-		var a loop.Address
-		if err := rows.Scan(&digest, &a.Key, &a.Offset, &a.Length); err != nil {
-			return err
-		}
-		d, err := loop.ParseDigest(digest)
-		if _, ok := addresses[d]; !ok {
-			addresses[d] = a
-		}
-		return err
+	rows, err := sqlfile.Scan[keptRow](conn.QueryContext(ctx, query, args...))
+	for _, row := range rows {
+		row.KeptSample.Name = row.Name
+		*samples = append(*samples, row.KeptSample)
 	}
+	return err
 }
 
 func sortedLayouts(spaces map[string]*layout) []*layout {
@@ -267,9 +260,10 @@ func (v *View) PassedBy(ctx context.Context, machine string, since, until time.T
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		passed = nil
 		for _, l := range sortedLayouts(spaces) {
-			if err := eachRow(ctx, conn, selectKept(l)+`
-				WHERE `+ident(l.builtinName("judge"))+` = ? AND epoch_us(committed_at) >= ? AND epoch_us(committed_at) < ? AND attempt < ? LIMIT ?`,
-				[]any{machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit - len(passed)}, appendKept(&passed)); err != nil {
+			query := queries.Text("samples_passed_by", l.keptQuery(), l.builtinName("judge"))
+			err := appendKept(ctx, conn, &passed, query,
+				machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit-len(passed))
+			if err != nil {
 				return err
 			}
 		}

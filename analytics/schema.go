@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -24,15 +24,16 @@ const formatRevision = 11
 var format = fingerprint(formatRevision)
 
 // fingerprint hashes every statement that creates a table or a view. Statements that depend on a space are generated
-// for dummy layouts: an empty one, and one with a factor for the views that need it.
+// for a dummy layout with one factor.
 func fingerprint(formatRevision int) int32 {
 	h := crc32.NewIEEE()
-	l := &layout{space: "space", schema: "space", builtinNames: map[string]string{}}
-	factor := loop.Factor{Name: "factor"}
-	withFactor := &layout{space: "space", schema: "space", builtinNames: map[string]string{}, current: &loop.Space{Factors: []loop.Factor{factor}}, columns: []column{{name: "factor", base: "factor"}}}
-	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), campaignModelsView.name, campaignModels("main.learned_from", "main.evaluated_on"),
-		l.examinedDDL(), l.judgedDDL(), l.lineageDDL(), l.lineageMacroDDL(), l.sampleAssetsDDL(), createAssetsView,
-		withFactor.observedDDL(), withFactor.driftDDL(), l.thingsDDL(), withFactor.gapsDDL())
+	l := &layout{
+		space:   "space",
+		schema:  "space",
+		current: &loop.Space{Factors: []loop.Factor{{Name: "factor"}}},
+		columns: []column{{name: "factor", base: "factor"}},
+	}
+	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), sharedViewsDDL(), l.viewsDDL())
 	for i := range sharedTables {
 		fmt.Fprintln(h, sharedTables[i].createSQL())
 	}
@@ -79,7 +80,7 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 	var columns []sqlColumn
 	for i := range l.columns {
 		c := &l.columns[i]
-		levels := enum(append(slices.Clone(c.levels), loop.AbsentName))
+		levels := c.enumType()
 		if c.numeric {
 			columns = append(columns,
 				doubleColumn(c.valueColumn(), "The factor "+c.name+": its value, NULL where it is not known."),
@@ -123,14 +124,28 @@ func (l *layout) createSQL(kind loop.PartKind, table string) string {
 // viewsDDL returns the statements that create the views and the macro of a space.
 func (l *layout) viewsDDL() []string {
 	return []string{
-		l.examinedDDL(), l.judgedDDL(), l.lineageDDL(), l.lineageMacroDDL(), l.sampleAssetsDDL(),
-		l.observedDDL(), l.driftDDL(), l.thingsDDL(), l.gapsDDL(),
+		l.examinedDDL(),
+		queries.Text("create_judged", l.schema),
+		createView(l.table("lineage"), l.lineageQuery(l.table("samples"))),
+		queries.Text("create_lineage_of", l.schema, l.lineageQuery("_found")),
+		queries.Text("create_sample_assets", l.schema),
+		createView(l.table("observed"), l.unionOverFactors(l.observedQuery)),
+		l.driftDDL(),
+		queries.Text("create_things", l.schema, l.builtinName("weight"), l.builtinName("count")),
+		l.gapsDDL(),
 	}
 }
 
 // sharedViewsDDL returns the statements that create the views that belong to no space.
 func sharedViewsDDL() []string {
-	return []string{"CREATE VIEW " + campaignModelsView.name + " AS " + campaignModels("main.learned_from", "main.evaluated_on"), createAssetsView}
+	return []string{
+		createView(campaignModelsView.name, campaignModels("main.learned_from", "main.evaluated_on")),
+		queries.Text("create_assets"),
+	}
+}
+
+func createView(name, query string) string {
+	return "CREATE VIEW " + name + " AS " + query
 }
 
 func enum(levels []string) string { return "ENUM(" + literals(levels) + ")" }
@@ -171,7 +186,7 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 	m.add("_reference", "_reference")
 	m.add("_row", "_row")
 	m.add(sequenceColumn, sequenceColumn)
-	return fmt.Sprintf("INSERT INTO %s(%s) SELECT %s FROM %s", next.table(table), m.columns(), m.expressions(), l.table(string(kind)))
+	return m.insertSQL(next.table(table), l.table(string(kind)))
 }
 
 // columnMapping pairs the target columns of an INSERT with their source expressions.
@@ -181,15 +196,22 @@ func (m *columnMapping) add(column, expression string) {
 	m.into, m.from = append(m.into, ident(column)), append(m.from, expression)
 }
 
-func (m *columnMapping) columns() string     { return sqlList(m.into) }
-func (m *columnMapping) expressions() string { return sqlList(m.from) }
+// insertSQL returns the statement that inserts the rows of source, a table or an aliased subquery, into table.
+func (m *columnMapping) insertSQL(table, source string) string {
+	return queries.Text("insert_mapped", table, sqlList(m.into), sqlList(m.from), source)
+}
 
 // table is the qualified name of a table of the space.
 func (l *layout) table(name string) string { return ident(l.schema) + "." + ident(name) }
 
 // ident quotes an identifier, literal a string.
-func ident(name string) string   { return api.SQLName(name) }
-func literal(text string) string { return api.SQLText(text) }
+func ident(name string) string   { return sqlfile.Identifier(name) }
+func literal(text string) string { return sqlfile.Literal(text) }
+
+// valuesRow returns one row of a VALUES clause.
+func valuesRow(values ...any) string {
+	return "(" + sqlList(lists.Map(values, sqlfile.Literal)) + ")"
+}
 
 // sqlList separates items with commas.
 func sqlList(items []string) string { return humanize.List(items) }

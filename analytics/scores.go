@@ -17,6 +17,7 @@ import (
 	"hone/internal/duck"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/evidence"
@@ -34,19 +35,17 @@ func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQ
 			continue
 		}
 		tried[s.Model] = true
-		// All queries below start with two CTEs: scored has the version's scores, and own the campaign's training
-		// samples.
-		with := fmt.Sprintf(`WITH scored AS NOT MATERIALIZED (SELECT * FROM %s WHERE model_line = %s AND model_version = %s),
-own AS NOT MATERIALIZED (SELECT * FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d)`,
-			r.layout.table("scores"), literal(m.ModelLine), literal(m.Version), r.layout.table("samples"), literal(q.Campaign), q.LastRound)
-		if err := r.conn.QueryRowContext(ctx, with+" SELECT count(DISTINCT _digest) FROM scored").Scan(&s.Scored); err != nil {
+
+		scores := queries.Text("version_scores", r.layout.schema)
+		err := r.conn.QueryRowContext(ctx, queries.Text("count_scored", scores), m.ModelLine, m.Version).Scan(&s.Scored)
+		if err != nil {
 			return err
 		}
 		if s.Scored == 0 {
 			continue
 		}
 		found[m.ModelLine] = true
-		if err := r.readScores(ctx, with, &s); err != nil {
+		if err := r.readScores(ctx, q, &s, scores, m.ModelLine, m.Version); err != nil {
 			return fmt.Errorf("scores of %s: %w", s.Model, err)
 		}
 		r.evidence.Scores = append(r.evidence.Scores, s)
@@ -55,29 +54,26 @@ own AS NOT MATERIALIZED (SELECT * FROM %s WHERE campaign = %s AND split = 'train
 	return nil
 }
 
-// readScores reads the scores of one version, or a subsample chosen by digest.
+// readScores reads the scores of one version, or a subsample chosen by digest. scores selects them, with the
+// arguments args.
 //
 // A score belongs to a sample's bytes. If the campaign made those bytes from several scenarios,
 // each scenario gets the score, once. Other samples have the scenario that was resolved when the
 // score was posted.
-func (r *evidenceReader) readScores(ctx context.Context, with string, s *loop.SampleScores) error {
-	samples := r.layout.table("samples")
-	err := r.conn.QueryRowContext(ctx, with+` SELECT (SELECT count(*) FROM own ANTI JOIN scored USING (_digest)),
-	(SELECT count(DISTINCT _digest) FROM scored ANTI JOIN `+samples+` USING (_digest))`).Scan(&s.Unscored, &s.Withdrawn)
-	if err != nil {
+func (r *evidenceReader) readScores(
+	ctx context.Context, q *loop.EvidenceQuery, s *loop.SampleScores, scores string, args ...any,
+) error {
+	schema := r.layout.schema
+	own := queries.Text("training_samples", schema, q.Campaign, q.LastRound)
+	query := queries.Text("count_unmatched", own, scores, schema)
+	if err := sqlfile.ScanRow(ctx, r.conn, s, query, args...); err != nil {
 		return err
 	}
-	// Take the last score of each digest (latest). Pair it with each scenario from which the campaign made those bytes
-	// (made). A score of another campaign's sample keeps its own scenario, provided that the sample still exists.
+
 	limit, maxDigest := r.subsample(s.Scored)
-	return r.scanScores(ctx, s, fmt.Sprintf(`%[1]s, latest AS (
-	SELECT _digest, %[2]s AS _value%[3]s FROM scored WHERE _digest <= %[4]d::UBIGINT
-	QUALIFY row_number() OVER (PARTITION BY _digest ORDER BY _sequence DESC, _row DESC) = 1
-), made AS (SELECT DISTINCT _digest%[3]s FROM own WHERE _digest <= %[4]d::UBIGINT)
-SELECT * FROM (
-	SELECT _digest, _value, made.* EXCLUDE (_digest) FROM made JOIN latest USING (_digest)
-	UNION ALL SELECT * FROM latest ANTI JOIN made USING (_digest) SEMI JOIN %[5]s USING (_digest)
-) ORDER BY ALL LIMIT %[6]d`, with, ident(r.layout.builtinName("score")), r.levelCodes(), maxDigest, samples, limit))
+	score := r.layout.builtinName("score")
+	query = queries.Text("latest_scores", score, r.levelCodes(), scores, maxDigest, own, schema, limit)
+	return r.scanScores(ctx, s, query, args...)
 }
 
 // readGateScores adds the scores that the gate of the query's TiltBy gave to the campaign's training samples.
@@ -88,18 +84,18 @@ func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQue
 		sign = "-"
 	}
 	value := fmt.Sprintf("%s(%s->>%s)::DOUBLE", sign, scores, literal(`$."`+name+`"`))
-	from := fmt.Sprintf(" FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d", r.layout.table("samples"), literal(q.Campaign), q.LastRound)
-	if err := r.conn.QueryRowContext(ctx, "SELECT count("+value+"), count(*) - count("+value+")"+from).Scan(&s.Scored, &s.Unscored); err != nil {
+	own := queries.Text("training_samples", r.layout.schema, q.Campaign, q.LastRound)
+	if err := sqlfile.ScanRow(ctx, r.conn, &s, queries.Text("count_gate_scores", value, own)); err != nil {
 		return err
 	}
 	if s.Scored == 0 && s.Unscored > 0 { // generating the remaining rounds untilted would hide a mistyped name
 		var known string
-		err := r.conn.QueryRowContext(ctx, "SELECT coalesce(string_agg(DISTINCT name, ', ' ORDER BY name), 'none') FROM (SELECT unnest(json_keys("+scores+")) AS name"+from+")").Scan(&known)
+		err := r.conn.QueryRowContext(ctx, queries.Text("gate_score_names", scores, own)).Scan(&known)
 		return cmp.Or(err, error(invalid.Errorf("tilt_by", "no sample has the score %s (their scores: %s)", name,
 			known).WithRemedy("close the campaign, and create one with another tilt_by")))
 	}
 	limit, maxDigest := r.subsample(s.Scored)
-	err := r.scanScores(ctx, &s, fmt.Sprintf("SELECT _digest, %s AS _value%s%s AND _value IS NOT NULL AND _digest <= %d::UBIGINT ORDER BY ALL LIMIT %d", value, r.levelCodes(), from, maxDigest, limit))
+	err := r.scanScores(ctx, &s, queries.Text("gate_scores", value, r.levelCodes(), own, maxDigest, limit))
 	r.evidence.Scores = append(r.evidence.Scores, s)
 	return err
 }
@@ -190,29 +186,34 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 // postedScores adds the counts of a model version's scores to posted, and to voids the rows that a later
 // score of the same sample replaces.
 func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void) error {
-	from, args := " FROM "+l.table("scores")+" WHERE "+whereVersion, []any{line, version}
-	var rows, distinct, digests, rescored int64
-	// Count the rows, the distinct pairs of digest and example, and the distinct digests. Only if some digest has
-	// several rows can a sample have been rescored, and only if some pair has several is there anything to void.
-	err := conn.QueryRowContext(ctx, "SELECT count(*), count(DISTINCT hash(_digest, example)), count(DISTINCT _digest)"+from, args...).Scan(&rows, &distinct, &digests)
-	if posted.Scores += distinct; err != nil || rows == digests {
+	scores := queries.Text("version_scores", l.schema)
+	args := []any{line, version}
+
+	// Only if some digest has several rows can a sample have been rescored, and only if some pair of digest and example
+	// has several is there anything to void.
+	var counts struct{ Rows, Pairs, Digests int64 }
+	err := sqlfile.ScanRow(ctx, conn, &counts, queries.Text("count_posted_scores", scores), args...)
+	posted.Scores += counts.Pairs
+	if err != nil || counts.Rows == counts.Digests {
 		return err
 	}
-	// Rows whose examples are distinct places (r1-c2-i3) belong to distinct samples with equal bytes, and are not
-	// rescored.
-	err = conn.QueryRowContext(ctx, fmt.Sprintf(`SELECT count(*) FROM (SELECT _digest%s GROUP BY _digest HAVING min(%[2]s) < max(%[2]s)
-	AND count(DISTINCT example) FILTER (regexp_full_match(example, 'r\d+-c\d+-i\d+')) < count(*))`, from, ident(l.builtinName("score"))), args...).Scan(&rescored)
-	if posted.Rescored += rescored; err != nil || rows == distinct {
+
+	var rescored int64
+	query := queries.Text("count_rescored", scores, l.builtinName("score"))
+	err = conn.QueryRowContext(ctx, query, args...).Scan(&rescored)
+	posted.Rescored += rescored
+	if err != nil || counts.Rows == counts.Pairs {
 		return err
 	}
-	return voidSuperseded(ctx, conn, from, "_digest, md5_number(example)", args, voids)
+	return voidSuperseded(ctx, conn, scores, "_digest, md5_number(example)", args, voids)
 }
 
 // countUnscored is how many samples of a post have no score of its model version.
 func (l *layout) countUnscored(ctx context.Context, conn *sql.Conn, post *loop.PostRows) (n int, err error) {
 	digests := lists.Tabulate(len(post.Rows), func(i int) string { return post.Rows[i].Sample.String() })
-	err = conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS sample) ANTI JOIN (SELECT sample FROM `+
-		l.table("scores")+` WHERE `+whereVersion+`) USING (sample)`, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
+	scores := queries.Text("version_scores", l.schema)
+	query := queries.Text("count_unposted", "unnest(?::VARCHAR[]) AS sample", "sample", scores, "sample")
+	err = conn.QueryRowContext(ctx, query, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
 	return n, err
 }
 
@@ -231,21 +232,9 @@ func (b *batch) insertTilts(ctx context.Context, r *loop.Round, space *loop.Spac
 		factors, levels, strata = append(factors, f.Name), append(levels, f.Levels[l.Level].Name), append(strata, space.Describe(stratum))
 		from, to = append(from, l.From), append(to, l.To)
 	}
-	return b.exec(ctx, `INSERT INTO tilts SELECT ?, ?, ?::VARCHAR[], unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::DOUBLE[]), unnest(?::DOUBLE[])`,
+	return b.exec(ctx, queries.Text("insert_tilts"),
 		r.Campaign, r.Number, r.Tilt.Models, strata, factors, levels, from, to)
 }
-
-// measuredQuery selects the column %[1]s of one row per model version and example, from a subsample of each version.
-// The rows of an example are its rollouts.
-const measuredQuery = `, examples AS (
-	SELECT * EXCLUDE (_value, _measured, _spread, _w, _drawn), avg(_measured) AS _mean, max(_w) AS _weight,
-		if(count(*) > 1, stddev_pop(_measured), coalesce(max(_spread), -1)) AS _deviation
-	FROM o WHERE abs(_measured) < 1e100 GROUP BY ALL
-), ranked AS (
-	SELECT row_number() OVER (PARTITION BY _age ORDER BY md5(_example), examples) AS _rank, * FROM examples
-)
-SELECT _rank, %[1]s::DOUBLE, * EXCLUDE (_rank, _example, _age, _mean, _weight, _deviation)
-FROM ranked WHERE _rank <= 4096 ORDER BY _age, _rank`
 
 // readMeasured adds an entry's rewards or losses, as [evidence.Measured] describes.
 func (r *evidenceReader) readMeasured(ctx context.Context, objective string, entry evidenceEntry) error {
@@ -272,10 +261,11 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 	// As the entry's metric, the value selects the outcomes.
 	entry.value = value
 	entry.metric = &loop.Metric{}
-	with := entry.withOutcomes(r, "example AS _example, "+spread+"::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"+r.levelCodes())
+	columns := "example AS _example, " + spread + "::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"
+	outcomes := entry.outcomesQuery(r, columns+r.levelCodes())
 	for _, column := range [evidence.MeasuredColumns]string{"_mean", "_deviation", "_weight", "_age"} {
 		s := loop.SampleScores{Model: objective, View: evidence.Measured}
-		err := r.scanScores(ctx, &s, with.String()+fmt.Sprintf(measuredQuery, column), with.args...)
+		err := r.scanScores(ctx, &s, queries.Text("measured_examples", outcomes, column))
 		if err != nil || len(s.Values) == 0 {
 			return err
 		}

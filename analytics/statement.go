@@ -120,7 +120,7 @@ func (s *statement) asSubquery() string {
 	if !slices.Contains(subqueryKeywords, s.first) {
 		return s.text
 	}
-	return fmt.Sprintf("SELECT * FROM (%s\n)", s.text)
+	return queries.Text("subquery", s.text)
 }
 
 // checkSingleStatement returns an error unless DuckDB parses text as one runnable statement; given several, the driver

@@ -3,9 +3,11 @@
 package analytics
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,14 +18,19 @@ import (
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
-
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/internal/duck"
 	"hone/internal/filelock"
 	"hone/internal/invalid"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
+
+//go:embed *.sql
+var sqlFiles embed.FS
+
+var queries = sqlfile.MustParse(sqlFiles)
 
 // store is one open database file that follows the catalogue.
 type store struct {
@@ -140,41 +147,38 @@ func (s *store) execAll(ctx context.Context, statements []string) error {
 	})
 }
 
+// viewState is the row of the table _view.
+type viewState struct {
+	Format                  int32
+	Cluster                 string
+	Sequence, Whole, Purged uint64
+	Tainted                 bool
+}
+
 func (s *store) load(ctx context.Context, cluster string) error {
-	var gotFormat int32
-	var gotCluster string
-	if err := s.db.QueryRowContext(ctx, `SELECT format, cluster FROM _view`).Scan(&gotFormat, &gotCluster); err != nil {
+	var state viewState
+	if err := sqlfile.ScanRow(ctx, s.db, &state, queries.Text("view_state")); err != nil {
 		return err
 	}
-	if gotFormat != format || gotCluster != cluster {
-		return fmt.Errorf("%w: format %d of cluster %q", errDamaged, gotFormat, gotCluster)
+	if state.Format != format || state.Cluster != cluster {
+		return fmt.Errorf("%w: format %d of cluster %q", errDamaged, state.Format, state.Cluster)
 	}
-	var tainted bool
-	if err := s.db.QueryRowContext(ctx, `SELECT sequence, whole, purged, tainted FROM _view`).Scan(&s.sequence, &s.completeAt, &s.purged, &tainted); err != nil {
-		return err
-	}
-	s.tainted.Store(tainted)
-	rows, err := s.db.QueryContext(ctx, `SELECT schema, document::VARCHAR FROM spaces ORDER BY sequence`)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var schema, document string
+	s.sequence = state.Sequence
+	s.completeAt = state.Whole
+	s.purged = state.Purged
+	s.tainted.Store(state.Tainted)
+
+	type versionRow struct{ Schema, Document string }
+	versions, err := sqlfile.Scan[versionRow](s.db.QueryContext(ctx, queries.Text("space_versions")))
+	for _, version := range versions {
 		var space loop.Space
-		if err := rows.Scan(&schema, &document); err != nil {
-			return err
-		}
-		if err := json.Unmarshal([]byte(document), &space); err != nil {
+		if err := json.Unmarshal([]byte(version.Document), &space); err != nil {
 			return fmt.Errorf("%w: %w", errDamaged, err)
 		}
-		l := s.spaces[space.Name]
-		if l == nil {
-			l = &layout{space: space.Name, schema: schema}
-		}
+		l := cmp.Or(s.spaces[space.Name], &layout{space: space.Name, schema: version.Schema})
 		s.spaces[space.Name] = l.withVersion(&space)
 	}
-	return rows.Err()
+	return err
 }
 
 // transact runs f in one transaction on one connection. When it returns, no call is running and no transaction is open.
@@ -206,7 +210,8 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 	return err
 }
 
-// eachRow runs a query, and calls scan at each of its rows.
+// eachRow runs a query, and calls scan at each of its rows. It is for results that are too large to collect, or whose
+// columns depend on the space; others use sqlfile.Scan.
 func eachRow(ctx context.Context, conn *sql.Conn, query string, args []any, scan func(*sql.Rows) error) error {
 	rows, err := conn.QueryContext(ctx, query, args...)
 	if err != nil {

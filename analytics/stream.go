@@ -319,7 +319,7 @@ func (s *statement) prepareWithCasts(c *cursor, casts map[bindings.Type]string) 
 		return q, nil
 	}
 	q.close()
-	return c.prepare("SELECT * REPLACE (" + sqlList(expressions) + ") FROM (" + text + ")")
+	return c.prepare(queries.Text("with_casts", sqlList(expressions), text))
 }
 
 // rowWriters has a constructor per media type. Each returns a function that writes a batch and one

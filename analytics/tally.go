@@ -4,7 +4,6 @@ package analytics
 
 import (
 	"context"
-	"fmt"
 
 	"hone/loop"
 )
@@ -22,19 +21,15 @@ var talliesTable = sqlTable{name: "_tallies", comment: "Internal: sums over samp
 	bigintColumn("flagged", "Internal: how many may have a score that asks for a review."),
 }}
 
-// mayBeFlagged is true at least for the samples with a score GATE.review or GATE.suspected_label of 1.
-const mayBeFlagged = `contains(scores::VARCHAR, '.review":1') OR contains(scores::VARCHAR, '.suspected_label":1')`
-
-// tally adds the rows of a table that match a condition to the tallies, or subtracts them if sign is -1. Milliseconds are
-// floats: rounding each to microseconds makes the sum independent of the order.
+// tally adds the rows of a table that match a condition to the tallies, or subtracts them if sign is -1.
 func (b *batch) tally(ctx context.Context, l *layout, kind loop.PartKind, sign int, where string, args ...any) error {
 	timeColumn := map[loop.PartKind]string{loop.SampleParts: "committed_at", loop.VerdictParts: "judged_at"}[kind]
 	if timeColumn == "" {
 		return nil
 	}
-	return b.exec(ctx, fmt.Sprintf(`INSERT INTO _tallies SELECT %s, '%s', campaign, round, split, component, generator, %s, _sequence,
-		%[4]d * count(*), %[4]d * coalesce(sum(round(millis * 1000)::BIGINT), 0), %[4]d * count(*) FILTER (%[5]s) FROM %[6]s WHERE %[7]s GROUP BY ALL`,
-		literal(l.space), kind, timeColumn, sign, mayBeFlagged, l.table(string(kind)), where), args...)
+
+	statement := queries.Text("insert_tallies", l.space, kind, timeColumn, sign, l.table(string(kind)), where)
+	return b.exec(ctx, statement, args...)
 }
 
 // removeAdded deletes the rows that the changes first to last have added to a table, with their tallies. Without the

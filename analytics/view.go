@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -541,11 +542,12 @@ func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context
 		return 0, errStaleSnapshot
 	}
 	err = s.transact(ctx, func(conn *sql.Conn) error {
-		var whole uint64
-		if err := conn.QueryRowContext(ctx, `SELECT sequence, whole FROM _view`).Scan(&sequence, &whole); err != nil {
+		var state viewState
+		if err := sqlfile.ScanRow(ctx, conn, &state, queries.Text("view_state")); err != nil {
 			return err
 		}
-		if sequence < max(want, whole) {
+		sequence = state.Sequence
+		if sequence < max(want, state.Whole) {
 			return errStaleSnapshot
 		}
 		return f(ctx, conn, scope.layouts(s.spaces))

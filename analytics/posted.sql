@@ -1,0 +1,54 @@
+-- key lists the columns that identify an outcome within a set.
+-- example: key = example, weather
+
+-- name: set_outcomes(schema)
+-- A model version's outcomes of one task and evaluation set.
+-- within: FROM {}
+"$schema".outcomes
+WHERE model_line = ? AND model_version = ? AND coalesce(_task, '') = ? AND coalesce(eval_set, '') = ?
+
+-- name: posted_sets(key, uses_other_keys, has_factor, schema)
+-- The counts of each set of a model version's outcomes.
+-- example: uses_other_keys = false
+-- example: has_factor = weather IS NOT NULL
+SELECT
+	coalesce(_task, '') AS task,
+	coalesce(eval_set, '') AS eval_set,
+	count(*) AS rows,
+	count(DISTINCT hash({key})) AS _distinct,
+	-- An example without a name is named by its sample's digest.
+	coalesce(bool_or(example = sample), false) AS unnamed,
+	coalesce(bool_or(_source = 'mixture'), false) AS mixture,
+	bool_or({uses_other_keys}) AS uses_other_keys,
+	NOT bool_or({has_factor}) AS factorless
+FROM "$schema".outcomes
+WHERE model_line = ? AND model_version = ?
+GROUP BY ALL
+ORDER BY ALL
+
+-- name: count_examples(key, set_outcomes)
+-- The number of distinct examples in a set, and the most outcomes that one of them has.
+SELECT count(*) AS examples, max(outcomes) AS objects
+FROM (
+	SELECT count(DISTINCT hash({key})) AS outcomes
+	FROM {set_outcomes}
+	GROUP BY hash(example)
+)
+
+-- name: superseded_rows(rows, key)
+-- The rows that a later row with the same key supersedes. voidSuperseded reads these columns from Arrow, by position.
+-- example: rows = {set_outcomes}
+SELECT _reference::UBIGINT, _row::UINTEGER
+FROM {rows}
+QUALIFY row_number() OVER (PARTITION BY {key} ORDER BY _sequence DESC, _row DESC) > 1
+ORDER BY ALL
+
+-- name: count_unposted(posted_columns, stored_columns, stored, key)
+-- The number of distinct keys in a post that no stored row has.
+-- example: posted_columns = unnest(?::VARCHAR[]) AS example
+-- example: stored_columns = example
+-- example: stored = {set_outcomes}
+-- example: key = example
+SELECT count(*)
+FROM (SELECT DISTINCT {posted_columns})
+ANTI JOIN (SELECT {stored_columns} FROM {stored}) USING ({key})
