@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -20,8 +21,9 @@ import (
 const formatRevision = 11
 
 // format is a fingerprint of the tables and views; a file with another format is rebuilt. It excludes SQL comments,
-// because store.writeComments updates those in place.
-var format = fingerprint(formatRevision)
+// because store.writeComments updates those in place. It is computed on first use, so that commands and query processes
+// do not pay for it at startup.
+var format = sync.OnceValue(func() int32 { return fingerprint(formatRevision) })
 
 // fingerprint hashes every statement that creates a table or a view. Statements that depend on a space are generated
 // for a dummy layout with one factor.

@@ -128,7 +128,10 @@ func removeFile(path string) error {
 }
 
 func (s *store) create(ctx context.Context, cluster string) error {
-	statements := []string{viewTable.createSQL(), fmt.Sprintf("INSERT INTO _view VALUES (%d, %s, 0, 0, 0, false)", format, literal(cluster))}
+	statements := []string{
+		viewTable.createSQL(),
+		"INSERT INTO _view VALUES " + valuesRow(format(), cluster, 0, 0, 0, false),
+	}
 	for i := range sharedTables {
 		statements = append(statements, sharedTables[i].createSQL())
 	}
@@ -160,7 +163,7 @@ func (s *store) load(ctx context.Context, cluster string) error {
 	if err := sqlfile.ScanRow(ctx, s.db, &state, queries.Text("view_state")); err != nil {
 		return err
 	}
-	if state.Format != format || state.Cluster != cluster {
+	if state.Format != format() || state.Cluster != cluster {
 		return fmt.Errorf("%w: format %d of cluster %q", errDamaged, state.Format, state.Cluster)
 	}
 	s.sequence = state.Sequence
