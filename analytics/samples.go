@@ -20,49 +20,41 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
 // Committed yields the committed samples of a selection in manifest order (round, component, index), from one snapshot
 // that has applied s.AtLeast. A duplicate name ends the iteration with an error (I2). An error is always the last item.
 // The loop body must not read from the view. If indices are given, only the samples with those indices are read.
-func (v *View) Committed(
-	ctx context.Context, s loop.Selection, indices ...uint64,
-) iter.Seq2[loop.CommittedSample, error] {
+func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint64) iter.Seq2[loop.CommittedSample, error] {
 	return func(yield func(loop.CommittedSample, error) bool) {
 		_, err := v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 			pages, err := committedPages(ctx, conn, l, &s, indices, v.pageSize)
 			if err != nil {
 				return err
 			}
-
 			last := loop.Name{Round: -1}
 			for _, page := range pages {
-				err := duck.ReadArrow(ctx, conn,
-					`SELECT round::BIGINT, component::BIGINT, "index"::UBIGINT, attempt::BIGINT, digest, importance_weight, pack, "offset", _length
-				FROM `+l.table("samples")+` WHERE campaign = ? AND split = ? AND `+page+
-						` ORDER BY round, component, "index"`,
-					[]any{s.Campaign, s.Domain.String()}, func(b arrow.RecordBatch) error {
-						return eachCommitted(b, s.Domain, func(c loop.CommittedSample) error {
-							name := c.Row.Name
-							if name.Round == last.Round && name.Component == last.Component &&
-								name.Index == last.Index {
-								return fmt.Errorf("%s of campaign %q is committed twice, as attempts %d and %d",
-									name.Key(), s.Campaign, last.Attempt, name.Attempt)
-							}
-
-							last = name
-							if !yield(c, nil) {
-								return errStopRead
-							}
-							return nil
-						})
+				query := queries.Text("committed_page", l.schema, page)
+				args := []any{s.Campaign, s.Domain.String()}
+				err := duck.ReadArrow(ctx, conn, query, args, func(b arrow.RecordBatch) error {
+					return eachCommitted(b, s.Domain, func(c loop.CommittedSample) error {
+						name := c.Row.Name
+						if name.Round == last.Round && name.Component == last.Component && name.Index == last.Index {
+							return fmt.Errorf("%s of campaign %q is committed twice, as attempts %d and %d", name.Key(), s.Campaign, last.Attempt, name.Attempt)
+						}
+						last = name
+						if !yield(c, nil) {
+							return errStopRead
+						}
+						return nil
 					})
+				})
 				if err != nil {
 					return err
 				}
 			}
-
 			return nil
 		})
 		if err != nil && !errors.Is(err, errStopRead) {
@@ -72,31 +64,21 @@ func (v *View) Committed(
 }
 
 // committedPages returns SQL conditions that split a selection, in order, into pages of at most size samples.
-func committedPages(
-	ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, indices []uint64, size int,
-) (pages []string, err error) {
+func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, indices []uint64, size int) (pages []string, err error) {
 	if len(indices) > 0 {
-		list := strings.ReplaceAll(strings.Trim(fmt.Sprint(indices), "[]"), " ", ", ")
-		return []string{
-			fmt.Sprintf(`round BETWEEN %d AND %d AND "index" IN (%s)`, s.FirstRound, s.LastRound, list),
-		}, nil
+		list := strings.Trim(sqlfile.Literal(indices), "[]")
+		return []string{fmt.Sprintf(`round BETWEEN %d AND %d AND "index" IN (%s)`, s.FirstRound, s.LastRound, list)}, nil
 	}
 
-	// Count the samples by block: a range of size indices of one component. A page is a run of consecutive blocks.
-	rows, err := conn.QueryContext(ctx,
-		`SELECT round::BIGINT, component::BIGINT, ("index" // ?)::BIGINT, count(*) FROM `+l.table("samples")+`
-		WHERE campaign = ? AND split = ? AND round BETWEEN ? AND ? GROUP BY ALL ORDER BY ALL`,
-		size, s.Campaign, s.Domain.String(), s.FirstRound, s.LastRound)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
+	// A page is a run of consecutive blocks.
+	type block struct{ Round, Component, Number, Samples int }
+	selected, args := selectionQuery(l, s)
+	query := queries.Text("committed_blocks", selected)
+	blocks, err := sqlfile.Scan[block](conn.QueryContext(ctx, query, append([]any{size}, args...)...))
 
 	// A page's end is a condition that holds for all samples before the next page. The page is thus the samples that
 	// satisfy its own end, but not the previous page's. The first page has no previous end, and the last no end.
-	previousEnd := ""
-	first := s.FirstRound
-	count := 0
+	previousEnd, first, count := "", s.FirstRound, 0
 	endPage := func(last int, end string) {
 		page := fmt.Sprintf("round BETWEEN %d AND %d", first, last) // lets DuckDB skip other row groups
 		if previousEnd != "" {
@@ -107,27 +89,20 @@ func committedPages(
 		}
 		pages = append(pages, page)
 	}
-
-	for rows.Next() {
-		var round, component, indices, n int
-		if err := rows.Scan(&round, &component, &indices, &n); err != nil {
-			return nil, err
-		}
-
-		if count > 0 && count+n > size {
+	for _, b := range blocks {
+		if count > 0 && count+b.Samples > size {
 			end := fmt.Sprintf(
 				`(round < %[1]d OR round = %[1]d AND (component < %[2]d OR component = %[2]d AND "index" < %[3]d))`,
-				round, component, indices*size)
-			endPage(round, end)
+				b.Round, b.Component, b.Number*size)
+			endPage(b.Round, end)
 			previousEnd = end
-			first = round
+			first = b.Round
 			count = 0
 		}
-		count += n
+		count += b.Samples
 	}
-
 	endPage(s.LastRound, "")
-	return pages, errors.Join(rows.Err(), rows.Close())
+	return pages, err
 }
 
 // errStopRead stops a read whose consumer needs no more rows.
@@ -147,62 +122,37 @@ func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.Commi
 	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5 && ok6 && ok7 && ok8) {
 		return unexpectedTypes(b)
 	}
-
 	for i := range int(b.NumRows()) {
 		d, err := loop.ParseDigest(digest.Value(i))
 		if err != nil {
 			return err
 		}
-
 		// Clone strings: the next batch reuses Arrow's memory.
 		if err := each(loop.CommittedSample{
-			Row: loop.ManifestRow{
-				Digest: d,
-				Weight: weight.Value(i),
-				Split:  domain.String(),
-				Name: loop.Name{
-					Domain:    domain,
-					Round:     int(round.Value(i)),
-					Component: int(component.Value(i)),
-					Index:     index.Value(i),
-					Attempt:   int(attempt.Value(i)),
-				},
-			},
+			Row: loop.ManifestRow{Digest: d, Weight: weight.Value(i), Split: domain.String(), Name: loop.Name{
+				Domain: domain, Round: int(round.Value(i)), Component: int(component.Value(i)), Index: index.Value(i), Attempt: int(attempt.Value(i))}},
 			Address: loop.Address{Key: strings.Clone(pack.Value(i)), Offset: offset.Value(i), Length: length.Value(i)},
 		}); err != nil {
 			return err
 		}
 	}
-
 	return nil
 }
 
 // ImportedSamples returns up to limit samples of an imported version in index order, starting at from, and the space
 // version whose codes they use. It waits until the view has applied atLeast.
-func (v *View) ImportedSamples(
-	ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64,
-) (current *loop.Space, samples []loop.ImportedSample, err error) {
+func (v *View) ImportedSamples(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (current *loop.Space, samples []loop.ImportedSample, err error) {
 	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		current = l.current
-		samples = nil
+		current, samples = l.current, nil
 		r := newResolver(l)
-		return eachRow(ctx, conn, r.query(
-			`FROM (SELECT * FROM `+l.table("samples")+` WHERE campaign = ? AND round = ? AND "index" >= ?::UBIGINT
-			ORDER BY "index" LIMIT ?) s`, ""), []any{set, version, from, limit}, func(rows *sql.Rows) error {
+		query := r.query(queries.Text("imported_page", l.schema), "")
+		return eachRow(ctx, conn, query, []any{set, version, from, limit}, func(rows *sql.Rows) error {
 			sample, err := r.scan(rows)
 			if err != nil {
 				return err
 			}
-
 			content, _ := loop.ParseDigest(r.content) // zero for NULL
-			samples = append(samples, loop.ImportedSample{
-				Index:    sample.Place.Index,
-				Content:  content,
-				Digest:   sample.Digest,
-				Example:  sample.Example,
-				Scenario: sample.Scenario,
-				Values:   sample.Values,
-			})
+			samples = append(samples, loop.ImportedSample{Index: sample.Place.Index, Content: content, Digest: sample.Digest, Example: sample.Example, Scenario: sample.Scenario, Values: sample.Values})
 			return nil
 		})
 	})
@@ -220,29 +170,30 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 		return located, nil
 	}
 
+	type addressRow struct {
+		Digest loop.Digest
+		loop.Address
+	}
 	_, err := v.read(ctx, 0, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		clear(located)
 		for _, l := range sortedLayouts(spaces) {
-			query := `SELECT s.digest, s.pack, s."offset", s._length
-				FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN ` + l.table("samples") +
-				` s ON s.digest = q.digest
-				WHERE s._digest IN (` + digestPrefixes(digests) + `)
-				ORDER BY s._sequence, s._row`
-
+			query := queries.Text("addresses", l.schema, digestPrefixes(digests))
 			args := []any{digestStrings(digests)}
-
-			// As for each thumbnail of a page: planning the join would take longer than the lookup.
-			if len(digests) == 1 {
-				query = `SELECT digest, pack, "offset", _length FROM ` + l.table("samples") +
-					` WHERE _digest = ` + digestPrefixes(digests) +
-					`::UBIGINT AND digest || '' = ` + literal(digests[0].String()) + ` ORDER BY _sequence, _row`
+			if len(digests) == 1 { // as for each thumbnail of a page: planning the join would take longer than the lookup
+				query = queries.Text("address", l.schema, digestPrefixes(digests), digests[0].String())
 				args = nil
 			}
-			if err := eachRow(ctx, conn, query, args, addAddress(located)); err != nil {
+
+			rows, err := sqlfile.Scan[addressRow](conn.QueryContext(ctx, query, args...))
+			if err != nil {
 				return err
 			}
+			for _, row := range rows {
+				if _, seen := located[row.Digest]; !seen {
+					located[row.Digest] = row.Address
+				}
+			}
 		}
-
 		return nil
 	})
 	if err != nil {
@@ -252,15 +203,12 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 }
 
 // SamplesByDigest returns the rows of committed samples, in any space, at sequence atLeast or later.
-func (v *View) SamplesByDigest(
-	ctx context.Context, digests []loop.Digest, atLeast uint64,
-) (samples []loop.KeptSample, err error) {
+func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLeast uint64) (samples []loop.KeptSample, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		samples = nil
 		for _, l := range sortedLayouts(spaces) {
-			if err := eachRow(ctx, conn, selectKept(l)+` WHERE _digest IN (`+digestPrefixes(digests)+
-				`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`,
-				[]any{digestStrings(digests)}, appendKept(&samples)); err != nil {
+			query := queries.Text("samples_by_digest", l.keptQuery(), digestPrefixes(digests))
+			if err := appendKept(ctx, conn, &samples, query, digestStrings(digests)); err != nil {
 				return err
 			}
 		}
@@ -274,51 +222,27 @@ func (v *View) SamplesByDigest(
 
 // digestPrefixes returns an SQL list of the digests' values in the column _digest.
 func digestPrefixes(digests []loop.Digest) string {
-	all := lists.Map(digests, func(d loop.Digest) string {
-		return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10)
-	})
+	all := lists.Map(digests, func(d loop.Digest) string { return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10) })
 	return sqlList(all)
 }
 
-// selectKept returns the SELECT and FROM clauses whose rows appendKept reads.
-func selectKept(l *layout) string {
-	return `SELECT digest, campaign, split, round, component, "index", attempt, _reference, _row, origin IS NOT NULL,
-		coalesce(generator, ''), coalesce(` + ident(l.builtinName("gates")) +
-		`, ''), coalesce(worker, ''), coalesce(millis, 0) FROM ` + l.table("samples")
+// keptQuery returns the SELECT and FROM clauses whose rows appendKept reads.
+func (l *layout) keptQuery() string {
+	return queries.Text("kept_samples", l.builtinName("gates"), l.schema)
 }
 
-// appendKept returns a scan function that appends each row of selectKept to samples.
-func appendKept(samples *[]loop.KeptSample) func(*sql.Rows) error {
-	return func(rows *sql.Rows) error {
-		var k loop.KeptSample
-		var digest, split string
-		err := rows.Scan(&digest, &k.Campaign, &split, &k.Name.Round, &k.Name.Component, &k.Name.Index,
-			&k.Name.Attempt, &k.Reference, &k.Row, &k.Imported, &k.Generator, &k.Gates, &k.Worker, &k.Millis)
-		if err != nil {
-			return err
-		}
-
-		k.Digest, err = loop.ParseDigest(digest)
-		k.Name.Domain, _ = loop.ParseDomain(split)
-		*samples = append(*samples, k)
-		return err
+// appendKept appends to samples the rows of a query that starts with keptQuery.
+func appendKept(ctx context.Context, conn *sql.Conn, samples *[]loop.KeptSample, query string, args ...any) error {
+	type keptRow struct {
+		loop.KeptSample
+		loop.Name
 	}
-}
-
-// addAddress returns a scan function that records the first address of each digest.
-func addAddress(addresses map[loop.Digest]loop.Address) func(*sql.Rows) error {
-	return func(rows *sql.Rows) error {
-		var digest string
-		var a loop.Address
-		if err := rows.Scan(&digest, &a.Key, &a.Offset, &a.Length); err != nil {
-			return err
-		}
-		d, err := loop.ParseDigest(digest)
-		if _, ok := addresses[d]; !ok {
-			addresses[d] = a
-		}
-		return err
+	rows, err := sqlfile.Scan[keptRow](conn.QueryContext(ctx, query, args...))
+	for _, row := range rows {
+		row.KeptSample.Name = row.Name
+		*samples = append(*samples, row.KeptSample)
 	}
+	return err
 }
 
 func sortedLayouts(spaces map[string]*layout) []*layout {
@@ -332,17 +256,14 @@ func digestStrings(digests []loop.Digest) []string {
 // PassedBy returns up to limit committed samples, in any space, that a gate machine judged and that were committed from
 // since until before until (C29). It omits samples at the last possible attempt, which cannot be withdrawn. The rows
 // have only campaigns, names and positions.
-func (v *View) PassedBy(
-	ctx context.Context, machine string, since, until time.Time, limit int, atLeast uint64,
-) (passed []loop.KeptSample, err error) {
+func (v *View) PassedBy(ctx context.Context, machine string, since, until time.Time, limit int, atLeast uint64) (passed []loop.KeptSample, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		passed = nil
 		for _, l := range sortedLayouts(spaces) {
-			if err := eachRow(ctx, conn, selectKept(l)+`
-				WHERE `+ident(l.builtinName("judge"))+
-				` = ? AND epoch_us(committed_at) >= ? AND epoch_us(committed_at) < ? AND attempt < ? LIMIT ?`,
-				[]any{machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit - len(passed)},
-				appendKept(&passed)); err != nil {
+			query := queries.Text("samples_passed_by", l.keptQuery(), l.builtinName("judge"))
+			err := appendKept(ctx, conn, &passed, query,
+				machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit-len(passed))
+			if err != nil {
 				return err
 			}
 		}

@@ -8,10 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
-	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -20,30 +21,24 @@ import (
 const formatRevision = 11
 
 // format is a fingerprint of the tables and views; a file with another format is rebuilt. It excludes SQL comments,
-// because store.writeComments updates those in place.
-var format = fingerprint(formatRevision)
+// because store.writeComments updates those in place. It is computed on first use, so that commands and query processes
+// do not pay for it at startup.
+var format = sync.OnceValue(func() int32 { return fingerprint(formatRevision) })
 
 // fingerprint hashes every statement that creates a table or a view. Statements that depend on a space are generated
-// for dummy layouts: an empty one, and one with a factor for the views that need it.
+// for a dummy layout with one factor.
 func fingerprint(formatRevision int) int32 {
 	h := crc32.NewIEEE()
-	l := &layout{space: "space", schema: "space", builtinNames: map[string]string{}}
-	factor := loop.Factor{Name: "factor"}
-	withFactor := &layout{
-		space:        "space",
-		schema:       "space",
-		builtinNames: map[string]string{},
-		current:      &loop.Space{Factors: []loop.Factor{factor}},
-		columns:      []column{{name: "factor", base: "factor"}},
+	l := &layout{
+		space:   "space",
+		schema:  "space",
+		current: &loop.Space{Factors: []loop.Factor{{Name: "factor"}}},
+		columns: []column{{name: "factor", base: "factor"}},
 	}
-	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), campaignModelsView.name,
-		campaignModels("main.learned_from", "main.evaluated_on"),
-		l.examinedDDL(), l.judgedDDL(), l.lineageDDL(), l.lineageMacroDDL(), l.sampleAssetsDDL(), createAssetsView,
-		withFactor.observedDDL(), withFactor.driftDDL(), l.thingsDDL(), withFactor.gapsDDL())
+	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), sharedViewsDDL(), l.viewsDDL())
 	for i := range sharedTables {
 		fmt.Fprintln(h, sharedTables[i].createSQL())
 	}
-
 	for _, kind := range partKinds {
 		fmt.Fprintln(h, l.createSQL(kind, string(kind)))
 		for _, c := range partTables[kind].columns {
@@ -67,7 +62,6 @@ func schemaName(space string, taken map[string]*layout) string {
 		}
 		return !slices.Contains(reservedSchemas, strings.ToLower(name))
 	}
-
 	name := space
 	for n := 2; !isFree(name); n++ {
 		name = space + "_" + strconv.Itoa(n)
@@ -88,46 +82,26 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 	var columns []sqlColumn
 	for i := range l.columns {
 		c := &l.columns[i]
-		levels := enum(append(slices.Clone(c.levels), loop.AbsentName))
+		levels := c.enumType()
 		if c.numeric {
 			columns = append(columns,
 				doubleColumn(c.valueColumn(), "The factor "+c.name+": its value, NULL where it is not known."),
-				sqlColumn{
-					name: c.levelColumn(),
-					kind: levels,
-					comment: "The bin that the value of " + c.name +
-						" lies in; absent where the scenario has no such factor, NULL where it is not known.",
-				})
+				sqlColumn{name: c.levelColumn(), kind: levels, comment: "The bin that the value of " + c.name + " lies in; absent where the scenario has no such factor, NULL where it is not known."})
 			continue
 		}
-
-		columns = append(columns, sqlColumn{
-			name: c.levelColumn(),
-			kind: levels,
-			comment: "The factor " + c.name +
-				": its level; absent where the scenario has no such factor, NULL where it is not known.",
-		})
+		columns = append(columns, sqlColumn{name: c.levelColumn(), kind: levels, comment: "The factor " + c.name + ": its level; absent where the scenario has no such factor, NULL where it is not known."})
 		if c.hasValues {
-			columns = append(columns,
-				doubleColumn(c.valueColumn(), "The values that "+c.name+" had while it was a number."))
+			columns = append(columns, doubleColumn(c.valueColumn(), "The values that "+c.name+" had while it was a number."))
 		}
 	}
-
 	for _, d := range l.derived {
-		columns = append(columns, sqlColumn{
-			name: d.base,
-			kind: d.definition,
-			comment: "The derived label " + d.name +
-				", by the rules of the space's newest version; NULL where it is not known.",
-		})
+		columns = append(columns, sqlColumn{name: d.base, kind: d.definition, comment: "The derived label " + d.name + ", by the rules of the space's newest version; NULL where it is not known."})
 	}
-
 	if kind == loop.OutcomeParts {
 		for _, m := range l.metrics {
 			columns = append(columns, doubleColumn(m.base, "The metric "+m.name+"; NULL where it was not posted."))
 		}
 	}
-
 	for _, c := range partTables[kind].columns {
 		c.name = l.builtinName(c.name)
 		columns = append(columns, c)
@@ -152,17 +126,28 @@ func (l *layout) createSQL(kind loop.PartKind, table string) string {
 // viewsDDL returns the statements that create the views and the macro of a space.
 func (l *layout) viewsDDL() []string {
 	return []string{
-		l.examinedDDL(), l.judgedDDL(), l.lineageDDL(), l.lineageMacroDDL(), l.sampleAssetsDDL(),
-		l.observedDDL(), l.driftDDL(), l.thingsDDL(), l.gapsDDL(),
+		l.examinedDDL(),
+		queries.Text("create_judged", l.schema),
+		createView(l.table("lineage"), l.lineageQuery(l.table("samples"))),
+		queries.Text("create_lineage_of", l.schema, l.lineageQuery("_found")),
+		queries.Text("create_sample_assets", l.schema),
+		createView(l.table("observed"), l.unionOverFactors(l.observedQuery)),
+		l.driftDDL(),
+		queries.Text("create_things", l.schema, l.builtinName("weight"), l.builtinName("count")),
+		l.gapsDDL(),
 	}
 }
 
 // sharedViewsDDL returns the statements that create the views that belong to no space.
 func sharedViewsDDL() []string {
 	return []string{
-		"CREATE VIEW " + campaignModelsView.name + " AS " + campaignModels("main.learned_from", "main.evaluated_on"),
-		createAssetsView,
+		createView(campaignModelsView.name, campaignModels("main.learned_from", "main.evaluated_on")),
+		queries.Text("create_assets"),
 	}
+}
+
+func createView(name, query string) string {
+	return "CREATE VIEW " + name + " AS " + query
 }
 
 func enum(levels []string) string { return "ENUM(" + literals(levels) + ")" }
@@ -182,7 +167,6 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 				old = l.column(was)
 			}
 		}
-
 		if old == nil {
 			continue
 		}
@@ -191,7 +175,6 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 			m.add(c.valueColumn(), ident(old.valueColumn()))
 		}
 	}
-
 	if kind == loop.OutcomeParts {
 		for _, n := range next.metrics {
 			if old := l.metric(n.name); old != nil {
@@ -199,35 +182,38 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 			}
 		}
 	}
-
 	for _, c := range partTables[kind].columns {
 		m.add(next.builtinName(c.name), ident(l.builtinName(c.name)))
 	}
-
 	m.add("_reference", "_reference")
 	m.add("_row", "_row")
 	m.add(sequenceColumn, sequenceColumn)
-	return fmt.Sprintf("INSERT INTO %s(%s) SELECT %s FROM %s",
-		next.table(table), m.columns(), m.expressions(), l.table(string(kind)))
+	return m.insertSQL(next.table(table), l.table(string(kind)))
 }
 
 // columnMapping pairs the target columns of an INSERT with their source expressions.
 type columnMapping struct{ into, from []string }
 
 func (m *columnMapping) add(column, expression string) {
-	m.into = append(m.into, ident(column))
-	m.from = append(m.from, expression)
+	m.into, m.from = append(m.into, ident(column)), append(m.from, expression)
 }
 
-func (m *columnMapping) columns() string     { return sqlList(m.into) }
-func (m *columnMapping) expressions() string { return sqlList(m.from) }
+// insertSQL returns the statement that inserts the rows of source, a table or an aliased subquery, into table.
+func (m *columnMapping) insertSQL(table, source string) string {
+	return queries.Text("insert_mapped", table, sqlList(m.into), sqlList(m.from), source)
+}
 
 // table is the qualified name of a table of the space.
 func (l *layout) table(name string) string { return ident(l.schema) + "." + ident(name) }
 
 // ident quotes an identifier, literal a string.
-func ident(name string) string   { return api.SQLName(name) }
-func literal(text string) string { return api.SQLText(text) }
+func ident(name string) string   { return sqlfile.Identifier(name) }
+func literal(text string) string { return sqlfile.Literal(text) }
+
+// valuesRow returns one row of a VALUES clause.
+func valuesRow(values ...any) string {
+	return "(" + sqlList(lists.Map(values, sqlfile.Literal)) + ")"
+}
 
 // sqlList separates items with commas.
 func sqlList(items []string) string { return humanize.List(items) }

@@ -3,9 +3,11 @@
 package analytics
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,14 +18,19 @@ import (
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
-
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/internal/duck"
 	"hone/internal/filelock"
 	"hone/internal/invalid"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
+
+//go:embed *.sql
+var sqlFiles embed.FS
+
+var queries = sqlfile.MustParse(sqlFiles)
 
 // store is one open database file that follows the catalogue.
 type store struct {
@@ -35,8 +42,8 @@ type store struct {
 	// completeAt is the sequence from which the file is complete. It is set if the file fell so far behind that the
 	// catalogue compacted changes that the file had not applied.
 	completeAt uint64
-	// purged is the last purge that the file knows of. tainted is set if the file was begun before it, and so may keep
-	// the bytes of purged rows (C35).
+	// purged is the last purge that the file knows of. tainted is set if the file was begun before it, and so may keep the
+	// bytes of purged rows (C35).
 	purged  uint64
 	tainted atomic.Bool
 	// writing is held during a transaction that applies changes, and checkpointing while no other goroutine may
@@ -72,11 +79,9 @@ func openStore(ctx context.Context, path, settings, cluster string) (s *store, r
 			return nil, rebuildReason, err
 		}
 	}
-
 	if err := os.WriteFile(marker, nil, 0o600); err != nil {
 		return nil, rebuildReason, fmt.Errorf("open: %w", err)
 	}
-
 	s, err = tryOpen(ctx, path, settings, cluster)
 	if err != nil && ctx.Err() == nil {
 		rebuildReason = err
@@ -85,7 +90,6 @@ func openStore(ctx context.Context, path, settings, cluster string) (s *store, r
 		}
 		s, err = tryOpen(ctx, path, settings, cluster)
 	}
-
 	// The process survived, so remove the marker even if the file did not open.
 	removeErr := os.Remove(marker)
 	if err != nil {
@@ -101,7 +105,6 @@ func tryOpen(ctx context.Context, path, settings, cluster string) (*store, error
 	if err != nil {
 		return nil, err
 	}
-
 	s := &store{path: path, db: db, spaces: map[string]*layout{}}
 	if exists {
 		err = s.load(ctx, cluster)
@@ -127,7 +130,7 @@ func removeFile(path string) error {
 func (s *store) create(ctx context.Context, cluster string) error {
 	statements := []string{
 		viewTable.createSQL(),
-		fmt.Sprintf("INSERT INTO _view VALUES (%d, %s, 0, 0, 0, false)", format, literal(cluster)),
+		"INSERT INTO _view VALUES " + valuesRow(format(), cluster, 0, 0, 0, false),
 	}
 	for i := range sharedTables {
 		statements = append(statements, sharedTables[i].createSQL())
@@ -147,47 +150,38 @@ func (s *store) execAll(ctx context.Context, statements []string) error {
 	})
 }
 
+// viewState is the row of the table _view.
+type viewState struct {
+	Format                  int32
+	Cluster                 string
+	Sequence, Whole, Purged uint64
+	Tainted                 bool
+}
+
 func (s *store) load(ctx context.Context, cluster string) error {
-	var gotFormat int32
-	var gotCluster string
-	if err := s.db.QueryRowContext(ctx, `SELECT format, cluster FROM _view`).Scan(&gotFormat, &gotCluster); err != nil {
+	var state viewState
+	if err := sqlfile.ScanRow(ctx, s.db, &state, queries.Text("view_state")); err != nil {
 		return err
 	}
-	if gotFormat != format || gotCluster != cluster {
-		return fmt.Errorf("%w: format %d of cluster %q", errDamaged, gotFormat, gotCluster)
+	if state.Format != format() || state.Cluster != cluster {
+		return fmt.Errorf("%w: format %d of cluster %q", errDamaged, state.Format, state.Cluster)
 	}
+	s.sequence = state.Sequence
+	s.completeAt = state.Whole
+	s.purged = state.Purged
+	s.tainted.Store(state.Tainted)
 
-	var tainted bool
-	if err := s.db.QueryRowContext(ctx, `SELECT sequence, whole, purged, tainted FROM _view`).
-		Scan(&s.sequence, &s.completeAt, &s.purged, &tainted); err != nil {
-		return err
-	}
-
-	s.tainted.Store(tainted)
-	rows, err := s.db.QueryContext(ctx, `SELECT schema, document::VARCHAR FROM spaces ORDER BY sequence`)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-
-	for rows.Next() {
-		var schema, document string
+	type versionRow struct{ Schema, Document string }
+	versions, err := sqlfile.Scan[versionRow](s.db.QueryContext(ctx, queries.Text("space_versions")))
+	for _, version := range versions {
 		var space loop.Space
-		if err := rows.Scan(&schema, &document); err != nil {
-			return err
-		}
-		if err := json.Unmarshal([]byte(document), &space); err != nil {
+		if err := json.Unmarshal([]byte(version.Document), &space); err != nil {
 			return fmt.Errorf("%w: %w", errDamaged, err)
 		}
-
-		l := s.spaces[space.Name]
-		if l == nil {
-			l = &layout{space: space.Name, schema: schema}
-		}
+		l := cmp.Or(s.spaces[space.Name], &layout{space: space.Name, schema: version.Schema})
 		s.spaces[space.Name] = l.withVersion(&space)
 	}
-
-	return rows.Err()
+	return err
 }
 
 // transact runs f in one transaction on one connection. When it returns, no call is running and no transaction is open.
@@ -197,7 +191,6 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 		return err
 	}
 	defer conn.Close()
-
 	// Do not cancel BEGIN: the transaction might start anyway.
 	if _, err := conn.ExecContext(context.WithoutCancel(ctx), "BEGIN TRANSACTION"); err != nil {
 		return err
@@ -206,12 +199,10 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 	if err == nil {
 		err = ctx.Err()
 	}
-
 	// Do not cancel COMMIT either: its outcome would be unknown.
 	if err == nil {
 		_, err = conn.ExecContext(context.WithoutCancel(ctx), "COMMIT")
 	}
-
 	if err != nil {
 		// ROLLBACK fails after a failed commit, or if a late interrupt hits it. Then discard the connection, which also
 		// ends the transaction.
@@ -222,14 +213,14 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 	return err
 }
 
-// eachRow runs a query, and calls scan at each of its rows.
+// eachRow runs a query, and calls scan at each of its rows. It is for results that are too large to collect, or whose
+// columns depend on the space; others use sqlfile.Scan.
 func eachRow(ctx context.Context, conn *sql.Conn, query string, args []any, scan func(*sql.Rows) error) error {
 	rows, err := conn.QueryContext(ctx, query, args...)
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
-
 	for rows.Next() {
 		if err := scan(rows); err != nil {
 			return err
@@ -309,7 +300,6 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock: %w", err)
 	}
-
 	if err := filelock.TryLock(f); err != nil {
 		_ = f.Close()
 		if errors.Is(err, filelock.ErrLocked) {
