@@ -9,6 +9,10 @@ import (
 	"hone/loop"
 )
 
+// This file carries out a [Plan], one lease at a time. The plan sets a target number of slots for each hardware type
+// and generator. Switching generators costs a model load, so a worker stays with its current generator unless that has
+// more slots than its target and another generator has fewer (see fromPlan).
+
 // assignment tracks the slots of one hardware type for one generator.
 type assignment struct {
 	gen *generator
@@ -27,6 +31,11 @@ func (w *worker) assignment(g *generator) *assignment {
 		g.assignments = append(g.assignments, assigned)
 	}
 	return assigned
+}
+
+// isRunning reports whether g is the generator of the worker's newest lease.
+func (w *worker) isRunning(g *generator) bool {
+	return w.current != nil && w.current.gen == g
 }
 
 // hasLoaded reports whether a worker has a generator loaded, or is about to.
@@ -53,7 +62,7 @@ func (s *Schedule) LoadedGenerators(worker string) (loaded []loop.Generator) {
 // switchTo records that the worker runs g next. It marks g as loaded and evicts the least recently used generators that
 // no longer fit in memory.
 func (w *worker) switchTo(g *generator) {
-	if g == nil || (w.current != nil && w.current.gen == g) {
+	if g == nil || w.isRunning(g) {
 		return
 	}
 	if w.current != nil {
@@ -105,8 +114,8 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 	// The worker stays unless its generator would still have its planned slots without it.
 	canStay := w.current != nil && w.currentEligible && w.current.gen.backlog != nil
 	if canStay && w.current.active-w.current.target < w.slots {
-		if q, n := s.pickFromBacklog(w.current.gen, w); q != nil {
-			return q, n
+		if q, size := s.pickFromBacklog(w.current.gen, w); q != nil {
+			return q, size
 		}
 		canStay = false
 	}
@@ -117,24 +126,26 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 	for _, assigned := range s.targets[w.hwType] {
 		g := assigned.gen
 		deficit := assigned.target - assigned.active
-		if deficit < maxDeficit || (deficit == maxDeficit && neediest != nil) || g.backlog == nil ||
-			assigned == w.current || !w.eligible.has(g) || !s.worthLoading(w, g) {
+		isNeedier := deficit > maxDeficit || (deficit == maxDeficit && neediest == nil)
+		if !isNeedier || g.backlog == nil || assigned == w.current {
 			continue
 		}
-		neediest = g
-		maxDeficit = deficit
+		if w.eligible.has(g) && s.worthLoading(w, g) {
+			neediest = g
+			maxDeficit = deficit
+		}
 	}
 
 	if neediest != nil {
-		if q, n := s.pickFromBacklog(neediest, w); q != nil {
-			return q, n
+		if q, size := s.pickFromBacklog(neediest, w); q != nil {
+			return q, size
 		}
 	}
 
 	// No other generator needs the worker, so it stays even though its generator is overprovisioned.
 	if canStay {
-		if q, n := s.pickFromBacklog(w.current.gen, w); q != nil {
-			return q, n
+		if q, size := s.pickFromBacklog(w.current.gen, w); q != nil {
+			return q, size
 		}
 	}
 	return s.fromLongestDrain(w)
@@ -152,7 +163,7 @@ func (g *generator) activeSlots() int {
 	return lists.SumOf(g.assignments, func(assigned *assignment) int { return assigned.active })
 }
 
-// worthLoading reports whether the worker's share of g's backlog justifies loading g.
+// worthLoading reports whether the worker's share of g's backlog would take at least twice as long as loading g.
 func (s *Schedule) worthLoading(w *worker, g *generator) bool {
 	loading := s.loadMillis(w, g)
 	if loading == 0 {
@@ -175,16 +186,19 @@ func (s *Schedule) backlogMillis(w *worker, g *generator) float64 {
 // The drain time is how long the slots that run a generator now would need for its backlog. It tries at most four
 // generators, other than the worker's current one.
 func (s *Schedule) fromLongestDrain(w *worker) (*queue, uint64) {
+	const maxTries = 4
 	tries := 0
 	for _, g := range s.drainOrder(w.hwType) {
-		if g.backlog != nil && (w.current == nil || g != w.current.gen) && w.eligible.has(g) {
-			if q, n := s.pickFromBacklog(g, w); q != nil {
-				return q, n
-			}
-			tries++
-			if tries == 4 {
-				break
-			}
+		if g.backlog == nil || w.isRunning(g) || !w.eligible.has(g) {
+			continue
+		}
+		if q, size := s.pickFromBacklog(g, w); q != nil {
+			return q, size
+		}
+
+		tries++
+		if tries == maxTries {
+			break
 		}
 	}
 	return nil, 0
@@ -205,22 +219,23 @@ func (s *Schedule) drainOrder(hwType string) []*generator {
 		score float64
 	}
 	choices := make([]choice, 0, len(s.backlogs))
-	for g, b := range s.backlogs {
-		ownPerSample, ok := s.rates.perSample(hwType, g)
+	for name, backlog := range s.backlogs {
+		ownPerSample, ok := s.rates.perSample(hwType, name)
 		if !ok {
 			ownPerSample = defaultPerSample
 		}
 
 		pending := 0.0
-		rate := 0.0
-		fastest := ownPerSample
-		for _, l := range b.lanes {
+		for _, l := range backlog.lanes {
 			pending += float64(l.campaign.pending)
 		}
 
+		rate := 0.0 // samples per millisecond, over all slots that run the generator now
+		fastest := ownPerSample
+
 		for _, other := range s.hwTypes {
-			if perSample, ok := s.rates.perSample(other, g); ok && s.assignments[other][g] != nil {
-				rate += float64(s.assignments[other][g].active) / perSample
+			if perSample, ok := s.rates.perSample(other, name); ok && s.assignments[other][name] != nil {
+				rate += float64(s.assignments[other][name].active) / perSample
 				fastest = min(fastest, perSample)
 			}
 		}
@@ -230,11 +245,13 @@ func (s *Schedule) drainOrder(hwType string) []*generator {
 		if rate > 0 {
 			drain = min(pending/rate, drain)
 		}
-		choices = append(choices, choice{s.generators[g], drain * fastest / ownPerSample})
+
+		// A type that is slow at this generator, relative to the fastest type, should rather help elsewhere.
+		choices = append(choices, choice{s.generators[name], drain * fastest / ownPerSample})
 	}
 
-	slices.SortFunc(choices, func(a, b choice) int {
-		return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(a.gen.name, b.gen.name))
+	slices.SortFunc(choices, func(a, backlog choice) int {
+		return cmp.Or(cmp.Compare(backlog.score, a.score), cmp.Compare(a.gen.name, backlog.gen.name))
 	})
 	order := lists.Map(choices, func(c choice) *generator { return c.gen })
 	s.drainCache.byType[hwType] = order

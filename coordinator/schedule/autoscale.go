@@ -20,6 +20,10 @@ type Pool struct {
 
 // AutoscaleProblem is the autoscaling problem: which machines finish all work on time at the lowest cost. It shares no
 // memory with the schedule, so it can be solved concurrently.
+//
+// The future is divided into a few intervals that end at the campaigns' due times, and the work is summed into one
+// demand per generator. [AutoscaleProblem.Solve] then sizes every pool in every interval by a linear program
+// (autoscale_programme.go), and returns the sizes for the first interval.
 type AutoscaleProblem struct {
 	pools []Pool
 	// ends are the interval ends, in milliseconds from now.
@@ -82,15 +86,16 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 		}
 
 		at := float64(horizon.Milliseconds())
-		if !c.terms.Deadline.IsZero() { // leave time for the later rounds
+		if !c.terms.Deadline.IsZero() {
+			// The open rounds get only their share of the time until the deadline: future rounds need the rest.
 			until := float64(c.terms.Deadline.Sub(s.now).Milliseconds())
 			at = s.withMargin(until*remaining/(remaining+float64(c.terms.Future)), autoscaleMargin)
 		}
 
 		requests = append(requests, request{
-			c.gen.name,
-			remaining * s.rates.relativeCost(c),
-			math.Max(at, minIntervalMillis),
+			generator: c.gen.name,
+			samples:   remaining * s.rates.relativeCost(c),
+			at:        max(at, minIntervalMillis),
 		})
 	}
 
@@ -111,13 +116,15 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 		if !known {
 			i = len(problem.demands)
 			demandIndex[req.generator] = i
-			problem.eligible = append(problem.eligible, s.eligiblePools(req.generator, pools))
-			problem.demands = append(problem.demands,
-				s.demand(req.generator, pools, problem.eligible[len(problem.eligible)-1], perSample, len(problem.ends)))
+			eligible := s.eligiblePools(req.generator, pools)
+			problem.eligible = append(problem.eligible, eligible)
+			empty := s.demand(req.generator, pools, eligible, perSample, len(problem.ends))
+			problem.demands = append(problem.demands, empty)
 		}
 
 		for k, end := range problem.ends {
-			if k == len(problem.ends)-1 || problem.ends[k+1] > req.at { // the interval may end slightly before w.at
+			// A request is due in the last interval that ends no later than req.at, and in all intervals after it.
+			if k == len(problem.ends)-1 || problem.ends[k+1] > req.at {
 				problem.demands[i].due[k] += req.samples
 			}
 			problem.demands[i].steady[k] += req.samples * math.Min(1, end/req.at)
@@ -130,10 +137,10 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 // eligiblePools reports which pools can run a generator: a worker of the pool's type has it, or none has joined yet.
 func (s *Schedule) eligiblePools(generator string, pools []Pool) []bool {
 	eligible := make([]bool, len(pools))
-	for i := range pools {
-		assigned := s.assignments[pools[i].Type][generator]
-		eligible[i] = pools[i].Max > 0 &&
-			((assigned != nil && assigned.eligible > 0) || !s.hasWorkerOfType(pools[i].Type))
+	for i, pool := range pools {
+		assigned := s.assignments[pool.Type][generator]
+		hasGenerator := assigned != nil && assigned.eligible > 0
+		eligible[i] = pool.Max > 0 && (hasGenerator || !s.hasWorkerOfType(pool.Type))
 	}
 	return eligible
 }
@@ -149,13 +156,13 @@ func (s *Schedule) demand(
 		steady:    make([]float64, intervals),
 	}
 
-	for i := range pools {
-		_, d.measured[i] = s.rates.perSample(pools[i].Type, generator)
+	for i, pool := range pools {
+		_, d.measured[i] = s.rates.perSample(pool.Type, generator)
 		if eligible[i] {
 			// A preemption loses half a unit on average, and the replacement must start and load the model.
 			lostMillis := startupMillis + s.rates.loadMillis(generator) + float64(s.o.UnitTime.Milliseconds())/2
-			d.perSample[i] = perSample(pools[i].Type,
-				generator) * (1 + pools[i].Preemptions*lostMillis/float64(time.Hour.Milliseconds()))
+			lostShare := pool.Preemptions * lostMillis / float64(time.Hour.Milliseconds())
+			d.perSample[i] = perSample(pool.Type, generator) * (1 + lostShare)
 		}
 	}
 	return d
@@ -188,13 +195,14 @@ func (r *AutoscaleProblem) Solve() (machines []int) {
 // price.
 func (r *AutoscaleProblem) ensureOne(eligible []bool, machines []int) {
 	best := -1
-	for i := range r.pools {
-		switch p := &r.pools[i]; {
-		case !eligible[i]:
-		case machines[i] > 0:
+	for i, pool := range r.pools {
+		if !eligible[i] {
+			continue
+		}
+		if machines[i] > 0 {
 			return
-		case best < 0 || (p.Current > 0 && r.pools[best].Current == 0) ||
-			((p.Current > 0) == (r.pools[best].Current > 0) && p.Price < r.pools[best].Price):
+		}
+		if best < 0 || pool.isPreferredTo(r.pools[best]) {
 			best = i
 		}
 	}
@@ -202,6 +210,15 @@ func (r *AutoscaleProblem) ensureOne(eligible []bool, machines []int) {
 	if best >= 0 {
 		machines[best] = 1
 	}
+}
+
+// isPreferredTo orders pools with running machines first, and then by price.
+func (p Pool) isPreferredTo(other Pool) bool {
+	isRunning := p.Current > 0
+	if isRunning != (other.Current > 0) {
+		return isRunning
+	}
+	return p.Price < other.Price
 }
 
 // maxSlots returns a pool's maximum number of slots.
@@ -212,13 +229,11 @@ func (r *AutoscaleProblem) maxSlots(pool int) float64 {
 // prices returns the price per slot of each pool. A small offset makes faster pools win among free or equally priced
 // ones.
 func (r *AutoscaleProblem) prices() []float64 {
-	prices := make([]float64, len(r.pools))
 	maxPrice := 0.0
-	for p := range r.pools {
-		maxPrice = math.Max(maxPrice, r.pools[p].Price)
+	for _, pool := range r.pools {
+		maxPrice = max(maxPrice, pool.Price)
 	}
-	for p := range prices {
-		prices[p] = (r.pools[p].Price + math.Max(maxPrice, 1)*1e-3) / float64(max(r.pools[p].Slots, 1))
-	}
-	return prices
+	return lists.Map(r.pools, func(pool Pool) float64 {
+		return (pool.Price + max(maxPrice, 1)*1e-3) / float64(max(pool.Slots, 1))
+	})
 }

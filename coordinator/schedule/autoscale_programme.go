@@ -10,8 +10,8 @@ import (
 // solve sets the size of each pool so that the work finishes on time at the lowest cost.
 func (r *AutoscaleProblem) solve(machines []int) {
 	lp := rentalProgramme{AutoscaleProblem: r, price: r.prices()}
-	for m := range r.demands {
-		least, _ := lp.cost(&r.demands[m], r.demands[m].due[len(r.ends)-1])
+	for _, d := range r.demands {
+		least, _ := lp.cost(&d, d.due[len(r.ends)-1])
 		lp.leastCost += least
 	}
 
@@ -22,21 +22,28 @@ func (r *AutoscaleProblem) solve(machines []int) {
 	lp.addVariables()
 	lp.requireDueWork()
 	lp.limitMachines()
-	x, _ := lp.Programme.Solve(20 * len(lp.Rows))
+	solution, _ := lp.Programme.Solve(20 * len(lp.Rows))
 
 	// Only the first interval is acted on: the caller asks again before the later ones begin.
 	sizes := make([]float64, len(r.pools))
-	for _, u := range lp.uses {
-		if u.interval == 0 {
-			sizes[u.pool] += x[u.variable] * float64(r.pools[u.pool].Max)
+	for _, use := range lp.uses {
+		if use.interval == 0 {
+			sizes[use.pool] += solution[use.variable] * float64(r.pools[use.pool].Max)
 		}
 	}
-	for p := range sizes {
-		machines[p] = min(max(0, int(math.Ceil(sizes[p]-roundingSlack))), r.pools[p].Max)
+	for pool := range sizes {
+		machines[pool] = min(max(0, int(math.Ceil(sizes[pool]-roundingSlack))), r.pools[pool].Max)
 	}
 }
 
-// rentalProgramme is the linear program of an [AutoscaleProblem].
+// rentalProgramme is the linear program of an [AutoscaleProblem]. It maximises the reward for work done on time, less
+// the cost of machines. Every variable is a fraction between 0 and 1:
+//
+//   - a poolUse is the part of a pool's maximum size that works on one demand in one interval, and costs its price;
+//   - a dueFraction is the part of a demand that is done by the end of an interval, and earns a reward;
+//   - started is the part of a pool that is started for an interval, and costs the startup time.
+//
+// Deadlines are rewards rather than constraints, so the program has a solution even if they cannot be met.
 type rentalProgramme struct {
 	*AutoscaleProblem
 	simplex.Programme
@@ -61,6 +68,11 @@ type dueFraction struct {
 // add adds a variable whose gain is an amount of money.
 func (r *rentalProgramme) add(gain, bound float64) int { return r.AddVariable(gain/r.leastCost, bound) }
 
+// addFraction adds a variable that earns gain if the given samples of a demand are done by the end of an interval.
+func (r *rentalProgramme) addFraction(demand, interval int, samples, gain float64) {
+	r.fractions = append(r.fractions, dueFraction{demand, interval, r.add(gain, 1), samples})
+}
+
 // cost returns the cost of the samples in the cheapest and in the most expensive pool.
 func (r *rentalProgramme) cost(d *demand, samples float64) (least, most float64) {
 	for p, perSample := range d.perSample {
@@ -81,59 +93,62 @@ func (r *rentalProgramme) addVariables() {
 	for k, end := range r.ends {
 		r.lengths = append(r.lengths, end-begin)
 		begin = end
-		for m := range r.demands {
-			d := &r.demands[m]
+		for demandIndex := range r.demands {
+			d := &r.demands[demandIndex]
 
-			// More work falls due in this interval. Doing it gains at least ten times its cost in the most expensive
-			// pool, and more for earlier intervals, so deadlines come before cost.
-			if (k == 0 && d.due[k] > 0) || (k > 0 && d.due[k] > d.due[k-1]) {
-				_, upperBound := r.cost(d, d.due[k])
-				r.fractions = append(r.fractions, dueFraction{
-					m, k, r.add(10*upperBound*float64(len(r.ends)-k), 1), d.due[k],
-				})
+			dueBefore := 0.0
+			if k > 0 {
+				dueBefore = d.due[k-1]
+			}
+
+			// Work that falls due in this interval gains at least ten times its cost in the most expensive pool, and
+			// more in earlier intervals, so deadlines come before cost.
+			if d.due[k] > dueBefore {
+				_, most := r.cost(d, d.due[k])
+				r.addFraction(demandIndex, k, d.due[k], 10*most*float64(len(r.ends)-k))
 			}
 
 			// Steady progress gains only a small premium.
 			if d.steady[k] > d.due[k] {
 				least, _ := r.cost(d, d.steady[k])
-				r.fractions = append(r.fractions, dueFraction{m, k, r.add(steadyPremium*least, 1), d.steady[k]})
+				r.addFraction(demandIndex, k, d.steady[k], steadyPremium*least)
 			}
 
-			for p := range r.pools {
-				if d.perSample[p] == 0 {
+			for pool := range r.pools {
+				if d.perSample[pool] == 0 {
 					continue
 				}
 
-				cost := r.price[p] * r.maxSlots(p) * r.lengths[k]
+				cost := r.price[pool] * r.maxSlots(pool) * r.lengths[k]
 				upperBound := 1.0
 
 				// A pool whose rate is a guess, while others are measured, looks cheaper but is limited to one machine.
-				if !d.measured[p] && slices.Contains(d.measured, true) {
-					cost = cost / explorationDiscount
-					upperBound = 1 / float64(r.pools[p].Max)
+				if !d.measured[pool] && slices.Contains(d.measured, true) {
+					cost /= explorationDiscount
+					upperBound = 1 / float64(r.pools[pool].Max)
 				}
-				r.uses = append(r.uses, poolUse{p, m, k, r.add(-cost, upperBound)})
+				r.uses = append(r.uses, poolUse{pool: pool, demand: demandIndex, interval: k, variable: r.add(-cost, upperBound)})
 			}
 		}
 	}
 
 	r.started = make([][]int, len(r.pools))
-	for p := range r.pools {
+	for pool := range r.pools {
 		for range r.ends {
-			r.started[p] = append(r.started[p], r.add(-r.price[p]*r.maxSlots(p)*startupMillis, 1))
+			r.started[pool] = append(r.started[pool], r.add(-r.price[pool]*r.maxSlots(pool)*startupMillis, 1))
 		}
 	}
 }
 
 // requireDueWork bounds each fraction that is done by the work of the pools up to its interval.
 func (r *rentalProgramme) requireDueWork() {
-	for _, part := range r.fractions {
-		done := r.AddRow(0)
-		done[part.variable] = 1
-		for _, u := range r.uses {
-			if u.demand == part.demand && u.interval <= part.interval {
-				done[u.variable] = -r.maxSlots(
-					u.pool) * r.lengths[u.interval] / r.demands[u.demand].perSample[u.pool] / part.samples
+	for _, fraction := range r.fractions {
+		row := r.AddRow(0)
+		row[fraction.variable] = 1
+		for _, use := range r.uses {
+			if use.demand == fraction.demand && use.interval <= fraction.interval {
+				slotMillis := r.maxSlots(use.pool) * r.lengths[use.interval]
+				row[use.variable] = -slotMillis / r.demands[use.demand].perSample[use.pool] / fraction.samples
 			}
 		}
 	}
@@ -141,30 +156,32 @@ func (r *rentalProgramme) requireDueWork() {
 
 // limitMachines bounds the use of each pool by its size, and by the machines that ran before or are started.
 func (r *rentalProgramme) limitMachines() {
-	for p := range r.pools {
-		if r.pools[p].Max == 0 {
+	for pool := range r.pools {
+		if r.pools[pool].Max == 0 {
 			continue
 		}
 
 		for k := range r.ends {
 			running := 0.0 // running machines pay no startup cost
 			if k == 0 {
-				running = math.Min(1, float64(r.pools[p].Current)/float64(r.pools[p].Max))
+				running = math.Min(1, float64(r.pools[pool].Current)/float64(r.pools[pool].Max))
 			}
 
-			// provisioned: use in k ≤ use in k-1 (at first, the running machines) + machines started. busy: use in k ≤
-			// 1.
+			// Two constraints:
+			//
+			//	provisioned: use in k ≤ use in k-1 (at first, the running machines) + machines started
+			//	busy:        use in k ≤ 1
 			provisioned := r.AddRow(running)
 			busy := r.AddRow(1)
-			provisioned[r.started[p][k]] = -1
-			for _, u := range r.uses {
+			provisioned[r.started[pool][k]] = -1
+			for _, use := range r.uses {
 				switch {
-				case u.pool != p:
-				case u.interval == k:
-					provisioned[u.variable] = 1
-					busy[u.variable] = 1
-				case u.interval == k-1:
-					provisioned[u.variable] = -1
+				case use.pool != pool:
+				case use.interval == k:
+					provisioned[use.variable] = 1
+					busy[use.variable] = 1
+				case use.interval == k-1:
+					provisioned[use.variable] = -1
 				}
 			}
 		}

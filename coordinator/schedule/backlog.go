@@ -26,8 +26,9 @@ func (b *backlog) count() int {
 	return len(b.lanes)
 }
 
-// pickFromBacklog returns the queue of g's backlog that serves w, and the unit size; nil if there is none. The first
-// lane serves nearly every worker; the others fall through to the next lane.
+// pickFromBacklog returns the queue of g's backlog that serves w, and the unit size; nil if there is none. The root of
+// the heap is the first campaign in scheduling order, and serves nearly every worker. Only if it cannot serve w are the
+// other lanes, which are not sorted, searched for the earliest campaign that can.
 func (s *Schedule) pickFromBacklog(g *generator, w *worker) (best *queue, size uint64) {
 	for i, l := range g.backlog.lanes {
 		if best != nil && !l.campaign.before(best.track.campaign) {
@@ -55,8 +56,8 @@ func (s *Schedule) pickFromLane(l *lane, w *worker) (*queue, uint64) {
 }
 
 // precedes orders lanes by the scheduling order of their campaigns.
-func (b *lane) precedes(other *lane) bool { return b.campaign.before(other.campaign) }
-func (b *lane) setIndex(to int)           { b.heapIndex = to }
+func (l *lane) precedes(other *lane) bool { return l.campaign.before(other.campaign) }
+func (l *lane) setIndex(to int)           { l.heapIndex = to }
 
 // reorder repositions a campaign's lane after its sort key has changed.
 func (s *Schedule) reorder(c *campaignState) {
@@ -73,20 +74,21 @@ func (s *Schedule) reorder(c *campaignState) {
 // unplanned lists the lanes of campaigns outside the plan, in scheduling order.
 type unplanned []*lane
 
-func (a *unplanned) add(l *lane) {
+// add inserts a lane in order, unless its campaign is planned.
+func (u *unplanned) add(l *lane) {
 	if !l.campaign.planned {
-		i, _ := slices.BinarySearchFunc(*a, l, func(a, b *lane) int {
+		i, _ := slices.BinarySearchFunc(*u, l, func(a, b *lane) int {
 			if a.campaign.before(b.campaign) {
 				return -1
 			}
 			return 1
 		})
-		*a = slices.Insert(*a, i, l)
+		*u = slices.Insert(*u, i, l)
 	}
 }
 
-func (a *unplanned) remove(l *lane) {
-	if i := slices.Index(*a, l); i >= 0 {
-		*a = slices.Delete(*a, i, i+1)
+func (u *unplanned) remove(l *lane) {
+	if i := slices.Index(*u, l); i >= 0 {
+		*u = slices.Delete(*u, i, i+1)
 	}
 }

@@ -20,6 +20,9 @@ type Terms struct {
 	Remaining, Future uint64
 }
 
+// Total returns the number of samples that remain in open and future rounds.
+func (t Terms) Total() uint64 { return t.Remaining + t.Future }
+
 // campaignState is a campaign's scheduling state. At equal priority, the campaign that would finish first under equal
 // sharing of the workers is served first and exclusively. So no campaign finishes later than under equal sharing, and
 // small campaigns do not wait for large ones (the fair sojourn protocol; Friedman and Henderson, 2003).
@@ -55,17 +58,17 @@ type campaignState struct {
 }
 
 // before is the order in which campaigns are served.
-func (c *campaignState) before(d *campaignState) bool {
-	if c.terms.Priority != d.terms.Priority {
-		return c.terms.Priority > d.terms.Priority
+func (c *campaignState) before(other *campaignState) bool {
+	if c.terms.Priority != other.terms.Priority {
+		return c.terms.Priority > other.terms.Priority
 	}
-	if c.urgent != d.urgent {
+	if c.urgent != other.urgent {
 		return c.urgent
 	}
-	if order := c.terms.Deadline.Compare(d.terms.Deadline); c.urgent && order != 0 {
+	if order := c.terms.Deadline.Compare(other.terms.Deadline); c.urgent && order != 0 {
 		return order < 0
 	}
-	return cmp.Or(cmp.Compare(c.finish, d.finish), cmp.Compare(c.name, d.name)) < 0
+	return cmp.Or(cmp.Compare(c.finish, other.finish), cmp.Compare(c.name, other.name)) < 0
 }
 
 // Rank sorts campaigns into scheduling order. Campaigns without work come last.
@@ -93,19 +96,20 @@ type fairShare struct {
 	unfinished heapOf[*campaignState]
 }
 
-// advance moves the simulation forward by d with the given number of slots.
-func (s *fairShare) advance(d time.Duration, slots int) {
+// advance moves the simulation forward by d with the given number of slots. Their time is divided equally among the
+// unfinished campaigns, and whenever one reaches its virtual finish time, the others share what remains.
+func (f *fairShare) advance(d time.Duration, slots int) {
 	capacity := float64(d) / float64(time.Millisecond) * float64(slots)
-	for capacity > 0 && len(s.unfinished) > 0 {
-		share := capacity / float64(len(s.unfinished))
-		next := s.unfinished[0].finish - s.virtualTime
-		if share < next {
-			s.virtualTime += share
+	for capacity > 0 && len(f.unfinished) > 0 {
+		share := capacity / float64(len(f.unfinished))
+		untilNextFinish := f.unfinished[0].finish - f.virtualTime
+		if share < untilNextFinish {
+			f.virtualTime += share
 			return
 		}
-		s.virtualTime += next
-		capacity -= next * float64(len(s.unfinished))
-		heap.Pop(&s.unfinished)
+		f.virtualTime += untilNextFinish
+		capacity -= untilNextFinish * float64(len(f.unfinished))
+		heap.Pop(&f.unfinished)
 	}
 }
 
@@ -168,7 +172,8 @@ func (s *Schedule) updateFinish(c *campaignState) {
 	}
 
 	c.finish = finish
-	switch unfinished := finish > s.fairShare.virtualTime; {
+	unfinished := finish > s.fairShare.virtualTime
+	switch {
 	case unfinished && c.heapIndex < 0:
 		heap.Push(&s.fairShare.unfinished, c)
 	case unfinished:
@@ -212,7 +217,7 @@ func (s *Schedule) review() {
 func (s *Schedule) markUrgent() {
 	var withDeadline []*campaignState
 	for _, c := range s.campaigns {
-		if !c.terms.Deadline.IsZero() && c.terms.Remaining+c.terms.Future > 0 {
+		if !c.terms.Deadline.IsZero() && c.terms.Total() > 0 {
 			withDeadline = append(withDeadline, c)
 		} else if c.urgent {
 			c.urgent = false
@@ -226,12 +231,12 @@ func (s *Schedule) markUrgent() {
 
 	// If the work due by a deadline exceeds the threshold, that deadline and all earlier ones are urgent. This is
 	// checked for the whole fleet and, for planned campaigns, for each generator's slots.
-	work := 0.0                               // cumulative, up to each deadline
-	workByGen := make(map[*generator]float64) // likewise, by generator
-	lastUrgent := -1                          // index of the last urgent campaign
-	urgentEndByGen := make(map[*generator]int)
+	work := 0.0                                // cumulative, up to each deadline
+	workByGen := make(map[*generator]float64)  // likewise, by generator
+	lastUrgent := -1                           // index of the last urgent campaign
+	urgentEndByGen := make(map[*generator]int) // by generator, the index after its last urgent campaign
 	for i, c := range withDeadline {
-		needed := float64(c.terms.Remaining+c.terms.Future) * cmp.Or(c.perSample, defaultPerSample)
+		needed := float64(c.terms.Total()) * cmp.Or(c.perSample, defaultPerSample)
 		available := urgencyThreshold * float64(c.terms.Deadline.Sub(s.now).Milliseconds())
 		work += needed
 		if work > float64(s.slots)*available {
@@ -248,7 +253,8 @@ func (s *Schedule) markUrgent() {
 	}
 
 	for i, c := range withDeadline {
-		if urgent := i <= lastUrgent || (c.planned && i < urgentEndByGen[c.gen]); urgent != c.urgent {
+		urgent := i <= lastUrgent || (c.planned && i < urgentEndByGen[c.gen])
+		if urgent != c.urgent {
 			c.urgent = urgent
 			s.reorder(c)
 		}

@@ -29,65 +29,69 @@ func (s *Schedule) Capacities() map[string]Capacity {
 	// Generators that share a worker belong to one group. parent is a union-find forest over their names, and a group's
 	// root is its first name.
 	parent := make(map[string]string)
-	root := func(g string) string {
-		for parent[g] != "" && parent[g] != g {
-			g = parent[g]
+	root := func(name string) string {
+		for parent[name] != "" && parent[name] != name {
+			name = parent[name]
 		}
-		return g
+		return name
 	}
 
 	// Sum each generator's slots, throughput, cold slots and load time over its eligible workers, and join the groups.
 	for _, w := range s.joined {
 		previous := ""
-		for _, g := range w.generators {
-			gen := s.generators[g]
+		for _, name := range w.generators {
+			gen := s.generators[name]
 			if !w.eligible.has(gen) {
 				continue
 			}
 
-			c := capacities[g]
-			c.Slots += w.slots
-			perSample, ok := s.perSample(w, g)
+			capacity := capacities[name]
+			capacity.Slots += w.slots
+			perSample, ok := s.perSample(w, name)
 			if !ok {
-				perSample, ok = s.rates.mean(g)
+				perSample, ok = s.rates.mean(name)
 			}
 			if ok {
-				c.Rate += 1000 * float64(w.slots) / perSample
+				capacity.Rate += 1000 * float64(w.slots) / perSample
 			}
 			if w.warm[gen] == 0 {
-				c.ColdShare += float64(w.slots)
+				capacity.ColdShare += float64(w.slots)
 			}
 
 			if !slices.ContainsFunc(w.leases, func(l *lease) bool { return l.track.gen == gen }) {
-				c.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
+				capacity.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
 			}
 
-			capacities[g] = c
-			a := root(g)
+			capacities[name] = capacity
+
+			// This generator shares the worker with the previous one, so their groups merge.
+			a := root(name)
 			b := root(previous)
 			if previous != "" && a != b {
 				parent[max(a, b)] = min(a, b)
 			}
-			previous = g
+			previous = name
 		}
 	}
 
 	// A worker's eligible generators are all in one group, so its slots count once.
 	groupSlots := make(map[string]int)
 	for _, w := range s.joined {
-		for _, g := range w.generators {
-			if !w.barred[g] {
-				groupSlots[root(g)] += w.slots
+		for _, name := range w.generators {
+			if !w.barred[name] {
+				groupSlots[root(name)] += w.slots
 				break
 			}
 		}
 	}
 
 	// Turn the sums of load time and cold slots into means per slot.
-	for g, c := range capacities {
-		c.Group, c.GroupSlots, c.Loading, c.ColdShare = root(
-			g), groupSlots[root(g)], c.Loading/float64(c.Slots), c.ColdShare/float64(c.Slots)
-		capacities[g] = c
+	for name, capacity := range capacities {
+		capacity.Loading /= float64(capacity.Slots)
+		capacity.ColdShare /= float64(capacity.Slots)
+		capacity.Group = root(name)
+		capacity.GroupSlots = groupSlots[capacity.Group]
+		capacities[name] = capacity
 	}
 	return capacities
 }

@@ -6,14 +6,17 @@ import (
 	"hone/loop"
 )
 
+// This file handles the ways in which a lease ends: delivery (Staged, then Done), failure (Failed), return by the
+// worker (Returned), loss of the delivered bytes (Requeue) and timeout (Expire). The package comment has the diagram.
+
 // Staged records that a worker has delivered a unit and that its bytes are safely queued. From now on the unit is not
 // requeued when the worker leaves, but only by Requeue or Failed, or after StagedLease. millis, measured by the worker,
 // updates the rate estimate. The unit's reservation is released: the caller deducts the actual cost from the budget.
 // Staged may be repeated for the same unit.
-func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time) {
+func (s *Schedule) Staged(u loop.Unit, workerName string, millis int64, now time.Time) {
 	s.advance(now)
 	t := s.track(PlaceOf(u), u.Attempt)
-	if w := s.workers[name]; w != nil && t.gen != nil {
+	if w := s.workers[workerName]; w != nil && t.gen != nil {
 		s.learn(w, t, u.Count, millis)
 		if w.warm == nil {
 			w.warm = make(map[*generator]int)
@@ -21,6 +24,8 @@ func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time)
 		if n := w.warm[t.gen]; n < w.slots {
 			w.warm[t.gen] = n + 1
 		}
+
+		// A delivery shows that both the worker and the generator are healthy.
 		delete(w.backoffs, u.Campaign)
 		t.gen.delivered++
 		t.gen.poisoned = nil
@@ -30,9 +35,9 @@ func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time)
 	l := s.lease()
 	l.unit = u
 	l.track = t
-	l.workerName = name
+	l.workerName = workerName
 	l.deadline = s.now.Add(s.o.StagedLease)
-	for _, old := range s.leasesOf(u, name) {
+	for _, old := range s.leasesOf(u, workerName) {
 		l.fails = max(l.fails, old.fails)
 		s.release(old)
 	}
@@ -43,9 +48,9 @@ func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time)
 
 	// Claim the unit's indices, except those that only a later attempt has: for them the delivery is stale, which the
 	// state machine handles.
-	current := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) | t.knownWord(i) }
+	claimable := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) | t.knownWord(i) }
 	claimed := false
-	eachRun(u.First, l.end(), current, func(from, to uint64) {
+	eachRun(u.First, l.end(), claimable, func(from, to uint64) {
 		t.markInFlight(from, to, l.seq)
 		claimed = true
 	})
@@ -99,6 +104,8 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 	for _, l := range leases {
 		s.release(l)
 		s.endBisection(l)
+
+		// The delay doubles with each failure. The shift is bounded against overflow.
 		delay := s.o.MaxDelay
 		if l.fails < 20 {
 			delay = min(delay, s.o.MinDelay<<l.fails)
@@ -118,6 +125,7 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 		})
 	}
 
+	// The failure may have ended the generator's process, which must then load its model again.
 	if w := s.workers[name]; w != nil && len(leases) > 0 {
 		s.allowReload(w, leases[0].track.gen)
 	}
@@ -128,24 +136,24 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 func (s *Schedule) retrySpans(l *lease, sp span) []span {
 	sp.fails = l.fails + 1
 
-	// Retry the span whole after its first failure, or if it is small and either a single sample or not worth
+	// The span is retried whole after its first failure, if it is a single sample, or if it is small and not worth
 	// bisecting.
-	if l.fails == 0 || (sp.to-sp.from <= minSplit && (sp.to-sp.from == 1 || !s.shouldBisect(l))) {
+	size := sp.to - sp.from
+	if l.fails == 0 || size == 1 || (size <= minSplit && !s.shouldBisect(l)) {
 		return []span{sp}
 	}
 
 	first := sp
 	second := sp
-	first.to = sp.from + (sp.to-sp.from)/2
+	first.to = sp.from + size/2
 	second.from = first.to
 	return []span{first, second}
 }
 
 // requeueUnfinished requeues the rest of a released lease that expired or lost its worker: the first time at the front
-// and unsplit, afterwards at the back like a failed unit, because the unit may be crashing its workers. It reports
-// whether any index was left.
-func (s *Schedule) requeueUnfinished(l *lease, avoid string) bool {
-	return s.takeBack(l, func(sp span) {
+// and unsplit, afterwards at the back like a failed unit, because the unit may be crashing its workers.
+func (s *Schedule) requeueUnfinished(l *lease, avoid string) {
+	s.takeBack(l, func(sp span) {
 		l.track.pending.add(sp.from, sp.to)
 		for _, piece := range s.retrySpans(l, sp) {
 			s.enqueue(l.track, piece, avoid, l.fails == 0)
@@ -201,7 +209,7 @@ func (s *Schedule) AwaitRedelivery(u loop.Unit, name string, now time.Time) bool
 
 	l := *staged // copy: the next grant may reuse the released struct
 	s.release(staged)
-	eachRun(u.First, l.end(), func(i uint64) uint64 { return l.track.leasedWord(i, l.seq) }, func(from, to uint64) {
+	l.eachRunInFlight(func(from, to uint64) {
 		kept := s.grant(w, l.track, from, to, l.fails)
 		s.reserve(l.track.campaign, -kept.reservation)
 		kept.reservation = 0
@@ -221,8 +229,8 @@ func (s *Schedule) Uploading(name string, now time.Time) {
 
 	w.uploadingUntil = s.now.Add(s.o.MinLease)
 	for _, l := range w.leases {
-		if until := w.uploadingUntil; l.deadline.Before(until) {
-			s.deadlines.move(l, until)
+		if l.deadline.Before(w.uploadingUntil) {
+			s.deadlines.move(l, w.uploadingUntil)
 		}
 	}
 }
@@ -245,12 +253,16 @@ func (s *Schedule) Expire(now time.Time) []Grant {
 	for len(s.deadlines) > 0 && !s.deadlines[0].deadline.After(s.now) {
 		l := s.deadlines[0].lease
 		s.release(l)
-		requeue := s.reopen
-		if l.worker != nil {
-			requeue = s.requeueUnfinished
+
+		// A staged lease has no worker. Its unit was generated, so the expiry does not count as a failure of the unit.
+		report := true
+		if l.worker == nil {
+			report = s.reopen(l, l.workerName)
+		} else {
+			s.requeueUnfinished(l, l.workerName)
 		}
 
-		if requeue(l, l.workerName) || l.worker != nil {
+		if report {
 			expired = append(expired, Grant{
 				Lease:  loop.Lease{Unit: l.unit, Generator: l.track.gen.nameOrEmpty()},
 				Worker: l.workerName,

@@ -10,6 +10,9 @@ import (
 	"hone/loop"
 )
 
+// This file has the request path: workers join and leave, and Next chooses a queue for a worker, cuts a unit from it
+// and grants the lease.
+
 // Join records that a worker has connected or reconnected. The units that it announces are leased to it unless they
 // are in flight elsewhere. The caller omits units that state knows to be settled.
 func (s *Schedule) Join(w loop.Worker, now time.Time) {
@@ -39,7 +42,8 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 	}
 
 	for i := range w.Generators {
-		if g := s.generator(w.Generators[i].Name); !joined.eligible.has(g) {
+		g := s.generator(w.Generators[i].Name)
+		if !joined.eligible.has(g) { // the worker may list several versions of a generator
 			joined.generators = append(joined.generators, g.name)
 			joined.eligible.put(g, true)
 			g.eligible++
@@ -82,12 +86,13 @@ func (s *Schedule) Leave(name string, now time.Time) {
 	})
 	for i, l := range leases {
 		s.release(l)
-		requeue := s.reopen
-		if i > 0 || len(leases) <= w.slots {
-			requeue = s.requeueUnfinished
-		}
-		if !fault.Planted("forget what a worker held that left") {
-			requeue(l, "")
+		isPrefetched := i == 0 && len(leases) > w.slots
+		switch {
+		case fault.Planted("forget what a worker held that left"):
+		case isPrefetched:
+			s.reopen(l, "")
+		default:
+			s.requeueUnfinished(l, "")
 		}
 		s.pruneTracks(l.track.place)
 	}
@@ -102,10 +107,13 @@ func (s *Schedule) Leave(name string, now time.Time) {
 	w.unloadAll()
 	delete(s.workers, name)
 	s.slots -= w.slots
+
+	// Remove the worker from joined by moving the last worker into its position.
 	last := s.joined[len(s.joined)-1]
 	s.joined[w.joinedIndex] = last
 	last.joinedIndex = w.joinedIndex
 	s.joined = s.joined[:len(s.joined)-1]
+
 	s.replan()
 	s.fleetView.speeds = nil // the view refers to released leases
 	s.allPolled = false
@@ -121,9 +129,9 @@ func (s *Schedule) SetBlocked(name, generator string, barred bool) {
 	s.allPolled = false
 	g := s.generators[generator]
 
-	count := 1
+	delta := 1
 	if barred {
-		count = -1
+		delta = -1
 		if w.barred == nil {
 			w.barred = make(map[string]bool)
 		}
@@ -133,9 +141,9 @@ func (s *Schedule) SetBlocked(name, generator string, barred bool) {
 	}
 
 	w.eligible.put(g, !barred)
-	g.eligible += count
-	w.assignment(g).eligible += count
-	if w.current != nil && w.current.gen == g {
+	g.eligible += delta
+	w.assignment(g).eligible += delta
+	if w.isRunning(g) {
 		w.currentEligible = !barred
 	}
 }
@@ -169,6 +177,8 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 	leases := s.leaseBuffer(free)
 	for len(leases) < free {
 		q, size := s.best(w)
+
+		// Helping a straggler may be more useful than the best pending work.
 		if l := s.maybeSpeculate(w, q); l != nil {
 			leases = append(leases, loop.Lease{Unit: l.unit, Generator: l.track.gen.name})
 			continue
@@ -182,6 +192,8 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 			size = s.shrinkUnit(w, t, size)
 		}
 
+		// The queue moves behind its peers (round-robin). It may turn out to have no pending index left, in which case
+		// reposition removes it and the loop tries the next one.
 		from, to, fails, ok := q.take(size)
 		s.seq++
 		q.served = s.seq
@@ -194,8 +206,9 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 		}
 	}
 
-	// Mark the returned part of the shared buffer as used.
-	s.leaseBuf = s.leaseBuf[:len(s.leaseBuf)+min(len(leases), cap(s.leaseBuf)-len(s.leaseBuf))]
+	// Mark the returned part of the shared buffer as used. The leases may have outgrown it.
+	used := min(len(s.leaseBuf)+len(leases), cap(s.leaseBuf))
+	s.leaseBuf = s.leaseBuf[:used]
 	return leases
 }
 
@@ -249,6 +262,7 @@ func (s *Schedule) size(w *worker, t *track) uint64 {
 		size = max(1, size/untriedDivisor)
 	}
 
+	// See SetSmallUnits: an eighth of the size, but at least four samples.
 	if w.watched.has(t.gen) {
 		size = min(size, max(size/8, 4))
 	}
@@ -270,13 +284,13 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 		if t.gen != nil {
 			count = max(count, w.minUnitSize(t.gen)) // a partial batch takes as long as a whole one
 		}
-		duration = time.Duration(
-			s.o.LeaseFactor * perSample * float64(count) * float64(turns) * float64(time.Millisecond))
+		duration = fromMillis(s.o.LeaseFactor * perSample * float64(count) * float64(turns))
 		if w.warm[t.gen] < w.slots {
 			duration += s.o.FirstLease
 		}
 	}
 
+	// Release any earlier lease of the same unit that would be confused with the new one.
 	u := t.unit(from, to)
 	if len(s.staged) > 0 {
 		if old := s.staged[u]; old != nil {
@@ -352,8 +366,7 @@ func (s *Schedule) reopen(l *lease, avoid string) bool {
 // a place that has not been offered are dropped instead: the offer will restore them.
 func (s *Schedule) takeBack(l *lease, put func(span)) (found bool) {
 	t := l.track
-	inFlightBy := func(i uint64) uint64 { return t.leasedWord(i, l.seq) }
-	eachRun(l.unit.First, l.end(), inFlightBy, func(from, to uint64) {
+	l.eachRunInFlight(func(from, to uint64) {
 		found = true
 		t.clear(from, to)
 		if t.gen != nil {

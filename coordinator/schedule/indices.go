@@ -16,7 +16,8 @@ type indexSet struct {
 	spare *page
 }
 
-// recent caches a page lookup. number is the page number plus 1; p is nil if the page does not exist.
+// recent caches a page lookup. number is the page number plus 1, so that the zero value matches no page; p is nil if
+// the page does not exist.
 type recent struct {
 	number uint64
 	p      *page
@@ -40,6 +41,7 @@ func (s *indexSet) page(number uint64) *page {
 	return s.find(number)
 }
 
+// find looks a page up in the map and caches the result.
 func (s *indexSet) find(number uint64) *page {
 	p := s.pages[number]
 	s.recent[number&1] = recent{number + 1, p}
@@ -57,7 +59,8 @@ func (s *indexSet) word(i uint64) uint64 {
 
 // set replaces word i. It creates the page if needed, and deletes it once it is empty.
 func (s *indexSet) set(i, word uint64) {
-	p := s.page(i >> 6)
+	number := i >> 6
+	p := s.page(number)
 	if p == nil {
 		if word == 0 {
 			return
@@ -71,32 +74,33 @@ func (s *indexSet) set(i, word uint64) {
 		if p == nil {
 			p = new(page)
 		}
-		s.pages[i>>6] = p
-		s.recent[i>>6&1] = recent{i>>6 + 1, p}
+		s.pages[number] = p
+		s.recent[number&1] = recent{number + 1, p}
 	}
 
-	d := bits.OnesCount64(word) - bits.OnesCount64(p.words[i&63])
+	added := bits.OnesCount64(word) - bits.OnesCount64(p.words[i&63])
 	p.words[i&63] = word
-	p.n += d
-	s.n += uint64(d) // wraps to a subtraction
+	p.n += added
+	s.n += uint64(added) // a negative value wraps around, and so subtracts
 	if s.sharedCount != nil {
-		*s.sharedCount += uint64(d)
+		*s.sharedCount += uint64(added)
 	}
 
 	if p.n == 0 {
-		delete(s.pages, i>>6)
-		s.recent[i>>6&1].p = nil
+		delete(s.pages, number)
+		s.recent[number&1].p = nil
 		s.spare = p
 	}
 }
 
-// add inserts the range [first, end); remove deletes it.
+// add inserts the range [first, end).
 func (s *indexSet) add(first, end uint64) {
 	for i := first >> 6; i<<6 < end; i++ {
 		s.set(i, s.word(i)|rangeMask(i, first, end))
 	}
 }
 
+// remove deletes the range [first, end).
 func (s *indexSet) remove(first, end uint64) {
 	if s.n == 0 {
 		return
@@ -116,24 +120,26 @@ func (s *indexSet) nextRun(first, end, limit uint64) (from, to uint64, ok bool) 
 	for i := first; i < end; {
 		p := s.page(i >> 12)
 		if p == nil {
-			i = (i>>12 + 1) << 12
+			i = (i>>12 + 1) << 12 // the start of the next page
 			continue
 		}
 
-		w := p.words[i>>6&63] >> (i & 63)
-		if w == 0 {
-			i = (i>>6 + 1) << 6
+		// rest has the bits of i's word from i on, with index i in bit 0.
+		rest := p.words[i>>6&63] >> (i & 63)
+		if rest == 0 {
+			i = (i>>6 + 1) << 6 // the start of the next word
 			continue
 		}
 
 		// The run starts at the word's first member, and extends over consecutive set bits, a word at a time.
-		from = i + uint64(bits.TrailingZeros64(w))
+		from = i + uint64(bits.TrailingZeros64(rest))
 		if from >= end {
 			return 0, 0, false
 		}
 
 		end = min(end, from+limit)
 		for to = from; to < end; {
+			// The trailing zeros of the complement are the consecutive members from index to on.
 			ones := uint64(bits.TrailingZeros64(^(s.word(to>>6) >> (to & 63))))
 			if ones == 0 {
 				break
@@ -150,10 +156,10 @@ func (s *indexSet) nextRun(first, end, limit uint64) (from, to uint64, ok bool) 
 func rangeMask(i, first, end uint64) uint64 {
 	mask := ^uint64(0)
 	if i<<6 < first {
-		mask <<= first & 63
+		mask <<= first & 63 // the range starts inside this word
 	}
 	if end-i<<6 < 64 {
-		mask &= 1<<(end&63) - 1
+		mask &= 1<<(end&63) - 1 // the range ends inside this word
 	}
 	return mask
 }
@@ -164,23 +170,26 @@ func eachRun(first, end uint64, word func(i uint64) uint64, f func(from, to uint
 	from := uint64(0)
 	inRun := false
 	for i := first >> 6; i<<6 < end; i++ {
-		w := word(i) & rangeMask(i, first, end)
-		for b := uint64(0); b < 64; {
+		members := word(i) & rangeMask(i, first, end)
+
+		// Alternately skip the ones of the current run and the zeros before the next. A run that reaches the end of the
+		// word continues in the next word.
+		for bit := uint64(0); bit < 64; {
 			if inRun {
-				ones := uint64(bits.TrailingZeros64(^(w >> b)))
-				b += ones
-				if b >= 64 {
+				ones := uint64(bits.TrailingZeros64(^(members >> bit)))
+				bit += ones
+				if bit >= 64 {
 					break
 				}
-				f(from, i<<6+b)
+				f(from, i<<6+bit)
 				inRun = false
 			}
 
-			if w>>b == 0 {
+			if members>>bit == 0 {
 				break
 			}
-			b += uint64(bits.TrailingZeros64(w >> b))
-			from = i<<6 + b
+			bit += uint64(bits.TrailingZeros64(members >> bit))
+			from = i<<6 + bit
 			inRun = true
 		}
 	}
@@ -197,8 +206,11 @@ func (s *indexSet) setOwner(first, end, lease uint64) {
 		if p.owners == nil {
 			p.owners = new([1 << 12]uint32)
 		}
+
+		// Fill the part of the range that lies in this page.
 		stop := min(end, (first>>12+1)<<12)
-		owners := p.owners[first&(1<<12-1):][:stop-first]
+		offset := first & (1<<12 - 1)
+		owners := p.owners[offset:][:stop-first]
 		for i := range owners {
 			owners[i] = uint32(lease)
 		}

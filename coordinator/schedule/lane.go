@@ -24,18 +24,20 @@ type group struct {
 
 // best returns the queue that serves a worker, or nil. If alone is set, the worker is the only one and avoidance is
 // ignored.
-func (b *lane) best(worker string, alone bool) *queue {
+func (l *lane) best(worker string, alone bool) *queue {
 	var best *queue
-	for i, g := range b.groups {
+	for i, g := range l.groups {
 		if alone || g.avoid != worker {
 			if q := g.queues[0]; best == nil || q.before(best) {
 				best = q
 			}
+			// The root group precedes all others.
 			if i == 0 {
 				break
 			}
 		}
 
+		// Only one group avoids the worker. If that is the root, the best is one of its children, at 1 and 2.
 		if i == 2 {
 			break
 		}
@@ -45,21 +47,21 @@ func (b *lane) best(worker string, alone bool) *queue {
 }
 
 // add inserts a non-empty queue into the lane, or repositions it.
-func (b *lane) add(q *queue) {
+func (l *lane) add(q *queue) {
 	g := q.group
 	if g == nil {
-		g = b.byAvoided[q.avoid]
+		g = l.byAvoided[q.avoid]
 	}
 
 	if g == nil {
-		if b.byAvoided == nil {
-			b.byAvoided = make(map[string]*group)
+		if l.byAvoided == nil {
+			l.byAvoided = make(map[string]*group)
 		}
 		g = &group{avoid: q.avoid, heapIndex: -1}
-		b.byAvoided[q.avoid] = g
+		l.byAvoided[q.avoid] = g
 	}
 
-	q.lane = b
+	q.lane = l
 	q.group = g
 	if q.heapIndex < 0 {
 		heap.Push(&g.queues, q)
@@ -68,33 +70,33 @@ func (b *lane) add(q *queue) {
 	}
 
 	if g.heapIndex < 0 {
-		heap.Push(&b.groups, g)
+		heap.Push(&l.groups, g)
 	} else {
-		heap.Fix(&b.groups, g.heapIndex)
+		heap.Fix(&l.groups, g.heapIndex)
 	}
 }
 
 // remove deletes a queue from the lane.
-func (b *lane) remove(q *queue) {
+func (l *lane) remove(q *queue) {
 	g := q.group
 	q.lane = nil
 	q.group = nil
 	heap.Remove(&g.queues, q.heapIndex)
 	if len(g.queues) > 0 {
-		heap.Fix(&b.groups, g.heapIndex)
+		heap.Fix(&l.groups, g.heapIndex)
 		return
 	}
 
 	// heap.Remove would compare the empty group, which has no first queue. So swap it to the end by hand and fix the
 	// position of its replacement.
 	heapIndex := g.heapIndex
-	last := len(b.groups) - 1
-	b.groups.Swap(heapIndex, last)
-	b.groups.Pop()
+	last := len(l.groups) - 1
+	l.groups.Swap(heapIndex, last)
+	l.groups.Pop()
 	if heapIndex < last {
-		heap.Fix(&b.groups, heapIndex)
+		heap.Fix(&l.groups, heapIndex)
 	}
-	delete(b.byAvoided, q.avoid)
+	delete(l.byAvoided, q.avoid)
 }
 
 func (g *group) precedes(other *group) bool { return g.queues[0].before(other.queues[0]) }

@@ -50,14 +50,17 @@ type worker struct {
 	barred map[string]bool
 	// watched are the generators for which it gets small units.
 	watched generatorSet
-	// An [assignment] tracks the slots of one hardware type for one generator. current is that of its newest lease, and
-	// loaded has those of its loaded generators, most recent last. memory is its capacity for them in MiB; 0 if
-	// unknown.
+
+	// assignments has an [assignment] per generator name, and is shared by all workers of the hardware type.
+	assignments map[string]*assignment
+	// current is the assignment of the newest lease, and currentEligible says whether the worker is still eligible for
+	// its generator.
 	current         *assignment
-	currentEligible bool // it is still eligible for the generator of current
-	loaded          []*assignment
-	memory          int64
-	assignments     map[string]*assignment // shared by its hardware type
+	currentEligible bool
+	// loaded has the assignments of the loaded generators, most recently used last.
+	loaded []*assignment
+	// memory is the GPU memory for loaded generators, in MiB; 0 if unknown.
+	memory int64
 }
 
 // lease is a unit that a worker is generating or, if worker is nil, has staged. The track records which indices are
@@ -73,12 +76,13 @@ type lease struct {
 	startedAt time.Time
 	// straggler names the worker whose lease this one duplicates speculatively; empty for a normal lease.
 	straggler string
-	// speculated: all its remaining indices run speculatively elsewhere. redelivering: it is finished and will be
-	// delivered again.
-	speculated, redelivering bool
-	deadline                 time.Time
-	fails                    int
-	extended                 bool // its deadline was extended once
+	// speculated means that all its remaining indices run speculatively elsewhere.
+	speculated bool
+	// redelivering means that the unit is finished and will be delivered again.
+	redelivering bool
+	deadline     time.Time
+	fails        int  // consecutive failures of the unit before this lease
+	extended     bool // its deadline was extended once
 	// deliveredAtGrant is the generator's count of delivered units at grant time.
 	deliveredAtGrant uint64
 	// reservation is the time reserved from the campaign's budget, in milliseconds; 0 once it is staged.
@@ -91,9 +95,8 @@ type lease struct {
 
 // supports reports whether the worker supports the track's generator settings, pinned version and tilt.
 func (w *worker) supports(t *track) bool {
-	if t.version != "" && !slices.ContainsFunc(w.versions, func(g loop.Generator) bool {
-		return g.Name == t.gen.name && g.Version == t.version
-	}) {
+	isPinned := func(g loop.Generator) bool { return g.Name == t.gen.name && g.Version == t.version }
+	if t.version != "" && !slices.ContainsFunc(w.versions, isPinned) {
 		return false
 	}
 
@@ -101,11 +104,15 @@ func (w *worker) supports(t *track) bool {
 	if len(rules) > 0 && (!w.supportsRules || rules.AllowedBy(w.settings[t.gen.name], t.gen.name) != nil) {
 		return false
 	}
-	if t.shaped && !w.drawsShapes {
+
+	lacksFeature := (t.shaped && !w.drawsShapes) ||
+		(t.tilted && !w.supportsTilts) ||
+		(t.assets && !w.fetchesAssets) ||
+		(t.usage && !w.reportsUsage)
+	if lacksFeature {
 		return false
 	}
-	return (w.supportsTilts || !t.tilted) && (w.fetchesAssets || !t.assets) && (w.reportsUsage || !t.usage) &&
-		(len(t.campaign.settings) == 0 || w.settings[t.gen.name].Have(t.campaign.settings))
+	return len(t.campaign.settings) == 0 || w.settings[t.gen.name].Have(t.campaign.settings)
 }
 
 // serves reports whether a worker may be leased units of a generator.
@@ -123,7 +130,23 @@ func (w *worker) minUnitSize(g *generator) uint64 {
 	return w.cachedBatch
 }
 
+// end returns the index after the unit's last one.
 func (l *lease) end() uint64 { return l.unit.First + uint64(l.unit.Count) }
+
+// holds reports whether a sample index is still in flight under the lease.
+func (l *lease) holds(index uint64) bool {
+	word := l.track.leasedWord(index>>6, l.seq)
+	return word>>(index&63)&1 != 0
+}
+
+// eachRunInFlight calls f for every run of indices that are still in flight under the lease.
+func (l *lease) eachRunInFlight(f func(from, to uint64)) {
+	leased := func(i uint64) uint64 { return l.track.leasedWord(i, l.seq) }
+	eachRun(l.unit.First, l.end(), leased, f)
+}
+
+// isSpeculative reports whether the lease has been duplicated by speculative execution, or is itself a duplicate.
+func (l *lease) isSpeculative() bool { return l.speculated || l.straggler != "" }
 
 // leaseHeap orders leases by deadline. Entries carry a copy of the deadline, so that sifting rarely reads the leases.
 type leaseHeap []deadlineEntry
@@ -158,7 +181,7 @@ func (h *leaseHeap) Pop() any {
 	return nil
 }
 
-// add inserts a lease.
+// add inserts a lease. It sifts the entry up by hand, because heap.Push would allocate for the interface value.
 func (h *leaseHeap) add(l *lease) {
 	l.heapIndex = len(*h)
 	*h = append(*h, deadlineEntry{l.deadline, l})

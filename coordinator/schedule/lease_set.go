@@ -31,6 +31,8 @@ func startKey(u *loop.Unit, first uint64) uint64 {
 func (w *worker) addLease(l *lease, now time.Time) {
 	l.setIndex = len(w.leases)
 	w.leases = append(w.leases, l)
+
+	// Append the lease to the list of unstarted leases.
 	l.prev = w.last
 
 	if w.last == nil {
@@ -38,8 +40,8 @@ func (w *worker) addLease(l *lease, now time.Time) {
 	} else {
 		w.last.next = l
 	}
-
 	w.last = l
+
 	switch {
 	case w.byStart != nil:
 		w.index(l)
@@ -52,9 +54,11 @@ func (w *worker) addLease(l *lease, now time.Time) {
 	w.startNext(now)
 }
 
-func (h *leaseSet) index(l *lease) {
+// index puts a lease at the head of its chain in byStart.
+func (s *leaseSet) index(l *lease) {
 	key := startKey(&l.unit, l.unit.First)
-	l.nextSameKey, h.byStart[key] = h.byStart[key], l
+	l.nextSameKey = s.byStart[key]
+	s.byStart[key] = l
 }
 
 // removeLease removes a lease.
@@ -70,9 +74,11 @@ func (w *worker) removeLease(l *lease, now time.Time) {
 		w.running--
 	}
 
+	// Unlink the lease from its chain in byStart.
 	if w.byStart != nil {
 		key := startKey(&l.unit, l.unit.First)
-		switch chain := w.byStart[key]; {
+		chain := w.byStart[key]
+		switch {
 		case chain != l:
 			for chain.nextSameKey != l {
 				chain = chain.nextSameKey
@@ -88,15 +94,15 @@ func (w *worker) removeLease(l *lease, now time.Time) {
 }
 
 // unlink removes a lease from the list of unstarted leases.
-func (h *leaseSet) unlink(l *lease) {
+func (s *leaseSet) unlink(l *lease) {
 	if l.prev == nil {
-		h.first = l.next
+		s.first = l.next
 	} else {
 		l.prev.next = l.next
 	}
 
 	if l.next == nil {
-		h.last = l.prev
+		s.last = l.prev
 	} else {
 		l.next.prev = l.prev
 	}
@@ -115,25 +121,27 @@ func (w *worker) startNext(now time.Time) {
 }
 
 // appendWithin appends the leases that lie within a unit, in the order in which they were granted.
-func (h *leaseSet) appendWithin(u *loop.Unit, found []*lease) []*lease {
+func (s *leaseSet) appendWithin(u *loop.Unit, found []*lease) []*lease {
 	end := u.First + uint64(u.Count)
 	oldLen := len(found)
 	inside := func(l *lease) bool {
 		unit := &l.unit
-		return unit.First >= u.First && l.end() <= end && unit.Attempt == u.Attempt && unit.Component == u.Component &&
-			unit.Round == u.Round && unit.Domain == u.Domain && unit.Campaign == u.Campaign
+		if unit.First < u.First || l.end() > end {
+			return false
+		}
+		return unit.Attempt == u.Attempt && PlaceOf(*unit) == PlaceOf(*u)
 	}
 
 	// Scan all leases, or look up each index of the unit as a possible start, whichever is cheaper.
-	if h.byStart == nil || len(h.leases) < 4*u.Count {
-		for _, l := range h.leases {
+	if s.byStart == nil || len(s.leases) < 4*u.Count {
+		for _, l := range s.leases {
 			if inside(l) {
 				found = append(found, l)
 			}
 		}
 	} else {
 		for i := u.First; i < end; i++ {
-			for l := h.byStart[startKey(u, i)]; l != nil; l = l.nextSameKey {
+			for l := s.byStart[startKey(u, i)]; l != nil; l = l.nextSameKey {
 				if l.unit.First == i && inside(l) {
 					found = append(found, l)
 				}

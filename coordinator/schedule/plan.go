@@ -9,6 +9,14 @@ import (
 	"hone/internal/lists"
 )
 
+// This file decides when to plan, and what. Planning has three steps, so that the slow one runs off the request path:
+//
+//  1. [Schedule.Problem] gives each campaign a due time (dues), groups the due times into at most maxIntervals
+//     intervals (starts), and copies the capacity and the rates.
+//  2. [Problem.Solve] divides each hardware type's slots among the generators (plan_programme.go).
+//  3. [Schedule.ApplyPlan] rounds the result to whole slots, which become the targets of the assignments
+//     (assignment.go).
+
 // Problem is the input of the planner: capacity, work and due times. It shares no memory with the schedule, so it can
 // be solved concurrently.
 type Problem struct {
@@ -72,7 +80,8 @@ const (
 	paybackMillis = 1.8e6
 )
 
-// horizon estimates the makespan.
+// horizon estimates the makespan in milliseconds: all work, each generator's at the speed of its fastest hardware type,
+// spread over all slots.
 func (p *Problem) horizon() float64 {
 	work := 0.0
 	for m := range p.models {
@@ -153,12 +162,16 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 	}
 
 	dues = slices.DeleteFunc(dues, func(d due) bool {
-		return (d.at < minIntervalMillis && !d.campaign.planned) || (work[d.campaign.gen.name] < minPlannedBacklog &&
-			d.campaign.gen.activeSlots() == 0) || d.campaign.gen.eligible == 0
+		gen := d.campaign.gen
+		finishesSoon := d.at < minIntervalMillis && !d.campaign.planned
+		hasSmallBacklog := work[gen.name] < minPlannedBacklog && gen.activeSlots() == 0
+		return finishesSoon || hasSmallBacklog || gen.eligible == 0
 	})
+
 	modelIndex := make(map[string]int)
 	for _, d := range dues {
-		if g := d.campaign.gen.name; !slices.ContainsFunc(p.models, func(m model) bool { return m.generator == g }) {
+		g := d.campaign.gen.name
+		if _, known := modelIndex[g]; !known {
 			modelIndex[g] = len(p.models)
 			p.models = append(p.models, model{generator: g, loading: s.rates.loadMillis(g)})
 		}
@@ -232,7 +245,7 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 			}
 		}
 		p.campaigns = append(p.campaigns, d.campaign.name)
-		d.campaign.plannedFinish = s.now.Add(time.Duration(d.at * float64(time.Millisecond)))
+		d.campaign.plannedFinish = s.now.Add(fromMillis(d.at))
 	}
 
 	return p
@@ -275,7 +288,7 @@ func (s *Schedule) planCanHelp(models []model) bool {
 	}
 	return len(s.hwTypes) > 1 || slices.ContainsFunc(models, func(m model) bool {
 		loading := s.rates.loadMillis(m.generator)
-		return loading == 0 || loading >= 5000
+		return loading == 0 || loading >= 5000 // unknown, or at least five seconds
 	})
 }
 
@@ -320,6 +333,8 @@ func apportion(assignments map[string]*assignment, slots map[string]float64) (ta
 		}
 	}
 
+	// The next slot goes to the greatest quota/√(n(n+1)), where n is the number of slots so far. The divisor's floor
+	// keeps a tiny quota without slots from always winning.
 	priority := func(c claimant) float64 {
 		n := float64(c.assigned.target)
 		gain := c.quota / math.Max(math.Sqrt(n*(n+1)), 0.5)
@@ -358,8 +373,8 @@ func (s *Schedule) dropPlan() {
 	s.targets = nil
 
 	for _, assignments := range s.assignments {
-		for _, p := range assignments {
-			p.target = 0
+		for _, assigned := range assignments {
+			assigned.target = 0
 		}
 	}
 
@@ -394,6 +409,7 @@ func (s *Schedule) dues() []due {
 		all = append(all, due{campaign: c, samples: remaining * s.rates.relativeCost(c)})
 	}
 
+	// work is the time that a campaign would take with all slots to itself, in milliseconds.
 	work := func(d due) float64 {
 		return d.samples * cmp.Or(d.campaign.perSample, defaultPerSample) / float64(max(s.slots, 1))
 	}
@@ -415,12 +431,13 @@ func (s *Schedule) dues() []due {
 		at := begin
 		served := 0.0
 		for ; i < end; i++ {
-			at += (work(all[i]) - served) * float64(end-i)
-			served = work(all[i])
-			all[i].at = at
-			if !all[i].campaign.terms.Deadline.IsZero() {
-				remaining := float64(all[i].campaign.terms.Deadline.Sub(s.now).Milliseconds())
-				all[i].at = math.Max(s.withMargin(remaining, planMargin), minIntervalMillis)
+			d := &all[i]
+			at += (work(*d) - served) * float64(end-i)
+			served = work(*d)
+			d.at = at
+			if deadline := d.campaign.terms.Deadline; !deadline.IsZero() {
+				remaining := float64(deadline.Sub(s.now).Milliseconds())
+				d.at = math.Max(s.withMargin(remaining, planMargin), minIntervalMillis)
 			}
 		}
 		begin = at
@@ -430,7 +447,8 @@ func (s *Schedule) dues() []due {
 	return all
 }
 
-// withMargin subtracts a safety margin from a due time in milliseconds.
+// withMargin subtracts a safety margin from a due time in milliseconds: the given fraction, but at least nine times the
+// target duration of a unit.
 func (s *Schedule) withMargin(due, margin float64) float64 {
 	return due - math.Max(margin*due, 9*float64(s.o.UnitTime.Milliseconds()))
 }

@@ -47,7 +47,11 @@ func (p *Problem) Solve() Plan {
 	return lp.plan(x)
 }
 
-// planProgramme is the linear program of a [Problem].
+// planProgramme is the linear program of a [Problem]; [Problem.Solve] states it. A model is a generator, and a slot is
+// warm if it has the model loaded, and cold otherwise. Throughout, k indexes the intervals, m the models and t the
+// hardware types. Times are divided by the horizon, to keep the coefficients well scaled.
+//
+// A row from AddRow is one constraint, Σ coefficient·variable ≤ limit, so "a ≤ b" is written as a - b ≤ 0.
 type planProgramme struct {
 	*Problem
 	simplex.Programme
@@ -57,11 +61,16 @@ type planProgramme struct {
 	lengths []float64
 	// tracksLoads means that loaded models are also tracked in later intervals.
 	tracksLoads bool
-	// The variables: fractions done per interval, the last interval's length, and work times.
-	fractions  []struct{ hard, soft int }
+
+	// The indices of the variables: the fractions done per interval, the last interval's length, and the work times.
+	fractions  []doneFractions
 	lastLength int
 	workTimes  []workTime
 }
+
+// doneFractions has the variables for the fractions of an interval's due work that are done: hard for the work with a
+// deadline, and soft for the rest.
+type doneFractions struct{ hard, soft int }
 
 // workTime is the variable for the time that a hardware type spends on a model in an interval, on warm or on cold
 // slots. Its unit is one slot for one horizon (the estimated makespan).
@@ -77,19 +86,26 @@ func (p *planProgramme) loadOverhead(m, k int) float64 {
 
 // addObjective adds the fractions of the due work that are done, and the length of the last interval.
 func (p *planProgramme) addObjective() {
-	p.fractions = make([]struct{ hard, soft int }, p.last+1)
+	p.fractions = make([]doneFractions, p.last+1)
 	for k := range p.fractions {
-		weights := [2]float64{hardWeight * float64(p.last+1-k), softWeight * float64(p.last+1-k)}
+		// Earlier intervals weigh more. The last one outweighs them all, because all work must finish eventually.
+		intervalsLeft := float64(p.last + 1 - k)
+		hardGain := hardWeight * intervalsLeft
+		softGain := softWeight * intervalsLeft
 		if k == p.last {
-			weights = [2]float64{1e4, 1e4} // all work must finish eventually
+			hardGain = 1e4
+			softGain = 1e4
 		}
+
 		if slices.ContainsFunc(p.models, func(m model) bool { return m.hardDue[k] > 0 }) {
-			p.fractions[k].hard = p.AddVariable(weights[0], 1)
+			p.fractions[k].hard = p.AddVariable(hardGain, 1)
 		}
 		if slices.ContainsFunc(p.models, func(m model) bool { return m.due[k] > m.hardDue[k] }) {
-			p.fractions[k].soft = p.AddVariable(weights[1], 1)
+			p.fractions[k].soft = p.AddVariable(softGain, 1)
 		}
 	}
+
+	// The negative gain minimises the makespan.
 	p.lastLength = p.AddVariable(-1, math.Inf(1))
 }
 
@@ -138,7 +154,6 @@ func (p *planProgramme) addWorkTimes() {
 						model:    m,
 						interval: k,
 						variable: p.AddVariable(0, upperBound),
-						warm:     false,
 					})
 				}
 			}
@@ -155,21 +170,22 @@ func (p *planProgramme) requireDueWork() {
 			hardDue := mod.hardDue[k]
 
 			// Skip an interval with nothing due, and a middle one in which nothing more falls due.
-			if due <= 0 || (k < p.last && k > 0 && due == mod.due[k-1]) {
+			isMiddle := k > 0 && k < p.last
+			if due <= 0 || (isMiddle && due == mod.due[k-1]) {
 				continue
 			}
 
-			r := p.AddRow(0)
+			row := p.AddRow(0)
 			if hardDue > 0 {
-				r[p.fractions[k].hard] = hardDue / due
+				row[p.fractions[k].hard] = hardDue / due
 			}
 			if due > hardDue {
-				r[p.fractions[k].soft] = 1 - hardDue/due
+				row[p.fractions[k].soft] = 1 - hardDue/due
 			}
 
-			for _, w := range p.workTimes {
-				if w.model == m && w.interval <= k {
-					r[w.variable] = -p.horizon / mod.perSample[w.hwType] / due
+			for _, work := range p.workTimes {
+				if work.model == m && work.interval <= k {
+					row[work.variable] = -p.horizon / mod.perSample[work.hwType] / due
 				}
 			}
 		}
@@ -180,19 +196,19 @@ func (p *planProgramme) requireDueWork() {
 func (p *planProgramme) limitSlots() {
 	for t := range p.hwTypes {
 		for k := range p.last + 1 {
-			var r []float64
+			var row []float64
 			if k < p.last {
-				r = p.AddRow(p.slots[t] * p.lengths[k] / p.horizon)
+				row = p.AddRow(p.slots[t] * p.lengths[k] / p.horizon)
 			} else {
-				r = p.AddRow(0)
-				r[p.lastLength] = -p.slots[t]
+				row = p.AddRow(0)
+				row[p.lastLength] = -p.slots[t]
 			}
 
-			for _, w := range p.workTimes {
-				if w.hwType == t && w.interval == k {
-					r[w.variable] = 1
-					if !w.warm {
-						r[w.variable] += p.loadOverhead(w.model, k)
+			for _, work := range p.workTimes {
+				if work.hwType == t && work.interval == k {
+					row[work.variable] = 1
+					if !work.warm {
+						row[work.variable] += p.loadOverhead(work.model, k)
 					}
 				}
 			}
@@ -202,26 +218,27 @@ func (p *planProgramme) limitSlots() {
 
 // limitWarmSlots bounds the work on warm slots by the slots that had the model loaded before.
 func (p *planProgramme) limitWarmSlots() {
-	for _, w := range p.workTimes {
-		if !w.warm || (w.interval > 0 && !p.tracksLoads) {
+	for _, work := range p.workTimes {
+		if !work.warm || (work.interval > 0 && !p.tracksLoads) {
 			continue
 		}
 
-		switch warm := p.models[w.model].warm[w.hwType]; {
-		case w.interval > 0: // bounded by the slots that ran it in the previous interval
-			r := p.AddRow(0)
-			r[w.variable] = p.horizon / p.lengths[w.interval]
+		warm := p.models[work.model].warm[work.hwType]
+		switch {
+		case work.interval > 0: // bounded by the slots that ran it in the previous interval
+			row := p.AddRow(0)
+			row[work.variable] = p.horizon / p.lengths[work.interval]
 			for _, previous := range p.workTimes {
-				if previous.hwType == w.hwType && previous.model == w.model && previous.interval == w.interval-1 {
-					r[previous.variable] = -p.horizon / p.lengths[previous.interval]
+				if previous.hwType == work.hwType && previous.model == work.model && previous.interval == work.interval-1 {
+					row[previous.variable] = -p.horizon / p.lengths[previous.interval]
 				}
 			}
-		case p.last > 0:
-			p.Upper[w.variable] = warm * p.lengths[0] / p.horizon
-		default:
-			r := p.AddRow(0)
-			r[w.variable] = 1
-			r[p.lastLength] = -warm
+		case p.last > 0: // the first interval has a known length, so the limit is a constant
+			p.Upper[work.variable] = warm * p.lengths[0] / p.horizon
+		default: // the only interval's length is itself a variable
+			row := p.AddRow(0)
+			row[work.variable] = 1
+			row[p.lastLength] = -warm
 		}
 	}
 }
@@ -234,22 +251,22 @@ func (p *planProgramme) plan(x []float64) Plan {
 	}
 
 	plan := Plan{slots: make(map[string]map[string]float64), campaigns: p.campaigns}
-	for _, w := range p.workTimes {
-		if w.interval > 0 || x[w.variable] < 1e-6 || firstLength <= 0 {
+	for _, work := range p.workTimes {
+		if work.interval > 0 || x[work.variable] < 1e-6 || firstLength <= 0 {
 			continue
 		}
 
-		byGenerator := plan.slots[p.hwTypes[w.hwType]]
+		byGenerator := plan.slots[p.hwTypes[work.hwType]]
 		if byGenerator == nil {
 			byGenerator = make(map[string]float64)
-			plan.slots[p.hwTypes[w.hwType]] = byGenerator
+			plan.slots[p.hwTypes[work.hwType]] = byGenerator
 		}
 
-		slots := x[w.variable] * p.horizon / firstLength
-		if !w.warm {
-			slots *= 1 + p.loadOverhead(w.model, 0)
+		slots := x[work.variable] * p.horizon / firstLength
+		if !work.warm {
+			slots *= 1 + p.loadOverhead(work.model, 0)
 		}
-		byGenerator[p.models[w.model].generator] += slots
+		byGenerator[p.models[work.model].generator] += slots
 	}
 
 	return plan

@@ -39,7 +39,7 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 
 	var l *lease
 	for _, candidate := range s.leasesOf(u, name) {
-		if candidate.track.leasedWord(u.First>>6, candidate.seq)>>(u.First&63)&1 != 0 { // not running elsewhere
+		if candidate.holds(u.First) { // not running elsewhere
 			l = candidate
 		}
 	}
@@ -48,6 +48,7 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 		return false
 	}
 
+	// Give the sample up, unless too many have been given up recently (see maxPoison).
 	set := l.track.gen.poisoned
 	sample := sampleID{l.track.place, u.First}
 	if set == nil || s.now.Sub(set.since) >= s.o.PoisonResetAfter {
@@ -67,9 +68,12 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 // pieces do not crowd out healthy work.
 func (s *Schedule) shouldBisect(l *lease) bool {
 	g := l.track.gen
-	if f := g.bisecting; f.Count > 0 && s.isUnfinished(f) {
-		return PlaceOf(f) == l.track.place && l.unit.First >= f.First && l.end() <= f.First+uint64(f.Count)
+
+	// While a bisection is under way, only the pieces of that unit are bisected further.
+	if u := g.bisecting; u.Count > 0 && s.isUnfinished(u) {
+		return PlaceOf(u) == l.track.place && l.unit.First >= u.First && l.end() <= u.First+uint64(u.Count)
 	}
+
 	g.bisecting = loop.Unit{}
 	if g.delivered > l.deliveredAtGrant || s.nearlyDone(g) {
 		g.bisecting = l.unit

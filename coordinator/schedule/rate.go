@@ -8,6 +8,14 @@ import (
 	"hone/loop"
 )
 
+// This file estimates how long work takes. A worker's expected time per sample is
+//
+//	estimate for (hardware type, rate key) × the worker's slowdown
+//
+// where a rate key names a generator and its settings. Both factors are moving averages of delivered units. A new
+// leader has measured nothing, so it starts from the rates that joining workers report, and discards a report that the
+// first measurement contradicts. A parameter named generator below may be any rate key.
+
 // rates holds throughput estimates, as time per sample, for each (hardware type, generator and settings).
 type rates struct {
 	learningRate float64
@@ -39,8 +47,17 @@ func (e *estimate) addReport(millis float64) {
 
 // refuted reports whether the first measurement contradicts the reported values.
 func (e *estimate) refuted(measured float64) bool {
-	return e.measurements == 0 && e.reported > 0 &&
-		(measured > outlierFactor*e.millis || e.millis > outlierFactor*measured)
+	return e.measurements == 0 && e.reported > 0 && contradicts(measured, e.millis)
+}
+
+// contradicts reports whether two times differ by more than outlierFactor, in either direction.
+func contradicts(a, b float64) bool {
+	return a > outlierFactor*b || b > outlierFactor*a
+}
+
+// fromMillis converts an estimate in milliseconds to a duration.
+func fromMillis(millis float64) time.Duration {
+	return time.Duration(millis * float64(time.Millisecond))
 }
 
 // weight returns the weight of a measurement, between 0 and 1. Small units, such as retries of a single sample, have
@@ -110,8 +127,8 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 	}
 
 	workers := 0
-	if p := w.assignments[t.gen.name]; p != nil {
-		workers = p.active
+	if assigned := w.assignments[t.gen.name]; assigned != nil {
+		workers = assigned.active
 	}
 
 	s.rates.observe(w.hwType, t.rateKey, count, millis, workers)
@@ -126,18 +143,18 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 // loadReported imports the rates that a joining worker reports.
 func (s *Schedule) loadReported(w *worker, paces loop.Paces) {
 	for i := range paces {
-		p := &paces[i]
-		if p.Validate() != nil || !w.serves(p.Generator) {
+		pace := &paces[i]
+		if pace.Validate() != nil || !w.serves(pace.Generator) {
 			continue
 		}
 
-		key := rateKey(p.Generator, p.Settings)
-		s.rates.estimate(w.hwType, key).addReport(p.Each())
-		if key != p.Generator {
-			s.rates.estimate(w.hwType, p.Generator).addReport(p.Each())
+		key := rateKey(pace.Generator, pace.Settings)
+		s.rates.estimate(w.hwType, key).addReport(pace.Each())
+		if key != pace.Generator {
+			s.rates.estimate(w.hwType, pace.Generator).addReport(pace.Each())
 		}
-		s.rates.loadEstimate(p.Generator).addReport(float64(p.Loading))
-		w.reported = append(w.reported, reported{key, p.Each()})
+		s.rates.loadEstimate(pace.Generator).addReport(float64(pace.Loading))
+		w.reported = append(w.reported, reported{key, pace.Each()})
 	}
 }
 
@@ -148,15 +165,15 @@ type reported struct {
 }
 
 // estimateSlowdown estimates the slowdown of a worker that has not delivered yet, by comparing its reported rates with
-// the current estimates for its type.
+// the current estimates for its type. The slowdown is the geometric mean of the ratios.
 func (s *Schedule) estimateSlowdown(w *worker) {
-	sum := 0.0
-	for _, t := range w.reported {
-		if typical, ok := s.rates.perSample(w.hwType, t.rateKey); ok {
-			sum += math.Log(t.perSample / typical)
+	sumOfLogs := 0.0
+	for _, report := range w.reported {
+		if typical, ok := s.rates.perSample(w.hwType, report.rateKey); ok {
+			sumOfLogs += math.Log(report.perSample / typical)
 		}
 	}
-	w.slowdown = math.Exp(sum / float64(len(w.reported)))
+	w.slowdown = math.Exp(sumOfLogs / float64(len(w.reported)))
 }
 
 // verifyReported discards reported rates that the first measurement contradicts.
@@ -164,7 +181,7 @@ func (s *Schedule) verifyReported(w *worker, t *track, measured float64) {
 	if expected, ok := s.perSample(w, t.rateKey); ok && len(w.reported) > 0 {
 		// A confirmed report counts as one unit of evidence for the slowdown. A contradicted one resets it.
 		w.slowdownUnits = 1
-		if measured > outlierFactor*expected || expected > outlierFactor*measured {
+		if contradicts(measured, expected) {
 			w.slowdown = 1
 			w.slowdownUnits = 0
 		}
@@ -287,7 +304,11 @@ func (r *rates) relativeCost(c *campaignState) float64 {
 }
 
 // predictor returns a function that predicts milliseconds per sample by hardware type and generator. Unmeasured pairs
-// are imputed from a multiplicative model with one effect per type and one per generator.
+// are imputed from a multiplicative model with one effect per type and one per generator:
+//
+//	log(milliseconds per sample) = effect of the generator + effect of the type
+//
+// An unknown generator gets the mean effect of the generators, and an unknown type the effect 0.
 func (r *rates) predictor() func(hwType, generator string) float64 {
 	generators := lists.SortedKeys(r.byGenerator)
 	typeEffects := make(map[string]float64)

@@ -84,7 +84,10 @@ type Schedule struct {
 	tracks     map[Place][]*track        // by attempt, ascending
 	campaigns  map[string]*campaignState // by campaign
 	fairShare  fairShare
-	reviewedAt time.Time
+	reviewedAt time.Time // when the campaigns were last reordered
+
+	// Pending work and the plan.
+
 	// generators holds every generator ever named, and backlogs the non-empty backlogs, both by generator name.
 	generators  map[string]*generator
 	backlogs    map[string]*backlog
@@ -96,17 +99,21 @@ type Schedule struct {
 	planning    planning
 	holds       map[string]suspension  // campaigns for which leasing is suspended
 	timeBudgets map[string]*timeBudget // of campaigns with leases or a bounded budget
-	workers     map[string]*worker
-	joined      []*worker // the same workers, in a deterministic order
-	slots       int       // total over all workers
-	staged      map[loop.Unit]*lease
-	freeLeases  []*lease     // released leases, for reuse
-	leaseBuf    []loop.Lease // buffer for the results of Next
-	deadlines   leaseHeap
-	timers      heapOf[timer]
-	fleetView   fleetView
+
+	// Workers and leases.
+
+	workers    map[string]*worker
+	joined     []*worker // the same workers, in a deterministic order
+	slots      int       // total over all workers
+	staged     map[loop.Unit]*lease
+	freeLeases []*lease     // released leases, for reuse
+	leaseBuf   []loop.Lease // buffer for the results of Next
+	deadlines  leaseHeap
+	timers     heapOf[timer]
+	fleetView  fleetView
 	// inTail means that some campaign was in its tail, with all samples leased, at or since the last review.
 	inTail bool
+
 	// wakeup is when waiting workers are polled even without new work, to check for stragglers. wakeupDue means that
 	// this time has passed, and allPolled that all workers have been polled since the last change.
 	wakeup               time.Time
@@ -158,6 +165,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 	t.campaign.rateKey = key
 	t.campaign.settings = r.Settings
 	t.campaign.rules = r.Rules
+	// With rules the components differ in their settings, so each track has a rate key of its own.
 	if len(r.Rules) > 0 {
 		key = rateKey(r.Generator, r.Own)
 	}
@@ -178,6 +186,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		}
 	}
 
+	// Only the indices that are not known yet become pending.
 	fresh := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) }
 	if fault.Planted("lease what is in flight") {
 		fresh = func(i uint64) uint64 { return ^t.waitingWord(i) }

@@ -24,7 +24,8 @@ func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
 	// A worker that has other work does not load a model to help.
 	if rival != nil {
 		for _, i := range view.withOverdue {
-			if group := &view.lagging[i]; w.eligible.has(group.gen) && (!group.hasLoadTime || w.hasLoaded(group.gen)) {
+			group := &view.lagging[i]
+			if w.eligible.has(group.gen) && !group.needsLoadOn(w) {
 				if l := s.speculateOn(w, group, rival); l != nil {
 					return l
 				}
@@ -35,9 +36,12 @@ func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
 
 	for i := range view.lagging {
 		group := &view.lagging[i]
+		if !w.eligible.has(group.gen) {
+			continue
+		}
+
 		// An idle worker loads a model to help only if no worker is running it on time, and no idle one has it loaded.
-		if !w.eligible.has(group.gen) || (group.hasLoadTime && !w.hasLoaded(group.gen) &&
-			len(view.speeds[group.rateKey])+view.idleSlots(group.gen).ready > 0) {
+		if group.needsLoadOn(w) && len(view.speeds[group.rateKey])+view.idleSlots(group.gen).ready > 0 {
 			continue
 		}
 		if l := s.speculateOn(w, group, nil); l != nil {
@@ -47,6 +51,11 @@ func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
 	return nil
 }
 
+// needsLoadOn reports whether w would have to spend time loading the group's generator.
+func (g *lagging) needsLoadOn(w *worker) bool {
+	return g.hasLoadTime && !w.hasLoaded(g.gen)
+}
+
 // speculateOn is speculate for one generator and its settings.
 func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) *lease {
 	candidates := &group.candidates
@@ -54,10 +63,11 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 		candidates = &group.overdue
 	}
 
-	for len(*candidates) > 0 &&
-		((*candidates)[0].ended() || (*candidates)[0].lease.speculated || (*candidates)[0].lease.straggler != "") {
-		*candidates = (*candidates)[1:] // no worker can use this entry
+	// Drop the leading entries that no worker can use from the cached view, so that later calls do not scan them.
+	for len(*candidates) > 0 && (*candidates)[0].isObsolete() {
+		*candidates = (*candidates)[1:]
 	}
+
 	perSample, ok := s.perSample(w, group.rateKey)
 	if !ok || len(*candidates) == 0 {
 		return nil
@@ -72,11 +82,13 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 		minSamples = max(minSamples, uint64(math.Ceil(minHelpMillis/perSample)))
 	}
 
-	startDelay := s.busyTime(w) + time.Duration(s.loadMillis(w, group.gen)*float64(time.Millisecond))
+	startDelay := s.busyTime(w) + fromMillis(s.loadMillis(w, group.gen))
 	finishWithMargin := func(samples uint64) time.Duration {
-		duration := startDelay + time.Duration(perSample*float64(samples)*float64(time.Millisecond))
+		duration := startDelay + fromMillis(perSample*float64(samples))
 		return duration + max(duration/4, minSaving)
 	}
+
+	// The search is bounded, because it runs on the request path: at most 64 candidates, and 8 of them in detail.
 	tries := 0
 	for _, candidate := range (*candidates)[:min(len(*candidates), 64)] {
 		l := candidate.lease
@@ -85,13 +97,17 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 			break // later entries finish even sooner
 		}
 
-		t := l.track
+		// Skip leases that need no help from w.
+		if candidate.isObsolete() || l.worker == w || l.redelivering || l.worker.uploadingUntil.After(s.now) {
+			continue
+		}
 
-		// Skip leases that are over, w's own, being uploaded or already duplicated, and those of campaigns that still
-		// have pending samples, that w may not serve, or that do not come before the rival.
-		if candidate.ended() || l.worker == w || l.worker.uploadingUntil.After(s.now) ||
-			l.speculated || l.redelivering || l.straggler != "" || t.campaign.pending > 0 ||
-			!w.supports(t) || t.campaign.suspended() || (rival != nil && !t.campaign.before(rival)) {
+		// Skip campaigns that are not in their tail, that w may not serve, or that do not come before the rival.
+		t := l.track
+		if t.campaign.pending > 0 || !w.supports(t) || t.campaign.suspended() {
+			continue
+		}
+		if rival != nil && !t.campaign.before(rival) {
 			continue
 		}
 
@@ -100,7 +116,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 		// Count the samples that are still in flight under the lease, and find the first.
 		inFlight := uint64(0)
 		first := uint64(0)
-		eachRun(l.unit.First, l.end(), func(i uint64) uint64 { return t.leasedWord(i, l.seq) }, func(from, to uint64) {
+		l.eachRunInFlight(func(from, to uint64) {
 			if inFlight == 0 {
 				first = from
 			}
@@ -108,13 +124,15 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 		})
 
 		l.speculated = inFlight == 0
-		if inFlight == 0 || slices.ContainsFunc(w.leases, func(o *lease) bool {
-			return o.track == t && o.unit.First < l.end() && l.unit.First < o.end()
-		}) {
-			continue // nothing is left, or w holds an overlapping lease
+		overlaps := func(own *lease) bool {
+			return own.track == t && own.unit.First < l.end() && l.unit.First < own.end()
+		}
+		if l.speculated || slices.ContainsFunc(w.leases, overlaps) {
+			continue
 		}
 
-		piece := min(inFlight, max(minSamples, (inFlight+uint64(helpers)-1)/uint64(helpers)))
+		perHelper := (inFlight + uint64(helpers) - 1) / uint64(helpers) // rounded up
+		piece := min(inFlight, max(minSamples, perHelper))
 		if finishWithMargin(piece) >= remaining {
 			continue
 		}
@@ -122,7 +140,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 		// Cut the piece from the first of them, and end it where an index belongs to another lease.
 		_, end, _ := t.inFlight.nextRun(first, l.end(), piece)
 		for i := first; i < end; i++ {
-			if t.leasedWord(i>>6, l.seq)>>(i&63)&1 == 0 {
+			if !l.holds(i) {
 				end = i
 			}
 		}
@@ -159,7 +177,7 @@ func (s *Schedule) maybeSpeculate(w *worker, q *queue) *lease {
 func (s *Schedule) busyTime(w *worker) (remaining time.Duration) {
 	for _, l := range w.leases {
 		if perSample, ok := s.perSample(w, l.track.rateKey); ok {
-			duration := time.Duration(perSample * float64(l.unit.Count) * float64(time.Millisecond))
+			duration := fromMillis(perSample * float64(l.unit.Count))
 			if !l.startedAt.IsZero() {
 				duration = max(0, duration-s.now.Sub(l.startedAt))
 			}

@@ -7,6 +7,10 @@ import (
 	"time"
 )
 
+// This file sizes the units at the tail of a campaign: its last samples, when too few are pending to keep every worker
+// busy. tailUnitSize divides them in proportion to the workers' speeds, so that all finish together. It shares a
+// cached snapshot of the workers, the fleetView, with speculative execution (speculate.go).
+
 // fleetView is a recent snapshot of the workers' throughput and stragglers. It is needed at the tail of a campaign,
 // where the slowest worker determines the finish time.
 type fleetView struct {
@@ -18,13 +22,14 @@ type fleetView struct {
 	idle      []*worker
 	idleByGen map[*generator]idle
 	// lagging lists the candidates for speculative execution, the leases of campaigns with no pending samples, by
-	// generator and settings. withOverdue indexes the entries with overdue leases. busy means that some worker has a
-	// lease.
-	lagging     []lagging
+	// generator and settings.
+	lagging []lagging
+	// withOverdue has the indices of the entries of lagging that have overdue leases.
 	withOverdue []int
 	// firstCampaign is, per generator, the first campaign in scheduling order that has a lease in lagging.
 	firstCampaign map[*generator]*campaignState
-	busy          bool
+	// busy means that some worker has a lease.
+	busy bool
 }
 
 // lagging holds one generator's candidates for speculative execution, longest expected remaining time first.
@@ -53,8 +58,11 @@ type candidate struct {
 
 func longestFirst(a, b candidate) int { return cmp.Compare(b.remaining, a.remaining) }
 
-// ended reports whether the lease has ended.
-func (l *candidate) ended() bool { return l.lease.seq != l.seq || l.lease.worker == nil }
+// isObsolete reports whether the lease has ended or been duplicated since the snapshot.
+func (c *candidate) isObsolete() bool {
+	ended := c.lease.seq != c.seq || c.lease.worker == nil
+	return ended || c.lease.isSpeculative()
+}
 
 const (
 	// minUnitMillis is the minimum unit duration in milliseconds; below it the overhead outweighs the gain.
@@ -82,12 +90,11 @@ func (s *Schedule) viewTTL() time.Duration {
 func (s *Schedule) viewFleet() *fleetView {
 	// The view is reused until it expires, or the decisions since it was built number half the cost of building it.
 	cost := max(len(s.joined), len(s.deadlines)-len(s.staged)-minLeasesForIndex*len(s.joined))
-	if view := &s.fleetView; view.speeds != nil && s.seq-view.seq <= uint64(cost/2) &&
-		s.now.Sub(view.at) < s.viewTTL() {
+	view := &s.fleetView
+	if view.speeds != nil && s.seq-view.seq <= uint64(cost/2) && s.now.Sub(view.at) < s.viewTTL() {
 		return view
 	}
 
-	view := &s.fleetView
 	*view = fleetView{
 		at:            s.now,
 		seq:           s.seq,
@@ -123,7 +130,7 @@ func (s *Schedule) viewFleet() *fleetView {
 					continue
 				}
 
-				duration := time.Duration(perSample * float64(l.unit.Count) * float64(time.Millisecond))
+				duration := fromMillis(perSample * float64(l.unit.Count))
 				remaining := startedEnd + duration
 				if started {
 					key = l.track.rateKey
@@ -140,27 +147,31 @@ func (s *Schedule) viewFleet() *fleetView {
 
 				// The lease is a candidate for speculative execution if its campaign has nothing pending, and it is
 				// neither duplicated, finished, nor a duplicate itself.
-				if l.track.campaign.pending == 0 && !l.speculated && !l.redelivering && l.straggler == "" {
-					at, known := groupIndex[l.track.rateKey]
-					if !known {
-						at = len(view.lagging)
-						groupIndex[l.track.rateKey] = at
-						view.lagging = append(view.lagging, lagging{
-							rateKey:     l.track.rateKey,
-							gen:         l.track.gen,
-							hasLoadTime: s.rates.loadMillis(l.track.gen.name) > 0,
-						})
-					}
+				t := l.track
+				if t.campaign.pending > 0 || l.isSpeculative() || l.redelivering {
+					continue
+				}
 
-					if first := view.firstCampaign[l.track.gen]; first == nil || l.track.campaign.before(first) {
-						view.firstCampaign[l.track.gen] = l.track.campaign
-					}
+				at, known := groupIndex[t.rateKey]
+				if !known {
+					at = len(view.lagging)
+					groupIndex[t.rateKey] = at
+					view.lagging = append(view.lagging, lagging{
+						rateKey:     t.rateKey,
+						gen:         t.gen,
+						hasLoadTime: s.rates.loadMillis(t.gen.name) > 0,
+					})
+				}
 
-					entry := candidate{lease: l, seq: l.seq, remaining: remaining}
-					view.lagging[at].candidates = append(view.lagging[at].candidates, entry)
-					if !onTime {
-						view.lagging[at].overdue = append(view.lagging[at].overdue, entry)
-					}
+				if first := view.firstCampaign[t.gen]; first == nil || t.campaign.before(first) {
+					view.firstCampaign[t.gen] = t.campaign
+				}
+
+				group := &view.lagging[at]
+				entry := candidate{lease: l, seq: l.seq, remaining: remaining}
+				group.candidates = append(group.candidates, entry)
+				if !onTime {
+					group.overdue = append(group.overdue, entry)
 				}
 			}
 		}
@@ -182,9 +193,8 @@ func (s *Schedule) viewFleet() *fleetView {
 
 	slices.SortFunc(view.lagging, func(a, b lagging) int { return cmp.Compare(a.rateKey, b.rateKey) })
 	for i, group := range view.lagging {
-		for _, leases := range [][]candidate{group.candidates, group.overdue} {
-			slices.SortStableFunc(leases, longestFirst)
-		}
+		slices.SortStableFunc(group.candidates, longestFirst)
+		slices.SortStableFunc(group.overdue, longestFirst)
 		if len(group.overdue) > 0 {
 			view.withOverdue = append(view.withOverdue, i)
 		}
@@ -193,10 +203,10 @@ func (s *Schedule) viewFleet() *fleetView {
 }
 
 // idleSlots counts the idle slots that are eligible for a generator, and how many of them have it loaded.
-func (c *fleetView) idleSlots(g *generator) idle {
-	count, known := c.idleByGen[g]
+func (v *fleetView) idleSlots(g *generator) idle {
+	count, known := v.idleByGen[g]
 	if !known {
-		for _, w := range c.idle {
+		for _, w := range v.idle {
 			if w.eligible.has(g) {
 				count.slots += w.slots
 				if w.hasLoaded(g) {
@@ -204,14 +214,14 @@ func (c *fleetView) idleSlots(g *generator) idle {
 				}
 			}
 		}
-		c.idleByGen[g] = count
+		v.idleByGen[g] = count
 	}
 	return count
 }
 
 // rate returns the total throughput, in samples per millisecond, of the workers that need less than perSample.
-func (c *fleetView) rate(key string, perSample float64) float64 {
-	speeds := c.speeds[key]
+func (v *fleetView) rate(key string, perSample float64) float64 {
+	speeds := v.speeds[key]
 	n, _ := slices.BinarySearchFunc(speeds, perSample, func(m speed, perSample float64) int {
 		return cmp.Compare(m.perSample, perSample)
 	})
@@ -229,20 +239,26 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 	pending := t.campaign.pending
 	workers := uint64(t.gen.eligible)
 
-	// The campaign is not in its tail while there are two full units for every worker, or for every planned slot.
-	if s.o.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers ||
-		pending >= 2*size*workers || (t.campaign.planned && pending >= 2*size*t.gen.plannedSlots()) {
+	if s.o.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers {
 		return size
 	}
 
-	perSample, ok := s.perSample(w, t.rateKey)
-	unfinished := uint64(0) // the worker's samples of this campaign
+	// The campaign is not in its tail while there are two full units for every worker, or for every planned slot.
+	if pending >= 2*size*workers || (t.campaign.planned && pending >= 2*size*t.gen.plannedSlots()) {
+		return size
+	}
+
+	perSample, hasEstimate := s.perSample(w, t.rateKey)
+
+	// Count the samples of this campaign that the worker has yet to generate.
+	unfinished := uint64(0)
 	for _, l := range w.leases {
 		if l.track.campaign == t.campaign {
 			count := uint64(l.unit.Count)
 			unfinished += count
-			if ok && !l.startedAt.IsZero() {
-				unfinished -= min(count, uint64(float64(s.now.Sub(l.startedAt).Milliseconds())/perSample))
+			if hasEstimate && !l.startedAt.IsZero() {
+				elapsedMillis := float64(s.now.Sub(l.startedAt).Milliseconds())
+				unfinished -= min(count, uint64(elapsedMillis/perSample))
 			}
 		}
 	}
@@ -250,46 +266,50 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 	// share is the worker's part of the campaign's remaining samples.
 	minSamples := w.minUnitSize(t.gen)
 	share := uint64(0)
-	if !ok { // no estimate yet: split evenly
+	if !hasEstimate { // no estimate yet: split evenly
 		share = (pending + t.campaign.inFlight + workers - 1) / workers
 	} else {
 		view := s.viewFleet()
 		minSamples = max(minSamples, uint64(math.Ceil(minUnitMillis/perSample)))
 		loading := s.loadMillis(w, t.gen)
+
+		// Count the idle slots that could take these samples. The worker that the queue avoids gets none.
 		free := view.idleSlots(t.gen)
 		avoided := s.workers[q.avoid]
-		if avoided != nil && len(avoided.leases) == 0 && avoided.eligible.has(t.gen) { // it gets none of these
+		if avoided != nil && len(avoided.leases) == 0 && avoided.eligible.has(t.gen) {
 			free.slots = max(0, free.slots-avoided.slots)
 			if avoided.hasLoaded(t.gen) {
 				free.ready = max(0, free.ready-avoided.slots)
 			}
 		}
 
-		idle := free.slots
+		idleSlots := free.slots
 
-		// faster is the throughput of the workers that beat w by 5%, counting w's load time. If w must load the model,
-		// the idle slots that have it loaded are faster too.
-		faster := view.rate(t.rateKey, 0.95*(perSample+loading/float64(size)))
+		// fasterRate is the throughput of the workers that beat w by 5%, counting w's load time. If w must load the
+		// model, the idle slots that have it loaded are faster too.
+		fasterRate := view.rate(t.rateKey, 0.95*(perSample+loading/float64(size)))
 		fastest := perSample
 		if loading > 0 {
-			idle = free.ready
-			faster += float64(idle) / perSample
+			idleSlots = free.ready
+			fasterRate += float64(idleSlots) / perSample
 		}
 		if speeds := view.speeds[t.rateKey]; len(speeds) > 0 {
 			fastest = speeds[0].perSample
 		}
 
 		// Defer to the faster workers if they would finish all pending samples before w finishes its smallest unit.
-		if faster > 0 {
-			othersMillis := float64(pending)/faster + overdue*fastest*float64(min(t.unitSize, pending))
-			if loading+perSample*float64(min(size, minSamples)) > othersMillis && !s.starved(t.campaign, othersMillis) {
+		if fasterRate > 0 {
+			othersMillis := float64(pending)/fasterRate + overdue*fastest*float64(min(t.unitSize, pending))
+			ownMillis := loading + perSample*float64(min(size, minSamples))
+			if ownMillis > othersMillis && !s.starved(t.campaign, othersMillis) {
 				return 0
 			}
 		}
 
 		// The worker's share is proportional to its throughput. Samples in flight count as half done.
-		totalRate := view.rate(t.rateKey, math.Inf(1)) + float64(idle)/perSample
-		share = uint64((float64(pending) + float64(t.campaign.inFlight)/2) / totalRate / perSample * float64(w.slots))
+		totalRate := view.rate(t.rateKey, math.Inf(1)) + float64(idleSlots)/perSample
+		remaining := float64(pending) + float64(t.campaign.inFlight)/2
+		share = uint64(remaining / totalRate / perSample * float64(w.slots))
 	}
 
 	// Top the worker up to its share. If that is less than a minimum unit, it gets one only if it has nothing else of
@@ -323,7 +343,7 @@ func (s *Schedule) starved(c *campaignState, othersMillis float64) bool {
 	if c.deferredAt.IsZero() {
 		c.deferredAt = s.now
 	}
-	until := c.deferredAt.Add(starvationDelay + time.Duration(2*othersMillis*float64(time.Millisecond)))
+	until := c.deferredAt.Add(starvationDelay + fromMillis(2*othersMillis))
 	if until.After(s.now) {
 		s.wakeAt(until) // all workers may be idle by then, with no other event to poll them
 		return false

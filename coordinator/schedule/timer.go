@@ -8,6 +8,7 @@ import (
 
 // timer enqueues a span when its retry delay or its avoidance of a worker ends.
 type timer struct {
+	// endsPause means that the span's indices are paused, and become pending when the timer fires.
 	endsPause bool
 	at        time.Time
 	seq       uint64
@@ -49,7 +50,8 @@ func (s *Schedule) advance(now time.Time) {
 		// A timer with no pending indices may refer to a discarded track.
 		if _, _, ok := t.track.pending.nextRun(t.span.from, t.span.to, 1); ok {
 			// Failed units go to the back, because they may fail again.
-			s.enqueue(t.track, t.span, t.avoid, t.span.wasUnit && t.span.fails == 0)
+			atFront := t.span.wasUnit && t.span.fails == 0
+			s.enqueue(t.track, t.span, t.avoid, atFront)
 		}
 	}
 }

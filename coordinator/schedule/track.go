@@ -27,10 +27,11 @@ func (p Place) Compare(q Place) int {
 }
 
 // track holds the unfinished sample indices of one attempt at one place, and what a worker needs to generate them.
+// Its methods read the index sets a word at a time: word i is a bit mask of the 64 indices from 64*i on.
 type track struct {
 	place    Place
 	attempt  int
-	campaign *campaignState // the campaign's
+	campaign *campaignState
 	// gen is the generator. It is nil until the place is offered: a worker may announce a unit of a round that this
 	// leader has not processed yet.
 	gen     *generator
@@ -81,8 +82,12 @@ func (t *track) leasedWord(i, lease uint64) (w uint64) {
 	if p == nil {
 		return 0
 	}
-	for all := p.words[i&63]; all != 0; all &= all - 1 {
-		if bit := uint64(bits.TrailingZeros64(all)); p.owners[i&63<<6+bit] == uint32(lease) {
+
+	// Visit the word's set bits, lowest first, and keep those that the lease owns.
+	wordInPage := i & 63
+	for rest := p.words[wordInPage]; rest != 0; rest &= rest - 1 {
+		bit := uint64(bits.TrailingZeros64(rest))
+		if p.owners[wordInPage*64+bit] == uint32(lease) {
 			w |= 1 << bit
 		}
 	}
@@ -91,6 +96,7 @@ func (t *track) leasedWord(i, lease uint64) (w uint64) {
 
 func (t *track) empty() bool { return t.pending.n+t.paused.n+t.inFlight.n == 0 }
 
+// clear forgets a range of indices, whatever their state.
 func (t *track) clear(from, to uint64) {
 	t.pending.remove(from, to)
 	t.paused.remove(from, to)
@@ -153,6 +159,7 @@ func (q *queue) compare(r *queue) int {
 	return cmp.Or(a.place.Round-b.place.Round, b.attempt-a.attempt)
 }
 
+// before orders a campaign's queues: oldest round, then latest attempt, then least recently served.
 func (q *queue) before(r *queue) bool {
 	if c := q.compare(r); c != 0 {
 		return c < 0

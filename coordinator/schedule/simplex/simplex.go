@@ -1,5 +1,10 @@
 // Package simplex solves linear programs whose origin is feasible, which is all that the scheduler needs. It is fast
 // for a few hundred constraints and always returns a feasible solution, which is suboptimal if the step limit is hit.
+//
+// It implements the bounded-variable primal simplex method on a condensed tableau. Each step picks the nonbasic
+// variable with the greatest gain and increases it until it, or a basic variable, reaches a bound. Upper bounds need no
+// rows: a variable x that reaches its bound u is complemented, that is, replaced by u-x, which is then 0. Because the
+// origin is feasible, there is no first phase.
 package simplex
 
 import (
@@ -83,10 +88,11 @@ func newTableau(p *Programme) *tableau {
 		complemented: make([]bool, n+m),
 	}
 
-	all := make([]float64, (m+1)*n)
+	// All rows share one allocation.
+	cells := make([]float64, (m+1)*n)
 	for i := range t.a {
-		t.a[i] = all[:n:n]
-		all = all[n:]
+		t.a[i] = cells[:n:n]
+		cells = cells[n:]
 	}
 
 	largest := 0.0
@@ -124,22 +130,25 @@ func (t *tableau) entering() int {
 
 // step increases the entering variable as far as is feasible. It returns false if the variable is unbounded.
 func (t *tableau) step(enter int) bool {
+	// The ratio test: find how far the variable can increase, and the row whose basic variable stops it by reaching 0
+	// or its upper bound. If no row does, the variable reaches its own upper bound.
 	distance := t.upperBound[t.columns[enter]]
 	leave := -1
-	leavesAtBound := false
+	leavesAtUpperBound := false
 	for i, row := range t.a[:len(t.rows)] {
-		switch c := row[enter]; {
-		case c > epsilon:
-			if d := t.limit[i] / c; d < distance {
+		coefficient := row[enter]
+		switch {
+		case coefficient > epsilon:
+			if d := t.limit[i] / coefficient; d < distance {
 				distance = d
 				leave = i
-				leavesAtBound = false
+				leavesAtUpperBound = false
 			}
-		case c < -epsilon:
-			if d := (t.upperBound[t.rows[i]] - t.limit[i]) / -c; d < distance {
+		case coefficient < -epsilon:
+			if d := (t.upperBound[t.rows[i]] - t.limit[i]) / -coefficient; d < distance {
 				distance = d
 				leave = i
-				leavesAtBound = true
+				leavesAtUpperBound = true
 			}
 		}
 	}
@@ -151,7 +160,7 @@ func (t *tableau) step(enter int) bool {
 		t.complementColumn(enter)
 		return true
 	}
-	if leavesAtBound {
+	if leavesAtUpperBound {
 		t.complementRow(leave)
 	}
 
@@ -180,15 +189,15 @@ func (t *tableau) complementRow(i int) {
 }
 
 // pivot exchanges the variables of a row and a column.
-func (t *tableau) pivot(r, c int) {
-	row := t.a[r]
-	scale := 1 / row[c]
+func (t *tableau) pivot(pivotRow, pivotColumn int) {
+	row := t.a[pivotRow]
+	scale := 1 / row[pivotColumn]
 	for j := range row {
 		row[j] *= scale
 	}
 
-	row[c] = scale
-	t.limit[r] *= scale
+	row[pivotColumn] = scale
+	t.limit[pivotRow] *= scale
 	t.nonzero = t.nonzero[:0] // at first most coefficients are 0
 	for j, v := range row {
 		if v != 0 {
@@ -196,30 +205,32 @@ func (t *tableau) pivot(r, c int) {
 		}
 	}
 
+	// Eliminate the column from the other rows. Above a third of nonzeros, the vectorised loop is faster.
 	dense := 3*len(t.nonzero) > len(row)
 	for i, other := range t.a {
-		f := other[c]
-		if i == r || f == 0 {
+		factor := other[pivotColumn]
+		if i == pivotRow || factor == 0 {
 			continue
 		}
 
-		other[c] = 0
+		other[pivotColumn] = 0
 		if dense {
-			floats.AddScaled(other, -f, row)
+			floats.AddScaled(other, -factor, row)
 		} else {
 			for _, entry := range t.nonzero {
-				other[entry.column] -= f * entry.value
+				other[entry.column] -= factor * entry.value
 			}
 		}
 
-		t.limit[i] -= f * t.limit[r]
+		t.limit[i] -= factor * t.limit[pivotRow]
 		if t.limit[i] < 0 && i < len(t.rows) {
 			t.limit[i] = 0 // rounding error
 		}
 	}
-	t.rows[r], t.columns[c] = t.columns[c], t.rows[r]
+	t.rows[pivotRow], t.columns[pivotColumn] = t.columns[pivotColumn], t.rows[pivotRow]
 }
 
+// solution returns the values of the program's variables at the current vertex.
 func (t *tableau) solution() []float64 {
 	x := make([]float64, len(t.columns))
 	for i, v := range t.rows {
