@@ -32,6 +32,7 @@ func (l *Leader) AutoscaleProblem(
 		}
 	}
 
+	// The other workers of each hardware type become a pool without a price, with one machine per slot.
 	all := pools
 	for _, hardwareType := range lists.SortedKeys(unpooledSlots) {
 		all = append(all, schedule.Pool{

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -20,14 +21,12 @@ type Batch struct {
 
 // BatchOf builds the Batch for judged deliveries.
 func BatchOf(deliveries []*Delivery) (b Batch) {
-	packs := make(map[string]bool)
-	rows := 0
-	for _, d := range deliveries {
-		rows += len(d.Judged.Samples)
-	}
-
+	rows := lists.SumOf(deliveries, func(d *Delivery) int { return len(d.Judged.Samples) })
 	b.Samples = slices.Grow(b.Samples, rows)
+
+	packs := make(map[string]bool)
 	for _, d := range deliveries {
+		// The rows of all deliveries are concatenated, and the command records where each delivery's rows begin.
 		delivered := state.Delivered{
 			Worker:       d.Worker,
 			Unit:         d.Unit,
@@ -56,6 +55,7 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 		b.Verdicts = append(b.Verdicts, d.Judged.Rejected...)
 		b.Commit.Deliveries = append(b.Commit.Deliveries, delivered)
 
+		// Deliveries that were judged together share packs, which the command lists once.
 		for _, pack := range d.Judged.Packs {
 			if !packs[pack.Key] {
 				packs[pack.Key] = true
@@ -80,12 +80,15 @@ func (l *Leader) FillCommit(s *state.State, c *state.Commit, deliveries []*Deliv
 	}
 
 	for i, d := range deliveries {
-		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 &&
+		delivered := &c.Deliveries[i]
+		hasRejections := len(d.Judged.Rejected) > 0
+		delivered.Doubted = s.Version() >= state.Halting && !d.poison && hasRejections &&
 			l.health.WorseThanPeers(d.Worker, l.generatorOf(d.Unit.Campaign))
+
 		// A reason may quote its sample, and cannot be erased from the log (C35). So omit it unless the state needs it.
-		if len(d.Judged.Rejected) > 0 && !s.NeedsReasons(d.Unit, len(d.Judged.Samples) > 0) {
-			for r := range c.Deliveries[i].Rejected {
-				c.Deliveries[i].Rejected[r].Reason = ""
+		if hasRejections && !s.NeedsReasons(d.Unit, len(d.Judged.Samples) > 0) {
+			for r := range delivered.Rejected {
+				delivered.Rejected[r].Reason = ""
 			}
 		}
 	}

@@ -38,7 +38,13 @@ func (p Timeouts) OrDefault() Timeouts {
 
 // breaker is a circuit breaker for a campaign whose samples cannot be judged, because a gate fails or the lake is
 // unavailable. A worker keeps each unit that could not be judged, to deliver it again. Without the breaker, workers
-// would fill up with such kept units, and take no more work of any campaign.
+// would fill up with such kept units, and take no more work of any campaign. The breaker has three states:
+//
+//   - closed (backoff is 0): units are leased and judged as usual. tripThreshold consecutive failures open it.
+//   - open (openUntil is set): leasing is suspended, and only occasional probes go to the gates.
+//   - half-open (backoff is set, openUntil is not): leasing has resumed, but the next failure opens it again.
+//
+// In every state, a committed delivery deletes the breaker.
 type breaker struct {
 	// consecutiveFailures counts the consecutive units that could not be judged.
 	consecutiveFailures int
@@ -85,22 +91,22 @@ func (l *Leader) recordUnjudged(
 }
 
 // trip opens the breaker, for twice as long as the last time.
-func (b *breaker) trip(now time.Time, p *Timeouts) {
-	b.backoff = min(max(2*b.backoff, p.MinBackoff), p.MaxBackoff)
+func (b *breaker) trip(now time.Time, timeouts *Timeouts) {
+	b.backoff = min(max(2*b.backoff, timeouts.MinBackoff), timeouts.MaxBackoff)
 	b.openUntil = now.Add(b.backoff)
-	if earliestProbe := now.Add(min(b.backoff, p.ProbeInterval)); b.nextProbe.Before(earliestProbe) {
+	if earliestProbe := now.Add(min(b.backoff, timeouts.ProbeInterval)); b.nextProbe.Before(earliestProbe) {
 		b.nextProbe = earliestProbe
 	}
 }
 
 // recordKept records that a worker keeps a unit for redelivery, or reports that it should give the unit up.
-func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, p *Timeouts) (exhausted bool) {
+func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, timeouts *Timeouts) (exhausted bool) {
 	if sess == nil {
 		return false
 	}
 	if since, known := sess.kept[u]; known {
 		// A count this high means that no other unit can be judged either, so this unit is not the cause.
-		return now.Sub(since) >= p.KeepTimeout && b.consecutiveFailures < tripThreshold-1
+		return now.Sub(since) >= timeouts.KeepTimeout && b.consecutiveFailures < tripThreshold-1
 	}
 
 	if len(sess.kept) >= MaxKept(sess.worker.Slots) {
@@ -137,9 +143,9 @@ func (l *Leader) resetBreaker(s *state.State, campaign string) {
 
 // probeFailed records that the gates could not judge a probe. A hanging gate blocks other deliveries, so probes may
 // take at most a fifth of the time.
-func (b *breaker) probeFailed(now time.Time, p *Timeouts) {
+func (b *breaker) probeFailed(now time.Time, timeouts *Timeouts) {
 	if !b.probeStarted.IsZero() {
-		b.nextProbe = now.Add(max(p.ProbeInterval, 4*now.Sub(b.probeStarted)))
+		b.nextProbe = now.Add(max(timeouts.ProbeInterval, 4*now.Sub(b.probeStarted)))
 		b.probeStarted = time.Time{}
 	}
 }
@@ -155,7 +161,8 @@ func (l *Leader) BreakerAllows(campaign string, now time.Time) bool {
 // startProbe reports whether a probe may be sent now, and records it. No probe starts once the open period is over,
 // because newly leased units would find the gates busy.
 func (b *breaker) startProbe(now time.Time) bool {
-	if !b.probeStarted.IsZero() || now.Before(b.nextProbe) || (!b.openUntil.IsZero() && !now.Before(b.openUntil)) {
+	openPeriodIsOver := !b.openUntil.IsZero() && !now.Before(b.openUntil)
+	if !b.probeStarted.IsZero() || now.Before(b.nextProbe) || openPeriodIsOver {
 		return false
 	}
 	b.probeStarted = now

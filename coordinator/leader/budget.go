@@ -17,6 +17,8 @@ func (l *Leader) OverBudget(s *state.State, now time.Time) []*state.SteerCampaig
 	for _, pause := range pauses {
 		l.overBudget = append(l.overBudget, pause.Campaign)
 	}
+
+	// Leasing stops for the campaigns that are over budget now, and may resume for those that were before.
 	for _, name := range append(before, l.overBudget...) {
 		l.updateLeasing(s, name)
 	}

@@ -13,6 +13,9 @@ import (
 	"hone/loop"
 )
 
+// This file answers questions about the future: ETAs, bottlenecks and whether deadlines will be met. It turns each
+// campaign's remaining work into demands on the workers and the gates, and outlook.go simulates how these are served.
+
 // Completion is a campaign's estimated time of completion (ETA).
 type Completion struct {
 	// Expected is the estimate, and Earliest and Latest bound its 90% prediction interval. All are zero if unknown.
@@ -26,7 +29,7 @@ type Completion struct {
 // Bottleneck is what limits a campaign's throughput.
 type Bottleneck int
 
-// The limits.
+// The bottlenecks.
 const (
 	NoBottleneck Bottleneck = iota
 	// ByWorkers: more workers would finish it sooner.
@@ -97,8 +100,7 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 
 	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		info := l.campaignInfos[name]
-		steered, _ := s.Steered(name)
-		if steered.To == state.Paused || steered.To == state.Closed || info.terms.Remaining+info.terms.Future == 0 {
+		if isStopped(s, name) || info.terms.Total() == 0 {
 			continue
 		}
 		for _, d := range l.demands(s, o, info.campaign, info.terms) {
@@ -107,10 +109,11 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 		}
 	}
 
+	// Collect the evidence for the bottlenecks that the simulation does not model (see dominantBottleneck).
 	for _, sess := range l.sessions {
-		for g := range sess.worker.Needs {
-			if sess.lacksMemory(g) {
-				o.lowMemorySlots[g] += sess.worker.Slots
+		for generator := range sess.worker.Needs {
+			if sess.lacksMemory(generator) {
+				o.lowMemorySlots[generator] += sess.worker.Slots
 			}
 		}
 
@@ -150,7 +153,7 @@ func (l *Leader) demands(s *state.State, o *outlook, c *loop.Campaign, terms sch
 		}
 	}
 
-	all := append([]demand{d}, l.gateDemands(&d, c, gates, terms.Remaining+terms.Future)...)
+	all := append([]demand{d}, l.gateDemands(&d, c, gates, terms.Total())...)
 	for i := range all {
 		all[i].duration *= attempts
 	}
@@ -178,7 +181,7 @@ func (o *outlook) deadlineStatus(name string) (worst DeadlineState) {
 // demand returns a campaign's demand on workers; ok is false while its throughput is unknown.
 func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d demand, ok bool) {
 	capacity := o.capacity[c.Generator]
-	samples := terms.Remaining + terms.Future
+	samples := terms.Total()
 	if capacity.Rate == 0 {
 		return d, false
 	}
@@ -210,20 +213,21 @@ func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d d
 func (l *Leader) Completion(s *state.State, name string, now time.Time) Completion {
 	o := l.currentOutlook(s, now)
 	info := l.campaignInfos[name]
-	if info == nil || info.terms.Remaining+info.terms.Future == 0 {
+	if info == nil || info.terms.Total() == 0 {
 		return Completion{}
 	}
 
 	i, ok := o.bottleneck(name, o.forecasts)
 	if !ok {
-		steered, _ := s.Steered(name)
-		if steered.To != state.Paused && steered.To != state.Closed && o.capacity[info.campaign.Generator].Slots == 0 {
-			if o.lowMemorySlots[info.campaign.Generator] > 0 {
-				return Completion{Bottleneck: ByMemory}
-			}
-			return Completion{Bottleneck: ByNoWorkers}
+		// There is no forecast. The cause is known only if the campaign is running and has no usable worker.
+		generator := info.campaign.Generator
+		if isStopped(s, name) || o.capacity[generator].Slots > 0 {
+			return Completion{}
 		}
-		return Completion{}
+		if o.lowMemorySlots[generator] > 0 {
+			return Completion{Bottleneck: ByMemory}
+		}
+		return Completion{Bottleneck: ByNoWorkers}
 	}
 
 	c := o.completion(&o.demands[i], &o.forecasts[i])
@@ -232,15 +236,18 @@ func (l *Leader) Completion(s *state.State, name string, now time.Time) Completi
 	return c
 }
 
+// forecastTime returns the time that lies a forecast number of seconds after start.
+func forecastTime(start time.Time, seconds float64) time.Time {
+	return start.Add(time.Duration(min(seconds, maxForecast) * float64(time.Second)))
+}
+
+// completion converts a demand's forecast to times, and names what the demand mostly waits for.
 func (o *outlook) completion(d *demand, f *forecast) Completion {
-	timeAfter := func(after float64) time.Time {
-		return o.at.Add(time.Duration(min(after, maxForecast) * float64(time.Second)))
-	}
 	earliest, latest := f.interval(d)
 	c := Completion{
-		Expected:   timeAfter(f.at),
-		Earliest:   timeAfter(earliest),
-		Latest:     timeAfter(latest),
+		Expected:   forecastTime(o.at, f.at),
+		Earliest:   forecastTime(o.at, earliest),
+		Latest:     forecastTime(o.at, latest),
 		Bottleneck: ByWorkers,
 	}
 
@@ -262,7 +269,8 @@ func (l *Leader) dominantBottleneck(s *state.State, o *outlook, name string, exp
 	spec, _ := s.CampaignSpec(name)
 	spent, _ := s.Spent(name)
 	capacity := o.capacity[spec.Generator]
-	neededMillis := o.demands[o.demandsOf[name][0]].duration * float64(capacity.Slots) * 1000
+	onWorkers := o.demandsOf[name][0]
+	neededMillis := o.demands[onWorkers].duration * float64(capacity.Slots) * 1000
 	switch {
 	case spec.Money > 0 && spec.Price.Known() && neededMillis > l.affordableMillis(spec, spent):
 		return ByBudget
@@ -270,7 +278,7 @@ func (l *Leader) dominantBottleneck(s *state.State, o *outlook, name string, exp
 		return ByMemory
 	case o.gateBacklog[name] > 0, expected == ByGates:
 		return ByGates
-	case 4*spent.Loading > spent.Millis:
+	case 4*spent.Loading > spent.Millis: // more than a quarter of the time
 		return ByLoading
 	}
 
@@ -288,27 +296,27 @@ func (l *Leader) AdmitDeadline(
 		return DeadlineUnknown, time.Time{}
 	}
 	status, after := admit(append(own, others...), 0)
-	return status, now.Add(time.Duration(min(after, maxForecast) * float64(time.Second)))
+	return status, forecastTime(now, after)
 }
 
 // splitDemands returns the demands of all other campaigns, and those of c with the given deadline.
 func (l *Leader) splitDemands(s *state.State, c *loop.Campaign, deadline, now time.Time) (others, own []demand) {
 	o := l.currentOutlook(s, now)
 	terms := schedule.Terms{Remaining: c.Samples + uint64(c.Rounds)*c.Evaluation.Samples()}
-	if info := l.campaignInfos[c.Name]; info != nil && info.terms.Remaining+info.terms.Future > 0 {
+	if info := l.campaignInfos[c.Name]; info != nil && info.terms.Total() > 0 {
 		terms = info.terms
 	}
 	terms.Priority = int(c.Priority)
 	terms.Deadline = deadline
-	return slices.DeleteFunc(slices.Clone(o.demands), func(d demand) bool { return d.campaign == c.Name }),
-		l.demands(s, o, c, terms)
+
+	others = lists.Filter(o.demands, func(d demand) bool { return d.campaign != c.Name })
+	return others, l.demands(s, o, c, terms)
 }
 
 // Endangers lists the campaigns whose deadlines are at risk or missed because of a running one.
 func (l *Leader) Endangers(s *state.State, c *state.Campaign, now time.Time) (names []string) {
 	o := l.currentOutlook(s, now)
-	if c.State != state.Running ||
-		!slices.ContainsFunc(o.demands, func(d demand) bool { return !math.IsInf(d.due, 1) }) {
+	if c.State != state.Running || !slices.ContainsFunc(o.demands, demand.hasDeadline) {
 		return nil
 	}
 
@@ -350,7 +358,7 @@ func FinalCompletion(s *state.State, name string) (ended Completion, ok bool) {
 	}
 
 	when := time.UnixMicro(at)
-	ended = (Completion{Expected: when, Earliest: when, Latest: when, Deadline: DeadlineMet})
+	ended = Completion{Expected: when, Earliest: when, Latest: when, Deadline: DeadlineMet}
 	if at > c.Deadline {
 		ended.Deadline = DeadlineMissed
 	}
@@ -361,7 +369,7 @@ func FinalCompletion(s *state.State, name string) (ended Completion, ok bool) {
 // they are safe again.
 func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 	hasDeadline := func(info *campaignInfo) bool {
-		return !info.terms.Deadline.IsZero() && info.terms.Remaining+info.terms.Future > 0
+		return !info.terms.Deadline.IsZero() && info.terms.Total() > 0
 	}
 	maps.DeleteFunc(l.loggedDeadlines, func(name string, _ DeadlineState) bool {
 		return !hasDeadline(l.campaignInfos[name])
@@ -385,11 +393,9 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 		f := &o.urgentForecasts[i]
 		status := o.deadlineStatus(name)
 		_, latest := f.interval(d)
-		switch logged := l.loggedDeadlines[name]; {
-		case status > max(logged, DeadlineMet):
-			if l.loggedDeadlines == nil {
-				l.loggedDeadlines = make(map[string]DeadlineState)
-			}
+		logged := l.loggedDeadlines[name]
+		switch {
+		case status > max(logged, DeadlineMet): // endangered, and worse than last logged
 			l.loggedDeadlines[name] = status
 			l.logLine("a deadline is "+status.String(), "campaign", name, "deadline",
 				l.campaignInfos[name].terms.Deadline.UTC(), "expected", o.completion(d, f).Expected.UTC())

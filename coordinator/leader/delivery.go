@@ -8,6 +8,9 @@ import (
 	"hone/loop"
 )
 
+// This file follows a delivery. One that has no open index is Settled at once. Any other is Staged, and then ends in
+// one of four ways: Committed, Rejected as a whole, DeliveryLost, or InDoubt.
+
 // Delivery is a finished unit on its way through the gates into the log.
 type Delivery struct {
 	loop.Delivery
@@ -54,8 +57,9 @@ func (l *Leader) Staged(s *state.State, d *Delivery, now time.Time) {
 func (l *Leader) dequeue(s *state.State, d *Delivery) {
 	if d.queued {
 		d.queued = false
-		l.campaignInfos[d.Unit.Campaign].staging.bytes -= d.size()
-		l.adjustGateQueue(s, l.campaignInfos[d.Unit.Campaign], -d.Unit.Count)
+		info := l.campaignInfos[d.Unit.Campaign]
+		info.staging.bytes -= d.size()
+		l.adjustGateQueue(s, info, -d.Unit.Count)
 	}
 }
 
@@ -168,13 +172,16 @@ func (l *Leader) dropRedeliveryState(d *Delivery) {
 // does not wait for redelivery.
 func (l *Leader) requeue(s *state.State, u loop.Unit, keeper string, now time.Time) {
 	status := s.ClassifyUnit(u)
+	allOpen := status.Fresh == u.Count
 	steered, _ := s.Steered(u.Campaign)
-	if keeper != "" && status.Fresh == u.Count && steered.To != state.Closed &&
-		!fault.Planted("lease to others what a worker keeps") && l.schedule.AwaitRedelivery(u, keeper, now) {
+	mayKeep := keeper != "" && allOpen && steered.To != state.Closed &&
+		!fault.Planted("lease to others what a worker keeps")
+	if mayKeep && l.schedule.AwaitRedelivery(u, keeper, now) {
 		return
 	}
 
-	if status.Fresh == u.Count {
+	// A partly settled unit is forgotten, and only its open indices are offered again.
+	if allOpen {
 		l.schedule.Requeue(u, now)
 	} else {
 		l.schedule.Done(u, now)

@@ -14,11 +14,13 @@ type DedupPass struct {
 	// Kept selects the samples that earlier passes kept, and Unchecked those that this pass checks.
 	Kept, Unchecked loop.FingerprintQuery
 
+	// lastRevoke is the campaign's last withdrawal of samples when the pass began.
 	lastRevoke uint64
 	// committed counts the committed samples of each split of each round.
 	committed map[split]uint64
 }
 
+// split identifies the samples of one domain in one round.
 type split struct {
 	round  int
 	domain loop.Domain
@@ -35,6 +37,8 @@ func passOf(s *state.State, campaign *state.Campaign) *DedupPass {
 		Through:  dedup.Checked,
 		AtLeast:  s.Sequence(),
 	}
+
+	// The unchecked samples follow the kept ones. An interrupted pass must cover the same range again.
 	p.Unchecked = p.Kept
 	p.Unchecked.After = dedup.Checked
 	p.Unchecked.Through = dedup.Committed
@@ -43,8 +47,8 @@ func passOf(s *state.State, campaign *state.Campaign) *DedupPass {
 	}
 
 	for _, round := range s.Rounds(name) {
-		for _, k := range round.Components {
-			p.committed[split{round.Decided.Round.Number, k.Domain}] += k.Committed
+		for _, component := range round.Components {
+			p.committed[split{round.Decided.Round.Number, component.Domain}] += component.Committed
 		}
 	}
 	return p
@@ -120,7 +124,8 @@ func (d *Deduplicator) Begin(p *DedupPass, withdrawn func(loop.Name) bool) (rebu
 		rebuild = p.Kept.Through > 0
 	}
 
-	d.lastRevoke, d.index.Removed = p.lastRevoke, func(id uint64) bool { return withdrawn(d.name(id)) }
+	d.lastRevoke = p.lastRevoke
+	d.index.Removed = func(id uint64) bool { return withdrawn(d.name(id)) }
 	d.complete = false
 	d.pass = p
 	d.stats = PassStats{}
@@ -154,33 +159,33 @@ func (d *Deduplicator) keep(f *fingerprint.Fingerprint, sample *loop.Fingerprint
 
 // Check keeps a sample, unless it matches one that is already kept.
 func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
-	f, err := fingerprint.Decode(sample.Fingerprint)
+	hashes, err := fingerprint.Decode(sample.Fingerprint)
 	if err != nil {
 		return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
 	}
 
 	d.stats.Checked++
-	if f.Tone == fingerprint.TextTone {
+	if hashes.Tone == fingerprint.TextTone {
 		d.stats.OlderTexts = d.olderTexts
 	}
 
-	m := d.index.Search(&f)
+	result := d.index.Search(&hashes)
 	if id, found := d.byContent[contentKey(sample.Digest[:])]; found && !d.index.Removed(id) {
-		m = fingerprint.Match{Found: true, ID: id, Exact: true}
+		result = fingerprint.Match{Found: true, ID: id, Exact: true}
 	}
-	if m.Truncated {
+	if result.Truncated {
 		d.stats.Truncated++
 	}
-	if !m.Found {
-		d.keep(&f, &sample)
+	if !result.Found {
+		d.keep(&hashes, &sample)
 		return nil
 	}
-	if m.ID == d.id(sample.Name) {
+	if result.ID == d.id(sample.Name) {
 		return fmt.Errorf("the view lists sample %s twice", sample.Name.Key())
 	}
 
 	d.stats.Duplicates++
-	d.found = append(d.found, match{sample: d.id(sample.Name), kept: m.ID, distance: uint8(m.Distance), exact: m.Exact})
+	d.found = append(d.found, match{sample: d.id(sample.Name), kept: result.ID, distance: uint8(result.Distance), exact: result.Exact})
 	d.bySplit[split{sample.Name.Round, sample.Name.Domain}]++
 	return nil
 }

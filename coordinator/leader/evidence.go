@@ -26,13 +26,13 @@ func CoveringPolicy(p, other *loop.Policy) *loop.Policy {
 	if other == nil {
 		return p
 	}
-	w := *p
-	w.Objective = cmp.Or(p.Objective, other.Objective)
-	w.Window = max(p.Window, other.Window)
+	covering := *p
+	covering.Objective = cmp.Or(p.Objective, other.Objective)
+	covering.Window = max(p.Window, other.Window)
 	if other.Value.Cost && other.Value.Time {
-		w.Value = other.Value
+		covering.Value = other.Value
 	}
-	return &w
+	return &covering
 }
 
 // EvidenceQuery builds the query for a decision's inputs: the outcomes of the newest sealed versions that count for
@@ -56,20 +56,21 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	}
 
 	// List the components in the window that were drawn from a slice.
-	for n := q.FirstRound; n <= q.LastRound; n++ {
-		round, _ := s.Round(c.Name, n)
+	for number := q.FirstRound; number <= q.LastRound; number++ {
+		round, _ := s.Round(c.Name, number)
 		for i := range round.Decided.Round.Components {
-			if k := &round.Decided.Round.Components[i]; len(k.Slice) > 0 {
+			if component := &round.Decided.Round.Components[i]; len(component.Slice) > 0 {
 				q.Sliced = append(q.Sliced, loop.Sliced{
-					Round:     n,
-					Domain:    k.Domain,
-					Component: k.Number,
-					Slice:     k.Slice,
+					Round:     number,
+					Domain:    component.Domain,
+					Component: component.Number,
+					Slice:     component.Slice,
 				})
 			}
 		}
 	}
 
+	// AtLeast is the catalogue sequence that the view must have reached before it answers.
 	if deletions, _ := s.Deletions(); len(deletions) > 0 { // older evidence may count deleted rows (C35)
 		q.AtLeast = deletions[len(deletions)-1].Sequence
 	}
@@ -79,26 +80,26 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	}
 
 	// List each line's versions in the window, newest first, once for each evaluation set that counts.
-	for from, l := range c.LearnFrom {
-		sealed := models.Sealed(s, l.ModelLine)
+	for from, source := range c.LearnFrom {
+		sealed := models.Sealed(s, source.ModelLine)
 		for age := 0; age < len(sealed) && age < policy.Window && age <= math.MaxUint8; age++ {
 			version := sealed[len(sealed)-1-age]
 			q.AtLeast = max(q.AtLeast, version.Sequence)
-			sets := models.EvalSetsFor(&l, version.Version)
-			if policy.Objective != "" && l.EvalSet != "" && l.EvalSet != c.Name {
+			sets := models.EvalSetsFor(&source, version.Version)
+			if policy.Objective != "" && source.EvalSet != "" && source.EvalSet != c.Name {
 				// An objective always learns from the campaign's own training samples.
-				sets = []string{l.EvalSet, c.Name}
+				sets = []string{source.EvalSet, c.Name}
 			}
 
 			for _, set := range sets {
 				q.Models = append(q.Models, loop.EvidenceModel{
-					ModelLine: l.ModelLine,
+					ModelLine: source.ModelLine,
 					Version:   version.Version,
 					Age:       uint8(age),
 					EvalSet:   set,
-					Task:      l.Task,
+					Task:      source.Task,
 					From:      uint8(from),
-					Metric:    l.Metric,
+					Metric:    source.Metric,
 				})
 			}
 		}

@@ -57,25 +57,27 @@ func (l *Leader) recordExhausted(campaign, problem string) bool {
 func (l *Leader) PauseCommands(s *state.State, now time.Time) (pauses []*state.SteerCampaign) {
 	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		info := l.campaignInfos[name]
-		streak := info.failureStreak
 		reason := info.pauseReason
-		if streak == nil && reason == "" {
+		if info.failureStreak == nil && reason == "" {
 			continue
 		}
 
 		info.pauseReason = "" // if the command is lost, the next failure sets it again
-		steered, _ := s.Steered(name)
 
 		// There is nothing to pause if the campaign is stopped already, or has no open round. The exception is a step
 		// between rounds that fails with a reason to pause, as for an invalid tilt_by.
-		if steered.To == state.Paused || steered.To == state.Closed ||
-			(len(info.open) == 0 && (reason == "" || l.steps[name].lastError == "")) {
+		stepIsStuck := reason != "" && l.steps[name].lastError != ""
+		if isStopped(s, name) || (len(info.open) == 0 && !stepIsStuck) {
 			info.failureStreak = nil
 			l.schedule.ResetBackoff(name)
 			continue
 		}
 
+		if reason == "" {
+			reason = l.streakPauseReason(s, info, now)
+		}
 		if reason != "" {
+			steered, _ := s.Steered(name)
 			pauses = append(pauses, &state.SteerCampaign{
 				Campaign: name,
 				To:       state.Paused,
@@ -83,31 +85,29 @@ func (l *Leader) PauseCommands(s *state.State, now time.Time) (pauses []*state.S
 				Version:  steered.Version(),
 				Reason:   reason,
 			})
-			continue
 		}
-
-		timeout := l.options.Timeouts.FailureTimeout
-		if !s.AnyAccepted(name) {
-			timeout /= 5
-		} else if info.terms.Remaining <= maxPoisonTail {
-			continue
-		}
-
-		if streak.units < minFailures || now.Sub(streak.since) < timeout || l.newWorkerIsTrying(name, streak) {
-			continue
-		}
-
-		pauses = append(pauses, &state.SteerCampaign{
-			Campaign: name,
-			To:       state.Paused,
-			Author:   state.SystemAuthor,
-			Version:  steered.Version(),
-			Reason: fmt.Sprintf("generator %s failed all of the last %d units, in %s: %s", info.campaign.Generator,
-				streak.units, now.Sub(streak.since).Round(time.Second), summarise(l.failures[name].problem)),
-		})
 	}
 
 	return pauses
+}
+
+// streakPauseReason returns the reason to pause a campaign for its failure streak, or "" if the streak is tolerable.
+func (l *Leader) streakPauseReason(s *state.State, info *campaignInfo, now time.Time) string {
+	name := info.campaign.Name
+	timeout := l.options.Timeouts.FailureTimeout
+	if !s.AnyAccepted(name) {
+		timeout /= 5
+	} else if info.terms.Remaining <= maxPoisonTail {
+		return ""
+	}
+
+	streak := info.failureStreak
+	duration := now.Sub(streak.since)
+	if streak.units < minFailures || duration < timeout || l.newWorkerIsTrying(name, streak) {
+		return ""
+	}
+	return fmt.Sprintf("generator %s failed all of the last %d units, in %s: %s",
+		info.campaign.Generator, streak.units, duration.Round(time.Second), summarise(l.failures[name].problem))
 }
 
 // maxPoisonTail is the number of remaining samples that may all be poison samples.

@@ -8,6 +8,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -61,6 +62,7 @@ func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, proble
 		return nil
 	}
 
+	// The verdict's row needs the sample's scenario. No worker has delivered it, so it is drawn here.
 	definition, ok := s.Definition(u.Campaign, u.Round)
 	if !ok {
 		return nil
@@ -82,6 +84,7 @@ func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, proble
 		generator = sess.worker.Generators[i]
 	}
 
+	// Build the delivery as if the gates had judged and rejected it.
 	reason := fmt.Sprintf("%s fails at index %d: %s", generator.Name, name.Index, summarise(problem))
 	d := &Delivery{
 		Delivery: loop.Delivery{Worker: sess.worker.Name, Unit: u, Generator: generator},
@@ -111,13 +114,10 @@ func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, proble
 // summarise shortens a problem to fit a reason: the program's last line of output, and how it exited.
 func summarise(problem string) string {
 	const maxBytes = 100 // bytes of each
-	truncate := func(text string) string {
-		text = strings.TrimSpace(text)
-		if len(text) > maxBytes {
-			text = strings.ToValidUTF8(text[:maxBytes], "") + "…"
-		}
-		return text
-	}
+	truncate := func(text string) string { return humanize.Truncate(strings.TrimSpace(text), maxBytes, "…") }
+
+	// The first line says what went wrong, as in "want X, got Y (details)", of which Y is kept. Any further lines are
+	// the program's output.
 
 	first, rest, more := strings.Cut(strings.TrimSpace(problem), "\n")
 	if !more {
@@ -126,5 +126,6 @@ func summarise(problem string) string {
 	if _, got, ok := strings.Cut(first, ", got "); ok {
 		first, _, _ = strings.Cut(got, " (")
 	}
-	return truncate(rest[strings.LastIndexByte(rest, '\n')+1:]) + " (" + truncate(first) + ")"
+	lastLine := rest[strings.LastIndexByte(rest, '\n')+1:]
+	return truncate(lastLine) + " (" + truncate(first) + ")"
 }

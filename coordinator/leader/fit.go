@@ -19,7 +19,7 @@ func (l *Leader) Incompatibility(spec *loop.Campaign) *loop.Error {
 	if err := l.checkSettings(spec); err != nil {
 		return err
 	}
-	err := l.checkMemory(spec.Generator, func(s *session) int64 { return s.worker.Memory })
+	err := l.checkMemory(spec.Generator, (*session).totalMemory)
 	if err != nil {
 		return err
 	}
@@ -50,10 +50,11 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 		if err == nil {
 			return nil
 		}
-		n := len(choices)
-		if mismatch == nil || n > mostSettings || (n == mostSettings && err.Error() > mismatch.Error()) {
+		settingCount := len(choices)
+		winsTie := mismatch != nil && settingCount == mostSettings && err.Error() > mismatch.Error()
+		if mismatch == nil || settingCount > mostSettings || winsTie {
 			mismatch = err
-			mostSettings = n
+			mostSettings = settingCount
 		}
 	}
 
@@ -85,12 +86,16 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 
 	for i, gate := range gates {
 		for _, member := range l.options.Members[gate] {
-			lacking := "" // outputs of a worker that lacks the member, chosen deterministically
+			matchesMember := func(name string) bool {
+				ok, _ := path.Match(member, name)
+				return ok
+			}
+
+			// One worker that makes the member is enough. Otherwise the message quotes the greatest list of outputs, so
+			// that it does not depend on map order.
+			lacking := ""
 			for outputs := range declared {
-				if slices.ContainsFunc(strings.Fields(outputs), func(name string) bool {
-					ok, _ := path.Match(member, name)
-					return ok
-				}) {
+				if slices.ContainsFunc(strings.Fields(outputs), matchesMember) {
 					lacking = ""
 					break
 				}
@@ -122,6 +127,7 @@ func (l *Leader) checkFit(s *state.State, name string) *loop.Error {
 		err = l.Incompatibility(spec)
 	}
 
+	// Remember the reason, and log it when it changes.
 	text := ""
 	if err != nil {
 		text = err.Error()

@@ -38,8 +38,7 @@ func (l *Leader) missingGate(s *state.State, campaign string) string {
 func (l *Leader) GateQueues(s *state.State) (queues []loop.GateQueue) {
 	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		info := l.campaignInfos[name]
-		steered, _ := s.Steered(name)
-		if info.queued > 0 || (len(info.open) > 0 && steered.To != state.Paused && steered.To != state.Closed) {
+		if info.queued > 0 || (len(info.open) > 0 && !isStopped(s, name)) {
 			gates, _ := s.Gates(name)
 			queues = append(queues, loop.GateQueue{
 				Gates:     gates,

@@ -34,10 +34,12 @@ type gateGroup struct {
 // of the server's gates with its own slots, and the others together.
 func (g *GateLoad) groups(gates []string, generator string) (groups []gateGroup) {
 	if g.Capacity != nil {
-		if c := g.Capacity(gates, generator); c.Interval > 0 {
-			return []gateGroup{{"machines like " + c.Team, c.Slots, c.Interval.Seconds()}}
-		} else if c.Pooled() {
-			return nil
+		machines := g.Capacity(gates, generator)
+		if machines.Interval > 0 {
+			return []gateGroup{{"machines like " + machines.Team, machines.Slots, machines.Interval.Seconds()}}
+		}
+		if machines.Pooled() {
+			return nil // machines judge the samples, at a throughput that is not known yet
 		}
 	}
 
@@ -108,9 +110,9 @@ func (l *Leader) RankAtGates(s *state.State, campaigns []string, now time.Time) 
 	}
 
 	slices.SortStableFunc(campaigns, func(a, b string) int {
-		first, _ := s.Terms(a)
-		second, _ := s.Terms(b)
-		return cmp.Or(cmp.Compare(second, first), cmp.Compare(due(a), due(b)))
+		priorityA, _ := s.Terms(a)
+		priorityB, _ := s.Terms(b)
+		return cmp.Or(cmp.Compare(priorityB, priorityA), cmp.Compare(due(a), due(b)))
 	})
 }
 
@@ -127,7 +129,8 @@ func (l *Leader) adjustGateQueue(s *state.State, info *campaignInfo, samples int
 // throttle applies backpressure: it suspends leasing for a campaign while its gate queue is long.
 func (l *Leader) throttle(s *state.State, info *campaignInfo) {
 	campaign := info.campaign.Name
-	if (len(l.options.Gates.Slots) == 0 && l.options.Gates.Capacity == nil) || (info.queued == 0 && !info.slow) {
+	hasSlottedGates := len(l.options.Gates.Slots) > 0 || l.options.Gates.Capacity != nil
+	if !hasSlottedGates || (info.queued == 0 && !info.slow) {
 		return
 	}
 
@@ -137,7 +140,8 @@ func (l *Leader) throttle(s *state.State, info *campaignInfo) {
 	slow := info.queued > 0 && l.missingGate(s, campaign) != ""
 	full := false
 	for _, group := range l.options.Gates.groups(gates, info.campaign.Generator) {
-		if group.slots > 0 && float64(info.queued)*group.interval > (maxGateQueue+2*info.unitTime).Seconds() {
+		drainSeconds := float64(info.queued) * group.interval
+		if group.slots > 0 && drainSeconds > (maxGateQueue+2*info.unitTime).Seconds() {
 			// Several batches are judged at once. The next must already be queued, or another campaign takes the slot.
 			slow = true
 			full = full || info.queued > 5*group.slots+4*info.campaign.UnitSize

@@ -29,7 +29,11 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 	failed := false
 	changed := len(cards) != len(sess.gpus)
 	for _, c := range cards {
-		throttled = throttled || (c.Slowed != "" && c.Slowed != loop.AtPowerLimit && c.Busy >= 0)
+		// Running at the power limit is normal for a busy GPU, and does not count as throttling.
+		if c.Slowed != "" && c.Slowed != loop.AtPowerLimit && c.Busy >= 0 {
+			throttled = true
+		}
+
 		i := slices.IndexFunc(sess.gpus, func(previous loop.Card) bool { return previous.ID == c.ID })
 		if i < 0 {
 			changed = true
@@ -43,12 +47,11 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 		// Errors is -1 if the GPU did not respond last time; then new errors cannot be identified.
 		if previous.Errors >= 0 && c.Errors > previous.Errors {
 			l.logLine("GPU has uncorrected memory errors", "worker", sess.worker.Name, "card", c.ID, "errors", c.Errors)
+			failed = true
 		} else if c.Fault != "" && c.Fault != previous.Fault {
 			l.logLine("GPU has a fault", "worker", sess.worker.Name, "card", c.ID, "fault", c.Fault)
-		} else {
-			continue
+			failed = true
 		}
-		failed = true
 	}
 
 	if failed { // once per report: every MIG instance repeats the fault of its GPU
@@ -63,6 +66,7 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 		l.storeReadings(sess.worker.Name, cards, now)
 	}
 
+	// A change in free memory may block the worker from a generator, or unblock it.
 	before := sess.freeMemory()
 	if changed {
 		l.releaseGPUs(sess, cards)

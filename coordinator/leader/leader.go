@@ -96,6 +96,7 @@ type Leader struct {
 	// loggedDeadlines is the last logged status of each endangered deadline.
 	loggedDeadlines map[string]DeadlineState
 
+	// wants collects the actions that TakeActions returns next.
 	wants PendingActions
 }
 
@@ -131,8 +132,15 @@ func New(o Options) *Leader {
 		lastDrewShapes:    make(map[string]bool),
 		outputs:           make(map[string]map[string]int),
 		unfitReasons:      make(map[string]string),
+		loggedDeadlines:   make(map[string]DeadlineState),
 		health:            health.New(o.Health),
 	}
+}
+
+// isStopped reports whether a campaign is paused or closed.
+func isStopped(s *state.State, campaign string) bool {
+	steered, _ := s.Steered(campaign)
+	return steered.To == state.Paused || steered.To == state.Closed
 }
 
 // PendingActions are the actions that the caller should perform as soon as possible.
@@ -161,9 +169,9 @@ func (l *Leader) TakeActions() PendingActions {
 	for campaign := range l.stagingFull { // any event that ends a lease may have freed space
 		l.limitStaging(campaign)
 	}
-	w := l.wants
+	actions := l.wants
 	l.wants = PendingActions{}
-	return w
+	return actions
 }
 
 func (l *Leader) logLine(text string, attributes ...any) {

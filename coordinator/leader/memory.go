@@ -6,12 +6,15 @@ import (
 	"hone/loop"
 )
 
+// totalMemory returns the GPU memory that the worker declares, in MiB; 0 if unknown.
+func (s *session) totalMemory() int64 { return s.worker.Memory }
+
 // freeMemory returns the most memory, in MiB, that other programs leave on any GPU of the worker; 0 if unknown.
 func (s *session) freeMemory() int64 {
 	largest := int64(0)
 	for _, c := range s.gpus {
 		if c.Memory > 0 {
-			largest = max(largest, c.Memory-c.Others, 1)
+			largest = max(largest, c.Memory-c.Others, 1) // at least 1, because 0 means unknown
 		}
 	}
 	if largest == 0 {
@@ -35,7 +38,8 @@ func (l *Leader) checkMemory(generator string, memoryOf func(*session) int64) *l
 			continue
 		}
 
-		needs, available := s.worker.Needs[generator].Memory, memoryOf(s)
+		needs := s.worker.Needs[generator].Memory
+		available := memoryOf(s)
 		if available == 0 || needs <= available {
 			return nil
 		}
@@ -59,7 +63,7 @@ func (l *Leader) checkMemory(generator string, memoryOf func(*session) int64) *l
 // checkFreeMemory is checkMemory for the memory that other programs leave free.
 func (l *Leader) checkFreeMemory(generator string) *loop.Error {
 	err := l.checkMemory(generator, (*session).freeMemory)
-	if err != nil && l.checkMemory(generator, func(s *session) int64 { return s.worker.Memory }) == nil {
+	if err != nil && l.checkMemory(generator, (*session).totalMemory) == nil {
 		err.Problem += " free of other programs"
 		err.Remedy = "stop the other programs on the GPU, or start a worker with the generator elsewhere"
 	}

@@ -61,8 +61,8 @@ func newMeters() meters {
 // meter returns a meter, which starts at its reading in state.
 func (l *Leader) meter(s *state.State, key meterKey) *meter {
 	if l.meters.byKey[key] == nil {
-		r := s.Reading(key.campaign, key.connection)
-		l.meters.byKey[key] = &meter{r, r}
+		reading := s.Reading(key.campaign, key.connection)
+		l.meters.byKey[key] = &meter{current: reading, replicated: reading}
 	}
 	return l.meters.byKey[key]
 }
@@ -147,10 +147,11 @@ const maxReadings = 4096
 // replicates the readings, and then calls Accounted.
 func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
 	readings := l.readings(s, maps.Keys(l.meters.byKey))
-	maps.DeleteFunc(l.meters.charged, func(key workerUnit, _ int64) bool { return s.ClassifyUnit(key.unit).Fresh == 0 })
-	maps.DeleteFunc(l.meters.usageCharged, func(key workerUnit, _ int64) bool {
-		return s.ClassifyUnit(key.unit).Fresh == 0
-	})
+
+	// Forget the charges for units that have no open index left.
+	isSettled := func(key workerUnit, _ int64) bool { return s.ClassifyUnit(key.unit).Fresh == 0 }
+	maps.DeleteFunc(l.meters.charged, isSettled)
+	maps.DeleteFunc(l.meters.usageCharged, isSettled)
 
 	for _, info := range l.campaignInfos { // the gates' throughput may have become known
 		l.throttle(s, info)
@@ -187,8 +188,8 @@ func (l *Leader) readings(s *state.State, keys iter.Seq[meterKey]) (out []state.
 		reading := m.current
 		reading.Connection = key.connection
 		reading.Campaign = key.campaign
-		reading.Micros = min(uint64(toMicros(spec.Price.Of(float64(reading.Millis))))+reading.UsageMicros,
-			state.MaxMicros)
+		timeCost := toMicros(spec.Price.Of(float64(reading.Millis)))
+		reading.Micros = min(uint64(timeCost)+reading.UsageMicros, state.MaxMicros)
 		if s.Version() < state.Halting {
 			reading.Loading = 0
 		}
@@ -229,7 +230,8 @@ func (l *Leader) updateAllowance(s *state.State, name string) {
 	}
 	spent, _ := s.Spent(name)
 	remaining := l.affordableMillis(spec, spent)
-	l.wakeIfResumed(name, func() { l.schedule.SetBudget(name, int64(max(-1, min(remaining, math.MaxInt64/2)))) })
+	clamped := int64(max(-1, min(remaining, math.MaxInt64/2))) // remaining may be infinite
+	l.wakeIfResumed(name, func() { l.schedule.SetBudget(name, clamped) })
 	l.meters.exhausted[name] = remaining < 1
 }
 
@@ -238,8 +240,9 @@ func (l *Leader) affordableMillis(spec *loop.Campaign, spent state.Spent) float6
 	if spec.Price.PerMillion != nil {
 		return l.affordableWithUsage(spec, spent)
 	}
-	return math.Floor((toMicros(spec.Money)-float64(spent.Micros))/(1e6*spec.Price.Of(1))) -
-		float64(l.meters.unreported[spec.Name])
+	unspentMicros := toMicros(spec.Money) - float64(spent.Micros)
+	microsPerMilli := 1e6 * spec.Price.Of(1)
+	return math.Floor(unspentMicros/microsPerMilli) - float64(l.meters.unreported[spec.Name])
 }
 
 // toMicros converts an amount of money to millionths.

@@ -71,15 +71,16 @@ func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
 // posted after the publication, the version has a later sequence; otherwise only its time is later. In either case it
 // must differ from the newest version from which the latest round was decided.
 func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, models *Models) (lines []string) {
-	sequence := uint64(0)
-	at := int64(0)
+	publishedSequence := uint64(0)
+	publishedAt := int64(0)
 	for _, set := range DatasetsOf(campaign.Campaign.Name) {
 		if d, ok := s.Dataset(set.Name, campaign.Round); ok {
-			sequence = max(sequence, d.Sequence)
-			at = max(at, d.At)
+			publishedSequence = max(publishedSequence, d.Sequence)
+			publishedAt = max(publishedAt, d.At)
 		}
 	}
 
+	// used has, by line, the newest version from which the latest round was decided.
 	used := make(map[string]string)
 	for _, m := range round.Decided.Models {
 		if m.Age == 0 {
@@ -87,20 +88,20 @@ func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, mode
 		}
 	}
 
-	for _, l := range campaign.Campaign.LearnFrom {
-		sealed := models.Sealed(s, l.ModelLine)
+	for _, source := range campaign.Campaign.LearnFrom {
+		sealed := models.Sealed(s, source.ModelLine)
 		if n := len(sealed); n > 0 {
 			newest := &sealed[n-1]
-			sealedSince := (newest.Sequence > sequence && newest.At >= at) ||
-				(newest.Sequence == sequence && newest.At > at)
-			last, wasUsed := used[l.ModelLine]
-			if sealedSince && (!wasUsed || newest.Version != last) {
+			sealedSince := (newest.Sequence > publishedSequence && newest.At >= publishedAt) ||
+				(newest.Sequence == publishedSequence && newest.At > publishedAt)
+			usedVersion, wasUsed := used[source.ModelLine]
+			if sealedSince && (!wasUsed || newest.Version != usedVersion) {
 				continue
 			}
 		}
 
-		if !slices.Contains(lines, l.ModelLine) {
-			lines = append(lines, l.ModelLine)
+		if !slices.Contains(lines, source.ModelLine) {
+			lines = append(lines, source.ModelLine)
 		}
 	}
 

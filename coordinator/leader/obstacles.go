@@ -37,49 +37,65 @@ type Obstacles struct {
 	HasWorker bool
 }
 
+// workerFeature is a feature that some components need, and that workers of older releases lack.
+type workerFeature struct {
+	supportedBy func(*loop.Worker) bool
+	neededBy    func(*place) bool
+	// problem is the obstacle if no worker supports the feature.
+	problem string
+}
+
+var workerFeatures = []workerFeature{
+	{
+		supportedBy: func(w *loop.Worker) bool { return w.Tilts },
+		neededBy:    func(p *place) bool { return p.run.Tilted },
+		problem:     "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)",
+	},
+	{
+		supportedBy: func(w *loop.Worker) bool { return w.Shapes },
+		neededBy:    func(p *place) bool { return p.run.Shaped },
+		problem:     "its round is tilted inside numeric bins, and all workers that have its generator run a release that cannot draw such tilts (upgrade them)",
+	},
+	{
+		supportedBy: func(w *loop.Worker) bool { return w.Assets },
+		neededBy:    func(p *place) bool { return p.run.Assets },
+		problem:     "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)",
+	},
+	{
+		supportedBy: func(w *loop.Worker) bool { return w.Usage },
+		neededBy:    func(p *place) bool { return p.run.Usage },
+		problem:     "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)",
+	},
+}
+
 // Obstacles returns a campaign's obstacles.
 func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	name := campaign.Name
-	f := l.failures[name]
+	lastFailure := l.failures[name]
 	o := Obstacles{
 		InFlight:        l.InFlight(s, name),
 		Incompatible:    l.unfitReasons[name],
 		StepError:       l.steps[name].lastError,
 		BudgetExhausted: l.meters.exhausted[name],
-		Failed:          f.unit,
-		Problem:         f.problem,
+		Failed:          lastFailure.unit,
+		Problem:         lastFailure.problem,
 		HasWorker:       l.hasWorkerFor(campaign.Generator),
 		MissingGate:     l.missingGate(s, name),
+		Staging:         l.Staging(name),
+		Retrying:        !lastFailure.loading && s.ClassifyUnit(lastFailure.unit).Fresh > 0,
 	}
-	o.Staging = l.Staging(name)
-	o.Retrying = !f.loading && s.ClassifyUnit(f.unit).Fresh > 0
 	if info := l.campaignInfos[name]; info != nil {
 		o.RateLimit = info.rateLimit.reason
 		o.Retrying = o.Retrying || (info.failureStreak != nil && o.HasWorker)
 	}
 
 	if l.breakerOpen(name) {
-		o.BreakerOpen = f.problem
+		o.BreakerOpen = lastFailure.problem
 	}
-	if o.Incompatible == "" && o.HasWorker &&
-		l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Tilts }, func(p *place) bool { return p.tilted }) {
-		o.Incompatible = "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)"
-	}
-
-	drawsShapes := func(w *loop.Worker) bool { return w.Shapes }
-	if o.Incompatible == "" && o.HasWorker &&
-		l.outdated(s, campaign, drawsShapes, func(p *place) bool { return p.shaped }) {
-		o.Incompatible = "its round is tilted inside numeric bins, and all workers that have its generator run a release " +
-			"that cannot draw such tilts (upgrade them)"
-	}
-
-	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign,
-		func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
-		o.Incompatible = "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)"
-	}
-	if o.Incompatible == "" && o.HasWorker &&
-		l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Usage }, func(p *place) bool { return p.usage }) {
-		o.Incompatible = "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)"
+	for _, feature := range workerFeatures {
+		if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, feature) {
+			o.Incompatible = feature.problem
+		}
 	}
 	if others := l.otherVersions(campaign); o.Incompatible == "" && len(others) > 0 {
 		o.Incompatible = fmt.Sprintf("it pins generator %s, and the connected workers have version %s",
@@ -111,15 +127,13 @@ func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
 }
 
 // outdated reports whether a campaign has a round open that needs a feature which no worker of its generator has.
-func (l *Leader) outdated(
-	s *state.State, campaign *loop.Campaign, supports func(*loop.Worker) bool, needs func(*place) bool,
-) bool {
-	// first, because lists call this for every campaign, and there may be many workers.
-	if !l.anyPlace(s, campaign.Name, needs) {
+func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, feature workerFeature) bool {
+	// The places are checked first, because lists call this for every campaign, and there may be many workers.
+	if !l.anyPlace(s, campaign.Name, feature.neededBy) {
 		return false
 	}
 	for _, sess := range l.sessions {
-		if supports(&sess.worker) && hasGenerator(&sess.worker, campaign.Generator) {
+		if feature.supportedBy(&sess.worker) && hasGenerator(&sess.worker, campaign.Generator) {
 			return false
 		}
 	}

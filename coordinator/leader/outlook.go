@@ -6,7 +6,12 @@ import (
 	"slices"
 
 	"hone/coordinator/schedule"
+	"hone/internal/lists"
 )
+
+// This file forecasts when campaigns finish, with a fluid model of the scheduler. Each resource (a group of workers or
+// a gate) has a capacity of 1, which goes to the demands in scheduling order. For example, if two demands of 60 s each
+// can use all workers, the first finishes after 60 s and the second after 120 s.
 
 // demand is a campaign's remaining work on one resource. Times are in seconds.
 type demand struct {
@@ -30,6 +35,8 @@ type demand struct {
 	// rank orders otherwise equal demands, lowest first.
 	rank float64
 }
+
+func (d demand) hasDeadline() bool { return !math.IsInf(d.due, 1) }
 
 // forecast is a demand's predicted finish time, in seconds from now.
 type forecast struct {
@@ -62,7 +69,8 @@ func (f *forecast) interval(d *demand) (earliest, latest float64) {
 		first = min(first, d.planned)
 		last = max(last, d.planned)
 	}
-	return max(0, first*(1-earlyMargin-earlyMarginNew*d.unmeasured)-unitsEarly*d.unitTime), d.latest(last)
+	earliest = first*(1-earlyMargin-earlyMarginNew*d.unmeasured) - unitsEarly*d.unitTime
+	return max(0, earliest), d.latest(last)
 }
 
 // latest returns the 95th percentile of a demand's finish time, given its expected finish time.
@@ -83,7 +91,7 @@ func (d *demand) drainTime() float64 {
 func (f *forecast) deadlineStatus(d *demand) DeadlineState {
 	latest := d.latest(f.at)
 	switch {
-	case math.IsInf(d.due, 1):
+	case !d.hasDeadline():
 		return DeadlineUnknown
 	case latest <= d.due:
 		return DeadlineMet
@@ -107,7 +115,7 @@ func simulate(demands []demand, allUrgent bool) []forecast {
 	byResource := make(map[string][]int)
 	for i := range demands {
 		s.remaining[i] = demands[i].duration
-		s.urgent[i] = allUrgent && !math.IsInf(demands[i].due, 1)
+		s.urgent[i] = allUrgent && demands[i].hasDeadline()
 		byResource[demands[i].resource] = append(byResource[demands[i].resource], i)
 	}
 	for _, indices := range byResource { // resources are independent, so map order does not matter
@@ -129,9 +137,9 @@ type simulation struct {
 // epsilon is the tolerance for floating-point error in times.
 const epsilon = 1e-3
 
-// runResource is a discrete-event simulation of the demands on one resource. It gives each demand its share of the
-// capacity, in scheduling order, until none is free. It then advances to the next event: a demand finishes, or another
-// deadline becomes urgent.
+// runResource is a discrete-event simulation of the demands on one resource; open has their indices. It gives each
+// demand its share of the capacity, in scheduling order, until none is free. It then advances to the next event: a
+// demand finishes, or another deadline becomes urgent.
 func (s *simulation) runResource(open []int) {
 	// A demand with nothing pending finishes regardless of the order.
 	finished := func(i int) bool { return s.remaining[i] <= epsilon }
@@ -142,12 +150,7 @@ func (s *simulation) runResource(open []int) {
 	open = slices.DeleteFunc(open, finished)
 	slices.SortFunc(open, s.order)
 
-	var withDeadline []int
-	for _, i := range open {
-		if !math.IsInf(s.demands[i].due, 1) {
-			withDeadline = append(withDeadline, i)
-		}
-	}
+	withDeadline := lists.Filter(open, func(i int) bool { return s.demands[i].hasDeadline() })
 
 	slices.SortFunc(withDeadline, func(i, j int) int {
 		return cmp.Or(cmp.Compare(s.demands[i].due, s.demands[j].due),
@@ -155,7 +158,7 @@ func (s *simulation) runResource(open []int) {
 	})
 
 	now := 0.0
-	urgentTime := 0.0
+	urgentTime := 0.0 // the capacity × time given to urgent demands so far
 	for len(open) > 0 {
 		// Move the demands whose deadlines have become urgent to their new places in the order. step is the time until
 		// the next event.
@@ -201,15 +204,15 @@ func (s *simulation) runResource(open []int) {
 
 			d := &s.demands[i]
 			waitTime := max(0, now-d.duration)
-			own := 0.0
+			ownUrgentTime := 0.0 // the demand's own part of urgentTime, which is not waiting
 			if s.urgent[i] {
-				own = d.duration * d.share
+				ownUrgentTime = d.duration * d.share
 			}
 
 			s.out[i] = forecast{
 				at:         now + d.loadTime + d.drainTime(),
 				waitTime:   waitTime,
-				urgentWait: min(waitTime, urgentTime-own),
+				urgentWait: min(waitTime, urgentTime-ownUrgentTime),
 				urgent:     s.out[i].urgent,
 			}
 
@@ -228,17 +231,17 @@ func (s *simulation) markUrgent(withDeadline []int, now float64) (newlyUrgent []
 
 	// A deadline is urgent if the work that is due by then leaves no slack. All earlier deadlines are then urgent too.
 	work := 0.0
-	last := 0
+	urgentCount := 0
 	for k, i := range withDeadline {
 		work += s.remaining[i] * s.demands[i].share
 		if slack := schedule.Slack(work, s.demands[i].due-now); slack <= epsilon {
-			last = k + 1
+			urgentCount = k + 1
 		} else if !s.urgent[i] {
 			next = min(next, slack)
 		}
 	}
 
-	for _, i := range withDeadline[:last] {
+	for _, i := range withDeadline[:urgentCount] {
 		if !s.urgent[i] {
 			s.urgent[i] = true
 			newlyUrgent = append(newlyUrgent, i)

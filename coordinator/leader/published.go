@@ -7,6 +7,9 @@ import (
 	"hone/loop"
 )
 
+// This file defines the stages at the end of a round. A round is terminal if it has no open index, settled if it lacks
+// only replacements for samples that reviewers have rejected, and published once its dataset versions exist.
+
 // Dataset is a dataset that gets a new version from each round of a campaign.
 type Dataset struct {
 	Name   string
@@ -48,8 +51,7 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 	}
 
 	for _, set := range DatasetsOf(campaign) {
-		_, exists := s.Dataset(set.Name, round.Decided.Round.Number)
-		if !exists && round.Decided.Round.Quota(set.Domain) > 0 && hasSamples[set.Domain] {
+		if lacksVersion(s, set, round) && hasSamples[set.Domain] {
 			unpublished = append(unpublished, set.Domain)
 		}
 	}
@@ -75,27 +77,21 @@ func roundSettled(s *state.State, campaign string, round *state.Round) bool {
 // Published reports whether a round is settled and all its dataset versions exist. A round that still lacks
 // replacements is published only if it has the version that awaitsModel looks for; one that ended empty never is.
 func Published(s *state.State, campaign string, round *state.Round) bool {
-	return (round.Terminal || (roundSettled(s, campaign, round) && awaitsModel(s, campaign, round))) &&
-		!EndedEmpty(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
+	finished := round.Terminal || (roundSettled(s, campaign, round) && awaitsModel(s, campaign, round))
+	return finished && !EndedEmpty(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
 }
 
 // EndedEmpty reports whether a round will never have its dataset versions: it ended without samples, because its
 // campaign was closed or out of budget, or its campaign was closed while it withheld a version (C31).
 func EndedEmpty(s *state.State, campaign string, round *state.Round) bool {
 	if steered, _ := s.Steered(campaign); steered.To == state.Closed && steered.Withheld {
-		return slices.ContainsFunc(DatasetsOf(campaign), func(set Dataset) bool {
-			_, exists := s.Dataset(set.Name, round.Decided.Round.Number)
-			return !exists && round.Decided.Round.Quota(set.Domain) > 0
-		})
+		return slices.ContainsFunc(DatasetsOf(campaign), func(set Dataset) bool { return lacksVersion(s, set, round) })
 	}
 
 	if !round.Terminal || round.Total.Committed > 0 || len(Unpublished(s, campaign, round)) > 0 {
 		return false
 	}
-	return !slices.ContainsFunc(DatasetsOf(campaign), func(set Dataset) bool {
-		_, exists := s.Dataset(set.Name, round.Decided.Round.Number)
-		return exists
-	})
+	return !hasVersion(s, campaign, round) && !hasVersion(s, loop.EvaluationSet(campaign), round)
 }
 
 // awaitsModel reports whether a published round has a training set or, if it has no training quota, an evaluation set.
@@ -105,6 +101,16 @@ func awaitsModel(s *state.State, campaign string, round *state.Round) bool {
 	if round.Decided.Round.Quota(loop.Train) == 0 {
 		set = loop.EvaluationSet(campaign)
 	}
-	_, exists := s.Dataset(set, round.Decided.Round.Number)
+	return hasVersion(s, set, round)
+}
+
+// hasVersion reports whether a round has published a version of the named dataset.
+func hasVersion(s *state.State, dataset string, round *state.Round) bool {
+	_, exists := s.Dataset(dataset, round.Decided.Round.Number)
 	return exists
+}
+
+// lacksVersion reports whether a round has a quota for a dataset, but has published no version of it.
+func lacksVersion(s *state.State, set Dataset, round *state.Round) bool {
+	return !hasVersion(s, set.Name, round) && round.Decided.Round.Quota(set.Domain) > 0
 }

@@ -82,15 +82,19 @@ type Proposal struct {
 // Next returns the campaign's next step. models is nil on the first call; see FindModels.
 func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	// Catch up with the rounds that were opened since the last call.
-	for _, more := s.Round(c.name, c.round+1); more; _, more = s.Round(c.name, c.round+1) {
-		c.round = c.round + 1
+	for {
+		if _, exists := s.Round(c.name, c.round+1); !exists {
+			break
+		}
+		c.round++
 		c.awaitingReplacementsSince = time.Time{}
 	}
 
 	c.l.updateAllowance(s, c.name)
-	steered, exists := s.Steered(c.name)
+	steered, _ := s.Steered(c.name)
 	outOfBudget := c.l.meters.exhausted[c.name]
-	if steered.To != state.Closed && !outOfBudget {
+	mustEnd := steered.To == state.Closed || outOfBudget
+	if !mustEnd {
 		c.endingSince = time.Time{}
 	}
 
@@ -99,10 +103,11 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 
 	// Wait while the latest round is being generated, unless the campaign must end, or a pass for duplicates was left
 	// half done. This is the common case, so it comes before s.Campaign, which sums all rounds.
-	if !exists || (started && !roundSettled(s, c.name, &round) && steered.To != state.Closed &&
-		!outOfBudget && dedup.Partial == 0) {
+	isGenerating := started && !roundSettled(s, c.name, &round)
+	if isGenerating && !mustEnd && dedup.Partial == 0 {
 		return Step{}
 	}
+
 	campaign, exists := s.Campaign(c.name)
 	if !exists { // it was deleted
 		return Step{}
@@ -145,7 +150,9 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	// round has published its versions regardless. (That nothing is unpublished is weaker: a round without samples has
 	// nothing to publish yet.)
 	unpublished := Unpublished(s, c.name, &round)
-	if len(unpublished) == 0 && !steered.Withheld && ((!pending && !dedup.Due()) || Published(s, c.name, &round)) {
+	nothingToPublish := len(unpublished) == 0
+	isComplete := !pending && !dedup.Due()
+	if nothingToPublish && !steered.Withheld && (isComplete || Published(s, c.name, &round)) {
 		if next := c.towardsNextRound(s, step, models, now); next.Action != Wait {
 			return next
 		}
@@ -157,8 +164,7 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 
 	// Otherwise work towards publishing. A case that sets no Action waits.
 	switch {
-	case pending &&
-		(len(unpublished) == 0 || campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds):
+	case pending && (nothingToPublish || !hasNextRound(&campaign)):
 		// Wait for all replacements if only a revision is left to publish, or if this is the campaign's last version,
 		// which must be complete.
 	case pending && now.Sub(c.awaitingReplacementsSince) < ReplacementGrace:
@@ -182,6 +188,11 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	return step
 }
 
+// hasNextRound reports whether a campaign is running and has rounds left to open.
+func hasNextRound(campaign *state.Campaign) bool {
+	return campaign.State == state.Running && campaign.Round < campaign.Campaign.Rounds
+}
+
 // ReplacementGrace is how long a round's training version waits for the replacements of samples that reviewers have
 // rejected. Those that are still missing then are in its revision, and in the next version (C32).
 const ReplacementGrace = 30 * time.Second
@@ -192,7 +203,7 @@ func (c *Reconciler) towardsNextRound(s *state.State, step Step, models *Models,
 	round := *step.Round
 
 	// A finished campaign resumes if it is extended.
-	if campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds {
+	if !hasNextRound(&campaign) {
 		return step
 	}
 	if models == nil {
@@ -223,7 +234,8 @@ func (c *Reconciler) giveUp(s *state.State, step *Step, command *state.GiveUp, n
 	}
 	step.Action = GiveUp
 	step.GiveUp = command
-	if c.l.InFlight(s, c.name) != [3]uint64{} || now.Sub(c.endingSince) < c.l.options.ReconnectWindow {
+	anyInFlight := c.l.InFlight(s, c.name) != [3]uint64{}
+	if anyInFlight || now.Sub(c.endingSince) < c.l.options.ReconnectWindow {
 		step.Action = WaitBriefly
 	}
 	return *step

@@ -48,9 +48,10 @@ func (l *Leader) nextReservation(key schedule.Place) uint64 {
 		return 0
 	}
 
-	block := uint64(p.unitSize * max(8, 4*l.slots*maxFullBlocks/max(maxFullBlocks, len(l.places))))
+	blockUnits := 4 * l.slots * maxFullBlocks / max(maxFullBlocks, len(l.places))
+	block := uint64(p.run.UnitSize * max(8, blockUnits))
 	_, pending := l.schedule.InFlight(key)
-	if pending >= block/2 && (!l.starvedGenerators[p.generator] || l.schedule.Suspended(key.Campaign)) {
+	if pending >= block/2 && (!l.starvedGenerators[p.run.Generator] || l.schedule.Suspended(key.Campaign)) {
 		return 0
 	}
 	if p.reserved+block > p.quota && fault.Planted("reserve whole blocks only") {

@@ -14,7 +14,7 @@ func TestReservationsOfManyCampaignsAreBounded(t *testing.T) {
 		l := New(Options{})
 		l.slots = slots
 		for i := range campaigns {
-			l.places[schedule.Place{Campaign: fmt.Sprint(i), Round: 1}] = &place{unitSize: 1, quota: 1 << 30}
+			l.places[schedule.Place{Campaign: fmt.Sprint(i), Round: 1}] = &place{run: schedule.Run{UnitSize: 1}, quota: 1 << 30}
 		}
 		var reserved uint64
 		for _, e := range l.Extensions() {

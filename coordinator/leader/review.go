@@ -11,6 +11,10 @@ import (
 	"hone/loop"
 )
 
+// This file has the leader's part in human review (C32). When a slice is first boosted, its first samples are queued
+// for reviewers. If the policy requires a sign-off, the next round waits for their verdicts, and bans the slice if too
+// few were accepted. The last functions limit how many rejected samples are kept for reviewers to see.
+
 // SignOffState is the status of a boosted slice's sign-off (C32).
 type SignOffState string
 
@@ -46,30 +50,30 @@ func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
 	seen := map[string]bool{}
 	for _, round := range s.Rounds(name) {
 		for _, components := range bySlice(&round.Decided.Round) {
-			n := NewSlice{Slice: components[0].Slice, Round: round.Decided.Round.Number}
-			key := fmt.Sprint(n.Slice)
+			slice := NewSlice{Slice: components[0].Slice, Round: round.Decided.Round.Number}
+			key := fmt.Sprint(slice.Slice)
 			if seen[key] {
 				continue
 			}
 
-			n.fillQueue(s, name, components, size, verdicts)
-			if n.Reviewed+len(n.Unreviewed) == 0 {
+			slice.fillQueue(s, name, components, size, verdicts)
+			if slice.Reviewed+len(slice.Unreviewed) == 0 {
 				continue // it has no samples, so a later round is its first
 			}
 
 			switch {
-			case required.Samples == 0 || containsAny(n.Slice, exempt):
-				n.SignOff = SignOffNotRequired
-			case len(n.Unreviewed) > 0:
-				n.SignOff = SignOffWaiting
-			case float64(n.Accepted) >= required.Accepted*float64(n.Reviewed)-1e-9:
-				n.SignOff = SignOffPassed
+			case required.Samples == 0 || containsAny(slice.Slice, exempt):
+				slice.SignOff = SignOffNotRequired
+			case len(slice.Unreviewed) > 0:
+				slice.SignOff = SignOffWaiting
+			case float64(slice.Accepted) >= required.Accepted*float64(slice.Reviewed)-1e-9:
+				slice.SignOff = SignOffPassed
 			default:
-				n.SignOff = SignOffFailed
+				slice.SignOff = SignOffFailed
 			}
 
 			seen[key] = true
-			all = append(all, n)
+			all = append(all, slice)
 		}
 	}
 
@@ -93,9 +97,9 @@ func TiltedSamples(s *state.State, campaign *state.Campaign) (all []loop.Name) {
 				components = append(components, c)
 			}
 		}
-		n := NewSlice{Round: r.Number}
-		n.fillQueue(s, name, components, loop.DefaultSignOff().Samples, verdicts)
-		all = append(all, n.Unreviewed...)
+		queue := NewSlice{Round: r.Number}
+		queue.fillQueue(s, name, components, loop.DefaultSignOff().Samples, verdicts)
+		all = append(all, queue.Unreviewed...)
 	}
 
 	return all
@@ -117,17 +121,18 @@ func (n *NewSlice) fillQueue(
 				return
 			}
 
-			place := loop.Name{Domain: loop.Train, Round: n.Round, Component: c.Number, Index: index}
-			switch review := verdicts[place]; {
+			name := loop.Name{Domain: loop.Train, Round: n.Round, Component: c.Number, Index: index}
+			review := verdicts[name]
+			switch {
 			case review != nil:
 				n.Reviewed++
 				if review.Verdict == loop.ReviewAccept {
 					n.Accepted++
 				}
-			case s.Classify(campaign, place) == state.JudgedClosed:
+			case s.Classify(campaign, name) == state.JudgedClosed:
 				skipped++
 			default:
-				n.Unreviewed = append(n.Unreviewed, place)
+				n.Unreviewed = append(n.Unreviewed, name)
 			}
 		}
 	}
@@ -137,11 +142,11 @@ func (n *NewSlice) fillQueue(
 func firstVerdicts(reviews []state.Review) map[loop.Name]*state.Review {
 	first := map[loop.Name]*state.Review{}
 	for name, review := range state.LatestReviews(reviews) {
-		place := name
-		place.Attempt = 0
-		before := first[place]
+		firstAttempt := name
+		firstAttempt.Attempt = 0
+		before := first[firstAttempt]
 		if review.Sample.RejectedBy == "" && (before == nil || name.Attempt < before.Sample.Name.Attempt) {
-			first[place] = review
+			first[firstAttempt] = review
 		}
 	}
 	return first
@@ -177,9 +182,10 @@ func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff,
 		exempt = append(exempt, p.Slice)
 	}
 
+	today := Day(time.UnixMicro(s.Time()))
 	for _, policy := range []*loop.Policy{arms.Stable, arms.Canary} {
 		if policy != nil {
-			exempt = append(exempt, pinnedSlices(space.Space, policy.Pins, Day(time.UnixMicro(s.Time())))...)
+			exempt = append(exempt, pinnedSlices(space.Space, policy.Pins, today)...)
 		}
 	}
 	return arms.Stable.SignOff, exempt
@@ -211,10 +217,10 @@ func signOffs(s *state.State, campaign *state.Campaign) []NewSlice {
 func AwaitedSignOff(s *state.State, campaign *state.Campaign) string {
 	waiting := 0
 	samples := 0
-	for _, n := range signOffs(s, campaign) {
-		if n.SignOff == SignOffWaiting {
-			waiting = waiting + 1
-			samples = samples + len(n.Unreviewed)
+	for _, slice := range signOffs(s, campaign) {
+		if slice.SignOff == SignOffWaiting {
+			waiting++
+			samples += len(slice.Unreviewed)
 		}
 	}
 
@@ -283,10 +289,7 @@ func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
 		pack := keptPack(&d.Judged)
 		if pack != nil && d.keptKey != pack.Key {
 			name := d.Unit.Campaign
-			kept, limit := s.KeptRejections(name)
-			if counted, ok := l.keptRejections[name]; ok {
-				kept = counted
-			}
+			kept, limit := l.keptOf(s, name)
 			kept = kept.Add(pack)
 			if kept.Within(limit) {
 				l.keptRejections[name] = kept
@@ -304,12 +307,19 @@ func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
 	}
 }
 
-// KeepAllowance returns how many bytes of rejected samples the gates may keep of one of the campaign's deliveries.
-func (l *Leader) KeepAllowance(s *state.State, campaign string) int64 {
-	kept, limit := s.KeptRejections(campaign)
+// keptOf returns how much of a campaign's rejected samples is kept, including commits in flight, and the limit.
+func (l *Leader) keptOf(s *state.State, campaign string) (kept, limit state.Kept) {
+	kept, limit = s.KeptRejections(campaign)
 	if counted, ok := l.keptRejections[campaign]; ok {
 		kept = counted
 	}
+	return kept, limit
+}
+
+// KeepAllowance returns how many bytes of rejected samples the gates may keep of one of the campaign's deliveries.
+func (l *Leader) KeepAllowance(s *state.State, campaign string) int64 {
+	kept, limit := l.keptOf(s, campaign)
+
 	// A pack has up to one sample per gate.
 	if gates, _ := s.Gates(campaign); kept.Samples+int64(len(gates)) > limit.Samples {
 		return 0

@@ -15,6 +15,9 @@ import (
 	"hone/loop"
 )
 
+// Dispatch is pull-based. A worker requests units (RequestUnits), and gets at once what the schedule has for it. If
+// part of the request is unfilled, its session waits in Leader.idle until Dispatch finds more work.
+
 // session is one connection of a worker.
 type session struct {
 	id     string
@@ -133,15 +136,16 @@ func (l *Leader) RequestUnits(id string, free int, now time.Time) (out Assignmen
 	}
 
 	out.Worker = sess.worker.Name
-	sess.requested += free
 	if free == 0 {
 		sess.requested = 0
-	} else {
-		if len(sess.leased)+len(sess.judging) == 0 {
-			sess.initialRequest = sess.requested
-		}
-		out.Leases = l.grantLeases(sess, now)
+		return out, true
 	}
+
+	sess.requested += free
+	if len(sess.leased)+len(sess.judging) == 0 {
+		sess.initialRequest = sess.requested
+	}
+	out.Leases = l.grantLeases(sess, now)
 	return out, true
 }
 
@@ -175,6 +179,8 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 		}
 
 		delete(l.meters.charged, workerUnit{sess.worker.Name, lease.Unit}) // regenerating it is charged anew
+
+		// Consecutive leases usually share a place, which is then checked once.
 		if next := schedule.PlaceOf(lease.Unit); next != lastPlace {
 			lastPlace = next
 			needsReserve = needsReserve || l.nextReservation(lastPlace) > 0
@@ -196,10 +202,11 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 
 // Dispatch leases the available work to the waiting workers.
 func (l *Leader) Dispatch(now time.Time) (out []Assignment) {
-	// limited means that some worker may not take all that it has requested: see leaseLimit.
+	// grantLeases puts the sessions that are still unfilled back on the idle list.
 	waiting := l.idle
-	limited := false
 	l.idle = nil
+
+	limited := false // some worker may not take all that it has requested: see leaseLimit
 	for i, sess := range waiting {
 		if !l.schedule.Ready() || l.schedule.PlanPending(now) {
 			l.idle = append(l.idle, waiting[i:]...)
@@ -288,6 +295,7 @@ func (l *Leader) LoadedGenerators(worker string) []loop.Generator {
 	return l.schedule.LoadedGenerators(worker)
 }
 
+// describe fills w with the session's status. An operator's decision overrides the detected health.
 func (s *session) describe(w *Worker) {
 	*w = Worker{
 		Worker:      s.worker,
@@ -307,14 +315,14 @@ func (s *session) describe(w *Worker) {
 	}
 
 	worst := health.Healthy
-	for _, d := range s.suspicions {
-		if d.Status > worst {
-			worst = d.Status
-			w.Health = d.Status.String()
-			w.HealthReason = d.Reason
-			w.HealthSince = d.At
-			w.Until = d.Until
-			if d.Reason != "" && s.lastRejection != "" {
+	for _, suspicion := range s.suspicions {
+		if suspicion.Status > worst {
+			worst = suspicion.Status
+			w.Health = suspicion.Status.String()
+			w.HealthReason = suspicion.Reason
+			w.HealthSince = suspicion.At
+			w.Until = suspicion.Until
+			if suspicion.Reason != "" && s.lastRejection != "" {
 				w.HealthReason += ", " + s.lastRejection
 			}
 		}

@@ -69,7 +69,8 @@ func (l *Leader) Staging(campaign string) Staging {
 // limitStaging applies backpressure: it suspends leasing for a campaign while its staging space is full. A campaign
 // with nothing in flight is never full, so even a unit that exceeds the limit is leased.
 func (l *Leader) limitStaging(campaign string) {
-	switch full := l.Staging(campaign).Full(); {
+	full := l.Staging(campaign).Full()
+	switch {
 	case full && !l.stagingFull[campaign]:
 		l.stagingFull[campaign] = true
 		l.schedule.Throttle(campaign, true)
@@ -91,11 +92,14 @@ const LargeUnit = 64
 func (l *Leader) CanWait(batch []*Delivery) bool {
 	samples := make(map[string]uint64)
 	for _, d := range batch {
-		j := &d.Judged
-		from := l.sessions[d.Session]
-		pooled := len(j.Samples) > 0 && j.Samples[0].Judge != ""
-		if !d.Direct || (!pooled && d.Unit.Count < LargeUnit) || from == nil || !from.hasVerdict ||
-			len(from.suspicions) > 0 || l.schedule.Suspended(d.Unit.Campaign) {
+		byGateMachine := len(d.Judged.Samples) > 0 && d.Judged.Samples[0].Judge != ""
+		if !d.Direct || (!byGateMachine && d.Unit.Count < LargeUnit) {
+			return false
+		}
+
+		sess := l.sessions[d.Session]
+		isTrusted := sess != nil && sess.hasVerdict && len(sess.suspicions) == 0
+		if !isTrusted || l.schedule.Suspended(d.Unit.Campaign) {
 			return false
 		}
 		samples[d.Unit.Campaign] += uint64(d.Unit.Count)

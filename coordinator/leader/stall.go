@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -129,7 +130,8 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind
 	info := l.campaignInfos[name]
 
 	// First look at the steps between rounds, then at known obstacles, and last at the time since the latest commit.
-	switch took := now.Sub(step.began); {
+	took := now.Sub(step.began)
+	switch {
 	case c.State == state.Paused:
 		return "", ""
 	case step.lastFailure.Sub(step.firstFailure) >= stepFailureTimeout:
@@ -171,8 +173,11 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind
 	noProgress := fmt.Sprintf("no sample was committed for %d min", idle/time.Minute)
 
 	// Units count as failing once they have failed for a while, unless a worker that has not failed yet is trying one.
-	failing := units.lastFailure.Sub(units.firstFailure) >= unitFailureTimeout &&
-		(info.failureStreak == nil || !l.newWorkerIsTrying(name, info.failureStreak))
+	failing := units.lastFailure.Sub(units.firstFailure) >= unitFailureTimeout
+	if failing && info.failureStreak != nil {
+		failing = !l.newWorkerIsTrying(name, info.failureStreak)
+	}
+
 	switch {
 	case idle < slowUnits*unitTime: // too early to tell, for a generator this slow
 	case obstacles.RateLimit != "" && idle >= rateLimitTimeout:
@@ -182,7 +187,7 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind
 	case idle >= limit:
 		return "unknown", fmt.Sprintf(
 			"%s, and no error was reported (%d samples are in flight, %d of them at the gates)",
-			noProgress, obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2], info.queued)
+			noProgress, lists.Sum(obstacles.InFlight[:]), info.queued)
 	}
 	return "", ""
 }

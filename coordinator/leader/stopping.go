@@ -59,10 +59,10 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 		}
 	}
 
-	for _, l := range spec.LearnFrom {
-		sealed := models.Sealed(s, l.ModelLine)
+	for _, source := range spec.LearnFrom {
+		sealed := models.Sealed(s, source.ModelLine)
 		check.progress.Lines = append(check.progress.Lines,
-			lineProgress(s, spec, l.ModelLine, afterSearch(s, spec, sealed)))
+			lineProgress(s, spec, source.ModelLine, afterSearch(s, spec, sealed)))
 		if n := len(sealed); n > 0 && sealed[n-1].At > amended {
 			check.newModel = true
 		}
@@ -97,7 +97,8 @@ func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign 
 	for from := range check.progress.Lines {
 		line := &check.progress.Lines[from]
 		for i := range line.Versions {
-			line.Versions[i].Proportion = evidence.InDeployment(nil, uint8(from), uint8(len(line.Versions)-1-i))
+			age := len(line.Versions) - 1 - i
+			line.Versions[i].Proportion = evidence.InDeployment(nil, uint8(from), uint8(age))
 		}
 		for i := range spec.Until {
 			if f := spec.Until[i].Failure; f != nil {
@@ -117,7 +118,7 @@ func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign 
 		}
 	}
 
-	// The rest is reserved for users and the final stop.
+	// Resizing for the budget may use half of the amendments; the rest are reserved for users and the final stop.
 	if reason == "" && len(check.campaign.Amendments) < state.MaxAmendments/2 {
 		samples, rounds, reason = spec.Afford(&check.progress, check.campaign.Wanted)
 	}
@@ -154,15 +155,16 @@ func afterSearch(s *state.State, campaign *loop.Campaign, sealed []state.ModelVe
 // sealed.
 func lineProgress(s *state.State, campaign *loop.Campaign, line string, sealed []state.ModelVersion) loop.ProgressLine {
 	out := loop.ProgressLine{Name: line, Slices: map[int]loop.Proportion{}}
-	for _, v := range sealed[max(0, len(sealed)-versionsNeeded(campaign)):] {
+	for _, model := range sealed[max(0, len(sealed)-versionsNeeded(campaign)):] {
 		var version loop.VersionProgress
-		for _, r := range s.Rounds(campaign.Name) {
-			d, ok := s.Dataset(campaign.Name, r.Decided.Round.Number)
-			if ok && d.At <= v.At && d.Version > campaign.SearchRounds {
-				for _, p := range r.Components {
-					if p.Domain == loop.Train {
-						version.Samples += p.Committed
-					}
+		for _, round := range s.Rounds(campaign.Name) {
+			dataset, ok := s.Dataset(campaign.Name, round.Decided.Round.Number)
+			if !ok || dataset.At > model.At || dataset.Version <= campaign.SearchRounds {
+				continue // the model cannot have been trained on this round
+			}
+			for _, component := range round.Components {
+				if component.Domain == loop.Train {
+					version.Samples += component.Committed
 				}
 			}
 		}

@@ -12,6 +12,12 @@ import (
 	"hone/loop/space"
 )
 
+// This file supplies the schedule with work. The state says which indices of each component are reserved and still
+// open. After every log entry that touches a campaign, Rescan offers the newly reserved ones to the schedule, so that
+// for each place
+//
+//	0 ≤ inherited ≤ offered ≤ reserved ≤ quota
+
 // campaignInfo is the leader's soft state for a campaign.
 type campaignInfo struct {
 	campaign *loop.Campaign
@@ -44,21 +50,11 @@ type campaignInfo struct {
 
 // place is the leader's soft state for a component whose indices it leases.
 type place struct {
-	generator string
-	version   string
-	settings  loop.Settings
-	// tilted, shaped, assets and usage are the features that a worker needs for it: drawing a tilt and its shapes,
-	// fetching assets, and reporting usage.
-	tilted   bool
-	shaped   bool
-	assets   bool
-	usage    bool
-	unitSize int
-	quota    uint64
-	// rules are the campaign's settings rules, and ownSettings the settings that they give the component.
-	rules       loop.SettingsRules
-	ownSettings loop.Settings
-	reserved    uint64
+	// run is the template for its offers: what a worker needs for the component, but no indices.
+	run   schedule.Run
+	quota uint64
+	// reserved is the end of the indices that are reserved in state.
+	reserved uint64
 	// offered is the index up to which open runs have been offered to the schedule.
 	offered uint64
 	// inherited is the reservation at the start of the term. Open indices below it may be held by the previous
@@ -117,7 +113,14 @@ func (l *Leader) Rescan(s *state.State, name string, reopened bool, now time.Tim
 func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) (offered bool) {
 	info := l.campaignInfos[name]
 	l.updateLeasing(s, name)
-	for round, more := s.Round(name, info.rounds+1); more; round, more = s.Round(name, info.rounds+1) {
+
+	// Register the rounds that were opened since the last scan.
+	for {
+		round, exists := s.Round(name, info.rounds+1)
+		if !exists {
+			break
+		}
+
 		info.rounds++
 		info.open = append(info.open, info.rounds)
 		for i := range round.Components {
@@ -196,24 +199,24 @@ func (l *Leader) scanPlace(
 ) (offered bool) {
 	p := l.places[at]
 	if p == nil {
-		p = &place{
-			generator: campaign.Generator,
-			version:   campaign.GeneratorVersion,
-			settings:  campaign.Settings,
-			unitSize:  campaign.UnitSize,
-		}
-
 		round, _ := s.Round(at.Campaign, at.Round)
-		p.tilted = round.Decided.Round.Tilted()
-		p.usage = campaign.Price.PerMillion != nil
-		p.shaped = space.Shaped(&round.Decided.Round)
-		if v, ok := s.Space(campaign.Space, round.Decided.Round.SpaceVersion); ok {
-			p.assets = v.Space.Assets != nil
+		decided := &round.Decided.Round
+		p = &place{run: schedule.Run{
+			Place:     at,
+			Generator: campaign.Generator,
+			Version:   campaign.GeneratorVersion,
+			Settings:  campaign.Settings,
+			Rules:     campaign.SettingsFor,
+			Own:       campaign.SettingsFor.Within(campaign.Settings, decided.Find(at.Domain, at.Component)),
+			Tilted:    decided.Tilted(),
+			Shaped:    space.Shaped(decided),
+			Usage:     campaign.Price.PerMillion != nil,
+			UnitSize:  campaign.UnitSize,
+		}}
+		if v, ok := s.Space(campaign.Space, decided.SpaceVersion); ok {
+			p.run.Assets = v.Space.Assets != nil
 		}
 
-		p.rules = campaign.SettingsFor
-		p.ownSettings = campaign.SettingsFor.Within(campaign.Settings,
-			round.Decided.Round.Find(at.Domain, at.Component))
 		if inherit && !fault.Planted("lease below reserved too early") {
 			p.offered = progress.Reserved
 			p.inherited = progress.Reserved
@@ -239,9 +242,13 @@ func (l *Leader) updateLeasing(s *state.State, name string) {
 		return
 	}
 
-	steered, _ := s.Steered(name)
-	if steered.To == state.Paused || steered.To == state.Closed || slices.Contains(l.overBudget, name) ||
-		l.breakerOpen(name) || l.throttled(name) || l.missingGate(s, name) != "" || l.checkFit(s, name) != nil {
+	suspend := isStopped(s, name) ||
+		slices.Contains(l.overBudget, name) ||
+		l.breakerOpen(name) ||
+		l.throttled(name) ||
+		l.missingGate(s, name) != "" ||
+		l.checkFit(s, name) != nil
+	if suspend {
 		l.schedule.Suspend(name)
 	} else {
 		l.wakeIfResumed(name, func() { l.schedule.Resume(name) })
@@ -271,25 +278,13 @@ func (l *Leader) offer(s *state.State, at schedule.Place, p *place, first, end u
 				return
 			}
 
-			count := min(uint64(u.Count), end-u.First)
-			l.schedule.Offer(schedule.Run{
-				Place:     at,
-				Attempt:   u.Attempt,
-				First:     u.First,
-				Count:     count,
-				Rules:     p.rules,
-				Own:       p.ownSettings,
-				Generator: p.generator,
-				Version:   p.version,
-				Settings:  p.settings,
-				Tilted:    p.tilted,
-				Shaped:    p.shaped,
-				Assets:    p.assets,
-				Usage:     p.usage,
-				UnitSize:  p.unitSize,
-				Avoid:     avoid,
-			}, now)
-			first = u.First + count
+			run := p.run
+			run.Attempt = u.Attempt
+			run.First = u.First
+			run.Count = min(uint64(u.Count), end-u.First)
+			run.Avoid = avoid
+			l.schedule.Offer(run, now)
+			first = run.First + run.Count
 		}
 
 		if len(units) < offerLimit {
@@ -323,7 +318,5 @@ func (l *Leader) offerInherited(s *state.State, now time.Time) {
 
 // sortedPlaces returns the places in order.
 func (l *Leader) sortedPlaces() []schedule.Place {
-	all := slices.Collect(maps.Keys(l.places))
-	slices.SortFunc(all, schedule.Place.Compare)
-	return all
+	return slices.SortedFunc(maps.Keys(l.places), schedule.Place.Compare)
 }

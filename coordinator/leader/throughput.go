@@ -41,7 +41,9 @@ func (t *throughput) perSecond(now time.Time) float64 {
 		return 0
 	}
 	// Divide by the time that the buckets cover or, if that is shorter, the time since work began; at least a second.
-	return float64(sum) / max(min(now.Sub(time.Unix(oldest*bucketSeconds, 0)), now.Sub(t.since)), time.Second).Seconds()
+	covered := now.Sub(time.Unix(oldest*bucketSeconds, 0))
+	period := max(min(covered, now.Sub(t.since)), time.Second)
+	return float64(sum) / period.Seconds()
 }
 
 // Throughput returns a campaign's commits per second in the last minute.

@@ -22,6 +22,7 @@ func (t *Touched) Record(e *state.Entry, events []state.Event) {
 	}
 }
 
+// noteCommand touches the campaigns that one command has changed.
 func (t *Touched) noteCommand(c *state.Command, event state.Event) {
 	switch e := event.(type) {
 	case state.CampaignCreated:
@@ -88,6 +89,7 @@ func (t *Touched) noteCommand(c *state.Command, event state.Event) {
 	}
 }
 
+// touch marks a campaign as changed. reopened means that some of its settled indices are open again.
 func (t *Touched) touch(name string, reopened bool) {
 	if t.Campaigns == nil {
 		t.Campaigns = make(map[string]bool)

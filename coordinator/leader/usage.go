@@ -36,8 +36,8 @@ func (l *Leader) affordableWithUsage(spec *loop.Campaign, spent state.Spent) flo
 
 	// millis and usage were the unreported amounts. From here on they are the totals, which give the usage per
 	// millisecond.
-	millis = millis + float64(spent.Millis-spent.Loading)
-	usage = usage + float64(spent.UsageMicros)
+	millis += float64(spent.Millis - spent.Loading)
+	usage += float64(spent.UsageMicros)
 	switch {
 	case remaining <= 0:
 		return 0
