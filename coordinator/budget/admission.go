@@ -16,7 +16,7 @@ import (
 func ApplyPrice(s *state.State, c *loop.Campaign) {
 	var floor loop.Price
 	for _, b := range s.Budgets() { // the installation's comes first
-		status := (Status{Budget: b})
+		status := Status{Budget: b}
 		if b.GPUHour > 0 && status.covers(c.Owner) && status.acceptsCurrency(c.Price.Currency) {
 			floor = loop.Price{GPUHour: b.GPUHour, Currency: b.Currency}
 		}
@@ -34,87 +34,93 @@ func ApplyPrice(s *state.State, c *loop.Campaign) {
 
 // CheckCreate returns an error if a new campaign would exceed a budget (C36). A campaign that exists is admitted: the
 // request is a retry.
-func (b *Ledger) CheckCreate(c *loop.Campaign) error {
-	if b.find(c.Name) != nil {
+func (l *Ledger) CheckCreate(c *loop.Campaign) error {
+	if l.find(c.Name) != nil {
 		return nil
 	}
-	return cmp.Or(b.checkPrice(c), b.admit(c, 0, b.reservation(&state.Campaign{Campaign: c})))
+	return cmp.Or(l.checkPrice(c), l.admit(c, 0, l.reservation(&state.Campaign{Campaign: c})))
 }
 
 // CheckExtend returns an error if an extension would exceed a budget. An extension that needs no more money is always
 // admitted, and a paused campaign is checked when it is resumed.
-func (b *Ledger) CheckExtend(e *state.ExtendCampaign) error {
-	c := b.find(e.Campaign)
+func (l *Ledger) CheckExtend(e *state.ExtendCampaign) error {
+	c := l.find(e.Campaign)
 	if c == nil || c.State == state.Closed {
 		return nil
 	}
 
+	// Work on a copy of the campaign, as it would be after the extension.
 	spec := *c.Campaign
-	extended := *c
-	extended.Campaign = &spec
 	spec.Samples = e.Samples
 	spec.Rounds = e.Rounds
 	spec.Money = cmp.Or(e.Money, spec.Money)
+	extended := *c
+	extended.Campaign = &spec
+
 	grows := spec.Samples > c.Campaign.Samples || spec.Rounds > c.Campaign.Rounds
-	if err := b.checkPrice(&spec); err != nil && grows {
+	if err := l.checkPrice(&spec); err != nil && grows {
 		return err
 	}
 
 	reserved := uint64(0)
-	needed := b.reservation(&extended)
+	needed := l.reservation(&extended)
 	if c.State == state.Running {
-		reserved = b.reservation(c)
+		reserved = l.reservation(c)
 	}
 
 	// An extension that adds no samples or rounds needs admission only if it raises a running campaign's reservation.
-	if c.Steered.To == state.Paused || (!grows && (needed <= reserved || c.State != state.Running)) {
+	raisesReservation := c.State == state.Running && needed > reserved
+	if c.Steered.To == state.Paused || (!grows && !raisesReservation) {
 		return nil
 	}
-	return b.admit(&spec, reserved, needed)
+	return l.admit(&spec, reserved, needed)
 }
 
 // CheckResume returns an error if a paused campaign would exceed a budget.
-func (b *Ledger) CheckResume(name string) error {
-	c := b.find(name)
-	if c == nil || c.State != state.Paused || (c.Round == c.Campaign.Rounds && c.Total.Pending == 0) {
+func (l *Ledger) CheckResume(name string) error {
+	c := l.find(name)
+	if c == nil || c.State != state.Paused {
 		return nil
 	}
-	return b.admit(c.Campaign, 0, b.reservation(c))
+	if c.Round == c.Campaign.Rounds && c.Total.Pending == 0 {
+		return nil // it has nothing left to generate
+	}
+	return l.admit(c.Campaign, 0, l.reservation(c))
 }
 
-func (b *Ledger) find(name string) *state.Campaign {
-	i, ok := slices.BinarySearchFunc(b.campaigns, name, func(c state.Campaign, name string) int {
+func (l *Ledger) find(name string) *state.Campaign {
+	i, ok := slices.BinarySearchFunc(l.campaigns, name, func(c state.Campaign, name string) int {
 		return cmp.Compare(c.Campaign.Name, name)
 	})
 	if !ok {
 		return nil
 	}
-	return &b.campaigns[i]
+	return &l.campaigns[i]
 }
 
-// checkPrice refuses a campaign whose cost a budget could not count.
-func (b *Ledger) checkPrice(c *loop.Campaign) error {
-	for i := range b.Statuses {
-		switch s := &b.Statuses[i]; {
-		case !s.covers(c.Owner) || s.appliesTo(c):
-		case !c.Price.Known():
+// checkPrice rejects a campaign whose cost a budget could not count.
+func (l *Ledger) checkPrice(c *loop.Campaign) error {
+	for _, s := range l.Statuses {
+		if !s.covers(c.Owner) || s.appliesTo(c) {
+			continue
+		}
+		if !c.Price.Known() {
 			return invalid.Errorf("price", "the campaign has no price, so %s cannot count it", s.Title()).
 				WithRemedy("create it with price: {gpu_hour: 2.50, currency: %s}, or give the budget a default: hone budget set --gpu-hour",
 					s.Currency)
-		default:
-			return invalid.Errorf("price.currency", "the price is in %s, but %s is in %s", c.Price.Currency,
-				s.Title(), s.Currency).WithRemedy("create the campaign with a price in %s", s.Currency)
 		}
+		return invalid.Errorf("price.currency",
+			"the price is in %s, but %s is in %s", c.Price.Currency, s.Title(), s.Currency).
+			WithRemedy("create the campaign with a price in %s", s.Currency)
 	}
 	return nil
 }
 
 // admit returns an error unless each of a campaign's budgets can cover the needed amount, in place of the amount that
 // the campaign has already reserved.
-func (b *Ledger) admit(c *loop.Campaign, reserved, needed uint64) error {
-	for i := range b.Statuses {
-		s := &b.Statuses[i]
-		reservedByOthers := s.Reserved - min(s.Reserved, reserved)
+func (l *Ledger) admit(c *loop.Campaign, reserved, needed uint64) error {
+	for _, s := range l.Statuses {
+		reservedByOthers := subtract(s.Reserved, reserved)
 		if s.appliesTo(c) && !s.fits(reservedByOthers, needed) {
 			return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{
 				Field:   "budget",
@@ -128,51 +134,52 @@ func (b *Ledger) admit(c *loop.Campaign, reserved, needed uint64) error {
 
 // fits reports whether a reservation fits into the budget beside those of other campaigns. A campaign of unknown cost
 // needs some money to be left.
-func (b *Status) fits(reservedByOthers, needed uint64) bool {
-	return add(add(b.Spent, reservedByOthers), max(needed, 1)) <= b.Micros
+func (s *Status) fits(reservedByOthers, needed uint64) bool {
+	return add(add(s.Spent, reservedByOthers), max(needed, 1)) <= s.Micros
 }
 
-func (b *Status) shortfall(reservedByOthers, needed uint64) string {
-	if b.Confidential {
-		return "the campaign needs more than " + b.Title() + " has left"
+// shortfall explains why a reservation does not fit.
+func (s *Status) shortfall(reservedByOthers, needed uint64) string {
+	if s.Confidential {
+		return "the campaign needs more than " + s.Title() + " has left"
 	}
 
-	message := "the campaign needs " + b.Amount(needed) + ", but " + b.Title() +
-		" has " + b.Amount(b.Micros-min(b.Micros, add(b.Spent, reservedByOthers))) + " left"
+	left := subtract(s.Micros, add(s.Spent, reservedByOthers))
+	message := "the campaign needs " + s.Amount(needed) + ", but " + s.Title() + " has " + s.Amount(left) + " left"
 	if needed == 0 {
-		message = b.Title() + " has nothing left"
+		message = s.Title() + " has nothing left"
 	}
 	return fmt.Sprintf("%s (limit %s, spent %s, reserved by other campaigns %s)",
-		message, b.Amount(b.Micros), b.Amount(b.Spent), b.Amount(reservedByOthers))
+		message, s.Amount(s.Micros), s.Amount(s.Spent), s.Amount(reservedByOthers))
 }
 
 // PauseCommands returns commands that pause the running campaigns that do not fit their budgets (C36). Money goes to
 // campaigns of higher priority first, and then to older ones. A finished campaign that replaces samples gave up its
 // reservation, so it comes last.
-func (b *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
+func (l *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 	var running []*state.Campaign
-	for i := range b.campaigns {
-		if b.campaigns[i].State == state.Running {
-			running = append(running, &b.campaigns[i])
+	for i := range l.campaigns {
+		if l.campaigns[i].State == state.Running {
+			running = append(running, &l.campaigns[i])
 		}
 	}
 
 	slices.SortStableFunc(running, func(x, y *state.Campaign) int {
-		return cmp.Or(b.finished[x.Campaign.Name]-b.finished[y.Campaign.Name],
+		return cmp.Or(l.finished[x.Campaign.Name]-l.finished[y.Campaign.Name],
 			cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
 	})
 
 	// granted is, for each budget, the sum of the reservations of the campaigns that have fitted so far.
-	granted := make([]uint64, len(b.Statuses))
+	granted := make([]uint64, len(l.Statuses))
 	for _, c := range running {
-		needed := b.reservation(c)
+		needed := l.reservation(c)
 		reason := ""
-		for i := range b.Statuses {
+		for i, s := range l.Statuses {
 			// A campaign that needs nothing more is left to finish. But needed is also 0 if the cost is unknown: the
 			// campaign has no limit of its own, and too few samples for an estimate. Such a campaign is paused once the
 			// budget is spent.
-			s := &b.Statuses[i]
-			finishing := needed == 0 && (c.Campaign.Money > 0 || b.paid(c) >= minSamples || s.Spent < s.Micros)
+			costIsKnown := c.Campaign.Money > 0 || l.paid(c) >= minSamples
+			finishing := needed == 0 && (costIsKnown || s.Spent < s.Micros)
 			if s.appliesTo(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
 				reason = s.shortfall(granted[i], needed)
 			}
@@ -189,8 +196,8 @@ func (b *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 			continue
 		}
 
-		for i := range b.Statuses {
-			if b.Statuses[i].appliesTo(c.Campaign) {
+		for i := range l.Statuses {
+			if l.Statuses[i].appliesTo(c.Campaign) {
 				granted[i] = add(granted[i], needed)
 			}
 		}

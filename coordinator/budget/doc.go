@@ -4,7 +4,7 @@
 // Amounts are integers, in millionths of a currency. What is spent comes from the state's ledger and is exact. What is
 // reserved and forecast is an estimate, which decides only whether a campaign may start or continue.
 //
-// [Ledger.CheckCreate], [Ledger.CheckExtend] and [Ledger.CheckResume] refuse a change that would exceed a budget.
+// [Ledger.CheckCreate], [Ledger.CheckExtend] and [Ledger.CheckResume] reject a change that would exceed a budget.
 // [Ledger.PauseCommands] stops what turns out to exceed one all the same: a campaign whose cost was unknown, one
 // admitted by a deposed leader, or one that must replace withdrawn samples.
 //

@@ -25,33 +25,33 @@ type Status struct {
 }
 
 // Available returns what is neither spent nor reserved.
-func (b *Status) Available() uint64 { return b.Micros - min(b.Micros, add(b.Spent, b.Reserved)) }
+func (s *Status) Available() uint64 { return subtract(s.Micros, add(s.Spent, s.Reserved)) }
 
 // Title names the budget in a sentence.
-func (b *Status) Title() string {
-	if b.Owner == "" {
-		return "the installation's budget for " + b.Period
+func (s *Status) Title() string {
+	if s.Owner == "" {
+		return "the installation's budget for " + s.Period
 	}
-	return "the budget of " + b.Owner + " for " + b.Period
+	return "the budget of " + s.Owner + " for " + s.Period
 }
 
 // Amount formats millionths of the budget's currency.
-func (b *Status) Amount(micros uint64) string { return api.Micros(micros).In(b.Currency) }
+func (s *Status) Amount(micros uint64) string { return api.Micros(micros).In(s.Currency) }
 
 // covers ignores spaces around owners, so that a pasted name does not evade a budget.
-func (b *Status) covers(owner string) bool {
-	return b.Owner == "" || strings.TrimSpace(b.Owner) == strings.TrimSpace(owner)
+func (s *Status) covers(owner string) bool {
+	return s.Owner == "" || strings.TrimSpace(s.Owner) == strings.TrimSpace(owner)
 }
 
 // appliesTo reports whether a campaign's spending counts towards the budget.
-func (b *Status) appliesTo(c *loop.Campaign) bool {
-	return b.covers(c.Owner) && c.Price.Known() && b.acceptsCurrency(c.Price.Currency)
+func (s *Status) appliesTo(c *loop.Campaign) bool {
+	return s.covers(c.Owner) && c.Price.Known() && s.acceptsCurrency(c.Price.Currency)
 }
 
 // acceptsCurrency reports whether amounts in a currency count. A price without a currency is taken to be in the
 // budget's.
-func (b *Status) acceptsCurrency(currency string) bool {
-	return currency == "" || strings.EqualFold(currency, b.Currency)
+func (s *Status) acceptsCurrency(currency string) bool {
+	return currency == "" || strings.EqualFold(currency, s.Currency)
 }
 
 // Ledger is all budgets at one moment, with the campaigns that draw on them.
@@ -81,57 +81,62 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 		return &Ledger{queued: queued}
 	}
 
-	b := &Ledger{
+	l := &Ledger{
 		campaigns: s.Campaigns(),
 		queued:    queued,
 		finished:  map[string]int{},
 		history:   map[string]costHistory{},
 	}
 
-	for i := range b.campaigns {
-		c := &b.campaigns[i]
+	for i := range l.campaigns {
+		c := &l.campaigns[i]
 		if _, ok := s.Dataset(c.Campaign.Name, c.Campaign.Rounds); ok {
-			b.finished[c.Campaign.Name] = 1
+			l.finished[c.Campaign.Name] = 1
 		}
-		if key := historyKey(c.Campaign); c.Spent.Millis > 0 {
-			b.history[key] = costHistory{b.history[key].spent.Plus(c.Spent), b.history[key].samples + b.paid(c)}
+		if c.Spent.Millis > 0 {
+			key := historyKey(c.Campaign)
+			sum := l.history[key]
+			l.history[key] = costHistory{spent: sum.spent.Plus(c.Spent), samples: sum.samples + l.paid(c)}
 		}
 	}
 
-	month := state.MonthOf(now.UnixMicro())
-
 	// Yearly budgets need the charges since January, and the forecast needs those of last month.
-	charges := s.Charges(min(month-1, month-month%12), month)
+	month := state.MonthOf(now.UnixMicro())
+	january := month - month%12
+	charges := s.Charges(min(month-1, january), month)
+
 	for _, budget := range budgets {
 		status := Status{Budget: budget, Confidential: s.PrivateTo(state.BudgetKind, budget.Owner) != ""}
-		for i := range b.campaigns {
-			switch c := &b.campaigns[i]; {
-			case c.State != state.Running || !status.covers(c.Campaign.Owner):
-			case status.appliesTo(c.Campaign):
-				status.Reserved = add(status.Reserved, b.reservation(c))
-			default:
+		for i := range l.campaigns {
+			c := &l.campaigns[i]
+			if c.State != state.Running || !status.covers(c.Campaign.Owner) {
+				continue
+			}
+			if status.appliesTo(c.Campaign) {
+				status.Reserved = add(status.Reserved, l.reservation(c))
+			} else {
 				status.Uncounted = append(status.Uncounted, c.Campaign.Name)
 			}
 		}
 
 		status.tally(charges, now)
-		b.Statuses = append(b.Statuses, status)
+		l.Statuses = append(l.Statuses, status)
 	}
 
-	return b
+	return l
 }
 
 // tally sets the period, the amount spent and the forecast. The forecast extrapolates the rate of this month and the
 // last.
-func (b *Status) tally(charges []state.Charge, now time.Time) {
+func (s *Status) tally(charges []state.Charge, now time.Time) {
 	month := state.MonthOf(now.UnixMicro())
 	first := month
 	end := month + 1
-	b.Period = month.Start().Format("2006-01")
-	if b.Yearly {
+	s.Period = month.Start().Format("2006-01")
+	if s.Yearly {
 		first = month - month%12
 		end = first + 12
-		b.Period = month.Start().Format("2006")
+		s.Period = month.Start().Format("2006")
 	}
 
 	// recent is the spending of this month and the last. It began with last month or, if later, with the first campaign
@@ -139,11 +144,11 @@ func (b *Status) tally(charges []state.Charge, now time.Time) {
 	recent := uint64(0)
 	began := now.UnixMicro()
 	for _, c := range charges {
-		if !b.covers(c.Owner) || !b.acceptsCurrency(c.Currency) || c.Spent.Micros == 0 {
+		if !s.covers(c.Owner) || !s.acceptsCurrency(c.Currency) || c.Spent.Micros == 0 {
 			continue
 		}
 		if c.Month >= first {
-			b.Spent = add(b.Spent, c.Spent.Micros)
+			s.Spent = add(s.Spent, c.Spent.Micros)
 		}
 		began = min(began, c.Created)
 		if c.Month >= month-1 {
@@ -153,7 +158,9 @@ func (b *Status) tally(charges []state.Charge, now time.Time) {
 
 	began = max(began, (month - 1).Start().UnixMicro())
 	elapsed := max(now.Sub(time.UnixMicro(began)), minRateWindow)
-	b.Forecast = add(b.Spent, max(b.Reserved, scale(recent, uint64(end.Start().Sub(now)), uint64(elapsed))))
+	timeLeft := end.Start().Sub(now)
+	extrapolated := scale(recent, uint64(timeLeft), uint64(elapsed))
+	s.Forecast = add(s.Spent, max(s.Reserved, extrapolated))
 }
 
 // minRateWindow is the shortest time over which a spending rate is measured, so that a first busy hour is not
@@ -168,35 +175,38 @@ func historyKey(c *loop.Campaign) string {
 }
 
 // paid counts the samples that a campaign has paid for, without rejected attempts.
-func (b *Ledger) paid(c *state.Campaign) uint64 { return c.Total.Committed + b.queued(c.Campaign.Name) }
+func (l *Ledger) paid(c *state.Campaign) uint64 { return c.Total.Committed + l.queued(c.Campaign.Name) }
 
 // reservation returns what a campaign is expected to spend from now on: the rest of its own limit if it has one, and
 // otherwise its remaining samples at its own cost per sample, or at that of other campaigns with its generator and
 // settings. It is 0 if the cost is unknown.
-func (b *Ledger) reservation(c *state.Campaign) uint64 {
+func (l *Ledger) reservation(c *state.Campaign) uint64 {
 	spec := c.Campaign
-	paid := b.paid(c)
+	paid := l.paid(c)
 	if spec.Money > 0 {
-		limit := toMicros(spec.Money)
-		return limit - min(limit, c.Spent.Micros)
+		return subtract(toMicros(spec.Money), c.Spent.Micros)
 	}
 
-	remaining := spec.Samples + uint64(spec.Rounds)*spec.Evaluation.Samples()
-	remaining -= min(remaining, paid+c.Total.Abandoned)
+	// Loading a model is a one-off cost, so it is left out of the cost per sample.
+	total := spec.Samples + uint64(spec.Rounds)*spec.Evaluation.Samples()
+	remaining := subtract(total, paid+c.Total.Abandoned)
 	if paid >= minSamples {
 		loading := toMicros(spec.Price.Of(float64(c.Spent.Loading)))
-		return scale(c.Spent.Micros-min(c.Spent.Micros, loading), remaining, paid)
+		return scale(subtract(c.Spent.Micros, loading), remaining, paid)
 	}
 
-	if p := b.history[historyKey(spec)]; p.samples >= minSamples {
-		cost := toMicros(
-			spec.Price.Of(float64(scale(p.spent.Millis-min(p.spent.Millis, p.spent.Loading), remaining, p.samples))))
-		if spec.Price.PerMillion != nil {
-			cost = add(cost, scale(p.spent.UsageMicros, remaining, p.samples))
-		}
-		return cost
+	history := l.history[historyKey(spec)]
+	if history.samples < minSamples {
+		return 0
 	}
-	return 0
+
+	// Other campaigns may have other prices, so their time is scaled, and then priced at this campaign's rate.
+	millis := scale(subtract(history.spent.Millis, history.spent.Loading), remaining, history.samples)
+	cost := toMicros(spec.Price.Of(float64(millis)))
+	if spec.Price.PerMillion != nil {
+		cost = add(cost, scale(history.spent.UsageMicros, remaining, history.samples))
+	}
+	return cost
 }
 
 // toMicros converts an amount to millionths.
@@ -204,6 +214,9 @@ func toMicros(money float64) uint64 { return uint64(min(math.Round(money*1e6), s
 
 // add is saturating addition.
 func add(a, b uint64) uint64 { return a + min(b, math.MaxUint64-a) }
+
+// subtract is saturating subtraction: a-b, or 0 if b is greater.
+func subtract(a, b uint64) uint64 { return a - min(a, b) }
 
 // scale returns x*numerator/denominator, rounded down and saturating.
 func scale(x, numerator, denominator uint64) uint64 {

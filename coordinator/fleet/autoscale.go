@@ -1,11 +1,11 @@
 package fleet
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"hone/coordinator/schedule"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -27,24 +27,24 @@ const (
 const DefaultHorizon = time.Hour
 
 // autoscale resizes the rented pools to the scheduler's recommendation, and schedules its own next run.
-func (p *simulator) autoscale() {
+func (sim *simulator) autoscale() {
 	isRented := func(pool Pool) bool { return pool.Autoscaled }
-	scaler, ok := p.schedule.(autoscaler)
-	if !ok || !slices.ContainsFunc(p.fleet.Pools, isRented) {
+	scaler, ok := sim.schedule.(autoscaler)
+	if !ok || !slices.ContainsFunc(sim.fleet.Pools, isRented) {
 		return
 	}
 
 	// Describe the pools to the scheduler. A fixed pool has no price, and cannot exceed its current size.
-	pools := make([]schedule.Pool, len(p.fleet.Pools))
+	pools := make([]schedule.Pool, len(sim.fleet.Pools))
 	provisioned := make([][]*worker, len(pools))
-	for _, w := range p.workers {
+	for _, w := range sim.workers {
 		if w.provisioned {
 			provisioned[w.poolIndex] = append(provisioned[w.poolIndex], w)
 		}
 	}
 
 	for i := range pools {
-		pool := &p.fleet.Pools[i]
+		pool := &sim.fleet.Pools[i]
 		pools[i] = schedule.Pool{Type: pool.Type, Max: len(provisioned[i]), Current: len(provisioned[i]), Slots: 1}
 		if pool.Autoscaled { // fixed pools cost the same whether busy or idle
 			pools[i].Pool = loop.Pool{Price: pool.Price, Preemptions: pool.PreemptionRate}
@@ -52,27 +52,28 @@ func (p *simulator) autoscale() {
 		}
 	}
 
-	p.recommendations = append(p.recommendations, scaler.AutoscaleProblem(pools, DefaultHorizon, p.now).Solve())
-	p.recommendations = p.recommendations[max(0, len(p.recommendations)-scaleDownWindow):]
+	latest := scaler.AutoscaleProblem(pools, DefaultHorizon, sim.now).Solve()
+	sim.recommendations = append(sim.recommendations, latest)
+	sim.recommendations = sim.recommendations[max(0, len(sim.recommendations)-scaleDownWindow):]
 
 	// Scale up to the latest recommendation at once, but down only to the highest of the recent ones.
 	for i := range pools {
-		if !p.fleet.Pools[i].Autoscaled {
+		if !sim.fleet.Pools[i].Autoscaled {
 			continue
 		}
 		recentMax := 0
-		for _, counts := range p.recommendations {
+		for _, counts := range sim.recommendations {
 			recentMax = max(recentMax, counts[i])
 		}
-		p.scaleUp(i, p.recommendations[len(p.recommendations)-1][i]-len(provisioned[i]))
-		p.scaleDown(provisioned[i], len(provisioned[i])-recentMax)
+		sim.scaleUp(i, latest[i]-len(provisioned[i]))
+		sim.scaleDown(provisioned[i], len(provisioned[i])-recentMax)
 	}
-	p.after(autoscaleInterval, p.autoscale)
+	sim.after(autoscaleInterval, sim.autoscale)
 }
 
 // scaleUp provisions count more machines in a pool.
-func (p *simulator) scaleUp(pool, count int) {
-	for _, w := range p.workers {
+func (sim *simulator) scaleUp(pool, count int) {
+	for _, w := range sim.workers {
 		if count <= 0 {
 			return
 		}
@@ -82,43 +83,40 @@ func (p *simulator) scaleUp(pool, count int) {
 
 		count--
 		w.provisioned = true
-		w.incarnation = w.incarnation + 1
-		incarnation := w.incarnation
-		p.after(provisioningTime, func() {
-			if w.incarnation == incarnation {
-				p.tally.Cost += w.pool.Price * provisioningTime.Hours()
-				p.join(w)
-				p.requestLeases(w)
-			}
+		w.incarnation++
+		sim.afterInIncarnation(w, provisioningTime, func() {
+			sim.tally.Cost += w.pool.Price * provisioningTime.Hours()
+			sim.join(w)
+			sim.requestLeases(w)
 		})
 	}
 }
 
 // scaleDown releases count machines, idle ones first. Busy machines finish their current unit before they leave.
-func (p *simulator) scaleDown(provisioned []*worker, count int) {
+func (sim *simulator) scaleDown(provisioned []*worker, count int) {
 	busy := func(w *worker) int {
 		if w.running != nil {
 			return 1
 		}
 		return 0
 	}
-	slices.SortStableFunc(provisioned, func(a, b *worker) int { return cmp.Compare(busy(a), busy(b)) })
+	lists.SortBy(provisioned, busy)
 
 	for _, w := range provisioned[:max(0, count)] {
 		w.provisioned = false
 		if w.running == nil {
-			p.leave(w)
+			sim.leave(w)
 		}
 	}
 }
 
 // leave removes a released worker.
-func (p *simulator) leave(w *worker) {
-	p.accountUptime(w)
+func (sim *simulator) leave(w *worker) {
+	sim.accountUptime(w)
 	w.online = false
-	w.incarnation = w.incarnation + 1
+	w.incarnation++
 	w.loaded = nil
 	w.queue = nil
-	p.schedule.Leave(w.Name, p.now)
-	p.scheduleDispatch()
+	sim.schedule.Leave(w.Name, sim.now)
+	sim.scheduleDispatch()
 }

@@ -60,34 +60,35 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 
 	slices.Sort(deadlines)
 	deadlines = slices.Compact(deadlines)
+
+	// Pools of the same hardware type are merged too.
 	workerCount := make(map[string]float64)
 	memory := make(map[string]float64)
-	for i := range f.Pools {
-		workerCount[f.Pools[i].Type] += float64(f.Pools[i].Count)
-		memory[f.Pools[i].Type] = max(memory[f.Pools[i].Type], f.Pools[i].Memory)
+	for _, pool := range f.Pools {
+		workerCount[pool.Type] += float64(pool.Count)
+		memory[pool.Type] = max(memory[pool.Type], pool.Memory)
 	}
 
 	types := lists.SortedKeys(workerCount)
-	demands := slices.SortedFunc(maps.Keys(samples), func(matrix, limits demand) int {
-		return cmp.Or(cmp.Compare(matrix.generator.Name, limits.generator.Name),
-			cmp.Compare(matrix.end, limits.end), matrix.unitSize-limits.unitSize)
+	demands := slices.SortedFunc(maps.Keys(samples), func(a, b demand) int {
+		return cmp.Or(cmp.Compare(a.generator.Name, b.generator.Name), cmp.Compare(a.end, b.end), a.unitSize-b.unitSize)
 	})
 
 	// The variables are μ, the fraction of each interval that each hardware type spends on each demand, and one slack
 	// variable per row. A row without slack would be an equality.
-	type variable struct{ row, demand int }
+	type variable struct{ hardware, interval, demand int }
 	var variables []variable
 
 	// The rows are one per demand, followed by one per hardware type and interval. A variable appears in two of them:
-	// its demand's row, and the capacity row that variable.row names. It exists only if the interval ends by the
+	// its demand's row, and the capacity row of its type and interval. It exists only if the interval ends by the
 	// demand's deadline, and the hardware can run the generator.
 	rows := len(demands) + len(types)*len(deadlines)
 	for t, hardware := range types {
 		for k := range deadlines {
-			for d, dem := range demands {
-				if dem.end >= deadlines[k] && dem.generator.PerSample[hardware] > 0 &&
-					dem.generator.Memory <= memory[hardware] {
-					variables = append(variables, variable{len(demands) + t*len(deadlines) + k, d})
+			for d, work := range demands {
+				canRun := work.generator.PerSample[hardware] > 0 && work.generator.Memory <= memory[hardware]
+				if canRun && work.end >= deadlines[k] {
+					variables = append(variables, variable{hardware: t, interval: k, demand: d})
 				}
 			}
 		}
@@ -104,19 +105,22 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 		matrix.Set(d, 0, 1)
 	}
 
-	for i, u := range variables {
-		hardware := types[(u.row-len(demands))/len(deadlines)]
-		k := (u.row - len(demands)) % len(deadlines)
+	for i, v := range variables {
+		hardware := types[v.hardware]
+		k := v.interval
 		length := deadlines[k]
 		if k > 0 {
 			length -= deadlines[k-1]
 		}
 
-		dem := demands[u.demand]
-		perSample := float64(dem.generator.PerSample[hardware]) * (1 + dem.generator.Overhead/float64(dem.unitSize))
-		matrix.Set(u.demand, 1+i, -float64(length)*workerCount[hardware]/perSample/samples[dem])
-		matrix.Set(u.row, 1+i, 1)
-		limits[u.row] = 1
+		work := demands[v.demand]
+		perSample := float64(work.generator.PerSample[hardware]) * (1 + work.generator.Overhead/float64(work.unitSize))
+		fractionMade := float64(length) * workerCount[hardware] / perSample / samples[work]
+		matrix.Set(v.demand, 1+i, -fractionMade)
+
+		capacityRow := len(demands) + v.hardware*len(deadlines) + k
+		matrix.Set(capacityRow, 1+i, 1)
+		limits[capacityRow] = 1
 	}
 
 	// The slack variables are the initial basis: doing no work is feasible.

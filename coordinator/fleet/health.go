@@ -4,18 +4,17 @@ import (
 	"time"
 
 	"hone/coordinator/health"
-	"hone/coordinator/schedule"
+
 	"hone/loop"
 )
 
 // reportHealth reports a unit's result to the health tracker, as the leader does before a commit. It returns whether
 // the worker is held (cordoned), in which case none of the unit's samples count.
-func (p *simulator) reportHealth(
+func (sim *simulator) reportHealth(
 	w *worker, u loop.Unit, generator string, samples, rejected int, elapsed time.Duration,
 ) (held bool) {
 	if samples > 0 {
-		at := schedule.PlaceOf(u)
-		p.applyHealthChanges(p.healthTracker.Observe(health.Work{
+		work := health.Work{
 			Worker:    w.Name,
 			Generator: generator,
 			Type:      w.Type,
@@ -23,67 +22,68 @@ func (p *simulator) reportHealth(
 			Rejected:  rejected,
 			PerSample: elapsed / time.Duration(u.Count),
 			Class: health.Class{
-				Campaign:  at.Campaign,
-				Round:     at.Round,
-				Domain:    at.Domain,
-				Component: at.Component,
+				Campaign:  u.Campaign,
+				Round:     u.Round,
+				Domain:    u.Domain,
+				Component: u.Component,
 				Retry:     u.Attempt > 0,
 			},
-		}, p.now))
-		p.watch(w, generator)
+		}
+		sim.applyHealthChanges(sim.healthTracker.Observe(work, sim.now))
+		sim.watch(w, generator)
 	}
 
-	return w.standings[generator] == health.Held
+	return w.statuses[generator] == health.Held
 }
 
 // watch tells the scheduler to keep a worker's units small until the worker has a good record with the generator.
-func (p *simulator) watch(w *worker, generator string) {
-	if watcher, ok := p.schedule.(watcher); ok {
-		watcher.SetSmallUnits(w.Name, generator, p.healthTracker.NeedsSmallUnits(w.Name, generator))
+func (sim *simulator) watch(w *worker, generator string) {
+	if watcher, ok := sim.schedule.(watcher); ok {
+		watcher.SetSmallUnits(w.Name, generator, sim.healthTracker.NeedsSmallUnits(w.Name, generator))
 	}
 }
 
 // applyHealthChanges applies changes of worker status to the scheduler and the statistics.
-func (p *simulator) applyHealthChanges(changes []health.Change) {
+func (sim *simulator) applyHealthChanges(changes []health.Change) {
 	for _, c := range changes {
-		w := p.byName[c.Worker]
+		w := sim.byName[c.Worker]
 		if w == nil { // the change is about many workers failing at once
 			continue
 		}
 
-		previous := w.standings[c.Generator]
-		if w.standings == nil {
-			w.standings = make(map[string]health.Status)
+		previous := w.statuses[c.Generator]
+		if w.statuses == nil {
+			w.statuses = make(map[string]health.Status)
 		}
-		w.standings[c.Generator] = c.Status
+		w.statuses[c.Generator] = c.Status
 		if c.Status == health.Healthy {
-			delete(w.standings, c.Generator)
+			delete(w.statuses, c.Generator)
 		}
 
-		p.schedule.SetBlocked(c.Worker, c.Generator, c.Status == health.Held)
-		p.accountUptime(w)
+		sim.schedule.SetBlocked(c.Worker, c.Generator, c.Status == health.Held)
+		sim.accountUptime(w)
 		w.held = c.Status == health.Held
 		if w.held && previous != health.Held {
-			if w.broken(p.now) {
-				p.tally.HeldBroken++
+			if w.broken(sim.now) {
+				sim.tally.HeldBroken++
 			} else {
-				p.tally.HeldHealthy++
+				sim.tally.HeldHealthy++
 			}
 		}
-		p.scheduleDispatch()
+		sim.scheduleDispatch()
 	}
 }
 
 // limitSuspect caps free, the number of units that a worker may request, so that a suspect worker has only a few units
 // in flight.
-func (p *simulator) limitSuspect(w *worker, free int) int {
-	for generator, standing := range w.standings {
-		if standing.MaxUnits() > 0 && p.healthTracker.WorseThanPeers(w.Name, generator) {
+func (sim *simulator) limitSuspect(w *worker, free int) int {
+	for generator, status := range w.statuses {
+		if status.MaxUnits() > 0 && sim.healthTracker.WorseThanPeers(w.Name, generator) {
 			inFlight := len(w.queue) + w.atGates
 			if w.running != nil {
 				inFlight++
 			}
-			free = min(free, max(0, standing.MaxUnits()-inFlight))
+			free = min(free, max(0, status.MaxUnits()-inFlight))
 		}
 	}
 	return free

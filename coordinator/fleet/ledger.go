@@ -47,40 +47,41 @@ func (l *ledger) open(at schedule.Place, campaign *progress, quota uint64) *comp
 }
 
 // countPending counts the samples of a unit that a commit would accept now.
-func (p *component) countPending(u loop.Unit) (n int) {
-	p.forEachPendingRange(u, func(from, to uint64) { n += int(to - from) })
+func (c *component) countPending(u loop.Unit) (n int) {
+	c.forEachPendingRange(u, func(from, to uint64) { n += int(to - from) })
 	return n
 }
 
 // commit marks the samples in [from, to) as committed. Duplicates count once.
-func (p *component) commit(from, to uint64) {
-	before := p.count
+func (c *component) commit(from, to uint64) {
+	before := c.count
 	for i := from; i < to; {
+		// Set the n bits of the range that lie in this word, and count those that were clear.
 		word := i >> 6
 		first := i & 63
 		n := min(64-first, to-i)
 		mask := (^uint64(0) >> (64 - n)) << first
-		p.count += uint64(bits.OnesCount64(mask &^ p.committed[word]))
-		p.committed[word] |= mask
+		c.count += uint64(bits.OnesCount64(mask &^ c.committed[word]))
+		c.committed[word] |= mask
 		i += n
 	}
-	p.campaign.remaining -= p.count - before
+	c.campaign.remaining -= c.count - before
 }
 
 // forEachPendingRange calls do for each contiguous range of the unit's samples that are uncommitted and whose current
 // attempt is the unit's.
-func (p *component) forEachPendingRange(u loop.Unit, do func(from, to uint64)) {
+func (c *component) forEachPendingRange(u loop.Unit, do func(from, to uint64)) {
 	end := u.First + uint64(u.Count)
 	start := u.First
 	for i := u.First; i < end; i++ {
 		word := i >> 6
 		bit := uint64(1) << (i & 63)
 		attempt := 0
-		if p.retried[word]&bit != 0 {
-			attempt = p.attempts[i]
+		if c.retried[word]&bit != 0 {
+			attempt = c.attempts[i]
 		}
 
-		if p.committed[word]&bit != 0 || attempt != u.Attempt {
+		if c.committed[word]&bit != 0 || attempt != u.Attempt {
 			if start < i {
 				do(start, i)
 			}
@@ -93,19 +94,18 @@ func (p *component) forEachPendingRange(u loop.Unit, do func(from, to uint64)) {
 	}
 }
 
-// reject records that a gate rejected a sample, and returns its next attempt number.
-func (p *component) reject(index uint64) int {
-	p.retried[index>>6] |= 1 << (index & 63)
-	p.attempts[index]++
-	return p.attempts[index]
+// reject records that a gate rejected a sample, which begins its next attempt.
+func (c *component) reject(index uint64) {
+	c.retried[index>>6] |= 1 << (index & 63)
+	c.attempts[index]++
 }
 
 // check returns an error if a component's committed samples differ from its quota.
 func (l *ledger) check() error {
-	for at, p := range l.components {
-		if p.count != p.quota {
+	for at, c := range l.components {
+		if c.count != c.quota {
 			return fmt.Errorf("component %d of campaign %s has %d samples instead of %d",
-				at.Component, at.Campaign, p.count, p.quota)
+				at.Component, at.Campaign, c.count, c.quota)
 		}
 	}
 	return nil

@@ -44,10 +44,10 @@ type watcher interface {
 }
 
 // plan solves the scheduler's planning problem, if it has one.
-func (p *simulator) plan() {
-	if planner, ok := p.schedule.(planner); ok {
-		if problem := planner.Problem(p.now); problem != nil {
-			planner.ApplyPlan(problem.Solve(), p.now)
+func (sim *simulator) plan() {
+	if planner, ok := sim.schedule.(planner); ok {
+		if problem := planner.Problem(sim.now); problem != nil {
+			planner.ApplyPlan(problem.Solve(), sim.now)
 		}
 	}
 }
@@ -82,7 +82,7 @@ type simulator struct {
 // Simulate simulates the fleet under scheduler s and returns the statistics. It fails if a campaign never finishes, or
 // finishes without exactly the requested samples.
 func Simulate(f *Fleet, s Schedule) (Stats, error) {
-	p := &simulator{
+	sim := &simulator{
 		clock:         clock{now: Start},
 		fleet:         f,
 		schedule:      s,
@@ -95,58 +95,60 @@ func Simulate(f *Fleet, s Schedule) (Stats, error) {
 	}
 
 	for i := range f.Generators {
-		p.generators[f.Generators[i].Name] = &f.Generators[i]
+		sim.generators[f.Generators[i].Name] = &f.Generators[i]
 	}
 
-	p.gates = newGates(f)
-	p.reservations.starved = make(map[string]bool)
-	p.reservations.inFlightCounter, _ = s.(inFlightCounter)
-	p.createWorkers()
+	sim.gates = newGates(f)
+	sim.reservations.starved = make(map[string]bool)
+	sim.reservations.inFlightCounter, _ = s.(inFlightCounter)
+	sim.createWorkers()
 
+	// Start the campaigns that are there from the beginning, and schedule the arrival of the others.
 	for i := range f.Campaigns {
 		c := &progress{Campaign: &f.Campaigns[i], remaining: f.Campaigns[i].Samples()}
-		if p.generators[c.Generator] == nil {
+		if sim.generators[c.Generator] == nil {
 			return Stats{}, fmt.Errorf("campaign %s: there is no generator %q", c.Name, c.Generator)
 		}
-		p.campaigns = append(p.campaigns, c)
+		sim.campaigns = append(sim.campaigns, c)
 		if c.Arrival == 0 {
-			p.startCampaign(c)
+			sim.startCampaign(c)
 		} else {
-			p.after(c.Arrival, func() { p.startCampaign(c) })
+			sim.after(c.Arrival, func() { sim.startCampaign(c) })
 		}
 	}
 
-	p.plan()
-	for _, w := range p.workers {
-		p.requestLeases(w)
+	// Every later event follows from these first requests, or from the autoscaler.
+	sim.plan()
+	for _, w := range sim.workers {
+		sim.requestLeases(w)
 	}
 
-	p.autoscale()
-	if err := p.run(); err != nil {
+	sim.autoscale()
+	if err := sim.run(); err != nil {
 		return Stats{}, err
 	}
-	return p.finalTally(), p.ledger.check()
+	return sim.finalTally(), sim.ledger.check()
 }
 
 // run processes events until all campaigns have finished.
-func (p *simulator) run() error {
+func (sim *simulator) run() error {
 	timerFirings := 0
-	for iteration := 0; p.unfinished > 0; iteration++ {
-		if iteration%1000 == 0 && p.fleet.Stopped != nil {
-			if err := p.fleet.Stopped(); err != nil {
+	for iteration := 0; sim.unfinished > 0; iteration++ {
+		if iteration%1000 == 0 && sim.fleet.Stopped != nil {
+			if err := sim.fleet.Stopped(); err != nil {
 				return err
 			}
 		}
 
-		if len(p.events) == 0 {
+		if len(sim.events) == 0 {
 			return errors.New("the simulation stalled with samples remaining")
 		}
 
 		// The timers of the scheduler and the health tracker are not in the event queue. If the earlier of them is due
 		// no later than the next event, it fires first.
-		next := p.events[0].at
-		due, ok := p.schedule.NextEvent()
-		healthDue := p.healthTracker.NextTick()
+		next := sim.events[0].at
+		due, ok := sim.schedule.NextEvent()
+		healthDue := sim.healthTracker.NextTick()
 		if !healthDue.IsZero() && (!ok || healthDue.Before(due)) {
 			due = healthDue
 			ok = true
@@ -157,20 +159,20 @@ func (p *simulator) run() error {
 			if timerFirings > 1e6 {
 				return fmt.Errorf("the scheduler makes no progress: its timer keeps firing at %s", due.Sub(Start))
 			}
-			p.now = later(p.now, due)
-			p.schedule.Expire(p.now)
-			p.plan()
-			p.applyHealthChanges(p.healthTracker.Tick(p.now))
-			p.scheduleDispatch()
+			sim.now = later(sim.now, due)
+			sim.schedule.Expire(sim.now)
+			sim.plan()
+			sim.applyHealthChanges(sim.healthTracker.Tick(sim.now))
+			sim.scheduleDispatch()
 			continue
 		}
 
 		timerFirings = 0
 		if next.Sub(Start) > MaxDuration {
-			return fmt.Errorf("%d campaigns have not ended after %.0f days", p.unfinished, MaxDuration.Hours()/24)
+			return fmt.Errorf("%d campaigns have not ended after %.0f days", sim.unfinished, MaxDuration.Hours()/24)
 		}
-		e := p.events.next()
-		p.now = e.at
+		e := sim.events.next()
+		sim.now = e.at
 		e.do()
 	}
 
@@ -180,39 +182,40 @@ func (p *simulator) run() error {
 func later(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
 // startCampaign starts a campaign.
-func (p *simulator) startCampaign(c *progress) {
-	p.updateTerms(c)
+func (sim *simulator) startCampaign(c *progress) {
+	sim.updateTerms(c)
 	for i, quota := range c.Quotas {
 		at := schedule.Place{Campaign: c.Name, Round: 1, Component: i}
-		p.reservations.components = append(p.reservations.components, p.ledger.open(at, c, quota))
+		sim.reservations.components = append(sim.reservations.components, sim.ledger.open(at, c, quota))
 	}
-	p.reserve()
+	sim.reserve()
 }
 
 // updateTerms gives the scheduler a campaign's priority, deadline and remaining samples.
-func (p *simulator) updateTerms(c *progress) {
+func (sim *simulator) updateTerms(c *progress) {
 	t := schedule.Terms{Priority: c.Priority, Remaining: c.remaining}
 	if c.Deadline > 0 {
 		t.Deadline = Start.Add(c.Deadline)
 	}
-	p.schedule.SetTerms(c.Name, t, p.now)
+	sim.schedule.SetTerms(c.Name, t, sim.now)
 }
 
 // requestLeases requests leases for a worker's free slots. A worker that gets fewer joins the idle list.
-func (p *simulator) requestLeases(w *worker) {
+func (sim *simulator) requestLeases(w *worker) {
 	if !w.provisioned {
 		return
 	}
 
-	if free := p.limitSuspect(w, p.freeSlots(w)); free > 0 {
-		leases := p.schedule.Next(w.Name, free, p.now)
-		p.noteLeases(w, free, leases)
+	free := sim.limitSuspect(w, sim.freeSlots(w))
+	if free > 0 {
+		leases := sim.schedule.Next(w.Name, free, sim.now)
+		sim.noteLeases(w, free, leases)
 		w.queue = append(w.queue, leases...)
-		p.startNextUnit(w)
+		sim.startNextUnit(w)
 	}
-	if p.freeSlots(w) > 0 && !w.idle {
+	if sim.freeSlots(w) > 0 && !w.idle {
 		w.idle = true
-		p.idle = append(p.idle, w)
+		sim.idle = append(sim.idle, w)
 	}
 }
 
@@ -221,105 +224,105 @@ func (p *simulator) requestLeases(w *worker) {
 const dispatchDelay = 10 * time.Millisecond
 
 // scheduleDispatch makes the idle workers request leases after dispatchDelay.
-func (p *simulator) scheduleDispatch() {
-	if p.dispatchScheduled || len(p.idle) == 0 {
+func (sim *simulator) scheduleDispatch() {
+	if sim.dispatchScheduled || len(sim.idle) == 0 {
 		return
 	}
 
-	p.dispatchScheduled = true
-	p.after(dispatchDelay, func() {
-		p.dispatchScheduled = false
-		waiting := p.idle
+	sim.dispatchScheduled = true
+	sim.after(dispatchDelay, func() {
+		sim.dispatchScheduled = false
+		waiting := sim.idle
 		limited := false
-		p.idle = nil
+		sim.idle = nil
 		for i, w := range waiting {
-			if !p.schedule.Ready() {
-				p.idle = append(p.idle, waiting[i:]...)
+			if !sim.schedule.Ready() {
+				sim.idle = append(sim.idle, waiting[i:]...)
 				return
 			}
 			w.idle = false
 			if w.online {
-				limited = limited || len(w.standings) > 0
-				p.requestLeases(w)
+				limited = limited || len(w.statuses) > 0
+				sim.requestLeases(w)
 			}
 		}
 
 		// A worker with a health status may have asked for less than it has room for (see limitSuspect), so the
 		// scheduler is told that all idle workers have asked only if there was no such worker.
 		if !limited {
-			p.schedule.MarkPolled()
+			sim.schedule.MarkPolled()
 		}
 	})
 }
 
 // deliver submits a finished unit to the gates, and commits or rejects its samples when the verdict is due.
-func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Duration) {
+func (sim *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Duration) {
 	u := l.Unit
-	p.tally.Units++
-	comp := p.ledger.components[schedule.PlaceOf(u)]
+	sim.tally.Units++
+	comp := sim.ledger.components[schedule.PlaceOf(u)]
 
 	// Another worker has delivered all of these samples first.
 	if comp.countPending(u) == 0 {
-		p.tally.GPUTime.Duplicated += elapsed
-		p.schedule.Settled(u, w.Name, p.now)
-		p.scheduleDispatch()
+		sim.tally.GPUTime.Duplicated += elapsed
+		sim.schedule.Settled(u, w.Name, sim.now)
+		sim.scheduleDispatch()
 		return
 	}
 
-	p.schedule.Loaded(l.Generator, loading.Milliseconds())
-	p.schedule.Staged(u, w.Name, elapsed.Milliseconds(), p.now)
-	verdictDelay := p.gates.enqueue(p.now, u.Count)
-	p.tally.Gates = max(p.tally.Gates, verdictDelay)
+	sim.schedule.Loaded(l.Generator, loading.Milliseconds())
+	sim.schedule.Staged(u, w.Name, elapsed.Milliseconds(), sim.now)
+	verdictDelay := sim.gates.enqueue(sim.now, u.Count)
+	sim.tally.Gates = max(sim.tally.Gates, verdictDelay)
 	w.atGates++
 	badRate := 0.0
-	if w.broken(p.now) {
-		badRate = p.fleet.Noise.BadFraction
+	if w.broken(sim.now) {
+		badRate = sim.fleet.Noise.BadFraction
 	}
 
-	p.after(verdictDelay, func() {
+	sim.after(verdictDelay, func() {
 		w.atGates--
 		pending := comp.countPending(u)
-		p.tally.GPUTime.Duplicated += elapsed * time.Duration(u.Count-pending) / time.Duration(u.Count)
-		rejected := p.gates.reject(comp, u, badRate)
+		sim.tally.GPUTime.Duplicated += elapsed * time.Duration(u.Count-pending) / time.Duration(u.Count)
+		rejected := sim.gates.reject(comp, u, badRate)
 		if badRate > 0 {
-			p.tally.BadSamples += len(rejected)
+			sim.tally.BadSamples += len(rejected)
 		}
 
 		// None of a held worker's samples count: a rate of 1 rejects those that passed.
-		if p.reportHealth(w, u, l.Generator, pending, len(rejected), elapsed) {
-			rejected = append(rejected, p.gates.reject(comp, u, 1)...)
+		if sim.reportHealth(w, u, l.Generator, pending, len(rejected), elapsed) {
+			rejected = append(rejected, sim.gates.reject(comp, u, 1)...)
 		}
 
 		comp.forEachPendingRange(u, comp.commit)
-		p.schedule.Done(u, p.now)
+		sim.schedule.Done(u, sim.now)
 		for _, run := range rejected {
 			run.Avoid = w.Name
-			p.schedule.Offer(run, p.now)
+			sim.schedule.Offer(run, sim.now)
 		}
 
 		if pending > 0 {
-			p.updateTerms(comp.campaign)
+			sim.updateTerms(comp.campaign)
 			if comp.campaign.remaining == 0 {
-				comp.campaign.ended = p.now
-				p.unfinished--
+				comp.campaign.ended = sim.now
+				sim.unfinished--
 			}
 		}
-		p.scheduleDispatch()
+		sim.scheduleDispatch()
 	})
 }
 
 // finalTally closes the accounts of all workers and returns the statistics.
-func (p *simulator) finalTally() Stats {
-	for _, w := range p.workers {
-		p.accountUptime(w)
+func (sim *simulator) finalTally() Stats {
+	for _, w := range sim.workers {
+		sim.accountUptime(w)
 		if w.running != nil {
-			p.accountUnit(w)
+			sim.accountUnit(w)
 		}
 	}
 
-	t := p.tally
-	t.End = p.now.Sub(Start)
-	for _, c := range p.campaigns {
+	t := sim.tally
+	t.End = sim.now.Sub(Start)
+	for _, c := range sim.campaigns {
 		t.Campaigns = append(t.Campaigns, FinishedCampaign{c.Campaign, c.ended.Sub(Start)})
 	}
 	return t
@@ -372,19 +375,19 @@ func (g *gates) reject(comp *component, u loop.Unit, badRate float64) (retries [
 	}
 
 	comp.forEachPendingRange(u, func(from, to uint64) {
-		for index := from; badRate > 0 && index < to; index++ {
-			if g.rng.Float64() < badRate {
-				retry(index)
-			}
-		}
-
 		if badRate > 0 {
+			for index := from; index < to; index++ {
+				if g.rng.Float64() < badRate {
+					retry(index)
+				}
+			}
 			return
 		}
 
 		// At the normal, low rate, skip from one rejection to the next instead of drawing for every sample.
 		for index := from; ; index++ {
-			if left := to - index; uint64(g.untilRejection) >= left {
+			left := to - index
+			if uint64(g.untilRejection) >= left {
 				g.untilRejection -= int(left)
 				return
 			}
@@ -394,8 +397,9 @@ func (g *gates) reject(comp *component, u loop.Unit, badRate float64) (retries [
 		}
 	})
 
-	for i := range retries {
-		comp.reject(retries[i].First)
+	// The attempts change only now, because forEachPendingRange reads them.
+	for _, run := range retries {
+		comp.reject(run.First)
 	}
 	return retries
 }

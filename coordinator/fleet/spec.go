@@ -12,17 +12,16 @@ import (
 const meanReplacementTime = 10 * time.Minute
 
 // FromSpec converts a fleet specification into a Fleet.
-func FromSpec(d *spec.Fleet, seed uint64) *Fleet {
+func FromSpec(specification *spec.Fleet, seed uint64) *Fleet {
 	f := &Fleet{
 		Seed:     seed,
 		Noise:    DefaultNoise,
 		Prefetch: 1,
-		Gates:    Gates{PerSample: fromSeconds(d.Gates.Seconds), Cores: d.Gates.Cores},
+		Gates:    Gates{PerSample: fromSeconds(specification.Gates.Seconds), Cores: specification.Gates.Cores},
 	}
-	f.Noise.Rejected = d.Gates.Rejects
+	f.Noise.Rejected = specification.Gates.Rejects
 
-	for i := range d.Pools {
-		p := &d.Pools[i]
+	for _, p := range specification.Pools {
 		f.Pools = append(f.Pools, Pool{
 			Type:           p.Type,
 			Count:          p.Count,
@@ -34,8 +33,7 @@ func FromSpec(d *spec.Fleet, seed uint64) *Fleet {
 		})
 	}
 
-	for i := range d.Generators {
-		g := &d.Generators[i]
+	for _, g := range specification.Generators {
 		perSample := make(map[string]time.Duration, len(g.Seconds))
 		for kind, seconds := range g.Seconds {
 			perSample[kind] = max(time.Microsecond, fromSeconds(seconds))
@@ -49,8 +47,7 @@ func FromSpec(d *spec.Fleet, seed uint64) *Fleet {
 		})
 	}
 
-	for i := range d.Campaigns {
-		c := &d.Campaigns[i]
+	for _, c := range specification.Campaigns {
 		campaign := Campaign{
 			Name:      c.Name,
 			Generator: c.Generator,
@@ -60,7 +57,7 @@ func FromSpec(d *spec.Fleet, seed uint64) *Fleet {
 			Arrival:   c.Starts,
 		}
 		if c.Deadline > 0 {
-			campaign.Deadline = c.Starts + c.Deadline
+			campaign.Deadline = c.Starts + c.Deadline // the specification counts from the campaign's own start
 		}
 		f.Campaigns = append(f.Campaigns, campaign)
 	}
@@ -108,19 +105,21 @@ type PoolResult struct {
 
 // SimulateSpec simulates a fleet specification with the leader's real scheduler. It polls stopped and aborts with the
 // first error that stopped returns.
-func SimulateSpec(name string, d *spec.Fleet, seed uint64, stopped func() error) (Result, error) {
-	f := FromSpec(d, seed)
+func SimulateSpec(name string, specification *spec.Fleet, seed uint64, stopped func() error) (Result, error) {
+	f := FromSpec(specification, seed)
 	f.Stopped = stopped
+
+	// Reject hopeless work at once, rather than after simulating MaxDuration of it.
 	lowerBound, err := MakespanBound(f)
-	if err == nil && lowerBound > MaxDuration {
-		err = fmt.Errorf(
+	if err != nil {
+		return Result{}, err
+	}
+	if lowerBound > MaxDuration {
+		return Result{}, fmt.Errorf(
 			"the work needs about %.0f days or more, but at most %.0f are simulated: use more cards, or fewer samples",
 			lowerBound.Hours()/24, MaxDuration.Hours()/24)
 	}
 
-	if err != nil {
-		return Result{}, err
-	}
 	stats, err := Simulate(f, schedule.New(schedule.Options{}))
 	if err != nil {
 		return Result{}, err
@@ -134,12 +133,11 @@ func SimulateSpec(name string, d *spec.Fleet, seed uint64, stopped func() error)
 		Step:    stats.Timeline.Step.Seconds(),
 	}
 
-	for i := range d.Campaigns {
-		result.GateCPU += d.Gates.Seconds * float64(d.Campaigns[i].Samples) / (1 - d.Gates.Rejects)
+	for _, c := range specification.Campaigns {
+		result.GateCPU += specification.Gates.Seconds * float64(c.Samples) / (1 - specification.Gates.Rejects)
 	}
 
-	for i := range stats.Campaigns {
-		c := &stats.Campaigns[i]
+	for _, c := range stats.Campaigns {
 		if c.Lateness() > 0 {
 			result.Missed++
 		}
@@ -153,19 +151,20 @@ func SimulateSpec(name string, d *spec.Fleet, seed uint64, stopped func() error)
 		})
 	}
 
+	// GPU time in a step, divided by the step's length, is the mean number of GPUs.
 	for i, steps := range stats.Timeline.Pools {
 		p := PoolResult{
-			Name:       d.Pools[i].Name,
-			Count:      d.Pools[i].Count,
+			Name:       specification.Pools[i].Name,
+			Count:      specification.Pools[i].Count,
 			Online:     make([]float64, len(steps)),
 			Loading:    make([]float64, len(steps)),
 			Generating: make([]float64, len(steps)),
 		}
 
-		for j := range steps {
-			meanGPUs := func(gpuTime time.Duration) float64 { return gpuTime.Seconds() / result.Step }
-			p.Online[j], p.Loading[j], p.Generating[j] = meanGPUs(steps[j].Online), meanGPUs(
-				steps[j].Loading), meanGPUs(steps[j].Generating)
+		for j, step := range steps {
+			p.Online[j] = step.Online.Seconds() / result.Step
+			p.Loading[j] = step.Loading.Seconds() / result.Step
+			p.Generating[j] = step.Generating.Seconds() / result.Step
 		}
 		result.Pools = append(result.Pools, p)
 	}

@@ -16,7 +16,8 @@ func newTimeline(pools int) Timeline {
 	return Timeline{Step: time.Second, Pools: make([][]Utilisation, pools)}
 }
 
-// add distributes the interval [from, to) of a worker's activity over the steps that it overlaps.
+// add distributes the interval [from, to) of a worker's activity over the steps that it overlaps. field selects the
+// activity's counter in a step.
 func (t *Timeline) add(pool int, from, to time.Duration, field func(u *Utilisation) *time.Duration) {
 	for to > maxSteps*t.Step {
 		t.halve()
@@ -33,6 +34,7 @@ func (t *Timeline) add(pool int, from, to time.Duration, field func(u *Utilisati
 	}
 }
 
+// halve doubles the step, and merges each pair of adjacent entries in place.
 func (t *Timeline) halve() {
 	t.Step *= 2
 	for i, steps := range t.Pools {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"hone/loop/statistics"
@@ -32,7 +33,11 @@ type observation struct {
 	samples, rejected int
 }
 
-// chart is the CUSUM state of one worker and generator.
+// chart is the CUSUM state of one worker and generator. For each fault rate it has a score, which every unit updates:
+//
+//	score = max(0, score + log(P(unit | the worker is faulty) / P(unit | it is like its peers)))
+//
+// So the score of a healthy worker stays near 0, and that of a faulty worker climbs.
 type chart struct {
 	worker       string
 	status       Status
@@ -81,14 +86,15 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 
 		if u.class != (Class{}) {
 			samples += u.samples
-			c.samples = c.samples + u.samples
-			c.rejected = c.rejected + u.rejected
+			c.samples += u.samples
+			c.rejected += u.rejected
 		}
 
 		allZero := true
 		for i, faultRate := range faultRates {
 			if u.rejected > 0 || c.scores[i] > 0 { // a unit without a rejection never raises a chart
-				c.scores[i] = max(0, c.scores[i]+logLikelihoodRatio(u, rate, precision, rate+(1-rate)*faultRate))
+				faultyRate := rate + (1-rate)*faultRate
+				c.scores[i] = max(0, c.scores[i]+logLikelihoodRatio(u, rate, precision, faultyRate))
 			}
 			allZero = allZero && c.scores[i] == 0
 		}
@@ -100,6 +106,7 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 		}
 	}
 
+	// Keep only the newest of the units that still have no peer.
 	c.uncompared = remaining
 	if len(remaining) > maxUncompared {
 		c.uncompared = append(remaining[:0], remaining[len(remaining)-maxUncompared:]...)
@@ -119,16 +126,13 @@ func logLikelihoodRatio(u observation, rate, precision, faultyRate float64) floa
 		b := precision * (1 - mean)
 		return statistics.LogBeta(a+k, b+n-k) - statistics.LogBeta(a, b)
 	}
-	return min(maxStep, max(minStep, logLikelihood(faultyRate, unitPrecision)-logLikelihood(rate, precision)))
+	ratio := logLikelihood(faultyRate, unitPrecision) - logLikelihood(rate, precision)
+	return min(maxStep, max(minStep, ratio))
 }
 
 // maxScore returns the highest of the worker's CUSUM scores.
 func (c *chart) maxScore() float64 {
-	highest := 0.
-	for _, score := range c.scores {
-		highest = max(highest, score)
-	}
-	return highest
+	return slices.Max(c.scores[:])
 }
 
 // allRejected reports whether the worker has only bad results so far, while no peer has delivered: none of its samples
@@ -153,6 +157,12 @@ func (c *chart) hold(now time.Time, o *Options) {
 	c.until = now.Add(c.backoff)
 }
 
+// setHealthy clears the worker's status.
+func (c *chart) setHealthy() {
+	c.status = Healthy
+	c.statusReason = ""
+}
+
 // reason describes the evidence against the worker.
 func (c *chart) reason() string {
 	if c.rejected == 0 {
@@ -162,6 +172,7 @@ func (c *chart) reason() string {
 		c.rejected, c.samples)
 }
 
+// change describes the chart's current status.
 func (c *chart) change(generator string) Change {
 	change := Change{
 		Worker:    c.worker,

@@ -29,7 +29,10 @@ func (r *counts) add(u observation) {
 	r.units++
 }
 
-// pool holds the statistics of all workers of one generator.
+func (r *counts) halved() counts { return counts{r.samples / 2, r.rejected / 2, r.units / 2} }
+
+// pool holds the statistics of all workers of one generator. They are the baseline against which each worker's chart
+// compares it: the counts of a class, less the worker's own, give the rejection rate of its peers.
 type pool struct {
 	overall [2]counts // of whole units, and of samples
 	classes map[Class]*counts
@@ -55,13 +58,13 @@ func (p *pool) add(c *chart, u observation) {
 		return
 	}
 
-	r := p.classes[u.class]
-	if r == nil {
-		r = new(counts)
-		p.classes[u.class] = r
+	total := p.classes[u.class]
+	if total == nil {
+		total = new(counts)
+		p.classes[u.class] = total
 	}
 
-	r.add(u)
+	total.add(u)
 	p.overall[observationKind(u.class)].add(u)
 	own, known := c.ownRates[u.class]
 	if !known && len(c.ownRates) >= maxOwnClasses {
@@ -70,11 +73,13 @@ func (p *pool) add(c *chart, u observation) {
 
 	own.add(u)
 	c.ownRates[u.class] = own
-	if r.samples > halveAt {
-		*r = counts{r.samples / 2, r.rejected / 2, r.units / 2}
+
+	// The workers' contributions are halved along with the total, so that they can still be subtracted from it.
+	if total.samples > halveAt {
+		*total = total.halved()
 		for _, c := range p.charts {
 			if own, known := c.ownRates[u.class]; known {
-				c.ownRates[u.class] = counts{own.samples / 2, own.rejected / 2, own.units / 2}
+				c.ownRates[u.class] = own.halved()
 			}
 		}
 	}
@@ -105,7 +110,9 @@ func (p *pool) peerRate(c *chart, class Class) (mean, precision float64, known b
 	// The predictive variance includes both the variation between units and the uncertainty of the estimate. For the
 	// latter, samples of one unit are correlated, so their number is divided by the design effect. A beta distribution
 	// with correlation r has the precision 1/r - 1.
-	effectiveSamples := (peers.samples + priorSamples) / (1 + (peers.samples/max(1, peers.units)-1)/(1+unitPrecision))
+	samplesPerUnit := peers.samples / max(1, peers.units)
+	designEffect := 1 + (samplesPerUnit-1)/(1+unitPrecision)
+	effectiveSamples := (peers.samples + priorSamples) / designEffect
 	correlation := 1/(1+unitPrecision) + unitPrecision/(1+unitPrecision)/(1+effectiveSamples)
 	return min(mean, .999), 1/correlation - 1, true
 }
@@ -142,9 +149,9 @@ func (p *pool) reset(generator string, now time.Time, window time.Duration) []Ch
 		c.samples = 0
 		c.rejected = 0
 
-		if recentlyHeld := c.status == Held && now.Sub(c.since) < window; recentlyHeld || c.status == Suspect {
-			c.status = Healthy
-			c.statusReason = ""
+		recentlyHeld := c.status == Held && now.Sub(c.since) < window
+		if recentlyHeld || c.status == Suspect {
+			c.setHealthy()
 			c.backoff = 0
 			changes = append(changes, c.change(generator))
 		}
@@ -203,6 +210,7 @@ func (p *pool) recordTiming(c *chart, observed timing) {
 		p.timingsByType[c.hardwareType].sum += logSeconds
 	}
 
+	// Move the worker's average a fifth of the way to the new value, and the total of its type with it.
 	c.timedUnits++
 	change := (logSeconds - c.logSeconds) / 5
 	c.logSeconds += change

@@ -109,21 +109,22 @@ func New(o Options) *Tracker {
 
 // Observe records a judged unit and returns the resulting status changes. These may concern other workers, whose
 // earlier units now have a peer to be compared with.
-func (m *Tracker) Observe(w Work, now time.Time) []Change {
-	return m.observe(w.Worker, w.Generator, timing{w.Type, w.PerSample}, now,
-		observation{class: w.Class, samples: w.Samples, rejected: w.Rejected}, observation{samples: 1})
+func (t *Tracker) Observe(w Work, now time.Time) []Change {
+	verdicts := observation{class: w.Class, samples: w.Samples, rejected: w.Rejected}
+	unitSucceeded := observation{samples: 1}
+	return t.observe(w.Worker, w.Generator, timing{w.Type, w.PerSample}, now, verdicts, unitSucceeded)
 }
 
 // Failed records that a worker could not generate a unit.
-func (m *Tracker) Failed(worker, generator string, now time.Time) []Change {
-	return m.observe(worker, generator, timing{}, now, observation{samples: 1, rejected: 1})
+func (t *Tracker) Failed(worker, generator string, now time.Time) []Change {
+	return t.observe(worker, generator, timing{}, now, observation{samples: 1, rejected: 1})
 }
 
 // observe charts observations. An observation without a class is of a whole unit: 1 rejected of 1 is a failure.
-func (m *Tracker) observe(
+func (t *Tracker) observe(
 	worker, generator string, timing timing, now time.Time, units ...observation,
 ) (changes []Change) {
-	p, c := m.chartOf(worker, generator, now)
+	p, c := t.chartOf(worker, generator, now)
 	p.recordTiming(c, timing)
 	for _, u := range units {
 		p.add(c, u)
@@ -143,12 +144,12 @@ func (m *Tracker) observe(
 
 	for _, c := range charts {
 		previous := c.status
-		why := c.statusReason
-		if !m.updateStatus(p, c, generator, now) {
+		previousReason := c.statusReason
+		if !t.updateStatus(p, c, generator, now) {
 			// Too many workers seem faulty at once, so blame none of them, and start the statistics afresh.
-			for _, change := range p.reset(generator, now, m.o.Window) {
+			for _, change := range p.reset(generator, now, t.o.Window) {
 				if resetChart := p.charts[change.Worker]; resetChart != nil {
-					delete(m.held, resetChart)
+					delete(t.held, resetChart)
 				}
 				changes = append(changes, change)
 			}
@@ -156,12 +157,12 @@ func (m *Tracker) observe(
 		}
 
 		if c.status == Held {
-			m.held[c] = generator
+			t.held[c] = generator
 		}
 		if c.status != previous && c.status != Held {
 			c.since = now
 		}
-		if c.status != previous || (c.statusReason != why && c.status == Held) {
+		if c.status != previous || (c.statusReason != previousReason && c.status == Held) {
 			changes = append(changes, c.change(generator))
 		}
 
@@ -176,8 +177,8 @@ func (m *Tracker) observe(
 }
 
 // chartOf returns the pool and the chart of a worker and generator, creating them if needed.
-func (m *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *chart) {
-	p := m.pools[generator]
+func (t *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *chart) {
+	p := t.pools[generator]
 	if p == nil {
 		p = &pool{
 			classes:       make(map[Class]*counts),
@@ -185,7 +186,7 @@ func (m *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *char
 			uncompared:    make(map[*chart]bool),
 			timingsByType: make(map[string]*timingTotals),
 		}
-		m.pools[generator] = p
+		t.pools[generator] = p
 	}
 
 	c := p.charts[worker]
@@ -198,25 +199,24 @@ func (m *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *char
 
 // updateStatus advances a worker's chart and updates its status. It returns false if holding the worker would exceed
 // the rate limit, which indicates a fleet-wide cause.
-func (m *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Time) bool {
+func (t *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Time) bool {
 	samples := c.step(p, now)
-	score := m.score(p, c)
-	holdThreshold := m.o.HoldThreshold + math.Log(float64(len(p.charts)))
+	score := t.score(p, c)
+	holdThreshold := t.o.HoldThreshold + math.Log(float64(len(p.charts)))
 	switch {
 	case c.status == Held: // units leased before the hold add no information
 	case score >= holdThreshold, c.status == Probation && score >= holdThreshold/2:
-		if !p.allowHold(now, m.o.Window) {
+		if !p.allowHold(now, t.o.Window) {
 			return false
 		}
-		c.hold(now, &m.o)
+		c.hold(now, &t.o)
 	case c.status == Probation:
 		c.probationProgress += samples
 		if c.probationProgress >= probationSamples && score == 0 {
-			c.status = Healthy
-			c.statusReason = ""
+			c.setHealthy()
 			c.backoff = 0
 		}
-	case score >= m.o.SuspectThreshold:
+	case score >= t.o.SuspectThreshold:
 		c.status = Suspect
 		c.statusReason = c.reason()
 	case c.allRejected():
@@ -229,17 +229,16 @@ func (m *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Tim
 			"it generates samples more than %d times as fast as other workers of its type: check that they are valid",
 			suspectSpeedup)
 	default:
-		c.status = Healthy
-		c.statusReason = ""
+		c.setHealthy()
 	}
 
 	return true
 }
 
 // score returns the worker's highest CUSUM score, plus the penalty for other suspicious signs.
-func (m *Tracker) score(p *pool, c *chart) float64 {
+func (t *Tracker) score(p *pool, c *chart) float64 {
 	score := c.maxScore()
-	if score > 0 && (p.implausiblyFast(c) || m.throttled[c.worker]) {
+	if score > 0 && (p.implausiblyFast(c) || t.throttled[c.worker]) {
 		score += suspicionPenalty
 	}
 	return score
@@ -247,51 +246,54 @@ func (m *Tracker) score(p *pool, c *chart) float64 {
 
 // SetThrottled sets whether a worker's hardware is throttled, for example by heat. That makes it slightly more suspect,
 // but never suffices by itself.
-func (m *Tracker) SetThrottled(worker string, throttled bool) {
-	delete(m.throttled, worker)
+func (t *Tracker) SetThrottled(worker string, throttled bool) {
+	delete(t.throttled, worker)
 	if throttled {
-		m.throttled[worker] = true
+		t.throttled[worker] = true
 	}
 }
 
 // WorseThanPeers reports whether a worker has compared badly with its peers and has not recovered. Its rejections then
 // say nothing about the samples.
-func (m *Tracker) WorseThanPeers(worker, generator string) bool {
-	p := m.pools[generator]
+func (t *Tracker) WorseThanPeers(worker, generator string) bool {
+	p := t.pools[generator]
 	if p == nil || p.charts[worker] == nil {
 		return false
 	}
 	c := p.charts[worker]
-	return c.status == Held || c.status == Probation || (c.status == Suspect && m.score(p, c) >= m.o.SuspectThreshold)
+	if c.status == Suspect { // it may be suspect for other reasons than its score
+		return t.score(p, c) >= t.o.SuspectThreshold
+	}
+	return c.status != Healthy
 }
 
 // NeedsSmallUnits reports whether a worker should get small units, so that it is assessed sooner: it is suspect, or its
 // peers have had units judged and it has not.
-func (m *Tracker) NeedsSmallUnits(worker, generator string) bool {
-	p := m.pools[generator]
+func (t *Tracker) NeedsSmallUnits(worker, generator string) bool {
+	p := t.pools[generator]
 	if p == nil || p.charts[worker] == nil {
 		return p != nil && len(p.charts) > 0
 	}
 	c := p.charts[worker]
-	return c.status != Healthy || m.score(p, c) >= m.o.WatchThreshold
+	return c.status != Healthy || t.score(p, c) >= t.o.WatchThreshold
 }
 
 // RejectedBeforePeers reports whether all of a worker's samples were rejected before any peer has delivered. The cause
 // may then be either the worker or the samples.
-func (m *Tracker) RejectedBeforePeers(worker, generator string) bool {
-	p := m.pools[generator]
+func (t *Tracker) RejectedBeforePeers(worker, generator string) bool {
+	p := t.pools[generator]
 	return p != nil && p.charts[worker] != nil && p.charts[worker].allRejected()
 }
 
 // Status returns a worker's status and its reason.
-func (m *Tracker) Status(worker, generator string) (Status, string) {
-	latest := m.Latest(worker, generator)
+func (t *Tracker) Status(worker, generator string) (Status, string) {
+	latest := t.Latest(worker, generator)
 	return latest.Status, latest.Reason
 }
 
 // Latest returns a worker's last status change; the zero value for an unknown worker.
-func (m *Tracker) Latest(worker, generator string) Change {
-	if p := m.pools[generator]; p != nil && p.charts[worker] != nil {
+func (t *Tracker) Latest(worker, generator string) Change {
+	if p := t.pools[generator]; p != nil && p.charts[worker] != nil {
 		return p.charts[worker].change(generator)
 	}
 	return Change{}
@@ -305,8 +307,8 @@ type Hold struct {
 }
 
 // Holds returns the held workers.
-func (m *Tracker) Holds() (holds []Hold) {
-	for c, generator := range m.held {
+func (t *Tracker) Holds() (holds []Hold) {
+	for c, generator := range t.held {
 		holds = append(holds, Hold{
 			Worker:      c.worker,
 			Generator:   generator,
@@ -324,20 +326,20 @@ func (m *Tracker) Holds() (holds []Hold) {
 }
 
 // RestoreHold restores a hold of the previous leader.
-func (m *Tracker) RestoreHold(h Hold) {
-	_, c := m.chartOf(h.Worker, h.Generator, h.LastHealthy)
+func (t *Tracker) RestoreHold(h Hold) {
+	_, c := t.chartOf(h.Worker, h.Generator, h.LastHealthy)
 	c.status = Held
 	c.statusReason = h.Reason
 	c.lastClean = h.LastHealthy
 	c.since = h.At
 	c.until = h.Until
 	c.backoff = h.Until.Sub(h.At)
-	m.held[c] = h.Generator
+	t.held[c] = h.Generator
 }
 
 // NextTick returns when the next hold ends and [Tracker.Tick] must be called; zero if no worker is held.
-func (m *Tracker) NextTick() (at time.Time) {
-	for c := range m.held {
+func (t *Tracker) NextTick() (at time.Time) {
+	for c := range t.held {
 		if at.IsZero() || c.until.Before(at) {
 			at = c.until
 		}
@@ -346,10 +348,10 @@ func (m *Tracker) NextTick() (at time.Time) {
 }
 
 // Tick starts probation for the workers whose hold has ended.
-func (m *Tracker) Tick(now time.Time) (changes []Change) {
-	for c, generator := range m.held {
+func (t *Tracker) Tick(now time.Time) (changes []Change) {
+	for c, generator := range t.held {
 		if !c.until.After(now) {
-			delete(m.held, c)
+			delete(t.held, c)
 			c.status = Probation
 			c.since = now
 			c.scores = [len(faultRates)]float64{}
@@ -361,9 +363,9 @@ func (m *Tracker) Tick(now time.Time) (changes []Change) {
 }
 
 // Leave drops the charts of a departed worker, except unhealthy ones: the worker may return.
-func (m *Tracker) Leave(worker string) {
-	delete(m.throttled, worker)
-	for _, p := range m.pools {
+func (t *Tracker) Leave(worker string) {
+	delete(t.throttled, worker)
+	for _, p := range t.pools {
 		if c := p.charts[worker]; c != nil && c.status == Healthy {
 			p.drop(c)
 		}
@@ -371,14 +373,13 @@ func (m *Tracker) Leave(worker string) {
 }
 
 // Release resets a worker to healthy, at a user's request.
-func (m *Tracker) Release(worker string) (changes []Change) {
-	for generator, p := range m.pools {
+func (t *Tracker) Release(worker string) (changes []Change) {
+	for generator, p := range t.pools {
 		if c := p.charts[worker]; c != nil {
 			p.drop(c)
-			delete(m.held, c)
+			delete(t.held, c)
 			if c.status != Healthy {
-				c.status = Healthy
-				c.statusReason = ""
+				c.setHealthy()
 				changes = append(changes, c.change(generator))
 			}
 		}
@@ -387,8 +388,8 @@ func (m *Tracker) Release(worker string) (changes []Change) {
 }
 
 // Forget drops the statistics of a campaign's components.
-func (m *Tracker) Forget(campaign string) {
-	for _, p := range m.pools {
+func (t *Tracker) Forget(campaign string) {
+	for _, p := range t.pools {
 		for class := range p.classes {
 			if class.Campaign == campaign {
 				delete(p.classes, class)

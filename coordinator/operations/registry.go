@@ -35,9 +35,9 @@ type Registry struct {
 
 // New returns an empty Registry. Its operations are cancelled when ctx ends or Shutdown is called.
 func New(ctx context.Context) *Registry {
-	b := &Registry{}
-	b.ctx, b.cancel = context.WithCancel(ctx)
-	return b
+	r := &Registry{}
+	r.ctx, r.cancel = context.WithCancel(ctx)
+	return r
 }
 
 // Audience says who may see an operation (C39).
@@ -61,25 +61,25 @@ type Operation struct {
 }
 
 // Start returns the running operation with the same ID, or else starts a new one.
-func (b *Registry) Start(status api.Operation, audience Audience, work Work) *Operation {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (r *Registry) Start(status api.Operation, audience Audience, work Work) *Operation {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 
-	existing := slices.IndexFunc(b.all, func(o *Operation) bool { return o.status.ID == status.ID })
-	if existing >= 0 && !b.all[existing].ended() {
-		return b.all[existing]
+	existing := slices.IndexFunc(r.all, func(o *Operation) bool { return o.status.ID == status.ID })
+	if existing >= 0 && !r.all[existing].ended() {
+		return r.all[existing]
 	}
 	if existing >= 0 {
-		b.all = slices.Delete(b.all, existing, existing+1)
+		r.all = slices.Delete(r.all, existing, existing+1)
 	}
 
 	// Drop the oldest finished operations, leaving room for this one among the maxEnded.
 	ended := 0
-	for i := len(b.all) - 1; i >= 0; i-- {
-		if b.all[i].ended() {
+	for i := len(r.all) - 1; i >= 0; i-- {
+		if r.all[i].ended() {
 			ended++
 			if ended >= maxEnded {
-				b.all = slices.Delete(b.all, i, i+1)
+				r.all = slices.Delete(r.all, i, i+1)
 			}
 		}
 	}
@@ -87,15 +87,15 @@ func (b *Registry) Start(status api.Operation, audience Audience, work Work) *Op
 	status.State = api.OperationRunning
 	status.Began = time.Now().UTC()
 	o := &Operation{Audience: audience, done: make(chan struct{}), status: status}
-	b.all = append(b.all, o)
-	if b.ctx.Err() != nil {
+	r.all = append(r.all, o)
+	if r.ctx.Err() != nil {
 		o.end(api.OperationResult{}, errTermEnded)
 		return o
 	}
 
-	b.running.Go(func() {
-		result, err := work(context.WithValue(b.ctx, operationKey{}, o), o.setProgress)
-		if err != nil && b.ctx.Err() != nil {
+	r.running.Go(func() {
+		result, err := work(context.WithValue(r.ctx, operationKey{}, o), o.setProgress)
+		if err != nil && r.ctx.Err() != nil {
 			err = errTermEnded
 		}
 		o.end(result, err)
@@ -104,20 +104,21 @@ func (b *Registry) Start(status api.Operation, audience Audience, work Work) *Op
 }
 
 // Shutdown cancels all operations and waits for them to return.
-func (b *Registry) Shutdown() {
-	b.cancel()
-	b.mu.Lock()
-	b.mu.Unlock() //nolint:staticcheck // barrier: every later Start sees the cancellation
-	b.running.Wait()
+func (r *Registry) Shutdown() {
+	r.cancel()
+	r.mu.Lock()
+	r.mu.Unlock() //nolint:staticcheck // barrier: every later Start sees the cancellation
+	r.running.Wait()
 }
 
 // All returns the operations, oldest first.
-func (b *Registry) All() []*Operation {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.Clone(b.all)
+func (r *Registry) All() []*Operation {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.all)
 }
 
+// operationKey is the context key under which an operation's work finds its *Operation.
 type operationKey struct{}
 
 // Advance adds to the progress of the operation that ctx belongs to, if any. It is for work without a known total.
@@ -148,8 +149,7 @@ func (o *Operation) end(result api.OperationResult, err error) {
 		o.status.Problem = api.ProblemFrom(err)
 	}
 
-	now := time.Now().UTC()
-	o.status.Ended = &now
+	o.status.Ended = new(time.Now().UTC())
 	close(o.done)
 }
 

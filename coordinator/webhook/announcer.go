@@ -14,6 +14,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/internal/wait"
 )
 
 // Options holds an announcer's dependencies.
@@ -107,23 +109,13 @@ func (a *Announcer) Test(ctx context.Context, target *state.Endpoint) error {
 
 // Run announces in every term of this node, until ctx ends.
 func (a *Announcer) Run(ctx context.Context) error {
-	for waitInterval(ctx) {
+	for wait.Sleep(ctx, pollInterval) {
 		if term, end, leads := a.o.Leader.WhileLeading(ctx); leads {
 			a.runTerm(term)
 			end()
 		}
 	}
 	return ctx.Err()
-}
-
-// waitInterval sleeps for pollInterval, and reports whether ctx is still alive.
-func waitInterval(ctx context.Context) bool {
-	select {
-	case <-time.After(pollInterval):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // history is when each item was first and last on the list, in the term that began at start.
@@ -165,14 +157,17 @@ func (a *Announcer) runTerm(ctx context.Context) {
 	defer sending.Wait()
 
 	itemHistory := history{start: time.Now(), lastSeen: map[string]time.Time{}}
-	for alive := true; alive; alive = waitInterval(ctx) {
+	for alive := true; alive; alive = wait.Sleep(ctx, pollInterval) {
 		var items []api.Attention
 		if len(a.webhooks()) > 0 {
 			items = itemHistory.observe(a.o.Items(ctx), time.Now())
 		}
 
 		private := a.privateTo(items)
-		a.mu.Lock() // before the state is read: a delivery that is no longer busy has been recorded
+
+		// Lock before reading the webhooks from the state. The state then includes the acknowledgement of every
+		// endpoint that is no longer busy, so nothing is sent twice.
+		a.mu.Lock()
 		previous := a.endpoints
 		now := time.Now()
 		a.endpoints = map[string]*endpoint{}
@@ -182,18 +177,14 @@ func (a *Announcer) runTerm(ctx context.Context) {
 				e = &endpoint{config: hook.Endpoint} // a corrected URL is tried at once
 			}
 
-			// A private item goes only to its owner's webhooks. Any other also goes to the webhooks that have no owner.
-			unannounced := slices.DeleteFunc(slices.Clone(items), func(item api.Attention) bool {
+			unannounced := lists.Filter(items, func(item api.Attention) bool {
 				_, announced := slices.BinarySearch(hook.Announced, item.ID)
-				if owner := private[item.ID]; owner != "" {
-					return announced || owner != hook.Owner
-				}
-				return announced || (hook.Owner != "" && strings.TrimSpace(item.Owner) != strings.TrimSpace(hook.Owner))
+				return !announced && receives(&hook, &item, private[item.ID])
 			})
-
 			forget := slices.DeleteFunc(slices.Clone(hook.Announced), func(id string) bool {
 				return !itemHistory.resolved(id, now)
 			})
+
 			a.endpoints[hook.Name] = e
 			e.Pending = len(unannounced)
 			if !e.busy && !now.Before(e.retryAt) && len(unannounced)+len(forget) > 0 {
@@ -203,6 +194,15 @@ func (a *Announcer) runTerm(ctx context.Context) {
 		}
 		a.mu.Unlock()
 	}
+}
+
+// receives reports whether a webhook gets an item. An item that is private to an owner goes only to that owner's
+// webhooks. Any other item also goes to the webhooks that have no owner.
+func receives(hook *state.Webhook, item *api.Attention, privateTo string) bool {
+	if privateTo != "" {
+		return hook.Owner == privateTo
+	}
+	return hook.Owner == "" || strings.TrimSpace(item.Owner) == strings.TrimSpace(hook.Owner)
 }
 
 // privateTo returns, by ID, the owner whose webhooks alone get an item, or "" (C39).
@@ -257,7 +257,7 @@ func (a *Announcer) deliver(
 		e.Problem = ""
 		e.backoff = 0
 	case ctx.Err() == nil:
-		e.Failures = e.Failures + 1
+		e.Failures++
 		e.Problem = err.Error()
 		e.backoff = min(max(2*e.backoff, pollInterval), maxBackoff)
 		delay := max(e.backoff, min(retryAfter, maxBackoff))

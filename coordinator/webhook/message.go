@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -36,11 +37,7 @@ func announcement(hook *state.Webhook, unannounced []api.Attention) *message {
 	size := 0
 	for _, item := range m.items {
 		identity = fmt.Appendln(identity, item.ID)
-		line := item.Summary
-		if len(line) > maxSummary {
-			line = strings.ToValidUTF8(line[:maxSummary], "") + "…"
-		}
-		line += " → " + item.Command
+		line := humanize.Truncate(item.Summary, maxSummary, "…") + " → " + item.Command
 		size += len(defuseMarkup.Replace(line)) + 1
 		if size <= maxText {
 			m.lines = append(m.lines, line)
@@ -80,8 +77,10 @@ func (m *message) body(format string, now time.Time) object {
 		}
 		return object{
 			"type": "message",
-			"attachments": []object{{"contentType": "application/vnd.microsoft.card.adaptive",
-				"content": object{"type": "AdaptiveCard", "version": "1.2", "body": blocks}}},
+			"attachments": []object{{
+				"contentType": "application/vnd.microsoft.card.adaptive",
+				"content":     object{"type": "AdaptiveCard", "version": "1.2", "body": blocks},
+			}},
 		}
 	}
 

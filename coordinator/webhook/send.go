@@ -31,15 +31,17 @@ const (
 
 // Check validates an endpoint. Its errors repeat neither the URL nor the secret.
 func Check(e *state.Endpoint) error {
-	if u, err := url.Parse(e.URL); err != nil || len(e.URL) > maxURL ||
-		u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") {
+	u, err := url.Parse(e.URL)
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Hostname() == "" || len(e.URL) > maxURL {
 		return invalid.Errorf("url", "it is not an http or https URL of at most %d bytes", maxURL).
 			WithRemedy("copy the URL of the chat tool's incoming webhook")
 	}
-	_, err := signingKey(e.Secret)
+	_, err = signingKey(e.Secret)
 	return err
 }
 
+// signingKey decodes a secret in the format of Standard Webhooks.
 func signingKey(secret string) ([]byte, error) {
 	encoded, prefixed := strings.CutPrefix(secret, "whsec_")
 	key, err := base64.StdEncoding.DecodeString(encoded)
@@ -96,6 +98,7 @@ func (a *Announcer) send(
 		"Webhook-Signature": {signature(key, m.id, timestamp, body)},
 	}
 
+	// A redirect is not followed, and counts as a failure.
 	client := http.Client{
 		Transport:     a.o.Transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -109,6 +112,8 @@ func (a *Announcer) send(
 	if response.StatusCode/100 == 2 {
 		return 0, nil
 	}
+
+	// Retry-After is honoured only as a number of seconds.
 	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
 	return time.Duration(seconds) * time.Second, fmt.Errorf("it responded with status %d %s",
 		response.StatusCode, http.StatusText(response.StatusCode))
