@@ -29,17 +29,18 @@ const maxRevokedPerCommand = 4096
 func (c *Coordinator) RevokeContaining(
 	ctx context.Context, w *loop.AssetWithdrawal, campaign string, onRevoked func([]loop.KeptSample, state.Revoked),
 ) error {
-	for staleRetries := 0; ; {
+	staleRetries := 0
+	for {
 		samples, _, err := c.options.Assets.SamplesContaining(ctx,
 			w.Digests, campaign, maxRevokedPerCommand, c.node.Sequence())
 		if err != nil || len(samples) == 0 {
 			return err
 		}
 
-		command := state.Revoke{Author: w.Author, Reason: w.Reason, Revise: true}
-		command.Reason = cmp.Or(command.Reason, "it contains a withdrawn asset")
-		for _, k := range samples {
-			command.Samples = append(command.Samples, state.NewRevokedSample(&k, c.node.EncodingVersion()))
+		reason := cmp.Or(w.Reason, "it contains a withdrawn asset")
+		command := state.Revoke{Author: w.Author, Reason: reason, Revise: true}
+		for _, sample := range samples {
+			command.Samples = append(command.Samples, state.NewRevokedSample(&sample, c.node.EncodingVersion()))
 		}
 
 		event, err := c.node.Propose(ctx, state.Command{Revoke: &command})
@@ -102,8 +103,10 @@ func (c *Coordinator) revokeRemaining(ctx context.Context, campaign string) (fou
 	if len(digests) == 0 {
 		return false, nil
 	}
-	if _, n, err := c.options.Assets.SamplesContaining(ctx, digests, campaign, 0, c.node.Sequence()); err != nil ||
-		n == 0 {
+
+	// Usually nothing is left, which one query for all withdrawals shows.
+	_, total, err := c.options.Assets.SamplesContaining(ctx, digests, campaign, 0, c.node.Sequence())
+	if err != nil || total == 0 {
 		return false, err
 	}
 

@@ -49,9 +49,9 @@ type auditResult struct {
 // audit audits the selected version, or returns nil if the campaign has no audit. It runs in the campaign's own
 // goroutine and holds no lock, so it does not delay other campaigns.
 func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*auditResult, error) {
-	o := c.t.options
+	options := c.t.options
 	began := time.Now()
-	if o.Auditor == nil {
+	if options.Auditor == nil {
 		return nil, nil //nolint:nilnil // there is nothing to audit
 	}
 
@@ -59,7 +59,7 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 	var space state.SpaceVersion
 	var gates []string
 	var gating *loop.Gating
-	o.Node.View(func(s *state.State) {
+	options.Node.View(func(s *state.State) {
 		campaign, _ = s.Campaign(c.name)
 		if campaign.Campaign == nil {
 			return
@@ -78,13 +78,15 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 	progress := c.audits[selection.Domain]
 	inputs := auditInputsOf(&campaign)
 	delete(c.audits, selection.Domain) // it is invalid after an error
-	if progress == nil || progress.inputs != inputs || progress.first != selection.FirstRound ||
-		progress.last > selection.LastRound {
+	canContinue := progress != nil && progress.inputs == inputs &&
+		progress.first == selection.FirstRound && progress.last <= selection.LastRound
+	if !canContinue {
 		progress = &auditProgress{inputs: inputs, first: selection.FirstRound, last: selection.FirstRound - 1}
 	}
 
+	// restart begins an audit that has read no round. Auditing stays nil if the gates have no audit.
 	restart := func() (err error) {
-		progress.Auditing, err = o.Auditor.NewAudit(ctx, space.Space, gates, gating)
+		progress.Auditing, err = options.Auditor.NewAudit(ctx, space.Space, gates, gating)
 		progress.last = progress.first - 1
 		return err
 	}
@@ -95,7 +97,7 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 		}
 	}
 
-	snapshot, err := o.Node.Snapshot()
+	snapshot, err := options.Node.Snapshot()
 	if err != nil {
 		return nil, err
 	}
@@ -105,21 +107,14 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 	// An audit reads a limited number of samples. Beyond that limit it takes them at equal intervals. The interval
 	// changes with each version, so the samples that the previous audit took cannot be reused.
 	limit := min(samples, progress.Limit())
-	accumulator := uint64(0)
 	if limit < samples && progress.last >= progress.first {
 		if err := restart(); err != nil {
 			return nil, err
 		}
 	}
 
-	// take accepts limit out of every samples calls, evenly spaced: it accepts each time that the accumulator
-	// overflows.
-	take := func(loop.Name) bool {
-		accumulator += limit
-		taken := accumulator >= samples
-		accumulator %= max(1, samples)
-		return taken
-	}
+	// Read the rounds that the audit has not seen yet.
+	take := evenlySpaced(samples, limit)
 
 	for ; progress.last < selection.LastRound; progress.last++ {
 		round := selection
@@ -159,12 +154,15 @@ func (c *Coordinator) readSamples(
 				yield(nil, err)
 				return
 			}
-			if address := sample.Address; take(sample.Row.Name) {
-				if n := len(addresses); n > 0 && addresses[n-1].Key == address.Key {
-					address.Key = addresses[n-1].Key // share the string
-				}
-				addresses = append(addresses, address)
+			if !take(sample.Row.Name) {
+				continue
 			}
+
+			address := sample.Address
+			if n := len(addresses); n > 0 && addresses[n-1].Key == address.Key {
+				address.Key = addresses[n-1].Key // the samples of a pack share one string, to save memory
+			}
+			addresses = append(addresses, address)
 		}
 
 		for _, address := range addresses {

@@ -26,6 +26,8 @@ func (t *term) runCampaigns(ctx context.Context) error {
 
 	group, ctx := errgroup.WithContext(ctx)
 	runners := make(map[string]*campaignRunner)
+
+	// notify wakes a campaign's runner, and starts it first if the campaign is new.
 	notify := func(name string) {
 		c := runners[name]
 		if c == nil {
@@ -42,6 +44,7 @@ func (t *term) runCampaigns(ctx context.Context) error {
 		signal(c.changed)
 	}
 
+	// The watch has started already, so a campaign is either in this list or reported by the watch.
 	var names []string
 	t.node.View(func(s *state.State) {
 		for _, c := range s.Campaigns() {
@@ -53,10 +56,7 @@ func (t *term) runCampaigns(ctx context.Context) error {
 		notify(name)
 	}
 
-	for {
-		if !wait.For(ctx, watch.wake) {
-			return errors.Join(context.Cause(ctx), group.Wait())
-		}
+	for wait.For(ctx, watch.wake) {
 
 		touched := watch.take()
 		for name := range touched.Campaigns {
@@ -69,6 +69,7 @@ func (t *term) runCampaigns(ctx context.Context) error {
 			}
 		}
 	}
+	return errors.Join(context.Cause(ctx), group.Wait())
 }
 
 // campaignRunner executes a campaign's steps in sequence, as the leader decides them.
@@ -104,15 +105,15 @@ func (c *campaignRunner) run(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 
+		// Choose what to wait for before the next step. A nil channel never fires.
 		var timer, indexExpiry <-chan time.Time
 		changed := c.changed
-		switch {
-		case err != nil:
+		if err != nil {
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.StepFailed(c.name, err, now) })
 			timer = time.After(backoff)
 			changed = nil
 			backoff = min(2*backoff, maxRetryAfter)
-		default:
+		} else {
 			backoff = retryAfter
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.StepSucceeded(c.name) })
 			switch action {
@@ -154,8 +155,9 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 			l.StepStarted(c.name, step.Action, current)
 		})
 	}
-	computeStep(nil)
 
+	// Looking up the models queries the view, so it is done only when the reconciler asks for them.
+	computeStep(nil)
 	if step.Action == leader.FindModels {
 		models, err := c.t.c.Models(ctx, c.name)
 		if err != nil {
@@ -170,18 +172,18 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 	case leader.Deduplicate:
 		return step.Action, c.deduplicate(ctx, step.DedupPass)
 	case leader.Publish:
+		// If samples had to be revoked, the step is outdated and is computed again.
 		if found, err := c.revokeLate(ctx, &step.Campaign); found || err != nil {
 			return step.Action, err
 		}
 		return c.publishStep(ctx, &step)
-	case leader.Open:
+	case leader.Open, leader.Propose:
+		// A move to a newer version of the space outdates the step too.
 		if moved, err := c.t.followTarget(ctx, &step.Campaign); moved || err != nil {
 			return step.Action, err
 		}
-		return step.Action, c.t.openRound(ctx, &step.Campaign, step.Round)
-	case leader.Propose:
-		if moved, err := c.t.followTarget(ctx, &step.Campaign); moved || err != nil {
-			return step.Action, err
+		if step.Action == leader.Open {
+			return step.Action, c.t.openRound(ctx, &step.Campaign, step.Round)
 		}
 		return step.Action, c.t.propose(ctx, &step.Campaign, step.Round, step.Proposal)
 	case leader.GiveUp:
@@ -217,8 +219,8 @@ func (c *campaignRunner) checkStopping(ctx context.Context, check *leader.StopCh
 		return fmt.Errorf("resize %s (%s): %w", c.name, extend.Reason, err)
 	}
 
-	c.t.log.Info("campaign resized", "campaign", c.name, "samples",
-		extend.Samples, "rounds", extend.Rounds, "why", extend.Reason)
+	c.t.log.Info("campaign resized", "campaign", c.name,
+		"samples", extend.Samples, "rounds", extend.Rounds, "why", extend.Reason)
 	return nil
 }
 
@@ -239,8 +241,8 @@ func (t *term) openRound(ctx context.Context, campaign *state.Campaign, previous
 		return fmt.Errorf("open round %d of %s: %w", number, c.Name, err)
 	}
 
-	t.log.Info("round opened", "campaign", c.Name, "round", number, "boosts",
-		countBoosts(&command.Round), "evidence_rows", command.Round.EvidenceRows)
+	t.log.Info("round opened", "campaign", c.Name, "round", number,
+		"boosts", countBoosts(&command.Round), "evidence_rows", command.Round.EvidenceRows)
 	return nil
 }
 
@@ -266,12 +268,12 @@ func (t *term) decide(
 	d.Override(options.pins, options.bans)
 	d.Open.Build = t.options.Build
 	d.Open.Architecture = runtime.GOARCH
-	var evidence *loop.Evidence
-	var digest loop.Digest
-	var upload errgroup.Group
 
 	// Read the evidence, if the campaign learns from models or is tilted by a gate's scores. Unless this is a dry run,
 	// also store it in the lake, so that the decision can be replayed.
+	var evidence *loop.Evidence
+	var digest loop.Digest
+	var upload errgroup.Group
 	if len(d.Query.Models) > 0 || d.Query.TiltBy != "" {
 		read, sequence, err := t.options.View.Evidence(ctx, d.Query)
 		if err != nil {
@@ -298,12 +300,15 @@ func (t *term) decide(
 		}
 	}
 
+	// Such a round may be tilted within numeric bins, but only if all workers can draw that.
 	if d.Budget.Accumulate || d.Query.Objective != "" {
 		scored := evidence != nil && len(evidence.Scores) > 0
 		d.Budget.WholeBins = t.wholeBins(ctx, campaign, scored && options.epoch > 0)
 	}
-	round, err := d.Arms.DecideEncoded(lists.ParallelFor(max(1, runtime.GOMAXPROCS(0)/2)),
-		d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
+
+	// The decision uses half of the CPUs, which leaves the others for deliveries.
+	parallel := lists.ParallelFor(max(1, runtime.GOMAXPROCS(0)/2))
+	round, err := d.Arms.DecideEncoded(parallel, d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
 	if err := cmp.Or(upload.Wait(), err); err != nil {
 		return nil, err
 	}

@@ -17,6 +17,11 @@ import (
 	"hone/loop"
 )
 
+// Garbage collection is a concurrent mark and sweep. The leader closes the lake's epoch, so that no later command can
+// refer to an unreferenced object of that epoch. It then marks the keys that the state and its snapshots reference
+// (liveKeys), and deletes all other objects of closed epochs (sweep.go). If users have deleted data, the objects that
+// hold it are rewritten first (purge.go), so that the same collection removes the originals.
+
 // Collection is the lake's interface for garbage collection. Package lake implements it.
 type Collection interface {
 	// Objects lists the objects of a kind that were put under an epoch up to last.
@@ -196,6 +201,7 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 		return 0, err
 	}
 
+	// An import is idle only if none of its units was staged recently.
 	latest := make(map[string]time.Time) // by dataset
 	for _, u := range staged {
 		stagedAt, err := t.options.Collection.StagedAt(ctx, api.ImportWorker, u.ID())
@@ -226,6 +232,7 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 func (t *term) liveKeys(
 	ctx context.Context, options api.Collect, sequence *uint64, aside setAside,
 ) (kept, pinned map[string]bool, err error) {
+	// Replacing the snapshots by a single new one releases the objects that only older ones reference.
 	if options.ReplaceSnapshots && !options.DryRun {
 		stored, err := t.storedSnapshots(ctx)
 		if len(stored) > 0 {
@@ -295,6 +302,7 @@ func (t *term) referencedKeys(
 			}
 		})
 
+		// Add the packs that each referenced object lists. An unreadable object might list any pack, so all are kept.
 		missing := ""
 		listed := lists.Set(objects)
 		for _, list := range objects {

@@ -31,6 +31,36 @@ const (
 // commit costs a part, a log entry and a transaction in every view.
 const bulkInterval = 2 * time.Second
 
+// pendingBatch collects judged deliveries of one space version for the next commit.
+type pendingBatch struct {
+	t          *term
+	deliveries []*delivery
+	space      string
+	rows       int
+	// deferred are the groups of deliveries that did not fit, and begin the next batch.
+	deferred [][]*delivery
+}
+
+// add adds a group of deliveries to the batch or, if they do not fit, defers them. It reports whether the batch wants
+// more: it is not large enough, and nothing was deferred.
+func (b *pendingBatch) add(judged []*delivery) (more bool) {
+	space := b.t.spaceOf(judged[0].Unit.Campaign)
+	if len(b.deliveries) > 0 && (space != b.space || b.rows > maxPartRows) {
+		b.deferred = append(b.deferred, judged)
+		return false
+	}
+
+	b.space = space
+	b.deliveries = append(b.deliveries, judged...)
+	for _, d := range judged {
+		b.rows += d.Unit.Count
+	}
+	return b.isBelow(enoughRows)
+}
+
+// isBelow reports whether the batch has fewer than the given rows, and can still grow.
+func (b *pendingBatch) isBelow(rows int) bool { return len(b.deferred) == 0 && b.rows < rows }
+
 // commitLoop is the group commit loop: it batches judged deliveries of one space version into a part and a log entry.
 func (t *term) commitLoop(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
@@ -38,54 +68,36 @@ func (t *term) commitLoop(ctx context.Context) error {
 	var carriedOver [][]*delivery
 	var lastCommit time.Time
 	for {
-		var batch []*delivery
-		var deferred [][]*delivery
-		space := ""
-		rows := 0
-
-		// take adds deliveries to the batch or, if they do not fit, defers them to the next. It asks for more until
-		// the batch is full or something was deferred.
-		take := func(judged []*delivery) (more bool) {
-			judgedSpace := t.spaceOf(judged[0].Unit.Campaign)
-			if len(batch) > 0 && (judgedSpace != space || rows > maxPartRows) {
-				deferred = append(deferred, judged)
-				return false
-			}
-
-			space = judgedSpace
-			batch = append(batch, judged...)
-			for _, d := range judged {
-				rows += d.Unit.Count
-			}
-			return len(deferred) == 0 && rows < enoughRows
-		}
-
-		// Start with the deliveries that the previous batch deferred, and linger for more.
-		more := true
+		// Start with the deliveries that the previous batch deferred, or else wait for the first. Then linger for more.
+		batch := pendingBatch{t: t}
 		for _, judged := range carriedOver {
-			more = take(judged)
+			batch.add(judged)
 		}
-
-		switch {
-		case len(batch) == 0:
-			if !gather(ctx, t.judged, func() time.Duration { return t.options.Linger }, take) {
+		if len(batch.deliveries) == 0 {
+			select {
+			case judged := <-t.judged:
+				batch.add(judged)
+			case <-ctx.Done():
 				return errors.Join(context.Cause(ctx), group.Wait())
 			}
-		case more:
-			gatherMore(ctx, t.judged, t.options.Linger, take)
+		}
+		if batch.isBelow(enoughRows) {
+			gather(ctx, t.judged, t.options.Linger, batch.add)
 		}
 
 		// Deliveries that are not urgent wait for a larger batch, until bulkInterval has passed since the last commit.
 		targetRows := enoughRows
-		if batch[0].Unit.Count >= leader.LargeUnit {
+		if batch.deliveries[0].Unit.Count >= leader.LargeUnit {
 			targetRows = bulkRows
 		}
 
-		for len(deferred) == 0 && rows < targetRows && time.Since(lastCommit) < bulkInterval &&
-			ctx.Err() == nil && t.canWait(batch) {
-			gatherMore(ctx, t.judged, bulkInterval/8, func(judged []*delivery) bool {
-				take(judged)
-				return false
+		for batch.isBelow(targetRows) && time.Since(lastCommit) < bulkInterval {
+			if ctx.Err() != nil || !t.canWait(batch.deliveries) {
+				break
+			}
+			gather(ctx, t.judged, bulkInterval/8, func(judged []*delivery) bool {
+				batch.add(judged)
+				return false // check the conditions again after every arrival
 			})
 		}
 
@@ -93,14 +105,14 @@ func (t *term) commitLoop(ctx context.Context) error {
 
 		// Keep growing the batch while earlier batches occupy all commit slots.
 		for acquired := false; !acquired; {
-			more := t.judged
-			if len(deferred) > 0 || rows >= maxPartRows {
-				more = nil
+			arrivals := t.judged
+			if !batch.isBelow(maxPartRows) {
+				arrivals = nil
 			}
 
 			select {
-			case judged := <-more:
-				take(judged)
+			case judged := <-arrivals:
+				batch.add(judged)
 			case semaphore <- struct{}{}:
 				acquired = true
 			case <-ctx.Done():
@@ -108,9 +120,9 @@ func (t *term) commitLoop(ctx context.Context) error {
 			}
 		}
 
-		carriedOver = deferred
+		carriedOver = batch.deferred
 		group.Go(func() error {
-			t.commitBatch(ctx, batch)
+			t.commitBatch(ctx, batch.deliveries)
 			<-semaphore
 			return nil
 		})
@@ -143,6 +155,8 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		}
 	}
 
+	// prepare writes the parts and builds the command. ProposePut calls it again if the epoch closes meanwhile, and each
+	// call may drop deliveries from the batch.
 	var readings []state.Meter
 	prepare := func(epoch uint64) (state.Command, error) {
 		batch = t.dropErased(batch)

@@ -7,6 +7,7 @@ import (
 
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -46,11 +47,9 @@ func (t *term) compact(ctx context.Context) error {
 	defer ticker.Stop()
 
 	c := &compaction{t: t, unmergeable: make(map[uint64]bool), damaged: make(map[uint64]bool)}
-	for {
-		if !wait.For(ctx, ticker.C) {
-			return context.Cause(ctx)
-		}
-
+	for wait.For(ctx, ticker.C) {
+		// Merge until nothing is left, and pause after each merge for as long as it took. That leaves CPU time for posts
+		// and deliveries.
 		for {
 			began := time.Now()
 			merged, err := c.step(ctx)
@@ -61,13 +60,12 @@ func (t *term) compact(ctx context.Context) error {
 				break
 			}
 
-			select { // leave CPU time for posts and deliveries
-			case <-time.After(time.Since(began)):
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, time.Since(began)) {
 				return context.Cause(ctx)
 			}
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // compaction is the compactor's state for one term.
@@ -149,14 +147,11 @@ func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (even
 			return state.Command{}, errIncompatible
 		}
 
-		for i := range run[:taken] {
-			void := make([]uint64, len(run[i].Part.Void))
-			for j, row := range run[i].Part.Void {
-				void[j] = uint64(row)
-			}
+		// The command names the void rows that the merge has dropped, so that a concurrent revoke makes it stale.
+		for _, input := range run[:taken] {
 			command.Inputs = append(command.Inputs, state.Compacting{
-				Reference: run[i].Reference,
-				Void:      state.IndicesOf(void...),
+				Reference: input.Reference,
+				Void:      indicesOfRows(input.Part.Void),
 			})
 		}
 		return state.Command{Compact: &command}, nil
@@ -165,14 +160,17 @@ func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (even
 	return event, taken, err
 }
 
+// indicesOfRows converts row numbers to the set that commands use.
+func indicesOfRows(rows []uint32) state.Indices {
+	return state.IndicesOf(lists.Map(rows, func(row uint32) uint64 { return uint64(row) })...)
+}
+
 // lockParts stops others from replacing parts, which would move their rows, until unlock is called.
 func (t *term) lockParts(ctx context.Context) (unlock func(), err error) {
-	select {
-	case t.partsLock <- struct{}{}:
-		return func() { <-t.partsLock }, nil
-	case <-ctx.Done():
+	if !wait.Send(ctx, t.partsLock, struct{}{}) {
 		return nil, context.Cause(ctx)
 	}
+	return func() { <-t.partsLock }, nil
 }
 
 // skipDamaged excludes a missing or damaged part from compaction, and logs the consequences.
@@ -204,13 +202,11 @@ var errIncompatible = errors.New("the parts cannot be merged")
 func pickCompaction(
 	partLists []state.PartList, fanIn int, unmergeable map[uint64]bool,
 ) (list *state.PartList, first, n int) {
-	parts := 0
-	for i := range partLists {
-		parts += len(partLists[i].Parts)
-	}
+	parts := lists.SumOf(partLists, func(l state.PartList) int { return len(l.Parts) })
 
 	// Try the three smallest tiers first. The larger tiers are merged only if there are many parts: see someParts.
-	for _, stage := range []struct{ aboveParts, tiers int }{{0, 3}, {someParts, 4}, {manyParts, 5}} {
+	stages := []struct{ aboveParts, tiers int }{{0, 3}, {someParts, 4}, {manyParts, 5}}
+	for _, stage := range stages {
 		if parts <= stage.aboveParts {
 			break
 		}

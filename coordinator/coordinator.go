@@ -188,6 +188,7 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	return c.node.Run(ctx, c.runTerm)
 }
 
+// runTerm runs one term of leadership, until ctx ends.
 func (c *Coordinator) runTerm(ctx context.Context) error {
 	t := newTerm(ctx, c)
 	t.startSequence = c.node.Sequence()

@@ -16,6 +16,7 @@ func (c *Coordinator) Promises() (all []loop.Promise) {
 		}
 		return new(at.UTC())
 	}
+
 	c.View(func(s *state.State, l *Leadership) {
 		for _, campaign := range s.Campaigns() {
 			name := campaign.Campaign.Name

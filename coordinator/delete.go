@@ -30,6 +30,8 @@ func (c *Coordinator) Delete(
 		return d, err
 	}
 	defer unlock()
+
+	// resume ends the pause in publishing, if an attempt has begun one.
 	resume := func() {}
 	defer func() { resume() }()
 
@@ -44,6 +46,8 @@ func (c *Coordinator) Delete(
 		if err != nil {
 			return d, err
 		}
+
+		// Validate the command before proposing it, which is all that a dry run does.
 		var rejection *state.Refused
 		c.node.View(func(s *state.State) { d, rejection = s.CheckDelete(command) })
 		if rejection != nil {
@@ -55,6 +59,7 @@ func (c *Coordinator) Delete(
 		if err != nil || dryRun {
 			return d, err
 		}
+
 		var event state.Event
 		event, err = c.node.Propose(ctx, state.Command{Delete: command})
 		if errors.Is(err, replica.ErrStale) {
@@ -92,10 +97,11 @@ func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(er
 	// The term's context keeps these commands out of the audit log, which has the deletion itself.
 	event, err := c.node.Propose(t.ctx, state.Command{TrackDeletion: &request})
 	return func(cause error) {
-		// A refusal ends a first request. It does not end an interrupted one, whose condition may have been another.
-		_, refused := invalid.As(cause)
-		refused = refused && !errors.Is(cause, loop.ErrUnavailable)
-		if cause == nil || (refused && !event.(state.DeletionTracked).Repeated) {
+		// A rejection ends a request that was made for the first time. It does not end a repeated request: the
+		// interrupted original may have had another condition, and stays unfinished.
+		_, rejected := invalid.As(cause)
+		rejected = rejected && !errors.Is(cause, loop.ErrUnavailable)
+		if cause == nil || (rejected && !event.(state.DeletionTracked).Repeated) {
 			end := request
 			end.Ended = true
 			_, _ = c.node.Propose(t.ctx, state.Command{TrackDeletion: &end}) // otherwise it stays listed

@@ -17,9 +17,9 @@ import (
 // delivery is one delivery on its way through gates and commit.
 type delivery struct {
 	leader.Delivery
-	// index is the delivery's position in the request that it arrived in.
 	request *deliveryRequest
-	index   int
+	// index is the delivery's position in its request.
+	index int
 	// deletionsSeen is the number of deletions in the state when the delivery last had an open index. If there are more
 	// later, its samples may have been erased: see isErased.
 	deletionsSeen int
@@ -42,29 +42,29 @@ type deliveryRequest struct {
 	pending   int
 }
 
-func (p *deliveryRequest) respond(index int, a loop.Answer) {
-	p.mu.Lock()
-	if p.responded[index] {
-		p.mu.Unlock()
+func (r *deliveryRequest) respond(index int, a loop.Answer) {
+	r.mu.Lock()
+	if r.responded[index] {
+		r.mu.Unlock()
 		return
 	}
 
-	p.responses[index] = a
-	p.responded[index] = true
-	p.pending--
-	complete := p.pending == 0
-	p.mu.Unlock()
+	r.responses[index] = a
+	r.responded[index] = true
+	r.pending--
+	complete := r.pending == 0
+	r.mu.Unlock()
 
 	if complete {
-		p.inbox.unregister(p)
-		p.onResponses(p.responses)
+		r.inbox.unregister(r)
+		r.onResponses(r.responses)
 	}
 }
 
 // failAll fails all deliveries that have no response yet.
-func (p *deliveryRequest) failAll(err error) {
-	for i := range p.responses {
-		p.respond(i, loop.Answer{Err: err})
+func (r *deliveryRequest) failAll(err error) {
+	for i := range r.responses {
+		r.respond(i, loop.Answer{Err: err})
 	}
 }
 
@@ -111,18 +111,18 @@ func (b *inbox) newRequest(deliveries []loop.Delivery, onResponses func([]loop.A
 	return request
 }
 
-func (b *inbox) unregister(p *deliveryRequest) {
+func (b *inbox) unregister(request *deliveryRequest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.open, p)
+	delete(b.open, request)
 }
 
 // deliveries returns the deliveries of all requests that await a response.
 func (b *inbox) deliveries() (all []loop.Delivery) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for p := range b.open {
-		all = append(all, p.deliveries...)
+	for request := range b.open {
+		all = append(all, request.deliveries...)
 	}
 	return all
 }
@@ -159,8 +159,9 @@ func (b *inbox) take(rank func(campaigns []string)) []*delivery {
 	b.mu.Lock()
 	if len(b.perCampaign) > 1 && b.samples > loop.MaxUnit {
 		campaigns := slices.Collect(maps.Keys(b.perCampaign))
-		b.mu.Unlock()
 
+		// rank takes the leader's lock, so it must not run under the inbox's.
+		b.mu.Unlock()
 		rank(campaigns)
 		b.mu.Lock()
 
@@ -205,8 +206,8 @@ func (b *inbox) failAll(err error) {
 	b.closeErr = err
 	open := slices.Collect(maps.Keys(b.open))
 	b.mu.Unlock()
-	for _, p := range open {
-		p.failAll(err)
+	for _, request := range open {
+		request.failAll(err)
 	}
 }
 
@@ -242,6 +243,7 @@ func (c *Coordinator) Deliver(
 		valid = append(valid, &received[i])
 	}
 
+	// Responding to settled deliveries needs a barrier, which must not block the caller.
 	open, settled := t.partition(valid)
 	if len(settled) > 0 {
 		go t.respondSettled(settled)
@@ -299,26 +301,26 @@ func (t *term) respondSettled(deliveries []*delivery) {
 	}
 
 	for _, d := range settled {
-		known, standing := t.unitStatus(d.Unit)
+		known, status := t.unitStatus(d.Unit)
 		if !known {
 			t.c.Metered(d.Meter) // its campaign may have been deleted
 			d.respond(loop.Answer{Err: invalid.Errorf("unit", "%s is not a unit of this cluster", d.Unit.ID())})
 			continue
 		}
 		// Its bytes may have been swept already, and the gates do not need them.
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Settled(s, &d.Delivery, standing, now) })
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Settled(s, &d.Delivery, status, now) })
 		t.sweep(t.ctx, d)
-		d.respond(loop.Answer{Standing: standing})
+		d.respond(loop.Answer{Standing: status})
 	}
 }
 
 // unitStatus returns the result that committing a unit now would have; known is false if its round does not exist.
-func (t *term) unitStatus(u loop.Unit) (known bool, standing loop.Standing) {
+func (t *term) unitStatus(u loop.Unit) (known bool, status loop.Standing) {
 	t.node.View(func(s *state.State) {
 		_, known = s.Round(u.Campaign, u.Round)
 		if known {
-			standing = s.ClassifyUnit(u)
+			status = s.ClassifyUnit(u)
 		}
 	})
-	return known, standing
+	return known, status
 }

@@ -35,8 +35,9 @@ func (c *Coordinator) Join(
 		if known {
 			continue
 		}
-		if _, err := c.node.Propose(ctx,
-			state.Command{RegisterGenerator: &state.RegisterGenerator{Generator: g}}); err != nil {
+
+		command := state.Command{RegisterGenerator: &state.RegisterGenerator{Generator: g}}
+		if _, err := c.node.Propose(ctx, command); err != nil {
 			return "", nil, fmt.Errorf("register generator %s: %w", g.Name, err)
 		}
 	}
@@ -62,36 +63,35 @@ func (c *Coordinator) Ask(id string, free int) error {
 	}
 
 	t.mu.Lock()
-	handout, ok := t.leader.RequestUnits(id, free, time.Now())
-	send := t.senders[handout.Worker]
+	assignment, ok := t.leader.RequestUnits(id, free, time.Now())
+	send := t.senders[assignment.Worker]
 	t.unlock()
 	if !ok {
 		return errSessionEnded
 	}
-	if len(handout.Leases) > 0 {
-		send(handout.Leases)
+	if len(assignment.Leases) > 0 {
+		send(assignment.Leases)
 	}
 	return nil
 }
 
 // dispatch leases work to waiting workers as it becomes available.
 func (t *term) dispatch(ctx context.Context) error {
-	for {
-		if !wait.For(ctx, t.workAvailable) {
-			return context.Cause(ctx)
-		}
+	for wait.For(ctx, t.workAvailable) {
 
 		t.mu.Lock()
-		handouts := t.leader.Dispatch(time.Now())
-		senders := make([]func([]loop.Lease), len(handouts))
-		for i := range handouts {
-			senders[i] = t.senders[handouts[i].Worker]
+		assignments := t.leader.Dispatch(time.Now())
+		senders := make([]func([]loop.Lease), len(assignments))
+		for i := range assignments {
+			senders[i] = t.senders[assignments[i].Worker]
 		}
 		t.unlock()
+
 		for i, send := range senders {
-			send(handouts[i].Leases)
+			send(assignments[i].Leases)
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // Definition returns the round definition from which a worker expands units.
@@ -122,7 +122,8 @@ type gateLookup struct {
 type campaignGates struct {
 	gates   []string
 	changes int
-	setup   *loop.Gating
+	// setup is the gates' parameters and calibration, and how much of the rejected samples they may keep.
+	setup *loop.Gating
 }
 
 func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []string, error) {
@@ -134,23 +135,24 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 		g.last = &d
 	}
 
-	gates, known := g.byCampaign[campaign]
+	entry, known := g.byCampaign[campaign]
 	if !known {
 		g.t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
-			gates.gates, gates.changes = s.Gates(campaign)
-			gates.setup = s.Gating(campaign)
-			if keepBytes := l.KeepAllowance(s, campaign); keepBytes > 0 && len(gates.gates) > 0 {
-				gates.setup = cmp.Or(gates.setup, &loop.Gating{})
-				gates.setup.KeepBytes = keepBytes
+			entry.gates, entry.changes = s.Gates(campaign)
+			entry.setup = s.Gating(campaign)
+			if keepBytes := l.KeepAllowance(s, campaign); keepBytes > 0 && len(entry.gates) > 0 {
+				entry.setup = cmp.Or(entry.setup, &loop.Gating{})
+				entry.setup.KeepBytes = keepBytes
 			}
 		})
-		g.byCampaign[campaign] = gates
+		g.byCampaign[campaign] = entry
 	}
 
-	if g.last.Gating != gates.setup { // only a new definition, which no gate has seen yet
-		g.last.Gating = gates.setup
+	// Only a new definition differs. One that the gates have seen must not be written to, because they may be reading it.
+	if g.last.Gating != entry.setup {
+		g.last.Gating = entry.setup
 	}
-	return g.last, gates.gates, nil
+	return g.last, entry.gates, nil
 }
 
 // Leave ends a session. Its leases are requeued only after the reconnect window, so that a broken connection does not
@@ -209,12 +211,7 @@ func (c *Coordinator) Fail(_ context.Context, id string, unit loop.Unit, problem
 			Delivery: *rejection,
 			request:  t.inbox.newRequest([]loop.Delivery{rejection.Delivery}, func([]loop.Answer) {}),
 		}
-		go func() {
-			select {
-			case t.judged <- []*delivery{d}:
-			case <-t.ctx.Done():
-			}
-		}()
+		go wait.Send(t.ctx, t.judged, []*delivery{d})
 	}
 	return nil
 }

@@ -19,30 +19,31 @@ import (
 // campaign's own goroutine and holds no lock, so it does not delay other campaigns.
 func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
 	began := time.Now()
-	d := &c.duplicates
-	rebuild := d.Begin(pass, func(name loop.Name) (withdrawn bool) {
+	deduplicator := &c.duplicates
+	rebuild := deduplicator.Begin(pass, func(name loop.Name) (withdrawn bool) {
 		c.t.node.View(func(s *state.State) { withdrawn = s.Classify(c.name, name) != state.JudgedDuplicate })
 		return withdrawn
 	})
 	if rebuild {
-		if err := c.eachFingerprint(ctx, pass.Kept, d.Keep); err != nil {
+		if err := c.eachFingerprint(ctx, pass.Kept, deduplicator.Keep); err != nil {
 			return err
 		}
 	}
 
-	if err := c.eachFingerprint(ctx, pass.Unchecked, d.Check); err != nil {
+	if err := c.eachFingerprint(ctx, pass.Unchecked, deduplicator.Check); err != nil {
 		return err
 	}
 
+	// Record the duplicates, in as many commands as they need.
 	for more := true; more; {
 		fault.Point("duplicates-found")
-		command, duplicates := d.Next(maxPartRows)
+		command, duplicates := deduplicator.Next(maxPartRows)
 		event, err := c.rejectDuplicates(ctx, pass.Unchecked.Space, &command, duplicates)
 		if err != nil {
 			return fmt.Errorf("reject the duplicates of %s: %w", c.name, err)
 		}
 
-		d.Recorded(&command, event)
+		deduplicator.Recorded(&command, event)
 		if event.Halted {
 			c.t.log.Warn("campaign paused: most of its samples are duplicates", "campaign", c.name, "why", command.Halt,
 				"remedy", "fix the generator or change the gates, then run hone campaign resume "+c.name)
@@ -50,15 +51,15 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 		more = command.More
 	}
 
-	stats := d.Stats()
+	stats := deduplicator.Stats()
 	if stats.OlderTexts > 0 {
 		c.t.log.Warn("near duplicates of texts that duplicates@1 accepted may be missed, because this release hashes long texts and several files differently",
 			"campaign", c.name, "older_samples", stats.OlderTexts, "remedy",
 			"start a new campaign, or check an export with hone gate test --gates duplicates")
 	}
 	c.t.log.Info("checked for duplicates", "campaign", c.name, "samples", stats.Checked, "duplicates", stats.Duplicates,
-		"truncated_searches", stats.Truncated, "index_rebuilt",
-		rebuild, "took", time.Since(began).Round(time.Millisecond))
+		"truncated_searches", stats.Truncated, "index_rebuilt", rebuild,
+		"took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
@@ -84,6 +85,8 @@ func (c *campaignRunner) rejectDuplicates(
 ) (state.Deduplicated, error) {
 	node := c.t.node
 	for {
+		// Leave out the duplicates that were withdrawn meanwhile. A name that is still committed classifies as
+		// JudgedDuplicate, because another delivery of it would be one.
 		var sequence uint64
 		node.View(func(s *state.State) {
 			campaign, _ := s.Campaign(c.name)
@@ -127,6 +130,8 @@ func (c *campaignRunner) locateRows(
 		return err
 	}
 
+	// A verdict's row needs the sample's scenario, which is drawn again. The names are grouped by round, so one sampler
+	// serves until the round changes.
 	var definition loop.Definition
 	var sampler *loop.Sampler
 	command.Samples = make([]state.RevokedSample, len(names))

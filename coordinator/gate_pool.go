@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -41,20 +42,20 @@ func (c *Coordinator) AdmitGateMachine() (context.Context, error) {
 }
 
 // GateMachineStatus returns "held" or "draining", and the reason, if a gate machine must get no batches.
-func (c *Coordinator) GateMachineStatus(name, process string) (standing, reason string) {
+func (c *Coordinator) GateMachineStatus(name, process string) (status, reason string) {
 	c.node.View(func(s *state.State) {
 		if h, held := s.GateHold(name); held {
-			standing = state.WorkerHeld.String()
+			status = state.WorkerHeld.String()
 			reason = h.Reason
 		} else if w := s.SteeredWorker(name); w.Blocks(process) {
-			standing = w.To.String()
+			status = w.To.String()
 			reason = "by a user"
 			if w.Reason != "" {
 				reason += ": " + w.Reason
 			}
 		}
 	})
-	return standing, reason
+	return status, reason
 }
 
 // HoldGateMachine holds (cordons) a gate machine until a user releases it, and withdraws the samples that it passed
@@ -77,9 +78,7 @@ func (c *Coordinator) HoldGateMachine(name, gate, reason string, since time.Time
 			return err
 		}
 
-		select {
-		case <-time.After(retryAfter):
-		case <-t.ctx.Done():
+		if !wait.Sleep(t.ctx, retryAfter) {
 			return err
 		}
 	}
@@ -156,6 +155,7 @@ func (t *term) withdrawAll(ctx context.Context) (done bool) {
 	return done
 }
 
+// withdrawPassed withdraws the samples of one hold, in batches, until the view lists no more.
 func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 	for {
 		rows, err := t.options.GateRows.PassedBy(ctx, h.Worker, time.UnixMicro(h.Since),
@@ -164,8 +164,8 @@ func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 			return err
 		}
 
-		event, err := t.node.Propose(ctx,
-			state.Command{Revoke: leader.WithdrawPassed(h, rows, t.node.EncodingVersion())})
+		revoke := leader.WithdrawPassed(h, rows, t.node.EncodingVersion())
+		event, err := t.node.Propose(ctx, state.Command{Revoke: revoke})
 		if errors.Is(err, replica.ErrStale) { // parts were merged, or a user withdrew some
 			continue
 		} else if err != nil {

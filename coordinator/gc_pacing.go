@@ -35,7 +35,8 @@ func TuneGC(ctx context.Context) error {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 
-	for percent := uint64(defaultPercent); ; {
+	percent := uint64(defaultPercent)
+	for {
 		before := heapMetrics[1].Value.Uint64()
 		if !wait.For(ctx, ticker.C) {
 			return nil
@@ -45,7 +46,7 @@ func TuneGC(ctx context.Context) error {
 
 		// Convert the garbage that may accumulate into a GOGC percentage, and apply it only if it has changed markedly.
 		live := max(1, heapMetrics[0].Value.Uint64())
-		allocated := heapMetrics[1].Value.Uint64() - before
+		allocated := heapMetrics[1].Value.Uint64() - before // in the last second
 		garbage := min(allocated*uint64(garbageWindow/time.Second), max(maxGarbageBytes, live))
 		next := min(1000, max(25, 100*garbage/live))
 		if next < percent*3/4 || next > percent*4/3 {

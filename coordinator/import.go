@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -53,7 +54,7 @@ func (c *Coordinator) Import(
 		return out, false, ctx.Err()
 	}
 
-	i := &importJob{
+	job := &importJob{
 		t:        t,
 		name:     name,
 		domain:   domain,
@@ -62,9 +63,9 @@ func (c *Coordinator) Import(
 	}
 
 	for tries := 0; ; tries++ {
-		out, created, err = i.run(ctx)
+		out, created, err = job.run(ctx)
 		// ErrStale means a concurrent import or a new lake epoch.
-		if err == nil || !errors.Is(err, replica.ErrStale) || tries == 3 {
+		if !errors.Is(err, replica.ErrStale) || tries == 3 {
 			break
 		}
 	}
@@ -76,9 +77,10 @@ func (c *Coordinator) Import(
 	// the missing units.
 	_, rejected := invalid.As(err)
 	_, invalidRows := errors.AsType[*api.Problem](err)
-	if ctx.Err() == nil && !i.unitMissing && !errors.Is(err, loop.ErrUnavailable) &&
-		(err == nil || rejected || invalidRows || errors.Is(err, loop.ErrConflict)) {
-		i.sweep(ctx)
+	isFinal := err == nil || rejected || invalidRows || errors.Is(err, loop.ErrConflict)
+	willRetry := ctx.Err() != nil || job.unitMissing || errors.Is(err, loop.ErrUnavailable)
+	if isFinal && !willRetry {
+		job.sweep(ctx)
 	}
 	return out, created, err
 }
@@ -199,6 +201,8 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 	var iterErr error
 	var rows []loop.SampleRow
 	epoch := i.t.node.Epoch()
+
+	// flush writes the collected rows as a part.
 	flush := func() error {
 		if len(rows) == 0 || command.Protected { // protected samples have no rows (C31)
 			rows = nil
@@ -229,8 +233,8 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 			i.progress(int64(first), samples)
 			for j := range unit {
 				row := &unit[j]
-				if !yield(loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: i.domain.String()},
-					row.Address) {
+				listed := loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: i.domain.String()}
+				if !yield(listed, row.Address) {
 					return
 				}
 			}
@@ -249,16 +253,14 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 	var err error
 	command.Manifest, command.Addresses, err = i.t.options.Parts.WriteManifest(ctx,
 		epoch, i.name, samples, manifestRows)
-	if iterErr != nil {
-		err = iterErr
-	}
-	if err != nil {
+	if err := cmp.Or(iterErr, err); err != nil {
 		return fmt.Errorf("import %s: %w", i.name, err)
 	}
 	return nil
 }
 
-// packUnit packs one unit and returns its rows.
+// packUnit packs the n-th unit, whose first sample has the index first. It adds the packs to the command, and returns
+// the unit's rows.
 func (i *importJob) packUnit(
 	ctx context.Context, epoch uint64, n int, first uint64, command *state.Import,
 ) ([]loop.SampleRow, error) {
@@ -267,6 +269,7 @@ func (i *importJob) packUnit(
 		return nil, err
 	}
 
+	// The gate stage packs deliveries, so the unit is described as one. Its samples lie back to back in staging.
 	d := loop.Delivery{
 		Worker:  api.ImportWorker,
 		Unit:    api.ImportedUnit(i.name, i.domain, first, len(importRows)),
@@ -296,6 +299,7 @@ func (i *importJob) packUnit(
 		command.Packs = append(command.Packs, p.Key)
 	}
 
+	// Add what only the request knows. An import's version number takes the place of the round.
 	for j := range judged.Samples {
 		row := &judged.Samples[j]
 		row.Name.Round = command.ExpectedLatest + 1

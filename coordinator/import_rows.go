@@ -24,6 +24,7 @@ func (i *importJob) validateRows(ctx context.Context) (samples uint64, err error
 	i.fieldErrors = nil
 	i.unlistedErrors = 0
 
+	// Repeated names are found by a hash, which needs less memory than the names.
 	seen := map[[16]byte]bool{}
 	for n := range i.body.Units {
 		rows, err := i.readRows(ctx, n, samples)
@@ -61,6 +62,8 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 	reject := func(format string, args ...any) ([]api.ImportRow, error) {
 		return nil, invalid.Errorf(invalid.Index("units", n), format, args...)
 	}
+
+	// The staged file must be the one that the request describes by its digest.
 	in, size, err := i.t.options.Staging.OpenStaged(ctx, api.ImportWorker, id, api.ImportRows)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, i.unitMissingError(id)
@@ -81,6 +84,7 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 		return nil, i.unitMissingError(id)
 	}
 
+	// Each line is one row in JSON.
 	rows := make([]api.ImportRow, 0, u.Samples)
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	lines.Buffer(nil, maxImportRows)

@@ -16,6 +16,11 @@ import (
 	"hone/loop/sample"
 )
 
+// A tilt shifts a campaign's mixture towards the scenarios whose samples score well. With tilt_by: likeness, the score
+// is how much a sample resembles real images, which no gate has stored. This file reads a bounded number of committed
+// samples before each decision, and adds their scores to the evidence. A tilt that accumulates builds on the previous
+// round's; it also gets a summary of the samples' labels, so that it does not shift their distribution.
+
 // Comparer looks into samples on behalf of the tilt. Package gate's Stage implements it, and documents the methods.
 type Comparer interface {
 	Likeness(ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error]) ([]float64, error)
@@ -49,10 +54,11 @@ type inspection struct {
 // inspectSamples adds the evidence that comes from the samples' bytes: their likeness to real images, and their labels.
 // It is stored with the round's other evidence, so a replay reads no sample (I4).
 func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery, e *loop.Evidence) error {
-	compares := q.TiltBy == loop.LikenessGate
+	needsLikeness := q.TiltBy == loop.LikenessGate
 	scored := len(e.Scores) > 0 && e.Scores[0].View != evidence.Measured
-	protects := q.Accumulate && (compares || scored) && q.LastRound > 0 && c.options.Comparer != nil
-	if !compares && !protects {
+	canRead := q.LastRound > 0 && c.options.Comparer != nil
+	needsLabels := canRead && q.Accumulate && (needsLikeness || scored)
+	if !needsLikeness && !needsLabels {
 		return nil
 	}
 	x, err := c.newInspection(q)
@@ -60,7 +66,7 @@ func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery,
 		return err
 	}
 
-	if compares {
+	if needsLikeness {
 		compare := x.likeness
 		if q.Accumulate {
 			compare = x.views
@@ -71,7 +77,7 @@ func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery,
 		}
 		e.Scores = append(e.Scores, scores...)
 	}
-	if protects && len(e.Scores) > 0 {
+	if needsLabels && len(e.Scores) > 0 {
 		e.Labels, err = x.labels(ctx)
 	}
 	return err
@@ -114,6 +120,7 @@ func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) 
 
 // views scores the samples of the recent rounds in several views.
 func (x *inspection) views(ctx context.Context) ([]loop.SampleScores, error) {
+	// Go back until there are enough samples, by at most recentRounds.
 	last := x.query.LastRound
 	first := last
 	for first > max(1, last-recentRounds+1) && x.count(first, last) < maxRecent {
@@ -127,6 +134,8 @@ func (x *inspection) views(ctx context.Context) ([]loop.SampleScores, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// The comparisons have scores only for the usable samples.
 	scored := lists.Filter(lists.Indices(len(names)), func(i int) bool { return usable[i] })
 	scenarios, err := x.scenarios(evidence.Gather(names, scored))
 	if err != nil {
@@ -165,7 +174,10 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 			labels = append(labels, scores)
 		}
 	}
-	classes := slices.Sorted(slices.Values(lists.Map(summaries, func(s annotation.Summary) string { return s.Class })))
+
+	// A class becomes a number by its position in the sorted list.
+	classes := lists.Map(summaries, func(s annotation.Summary) string { return s.Class })
+	slices.Sort(classes)
 	add(evidence.LabelClass, func(s annotation.Summary) float64 { return float64(slices.Index(classes, s.Class)) })
 	add(evidence.LabelPresence, func(s annotation.Summary) float64 { return min(1, s.Objects) })
 	add(evidence.LabelNumber, func(s annotation.Summary) float64 { return s.Objects })
@@ -200,13 +212,14 @@ func (x *inspection) read(
 			}
 		}
 
-		x.c.readSamples(ctx, selection, func(name loop.Name) bool {
+		samples := x.c.readSamples(ctx, selection, func(name loop.Name) bool {
 			if !take(name) {
 				return false
 			}
 			*names = append(*names, name)
 			return true
-		})(yield)
+		})
+		samples(yield)
 	}
 }
 

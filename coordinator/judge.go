@@ -17,6 +17,12 @@ import (
 	"hone/loop"
 )
 
+// This file is the middle stage of the delivery pipeline:
+//
+//	Deliver (delivery.go) ─▶ inbox or lanes ─▶ judgeBatch ─▶ term.judged ─▶ commitLoop (commit.go)
+//
+// A delivery that the gates cannot judge leaves the pipeline here, with a response that tells its worker what to do.
+
 // maxConcurrentBatches is the number of concurrent batches at the gates, and also in commit, so that judging overlaps
 // with disk I/O.
 const maxConcurrentBatches = 4
@@ -38,12 +44,10 @@ func (t *term) batchSpacing() time.Duration {
 // only for Linger.
 func (t *term) judgeLoop(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	semaphore := make(chan struct{}, maxConcurrentBatches) // semaphore for the gates
+	semaphore := make(chan struct{}, maxConcurrentBatches)
 	var nextBatchAt time.Time
-	for {
-		if !wait.For(ctx, t.inbox.arrived) {
-			return errors.Join(context.Cause(ctx), group.Wait())
-		}
+	for wait.For(ctx, t.inbox.arrived) {
+		// Wait for more deliveries, until they fill a pack or the timer fires.
 
 		timer := time.NewTimer(max(t.options.Linger, time.Until(nextBatchAt)))
 		for lingering := true; lingering && !t.inbox.fillsPack(); {
@@ -55,11 +59,10 @@ func (t *term) judgeLoop(ctx context.Context) error {
 				lingering = false
 			}
 		}
-
 		timer.Stop()
-		select { // acquire first: urgent deliveries may arrive while all slots are busy
-		case semaphore <- struct{}{}:
-		case <-ctx.Done():
+
+		// Acquire a slot before taking the batch, because urgent deliveries may arrive while all slots are busy.
+		if !wait.Send(ctx, semaphore, struct{}{}) {
 			continue
 		}
 
@@ -74,6 +77,7 @@ func (t *term) judgeLoop(ctx context.Context) error {
 			return nil
 		})
 	}
+	return errors.Join(context.Cause(ctx), group.Wait())
 }
 
 // rank sorts campaigns into the order in which the gates serve them, so that slow gates judge urgent work first.
@@ -81,23 +85,8 @@ func (t *term) rank(campaigns []string) {
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.RankAtGates(s, campaigns, now) })
 }
 
-// gather waits for a first item, then passes it and all that arrive within the linger time to take, until take returns
-// false. It returns false if ctx ends before the first item.
-func gather[T any](ctx context.Context, from <-chan T, linger func() time.Duration, take func(T) (more bool)) bool {
-	select {
-	case first := <-from:
-		if !take(first) {
-			return true
-		}
-	case <-ctx.Done():
-		return false
-	}
-	gatherMore(ctx, from, linger(), take)
-	return true
-}
-
-// gatherMore is gather for a caller that already has its first item.
-func gatherMore[T any](ctx context.Context, from <-chan T, linger time.Duration, take func(T) (more bool)) {
+// gather passes the items that arrive within the linger time to take, until take returns false or ctx ends.
+func gather[T any](ctx context.Context, from <-chan T, linger time.Duration, take func(T) (more bool)) {
 	timer := time.NewTimer(linger)
 	defer timer.Stop()
 
@@ -146,7 +135,7 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 		return
 	}
 
-	// A part has the columns of one version of a space.
+	// A part has the columns of one version of a space, so group the deliveries by that version, in order of appearance.
 	var order []string
 	bySpace := make(map[string][]*delivery)
 	campaign := ""
@@ -163,9 +152,7 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 	}
 
 	for _, space := range order {
-		select {
-		case t.judged <- bySpace[space]:
-		case <-ctx.Done():
+		if !wait.Send(ctx, t.judged, bySpace[space]) {
 			return // the end of the term fails these deliveries
 		}
 	}
@@ -211,6 +198,8 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 // respondUnjudged responds to a delivery that the gates could not judge.
 func (t *term) respondUnjudged(d *delivery, err error) {
 	rejection, isRejection := invalid.As(err)
+	isStageFailure := errors.Is(err, loop.ErrNotFound) || errors.Is(err, loop.ErrConflict) ||
+		errors.Is(err, loop.ErrUnavailable)
 	inconclusive := func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) }
 	switch {
 	case errors.Is(err, loop.ErrRerouted):
@@ -226,8 +215,7 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 	case errors.Is(err, loop.ErrGateLoading):
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.GateLoading(s, &d.Delivery, err, now) })
 		t.retryLater(d, false, err)
-	case isRejection && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) &&
-		!errors.Is(err, loop.ErrUnavailable):
+	case isRejection && !isStageFailure:
 		t.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.withLeader(inconclusive)
 		t.reject(d, rejection)
@@ -281,8 +269,8 @@ func (t *term) applyBreaker(batch []*delivery) (rest []*delivery) {
 		}
 	})
 
-	for _, o := range blocked {
-		t.retryLater(o.d, o.exhausted, o.cause)
+	for _, b := range blocked {
+		t.retryLater(b.d, b.exhausted, b.cause)
 	}
 	return rest
 }

@@ -10,6 +10,7 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -35,11 +36,13 @@ type lanes struct {
 	byKey map[laneKey]*lane
 }
 
+// laneKey identifies a lane. gates is the names of its gates, joined by commas.
 type laneKey struct {
 	gates  string
 	pooled bool
 }
 
+// lane is the queue for one set of gates.
 type lane struct {
 	gates []string
 	// pooled means that gate machines judge the lane's batches. Otherwise slots is the total of its gates' slots on the
@@ -108,12 +111,13 @@ func (t *term) route(deliveries []*delivery) {
 // put queues a delivery, unless the server judges it and none of its gates is slotted.
 func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
 	if !pooled {
-		if !slices.ContainsFunc(gates, func(name string) bool { return l.slots[name] > 0 }) {
+		// On the server, only the slotted gates identify the lane.
+		gates = lists.Filter(gates, func(name string) bool { return l.slots[name] > 0 })
+		if len(gates) == 0 {
 			return false
 		}
-		gates = slices.DeleteFunc(slices.Sorted(slices.Values(gates)), func(name string) bool {
-			return l.slots[name] == 0
-		})
+		slices.Sort(gates)
+
 	}
 
 	l.mu.Lock()
@@ -173,6 +177,7 @@ func (t *term) judgeLanes(ctx context.Context) error {
 		all := slices.Collect(maps.Values(t.lanes.byKey))
 		t.lanes.mu.Unlock()
 
+		// Start at most one batch per lane. If a lane must wait for something that sends no signal, set a timer.
 		for _, lane := range all {
 			batch, reason := t.nextBatch(lane)
 			if reason == tooSmall && spacingTimer == nil {
@@ -215,6 +220,9 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	if len(campaigns) == 0 {
 		return nil, noDelay
 	}
+
+	// Ranking takes the leader's lock, so the lanes are unlocked meanwhile. Only this goroutine removes waiting
+	// deliveries, so the first campaign still has some afterwards.
 	batch = new(laneBatch)
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		l.RankAtGates(s, campaigns, now)
@@ -229,29 +237,41 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	if capacity.Machines == 0 {
 		return nil, noMachine
 	}
+
+	// Count the running work that this batch would have to wait for.
 	batches := 0
 	samples := 0
 	for _, b := range lane.running {
 		if b.priority >= batch.priority {
-			batches = batches + 1
-			samples = samples + b.samples
+			batches++
+			samples += b.samples
 		}
 	}
+
 	// The lane is busy enough with two batches per machine and four samples per slot. It needs that surplus because a
 	// batch ends with its slowest sample, and the other batches must keep all slots busy meanwhile.
 	if batches >= 2*capacity.Machines && samples >= 4*capacity.Slots {
 		return nil, noDelay
 	}
+
+	// Take the oldest n deliveries: enough to reach the batch size, but no more than fit in a pack.
 	size := batchSize(capacity)
 	n := 0
-	for ; n < len(waiting) && batch.samples < size && batch.samples+waiting[n].Unit.Count <= loop.MaxUnit; n++ {
-		batch.samples += waiting[n].Unit.Count
+	for _, d := range waiting {
+		if batch.samples >= size || batch.samples+d.Unit.Count > loop.MaxUnit {
+			break
+		}
+		batch.samples += d.Unit.Count
+		n++
 	}
-	now := time.Now()
+
 	// A batch that is not full waits until nextBatchAt for more deliveries, unless another campaign is waiting too.
-	if n == len(waiting) && batch.samples < size && len(campaigns) == 1 && now.Before(lane.nextBatchAt) {
+	now := time.Now()
+	isPartial := n == len(waiting) && batch.samples < size
+	if isPartial && len(campaigns) == 1 && now.Before(lane.nextBatchAt) {
 		return nil, tooSmall
 	}
+
 	batch.deliveries = slices.Clone(waiting[:n])
 	for _, d := range batch.deliveries {
 		d.Priority = batch.priority
@@ -260,6 +280,7 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	if n == len(waiting) {
 		delete(lane.waiting, campaigns[0])
 	}
+
 	lane.running = append(lane.running, batch)
 	lane.nextBatchAt = now.Add(t.batchSpacing() / time.Duration(capacity.Machines))
 	return batch, noDelay

@@ -14,18 +14,16 @@ import (
 func (c *Coordinator) Holds() (holds []loop.Hold) {
 	c.node.View(func(s *state.State) {
 		for _, h := range s.Holds() {
-			lastClean := time.UnixMicro(h.Since).UTC()
-			until := time.UnixMicro(h.Until).UTC()
 			hold := loop.Hold{
 				Worker:    h.Worker,
 				Generator: h.Generator,
 				Gate:      h.Gate,
 				Reason:    h.Reason,
-				Clean:     &lastClean,
-				At:        time.UnixMicro(h.At).UTC(),
+				Clean:     new(timeFromMicros(h.Since)),
+				At:        timeFromMicros(h.At),
 			}
 			if h.Until != state.Indefinitely {
-				hold.Until = &until
+				hold.Until = new(timeFromMicros(h.Until))
 			}
 			holds = append(holds, hold)
 		}
@@ -36,7 +34,7 @@ func (c *Coordinator) Holds() (holds []loop.Hold) {
 					Worker: w.Name,
 					Author: w.Author,
 					Reason: w.Reason,
-					At:     time.UnixMicro(w.At).UTC(),
+					At:     timeFromMicros(w.At),
 				})
 			}
 		}

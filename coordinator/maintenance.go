@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"time"
 
 	"hone/api"
@@ -64,15 +65,15 @@ func (t *term) runEvery(
 	var err error
 	for ; ; atStart = false {
 		t.jobFailed.Store(name, err != nil)
-		wait := time.Until(time.Now().Truncate(interval).Add(interval))
+		delay := time.Until(time.Now().Truncate(interval).Add(interval))
 		if atStart {
-			wait = 0
+			delay = 0
 		} else if err != nil {
-			wait = min(wait, retryJobAfter)
+			delay = min(delay, retryJobAfter)
 		}
 
 		select {
-		case <-time.After(wait):
+		case <-time.After(delay):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -88,12 +89,14 @@ func (t *term) collectPeriodically(ctx context.Context) error {
 	return t.runEvery(ctx, collectJob, t.options.Maintenance.CollectEvery, false, func(ctx context.Context) error {
 		// cause is the collection's own error, for the log. The operation's error is for clients, and may replace it.
 		var cause error
-		_, err := t.operations.Start(api.Operation{ID: "scheduled-gc", Kind: "collect"}, operations.Audience{},
-			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-				var out api.Collected
-				out, cause = t.collect(ctx, api.Collect{}, progress)
-				return api.OperationResult{Collected: &out}, cause
-			}).Wait(ctx)
+		collect := func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
+			var out api.Collected
+			out, cause = t.collect(ctx, api.Collect{}, progress)
+			return api.OperationResult{Collected: &out}, cause
+		}
+
+		operation := api.Operation{ID: "scheduled-gc", Kind: "collect"}
+		_, err := t.operations.Start(operation, operations.Audience{}, collect).Wait(ctx)
 
 		if ctx.Err() == nil && cause != nil {
 			return cause
@@ -166,7 +169,7 @@ func (t *term) storedSnapshots(ctx context.Context) ([]time.Time, error) {
 //
 // The caller must read the state's own references first. A snapshot that is not listed here then has a newer state than
 // the one that the caller read, and so references nothing that the caller takes for garbage.
-func (t *term) pinnedKeys(ctx context.Context, lists packLists, aside setAside) (map[string]bool, error) {
+func (t *term) pinnedKeys(ctx context.Context, cache packLists, aside setAside) (map[string]bool, error) {
 	stored, err := t.storedSnapshots(ctx)
 	if err != nil {
 		return nil, err
@@ -181,7 +184,7 @@ func (t *term) pinnedKeys(ctx context.Context, lists packLists, aside setAside) 
 			return nil, unreadableSnapshot(at, err)
 		}
 
-		keys, _, err := t.referencedKeys(ctx, func(read func(*state.State)) { read(s) }, lists, aside)
+		keys, _, err := t.referencedKeys(ctx, func(read func(*state.State)) { read(s) }, cache, aside)
 		if errors.Is(err, errObjectLost) {
 			t.log.Warn("a snapshot in the lake cannot be restored, and keeps no objects", "snapshot", at, "error", err)
 			continue
@@ -189,9 +192,7 @@ func (t *term) pinnedKeys(ctx context.Context, lists packLists, aside setAside) 
 			return nil, err
 		}
 
-		for key := range keys {
-			pinned[key] = true
-		}
+		maps.Copy(pinned, keys)
 	}
 
 	return pinned, nil

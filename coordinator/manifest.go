@@ -87,9 +87,13 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 		// rest[:n] is one round's selection. missing counts its samples that the view has yet to yield.
 		isSelected := selector(rest[:n])
 		missing := state.Count(rest[:n])
+
+		// A few samples are looked up by index. Without indices, the view yields the whole round.
 		var indices []uint64
-		for i := 0; i < n && missing <= maxIndexLookups; i++ {
-			indices = slices.AppendSeq(indices, rest[i].Indices.All())
+		if missing <= maxIndexLookups {
+			for _, selected := range rest[:n] {
+				indices = slices.AppendSeq(indices, selected.Indices.All())
+			}
 		}
 
 		round := loop.Selection{
@@ -119,8 +123,8 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 				return
 			}
 
-			done = done + 1
-			missing = missing - 1
+			done++
+			missing--
 			r.progress(done, total)
 		}
 

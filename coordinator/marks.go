@@ -22,6 +22,10 @@ import (
 // A server that starts from a copy of a data directory has the cluster's ID, but its own history. It would take the
 // original's new objects for garbage. So each leader keeps a mark in the lake: the ID of its [state.Tenure], and its
 // position. A mark that the state does not include is foreign, and forbids all deletion (C18).
+//
+// A tenure is a period of leadership with a random ID, which a log entry begins, and the position says how far the
+// history has advanced under it. For example, if a copy is taken at position 100 and the original marks 120, the copy's
+// state does not include that mark, so the copy deletes nothing.
 
 // Marks stores the leaders' marks in the lake. Package lake implements it.
 type Marks interface {
@@ -68,17 +72,17 @@ func (c *Coordinator) LakeConflict() string {
 
 // keepMark keeps the leader's mark current until the term ends.
 func (t *term) keepMark(ctx context.Context) error {
-	var listed time.Time
-	var failing bool
+	var lastListedAt time.Time
+	var failing bool // only the first of consecutive failures is logged
 	for {
 		sequence := t.node.Sequence()
 		var err error
-		if time.Since(listed) < listInterval {
+		if time.Since(lastListedAt) < listInterval {
 			err = t.updateMark(ctx)
 		} else {
 			err = t.checkMarks(ctx)
 			if t.usesMarks() && err == nil {
-				listed = time.Now()
+				lastListedAt = time.Now()
 			}
 		}
 		if err != nil && !failing && ctx.Err() == nil {
@@ -121,6 +125,7 @@ func (t *term) updateMark(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if m.tenure.ID == "" {
 		if err := t.markEarlierRelease(ctx); err != nil {
 			return err
@@ -156,6 +161,7 @@ func (t *term) updateMark(ctx context.Context) error {
 // markEarlierRelease runs once, at the upgrade from a release that writes no marks. If another server seems to have
 // continued this history, it writes a foreign mark on that server's behalf.
 func (t *term) markEarlierRelease(ctx context.Context) error {
+	// last is the last change before this term. It stays empty if the upgrade is over or the history is empty.
 	var last []loop.Change
 	var alone bool
 	t.node.View(func(s *state.State) {
@@ -170,11 +176,12 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	}
 
 	// One sign is an unknown dataset version from after this history's last change. A bucket's times are whole seconds.
-	recent, err := t.options.Marks.ManifestsBetween(ctx,
-		time.UnixMicro(last[0].At).Truncate(time.Second).Add(-1), t.startTime)
+	since := time.UnixMicro(last[0].At).Truncate(time.Second).Add(-time.Nanosecond)
+	recent, err := t.options.Marks.ManifestsBetween(ctx, since, t.startTime)
 	if err != nil {
 		return err
 	}
+
 	var behind bool
 	t.node.View(func(s *state.State) {
 		behind = alone && slices.ContainsFunc(recent, func(key string) bool {
@@ -189,8 +196,9 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	if len(stored) > 0 {
 		if latest, err := t.readSnapshot(ctx, stored[0]); err == nil {
 			t.node.View(func(s *state.State) {
-				behind = behind ||
-					(latest.Cluster() == s.Cluster() && !latest.HasTenures() && latest.Position() > s.Position())
+				if latest.Cluster() == s.Cluster() && !latest.HasTenures() && latest.Position() > s.Position() {
+					behind = true
+				}
 			})
 		}
 	}

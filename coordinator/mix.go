@@ -43,30 +43,30 @@ func (c *Coordinator) PublishMixture(
 	command.Version = command.ExpectedLatest + 1
 	rows := uint64(0)
 	for _, source := range command.Sources {
-		for _, x := range source.Selection {
-			rows += x.Indices.Count()
-		}
+		rows += state.Count(source.Selection)
 	}
 
+	// An iterator of manifest rows cannot return an error, so iterErr carries it.
 	var iterErr error
 	done := int64(0)
-	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(ctx, epoch,
-		command.Name, int64(rows), func(yield func(loop.ManifestRow, loop.Address) bool) {
-			for sample, err := range samples {
-				if err != nil {
-					iterErr = err
-					return
-				}
-
-				done++
-				if done%1024 == 0 {
-					progress(done, int64(rows))
-				}
-				if !yield(sample.Row, sample.Address) {
-					return
-				}
+	manifestRows := func(yield func(loop.ManifestRow, loop.Address) bool) {
+		for sample, err := range samples {
+			if err != nil {
+				iterErr = err
+				return
 			}
-		})
+
+			done++
+			if done%1024 == 0 {
+				progress(done, int64(rows))
+			}
+			if !yield(sample.Row, sample.Address) {
+				return
+			}
+		}
+	}
+	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(
+		ctx, epoch, command.Name, int64(rows), manifestRows)
 	if iterErr != nil {
 		err = iterErr
 	}

@@ -53,9 +53,10 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 	if c.options.ModelFinder == nil || len(sealed) == 0 {
 		return leader.Models{}, nil
 	}
-	if models := c.KnownModels(name); models.Known && maps.Equal(models.SealedCounts, count) &&
-		models.Deletions == len(deletions) {
-		return models, nil
+
+	cached := c.KnownModels(name)
+	if cached.Known && maps.Equal(cached.SealedCounts, count) && cached.Deletions == len(deletions) {
+		return cached, nil
 	}
 
 	judged, err := c.options.ModelFinder.JudgedModels(ctx, campaign, sealed, atLeast)

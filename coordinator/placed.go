@@ -26,9 +26,7 @@ func ResolvePlaces(
 	var set state.DatasetVersion
 	var latest state.SpaceVersion
 	n.View(func(s *state.State) {
-		name, versionText, _ := strings.Cut(evalSet, "@")
-		version, _ := strconv.Atoi(versionText) // 0 is the latest
-		set, _ = s.Dataset(name, max(version, 0))
+		set = datasetOf(s, evalSet)
 		latest, _ = s.Space(space, 0)
 	})
 
@@ -45,16 +43,21 @@ func ResolvePlaces(
 		for named, sample := range places {
 			if r, ok := resolved[sample]; ok {
 				found[named] = r
-			} else if i := slices.IndexFunc(advisory, func(x state.Selected) bool {
-				return x.Round == sample.Place.Round && x.Component == sample.Place.Component &&
-					x.Indices.Contains(sample.Place.Index)
-			}); i >= 0 && latest.Space != nil {
-				found[named] = withdrawnSample(latest.Space, sample.Digest, advisory[i].Domain, 0)
+				continue
+			}
+
+			at := sample.Place
+			withdrawn, ok := lists.First(advisory, func(x state.Selected) bool {
+				return x.Round == at.Round && x.Component == at.Component && x.Indices.Contains(at.Index)
+			})
+			if ok && latest.Space != nil {
+				found[named] = withdrawnSample(latest.Space, sample.Digest, withdrawn.Domain, 0)
 			}
 		}
 		return err
 	}
 
+	// A version that is not mixed keeps its samples' places.
 	if len(set.Sources) == 0 {
 		identity := make(map[loop.PlacedSample]loop.PlacedSample, len(samples))
 		for _, s := range samples {
@@ -69,6 +72,14 @@ func ResolvePlaces(
 		}
 	}
 	return found, nil
+}
+
+// datasetOf returns the dataset version that NAME@VERSION names, or the latest if there is no valid version number.
+func datasetOf(s *state.State, evalSet string) state.DatasetVersion {
+	name, versionText, _ := strings.Cut(evalSet, "@")
+	version, _ := strconv.Atoi(versionText) // 0 is the latest
+	set, _ := s.Dataset(name, max(version, 0))
+	return set
 }
 
 // sourcePlaces maps the samples of a mixed version's source, which its manifest lists as one

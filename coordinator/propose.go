@@ -29,7 +29,7 @@ func (t *term) propose(ctx context.Context, campaign *state.Campaign, previous *
 		return fmt.Errorf("propose round %d of %s: %w", number, c.Name, err)
 	}
 
-	t.log.Info("round proposed", "campaign", c.Name, "round", number, "serial",
-		p.Serial, "author", p.Author, "boosts", countBoosts(&open.Round))
+	t.log.Info("round proposed", "campaign", c.Name, "round", number,
+		"serial", p.Serial, "author", p.Author, "boosts", countBoosts(&open.Round))
 	return nil
 }

@@ -101,6 +101,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 		return c.withhold(ctx, version, audit)
 	}
 
+	// The selection, the manifest and the command all derive from one snapshot of the state.
 	var command state.Publish
 	_, err = t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		command = state.Publish{Name: set, Version: round, Campaign: name}
@@ -134,6 +135,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 			return state.Command{}, errSuperseded
 		}
 
+		// Checked keeps the command valid if pending replacements are committed before it is applied.
 		command.Checked = campaign.Total.Pending > 0 && t.node.EncodingVersion() >= state.PublishingUnderReview
 		if audit != nil {
 			if err := audit.checkCurrent(&current, state.Count(command.Selection)); err != nil {
@@ -157,16 +159,18 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 
 var errSuperseded = errors.New("samples were withdrawn or replaced meanwhile")
 
-// selector returns a membership test for a selection. The test must be called in the selection's order.
+// selector returns a membership test for a selection, which is sorted by round and component. The test must be called
+// in that order too: like one side of a merge, it discards the entries that it has passed.
 func selector(selection []state.Selected) func(part *state.Selected, index uint64) bool {
 	return func(part *state.Selected, index uint64) bool {
-		for len(selection) > 0 && (selection[0].Round != part.Round || selection[0].Component != part.Component) {
-			if selection[0].Round > part.Round ||
-				(selection[0].Round == part.Round && selection[0].Component > part.Component) {
-				return false
+		for len(selection) > 0 {
+			next := &selection[0]
+			order := cmp.Or(next.Round-part.Round, next.Component-part.Component)
+			if order >= 0 {
+				return order == 0 && next.Indices.Contains(index)
 			}
 			selection = selection[1:]
 		}
-		return len(selection) > 0 && selection[0].Indices.Contains(index)
+		return false
 	}
 }

@@ -4,29 +4,35 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+
 	"slices"
 	"time"
 
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
-// purge removes the data of some deletions from the lake, as part of one collection (C35).
+// purge removes the data of some deletions from the lake, as part of one collection (C35). A deletion only hides data:
+// it voids rows, and lists the byte ranges of erased samples. Objects are immutable, so the purge stores copies of the
+// packs and parts without that data (rewrite), the collection deletes the originals, and the purge then tells the state
+// (record). An object that cannot be rewritten is set aside, so that it does not block the others.
 type purge struct {
 	t         *term
 	deletions []state.Deletion
 	// lastEpoch is the latest closed epoch.
 	lastEpoch uint64
-	// aside is the collection's. skipped holds the packs that could not be rewritten, by key.
-	aside   setAside
+	// aside is shared with the collection.
+	aside setAside
+	// skipped holds the packs that could not be rewritten, by key.
 	skipped map[string]skippedPack
 	// copies are the keys of the rewritten packs.
 	copies []string
-	// rewritten is the time of a state that references no more of the data.
+	// rewritten is the log time, in microseconds, from which the state references none of the deleted data.
 	rewritten int64
 }
 
+// skippedPack is a pack that could not be rewritten, and why.
 type skippedPack struct {
 	err error
 	// erased and unused count the ranges to overwrite.
@@ -36,7 +42,8 @@ type skippedPack struct {
 // rewrite replaces every pack and part that holds data of the deletions, so that collection can delete it. Each
 // replacement is one log entry, and the state records what remains, so the next collection continues after a failure.
 func (p *purge) rewrite(ctx context.Context) error {
-	var lastErasure time.Time // of the latest erasure
+	// An erasure, which deletes individual samples, must also remove their copies in staging.
+	var lastErasure time.Time
 	for i := range p.deletions {
 		if p.deletions[i].Kind == state.DeleteSamples {
 			lastErasure = time.UnixMicro(p.deletions[i].At)
@@ -71,7 +78,7 @@ func (p *purge) record(ctx context.Context, kept map[string]bool) error {
 	node := p.t.node
 
 	command := &state.Purge{Through: p.deletions[len(p.deletions)-1].Number, Since: p.rewritten}
-	for _, key := range slices.Sorted(maps.Keys(p.skipped)) {
+	for _, key := range lists.SortedKeys(p.skipped) {
 		pack := p.skipped[key]
 		if kept[key] {
 			p.aside[key] = pack.err
@@ -113,9 +120,9 @@ func (t *term) sweepCopies(ctx context.Context, idle time.Duration) error {
 func (c *Coordinator) UnusedRanges(
 	ctx context.Context, lastEpoch uint64, whole bool,
 ) (map[string][]loop.Address, error) {
-	var lists []loop.Part
-	c.node.View(func(s *state.State) { lists = s.SampleLists() })
-	return c.options.Collection.UnusedRanges(ctx, lists, lastEpoch, whole)
+	var parts []loop.Part
+	c.node.View(func(s *state.State) { parts = s.SampleLists() })
+	return c.options.Collection.UnusedRanges(ctx, parts, lastEpoch, whole)
 }
 
 // erasePacks rewrites the packs that have erased samples or deleted assets. With includeUnused, it also removes all
@@ -124,14 +131,17 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 	t := p.t
 	p.skipped = map[string]skippedPack{}
 
+	// Collect the byte ranges to overwrite, by pack.
 	ranges := map[string][]loop.Address{}
 	if includeUnused {
 		found, err := t.c.UnusedRanges(ctx, p.lastEpoch, false)
 		if err := p.aside.add(ctx, "the unused samples", err); err != nil {
 			return err
 		}
-		for _, a := range slices.Concat(slices.Collect(maps.Values(found))...) {
-			ranges[a.Key] = append(ranges[a.Key], a)
+		for _, addresses := range found {
+			for _, a := range addresses {
+				ranges[a.Key] = append(ranges[a.Key], a)
+			}
 		}
 	}
 
@@ -141,7 +151,7 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 		ranges[pack] = append(ranges[pack], samples...)
 	}
 
-	for _, pack := range slices.Sorted(maps.Keys(ranges)) {
+	for _, pack := range lists.SortedKeys(ranges) {
 		var rewritten loop.Object
 		_, err := t.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
 			rewritten, err = t.options.Collection.Erase(ctx, epoch, pack, ranges[pack])
@@ -175,7 +185,9 @@ func (p *purge) rewriteParts(ctx context.Context, erased bool) error {
 	if _, err := t.node.Propose(ctx, state.Command{Purge: &state.Purge{}}); err != nil {
 		return err
 	}
-	// A compaction in progress may name a replaced pack. Any later one leaves nothing to rewrite.
+
+	// List the parts under the lock: a compaction in progress may write a part that names a replaced pack. Any later
+	// compaction leaves nothing to rewrite.
 	unlock, err := t.lockParts(ctx)
 	if err != nil {
 		return err
@@ -183,13 +195,15 @@ func (p *purge) rewriteParts(ctx context.Context, erased bool) error {
 	var partLists []state.PartList
 	t.node.View(func(s *state.State) { partLists = s.PartLists() })
 	unlock()
+
+	lastDeletion := p.deletions[len(p.deletions)-1].Sequence
 	for _, partList := range partLists {
 		for _, part := range partList.Parts {
-			forwards := erased && partList.Kind == loop.SampleParts
-			if old := part.Reference <= p.deletions[len(p.deletions)-1].Sequence; !old && !forwards {
+			mayNameReplacedPack := erased && partList.Kind == loop.SampleParts
+			if part.Reference > lastDeletion && !mayNameReplacedPack {
 				continue
 			}
-			if err := p.rewritePart(ctx, part.Reference, forwards); err != nil {
+			if err := p.rewritePart(ctx, part.Reference, mayNameReplacedPack); err != nil {
 				return err
 			}
 		}

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"time"
 
 	"hone/coordinator/leader"
@@ -18,6 +19,8 @@ func (c *Coordinator) Records() (r loop.Records) {
 // RecordsOf returns the records of a state, which may be partial.
 func RecordsOf(s *state.State) (r loop.Records) {
 	r.AuditLog = auditLogRecords(s)
+
+	// These rows are many and seldom queried, so they are built on demand.
 	labellings := s.Labellings()
 	r.LabelRequests = func() []map[string]any { return labelRequestRecords(labellings) }
 	r.Labels = func() []map[string]any { return labelRecords(labellings) }
@@ -26,6 +29,7 @@ func RecordsOf(s *state.State) (r loop.Records) {
 		r.Campaigns = append(r.Campaigns, campaignRecord(s, &campaign))
 		r.Reviews = appendReviews(r.Reviews, campaign.Campaign.Name, s.Reviews(campaign.Campaign.Name))
 	}
+
 	for _, name := range s.Datasets() {
 		for _, d := range s.DatasetVersions(name) {
 			record := datasetRecord(&d)
@@ -43,21 +47,21 @@ func RecordsOf(s *state.State) (r loop.Records) {
 			}
 		}
 	}
+
 	for _, line := range s.ModelLines() {
-		for _, versions := range [][]state.ModelVersion{line.Sealed, line.Open} {
-			for _, v := range versions {
-				m := loop.ModelRecord{Line: line.Line, Version: v.Version, Outcomes: v.Rows, Sealed: v.Sealed}
-				if v.Sealed {
-					m.At = new(timeFromMicros(v.At))
-					m.Sequence = new(v.Sequence)
-				}
-				for _, d := range v.TrainedOn {
-					m.TrainedOn = append(m.TrainedOn, d.String())
-				}
-				r.Models = append(r.Models, m)
+		for _, v := range slices.Concat(line.Sealed, line.Open) {
+			m := loop.ModelRecord{Line: line.Line, Version: v.Version, Outcomes: v.Rows, Sealed: v.Sealed}
+			if v.Sealed {
+				m.At = new(timeFromMicros(v.At))
+				m.Sequence = new(v.Sequence)
 			}
+			for _, d := range v.TrainedOn {
+				m.TrainedOn = append(m.TrainedOn, d.String())
+			}
+			r.Models = append(r.Models, m)
 		}
 	}
+
 	for _, latest := range s.Policies() {
 		for _, p := range s.PolicyVersions(latest.Policy.Name) {
 			r.Policies = append(r.Policies, loop.PolicyRecord{
@@ -138,26 +142,26 @@ func campaignRecord(s *state.State, c *state.Campaign) loop.CampaignRecord {
 func appendReviews(records []loop.ReviewRecord, campaign string, reviews []state.Review) []loop.ReviewRecord {
 	latest := state.LatestReviews(reviews)
 	for i := range reviews {
-		v := &reviews[i]
-		x := &reviews[i].Sample
-		overruled := latest[x.Name] != v
+		review := &reviews[i]
+		sample := &reviews[i].Sample
+		overruled := latest[sample.Name] != review
 		records = append(records, loop.ReviewRecord{
 			Campaign:   campaign,
-			Sample:     x.Name.Key(),
-			Digest:     x.Digest.String(),
-			Round:      x.Name.Round,
-			Split:      x.Name.Domain.String(),
-			Component:  x.Name.Component,
-			Index:      x.Name.Index,
-			Attempt:    x.Name.Attempt,
-			Verdict:    string(v.Verdict),
-			Author:     v.Author,
-			Reason:     v.Reason,
-			Queues:     x.Queues,
-			RejectedBy: x.RejectedBy,
-			Calibrates: x.Calibration != nil && !overruled,
+			Sample:     sample.Name.Key(),
+			Digest:     sample.Digest.String(),
+			Round:      sample.Name.Round,
+			Split:      sample.Name.Domain.String(),
+			Component:  sample.Name.Component,
+			Index:      sample.Name.Index,
+			Attempt:    sample.Name.Attempt,
+			Verdict:    string(review.Verdict),
+			Author:     review.Author,
+			Reason:     review.Reason,
+			Queues:     sample.Queues,
+			RejectedBy: sample.RejectedBy,
+			Calibrates: sample.Calibration != nil && !overruled,
 			Overruled:  overruled,
-			At:         timeFromMicros(v.At),
+			At:         timeFromMicros(review.At),
 		})
 	}
 

@@ -84,6 +84,7 @@ func (t *term) checkDatasetName(name string) (err error) {
 	return err
 }
 
+// publish makes one attempt, on a snapshot of the state.
 func (p *republication) publish(
 	ctx context.Context,
 ) (latest state.DatasetVersion, created bool, revoked int64, err error) {
@@ -114,6 +115,7 @@ func (p *republication) publish(
 		return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
 
+	// If the latest version has the same manifest, there is nothing new to publish.
 	if latest.Version == 0 || latest.Manifest.Digest != command.Manifest.Digest {
 		if _, err := p.t.node.Propose(ctx, state.Command{Publish: &command}); err != nil {
 			return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)

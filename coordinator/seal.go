@@ -16,6 +16,10 @@ import (
 	"hone/loop"
 )
 
+// Sealing a model version declares that all its outcomes are posted, so that campaigns may learn from it. The request
+// states how many rows were posted, which exposes lost posts. Two things complicate that count: a restarted job posts
+// some examples again, and in a distributed job each rank (process) knows only its own rows.
+
 // SealRequest is a request to close a model version.
 type SealRequest struct {
 	Line, Version string
@@ -80,12 +84,13 @@ func (c *Coordinator) trySeal(
 		}
 	}
 
-	sizes := c.evalSetSizes(posted.Sets)
+	// repeated counts the rows whose examples were posted again later.
 	repeated := countRepeated(&posted)
+	sizes := c.evalSetSizes(posted.Sets)
 	if in.Ranks > 1 {
 		var err error
-		rows, err = rowsOfRanks(&v, v.Rows-repeated, maxObjects(posted.Sets), allPosted(&posted, sizes) &&
-			c.allScored(&v, posted.Scores))
+		complete := allPosted(&posted, sizes) && c.allScored(&v, posted.Scores)
+		rows, err = rowsOfRanks(&v, v.Rows-repeated, maxObjects(posted.Sets), complete)
 		if err != nil || rows == ranksPending {
 			return SealResult{ModelVersion: v}, err
 		}
@@ -145,16 +150,20 @@ func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loo
 	}
 
 	c.node.ViewAs(ctx, func(s *state.State) {
-		for _, k := range s.Campaigns() {
-			policy, ok := s.Policy(k.Campaign.Policy, k.PolicyVersion)
-			isSteered := ok && policy.Policy.Strategy != loop.StrategyUniform &&
+		for _, campaign := range s.Campaigns() {
+			spec := campaign.Campaign
+			policy, ok := s.Policy(spec.Policy, campaign.PolicyVersion)
+			adapts := ok && policy.Policy.Strategy != loop.StrategyUniform &&
 				policy.Policy.Strategy != loop.StrategyTarget
-			if isSteered && k.Campaign.TiltBy == "" && k.State != state.Closed && k.Round < k.Campaign.Rounds &&
-				slices.ContainsFunc(k.Campaign.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line }) {
+			hasRoundsLeft := campaign.State != state.Closed && campaign.Round < spec.Rounds
+			learnsFromLine := slices.ContainsFunc(spec.LearnFrom, func(l loop.LearnFrom) bool {
+				return l.ModelLine == line
+			})
+			if adapts && spec.TiltBy == "" && hasRoundsLeft && learnsFromLine {
 				warnings = append(warnings,
 					fmt.Sprintf("The version has no sample scores, and no outcome has a value for any factor of space %q, so campaign %q learns nothing from it. "+
 						"Post scores, or give each row a scenario or a sample; in a table, name the columns after the factors.",
-						k.Campaign.Space, k.Campaign.Name))
+						spec.Space, spec.Name))
 				return
 			}
 		}
@@ -174,14 +183,10 @@ func countRepeated(posted *loop.Posted) (n uint64) {
 // voidRows removes superseded outcomes or scores from the counts and the views.
 func (c *Coordinator) voidRows(ctx context.Context, in *SealRequest, rows []loop.Void, scores bool) error {
 	command := &state.VoidOutcomes{Line: in.Line, Version: in.Version, Scores: scores}
-	for i := range rows {
-		indices := make([]uint64, len(rows[i].Rows))
-		for k, row := range rows[i].Rows {
-			indices[k] = uint64(row)
-		}
+	for _, void := range rows {
 		command.Parts = append(command.Parts, state.RepeatedRows{
-			Reference: rows[i].Reference,
-			Rows:      state.IndicesOf(indices...),
+			Reference: void.Reference,
+			Rows:      indicesOfRows(void.Rows),
 		})
 	}
 
@@ -210,7 +215,7 @@ func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool)
 	sum := uint64(0)
 	largest := uint64(0)
 	for _, r := range v.Finished {
-		sum = sum + r.Rows
+		sum += r.Rows
 		largest = max(largest, r.Rows)
 	}
 

@@ -130,10 +130,8 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 	timer := time.NewTimer(firstSweep)
 	defer timer.Stop()
 
-	for {
-		if !wait.For(ctx, timer.C) {
-			return context.Cause(ctx)
-		}
+	for wait.For(ctx, timer.C) {
+		// The barrier must come between the listing and the reading of the state: see listStaged.
 
 		staged, err := t.listStaged(ctx)
 		if err == nil && len(staged) > 0 {
@@ -148,6 +146,7 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 		}
 		timer.Reset(sweepInterval)
 	}
+	return context.Cause(ctx)
 }
 
 // listStaged lists the staged units of all workers, except those of imports, which belong to no round.

@@ -99,11 +99,12 @@ func (s *sweeper) sweep(ctx context.Context, kind string, out *api.Collected) er
 	if err := s.delete(ctx, kind, garbage); err != nil {
 		return err
 	}
-	s.t.log.Info("collected garbage", "kind", kind, "objects",
-		stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
+	s.t.log.Info("collected garbage", "kind", kind,
+		"objects", stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
 	return nil
 }
 
+// delete deletes the garbage keys of one kind, and sets aside those that it cannot delete.
 func (s *sweeper) delete(ctx context.Context, kind string, garbage map[string]bool) error {
 	lake := s.t.options.Collection
 

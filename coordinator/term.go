@@ -67,6 +67,7 @@ type term struct {
 	nextTick time.Time
 }
 
+// newTerm returns a term that ends with ctx. It starts nothing; run does.
 func newTerm(ctx context.Context, c *Coordinator) *term {
 	var members map[string][]string
 	if c.options.Gates != nil {
@@ -74,6 +75,7 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 	}
 
 	lanes := newLanes(c.options.Gates)
+	// Tell the leader what is known about the gates' throughput, for backpressure and ETAs.
 	load := leader.GateLoad{}
 	if lanes.gates != nil {
 		load = leader.GateLoad{Slots: lanes.slots, Interval: lanes.gates.Interval}
@@ -114,6 +116,7 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 	}
 }
 
+// run runs the term's goroutines until the term ends or one of them fails.
 func (t *term) run() error {
 	defer t.operations.Shutdown()
 	group, ctx := errgroup.WithContext(t.ctx)
@@ -131,6 +134,8 @@ func (t *term) run() error {
 	start(t.reportMeters)
 	start(t.replicateHolds)
 	start(t.solvePlans)
+
+	// The other jobs depend on optional components.
 	if t.options.Uploads != nil && t.options.Collection != nil {
 		start(t.sweepPeriodically)
 	}
@@ -200,8 +205,8 @@ func (t *term) unlock() {
 		}
 	}
 
-	for _, n := range wants.LogLines {
-		t.log.Warn(n.Text, n.Attributes...)
+	for _, line := range wants.LogLines {
+		t.log.Warn(line.Text, line.Attributes...)
 	}
 }
 
@@ -328,10 +333,7 @@ func (t *term) reportMeters(ctx context.Context) error {
 	ticker := time.NewTicker(reportEvery)
 	defer ticker.Stop()
 
-	for {
-		if !wait.For(ctx, ticker.C) {
-			return context.Cause(ctx)
-		}
+	for wait.For(ctx, ticker.C) {
 
 		var readings []state.Meter
 		var pauses, overBudget []*state.SteerCampaign
@@ -365,4 +367,5 @@ func (t *term) reportMeters(ctx context.Context) error {
 		}
 		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Accounted(s, readings) })
 	}
+	return context.Cause(ctx)
 }

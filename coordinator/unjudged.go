@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -45,7 +46,8 @@ func (c *Coordinator) UnjudgedUnits(
 	// Search the other staged units that have an open index, by reading their bundles.
 	staged, err := t.listStaged(ctx)
 	for _, s := range staged {
-		if _, status := t.unitStatus(s.unit); status.Fresh == 0 || inInbox[stagedUnit{worker: s.worker, unit: s.unit}] {
+		_, status := t.unitStatus(s.unit)
+		if status.Fresh == 0 || inInbox[stagedUnit{worker: s.worker, unit: s.unit}] {
 			continue
 		}
 
@@ -56,7 +58,7 @@ func (c *Coordinator) UnjudgedUnits(
 			return nil, err
 		}
 
-		// The gates refuse a malformed bundle, so only a failure to read it is an error.
+		// The gates reject a malformed bundle, so only a failure to read it is an error.
 		for sample := range api.DecodeSamples(bundle) {
 			recordMatch(s.unit, sample.Digest)
 		}
@@ -72,10 +74,10 @@ func (c *Coordinator) UnjudgedUnits(
 // InFlight counts the leased or staged samples of a space's campaigns; 0 on a follower.
 func (c *Coordinator) InFlight(space string) (n int64) {
 	c.View(func(s *state.State, l *Leadership) {
-		for _, x := range s.Campaigns() {
-			if x.Campaign.Space == space && l != nil {
-				counts := l.Obstacles(s, x.Campaign).InFlight
-				n += int64(counts[0] + counts[1] + counts[2])
+		for _, campaign := range s.Campaigns() {
+			if campaign.Campaign.Space == space && l != nil {
+				counts := l.Obstacles(s, campaign.Campaign).InFlight
+				n += int64(lists.Sum(counts[:]))
 			}
 		}
 	})

@@ -3,8 +3,6 @@ package coordinator
 import (
 	"context"
 	"slices"
-	"strconv"
-	"strings"
 
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
@@ -52,10 +50,7 @@ func Withdrawn(
 			return
 		}
 
-		name, versionText, _ := strings.Cut(evalSet, "@")
-		version, _ := strconv.Atoi(versionText) // 0 is the latest
-		set, _ := s.Dataset(name, max(version, 0))
-		sets = append(sets, set)
+		sets = append(sets, datasetOf(s, evalSet))
 	})
 
 	if latest.Space == nil {
@@ -78,6 +73,7 @@ func Withdrawn(
 	return found, nil
 }
 
+// withdrawnSample returns a resolved sample in which every factor's level is unknown.
 func withdrawnSample(space *loop.Space, digest loop.Digest, domain loop.Domain, weight float64) loop.Resolved {
 	n := len(space.Factors)
 	return loop.Resolved{
