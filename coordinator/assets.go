@@ -68,14 +68,14 @@ func (c *campaignRunner) revokeLate(ctx context.Context, campaign *state.Campaig
 	if space.Space == nil || space.Space.Assets == nil {
 		return false, nil
 	}
-	return c.t.c.revokeRemaining(ctx, c.name)
+	return c.t.coordinator.revokeRemaining(ctx, c.name)
 }
 
 // finishWithdrawals completes the asset withdrawals that an earlier leader left unfinished (C37). A finished campaign
 // publishes nothing, so revokeLate does not reach its samples, and the client may be gone.
 func (t *term) finishWithdrawals(ctx context.Context) error {
 	for backoff := retryAfter; ; backoff = min(2*backoff, time.Hour) {
-		_, err := t.c.revokeRemaining(ctx, "")
+		_, err := t.coordinator.revokeRemaining(ctx, "")
 		if err == nil || ctx.Err() != nil {
 			return nil //nolint:nilerr // the term has ended, and the next leader continues
 		}

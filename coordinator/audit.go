@@ -120,7 +120,7 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 		round := selection
 		round.FirstRound = progress.last + 1
 		round.LastRound = progress.last + 1
-		if err := progress.Add(ctx, c.t.c.readSamples(ctx, round, take)); err != nil {
+		if err := progress.Add(ctx, c.t.coordinator.readSamples(ctx, round, take)); err != nil {
 			return nil, err
 		}
 	}

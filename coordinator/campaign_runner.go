@@ -57,7 +57,6 @@ func (t *term) runCampaigns(ctx context.Context) error {
 	}
 
 	for wait.For(ctx, watch.wake) {
-
 		touched := watch.take()
 		for name := range touched.Campaigns {
 			notify(name)
@@ -159,7 +158,7 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 	// Looking up the models queries the view, so it is done only when the reconciler asks for them.
 	computeStep(nil)
 	if step.Action == leader.FindModels {
-		models, err := c.t.c.Models(ctx, c.name)
+		models, err := c.t.coordinator.Models(ctx, c.name)
 		if err != nil {
 			return step.Action, err
 		}
@@ -258,7 +257,7 @@ type decisionOptions struct {
 func (t *term) decide(
 	ctx context.Context, campaign *state.Campaign, previous *state.Round, options decisionOptions,
 ) (*state.OpenRound, error) {
-	models, err := t.c.Models(ctx, campaign.Campaign.Name)
+	models, err := t.coordinator.Models(ctx, campaign.Campaign.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -282,7 +281,7 @@ func (t *term) decide(
 		if err := d.Read(sequence); err != nil {
 			return nil, err
 		}
-		if err := t.c.inspectSamples(ctx, &d.Query, &read); err != nil {
+		if err := t.coordinator.inspectSamples(ctx, &d.Query, &read); err != nil {
 			return nil, err
 		}
 		if !read.Empty() {

@@ -190,8 +190,8 @@ const importTimeout = 24 * time.Hour
 // units.
 func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dryRun bool) (units int64, err error) {
 	select {
-	case t.c.importSlot <- struct{}{}:
-		defer func() { <-t.c.importSlot }()
+	case t.coordinator.importSlot <- struct{}{}:
+		defer func() { <-t.coordinator.importSlot }()
 	default:
 		return 0, nil // an import is running
 	}

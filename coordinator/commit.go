@@ -295,7 +295,7 @@ func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery)
 	})
 	b := leader.BatchOf(unwrapAll(batch))
 	command = b.Commit
-	definition, err := t.c.definition(batch[0].Unit.Campaign, batch[0].Unit.Round)
+	definition, err := t.coordinator.definition(batch[0].Unit.Campaign, batch[0].Unit.Round)
 	if err != nil {
 		return command, err
 	}

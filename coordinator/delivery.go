@@ -303,7 +303,7 @@ func (t *term) respondSettled(deliveries []*delivery) {
 	for _, d := range settled {
 		known, status := t.unitStatus(d.Unit)
 		if !known {
-			t.c.Metered(d.Meter) // its campaign may have been deleted
+			t.coordinator.Metered(d.Meter) // its campaign may have been deleted
 			d.respond(loop.Answer{Err: invalid.Errorf("unit", "%s is not a unit of this cluster", d.Unit.ID())})
 			continue
 		}

@@ -78,7 +78,6 @@ func (c *Coordinator) Ask(id string, free int) error {
 // dispatch leases work to waiting workers as it becomes available.
 func (t *term) dispatch(ctx context.Context) error {
 	for wait.For(ctx, t.workAvailable) {
-
 		t.mu.Lock()
 		assignments := t.leader.Dispatch(time.Now())
 		senders := make([]func([]loop.Lease), len(assignments))
@@ -128,7 +127,7 @@ type campaignGates struct {
 
 func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []string, error) {
 	if g.last == nil || g.last.Campaign != campaign || g.last.Round.Number != round {
-		d, err := g.t.c.definition(campaign, round)
+		d, err := g.t.coordinator.definition(campaign, round)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -148,7 +147,7 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 		g.byCampaign[campaign] = entry
 	}
 
-	// Only a new definition differs. One that the gates have seen must not be written to, because they may be reading it.
+	// Only a new definition differs. One that the gates have seen must not be written to: they may be reading it.
 	if g.last.Gating != entry.setup {
 		g.last.Gating = entry.setup
 	}

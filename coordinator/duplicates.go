@@ -143,7 +143,7 @@ func (c *campaignRunner) locateRows(
 		}
 
 		if i == 0 || name.Round != names[i-1].Round {
-			definition, err = c.t.c.definition(c.name, name.Round)
+			definition, err = c.t.coordinator.definition(c.name, name.Round)
 			if err != nil {
 				return err
 			}

@@ -21,4 +21,4 @@ var Collected = objectKinds
 func (c *Coordinator) ReconnectWindow() time.Duration { return c.options.ReconnectWindow }
 
 // Leader is what the leadership is of.
-func (l *Leadership) Leader() *leader.Leader { return l.l }
+func (l *Leadership) Leader() *leader.Leader { return l.leader }

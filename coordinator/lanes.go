@@ -117,7 +117,6 @@ func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
 			return false
 		}
 		slices.Sort(gates)
-
 	}
 
 	l.mu.Lock()

@@ -16,7 +16,7 @@ import (
 // Leadership is a view of the leader's soft state: connected workers, their leases, and failures. A new leader
 // rebuilds it.
 type Leadership struct {
-	l *leader.Leader
+	leader *leader.Leader
 	// whole is the unfiltered state: estimates depend on all campaigns.
 	whole *state.State
 }
@@ -28,7 +28,7 @@ func (c *Coordinator) View(read func(s *state.State, l *Leadership)) {
 	if t, err := c.currentTerm(); err == nil { // lock order: see term.mu
 		t.mu.Lock()
 		defer t.unlock()
-		l = &Leadership{l: t.leader}
+		l = &Leadership{leader: t.leader}
 	}
 
 	c.node.View(func(s *state.State) {
@@ -65,7 +65,7 @@ func visibleCampaigns(s *state.State, names []string) []string {
 
 // InFlight counts a component's leased or staged samples, and its pending ones.
 func (l *Leadership) InFlight(at schedule.Place) (inFlight, pending uint64) {
-	supply := l.l.Supply(at)
+	supply := l.leader.Supply(at)
 	return supply.InFlight, supply.Waiting
 }
 
@@ -74,7 +74,7 @@ func (l *Leadership) Obstacles(s *state.State, campaign *loop.Campaign) *leader.
 	if l == nil {
 		return nil
 	}
-	o := l.l.Obstacles(s, campaign)
+	o := l.leader.Obstacles(s, campaign)
 	return &o
 }
 
@@ -96,7 +96,7 @@ func (l *Leadership) ClassifyStall(s *state.State, campaign *state.Campaign) (ki
 	case l == nil:
 		return "", ""
 	}
-	return l.l.Stalled(s, campaign, time.Now())
+	return l.leader.Stalled(s, campaign, time.Now())
 }
 
 // Queued returns the number of a campaign's samples that await the gates; 0 on a follower.
@@ -104,7 +104,7 @@ func (l *Leadership) Queued(campaign string) uint64 {
 	if l == nil {
 		return 0
 	}
-	return l.l.Queued(campaign)
+	return l.leader.Queued(campaign)
 }
 
 // Delivered returns the bytes that workers have delivered in this term; zero on a follower.
@@ -112,7 +112,7 @@ func (l *Leadership) Delivered() leader.Delivered {
 	if l == nil {
 		return leader.Delivered{}
 	}
-	return l.l.Delivered()
+	return l.leader.Delivered()
 }
 
 // Completion returns a campaign's ETA, or whether a finished campaign met its deadline. The ETA is the zero value on a
@@ -120,7 +120,7 @@ func (l *Leadership) Delivered() leader.Delivered {
 func (l *Leadership) Completion(s *state.State, campaign *state.Campaign) leader.Completion {
 	c, ended := leader.FinalCompletion(s, campaign.Campaign.Name)
 	if !ended && l != nil {
-		c = l.l.Completion(l.whole, campaign.Campaign.Name, time.Now())
+		c = l.leader.Completion(l.whole, campaign.Campaign.Name, time.Now())
 	}
 	if !c.Expected.IsZero() && l.Stalled(s, campaign) != "" {
 		return leader.Completion{}
@@ -133,7 +133,7 @@ func (l *Leadership) EarliestDeadline(campaign *loop.Campaign, deadline time.Tim
 	if l == nil {
 		return time.Time{}
 	}
-	_, possible := l.l.AdmitDeadline(l.whole, campaign, deadline, time.Now())
+	_, possible := l.leader.AdmitDeadline(l.whole, campaign, deadline, time.Now())
 	return possible
 }
 
@@ -142,26 +142,26 @@ func (l *Leadership) Endangers(s *state.State, campaign *state.Campaign) []strin
 	if l == nil {
 		return nil
 	}
-	return visibleCampaigns(s, l.l.Endangers(l.whole, campaign, time.Now()))
+	return visibleCampaigns(s, l.leader.Endangers(l.whole, campaign, time.Now()))
 }
 
 // Workers returns the connected workers, sorted by name.
-func (l *Leadership) Workers() []leader.Worker { return l.l.Workers() }
+func (l *Leadership) Workers() []leader.Worker { return l.leader.Workers() }
 
 // EachWorker yields the connected workers in no particular order. Each is valid only until the next is yielded.
-func (l *Leadership) EachWorker() iter.Seq[*leader.Worker] { return l.l.EachWorker() }
+func (l *Leadership) EachWorker() iter.Seq[*leader.Worker] { return l.leader.EachWorker() }
 
 // Worker returns a worker, and whether it is connected. None is connected to a follower.
 func (l *Leadership) Worker(name string) (leader.Worker, bool) {
 	if l == nil {
 		return leader.Worker{}, false
 	}
-	return l.l.Worker(name)
+	return l.leader.Worker(name)
 }
 
 // LoadedGenerators returns the generators that a worker is planned to have in memory, most recently used first.
 func (l *Leadership) LoadedGenerators(worker string) []loop.Generator {
-	return l.l.LoadedGenerators(worker)
+	return l.leader.LoadedGenerators(worker)
 }
 
 // Throughput returns a campaign's commits per second in the last minute; 0 on a follower.
@@ -169,7 +169,7 @@ func (l *Leadership) Throughput(campaign string) float64 {
 	if l == nil {
 		return 0
 	}
-	return l.l.Throughput(campaign, time.Now())
+	return l.leader.Throughput(campaign, time.Now())
 }
 
 // AutoscaleProblem returns the autoscaling problem for some pools, and fills in their current sizes; nil on a follower.
@@ -177,5 +177,5 @@ func (l *Leadership) AutoscaleProblem(pools []schedule.Pool, maxWait time.Durati
 	if l == nil {
 		return nil
 	}
-	return l.l.AutoscaleProblem(pools, maxWait, time.Now())
+	return l.leader.AutoscaleProblem(pools, maxWait, time.Now())
 }

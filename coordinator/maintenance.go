@@ -117,8 +117,8 @@ func (t *term) snapshotPeriodically(ctx context.Context) error {
 
 // snapshot stores the state in the lake, and then deletes all but the newest keep snapshots (C38).
 func (t *term) snapshot(ctx context.Context, keep int) error {
-	t.c.snapshotMu.Lock()
-	defer t.c.snapshotMu.Unlock()
+	t.coordinator.snapshotMu.Lock()
+	defer t.coordinator.snapshotMu.Unlock()
 	defer t.options.OnMaintenance()
 
 	if err := t.checkMarks(ctx); err != nil { // a restore would take the snapshot of an outdated copy for the latest
@@ -159,8 +159,8 @@ func (t *term) storedSnapshots(ctx context.Context) ([]time.Time, error) {
 	if t.options.Snapshots == nil {
 		return nil, nil
 	}
-	t.c.snapshotMu.Lock()
-	defer t.c.snapshotMu.Unlock()
+	t.coordinator.snapshotMu.Lock()
+	defer t.coordinator.snapshotMu.Unlock()
 	return t.options.Snapshots.Snapshots(ctx)
 }
 

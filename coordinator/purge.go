@@ -134,7 +134,7 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 	// Collect the byte ranges to overwrite, by pack.
 	ranges := map[string][]loop.Address{}
 	if includeUnused {
-		found, err := t.c.UnusedRanges(ctx, p.lastEpoch, false)
+		found, err := t.coordinator.UnusedRanges(ctx, p.lastEpoch, false)
 		if err := p.aside.add(ctx, "the unused samples", err); err != nil {
 			return err
 		}

@@ -224,8 +224,9 @@ func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool)
 		return distinct, nil
 	case len(v.Finished) < v.Ranks:
 		return ranksPending, nil
-		// Either one rank posted every example, or the ranks shard the set, and the excess is padding.
-	case distinct == largest, distinct <= sum && sum-distinct < uint64(v.Ranks)*objects:
+	case distinct == largest: // one rank posted every example
+		return distinct, nil
+	case distinct <= sum && sum-distinct < uint64(v.Ranks)*objects: // the ranks shard the set, with some padding
 		return distinct, nil
 	}
 

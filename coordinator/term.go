@@ -26,8 +26,8 @@ type term struct {
 	log     *slog.Logger
 	options *Options
 
-	c   *Coordinator
-	ctx context.Context
+	coordinator *Coordinator
+	ctx         context.Context
 	// startSequence and startTime are the state's sequence and the time when the term began.
 	startSequence uint64
 	startTime     time.Time
@@ -89,7 +89,7 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		log:     c.log,
 		options: &c.options,
 
-		c:                c,
+		coordinator:      c,
 		ctx:              ctx,
 		startTime:        time.Now(),
 		inbox:            newInbox(),
@@ -334,7 +334,6 @@ func (t *term) reportMeters(ctx context.Context) error {
 	defer ticker.Stop()
 
 	for wait.For(ctx, ticker.C) {
-
 		var readings []state.Meter
 		var pauses, overBudget []*state.SteerCampaign
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {

@@ -71,39 +71,7 @@ func (sim *simulator) createWorkers() {
 		}
 
 		for n := range pool.Count {
-			number := uint64(len(sim.workers))
-			w := &worker{
-				pool:        pool,
-				poolIndex:   i,
-				faultRNG:    rand.New(rand.NewPCG(sim.fleet.Seed, 2*number)),
-				durationRNG: rand.New(rand.NewPCG(sim.fleet.Seed, 2*number+1)),
-			}
-			w.Worker = loop.Worker{
-				Name:       fmt.Sprintf("%s-%d-%d", pool.Type, i, n),
-				Slots:      1,
-				Type:       pool.Type,
-				Generators: supported,
-			}
-
-			w.Memory = int64(pool.Memory * 1024)
-			w.Needs = make(map[string]loop.Need)
-			for _, g := range supported {
-				need := int64(sim.generators[g.Name].Memory * 1024)
-				// A model that claims all of the memory tells the scheduler that only one fits at a time.
-				if pool.Models == 1 {
-					need = w.Memory
-				}
-				w.Needs[g.Name] = loop.Need{Memory: need}
-			}
-
-			w.slowdown = math.Exp(sim.fleet.Noise.Worker * w.durationRNG.NormFloat64())
-			if noise := &sim.fleet.Noise; noise.Broken > 0 && w.faultRNG.Float64() < noise.Broken {
-				w.breaksAt = Start.Add(noise.Breaks)
-			}
-			if sim.fleet.WarmStart {
-				sim.seedThroughput(w)
-			}
-
+			w := sim.newWorker(i, fmt.Sprintf("%s-%d-%d", pool.Type, i, n), supported)
 			sim.workers = append(sim.workers, w)
 			sim.byName[w.Name] = w
 			w.provisioned = !pool.Autoscaled
@@ -112,6 +80,44 @@ func (sim *simulator) createWorkers() {
 			}
 		}
 	}
+}
+
+// newWorker returns the next worker of a pool. Its speed, and whether it will become faulty, are drawn at random.
+func (sim *simulator) newWorker(poolIndex int, name string, supported []loop.Generator) *worker {
+	pool := &sim.fleet.Pools[poolIndex]
+	number := uint64(len(sim.workers))
+	w := &worker{
+		pool:        pool,
+		poolIndex:   poolIndex,
+		faultRNG:    rand.New(rand.NewPCG(sim.fleet.Seed, 2*number)),
+		durationRNG: rand.New(rand.NewPCG(sim.fleet.Seed, 2*number+1)),
+	}
+	w.Worker = loop.Worker{
+		Name:       name,
+		Slots:      1,
+		Type:       pool.Type,
+		Generators: supported,
+	}
+
+	w.Memory = int64(pool.Memory * 1024) // the scheduler counts MiB
+	w.Needs = make(map[string]loop.Need)
+	for _, g := range supported {
+		need := int64(sim.generators[g.Name].Memory * 1024)
+		// A model that claims all of the memory tells the scheduler that only one fits at a time.
+		if pool.Models == 1 {
+			need = w.Memory
+		}
+		w.Needs[g.Name] = loop.Need{Memory: need}
+	}
+
+	w.slowdown = math.Exp(sim.fleet.Noise.Worker * w.durationRNG.NormFloat64())
+	if noise := &sim.fleet.Noise; noise.Broken > 0 && w.faultRNG.Float64() < noise.Broken {
+		w.breaksAt = Start.Add(noise.Breaks)
+	}
+	if sim.fleet.WarmStart {
+		sim.seedThroughput(w)
+	}
+	return w
 }
 
 // seedThroughput gives a worker the timings of a few earlier units for each of its generators.

@@ -83,8 +83,8 @@ type Change struct {
 
 // Tracker tracks the health of a leader's workers. It is not safe for concurrent use.
 type Tracker struct {
-	o     Options
-	pools map[string]*pool // by generator
+	options Options
+	pools   map[string]*pool // by generator
 	// held maps the charts of held workers to their generators.
 	held map[*chart]string
 	// throttled are the workers whose hardware is throttled.
@@ -100,7 +100,7 @@ func New(o Options) *Tracker {
 	o.MaxHold = cmp.Or(o.MaxHold, 4*time.Hour)
 	o.Window = cmp.Or(o.Window, 10*time.Minute)
 	return &Tracker{
-		o:         o,
+		options:   o,
 		pools:     make(map[string]*pool),
 		held:      make(map[*chart]string),
 		throttled: make(map[string]bool),
@@ -147,7 +147,7 @@ func (t *Tracker) observe(
 		previousReason := c.statusReason
 		if !t.updateStatus(p, c, generator, now) {
 			// Too many workers seem faulty at once, so blame none of them, and start the statistics afresh.
-			for _, change := range p.reset(generator, now, t.o.Window) {
+			for _, change := range p.reset(generator, now, t.options.Window) {
 				if resetChart := p.charts[change.Worker]; resetChart != nil {
 					delete(t.held, resetChart)
 				}
@@ -202,21 +202,21 @@ func (t *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *char
 func (t *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Time) bool {
 	samples := c.step(p, now)
 	score := t.score(p, c)
-	holdThreshold := t.o.HoldThreshold + math.Log(float64(len(p.charts)))
+	holdThreshold := t.options.HoldThreshold + math.Log(float64(len(p.charts)))
 	switch {
 	case c.status == Held: // units leased before the hold add no information
 	case score >= holdThreshold, c.status == Probation && score >= holdThreshold/2:
-		if !p.allowHold(now, t.o.Window) {
+		if !p.allowHold(now, t.options.Window) {
 			return false
 		}
-		c.hold(now, &t.o)
+		c.hold(now, &t.options)
 	case c.status == Probation:
 		c.probationProgress += samples
 		if c.probationProgress >= probationSamples && score == 0 {
 			c.setHealthy()
 			c.backoff = 0
 		}
-	case score >= t.o.SuspectThreshold:
+	case score >= t.options.SuspectThreshold:
 		c.status = Suspect
 		c.statusReason = c.reason()
 	case c.allRejected():
@@ -262,7 +262,7 @@ func (t *Tracker) WorseThanPeers(worker, generator string) bool {
 	}
 	c := p.charts[worker]
 	if c.status == Suspect { // it may be suspect for other reasons than its score
-		return t.score(p, c) >= t.o.SuspectThreshold
+		return t.score(p, c) >= t.options.SuspectThreshold
 	}
 	return c.status != Healthy
 }
@@ -275,7 +275,7 @@ func (t *Tracker) NeedsSmallUnits(worker, generator string) bool {
 		return p != nil && len(p.charts) > 0
 	}
 	c := p.charts[worker]
-	return c.status != Healthy || t.score(p, c) >= t.o.WatchThreshold
+	return c.status != Healthy || t.score(p, c) >= t.options.WatchThreshold
 }
 
 // RejectedBeforePeers reports whether all of a worker's samples were rejected before any peer has delivered. The cause

@@ -145,7 +145,7 @@ func (l *Leader) demands(s *state.State, o *outlook, c *loop.Campaign, terms sch
 	}
 
 	gates := c.Gates
-	attempts := 1.0
+	attempts := 1.0 // per committed sample, and at most 10
 	if current, ok := s.Campaign(c.Name); ok {
 		gates = current.Campaign.Gates
 		if current.Total.Committed > 0 { // rejected samples are regenerated

@@ -185,7 +185,12 @@ func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
 	}
 
 	d.stats.Duplicates++
-	d.found = append(d.found, match{sample: d.id(sample.Name), kept: result.ID, distance: uint8(result.Distance), exact: result.Exact})
+	d.found = append(d.found, match{
+		sample:   d.id(sample.Name),
+		kept:     result.ID,
+		distance: uint8(result.Distance),
+		exact:    result.Exact,
+	})
 	d.bySplit[split{sample.Name.Round, sample.Name.Domain}]++
 	return nil
 }

@@ -66,6 +66,7 @@ func (g *GateLoad) groups(gates []string, generator string) (groups []gateGroup)
 // separate resource, and every uncommitted sample has yet to pass them.
 func (l *Leader) gateDemands(workers *demand, c *loop.Campaign, gates []string, samples uint64) (all []demand) {
 	for _, group := range l.options.Gates.groups(gates, c.Generator) {
+		// The demand keeps the campaign's priority, deadline and rank, but no plan covers the gates.
 		d := *workers
 		interval := group.interval
 		d.resource = "gate " + group.name

@@ -92,10 +92,11 @@ func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, mode
 		sealed := models.Sealed(s, source.ModelLine)
 		if n := len(sealed); n > 0 {
 			newest := &sealed[n-1]
-			sealedSince := (newest.Sequence > publishedSequence && newest.At >= publishedAt) ||
-				(newest.Sequence == publishedSequence && newest.At > publishedAt)
+			laterBySequence := newest.Sequence > publishedSequence && newest.At >= publishedAt
+			laterByTime := newest.Sequence == publishedSequence && newest.At > publishedAt
 			usedVersion, wasUsed := used[source.ModelLine]
-			if sealedSince && (!wasUsed || newest.Version != usedVersion) {
+			isUnused := !wasUsed || newest.Version != usedVersion
+			if (laterBySequence || laterByTime) && isUnused {
 				continue
 			}
 		}

@@ -14,8 +14,8 @@ import (
 // A round is opened, generated until it is settled, checked for duplicates, and published; then the next is opened.
 // Settled means that no sample is missing, except replacements for those that reviewers have rejected (see [Settled]).
 type Reconciler struct {
-	l    *Leader
-	name string
+	leader *Leader
+	name   string
 	// round is the latest round that was seen.
 	round int
 	// lastCheckKey identifies the last inputs for which no stopping condition held.
@@ -27,7 +27,9 @@ type Reconciler struct {
 }
 
 // NewReconciler returns a Reconciler for a campaign.
-func (l *Leader) NewReconciler(campaign string) *Reconciler { return &Reconciler{l: l, name: campaign} }
+func (l *Leader) NewReconciler(campaign string) *Reconciler {
+	return &Reconciler{leader: l, name: campaign}
+}
 
 // Action is the kind of a campaign's next step.
 type Action int
@@ -90,9 +92,9 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 		c.awaitingReplacementsSince = time.Time{}
 	}
 
-	c.l.updateAllowance(s, c.name)
+	c.leader.updateAllowance(s, c.name)
 	steered, _ := s.Steered(c.name)
-	outOfBudget := c.l.meters.exhausted[c.name]
+	outOfBudget := c.leader.meters.exhausted[c.name]
 	mustEnd := steered.To == state.Closed || outOfBudget
 	if !mustEnd {
 		c.endingSince = time.Time{}
@@ -234,8 +236,8 @@ func (c *Reconciler) giveUp(s *state.State, step *Step, command *state.GiveUp, n
 	}
 	step.Action = GiveUp
 	step.GiveUp = command
-	anyInFlight := c.l.InFlight(s, c.name) != [3]uint64{}
-	if anyInFlight || now.Sub(c.endingSince) < c.l.options.ReconnectWindow {
+	anyInFlight := c.leader.InFlight(s, c.name) != [3]uint64{}
+	if anyInFlight || now.Sub(c.endingSince) < c.leader.options.ReconnectWindow {
 		step.Action = WaitBriefly
 	}
 	return *step

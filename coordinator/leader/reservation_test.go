@@ -14,7 +14,8 @@ func TestReservationsOfManyCampaignsAreBounded(t *testing.T) {
 		l := New(Options{})
 		l.slots = slots
 		for i := range campaigns {
-			l.places[schedule.Place{Campaign: fmt.Sprint(i), Round: 1}] = &place{run: schedule.Run{UnitSize: 1}, quota: 1 << 30}
+			at := schedule.Place{Campaign: fmt.Sprint(i), Round: 1}
+			l.places[at] = &place{run: schedule.Run{UnitSize: 1}, quota: 1 << 30}
 		}
 		var reserved uint64
 		for _, e := range l.Extensions() {

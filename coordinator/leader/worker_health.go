@@ -330,12 +330,13 @@ func (l *Leader) leaseLimit(sess *session) int {
 	}
 
 	for _, suspicion := range sess.suspicions {
+		generator := suspicion.Generator
 		maxUnits := suspicion.Status.MaxUnits()
 		switch {
 		case maxUnits <= 0: // enforced by the schedule
-		case l.health.WorseThanPeers(sess.worker.Name, suspicion.Generator):
+		case l.health.WorseThanPeers(sess.worker.Name, generator):
 			limit = min(limit, max(0, maxUnits-len(sess.leased)-len(sess.judging)))
-		case l.health.RejectedBeforePeers(sess.worker.Name, suspicion.Generator) && l.awaitsPeerOfGenerator(suspicion.Generator, sess):
+		case l.health.RejectedBeforePeers(sess.worker.Name, generator) && l.awaitsPeerOfGenerator(generator, sess):
 			return 0
 		}
 	}

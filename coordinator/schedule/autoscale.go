@@ -160,7 +160,7 @@ func (s *Schedule) demand(
 		_, d.measured[i] = s.rates.perSample(pool.Type, generator)
 		if eligible[i] {
 			// A preemption loses half a unit on average, and the replacement must start and load the model.
-			lostMillis := startupMillis + s.rates.loadMillis(generator) + float64(s.o.UnitTime.Milliseconds())/2
+			lostMillis := startupMillis + s.rates.loadMillis(generator) + float64(s.options.UnitTime.Milliseconds())/2
 			lostShare := pool.Preemptions * lostMillis / float64(time.Hour.Milliseconds())
 			d.perSample[i] = perSample(pool.Type, generator) * (1 + lostShare)
 		}

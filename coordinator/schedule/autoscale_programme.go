@@ -22,7 +22,7 @@ func (r *AutoscaleProblem) solve(machines []int) {
 	lp.addVariables()
 	lp.requireDueWork()
 	lp.limitMachines()
-	solution, _ := lp.Programme.Solve(20 * len(lp.Rows))
+	solution, _ := lp.Programme.Solve(maxStepsPerRow * len(lp.Rows))
 
 	// Only the first interval is acted on: the caller asks again before the later ones begin.
 	sizes := make([]float64, len(r.pools))
@@ -127,7 +127,8 @@ func (r *rentalProgramme) addVariables() {
 					cost /= explorationDiscount
 					upperBound = 1 / float64(r.pools[pool].Max)
 				}
-				r.uses = append(r.uses, poolUse{pool: pool, demand: demandIndex, interval: k, variable: r.add(-cost, upperBound)})
+				variable := r.add(-cost, upperBound)
+				r.uses = append(r.uses, poolUse{pool: pool, demand: demandIndex, interval: k, variable: variable})
 			}
 		}
 	}

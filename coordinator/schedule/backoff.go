@@ -30,9 +30,9 @@ func (s *Schedule) recordFailure(w *worker, l *lease) {
 	if b.failures > freeFailures {
 		// The delay doubles with each failure (the shift is capped against overflow). It is at least long enough to
 		// keep the time spent on the failed unit within 1/failingShare, up to FirstLease.
-		delay := min(s.o.MaxDelay, s.o.MinDelay<<min(b.failures-freeFailures-1, 20))
+		delay := min(s.options.MaxDelay, s.options.MinDelay<<min(b.failures-freeFailures-1, 20))
 		if !l.startedAt.IsZero() {
-			delay = max(delay, min((failingShare-1)*s.now.Sub(l.startedAt), s.o.FirstLease))
+			delay = max(delay, min((failingShare-1)*s.now.Sub(l.startedAt), s.options.FirstLease))
 		}
 		b.until = s.now.Add(delay)
 	}
@@ -44,7 +44,7 @@ func (s *Schedule) recordFailure(w *worker, l *lease) {
 func (s *Schedule) decline(w *worker, l *lease) {
 	if w != nil && len(w.backoffs) > 0 {
 		b := w.backoffs[l.track.campaign.name]
-		b.declinedUntil = s.now.Add(s.o.MinDelay)
+		b.declinedUntil = s.now.Add(s.options.MinDelay)
 		w.backoffs[l.track.campaign.name] = b
 	}
 }

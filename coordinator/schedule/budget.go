@@ -93,7 +93,7 @@ func (s *Schedule) reservationFor(w *worker, t *track, count uint64) int64 {
 		perSample, ok = s.rates.slowest(t.rateKey)
 	}
 	if !ok {
-		return s.o.FirstLease.Milliseconds()
+		return s.options.FirstLease.Milliseconds()
 	}
 	return int64(math.Ceil(reservationFactor * perSample * float64(count)))
 }

@@ -36,7 +36,7 @@ func (s *Schedule) Staged(u loop.Unit, workerName string, millis int64, now time
 	l.unit = u
 	l.track = t
 	l.workerName = workerName
-	l.deadline = s.now.Add(s.o.StagedLease)
+	l.deadline = s.now.Add(s.options.StagedLease)
 	for _, old := range s.leasesOf(u, workerName) {
 		l.fails = max(l.fails, old.fails)
 		s.release(old)
@@ -106,9 +106,9 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 		s.endBisection(l)
 
 		// The delay doubles with each failure. The shift is bounded against overflow.
-		delay := s.o.MaxDelay
+		delay := s.options.MaxDelay
 		if l.fails < 20 {
-			delay = min(delay, s.o.MinDelay<<l.fails)
+			delay = min(delay, s.options.MinDelay<<l.fails)
 		}
 
 		s.takeBack(l, func(sp span) {
@@ -188,7 +188,7 @@ func (s *Schedule) Returned(u loop.Unit, name string, now time.Time) {
 func (s *Schedule) allowReload(w *worker, g *generator) {
 	delete(w.warm, g)
 	for _, l := range w.leases {
-		until := s.now.Add(s.o.FirstLease)
+		until := s.now.Add(s.options.FirstLease)
 		if l.track.gen == g && !l.extended && l.deadline.Before(until) {
 			l.extended = true
 			s.deadlines.move(l, until)
@@ -227,7 +227,7 @@ func (s *Schedule) Uploading(name string, now time.Time) {
 		return
 	}
 
-	w.uploadingUntil = s.now.Add(s.o.MinLease)
+	w.uploadingUntil = s.now.Add(s.options.MinLease)
 	for _, l := range w.leases {
 		if l.deadline.Before(w.uploadingUntil) {
 			s.deadlines.move(l, w.uploadingUntil)

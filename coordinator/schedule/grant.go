@@ -188,7 +188,7 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 		}
 
 		t := q.track
-		if s.inTail && !s.o.NoSpeculation {
+		if s.inTail && !s.options.NoSpeculation {
 			size = s.shrinkUnit(w, t, size)
 		}
 
@@ -257,7 +257,7 @@ const untriedDivisor = 4
 func (s *Schedule) size(w *worker, t *track) uint64 {
 	size := t.unitSize
 	if perSample, ok := s.perSample(w, t.rateKey); ok {
-		size = min(t.unitSize, max(1, uint64(float64(s.o.UnitTime.Milliseconds())/perSample)))
+		size = min(t.unitSize, max(1, uint64(float64(s.options.UnitTime.Milliseconds())/perSample)))
 	} else if t.campaign.planned {
 		size = max(1, size/untriedDivisor)
 	}
@@ -274,7 +274,7 @@ func (s *Schedule) size(w *worker, t *track) uint64 {
 
 // grant leases a range of indices, which must not be in flight, to a worker.
 func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease {
-	duration := s.o.FirstLease
+	duration := s.options.FirstLease
 
 	// The lease lasts a multiple of the expected duration if that is known, plus time to load the model on cold slots.
 	if perSample, ok := s.perSample(w, t.rateKey); ok {
@@ -284,9 +284,9 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 		if t.gen != nil {
 			count = max(count, w.minUnitSize(t.gen)) // a partial batch takes as long as a whole one
 		}
-		duration = fromMillis(s.o.LeaseFactor * perSample * float64(count) * float64(turns))
+		duration = fromMillis(s.options.LeaseFactor * perSample * float64(count) * float64(turns))
 		if w.warm[t.gen] < w.slots {
-			duration += s.o.FirstLease
+			duration += s.options.FirstLease
 		}
 	}
 
@@ -311,7 +311,7 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 	l.workerName = w.name
 	l.worker = w
 	l.fails = fails
-	l.deadline = s.now.Add(max(duration, s.o.MinLease))
+	l.deadline = s.now.Add(max(duration, s.options.MinLease))
 	l.reservation = s.reservationFor(w, t, to-from)
 	if t.gen != nil {
 		l.deliveredAtGrant = t.gen.delivered

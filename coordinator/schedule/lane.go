@@ -125,7 +125,7 @@ func (s *Schedule) enqueue(t *track, sp span, avoid string, atFront bool) {
 	}
 	s.reposition(q)
 	if avoid != "" {
-		s.addTimer(timer{at: s.now.Add(s.o.AvoidFor), track: t, span: sp})
+		s.addTimer(timer{at: s.now.Add(s.options.AvoidFor), track: t, span: sp})
 	}
 }
 

@@ -181,6 +181,8 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 		s.dropPlan()
 		return nil
 	}
+
+	// The current plan stays for a while if first measurements are about to arrive.
 	if s.planning.active && s.now.Sub(s.planning.issuedAt) < maxMeasurementWait && s.isMeasuring(p.models) {
 		s.planning.next = s.now.Add(measurementPoll)
 		return nil
@@ -190,7 +192,14 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 	s.planning.next = s.now.Add(replanInterval)
 	s.planning.solving = true
 
-	// Describe each hardware type: its slots and, for each model, its speed and warm slots.
+	s.describeHardware(p)
+	s.describeDueWork(p, dues, modelIndex)
+	return p
+}
+
+// describeHardware adds each hardware type to a problem: its slots and, for each model, its speed and warm slots. If a
+// rate is about to be measured, it brings the next plan forward.
+func (s *Schedule) describeHardware(p *Problem) {
 	slots := make(map[string]float64)
 	for _, w := range s.joined {
 		slots[w.hwType] += float64(w.slots)
@@ -222,8 +231,11 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 			m.measured = append(m.measured, measured)
 		}
 	}
+}
 
-	// Add each campaign's samples to its interval and, since due is cumulative, to all later ones.
+// describeDueWork divides a problem's time into intervals. It adds each campaign's samples to the interval in which
+// they are due and, since model.due is cumulative, to all later ones. modelIndex maps generators to p.models.
+func (s *Schedule) describeDueWork(p *Problem, dues []due, modelIndex map[string]int) {
 	intervalStarts := starts(dues)
 	p.ends = intervalStarts[:len(intervalStarts)-1]
 	for _, d := range dues {
@@ -247,8 +259,6 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 		p.campaigns = append(p.campaigns, d.campaign.name)
 		d.campaign.plannedFinish = s.now.Add(fromMillis(d.at))
 	}
-
-	return p
 }
 
 // isMeasuring reports whether any worker runs a generator whose rate is unknown for its hardware type.
@@ -450,7 +460,7 @@ func (s *Schedule) dues() []due {
 // withMargin subtracts a safety margin from a due time in milliseconds: the given fraction, but at least nine times the
 // target duration of a unit.
 func (s *Schedule) withMargin(due, margin float64) float64 {
-	return due - math.Max(margin*due, 9*float64(s.o.UnitTime.Milliseconds()))
+	return due - math.Max(margin*due, 9*float64(s.options.UnitTime.Milliseconds()))
 }
 
 // minIntervalMillis is the shortest interval, in milliseconds.

@@ -43,9 +43,12 @@ func (p *Problem) Solve() Plan {
 	lp.requireDueWork()
 	lp.limitSlots()
 	lp.limitWarmSlots()
-	x, _ := lp.Programme.Solve(20 * len(lp.Rows))
+	x, _ := lp.Programme.Solve(maxStepsPerRow * len(lp.Rows))
 	return lp.plan(x)
 }
+
+// maxStepsPerRow bounds the simplex steps for a linear program. A solution that is cut short is still feasible.
+const maxStepsPerRow = 20
 
 // planProgramme is the linear program of a [Problem]; [Problem.Solve] states it. A model is a generator, and a slot is
 // warm if it has the model loaded, and cold otherwise. Throughout, k indexes the intervals, m the models and t the
@@ -113,50 +116,53 @@ func (p *planProgramme) addObjective() {
 func (p *planProgramme) addWorkTimes() {
 	for t := range p.hwTypes {
 		for m := range p.models {
-			mod := &p.models[m]
-			if mod.perSample[t] <= 0 {
-				continue
+			if p.models[m].perSample[t] > 0 {
+				p.addWorkTimesOf(t, m)
+			}
+		}
+	}
+}
+
+// addWorkTimesOf adds the variables for one hardware type and model.
+func (p *planProgramme) addWorkTimesOf(t, m int) {
+	mod := &p.models[m]
+	for k := range p.last + 1 {
+		if k > 0 && mod.due[p.last] <= mod.due[k-1] {
+			break // all its work is due earlier
+		}
+
+		// Warm slots: in the first interval, only if some have the model loaded now.
+		if k > 0 || mod.warm[t] > 0 {
+			gain := 0.0
+			switch { // among equally good plans, prefer the least change
+			case p.last == 0:
+				gain = makespanStayReward / p.totalSlots()
+			case k == 0:
+				gain = stayReward / p.totalSlots()
 			}
 
-			for k := range p.last + 1 {
-				if k > 0 && mod.due[p.last] <= mod.due[k-1] {
-					break // all its work is due earlier
-				}
+			p.workTimes = append(p.workTimes, workTime{
+				hwType:   t,
+				model:    m,
+				interval: k,
+				variable: p.AddVariable(gain, math.Inf(1)),
+				warm:     true,
+			})
+		}
 
-				// Warm slots: in the first interval, only if some have the model loaded now.
-				if k > 0 || mod.warm[t] > 0 {
-					gain := 0.0
-					switch { // among equally good plans, prefer the least change
-					case p.last == 0:
-						gain = makespanStayReward / p.totalSlots()
-					case k == 0:
-						gain = stayReward / p.totalSlots()
-					}
+		// Cold slots: a type on which the model is unmeasured, unlike on others, may try it on only a few.
+		upperBound := math.Inf(1)
+		if k == 0 && !mod.measured[t] && slices.Contains(mod.measured, true) {
+			upperBound = math.Max(1, explorationShare*p.slots[t]) * p.lengths[0] / p.horizon
+		}
 
-					p.workTimes = append(p.workTimes, workTime{
-						hwType:   t,
-						model:    m,
-						interval: k,
-						variable: p.AddVariable(gain, math.Inf(1)),
-						warm:     true,
-					})
-				}
-
-				// Cold slots: a type on which the model is unmeasured, unlike on others, may try it on only a few.
-				upperBound := math.Inf(1)
-				if k == 0 && !mod.measured[t] && slices.Contains(mod.measured, true) {
-					upperBound = math.Max(1, explorationShare*p.slots[t]) * p.lengths[0] / p.horizon
-				}
-
-				if k == 0 || p.tracksLoads {
-					p.workTimes = append(p.workTimes, workTime{
-						hwType:   t,
-						model:    m,
-						interval: k,
-						variable: p.AddVariable(0, upperBound),
-					})
-				}
-			}
+		if k == 0 || p.tracksLoads {
+			p.workTimes = append(p.workTimes, workTime{
+				hwType:   t,
+				model:    m,
+				interval: k,
+				variable: p.AddVariable(0, upperBound),
+			})
 		}
 	}
 }
@@ -229,7 +235,8 @@ func (p *planProgramme) limitWarmSlots() {
 			row := p.AddRow(0)
 			row[work.variable] = p.horizon / p.lengths[work.interval]
 			for _, previous := range p.workTimes {
-				if previous.hwType == work.hwType && previous.model == work.model && previous.interval == work.interval-1 {
+				isSamePair := previous.hwType == work.hwType && previous.model == work.model
+				if isSamePair && previous.interval == work.interval-1 {
 					row[previous.variable] = -p.horizon / p.lengths[previous.interval]
 				}
 			}

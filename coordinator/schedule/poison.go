@@ -51,7 +51,7 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 	// Give the sample up, unless too many have been given up recently (see maxPoison).
 	set := l.track.gen.poisoned
 	sample := sampleID{l.track.place, u.First}
-	if set == nil || s.now.Sub(set.since) >= s.o.PoisonResetAfter {
+	if set == nil || s.now.Sub(set.since) >= s.options.PoisonResetAfter {
 		set = &poisoned{since: s.now, samples: make(map[sampleID]bool)}
 		l.track.gen.poisoned = set
 	}

@@ -122,7 +122,7 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 	if typical, ok := s.rates.perSample(w.hwType, t.rateKey); ok {
 		// The first unit counts half: it may have been slow for another reason.
 		w.slowdownUnits++
-		weight := s.rates.weight(t.rateKey, count) * math.Max(s.o.Smoothing, 1/float64(w.slowdownUnits+1))
+		weight := s.rates.weight(t.rateKey, count) * math.Max(s.options.Smoothing, 1/float64(w.slowdownUnits+1))
 		w.slowdown += weight * (math.Max(0.1, measured/typical) - w.slowdown)
 	}
 
@@ -244,7 +244,7 @@ func (s *Schedule) Loaded(generator string, millis int64) {
 		e.millis = measured
 	}
 	e.measurements++
-	e.millis += s.o.Smoothing * (measured - e.millis)
+	e.millis += s.options.Smoothing * (measured - e.millis)
 }
 
 // loadEstimate returns a generator's load time estimate, creating it if needed.

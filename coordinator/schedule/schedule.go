@@ -79,7 +79,7 @@ type Grant struct {
 // Schedule is the leader's soft state: which worker holds which open indices. It is not safe for concurrent use. Its
 // clock is monotonic: an earlier now is treated as the latest time seen.
 type Schedule struct {
-	o          Options
+	options    Options
 	now        time.Time
 	tracks     map[Place][]*track        // by attempt, ascending
 	campaigns  map[string]*campaignState // by campaign
@@ -135,7 +135,7 @@ func New(o Options) *Schedule {
 	o.MaxDelay = cmp.Or(o.MaxDelay, time.Minute)
 	o.PoisonResetAfter = cmp.Or(o.PoisonResetAfter, 10*time.Minute)
 	return &Schedule{
-		o:           o,
+		options:     o,
 		tracks:      make(map[Place][]*track),
 		campaigns:   make(map[string]*campaignState),
 		generators:  make(map[string]*generator),
@@ -165,6 +165,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 	t.campaign.rateKey = key
 	t.campaign.settings = r.Settings
 	t.campaign.rules = r.Rules
+
 	// With rules the components differ in their settings, so each track has a rate key of its own.
 	if len(r.Rules) > 0 {
 		key = rateKey(r.Generator, r.Own)

@@ -155,7 +155,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 // maybeSpeculate grants w a speculative lease if that is better than serving q, which is nil if there is no other
 // work. It also schedules the next poll of idle workers.
 func (s *Schedule) maybeSpeculate(w *worker, q *queue) *lease {
-	if s.o.NoSpeculation {
+	if s.options.NoSpeculation {
 		return nil
 	}
 

@@ -88,7 +88,8 @@ func (s *Schedule) viewTTL() time.Duration {
 // viewFleet returns a snapshot of all workers. Building it takes linear time, so with many workers or leases the cost
 // is amortised over many decisions.
 func (s *Schedule) viewFleet() *fleetView {
-	// The view is reused until it expires, or the decisions since it was built number half the cost of building it.
+	// The view is reused until it expires, or until the number of decisions since it was built exceeds half the cost of
+	// building it, counted in workers or leases.
 	cost := max(len(s.joined), len(s.deadlines)-len(s.staged)-minLeasesForIndex*len(s.joined))
 	view := &s.fleetView
 	if view.speeds != nil && s.seq-view.seq <= uint64(cost/2) && s.now.Sub(view.at) < s.viewTTL() {
@@ -105,7 +106,7 @@ func (s *Schedule) viewFleet() *fleetView {
 		firstCampaign: make(map[*generator]*campaignState),
 	}
 
-	groupIndex := make(map[string]int) // indexes into lagging
+	groupIndex := make(map[string]int)
 	for _, w := range s.joined {
 		if len(w.leases) == 0 {
 			view.idle = append(view.idle, w)
@@ -113,76 +114,85 @@ func (s *Schedule) viewFleet() *fleetView {
 		}
 
 		view.busy = true
-		if w.uploadingUntil.After(s.now) {
-			continue
-		}
-
-		// Estimate when each of the worker's leases will end. key becomes the rate key of a lease that it has started.
-		key := ""
-		onTime := true
-		startedEnd := time.Duration(0) // time until its started leases end
-
-		// Started leases come first, because a queued lease begins only when they end.
-		for _, started := range []bool{true, false} {
-			for _, l := range w.leases {
-				perSample, ok := s.perSample(w, l.track.rateKey)
-				if !ok || l.startedAt.IsZero() == started {
-					continue
-				}
-
-				duration := fromMillis(perSample * float64(l.unit.Count))
-				remaining := startedEnd + duration
-				if started {
-					key = l.track.rateKey
-					elapsed := s.now.Sub(l.startedAt)
-					// An overdue unit is assumed to need its whole duration again, or half its time so far if that is
-					// longer.
-					remaining = duration - elapsed
-					if float64(elapsed) > overdue*float64(duration) {
-						onTime = false
-						remaining = max(duration, elapsed/2)
-					}
-					startedEnd = max(startedEnd, remaining)
-				}
-
-				// The lease is a candidate for speculative execution if its campaign has nothing pending, and it is
-				// neither duplicated, finished, nor a duplicate itself.
-				t := l.track
-				if t.campaign.pending > 0 || l.isSpeculative() || l.redelivering {
-					continue
-				}
-
-				at, known := groupIndex[t.rateKey]
-				if !known {
-					at = len(view.lagging)
-					groupIndex[t.rateKey] = at
-					view.lagging = append(view.lagging, lagging{
-						rateKey:     t.rateKey,
-						gen:         t.gen,
-						hasLoadTime: s.rates.loadMillis(t.gen.name) > 0,
-					})
-				}
-
-				if first := view.firstCampaign[t.gen]; first == nil || t.campaign.before(first) {
-					view.firstCampaign[t.gen] = t.campaign
-				}
-
-				group := &view.lagging[at]
-				entry := candidate{lease: l, seq: l.seq, remaining: remaining}
-				group.candidates = append(group.candidates, entry)
-				if !onTime {
-					group.overdue = append(group.overdue, entry)
-				}
-			}
-		}
-
-		if perSample, ok := s.perSample(w, key); ok && onTime {
-			view.speeds[key] = append(view.speeds[key], speed{perSample, float64(w.slots) / perSample})
+		if !w.uploadingUntil.After(s.now) {
+			s.viewWorker(view, w, groupIndex)
 		}
 	}
 
+	view.sort()
+	return view
+}
+
+// viewWorker adds a busy worker to the view: its speed, unless it is overdue, and its candidates for speculative
+// execution with their remaining times. groupIndex maps rate keys to the entries of view.lagging.
+func (s *Schedule) viewWorker(view *fleetView, w *worker, groupIndex map[string]int) {
+	key := "" // the rate key of a lease that the worker has started
+	onTime := true
+	startedEnd := time.Duration(0) // time until its started leases end
+
+	// Started leases come first, because a queued lease begins only when they end.
+	for _, started := range []bool{true, false} {
+		for _, l := range w.leases {
+			perSample, ok := s.perSample(w, l.track.rateKey)
+			if !ok || l.startedAt.IsZero() == started {
+				continue
+			}
+
+			duration := fromMillis(perSample * float64(l.unit.Count))
+			remaining := startedEnd + duration
+			if started {
+				key = l.track.rateKey
+				elapsed := s.now.Sub(l.startedAt)
+				// An overdue unit is assumed to need its whole duration again, or half its time so far if that is
+				// longer.
+				remaining = duration - elapsed
+				if float64(elapsed) > overdue*float64(duration) {
+					onTime = false
+					remaining = max(duration, elapsed/2)
+				}
+				startedEnd = max(startedEnd, remaining)
+			}
+
+			// The lease is a candidate for speculative execution if its campaign has nothing pending, and it is
+			// neither duplicated, finished, nor a duplicate itself.
+			t := l.track
+			if t.campaign.pending > 0 || l.isSpeculative() || l.redelivering {
+				continue
+			}
+
+			at, known := groupIndex[t.rateKey]
+			if !known {
+				at = len(view.lagging)
+				groupIndex[t.rateKey] = at
+				view.lagging = append(view.lagging, lagging{
+					rateKey:     t.rateKey,
+					gen:         t.gen,
+					hasLoadTime: s.rates.loadMillis(t.gen.name) > 0,
+				})
+			}
+
+			if first := view.firstCampaign[t.gen]; first == nil || t.campaign.before(first) {
+				view.firstCampaign[t.gen] = t.campaign
+			}
+
+			group := &view.lagging[at]
+			entry := candidate{lease: l, seq: l.seq, remaining: remaining}
+			group.candidates = append(group.candidates, entry)
+			if !onTime {
+				group.overdue = append(group.overdue, entry)
+			}
+		}
+	}
+
+	if perSample, ok := s.perSample(w, key); ok && onTime {
+		view.speeds[key] = append(view.speeds[key], speed{perSample, float64(w.slots) / perSample})
+	}
+}
+
+// sort puts the lists of a new view into their documented order.
+func (v *fleetView) sort() {
 	// Sort the speeds, fastest first, and make their rates cumulative.
-	for _, speeds := range view.speeds {
+	for _, speeds := range v.speeds {
 		slices.SortStableFunc(speeds, func(a, b speed) int { return cmp.Compare(a.perSample, b.perSample) })
 		sum := 0.0
 		for i := range speeds {
@@ -191,15 +201,14 @@ func (s *Schedule) viewFleet() *fleetView {
 		}
 	}
 
-	slices.SortFunc(view.lagging, func(a, b lagging) int { return cmp.Compare(a.rateKey, b.rateKey) })
-	for i, group := range view.lagging {
+	slices.SortFunc(v.lagging, func(a, b lagging) int { return cmp.Compare(a.rateKey, b.rateKey) })
+	for i, group := range v.lagging {
 		slices.SortStableFunc(group.candidates, longestFirst)
 		slices.SortStableFunc(group.overdue, longestFirst)
 		if len(group.overdue) > 0 {
-			view.withOverdue = append(view.withOverdue, i)
+			v.withOverdue = append(v.withOverdue, i)
 		}
 	}
-	return view
 }
 
 // idleSlots counts the idle slots that are eligible for a generator, and how many of them have it loaded.
@@ -239,7 +248,7 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 	pending := t.campaign.pending
 	workers := uint64(t.gen.eligible)
 
-	if s.o.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers {
+	if s.options.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers {
 		return size
 	}
 

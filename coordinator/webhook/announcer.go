@@ -50,7 +50,7 @@ var debounce = map[string]time.Duration{api.AttentionDeadline: time.Minute, api.
 
 // Announcer sends announcements while its node leads.
 type Announcer struct {
-	o Options
+	options Options
 
 	mu        sync.Mutex
 	endpoints map[string]*endpoint
@@ -78,7 +78,7 @@ func New(o Options) *Announcer {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Announcer{o: o, endpoints: map[string]*endpoint{}}
+	return &Announcer{options: o, endpoints: map[string]*endpoint{}}
 }
 
 // Status returns the status of a webhook. a may be nil.
@@ -110,7 +110,7 @@ func (a *Announcer) Test(ctx context.Context, target *state.Endpoint) error {
 // Run announces in every term of this node, until ctx ends.
 func (a *Announcer) Run(ctx context.Context) error {
 	for wait.Sleep(ctx, pollInterval) {
-		if term, end, leads := a.o.Leader.WhileLeading(ctx); leads {
+		if term, end, leads := a.options.Leader.WhileLeading(ctx); leads {
 			a.runTerm(term)
 			end()
 		}
@@ -160,7 +160,7 @@ func (a *Announcer) runTerm(ctx context.Context) {
 	for alive := true; alive; alive = wait.Sleep(ctx, pollInterval) {
 		var items []api.Attention
 		if len(a.webhooks()) > 0 {
-			items = itemHistory.observe(a.o.Items(ctx), time.Now())
+			items = itemHistory.observe(a.options.Items(ctx), time.Now())
 		}
 
 		private := a.privateTo(items)
@@ -208,7 +208,7 @@ func receives(hook *state.Webhook, item *api.Attention, privateTo string) bool {
 // privateTo returns, by ID, the owner whose webhooks alone get an item, or "" (C39).
 func (a *Announcer) privateTo(items []api.Attention) map[string]string {
 	owners := map[string]string{}
-	a.o.Log.View(func(s *state.State) {
+	a.options.Log.View(func(s *state.State) {
 		for _, item := range items {
 			switch {
 			case item.Kind == api.AttentionBudget:
@@ -224,7 +224,7 @@ func (a *Announcer) privateTo(items []api.Attention) map[string]string {
 }
 
 func (a *Announcer) webhooks() (all []state.Webhook) {
-	a.o.Log.View(func(s *state.State) { all = s.Webhooks() })
+	a.options.Log.View(func(s *state.State) { all = s.Webhooks() })
 	return all
 }
 
@@ -244,7 +244,7 @@ func (a *Announcer) deliver(
 	}
 
 	if err == nil {
-		_, err = a.o.Log.Propose(ctx, state.Command{Announce: record})
+		_, err = a.options.Log.Propose(ctx, state.Command{Announce: record})
 	}
 
 	a.mu.Lock()
@@ -262,6 +262,7 @@ func (a *Announcer) deliver(
 		e.backoff = min(max(2*e.backoff, pollInterval), maxBackoff)
 		delay := max(e.backoff, min(retryAfter, maxBackoff))
 		e.retryAt = time.Now().Add(delay)
-		a.o.Logger.Warn("cannot deliver to a webhook; retrying", "webhook", hook.Name, "error", err, "retry_in", delay)
+		a.options.Logger.Warn("cannot deliver to a webhook; retrying",
+			"webhook", hook.Name, "error", err, "retry_in", delay)
 	}
 }

@@ -100,7 +100,7 @@ func (a *Announcer) send(
 
 	// A redirect is not followed, and counts as a failure.
 	client := http.Client{
-		Transport:     a.o.Transport,
+		Transport:     a.options.Transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	response, err := client.Do(request)
