@@ -172,9 +172,9 @@ func (r *Request) compareAccuracy(ctx context.Context, out *Result) (usable bool
 	}
 
 	out.Overall = d
-	out.Examples = int64(d.examples)
-	out.unpaired = int64(d.unpaired)
-	out.offTarget = d.examples > whole.Target.examples
+	out.Examples = int64(d.Examples)
+	out.unpaired = int64(d.Unpaired)
+	out.offTarget = d.Examples > whole.Target.Examples
 	out.summariseAccuracy(d.Difference, r.BySeed)
 	return true, nil
 }

@@ -87,13 +87,18 @@ func TestManyExamples(t *testing.T) {
 	asked := map[string]bool{}
 	r := Request{Sides: [2][]Model{{{Version: "1"}}, {{Version: "2"}}}, Source: Source{Space: &loop.Space{}, Query: func(_ context.Context, query string, _ uint64) (api.Table, error) {
 		asked[query] = true
-		return api.Table{Rows: [][]any{{0, 1, 200, 0, 100, 200, 30, 100, 200, 10, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 200, 30, 200, 10}}}, nil
+		products := slices.Repeat([][]int{{5, 5, 5, 5}}, 4)
+		runs := [][]map[string]int{{{"n": 200, "k": 30}}, {{"n": 200, "k": 10}}}
+		return api.Table{
+			Columns: []string{"_slice", "_target", "examples", "unpaired", "groups", "n", "k", "products", "runs"},
+			Rows:    [][]any{{0, true, 200, 0, []int{100, 100}, []int{200, 200}, []int{30, 10}, products, runs}},
+		}, nil
 	}}}
-	counts, err := r.count(t.Context(), &Set{Name: "test", rows: 3 * partitionRows})
+	counts, err := r.count(t.Context(), &Set{Name: "test", Rows: 3 * partitionRows})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := counts[0].Target; len(asked) != 4 || s.examples != 800 || s.Groups[0] != 400 || s.K[0] != 120 || s.Runs[1][0].K != 40 || s.Products[3][0] != 20 {
+	if s := counts[0].Target; len(asked) != 4 || s.Examples != 800 || s.Groups[0] != 400 || s.K[0] != 120 || s.Runs[1][0].K != 40 || s.Products[3][0] != 20 {
 		t.Errorf("%d different queries counted %+v", len(asked), s)
 	}
 }

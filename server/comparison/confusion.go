@@ -79,48 +79,37 @@ func (s *Source) inCell(c Cell) string {
 
 func orNoClass(column string) string { return "coalesce(" + column + ", '" + NoClass + "')" }
 
-// confusionQuery yields rows of a kind, a label, a prediction and a count. ranked orders the cells by interest, and
-// shown takes the classes of the first cells. The selected classes come first only if they would not be shown
-// otherwise, so that the matrix stays in place when one of its cells is chosen.
-const confusionQuery = `WITH counted AS MATERIALIZED (%[1]s),
-cells AS (FROM counted WHERE (SELECT bool_or(l <> '%[2]s') AND bool_or(p <> '%[2]s') FROM counted)),
-ranked AS (SELECT unnest([l, p]) AS class, n, l IN (%[3]s) OR p IN (%[3]s) AS related,
-	row_number() OVER (ORDER BY l = p, n DESC, l, p) AS position FROM cells),
-usual AS (SELECT class FROM ranked GROUP BY 1 ORDER BY min(position), 1 LIMIT %[4]d),
-focus AS (SELECT count(*) > 0 AS moved FROM ranked ANTI JOIN usual USING (class) WHERE class IN (%[3]s)),
-shown AS (SELECT class FROM ranked, focus GROUP BY 1 ORDER BY bool_or(moved AND class IN (%[3]s)) DESC,
-	min(position) FILTER (moved AND related) NULLS LAST, min(position), 1 LIMIT %[4]d)
-FROM (
-	(SELECT 'class' AS kind, class AS l, '' AS p, 0 AS n FROM ranked GROUP BY class ORDER BY sum(ranked.n) DESC, class
-		LIMIT %[5]d)
-	UNION ALL SELECT 'shown', class, '', 0 FROM shown
-	UNION ALL SELECT 'cell', if(l IN (FROM shown), l, ''), if(p IN (FROM shown), p, ''), sum(n)::BIGINT FROM cells
-		GROUP BY 2, 3
-	UNION ALL (SELECT 'mistake', l, p, n FROM cells WHERE l <> p ORDER BY n DESC, l, p LIMIT %[6]d)
-) ORDER BY n DESC, l = '%[2]s', try_cast(l AS DOUBLE), l, p`
+// confusionRow is a row of the query confusion. Kind says which part of a [Confusion] it belongs to.
+type confusionRow struct {
+	Kind string
+	Mistake
+}
 
 // Confusion counts the outcomes of the second side's model in a slice. The classes of the selected cell are shown.
 func (r *Request) Confusion(ctx context.Context, set *Set, slice loop.Slice, selected Cell) (Confusion, error) {
-	cells := fmt.Sprintf("SELECT %s AS l, %s AS p, count(*) AS n FROM (%s) WHERE %s AND %s GROUP BY 1, 2",
-		orNoClass(r.labelColumn()), orNoClass(r.predictionColumn()), r.identifiedOutcomes(r.Sides[1][0], set),
-		api.InSlice(r.Space, slice), r.inCell(Cell{}))
-	classes := api.SQLText(selected.Label) + ", " + api.SQLText(selected.Prediction)
-	query := fmt.Sprintf(confusionQuery, cells, NoClass, classes, matrixClasses, listedClasses, listedMistakes)
-	table, err := r.Query(ctx, query, r.Sequence)
+	rows, err := Rows[confusionRow](ctx, &r.Source, queries.Text("confusion",
+		r.identifiedOutcomes(r.Sides[1][0], set),
+		api.InSlice(r.Space, slice)+" AND "+r.inCell(Cell{}),
+		orNoClass(r.labelColumn()),
+		orNoClass(r.predictionColumn()),
+		NoClass,
+		[]string{selected.Label, selected.Prediction},
+		matrixClasses,
+		listedClasses,
+		listedMistakes,
+	))
 
 	out := Confusion{Counts: map[Cell]int{}}
-	for _, row := range table.Rows {
-		cell := Cell{Label: fmt.Sprint(row[1]), Prediction: fmt.Sprint(row[2])}
-		outcomes := integer(row[3])
-		switch row[0] {
+	for _, row := range rows {
+		switch row.Kind {
 		case "class":
-			out.Classes = append(out.Classes, cell.Label)
+			out.Classes = append(out.Classes, row.Label)
 		case "shown":
-			out.Shown = append(out.Shown, cell.Label)
+			out.Shown = append(out.Shown, row.Label)
 		case "cell":
-			out.Counts[cell] = outcomes
+			out.Counts[row.Cell] = row.Outcomes
 		case "mistake":
-			out.Mistakes = append(out.Mistakes, Mistake{Cell: cell, Outcomes: outcomes})
+			out.Mistakes = append(out.Mistakes, row.Mistake)
 		}
 	}
 	return out, err
@@ -138,37 +127,29 @@ type Answer struct {
 
 // answers returns the answers in a query for outcomes, grouped by the SQL expression key.
 func (s *Source) answers(ctx context.Context, key, outcomes string) (map[string]Answer, error) {
-	table, err := s.Query(ctx, fmt.Sprintf(`SELECT %[1]s,
-	arg_max([%[3]s, %[4]s], (NOT correct, _sequence, _row))
-		FILTER (%[4]s IS NOT NULL AND NOT regexp_matches(%[5]s, '^(true|false):')),
-	list_sort(list(DISTINCT substr(%[5]s, 6)) FILTER (starts_with(%[5]s, 'true:') AND NOT correct)),
-	count(DISTINCT %[5]s) FILTER (starts_with(%[5]s, 'false:'))
-FROM (%[2]s) GROUP BY 1`, key, outcomes, orNoClass(s.labelColumn()), s.predictionColumn(), s.object()), s.Sequence)
+	type keyedAnswer struct {
+		Key string
+		Answer
+	}
+	query := queries.Text("answers", outcomes, key, orNoClass(s.labelColumn()), s.predictionColumn(), s.object())
+	rows, err := Rows[keyedAnswer](ctx, s, query)
 
 	out := map[string]Answer{}
-	for _, row := range table.Rows {
-		answer := Answer{FalseDetections: integer(row[3])}
-		if pair, ok := row[1].([]any); ok {
-			answer.Cell = Cell{Label: fmt.Sprint(pair[0]), Prediction: fmt.Sprint(pair[1])}
-		}
-		missed, _ := row[2].([]any)
-		answer.Missed = lists.Map(missed, func(object any) string { return fmt.Sprint(object) })
-		out[fmt.Sprint(row[0])] = answer
+	for _, row := range rows {
+		out[row.Key] = row.Answer
 	}
 	return out, err
 }
 
 // AnswersOn returns the answers on a sample, by model version.
 func (s *Source) AnswersOn(ctx context.Context, sample loop.Digest) (map[string]Answer, error) {
-	outcomes := fmt.Sprintf("FROM %s.outcomes WHERE sample = %s", api.SQLName(s.Schema), api.SQLText(sample.String()))
-	return s.answers(ctx, "model_line || '@' || model_version", outcomes)
+	return s.answers(ctx, "model_line || '@' || model_version", queries.Text("sample_outcomes", s.Schema, sample))
 }
 
 // addAnswers adds the second side's answers to some of its examples.
 func (r *Request) addAnswers(ctx context.Context, set *Set, examples []Example, where string) error {
-	names := lists.Map(examples, func(e Example) string { return api.SQLText(e.Name) })
-	outcomes := fmt.Sprintf("FROM (%s) WHERE example IN (%s) AND %s",
-		r.identifiedOutcomes(r.Sides[1][0], set), sqlList(names), where)
+	names := lists.Map(examples, func(e Example) string { return e.Name })
+	outcomes := queries.Text("example_outcomes", r.identifiedOutcomes(r.Sides[1][0], set), inList(names), where)
 	answers, err := r.answers(ctx, "example", outcomes)
 	for i := range examples {
 		examples[i].Answer = answers[examples[i].Name]

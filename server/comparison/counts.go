@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/statistics"
 )
@@ -19,9 +20,9 @@ const partitionRows = 1 << 18
 // Sums are the counts of the paired examples in a slice. The first side is the control.
 type Sums struct {
 	statistics.Difference
-	// examples counts the examples that are paired, and unpaired those that some model lacks. Only the sums of the
+	// Examples counts the examples that are paired, and Unpaired those that some model lacks. Only the sums of the
 	// whole space have them.
-	examples, unpaired float64
+	Examples, Unpaired float64
 }
 
 // Counts holds a slice's sums over the examples drawn from the target, and over all examples.
@@ -29,8 +30,8 @@ type Counts struct{ Target, All Sums }
 
 func (s *Sums) add(other *Sums) {
 	s.Add(&other.Difference)
-	s.examples += other.examples
-	s.unpaired += other.unpaired
+	s.Examples += other.Examples
+	s.Unpaired += other.Unpaired
 }
 
 // countInBatches is like count, but bounds the seeds in a query, whose memory grows with its models. If the batches share
@@ -74,170 +75,106 @@ func (s *Sums) addSeeds(other *Sums, ownExamples bool) {
 		s.add(other)
 	}
 	s.Runs = runs
-	s.unpaired = max(s.unpaired, other.unpaired)
+	s.Unpaired = max(s.Unpaired, other.Unpaired)
+}
+
+// countRow is a row of the query counts.
+type countRow struct {
+	// Slice is 0 for the whole space, and otherwise the position of one of the request's slices, counted from 1.
+	Slice  int
+	Target bool
+	Sums
 }
 
 // count counts failures on a set, overall and then by slice. Groups are hash-partitioned across several queries, so
 // that each query's time and memory are bounded for any number of examples.
 func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 	out := make([]Counts, 1+len(r.Slices))
-	partitions := 1 + set.rows*len(r.models())/2/partitionRows
+	partitions := 1 + set.Rows*len(r.models())/2/partitionRows
 	if set.Own {
 		partitions = 1 // the two sides' groups have different names
 	}
 	for partition := range partitions {
-		table, err := r.Query(ctx, r.query(set, fmt.Sprintf(`hash("group") %% %d = %d`, partitions, partition)), r.Sequence)
+		rows, err := Rows[countRow](ctx, &r.Source, r.countQuery(set, partitions, partition))
 		if err != nil {
 			return nil, err
 		}
-		for _, row := range table.Rows {
-			sums, counts := r.sums(row[2:]), &out[integer(row[0])]
-			if counts.All.add(&sums); number(row[1]) == 1 {
-				counts.Target.add(&sums)
+		for _, row := range rows {
+			out[row.Slice].All.add(&row.Sums)
+			if row.Target {
+				out[row.Slice].Target.add(&row.Sums)
 			}
 		}
 	}
 	return out, nil
 }
 
-// sums parses the sums in a row of [Request.query]. It consumes the columns in the order of that query's final SELECT.
-func (r *Request) sums(cells []any) (s Sums) {
-	next := func() float64 {
-		cell := cells[0]
-		cells = cells[1:]
-		return number(cell)
-	}
-	s.examples, s.unpaired = next(), next()
-	for side := range s.N {
-		s.Groups[side], s.N[side], s.K[side] = next(), next(), next()
-	}
-	for i := range s.Products {
-		for j := i; j < len(s.Products); j++ {
-			s.Products[i][j] = next()
-			s.Products[j][i] = s.Products[i][j]
-		}
-	}
-	for side := range r.Sides {
-		for range r.Sides[side] {
-			s.Runs[side] = append(s.Runs[side], statistics.Count{N: next(), K: next()})
-		}
-	}
-	return s
-}
-
-// identifiedOutcomes returns the query for a model's outcomes on a set, with the column _example, which identifies an
-// example in every version of the set. A generated sample is identified by its place in its campaign (see
-// [api.PlaceOf]) and by the campaign's seed: campaigns with one seed draw the same scenario at the same place, even if
-// the generator does not reproduce the bytes.
-func (r *Request) identifiedOutcomes(m Model, set *Set) string {
-	outcomes := fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", r.rebinned(), r.outcomes(m), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
-	campaign := loop.EvaluatedCampaign(set.Of(m))
-	if campaign == "" {
-		return "SELECT *, hash(example) AS _example FROM (" + outcomes + ")"
-	}
-	// The subquery k finds the place, whether the outcome's example is named by the place or by the sample's digest.
-	return fmt.Sprintf(`SELECT o.*, hash(coalesce((SELECT min(seed) FROM main.rounds WHERE campaign = %[4]s) || _place, concat(coalesce(sample, eval_set), example))) AS _example FROM (%[1]s) o LEFT JOIN (
-	WITH own AS (SELECT digest AS _sample, %[2]s AS _place FROM %[3]s.samples s WHERE campaign = %[4]s AND split = 'evaluation')
-	SELECT _sample, _place AS _name, _place FROM own UNION ALL SELECT _sample, _sample, min(_place) FROM own GROUP BY _sample
-) k ON o.sample = k._sample AND o.example = k._name`, outcomes, api.PlaceOf("s"), api.SQLName(r.Schema), api.SQLText(campaign))
-}
-
-// object returns the SQL for the object of an outcome, such as one of the things that a detector must find in an image.
-func (s *Source) object() string {
-	if s.Space.HasColumn("object") { // the column belongs to the space, not to the outcome
-		return "''"
-	}
-	return "coalesce(object, '')"
-}
-
-// rebinned selects all columns of a table. A row that was stored with a bin that the space no longer has gets the bin of
-// its value.
-func (s *Source) rebinned() string {
-	var replaced []string
-	for i := range s.Space.Factors {
-		f := &s.Space.Factors[i]
-		if f.Kind != loop.Numeric || s.Space.Version == 1 {
-			continue
-		}
-		column, names, bins := api.LevelColumn(f), api.SQLText(loop.AbsentName), ""
-		for _, l := range f.Levels {
-			names += ", " + api.SQLText(l.Name)
-			bins += fmt.Sprintf(" WHEN %[1]s >= '%[2]v'::DOUBLE AND %[1]s < '%[3]v'::DOUBLE THEN %[4]s", api.SQLName(f.Name), l.Low, l.High, api.SQLText(l.Name))
-		}
-		replaced = append(replaced, fmt.Sprintf("CASE WHEN %[1]s::VARCHAR IN (%[2]s) THEN %[1]s::VARCHAR%[3]s END AS %[1]s", column, names, bins))
-	}
-	if replaced == nil {
-		return "*"
-	}
-	return "* REPLACE (" + sqlList(replaced) + ")"
-}
-
-// query returns the query for one partition of the groups. It yields two rows per slice, for examples drawn from the
-// target and for the others: the slice number, a target flag, and the [Sums].
-func (r *Request) query(set *Set, partition string) string {
+// countQuery returns the query counts for one partition of the groups. counts.sql explains its columns.
+func (r *Request) countQuery(set *Set, partitions, partition int) string {
 	// The factors' levels are needed only to assign rows to slices.
-	var levels, anyLevels string
-	for f := range r.Space.Factors {
-		if column := api.LevelColumn(&r.Space.Factors[f]); len(r.Slices) > 0 {
-			levels, anyLevels = levels+", "+column, anyLevels+", any_value("+column+") AS "+column
+	var levels, anyLevels []string
+	if len(r.Slices) > 0 {
+		for _, f := range r.Space.Factors {
+			column := api.LevelColumn(&f)
+			levels = append(levels, column)
+			anyLevels = append(anyLevels, "any_value("+column+") AS "+column)
 		}
 	}
-	// Build the SQL fragments of each model. Models are numbered across both sides, the control's first. For model i, _fi
-	// is its failure rate on an object, _hasi is true if it was evaluated on the example, _mi is _fi if the example is
-	// paired, and _ni and _ki are its rows and failures in a group.
-	models, seeds := r.models(), len(r.Sides[0])
-	var rows, failed, has, paired, anyPaired, complete, counts, runs []string
-	present := lists.Tabulate(len(models), func(i int) string { return fmt.Sprintf("_has%d", i) })
-	allPresent := strings.Join(present, " AND ")
-	for i, m := range models {
-		rows = append(rows, fmt.Sprintf(`SELECT %d AS _model, _failed, _example, hash(coalesce(_task, '')) AS _task, hash(%s) AS _object, if("group" <> example, hash("group"), NULL) AS _group, _source%s FROM (%s) WHERE %s`,
-			i, r.object(), levels, r.identifiedOutcomes(m, set), partition))
-		failed = append(failed, fmt.Sprintf("avg(_failed) FILTER (_model = %d) AS _f%[1]d", i))
-		has = append(has, fmt.Sprintf("count(_f%d) OVER w > 0 AS _has%[1]d", i))
-		pairing := allPresent
+	inSlices := []string{"true"} // the whole space
+	for _, slice := range r.Slices {
+		inSlices = append(inSlices, "coalesce("+api.InSlice(r.Space, slice)+", false)")
+	}
+
+	var outcomes, pairings []string
+	controls := len(r.Sides[0])
+	present := r.perModel("_has#")
+	for i, m := range r.models() {
+		outcomes = append(outcomes, queries.Text("counted_outcomes",
+			i, r.identifiedOutcomes(m, set), r.object(), sqlList(levels), partitions, partition))
+
+		// An example is paired for the model if all of these models were evaluated on it.
+		required := present
 		if r.Unpaired {
-			pairing = present[i]
+			required = present[i : i+1]
 		} else if r.BySeed { // each seed may have its own examples
-			pairing = present[i%seeds] + " AND " + present[seeds+i%seeds]
+			required = []string{present[i%controls], present[controls+i%controls]}
 		}
-		paired = append(paired, fmt.Sprintf("if(%s, _f%d, NULL) AS _m%[2]d", pairing, i))
-		anyPaired, complete = append(anyPaired, pairing), append(complete, fmt.Sprintf("(%s OR NOT _has%d)", pairing, i))
-		counts = append(counts, fmt.Sprintf("count(_m%d) AS _n%[1]d, coalesce(sum(_m%[1]d), 0) AS _k%[1]d", i))
-		runs = append(runs, fmt.Sprintf("sum(_n%d)::DOUBLE, sum(_k%[1]d)", i))
+		pairings = append(pairings, fmt.Sprint(strings.Join(required, " AND "), " AS _paired", i))
 	}
-	// Build the totals of the sides (a is the control, b the other), and their pairwise products for the variance. a[:2]
-	// is the prefix _n or _k, and i/2 is the side.
+
+	// A side's rows and failures in a group are the means over its models. The variance needs their pairwise products.
+	rows := r.perModel("_n#")
+	failures := r.perModel("_k#")
+	terms := [][]string{rows[:controls], failures[:controls], rows[controls:], failures[controls:]}
+	totals := []string{"_na", "_ka", "_nb", "_kb"}
 	var means, products []string
-	totals := []string{"_na", "_ka", "_nb", "_kb"} // a group's rows and failures, as the mean over a side's models
-	for i, a := range totals {
-		terms := lists.Tabulate(len(r.Sides[i/2]), func(model int) string { return a[:2] + strconv.Itoa(i/2*seeds+model) })
-		means = append(means, fmt.Sprintf("(%s) / %d AS %s", strings.Join(terms, " + "), len(terms), a))
-		for _, b := range totals[i:] {
-			products = append(products, "sum("+a+" * "+b+")")
-		}
+	for i, total := range totals {
+		means = append(means, fmt.Sprintf("(%s) / %d AS %s", strings.Join(terms[i], " + "), len(terms[i]), total))
+		withEach := lists.Map(totals, func(other string) string { return "sum(" + total + " * " + other + ")" })
+		products = append(products, "["+sqlList(withEach)+"]")
 	}
-	// Slice number 0 is the whole space.
-	numbers, conditions := []string{"0"}, []string{"true"}
-	for i, slice := range r.Slices {
-		numbers, conditions = append(numbers, strconv.Itoa(i+1)), append(conditions, "coalesce("+api.InSlice(r.Space, slice)+", false)")
-	}
-	// The steps of the query:
-	//   - o has the outcomes of all models, and e merges them into one row per object;
-	//   - h adds each example's group, and which models were evaluated on it;
-	//   - p blanks the failures of the examples that are not paired;
-	//   - s repeats each row for every slice that contains it;
-	//   - g sums by group, and the final SELECT sums the groups.
-	//
-	// Grouping by hash is twice as fast as by string.
-	return fmt.Sprintf(`WITH o AS (%s),
-e AS (SELECT _example, _task, min(_group) AS _named, coalesce(bool_and(_source = 'target'), false) AS _target, %s%s FROM o GROUP BY _example, _task, _object),
-h AS (SELECT *, coalesce(min(_named) OVER w, _example) AS _group, %s FROM e WINDOW w AS (PARTITION BY _example, _task)),
-p AS (SELECT *, %s, %s AS _complete, %s AS _paired FROM h),
-s AS (SELECT *, unnest(list_where([%s], [%s])) AS _slice FROM p),
-g AS (SELECT _slice, _target, count(DISTINCT _example) FILTER (_slice = 0 AND _paired) AS _examples,
-	count(DISTINCT _example) FILTER (_slice = 0 AND NOT _complete) AS _unpaired, %s FROM s GROUP BY _slice, _target, _group)
-SELECT _slice, _target::INTEGER, sum(_examples)::DOUBLE, sum(_unpaired)::DOUBLE, count(*) FILTER (_na > 0), sum(_na), sum(_ka), count(*) FILTER (_nb > 0), sum(_nb), sum(_kb), %s, %s
-FROM (SELECT *, %s FROM g) GROUP BY _slice, _target`,
-		strings.Join(rows, "\nUNION ALL "), sqlList(failed), anyLevels, sqlList(has), sqlList(paired), strings.Join(complete, " AND "), strings.Join(anyPaired, " OR "),
-		sqlList(numbers), sqlList(conditions), sqlList(counts), sqlList(products), sqlList(runs), sqlList(means))
+
+	runs := r.perModel("{n: sum(_n#), k: sum(_k#)}")
+	return queries.Text("counts",
+		sqlfile.UnionAll(outcomes),
+		sqlList(anyLevels),
+		sqlList(r.perModel("avg(_failed) FILTER (_model = #) AS _rate#")),
+		sqlList(r.perModel("count(_rate#) OVER example > 0 AS _has#")),
+		sqlList(pairings),
+		sqlList(r.perModel("if(_paired#, _rate#, NULL) AS _paired_rate#")),
+		strings.Join(r.perModel("_paired#"), " OR "),
+		strings.Join(r.perModel("(_paired# OR NOT _has#)"), " AND "),
+		lists.Indices(len(inSlices)),
+		sqlList(inSlices),
+		sqlList(r.perModel("count(_paired_rate#) AS _n#, coalesce(sum(_paired_rate#), 0) AS _k#")),
+		sqlList(means),
+		sqlList(products),
+		sqlList(runs[:controls]),
+		sqlList(runs[controls:]),
+	)
+}
+
+// perModel repeats an SQL term for each model, with the model's number in the place of #.
+func (r *Request) perModel(term string) []string {
+	return lists.Tabulate(len(r.models()), func(i int) string { return strings.ReplaceAll(term, "#", strconv.Itoa(i)) })
 }

@@ -43,10 +43,7 @@ func (r *Request) UseCriterion() {
 func (s *Source) Tasks(ctx context.Context, m Model) ([]string, error) {
 	r := Request{Source: *s}
 	r.UseCriterion()
-	query := fmt.Sprintf("SELECT coalesce(_task, '') FROM (%s) UNION SELECT coalesce(_task, '') FROM (%s)",
-		s.Outcomes(m, nil), r.outcomes(m))
-	table, err := s.Query(ctx, query, s.Sequence)
-	return lists.Map(table.Rows, func(row []any) string { return fmt.Sprint(row[0]) }), err
+	return Rows[string](ctx, s, queries.Text("tasks", s.Outcomes(m, nil), r.outcomes(m)))
 }
 
 // describeCriterion names the compared figure, and says which of its values are better.
@@ -91,8 +88,8 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 		return false, err
 	}
 	for _, cells := range bySeed {
-		whole := lists.Find(cells, func(c *cell) bool { return c.slice == "" && c.omitted == noFold })
-		if whole == nil || (!c.WholeSet && whole.groups < r.minGroups()) {
+		whole := lists.Find(cells, func(c *cell) bool { return c.Slice == "" && c.Omitted == noFold })
+		if whole == nil || (!c.WholeSet && whole.Groups < r.minGroups()) {
 			return false, nil
 		}
 		values, err := r.criterionValues(out, cells, whole)
@@ -104,10 +101,10 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 		if c.WholeSet {
 			continue
 		}
-		out.Examples = max(out.Examples, whole.examples)
-		out.unpaired = max(out.unpaired, whole.unpaired)
-		out.offTarget = out.offTarget || whole.offTarget
-		usedFolds = max(usedFolds, min(folds, whole.groups))
+		out.Examples = max(out.Examples, whole.Examples)
+		out.unpaired = max(out.unpaired, whole.Unpaired)
+		out.offTarget = out.offTarget || whole.OffTarget
+		usedFolds = max(usedFolds, min(folds, whole.Groups))
 		for fold := range replicates {
 			replicates[fold] += out.gainOf(values[fold]) / float64(out.Seeds)
 		}
@@ -120,18 +117,18 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 // criterionValues returns both sides' values of the criterion for one seed, by the omitted fold.
 func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[int][2]float64, error) {
 	c := r.Criterion
-	if c.WholeSet && whole.examples > 1 {
+	if c.WholeSet && whole.Examples > 1 {
 		return nil, invalid.Errorf("verdict", "%s is a metric of the whole set, but %d examples have it", c.Metric,
-			whole.examples).WithRemedy("post it once, in a row without an example")
+			whole.Examples).WithRemedy("post it once, in a row without an example")
 	}
 
 	candidates := map[string]bool{"": len(c.WorstOf) == 0}
 	for _, cell := range cells {
-		if cell.slice == "" || cell.omitted != noFold {
+		if cell.Slice == "" || cell.Omitted != noFold {
 			continue
 		}
-		candidates[cell.slice] = cell.groups >= minSliceGroups
-		if !candidates[cell.slice] && !slices.Contains(out.Warnings, smallSlices) {
+		candidates[cell.Slice] = cell.Groups >= minSliceGroups
+		if !candidates[cell.Slice] && !slices.Contains(out.Warnings, smallSlices) {
 			out.Warnings = append(out.Warnings, smallSlices)
 		}
 	}
@@ -142,14 +139,14 @@ func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[i
 	}
 	values := map[int][2]float64{}
 	for _, cell := range cells {
-		if !candidates[cell.slice] {
+		if !candidates[cell.Slice] {
 			continue
 		}
-		worst, found := values[cell.omitted]
+		worst, found := values[cell.Omitted]
 		if !found {
-			worst = cell.values
+			worst = cell.values()
 		}
-		values[cell.omitted] = [2]float64{worse(worst[0], cell.values[0]), worse(worst[1], cell.values[1])}
+		values[cell.Omitted] = [2]float64{worse(worst[0], cell.Control), worse(worst[1], cell.Model)}
 	}
 
 	if len(values) == 0 {

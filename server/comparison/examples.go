@@ -3,12 +3,12 @@ package comparison
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -51,9 +51,15 @@ type Example struct {
 	Answer                              Answer
 }
 
-// resultFilters are the keys of [Page].Counts, with their conditions. In this file's SQL, _n counts the model's
-// outcomes of an example, _k its failures, and _c the control's failures. The last two filters need a control.
-var resultFilters = [][2]string{{"", "true"}, {"right", "_k = 0"}, {"wrong", "_k > 0"}, {"fixed", "_k = 0 AND _c > 0"}, {"broken", "_k > 0 AND _c = 0"}}
+// resultFilters returns the condition for each key of [Page].Counts. examples.sql explains the columns.
+func resultFilters(hasControl bool) map[string]string {
+	filters := map[string]string{"": "true", "right": "_failures = 0", "wrong": "_failures > 0"}
+	if hasControl {
+		filters["fixed"] = "_failures = 0 AND _control_failures > 0"
+		filters["broken"] = "_failures > 0 AND _control_failures = 0"
+	}
+	return filters
+}
 
 // Inspect returns the best set that all models have outcomes on, whether or not they share enough examples, and
 // prepares it for [Request.Examples].
@@ -62,80 +68,85 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 	if err != nil {
 		return Set{}, err
 	}
-	set := &sets[0]
-	// Find out whether the set is simple (see [Set]). Equal XORs of the examples' hashes mean equal sets of examples.
-	perModel := lists.Map(r.models(), func(m Model) string {
-		return "SELECT count(*) = count(DISTINCT _example) AND bool_and(_group = _example) AS simple, bit_xor(_example) AS examples FROM (" + r.identifiedOutcomes(m, set) + ")"
+	set := sets[0]
+
+	summaries := lists.Map(r.models(), func(m Model) string {
+		return queries.Text("example_summary", r.identifiedOutcomes(m, &set))
 	})
-	table, err := r.Query(ctx, "SELECT bool_and(simple) AND count(DISTINCT examples) = 1 FROM ("+strings.Join(perModel, " UNION ALL ")+")", r.Sequence)
-	set.simple = err == nil && table.Rows[0][0] == true
-	return *set, err
+	isSimple, err := Rows[bool](ctx, &r.Source, queries.Text("is_simple", sqlfile.UnionAll(summaries)))
+	set.simple = err == nil && isSimple[0]
+	return set, err
 }
 
 // Examples lists the examples of the second side's model on a set. With a control, it lists those that both models were
 // evaluated on.
 func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, error) {
-	m, where, filters := r.Sides[1][0], api.InSlice(r.Space, l.Slice), resultFilters[:3]
-	if l.Real {
-		where += " AND origin = 'real'"
-	}
+	m := r.Sides[1][0]
 	value, join, err := r.sortValue(l.Sort, OfModels(m.String()))
 	if err != nil {
 		return Page{}, err
 	}
-	// Only numbers are grouped and sorted. The page's text is then read from one row of each example: a failure, if it has
-	// one. position packs a row's address (_reference, _row) into one number, and sets bit 31 for a success, so that among
-	// the rows of one post a failure is the minimum. prefix is the first 64 bits of the sample's digest, as in _digest.
-	const position, prefix = "_reference << 32 | _row | ((1 - _failed)::UBIGINT << 31)", "('0x' || sample[8:23])::UBIGINT"
-	column, alias := "loss", "_loss"
-	if join != "" {
-		column, alias = prefix, "_digest"
-	}
-	// Build the query with one row per example: first for the model, then with the control's failures.
-	modelExamples := fmt.Sprintf("SELECT _example, count(*)::INTEGER AS _n, sum(_failed)::INTEGER AS _k, min(%s) AS _position, max(%s) AS %s FROM (%s) WHERE %s GROUP BY 1", position, column, alias, r.identifiedOutcomes(m, set), where)
-	if set.simple {
-		modelExamples = fmt.Sprintf("SELECT _group AS _example, 1 AS _n, _failed AS _k, %s AS _position, %s AS %s FROM (%s) WHERE %s", position, column, alias, r.identifiedOutcomes(m, set), where)
-	}
-	if l.Cell != (Cell{}) && set.simple {
-		modelExamples += " AND " + r.inCell(l.Cell)
-	} else if l.Cell != (Cell{}) {
-		modelExamples += " HAVING bool_or(" + r.inCell(l.Cell) + ")"
-	}
-	examples := "SELECT *, 0 AS _c FROM (" + modelExamples + ")"
-	if len(r.Sides[0]) > 0 {
+	hasControl := len(r.Sides[0]) > 0
+	if hasControl {
 		if err := r.check(); err != nil {
 			return Page{}, err
 		}
-		control := r.identifiedOutcomes(r.Sides[0][0], set)
-		filters, examples = resultFilters, fmt.Sprintf("FROM (%s) JOIN (SELECT _example, sum(_failed)::INTEGER AS _c FROM (%s) WHERE %s GROUP BY 1) USING (_example)", modelExamples, control, where)
-		if set.simple {
-			examples = fmt.Sprintf("SELECT *, (_example IN (SELECT _group FROM (%s) WHERE _failed = 1))::INTEGER AS _c FROM (%s)", control, modelExamples)
-		}
 	}
-	// Count the examples under every filter, and list those that pass the requested one.
-	var counts []string
-	condition := ""
-	for _, result := range filters {
-		if counts = append(counts, "count(*) FILTER ("+result[1]+")"); result[0] == l.Result {
-			condition = result[1]
-		}
-	}
-	if condition == "" {
+
+	// The query counts the examples under every filter, and lists those that pass the requested one.
+	filters := resultFilters(hasControl)
+	if filters[l.Result] == "" {
 		return Page{}, invalid.Errorf("result", "%q is not a result here", l.Result).
 			WithRemedy("use right or wrong or, with a second model, fixed or broken")
 	}
-	// page picks the page's rows, shown reads their text, and stored finds the samples whose files Hone has.
-	page, err := r.list(ctx, l, filters, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
-page AS MATERIALIZED (SELECT _position, %[2]s AS _value, _n, _k, _c FROM e %[3]s WHERE %[4]s ORDER BY %[5]s LIMIT %[6]d OFFSET %[7]d),
-shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[8]s AS _levels FROM (SELECT %[14]s FROM %[9]s.outcomes) JOIN page ON _reference = _position >> 32 AND _row = (_position & 2147483647)::UINTEGER
-	WHERE model_line = %[10]s AND model_version = %[11]s),
-stored AS (SELECT DISTINCT _digest FROM %[9]s.samples WHERE _digest IN (SELECT %[12]s FROM shown))
-SELECT example, if(_digest IS NULL, NULL, sample), uri, _levels, _value, _n, _k, _c, counts FROM (SELECT [%[13]s] AS counts FROM e) LEFT JOIN shown ON true LEFT JOIN stored ON _digest = %[12]s ORDER BY %[5]s`,
-		examples, value, join, condition, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, sqlList(counts), r.rebinned()))
+	counts := lists.Map(lists.SortedKeys(filters), func(result string) string {
+		return fmt.Sprintf("'%s': count(*) FILTER (%s)", result, filters[result])
+	})
+
+	where := api.InSlice(r.Space, l.Slice)
+	if l.Real {
+		where += " AND origin = 'real'"
+	}
+	sortColumn := "_loss"
+	if join != "" {
+		sortColumn = "_digest"
+	}
+	examples := r.examplesQuery(set, where, l.Cell, sortColumn)
+
+	page, err := r.list(ctx, queries.Text("example_page",
+		r.Schema, m.Line, m.Version,
+		examples, sqlList(counts), filters[l.Result],
+		value, join, order(l.Sort), l.Limit, l.Offset,
+		r.rebinned(), r.levels(),
+	))
 	if err != nil || len(page.Examples) == 0 {
 		return page, err
 	}
 	return page, r.addAnswers(ctx, set, page.Examples, where)
+}
+
+// examplesQuery returns a query with one row for each example that meets the condition where and is in a cell. A row has
+// the failures of both models, and sortColumn.
+func (r *Request) examplesQuery(set *Set, where string, cell Cell, sortColumn string) string {
+	inCell := "true"
+	if cell != (Cell{}) {
+		inCell = r.inCell(cell)
+	}
+	outcomes := queries.Text("listed_outcomes", r.identifiedOutcomes(r.Sides[1][0], set), where, inCell)
+
+	examples := queries.Text("grouped_examples", outcomes, sortColumn)
+	if set.simple {
+		examples = queries.Text("simple_examples", outcomes, sortColumn)
+	}
+	if len(r.Sides[0]) == 0 {
+		return queries.Text("without_control", examples)
+	}
+
+	control := r.identifiedOutcomes(r.Sides[0][0], set)
+	if set.simple {
+		return queries.Text("with_simple_control", examples, control)
+	}
+	return queries.Text("with_control", examples, control, where)
 }
 
 // Samples lists the committed samples that meet an SQL condition. Their score is the latest that any model gave them.
@@ -148,27 +159,28 @@ func (s *Source) Samples(ctx context.Context, where string, l *Listing) (Page, e
 		return Page{}, invalid.Errorf("sort", "a sample has a loss only for a model").
 			WithRemedy("open a model that was evaluated on it")
 	}
-	return s.list(ctx, l, resultFilters[:1], fmt.Sprintf(`WITH e AS NOT MATERIALIZED (SELECT *, _reference << 32 | _row AS _position FROM (SELECT %s FROM %s.samples) WHERE %s AND %s),
-page AS (SELECT _position, %s AS _value FROM e %s ORDER BY %s LIMIT %d OFFSET %d),
-shown AS (SELECT page.*, coalesce(example, %s) AS name, digest, %s AS _levels FROM e JOIN page ON _reference = page._position >> 32 AND _row = (page._position & 4294967295)::UINTEGER)
-SELECT name, digest, NULL, _levels, _value, 0, 0, 0, counts FROM (SELECT [count(*)] AS counts FROM e) LEFT JOIN shown ON true ORDER BY %[7]s`,
-		s.rebinned(), api.SQLName(s.Schema), where, api.InSlice(s.Space, l.Slice), value, join, order(l.Sort), l.Limit, l.Offset, api.PlaceOf("e"), s.levels()))
+
+	return s.list(ctx, queries.Text("sample_page",
+		s.Schema, where+" AND "+api.InSlice(s.Space, l.Slice),
+		value, join, order(l.Sort), l.Limit, l.Offset,
+		s.rebinned(), s.levels(), api.PlaceOf("chosen"),
+	))
 }
 
 // sortValue returns the expression that a listing is sorted by, and the join on _digest that it needs, if any. scorers
 // selects the models whose scores count.
 func (s *Source) sortValue(sort, scorers string) (value, join string, _ error) {
-	const joinFormat = "LEFT JOIN (SELECT _digest, %s AS _found FROM %s.%s GROUP BY 1) USING (_digest)"
 	key := strings.TrimPrefix(sort, "-")
-	switch gate, isGate := strings.CutPrefix(key, "gate:"); {
+	gate, isGate := strings.CutPrefix(key, "gate:")
+	switch {
 	case sort == "":
 		return "NULL", "", nil
 	case key == "loss":
 		return "_loss", "", nil
 	case key == "score":
-		return "_found", fmt.Sprintf(joinFormat, "arg_max(score, _sequence << 32 | _row)", api.SQLName(s.Schema), "scores WHERE "+scorers), nil
+		return "_found", queries.Text("join_scores", s.Schema, scorers), nil
 	case isGate:
-		return "_found", fmt.Sprintf(joinFormat, "max(try_cast(scores->>"+api.SQLText(gate)+" AS DOUBLE))", api.SQLName(s.Schema), "samples WHERE scores IS NOT NULL"), nil
+		return "_found", queries.Text("join_gate_scores", s.Schema, gate), nil
 	}
 	return "", "", invalid.Errorf("sort", "examples cannot be sorted by %q", sort).
 		WithRemedy("use loss, score or gate:NAME, with a leading - for descending order")
@@ -187,37 +199,34 @@ func (s *Source) levels() string {
 	return "[" + sqlList(columns) + "]"
 }
 
-// list runs the query of a page. Its columns are name, digest, URI, levels, sort value, outcomes, failures, the
-// control's failures, and one count per filter. It yields one row with only the counts if the page is empty.
-func (s *Source) list(ctx context.Context, l *Listing, filters [][2]string, query string) (Page, error) {
-	table, err := s.Query(ctx, query, s.Sequence)
+// pageRow is a row of the queries example_page and sample_page.
+type pageRow struct {
+	Example
+	Counts map[string]int
+}
+
+// list runs the query of a page.
+func (s *Source) list(ctx context.Context, query string) (Page, error) {
+	rows, err := Rows[pageRow](ctx, s, query)
 	if err != nil {
 		return Page{}, err
 	}
-	out := Page{Examples: make([]Example, 0, l.Limit), Counts: map[string]int{}, Query: query}
-	text := func(cell any) string { t, _ := cell.(string); return t }
-	for _, row := range table.Rows {
-		counts, _ := row[8].([]any)
-		for i, n := range counts {
-			out.Counts[filters[i][0]] = integer(n)
+
+	page := Page{Query: query}
+	for _, row := range rows {
+		page.Counts = row.Counts
+		if row.Levels == nil {
+			break // the only row of an empty page
 		}
-		levels, ok := row[3].([]any)
-		if !ok {
-			continue
-		}
-		e := Example{Name: text(row[0]), Digest: text(row[1]), URI: text(row[2]), Outcomes: integer(row[5]), Failures: integer(row[6]), ControlFailures: integer(row[7])}
-		for f, level := range levels {
-			name, all := text(level), s.Space.Factors[f].Levels
-			// A row may have been stored under a level's former name.
-			if at := slices.IndexFunc(all, func(l loop.Level) bool { return l.Was == name }); name != "" && at >= 0 {
-				name = all[at].Name
+
+		// A row may have been stored under a level's former name.
+		for f, name := range row.Levels {
+			renamed := lists.Find(s.Space.Factors[f].Levels, func(l *loop.Level) bool { return l.Was == name })
+			if name != "" && renamed != nil {
+				row.Levels[f] = renamed.Name
 			}
-			e.Levels = append(e.Levels, name)
 		}
-		if row[4] != nil {
-			e.Value = new(number(row[4]))
-		}
-		out.Examples = append(out.Examples, e)
+		page.Examples = append(page.Examples, row.Example)
 	}
-	return out, nil
+	return page, nil
 }

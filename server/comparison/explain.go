@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -48,63 +47,60 @@ func (r *Result) addFinding(format string, items ...string) {
 
 // campaignList returns the campaigns of a side for an SQL list.
 func (r *Request) campaignList(side int) string {
-	return sqlList(lists.Map(r.Sides[side], func(m Model) string { return api.SQLText(m.Campaign) }))
+	return inList(lists.Map(r.Sides[side], func(m Model) string { return m.Campaign }))
 }
 
-// unsteeredQuery lists those of the campaigns %[1]s whose rounds all have the untilted mixture of the first.
-const unsteeredQuery = `SELECT campaign, max(round), arg_max(strategy, round), max(evidence_rows)
-FROM main.rounds
-WHERE campaign IN (%[1]s)
-	AND campaign NOT IN (SELECT campaign FROM main.tilts)
-	AND campaign NOT IN (SELECT campaign FROM main.components WHERE split = 'train' AND (failures > 0 OR sentence LIKE 'Drawn where%%') AND quota > 0)
-GROUP BY campaign
-HAVING NOT bool_or(round > 1 AND kl > 1e-9)
-ORDER BY campaign`
+// unsteeredCampaign is a row of the query unsteered.
+type unsteeredCampaign struct {
+	Campaign, Strategy string
+	Rounds, Outcomes   int
+}
 
-// scoresQuery counts the sample scores of a model line's earlier versions, and says whether they differ.
-const scoresQuery = `SELECT count(*), coalesce(min(score) < max(score), false)::INTEGER
-FROM %s.scores WHERE model_line = %s AND model_version <> %s`
+// scoreSummary is the row of the query earlier_scores.
+type scoreSummary struct {
+	Count  int
+	Differ bool
+}
 
 func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
-	table, err := r.Query(ctx, fmt.Sprintf(unsteeredQuery, r.campaignList(1)), r.Sequence)
-	if err != nil || len(table.Rows) == 0 {
+	unsteered, err := Rows[unsteeredCampaign](ctx, &r.Source, queries.Text("unsteered", r.campaignList(1)))
+	if err != nil || len(unsteered) == 0 {
 		return err
 	}
-	row := table.Rows[0]
-	m := lists.Find(r.Sides[1], func(m *Model) bool { return m.Campaign == row[0] })
-	rounds := integer(row[1])
-	strategy := fmt.Sprint(row[2])
-	outcomes := integer(row[3])
+	first := unsteered[0]
+	m := lists.Find(r.Sides[1], func(m *Model) bool { return m.Campaign == first.Campaign })
 
-	isFixed := slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, strategy)
+	fixedStrategies := []string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}
+	isFixed := slices.Contains(fixedStrategies, first.Strategy)
 	if isFixed && ExperimentOf(m.Campaign) == "" {
 		return nil // the experiment is about something else, such as a setting
 	}
-	query := fmt.Sprintf(scoresQuery, api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version))
-	scores, err := r.Query(ctx, query, r.Sequence)
+	scores, err := Rows[scoreSummary](ctx, &r.Source, queries.Text("earlier_scores", r.Schema, m.Line, m.Version))
 	if err != nil {
 		return err
 	}
 
 	var reason string
-	details := fmt.Sprintf(" (hone round explain %s %d)", m.Campaign, rounds)
+	details := fmt.Sprintf(" (hone round explain %s %d)", m.Campaign, first.Rounds)
 	switch {
 	case isFixed:
-		reason = "the strategy " + strategy + " ignores scores and outcomes"
-	case rounds == 1:
+		reason = "the strategy " + first.Strategy + " ignores scores and outcomes"
+	case first.Rounds == 1:
 		reason = "steering begins with the second round"
-	case number(scores.Rows[0][1]) == 1:
+	case scores[0].Differ:
 		reason = "the sample scores did not lead to a tilt, as when they are few or do not depend on the factors" + details
-	case number(scores.Rows[0][0]) > 0:
+	case scores[0].Count > 0:
 		reason = "all sample scores were equal"
-	case outcomes > 0:
-		reason = "there were no sample scores, and " + counted(outcomes, "outcome") + " showed no slice to boost" + details
+	case first.Outcomes > 0:
+		reason = "there were no sample scores, and " + counted(first.Outcomes, "outcome") +
+			" showed no slice to boost" + details
 	default:
 		reason = "there were no sample scores (run.log_scores), and no outcomes on a set that the campaign learns from"
 	}
 
-	if unsteered := len(table.Rows); unsteered < out.Seeds {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("No round was steered in %d of %d seeds: %s.", unsteered, out.Seeds, reason))
+	if len(unsteered) < out.Seeds {
+		out.Warnings = append(out.Warnings,
+			fmt.Sprintf("No round was steered in %d of %d seeds: %s.", len(unsteered), out.Seeds, reason))
 	} else {
 		out.Warnings = append(out.Warnings, "No round was steered: "+reason+". Any difference between the arms has another cause.")
 	}
@@ -177,22 +173,22 @@ func (r *Request) sliceChanges(ctx context.Context, set *Set, figure *Result) ([
 	}
 
 	byName := map[string]sliceChange{}
-	for some := range slices.Chunk(factors, max(1, maxMeasuredRows/set.rows)) {
+	for some := range slices.Chunk(factors, max(1, maxMeasuredRows/set.Rows)) {
 		bySeed, err := r.measure(ctx, set, some, 0)
 		if _, fatal := Obstacle(err); fatal != nil {
 			return nil, fatal
 		}
 		for _, cell := range slices.Concat(bySeed...) {
-			if cell.slice == "" || cell.groups < minSliceGroups {
+			if cell.Slice == "" || cell.Groups < minSliceGroups {
 				continue
 			}
-			gain := figure.gainOf(cell.values)
-			c := byName[cell.slice]
-			byName[cell.slice] = sliceChange{
-				name:   cell.slice,
-				sums:   [2]float64{c.sums[0] + cell.values[0], c.sums[1] + cell.values[1]},
+			gain := figure.gainOf(cell.values())
+			c := byName[cell.Slice]
+			byName[cell.Slice] = sliceChange{
+				name:   cell.Slice,
+				sums:   [2]float64{c.sums[0] + cell.Control, c.sums[1] + cell.Model},
 				gains:  append(c.gains, gain),
-				weight: c.weight + gain*math.Sqrt(float64(cell.groups)),
+				weight: c.weight + gain*math.Sqrt(float64(cell.Groups)),
 			}
 		}
 	}
@@ -201,39 +197,24 @@ func (r *Request) sliceChanges(ctx context.Context, set *Set, figure *Result) ([
 	}), nil
 }
 
-// movedQuery lists the levels whose shares of the training samples differ most between the controls %[3]s and the
-// campaigns %[4]s, one for each factor. %[1]s is the list of a sample's levels. Large campaigns are sampled.
-const movedQuery = `WITH chosen AS (
-	SELECT campaign IN (%[3]s) AS is_control, %[1]s AS levels
-	FROM %[2]s.samples
-	WHERE split = 'train' AND campaign IN (%[3]s, %[4]s) AND hash(_reference, _row) %% (
-		SELECT 1 + sum(quota) // 200000 FROM main.components WHERE campaign IN (%[3]s, %[4]s)
-	) = 0
-), counted AS (
-	SELECT factor, level, count_if(is_control) AS control, count_if(NOT is_control) AS steered
-	FROM (SELECT is_control, unnest(levels) AS level, unnest(range(len(levels))) AS factor FROM chosen)
-	GROUP BY ALL
-), shares AS (
-	SELECT factor, level, control / sum(control) OVER w AS before, steered / sum(steered) OVER w AS after
-	FROM counted
-	WINDOW w AS (PARTITION BY factor)
-)
-SELECT *, round(abs(after - before), 9) AS move
-FROM shares
-WHERE move BETWEEN 0.02 AND 1
-QUALIFY row_number() OVER (PARTITION BY factor ORDER BY move DESC, after DESC, level) = 1
-ORDER BY move DESC, factor`
+// movedLevel is a row of the query moved_levels.
+type movedLevel struct {
+	Factor int
+	Level  any // nil if the samples are older than the factor
+	// Before and After are the level's shares of the control's samples and of the other side's. Move is their distance.
+	Before, After, Move float64
+}
 
 func (r *Request) findMovedLevels(ctx context.Context, out *Result) error {
-	query := fmt.Sprintf(movedQuery, r.levels(), api.SQLName(r.Schema), r.campaignList(0), r.campaignList(1))
-	table, err := r.Query(ctx, query, r.Sequence)
+	query := queries.Text("moved_levels", r.Schema, r.campaignList(0), r.campaignList(1), r.levels())
+	levels, err := Rows[movedLevel](ctx, &r.Source, query)
 	if err != nil {
 		return err
 	}
 
-	moves := lists.Map(table.Rows, func(row []any) string {
-		factor := r.Space.Factors[integer(row[0])].Name
-		return fmt.Sprintf("%s=%v, %.0f %% against %.0f %%", factor, row[1], 100*number(row[3]), 100*number(row[2]))
+	moves := lists.Map(levels, func(l movedLevel) string {
+		factor := r.Space.Factors[l.Factor].Name
+		return fmt.Sprintf("%s=%v, %.0f %% against %.0f %%", factor, l.Level, 100*l.After, 100*l.Before)
 	})
 	out.addFinding("The levels whose share of the samples moved most from the control's: %s.", moves...)
 	return nil

@@ -1,16 +1,13 @@
 package comparison
 
 import (
-	"cmp"
 	"context"
-	_ "embed"
 	"fmt"
 	"slices"
-	"strings"
-	"text/template"
 
 	"hone/api"
 	"hone/internal/invalid"
+	"hone/internal/sqlfile"
 	"hone/loop/space"
 )
 
@@ -25,80 +22,49 @@ const (
 	maxParts        = 3
 )
 
-var (
-	//go:embed measure.sql
-	measureSQL   string
-	measureQuery = template.Must(template.New("").Parse(measureSQL))
-)
-
 // cell has the figures of one seed's two models in one slice.
 type cell struct {
-	slice   string // FACTOR=LEVEL, or "" for all examples
-	omitted int    // the fold that is left out, or noFold
-	values  [2]float64
+	Seed           int
+	Slice          string // FACTOR=LEVEL, or "" for all examples
+	Omitted        int    // the fold that is left out, or noFold
+	Control, Model float64
 
 	// The counts are set only if no fold is left out.
-	groups             int
-	examples, unpaired int64
-	offTarget          bool
+	Groups             int
+	Examples, Unpaired int64
+	OffTarget          bool
 }
+
+func (c *cell) values() [2]float64 { return [2]float64{c.Control, c.Model} }
 
 // measuresCorrectness reports whether the request's figure is a share of correct outcomes.
 func (r *Request) measuresCorrectness() bool {
 	return r.Criterion == nil || r.Criterion.Metric == space.CriterionCorrect
 }
 
-// outcomes returns the query for those of a model's outcomes that the request's figure is computed from.
-func (r *Request) outcomes(m Model) string {
-	if r.measuresCorrectness() && m.failed == "" {
-		return r.Outcomes(m, r.Task)
-	}
-
-	where := "_failed IS NOT NULL"
-	if !r.measuresCorrectness() {
-		where = api.SQLName(r.Criterion.Metric) + " IS NOT NULL"
-	}
-	if r.Task != nil {
-		where += " AND coalesce(_task, '') = " + api.SQLText(*r.Task)
-	}
-	return fmt.Sprintf("SELECT *, (%s)::INTEGER AS _failed FROM %s.outcomes WHERE model_line = %s AND model_version = %s AND %s",
-		cmp.Or(m.failed, "NULL"), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), where)
-}
-
-// measurement has the parameters of measure.sql. It omits each of the folds from First to End-1 in turn.
-type measurement struct {
-	Control, Model          string // queries for the outcomes
-	Slices, Value, Summary  string // SQL expressions
-	Seed, Folds, First, End int
-}
-
-func (r *Request) newMeasurement(set *Set, seed int, factors []string) measurement {
-	names := []string{"''"}
+// measurement returns the query for one seed's cells. It omits each of the folds from first to end-1 in turn.
+func (r *Request) measurement(set *Set, factors []string, seed, first, end int) string {
+	sliceNames := []string{"''"}
 	for _, name := range factors {
 		column := r.labelColumn()
 		if f := r.Space.Factor(name); f >= 0 {
 			column = api.LevelColumn(&r.Space.Factors[f]) + "::VARCHAR"
 		}
-		names = append(names, api.SQLText(name+"=")+" || "+column)
+		sliceNames = append(sliceNames, api.SQLText(name+"=")+" || "+column)
 	}
 
-	m := measurement{
-		Control: r.identifiedOutcomes(r.Sides[0][seed], set),
-		Model:   r.identifiedOutcomes(r.Sides[1][seed], set),
-		Slices:  sqlList(names),
-		Value:   "1 - _failed",
-		Summary: "avg(_value)",
-		Seed:    seed,
-		Folds:   folds,
-		First:   noFold,
-	}
+	value := "1 - _failed"
+	summary := "avg(_value)"
 	if !r.measuresCorrectness() {
-		m.Value = api.SQLName(r.Criterion.Metric)
+		value = api.SQLName(r.Criterion.Metric)
 		if r.Criterion.Quantile != 0 {
-			m.Summary = fmt.Sprintf("quantile_cont(_value, %v)", r.Criterion.Quantile)
+			summary = fmt.Sprintf("quantile_cont(_value, %v)", r.Criterion.Quantile)
 		}
 	}
-	return m
+
+	control := r.identifiedOutcomes(r.Sides[0][seed], set)
+	model := r.identifiedOutcomes(r.Sides[1][seed], set)
+	return queries.Text("measurement", seed, control, model, sqlList(sliceNames), value, summary, folds, first, end)
 }
 
 // measure computes each seed's figures on a set, for all examples and for each level of the factors, among which may be
@@ -106,22 +72,21 @@ func (r *Request) newMeasurement(set *Set, seed int, factors []string) measureme
 func (r *Request) measure(ctx context.Context, set *Set, factors []string, omitted int) ([][]cell, error) {
 	// The size of one pass over the first seed tells how many passes fit into a query.
 	bySeed := make([][]cell, len(r.Sides[0]))
-	if err := r.addCells(ctx, bySeed, r.newMeasurement(set, 0, factors)); err != nil {
+	if err := r.addCells(ctx, bySeed, r.measurement(set, factors, 0, noFold, 0)); err != nil {
 		return nil, err
 	}
 	byCells := maxCells / (1 + 2*len(bySeed[0])) // other seeds may have more levels
-	byRows := maxMeasuredRows / (set.rows * (1 + len(factors)))
+	byRows := maxMeasuredRows / (set.Rows * (1 + len(factors)))
 	passes := max(1, min(byCells, byRows))
 
-	var parts []measurement
+	var parts []string
 	for seed := range bySeed {
-		m := r.newMeasurement(set, seed, factors)
+		first := noFold
 		if seed == 0 {
-			m.First = 0
+			first = 0
 		}
-		for ; m.First < omitted; m.First = m.End {
-			m.End = min(m.First+passes, omitted)
-			parts = append(parts, m)
+		for ; first < omitted; first += passes {
+			parts = append(parts, r.measurement(set, factors, seed, first, min(first+passes, omitted)))
 		}
 	}
 	for some := range slices.Chunk(parts, max(1, min(maxParts, passes/(omitted+1)))) {
@@ -133,17 +98,8 @@ func (r *Request) measure(ctx context.Context, set *Set, factors []string, omitt
 }
 
 // addCells runs measurements as one query.
-func (r *Request) addCells(ctx context.Context, bySeed [][]cell, parts ...measurement) error {
-	var queries []string
-	for _, part := range parts {
-		var query strings.Builder
-		if err := measureQuery.Execute(&query, part); err != nil {
-			return err
-		}
-		queries = append(queries, "SELECT * FROM ("+query.String()+")")
-	}
-
-	table, err := r.Query(ctx, fmt.Sprint(strings.Join(queries, " UNION ALL "), " LIMIT ", maxCells+1), r.Sequence)
+func (r *Request) addCells(ctx context.Context, bySeed [][]cell, parts ...string) error {
+	table, err := r.Query(ctx, fmt.Sprint(sqlfile.UnionAll(parts), " LIMIT ", maxCells+1), r.Sequence)
 	if err != nil {
 		return err
 	}
@@ -152,17 +108,9 @@ func (r *Request) addCells(ctx context.Context, bySeed [][]cell, parts ...measur
 			WithRemedy("name factors with fewer levels")
 	}
 
-	for _, row := range table.Rows {
-		seed := integer(row[8])
-		bySeed[seed] = append(bySeed[seed], cell{
-			slice:     fmt.Sprint(row[0]),
-			omitted:   integer(row[1]),
-			values:    [2]float64{number(row[2]), number(row[3])},
-			groups:    integer(row[4]),
-			examples:  int64(number(row[5])),
-			unpaired:  int64(number(row[6])),
-			offTarget: number(row[7]) == 1,
-		})
+	cells, err := sqlfile.Decode[cell](table.Columns, table.Rows)
+	for _, c := range cells {
+		bySeed[c.Seed] = append(bySeed[c.Seed], c)
 	}
-	return nil
+	return err
 }

@@ -3,13 +3,10 @@ package comparison
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"hone/api"
-	"hone/internal/humanize"
 	"hone/internal/invalid"
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -50,38 +47,22 @@ func (s *Source) Newest(ctx context.Context, campaign string, entry int) (Model,
 	return models[campaign], err
 }
 
-const newestQuery = `SELECT campaign, model_line, model_version, metric, sealed::INTEGER,
-	(SELECT count(*) FROM main.rounds r WHERE r.campaign = m.campaign AND decided_at <= began), task, better, threshold
-FROM (
-	SELECT campaign, model_line, model_version, metric, task, better, threshold, sealed, sequence, min(first_post) AS began
-	FROM main.campaign_models JOIN main.models USING (model_line, model_version)
-	WHERE campaign IN (%s) AND entry = %d
-	GROUP BY ALL
-) m
-QUALIFY row_number() OVER (PARTITION BY campaign ORDER BY sealed DESC, began DESC, sequence DESC) = 1`
+// newestRow is a row of the query newest_models: a model, and the rest of its entry's definition of a failure.
+type newestRow struct {
+	Model
+	Task      string
+	Better    loop.Direction
+	Threshold *float64
+}
 
 // newest is like Newest for several campaigns. It omits those without a model.
 func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map[string]Model, error) {
-	list := sqlList(lists.Map(campaigns, api.SQLText))
-	table, err := s.Query(ctx, fmt.Sprintf(newestQuery, list, entry), s.Sequence)
+	rows, err := Rows[newestRow](ctx, s, queries.Text("newest_models", inList(campaigns), entry))
 
 	models := map[string]Model{}
-	for _, row := range table.Rows {
-		campaign := fmt.Sprint(row[0])
-		metric := &loop.Metric{Name: fmt.Sprint(row[3]), Better: loop.Direction(fmt.Sprint(row[7]))}
-		if row[8] != nil {
-			metric.Fail = new(number(row[8]))
-		}
-		models[campaign] = Model{
-			Campaign: campaign,
-			Entry:    entry,
-			Line:     fmt.Sprint(row[1]),
-			Version:  fmt.Sprint(row[2]),
-			Metric:   metric.Name,
-			Sealed:   number(row[4]) == 1,
-			Round:    integer(row[5]),
-			failed:   failureSQL(fmt.Sprint(row[6]), metric),
-		}
+	for _, row := range rows {
+		row.failed = failureSQL(row.Task, &loop.Metric{Name: row.Metric, Better: row.Better, Fail: row.Threshold})
+		models[row.Campaign] = row.Model
 	}
 	return models, err
 }
@@ -171,15 +152,3 @@ func (s *Source) Campaigns(ctx context.Context, pairs []Pair, evalSet string) (R
 	result.request = &r
 	return result, err
 }
-
-// number returns the value of a numeric cell, whose type depends on the transport.
-func number(cell any) float64 {
-	x, _ := strconv.ParseFloat(fmt.Sprint(cell), 64)
-	return x
-}
-
-// integer is like [number], for a count or an index.
-func integer(cell any) int { return int(number(cell)) }
-
-// sqlList separates items with commas.
-func sqlList(items []string) string { return humanize.List(items) }

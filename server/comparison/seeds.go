@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-
-	"hone/api"
 )
 
 // The arms of the experiments that hone run creates.
@@ -39,21 +37,11 @@ func ExperimentOf(campaign string) string {
 	return ""
 }
 
-// repetitionsQuery lists the campaigns that repeat the campaign %[1]s as far as that has come, with the differences of
-// their seeds. A similar name alone does not make a repetition.
-const repetitionsQuery = `WITH trained AS (
-	SELECT campaign, count(DISTINCT model_version) AS versions
-	FROM main.campaign_models JOIN main.models USING (model_line, model_version)
-	WHERE sealed AND entry = 0
-	GROUP BY campaign
-), described AS (
-	SELECT campaign, r.space, r.seed, coalesce(owner, '') AS owner, generator, samples, versions
-	FROM main.rounds r JOIN main.campaigns USING (campaign) JOIN trained USING (campaign)
-	WHERE r.round = 1 AND starts_with(campaign, %[2]s)
-)
-SELECT other.campaign, (other.seed::HUGEINT - original.seed)::DOUBLE
-FROM described original JOIN described other USING (space, owner, generator, samples, versions)
-WHERE original.campaign = %[1]s`
+// repetition is a row of the query repetitions.
+type repetition struct {
+	Campaign   string
+	SeedOffset float64 // the difference of two seeds may not fit into an int
+}
 
 // Seeds returns the finished repetitions of the experiment that a pair belongs to, in the order of their seeds. If the
 // pair is not one of them, it returns only the pair.
@@ -62,16 +50,13 @@ func (s *Source) Seeds(ctx context.Context, pair Pair) ([]Pair, error) {
 	if experiment == "" {
 		return []Pair{pair}, nil
 	}
-	query := fmt.Sprintf(repetitionsQuery, api.SQLText(SeedPair(experiment, 0).Campaign), api.SQLText(experiment))
-	table, err := s.Query(ctx, query, s.Sequence)
+	rows, err := Rows[repetition](ctx, s, queries.Text("repetitions", SeedPair(experiment, 0).Campaign, experiment))
 	if err != nil {
 		return nil, err
 	}
 
 	repeats := func(campaign string, seed int) bool {
-		return slices.ContainsFunc(table.Rows, func(row []any) bool {
-			return row[0] == campaign && number(row[1]) == float64(seed)
-		})
+		return slices.Contains(rows, repetition{Campaign: campaign, SeedOffset: float64(seed)})
 	}
 	var pairs []Pair
 	for seed := range MaxSeeds {

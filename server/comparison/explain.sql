@@ -1,0 +1,53 @@
+-- name: unsteered(campaigns)
+-- Those of the campaigns whose rounds all have the untilted mixture of the first.
+-- example: campaigns = 'a', 'b'
+SELECT campaign, max(round) AS rounds, arg_max(strategy, round) AS strategy, max(evidence_rows) AS outcomes
+FROM main.rounds
+WHERE campaign IN ({campaigns})
+	AND campaign NOT IN (SELECT campaign FROM main.tilts)
+	AND campaign NOT IN (
+		SELECT campaign
+		FROM main.components
+		WHERE split = 'train' AND (failures > 0 OR sentence LIKE 'Drawn where%') AND quota > 0
+	)
+GROUP BY campaign
+HAVING NOT bool_or(round > 1 AND kl > 1e-9)
+ORDER BY campaign
+
+-- name: earlier_scores(schema, line, version)
+-- The number of sample scores of a model line's other versions, and whether the scores differ.
+SELECT count(*) AS count, min(score) < max(score) AS differ
+FROM "$schema".scores
+WHERE model_line = $line AND model_version <> $version
+
+-- name: moved_levels(schema, controls, campaigns, levels)
+-- For each factor, the level whose share of the training samples differs most between the controls and the campaigns.
+-- levels is the list of a sample's levels, and factor is an index into it.
+-- example: controls = 'a'
+-- example: campaigns = 'b'
+-- example: levels = [weather::VARCHAR]
+WITH chosen AS (
+	-- Large campaigns are sampled.
+	SELECT campaign IN ({controls}) AS is_control, {levels} AS levels
+	FROM "$schema".samples
+	WHERE split = 'train' AND campaign IN ({controls}, {campaigns}) AND hash(_reference, _row) % (
+		SELECT 1 + sum(quota) // 200000 FROM main.components WHERE campaign IN ({controls}, {campaigns})
+	) = 0
+), counted AS (
+	SELECT factor, level, count_if(is_control) AS control, count_if(NOT is_control) AS steered
+	FROM (SELECT is_control, unnest(levels) AS level, unnest(range(len(levels))) AS factor FROM chosen)
+	GROUP BY ALL
+), shares AS (
+	SELECT
+		factor,
+		level,
+		control / sum(control) OVER same_factor AS before,
+		steered / sum(steered) OVER same_factor AS after
+	FROM counted
+	WINDOW same_factor AS (PARTITION BY factor)
+)
+SELECT *, round(abs(after - before), 9) AS move
+FROM shares
+WHERE move BETWEEN 0.02 AND 1
+QUALIFY row_number() OVER (PARTITION BY factor ORDER BY move DESC, after DESC, level) = 1
+ORDER BY move DESC, factor
