@@ -49,7 +49,7 @@ const (
 )
 
 // alignment returns nil if the campaign has no gate alignment with a reference that may be shown.
-func (q *queries) alignment(ctx context.Context) (*Alignment, error) {
+func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 	i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == loop.AlignmentGate })
 	if i < 0 {
 		return nil, nil //nolint:nilnil // the report has no such section
@@ -62,23 +62,19 @@ func (q *queries) alignment(ctx context.Context) (*Alignment, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r, err)
 	}
-	// The lowest digests are a random subset.
-	table, err := q.query(ctx, `SELECT round, digest, importance_weight FROM %s
-WHERE campaign = %s AND split = 'train' AND round > %d AND _length <= %d
-QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index") <= %d ORDER BY round, digest`,
-		q.arm.table("samples"), api.SQLText(q.arm.Name), q.arm.Round-alignmentRounds, maxSampleBytes, comparedPerRound)
+
+	rows, err := queryRows[sampleRow](ctx, q, queries.Text("weighted_samples",
+		q.arm.schema, q.arm.Name, q.arm.Round-alignmentRounds, maxSampleBytes, comparedPerRound))
 	if err != nil {
 		return nil, err
 	}
-	digests, weights := map[int][]loop.Digest{}, map[int][]float64{}
-	for _, row := range table {
-		digest, err := loop.ParseDigest(row.text(1))
-		if err != nil {
-			return nil, err
-		}
-		round := int(row.integer(0))
-		digests[round], weights[round] = append(digests[round], digest), append(weights[round], row.number(2))
+	digests := map[int][]loop.Digest{}
+	weights := map[int][]float64{}
+	for _, row := range rows {
+		digests[row.Round] = append(digests[row.Round], row.Digest)
+		weights[row.Round] = append(weights[row.Round], row.Weight)
 	}
+
 	out := &Alignment{Reference: r.String(), References: len(reference), Rounds: []RoundAlignment{}}
 	for _, round := range lists.SortedKeys(digests) {
 		samples, err := weightedImages(q.client.Samples(ctx, digests[round]), weights[round], comparedBytes)
@@ -96,7 +92,7 @@ QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index
 }
 
 // referenceImages returns a random subset of the images of a reference.
-func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neighbours.Weighted, error) {
+func (q *querier) referenceImages(ctx context.Context, r loop.Reference) ([]neighbours.Weighted, error) {
 	rows, samples, err := q.referenceRows(ctx, r, comparedReference)
 	if err != nil {
 		return nil, err
@@ -105,7 +101,7 @@ func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 }
 
 // referenceRows returns the rows of a reference that have the lowest digests, and their samples.
-func (q *queries) referenceRows(ctx context.Context, r loop.Reference, limit int) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
+func (q *querier) referenceRows(ctx context.Context, r loop.Reference, limit int) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
 	_, all, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
 	if err != nil {
 		return nil, nil, err

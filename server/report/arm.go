@@ -53,9 +53,6 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 	return a, nil
 }
 
-// table returns the qualified SQL name of a table in the campaign's space.
-func (a *arm) table(name string) string { return api.SQLName(a.schema) + "." + name }
-
 // sliceOf converts the API's form of a slice. ok is false if the space lacks one of its factors or levels.
 func sliceOf(space *loop.Space, names map[string]string) (slice loop.Slice, ok bool) {
 	for f, factor := range space.Factors {

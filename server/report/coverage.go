@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -39,7 +40,7 @@ const CoverageDraws = 20_000
 const OtherLevels = "(other)"
 
 // coverage counts the committed training samples by the most informative factor pairs.
-func (q *queries) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, error) {
+func (q *querier) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, error) {
 	space := q.arm.space
 	pairs := choosePairs(space, n)
 	if len(pairs) == 0 || q.arm.Committed == 0 {
@@ -54,9 +55,9 @@ func (q *queries) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, err
 
 // countPairs counts the committed training samples by each pair of factors, and compares them with scenarios drawn
 // from the target. levelsOf returns the levels that are shown for a factor.
-func (q *queries) countPairs(ctx context.Context, pairs [][2]int, levelsOf func(factor int) []string, drawn []loop.Scenario) ([]PairCoverage, error) {
+func (q *querier) countPairs(ctx context.Context, pairs [][2]int, levelsOf func(factor int) []string, drawn []loop.Scenario) ([]PairCoverage, error) {
 	space := q.arm.space
-	// Count the samples of all pairs in one query. Its rows are: index of the pair, row level, column level, count.
+	// Count the samples of all pairs in one query.
 	out := make([]PairCoverage, len(pairs))
 	var subqueries []string
 	for i, p := range pairs {
@@ -66,10 +67,16 @@ func (q *queries) countPairs(ctx context.Context, pairs [][2]int, levelsOf func(
 			out[i].Levels[side] = levelsOf(f)
 			columns[side] = levelSQL(&space.Factors[f], out[i].Levels[side])
 		}
-		subqueries = append(subqueries, fmt.Sprintf("SELECT %d, %s, %s, count(*) FROM s GROUP BY ALL", i, columns[0], columns[1]))
+		subqueries = append(subqueries, queries.Text("pair_counts", i, columns[0], columns[1]))
 	}
-	table, err := q.query(ctx, "WITH s AS (SELECT * FROM "+q.arm.table("samples")+" WHERE campaign = "+api.SQLText(q.arm.Name)+" AND split = 'train')\n"+
-		strings.Join(subqueries, "\nUNION ALL "))
+
+	type pairCount struct {
+		Pair                  int
+		RowLevel, ColumnLevel string
+		Samples               int64
+	}
+	query := queries.Text("coverage", q.arm.schema, q.arm.Name, sqlfile.UnionAll(subqueries))
+	counts, err := queryRows[pairCount](ctx, q, query)
 	if err != nil {
 		return nil, err
 	}
@@ -78,12 +85,13 @@ func (q *queries) countPairs(ctx context.Context, pairs [][2]int, levelsOf func(
 		out[i].estimateTarget(space, p, drawn)
 	}
 	total := make([]int64, len(out))
-	for _, r := range table {
-		i := r.integer(0)
-		row, column := levelIndex(out[i].Levels[0], r.text(1)), levelIndex(out[i].Levels[1], r.text(2))
+	for _, count := range counts {
+		pair := &out[count.Pair]
+		row := levelIndex(pair.Levels[0], count.RowLevel)
+		column := levelIndex(pair.Levels[1], count.ColumnLevel)
 		if row >= 0 && column >= 0 {
-			out[i].Cells[row][column].Samples += r.integer(3)
-			total[i] += r.integer(3)
+			pair.Cells[row][column].Samples += count.Samples
+			total[count.Pair] += count.Samples
 		}
 	}
 	for i := range out {

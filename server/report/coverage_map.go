@@ -48,7 +48,7 @@ func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, e
 		}
 	}
 	shown := map[int]levelPage{pair[0]: shownLevels(s.Space, pair[0], n, &q), pair[1]: shownLevels(s.Space, pair[1], n, &q)}
-	coverages, err := s.queries().countPairs(ctx, [][2]int{pair}, func(f int) []string { return shown[f].names }, q.Target)
+	coverages, err := s.querier().countPairs(ctx, [][2]int{pair}, func(f int) []string { return shown[f].names }, q.Target)
 	if err != nil {
 		return api.Coverage{}, err
 	}

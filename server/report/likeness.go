@@ -81,7 +81,7 @@ const (
 )
 
 // gateTilt returns nil for a campaign without tilt_by, or without a round.
-func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
+func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 	if q.arm.config.TiltBy == "" || q.arm.Round == 0 {
 		return nil, nil //nolint:nilnil // the report has no such section
 	}
@@ -121,15 +121,13 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 }
 
 // movedLevels averages the tilts of the rounds after the first, by their samples.
-func (q *queries) movedLevels(ctx context.Context) ([]MovedLevel, error) {
-	table, err := q.query(ctx, `WITH later AS (SELECT round, sum(quota) AS n, sum(sum(quota)) OVER () AS total
-FROM main.components WHERE campaign = %[1]s AND split = 'train' AND round > 1 GROUP BY round)
-SELECT factor, level, avg(untilted) AS before, before + sum(n * (tilted - untilted)) / any_value(total) AS after
-FROM main.tilts JOIN later USING (round) WHERE campaign = %[1]s AND stratum = %[2]s GROUP BY factor, level
-HAVING abs(after - before) >= 0.01 ORDER BY round(abs(after - before), 6) DESC, factor, level LIMIT 200`, api.SQLText(q.arm.Name), api.SQLText(q.arm.space.Describe(nil)))
-	return lists.Map(table, func(r row) MovedLevel {
-		return MovedLevel{r.text(0), r.text(1), math.Round(r.number(2)*1e4) / 1e4, math.Round(r.number(3)*1e4) / 1e4}
-	}), err
+func (q *querier) movedLevels(ctx context.Context) ([]MovedLevel, error) {
+	levels, err := queryRows[MovedLevel](ctx, q, queries.Text("moved_levels", q.arm.Name, q.arm.space.Describe(nil)))
+	for i, level := range levels {
+		levels[i].From = math.Round(level.From*1e4) / 1e4
+		levels[i].To = math.Round(level.To*1e4) / 1e4
+	}
+	return levels, err
 }
 
 // imageSet is a list of images in random order. An appearance is an image's feature vector.
@@ -165,7 +163,7 @@ func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest, framing
 }
 
 // sampleSet reads a random subset of the training samples that meet a condition.
-func (q *queries) sampleSet(ctx context.Context, condition string, limit int) (imageSet, error) {
+func (q *querier) sampleSet(ctx context.Context, condition string, limit int) (imageSet, error) {
 	digests, names, err := q.chooseSamples(ctx, condition, limit)
 	if err != nil {
 		return imageSet{}, err
@@ -174,26 +172,20 @@ func (q *queries) sampleSet(ctx context.Context, condition string, limit int) (i
 }
 
 // chooseSamples lists a random subset of the training samples that meet a condition.
-func (q *queries) chooseSamples(ctx context.Context, condition string, limit int) ([]loop.Digest, []imageRequest, error) {
-	table, err := q.query(ctx, `SELECT digest, round FROM %s WHERE campaign = %s AND split = 'train' AND %s
-ORDER BY hash(digest, round, component, "index") LIMIT %d`, q.arm.table("samples"), api.SQLText(q.arm.Name), condition, limit)
-	if err != nil {
-		return nil, nil, err
-	}
+func (q *querier) chooseSamples(ctx context.Context, condition string, limit int) ([]loop.Digest, []imageRequest, error) {
+	rows, err := queryRows[sampleRow](ctx, q, queries.Text("random_samples", q.arm.schema, q.arm.Name, condition, limit))
+
 	var digests []loop.Digest
 	var names []imageRequest
-	for _, r := range table {
-		digest, err := loop.ParseDigest(r.text(0))
-		if err != nil {
-			return nil, nil, err
-		}
-		digests, names = append(digests, digest), append(names, imageRequest{r.text(0), "round " + r.text(1)})
+	for _, row := range rows {
+		digests = append(digests, row.Digest)
+		names = append(names, imageRequest{row.Digest.String(), fmt.Sprint("round ", row.Round)})
 	}
-	return digests, names, nil
+	return digests, names, err
 }
 
 // framing decides whether samples correspond to whole real images or to tiles, by the rule of the gate likeness.
-func (q *queries) framing(ctx context.Context, r loop.Reference) (neighbours.Framing, error) {
+func (q *querier) framing(ctx context.Context, r loop.Reference) (neighbours.Framing, error) {
 	_, real, err := q.referenceRows(ctx, r, neighbours.FramingImages)
 	if err != nil {
 		return neighbours.Framing{}, err
@@ -211,7 +203,7 @@ func (q *queries) framing(ctx context.Context, r loop.Reference) (neighbours.Fra
 }
 
 // likeness compares the campaign's samples with the real images of a reference.
-func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, error) {
+func (q *querier) likeness(ctx context.Context, r loop.Reference) (*Likeness, error) {
 	rows, samples, err := q.referenceRows(ctx, r, neighbours.MaxReal)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r, err)

@@ -208,7 +208,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	}
 	// Compute the other parts by SQL. The basis names the evaluation set, which decides the slices to chart; the curves,
 	// pass rates, coverage and thumbnails are then about those slices.
-	q := &queries{client: client, runSQL: client.OwnSQL, arm: campaign}
+	q := &querier{client: client, runSQL: client.OwnSQL, arm: campaign}
 	if n.Budget, err = q.budget(ctx); err != nil {
 		return nil, err
 	}

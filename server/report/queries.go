@@ -3,140 +3,107 @@ package report
 import (
 	"cmp"
 	"context"
+	"embed"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
-// queries runs a report's SQL queries through the public API.
-type queries struct {
+var (
+	//go:embed *.sql
+	sqlFiles embed.FS
+	queries  = sqlfile.MustParse(sqlFiles)
+)
+
+// querier runs a report's SQL queries through the public API.
+type querier struct {
 	client *api.Client // nil in a [Source], which reads no samples
 	runSQL Query
 	arm    *arm
 }
 
-// row is one row of a query result. A missing cell, or one of another type, reads as 0 or "".
-type row []any
-
-func (r row) text(i int) string {
-	if i >= len(r) || r[i] == nil {
-		return ""
-	}
-	return fmt.Sprint(r[i])
-}
-
-func (r row) number(i int) float64 {
-	x, err := strconv.ParseFloat(r.text(i), 64)
-	if err != nil || math.IsInf(x, 0) || math.IsNaN(x) {
-		return 0
-	}
-	return x
-}
-
-func (r row) integer(i int) int64 {
-	n, _ := strconv.ParseInt(r.text(i), 10, 64)
-	return n
-}
-
-func (q *queries) query(ctx context.Context, query string, args ...any) ([]row, error) {
-	if len(args) > 0 {
-		query = fmt.Sprintf(query, args...)
-	}
+// queryRows runs a query, and decodes its rows by column name.
+func queryRows[T any](ctx context.Context, q *querier, query string) ([]T, error) {
 	table, err := q.runSQL(ctx, query, q.arm.Sequence)
-	if err == nil && table.Truncated {
-		err = fmt.Errorf("the server truncated a query result to %d rows, but the report needs all of them", len(table.Rows))
+	if err != nil {
+		return nil, err
 	}
-	return lists.Map(table.Rows, func(cells []any) row { return cells }), err
+	if table.Truncated {
+		return nil, fmt.Errorf("the server truncated a query result to %d rows, but the report needs all of them",
+			len(table.Rows))
+	}
+	return sqlfile.Decode[T](table.Columns, table.Rows)
+}
+
+// sampleRow is a row of the queries that choose samples. Each query sets the fields that its caller needs.
+type sampleRow struct {
+	Digest       loop.Digest
+	Worker       string
+	Slice, Round int
+	Weight       float64
 }
 
 // budget queries the sample allocation of the latest rounds. The base counts as one part, even if quota_by splits it.
-func (q *queries) budget(ctx context.Context) ([]RoundBudget, error) {
-	name := "slice"
-	if q.arm.config.QuotaBy != "" {
-		name = "CASE WHEN sentence IS NULL THEN " + api.SQLText(q.arm.space.Describe(nil)) + " ELSE slice END"
+func (q *querier) budget(ctx context.Context) ([]RoundBudget, error) {
+	type part struct {
+		Round int
+		BudgetShare
 	}
-	table, err := q.query(ctx, `SELECT round, %s AS part, sum(quota)::BIGINT AS samples, sum(share), any_value(sentence) AS why
-FROM main.components WHERE campaign = %s AND split = 'train' AND round > %d GROUP BY ALL ORDER BY round, why IS NOT NULL, samples DESC, part`,
-		name, api.SQLText(q.arm.Name), q.arm.Round-maxRounds)
-	if err != nil {
-		return nil, err
-	}
+	query := queries.Text("budget", q.arm.Name, q.arm.Round-maxRounds, q.arm.config.QuotaBy != "", q.arm.space.Describe(nil))
+	parts, err := queryRows[part](ctx, q, query)
+
 	out := []RoundBudget{}
-	for _, r := range table {
-		round := int(r.integer(0))
-		if len(out) == 0 || out[len(out)-1].Round != round {
-			out = append(out, RoundBudget{Round: round})
+	for _, p := range parts {
+		if len(out) == 0 || out[len(out)-1].Round != p.Round {
+			out = append(out, RoundBudget{Round: p.Round})
 		}
 		b := &out[len(out)-1]
-		b.Samples += r.integer(2)
-		b.Parts = append(b.Parts, BudgetShare{Name: r.text(1), Samples: r.integer(2), Share: r.number(3), Sentence: r.text(4)})
+		b.Samples += p.Samples
+		b.Parts = append(b.Parts, p.BudgetShare)
 	}
-	return out, nil
+	return out, err
 }
 
 // holds queries the holds placed on the campaign's workers between its first decision and its last sample.
-func (q *queries) holds(ctx context.Context) ([]HeldWorker, error) {
-	campaign := api.SQLText(q.arm.Name)
-	table, err := q.query(ctx, `WITH w AS (SELECT worker, committed_at AS last FROM %[1]s WHERE campaign = %[3]s UNION ALL SELECT worker, judged_at FROM %[2]s WHERE campaign = %[3]s)
-SELECT worker, held_at, until, concat_ws(': ', author, nullif(reason, '')), (SELECT count(*) FROM doubtful d WHERE d.campaign = %[3]s AND d.worker = h.worker AND d.held_at = h.held_at)
-FROM holds h WHERE worker IN (SELECT worker FROM w) AND held_at >= (SELECT min(decided_at) FROM main.rounds WHERE campaign = %[3]s) AND held_at <= (SELECT max(last) + INTERVAL 1 MINUTE FROM w)
-ORDER BY held_at, worker LIMIT %[4]d`, q.arm.table("samples"), q.arm.table("verdicts"), campaign, maxRows)
-	if err != nil {
-		return nil, err
-	}
-	return lists.Map(table, func(r row) HeldWorker {
-		return HeldWorker{Worker: r.text(0), Since: r.text(1), Until: r.text(2), Why: r.text(3), Doubtful: r.integer(4)}
-	}), nil
+func (q *querier) holds(ctx context.Context) ([]HeldWorker, error) {
+	return queryRows[HeldWorker](ctx, q, queries.Text("holds", q.arm.schema, q.arm.Name, maxRows))
 }
 
-// gates queries the pass rates by gate, by worker and by slice. The table samples has the attempts that passed, and the
-// table verdicts those that were rejected.
-func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy) error {
-	// Each row is a kind, a name and a count. The kind is the table for a count by worker, and "TABLE in" for a count by
-	// slice, whose name is its index in boosts.
-	var subqueries []string
-	addCount := func(kind, name, table, condition string) {
-		subqueries = append(subqueries, fmt.Sprintf("SELECT %s, %s::VARCHAR, count(*) FROM %s WHERE campaign = %s AND %s GROUP BY ALL",
-			api.SQLText(kind), name, q.arm.table(table), api.SQLText(q.arm.Name), condition))
+// gates queries the pass rates by gate, by worker and by slice.
+func (q *querier) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy) error {
+	const byWorker = -1
+	parts := []string{queries.Text("attempts", q.arm.schema, q.arm.Name, byWorker, true)}
+	for i, b := range boosts {
+		parts = append(parts, queries.Text("attempts", q.arm.schema, q.arm.Name, i, api.InSlice(q.arm.space, b.slice)))
 	}
-	for _, table := range []string{"samples", "verdicts"} {
-		addCount(table, "worker", table, "true")
-		for i, b := range boosts {
-			addCount(table+" in", api.SQLText(strconv.Itoa(i)), table, api.InSlice(q.arm.space, b.slice))
-		}
+
+	type attempts struct {
+		Slice            int
+		Name             string
+		Passed, Rejected int64
 	}
-	table, err := q.query(ctx, strings.Join(subqueries, "\nUNION ALL ")+"\nORDER BY 3 DESC, 2")
+	rows, err := queryRows[attempts](ctx, q, queries.Text("ranked_attempts", sqlfile.UnionAll(parts)))
 	if err != nil {
 		return err
 	}
-	counts := map[string]map[string]int64{}
-	var workers []string
-	for _, r := range table {
-		kind, name := r.text(0), r.text(1)
-		if counts[kind] == nil {
-			counts[kind] = map[string]int64{}
-		}
-		counts[kind][name] = r.integer(2)
-		if (kind == "samples" || kind == "verdicts") && !slices.Contains(workers, name) {
-			workers = append(workers, name)
+
+	n.Workers = []PassRate{}
+	n.Slices = lists.Map(boosts, func(b SliceAccuracy) PassRate { return PassRate{Name: b.Name} })
+	for _, row := range rows {
+		if row.Slice == byWorker {
+			n.Workers = append(n.Workers, passRate(row.Name, row.Passed, row.Rejected))
+		} else {
+			n.Slices[row.Slice] = passRate(boosts[row.Slice].Name, row.Passed, row.Rejected)
 		}
 	}
-	if n.Gates, err = q.byGate(ctx, nil); err != nil {
-		return err
-	}
-	n.Workers = lists.Map(workers, func(w string) PassRate { return passRate(w, counts["samples"][w], counts["verdicts"][w]) })
-	n.Slices = []PassRate{}
-	for i, b := range boosts {
-		key := strconv.Itoa(i)
-		n.Slices = append(n.Slices, passRate(b.Name, counts["samples in"][key], counts["verdicts in"][key]))
-	}
-	return nil
+
+	n.Gates, err = q.byGate(ctx, nil)
+	return err
 }
 
 func passRate(name string, passed, rejected int64) PassRate {
@@ -144,20 +111,23 @@ func passRate(name string, passed, rejected int64) PassRate {
 }
 
 // byGate queries the pass rate of each gate in a slice, including the gates that rejected nothing.
-func (q *queries) byGate(ctx context.Context, slice loop.Slice) ([]PassRate, error) {
-	// The rows count the rejections by gate. The row without a gate counts the samples that passed.
-	table, err := q.query(ctx, `SELECT gate::VARCHAR, count(*), arg_max(reason, judged_at) FROM %[1]s WHERE campaign = %[3]s AND %[4]s GROUP BY ALL
-UNION ALL SELECT NULL, count(*), NULL FROM %[2]s WHERE campaign = %[3]s AND %[4]s
-ORDER BY 2 DESC, 1`, q.arm.table("verdicts"), q.arm.table("samples"), api.SQLText(q.arm.Name), api.InSlice(q.arm.space, slice))
+func (q *querier) byGate(ctx context.Context, slice loop.Slice) ([]PassRate, error) {
+	type gateRow struct {
+		Gate, Reason string // empty for the samples that passed
+		Attempts     int64
+	}
+	query := queries.Text("attempts_by_gate", q.arm.schema, q.arm.Name, api.InSlice(q.arm.space, slice))
+	rows, err := queryRows[gateRow](ctx, q, query)
 	if err != nil {
 		return nil, err
 	}
-	attempts := lists.SumOf(table, func(r row) int64 { return r.integer(1) })
+
+	attempts := lists.SumOf(rows, func(row gateRow) int64 { return row.Attempts })
 	out := []PassRate{}
-	for _, r := range table {
-		if r[0] != nil {
-			rate := passRate(r.text(0), attempts-r.integer(1), r.integer(1))
-			rate.Reason = r.text(2)
+	for _, row := range rows {
+		if row.Gate != "" {
+			rate := passRate(row.Gate, attempts-row.Attempts, row.Attempts)
+			rate.Reason = row.Reason
 			out = append(out, rate)
 		}
 	}
@@ -170,27 +140,30 @@ ORDER BY 2 DESC, 1`, q.arm.table("verdicts"), q.arm.table("samples"), api.SQLTex
 }
 
 // cost queries the generation time of the committed samples.
-func (q *queries) cost(ctx context.Context, price *loop.Price) (Cost, error) {
-	table, err := q.query(ctx, `WITH s AS (SELECT * FROM %s WHERE campaign = %s)
-SELECT 'round', round::VARCHAR, count(*), coalesce(sum(millis), 0), coalesce(sum(millis) FILTER (WHERE split = 'train'), 0) FROM s GROUP BY ALL
-UNION ALL
-SELECT 'slice', c.slice, count(*), coalesce(sum(s.millis), 0), 0 FROM s JOIN main.components c USING (campaign, round, split, component) WHERE split = 'train' GROUP BY ALL
-ORDER BY 1, 4 DESC, 2`, q.arm.table("samples"), api.SQLText(q.arm.Name))
+func (q *querier) cost(ctx context.Context, price *loop.Price) (Cost, error) {
+	type costRow struct {
+		CostShare
+		IsSlice                bool
+		Millis, TrainingMillis float64
+	}
+	rows, err := queryRows[costRow](ctx, q, queries.Text("cost", q.arm.schema, q.arm.Name))
 	if err != nil {
 		return Cost{}, err
 	}
+
 	out := Cost{Price: price.GPUHour, Currency: price.Currency, ByRound: []CostShare{}, BySlice: []CostShare{}}
-	for _, r := range table {
-		c := CostShare{Name: r.text(1), Samples: r.integer(2), Seconds: r.number(3) / 1000}
+	for _, row := range rows {
+		c := row.CostShare
+		c.Seconds = row.Millis / 1000
 		c.Money = price.Of(1000 * c.Seconds)
-		if r.text(0) == "slice" {
+		if row.IsSlice {
 			if len(out.BySlice) < maxRows {
 				out.BySlice = append(out.BySlice, c)
 			}
 			continue
 		}
 		out.Seconds += c.Seconds
-		out.Training += r.number(4) / 1000
+		out.Training += row.TrainingMillis / 1000
 		out.ByRound = append(out.ByRound, c)
 	}
 	out.Money = price.Of(1000 * out.Seconds)

@@ -1,12 +1,12 @@
 package report
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"strings"
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -23,17 +23,17 @@ type Source struct {
 	Sequence uint64
 }
 
-func (s *Source) queries() *queries {
+func (s *Source) querier() *querier {
 	a := &arm{Campaign: api.Campaign{Name: s.Campaign.Name, Sequence: s.Sequence}, config: *s.Campaign, space: s.Space, schema: s.Schema}
 	if len(a.config.LearnFrom) > 0 {
 		a.line = a.config.LearnFrom[0].ModelLine
 	}
-	return &queries{runSQL: s.Query, arm: a}
+	return &querier{runSQL: s.Query, arm: a}
 }
 
 // PassRates returns the pass rate of each gate in a slice, which may be empty.
 func (s *Source) PassRates(ctx context.Context, slice loop.Slice) ([]api.PassRate, error) {
-	return s.queries().byGate(ctx, slice)
+	return s.querier().byGate(ctx, slice)
 }
 
 // charted returns the whole space, followed by the slices.
@@ -46,9 +46,9 @@ func (s *Source) charted(slices []loop.Slice) []SliceAccuracy {
 // arms returns the campaign and its control, which may be nil.
 func (s *Source) arms(control *Source) []*arm {
 	if control == nil {
-		return []*arm{s.queries().arm}
+		return []*arm{s.querier().arm}
 	}
-	return []*arm{s.queries().arm, control.queries().arm}
+	return []*arm{s.querier().arm, control.querier().arm}
 }
 
 // Basis chooses the evaluation set, and compares the campaign with its control, which may be nil. evalSet is as Exam in
@@ -76,26 +76,36 @@ func (s *Source) addOrigins(ctx context.Context, slices []SliceAccuracy, curves 
 	for _, slice := range slices {
 		conditions = append(conditions, api.InSlice(s.Space, slice.slice)+" AND "+api.StandsFor(s.Space, slice.slice, s.Campaign.QuotaBy))
 	}
-	var subqueries []string
+	var parts []string
 	for i, condition := range append(conditions, "true") {
-		subqueries = append(subqueries, fmt.Sprintf(`SELECT %d, origin::VARCHAR, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed), min(model_line || '@' || model_version) FROM o WHERE %s GROUP BY origin`, i, condition))
+		parts = append(parts, queries.Text("slice_origins", i, condition))
 	}
-	newest := fmt.Sprintf("model_version = (SELECT arg_max(model_version, posted_at) FROM %s.examined WHERE campaign = %s AND entry = 0 AND origin = 'real')",
-		api.SQLName(s.Schema), api.SQLText(s.Campaign.Name))
-	judged := api.JudgedBy{Schema: s.Schema, Campaign: s.Campaign, AnySet: true, Where: newest}
-	table, err := s.queries().query(ctx, "WITH o AS ("+judged.Query()+")\n"+strings.Join(subqueries, "\nUNION ALL ")+"\nORDER BY 1")
-	for _, r := range table {
-		rate := &api.FailureRate{Rows: r.integer(2), Rate: r.number(4) / max(1, r.number(2))}
-		rate.Lower, rate.Upper = wilson(rate.Rate, min(r.number(2), r.number(3)))
+	judged := api.JudgedBy{
+		Schema:   s.Schema,
+		Campaign: s.Campaign,
+		AnySet:   true,
+		Where:    queries.Text("is_newest_on_real", s.Schema, s.Campaign.Name),
+	}
+
+	type originRow struct {
+		Slice                  int
+		IsReal                 bool
+		Model                  string
+		Rows, Groups, Failures float64
+	}
+	rows, err := queryRows[originRow](ctx, s.querier(), queries.Text("origins", judged.Query(), sqlfile.UnionAll(parts)))
+	for _, row := range rows {
+		model = row.Model
+		rate := &api.FailureRate{Rows: int64(row.Rows), Rate: row.Failures / max(1, row.Rows)}
+		rate.Lower, rate.Upper = wilson(rate.Rate, min(row.Rows, row.Groups))
+
 		// The last condition, "true", wraps around to the whole space. Its rows come last, so they fill only what is still
 		// nil.
-		curve := &curves[int(r.integer(0))%len(curves)]
-		field := &curve.Synthetic
-		if r.text(1) == "real" {
-			field = &curve.Real
-		}
-		if model = r.text(5); *field == nil {
-			*field = rate
+		curve := &curves[row.Slice%len(curves)]
+		if row.IsReal {
+			curve.Real = cmp.Or(curve.Real, rate)
+		} else {
+			curve.Synthetic = cmp.Or(curve.Synthetic, rate)
 		}
 	}
 	return model, err

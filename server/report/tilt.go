@@ -17,7 +17,7 @@ func FittedSpace(ctx context.Context, client *api.Client, campaign string) ([]by
 	if err != nil {
 		return nil, err
 	}
-	q := &queries{client: client, runSQL: client.OwnSQL, arm: a}
+	q := &querier{client: client, runSQL: client.OwnSQL, arm: a}
 	count, latest, err := q.tiltedRounds(ctx)
 	if err != nil || count == 0 {
 		return nil, err
@@ -43,18 +43,18 @@ func FittedSpace(ctx context.Context, client *api.Client, campaign string) ([]by
 }
 
 // tiltedRounds counts the tilted rounds. latest is the last of them or, if there is none, the campaign's last round.
-func (q *queries) tiltedRounds(ctx context.Context) (count, latest int, _ error) {
-	table, err := q.query(ctx, "SELECT count(DISTINCT round), coalesce(max(round), %d) FROM main.tilts WHERE campaign = %s",
-		q.arm.Round, api.SQLText(q.arm.Name))
-	if err != nil || len(table) == 0 {
+func (q *querier) tiltedRounds(ctx context.Context) (count, latest int, _ error) {
+	type summary struct{ Count, Latest int }
+	rows, err := queryRows[summary](ctx, q, queries.Text("tilted_rounds", q.arm.Name, q.arm.Round))
+	if err != nil || len(rows) == 0 {
 		return 0, q.arm.Round, err
 	}
-	return int(table[0].integer(0)), int(table[0].integer(1)), nil
+	return rows[0].Count, rows[0].Latest, nil
 }
 
 // addTiltStrips adds images of the first and the last round of a tilted campaign, and the real images of its space,
 // unless the comparison by likeness has them already.
-func (q *queries) addTiltStrips(ctx context.Context, n *Numbers) error {
+func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
 	if n.GateTilt != nil && n.GateTilt.Likeness != nil {
 		return nil
 	}
@@ -67,21 +67,22 @@ func (q *queries) addTiltStrips(ctx context.Context, n *Numbers) error {
 		return err
 	}
 
-	const ofVersion = "campaign = %s AND round = %d"
-	const ofRound = ofVersion + " AND split = 'train'"
-	campaign := api.SQLText(q.arm.Name)
 	budget := maxThumbnailBytes
-	for _, set := range []struct{ title, condition string }{
-		{"Real images of " + reference.Name, fmt.Sprintf(ofVersion, api.SQLText(reference.Name), reference.Version)},
-		{"Samples of the first round", fmt.Sprintf(ofRound, campaign, 1)},
-		{fmt.Sprintf("Samples of round %d", q.arm.Round), fmt.Sprintf(ofRound, campaign, q.arm.Round)},
+	for _, set := range []struct {
+		title, source string
+		round         int
+		anySplit      bool
+	}{
+		{"Real images of " + reference.Name, reference.Name, reference.Version, true},
+		{"Samples of the first round", q.arm.Name, 1, false},
+		{fmt.Sprintf("Samples of round %d", q.arm.Round), q.arm.Name, q.arm.Round, false},
 	} {
-		table, err := q.query(ctx, "SELECT digest FROM %s WHERE %s AND _length <= %d ORDER BY digest LIMIT %d",
-			q.arm.table("samples"), set.condition, maxSampleBytes, imagesPerSlice)
+		query := queries.Text("strip_samples", q.arm.schema, set.source, set.round, set.anySplit, maxSampleBytes, imagesPerSlice)
+		digests, err := queryRows[string](ctx, q, query)
 		if err != nil {
 			return err
 		}
-		requests := lists.Map(table, func(r row) imageRequest { return imageRequest{digest: r.text(0), title: set.title} })
+		requests := lists.Map(digests, func(digest string) imageRequest { return imageRequest{digest, set.title} })
 
 		strip := sliceGallery{Name: set.title, noLabels: true}
 		if err := q.fetchThumbnails(ctx, &strip, requests, &budget); failsReport(err) {
@@ -95,15 +96,14 @@ func (q *queries) addTiltStrips(ctx context.Context, n *Numbers) error {
 }
 
 // realDataset returns the space's largest imported dataset of real examples that a report may show, or the zero value.
-func (q *queries) realDataset(ctx context.Context) (api.Dataset, error) {
-	table, err := q.query(ctx, `SELECT campaign, round FROM %s
-WHERE (campaign, round) IN (SELECT (dataset, version) FROM main.datasets WHERE origin = 'real')
-GROUP BY 1, 2 ORDER BY count(*) DESC, 1, 2`, q.arm.table("samples"))
+func (q *querier) realDataset(ctx context.Context) (api.Dataset, error) {
+	versions, err := queryRows[api.Dataset](ctx, q, queries.Text("real_datasets", q.arm.schema))
 	if err != nil {
 		return api.Dataset{}, err
 	}
-	for _, r := range table {
-		d, err := q.client.Dataset(ctx, r.text(0), int(r.integer(1)))
+
+	for _, v := range versions {
+		d, err := q.client.Dataset(ctx, v.Name, v.Version)
 		if failsReport(err) {
 			return api.Dataset{}, err
 		}
