@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -89,7 +88,7 @@ func (v *datasetView) load(r *request, name string) error {
 	loader := r.deferredLoader()
 	v.Models.load(loader, func(ctx context.Context) ([]modelAccuracy, error) {
 		all, err := cached(ctx, r, revisionAt(s.Sequence).Slowly(), []any{s.Schema, name}, func(ctx context.Context) ([]comparison.Accuracy, error) {
-			return s.Accuracies(ctx, "eval_set = "+api.SQLText(name), maxDatasetModels)
+			return s.Accuracies(ctx, queries.Text("on_set", name), maxDatasetModels)
 		})
 		return withLinks(all), err
 	})
@@ -102,21 +101,16 @@ func (v *datasetView) load(r *request, name string) error {
 func (v *datasetView) condition() string {
 	switch {
 	case v.Origin != "":
-		// An imported version is stored like a round of a campaign that has the dataset's name.
-		return fmt.Sprintf("campaign = %s AND round = %d", api.SQLText(v.Name), v.Version)
+		return queries.Text("in_imported_version", v.Name, v.Version)
 	case v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign)):
-		// A campaign's own training or evaluation set has the samples of its rounds that were committed before it was
-		// published.
-		return fmt.Sprintf("campaign = %s AND split = %s AND _sequence <= %d AND round IN (SELECT round FROM main.contents WHERE dataset = %s AND version = %d)",
-			api.SQLText(v.Campaign), api.SQLText(v.Split), v.Sequence, api.SQLText(v.Name), v.Version)
+		return queries.Text("in_campaign_version", v.Name, v.Version, v.Campaign, v.Split, v.Sequence)
 	}
 	return ""
 }
 
 // rows lists a page of the manifest.
 func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source, l *comparison.Listing) (comparison.Page, error) {
-	// prefixes are the first 64 bits of the digests, as in the column _digest. The 0 keeps IN (...) valid without any.
-	space, prefixes, out := s.Space, []string{"0"}, comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
+	out := comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
 	if len(l.Slice) > 0 || l.Sort != "" {
 		return out, invalid.Errorf("where", "a subset or a mixture cannot be filtered or sorted").
 			WithRemedy("open one of its sources")
@@ -125,13 +119,15 @@ func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source
 	if err != nil {
 		return out, err
 	}
+
+	var prefixes []string // the first 64 bits of the digests, as in the column _digest
 	for row, err := range rows {
 		if err != nil {
 			return out, err
 		}
 		e := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
 		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
-		for _, factor := range space.Factors {
+		for _, factor := range s.Space.Factors {
 			level, _ := row.Scenario[factor.Name].(string)
 			e.Levels = append(e.Levels, cmp.Or(row.Levels[factor.Name], level))
 		}
@@ -139,11 +135,14 @@ func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source
 			break
 		}
 	}
+
 	// A manifest still lists samples that were removed later. Mark those that the table no longer has.
-	stored, err := s.Query(ctx, fmt.Sprintf("SELECT DISTINCT digest FROM %s.samples WHERE _digest IN (%s)", api.SQLName(s.Schema), humanize.List(prefixes)), s.Sequence)
+	stored, err := comparison.Rows[string](ctx, s, queries.Text("stored_digests", s.Schema, humanize.List(prefixes)))
 	for i := range out.Examples {
-		if e := &out.Examples[i]; !slices.ContainsFunc(stored.Rows, func(row []any) bool { return row[0] == e.Digest }) {
-			e.Digest, e.URI = "", "This sample was withdrawn or erased."
+		e := &out.Examples[i]
+		if !slices.Contains(stored, e.Digest) {
+			e.Digest = ""
+			e.URI = "This sample was withdrawn or erased."
 		}
 	}
 	return out, err

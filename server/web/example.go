@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
@@ -30,6 +31,18 @@ type exampleOutcome struct {
 	MissedURL string
 }
 
+// sampleRow is the row of the query latest_sample. An imported sample has its dataset as Campaign, and the dataset's
+// version as Round.
+type sampleRow struct {
+	Campaign string
+	Round    int
+	// Example is the name of an imported sample, and is nil for a generated one, which has Name instead.
+	Example *string
+	Name    string
+	// Values has a string for each factor, or nil if its value is unknown.
+	Values []any
+}
+
 // maxExampleOutcomes bounds the model versions on an example's page.
 const maxExampleOutcomes = 40
 
@@ -42,36 +55,36 @@ func loadExample(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	// Find the latest sample with the digest. Its row has the source, the example's name, the five parts of a generated
-	// sample's name, and then the factors' values.
-	key, quoted := []any{s.Schema, s.Space.Version, digest}, api.SQLText(digest.String())
-	found, err := cachedCurrent(r.Context(), r, key, func(ctx context.Context) (api.Table, error) {
-		columns := ""
-		for _, factor := range s.Space.Factors {
-			columns += ", " + api.SQLName(factor.Name) + "::VARCHAR"
-		}
-		return s.Query(ctx, fmt.Sprintf(`SELECT campaign, example, round, split[1], component, "index", attempt%s FROM %s.samples
-WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequence DESC, _row LIMIT 1`, columns, api.SQLName(s.Schema), quoted), s.Sequence)
+
+	key := []any{s.Schema, s.Space.Version, digest}
+	found, err := cachedCurrent(r.Context(), r, key, func(ctx context.Context) ([]sampleRow, error) {
+		values := lists.Map(s.Space.Factors, func(f loop.Factor) string { return api.SQLName(f.Name) + "::VARCHAR" })
+		return comparison.Rows[sampleRow](ctx, &s, queries.Text("latest_sample", s.Schema, digest, humanize.List(values)))
 	})
 	if err != nil {
 		return page{}, err
 	}
-	if len(found.Rows) == 0 {
+	if len(found) == 0 {
 		return page{}, loop.NotFound("digest", "space %s has no sample %s; it may have been withdrawn or erased", s.Space.Name, digest)
 	}
-	row := found.Rows[0]
-	source, name := fmt.Sprint(row[0]), fmt.Sprintf("r%v-%v%v-i%v-a%v", row[2:7]...)
-	v := exampleView{Source: link{Text: source, URL: campaignURL(source)}, Lineage: campaignURL(source) + "/samples/" + name}
-	// Only an imported sample has an example's name. Its source is then a dataset, and its round is the dataset's version.
-	if row[1] != nil {
-		version := fmt.Sprint(source, "@", row[2])
-		name, v.Source, v.Lineage = fmt.Sprint(row[1]), link{Text: version, URL: datasetURL(version)}, ""
+
+	row := found[0]
+	name := row.Name
+	var v exampleView
+	if row.Example == nil {
+		v.Source = link{Text: row.Campaign, URL: campaignURL(row.Campaign)}
+		v.Lineage = v.Source.URL + "/samples/" + name
+	} else {
+		name = *row.Example
+		version := fmt.Sprint(row.Campaign, "@", row.Round)
+		v.Source = link{Text: version, URL: datasetURL(version)}
 	}
+
 	v.Sample, err = r.showSample(name, digest)
 	if err != nil {
 		return page{}, err
 	}
-	for f, cell := range row[7:] {
+	for f, cell := range row.Values {
 		value, known := cell.(string)
 		if x, err := strconv.ParseFloat(value, 64); err == nil && s.Space.Factors[f].Kind == loop.Numeric {
 			value = formatSignificant(x)
@@ -98,7 +111,7 @@ WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequ
 	loader := r.deferredLoader()
 	v.Outcomes.load(loader, func(ctx context.Context) ([]exampleOutcome, error) {
 		all, err := cachedCurrent(ctx, r, key, func(ctx context.Context) ([]comparison.Accuracy, error) {
-			return s.Accuracies(ctx, "sample = "+quoted, maxExampleOutcomes)
+			return s.Accuracies(ctx, queries.Text("of_sample", digest), maxExampleOutcomes)
 		})
 		if err != nil {
 			return nil, err

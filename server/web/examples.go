@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"embed"
 	"fmt"
 	"net/url"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/server/comparison"
 	"hone/server/resultcache"
@@ -36,6 +38,12 @@ type examplesView struct {
 	// HasAnswers is true if a tile shows an answer, and HasMissed if one marks missed objects.
 	HasAnswers, HasMissed bool
 }
+
+var (
+	//go:embed *.sql
+	sqlFiles embed.FS
+	queries  = sqlfile.MustParse(sqlFiles)
+)
 
 // cachedCurrent is like [cached], for a result that the visitor may just have changed: a first paint gets it as of the
 // node's sequence, so that it never shows an erased example.
@@ -173,14 +181,13 @@ func resultBadge(e *comparison.Example, counts map[string]int) badge {
 // sortChoice returns the choice of orders: as stored, and both directions of each key and of each gate's score. samples
 // is the SQL condition for the samples whose gates are offered.
 func (r *request) sortChoice(ctx context.Context, s *comparison.Source, samples, selected string, keys ...string) (choice, error) {
-	// The gates of a campaign score every sample alike, so the latest samples have all names.
-	gates, err := cached(ctx, r, resultcache.Revision{Sequence: s.Sequence}, []any{"gate scores", s.Schema, samples}, func(ctx context.Context) (api.Table, error) {
-		return s.Query(ctx, fmt.Sprintf("SELECT DISTINCT unnest(json_keys(scores)) FROM (SELECT scores FROM %s.samples WHERE scores IS NOT NULL AND %s ORDER BY _sequence DESC LIMIT 500) ORDER BY 1 LIMIT 50",
-			api.SQLName(s.Schema), samples), s.Sequence)
+	query := queries.Text("gate_sort_keys", s.Schema, samples)
+	revision := resultcache.Revision{Sequence: s.Sequence}
+	gateKeys, err := cached(ctx, r, revision, []any{query}, func(ctx context.Context) ([]string, error) {
+		return comparison.Rows[string](ctx, s, query)
 	})
-	for _, row := range gates.Rows {
-		keys = append(keys, fmt.Sprint("gate:", row[0]))
-	}
+	keys = append(keys, gateKeys...)
+
 	var options []option
 	if !slices.Contains(keys, "loss") { // a model's examples are sorted by loss unless another order is chosen
 		options = []option{{Text: "as stored"}}

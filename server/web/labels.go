@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/server/comparison"
 )
 
 // classKeys are the keys of a request's first classes. The page's other controls have 0, b, j and u.
@@ -94,21 +95,14 @@ func (r *request) importedSample(space, dataset, example string) (*shownSample, 
 	}
 
 	stem := strings.TrimSuffix(example, path.Ext(example)) // an import drops a file's extension
-	query := fmt.Sprintf(
-		"SELECT digest FROM %s.samples WHERE campaign = %s AND example IN (%s, %s) ORDER BY round DESC, example DESC LIMIT 1",
-		api.SQLName(s.Schema), api.SQLText(dataset), api.SQLText(example), api.SQLText(stem))
-	found, err := cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) (api.Table, error) {
-		return s.Query(ctx, query, s.Sequence)
+	query := queries.Text("imported_sample", s.Schema, dataset, example, stem)
+	found, err := cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) ([]loop.Digest, error) {
+		return comparison.Rows[loop.Digest](ctx, &s, query)
 	})
-	if err != nil || len(found.Rows) == 0 {
+	if err != nil || len(found) == 0 {
 		return nil, err
 	}
-
-	digest, err := loop.ParseDigest(fmt.Sprint(found.Rows[0][0]))
-	if err != nil {
-		return nil, err
-	}
-	return r.showSample(example, digest)
+	return r.showSample(example, found[0])
 }
 
 func recordLabel(r *request) (result, error) {

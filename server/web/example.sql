@@ -1,0 +1,19 @@
+-- name: latest_sample(schema, digest, values)
+-- The latest sample with a digest. The condition on _digest lets DuckDB compare numbers first. See sampleRow.
+-- example: digest = 'sha256:0123456789abcdef'
+-- example: values = weather::VARCHAR, size::VARCHAR
+SELECT
+	campaign,
+	round,
+	example,
+	concat('r', round, '-', split[1], component, '-i', "index", '-a', attempt) AS name,
+	[{values}] AS values
+FROM "$schema".samples
+WHERE _digest = ('0x' || $digest[8:23])::UBIGINT AND digest = $digest
+ORDER BY _sequence DESC, _row
+LIMIT 1
+
+-- name: of_sample(digest)
+-- The condition that an outcome is on a sample.
+-- within: FROM s.outcomes WHERE {}
+sample = $digest
