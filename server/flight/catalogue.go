@@ -3,6 +3,7 @@ package flight
 import (
 	"bytes"
 	"context"
+	"embed"
 	"slices"
 	"strings"
 
@@ -14,18 +15,27 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"hone/api"
-	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/internal/wait"
 )
 
-// stringTable returns a result built from columns of strings.
-func stringTable(ctx context.Context, schema *arrow.Schema, columns ...[]string) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+var (
+	//go:embed *.sql
+	sqlFiles embed.FS
+	queries  = sqlfile.MustParse(sqlFiles)
+)
+
+// stringColumns is a result whose columns are all strings, by column name.
+type stringColumns map[string][]string
+
+// stringTable returns a result with the columns that a schema names.
+func stringTable(ctx context.Context, schema *arrow.Schema, columns stringColumns) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
-	for i, values := range columns {
-		for _, v := range values {
+
+	for i, field := range schema.Fields() {
+		for _, v := range columns[field.Name] {
 			switch builder := b.Field(i).(type) {
 			case *array.StringBuilder:
 				builder.Append(v)
@@ -49,8 +59,8 @@ func singleBatch(ctx context.Context, batch arrow.RecordBatch) (*arrow.Schema, <
 	return schema, chunks, nil
 }
 
-// queryStrings runs a query whose small result has only string columns, and returns it by column.
-func (s *server) queryStrings(ctx context.Context, query string, columns int) ([][]string, error) {
+// queryStrings runs a query whose small result has only string columns.
+func (s *server) queryStrings(ctx context.Context, query string) (stringColumns, error) {
 	var stream bytes.Buffer
 	if err := s.o.Queries.Records(ctx, query, nil, &stream); err != nil {
 		return nil, s.grpcError(err)
@@ -60,32 +70,18 @@ func (s *server) queryStrings(ctx context.Context, query string, columns int) ([
 		return nil, s.grpcError(err)
 	}
 	defer r.Release()
-	values := make([][]string, columns)
+
+	values := stringColumns{}
 	for r.Next() {
 		for i, column := range r.RecordBatch().Columns() {
+			name := r.Schema().Field(i).Name
 			for row := range column.Len() {
 				text, _ := column.(*array.String)
-				values[i] = append(values[i], strings.Clone(text.Value(row)))
+				values[name] = append(values[name], strings.Clone(text.Value(row)))
 			}
 		}
 	}
 	return values, s.grpcError(r.Err())
-}
-
-// like returns the SQL condition for a driver's filter pattern, or "" if there is no pattern.
-func like(column string, pattern *string) string {
-	if pattern == nil || *pattern == "" {
-		return ""
-	}
-	return " AND " + column + " LIKE " + api.SQLText(*pattern) + ` ESCAPE '\'`
-}
-
-// catalogFilter returns the SQL condition for a catalog, or "" if none is given.
-func catalogFilter(catalog *string) string {
-	if catalog == nil || *catalog == "" {
-		return ""
-	}
-	return " AND catalog = " + api.SQLText(*catalog)
 }
 
 func (s *server) GetFlightInfoCatalogs(_ context.Context, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
@@ -93,29 +89,29 @@ func (s *server) GetFlightInfoCatalogs(_ context.Context, request *flight.Flight
 }
 
 func (s *server) DoGetCatalogs(ctx context.Context) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return stringTable(ctx, schema_ref.Catalogs, []string{s.o.Catalog, tempCatalog})
+	return stringTable(ctx, schema_ref.Catalogs, stringColumns{"catalog_name": s.catalogs()})
 }
 
 // tempCatalog is the catalog of the tables that are sent along with each query and are stored in no file.
 const tempCatalog = "temp"
 
+func (s *server) catalogs() []string { return []string{s.o.Catalog, tempCatalog} }
+
 func (s *server) GetFlightInfoSchemas(_ context.Context, _ flightsql.GetDBSchemas, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	return flightInfo(request.Cmd, schema_ref.DBSchemas, request), nil
 }
 
-// tables returns a SQL fragment that lists all tables and views except internal ones.
-func (s *server) tables() string {
-	return `(SELECT database_name AS catalog, schema_name AS schema, table_name AS name, 'TABLE' AS kind FROM duckdb_tables()
-UNION ALL SELECT database_name, schema_name, view_name, 'VIEW' FROM duckdb_views() WHERE NOT internal)
-WHERE catalog IN (` + api.SQLText(s.o.Catalog) + ", " + api.SQLText(tempCatalog) + `) AND NOT starts_with(name, '_')`
+// visibleTables returns the query for the tables and views in the catalog and schemas that a request selects.
+func (s *server) visibleTables(request flightsql.GetDBSchemas) string {
+	return queries.Text("visible_tables", s.catalogs(), request.GetCatalog(), request.GetDBSchemaFilterPattern())
 }
 
 func (s *server) DoGetDBSchemas(ctx context.Context, request flightsql.GetDBSchemas) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	columns, err := s.queryStrings(ctx, "SELECT DISTINCT catalog, schema FROM "+s.tables()+catalogFilter(request.GetCatalog())+like("schema", request.GetDBSchemaFilterPattern())+" ORDER BY ALL", 2)
+	columns, err := s.queryStrings(ctx, queries.Text("schemas", s.visibleTables(request)))
 	if err != nil {
 		return nil, nil, err
 	}
-	return stringTable(ctx, schema_ref.DBSchemas, columns...)
+	return stringTable(ctx, schema_ref.DBSchemas, columns)
 }
 
 func (s *server) GetFlightInfoTables(_ context.Context, tables flightsql.GetTables, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
@@ -126,23 +122,20 @@ func (s *server) GetFlightInfoTables(_ context.Context, tables flightsql.GetTabl
 }
 
 func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	query := "SELECT catalog, schema, name, kind FROM " + s.tables() + catalogFilter(request.GetCatalog()) +
-		like("schema", request.GetDBSchemaFilterPattern()) + like("name", request.GetTableNameFilterPattern())
-	if kinds := request.GetTableTypes(); len(kinds) > 0 {
-		query += " AND kind IN (" + humanize.List(lists.Map(kinds, api.SQLText)) + ")"
-	}
-	columns, err := s.queryStrings(ctx, query+" ORDER BY ALL", 4)
+	query := queries.Text("tables", s.visibleTables(request), request.GetTableNameFilterPattern(), request.GetTableTypes())
+	columns, err := s.queryStrings(ctx, query)
 	if err != nil {
 		return nil, nil, err
 	}
 	if !request.GetIncludeSchema() {
-		return stringTable(ctx, schema_ref.Tables, columns...)
+		return stringTable(ctx, schema_ref.Tables, columns)
 	}
-	schemas, err := s.schemas(ctx, columns[0], columns[1], columns[2])
+
+	columns["table_schema"], err = s.schemas(ctx, columns["catalog_name"], columns["db_schema_name"], columns["table_name"])
 	if err != nil {
 		return nil, nil, err
 	}
-	return stringTable(ctx, schema_ref.TablesWithIncludedSchema, append(columns, schemas)...)
+	return stringTable(ctx, schema_ref.TablesWithIncludedSchema, columns)
 }
 
 // schemas returns the serialised Arrow schema of each table, including column comments.
@@ -150,34 +143,34 @@ func (s *server) schemas(ctx context.Context, catalogs, schemas, names []string)
 	if len(names) == 0 {
 		return nil, nil
 	}
-	tables, queries := make([]string, len(names)), make([]string, len(names))
-	for i := range names {
-		tables[i] = api.SQLName(catalogs[i]) + "." + api.SQLName(schemas[i]) + "." + api.SQLName(names[i])
-		queries[i] = "SELECT * FROM " + tables[i]
-	}
-	shapes, _, err := s.o.Queries.Shapes(ctx, queries)
+
+	shapes, _, err := s.o.Queries.Shapes(ctx, lists.Tabulate(len(names), func(i int) string {
+		return queries.Text("all_rows", catalogs[i], schemas[i], names[i])
+	}))
 	if err != nil {
 		return nil, s.grpcError(err)
 	}
+
 	// The Arrow schemas lack the columns' SQL types and comments: look those up, and attach them as field metadata.
-	columnInfo, err := s.queryStrings(ctx, `SELECT database_name, schema_name, table_name, column_name, data_type, coalesce(comment, '') FROM duckdb_columns()`, 6)
+	info, err := s.queryStrings(ctx, queries.Text("columns"))
 	if err != nil {
 		return nil, err
 	}
 	type column struct{ kind, comment string }
 	columnsByName := map[[4]string]column{}
-	for i := range columnInfo[0] {
-		columnsByName[[4]string{columnInfo[0][i], columnInfo[1][i], columnInfo[2][i], columnInfo[3][i]}] = column{columnInfo[4][i], columnInfo[5][i]}
+	for i, name := range info["column_name"] {
+		fullName := [4]string{info["database_name"][i], info["schema_name"][i], info["table_name"][i], name}
+		columnsByName[fullName] = column{kind: info["type"][i], comment: info["comment"][i]}
 	}
+
 	serialised := make([]string, len(names))
 	for i, shape := range shapes {
 		fields := slices.Clone(shape.Fields())
 		for j := range fields {
 			c := columnsByName[[4]string{catalogs[i], schemas[i], names[i], fields[j].Name}]
-			kind, _, _ := strings.Cut(c.kind, "(")
 			fields[j].Metadata = arrow.MetadataFrom(map[string]string{
 				flightsql.CatalogNameKey: catalogs[i], flightsql.SchemaNameKey: schemas[i], flightsql.TableNameKey: names[i],
-				flightsql.TypeNameKey: kind, flightsql.RemarksKey: c.comment, flightsql.IsReadOnlyKey: "1",
+				flightsql.TypeNameKey: c.kind, flightsql.RemarksKey: c.comment, flightsql.IsReadOnlyKey: "1",
 			})
 		}
 		serialised[i] = string(flight.SerializeSchema(arrow.NewSchema(fields, nil), memory.DefaultAllocator))
@@ -190,7 +183,7 @@ func (s *server) GetFlightInfoTableTypes(_ context.Context, request *flight.Flig
 }
 
 func (s *server) DoGetTableTypes(ctx context.Context) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return stringTable(ctx, schema_ref.TableTypes, []string{"TABLE", "VIEW"})
+	return stringTable(ctx, schema_ref.TableTypes, stringColumns{"table_type": {"TABLE", "VIEW"}})
 }
 
 // The DuckDB tables declare no primary or foreign keys, so the key listings are empty.
@@ -200,7 +193,7 @@ func (s *server) GetFlightInfoPrimaryKeys(_ context.Context, _ flightsql.TableRe
 }
 
 func (s *server) DoGetPrimaryKeys(ctx context.Context, _ flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return stringTable(ctx, schema_ref.PrimaryKeys)
+	return stringTable(ctx, schema_ref.PrimaryKeys, nil)
 }
 
 func (s *server) GetFlightInfoExportedKeys(_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
@@ -208,7 +201,7 @@ func (s *server) GetFlightInfoExportedKeys(_ context.Context, _ flightsql.TableR
 }
 
 func (s *server) DoGetExportedKeys(ctx context.Context, _ flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return stringTable(ctx, schema_ref.ExportedKeys)
+	return stringTable(ctx, schema_ref.ExportedKeys, nil)
 }
 
 func (s *server) GetFlightInfoImportedKeys(_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
@@ -216,7 +209,7 @@ func (s *server) GetFlightInfoImportedKeys(_ context.Context, _ flightsql.TableR
 }
 
 func (s *server) DoGetImportedKeys(ctx context.Context, _ flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return stringTable(ctx, schema_ref.ImportedKeys)
+	return stringTable(ctx, schema_ref.ImportedKeys, nil)
 }
 
 func (s *server) GetFlightInfoCrossReference(_ context.Context, _ flightsql.CrossTableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
@@ -224,5 +217,5 @@ func (s *server) GetFlightInfoCrossReference(_ context.Context, _ flightsql.Cros
 }
 
 func (s *server) DoGetCrossReference(ctx context.Context, _ flightsql.CrossTableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return stringTable(ctx, schema_ref.CrossReference)
+	return stringTable(ctx, schema_ref.CrossReference, nil)
 }
