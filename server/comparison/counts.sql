@@ -19,8 +19,8 @@ WHERE hash("group") % $partitions = $partition
 -- name: counts(outcomes, any_levels, rates, presence, pairings, paired_rates, any_paired, complete, slice_numbers, in_slices, group_counts, side_means, products, control_runs, model_runs)
 -- The Sums of each slice: one row for the examples drawn from the target, and one for the others.
 --
--- The models of both sides are numbered, the control's first. Most parameters have one term for each model; the examples
--- show that of model 0. Request.countQuery builds them.
+-- The models of both sides are numbered, the control's first. Most parameters have one term for each model; the
+-- examples show that of model 0. Request.countQuery builds them.
 -- example: outcomes = {counted_outcomes}
 -- example: any_levels = any_value(weather) AS weather
 -- example: rates = avg(_failed) FILTER (_model = 0) AS _rate0

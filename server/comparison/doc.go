@@ -16,6 +16,7 @@
 // [Campaigns] does all of this through the API, and [Source.Seeds] finds the repetitions of an experiment.
 // [Request.BySlice] tests the slices, and [Request.Examples] lists the examples behind a result, a page at a time.
 // [Request.Confusion] counts labels against predictions. The package reads only by SQL, and stores nothing.
+// The queries of NAME.go are in NAME.sql, and [Rows] reads their results by column name.
 //
 // # Failures
 //

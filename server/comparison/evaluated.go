@@ -56,6 +56,6 @@ type Accuracy struct {
 // a comparison, only the examples that were drawn from the target count, if the set has any, and the repeated rows of
 // a version that is not sealed count once, by their mean.
 func (s *Source) Accuracies(ctx context.Context, where string, limit int) ([]Accuracy, error) {
-	query := queries.Text("accuracies", s.Schema, s.Space.Name, where, limit, s.object(), setDisplayName, failureDefinitions)
-	return Rows[Accuracy](ctx, s, query)
+	return Rows[Accuracy](ctx, s, queries.Text("accuracies",
+		s.Schema, s.Space.Name, where, limit, s.object(), setDisplayName, failureDefinitions))
 }

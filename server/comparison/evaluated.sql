@@ -42,12 +42,14 @@ WITH definitions AS (
 	FROM ({failure_definitions}) WHERE space = $space
 ), judged AS (
 	-- A row's failure comes from the campaign that defines it, or else from the posted column correct.
-	SELECT model_line, model_version, eval_set, _source, _sequence, loss, hash(example, _task, {object}) AS outcome, failed
+	SELECT model_line, model_version, eval_set, _source, _sequence, loss, failed,
+		hash(example, _task, {object}) AS outcome
 	FROM "$schema".examined
 	SEMI JOIN definitions USING (campaign, entry, model_line, model_version)
 	WHERE {condition}
 	UNION ALL
-	SELECT model_line, model_version, eval_set, _source, _sequence, loss, hash(example, _task, {object}), NOT correct
+	SELECT model_line, model_version, eval_set, _source, _sequence, loss, NOT correct,
+		hash(example, _task, {object})
 	FROM "$schema".outcomes
 	ANTI JOIN definitions USING (model_line, model_version)
 	WHERE {condition}

@@ -125,8 +125,8 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 	return page, r.addAnswers(ctx, set, page.Examples, where)
 }
 
-// examplesQuery returns a query with one row for each example that meets the condition where and is in a cell. A row has
-// the failures of both models, and sortColumn.
+// examplesQuery returns a query with one row for each example that meets the condition where and is in a cell. A row
+// has the failures of both models, and sortColumn.
 func (r *Request) examplesQuery(set *Set, where string, cell Cell, sortColumn string) string {
 	inCell := "true"
 	if cell != (Cell{}) {

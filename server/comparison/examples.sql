@@ -82,7 +82,8 @@ SELECT *, (_example IN (SELECT _group FROM ({control}) WHERE _failed = 1))::INTE
 FROM ({examples})
 
 -- name: example_page(schema, line, version, examples, counts, condition, value, join, order, limit, offset, columns, levels)
--- A page of a model's examples. Each row also has the counts of all examples; an empty page has one row with only those.
+-- A page of a model's examples. Each row also has the counts of all examples; an empty page has one row with only
+-- those.
 -- example: examples = {with_control}
 -- example: counts = '': count(*), 'right': count(*) FILTER (_failures = 0)
 WITH examples AS MATERIALIZED (

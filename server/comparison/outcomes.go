@@ -8,13 +8,14 @@ import (
 	"hone/loop"
 )
 
-// Outcomes returns the query for a model's outcomes, with the column _failed and, if it has a campaign, _counts. task is
-// as in [Request].
+// Outcomes returns the query for a model's outcomes, with the column _failed and, if it has a campaign, _counts. task
+// is as in [Request].
 func (s *Source) Outcomes(m Model, task *string) string {
 	if m.Campaign == "" {
 		return queries.Text("outcomes", s.Schema, m.Line, m.Version, task, "NOT correct", "_failed")
 	}
-	return queries.Text("examined_outcomes", s.Schema, m.Line, m.Version, task, m.Campaign, m.Entry, s.examinedColumns())
+	return queries.Text("examined_outcomes",
+		s.Schema, m.Line, m.Version, task, m.Campaign, m.Entry, s.examinedColumns())
 }
 
 // examinedColumns selects the columns of outcomes from the view examined, in which a factor that is named like one of
@@ -70,8 +71,8 @@ func (s *Source) object() string {
 	return "coalesce(object, '')"
 }
 
-// rebinned selects all columns of a table. A row that was stored with a bin that the space no longer has gets the bin of
-// its value.
+// rebinned selects all columns of a table. A row that was stored with a bin that the space no longer has gets the bin
+// of its value.
 func (s *Source) rebinned() string {
 	var replaced []string
 	for i := range s.Space.Factors {

@@ -1,6 +1,6 @@
 -- name: repetitions(campaign, prefix)
--- The campaigns that repeat a campaign as far as that has come, with the differences of their seeds. A similar name alone
--- does not make a repetition.
+-- The campaigns that repeat a campaign as far as that has come, with the differences of their seeds. A similar name
+-- alone does not make a repetition.
 WITH trained AS (
 	SELECT campaign, count(DISTINCT model_version) AS versions
 	FROM main.campaign_models

@@ -62,7 +62,8 @@ WITH training_data AS (
 	FROM ({outcomes})
 	GROUP BY model, set_name
 ), classified AS (
-	-- Each version of a set that a campaign generates has new examples. The versions of other sets share their examples.
+	-- Each version of a set that a campaign generates has new examples. The versions of other sets share their
+	-- examples.
 	SELECT *, set_name IN (SELECT campaign || $generated_suffix FROM main.rounds) AS is_generated
 	FROM by_model
 ), checked AS (

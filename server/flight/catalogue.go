@@ -122,8 +122,8 @@ func (s *server) GetFlightInfoTables(_ context.Context, tables flightsql.GetTabl
 }
 
 func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	query := queries.Text("tables", s.visibleTables(request), request.GetTableNameFilterPattern(), request.GetTableTypes())
-	columns, err := s.queryStrings(ctx, query)
+	columns, err := s.queryStrings(ctx, queries.Text("tables",
+		s.visibleTables(request), request.GetTableNameFilterPattern(), request.GetTableTypes()))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -131,7 +131,7 @@ func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (
 		return stringTable(ctx, schema_ref.Tables, columns)
 	}
 
-	columns["table_schema"], err = s.schemas(ctx, columns["catalog_name"], columns["db_schema_name"], columns["table_name"])
+	columns["table_schema"], err = s.schemas(ctx, columns)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -139,7 +139,10 @@ func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (
 }
 
 // schemas returns the serialised Arrow schema of each table, including column comments.
-func (s *server) schemas(ctx context.Context, catalogs, schemas, names []string) ([]string, error) {
+func (s *server) schemas(ctx context.Context, tables stringColumns) ([]string, error) {
+	catalogs := tables["catalog_name"]
+	schemas := tables["db_schema_name"]
+	names := tables["table_name"]
 	if len(names) == 0 {
 		return nil, nil
 	}

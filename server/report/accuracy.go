@@ -42,8 +42,8 @@ func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, ev
 		versionIndex[p.ModelVersion] = i
 	}
 
-	// Count each version's outcomes in each slice. Overall accuracy uses the outcomes drawn from the target. If there are
-	// none it uses all outcomes, which are counted under the index after the last slice.
+	// Count each version's outcomes in each slice. Overall accuracy uses the outcomes drawn from the target. If there
+	// are none it uses all outcomes, which are counted under the index after the last slice.
 	parts := []string{queries.Text("slice_accuracy", 0, "_source = 'target'")}
 	for i, s := range wanted[1:] {
 		// The control's version of the space may lack the slice's factors or levels.

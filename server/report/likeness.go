@@ -173,7 +173,8 @@ func (q *querier) sampleSet(ctx context.Context, condition string, limit int) (i
 
 // chooseSamples lists a random subset of the training samples that meet a condition.
 func (q *querier) chooseSamples(ctx context.Context, condition string, limit int) ([]loop.Digest, []imageRequest, error) {
-	rows, err := queryRows[sampleRow](ctx, q, queries.Text("random_samples", q.arm.schema, q.arm.Name, condition, limit))
+	query := queries.Text("random_samples", q.arm.schema, q.arm.Name, condition, limit)
+	rows, err := queryRows[sampleRow](ctx, q, query)
 
 	var digests []loop.Digest
 	var names []imageRequest

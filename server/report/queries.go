@@ -54,7 +54,8 @@ func (q *querier) budget(ctx context.Context) ([]RoundBudget, error) {
 		Round int
 		BudgetShare
 	}
-	query := queries.Text("budget", q.arm.Name, q.arm.Round-maxRounds, q.arm.config.QuotaBy != "", q.arm.space.Describe(nil))
+	isBaseSplit := q.arm.config.QuotaBy != ""
+	query := queries.Text("budget", q.arm.Name, q.arm.Round-maxRounds, isBaseSplit, q.arm.space.Describe(nil))
 	parts, err := queryRows[part](ctx, q, query)
 
 	out := []RoundBudget{}

@@ -93,7 +93,8 @@ func (s *Source) addOrigins(ctx context.Context, slices []SliceAccuracy, curves 
 		Model                  string
 		Rows, Groups, Failures float64
 	}
-	rows, err := queryRows[originRow](ctx, s.querier(), queries.Text("origins", judged.Query(), sqlfile.UnionAll(parts)))
+	query := queries.Text("origins", judged.Query(), sqlfile.UnionAll(parts))
+	rows, err := queryRows[originRow](ctx, s.querier(), query)
 	for _, row := range rows {
 		model = row.Model
 		rate := &api.FailureRate{Rows: int64(row.Rows), Rate: row.Failures / max(1, row.Rows)}

@@ -77,8 +77,8 @@ func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
 		{"Samples of the first round", q.arm.Name, 1, false},
 		{fmt.Sprintf("Samples of round %d", q.arm.Round), q.arm.Name, q.arm.Round, false},
 	} {
-		query := queries.Text("strip_samples", q.arm.schema, set.source, set.round, set.anySplit, maxSampleBytes, imagesPerSlice)
-		digests, err := queryRows[string](ctx, q, query)
+		digests, err := queryRows[string](ctx, q, queries.Text("strip_samples",
+			q.arm.schema, set.source, set.round, set.anySplit, maxSampleBytes, imagesPerSlice))
 		if err != nil {
 			return err
 		}

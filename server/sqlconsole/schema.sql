@@ -22,8 +22,9 @@ ORDER BY schema <> 'main', schema, name
 -- See SchemaQuery.
 SELECT {
 	name: if(
-		regexp_full_match(schema, '[A-Za-z_]\w*')
-			AND lower(schema) NOT IN (SELECT keyword_name FROM duckdb_keywords() WHERE keyword_category <> 'unreserved'),
+		regexp_full_match(schema, '[A-Za-z_]\w*') AND lower(schema) NOT IN (
+			SELECT keyword_name FROM duckdb_keywords() WHERE keyword_category <> 'unreserved'
+		),
 		"table",
 		'"' || replace(schema, '"', '""') || '".' || name
 	),

@@ -59,7 +59,8 @@ func loadExample(r *request) (page, error) {
 	key := []any{s.Schema, s.Space.Version, digest}
 	found, err := cachedCurrent(r.Context(), r, key, func(ctx context.Context) ([]sampleRow, error) {
 		values := lists.Map(s.Space.Factors, func(f loop.Factor) string { return api.SQLName(f.Name) + "::VARCHAR" })
-		return comparison.Rows[sampleRow](ctx, &s, queries.Text("latest_sample", s.Schema, digest, humanize.List(values)))
+		query := queries.Text("latest_sample", s.Schema, digest, humanize.List(values))
+		return comparison.Rows[sampleRow](ctx, &s, query)
 	})
 	if err != nil {
 		return page{}, err
