@@ -3,13 +3,10 @@ package comparison
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"hone/api"
-	"hone/internal/humanize"
 	"hone/internal/invalid"
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -34,8 +31,8 @@ type Model struct {
 	// Round is the campaign's round when the version's first outcome was posted.
 	Round  int
 	Sealed bool
-	// failed, if set, is the SQL for the entry's definition of a failure; it is NULL for an outcome that does not
-	// count. The view examined has the same, but takes too much memory to be read once for each of many models.
+	// failed, if set, is the SQL for the entry's definition of a failure; it is NULL for an outcome that does not count.
+	// The view examined has the same, but takes too much memory to be read once for each of many models.
 	failed string
 }
 
@@ -50,39 +47,22 @@ func (s *Source) Newest(ctx context.Context, campaign string, entry int) (Model,
 	return models[campaign], err
 }
 
-const newestQuery = `SELECT campaign, model_line, model_version, metric, sealed::INTEGER,
-	(SELECT count(*) FROM main.rounds r WHERE r.campaign = m.campaign AND decided_at <= began), task, better, threshold
-FROM (
-	SELECT campaign, model_line, model_version, metric, task, better, threshold, sealed, sequence, min(first_post) AS began
-	FROM main.campaign_models JOIN main.models USING (model_line, model_version)
-	WHERE campaign IN (%s) AND entry = %d
-	GROUP BY ALL
-) m
-QUALIFY row_number() OVER (PARTITION BY campaign ORDER BY sealed DESC, began DESC, sequence DESC) = 1`
+// newestRow is a row of the query newest_models: a model, and the rest of its entry's definition of a failure.
+type newestRow struct {
+	Model
+	Task      string
+	Better    loop.Direction
+	Threshold *float64
+}
 
 // newest is like Newest for several campaigns. It omits those without a model.
 func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map[string]Model, error) {
-	list := sqlList(lists.Map(campaigns, api.SQLText))
-	table, err := s.Query(ctx, fmt.Sprintf(newestQuery, list, entry), s.Sequence)
+	rows, err := Rows[newestRow](ctx, s, queries.Text("newest_models", inList(campaigns), entry))
 
 	models := map[string]Model{}
-	for _, row := range table.Rows {
-		campaign := fmt.Sprint(row[0])
-		metric := &loop.Metric{Name: fmt.Sprint(row[3]), Better: loop.Direction(fmt.Sprint(row[7]))}
-		if row[8] != nil {
-			metric.Fail = new(number(row[8]))
-		}
-
-		models[campaign] = Model{
-			Campaign: campaign,
-			Entry:    entry,
-			Line:     fmt.Sprint(row[1]),
-			Version:  fmt.Sprint(row[2]),
-			Metric:   metric.Name,
-			Sealed:   number(row[4]) == 1,
-			Round:    integer(row[5]),
-			failed:   failureSQL(fmt.Sprint(row[6]), metric),
-		}
+	for _, row := range rows {
+		row.failed = failureSQL(row.Task, &loop.Metric{Name: row.Metric, Better: row.Better, Fail: row.Threshold})
+		models[row.Campaign] = row.Model
 	}
 	return models, err
 }
@@ -96,7 +76,6 @@ func failureSQL(task string, metric *loop.Metric) string {
 	if metric.Name != "" {
 		counts += " AND " + api.SQLName(metric.Name) + " IS NOT NULL"
 	}
-
 	failed := "NOT correct"
 	if metric.Fail != nil {
 		failed = api.Fails(metric, api.SQLName(metric.Name))
@@ -121,7 +100,6 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 			if err != nil {
 				return Result{}, err
 			}
-
 			s.Sequence = max(s.Sequence, campaign.Sequence)
 			if spaceName, _, _ := strings.Cut(campaign.Space, "@"); s.Space == nil {
 				if err := s.open(ctx, client, spaceName); err != nil {
@@ -133,7 +111,6 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 			}
 		}
 	}
-
 	return s.Campaigns(ctx, pairs, evalSet)
 }
 
@@ -142,7 +119,6 @@ func (s *Source) open(ctx context.Context, client *api.Client, name string) erro
 	if err != nil {
 		return err
 	}
-
 	space, err := spec.ParseSpace([]byte(response.Document))
 	if err != nil {
 		return fmt.Errorf("space %s: %w", name, err)
@@ -176,15 +152,3 @@ func (s *Source) Campaigns(ctx context.Context, pairs []Pair, evalSet string) (R
 	result.request = &r
 	return result, err
 }
-
-// number returns the value of a numeric cell, whose type depends on the transport.
-func number(cell any) float64 {
-	x, _ := strconv.ParseFloat(fmt.Sprint(cell), 64)
-	return x
-}
-
-// integer is like [number], for a count or an index.
-func integer(cell any) int { return int(number(cell)) }
-
-// sqlList separates items with commas.
-func sqlList(items []string) string { return humanize.List(items) }

@@ -49,12 +49,11 @@ const (
 )
 
 // alignment returns nil if the campaign has no gate alignment with a reference that may be shown.
-func (q *queries) alignment(ctx context.Context) (*Alignment, error) {
+func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 	i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == loop.AlignmentGate })
 	if i < 0 {
 		return nil, nil //nolint:nilnil // the report has no such section
 	}
-
 	r, ok := q.arm.GateSetups[i].References["reference"]
 	if !ok || r.Protected {
 		return nil, nil //nolint:nilnil // as above
@@ -64,25 +63,16 @@ func (q *queries) alignment(ctx context.Context) (*Alignment, error) {
 		return nil, fmt.Errorf("read %s: %w", r, err)
 	}
 
-	// The lowest digests are a random subset.
-	table, err := q.query(ctx, `SELECT round, digest, importance_weight FROM %s
-WHERE campaign = %s AND split = 'train' AND round > %d AND _length <= %d
-QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index") <= %d ORDER BY round, digest`,
-		q.arm.table("samples"), api.SQLText(q.arm.Name), q.arm.Round-alignmentRounds, maxSampleBytes, comparedPerRound)
+	rows, err := queryRows[sampleRow](ctx, q, queries.Text("weighted_samples",
+		q.arm.schema, q.arm.Name, q.arm.Round-alignmentRounds, maxSampleBytes, comparedPerRound))
 	if err != nil {
 		return nil, err
 	}
-
 	digests := map[int][]loop.Digest{}
 	weights := map[int][]float64{}
-	for _, row := range table {
-		digest, err := loop.ParseDigest(row.text(1))
-		if err != nil {
-			return nil, err
-		}
-		round := int(row.integer(0))
-		digests[round] = append(digests[round], digest)
-		weights[round] = append(weights[round], row.number(2))
+	for _, row := range rows {
+		digests[row.Round] = append(digests[row.Round], row.Digest)
+		weights[row.Round] = append(weights[row.Round], row.Weight)
 	}
 
 	out := &Alignment{Reference: r.String(), References: len(reference), Rounds: []RoundAlignment{}}
@@ -94,23 +84,15 @@ QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index
 		if len(samples) < 2 || len(reference) < 2 {
 			continue
 		}
-
 		d := neighbours.MMD(samples, reference, rand.New(rand.NewPCG(q.arm.Seed, uint64(round))))
-		out.Rounds = append(out.Rounds, RoundAlignment{
-			Round:     round,
-			Samples:   len(samples),
-			Effective: d.Effective,
-			MMD:       d.Squared,
-			Threshold: d.Threshold,
-			Differs:   d.Squared > d.Threshold,
-		})
+		out.Rounds = append(out.Rounds, RoundAlignment{Round: round, Samples: len(samples), Effective: d.Effective,
+			MMD: d.Squared, Threshold: d.Threshold, Differs: d.Squared > d.Threshold})
 	}
-
 	return out, nil
 }
 
 // referenceImages returns a random subset of the images of a reference.
-func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neighbours.Weighted, error) {
+func (q *querier) referenceImages(ctx context.Context, r loop.Reference) ([]neighbours.Weighted, error) {
 	rows, samples, err := q.referenceRows(ctx, r, comparedReference)
 	if err != nil {
 		return nil, err
@@ -119,16 +101,12 @@ func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 }
 
 // referenceRows returns the rows of a reference that have the lowest digests, and their samples.
-func (q *queries) referenceRows(
-	ctx context.Context, r loop.Reference, limit int,
-) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
+func (q *querier) referenceRows(ctx context.Context, r loop.Reference, limit int) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
 	_, all, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
 	if err != nil {
 		return nil, nil, err
 	}
-
-	// The three slices are parallel and sorted by digest. Each row is inserted in order, and they are then cut to
-	// limit.
+	// The three slices are parallel and sorted by digest. Each row is inserted in order, and they are then cut to limit.
 	var rows []*api.Row
 	var digests []loop.Digest
 	var positions []int64
@@ -137,30 +115,22 @@ func (q *queries) referenceRows(
 		if err != nil {
 			return nil, nil, err
 		}
-
-		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int {
-			return bytes.Compare(a[:], b[:])
-		})
+		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int { return bytes.Compare(a[:], b[:]) })
 		if n := min(len(digests)+1, limit); at < n && !row.Erased {
-			digests, positions, rows = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions,
-				at, position)[:n], slices.Insert(rows, at, &row)[:n]
+			digests, positions, rows = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions, at, position)[:n], slices.Insert(rows, at, &row)[:n]
 		}
 		position++
 	}
-
 	return rows, q.client.DatasetRows(ctx, r.String(), positions, digests), nil
 }
 
 // weightedImages reads samples until budget bytes are used up. It skips those without a readable image. weights has one
 // entry per sample, and weights[0] is always that of the current one.
-func weightedImages(
-	samples iter.Seq2[api.Sample, error], weights []float64, budget int,
-) (all []neighbours.Weighted, err error) {
+func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, budget int) (all []neighbours.Weighted, err error) {
 	white := imagefile.WhiteLevel(imagesOf(samples, &err))
 	if err != nil {
 		return nil, err
 	}
-
 	for sample, err := range samples {
 		if err != nil {
 			return nil, err
@@ -169,7 +139,6 @@ func weightedImages(
 			imagefile.Stretch(img, 0, white)
 			all = append(all, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weights[0]})
 		}
-
 		weights = weights[1:]
 		for _, m := range sample.Members {
 			budget -= len(m.Bytes)
@@ -178,7 +147,6 @@ func weightedImages(
 			break
 		}
 	}
-
 	return all, nil
 }
 
