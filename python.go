@@ -3,9 +3,9 @@ package hone
 import "embed"
 
 // Python is the source of the Python package, at python/src/hone. It has no dependencies, so it can be copied into a
-// starter project.
+// starter project. The pattern for the private subpackages excludes __pycache__.
 //
-//go:embed python/src/hone/*.py python/src/hone/py.typed
+//go:embed python/src/hone/*.py python/src/hone/_[a-z]*/*.py python/src/hone/py.typed
 var Python embed.FS
 
 // Examples are the projects that hone init writes, at examples/NAME. The starter is examples/python.

@@ -16,7 +16,7 @@ import (
 
 // A Go or Python program can write every column of a row, and the description lists it.
 func TestRowsHaveAllColumns(t *testing.T) {
-	const python = "../python/src/hone/rows.py"
+	const python = "../python/src/hone/_outcomes/rows.py"
 	members, err := os.ReadFile(python)
 	if err != nil {
 		t.Fatal(err)

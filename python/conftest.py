@@ -14,7 +14,7 @@ import pytest
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # matrices are small, and other tests run in parallel
 
 import hone
-from hone.training import lessons
+from hone._data.provenance import lessons
 from servers import ROOT, Server
 
 # The reasons why CI may skip a test: bpy, which is for examples/blender; docstring examples that are marked +SKIP;

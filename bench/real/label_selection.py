@@ -83,7 +83,7 @@ def among(candidates: int) -> Arm:
     """to_label with another number of candidates."""
 
     def choose(*arguments: Any) -> list[int]:
-        with patch("hone.selection.BLOCK", candidates):
+        with patch("hone._scores.selection.BLOCK", candidates):
             return unaware(*arguments)
 
     return choose

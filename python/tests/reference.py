@@ -60,7 +60,7 @@ def markdown(docstring: str | None) -> Iterator[str]:
 @functools.cache
 def class_definitions() -> list[ast.ClassDef]:
     """Parses the package. inspect.getsource cannot find the exceptions, whose ``__module__`` is the package."""
-    modules = [ast.parse(path.read_bytes()) for path in Path(hone.__file__).parent.glob("*.py")]
+    modules = [ast.parse(path.read_bytes()) for path in Path(hone.__file__).parent.rglob("*.py")]
     return [statement for module in modules for statement in module.body if isinstance(statement, ast.ClassDef)]
 
 

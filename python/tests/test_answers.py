@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from hone.frame import lines
-from hone.rows import encode
+from hone._outcomes.frame import lines
+from hone._outcomes.rows import encode
 
 np = pytest.importorskip("numpy")
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import hone
-from hone.bundle import sample_digest
+from hone._data.bundle import sample_digest
 from proxy import proxy
 from servers import Server
 

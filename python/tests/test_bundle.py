@@ -9,7 +9,7 @@ import tarfile
 import pytest
 
 import hone
-from hone.bundle import Torn, read_samples, sample_digest
+from hone._data.bundle import Torn, read_samples, sample_digest
 
 
 def tar(samples: list[tuple[str, dict[str, bytes]]]) -> bytes:

@@ -169,7 +169,7 @@ def test_a_job_of_hone_run_names_nothing_and_can_restart(server: Server, monkeyp
     with pytest.raises(hone.HoneError, match="start this job with hone run"):
         next(hone.Client().rounds())
     monkeypatch.setenv("HONE_CAMPAIGN", "own")
-    monkeypatch.setattr("hone.client.SEAL_GRACE", 0)
+    monkeypatch.setattr("hone._campaigns.client.SEAL_GRACE", 0)
     server.campaign("own", line="own", samples=40, rounds=2)
     with pytest.raises(hone.HoneError, match="round 1 of campaign own waits for the model"):
         list(hone.Client().rounds())  # this would wait for ever
@@ -215,8 +215,8 @@ def test_a_round_is_waited_for_through_an_outage(server: Server, monkeypatch: py
     """A server that has answered is started again; one that never did is missing."""
     server.campaign("outage", line="out", samples=200)
     server.client.wait_for_round("outage", 1, timeout=60)
-    monkeypatch.setattr("hone.client.PATIENCE", 0.1)
-    monkeypatch.setattr("hone.client.LASTING", 0.1)
+    monkeypatch.setattr("hone._campaigns.client.PATIENCE", 0.1)
+    monkeypatch.setattr("hone._campaigns.client.LASTING", 0.1)
     with proxy(server.port, lambda n, answer: b"" if 0 < n < 12 else answer) as network:
         client = hone.Client(network.url)
         client.status()

@@ -15,14 +15,14 @@ from typing import Any
 import pytest
 
 import hone
-from hone.ratelimit import requested_delay
+from hone._programs.ratelimit import requested_delay
 from test_program import DESCRIBE, Program, Start, start  # noqa: F401
 
 # ruff: noqa: F811
 
 QUICK = """
     import asyncio, threading, urllib.error
-    from hone import ratelimit
+    from hone._programs import ratelimit
     ratelimit.FIRST_DELAY = ratelimit.LONGEST_DELAY = ratelimit.REPORT_EVERY = 0.01
     ratelimit.REPORT_AFTER = 0
 """

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from hone.contents import contents, writer
+from hone._data.serialize import contents, writer
 
 
 class Array:

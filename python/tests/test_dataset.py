@@ -15,9 +15,9 @@ from typing import Any
 import pytest
 
 import hone
-from hone.bundle import Torn, sample_digest
-from hone.dataset import BATCH
-from hone.manifest import read_manifest
+from hone._data.bundle import Torn, sample_digest
+from hone._data.dataset import BATCH
+from hone._data.manifest import read_manifest
 from proxy import proxy
 from servers import Server
 

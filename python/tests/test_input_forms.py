@@ -6,8 +6,8 @@ import tracemalloc
 import pytest
 
 import hone
-from hone.contents import contents
-from hone.rows import plain
+from hone._data.serialize import contents
+from hone._outcomes.rows import plain
 
 np = pytest.importorskip("numpy")
 pd = pytest.importorskip("pandas")

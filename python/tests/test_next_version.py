@@ -36,7 +36,7 @@ def finish(server: Server, round: Any) -> None:
 
 @pytest.fixture
 def growing(new_server: Callable[[], Server], monkeypatch: pytest.MonkeyPatch) -> Server:
-    monkeypatch.setattr("hone.spool.SMALL", ROUND)  # the second version moves the spools to files
+    monkeypatch.setattr("hone._utils.spool.SMALL", ROUND)  # the second version moves the spools to files
     server = new_server()
     server.work()
     server.campaign("grown", line="grower", samples=5 * ROUND, rounds=5)

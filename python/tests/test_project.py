@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import hone
-from hone import _project
+from hone._campaigns import project as project_module
 
 
 @pytest.fixture
@@ -74,7 +74,7 @@ def test_an_error_ends_the_run_and_resume_continues_it(folder):
 
 
 def test_a_loop_that_trains_nothing_is_an_error(folder, monkeypatch):
-    monkeypatch.setattr(_project, "GRACE", 0)
+    monkeypatch.setattr(project_module, "GRACE", 0)
     with project_in(folder) as project, pytest.raises(hone.HoneError, match="every round"):
         list(project.arms())
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from hone.contents import contents
-from hone.returns import each
+from hone._data.serialize import contents
+from hone._programs.normalize import each
 
 np = pytest.importorskip("numpy")
 Image = pytest.importorskip("PIL.Image")

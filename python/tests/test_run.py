@@ -21,10 +21,10 @@ from typing import Any
 import pytest
 
 import hone
-from hone.frame import lines
-from hone.ranks import here
-from hone.rows import encode
-from hone.siblings import Siblings
+from hone._outcomes.frame import lines
+from hone._outcomes.process_group import Siblings
+from hone._outcomes.rows import encode
+from hone._utils.ranks import here
 from proxy import proxy
 from servers import Server
 
@@ -281,9 +281,9 @@ def test_a_rank_of_an_earlier_launch_does_not_count(server: Server, monkeypatch:
     for rank, started in [(1, time.time() - 60), (0, time.time() + 60), (1, time.time() + 60)]:
         assert not server.client.sealed("relaunched@1")
         join_group(monkeypatch, rank)
-        monkeypatch.setattr("hone.ranks._started", partial(float, started))
+        monkeypatch.setattr("hone._utils.ranks._started", partial(float, started))
         monkeypatch.setattr(
-            "hone.run.time", SimpleNamespace(time=partial(float, started + 1), monotonic=time.monotonic)
+            "hone._outcomes.run.time", SimpleNamespace(time=partial(float, started + 1), monotonic=time.monotonic)
         )
         with hone.Run(server.url, space="shapes", model="relaunched@1") as run:
             run.log(row(i) for i in range(rank, 10, 2))
@@ -293,7 +293,7 @@ def test_a_rank_of_an_earlier_launch_does_not_count(server: Server, monkeypatch:
 @pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
 def test_a_process_knows_when_it_started() -> None:
     before = time.time()
-    program = "from hone.ranks import _started; print(_started())"
+    program = "from hone._utils.ranks import _started; print(_started())"
     started = subprocess.check_output([sys.executable, "-c", program], cwd=Path(hone.__file__).parents[1])
     assert before - 0.1 < float(started) < time.time()
 
@@ -657,7 +657,7 @@ def test_many_refusals_are_not_many_warnings(server: Server, caplog: pytest.LogC
 def test_processes_of_one_parent_find_each_other(monkeypatch: pytest.MonkeyPatch) -> None:
     """The last one knows what all have posted; one that died, or left, has no share."""
     monkeypatch.setattr(multiprocessing, "parent_process", multiprocessing.current_process)
-    monkeypatch.setattr("hone.siblings.SHOW", 0)
+    monkeypatch.setattr("hone._outcomes.process_group.SHOW", 0)
     first, dead, last, other = (Siblings.join("http://127.0.0.1:9", f"net@{n}") for n in (1, 1, 1, 2))
     assert first
     assert dead

@@ -15,8 +15,8 @@ from pathlib import Path
 import pytest
 
 import hone
-from hone import tokens
-from hone.servers import Servers
+from hone._http import tokens
+from hone._http.nodes import Servers
 from servers import Server
 
 # The same as in api/token_test.go.

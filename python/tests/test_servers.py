@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 
 import hone
-from hone import patience, sending
-from hone.servers import DEFAULT_SERVER, MAX_LEARNT, Servers, redirected
+from hone._http import retry
+from hone._http.nodes import DEFAULT_SERVER, MAX_LEARNT, Servers, redirected
 
 
 class Cluster:
@@ -198,8 +198,8 @@ def test_a_dead_leader(cluster: Cluster) -> None:
 
 
 def test_a_silent_leader(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sending, "SILENCE", 0.1)
-    monkeypatch.setattr(sending, "LOOKS", 0.1)
+    monkeypatch.setattr("hone._http.request.SILENCE", 0.1)
+    monkeypatch.setattr("hone._http.request.LOOKS", 0.1)
     cluster.leader = 0
     cluster.silent.set()
     client = cluster.client(0, 1, 2)
@@ -212,8 +212,8 @@ def test_a_silent_leader(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_a_busy_leader_of_two_names(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sending, "SILENCE", 0.1)
-    monkeypatch.setattr(sending, "LOOKS", 0.1)
+    monkeypatch.setattr("hone._http.request.SILENCE", 0.1)
+    monkeypatch.setattr("hone._http.request.LOOKS", 0.1)
     cluster.leader, cluster.slow = 0, 1.0
     client = hone.Client(f"{cluster.urls[0].replace('127.0.0.1', 'localhost')},{cluster.urls[1]}")
     assert client.post("/v1/sql", {"query": "q"}) == {"node": "n0"}
@@ -295,7 +295,7 @@ def test_patience(monkeypatch: pytest.MonkeyPatch, held: list[float], answered: 
         nonlocal now
         now += seconds
 
-    monkeypatch.setattr("hone.patience.time", SimpleNamespace(monotonic=lambda: now, sleep=sleep))
+    monkeypatch.setattr("hone._http.retry.time", SimpleNamespace(monotonic=lambda: now, sleep=sleep))
 
     def attempt() -> int:
         nonlocal tries
@@ -306,8 +306,8 @@ def test_patience(monkeypatch: pytest.MonkeyPatch, held: list[float], answered: 
         raise hone.Unavailable("no leader", status=503)
 
     if answered:
-        assert patience.patiently(attempt, 10) == answered
+        assert retry.patiently(attempt, 10) == answered
     else:
         with pytest.raises(hone.Unavailable):
-            patience.patiently(attempt, 10)
+            retry.patiently(attempt, 10)
     assert least <= now <= most

@@ -28,7 +28,7 @@ from zipfile import ZipFile
 import pytest
 
 import hone
-from hone.spool import SMALL
+from hone._utils.spool import SMALL
 from proxy import proxy
 from servers import ROOT, Server
 
@@ -75,7 +75,7 @@ def scenario(data: hone.Dataset, at: int) -> Any:
 
 def test_a_sample_takes_less_than_50_bytes_of_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     """Opening with an erased row, shuffling, reading a scenario and posting scores, all together."""
-    monkeypatch.setattr("hone.run.SCORES", 2_000)
+    monkeypatch.setattr("hone._outcomes.run.SCORES", 2_000)
 
     def peak(n: int) -> int:
         client, scores = Canned(n, erased=(3,)), array("d", range(n - 1))
@@ -136,7 +136,7 @@ def test_workers_share_one_download_of_the_scenarios(
     server: Server, monkeypatch: pytest.MonkeyPatch, method: str
 ) -> None:
     expected = [(s.digest, s.scenario) for s in hone.dataset("made@1", server=server.url).shuffle(1)[:20]]
-    monkeypatch.setattr("hone.spool.SMALL", 100)
+    monkeypatch.setattr("hone._utils.spool.SMALL", 100)
     downloads = []
 
     def count(_: int, answer: bytes) -> bytes:
@@ -185,8 +185,8 @@ def test_pickles_of_the_released_package_load(server: Server, tmp_path: Path) ->
 def test_scores_keep_their_positions_across_chunks_and_posts(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     import pandas as pd  # here, because spawned workers import this module
 
-    monkeypatch.setattr("hone.run.SCORES", 1_000)
-    monkeypatch.setattr("hone.spool.SMALL", 100)
+    monkeypatch.setattr("hone._outcomes.run.SCORES", 1_000)
+    monkeypatch.setattr("hone._utils.spool.SMALL", 100)
     data = hone.dataset("made@1", server=server.url)
     samples: list[Any] = list(data.rows)
     samples[1100] = "sha256:" + "1" * 64
@@ -249,7 +249,7 @@ def test_outcomes_wait_behind_acknowledged_scores_and_are_not_dropped() -> None:
 
 
 def test_an_interrupted_job_does_not_wait_for_the_whole_queue(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hone.run.AT_EXIT", 100)
+    monkeypatch.setattr("hone._outcomes.run.AT_EXIT", 100)
     run = backlog(answers=10).run
     with pytest.raises(KeyboardInterrupt), run:
         raise KeyboardInterrupt

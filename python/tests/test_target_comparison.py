@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 import hone
-from hone.target_comparison import _p_value_outside
+from hone._detection.target_comparison import _p_value_outside
 
 
 def test_a_narrow_range_is_named_first_even_if_the_means_agree() -> None:

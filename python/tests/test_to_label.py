@@ -56,7 +56,7 @@ def test_batches_label_every_example_once():
 
 @pytest.mark.parametrize("seed", range(5))
 def test_lazy_selection_equals_the_naive_one(seed):
-    from hone.selection import _greedy
+    from hone._scores.selection import _greedy
 
     random = np.random.default_rng(seed)
     points, (weights, own) = random.normal(size=(150, 4)), random.random((2, 150))
@@ -91,7 +91,7 @@ def test_duplicates_are_chosen_last_and_reported(caplog):
 
 
 def test_duplicates_do_not_crowd_distinct_examples_out_of_a_large_pool(monkeypatch):
-    monkeypatch.setattr("hone.selection.BLOCK", 200)
+    monkeypatch.setattr("hone._scores.selection.BLOCK", 200)
     frames = np.concatenate([np.zeros(20_000, int), np.arange(400), np.arange(400)])
     assert len(set(frames[hone.to_label(EMBEDDINGS[frames], None, 300)])) == 300
 
@@ -108,7 +108,7 @@ def test_a_model_that_predicts_one_class_is_reported(row, caplog):
 
 
 def test_a_large_pool_is_sampled_and_split_into_regions(monkeypatch):
-    monkeypatch.setattr("hone.selection.BLOCK", 60)
+    monkeypatch.setattr("hone._scores.selection.BLOCK", 60)
     assert clusters(hone.to_label(EMBEDDINGS, PROBABILITIES, 2)) == [2, 5]
     chosen = hone.to_label(EMBEDDINGS, None, 24, labelled=np.flatnonzero(CLUSTER == 3)[:40])
     assert len(set(chosen)) == 24
@@ -117,8 +117,8 @@ def test_a_large_pool_is_sampled_and_split_into_regions(monkeypatch):
 
 
 def test_a_memory_map_is_never_read_whole(tmp_path, monkeypatch):
-    monkeypatch.setattr("hone.examples.CHUNK", 1 << 15)
-    monkeypatch.setattr("hone.selection.BLOCK", 300)
+    monkeypatch.setattr("hone._scores.examples.CHUNK", 1 << 15)
+    monkeypatch.setattr("hone._scores.selection.BLOCK", 300)
     large = np.lib.format.open_memmap(tmp_path / "embeddings.npy", "w+", np.float16, (80_000, 256))
     large[:, :16] = np.tile(EMBEDDINGS, (200, 1))
     tracemalloc.start()

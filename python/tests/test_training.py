@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 import hone
-from hone.training import Lessons
+from hone._data.provenance import Lessons
 from servers import Server
 
 

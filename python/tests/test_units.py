@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from hone.program import Draft
-from hone.units import Units, write
+from hone._programs.pipeline import Units, write
+from hone._programs.program import Draft
 
 
 class Engine:

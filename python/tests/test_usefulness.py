@@ -370,7 +370,7 @@ def test_weights_stop_early_without_a_domain_gap() -> None:
 
 def test_blocks_of_samples_are_weighted_alike(monkeypatch: pytest.MonkeyPatch) -> None:
     whole = weights(real=replace(REAL, labels=None))
-    monkeypatch.setattr("hone.weighting.BLOCK", 200)
+    monkeypatch.setattr("hone._scores.weighting.BLOCK", 200)
     assert 0.8 < correlation(weights(real=replace(REAL, labels=None)), whole) < 1
 
 

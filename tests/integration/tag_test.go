@@ -14,7 +14,7 @@ func TestTagApply(t *testing.T) {
 	python := filepath.Join(t.TempDir(), "python")
 	script := `#!/bin/sh
 [ $# = 2 ] && exit "${LACKS_PACKAGES:-0}"
-[ -e "$3/hone/tag/__main__.py" ] && [ -e "$3/hone/tag/page.html" ] && [ -e "$3/hone/client.py" ] || exit 1
+[ -e "$3/hone/tag/__main__.py" ] && [ -e "$3/hone/tag/page.html" ] && [ -e "$3/hone/_campaigns/client.py" ] || exit 1
 case "$5" in *'"pictures":"none"'*) echo "hone: there is no such folder" >&2; exit 3;; esac
 echo '{"pictures":1200,"seen":1000,"checked":50,"tags":"","observations":"field 1.csv","space":"parts","unclear":[{"factor":"hand","checked":7}],"factors":[
 {"factor":"light","checked":50,"right":49,"tagged":0.97,"levels":[{"level":"low","share":0.614,"low":0.57,"high":0.66},{"level":"day","share":0.386,"low":0.34,"high":0.43}]},

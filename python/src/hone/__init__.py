@@ -33,24 +33,24 @@ Make samples; this module is then a generator, run by ``hone work --generator-cm
 The package needs only the standard library, plus numpy for functions on arrays. It logs to the logger ``hone``.
 """
 
-from ._problems import Problems
-from ._project import Project
-from .asset import Asset
-from .batches import mixed_batches
-from .client import Client, Round
-from .collate import collate
-from .dataset import Dataset, Sample, dataset
-from .detection import MaskMatches, Matches, match_boxes, match_keypoints, match_masks
+from ._campaigns.client import Client, Round
+from ._campaigns.problems import Problems
+from ._campaigns.project import Project
+from ._data.batches import mixed_batches
+from ._data.collate import collate
+from ._data.dataset import Dataset, Sample, dataset
+from ._data.manifest import Row
+from ._detection.detection import MaskMatches, Matches, match_boxes, match_keypoints, match_masks
+from ._detection.target_comparison import TargetComparison, compare_targets
+from ._outcomes.rows import Outcome
+from ._outcomes.run import Run
+from ._outcomes.slices import Finding, Findings, slices
+from ._programs.asset import Asset
+from ._programs.program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
+from ._programs.ratelimit import RateLimited
+from ._scores.labelling import to_label
+from ._scores.scores import ScoreCheck, check_scores, sample_weights, usefulness
 from .errors import HoneError, Mistake, Unavailable
-from .findings import Finding, Findings, slices
-from .labelling import to_label
-from .manifest import Row
-from .program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
-from .ratelimit import RateLimited
-from .rows import Outcome
-from .run import Run
-from .scores import ScoreCheck, check_scores, sample_weights, usefulness
-from .target_comparison import TargetComparison, compare_targets
 
 __version__ = "0.2.0"
 

@@ -6,7 +6,7 @@ import csv
 import sys
 from pathlib import Path
 
-from .scores import usefulness
+from ._scores.scores import usefulness
 
 
 def write_scores(path: Path) -> None:

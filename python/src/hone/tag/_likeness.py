@@ -13,13 +13,13 @@ from typing import TypeVar
 import numpy as np
 from PIL import Image
 
-from ..arrays import unit
-from ..client import Client
-from ..dataset import Dataset
+from .._campaigns.client import Client
+from .._data.dataset import Dataset
+from .._data.sample import Sample
+from .._outcomes.run import Run
+from .._scores.arrays import unit
+from .._scores.scores import usefulness
 from ..errors import HoneError
-from ..run import Run
-from ..sample import Sample
-from ..scores import usefulness
 from .encoder import Encoder
 from .pictures import KINDS, brightest, decoded
 from .views import Array

@@ -10,8 +10,8 @@ from typing import Any
 import numpy as np
 from PIL import Image
 
-from ..client import Client
-from ..dataset import Dataset, Sample
+from .._campaigns.client import Client
+from .._data.dataset import Dataset, Sample
 from ..errors import HoneError
 from .classifier import Classifier, train
 from .encoder import DEFAULT

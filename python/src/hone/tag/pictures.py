@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 from PIL import Image, ImageOps, UnidentifiedImageError
 
-from ..contents import PICTURES
+from .._data.serialize import PICTURES
 from ..errors import HoneError
 
 try:  # HEIC, the format of phone cameras

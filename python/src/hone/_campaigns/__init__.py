@@ -1,0 +1,1 @@
+"""The client of a campaign: rounds, label requests, streams of problems, and projects in notebooks."""

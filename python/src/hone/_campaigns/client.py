@@ -1,0 +1,587 @@
+"""The HTTP client: sends each request to the leader, and retries with backoff while no server responds."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import logging
+import os
+import time
+import uuid
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import date, datetime
+from typing import IO, TYPE_CHECKING, Any, TypeVar
+from urllib.parse import quote, urlencode
+
+from .._data.provenance import TrainedOn, named
+from .._http.nodes import Servers
+from .._http.operations import Progress, operate
+from .._http.query_result import Answer, LongAnswer
+from .._http.request import Elsewhere, Reached, Request, hang_up, send
+from .._http.retry import MAX_PAUSE, jitter, patiently
+from .._http.tokens import Untrusted, from_environment, from_login
+from .._utils.ranks import here
+from ..errors import HoneError, Unavailable
+
+if TYPE_CHECKING:
+    from .._outcomes.run import Run
+
+__all__ = ["Client", "Round"]
+
+log = logging.getLogger("hone")
+
+PATIENCE = 30.0  # retry budget in seconds, for a server that has never responded
+LASTING = 300.0  # retry budget once a server has responded: it may be restarting
+MAX_HOPS = 5  # redirects of one request
+LOOK_TIMEOUT = 2.5  # seconds to wait when asking another node who leads
+SELF_TIMEOUT = 0.4  # seconds within which a server responds unless it is paused
+STATUS = "/v1/status"
+LONG_POLL = 60.0  # seconds; the server's longest long poll
+SEAL_GRACE = 15.0  # seconds within which a job of `hone run` must seal a version, once it asks for the next round
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class Round:
+    """A published round, with the dataset versions to train and to evaluate on.
+
+    >>> Round("parts-first", 2, dataset="parts-first@2", eval_dataset="parts-first.eval@2").dataset
+    'parts-first@2'
+    """
+
+    campaign: str
+    number: int
+    """From 1."""
+    dataset: str = ""
+    """The training version, which holds the rounds up to this one; empty for a campaign that makes none."""
+    eval_dataset: str = ""
+    """This round's own evaluation version; empty for a campaign that makes none."""
+
+    @property
+    def model(self) -> str:
+        """The model version that :meth:`run` posts: ``CAMPAIGN@NUMBER``."""
+        return f"{self.campaign}@{self.number}"
+
+    def run(self, *, client: Client | None = None, **options: Any) -> Run:
+        """A :class:`Run` for the model that was trained on this round. ``options`` are those of :class:`Run`.
+
+        The campaign must learn from the model line of its own name, as every campaign of ``hone run`` does. If the
+        version was sealed before the job restarted, the run discards what is logged. A round has one block: leaving
+        it seals the version, so a second one raises :class:`HoneError`.
+
+        The run uses the client that returned the round, unless ``client`` or ``server`` names another. A pickled or
+        copied round keeps the ``server`` argument of that client, but no credentials: a checkpoint may be shared.
+
+        >>> with round.run() as run:                                            # doctest: +SKIP
+        ...     run.log_scores(data, scores)
+        ...     run.log(outcomes, eval_set="held-out")
+        """
+        from .._outcomes.run import Run, SealedRun
+
+        client = client or self._client_for(options.get("server"))
+        space = client.campaign(self.campaign)["space"].partition("@")[0]
+        sealed = client.sealed(self.model)
+        if sealed and vars(self).get("_opened"):
+            raise HoneError(
+                f"{self.model} was sealed when its first `with round.run()` block ended: "
+                "log all scores and outcomes of a round in one block"
+            )
+        object.__setattr__(self, "_opened", True)  # not a field: rounds stay equal, and frozen
+        return (SealedRun if sealed else Run)(space=space, model=self.model, client=client, **options)
+
+    def ask(self, examples: Iterable[Any], *, classes: Iterable[Any] | None = None, pool: str = "") -> dict[str, Any]:
+        """Asks people to label real examples, waits until all have a label, and returns the labels by name.
+
+        >>> round.ask(["a.png", "b.png"])                                       # doctest: +SKIP
+        {'a.png': 'bolt', 'b.png': None}
+
+        ``examples`` are up to 10,000 names, paths, whole numbers or :class:`Sample` objects. The result's keys are
+        their names as strings; a sample's is its ``example`` if it was imported, and otherwise its ``digest``.
+        ``classes`` default to the levels of the campaign's ``quota_by``; without either, any class is accepted.
+        ``pool`` names the imported dataset that has the examples, so that the web UI can show them.
+
+        A label is one of ``classes``, None for "none of these", a list of boxes for :func:`match_boxes`, or a mask for
+        :func:`match_masks`: a numpy array with 0 for the background, 1 for the first class, and so on. An image without
+        objects has an empty list. Labels belong to the space, so an example that has one is not asked for again.
+
+        The request is stored as ``CAMPAIGN@ROUND``, and this round's further ones as ``CAMPAIGN@ROUND.2`` and so on.
+        A restarted job gets the labels of the stored request, in its order, **even if it passes other examples**. So
+        take the names from the result. In a distributed job, call this in every rank: all get the request that arrived
+        first. The wait has no time limit, and outlasts restarts of the server.
+        """
+        from .label_requests import ask
+
+        number = vars(self).get("_asked", 0) + 1
+        name = self.model if number == 1 else f"{self.model}.{number}"
+        labels = ask(self._client_for(None), self, name, examples, classes=classes, pool=pool)
+        object.__setattr__(self, "_asked", number)  # only now, so that an interrupted call can be repeated
+        return labels
+
+    def _client_for(self, server: str | None) -> Client:
+        """A client of ``server``, or by default of the server that published the round."""
+        if server:
+            return Client(server)
+        return vars(self).get("_client") or Client(vars(self).get("_server"))
+
+    def __getstate__(self) -> dict[str, Any]:
+        state = dict(vars(self))
+        client = state.pop("_client", None)
+        # An address from the environment is not kept: `hone run` may listen on another port after a restart.
+        if client is not None and client._has_explicit_server:
+            state["_server"] = client.server
+        return state
+
+
+class Client:
+    """A client of a server or a cluster. It may be shared between threads and processes.
+
+    ``server`` is a URL, or a comma-separated list of a cluster's nodes; the client finds and remembers the leader. It
+    defaults to the environment variable ``HONE_SERVER``, then to the token's nodes, then to ``http://127.0.0.1:7070``.
+    If no server is reachable or available, a request is retried with jittered exponential backoff for ``patience``
+    seconds, and then raises :class:`Unavailable`, which names each server and its error. The default is 30 seconds, or
+    five minutes once a server has responded, so that a job survives a server restart. A request that the server rejects
+    raises :class:`HoneError`. Proxy environment variables are ignored.
+
+    ``token`` defaults to ``HONE_TOKEN``, then to the contents of ``HONE_TOKEN_FILE``, then to the token that
+    ``hone login`` saved, unless that is for another server. A Hone token is all that a secure cluster needs: it lists
+    the nodes and pins their CA. Any other token, and a user and password in a URL, are for a proxy, and are sent only
+    to the listed servers.
+
+    >>> client = hone.Client()                                    # doctest: +SKIP
+    >>> client.status()["role"]                                   # doctest: +SKIP
+    'leader'
+    """
+
+    def __init__(self, server: str | None = None, *, patience: float | None = None, token: str | None = None) -> None:
+        self._given = server or os.environ.get("HONE_SERVER", "")
+        self._token = (from_environment() or from_login(self._given)) if token is None else token
+        self._servers = Servers(self._given, self._token)
+        self.server = str(self._servers)
+        """The configured servers, without credentials."""
+        self._has_explicit_server = bool(server or token)  # a token lists its servers
+        self._patience = patience
+        self._has_responded = False
+
+    @property
+    def patience(self) -> float:
+        """The current retry budget of a request, in seconds."""
+        if self._patience is not None:
+            return self._patience
+        return LASTING if self._has_responded else PATIENCE
+
+    @patience.setter
+    def patience(self, seconds: float | None) -> None:
+        self._patience = seconds
+
+    def made_of(self) -> tuple[str, float, str]:
+        """The arguments that recreate this client, with credentials: ``Client(server, patience=patience,
+        token=token)``.
+
+        >>> hone.Client("n1", patience=5, token="t").made_of()
+        ('n1', 5, 't')
+        """
+        return self._given or self.server, self.patience, self._token
+
+    def __repr__(self) -> str:
+        return f"hone.Client({self.server!r})"
+
+    def status(self) -> dict[str, Any]:
+        """The status of the server, its campaigns and its workers.
+
+        >>> [worker["name"] for worker in client.status()["workers"]]          # doctest: +SKIP
+        ['gpu-1']
+        """
+        status: dict[str, Any] = self.get(STATUS)
+        return status
+
+    def campaign(self, name: str) -> dict[str, Any]:
+        """A campaign with its accounting, as ``hone campaign show`` shows it.
+
+        >>> client.campaign("parts-first")["committed"]                         # doctest: +SKIP
+        1500
+        """
+        campaign: dict[str, Any] = self.get(f"/v1/campaigns/{quote(name, safe='')}")
+        return campaign
+
+    def prioritise(self, campaign: str, priority: str, *, reason: str = "") -> dict[str, Any]:
+        """Sets a campaign's scheduling priority: ``"high"``, ``"normal"`` or ``"low"``.
+
+        >>> client.prioritise("parts-first", "high")["priority"]                # doctest: +SKIP
+        'high'
+        """
+        path = f"/v1/campaigns/{quote(campaign, safe='')}/priority"
+        changed: dict[str, Any] = self.post(path, {"priority": priority, "reason": reason})
+        return changed
+
+    def set_deadline(
+        self, campaign: str, when: datetime | None, *, force: bool = False, reason: str = ""
+    ) -> dict[str, Any]:
+        """Sets a campaign's deadline, a datetime with a time zone; ``None`` removes it.
+
+        An infeasible deadline raises a :class:`HoneError` that names the earliest feasible one, unless ``force`` is
+        set.
+
+        >>> soon = datetime.now(timezone.utc) + timedelta(hours=3)              # doctest: +SKIP
+        >>> client.set_deadline("parts-first", soon)["completion"]["deadline"]  # doctest: +SKIP
+        'kept'
+        """
+        path = f"/v1/campaigns/{quote(campaign, safe='')}/deadline"
+        deadline = "none" if when is None else when.isoformat()
+        changed: dict[str, Any] = self.post(path, {"deadline": deadline, "force": force, "reason": reason})
+        return changed
+
+    def sql(self, query: str, *, at_least: int = 0) -> Answer:
+        """Runs an SQL query over outcomes and samples, and returns a list with one dict per row.
+
+        With ``at_least``, the result reflects at least that sequence. ``to_pandas()``, ``to_polars()`` and ``arrow()``
+        convert a result of any size to a table.
+
+        >>> client.sql("select light, avg(correct::int) as accuracy from parts.outcomes group by all")  # doctest: +SKIP
+        [{'light': 'low', 'accuracy': 0.61}, {'light': 'day', 'accuracy': 0.93}]
+        >>> client.sql("select * from parts.outcomes").to_pandas()              # doctest: +SKIP
+        """
+        body: dict[str, Any] = {"query": query}
+        if at_least:
+            body["at_least"] = at_least
+        table = self.post("/v1/sql", body)
+        body["at_least"] = table["sequence"]
+
+        def fetch(kind: str) -> contextlib.AbstractContextManager[IO[bytes]]:
+            headers = {"Content-Type": "application/json", "Accept": kind}
+            return self.stream("POST", "/v1/sql", body=json.dumps(body).encode(), headers=headers)
+
+        if table.get("truncated"):
+            return LongAnswer([], fetch)
+        return Answer((dict(zip(table["columns"], row)) for row in table["rows"]), fetch)
+
+    def observe(
+        self,
+        space: str,
+        rows: Iterable[Mapping[str, Any]],
+        *,
+        source: str = "",
+        start: date | None = None,
+        end: date | None = None,
+        weight: float = 1.0,
+        key: str = "",
+    ) -> int:
+        """Posts observations from deployment, and returns the number of rows accepted: 0 for a duplicate post.
+
+        A row has a level for each known factor, and a ``count`` if any row stands for several things; rows of one
+        ``group``, such as a clip, count as one. ``start`` and ``end`` are dates or datetimes; a source reports each
+        window once. A row observed at another time gives it in ``observed_at``. ``weight`` is the inverse sampling
+        rate: 10 if one frame in ten was kept. ``rows`` may be a pandas or polars DataFrame.
+
+        >>> client.observe("parts", [{"light": "low", "count": 812}, {"light": "day", "count": 3}])  # doctest: +SKIP
+        2
+        """
+        from .._outcomes.rows import encode, is_frame  # avoids an import cycle: rows, datasets, client
+
+        if is_frame(rows):
+            frame: Any = rows
+            rows = frame.to_dicts() if hasattr(frame, "to_dicts") else frame.to_dict("records")
+        body = b"\n".join(encode(row) for row in rows) + b"\n"
+        query = {"space": space, "source": source, "from": _iso(start), "until": _iso(end), "weight": f"{weight:g}"}
+        headers = {"Content-Type": "application/x-ndjson"}
+        if key or not (start or end):
+            headers["Idempotency-Key"] = key or uuid.uuid4().hex
+        query = {name: value for name, value in query.items() if value}
+        with self.stream("POST", "/v1/observations", query=query, body=body, headers=headers) as response:
+            accepted: int = json.loads(response.read())["accepted"]
+            return accepted
+
+    def operate(self, what: Mapping[str, Any], *, progress: Progress | None = None) -> dict[str, Any]:
+        """Runs a long-running operation (publish, import or collect) by ``POST /v1/operations``, and returns its
+        result.
+
+        ``progress`` is called every second with the current state. The operation continues if the caller stops waiting,
+        and an identical request attaches to it. After a failover it restarts on the new leader.
+
+        >>> dark = {"name": "dark", "from": "parts-first@2", "where": {"light": "low"}}
+        >>> client.operate({"publish": dark}, progress=lambda now: print(now["done"]))["version"]  # doctest: +SKIP
+        1
+        """
+        result = patiently(lambda: operate(self, what, progress), self.patience)
+        if isinstance(result, Unavailable):
+            raise result
+        return result
+
+    def sealed(self, model: str) -> bool:
+        """Whether a model version, ``LINE@VERSION``, is sealed: its outcomes are complete.
+
+        >>> client.sealed("detector@7")                                         # doctest: +SKIP
+        False
+        """
+        line, _, version = model.partition("@")
+        models = self.get("/v1/models")["models"] or []
+        return any(m["model_line"] == line and m["version"] == version and m["sealed"] for m in models)
+
+    def trained(self, model: str, on: TrainedOn, *, patience: float | None = None) -> list[str]:
+        """Records the dataset versions that a model version was trained on, and returns all recorded so far.
+
+        A :class:`Run` does this automatically; call it from a training job that does not evaluate.
+
+        >>> client.trained("detector@7", on=["loop@3", "real-train@1"])         # doctest: +SKIP
+        ['loop@3', 'real-train@1']
+        """
+        line, _, version = model.partition("@")
+        path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/trained-on"
+        recorded: list[str] = self.post(path, {"datasets": named(on)}, patience=patience)["datasets"]
+        return recorded
+
+    def impact(self, a: str, b: str, *, line: str = "", eval_set: str = "") -> dict[str, Any]:
+        """Compares the models trained on two dataset versions, slice by slice, with confidence intervals.
+
+        ``line`` selects the model line, if several were trained on both, and ``eval_set`` the evaluation set; by
+        default Hone prefers a held-out one. The result's ``notes`` name it and list caveats, for example that only one
+        model was trained on each version.
+
+        >>> for s in client.impact("loop@3", "loop@4")["slices"]:               # doctest: +SKIP
+        ...     if s["differs"]:
+        ...         print(s["name"], s["difference"]["expected"])
+        light=low -0.21
+        """
+        name, _, version = a.partition("@")
+        path = f"/v1/datasets/{quote(name, safe='')}"
+        version = version or str(self.get(path)["datasets"][-1]["version"])
+        query = {name: value for name, value in {"with": b, "model": line, "eval_set": eval_set}.items() if value}
+        impact: dict[str, Any] = self.get(f"{path}/{quote(version, safe='')}/impact", query)
+        return impact
+
+    def wait_for_round(self, campaign: str, number: int, *, timeout: float | None = None) -> Round:
+        """Waits until a round is published, for ``timeout`` seconds or indefinitely.
+
+        Outages of a server that has responded before are tolerated. Raises :class:`HoneError` on timeout, or if the
+        round will never be published because the campaign is closed or finished earlier.
+
+        >>> client.wait_for_round("parts-first", 1).dataset                     # doctest: +SKIP
+        'parts-first@1'
+        """
+        round = self._await_round(campaign, number, timeout)
+        if round is None:
+            raise HoneError(f"round {number} of campaign {campaign} will never be published: {self._state(campaign)}")
+        return round
+
+    def rounds(self, campaign: str | None = None, *, start: int = 1) -> Iterator[Round]:
+        """Every round of a campaign from ``start`` on, each as soon as it is published, until the campaign ends.
+
+        This is the outer loop of a restartable training job:
+
+        >>> for round in client.rounds("parts-first"):                          # doctest: +SKIP
+        ...     if not client.sealed(f"detector@{round.number}"):
+        ...         model = train(hone.dataset(round.dataset, client=client))
+
+        Under ``hone run``, omit ``campaign``: it is taken from ``HONE_CAMPAIGN``. A job that then asks for the next
+        round without having posted this one gets a :class:`HoneError`, because the campaign would wait for ever.
+        """
+        name = os.environ.get("HONE_CAMPAIGN", "") if campaign is None else campaign
+        if not name:
+            raise HoneError("no campaign is named: start this job with hone run, or pass a campaign to rounds()")
+        number = start
+        while (round := self._await_round(name, number, None)) is not None:
+            yield round
+            if campaign is None and here().of == 1:
+                self._require_seal(round)
+            number += 1
+
+    def _require_seal(self, round: Round) -> None:
+        """Raises if the campaign still waits for the round's sealed model version after SEAL_GRACE seconds."""
+        deadline = time.monotonic() + SEAL_GRACE
+        while True:
+            models = self.get("/v1/models")["models"] or []
+            sealed = sum(m["sealed"] and m["model_line"] == round.campaign for m in models)
+            state = self.campaign(round.campaign)
+            # The campaign waits for this model only while it is in this round and has further rounds to run.
+            if sealed >= round.number or not state["round"] == round.number < state["rounds"]:
+                return
+            if time.monotonic() >= deadline:
+                raise HoneError(
+                    f"round {round.number} of campaign {round.campaign} waits for the model that was trained on it: "
+                    "post its scores and outcomes in a block `with round.run() as run:`"
+                )
+            time.sleep(0.25)
+
+    def _await_round(self, campaign: str, number: int, timeout: float | None) -> Round | None:
+        """The published round, or None if it will never be published."""
+        if number < 1:
+            raise HoneError(f"invalid round {number}: rounds are numbered from 1")
+        path = f"/v1/campaigns/{quote(campaign, safe='')}/rounds/{number}"
+        deadline = None if timeout is None else time.monotonic() + timeout
+        wait, ended = 0.0, False  # the first poll returns at once, in case the campaign has ended
+
+        # Long-poll for the round. While it is not published, check whether the campaign can still publish it.
+        while True:
+            try:
+                response = self._poll(path, {"wait": f"{int(wait * 1000)}ms"}, deadline)
+                if response["state"] == "published":
+                    round = Round(campaign, number, response.get("dataset", ""), response.get("eval_dataset", ""))
+                    object.__setattr__(round, "_client", self)  # not a field: equality and asdict() ignore it
+                    return round
+            except HoneError as error:
+                if error.status != 404:
+                    raise
+            if ended:
+                return None
+            # A 404 here propagates to the caller.
+            state = self._poll(f"/v1/campaigns/{quote(campaign, safe='')}", None, deadline)
+            # The round will not come if the campaign finished before it, has fewer rounds, or was closed. A campaign
+            # that was closed in this round still publishes it once its samples are settled: none is pending or in
+            # flight.
+            done = state["state"] in ("done", "done_short") and state["round"] < number
+            closed = state["state"] == "closed"
+            settled = not any(c["pending"] + c["in_flight"] for c in (state, state.get("evaluation") or state))
+            ended = done or number > state["rounds"] > 0 or (closed and (settled or state["round"] < number))
+            if ended:  # the round may have been published just before the end: check once more
+                # A closed campaign's last round is published once all is settled; the server knows if it is not.
+                wait = LONG_POLL / 2 if closed else 0.0
+                continue
+            if deadline is not None and time.monotonic() >= deadline:
+                waiting = f"; it waits for {state['waiting']}" if state.get("waiting") else ""
+                raise Unavailable(
+                    f"round {number} of campaign {campaign} is not published after {timeout:g} s: "
+                    f"it is {state['state']} in round {state['round']}{waiting}"
+                )
+            wait = LONG_POLL / 2 if deadline is None else min(LONG_POLL / 2, max(0.0, deadline - time.monotonic()))
+
+    def _poll(self, path: str, query: dict[str, str] | None = None, deadline: float | None = None) -> Any:
+        """Like :meth:`get`, but a server that has responded before may be down until the deadline, or indefinitely."""
+        while True:
+            remaining = LASTING if deadline is None else max(0.0, deadline - time.monotonic())
+            try:
+                return self._json("GET", path, query, None, min(self.patience, remaining))
+            except Unavailable:
+                expired = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
+                if self._patience is not None or not self._has_responded or expired:
+                    raise
+
+    def _state(self, campaign: str) -> str:
+        state = self.campaign(campaign)
+        return f"it is {state['state']} in round {state['round']} of {state['rounds']}"
+
+    def get(self, path: str, query: dict[str, str] | None = None) -> Any:
+        """The JSON response to a GET of any API path; the server's ``/docs`` lists the paths.
+
+        >>> client.get("/v1/spaces")                                            # doctest: +SKIP
+        {'spaces': [{'name': 'parts', ...}]}
+        """
+        return self._json("GET", path, query, None)
+
+    def post(self, path: str, body: Any, *, patience: float | None = None) -> Any:
+        """The JSON response to a POST of a JSON body to any API path.
+
+        >>> client.post("/v1/sql", {"query": "select 1"})["rows"]               # doctest: +SKIP
+        [[1]]
+        """
+        return self._json("POST", path, None, json.dumps(body).encode(), patience)
+
+    def _json(
+        self, method: str, path: str, query: dict[str, str] | None, body: bytes | None, patience: float | None = None
+    ) -> Any:
+        headers = {"Content-Type": "application/json"} if body is not None else {}
+
+        def attempt() -> Any:
+            with self.stream(method, path, query=query, body=body, headers=headers, patience=0) as response:
+                try:
+                    return json.loads(response.read())
+                except (http.client.HTTPException, OSError) as error:
+                    raise Unavailable(f"{method} {path}: the response was truncated: {error}") from None
+                except (ValueError, RecursionError) as error:
+                    raise HoneError(f"{method} {path}: malformed response: {error}") from None
+
+        return patiently(attempt, self.patience if patience is None else patience)
+
+    @contextlib.contextmanager
+    def stream(
+        self,
+        method: str,
+        path: str,
+        *,
+        query: dict[str, str] | None = None,
+        body: bytes | None = None,
+        headers: dict[str, str] | None = None,
+        patience: float | None = None,
+    ) -> Iterator[IO[bytes]]:
+        """The body of a successful response, as a readable file.
+
+        The request is retried until a response arrives; the caller must detect a truncated body.
+
+        >>> with client.stream("GET", "/v1/datasets/parts/1/manifest") as body:  # doctest: +SKIP
+        ...     header = body.readline()
+        """
+        request = Request(method, _request_target(path, query), body, headers or {})
+        reply = patiently(lambda: self._try_servers(request), self.patience if patience is None else patience)
+        try:
+            yield reply[1]
+        finally:
+            hang_up(reply)
+
+    def _try_servers(self, request: Request) -> Reached:
+        """Tries each server at most once, following redirects, until one responds."""
+        failures: dict[str, Unavailable] = {}
+        for first in self._servers.turn():
+            server, hops = first, 0
+            while server and server not in failures:
+                try:
+                    credentials, trust = self._servers.credentials(server), self._servers.trust(server)
+                    reply = send(server, request, credentials, self._other_leader, timeout=2 * LONG_POLL, trust=trust)
+                except Unavailable as error:
+                    failures[server] = error
+                    self._servers.failed(server)
+                    server = error.server if isinstance(error, Elsewhere) and hops < MAX_HOPS else ""
+                    hops += 1
+                except HoneError:
+                    self._servers.answered(server)
+                    raise
+                else:
+                    self._servers.answered(server)
+                    self._has_responded = True
+                    return reply
+        if all(isinstance(failure, Untrusted) for failure in failures.values()):  # a retry would not help
+            raise HoneError(next(iter(failures.values())).detail)
+        hint = "(hone serve starts one; HONE_SERVER names another)"
+        # The status is 0 if no server sent an HTTP response.
+        status = max(error.status for error in failures.values())
+        if len(failures) == 1:
+            ((only, failure),) = failures.items()
+            raise failure if status else Unavailable(f"no server answers at {only}: {failure.detail} {hint}")
+        details = "; ".join(f"{url}: {failure.detail}" for url, failure in failures.items())
+        raise Unavailable(f"no server is available: {details}" + ("" if status else " " + hint), status=status)
+
+    def _other_leader(self, server: str) -> str:
+        """Asks another node who leads while ``server`` is silent. Returns the leader if it is another server, or ""."""
+        others = [other for other in self._servers.turn() if other != server]
+        if not others:
+            return ""
+        leader = self._query_leader(jitter.choice(others), LOOK_TIMEOUT)
+        # The leader may be this server under another name; if it is merely busy, it responds quickly.
+        if leader in ("", server) or self._query_leader(server, SELF_TIMEOUT) == server:
+            return ""
+        return leader
+
+    def _query_leader(self, server: str, timeout: float) -> str:
+        """The leader according to ``server``, possibly itself; "" if it does not respond in time."""
+        try:
+            credentials, trust = self._servers.credentials(server), self._servers.trust(server)
+            hang_up(send(server, WHO_LEADS, credentials, timeout=timeout, trust=trust))
+        except Elsewhere as redirect:
+            return redirect.server
+        except HoneError:
+            return ""
+        return server
+
+
+WHO_LEADS = Request("HEAD", STATUS, None, {})  # a follower redirects to the leader
+
+
+def _iso(moment: date | None) -> str:
+    """An ISO date, or an ISO datetime with its time zone, which defaults to the local one."""
+    if isinstance(moment, datetime):
+        return moment.astimezone().isoformat()
+    return moment.isoformat() if moment else ""
+
+
+def _request_target(path: str, query: dict[str, str] | None) -> str:
+    return path + ("?" + urlencode(query) if query else "")

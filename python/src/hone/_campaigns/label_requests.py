@@ -1,0 +1,85 @@
+"""Stores a request for labels, and waits for the answers. :meth:`hone.Round.ask` is the public method."""
+
+from __future__ import annotations
+
+import logging
+import os
+import time
+from collections.abc import Iterable
+from typing import Any
+
+from .._data.sample import Sample
+from .._http.retry import pauses
+from .._outcomes.rows import text
+from .._utils.ranks import here
+from ..errors import HoneError
+from .client import Client, Round
+
+log = logging.getLogger("hone")
+
+MAX_POLL = 2.0  # seconds between polls
+
+
+def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, classes: Any, pool: str) -> dict[str, Any]:
+    """See :meth:`hone.Round.ask`."""
+    names = _names("examples", examples)
+    if not names:
+        return {}
+
+    campaign = client.campaign(round.campaign)
+    space = campaign["space"].partition("@")[0]
+    given = _names("classes", campaign.get("classes", []) if classes is None else classes)
+    path = f"/v1/spaces/{space}/label-requests"
+    question = {"name": name, "campaign": round.campaign, "round": round.number, "dataset": pool.partition("@")[0]}
+    request = client.post(path, question | {"examples": list(names), "classes": list(given)})
+
+    if request["open"]:
+        # hone run prints the instructions itself.
+        is_told = "HONE_ARM" in os.environ or here().number > 0
+        log.log(
+            logging.INFO if is_told else logging.WARNING,
+            f"waiting for {request['open']} labels: open {client.server.split(',')[0]}/labels/{space}/{name}, or run "
+            f"`hone label export {name} {name}.csv`, fill it in, and run `hone label import {name} {name}.csv`",
+        )
+
+    delays = pauses(most=MAX_POLL)
+    while request["open"]:
+        time.sleep(next(delays))
+        # Poll the list, because the request itself may have megabytes of masks.
+        waiting = client._poll("/v1/label-requests", {"space": space, "open": "true"})["requests"]
+        if all(other["name"] != name for other in waiting):
+            request = client._poll(f"{path}/{name}/examples")
+
+    return {item["example"]: _label(item, given) for item in request.get("examples", [])}
+
+
+def _names(argument: str, values: Iterable[Any]) -> dict[str, Any]:
+    """The values by their names, each once."""
+    if isinstance(values, (str, os.PathLike)):
+        raise TypeError(f"{argument}={values!r}: pass a list")
+    return {_name(value): value for value in values}
+
+
+def _name(value: Any) -> str:
+    if not isinstance(value, Sample):
+        return str(text(value))
+    # Every campaign has a sample r1-c0-i0, so that name would share its label with other samples.
+    return value.example if value._shown is not None and value._shown.imported else value.digest
+
+
+def _label(item: dict[str, Any], classes: dict[str, Any]) -> Any:
+    """An example's label, in the form that the caller gets."""
+    try:
+        match item:
+            case {"class": name}:
+                return classes[name] if classes else name
+            case {"annotation": [{"size": _}, *_] as regions}:
+                from .regions import mask
+
+                return mask(regions, {name: value for value, name in enumerate(classes, 1)})
+    except KeyError as unknown:  # an earlier request offered other classes
+        raise HoneError(
+            f"{item['example']} has the label {unknown}, which is not one of the classes: "
+            "add it to classes=, or correct it with hone label import --overrule"
+        ) from None
+    return item.get("annotation")

@@ -1,0 +1,332 @@
+"""A campaign as a stream of problems, for a job that trains continuously.
+
+Round N+1 is decided when model version N is sealed. The stream seals that version part-way through round N, and later
+rewards go to version N+1. Sealing depends on how many problems were taken, and never waits for a reward, so a job that
+prefetches or loses problems cannot deadlock. Ranks take equally many problems, and so reach a round's end together.
+"""
+
+from __future__ import annotations
+
+import math
+import os
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future, wait
+from itertools import chain, cycle, islice
+from threading import Lock, Thread
+from typing import Any
+
+from .._data.dataset import Dataset, Sample
+from .._data.manifest import Row, Rows
+from .._outcomes.run import FRAME, Run
+from .._utils.ranks import process
+from ..errors import HoneError, log
+from .client import Client
+
+CONFLICT = 409
+LONG_WAIT = 30  # seconds that a job waits for a round before the reason is logged
+
+Rewards = dict[Row, list[float]]
+Task = Future[Any]
+
+
+class Problems:
+    """An iterator over a campaign's training samples, which steers the campaign by the rewards that you report.
+
+    >>> with hone.Problems("sums") as problems:                                 # doctest: +SKIP
+    ...     for problem in problems:
+    ...         problems.report(problem, train_on(problem.members["problem.json"]))
+
+    Each sample comes once, in a fixed, shuffled order, until the campaign ends. Under ``hone run``, omit ``campaign``.
+
+    When the share ``ahead`` of a round remains, the rewards so far are posted in the background, and sealed as a
+    version of the campaign's model line. The next round is generated while the job trains on the rest. With
+    ``ahead=0``, the job waits for each round, which is then decided from all earlier rewards.
+
+    **In a distributed job** every rank iterates, and gets an equal share of each round; fewer than ``ranks`` problems
+    of a round are left out. Ranks are detected as for a :class:`Run`. Pass ``shard=False`` if your trainer reads all
+    problems on every rank and divides them itself, or ``ranks=1`` if only one process reads them.
+
+    Iterate in one thread of the process that created the stream. Any of its threads may report.
+    """
+
+    def __init__(
+        self,
+        campaign: str | None = None,
+        *,
+        client: Client | None = None,
+        ahead: float = 0.5,
+        shard: bool = True,
+        rank: int | None = None,
+        ranks: int | None = None,
+    ) -> None:
+        campaign = campaign or os.getenv("HONE_CAMPAIGN")
+        if not campaign:
+            raise HoneError("pass a campaign, or start this job with hone run")
+        if not 0 <= ahead <= 1:
+            raise ValueError("ahead must be from 0 to 1")
+
+        self._client = client or Client()
+        described = self._client.campaign(campaign)
+        line, *others = set(described.get("model_lines", [campaign]))
+        if others:
+            raise HoneError("the campaign has several model lines: keep one in learn_from")
+
+        # Campaigns that share a line tell their versions apart by name.
+        self._model_prefix = f"{line}@" if line == campaign else f"{line}@{campaign}."
+        self._campaign = campaign
+        self._space = described["space"].partition("@")[0]
+        self._ahead = ahead
+        self._shard = shard
+        self._ranks = rank, ranks
+        self._pid = os.getpid()  # 0 once the stream is closed
+
+        self._round = 1
+        self._taken = 0  # problems of the round, by all ranks together
+        self._version = 1  # receives the rewards: the round's number, and the next once that version is being sealed
+        self._rewards: Rewards = {}
+        self._lock = Lock()  # guards _rewards
+        self._samples: Iterator[Sample] | None = None
+        self._posting: Task | None = None
+
+    def __iter__(self) -> Problems:
+        return self
+
+    def __next__(self) -> Sample:
+        self._require_open()
+        self._samples = self._samples or self._stream()
+        try:
+            return next(self._samples)
+        except StopIteration:
+            raise
+        except BaseException:
+            # A generator that has raised would look like the campaign's end. The next call resumes instead.
+            self._samples = None
+            raise
+
+    def report(self, problem: Sample | Row, rewards: Any) -> None:
+        """Records the reward of one rollout, or a list, array or tensor of them, from before training on the problem.
+
+        ``problem`` is a sample or its ``row``. Reports may come late, in any order, or never; those on one problem are
+        combined until a version is sealed. None, NaN and infinite rewards are left out with a warning.
+        This method never waits for the server.
+
+        >>> problems.report(problem, [1, 0, None, 1])                           # doctest: +SKIP
+        """
+        self._require_open()
+        row = getattr(problem, "row", problem)
+        if not isinstance(row, Row):
+            raise TypeError("not a problem: pass one sample, or its row")
+
+        if hasattr(rewards, "tolist"):
+            rewards = rewards.tolist()
+        if not isinstance(rewards, list | tuple):
+            rewards = [rewards]
+        rewards = [math.nan if reward is None else float(reward) for reward in rewards]
+        with self._lock:
+            self._rewards.setdefault(row, []).extend(rewards)
+
+    def state_dict(self) -> dict[str, Any]:
+        """The position after the last problem taken, for a checkpoint. Ranks in lockstep have the same.
+
+        >>> problems.state_dict()                                               # doctest: +SKIP
+        {'campaign': 'sums', 'round': 3, 'taken': 640}
+        """
+        return {"campaign": self._campaign, "round": self._round, "taken": self._taken}
+
+    def load_state_dict(self, state: dict[str, Any]) -> None:
+        """Continues from a checkpoint, which may be from another number of ranks.
+
+        >>> problems.load_state_dict(checkpoint["problems"])                    # doctest: +SKIP
+        """
+        if state["campaign"] != self._campaign:
+            raise HoneError("the checkpoint is of another campaign")
+        self._round = state["round"]
+        self._taken = state["taken"]
+        self._samples = None
+
+    def close(self) -> None:
+        """Posts the remaining rewards. Their version stays open, so that a resumed job can add to it.
+
+        Leaving the block does this, except by an exception: a failed job does not wait for the server.
+
+        >>> problems.close()                                                    # doctest: +SKIP
+        """
+        self._pid = 0
+        if self._posting:
+            self._posting.result()
+        if self._rewards:
+            self._post(seal=False).result()
+
+    def __enter__(self) -> Problems:
+        return self
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        if not kind:
+            self.close()
+
+    def _require_open(self) -> None:
+        if self._pid != os.getpid():
+            raise HoneError("the stream is closed, or in another process: use it in its block, with num_workers=0")
+
+    def _stream(self) -> Iterator[Sample]:
+        """Yields this rank's problems from the current position, and seals one version in each round."""
+        client = self._client
+        campaign = self._campaign
+        ranks = process(*self._ranks)  # only now: a trainer may have initialized torch.distributed
+        shards = ranks.of if self._shard else 1
+
+        def fetch(number: int, taken: int, sealing: Task | None) -> object:
+            """Waits for a round. Returns its size and this rank's problems, or None if the campaign has ended."""
+            if sealing:
+                sealing.result()
+            published = client._await_round(campaign, number, None)
+            if not published:
+                return None
+
+            previous = Dataset(client, f"{campaign}@{number - 1}") if number > 1 else None
+            data = _new_problems(Dataset(client, published.dataset), previous, number)
+            samples = iter(data[taken:].shard(ranks.number % shards, shards, even=True))
+            first = list(islice(samples, 1))  # starts the download
+            return len(data), chain(first, samples)
+
+        def seal() -> Task:
+            """Starts to seal the round's version, and then to fetch the next round."""
+            self._posting = self._post(seal=True)
+            self._version += 1
+            return _in_background(fetch, self._version, 0, self._posting)
+
+        def receive(fetching: Task) -> Any:
+            """Waits for the result of fetch. A long wait is explained once."""
+            if wait([fetching], LONG_WAIT).not_done:
+                log.warning("training waits for the next round: see `hone campaign show %s`", campaign)
+            return fetching.result()
+
+        self._version = self._round
+        fetched = receive(_in_background(fetch, self._round, self._taken, None))
+        while fetched:
+            size, samples = fetched
+            threshold = size * (1 - self._ahead)
+            upcoming = None
+            # A job may resume behind the point at which it sealed the version.
+            if self._taken > threshold and client.sealed(self._model_prefix + str(self._round)):
+                upcoming = seal()
+
+            for sample in samples:
+                if not upcoming and self._rewards and self._taken >= threshold:
+                    upcoming = seal()
+                self._taken += shards
+                yield sample
+
+            fetched = receive(upcoming or seal())
+            if fetched:
+                self._round += 1
+                self._taken = 0
+
+    def _post(self, seal: bool) -> Task:
+        """Hands the rewards so far to a thread that posts them."""
+        with self._lock:
+            rewards = self._rewards
+            self._rewards = {}
+
+        data = f"{self._campaign}@{self._round}"
+        ranks = process(*self._ranks)
+        run = _RewardRun(
+            client=self._client,
+            space=self._space,
+            model=self._model_prefix + str(self._version),
+            eval_set=data,
+            trained_on=data,
+            batch=FRAME,
+            queue=FRAME + len(rewards),
+            rank=ranks.number,
+            ranks=ranks.of,
+        )
+        return _in_background(run.deliver, rewards, seal)
+
+
+class _RewardRun(Run):
+    """A run that seals whichever rows the server has. Rewards are a sample, so none of them is indispensable."""
+
+    def deliver(self, rewards: Rewards, seal: bool) -> None:
+        """Posts an outcome for each problem that has a finite reward, and optionally seals the version."""
+        model = self.model
+        client = self._client
+        if client.sealed(model):
+            if rewards:
+                log.warning("%s is already sealed: its rewards from this launch do not steer", model)
+            return
+
+        missing = 0
+        for row, reported in rewards.items():
+            finite = list(filter(math.isfinite, reported))
+            missing += len(reported) - len(finite)
+            if finite:
+                self.log(_outcome(row, finite))
+        if missing:
+            log.warning("%s omits %d None, NaN or infinite rewards", model, missing)
+        if not self.rows:
+            log.warning("%s has no rewards to steer by: report them sooner, or use larger rounds", model)
+
+        try:
+            self.close(client.patience)
+            if seal:
+                self.seal()
+        except HoneError as error:
+            if error.status != CONFLICT:
+                raise
+
+            # The counts differ if rows were rejected, an earlier launch posted some, or ranks shared a problem.
+            for version in client.get("/v1/models")["models"]:
+                if seal and model == "{model_line}@{version}".format_map(version):
+                    self.seal(version["rows"])
+
+    def _raise_if_incomplete(self) -> None:
+        """Raises only if every row was rejected. Other rejections have been logged."""
+        if not self.posted:
+            super()._raise_if_incomplete()
+
+    def _warn_about_seal(self, sealed: object) -> None:
+        """Does not warn: waiting for other ranks and covering part of a dataset are both normal here."""
+
+
+def _new_problems(data: Dataset, previous: Dataset | None, seed: int) -> Dataset:
+    """The samples that ``previous`` lacks, shuffled. An erasure moves none of them, so checkpoints stay valid."""
+
+    def with_erased(version: Dataset) -> Rows:
+        return version.rows._with_order(range(len(version) + version.erased))
+
+    rows = with_erased(data)
+    if previous is not None:
+        earlier = with_erased(previous)
+        rows = rows[len(earlier) :] if rows._starts_with(earlier) else rows.without(earlier)
+    rows = rows.shuffled(seed)
+
+    # Another problem of the round takes the place of an erased one.
+    if data.erased:
+        remaining = set(rows._order).intersection(data.rows._order)
+        substitutes = cycle(sorted(remaining))
+        rows = rows._with_order([row if row in remaining else next(substitutes) for row in rows._order if remaining])
+    return data._with_rows(rows)
+
+
+def _outcome(row: Row, rewards: list[float]) -> dict[str, object]:
+    """The outcome row of a problem's rollouts."""
+    count = len(rewards)
+    # Equal rewards must have no spread, whatever the rounding error of their sum.
+    mean = sum(rewards) / count if len(set(rewards)) > 1 else rewards[0]
+    spread = math.dist(rewards, [mean] * count) / math.sqrt(count) if count > 1 else None
+    return {"sample": Sample("", {}, row), "unseen": True, "reward": mean, "reward_spread": spread}
+
+
+def _in_background(function: Callable[..., Any], *arguments: object) -> Task:
+    """Calls a function in a daemon thread. An executor's thread would keep an interrupted job from exiting."""
+    task = Task()
+
+    def call() -> None:
+        try:
+            task.set_result(function(*arguments))
+        except Exception as error:
+            task.set_exception(error)
+
+    Thread(target=call, daemon=True).start()
+    return task

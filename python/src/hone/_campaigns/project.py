@@ -1,0 +1,110 @@
+"""Runs a project around a training job that lives in a notebook."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from typing import Any
+
+from ..errors import HoneError
+
+# Runs its arguments, and ends them when standard input closes: at the end of the block, or when this process dies.
+SUPERVISOR = 'exec 3<&0; (read -r _ <&3; kill 0) >/dev/null 2>&1 & exec "$@"'
+POLL_INTERVAL = 0.1  # seconds
+GRACE = 30.0  # seconds in which the run notices that an arm has all its models
+
+
+class Project:
+    """Runs a project's server and worker during a ``with`` block, in which you train, as in a notebook.
+
+    >>> with hone.Project("my-task", seeds=3) as project:                       # doctest: +SKIP
+    ...     for arm in project.arms():
+    ...         for round in hone.Client().rounds():
+    ...             train_and_post(round)
+    >>> project.result["conclusion"]                                            # doctest: +SKIP
+    'better'
+
+    The block runs ``hone run --external-training``, and needs the ``hone`` binary. Hone cannot see edits of a notebook,
+    so each block starts new campaigns, unless ``resume`` is set. ``listen`` is the address of the server and its web
+    UI; the default is 127.0.0.1:7070, or a free port.
+    """
+
+    def __init__(
+        self, folder: str | os.PathLike[str] = ".", *, seeds: int = 1, resume: bool = False, listen: str = ""
+    ) -> None:
+        self.result: dict[str, Any] = {}
+        """What ``hone run --output json`` prints, once :meth:`arms` is exhausted."""
+        self._job_file = Path(folder).absolute() / ".hone" / "job.json"
+        start = "--resume" if resume else "--fresh"
+        flags = ["--external-training", start, f"--seeds={seeds}", f"--listen={listen}", "--output=json"]
+        self._arguments = ["run", *flags, os.fspath(folder)]
+
+    def __enter__(self) -> Project:
+        from ..__main__ import program
+
+        if any(b"{results}" in path.read_bytes() for path in self._job_file.parents[1].glob("hone.y*ml")):
+            raise HoneError("hone.yaml has a training command with placeholders: remove it, or use hone run")
+
+        self._job_file.unlink(missing_ok=True)  # a killed run may have left it
+        with ExitStack() as resources:
+            self._output = resources.enter_context(tempfile.TemporaryFile("w+"))
+            self._log = resources.enter_context(tempfile.TemporaryFile("w+", errors="replace"))
+            process = subprocess.Popen(
+                ["/bin/sh", "-c", SUPERVISOR, "sh", program() or "hone", *self._arguments],
+                stdin=subprocess.PIPE,
+                stdout=self._output,
+                stderr=self._log,
+                start_new_session=True,
+            )
+            self._process = resources.enter_context(process)
+            self._resources = resources.pop_all()
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self._resources.close()
+
+    def arms(self) -> Iterator[str]:
+        """Yields ``"control"`` and ``"hone"`` for each seed. Train a new model in each iteration, on all its rounds.
+
+        During an iteration, the environment has the variables that ``hone run`` gives a training job, such as
+        ``HONE_SERVER`` and ``HONE_SEED``. Raises :class:`HoneError` if the run fails.
+        """
+        finished: dict[str, str] = {}
+        finished_at = 0.0
+        while self._process.poll() is None:
+            job: dict[str, str] = {}
+            with suppress(FileNotFoundError):
+                job = json.loads(self._job_file.read_text())
+
+            if job and job != finished:
+                with ExitStack() as iteration:
+                    self._resources.push(iteration)  # an exception in the loop's body leaves this generator suspended
+                    for name, value in job.items():
+                        iteration.callback(set_variable, name, os.environ.get(name))
+                        set_variable(name, value)
+                    yield job["HONE_ARM"]
+                finished = job
+                finished_at = time.monotonic()
+            elif job and time.monotonic() > finished_at + GRACE:
+                raise HoneError("the loop's body must post a model for every round of hone.Client().rounds()")
+            time.sleep(POLL_INTERVAL)
+
+        self._output.seek(0)
+        self._log.seek(0)
+        if self._process.returncode != 0:
+            raise HoneError("hone run failed:\n" + self._log.read()[-2000:])
+        self.result = json.load(self._output)
+
+
+def set_variable(name: str, value: str | None) -> None:
+    """Sets an environment variable, or removes it if the value is None."""
+    if value is None:
+        os.environ.pop(name, None)
+    else:
+        os.environ[name] = value

@@ -1,0 +1,1 @@
+"""Published datasets: manifests, samples and their files, and batches for training."""

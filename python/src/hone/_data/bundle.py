@@ -1,0 +1,95 @@
+"""The bytes of samples: a tar in WebDataset layout, and the digest of a sample's content."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Iterator, Mapping
+from typing import Protocol
+
+from .._utils.keys import Known
+from ..errors import HoneError, Unavailable
+
+BLOCK = 512
+MAX_MEMBER = 64 << 20
+MAX_MEMBERS = 64
+MEMBER_NAME = re.compile(r"(?=.{1,32}\Z)[a-z0-9_-]+(\.[a-z0-9_-]+)*\Z")
+
+
+class Stream(Protocol):
+    """What samples are read from."""
+
+    def read(self, size: int, /) -> bytes: ...
+
+
+class Torn(Unavailable):
+    """A truncated stream, as opposed to a malformed one."""
+
+
+def sample_digest(members: Mapping[str, bytes]) -> str:
+    """The digest of a sample's content, which is independent of its key and of the order of its members.
+
+    >>> sample_digest({"label.json": b"3"})
+    'sha256:c5eedffd2b624ea2f5c2bd8520cc04a54cf8f9903e5cff44aa7af5c8f0a5f99f'
+    """
+    digest = hashlib.sha256(b"hone/sample/1")
+    for name in sorted(members, key=str.encode):
+        for part in (name.encode(), members[name]):
+            digest.update(len(part).to_bytes(8, "big"))
+            digest.update(part)
+    return "sha256:" + digest.hexdigest()
+
+
+def read_samples(stream: Stream) -> Iterator[tuple[str, dict[str, bytes]]]:
+    """The key and members of each sample of a tar.
+
+    The members of a sample are adjacent, sorted by name, and share the prefix before the first dot. Raises Torn if the
+    stream is truncated, and HoneError if it is not such a tar.
+    """
+    key, last_member = "", ""
+    members = Known[bytes]()
+    while (header := _read_exactly(stream, BLOCK)) != bytes(BLOCK):
+        name, size = _parse_header(header)
+        prefix, _, member = name.partition(".")
+        # Adjacent samples from two campaigns may have equal keys.
+        if members and (prefix != key or member <= last_member):
+            yield key, members
+            members = Known()
+        if len(members) == MAX_MEMBERS:
+            raise HoneError(f"samples: {key} has more than {MAX_MEMBERS} members")
+        content = _read_exactly(stream, size)
+        _read_exactly(stream, -size % BLOCK)
+        key, last_member, members[member] = prefix, member, content
+    if members:
+        yield key, members
+
+
+def _parse_header(block: bytes) -> tuple[str, int]:
+    """The name and size of a member. Accepts little more of the tar format than what Hone writes."""
+    raw_name, raw_size, kind = block[:100].rstrip(b"\0"), block[124:135], block[156:157]
+    checksum = sum(block) - sum(block[148:156]) + 8 * ord(" ")
+    try:
+        name, size, stored_checksum = raw_name.decode("ascii"), int(raw_size, 8), int(block[148:154], 8)
+    except ValueError:
+        name, size, stored_checksum = "", -1, -1
+    key, dot, member = name.partition(".")
+    if stored_checksum != checksum or kind not in b"0" or not key or not dot or not MEMBER_NAME.match(member):
+        raise HoneError(f"samples: {raw_name!r} is not a member of a sample")
+    if not 0 <= size <= MAX_MEMBER:
+        raise HoneError(f"samples: {name} has {size} bytes; at most {MAX_MEMBER} are allowed")
+    return name, size
+
+
+def _read_exactly(stream: Stream, size: int) -> bytes:
+    """Reads exactly ``size`` bytes, across short reads."""
+    chunks, remaining = [], size
+    while remaining:
+        try:
+            chunk = stream.read(remaining)
+        except Exception as error:  # http.client raises many types
+            raise Torn(str(error) or type(error).__name__) from error
+        if not chunk:
+            raise Torn(f"the response was truncated: {remaining} of {size} bytes are missing")
+        chunks.append(chunk)
+        remaining -= len(chunk)
+    return b"".join(chunks)

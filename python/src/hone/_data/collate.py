@@ -1,0 +1,86 @@
+"""Collates samples into a training batch."""
+
+from __future__ import annotations
+
+import importlib
+import io
+import json
+import sys
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from .serialize import PICTURES
+
+if TYPE_CHECKING:
+    from .sample import Sample
+
+__all__ = ["collate", "introduce"]
+
+
+def collate(samples: Sequence[Sample]) -> dict[str, Any]:
+    """A batch: the samples' files by name, decoded, with their importance weights and digests.
+
+    Images become arrays of shape (channels, height, width), with the values of ``numpy.asarray``. Numbers in JSON
+    become arrays too. Everything else is a list with one entry per sample, as are files that differ in shape and files
+    that only some samples have (None for the others). If PyTorch is imported, the arrays are tensors. Needs numpy, and
+    Pillow for images.
+
+    >>> batch = hone.collate(samples)                                           # doctest: +SKIP
+    >>> batch["image.png"].shape, batch["label.json"]["class"][:2]              # doctest: +SKIP
+    (torch.Size([64, 3, 224, 224]), ['bolt', 'nut'])
+    >>> (correct * batch["importance_weight"]).mean()                           # doctest: +SKIP
+    """
+    batch: dict[str, Any] = {}
+    for name in sorted({name for sample in samples for name in sample.members}):
+        files = [sample.members.get(name) for sample in samples]
+        batch[name] = _merge([None if file is None else _decode(name, file) for file in files])
+    numpy = importlib.import_module("numpy")
+    batch["importance_weight"] = _tensor(numpy.array([sample.importance_weight for sample in samples], "float32"))
+    batch["digest"] = [sample.digest for sample in samples]
+    return batch
+
+
+def introduce(kind: type) -> None:
+    """Registers :func:`collate` as PyTorch's default collation for ``kind``, if PyTorch is imported."""
+    torch = sys.modules.get("torch.utils.data._utils.collate")
+    registry = getattr(torch, "default_collate_fn_map", {})
+    registry.setdefault(kind, _collate_fn)
+
+
+def _collate_fn(samples: Sequence[Sample], **_: object) -> dict[str, Any]:
+    return collate(samples)
+
+
+def _decode(name: str, file: bytes) -> Any:
+    extension = name.rpartition(".")[2]
+    if extension == "json":
+        return json.loads(file)
+    if extension == "txt":
+        return file.decode()
+    if extension == "npy":
+        return importlib.import_module("numpy").load(io.BytesIO(file))
+    if extension not in PICTURES:
+        return file
+    try:
+        image = importlib.import_module("PIL.Image").open(io.BytesIO(file))
+    except ModuleNotFoundError as error:
+        raise ModuleNotFoundError(f"{name} needs Pillow to be decoded: install it, or give a collate_fn") from error
+    pixels = importlib.import_module("numpy").array(image)
+    return pixels[None] if pixels.ndim == 2 else pixels.transpose(2, 0, 1)
+
+
+def _merge(values: list[Any]) -> Any:
+    """Merges a batch of values: stacks arrays, makes an array of numbers, and recurses into mappings of equal keys."""
+    first = values[0]
+    if isinstance(first, Mapping) and all(isinstance(v, Mapping) and v.keys() == first.keys() for v in values):
+        return {key: _merge([value[key] for value in values]) for key in first}
+    if hasattr(first, "shape") and all(hasattr(v, "shape") and v.shape == first.shape for v in values):
+        return _tensor(importlib.import_module("numpy").stack(values))
+    if all(isinstance(value, (int, float)) for value in values):
+        return _tensor(importlib.import_module("numpy").array(values))
+    return [_tensor(value) for value in values]
+
+
+def _tensor(value: Any) -> Any:
+    torch = sys.modules.get("torch")
+    return value if torch is None or not hasattr(value, "shape") else torch.from_numpy(value.copy("C"))

@@ -1,0 +1,208 @@
+"""The manifest of a dataset version: a line per sample, without its bytes."""
+
+from __future__ import annotations
+
+import hashlib
+import http.client
+import json
+import random
+import struct
+from array import array
+from collections import Counter
+from collections.abc import Iterable, Iterator, MutableSequence, Sequence
+from dataclasses import asdict, dataclass
+from itertools import compress, islice
+from operator import eq, itemgetter
+from typing import IO, Any, overload
+
+from .._utils.spool import Spool
+from ..errors import HoneError
+from .bundle import Torn
+
+__all__ = ["Row", "Rows", "lines", "read_manifest"]
+
+DIGEST = "sha256:"
+RECORD = struct.Struct("<IIQI32sdB")  # the fields of a Row, with the digest's bytes and the split's number
+CHUNK = 1000  # rows that are decoded, read or written together
+PARTS = 8  # passes of a comparison by digest; each holds that share of the digests in memory
+
+_sample_name = itemgetter("round", "component", "index", "attempt")
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    """A line of a dataset's manifest: what is known of a sample without its bytes.
+
+    >>> dataset.rows[0].importance_weight                                       # doctest: +SKIP
+    0.84
+    """
+
+    round: int
+    component: int
+    """Of the round's mixture, within its split."""
+    index: int
+    attempt: int
+    digest: str
+    """Of the sample's content: ``sha256:`` and 64 hex digits."""
+    importance_weight: float
+    """The sample's density in the target distribution divided by its density in the mixture."""
+    split: str
+    """``train``, ``probe`` or ``evaluation``."""
+
+
+class Rows(Sequence[Row]):
+    """The rows of a version, or a reordered subset of them.
+
+    A row is a record of 61 bytes in a :class:`Spool`. A reordered subset keeps 4 bytes per row in memory.
+    """
+
+    def __init__(self) -> None:
+        self._spool = Spool()
+        self._splits: dict[str, int] = {}
+        self._order: Sequence[int] = range(0)
+        self._numbers: Sequence[int] = range(0)  # the manifest row numbers, which differ from positions in a subset
+
+    def append(self, row: Row) -> None:
+        """Appends a row. Valid only before any selection."""
+        self._extend([asdict(row)])
+
+    def _extend(self, rows: list[dict[str, Any]]) -> None:
+        records = []
+        for row in rows:
+            digest = bytes.fromhex(row["digest"][len(DIGEST) :])
+            if len(digest) != 32 or not row["digest"].startswith(DIGEST):
+                raise ValueError(f"{row['digest']!r} is not a digest")
+            split = self._splits.setdefault(row["split"], len(self._splits))
+            records.append(RECORD.pack(*_sample_name(row), digest, row["importance_weight"], split))
+        self._spool.write(len(self) * RECORD.size, b"".join(records))
+        self._order = self._numbers = range(len(self._order) + len(rows))
+
+    def _records(self) -> Iterator[tuple[Any, ...]]:
+        order, size = self._order, RECORD.size
+        # Consecutive rows are read a chunk at a time, and reordered ones singly.
+        step = CHUNK if isinstance(order, range) and order.step == 1 else 1
+        for index in range(0, len(order), step):
+            yield from RECORD.iter_unpack(self._spool.read(order[index] * size, min(step, len(order) - index) * size))
+
+    def __iter__(self) -> Iterator[Row]:
+        splits = list(self._splits)
+        for round, component, index, attempt, digest, weight, split in self._records():
+            yield Row(round, component, index, attempt, DIGEST + digest.hex(), weight, splits[split])
+
+    def __len__(self) -> int:
+        return len(self._order)
+
+    @overload
+    def __getitem__(self, at: int) -> Row: ...
+    @overload
+    def __getitem__(self, at: slice) -> Rows: ...
+    def __getitem__(self, at: int | slice) -> Row | Rows:
+        if isinstance(at, slice):
+            return self._with_order(self._order[at])
+        return next(iter(self._with_order([self._order[at]])))
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Rows) and len(self) == len(other) and all(map(Row.__eq__, self, other))
+
+    __hash__ = None  # type: ignore[assignment]
+
+    def __getstate__(self) -> dict[str, object]:
+        """Pickles only the selected rows, unless the receiver can share the file."""
+        if self._spool.inheritable():
+            return self.__dict__
+        spool = Spool()
+        for record in self._records():
+            spool.append(RECORD.pack(*record))
+        numbers = self._numbers
+        if self._order != range(len(numbers)):
+            numbers = array("I", map(numbers.__getitem__, self._order))
+        return self.__dict__ | {"_spool": spool, "_order": range(len(self)), "_numbers": numbers}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        self.__dict__.update(state)
+        if "_digest" in state:  # an earlier release pickled columns
+            state["_digest"] = (digest for (digest,) in struct.iter_unpack("32s", state["_digest"]))
+            columns = ("_round", "_component", "_index", "_attempt", "_digest", "_weight", "_split")
+            self._spool = Spool(b"".join(map(RECORD.pack, *(state[name] for name in columns))))
+            self._splits = {split: number for number, split in enumerate(state["_splits"])}
+            self.__dict__ = {name: value for name, value in vars(self).items() if name not in columns}
+
+    def numbers(self) -> list[int]:
+        """The number of each row in the manifest, from 0."""
+        return [self._numbers[i] for i in self._order]
+
+    def weights(self) -> list[float]:
+        """The importance weight of each row."""
+        return [record[5] for record in self._records()]
+
+    def picked(self, places: Iterable[int]) -> Rows:
+        """The rows at these positions, in the given order."""
+        return self._with_order(array("I", map(self._order.__getitem__, places)))
+
+    def _starts_with(self, others: Rows) -> bool:
+        """Whether the first rows have the digests of ``others``. Versions that share a spool are not read."""
+        if self._spool is others._spool and self._order[: len(others)] == others._order:
+            return True
+        return len(others) <= len(self) and all(map(eq, (row.digest for row in others), (row.digest for row in self)))
+
+    def without(self, others: Rows) -> Rows:
+        """The rows that remain if each of ``others`` removes the first row with its digest."""
+        kept = bytearray(len(self))
+        # record[4] is the digest. Each pass handles the digests whose first byte falls into its part.
+        for part in range(PARTS):
+            unmatched = Counter(record[4] for record in others._records() if record[4][0] % PARTS == part)
+            for position, record in enumerate(self._records()):
+                if record[4][0] % PARTS == part:
+                    kept[position] = unmatched[record[4]] == 0
+                    if not kept[position]:
+                        unmatched[record[4]] -= 1
+        return self.picked(compress(range(len(self)), kept))
+
+    def shuffled(self, seed: int) -> Rows:
+        """The same rows in an order determined by the seed."""
+        order: MutableSequence[int] = array("I", self._order)
+        random.Random(seed).shuffle(order)
+        return self._with_order(order)
+
+    def _with_order(self, order: Sequence[int]) -> Rows:
+        other = object.__new__(Rows)
+        other.__dict__.update(self.__dict__, _order=order)
+        return other
+
+
+def lines(body: IO[bytes]) -> Iterator[bytes]:
+    """The complete lines of a body, up to its end or truncation."""
+    try:
+        while (line := body.readline()).endswith(b"\n"):
+            yield line
+    except (OSError, http.client.HTTPException) as error:
+        raise Torn(f"the response was truncated: {error}") from error
+
+
+def read_manifest(body: IO[bytes], base: Rows | None = None) -> tuple[str, Rows]:
+    """The digest of a manifest's bytes, and its rows. Raises Torn if it is truncated.
+
+    The rows follow those of ``base``, and share its spool, in which it must be the last version.
+    """
+    rows = base[:] if base else Rows()
+    # The first line is a header with the number of rows. ``expected`` is -1 until it has been read.
+    hasher, expected, source = hashlib.sha256(), -1, lines(body)
+    while chunk := list(islice(source, 1 if expected < 0 else CHUNK)):
+        hasher.update(b"".join(chunk))
+        try:
+            documents = json.loads(b"[%s]" % b",".join(chunk))  # one call is three times faster than one per line
+            if len(documents) != len(chunk):
+                raise ValueError("a line must have one JSON object")
+            if expected >= 0:
+                rows._extend(documents)
+            elif documents[0]["hone"] != "manifest/1":
+                raise ValueError(f"{documents[0]['hone']!r} is not a format that this package reads")
+            else:
+                expected = len(rows) + int(documents[0]["rows"])
+                rows._spool.expect(expected)
+        except (ValueError, TypeError, KeyError, RecursionError, struct.error) as error:
+            where = "line 1" if expected < 0 else f"one of lines {len(rows) + 2} to {len(rows) + 1 + len(chunk)}"
+            raise HoneError(f"{where} is not a valid manifest line: {error}") from error
+    if len(rows) < expected or expected < 0:
+        raise Torn(f"the response was truncated after {len(rows)} of {max(expected, 0)} rows")
+    return "sha256:" + hasher.hexdigest(), rows

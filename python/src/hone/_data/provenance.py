@@ -1,0 +1,151 @@
+"""Tracks the datasets that this process trains on, so that its runs can record them."""
+
+from __future__ import annotations
+
+import os
+import weakref
+from collections.abc import Iterable
+from typing import Protocol, runtime_checkable
+
+from ..errors import log
+
+__all__ = ["Lessons", "TrainedOn", "lessons", "named"]
+
+
+@runtime_checkable
+class Version(Protocol):
+    """A published version of a dataset, as :class:`hone.Dataset` is one."""
+
+    name: str
+    version: int
+
+
+TrainedOn = str | Version | Iterable[str | Version]
+
+
+def named(data: TrainedOn) -> list[str]:
+    """The names of dataset versions. A Dataset yields NAME@VERSION even if it was opened as NAME."""
+    if isinstance(data, str):
+        return [data]
+    if isinstance(data, Version):
+        return [f"{data.name}@{data.version}"]
+    return [name for item in data for name in named(item)]
+
+
+class Lessons:
+    """Tracks the training data that a process reads, and attributes it to model versions.
+
+    Data read between two runs belongs to the second run's model. A process may also train models that have no run,
+    such as a control, so this holds only for one synthetic dataset version, with any imported real data beside it.
+    Among several, those whose samples the run scored count; without scores, nothing is recorded.
+
+    Reads in DataLoader workers are not visible here, so a version counts as read once a worker may have received it.
+    If nothing was read, the candidates are the versions that were opened since the last run, or are still open.
+    """
+
+    def __init__(self) -> None:
+        # _read and _opened are ordered sets of the versions that were read, or opened, since the last run.
+        self._read: dict[str, None] = {}
+        self._opened: dict[str, None] = {}
+        self._open: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
+        self._real: set[str] = set()
+        self._disputed: list[str] = []  # the versions last read, if the next model was not assigned all of them
+        # The model of the last run, and the versions that were attributed to it.
+        self._last: tuple[str, list[str]] = ("", [])
+
+    def opened(self, name: str, held: object, *, real: bool = False) -> None:
+        """Records that a version was opened. It counts as open while ``held`` is alive."""
+        self._opened[name] = None
+        self._open[held] = name
+        (self._real.add if real else self._real.discard)(name)
+
+    def read(self, name: str) -> None:
+        """Records that samples of a version were read."""
+        self._read[name] = None
+
+    def forked(self) -> None:
+        """Records that a child process can read the versions that were opened since the last run."""
+        open_names = set(self._open.values())
+        self._read.update(dict.fromkeys(name for name in list(self._opened) if name in open_names))
+
+    def held_by(self, holders: Iterable[object]) -> list[str]:
+        """The open versions that these objects hold."""
+        return [self._open[holder] for holder in dict.fromkeys(holders) if holder is not None and holder in self._open]
+
+    def of(self, model: str, judged_on: str, scored: Iterable[str] = (), said: list[str] | None = None) -> list[str]:
+        """A model version's training data: ``said``, or else a guess. Later reads are attributed to the next model."""
+
+        def trainable(names: Iterable[str]) -> list[str]:
+            return [name for name in dict.fromkeys(names) if judged_on not in (name, name.partition("@")[0])]
+
+        # ``fresh`` is what was read since the last run, or else opened, without the evaluation set ``judged_on``.
+        # ``repeat`` is set for a further run of the same model version, which keeps the data recorded ``before``.
+        read, fresh = bool(self._read), trainable(self._read or self._opened)
+        repeat, before = self._last[0] == model, self._last[1]
+        if said is not None:
+            found = said
+        else:
+            candidates = fresh
+            if repeat:
+                candidates = trainable([*before, *fresh])
+            elif not (self._read or self._opened):
+                candidates = trainable(sorted({*self._open.values(), *self._disputed}))
+            found = self._choose(
+                model, candidates, trainable(_latest(scored)), before if repeat else [], certain=read or repeat
+            )
+            if found and not repeat and self._last[0].partition("@")[0] == model.partition("@")[0]:
+                self._warn_of_omission(model, found, before)
+        if fresh:
+            self._disputed = [] if set(fresh) <= set(found) else fresh
+        self._read, self._opened, self._last = {}, {}, (model, found)
+        return found
+
+    def _choose(
+        self, model: str, candidates: list[str], scored: list[str], recorded: list[str], *, certain: bool
+    ) -> list[str]:
+        """The candidates that the model was trained on. ``certain`` is false if they are only known to be open."""
+        real = [name for name in candidates if name in self._real]
+        synthetic = [name for name in candidates if name not in real]
+        if scored_synthetic := [name for name in scored if name not in self._real]:
+            synthetic = scored_synthetic
+        # The choice is ambiguous with several synthetic versions and no scores to tell them apart, with two versions of
+        # one real dataset, or if real data is only known to be open and is not the only candidate.
+        ambiguous = len(synthetic) > 1 and not scored_synthetic
+        ambiguous |= len({name.partition("@")[0] for name in real}) < len(real)
+        ambiguous |= not certain and bool(real) and len(real) + len(synthetic) > 1
+        if not ambiguous:
+            return list(dict.fromkeys([*recorded, *synthetic, *real, *scored]))
+        found = list(dict.fromkeys([*recorded, *scored]))
+        if not set(candidates) <= set(found):
+            log.warning(
+                "%s may have been trained on %s: specify which, as in hone.Run(..., trained_on=%r), or list several",
+                model,
+                " or ".join(candidates),
+                (found or candidates)[0],
+            )
+        return found
+
+    def _warn_of_omission(self, model: str, found: list[str], before: list[str]) -> None:
+        """Warns if only the previous version had real data, or synthetic data: the job may have kept it in memory."""
+        kinds = {name in self._real for name in found}
+        if omitted := [name for name in before if (name in self._real) not in kinds]:
+            log.warning(
+                "%s is recorded without %s, which was not read again: if it was trained on that too, pass "
+                "hone.Run(..., trained_on=%r)",
+                model,
+                " and ".join(omitted),
+                [*found, *omitted],
+            )
+
+
+def _latest(names: Iterable[str]) -> list[str]:
+    """The latest version of each dataset: samples that a job kept from earlier rounds are in it too."""
+    ordered = sorted(names, key=lambda name: int(name.partition("@")[2]))
+    return list({name.partition("@")[0]: name for name in ordered}.values())
+
+
+lessons = Lessons()
+"""This process's tracker."""
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_parent=lessons.forked)

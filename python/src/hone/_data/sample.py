@@ -1,0 +1,117 @@
+"""A sample of a published dataset."""
+
+from __future__ import annotations
+
+from typing import Any, Protocol
+
+from .._utils.keys import Known
+from ..errors import HoneError
+from .manifest import Row
+
+__all__ = ["Sample", "Shown"]
+
+
+class Shown(Protocol):
+    """The source of the scenarios of a version's samples."""
+
+    imported: bool
+
+    def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
+        """The description of one sample, given its manifest row and, if it is known, the row's number."""
+
+
+class Sample:
+    """A downloaded sample, verified against the manifest.
+
+    >>> sample.members["image.png"][:4]                                         # doctest: +SKIP
+    b'\\x89PNG'
+    >>> sample.scenario["light"]                                                # doctest: +SKIP
+    'low'
+    """
+
+    __slots__ = ("_number", "_shown", "key", "members", "row")
+    _number: int  # of its row in the manifest; set by the Dataset
+
+    def __init__(self, key: str, members: dict[str, bytes], row: Row, shown: Shown | None = None) -> None:
+        self.key = key
+        """The sample's name in its pack; unique within a campaign."""
+        self.members = members
+        """The sample's files, by the names that the generator gave them."""
+        self.row = row
+        """The sample's line of the manifest."""
+        self._shown = shown
+
+    @property
+    def digest(self) -> str:
+        """Of the content: ``sha256:`` and 64 hex digits. Several samples may have the same."""
+        return self.row.digest
+
+    @property
+    def round(self) -> int:
+        """The round that asked for the sample, from 1."""
+        return self.row.round
+
+    @property
+    def component(self) -> int:
+        """The component of the round's mixture, from 0 within its split."""
+        return self.row.component
+
+    @property
+    def index(self) -> int:
+        """The sample's index in its component, from 0."""
+        return self.row.index
+
+    @property
+    def attempt(self) -> int:
+        """How many earlier attempts at the sample were rejected."""
+        return self.row.attempt
+
+    @property
+    def importance_weight(self) -> float:
+        """Its density in deployment over that in its round: for estimates of deployment, not for the training loss."""
+        return self.row.importance_weight
+
+    @property
+    def split(self) -> str:
+        """``train``, ``probe`` or ``evaluation``."""
+        return self.row.split
+
+    @property
+    def example(self) -> str:
+        """The sample's name as an example of its evaluation set; outcomes that name a Sample carry it.
+
+        For an imported sample it is the name that the importer chose, fetched like ``scenario``.
+        """
+        if self._shown is not None and self._shown.imported:
+            name: str = self._described()["example"]
+            return name
+        return f"r{self.round}-c{self.component}-i{self.index}"
+
+    @property
+    def scenario(self) -> dict[str, Any]:
+        """The sample's level name or number for each factor. Absent factors are omitted.
+
+        The first access downloads the scenarios of the whole dataset into a temporary file, which DataLoader workers
+        share.
+        """
+        return Known(self._described()["scenario"])
+
+    @property
+    def levels(self) -> dict[str, str]:
+        """The bin of each numeric factor; fetched like ``scenario``."""
+        levels: dict[str, str] = self._described().get("levels", {})
+        return levels
+
+    @property
+    def labels(self) -> dict[str, str]:
+        """The space's derived labels; fetched like ``scenario``."""
+        labels: dict[str, str] = self._described().get("labels", {})
+        return labels
+
+    def _described(self) -> dict[str, Any]:
+        if self._shown is None:
+            raise HoneError("this sample was not read from a server, so its scenario is unknown")
+        return self._shown.by(self.row, getattr(self, "_number", None))
+
+    def __repr__(self) -> str:
+        return f"hone.Sample({self.key!r}, {sorted(self.members)})"

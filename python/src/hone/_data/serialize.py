@@ -1,0 +1,281 @@
+"""Serializes the values that a generator returns into file contents.
+
+Images, arrays and tensors are duck-typed, so this module needs neither PIL, numpy nor torch.
+"""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import io
+import json
+import math
+import struct
+import sys
+import zlib
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ..errors import log
+
+__all__ = ["contents", "kind", "rows", "single", "writer"]
+
+JPEGS = dict.fromkeys(("jpg", "jpeg", "jpe", "jfif"), "JPEG")
+PICTURES = {"png": "PNG", "webp": "WEBP", "tif": "TIFF", "tiff": "TIFF"} | JPEGS
+"""Image file extensions, with PIL's format names."""
+BINARY = {*PICTURES, "exr", "npy", "npz", "wav", "mp4"}
+"""Extensions of binary files. A value of the wrong type for one, such as a path, is a mistake."""
+MASK = "mask.png"
+"""The file whose pixels are object numbers, not intensities."""
+TOLERANCE = 0.0019
+"""How far a float pixel may lie outside 0 to 1, as from rounding: less than half an 8-bit step."""
+
+
+def contents(name: str, value: object) -> bytes:
+    """The bytes of the file of that name.
+
+    >>> contents("label.json", {"light": "low"}), contents("note.txt", "a")
+    (b'{"light":"low"}', b'a')
+    """
+    return writer(name, value)()
+
+
+class Pixels:
+    """A private copy of an array, which no other code modifies."""
+
+    def __init__(self, array: Any, *, planes_first: bool) -> None:
+        self.array, self.planes_first = array, planes_first
+
+
+def writer(name: str, value: object) -> Callable[[], bytes]:
+    """Returns a function that produces the file's bytes, and may be called later from any thread.
+
+    The value may change meanwhile, since a generator may reuse one array for all its images. It is therefore copied
+    here, and the slow encoding is left to the returned function.
+    """
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        return functools.partial(bytes, bytes(value))
+    if isinstance(value, io.BytesIO):
+        return functools.partial(bytes, value.getvalue())
+    extension = name.rpartition(".")[2]
+    if extension in PICTURES or extension == "npy":
+        pixels = _copy_pixels(name, value)
+        if pixels is not None:
+            return functools.partial(_encode_npy if extension == "npy" else _encode_pixels, name, extension, pixels)
+    if extension in PICTURES and hasattr(value, "save"):
+        _check_depth(name, str(getattr(value, "mode", "")).startswith(("I", "F")))
+        return functools.partial(_encode_image, value.copy() if hasattr(value, "copy") else value, extension)
+    array = _array(value)
+    if extension == "npz" and (array is not None or isinstance(value, Mapping)):
+        return functools.partial(bytes, _encode_npz(value, array))
+    if extension in BINARY:
+        raise TypeError(f"{name} is {kind(value)}; pass the file's content as bytes")
+    if isinstance(value, str):
+        return functools.partial(bytes, value.encode())
+    if array is not None and extension != "json":
+        raise TypeError(f"{name} is {kind(value)}; pass the file's content as a string")
+    try:
+        text = json.dumps(_with_plain_keys(value), allow_nan=False, separators=(",", ":"), default=_array_to_list)
+    except ValueError as error:
+        raise ValueError(f"{name} has a number that JSON cannot represent, such as NaN: write None there") from error
+    except TypeError as error:
+        raise TypeError(f"{name} is {kind(value)}, which is neither bytes nor text nor JSON: {error}") from error
+    return functools.partial(bytes, text.encode())
+
+
+def rows(name: str, column: Any, count: int) -> list[Any]:
+    """Splits a batch's values for one file name into one per sample. A GPU tensor is copied in a single transfer."""
+    extension = name.rpartition(".")[2]
+    if not isinstance(column, (str, bytes, Mapping)) and hasattr(column, "__len__") and len(column) == count:
+        pixels = _copy_pixels(name, column) if extension in PICTURES or extension == "npy" else None
+        if pixels is None:
+            return list(column)
+        return [Pixels(row, planes_first=pixels.planes_first) for row in pixels.array]
+    length = f"{len(column)} of them" if hasattr(column, "__len__") else "no list"
+    raise ValueError(f"{name} is {kind(column)}, {length}, for {count} drafts; give one for each, in their order")
+
+
+def single(value: object) -> object:
+    """Converts a numpy or torch scalar to a Python scalar; returns anything else unchanged."""
+    item = getattr(value, "item", None)
+    return item() if callable(item) and getattr(value, "ndim", 0) == 0 else value
+
+
+def kind(value: object) -> str:
+    return "None" if value is None else f"a {type(value).__name__}"
+
+
+def _copy_pixels(name: str, value: Any) -> Pixels | None:
+    """A copy of an array or a tensor; None for anything else."""
+    if isinstance(value, Pixels):
+        return value
+    if not _is_tensor(value):
+        array = _array(value)
+        return None if array is None else Pixels(array.copy("K"), planes_first=False)
+    on_device = getattr(getattr(value, "device", None), "type", "cpu") != "cpu"
+    if on_device and not name.endswith(".npy") and name != MASK and value.is_floating_point():
+        # Convert on the device, so that only a quarter of the bytes is transferred.
+        low, high = (float(bound) for bound in value.detach().aminmax())
+        _check_float_range(name, low, high)
+        _warn_of_rounding(name)
+        value = value.detach().float().mul(255).add(0.5).byte()
+    array = _array(value)
+    return Pixels(array if on_device else array.copy("K"), planes_first=True)
+
+
+def _is_tensor(value: object) -> bool:
+    return hasattr(value, "detach") and hasattr(value, "cpu")
+
+
+def _array(value: Any) -> Any:
+    """Converts an array, or a tensor on any device, to a numpy array; None for anything else."""
+    if _is_tensor(value):
+        value = value.detach().cpu()
+        value = (value.float() if str(value.dtype).endswith("bfloat16") else value).numpy()  # which numpy lacks
+    elif hasattr(value, "__array__") and not hasattr(value, "save") and "numpy" in sys.modules:
+        from .._scores.arrays import array
+
+        value = array(value)  # includes JAX arrays; masked values become NaN
+    return value if hasattr(value, "tobytes") and hasattr(value, "astype") and hasattr(value, "ndim") else None
+
+
+def _array_to_list(value: object) -> object:
+    array = _array(value)
+    if array is None:
+        raise TypeError(f"{kind(value)} is not JSON")
+    return array.tolist()
+
+
+def _with_plain_keys(value: object) -> object:
+    """The value with numpy scalars in its keys converted to Python scalars."""
+    if isinstance(value, Mapping):
+        return {single(key): _with_plain_keys(inner) for key, inner in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_with_plain_keys(inner) for inner in value]
+    return value
+
+
+def _numpy() -> Any:
+    numpy = sys.modules.get("numpy")
+    if numpy is None:
+        raise TypeError("files .npy and .npz are written by numpy, which is not imported: give their bytes")
+    return numpy
+
+
+def _encode_npy(_name: str, _ending: str, pixels: Pixels) -> bytes:
+    file = io.BytesIO()
+    _numpy().save(file, pixels.array, allow_pickle=False)
+    return file.getvalue()
+
+
+def _encode_npz(value: object, array: Any) -> bytes:
+    file = io.BytesIO()
+    if isinstance(value, Mapping):
+        _numpy().savez(file, **{str(name): _array(inner) for name, inner in value.items()})
+    else:
+        _numpy().savez(file, array)
+    return file.getvalue()
+
+
+def _encode_pixels(name: str, extension: str, pixels: Pixels) -> bytes:
+    array = _normalise_pixels(name, pixels.array, planes_first=pixels.planes_first)
+    if extension == "png":
+        return _encode_png(array)
+    _check_depth(name, array.dtype.itemsize > 1)
+    try:
+        return _encode_image(importlib.import_module("PIL.Image").fromarray(array), extension)
+    except ImportError:
+        raise TypeError(f"{name} is an array, and this format needs PIL, which is not installed: use a png") from None
+
+
+def _encode_image(image: Any, extension: str) -> bytes:
+    file = io.BytesIO()
+    image.save(file, PICTURES[extension])
+    return file.getvalue()
+
+
+def _normalise_pixels(name: str, array: Any, planes_first: bool) -> Any:
+    """Height x width, or height x width x 3 or 4, of 8 or 16 bits.
+
+    Tensors are channels-first, as in torch, and arrays channels-last, unless the shape allows only the other layout.
+    Floats range from 0 to 1, as in torchvision.
+    """
+    if array.ndim == 3:
+        first, last = array.shape[0] in (1, 3, 4), array.shape[2] in (1, 3, 4)
+        if first and (planes_first or not last):
+            array = array.transpose(1, 2, 0)
+        if array.shape[2] == 1:
+            array = array[:, :, 0]
+    if (array.ndim != 2 and (array.ndim != 3 or array.shape[2] not in (3, 4))) or not array.size:
+        batch_hint = "; for a batch, pass one image per sample, as in images[i]" if array.ndim == 4 else ""
+        raise TypeError(
+            f"{name} has the shape {array.shape}: an image is height x width, with 1, 3 or 4 channels{batch_hint}"
+        )
+    if name == MASK:
+        return _mask_pixels(array)
+    if array.dtype.kind == "b":
+        return array.astype("uint8") * 255
+    if array.dtype.kind == "f":
+        if array.dtype.itemsize == 2:
+            array = array.astype("float32")  # half precision has too few steps
+        _check_float_range(name, float(array.min()), float(array.max()))
+        _warn_of_rounding(name)
+        return (array * 255 + 0.5).astype("uint8")
+    # Wider integers that fit in 8 bits become 8-bit pixels. Only uint16 asks for a 16-bit image.
+    if array.dtype.itemsize > 1 and array.dtype.kind in "iu" and array.min() >= 0 and array.max() <= 255:
+        return array.astype("uint8") if array.dtype != "uint16" else array
+    if array.dtype not in ("uint8", "uint16"):
+        raise TypeError(
+            f"{name} has pixels of type {array.dtype}, from {array.min()} to {array.max()}: give uint8, or uint16"
+        )
+    return array
+
+
+def _mask_pixels(array: Any) -> Any:
+    """The object numbers unchanged, in the smallest type that holds them."""
+    low, high = array.min(), array.max()
+    if not (low >= 0 and high <= 65535) or (array.dtype.kind == "f" and (array % 1).any()):
+        raise ValueError(
+            f"{MASK} has values from {low} to {high}: give whole numbers, 0 for the background and N for the N-th "
+            "object, up to 65535; threshold probabilities first"
+        )
+    return array.astype("uint8" if high <= 255 and array.dtype != "uint16" else "uint16")
+
+
+def _check_depth(name: str, over_8_bits: bool) -> None:
+    if over_8_bits and name.rpartition(".")[2] in (*JPEGS, "webp"):
+        raise TypeError(f"{name} has more than 8 bits per channel, too many for its format: use a png or a tiff")
+
+
+@functools.cache
+def _warn_of_rounding(name: str) -> None:
+    log.warning(
+        "%s has floating-point pixels, which are rounded to 8 bits. Give uint8 if that is meant, uint16 for a 16-bit "
+        "PNG, or call the file .npy to keep them exactly.",
+        name,
+    )
+
+
+def _check_float_range(name: str, low: float, high: float) -> None:
+    if math.isnan(low) or math.isnan(high):
+        raise ValueError(f"{name} has pixels that are NaN: the model failed, possibly because of half precision")
+    if low < -TOLERANCE or high > 1 + TOLERANCE:
+        raise ValueError(
+            f"{name} has fractions from {low:.3g} to {high:.3g}: scale them to 0 to 1, as by (x + 1) / 2 for -1 to 1, "
+            "and clamp them; or give whole numbers from 0 to 255"
+        )
+
+
+def _encode_png(array: Any) -> bytes:
+    """Equal pixels give equal bytes with the same zlib."""
+    height, width = array.shape[:2]
+    # PNG's colour types: 0 is grey, 2 RGB and 6 RGBA. Each row starts with its filter type, 0 for none.
+    colour = {2: 0, 3: {3: 2, 4: 6}.get(array.shape[-1], 0)}[array.ndim]
+    rows = array.astype(array.dtype.newbyteorder(">")) if array.dtype.itemsize > 1 else array
+    raw = b"".join(b"\0" + row.tobytes() for row in rows)
+
+    def chunk(label: bytes, body: bytes) -> bytes:
+        return struct.pack(">I", len(body)) + label + body + struct.pack(">I", zlib.crc32(label + body))
+
+    header = struct.pack(">IIBBBBB", width, height, 8 * array.dtype.itemsize, colour, 0, 0, 0)
+    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", header) + chunk(b"IDAT", zlib.compress(raw)) + chunk(b"IEND", b"")

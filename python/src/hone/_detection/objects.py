@@ -1,0 +1,379 @@
+"""Reads and validates the boxes and keypoints of images, in the forms that users have them. Needs numpy."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .._data.sample import Sample
+from .._outcomes.rows import plain, text
+from .._scores.arrays import Floats, Indices, array
+from .._scores.columns import aligned
+from ..errors import log
+
+__all__ = ["Images", "Objects", "class_names", "read_boxes", "read_keypoints"]
+
+
+T = TypeVar("T")
+Fields = dict[str, Any]  # an image's entry in torchvision's form
+
+MARGIN = 0.05  # the fraction of the image's size by which a true box may extend beyond the image
+PLURALS = {"class": "labels", "score": "scores", "area": "area", "iscrowd": "iscrowd", "ignore": "ignore"}
+
+
+@dataclass
+class Objects:
+    """The true objects of one image, or its detections. Each array has one entry per object."""
+
+    labels: Indices
+    boxes: Floats
+    """x1, y1, x2, y2."""
+    scores: Floats | None
+    crowd: NDArray[np.bool_]
+    ignored: NDArray[np.bool_]
+    """Includes the crowds."""
+    points: Floats
+    """Of shape (objects, keypoints, 2); NaN where unlabelled."""
+    areas: Floats
+    single: bool = False
+    """The prediction of a model that assumes one object. Its scores are those of its keypoints."""
+
+
+class Images:
+    """The arguments that have one entry per image, checked against each other."""
+
+    def __init__(self, predicted: Any, true: Any, sizes: Any, examples: Any, scenarios: Any) -> None:
+        self.true = _entries("true", true)
+        count = len(self.true)
+        if not count:
+            raise ValueError("true has no images: pass one entry per image, None for an unlabelled one")
+        self.predicted = None if predicted is None else _entries("predicted", predicted, count)
+        self.scenarios = [None] * count if scenarios is None else _entries("scenarios", scenarios, count)
+        given = range(count) if examples is None else _entries("examples", examples, count)
+        self.examples = [example if isinstance(example, Sample) else text(example) for example in given]
+        names = [example.example if isinstance(example, Sample) else example for example in self.examples]
+        for name, times in Counter(names).items():
+            if not isinstance(name, str) or not name:
+                raise ValueError(f"examples has the entry {name!r}: pass names, whole numbers or hone.Sample objects")
+            if times > 1:
+                raise ValueError(f"examples has the name {name!r} {times} times: give each image its own name")
+        measured = _floats("sizes", aligned("sizes", sizes, ["width", "height"]))
+        if measured.shape not in ((2,), (count, 2)) or not (np.isfinite(measured) & (measured > 0)).all():
+            raise ValueError(f"sizes must be one positive (width, height), or one for each of the {count} images")
+        self.sizes: Floats = np.broadcast_to(measured, (count, 2))
+
+    def fields(self, i: int) -> dict[str, Any]:
+        """What all outcomes of an image have in common."""
+        example = self.examples[i]
+        fields = {"sample" if isinstance(example, Sample) else "example": example}
+        if self.scenarios[i] is not None:
+            fields["scenario"] = self.scenarios[i]
+        return fields
+
+
+def class_names(classes: Any) -> tuple[list[str], dict[Any, int]]:
+    """The names of the classes, and the class number of each label and name."""
+    if isinstance(classes, (str, bytes, int, set, frozenset)) or classes is None:
+        raise ValueError(f"classes={classes!r}: pass a list of names, or a dict from label to name")
+    values = [plain(value) for value in (classes.values() if isinstance(classes, Mapping) else classes)]
+    names = [str(value) for value in values]
+    if not names or len(set(names)) < len(names):
+        raise ValueError(f"classes={names}: name each class once")
+    labels: Iterable[Any] = range(len(names)) if all(isinstance(value, str) for value in values) else values
+    labels = map(plain, classes) if isinstance(classes, Mapping) else labels
+    return names, {key: number for keys in (names, labels) for number, key in enumerate(keys)}
+
+
+def read_boxes(images: Images, numbers: dict[Any, int]) -> tuple[list[Objects] | None, list[Objects | None]]:
+    """The detections and the true objects of each image."""
+
+    def read(entry: Any, size: Floats, is_true: bool) -> Objects:
+        fields = _fields(entry, "boxes", "box")
+        boxes = _boxes(fields["boxes"])
+        if is_true and (bad := (boxes[:, 2:] == boxes[:, :2]).any(axis=1)).any():
+            raise ValueError(f"box {bad.argmax()} has no area: omit it")
+        if is_true and (bad := ((boxes[:, :2] < -MARGIN * size) | (boxes[:, 2:] > (1 + MARGIN) * size)).any(1)).any():
+            raise ValueError(
+                f"box {bad.argmax()} has the corners {boxes[bad.argmax()].tolist()}, outside the image of "
+                f'{size[0]:g} x {size[1]:g}: check that sizes is (width, height) and that a "box" is x, y, width, '
+                "height, or clip the box"
+            )
+        return _objects(fields, boxes, np.empty((len(boxes), 0, 2)), numbers, is_true)
+
+    detections, objects = _read(images, images.predicted, images.true, read)
+    for name, side in (("true", objects), ("predicted", detections or [])):
+        _check_pixels(name, [found.boxes for found in side if found], images.sizes)
+    return detections, objects
+
+
+def read_keypoints(
+    images: Images, numbers: dict[Any, int] | None, keypoints: Iterable[str] | None
+) -> tuple[list[Objects] | None, list[Objects | None], list[str]]:
+    """The detections and the true objects of each image, and the names of the keypoints."""
+    true = _each("true", images.true, lambda _, entry: None if entry is None else _fields(entry, "keypoints", "points"))
+    predicted = images.predicted and _each(
+        "predicted", images.predicted, lambda _, e: _fields(e, "keypoints", "points")
+    )
+    # Find the keypoints' names. Without ``classes``, each side may use only one class.
+    entries = [fields for fields in (*true, *(predicted or ())) if fields]
+    names = _keypoint_names(keypoints, [fields["keypoints"] for fields in entries])
+    if numbers is None:
+        for side in (true, predicted or []):
+            labels = {label for fields in side if fields for label in _to_list(fields.get("labels", ()))} - {None}
+            if len(labels) > 1:
+                raise ValueError(f"the objects have the classes {sorted(labels, key=str)}: name them in classes=")
+
+    placeholders: list[int] = []  # their number in each image
+
+    def read(fields: Fields, size: Floats, is_true: bool) -> Objects | None:
+        # A keypoint's optional third number is its visibility if it is true, and may be its score if it is predicted.
+        points = _points(fields["keypoints"], names)
+        xy, third = points[..., :2].copy(), points[..., 2:]
+        if np.isinf(points).any() or (not is_true and np.isnan(xy).any()):
+            raise ValueError("a keypoint is NaN, infinite or missing: only true keypoints may be NaN, for unlabelled")
+        if is_true:
+            xy[np.isnan(xy).any(axis=2) | (third <= 0).any(axis=2)] = np.nan
+            is_placeholder = _find_placeholders(xy, fields, has_visibility=third.size > 0)
+            xy[is_placeholder] = np.nan
+            placeholders.append(is_placeholder.sum())
+        unlabelled = np.isnan(xy).all(axis=(1, 2))
+        if fields.get("single") and unlabelled.all():
+            return None
+        # An object without a box gets the box around its keypoints.
+        low, high = np.fmin.reduce(xy, axis=1), np.fmax.reduce(xy, axis=1)
+        boxes = _boxes(fields["boxes"]) if "boxes" in fields else np.hstack([low, high])
+        if len(boxes) != len(xy):
+            raise ValueError(f"it has {len(boxes)} boxes for {len(xy)} objects")
+        found = _objects(fields, boxes, xy, numbers, is_true)
+        found.ignored |= unlabelled
+        # The area scales the OKS. It is the given one, or that of the given box. Without either, it is half the squared
+        # diagonal of the keypoints' box, or the image's area if they are one point.
+        if is_true and "area" in fields:
+            found.areas = _column(fields, "area", len(xy))
+        elif "boxes" not in fields:
+            found.areas = np.where((high > low).any(axis=1), ((high - low) ** 2).sum(axis=1) / 2, size.prod())
+        if is_true and (bad := (found.areas <= 0) & ~found.ignored).any():
+            raise ValueError(f"object {bad.argmax()} has no area: correct its area or box, or omit them")
+        if fields.get("single") and not is_true:
+            found.single = True
+            if not np.isin(third, (0, 1, 2)).all():  # these would be visibility flags
+                found.scores = _scores(third.ravel())
+        return found
+
+    detections, objects = _read(images, predicted, true, read)
+    if any(placeholders):
+        log.warning(
+            "%d true keypoints are placeholders such as (0, 0) or (-1, -1), and count as unlabelled: pass NaN for "
+            "those, or each keypoint's visibility",
+            sum(placeholders),
+        )
+    for name, side in (("true", objects), ("predicted", detections or [])):
+        _check_pixels(name, [found.points for found in side if found], images.sizes)
+    # Reject the input if most true keypoints lie outside their images.
+    relative = [(found.points / size).reshape(-1, 2) for found, size in zip(objects, images.sizes) if found]
+    known = np.concatenate([np.empty((0, 2)), *relative])
+    known = known[~np.isnan(known[:, 0])]
+    if 2 * (outside := int((np.abs(known - 0.5) > 0.5 + MARGIN).any(axis=1).sum())) > len(known):
+        raise ValueError(
+            f"{outside} of the {len(known)} true keypoints are outside their images: check that sizes is (width, "
+            "height) in the keypoints' unit, and pass NaN for unlabelled keypoints"
+        )
+    return detections, objects, names
+
+
+def _find_placeholders(xy: Floats, fields: Fields, *, has_visibility: bool) -> Any:
+    """Marks the true keypoints whose position only says that they are unlabelled."""
+    at_origin = (xy == 0).all(axis=2)
+    if not has_visibility:
+        return at_origin | (xy <= -1).all(axis=2)
+
+    # Some tools mark every keypoint as visible. The origin is then a position, unless the object's box is elsewhere.
+    boxes = _boxes(fields.get("boxes", ()))
+    box_is_elsewhere = (boxes[:, :2] > 1).any(axis=1, keepdims=True) if len(boxes) == len(xy) else False
+    return (at_origin & box_is_elsewhere) | (xy == -1).all(axis=2)
+
+
+def _entries(name: str, value: Any, count: int | None = None) -> list[Any]:
+    if isinstance(value, (Mapping, str, bytes)) or not hasattr(value, "__iter__") or hasattr(value, "columns"):
+        raise ValueError(f"{name} is a {type(value).__name__}: pass a list with one entry per image")
+    entries = list(array(value) if hasattr(value, "detach") else value)
+    if count is not None and len(entries) != count:
+        raise ValueError(f"{name} has {len(entries)} entries, but true has {count}: pass one per image, in one order")
+    return entries
+
+
+def _each(name: str, entries: list[Any], read: Callable[[int, Any], T]) -> list[T]:
+    """Reads each image's entry, and names the entry in an error."""
+    results = []
+    for i, entry in enumerate(entries):
+        try:
+            results.append(read(i, entry))
+        except (ValueError, TypeError) as error:
+            raise ValueError(f"{name}[{i}]: {error}") from None
+    return results
+
+
+def _read(
+    images: Images, predicted: list[Any] | None, true: list[Any], read: Callable[[Any, Floats, bool], Any]
+) -> tuple[list[Objects] | None, list[Objects | None]]:
+    objects = _each("true", true, lambda i, entry: None if entry is None else read(entry, images.sizes[i], True))
+    if predicted is None:
+        return None, objects
+    detections: list[Objects] = _each("predicted", predicted, lambda i, entry: read(entry, images.sizes[i], False))
+    # Detections must have scores in all images or in none. ``scored`` has an example image of each case.
+    scored = {found.scores is not None: i for i, found in enumerate(detections) if len(found.labels)}
+    if len(scored) > 1 and not detections[scored[False]].single:
+        raise ValueError(f"predicted[{scored[False]}] has no scores, but predicted[{scored[True]}] has")
+    return detections, objects
+
+
+def _fields(entry: Any, plural: str, singular: str) -> Fields:
+    """An image's entry in torchvision's form. ``plural`` and ``singular`` are the coordinates' keys in both forms."""
+    if entry is None:
+        raise ValueError("it is None: pass [] for an image without detections")
+    if isinstance(entry, (bytes, str)):
+        entry = json.loads(entry)
+    if isinstance(entry, Mapping):
+        if entry and entry.get(plural) is None:
+            raise ValueError(f'it has the keys {list(entry)}: pass a dict with "{plural}", or a list of objects')
+        return {plural: [], **{key: value for key, value in entry.items() if value is not None}}
+    # The form of boxes.json and keypoints.json: a list with a dict per object.
+    if isinstance(entry, (list, tuple)) and all(isinstance(obj, Mapping) for obj in entry):
+        if not all(singular in obj for obj in entry):
+            raise ValueError(f'an object has no "{singular}"')
+        fields: Fields = {plural: [obj[singular] for obj in entry]}
+        for key, name in PLURALS.items():
+            if any(key in obj for obj in entry):
+                fields[name] = [plain(obj.get(key, 0 if key in ("iscrowd", "ignore") else None)) for obj in entry]
+        if any("box" in obj for obj in entry):
+            boxes = _floats("the boxes", [obj.get("box") for obj in entry])
+            if boxes.shape != (len(entry), 4) or (boxes[:, 2:] < 0).any():
+                raise ValueError('a "box" must be x, y, width, height, with a positive width and height')
+            fields["boxes"] = np.hstack([boxes[:, :2], boxes[:, :2] + boxes[:, 2:]])
+        return fields
+    # A bare array of keypoints. With two dimensions, it is a single object.
+    values = _floats(f"the {plural}", entry)
+    if plural == "keypoints" and values.ndim == 2 and values.size:
+        return {plural: values[None], "single": True}
+    if plural == "boxes" and values.size:
+        raise ValueError('it is an array: pass {"boxes": x1 y1 x2 y2, "labels": ...}, or the list of boxes.json')
+    return {plural: values}
+
+
+def _floats(name: str, value: Any) -> Floats:
+    try:
+        return array(value).astype(np.float64)
+    except (ValueError, TypeError):
+        raise ValueError(f"{name} are not numbers in rows of equal length") from None
+
+
+def _to_list(values: Any) -> list[Any]:
+    return [plain(value) for value in (values if isinstance(values, (list, tuple)) else array(values).ravel().tolist())]
+
+
+def _column(fields: Fields, name: str, count: int) -> Floats:
+    values = _floats(name, fields[name]).ravel()
+    if len(values) != count or not np.isfinite(values).all():
+        raise ValueError(f'"{name}" must have one finite number for each of the {count} objects')
+    return values
+
+
+def _scores(scores: Floats) -> Floats:
+    if not ((scores >= 0) & (scores <= 1)).all():
+        raise ValueError(f"its scores range from {scores.min():g} to {scores.max():g}: pass probabilities, from 0 to 1")
+    return scores
+
+
+def _boxes(value: Any) -> Floats:
+    boxes = _floats("the boxes", value)
+    if not boxes.size:
+        return np.empty((0, 4))
+    if boxes.ndim != 2 or boxes.shape[1] != 4:
+        raise ValueError(f'"boxes" has the shape {boxes.shape}: pass a row of x1, y1, x2, y2 for each box')
+    if (bad := ~np.isfinite(boxes).all(axis=1)).any():
+        raise ValueError(f"box {bad.argmax()} has NaN or infinity")
+    if (bad := (boxes[:, 2:] < boxes[:, :2]).any(axis=1)).any():
+        raise ValueError(
+            f'box {bad.argmax()}, {boxes[bad.argmax()].tolist()}, ends before it starts: "boxes" are x1, y1, x2, '
+            "y2, not x, y, width, height"
+        )
+    return boxes
+
+
+def _objects(fields: Fields, boxes: Floats, points: Floats, numbers: dict[Any, int] | None, is_true: bool) -> Objects:
+    count = len(boxes)
+    labels = np.zeros(count, np.intp)
+    # Labels may be omitted only if there is a single class.
+    if numbers is not None and ("labels" in fields or any(numbers.values())):
+        given = _to_list(fields.get("labels", ()))
+        if len(given) != count:
+            raise ValueError(f"it has {len(given)} labels for {count} objects: give each object its class")
+        if unknown := [label for label in given if label not in numbers]:
+            known = [key for key in numbers if isinstance(key, str) == isinstance(unknown[0], str)]
+            raise ValueError(
+                f"the label {unknown[0]!r} is not one of {known}: add it to classes, which may be a dict from label "
+                "to name"
+            )
+        labels[:] = [numbers[label] for label in given]
+    scores = _scores(_column(fields, "scores", count)) if "scores" in fields and not is_true else None
+    crowd, ignore = (
+        _column(fields, name, count) != 0 if name in fields and is_true else np.zeros(count, bool)
+        for name in ("iscrowd", "ignore")
+    )
+    return Objects(labels, boxes, scores, crowd, crowd | ignore, points, (boxes[:, 2:] - boxes[:, :2]).prod(axis=1))
+
+
+def _has_named_points(objects: Any) -> bool:
+    return isinstance(objects, list) and bool(objects) and all(isinstance(obj, Mapping) for obj in objects)
+
+
+def _keypoint_names(given: Iterable[str] | None, entries: list[Any]) -> list[str]:
+    if given is not None:
+        names = [] if isinstance(given, (str, int, set, frozenset)) else [str(name) for name in given]
+        if not names or len(set(names)) < len(names):
+            raise ValueError(f"keypoints={given!r}: pass a list that names each keypoint once")
+        return names
+    orders = list(dict.fromkeys(tuple(obj) for objects in entries if _has_named_points(objects) for obj in objects))
+    if len(orders) > 1:
+        raise ValueError(f"objects have the keypoints {orders[0]} and {orders[1]}: list all names in keypoints=")
+    if orders:
+        return list(orders[0])
+    for objects in entries:
+        if (points := _floats("the keypoints", objects)).size:
+            return [f"keypoint {number}" for number in range(points.shape[min(1, points.ndim - 1)])]
+    raise ValueError("no image has a keypoint, so their number is unknown: list their names in keypoints=")
+
+
+def _points(objects: Any, names: list[str]) -> Floats:
+    """An array (objects, keypoints, 2 or 3)."""
+    if _has_named_points(objects):
+        if unknown := [name for obj in objects for name in obj if name not in names]:
+            raise ValueError(f"the keypoint {unknown[0]!r} is not one of {names}: add it to keypoints=")
+        absent = (np.nan, np.nan, 0)
+        # A point without a third number gets the visibility 2, which means visible.
+        objects = [[absent if obj.get(name) is None else (*obj[name], 2)[:3] for name in names] for obj in objects]
+    points = _floats("the keypoints", objects)
+    if not points.size:
+        return np.empty((0, len(names), 2))
+    if points.ndim != 3 or points.shape[1] != len(names) or points.shape[2] not in (2, 3):
+        raise ValueError(
+            f"its keypoints have the shape {points.shape}: pass an array (keypoints, 2 or 3) for each object, with "
+            "equally many keypoints in all"
+        )
+    return points
+
+
+def _check_pixels(name: str, coordinates: list[Floats], sizes: Floats) -> None:
+    """Rejects coordinates that are evidently fractions of the image's size."""
+    largest = max((np.fmax.reduce(np.abs(values), axis=None, initial=0) for values in coordinates), default=0)
+    if 0 < largest <= 1.5 and sizes.min() >= 4:
+        raise ValueError(
+            f"no coordinate of {name} exceeds {largest:.3g}, so they seem to be normalised: multiply them by the "
+            "image's width and height"
+        )

@@ -1,0 +1,55 @@
+"""Long-running operations, which continue on the server whether or not a client waits."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping
+from typing import Any, Protocol
+
+from ..errors import HoneError, Unavailable, log, problem
+
+__all__ = ["Progress", "operate"]
+
+
+Progress = Callable[[dict[str, Any]], object]
+
+ROUTE = "/v1/operations"
+WAIT = "1s"  # the long-poll duration, and thus the interval of progress reports
+
+
+class Asker(Protocol):
+    """The client methods that operations need."""
+
+    def get(self, path: str, query: dict[str, str] | None = None) -> Any: ...
+    def post(self, path: str, body: Any) -> Any: ...
+
+
+def operate(client: Asker, what: Mapping[str, Any], progress: Progress | None) -> dict[str, Any] | Unavailable:
+    """The result of an operation. Unavailable is returned, not raised, once the client's retry budget is spent."""
+    try:
+        status = _follow(client, what, progress)
+    except Unavailable as error:
+        return error
+    except KeyboardInterrupt:
+        log.warning("the operation continues on the server: `hone operation list` shows its progress")
+        raise
+    if failure := status.get("problem"):
+        raise problem(failure["status"], "application/problem+json", json.dumps(failure).encode())
+    result: dict[str, Any]
+    (result,) = status["result"].values()
+    return result
+
+
+def _follow(client: Asker, spec: Mapping[str, Any], progress: Progress | None) -> dict[str, Any]:
+    while True:
+        status: dict[str, Any] = client.post(f"{ROUTE}?wait={WAIT}", spec)
+        try:
+            while status["state"] == "running":
+                if progress:
+                    progress(status)
+                status = client.get(f"{ROUTE}/{status['id']}", {"wait": WAIT})
+            return status
+        except HoneError as error:
+            if error.status != 404:
+                raise
+            log.warning("the leader has changed; restarting the operation there")

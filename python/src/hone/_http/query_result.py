@@ -1,0 +1,111 @@
+"""The result of an SQL query: a list of rows that converts to pandas, polars or Arrow."""
+
+from __future__ import annotations
+
+import http.client
+import io
+from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager
+from importlib import import_module
+from json import loads
+from typing import IO, Any
+
+from ..errors import HoneError
+
+__all__ = ["Answer"]
+
+# Reruns the query, and opens its result in the given media type.
+Ask = Callable[[str], "AbstractContextManager[IO[bytes]]"]
+
+ARROW = "application/vnd.apache.arrow.stream"
+NDJSON = "application/x-ndjson"
+
+
+class Answer(list[dict[str, Any]]):
+    """The rows, one dict each. Converting to a table reruns the query in Arrow format, which is fast and keeps types:
+
+    >>> client.sql("select * from parts.outcomes").to_pandas()                  # doctest: +SKIP
+    """
+
+    def __init__(self, rows: Iterable[dict[str, Any]], ask: Ask) -> None:
+        super().__init__(rows)
+        self._rerun = ask
+
+    def __reduce_ex__(self, protocol: object) -> Any:
+        return list, (list(self),)  # copies and pickles are plain lists
+
+    def arrow(self) -> Any:
+        """A ``pyarrow.Table`` of all rows."""
+        pyarrow, ipc = _import_optional("pyarrow"), _import_optional("pyarrow.ipc")
+        with self._rerun(ARROW) as body:
+            try:
+                return ipc.open_stream(body).read_all()
+            except (http.client.HTTPException, OSError, pyarrow.ArrowInvalid) as error:
+                raise HoneError(f"the response was truncated: {error}") from None
+
+    def to_pandas(self) -> Any:
+        """A ``pandas.DataFrame`` of all rows; levels are categories, in the order of the space."""
+        pyarrow, table = _import_optional("pyarrow"), self.arrow()
+        _import_optional("pandas")
+        for index, field in enumerate(table.schema):
+            if pyarrow.types.is_decimal(field.type) and field.type.scale == 0:  # such as the result of sum(1)
+                try:
+                    table = table.set_column(index, field.name, table.column(index).cast("int64"))
+                except pyarrow.ArrowInvalid:  # it has more than 64 bits
+                    continue
+        return table.to_pandas()
+
+    def to_polars(self) -> Any:
+        """A ``polars.DataFrame`` of all rows."""
+        polars = _import_optional("polars")
+        with self._rerun(ARROW) as body:
+            try:
+                table = polars.read_ipc_stream(io.BytesIO(body.read()))
+            except (http.client.HTTPException, OSError) as error:
+                raise HoneError(f"the response was truncated: {error}") from None
+        for name, kind in table.schema.items():
+            if isinstance(kind, polars.Decimal) and kind.scale == 0:
+                numbers = table[name].cast(polars.Int64, strict=False)
+                if numbers.null_count() == table[name].null_count():
+                    table = table.with_columns(numbers)
+        return table
+
+
+class LongAnswer(Answer):
+    """A result that the server truncated. All rows are fetched on first access; conversion to a table skips that."""
+
+    def __radd__(self, other: list[dict[str, Any]]) -> list[dict[str, Any]]:
+        self._fetch()
+        return other + self
+
+    def _fetch(self) -> None:
+        with self._rerun(NDJSON) as body:
+            try:
+                rows = [loads(line) for line in body]
+            except (http.client.HTTPException, OSError, ValueError) as error:
+                raise HoneError(f"the response was truncated: {error}") from None
+        # Become a plain Answer, whose list methods are not wrapped, so that the rows are fetched only once.
+        self.__class__ = Answer  # type: ignore[assignment]
+        self[:] = rows
+
+
+def _after_fetching(name: str) -> Callable[..., Any]:
+    def wrapper(self: LongAnswer, *args: Any, **kwargs: Any) -> Any:
+        self._fetch()
+        return getattr(self, name)(*args, **kwargs)
+
+    return wrapper
+
+
+# Wrap every list method that reads or changes rows. Of the methods that object has too, only these involve rows.
+_ROW_METHODS = {"__eq__", "__ne__", "__lt__", "__le__", "__gt__", "__ge__", "__repr__", "__str__", "__format__"}
+for _name in (set(dir(list)) - set(dir(object)) - {"__class_getitem__"}) | _ROW_METHODS:
+    setattr(LongAnswer, _name, _after_fetching(_name))
+
+
+def _import_optional(name: str) -> Any:
+    try:
+        return import_module(name)
+    except ModuleNotFoundError:
+        package = name.partition(".")[0]
+        raise HoneError(f"this needs {package}, which is not installed: pip install {package}") from None

@@ -1,0 +1,64 @@
+"""Retries with jittered exponential backoff, within a time budget."""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import Callable, Iterator
+from typing import TypeVar
+
+from ..errors import HoneError, Unavailable, log
+
+__all__ = ["MAX_PAUSE", "jitter", "patiently", "pause_after", "pauses"]
+
+
+MAX_PAUSE = 5.0  # maximum backoff, in seconds
+MAX_ELECTION = 1.0  # maximum backoff while a node responds but knows no leader
+# The longest attempt that counts against the retry budget: nodes without a leader hold a request for seconds. A longer
+# attempt was a long poll or an upload.
+MAX_HOLD = 15.0
+TELL_AFTER = 1.0  # seconds of retrying before a warning is logged
+
+T = TypeVar("T")
+
+# Not the global generator of the module random, which a job seeds for reproducibility: retries must not advance it, and
+# jobs with equal seeds must not retry in lockstep.
+jitter = random.SystemRandom()
+
+
+def pauses(first: float = 0.1, most: float = MAX_PAUSE) -> Iterator[float]:
+    """Backoff delays in seconds: doubled up to a limit, and jittered so that clients do not retry in lockstep."""
+    pause = first
+    while True:
+        yield pause * jitter.uniform(0.5, 1.0)
+        pause = min(2 * pause, most)
+
+
+def pause_after(error: HoneError, pause: float) -> float:
+    """The delay after an error: capped if a server responded, as an election ends soon, but at least Retry-After."""
+    retry_after = error.retry_after if isinstance(error, Unavailable) else 0.0
+    return max(min(pause, MAX_ELECTION) if error.status else pause, retry_after * jitter.uniform(1.0, 1.125))
+
+
+def patiently(attempt: Callable[[], T], patience: float) -> T:
+    """Calls ``attempt``, and retries on Unavailable for up to ``patience`` seconds after the first failure."""
+    spent = 0.0
+    first, warned = True, False
+    for pause in pauses():
+        started = time.monotonic()
+        try:
+            return attempt()
+        except Unavailable as error:
+            elapsed = time.monotonic() - started
+            if not first and elapsed <= MAX_HOLD:
+                spent += elapsed
+            wait = pause_after(error, pause)
+            if spent + wait > patience:
+                raise
+            spent += wait
+            if spent > TELL_AFTER and not warned:
+                log.warning("%s; retrying for %.0f s", error, patience - spent + wait)
+                warned = True
+        first = False
+        time.sleep(wait)
+    raise AssertionError("the backoff sequence is infinite")

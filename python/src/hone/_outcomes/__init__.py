@@ -1,0 +1,1 @@
+"""Evaluation outcomes and sample scores: their encoding, their upload, and slice discovery."""

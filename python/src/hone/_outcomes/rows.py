@@ -1,0 +1,159 @@
+"""Encodes outcome rows for the server, from the values that evaluation loops produce.
+
+This module does not import numpy, torch, pandas or polars: their values are duck-typed.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import uuid
+from collections.abc import Callable, Mapping
+from datetime import date
+from decimal import Decimal
+from typing import Any, TypedDict, get_type_hints
+
+from .._data.sample import Sample
+from ..errors import HoneError, Mistake
+
+__all__ = ["MEMBERS", "Outcome", "encode", "is_frame", "plain", "text", "yes_or_no"]
+
+_to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+MISSING = ("NAType", "NaTType", "MaskedConstant")  # the types of pandas.NA, pandas.NaT and numpy.ma.masked
+
+
+Name = str | int | os.PathLike[str] | uuid.UUID  # serialised as a string
+Scenario = Mapping[str, object]
+
+
+class Outcome(TypedDict, total=False):
+    """The fields of an outcome row for one example, besides the metrics of its task.
+
+    It names a ``sample``, or an ``example`` and its ``scenario``, and says whether the model was right.
+    """
+
+    sample: Sample | str
+    """A sample from a Hone dataset, or its digest."""
+    example: Name
+    """The example's name within the evaluation set."""
+    object: Name
+    """The ID of an object within the example, such as a box in an image. Each object has its own outcome."""
+    group: Name
+    """The clip, image or patient that it belongs to: rows of a group are not independent."""
+    scenario: Scenario
+    """A value per factor; None where it is unknown."""
+    correct: bool
+    """Whether the model was right; 0 and 1 are accepted. A metric with a threshold can determine it instead."""
+    unseen: bool
+    """True for a training sample that was evaluated before the model was trained on it: the outcome is evidence."""
+    loss: float
+    """The model's loss."""
+    origin: str
+    """``"real"`` or ``"synthetic"``."""
+    uri: Name
+    """The example's location: one line of at most 2,048 bytes."""
+    label: str | int
+    """The true class. If the space has a factor named ``label``, this is that factor."""
+    prediction: str | int
+    """The predicted class, written like the label. Without ``correct``, the model was right if the two are equal."""
+    reward: float
+    """The reward, or the mean reward of several rollouts."""
+    reward_spread: float
+    """The standard deviation of those rollouts' rewards."""
+
+
+MEMBERS: dict[str, Any] = get_type_hints(Outcome)
+"""The fields of an :class:`Outcome` with their types."""
+
+
+def is_frame(value: object) -> bool:
+    """Whether the value is a table of pandas or polars."""
+    return hasattr(value, "columns") and hasattr(value, "shape") and not isinstance(value, Mapping)
+
+
+def plain(value: object) -> object:
+    """Converts a value to a JSON scalar; None for missing values such as NaN, NaT and pandas.NA."""
+    if type(value) is float:
+        return value if math.isfinite(value) else None
+    if value is None or isinstance(value, (str, bool, int)):
+        return value
+    if isinstance(value, (float, Decimal)):
+        number = float(value)
+        return number if math.isfinite(number) else None
+    if type(value).__name__ in MISSING:
+        return None
+    if isinstance(value, date):  # including datetime
+        return value.isoformat()
+    item = getattr(value, "item", None)  # scalars of numpy and torch, and arrays and tensors of one element
+    if not callable(item):
+        raise TypeError(f"a row cannot contain a value of type {type(value).__name__}: use a str, number or bool")
+    scalar = item()
+    if hasattr(scalar, "item"):
+        raise TypeError(f"a row cannot contain a value of type {type(value).__name__}")
+    return plain(scalar)
+
+
+def text(value: object) -> object:
+    """Converts a name to text: strings unchanged, integers and paths formatted."""
+    if isinstance(value, (os.PathLike, uuid.UUID)):
+        return str(value)
+    value = plain(value)
+    if isinstance(value, float) and value.is_integer():  # pandas turns an id column with a missing value into floats
+        value = int(value)
+    return str(value) if isinstance(value, int) and not isinstance(value, bool) else value
+
+
+def yes_or_no(value: object) -> object:
+    """Converts 0 and 1 to bool."""
+    value = plain(value)
+    return bool(value) if isinstance(value, (int, float)) and value in (0, 1) else value
+
+
+def _scenario(value: object) -> object:
+    if value is None:
+        return None
+    if not isinstance(value, Mapping):  # a row of pandas
+        if not callable(getattr(value, "items", None)):
+            raise TypeError(f"a scenario is a dict of factors and their values, not of type {type(value).__name__}")
+        value = dict(value.items())  # type: ignore[attr-defined]
+    return _convert_fields(value, {})
+
+
+def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[object], object]]) -> dict[str, object]:
+    """Converts all fields to JSON types. A value that cannot be converted raises an error that names its column."""
+    line = {}
+    try:
+        for name, value in members.items():
+            kind = type(value)
+            if kind is str or kind is bool:
+                line[str(name)] = value
+            else:
+                line[str(name)] = convert.get(name, plain)(value)
+    except HoneError:  # of a factor
+        raise
+    except Exception as error:  # whatever a value's own conversion raises
+        raise HoneError(str(error), mistakes=[Mistake(str(name), str(error))]) from None
+    return line
+
+
+_BY_TYPE: dict[Any, Callable[[object], object]] = {Name: text, bool: yes_or_no, Scenario: _scenario}
+
+CONVERT = {name: _BY_TYPE[kind] for name, kind in MEMBERS.items() if kind in _BY_TYPE}
+"""Converters for particular fields; all others use :func:`plain`."""
+
+
+def encode(row: object) -> bytes:
+    """Encodes a row as an NDJSON line. An unsupported value raises a :class:`HoneError` that names the column."""
+    if not isinstance(row, Mapping):
+        to_dict = getattr(row, "to_dict", None)  # a row of pandas
+        if not callable(to_dict) or not isinstance(row := to_dict(), Mapping):
+            raise HoneError(f"a row is a dict, not a {type(row).__name__}")
+    sample = row.get("sample")
+    if isinstance(sample, Sample):
+        row = {"example": sample.example, **row, "sample": sample.digest}
+    line = _convert_fields(row, CONVERT)
+    try:
+        return _to_json(line).encode()
+    except ValueError as error:  # half a surrogate pair
+        raise HoneError(f"it is not text: {error}") from None

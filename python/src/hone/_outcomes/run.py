@@ -1,0 +1,557 @@
+"""Posts outcomes from a training job in the background, without interrupting it."""
+
+from __future__ import annotations
+
+import atexit
+import os
+import threading
+import time
+from array import array
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from types import TracebackType
+from typing import Any
+from urllib.parse import quote
+
+from .._campaigns.client import Client
+from .._data.dataset import versions_of
+from .._data.provenance import TrainedOn, lessons, named
+from .._utils.ranks import Ranks, group, process
+from .._utils.spool import Spool
+from ..errors import HoneError, Mistake, Unavailable, log
+from .frame import lines
+from .model_names import check_version
+from .process_group import Siblings
+from .rows import encode, is_frame
+from .score_rows import Scored, score_chunks, score_line
+from .uploader import Batch, Posting
+
+__all__ = ["Run"]
+
+
+AT_EXIT = 10.0  # timeout for flushing a run that was never closed, in seconds
+OPEN = 16  # batches filled at once, one per task and evaluation set
+FRAME = 10_000  # rows of a table that are posted together
+SCORES = 50_000  # scores that are posted together: the server looks their samples up in one scan
+
+
+class Run(Posting):
+    """The outcomes and sample scores of one model version, posted in the background.
+
+    >>> with hone.Run(space="parts", model="detector@7", eval_set="parts.eval@7", run="night") as run:  # doctest: +SKIP
+    ...     for sample in hone.dataset("parts.eval@7"):
+    ...         right, loss = evaluate(sample)
+    ...         run.log({"sample": sample, "correct": right, "loss": loss})
+
+    A row is a dict with the fields of an :class:`Outcome`: a ``sample``, or an ``example`` and its ``scenario``;
+    ``correct``, or the ``task``'s metrics that determine it; and any optional fields. Scalars of numpy, torch and
+    pandas are unwrapped; NaN, NaT, pandas.NA and infinities mean unknown. :meth:`log_frame` takes a whole table, and
+    :meth:`log_scores` the scores of training samples.
+
+    Leaving the block seals the model version: its outcomes are complete, and the campaigns that learn from it proceed.
+    Only this step waits for the server and may raise, so save your model before it. It waits as long as the server
+    acknowledges posts, and gives up after a minute without one. A block that ends in an exception posts for at most ten
+    more seconds, and does not seal.
+
+    **It never interrupts training.** :meth:`log` does not raise and does not wait for the server. A background thread
+    posts batches of ``batch`` rows, and retries with jittered exponential backoff while no server responds. At most
+    ``queue`` rows are buffered. When the queue is full, ``log`` applies backpressure. After ``block`` seconds without
+    an acknowledged post it warns once (on the logger ``hone``), and from then on drops overflowing rows immediately and
+    counts them in :attr:`dropped`. A row that the server rejects affects no other row; the first rejections are logged
+    with their position, column and remedy. Dropped and rejected rows raise a :class:`HoneError` only in :meth:`seal`
+    and :meth:`close`; it gives the row count with which the rest can be sealed.
+
+    **Every example counts once.** A job may be killed at any row, restarted, and log its examples again: in any order,
+    in batches of any size, and even from a retrained model, provided that it is meant as the same version. Duplicates
+    are resolved when the version is sealed, and the last row of an example wins. A version that was sealed before the
+    restart is unchanged, and the run logs a warning. Name the ``run`` if the job logs identical rows each time: they
+    are then deduplicated as they are posted.
+
+    **In a distributed evaluation** each process makes a Run of the same ``model`` and logs its share, and the last one
+    seals. The rank and the world size come from torch.distributed, even if it is initialized only inside the block, as
+    by Lightning; from the environment of torchrun, srun or mpirun (``RANK`` and ``WORLD_SIZE``, ``SLURM_PROCID`` and
+    ``SLURM_STEP_NUM_TASKS`` ...); or from ``rank`` and ``ranks``. Pass ``ranks=1`` if one process evaluates alone; this
+    is detected automatically if ``eval_set`` is a Hone dataset and all of it is posted. Processes of multiprocessing
+    without ranks find each other if they share a parent.
+
+    **It records what the model was trained on**: the training data that this process has read through :func:`dataset`
+    since its last model. Of several synthetic datasets, it records those given to :meth:`log_scores`, or else warns and
+    records none. Then, or in a process that only evaluates, pass ``trained_on``: ``"loop@3"``, a :class:`Dataset`,
+    several of them, or ``()`` for no Hone dataset.
+
+    **Real examples can describe deployment.** If they are a representative sample of it, and not selected for being
+    hard, ``observed_by="field-test"`` also counts them as observations: once, however many models are evaluated on
+    them.
+
+    A Run is thread-safe. It belongs to the process that created it: in a forked child ``log`` drops its rows with a
+    warning, so create one Run per process.
+    """
+
+    def __init__(
+        self,
+        server: str | None = None,
+        *,
+        space: str,
+        model: str,
+        task: str | None = None,
+        eval_set: str | None = None,
+        run: str | None = None,
+        batch: int = 1_000,
+        queue: int = 100_000,
+        block: float = 5.0,
+        client: Client | None = None,
+        rank: int | None = None,
+        ranks: int | None = None,
+        trained_on: TrainedOn | None = None,
+        observed_by: str = "",
+    ) -> None:
+        check_version(model)
+        if batch < 1 or queue < batch:
+            raise ValueError(f"batch={batch} and queue={queue} are invalid: the queue must fit at least one batch")
+        super().__init__(client or Client(server), space, model, run or "", process(rank, ranks), observer=observed_by)
+        self.dropped = 0
+        """How many rows were not posted because the queue was full."""
+        self.refused = 0
+        """How many rows were rejected as invalid."""
+        self.rows = 0
+        """How many rows were logged in total."""
+        self.posted = 0
+        """How many rows the server has acknowledged."""
+        self.scores = 0
+        """How many sample scores were logged; they are no part of :attr:`rows`."""
+        self.posted_scores = 0
+        """How many sample scores the server has acknowledged."""
+        self._task, self._eval_set = task or "", eval_set or ""
+        self._trained_on = None if trained_on is None else named(trained_on)
+        self._scored_data: list[str] = []
+        self._spool = Spool()  # the lines of scores
+        self._recorded = self._failed = False
+        self._batch_size, self._queue_limit, self._block_timeout = batch, queue, block
+        self._open_batches: dict[tuple[str, str], Batch] = {}  # by task and evaluation set, the oldest first
+        self._thread: threading.Thread | None = None
+        self._sealed = self._warned_of_drop = self._warned_of_fork = False
+        self._pid = os.getpid()
+        self._explicit_ranks, self._in_group = (rank, ranks), False
+        alone = rank is None and ranks is None and self._ranks.of == 1
+        self._siblings = Siblings.join(self._client.server, model) if alone else None
+        self._detect_process_group()
+
+    def log(
+        self,
+        rows: Mapping[str, Any] | Iterable[Mapping[str, Any]],
+        *,
+        task: str | None = None,
+        eval_set: str | None = None,
+    ) -> None:
+        """Logs one row or several. ``task`` and ``eval_set`` override those of the run.
+
+        >>> run.log({"sample": sample, "correct": True})                        # doctest: +SKIP
+        >>> run.log([{"example": "a17", "group": "clip3", "scenario": {"light": "low", "pose": None},
+        ...           "correct": False, "loss": 1.2, "origin": "real", "uri": "s3://field/3/a17.png"}],
+        ...         eval_set="field@3")                                         # doctest: +SKIP
+        """
+        key = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
+        self._detect_process_group()
+        if is_frame(rows):
+            problem = HoneError("a table is logged by log_frame(table, example='...', scenario=['...'])")
+            self._reject_rows(len(rows), problem)  # type: ignore[arg-type]
+            return
+        for row in (rows,) if isinstance(rows, Mapping) or hasattr(rows, "to_dict") else rows:
+            if os.getpid() == self._pid:
+                self._add(row, *key)
+            else:
+                self._drop_after_fork()
+
+    def log_frame(
+        self,
+        frame: Any,
+        *,
+        example: str | None = None,
+        scenario: Sequence[str] | Mapping[str, str] = (),
+        metrics: Sequence[str] = (),
+        label: str | None = None,
+        prediction: str | None = None,
+        task: str | None = None,
+        eval_set: str | None = None,
+    ) -> None:
+        """Logs a pandas or polars DataFrame with one row per example.
+
+        ``example`` is the column that names the examples, ``scenario`` lists the factor columns (or maps factors to
+        columns), and ``metrics`` the task's metric columns. Columns named like fields of an :class:`Outcome` are
+        included, and all others ignored. Like :meth:`log` it does not raise. All rows are buffered until they are
+        posted, regardless of ``queue``.
+
+        ``label`` and ``prediction`` are the columns of the true and the predicted class. By default, columns of these
+        names are included only if there is neither ``correct`` nor a metric.
+
+        >>> run.log_frame(frame, example="image_id", scenario=["light", "distance"])  # doctest: +SKIP
+        """
+        if os.getpid() != self._pid:
+            self._drop_after_fork()
+            return
+        key = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
+        self._detect_process_group()
+        try:
+            for rows in lines(frame, example, scenario, metrics, FRAME, label=label, prediction=prediction):
+                with self._changed:
+                    if not self._ensure_started(len(rows)):
+                        continue
+                    self._queue.append(Batch(list(range(self.rows, self.rows + len(rows))), rows, *key))
+                    self.rows += len(rows)
+                    self._queued_rows += len(rows)
+                    self._changed.notify_all()
+        except Exception as error:  # includes errors from the table's own conversions
+            self._reject_rows(max(1, len(frame) if hasattr(frame, "__len__") else 1), error)
+
+    def log_scores(self, samples: Scored, scores: Any) -> None:
+        """Logs a score for each training sample, higher being more useful; only ranks matter.
+
+        ``samples`` are a :class:`Dataset` (nothing is fetched), or samples or digests in the order of ``scores``. Once
+        the version is sealed, the next round makes more samples like those that scored high. Score all training samples
+        anew for each version, or a random part of them; ranks may each log their share, if their scores are comparable.
+        Like :meth:`log` it raises nothing: rejected scores, such as NaN, come up in :meth:`seal`.
+
+        Losses are harmful as scores: log them as outcomes, and use the policy ``tail``.
+
+        A sample that is listed several times in one call, as for each of its objects, gets the mean of its scores. A
+        later call replaces a sample's score. Both log a warning. Scores wait in a temporary file (``TMPDIR``) of
+        about 130 bytes each, and take 8 bytes of memory each until they are posted.
+
+        >>> run.log_scores(data, hone.usefulness(embeddings, real_embeddings=real))  # doctest: +SKIP
+        """
+        if os.getpid() != self._pid:
+            self._drop_after_fork()
+            return
+        self._detect_process_group()
+        try:
+            batches, missing, constant = self._spool_scores(samples, scores)
+        except Exception as error:  # includes errors from the scores' own conversions
+            detail = error.detail if isinstance(error, HoneError) else f"{type(error).__name__}: {error}"
+            with self._changed:
+                self.scores += 1
+                self._record_rejection(1, HoneError(f"log_scores: {detail}"), scores=True)
+            return
+        self._scored_data += versions_of(samples)
+        count = sum(len(batch.places) for batch in batches)
+        if constant and count > 1:
+            log.warning("all %d scores of %s are equal: they will not move the tilt", count, self.model)
+        with self._changed:
+            first, self.scores = self.scores, self.scores + count + len(missing)
+            if missing:
+                problem = HoneError(f"score {first + missing[0] + 1} of the run is NaN, infinite or None")
+                self._record_rejection(len(missing), problem, scores=True)
+            if batches and self._ensure_started(0):
+                self._queue.extend(replace(batch, first=first) for batch in batches)
+                self._changed.notify_all()
+
+    def _spool_scores(self, samples: Scored, scores: Any) -> tuple[list[Batch], Sequence[int], bool]:
+        """Batches of the finite scores, the positions of the others, and whether all scores are equal."""
+        batches: list[Batch] = []
+        missing, distinct, spool, count = array("Q"), set[object](), self._spool, 0
+        for rows, values in score_chunks(samples, scores):
+            missing.extend(index for index, value in enumerate(values, count) if value is None)
+            if len(distinct) < 2:
+                distinct |= set(values) - {None}
+            if positions := [index for index, value in enumerate(values, count) if value is not None]:
+                if not batches or len(batches[-1].places) + len(positions) > SCORES:
+                    batches.append(Batch(array("Q"), [], "", "", scores=True))
+                text = b"".join(score_line(rows[index - count], values[index - count]) + b"\n" for index in positions)
+                spool.expect(self.scores + count)
+                batches[-1].places.extend(positions)
+                batches[-1].spooled.append(partial(spool.read, *spool.append(text)))
+            count += len(rows)
+        return batches, missing, len(distinct) == 1
+
+    def flush(self, timeout: float = 60.0) -> None:
+        """Waits until all logged rows are acknowledged or rejected.
+
+        Raises :class:`Unavailable` once the server has answered no post for ``timeout`` seconds, as :meth:`close` and
+        :meth:`seal` do. There is no limit on the total time.
+
+        >>> run.flush()                                                         # doctest: +SKIP
+        """
+        if os.getpid() != self._pid:
+            return
+        with self._changed:
+            while self._open_batches:
+                self._enqueue_batch(next(iter(self._open_batches)), bounded=False)
+            if not self._wait(lambda: not self._queue, timeout, idle=not self._failed):
+                raise Unavailable(
+                    f"{self._queued_rows} of {self.rows} rows"
+                    + (f" and {self.scores - self.posted_scores} scores" if self.scores else "")
+                    + f" of {self.model} were not delivered in {timeout:g} s"
+                    + (f": {self._last.detail}" if self._last else "")
+                )
+
+    def close(self, timeout: float = 60.0) -> None:
+        """Flushes and stops posting, without sealing. Raises if a row was dropped or rejected.
+
+        >>> run.close()                                                         # doctest: +SKIP
+        """
+        if os.getpid() != self._pid or self._closed:
+            return
+        try:
+            self.flush(timeout)
+        finally:
+            self._stop()
+            if self._siblings:
+                self._siblings.leave()
+        self._record_training_data(AT_EXIT)
+        self._raise_if_incomplete()
+
+    def seal(self, rows: int | None = None, *, timeout: float = 60.0) -> None:
+        """Flushes, and declares the outcomes of the model version complete, with their number.
+
+        ``rows`` defaults to the number that this run logged; with several ranks, each reports its own number and the
+        last one seals. An explicit number is the total of accepted rows over all runs and ranks, regardless of dropped
+        or rejected ones. Raises without sealing if a row was not delivered, if the server counts a different number,
+        or, without ``rows``, if a row was dropped or rejected.
+
+        >>> run.seal()                                                          # doctest: +SKIP
+        """
+        if os.getpid() != self._pid or self._sealed:
+            return
+        patience = max(AT_EXIT, timeout)
+        self._detect_process_group()
+        siblings, self._siblings = self._siblings, None
+        try:
+            if not self._closed:
+                try:
+                    self.flush(timeout)
+                finally:
+                    self._stop()
+            if rows is None:
+                self._raise_if_incomplete()
+        except HoneError:
+            if siblings:
+                siblings.leave()
+            raise
+        self._record_training_data(patience)
+        # Report this run's row count. Among siblings, which are processes without ranks, only the last to finish
+        # reports: it sends every sibling's count, as if each were a rank. The others have no shares to send.
+        shares = [self.rows if rows is None else rows]
+        ranks = self._ranks
+        if siblings and rows is None:
+            shares = siblings.finish(self.rows)
+        for number, share in enumerate(shares):
+            if len(shares) > 1:
+                ranks = Ranks(number, len(shares), str(os.getpid()))
+            body: dict[str, Any] = {"rows": share}
+            if rows is None and ranks.of > 1:
+                body.update(rank=ranks.number, ranks=ranks.of, job=ranks.job)
+            started = ranks.started if "ranks" in body else None
+            response = self._post_seal(body, started, patience)
+        self._sealed = True
+        if shares:
+            self._warn_about_seal(response)
+
+    def _record_training_data(self, patience: float) -> None:
+        """Records what the model was trained on. A failure is logged, and does not prevent sealing."""
+        recorded, self._recorded = self._recorded, True
+        data = [] if recorded else lessons.of(self.model, self._eval_set, self._scored_data, self._trained_on)
+        if not data:
+            return
+        try:
+            self._client.trained(self.model, on=data, patience=patience)
+        except HoneError as error:
+            log.warning("could not record that %s was trained on %s: %s", self.model, ", ".join(data), error)
+
+    def _post_seal(self, body: dict[str, Any], started: float | None, patience: float) -> dict[str, Any]:
+        line, _, version = self.model.partition("@")
+        path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/seal"
+        times = {"started_ms": int(started * 1000), "finished_ms": int(time.time() * 1000)} if started else {}
+        try:
+            response: dict[str, Any] = self._client.post(path, body | times, patience=patience)
+        except HoneError as error:
+            if not any(mistake.field.endswith(tuple(times)) for mistake in error.mistakes):
+                raise
+            response = self._client.post(path, body, patience=patience)  # older servers reject the time fields
+        return response
+
+    def _warn_about_seal(self, sealed: dict[str, Any]) -> None:
+        """Warns about sealing results that the user may not have intended."""
+        if self._sealed_before:
+            log.warning(
+                "%s was already sealed with the same examples: nothing of this run was counted again. "
+                "Another model needs another version",
+                self.model,
+            )
+        if waits := sealed.get("waits_for"):
+            log.warning(
+                "%s will be sealed once the other ranks have posted: %s. If only rank %d evaluates, "
+                "create its Run with ranks=1",
+                self.model,
+                waits,
+                self._ranks.number,
+            )
+        if part := sealed.get("partial"):
+            log.warning("%s was evaluated on only part of its evaluation set: %s", self.model, part)
+        for line in sealed.get("warning", "").splitlines():
+            log.warning("%s: %s", self.model, line)
+
+    def __enter__(self) -> Run:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if kind is not None:
+            self._failed = True  # an interrupted job must not wait for a long queue
+            try:
+                self.close(AT_EXIT)
+            except HoneError as close_error:
+                log.warning("%s", close_error)
+        elif not self._closed:
+            self.seal()
+
+    def __repr__(self) -> str:
+        name = f" {self.name}" if self.name else ""
+        return f"<hone.Run{name} of {self.model}: {self.posted} of {self.rows} rows posted>"
+
+    # Internals that run on the training thread. The posting thread is in the base class, Posting.
+
+    def _detect_process_group(self) -> None:
+        """Takes the rank from torch.distributed as soon as it is initialized.
+
+        Lightning starts the other ranks inside ``trainer.test``, after the run was made, and a job may destroy its
+        process group before it seals.
+        """
+        if self._in_group or group() is None or os.getpid() != self._pid:
+            return
+        with self._changed, suppress(ValueError):  # an explicit rank may be outside the group
+            self._in_group = True
+            self._ranks = process(*self._explicit_ranks)
+            if self._siblings and self._ranks.of > 1:
+                self._siblings.leave()
+                self._siblings = None
+
+    def _add(self, row: object, task: str, eval_set: str) -> None:
+        try:
+            line = encode(row)
+        except Exception as error:  # includes errors from a value's own conversion
+            self._reject_rows(1, error)
+            return
+        with self._changed:
+            # While this thread waits for queue space, another may open a batch or close the run.
+            while not self._closed and (task, eval_set) not in self._open_batches and len(self._open_batches) >= OPEN:
+                self._enqueue_batch(next(iter(self._open_batches)))
+            if not self._ensure_started(1):
+                return
+            batch = self._open_batches.get((task, eval_set))
+            if batch is None:
+                batch = self._open_batches[task, eval_set] = Batch([], [], task, eval_set)
+            batch.rows.append(line)
+            batch.places.append(self.rows)
+            self.rows += 1
+            if len(batch.rows) >= self._batch_size:
+                self._enqueue_batch((task, eval_set))
+
+    def _ensure_started(self, rows: int) -> bool:
+        """Starts the posting thread on the first rows. Drops the rows and returns False if the run is closed."""
+        if self._closed:
+            self.rows += rows
+            self.dropped += rows
+            self._warn_drop("the run is closed")
+            return False
+        if self._thread is None:  # start now: no thread can be started during interpreter shutdown
+            atexit.register(self._at_exit)
+            self._thread = threading.Thread(target=self._post_all, name="hone-run", daemon=True)
+            self._thread.start()
+        return True
+
+    def _reject_rows(self, rows: int, cause: Exception) -> None:
+        """Counts rows that cannot be posted, and records their position and the error."""
+        error = cause if isinstance(cause, HoneError) else HoneError(f"{type(cause).__name__}: {cause}")
+        with self._changed:
+            first = self.rows + 1
+            self.rows += rows
+            location = f"row {first} of the run" if rows == 1 else f"rows {first} to {self.rows} of the run"
+            mistakes = [replace(m, field=f"{location}, column {m.field}") for m in error.mistakes]
+            mistakes = mistakes or [Mistake(location, error.detail)]
+            self._record_rejection(rows, HoneError(str(mistakes[0]), mistakes=mistakes))
+
+    def _enqueue_batch(self, key: tuple[str, str], *, bounded: bool = True) -> None:
+        """Queues an open batch. If ``bounded``, waits for queue space, and drops the batch on timeout."""
+        batch = self._open_batches.pop(key)
+
+        def full() -> bool:
+            return bounded and self._queued_rows + len(batch.rows) > self._queue_limit
+
+        # Once rows have been dropped, the version is incomplete anyway, so training is not held up again.
+        if not self.dropped:
+            self._wait(lambda: not full(), self._block_timeout)
+        if self._closed or full():
+            self.dropped += len(batch.rows)
+            self._warn_drop(self._last.detail if self._last else f"the server is slower than {self._queue_limit} rows")
+            return
+        self._queue.append(batch)
+        self._queued_rows += len(batch.rows)
+        self._changed.notify_all()
+
+    def _warn_drop(self, why: str) -> None:
+        if not self._warned_of_drop:
+            self._warned_of_drop = True
+            log.warning(
+                "outcomes of %s are dropped: %s; training continues, but the version cannot be sealed", self.model, why
+            )
+
+    def _drop_after_fork(self) -> None:
+        self.dropped += 1
+        if not self._warned_of_fork:
+            self._warned_of_fork = True
+            log.warning("outcomes of %s are dropped: the run is another process's; create one in each", self.model)
+
+    def _raise_if_incomplete(self) -> None:
+        """Raises if any row or score was rejected or not posted."""
+        if first := self._first_rejection:
+            counted = str(self.posted) if self._ranks.of == 1 else "N, as many as all ranks have posted"
+            rest = f"; the other {self.posted} count: seal(rows={counted}) seals the version with them alone"
+            if self.scores:
+                rest = f"; {self.posted} rows and {self.posted_scores} scores count: seal(rows={counted}) seals them"
+            raise HoneError(
+                f"{self.refused} of {self.rows + self.scores} rows of {self.model} were rejected: {first.detail}"
+                + (rest if self.posted or self.posted_scores else ""),
+                status=first.status,
+                mistakes=first.mistakes,
+            )
+        if self.posted < self.rows:
+            raise HoneError(
+                f"{self.rows - self.posted} of {self.rows} rows were not posted ({self.dropped} dropped, "
+                "because the server was down or slow); log them all again in a new Run: every example counts once"
+            )
+        if self.posted_scores < self.scores:
+            raise HoneError(f"{self.scores - self.posted_scores} of {self.scores} scores were not posted")
+
+    def _stop(self) -> None:
+        with self._changed:
+            self._closed, self._spool = True, Spool()  # frees the file
+            self._changed.notify_all()
+        atexit.unregister(self._at_exit)
+        if self._thread is not None:
+            self._thread.join(1.0)
+
+    def _at_exit(self) -> None:
+        """Posts the remaining rows of an unclosed run at interpreter exit, with a short timeout."""
+        if os.getpid() != self._pid or self._closed:
+            return
+        log.warning("the run of %s was neither sealed nor closed; its last rows are posted now", self.model)
+        try:
+            self.close(AT_EXIT)
+        except HoneError as error:
+            log.warning("%s", error)
+
+
+class SealedRun(Run):
+    """The run of a version that was sealed before the job restarted. It posts nothing."""
+
+    def log(self, *arguments: Any, **options: Any) -> None:
+        """Discards the rows."""
+
+    log_frame = log_scores = log
+
+    def seal(self, rows: int | None = None, *, timeout: float = 60.0) -> None:  # noqa: ARG002
+        """Closes the run."""
+        lessons.of(self.model, self._eval_set, [], self._trained_on)  # the next model must not inherit these datasets
+        self.close(timeout)

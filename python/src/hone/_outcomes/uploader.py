@@ -1,0 +1,209 @@
+"""Posts batches of rows to the server from a background thread."""
+
+from __future__ import annotations
+
+import hashlib
+import http.client
+import io
+import json
+import re
+import threading
+import uuid
+from collections import Counter, deque
+from collections.abc import Callable, MutableSequence
+from dataclasses import dataclass, field, replace
+from itertools import chain
+from typing import IO
+
+from .._campaigns.client import Client
+from .._http.retry import pause_after, pauses
+from .._utils.ranks import Ranks
+from ..errors import HoneError, Mistake, Unavailable, log
+
+__all__ = ["Batch", "Posting"]
+
+
+WARNINGS = 3  # rejections that are logged
+TOO_LARGE = 413  # from the server, or a proxy in front of it
+
+
+@dataclass
+class Batch:
+    """Rows that are posted together, once."""
+
+    places: MutableSequence[int]
+    """The position of each row in the run, counted from ``first``."""
+    rows: list[bytes]
+    task: str
+    eval_set: str
+    scores: bool = False
+    """Whether the rows are sample scores, and not outcomes."""
+    first: int = 0
+    spooled: list[Callable[[], bytes]] = field(default_factory=list)
+    """In place of ``rows``: functions that each read several lines from a spool."""
+
+    def body(self) -> bytes:
+        """The rows as NDJSON."""
+        text = io.BytesIO()
+        text.writelines(chain((row + b"\n" for row in self.rows), (read() for read in self.spooled)))
+        return text.getvalue()
+
+    def cut(self, start: int, end: int | None) -> Batch:
+        """A slice of the batch."""
+        return replace(self, places=self.places[start:end], rows=self.rows[start:end])
+
+
+class Posting:
+    """Posts batches in order from a thread, retrying until each is accepted or rejected."""
+
+    posted: int
+    posted_scores: int
+    refused: int
+
+    def __init__(self, client: Client, space: str, model: str, name: str, ranks: Ranks, *, observer: str = "") -> None:
+        self.space, self.model, self.name = space, model, name
+        self._client, self._ranks, self._observer = client, ranks, observer
+        self._changed = threading.Condition(threading.RLock())
+        self._queue: deque[Batch] = deque()
+        self._queued_rows = 0  # rows in the queue
+        self._replies = 0  # posts that the server has acknowledged or rejected
+        self._body_counts: Counter[str] = Counter()  # the number of posted batches, by content digest
+        self._process_id = uuid.uuid4().hex
+        self._closed = self._sealed_before = False
+        self._warned: set[str] = set()
+        self._rejections = 0
+        self._first_rejection: HoneError | None = None
+        self._last: HoneError | None = None  # the error of the last attempt to post, if it will be retried
+
+    def _post_all(self) -> None:
+        while True:
+            with self._changed:
+                self._changed.wait_for(lambda: self._queue or self._closed)
+                if self._closed:
+                    return
+                batch = self._queue[0]
+            # Post the batch in parts until none is left. A part that is too large is halved, and one with invalid rows
+            # is posted again without them. Both need the rows in memory, so a rejected part is first read from its
+            # spool.
+            pending = [batch]
+            while pending:
+                part = pending.pop()
+                rejection = self._post(part)
+                if rejection is _CLOSED:
+                    return
+                if rejection and part.spooled:
+                    part = replace(part, rows=part.body().splitlines(), spooled=[])
+                with self._changed:
+                    if rejection is None and part.scores:
+                        self.posted_scores += len(part.places)
+                    elif rejection is None:
+                        self.posted += len(part.places)
+                    elif rejection.status == TOO_LARGE and len(part.rows) > 1:
+                        half = len(part.rows) // 2
+                        pending += [part.cut(half, None), part.cut(0, half)]
+                    elif (remainder := self._drop_invalid_rows(part, rejection)).rows:
+                        pending.append(remainder)
+                    if not pending:
+                        self._queue.popleft()
+                        self._queued_rows -= 0 if batch.scores else len(batch.rows)  # scores do not count
+                    self._replies += 1
+                    self._changed.notify_all()
+
+    def _wait(self, done: Callable[[], bool], timeout: float, *, idle: bool = True) -> bool:
+        """Waits for ``done``, with the lock held. If ``idle``, each response of the server restarts the timeout."""
+        seen = self._replies
+        while self._changed.wait_for(lambda: done() or (idle and seen != self._replies), timeout) and not done():  # noqa: B023
+            seen = self._replies
+        return done()
+
+    def _drop_invalid_rows(self, batch: Batch, error: HoneError) -> Batch:
+        """The rejected batch without its invalid rows; empty if the error names no rows."""
+        invalid = set(error.rows) & set(range(1, len(batch.rows) + 1))
+        self._record_rejection(len(invalid) or len(batch.rows), _with_run_positions(error, batch), scores=batch.scores)
+        kept = [i for i in range(len(batch.rows)) if invalid and i + 1 not in invalid]
+        return replace(batch, places=[batch.places[i] for i in kept], rows=[batch.rows[i] for i in kept])
+
+    def _post(self, batch: Batch) -> HoneError | None:
+        """Posts a batch, retrying until it is accepted or rejected, or the run is closed."""
+        query = {"space": self.space, "model": self.model, "run": self.name, "task": batch.task}
+        query |= {"eval_set": batch.eval_set, "observed_by": "" if batch.scores else self._observer}
+        path = "/v1/scores" if batch.scores else "/v1/outcomes"
+        query = {name: value for name, value in query.items() if value}
+        body = batch.body()
+        headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._idempotency_key(batch, body)}
+        for pause in pauses():
+            try:
+                with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as response:
+                    self._read_warnings(response, "scores" if batch.scores else "outcomes")
+                self._last = None
+                return None
+            except HoneError as error:
+                if not isinstance(error, Unavailable) and error.status < 500:
+                    return error
+                self._last = error
+                wait = pause_after(error, pause)
+            except Exception as error:  # a bug here must not kill the thread: close() would wait in vain
+                return HoneError(f"a batch was not posted: {type(error).__name__}: {error}")
+            with self._changed:
+                if self._changed.wait_for(lambda: self._closed, wait):
+                    return _CLOSED
+        raise AssertionError("the backoff sequence is infinite")
+
+    def _read_warnings(self, response: IO[bytes], row_kind: str) -> None:
+        """Reads the warnings in a response. The status alone acknowledges the rows, since the body may be lost."""
+        try:
+            posted = dict(json.loads(response.read(1 << 16)))
+        except (OSError, http.client.HTTPException, ValueError, TypeError):
+            return
+        self._sealed_before = self._sealed_before or bool(posted.get("sealed"))
+        for line in str(posted.get("warning", "")).splitlines():
+            if (kind := re.sub(r"^[\d of]+", "", line)) not in self._warned:  # log each kind once, ignoring its counts
+                self._warned.add(kind)
+                log.warning("%s of %s: %s", row_kind, self.model, line)
+
+    def _idempotency_key(self, batch: Batch, body: bytes) -> str:
+        """The idempotency key: unique to this process, except in a named run, where equal rows get equal keys.
+
+        A new evaluation must count even if its rows equal those of an earlier process, because another process may have
+        posted different ones in between. Naming a run declares that all its processes log the same rows.
+        """
+        content = ""
+        if self.name:
+            content = hashlib.sha256(f"{batch.task}\n{batch.eval_set}\n".encode() + body).hexdigest()[:32]
+        self._body_counts[content] += 1
+        prefix = f"rank-{self._ranks.number}-{content}" if self.name else self._process_id
+        return f"{prefix}-{self._body_counts[content]}"
+
+    def _record_rejection(self, rows: int, error: HoneError, *, scores: bool = False) -> None:
+        self.refused += rows
+        self._rejections += 1
+        self._first_rejection = self._first_rejection or error
+        if self._rejections <= WARNINGS:
+            row_kind = "scores" if scores else "outcomes"
+            log.warning("%d %s of %s were rejected: %s", rows, row_kind, self.model, error.detail)
+        if self._rejections == WARNINGS:
+            log.warning("further rejected outcomes of %s are counted but not logged", self.model)
+
+
+_CLOSED = HoneError("the run was closed")
+
+
+def _with_run_positions(error: HoneError, batch: Batch) -> HoneError:
+    """The batch's error, with each mistake renumbered to its row in the run and quoting that row."""
+
+    def renumber(mistake: Mistake) -> Mistake:
+        row, comma, column = mistake.field.partition(",")
+        word, _, number = row.partition(" ")
+        if word != "row" or not number.isdecimal() or not 1 <= int(number) <= len(batch.rows):
+            return mistake
+        text = batch.rows[int(number) - 1].decode()
+        shown = text if len(text) <= 200 else text[:200] + "..."
+        where = f"{'score' if batch.scores else 'row'} {batch.first + batch.places[int(number) - 1] + 1} of the run"
+        return replace(mistake, field=f"{where}{comma}{column}", problem=f"{mistake.problem} in {shown}")
+
+    mistakes = [renumber(mistake) for mistake in error.mistakes]
+    detail = error.detail
+    if error.rows and mistakes:
+        more = len(error.rows) - 1
+        detail = str(mistakes[0]) + (f"; and {more} more rows of its batch" if more else "")
+    return HoneError(detail, status=error.status, mistakes=mistakes)

@@ -1,0 +1,1 @@
+"""Generators and gates that are written in Python, and their protocol with a worker."""

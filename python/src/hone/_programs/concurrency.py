@@ -1,0 +1,149 @@
+"""Runs a function on many samples at a time, across requests, and responds for each as soon as it is done."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import time
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from threading import Thread
+from typing import Any
+
+from . import ratelimit
+from .notices import Say, report_waiting
+from .ratelimit import Backoff, requested_delay
+from .requests import Questions
+from .tracebacks import Blamed, blaming, explained
+
+__all__ = ["Concurrent", "Request"]
+
+
+@dataclass(eq=False)
+class Request:
+    """A unit to make, or samples to judge."""
+
+    id: str
+    samples: Sequence[Any]
+    """The function's arguments: drafts or candidates."""
+    respond: Callable[[Any, Any], dict[str, Any]]
+    """Turns an argument and the function's result or error into a response. If it raises, the request fails."""
+    timed: bool = False
+    """Whether the final response has the working time."""
+    unanswered: int = 0
+    queued: int = 0
+    """How many samples wait for one of the concurrent calls to end."""
+    worked: float = 0.0
+    """Its share of the time so far, in seconds."""
+    backoffs: list[Backoff] = field(default_factory=list)
+    """One for each call in progress."""
+
+
+class Concurrent:
+    """Keeps up to ``concurrency`` calls of a function in progress: on one event loop, or in threads if it is not async.
+
+    A rate-limited call is retried, and keeps its place meanwhile, so that the load on the service falls.
+    """
+
+    def __init__(self, fn: Callable[[Any], Any], concurrency: int, say: Say) -> None:
+        self._fn, self._concurrency, self._send = fn, concurrency, say
+        self._slots = asyncio.Semaphore(concurrency)
+        self._requests: set[Request] = set()
+        self._accounted_until = time.monotonic()  # the working time up to here is apportioned to requests
+
+    def run(self, questions: Questions, read: Callable[[bytes], Request | None]) -> None:
+        """Handles requests until the input has ended and all are answered. ``read`` answers other lines itself."""
+        asyncio.run(self._run(questions, read))
+
+    async def _run(self, questions: Questions, read: Callable[[bytes], Request | None]) -> None:
+        loop, lines = asyncio.get_running_loop(), asyncio.Queue[bytes | None]()
+        # The default executor, which asyncio.to_thread uses too, would have at most 32 threads.
+        loop.set_default_executor(ThreadPoolExecutor(self._concurrency + 8))
+
+        def listen() -> None:
+            while (line := questions.line()) is not None:
+                loop.call_soon_threadsafe(lines.put_nowait, line)
+            loop.call_soon_threadsafe(lines.put_nowait, None)
+
+        Thread(target=listen, daemon=True).start()
+        reporter = asyncio.create_task(self._report_waiting())
+        in_flight: set[asyncio.Task[None]] = set()
+        while (line := await lines.get()) is not None:
+            if request := read(line):
+                task = asyncio.create_task(self._serve(request))
+                in_flight.add(task)
+                task.add_done_callback(in_flight.discard)
+        if in_flight:
+            await asyncio.wait(in_flight)
+        reporter.cancel()
+
+    async def _serve(self, request: Request) -> None:
+        self._apportion_time()
+        request.unanswered = request.queued = len(request.samples)
+        self._requests.add(request)
+        tasks = [asyncio.create_task(self._handle_sample(request, sample)) for sample in request.samples]
+        try:
+            await asyncio.gather(*tasks)
+            final: dict[str, Any] = {"type": "done", "samples": len(tasks)}
+            if request.timed:
+                final["millis"] = round(1000 * request.worked)
+        except Exception as error:
+            final = explained(error)
+        finally:
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+            self._apportion_time()
+            self._requests.remove(request)
+        self._send({**final, "id": request.id})
+
+    async def _handle_sample(self, request: Request, sample: Any) -> None:
+        async with self._slots:
+            request.queued -= 1
+            request.backoffs.append(backoff := Backoff())
+            try:
+                result = await self._call_with_retry(sample, backoff)
+            finally:
+                request.backoffs.remove(backoff)
+        response = await asyncio.to_thread(request.respond, sample, result)  # encoding an image would block the loop
+        self._apportion_time()
+        request.unanswered -= 1
+        self._send({**response, "id": request.id})
+
+    async def _call_with_retry(self, sample: Any, backoff: Backoff) -> Any:
+        """The function's result, or its error if that is not a rate limit."""
+        while True:
+            try:
+                with blaming(f"sample {sample.index}", self._fn):
+                    return await self._call(replace(sample))  # a copy has a fresh rng
+            except Blamed as error:
+                if requested_delay(error) is None:
+                    return error
+                await asyncio.sleep(backoff.delay(error))
+
+    async def _call(self, sample: Any) -> Any:
+        is_async = inspect.iscoroutinefunction(self._fn)
+        result = self._fn(sample) if is_async else await asyncio.to_thread(self._fn, sample)
+        if isinstance(result, Future):
+            result = asyncio.wrap_future(result)
+        result = await result if inspect.isawaitable(result) else result
+        if isinstance(result, Exception):
+            raise result
+        return result
+
+    def _apportion_time(self) -> None:
+        """Divides the time since the last call among the unanswered samples, so that requests' times add up."""
+        now, samples = time.monotonic(), sum(request.unanswered for request in self._requests)
+        for request in self._requests if samples else ():
+            request.worked += (now - self._accounted_until) * request.unanswered / samples
+        self._accounted_until = now
+
+    async def _report_waiting(self) -> None:
+        """Keeps requests from timing out while they, or the calls that they are queued behind, are rate limited."""
+        while True:
+            await asyncio.sleep(ratelimit.REPORT_EVERY)
+            reasons = {request: b.reason for request in self._requests for b in request.backoffs if b.lasts()}
+            for request in self._requests if reasons else ():
+                if request in reasons or request.queued:
+                    report_waiting(request.id, reasons.get(request) or next(iter(reasons.values())))

@@ -1,0 +1,298 @@
+"""A generator's pipeline: prefetches units, makes samples in batches, and writes files in the background."""
+
+from __future__ import annotations
+
+import math
+import os
+import re
+import sys
+import time
+from base64 import b64encode
+from collections import deque
+from collections.abc import Callable, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass, field
+from itertools import groupby
+from pathlib import Path
+from queue import SimpleQueue
+from threading import Condition, Thread
+from typing import Any
+
+from .._data.serialize import writer
+from .notices import Say, supported
+from .ratelimit import StillLimited
+from .tracebacks import Blamed, Misshapen, blaming, explained, explained_sample
+
+__all__ = ["Units", "members_of", "write"]
+
+WRITERS = min(8, os.cpu_count() or 1)
+"""How many threads write a generator's files."""
+AHEAD = 0.25
+"""The minimum amount of prefetched work, in seconds."""
+MOST_AHEAD = 512
+"""The maximum number of prefetched samples, unless the batch size is larger."""
+SWITCH = 0.0005
+"""The GIL switch interval in seconds: how long a writer thread may block the function while the GPU idles. Python's
+default is ten times as long.
+"""
+INLINE = 4096
+"""A member of up to this many bytes is sent in the response, without a file. 64 of them fit a line of 1 MiB."""
+HOPELESS = 8
+"""The rest of a unit is skipped after this many failed samples without a success."""
+OUT_OF_MEMORY = re.compile("out ?of ?memory|MemoryError", re.IGNORECASE)
+
+Members = Mapping[str, Callable[[], bytes]]
+Samples = list[tuple[int, Members | Exception]]
+"""For each sample, its index and either the writers of its files or its error."""
+
+
+@dataclass(eq=False)
+class Unit:
+    """A unit in progress."""
+
+    directory: Path
+    samples: int
+    drafts: deque[Any]
+    """The samples not yet started."""
+    left: int
+    """How many samples are unfinished."""
+    worked: float = 0
+    """The working time spent on it, in seconds."""
+    works: bool = False
+    """Whether any of its samples has succeeded."""
+    failures: list[Exception] = field(default_factory=list)
+    """The errors of its samples before the first success."""
+    error: BaseException | None = None
+    """Why it cannot be made."""
+    over: bool = False
+    """Whether its final response has been sent."""
+
+    def fail(self, error: BaseException) -> None:
+        """Abandons the unit."""
+        self.error, self.left = self.error or error, 0
+        self.drafts.clear()
+
+
+@dataclass(frozen=True)
+class _Response:
+    """A queued response for a unit."""
+
+    unit: Unit
+    answer: Future[list[Future[dict[str, Any]]]] | dict[str, Any] | BaseException
+
+
+def members_of(fn: Callable[[Any], Any], index: int, sample: Mapping[str, Any] | Exception) -> Members | Exception:
+    """The writers of a sample's files, or its error."""
+    if isinstance(sample, Exception):
+        return sample
+    try:
+        with blaming(f"sample {index}", fn):
+            return {name: writer(name, value) for name, value in sample.items()}
+    except Blamed as error:
+        return error
+
+
+def write(
+    fn: Callable[[Any], Any], directory: Path, index: int, members: Members | Exception, *, partial: bool
+) -> dict[str, Any]:
+    """Writes a sample's files, and returns the response with their names. Only with ``partial`` may it be an error."""
+    try:
+        if isinstance(members, Exception):
+            raise members
+        with blaming(f"sample {index}", fn):
+            contents = {name: content() for name, content in members.items()}
+    except Exception as error:
+        if not partial:
+            raise
+        return explained_sample(index, error)
+    files = {name: f"{index}.{name}" for name in contents}
+    with blaming(f"sample {index}", fn):  # a full disk is not the sample's fault: it fails the unit
+        for name, content in contents.items():
+            if len(content) <= INLINE and supported("inline"):
+                files[name] = "data:;base64," + b64encode(content).decode()
+            else:
+                (directory / files[name]).write_bytes(content)
+    return {"type": "sample", "index": index, "files": files}
+
+
+class Units:
+    """Runs a function on the samples of units, while threads write the files and send the responses.
+
+    ``make`` gets a list of up to ``batch`` drafts with equal settings, from several units if one does not fill it, and
+    returns a sample or an exception for each. Responses are sent in unit order. With ``eager``, more units are
+    requested before the current ones finish. With ``partial`` a sample fails alone; otherwise its unit fails.
+    """
+
+    def __init__(
+        self,
+        fn: Callable[[Any], Any],
+        make: Callable[[list[Any]], list[Any]],
+        batch: int,
+        say: Say,
+        *,
+        eager: bool,
+        partial: bool = False,
+    ) -> None:
+        self._fn, self._make, self._batch, self._send, self._eager = fn, make, max(1, batch), say, eager
+        self._partial = partial
+        self._units = deque[Unit]()
+        self._requested = 0  # samples requested but not yet received
+        self._latency = 0.0  # seconds per sample, measured on the last batch
+        self._pipe_closed = False  # the response pipe has no reader
+        self._writers = ThreadPoolExecutor(WRITERS)
+        self._responses = SimpleQueue[_Response | None]()
+        self._unwritten, self._written = 0, Condition()  # samples made but not written; signals a decrease
+        self._responder = Thread(target=self._send_responses)
+        self._saved_switch_interval = sys.getswitchinterval()
+        sys.setswitchinterval(SWITCH)
+        self._responder.start()
+
+    def __bool__(self) -> bool:
+        """Whether there is something to make."""
+        return not self._pipe_closed and any(unit.drafts for unit in self._units)
+
+    def close(self) -> None:
+        """Waits until all responses are sent."""
+        self._responses.put(None)
+        self._responder.join()
+        self._writers.shutdown()
+        sys.setswitchinterval(self._saved_switch_interval)
+
+    def add(self, directory: str, drafts: list[Any]) -> None:
+        """Queues a unit."""
+        self._requested = max(0, self._requested - len(drafts))
+        self._units.append(Unit(Path(directory), len(drafts), deque(drafts), len(drafts)))
+        self._finish_units()
+
+    def refuse(self, error: Exception) -> None:
+        """Queues a failure response to an invalid request, keeping the response order."""
+        self._units.append(Unit(Path(), 0, deque(), 0, error=error))
+        self._finish_units()
+
+    def go_on(self) -> None:
+        """Makes the next batch of samples."""
+        # Fill a batch with drafts from the oldest units.
+        batch: list[tuple[Unit, Any]] = []
+        for unit in self._units:
+            if unit.over:  # a file could not be written
+                unit.left = 0
+                unit.drafts.clear()
+            if unit.drafts and batch and unit.drafts[0].settings != batch[0][1].settings:
+                break  # a batch must not mix settings
+            while unit.drafts and len(batch) < self._batch:
+                batch.append((unit, unit.drafts.popleft()))
+        if not batch:
+            self._finish_units()
+            return
+        if self._eager:
+            self._request_more()
+        with self._written:  # backpressure: write one batch while making the next; more would only use memory
+            self._written.wait_for(lambda: self._unwritten <= self._batch + 2 * WRITERS)
+        started = time.monotonic()
+        results: dict[Unit, Samples] = {}
+        self._call(batch, results)
+        self._latency = (time.monotonic() - started) / len(batch)
+        # Charge each unit its share of the time, and hand its samples to the writer threads.
+        for unit, entries in groupby(batch, lambda entry: entry[0]):
+            count = len(list(entries))
+            unit.worked += count * self._latency
+            unit.left = max(0, unit.left - count)
+            if samples := results.get(unit):
+                with self._written:
+                    self._unwritten += len(samples)
+                self._responses.put(_Response(unit, self._writers.submit(self._submit_writes, unit, samples)))
+            self._finish_units()
+
+    def _request_more(self) -> None:
+        # Keep enough samples queued or requested for AHEAD seconds of work, and at least one batch.
+        left = sum(len(unit.drafts) for unit in self._units)
+        wanted = max(self._batch, min(MOST_AHEAD, math.ceil(AHEAD / self._latency)) if self._latency else 1)
+        if left + self._requested < wanted:
+            more = wanted - left - self._requested
+            self._requested += more
+            self._send({"type": "more", "samples": more})
+
+    def _call(self, batch: list[tuple[Unit, Any]], results: dict[Unit, Samples]) -> None:
+        """Makes a batch, and adds the results to ``results``."""
+        try:
+            samples = self._make([draft for _, draft in batch])
+        except StillLimited as error:
+            for unit, _ in batch:
+                unit.fail(error)
+            return
+        except Exception as error:
+            if len(batch) > 1 or isinstance(error, Misshapen):
+                self._retry_in_parts(batch, results, error)
+                return
+            samples = [error]
+        for (unit, draft), sample in zip(batch, samples):
+            if unit.error:
+                continue
+            members = members_of(self._fn, draft.index, sample)
+            if isinstance(members, Exception):
+                if not unit.works:
+                    unit.failures.append(members)
+                if not self._partial:
+                    unit.fail(members)
+                    continue
+            else:
+                unit.works = True
+            results.setdefault(unit, []).append((draft.index, members))
+        # Give up on a unit whose first HOPELESS samples all failed, unless it has no others to skip.
+        for unit, _ in batch:
+            if not unit.works and HOPELESS <= len(unit.failures) < unit.samples:
+                unit.fail(unit.failures[-1])
+
+    def _retry_in_parts(self, batch: list[tuple[Unit, Any]], results: dict[Unit, Samples], error: Exception) -> None:
+        """Isolates the cause of a batch's exception by retrying each sample, or else each unit, separately."""
+        # Do not retry per sample after running out of memory: every batch would silently degrade to single samples.
+        if self._partial and not isinstance(error, Misshapen) and not OUT_OF_MEMORY.search(str(error)):
+            print(
+                f"{error}; trying each alone. Return a sample's exception in its place to avoid that", file=sys.stderr
+            )
+            parts = [[entry] for entry in batch]
+        else:
+            parts = [list(entries) for _, entries in groupby(batch, lambda entry: entry[0])]
+        if len(parts) == 1:
+            batch[0][0].fail(error)
+            return
+        for part in parts:
+            if not part[0][0].error:
+                self._call(part, results)
+
+    def _submit_writes(self, unit: Unit, samples: Samples) -> list[Future[dict[str, Any]]]:
+        """Submits the samples to the writer pool. Runs in that pool, so that the function need not wait for it."""
+        submit = self._writers.submit
+        return [submit(write, self._fn, unit.directory, *sample, partial=self._partial) for sample in samples]
+
+    def _finish_units(self) -> None:
+        """Queues the final response of each finished unit."""
+        while self._units and not self._units[0].left:
+            unit = self._units.popleft()
+            done: dict[str, Any] = {"type": "done", "samples": unit.samples}
+            if self._eager:
+                done["millis"] = round(1000 * unit.worked)
+            self._responses.put(_Response(unit, unit.error or done))
+
+    def _send_responses(self) -> None:
+        """Sends the responses in order, until the program ends."""
+        while queued := self._responses.get():
+            if not isinstance(queued.answer, Future):
+                self._send_response(queued.unit, queued.answer)
+                continue
+            for written in queued.answer.result():
+                self._send_response(queued.unit, written.exception() or written.result())
+                with self._written:
+                    self._unwritten -= 1
+                    self._written.notify()
+
+    def _send_response(self, unit: Unit, response: dict[str, Any] | BaseException) -> None:
+        if unit.over:
+            return
+        if isinstance(response, BaseException):
+            response = explained(response)
+        unit.over = response["type"] != "sample"
+        try:
+            self._send(response)
+        except BrokenPipeError:
+            self._pipe_closed = True

@@ -1,0 +1,123 @@
+"""Recognises a service's rate limit in an exception, and waits for it without failing the sample."""
+
+from __future__ import annotations
+
+import math
+import random
+import re
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import Any
+
+from ..errors import _retry_after
+from .notices import report_waiting
+from .tracebacks import Blamed
+
+__all__ = ["Backoff", "RateLimited", "StillLimited", "requested_delay"]
+
+STATUSES = (429, 503, 529)
+"""Too Many Requests, Service Unavailable, and Anthropic's Overloaded."""
+NO_CREDIT = re.compile(r"insufficient_quota|billing_hard_limit_reached|credit balance is too low")
+"""How OpenAI and Anthropic say that waiting will not help. Other services use the status 402, Payment Required."""
+FIRST_DELAY, LONGEST_DELAY = 1.0, 30.0
+"""The bounds of the exponential backoff, in seconds."""
+PATIENCE = 1800.0
+"""How long a sample is retried, in seconds. Then its request fails, so that another machine can try."""
+REPORT_AFTER, REPORT_EVERY = 5.0, 2.0
+"""Hone is told of a sample that has been rate limited for this many seconds, and then at this interval."""
+
+
+class RateLimited(Exception):
+    """Raise it in a generator or gate to have the sample retried later, at no cost of an attempt.
+
+    The errors of HTTP clients for status 429, 503 and 529 have the same effect. ``retry_after`` is the least delay, in
+    seconds. ``math.inf`` means that a quota is exhausted: the campaign is paused until a user resumes it.
+
+    >>> hone.RateLimited("too many requests", retry_after=20).retry_after
+    20
+    """
+
+    def __init__(self, reason: str = "", *, retry_after: float = 0.0) -> None:
+        super().__init__(reason)
+        self.retry_after = retry_after
+
+
+class StillLimited(Blamed):
+    """A rate limit has outlasted the patience, or a quota is exhausted. No sample is at fault."""
+
+
+def requested_delay(error: object) -> float | None:
+    """The delay that a rate limit asks for: 0 if it names none, and infinity for an exhausted quota.
+
+    None if neither the error nor a cause is a rate limit.
+    """
+    for _ in range(8):  # causes may form a cycle
+        if not isinstance(error, BaseException):
+            break
+        if isinstance(error, RateLimited):
+            return float(error.retry_after)
+        # openai, anthropic, aiohttp and urllib have these on the error; httpx and requests on its response.
+        for source in (error, getattr(error, "response", None)):
+            values = (getattr(source, name, None) for name in ("status_code", "status", "code"))
+            statuses = {value for value in values if isinstance(value, int)}
+            if 402 in statuses or (statuses & {400, 403, 429} and NO_CREDIT.search(f"{error} {_body_of(error)}")):
+                return math.inf
+            if statuses.intersection(STATUSES):
+                return _delay_of(error) or _delay_of(getattr(error, "response", None))
+        error = error.__cause__
+    return None
+
+
+def _body_of(error: Any) -> object:
+    """The body of an error's response, if the client has it. Peeking leaves urllib's for the next reader."""
+    with suppress(Exception):
+        return error.response.text if hasattr(error, "response") else error.peek()
+    return ""
+
+
+def _delay_of(source: object) -> float:
+    with suppress(AttributeError):
+        header = str(source.headers.get("Retry-After") or "")  # type: ignore[attr-defined]
+        with suppress(ValueError):
+            return max(0.0, float(header))
+        return _retry_after(header)
+    return 0.0
+
+
+class Backoff:
+    """The delays between the retries of one call."""
+
+    def __init__(self) -> None:
+        self._since: float | None = None
+        self._max_delay = FIRST_DELAY
+        self.reason = ""
+        """The latest rate limit's message."""
+
+    def delay(self, error: Blamed) -> float:
+        """How long to wait after a rate limit. Raises :class:`StillLimited` if waiting is of no use."""
+        if requested_delay(error) == math.inf:
+            raise StillLimited("API quota exhausted", error.reason) from error.__cause__  # the server knows these words
+        now = time.monotonic()
+        self._since, self.reason = now if self._since is None else self._since, error.reason
+        remaining = self._since + PATIENCE - now
+        if remaining <= 0:
+            raise StillLimited(f"rate limited for {PATIENCE / 60:g} minutes", error.reason) from error.__cause__
+        jittered = self._max_delay * random.SystemRandom().uniform(0.5, 1)  # leaves the function's own generator alone
+        self._max_delay = min(2 * self._max_delay, LONGEST_DELAY)
+        return min(remaining, max(jittered, requested_delay(error) or 0))
+
+    def lasts(self) -> bool:
+        """Whether the rate limit has lasted long enough to be reported."""
+        return self._since is not None and time.monotonic() - self._since >= REPORT_AFTER
+
+    def sleep(self, error: Blamed, requests: Iterable[str]) -> None:
+        """Blocks for the next delay, and keeps the requests from timing out."""
+        until, requests = time.monotonic() + self.delay(error), set(requests)
+        while (remaining := until - time.monotonic()) > 0:
+            for request in requests if self.lasts() else ():
+                report_waiting(request, self.reason)
+            time.sleep(min(remaining, REPORT_EVERY))
+
+
+RateLimited.__module__ = "hone"

@@ -1,0 +1,276 @@
+"""Greedy coverage of the uncertain real examples. Needs numpy; :mod:`hone._scores.labelling` has the public function.
+
+The objective is weighted facility location: the sum, over examples, of the uncertainty times the kernel similarity to
+the nearest labelled example. It is submodular, so an example's gain only falls as others are chosen.
+"""
+
+from __future__ import annotations
+
+import heapq
+import logging
+import operator
+from collections.abc import Callable, Iterator, Mapping, Set
+from typing import Any
+
+import numpy as np
+
+from .arrays import Floats, Indices, array, unit
+from .examples import WIDEST, Examples
+
+__all__ = ["select"]
+
+log = logging.getLogger("hone")
+
+BLOCK = 5000  # candidates whose kernel matrix is in memory at once
+CANDIDATES = 16  # for each example that is chosen, if that makes more than one block
+BANDWIDTH = 0.5  # of the kernel, relative to the mean cosine distance; halved where embeddings are half of a vector
+FLOOR = 1e-3  # added to every weight, relative to their mean: certain examples are still covered, last
+SKETCH = 24  # dimensions of the random projection by which candidates are split into blocks
+REFRESHED = 32  # gains that are recomputed at a time
+NARROW = 16  # embeddings with fewer dimensions are compared by their length too
+DOUBTED = 0.5  # the share of the pool, by least confidence, whose prior probability of being in scope is below 1
+ANSWERS = 2000  # labelled rows to which the scope is fitted; their kernel matrix is inverted
+RIDGE = 0.1  # the regularisation of that fit
+
+
+def select(
+    embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any, *, outside: Any = None
+) -> list[int]:
+    """See :func:`hone.to_label`."""
+    pool = Examples("", embeddings, probabilities, np.max)  # a mean would hide small objects
+    known = _rows("labelled", labelled, pool.rows)
+    if outside is not None:
+        outside = _rows("out_of_scope", outside, pool.rows)
+        known = np.union1d(known, outside)
+    unlabelled = np.setdiff1d(np.arange(pool.rows), known, assume_unique=True)
+    if not hasattr(n, "__index__") or isinstance(n, bool) or n < 0:
+        raise ValueError(f"n={n!r}: pass how many examples to choose, as a whole number")
+    if (n := operator.index(n)) > len(unlabelled):
+        raise ValueError(f"n={n}, but only {len(unlabelled)} of the {pool.rows} examples are unlabelled")
+    weights, centre = _weights(pool, uncertainty, unlabelled), pool.centre()
+    # In detection, the value of a label is proportional to the uncertain objects in the labelled image itself.
+    scale = np.ones(pool.rows) if uncertainty is None else weights.copy()
+    distinct = _merge_duplicates(pool, known, weights)
+    count = min(n, len(distinct))
+    chosen = []
+    if count:
+        chosen = _choose(pool, centre, distinct, known, count, weights=weights, scale=scale, outside=outside)
+    if count < n:
+        log.warning(
+            "%d of the %d chosen examples have the same embedding as a labelled or chosen one: ask for fewer, or use "
+            "a layer that tells them apart",
+            n - count,
+            n,
+        )
+        chosen += np.setdiff1d(unlabelled, distinct)[: n - count].tolist()
+    return chosen
+
+
+def _choose(
+    pool: Examples,
+    centre: Floats,
+    rows: Indices,
+    known: Indices,
+    n: int,
+    *,
+    weights: Floats,
+    scale: Floats,
+    outside: Any,
+) -> list[int]:
+    """The ``n`` rows with the highest marginal gains, by greedy selection within each block of candidates."""
+    # Draw the candidates, and up to 1,000 rows from which to estimate the spread of the embeddings.
+    random = np.random.default_rng(len(known))
+    candidates = _sample(rows, weights, max(BLOCK, CANDIDATES * n), random)
+    some = np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))
+    # In few dimensions the angle alone carries too little information. An extra constant coordinate makes the angle
+    # depend on the length too.
+    lift = float(np.sqrt(np.square(pool.embeddings(some) - centre).sum(axis=1).mean())) if pool.width < NARROW else 0
+
+    def directions(rows: Indices) -> Floats:
+        """Unit vectors. With probabilities, examples are similar only if the model also gives them similar classes."""
+        x: Floats = pool.embeddings(rows) - centre
+        x = unit(np.pad(x, ((0, 0), (0, 1)), constant_values=lift) if lift else x)
+        return unit(np.hstack([x, np.sqrt(pool.predicted(rows))])) if pool.probabilities else x
+
+    mean_direction = directions(some).mean(axis=0)
+    bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * max(1 - float(mean_direction @ mean_direction), 1e-3)
+    if outside is not None:
+        answered = random.permutation(known)[:ANSWERS]
+        in_scope = _in_scope(pool, directions, candidates, answered, outside=outside, bandwidth=bandwidth)
+        weights[candidates] *= in_scope
+        scale[candidates] *= in_scope
+
+    best: list[tuple[float, int, int]] = []  # a heap of the highest gains so far
+    # Within each block, start from how well the labelled rows cover each candidate, and then select greedily. A block's
+    # gains only fall, so it is left at the first gain that does not enter the heap.
+    for block, region_labelled in _blocks(pool, directions, candidates, known, random):
+        x = directions(block)
+        nearest = np.full(len(block), -np.inf, np.float32)
+        for part in pool.chunks(region_labelled, len(block)):
+            nearest = np.maximum(nearest, (x @ directions(part).T).max(axis=1))
+        kernel, covered = _kernel(x @ x.T, bandwidth), _kernel(nearest, bandwidth)
+        gains = _greedy(kernel, covered, weights[block].astype(np.float32), scale[block])
+        for rank, (gain, index) in enumerate(gains):
+            entry = (gain, -rank, int(block[index]))
+            if len(best) < n:
+                heapq.heappush(best, entry)
+            elif heapq.heappushpop(best, entry) is entry:
+                break
+    return [row for _, _, row in sorted(best, reverse=True)]
+
+
+def _in_scope(
+    pool: Examples,
+    directions: Callable[[Indices], Floats],
+    rows: Indices,
+    known: Indices,
+    *,
+    outside: Indices,
+    bandwidth: float,
+) -> Floats:
+    """Estimates each row's probability of being in scope, by kernel ridge regression on the answers for ``known``."""
+    # The first batch has no answers to learn from. So the prior follows the rank of the highest class probability,
+    # which tends to be low for out-of-distribution examples (Hendrycks and Gimpel, ICLR 2017).
+    prior: Floats = np.ones(pool.rows)
+    if pool.probabilities:
+        confidence = np.concatenate([pool.predicted(part).max(axis=1) for part in pool.chunks(np.arange(pool.rows))])
+        ranks = np.searchsorted(np.sort(confidence), confidence, side="right")
+        prior = np.minimum(ranks / (DOUBTED * pool.rows), 1)
+
+    estimate = prior[rows]
+    if len(known):
+        x = directions(known)
+        residuals = ~np.isin(known, outside) - prior[known]
+        coefficients = np.linalg.solve(_kernel(x @ x.T, bandwidth) + RIDGE * np.eye(len(x)), residuals)
+        parts = pool.chunks(rows, len(x))
+        estimate += np.concatenate([_kernel(directions(part) @ x.T, bandwidth) @ coefficients for part in parts])
+    return estimate.clip(0.01, 1)  # no example is ruled out
+
+
+def _rows(name: str, labelled: Any, rows: int) -> Indices:
+    """The sorted rows that the argument ``name`` lists."""
+    if labelled is None:
+        return np.arange(0)
+    if isinstance(labelled, (Set, Mapping, Iterator)):
+        labelled = list(labelled)
+    values = array(labelled)
+    if values.dtype == bool and values.shape == (rows,):
+        return np.flatnonzero(values)
+    is_integer = values.dtype.kind in "iu" or (values.dtype.kind == "f" and (values == values.round()).all())
+    if values.size and (values.ndim != 1 or not is_integer):
+        raise ValueError(f"{name} must be a list of row numbers, or a boolean for each of the {rows} examples")
+    if len(outside := values[(values < 0) | (values >= rows)]):
+        raise ValueError(
+            f"{name} has the row {outside[0]}, but the embeddings have the rows 0 to {rows - 1}: pass the embeddings "
+            "of all real examples, labelled or not"
+        )
+    unique, counts = np.unique(values.astype(np.intp), return_counts=True)
+    if len(repeated := unique[counts > 1]):
+        raise ValueError(f"{name} has the row {repeated[0]} more than once: pass row numbers, not labels, each once")
+    return unique
+
+
+def _weights(pool: Examples, uncertainty: Any, unlabelled: Indices) -> Floats:
+    """Each example's uncertainty, scaled to a mean of about 1 among the unlabelled ones."""
+    weights: Floats = np.ones(pool.rows)
+    if uncertainty is not None:
+        weights = array(uncertainty).astype(np.float64)
+        if weights.shape not in ((pool.rows,), (pool.rows, 1)):
+            raise ValueError(f"uncertainty has the shape {weights.shape}: pass a number for each of {pool.rows} rows")
+        weights = weights.ravel()
+        if (invalid := ~(np.isfinite(weights) & (weights >= 0))).any():
+            i = invalid.argmax()
+            raise ValueError(f"uncertainty[{i}] is {weights[i]}: pass finite numbers from 0, which means certain")
+    if pool.probabilities:
+        predicted = np.empty(pool.rows, np.intp)
+        for rows in pool.chunks(np.arange(pool.rows)):
+            p = pool.predicted(rows)
+            top = np.partition(p, -2, axis=1)
+            weights[rows] *= np.maximum(1 - top[:, -1], 0) + top[:, -2]
+            predicted[rows] = p.argmax(axis=1)
+        pool.warn_of_one_class(predicted)
+    if not len(unlabelled):
+        return weights
+    if not (mean := weights[unlabelled].mean()):
+        log.warning("no unlabelled example is uncertain, so they are chosen by their embeddings alone")
+    return weights / (mean or 1) + FLOOR
+
+
+def _merge_duplicates(pool: Examples, known: Indices, weights: Floats) -> Indices:
+    """The first row of each embedding that no labelled row has. It gets the sum of the weights of all its rows."""
+    # Hash each embedding's bits with random odd multipliers, to group equal rows without holding all of them in memory.
+    factors = np.random.default_rng(0).integers(0, 1 << 63, min(pool.width, WIDEST), np.uint64) * 2 + 1
+    hashes = [pool.embeddings(rows).view(np.uint32) @ factors for rows in pool.chunks(np.arange(pool.rows))]
+    _, first, group = np.unique(np.concatenate(hashes), return_index=True, return_inverse=True)
+    weights[first] = np.bincount(group, weights)
+    return np.sort(np.delete(first, group[known]))
+
+
+def _sample(rows: Indices, weights: Floats, count: int, random: np.random.Generator) -> Indices:
+    """Priority sampling of ``count`` rows. Raises the weights so that the sample's sums estimate those of all rows."""
+    if len(rows) <= count:
+        return rows
+    priorities = weights[rows] / (1 - random.random(len(rows)))
+    order = np.argsort(-priorities, kind="stable")
+    np.maximum(weights, priorities[order[count]], out=weights)
+    return np.sort(rows[order[:count]])
+
+
+def _blocks(
+    pool: Examples,
+    directions: Callable[[Indices], Floats],
+    candidates: Indices,
+    known: Indices,
+    random: np.random.Generator,
+) -> Iterator[tuple[Indices, Indices]]:
+    """Splits the candidates into regions of at most BLOCK; yields each with the labelled rows of its region."""
+    if len(candidates) <= BLOCK:
+        yield candidates, known
+        return
+    rows = np.concatenate([candidates, known])
+    projection = random.standard_normal((directions(rows[:1]).shape[1], SKETCH), np.float32)
+    sketch = np.concatenate([directions(part) @ projection for part in pool.chunks(rows)])
+    regions = [np.arange(len(rows))]
+    while regions:
+        region = regions.pop()
+        count = int(np.searchsorted(region, len(candidates)))
+        if count <= BLOCK:
+            yield rows[region[:count]], rows[region[count:]]
+            continue
+        # Halve the region at the candidates' median along their first principal component.
+        projected = sketch[region] @ np.linalg.eigh(np.cov(sketch[region[: count : 1 + count // BLOCK]].T))[1][:, -1]
+        low = projected < np.median(projected[:count])
+        if not low[:count].any():  # most candidates have the same direction
+            low = np.arange(len(region)) % 2 == 0
+        regions += [region[low], region[~low]]
+
+
+def _kernel(cosines: Floats, bandwidth: float) -> Floats:
+    """Converts cosines to similarities in place."""
+    cosines -= 1
+    cosines /= bandwidth
+    np.exp(cosines, out=cosines)
+    return cosines
+
+
+def _greedy(kernel: Floats, covered: Floats, weights: Floats, scale: Floats) -> Iterator[tuple[float, int]]:
+    """Yields the gain and position of each candidate, by lazy greedy selection. ``scale`` multiplies the gains."""
+
+    def gains(index: Indices) -> Floats:
+        found: Floats = np.maximum(kernel[index] - covered, 0) @ weights * scale[index]
+        return found
+
+    np.fill_diagonal(kernel, 1)  # also for an example at the centre, which has no direction
+    all_rows = np.arange(len(kernel))
+    # ``bounds`` holds each candidate's last computed gain. Gains only fall, so it is an upper bound, and only the
+    # highest stale ones need recomputing. ``fresh`` marks those that are exact; a chosen candidate has the bound -1.
+    bounds = np.concatenate([gains(index) for index in np.array_split(all_rows, 1 + len(kernel) // REFRESHED)])
+    fresh = np.ones(len(kernel), bool)
+    for _ in all_rows:
+        while not fresh[best := int(bounds.argmax())]:
+            stale = np.argsort(np.where(fresh, 1, -bounds), kind="stable")[:REFRESHED]
+            stale = stale[~fresh[stale]]
+            bounds[stale], fresh[stale] = gains(stale), True
+        yield float(bounds[best]), best
+        covered, bounds[best] = np.maximum(covered, kernel[best]), -1
+        fresh[:] = bounds <= 0

@@ -1,0 +1,125 @@
+"""Weights of training samples, with a stopping rule. Needs numpy; :mod:`hone._scores.scores` has the public function."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+import numpy as np
+
+from ..errors import log
+from .arrays import Floats, Indices, by_class, percentiles
+from .examples import Examples, guess_classes
+from .matching import Kernel
+
+__all__ = ["weigh"]
+
+
+BLOCK, PER_CLASS = 3000, 30  # samples that are weighted together: at least this many, in all and for each class
+REAL = 3000  # the most real examples that a block uses
+MATCHING = 8, 1.0  # the most steps, and the range of the log weights' change in one step
+INFLUENCE = 12, 1.4
+FEATURES = 512  # random Fourier features of the kernel regression
+RIDGE = 1 / 2000  # for each sample
+SHARPNESS = 8  # turns the regression's outputs into logits
+
+Evaluate = Callable[[Floats, Indices, Indices], tuple[Floats, float]]
+"""From weights and two sets of real examples: each sample's value for the first set, and the loss on the second."""
+
+
+def weigh(made: Examples, real: Examples, count: int) -> Floats:
+    """See :func:`hone.sample_weights`. ``count`` is the number of classes."""
+    if real.rows < 2:
+        raise ValueError("the stopping rule needs at least 2 real examples")
+    labelled = real.labels >= 0
+    guess_classes(made, real, count)
+    random, weights = np.random.default_rng(0), np.ones(made.rows)
+    # Weight each random block of samples on its own: by matching, and then by influence if real labels are known.
+    # ``synth`` and ``actual`` are pairs of embeddings and labels.
+    for block in np.array_split(random.permutation(made.rows), max(1, made.rows // max(BLOCK, PER_CLASS * count))):
+        rows = random.permutation(real.rows)
+        rows = rows[np.argsort(~labelled[rows], kind="stable")[:REAL]]  # the labelled ones first
+        synth, actual = (made.embeddings(block), made.labels[block]), (real.embeddings(rows), real.labels[rows])
+        groups = [group for group in by_class(synth[1], count) if len(group)]
+        fitted = _fit(_matching(*synth, *actual, count), weights[block], groups, actual[1], MATCHING)
+        if (known := int(labelled[rows].sum())) >= 2:
+            influence = _influence(*synth, actual[0][:known], actual[1][:known], count)
+            fitted = _fit(influence, fitted, groups, actual[1][:known], INFLUENCE)
+        weights[block] = fitted
+    if np.allclose(weights, 1):
+        log.warning("no weights bring the samples closer to held-out real examples, so all weights are 1")
+    return weights
+
+
+def _fit(
+    evaluate: Evaluate, start: Floats, groups: list[Indices], labels: Indices, schedule: tuple[int, float]
+) -> Floats:
+    """Fits weights by exponentiated updates, with two-fold early stopping.
+
+    Each half of the real examples fits weights, which the other half evaluates. Returns the mean of the two sets of
+    weights at the step with the lowest total held-out loss.
+    """
+    steps, rate = schedule
+
+    def path(fitted: Indices, held_out: Indices) -> Iterator[tuple[float, Floats]]:
+        weights = start
+        for _ in range(steps + 1):
+            values, loss = evaluate(weights, fitted, held_out)
+            yield loss, weights
+            weights = weights.copy()
+            for rows in groups:
+                weights[rows] *= np.exp(rate * (percentiles(values[rows]) - 0.5))
+                weights[rows] /= weights[rows].mean()
+
+    order = np.argsort(labels, kind="stable")  # so that both halves have each class
+    halves = order[::2], order[1::2]
+    (_, first), (_, second) = min(zip(path(*halves), path(*halves[::-1])), key=lambda step: step[0][0] + step[1][0])
+    return (first + second) / 2
+
+
+def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
+    """The loss is the squared maximum mean discrepancy within classes, and a sample's value its witness function."""
+    classes = [
+        (sample_rows, real_rows, Kernel(synthetic[sample_rows], real[real_rows])(synthetic[sample_rows]))
+        for sample_rows, real_rows in zip(by_class(labels, count), by_class(real_labels, count))
+        if len(sample_rows) > 1 and len(real_rows) > 1
+    ]
+
+    def evaluate(weights: Floats, fitted: Indices, held_out: Indices) -> tuple[Floats, float]:
+        values, loss = np.zeros(len(synthetic)), 0.0
+        for sample_rows, real_rows, kernel in classes:
+            w = weights[sample_rows] / len(sample_rows)
+            to_samples = kernel[:, : len(sample_rows)] @ w
+            to_fitted, to_held_out = (
+                kernel[:, len(sample_rows) :][:, np.isin(real_rows, half)].mean(axis=1) for half in (fitted, held_out)
+            )
+            # (to_samples - w) / (1 - w) is a sample's mean kernel to the other samples, without itself.
+            values[sample_rows] = to_fitted - (to_samples - w) / (1 - w)
+            loss += len(real_rows) * float(w @ (to_samples - 2 * to_held_out))
+        return values, loss
+
+    return evaluate
+
+
+def _influence(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
+    """The loss is the log loss of a weighted ridge regression, and a sample's value its influence on that loss."""
+    # Approximate a Gaussian kernel with random Fourier features, and regress the one-hot labels on them.
+    random, centre = np.random.default_rng(0), synthetic.mean(axis=0)
+    bandwidth = max(float(np.sqrt(synthetic.var(axis=0).sum())), 1e-30)
+    frequencies = random.standard_normal((synthetic.shape[1], FEATURES), np.float32) / bandwidth
+    phases = 2 * np.pi * random.random(FEATURES, np.float32)
+    x, real_x = (np.cos((side - centre) @ frequencies + phases) * (2 / FEATURES) ** 0.5 for side in (synthetic, real))
+    y, real_y = (np.equal.outer(side, np.arange(count)).astype(np.float32) for side in (labels, real_labels))
+
+    def evaluate(weights: Floats, fitted: Indices, held_out: Indices) -> tuple[Floats, float]:
+        root = np.sqrt(weights, dtype=np.float32)[:, None]
+        scaled = x * root
+        inverse = np.linalg.inv(scaled.T @ scaled + RIDGE * len(x) * np.eye(FEATURES, dtype=np.float32))
+        coefficients = inverse @ (scaled.T @ (y * root))
+        logits = SHARPNESS * real_x @ coefficients
+        p = np.exp(logits - logits.max(axis=1, keepdims=True))
+        p /= p.sum(axis=1, keepdims=True)
+        step = inverse @ (real_x[fitted].T @ (real_y - p)[fitted])
+        values = (x @ step * (y - x @ coefficients)).sum(axis=1)
+        return values, float(-np.log(p[held_out, real_labels[held_out]] + 1e-9).sum())
+
+    return evaluate

@@ -1,0 +1,90 @@
+"""Temporary storage for what grows with a dataset: its manifest, its scenarios, and scores that wait to be posted."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import tempfile
+import threading
+import weakref
+from collections.abc import Iterator
+from multiprocessing import context, reduction
+from typing import Any
+
+from ..errors import HoneError
+
+__all__ = ["Spool"]
+
+SMALL = 4096  # rows that stay in memory, so that a job may keep any number of small versions open
+
+
+class Spool:
+    """Bytes in memory, or in an unnamed temporary file that this process shares with its children.
+
+    The file is read with pread, so its pages belong to the kernel's page cache, which can evict them, and not to the
+    process. Processes and threads share no file position.
+    """
+
+    def __init__(self, data: bytes | bytearray = b"", inherited: Any = None) -> None:
+        self._memory, self._file, self._lock = bytearray(data), -1, threading.RLock()
+        self._end = len(data)
+        if inherited:
+            self._adopt_file(inherited.detach())
+
+    def __reduce__(self) -> tuple[type[Spool], tuple[Any, ...]]:
+        return Spool, (b"", reduction.DupFd(self._file)) if self.inheritable() else (self.read(0, self._end),)
+
+    def inheritable(self) -> bool:
+        """Whether this thread is pickling for a new process of multiprocessing, which can be given the file."""
+        return self._file >= 0 and context.get_spawning_popen() is not None
+
+    def expect(self, rows: int) -> None:
+        """Moves to a file if there will be many rows. Stays in memory if no temporary directory is writable."""
+        with self._lock, contextlib.suppress(OSError):
+            if self._file < 0 and rows > SMALL and hasattr(os, "pread"):
+                with tempfile.TemporaryFile(prefix="hone-") as file:
+                    file.write(self._memory)
+                    file.flush()
+                    file.seek(0)  # lockf locks from here
+                    self._adopt_file(os.dup(file.fileno()))
+
+    def read(self, at: int, size: int) -> bytes:
+        """Up to ``size`` bytes, which must be less than 2 GiB."""
+        return bytes(self._memory[at : at + size]) if self._file < 0 else os.pread(self._file, size, at)
+
+    def write(self, at: int, data: bytes) -> int:
+        """Writes at any position, and returns the position after the data."""
+        with self._lock:
+            self._end = max(self._end, end := at + len(data))
+            if self._file < 0:
+                self._memory += bytes(self._end - len(self._memory))
+                self._memory[at:end] = data
+                return end
+            try:
+                while data:
+                    data = data[os.pwrite(self._file, data, end - len(data)) :]
+            except OSError as error:
+                raise HoneError(
+                    f"cannot write a temporary file in {tempfile.gettempdir()}: {error.strerror}; "
+                    "free some space, or set TMPDIR to a larger disk"
+                ) from error
+            return end
+
+    def append(self, data: bytes) -> tuple[int, int]:
+        """Writes after all that this process has written, and returns the arguments of :meth:`read`."""
+        with self._lock:
+            return self.write(self._end, data) - len(data), len(data)
+
+    @contextlib.contextmanager
+    def locked(self) -> Iterator[None]:
+        """Excludes other threads, and the processes that share the file."""
+        with self._lock, contextlib.ExitStack() as stack:
+            if self._file >= 0:
+                with contextlib.suppress(OSError):  # without file locks, each process writes the same bytes
+                    os.lockf(self._file, os.F_LOCK, 0)
+                    stack.callback(os.lockf, self._file, os.F_ULOCK, 0)
+            yield
+
+    def _adopt_file(self, file: int) -> None:
+        self._file = file
+        weakref.finalize(self, os.close, file).atexit = False  # a run posts its last scores at exit
