@@ -95,7 +95,9 @@ def describe_class(name: str, cls: type) -> Iterator[str]:
     if bases := [b.__name__ for b in cls.__bases__ if b is not object and b not in owners]:
         yield "Subclass of " + ", ".join(f"`{base}`" for base in bases) + "."
 
-    members = {key: value for c in reversed(owners) for key, value in vars(c).items()}
+    members = dict(vars(cls))  # the class's own members come first
+    for owner in reversed(owners):
+        members.update(vars(owner))
     fields: dict[str, tuple[str, str]] = {}
     for owner in reversed(owners):
         for key, annotation, doc in attributes(owner):

@@ -215,8 +215,8 @@ def test_a_round_is_waited_for_through_an_outage(server: Server, monkeypatch: py
     """A server that has answered is started again; one that never did is missing."""
     server.campaign("outage", line="out", samples=200)
     server.client.wait_for_round("outage", 1, timeout=60)
-    monkeypatch.setattr("hone._campaigns.client.PATIENCE", 0.1)
-    monkeypatch.setattr("hone._campaigns.client.LASTING", 0.1)
+    monkeypatch.setattr("hone._http.transport.PATIENCE", 0.1)
+    monkeypatch.setattr("hone._http.transport.LASTING", 0.1)
     with proxy(server.port, lambda n, answer: b"" if 0 < n < 12 else answer) as network:
         client = hone.Client(network.url)
         client.status()

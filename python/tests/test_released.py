@@ -1,5 +1,6 @@
 """What a release of the package offered, trainings and generators still find."""
 
+import importlib
 import os
 import subprocess
 import sys
@@ -20,6 +21,34 @@ with hone.Run(space="shapes", model="released@1") as run:
         run.log({"sample": sample, "correct": bool(sample.members)})
 assert len(data) == run.posted > 0, (len(data), run.posted)
 """
+FIRST_IMPORTS = """
+import sys
+
+for program in sys.argv[1:]:
+    for name in [name for name in sys.modules if name.partition(".")[0] == "hone"]:
+        del sys.modules[name]
+    exec(program, {})
+
+    hone = sys.modules["hone"]
+    assert callable(hone.dataset) and callable(hone.collate), f"{program} replaced a function by a module"
+"""
+DUMP = """
+import pickle, sys, hone
+
+sample = next(iter(hone.dataset("made")))
+with open(sys.argv[1], "wb") as file:
+    pickle.dump((hone.Round("made", 1), sample, sample.digest, hone.HoneError("no lamp")), file)
+"""
+LOAD = """
+import pickle, sys, hone
+
+with open(sys.argv[1], "rb") as file:
+    round, sample, digest, error = pickle.load(file)
+assert round == hone.Round("made", 1)
+assert isinstance(sample, hone.Sample) and sample.digest == digest and sample.members
+assert isinstance(error, hone.HoneError)
+"""
+CURRENT = ROOT / "python" / "src"
 RECORDED = ROOT / "tests" / "released" / "testdata"
 
 
@@ -32,12 +61,50 @@ def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
     return folder
 
 
+def public_modules(released: Path) -> list[str]:
+    """The names of a release's modules, without the prefix ``hone.``."""
+    package = released / "hone"
+    paths = sorted(package.rglob("[!_]*.py"))
+    return [".".join(path.relative_to(package).with_suffix("").parts) for path in paths]
+
+
+def run_with(package_folder: Path, program: str, *arguments: str, **environment: str) -> None:
+    """Runs a program in a fresh interpreter, which imports hone from the folder."""
+    environment = {**os.environ, **environment, "PYTHONPATH": str(package_folder)}
+    subprocess.run([sys.executable, "-c", program, *arguments], env=environment, check=True, timeout=300)
+
+
+@pytest.mark.parametrize("released", ["python.zip"], indirect=True)  # the latest release has all earlier modules
+def test_each_released_module_can_be_the_first_import(released: Path) -> None:
+    before = griffe.load("hone", search_paths=[released])
+    programs = []
+    for name in public_modules(released):
+        members = [member.name for member in before[name].members.values() if member.is_public]
+        programs.append(f"from hone.{name} import {', '.join(members)}; import hone.{name}; hone.{name}")
+
+    run_with(CURRENT, FIRST_IMPORTS, *programs)
+
+
+def test_pickles_of_a_release_load(released: Path, server: Server, tmp_path: Path) -> None:
+    file = str(tmp_path / "checkpoint.pickle")
+    run_with(released, DUMP, file, HONE_SERVER=server.url)
+    run_with(CURRENT, LOAD, file, HONE_SERVER=server.url)
+
+
 def test_names_and_arguments_are_kept(released: Path) -> None:
     before = griffe.load("hone", search_paths=[released])
-    now = griffe.load("hone", search_paths=[ROOT / "python" / "src"])
+    now = griffe.load("hone", search_paths=[CURRENT])
     assert "Run" in before.members
     style = griffe.ExplanationStyle("markdown")
-    broken = [change.explain(style) for change in griffe.find_breaking_changes(before, now)]
+    changes = list(griffe.find_breaking_changes(before, now))
+
+    # A module that has moved is an alias now, and griffe does not look into aliases of modules.
+    for name in public_modules(released):
+        if "." not in name:
+            current = importlib.import_module(f"hone.{name}").__name__.removeprefix("hone.")
+            changes += griffe.find_breaking_changes(before[name], now[current])
+
+    broken = [change.explain(style) for change in changes]
     assert not broken, (
         "Trainings, generators and gates that were written for a release fail with this package. Keep the name and its "
         "arguments, and have them raise a DeprecationWarning that says what to write instead:\n" + "\n".join(broken)
@@ -46,6 +113,5 @@ def test_names_and_arguments_are_kept(released: Path) -> None:
 
 def test_a_job_with_the_released_package_works(released: Path, server: Server) -> None:
     """After a server upgrade, training jobs keep working with their old package."""
-    environment = {**os.environ, "PYTHONPATH": str(released), "HONE_SERVER": server.url}
-    subprocess.run([sys.executable, "-c", JOB], env=environment, check=True, timeout=300)
+    run_with(released, JOB, HONE_SERVER=server.url)
     assert server.client.sealed("released@1")

@@ -31,7 +31,21 @@ Make samples; this module is then a generator, run by ``hone work --generator-cm
 ...     hone.serve(make)
 
 The package needs only the standard library, plus numpy for functions on arrays. It logs to the logger ``hone``.
+
+Import every name from ``hone`` itself. The source is organised as follows:
+
+- ``_campaigns``: the client, rounds, label requests, streams of problems, and projects
+- ``_outcomes``: runs, which post outcomes and scores, and slice discovery
+- ``_data``: datasets, samples and batches
+- ``_programs``: generators and gates
+- ``_scores``: scores and weights of samples, and the choice of examples to label
+- ``_detection``: outcomes and targets from boxes, keypoints and masks
+- ``_http``: requests, retries and tokens
+- ``_utils`` and ``errors``: shared helpers and the exceptions
+- ``tag`` and ``alignment``: the programs behind ``hone tag`` and the gate ``alignment``
 """
+
+from typing import TYPE_CHECKING
 
 from ._campaigns.client import Client, Round
 from ._campaigns.problems import Problems
@@ -51,6 +65,45 @@ from ._programs.ratelimit import RateLimited
 from ._scores.labelling import to_label
 from ._scores.scores import ScoreCheck, check_scores, sample_weights, usefulness
 from .errors import HoneError, Mistake, Unavailable
+
+# isort: split
+# The modules of earlier releases, under their old names. See _compat.
+# ruff: noqa: F401
+from . import _compat
+from ._campaigns import client
+from ._data import batches, bundle, manifest, provenance as training, sample, serialize as contents
+from ._detection import detection, target_comparison
+from ._http import nodes as servers, operations, query_result as answer, request as sending, retry as patience, tokens
+from ._outcomes import (
+    frame,
+    model_names as versions,
+    process_group as siblings,
+    rows,
+    run,
+    score_rows,
+    slices as findings,
+    uploader as posting,
+)
+from ._programs import (
+    asset,
+    awaitables as pending,
+    concurrency,
+    normalize as returns,
+    notices,
+    pipeline as units,
+    program,
+    ratelimit,
+    requests as questions,
+    tracebacks as blame,
+)
+from ._scores import labelling, scores
+from ._utils import keys as known, prefetch as ahead, ranks, spool
+
+if TYPE_CHECKING:
+    from ._detection import assignment, object_targets, objects
+    from ._scores import arrays, examples, matching, scoring, selection, targets, weighting
+
+_compat.register_old_names(globals())
 
 __version__ = "0.2.0"
 

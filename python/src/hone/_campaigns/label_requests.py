@@ -6,16 +6,16 @@ import logging
 import os
 import time
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from .._data.sample import Sample
 from .._http.retry import pauses
 from .._outcomes.rows import text
 from .._utils.ranks import here
-from ..errors import HoneError
-from .client import Client, Round
+from ..errors import HoneError, log
 
-log = logging.getLogger("hone")
+if TYPE_CHECKING:
+    from .client import Client, Round
 
 MAX_POLL = 2.0  # seconds between polls
 

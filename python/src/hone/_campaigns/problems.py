@@ -247,6 +247,8 @@ class Problems:
 class _RewardRun(Run):
     """A run that seals whichever rows the server has. Rewards are a sample, so none of them is indispensable."""
 
+    _client: Client
+
     def deliver(self, rewards: Rewards, seal: bool) -> None:
         """Posts an outcome for each problem that has a finite reward, and optionally seals the version."""
         model = self.model

@@ -12,11 +12,11 @@ import time
 from bisect import bisect_right
 from collections.abc import Callable, Generator, Iterator, Sequence
 from itertools import accumulate, islice
-from typing import IO, Any, NamedTuple, SupportsIndex, overload
+from typing import IO, TYPE_CHECKING, Any, NamedTuple, SupportsIndex, overload
 from urllib.parse import quote
 
-from .._campaigns.client import Client
 from .._http.retry import patiently, pauses
+from .._http.transport import Transport
 from .._utils.prefetch import ahead
 from .._utils.spool import Spool
 from ..errors import HoneError, Unavailable, log
@@ -25,6 +25,9 @@ from .collate import collate, introduce
 from .manifest import CHUNK, Row, Rows, lines, read_manifest
 from .provenance import lessons
 from .sample import Sample
+
+if TYPE_CHECKING:
+    from .._campaigns.client import Client
 
 __all__ = ["Dataset", "Sample", "dataset", "versions_of"]
 
@@ -60,7 +63,7 @@ def dataset(name: str, *, server: str | None = None, client: Client | None = Non
     >>> for sample in hone.dataset("parts-first@1"):                            # doctest: +SKIP
     ...     learn(sample.members["image.png"])
     """
-    return Dataset(client or Client(server), name)
+    return Dataset(client or Transport(server), name)
 
 
 def versions_of(samples: object) -> list[str]:
@@ -91,7 +94,7 @@ class Dataset:
     ('low', <hone.Dataset parts-first@1, 100 samples>)
     """
 
-    def __init__(self, client: Client, name: str) -> None:
+    def __init__(self, client: Transport, name: str) -> None:
         name, _, version = name.partition("@")
         path = f"/v1/datasets/{quote(name, safe='')}"
         if version:
@@ -315,7 +318,7 @@ class _ScenarioCache:
     each row, then a JSON object for each row. It may be shared with other versions and processes.
     """
 
-    def __init__(self, client: Client, path: str, digest: str, imported: bool) -> None:
+    def __init__(self, client: Transport, path: str, digest: str, imported: bool) -> None:
         self._client, self._path, self._digest, self.imported = client, path, digest, imported
         self.spool = Spool()
         # The first row and the position of each known segment, and of the next one.
@@ -382,10 +385,10 @@ class _ScenarioCache:
 def _shown_here(client: tuple[str, float, str], path: str, digest: str, imported: bool) -> _ScenarioCache:
     """A cache shared by a version's unpickled samples; otherwise each sample would fetch all the lines."""
     server, patience, token = client
-    return _ScenarioCache(Client(server, patience=patience, token=token), path, digest, imported)
+    return _ScenarioCache(Transport(server, patience=patience, token=token), path, digest, imported)
 
 
-def _open(client: Client, path: str, info: dict[str, Any]) -> _Version:
+def _open(client: Transport, path: str, info: dict[str, Any]) -> _Version:
     """Downloads the rows of a version that the latest opened version of its dataset lacks."""
     key = (client.made_of(), path)
     number = info["version"]
@@ -404,7 +407,7 @@ def _open(client: Client, path: str, info: dict[str, Any]) -> _Version:
     return opened
 
 
-def _manifest(client: Client, path: str, digest: str, base: _Version | None = None) -> Rows:
+def _manifest(client: Transport, path: str, digest: str, base: _Version | None = None) -> Rows:
     """Downloads a manifest, or what it appends to ``base``, and verifies that. An interrupted download restarts."""
 
     def attempt() -> Rows:

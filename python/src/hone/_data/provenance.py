@@ -6,7 +6,9 @@ import os
 import weakref
 from collections.abc import Iterable
 from typing import Protocol, runtime_checkable
+from urllib.parse import quote
 
+from .._http.transport import Transport
 from ..errors import log
 
 __all__ = ["Lessons", "TrainedOn", "lessons", "named"]
@@ -30,6 +32,14 @@ def named(data: TrainedOn) -> list[str]:
     if isinstance(data, Version):
         return [f"{data.name}@{data.version}"]
     return [name for item in data for name in named(item)]
+
+
+def record_training_data(client: Transport, model: str, on: TrainedOn, patience: float | None) -> list[str]:
+    """See :meth:`hone.Client.trained`."""
+    line, _, version = model.partition("@")
+    path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/trained-on"
+    recorded: list[str] = client.post(path, {"datasets": named(on)}, patience=patience)["datasets"]
+    return recorded
 
 
 class Lessons:

@@ -10,8 +10,8 @@ import numpy as np
 
 from .._scores.arrays import Floats
 from ..errors import log
-from .detection import MaskMatches
 from .masks import Mask, MaskReader, Pixels
+from .matches import MaskMatches
 from .objects import Images
 
 TARGETS = ("log(area)", "log(thickness)")

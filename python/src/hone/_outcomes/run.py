@@ -12,12 +12,12 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from types import TracebackType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from .._campaigns.client import Client
 from .._data.dataset import versions_of
-from .._data.provenance import TrainedOn, lessons, named
+from .._data.provenance import TrainedOn, lessons, named, record_training_data
+from .._http.transport import Transport
 from .._utils.ranks import Ranks, group, process
 from .._utils.spool import Spool
 from ..errors import HoneError, Mistake, Unavailable, log
@@ -27,6 +27,9 @@ from .process_group import Siblings
 from .rows import encode, is_frame
 from .score_rows import Scored, score_chunks, score_line
 from .uploader import Batch, Posting
+
+if TYPE_CHECKING:
+    from .._campaigns.client import Client
 
 __all__ = ["Run"]
 
@@ -110,7 +113,9 @@ class Run(Posting):
         check_version(model)
         if batch < 1 or queue < batch:
             raise ValueError(f"batch={batch} and queue={queue} are invalid: the queue must fit at least one batch")
-        super().__init__(client or Client(server), space, model, run or "", process(rank, ranks), observer=observed_by)
+        super().__init__(
+            client or Transport(server), space, model, run or "", process(rank, ranks), observer=observed_by
+        )
         self.dropped = 0
         """How many rows were not posted because the queue was full."""
         self.refused = 0
@@ -354,7 +359,7 @@ class Run(Posting):
         if not data:
             return
         try:
-            self._client.trained(self.model, on=data, patience=patience)
+            record_training_data(self._client, self.model, data, patience)
         except HoneError as error:
             log.warning("could not record that %s was trained on %s: %s", self.model, ", ".join(data), error)
 

@@ -15,8 +15,8 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import IO
 
-from .._campaigns.client import Client
 from .._http.retry import pause_after, pauses
+from .._http.transport import Transport
 from .._utils.ranks import Ranks
 from ..errors import HoneError, Mistake, Unavailable, log
 
@@ -60,7 +60,9 @@ class Posting:
     posted_scores: int
     refused: int
 
-    def __init__(self, client: Client, space: str, model: str, name: str, ranks: Ranks, *, observer: str = "") -> None:
+    def __init__(
+        self, client: Transport, space: str, model: str, name: str, ranks: Ranks, *, observer: str = ""
+    ) -> None:
         self.space, self.model, self.name = space, model, name
         self._client, self._ranks, self._observer = client, ranks, observer
         self._changed = threading.Condition(threading.RLock())

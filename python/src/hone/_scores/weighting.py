@@ -1,4 +1,4 @@
-"""Weights of training samples, with a stopping rule. Needs numpy; :mod:`hone._scores.scores` has the public function."""
+"""Weights of training samples, with a stopping rule. Needs numpy; see :func:`hone.sample_weights`."""
 
 from __future__ import annotations
 

@@ -1,0 +1,53 @@
+"""Keeps the module names of earlier releases importable, such as ``hone.client`` and ``hone.ahead``.
+
+An old name refers to the same module object as the new name. So pickles that name an old module still load, and a patch
+of an old module's attribute still takes effect. ``hone/__init__.py`` lists the old names.
+"""
+
+import sys
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from types import ModuleType
+from typing import Any
+
+# These modules need numpy, so they are imported only on request.
+_LAZY_MODULES = {
+    "hone.arrays": "hone._scores.arrays",
+    "hone.assignment": "hone._detection.assignment",
+    "hone.examples": "hone._scores.examples",
+    "hone.matching": "hone._scores.matching",
+    "hone.object_targets": "hone._detection.object_targets",
+    "hone.objects": "hone._detection.objects",
+    "hone.scoring": "hone._scores.scoring",
+    "hone.selection": "hone._scores.selection",
+    "hone.targets": "hone._scores.targets",
+    "hone.weighting": "hone._scores.weighting",
+}
+
+
+class _LazyModuleImporter:
+    """An import hook that finds and loads the modules of _LAZY_MODULES, and no others."""
+
+    def find_spec(self: Any, name: str, *_: Any) -> ModuleSpec | None:
+        return ModuleSpec(name, self) if name in _LAZY_MODULES else None
+
+    def create_module(self, _: ModuleSpec) -> None:
+        """Lets Python create a placeholder, which exec_module replaces."""
+
+    def exec_module(self, placeholder: ModuleType) -> None:
+        name = placeholder.__name__
+        sys.modules[name] = import_module(_LAZY_MODULES[name])
+
+
+def register_old_names(package: dict[str, Any]) -> None:
+    """Makes ``import hone.NAME`` work for each module in the package's namespace, and for the lazy modules."""
+    for name, value in package.items():
+        if isinstance(value, ModuleType):
+            sys.modules[f"hone.{name}"] = value
+
+    # In the package's namespace, these two names belong to functions.
+    for name in ("collate", "dataset"):
+        sys.modules[f"hone.{name}"] = sys.modules[f"hone._data.{name}"]
+
+    importer: Any = _LazyModuleImporter()
+    sys.meta_path.append(importer)

@@ -1,0 +1,190 @@
+"""Sends each request to the leader, and retries with backoff while no server responds."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import os
+import time
+from collections.abc import Iterator
+from typing import IO, Any
+from urllib.parse import urlencode
+
+from ..errors import HoneError, Unavailable
+from .nodes import Servers
+from .request import Elsewhere, Reached, Request, hang_up, send
+from .retry import MAX_PAUSE, jitter, patiently
+from .tokens import Untrusted, from_environment, from_login
+
+PATIENCE = 30.0  # retry budget in seconds, for a server that has never responded
+LASTING = 300.0  # retry budget once a server has responded: it may be restarting
+MAX_HOPS = 5  # redirects of one request
+LOOK_TIMEOUT = 2.5  # seconds to wait when asking another node who leads
+SELF_TIMEOUT = 0.4  # seconds within which a server responds unless it is paused
+STATUS = "/v1/status"
+LONG_POLL = 60.0  # seconds; the server's longest long poll
+WHO_LEADS = Request("HEAD", STATUS, None, {})  # a follower redirects to the leader
+
+
+class Transport:
+    """The part of :class:`hone.Client` that sends requests; that class documents the arguments.
+
+    Runs and datasets need only this part. They cannot import the client, because its rounds create runs.
+    """
+
+    def __init__(self, server: str | None = None, *, patience: float | None = None, token: str | None = None) -> None:
+        self._given = server or os.environ.get("HONE_SERVER", "")
+        self._token = (from_environment() or from_login(self._given)) if token is None else token
+        self._servers = Servers(self._given, self._token)
+        self.server = str(self._servers)
+        """The configured servers, without credentials."""
+        self._has_explicit_server = bool(server or token)  # a token lists its servers
+        self._patience = patience
+        self._has_responded = False
+
+    @property
+    def patience(self) -> float:
+        """The current retry budget of a request, in seconds."""
+        if self._patience is not None:
+            return self._patience
+        return LASTING if self._has_responded else PATIENCE
+
+    @patience.setter
+    def patience(self, seconds: float | None) -> None:
+        self._patience = seconds
+
+    def made_of(self) -> tuple[str, float, str]:
+        """The arguments that recreate this client, with credentials: ``Client(server, patience=patience,
+        token=token)``.
+
+        >>> hone.Client("n1", patience=5, token="t").made_of()
+        ('n1', 5, 't')
+        """
+        return self._given or self.server, self.patience, self._token
+
+    def get(self, path: str, query: dict[str, str] | None = None) -> Any:
+        """The JSON response to a GET of any API path; the server's ``/docs`` lists the paths.
+
+        >>> client.get("/v1/spaces")                                            # doctest: +SKIP
+        {'spaces': [{'name': 'parts', ...}]}
+        """
+        return self._json("GET", path, query, None)
+
+    def post(self, path: str, body: Any, *, patience: float | None = None) -> Any:
+        """The JSON response to a POST of a JSON body to any API path.
+
+        >>> client.post("/v1/sql", {"query": "select 1"})["rows"]               # doctest: +SKIP
+        [[1]]
+        """
+        return self._json("POST", path, None, json.dumps(body).encode(), patience)
+
+    def _json(
+        self, method: str, path: str, query: dict[str, str] | None, body: bytes | None, patience: float | None = None
+    ) -> Any:
+        headers = {"Content-Type": "application/json"} if body is not None else {}
+
+        def attempt() -> Any:
+            with self.stream(method, path, query=query, body=body, headers=headers, patience=0) as response:
+                try:
+                    return json.loads(response.read())
+                except (http.client.HTTPException, OSError) as error:
+                    raise Unavailable(f"{method} {path}: the response was truncated: {error}") from None
+                except (ValueError, RecursionError) as error:
+                    raise HoneError(f"{method} {path}: malformed response: {error}") from None
+
+        return patiently(attempt, self.patience if patience is None else patience)
+
+    @contextlib.contextmanager
+    def stream(
+        self,
+        method: str,
+        path: str,
+        *,
+        query: dict[str, str] | None = None,
+        body: bytes | None = None,
+        headers: dict[str, str] | None = None,
+        patience: float | None = None,
+    ) -> Iterator[IO[bytes]]:
+        """The body of a successful response, as a readable file.
+
+        The request is retried until a response arrives; the caller must detect a truncated body.
+
+        >>> with client.stream("GET", "/v1/datasets/parts/1/manifest") as body:  # doctest: +SKIP
+        ...     header = body.readline()
+        """
+        request = Request(method, _request_target(path, query), body, headers or {})
+        reply = patiently(lambda: self._try_servers(request), self.patience if patience is None else patience)
+        try:
+            yield reply[1]
+        finally:
+            hang_up(reply)
+
+    def _try_servers(self, request: Request) -> Reached:
+        """Tries each server at most once, following redirects, until one responds."""
+        failures: dict[str, Unavailable] = {}
+        for first in self._servers.turn():
+            server, hops = first, 0
+            while server and server not in failures:
+                try:
+                    credentials, trust = self._servers.credentials(server), self._servers.trust(server)
+                    reply = send(server, request, credentials, self._other_leader, timeout=2 * LONG_POLL, trust=trust)
+                except Unavailable as error:
+                    failures[server] = error
+                    self._servers.failed(server)
+                    server = error.server if isinstance(error, Elsewhere) and hops < MAX_HOPS else ""
+                    hops += 1
+                except HoneError:
+                    self._servers.answered(server)
+                    raise
+                else:
+                    self._servers.answered(server)
+                    self._has_responded = True
+                    return reply
+        if all(isinstance(failure, Untrusted) for failure in failures.values()):  # a retry would not help
+            raise HoneError(next(iter(failures.values())).detail)
+        hint = "(hone serve starts one; HONE_SERVER names another)"
+        # The status is 0 if no server sent an HTTP response.
+        status = max(error.status for error in failures.values())
+        if len(failures) == 1:
+            ((only, failure),) = failures.items()
+            raise failure if status else Unavailable(f"no server answers at {only}: {failure.detail} {hint}")
+        details = "; ".join(f"{url}: {failure.detail}" for url, failure in failures.items())
+        raise Unavailable(f"no server is available: {details}" + ("" if status else " " + hint), status=status)
+
+    def _other_leader(self, server: str) -> str:
+        """Asks another node who leads while ``server`` is silent. Returns the leader if it is another server, or ""."""
+        others = [other for other in self._servers.turn() if other != server]
+        if not others:
+            return ""
+        leader = self._query_leader(jitter.choice(others), LOOK_TIMEOUT)
+        # The leader may be this server under another name; if it is merely busy, it responds quickly.
+        if leader in ("", server) or self._query_leader(server, SELF_TIMEOUT) == server:
+            return ""
+        return leader
+
+    def _query_leader(self, server: str, timeout: float) -> str:
+        """The leader according to ``server``, possibly itself; "" if it does not respond in time."""
+        try:
+            credentials, trust = self._servers.credentials(server), self._servers.trust(server)
+            hang_up(send(server, WHO_LEADS, credentials, timeout=timeout, trust=trust))
+        except Elsewhere as redirect:
+            return redirect.server
+        except HoneError:
+            return ""
+        return server
+
+    def _poll(self, path: str, query: dict[str, str] | None = None, deadline: float | None = None) -> Any:
+        """Like :meth:`get`, but a server that has responded before may be down until the deadline, or indefinitely."""
+        while True:
+            remaining = LASTING if deadline is None else max(0.0, deadline - time.monotonic())
+            try:
+                return self._json("GET", path, query, None, min(self.patience, remaining))
+            except Unavailable:
+                expired = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
+                if self._patience is not None or not self._has_responded or expired:
+                    raise
+
+
+def _request_target(path: str, query: dict[str, str] | None) -> str:
+    return path + ("?" + urlencode(query) if query else "")
