@@ -65,11 +65,13 @@ def alignment(view: View, cache: Path) -> Gate:
             picture = decoded(content, name, peak=peak if peak <= DEPTHS[-2] else 0)
         except HoneError as error:
             return Verdict(False, str(error))
+
         vector = unit(view.look([picture]))[0]
         distances = {label: _distance(rows, vector) for label, rows in references.items()}
         own_distance = distances.pop(_class_of(factor, candidate.scenario, candidate.levels), None)
         if own_distance is None:  # without scores, Hone marks the sample for review
             return Verdict(True)
+
         scores = {"distance": own_distance}
         if distances:
             scores["label_ratio"] = max(own_distance, 1e-3) / max(min(distances.values()), 1e-3)
@@ -94,6 +96,7 @@ def _reference_images(reference: Reference, factor: str) -> dict[object, list[Pi
             name, _ = picture_of(dict.fromkeys(sample["files"], b""))
             path = reference.directory / sample["files"][name]
             by_label.setdefault(label, []).append(Picture(name, path, hashlib.sha256(path.read_bytes()).hexdigest()))
+
     by_label.pop(None, None)
     usable = {
         label: sorted(group, key=lambda picture: picture.digest)[:PER_CLASS]

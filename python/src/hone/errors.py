@@ -30,7 +30,8 @@ def _printable_record(record: logging.LogRecord) -> bool:
     """Filters every message of the package's logger. A harmless record keeps its format and arguments."""
     message = record.getMessage()
     if printable(message) != message:
-        record.msg, record.args = printable(message), ()
+        record.msg = printable(message)
+        record.args = ()
     return True
 
 
@@ -115,22 +116,28 @@ class Unavailable(HoneError):
 def problem(status: int, content_type: str, body: bytes, headers: Mapping[str, str] | None = None) -> HoneError:
     """The exception for an error response: a problem document (RFC 9457), or any other body."""
     by_name = {name.lower(): value for name, value in (headers or {}).items()}
-    detail, mistakes, rows = "", [], []
+    detail = ""
+    mistakes = []
+    rows = []
+
     if "json" in content_type:
         try:
             document = json.loads(body)
         except (ValueError, RecursionError):
             document = None
+
         if isinstance(document, dict):
             detail = _text(document.get("detail")) or _text(document.get("title"))
             errors = document.get("errors")
             mistakes = [_mistake(m) for m in errors if isinstance(m, dict)] if isinstance(errors, list) else []
             invalid_rows = document.get("rows")
             rows = [row for row in invalid_rows if isinstance(row, int)] if isinstance(invalid_rows, list) else []
+
     if not detail:
         detail = _non_hone(status, printable(body.decode("utf-8", "replace")).strip(), by_name.get("location", ""))
     if status not in (429, 502, 503, 504):
         return HoneError(detail, status=status, mistakes=mistakes, rows=rows)
+
     error = Unavailable(detail, status=status, mistakes=mistakes, rows=rows)
     error.retry_after = _retry_after(by_name.get("retry-after", ""))
     return error
@@ -153,6 +160,7 @@ def _non_hone(status: int, text: str, location: str) -> str:
         headings = re.findall(r"(?is)<(?:title|h1)[^>]*>(.*?)</(?:title|h1)>", text)
         title = next(filter(None, (" ".join(html.unescape(h).split()) for h in headings)), "without a title")
         summary = f"got a web page instead of a Hone response: {title[:200]!r}"
+
     remedy = _REMEDIES.get(status, "")
     if status in (301, 302, 303):
         login = "if it is a login page, set HONE_TOKEN"
@@ -189,6 +197,7 @@ def _cut_remedy(message: str) -> tuple[str, str]:
     """Splits a message into the problem and the remedy, which is in parentheses at the end."""
     if not message.endswith(")"):
         return message, ""
+
     depth = 0
     for i in range(len(message) - 1, 0, -1):
         depth += (message[i] == ")") - (message[i] == "(")

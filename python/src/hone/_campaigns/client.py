@@ -72,6 +72,7 @@ class Round:
                 f"{self.model} was sealed when its first `with round.run()` block ended: "
                 "log all scores and outcomes of a round in one block"
             )
+
         object.__setattr__(self, "_opened", True)  # not a field: rounds stay equal, and frozen
         return (SealedRun if sealed else Run)(space=space, model=self.model, client=client, **options)
 
@@ -197,6 +198,7 @@ class Client(Transport):
         body: dict[str, Any] = {"query": query}
         if at_least:
             body["at_least"] = at_least
+
         table = self.post("/v1/sql", body)
         body["at_least"] = table["sequence"]
 
@@ -232,11 +234,13 @@ class Client(Transport):
         if is_frame(rows):
             frame: Any = rows
             rows = frame.to_dicts() if hasattr(frame, "to_dicts") else frame.to_dict("records")
+
         body = b"\n".join(encode(row) for row in rows) + b"\n"
         query = {"space": space, "source": source, "from": _iso(start), "until": _iso(end), "weight": f"{weight:g}"}
         headers = {"Content-Type": "application/x-ndjson"}
         if key or not (start or end):
             headers["Idempotency-Key"] = key or uuid.uuid4().hex
+
         query = {name: value for name, value in query.items() if value}
         with self.stream("POST", "/v1/observations", query=query, body=body, headers=headers) as response:
             accepted: int = json.loads(response.read())["accepted"]
@@ -326,6 +330,7 @@ class Client(Transport):
         name = os.environ.get("HONE_CAMPAIGN", "") if campaign is None else campaign
         if not name:
             raise HoneError("no campaign is named: start this job with hone run, or pass a campaign to rounds()")
+
         number = start
         while (round := self._await_round(name, number, None)) is not None:
             yield round
@@ -340,6 +345,7 @@ class Client(Transport):
             models = self.get("/v1/models")["models"] or []
             sealed = sum(m["sealed"] and m["model_line"] == round.campaign for m in models)
             state = self.campaign(round.campaign)
+
             # The campaign waits for this model only while it is in this round and has further rounds to run.
             if sealed >= round.number or not state["round"] == round.number < state["rounds"]:
                 return
@@ -348,15 +354,18 @@ class Client(Transport):
                     f"round {round.number} of campaign {round.campaign} waits for the model that was trained on it: "
                     "post its scores and outcomes in a block `with round.run() as run:`"
                 )
+
             time.sleep(0.25)
 
     def _await_round(self, campaign: str, number: int, timeout: float | None) -> Round | None:
         """The published round, or None if it will never be published."""
         if number < 1:
             raise HoneError(f"invalid round {number}: rounds are numbered from 1")
+
         path = f"/v1/campaigns/{quote(campaign, safe='')}/rounds/{number}"
         deadline = None if timeout is None else time.monotonic() + timeout
-        wait, ended = 0.0, False  # the first poll returns at once, in case the campaign has ended
+        wait = 0.0
+        ended = False  # the first poll returns at once, in case the campaign has ended
 
         # Long-poll for the round. While it is not published, check whether the campaign can still publish it.
         while True:
@@ -369,10 +378,13 @@ class Client(Transport):
             except HoneError as error:
                 if error.status != 404:
                     raise
+
             if ended:
                 return None
+
             # A 404 here propagates to the caller.
             state = self._poll(f"/v1/campaigns/{quote(campaign, safe='')}", None, deadline)
+
             # The round will not come if the campaign finished before it, has fewer rounds, or was closed. A campaign
             # that was closed in this round still publishes it once its samples are settled: none is pending or in
             # flight.
@@ -384,12 +396,14 @@ class Client(Transport):
                 # A closed campaign's last round is published once all is settled; the server knows if it is not.
                 wait = LONG_POLL / 2 if closed else 0.0
                 continue
+
             if deadline is not None and time.monotonic() >= deadline:
                 waiting = f"; it waits for {state['waiting']}" if state.get("waiting") else ""
                 raise Unavailable(
                     f"round {number} of campaign {campaign} is not published after {timeout:g} s: "
                     f"it is {state['state']} in round {state['round']}{waiting}"
                 )
+
             wait = LONG_POLL / 2 if deadline is None else min(LONG_POLL / 2, max(0.0, deadline - time.monotonic()))
 
     def _state(self, campaign: str) -> str:

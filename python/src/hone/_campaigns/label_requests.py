@@ -82,4 +82,5 @@ def _label(item: dict[str, Any], classes: dict[str, Any]) -> Any:
             f"{item['example']} has the label {unknown}, which is not one of the classes: "
             "add it to classes=, or correct it with hone label import --overrule"
         ) from None
+
     return item.get("annotation")

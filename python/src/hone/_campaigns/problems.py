@@ -121,6 +121,7 @@ class Problems:
             rewards = rewards.tolist()
         if not isinstance(rewards, list | tuple):
             rewards = [rewards]
+
         rewards = [math.nan if reward is None else float(reward) for reward in rewards]
         with self._lock:
             self._rewards.setdefault(row, []).extend(rewards)
@@ -207,6 +208,7 @@ class Problems:
             size, samples = fetched
             threshold = size * (1 - self._ahead)
             upcoming = None
+
             # A job may resume behind the point at which it sealed the version.
             if self._taken > threshold and client.sealed(self._model_prefix + str(self._round)):
                 upcoming = seal()
@@ -264,6 +266,7 @@ class _RewardRun(Run):
             missing += len(reported) - len(finite)
             if finite:
                 self.log(_outcome(row, finite))
+
         if missing:
             log.warning("%s omits %d None, NaN or infinite rewards", model, missing)
         if not self.rows:
@@ -301,6 +304,7 @@ def _new_problems(data: Dataset, previous: Dataset | None, seed: int) -> Dataset
     if previous is not None:
         earlier = with_erased(previous)
         rows = rows[len(earlier) :] if rows._starts_with(earlier) else rows.without(earlier)
+
     rows = rows.shuffled(seed)
 
     # Another problem of the round takes the place of an erased one.

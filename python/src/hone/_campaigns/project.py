@@ -64,6 +64,7 @@ class Project:
             )
             self._process = resources.enter_context(process)
             self._resources = resources.pop_all()
+
         return self
 
     def __exit__(self, *error: object) -> None:
@@ -93,6 +94,7 @@ class Project:
                 finished_at = time.monotonic()
             elif job and time.monotonic() > finished_at + GRACE:
                 raise HoneError("the loop's body must post a model for every round of hone.Client().rounds()")
+
             time.sleep(POLL_INTERVAL)
 
         self._output.seek(0)

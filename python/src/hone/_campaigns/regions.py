@@ -20,6 +20,7 @@ def mask(regions: list[dict[str, Any]], values: dict[str, int]) -> NDArray[Any]:
         else:
             alpha = _decode(region["label_studio_rle"]).reshape(height, width, 4)[..., 3]
             pixels[alpha > 127] = value  # the edges of strokes are antialiased
+
     return pixels
 
 

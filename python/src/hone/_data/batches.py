@@ -13,8 +13,6 @@ from typing import Any
 from .._utils.ranks import here, process
 from ..errors import log
 
-__all__ = ["mixed_batches"]
-
 
 def mixed_batches(
     synthetic: int | Sized,
@@ -59,6 +57,7 @@ def mixed_batches(
         raise ValueError(f"batch_size={batch_size} and steps={steps}: both must be whole numbers from 1")
     if not 0 <= real_share <= 1:
         raise ValueError(f"real_share={real_share}: pass a fraction from 0 to 1")
+
     share = real_share if all(sizes) else float(sizes[1] > 0)
 
     # The batches are divided only on request: callers may give each rank its own seed, or let Accelerate divide them.
@@ -66,6 +65,7 @@ def mixed_batches(
         ranks = 1
         if seed == 0 and here().number > 0:
             log.warning("every rank gets the same batches: pass ranks=%d, or ranks=1 if that is intended", here().of)
+
     own = process(rank, ranks)
     return _Batches(sizes[0], sizes[1], batch_size, steps, share, operator.index(seed), own.number, own.of)
 
@@ -74,7 +74,8 @@ def _size(name: str, data: Any) -> int:
     """The number of examples. Rejects collections whose length is probably something else."""
     if isinstance(data, (tuple, Mapping)) or str(getattr(data, "dtype", "")).endswith("bool"):
         raise ValueError(f"{name} is a tuple, a mapping or a mask: pass the number of examples, or the dataset")
-    if shape := getattr(data, "shape", ()):
+    shape = getattr(data, "shape", ())
+    if shape:
         return int(shape[0])
     return operator.index(data) if hasattr(data, "__index__") else len(data)
 

@@ -46,32 +46,47 @@ def read_samples(stream: Stream) -> Iterator[tuple[str, dict[str, bytes]]]:
     The members of a sample are adjacent, sorted by name, and share the prefix before the first dot. Raises Torn if the
     stream is truncated, and HoneError if it is not such a tar.
     """
-    key, last_member = "", ""
+    key = ""
+    last_member = ""
     members = Known[bytes]()
     while (header := _read_exactly(stream, BLOCK)) != bytes(BLOCK):
         name, size = _parse_header(header)
         prefix, _, member = name.partition(".")
+
         # Adjacent samples from two campaigns may have equal keys.
         if members and (prefix != key or member <= last_member):
             yield key, members
             members = Known()
+
         if len(members) == MAX_MEMBERS:
             raise HoneError(f"samples: {key} has more than {MAX_MEMBERS} members")
+
         content = _read_exactly(stream, size)
         _read_exactly(stream, -size % BLOCK)
-        key, last_member, members[member] = prefix, member, content
+        key = prefix
+        last_member = member
+        members[member] = content
+
     if members:
         yield key, members
 
 
 def _parse_header(block: bytes) -> tuple[str, int]:
     """The name and size of a member. Accepts little more of the tar format than what Hone writes."""
-    raw_name, raw_size, kind = block[:100].rstrip(b"\0"), block[124:135], block[156:157]
+    raw_name = block[:100].rstrip(b"\0")
+    raw_size = block[124:135]
+    kind = block[156:157]
     checksum = sum(block) - sum(block[148:156]) + 8 * ord(" ")
+
     try:
-        name, size, stored_checksum = raw_name.decode("ascii"), int(raw_size, 8), int(block[148:154], 8)
+        name = raw_name.decode("ascii")
+        size = int(raw_size, 8)
+        stored_checksum = int(block[148:154], 8)
     except ValueError:
-        name, size, stored_checksum = "", -1, -1
+        name = ""
+        size = -1
+        stored_checksum = -1
+
     key, dot, member = name.partition(".")
     if stored_checksum != checksum or kind not in b"0" or not key or not dot or not MEMBER_NAME.match(member):
         raise HoneError(f"samples: {raw_name!r} is not a member of a sample")
@@ -82,7 +97,8 @@ def _parse_header(block: bytes) -> tuple[str, int]:
 
 def _read_exactly(stream: Stream, size: int) -> bytes:
     """Reads exactly ``size`` bytes, across short reads."""
-    chunks, remaining = [], size
+    chunks = []
+    remaining = size
     while remaining:
         try:
             chunk = stream.read(remaining)
@@ -92,4 +108,5 @@ def _read_exactly(stream: Stream, size: int) -> bytes:
             raise Torn(f"the response was truncated: {remaining} of {size} bytes are missing")
         chunks.append(chunk)
         remaining -= len(chunk)
+
     return b"".join(chunks)

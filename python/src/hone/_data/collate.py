@@ -14,8 +14,6 @@ from .serialize import PICTURES
 if TYPE_CHECKING:
     from .sample import Sample
 
-__all__ = ["collate", "introduce"]
-
 
 def collate(samples: Sequence[Sample]) -> dict[str, Any]:
     """A batch: the samples' files by name, decoded, with their importance weights and digests.
@@ -34,6 +32,7 @@ def collate(samples: Sequence[Sample]) -> dict[str, Any]:
     for name in sorted({name for sample in samples for name in sample.members}):
         files = [sample.members.get(name) for sample in samples]
         batch[name] = _merge([None if file is None else _decode(name, file) for file in files])
+
     numpy = importlib.import_module("numpy")
     batch["importance_weight"] = _tensor(numpy.array([sample.importance_weight for sample in samples], "float32"))
     batch["digest"] = [sample.digest for sample in samples]
@@ -61,10 +60,12 @@ def _decode(name: str, file: bytes) -> Any:
         return importlib.import_module("numpy").load(io.BytesIO(file))
     if extension not in PICTURES:
         return file
+
     try:
         image = importlib.import_module("PIL.Image").open(io.BytesIO(file))
     except ModuleNotFoundError as error:
         raise ModuleNotFoundError(f"{name} needs Pillow to be decoded: install it, or give a collate_fn") from error
+
     pixels = importlib.import_module("numpy").array(image)
     return pixels[None] if pixels.ndim == 2 else pixels.transpose(2, 0, 1)
 

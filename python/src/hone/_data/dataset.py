@@ -106,6 +106,7 @@ class Dataset:
             if not versions:
                 raise HoneError(f"dataset {name} has no version yet", status=404)
             info = versions[-1]
+
         self.name: str = info["name"]
         """Without the version."""
         self.version: int = info["version"]
@@ -115,6 +116,7 @@ class Dataset:
         """Any advisory issued since the version was published, which is also logged; ``""`` if there is none."""
         if self.advisory:
             log.warning("dataset %s@%d: %s", self.name, self.version, self.advisory)
+
         opened = _open(client, path, info)
         self.rows: Rows = opened.rows[:]
         """The manifest: a row per sample, in the order of iteration."""
@@ -124,6 +126,7 @@ class Dataset:
         samples = len(self.rows)
         if erased:
             self.rows = self.rows.picked(row for row in range(samples) if row not in erased)
+
         self._client = client
         self._shown = _ScenarioCache(client, f"{path}/{self.version}/rows", info["manifest_sha256"], not self.campaign)
         self._shown.spool = opened.scenarios
@@ -190,6 +193,7 @@ class Dataset:
             raise TypeError(f"since({previous!r}): pass the previous round's hone.Dataset, or None in the first round")
         if self.rows._starts_with(previous.rows):
             return self[len(previous) :]
+
         log.warning(
             "%r does not start with the samples of %r, because a search has ended, or some were withdrawn, erased, "
             "mixed or reordered: do not append results for the new samples to the earlier ones, but "
@@ -231,6 +235,7 @@ class Dataset:
                 if len(batch) == size:
                     yield collate(batch)
                     batch = []
+
             if batch and not drop_last:
                 yield collate(batch)
 
@@ -253,14 +258,20 @@ class Dataset:
         self._note_read()
         if self._shown.imported:
             self._shown.load()  # load the example names now, not in the middle of training
+
         for start in range(0, len(self.rows), BATCH):
             rows = self.rows[start : start + BATCH]
             # Each sample that arrives resets the retry budget, and a retry asks only for the remaining samples.
-            done, spent, backoff = 0, 0.0, pauses()
+            done = 0
+            spent = 0.0
+            backoff = pauses()
+
             while done < len(rows):
                 try:
                     for sample in self._fetch_batch(rows[done:]):
-                        done, spent, backoff = done + 1, 0.0, pauses()
+                        done = done + 1
+                        spent = 0.0
+                        backoff = pauses()
                         yield sample
                 except Unavailable as error:
                     pause = next(backoff)
@@ -270,20 +281,27 @@ class Dataset:
                     time.sleep(pause)
 
     def _fetch_batch(self, wanted: Rows) -> Iterator[Sample]:
-        rows, numbers = list(wanted), wanted.numbers()
+        rows = list(wanted)
+        numbers = wanted.numbers()
         body = json.dumps({"dataset": f"{self.name}@{self.version}", "rows": numbers}).encode()
         headers = {"Content-Type": "application/json"}
+
         with self._client.stream("POST", "/v1/samples", body=body, headers=headers, patience=0) as tar:
             count = 0
             for key, members in read_samples(_buffered(tar)):
                 if count == len(rows):
                     raise HoneError(f"samples: the server sent more than the {len(rows)} requested")
-                row, digest = rows[count], sample_digest(members)
+
+                row = rows[count]
+                digest = sample_digest(members)
                 if digest != row.digest:
                     raise HoneError(f"samples: requested {row.digest}, but received {digest}")
+
                 sample = Sample(key, members, row, self._shown)
-                sample._number, count = numbers[count], count + 1
+                sample._number = numbers[count]
+                count = count + 1
                 yield sample
+
             if count < len(rows):
                 raise Torn(f"the server sent {count} of the {len(rows)} samples requested")
 
@@ -319,7 +337,10 @@ class _ScenarioCache:
     """
 
     def __init__(self, client: Transport, path: str, digest: str, imported: bool) -> None:
-        self._client, self._path, self._digest, self.imported = client, path, digest, imported
+        self._client = client
+        self._path = path
+        self._digest = digest
+        self.imported = imported
         self.spool = Spool()
         # The first row and the position of each known segment, and of the next one.
         self._segments: list[tuple[int, int]] = [(0, 0)]
@@ -358,12 +379,14 @@ class _ScenarioCache:
         first, position = self._segments[-1]
         spans = position + SEGMENT.size
         with self._client.stream("GET", self._path, query={"from": str(first)}, patience=0) as body:
-            source, count = lines(_buffered(body)), 0
+            source = lines(_buffered(body))
+            count = 0
             header = json.loads(next(source, b"{}"))
             if not header:
                 raise Torn("the response was truncated before its first row")
             if header["manifest_sha256"] != self._digest:
                 raise HoneError(f"GET {self._path}: this is another version than the one that was opened")
+
             expected = header["samples"] - first
             self.spool.expect(expected)
             end = spans + expected * SPAN.size
@@ -372,7 +395,9 @@ class _ScenarioCache:
                     chunk = [b"{" + line[max(1, line.find(b'"scenario":{')) :] for line in chunk]
                 starts = list(accumulate(map(len, chunk), initial=end))
                 self.spool.write(spans + count * SPAN.size, b"".join(map(SPAN.pack, starts, starts[1:])))
-                end, count = self.spool.write(end, b"".join(chunk)), count + len(chunk)
+                end = self.spool.write(end, b"".join(chunk))
+                count = count + len(chunk)
+
         if count < expected:
             raise Torn(f"the response was truncated after {count} of {expected} rows")
 

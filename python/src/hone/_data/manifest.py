@@ -19,8 +19,6 @@ from .._utils.spool import Spool
 from ..errors import HoneError
 from .bundle import Torn
 
-__all__ = ["Row", "Rows", "lines", "read_manifest"]
-
 DIGEST = "sha256:"
 RECORD = struct.Struct("<IIQI32sdB")  # the fields of a Row, with the digest's bytes and the split's number
 CHUNK = 1000  # rows that are decoded, read or written together
@@ -74,11 +72,13 @@ class Rows(Sequence[Row]):
                 raise ValueError(f"{row['digest']!r} is not a digest")
             split = self._splits.setdefault(row["split"], len(self._splits))
             records.append(RECORD.pack(*_sample_name(row), digest, row["importance_weight"], split))
+
         self._spool.write(len(self) * RECORD.size, b"".join(records))
         self._order = self._numbers = range(len(self._order) + len(rows))
 
     def _records(self) -> Iterator[tuple[Any, ...]]:
-        order, size = self._order, RECORD.size
+        order = self._order
+        size = RECORD.size
         # Consecutive rows are read a chunk at a time, and reordered ones singly.
         step = CHUNK if isinstance(order, range) and order.step == 1 else 1
         for index in range(0, len(order), step):
@@ -110,9 +110,11 @@ class Rows(Sequence[Row]):
         """Pickles only the selected rows, unless the receiver can share the file."""
         if self._spool.inheritable():
             return self.__dict__
+
         spool = Spool()
         for record in self._records():
             spool.append(RECORD.pack(*record))
+
         numbers = self._numbers
         if self._order != range(len(numbers)):
             numbers = array("I", map(numbers.__getitem__, self._order))
@@ -156,6 +158,7 @@ class Rows(Sequence[Row]):
                     kept[position] = unmatched[record[4]] == 0
                     if not kept[position]:
                         unmatched[record[4]] -= 1
+
         return self.picked(compress(range(len(self)), kept))
 
     def shuffled(self, seed: int) -> Rows:
@@ -186,13 +189,17 @@ def read_manifest(body: IO[bytes], base: Rows | None = None) -> tuple[str, Rows]
     """
     rows = base[:] if base else Rows()
     # The first line is a header with the number of rows. ``expected`` is -1 until it has been read.
-    hasher, expected, source = hashlib.sha256(), -1, lines(body)
+    hasher = hashlib.sha256()
+    expected = -1
+    source = lines(body)
+
     while chunk := list(islice(source, 1 if expected < 0 else CHUNK)):
         hasher.update(b"".join(chunk))
         try:
             documents = json.loads(b"[%s]" % b",".join(chunk))  # one call is three times faster than one per line
             if len(documents) != len(chunk):
                 raise ValueError("a line must have one JSON object")
+
             if expected >= 0:
                 rows._extend(documents)
             elif documents[0]["hone"] != "manifest/1":
@@ -203,6 +210,7 @@ def read_manifest(body: IO[bytes], base: Rows | None = None) -> tuple[str, Rows]
         except (ValueError, TypeError, KeyError, RecursionError, struct.error) as error:
             where = "line 1" if expected < 0 else f"one of lines {len(rows) + 2} to {len(rows) + 1 + len(chunk)}"
             raise HoneError(f"{where} is not a valid manifest line: {error}") from error
+
     if len(rows) < expected or expected < 0:
         raise Torn(f"the response was truncated after {len(rows)} of {max(expected, 0)} rows")
     return "sha256:" + hasher.hexdigest(), rows

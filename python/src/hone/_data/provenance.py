@@ -11,8 +11,6 @@ from urllib.parse import quote
 from .._http.transport import Transport
 from ..errors import log
 
-__all__ = ["Lessons", "TrainedOn", "lessons", "named"]
-
 
 @runtime_checkable
 class Version(Protocol):
@@ -90,8 +88,11 @@ class Lessons:
 
         # ``fresh`` is what was read since the last run, or else opened, without the evaluation set ``judged_on``.
         # ``repeat`` is set for a further run of the same model version, which keeps the data recorded ``before``.
-        read, fresh = bool(self._read), trainable(self._read or self._opened)
-        repeat, before = self._last[0] == model, self._last[1]
+        read = bool(self._read)
+        fresh = trainable(self._read or self._opened)
+        repeat = self._last[0] == model
+        before = self._last[1]
+
         if said is not None:
             found = said
         else:
@@ -100,14 +101,18 @@ class Lessons:
                 candidates = trainable([*before, *fresh])
             elif not (self._read or self._opened):
                 candidates = trainable(sorted({*self._open.values(), *self._disputed}))
+
             found = self._choose(
                 model, candidates, trainable(_latest(scored)), before if repeat else [], certain=read or repeat
             )
             if found and not repeat and self._last[0].partition("@")[0] == model.partition("@")[0]:
                 self._warn_of_omission(model, found, before)
+
         if fresh:
             self._disputed = [] if set(fresh) <= set(found) else fresh
-        self._read, self._opened, self._last = {}, {}, (model, found)
+        self._read = {}
+        self._opened = {}
+        self._last = (model, found)
         return found
 
     def _choose(
@@ -116,8 +121,10 @@ class Lessons:
         """The candidates that the model was trained on. ``certain`` is false if they are only known to be open."""
         real = [name for name in candidates if name in self._real]
         synthetic = [name for name in candidates if name not in real]
-        if scored_synthetic := [name for name in scored if name not in self._real]:
+        scored_synthetic = [name for name in scored if name not in self._real]
+        if scored_synthetic:
             synthetic = scored_synthetic
+
         # The choice is ambiguous with several synthetic versions and no scores to tell them apart, with two versions of
         # one real dataset, or if real data is only known to be open and is not the only candidate.
         ambiguous = len(synthetic) > 1 and not scored_synthetic
@@ -125,6 +132,7 @@ class Lessons:
         ambiguous |= not certain and bool(real) and len(real) + len(synthetic) > 1
         if not ambiguous:
             return list(dict.fromkeys([*recorded, *synthetic, *real, *scored]))
+
         found = list(dict.fromkeys([*recorded, *scored]))
         if not set(candidates) <= set(found):
             log.warning(
@@ -133,12 +141,14 @@ class Lessons:
                 " or ".join(candidates),
                 (found or candidates)[0],
             )
+
         return found
 
     def _warn_of_omission(self, model: str, found: list[str], before: list[str]) -> None:
         """Warns if only the previous version had real data, or synthetic data: the job may have kept it in memory."""
         kinds = {name in self._real for name in found}
-        if omitted := [name for name in before if (name in self._real) not in kinds]:
+        omitted = [name for name in before if (name in self._real) not in kinds]
+        if omitted:
             log.warning(
                 "%s is recorded without %s, which was not read again: if it was trained on that too, pass "
                 "hone.Run(..., trained_on=%r)",

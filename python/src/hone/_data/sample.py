@@ -8,8 +8,6 @@ from .._utils.keys import Known
 from ..errors import HoneError
 from .manifest import Row
 
-__all__ = ["Sample", "Shown"]
-
 
 class Shown(Protocol):
     """The source of the scenarios of a version's samples."""

@@ -18,8 +18,6 @@ from typing import Any
 
 from ..errors import log
 
-__all__ = ["contents", "kind", "rows", "single", "writer"]
-
 JPEGS = dict.fromkeys(("jpg", "jpeg", "jpe", "jfif"), "JPEG")
 PICTURES = {"png": "PNG", "webp": "WEBP", "tif": "TIFF", "tiff": "TIFF"} | JPEGS
 """Image file extensions, with PIL's format names."""
@@ -44,7 +42,8 @@ class Pixels:
     """A private copy of an array, which no other code modifies."""
 
     def __init__(self, array: Any, *, planes_first: bool) -> None:
-        self.array, self.planes_first = array, planes_first
+        self.array = array
+        self.planes_first = planes_first
 
 
 def writer(name: str, value: object) -> Callable[[], bytes]:
@@ -57,14 +56,17 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
         return functools.partial(bytes, bytes(value))
     if isinstance(value, io.BytesIO):
         return functools.partial(bytes, value.getvalue())
+
     extension = name.rpartition(".")[2]
     if extension in PICTURES or extension == "npy":
         pixels = _copy_pixels(name, value)
         if pixels is not None:
             return functools.partial(_encode_npy if extension == "npy" else _encode_pixels, name, extension, pixels)
+
     if extension in PICTURES and hasattr(value, "save"):
         _check_depth(name, str(getattr(value, "mode", "")).startswith(("I", "F")))
         return functools.partial(_encode_image, value.copy() if hasattr(value, "copy") else value, extension)
+
     array = _array(value)
     if extension == "npz" and (array is not None or isinstance(value, Mapping)):
         return functools.partial(bytes, _encode_npz(value, array))
@@ -74,12 +76,14 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
         return functools.partial(bytes, value.encode())
     if array is not None and extension != "json":
         raise TypeError(f"{name} is {kind(value)}; pass the file's content as a string")
+
     try:
         text = json.dumps(_with_plain_keys(value), allow_nan=False, separators=(",", ":"), default=_array_to_list)
     except ValueError as error:
         raise ValueError(f"{name} has a number that JSON cannot represent, such as NaN: write None there") from error
     except TypeError as error:
         raise TypeError(f"{name} is {kind(value)}, which is neither bytes nor text nor JSON: {error}") from error
+
     return functools.partial(bytes, text.encode())
 
 
@@ -91,6 +95,7 @@ def rows(name: str, column: Any, count: int) -> list[Any]:
         if pixels is None:
             return list(column)
         return [Pixels(row, planes_first=pixels.planes_first) for row in pixels.array]
+
     length = f"{len(column)} of them" if hasattr(column, "__len__") else "no list"
     raise ValueError(f"{name} is {kind(column)}, {length}, for {count} drafts; give one for each, in their order")
 
@@ -109,9 +114,11 @@ def _copy_pixels(name: str, value: Any) -> Pixels | None:
     """A copy of an array or a tensor; None for anything else."""
     if isinstance(value, Pixels):
         return value
+
     if not _is_tensor(value):
         array = _array(value)
         return None if array is None else Pixels(array.copy("K"), planes_first=False)
+
     on_device = getattr(getattr(value, "device", None), "type", "cpu") != "cpu"
     if on_device and not name.endswith(".npy") and name != MASK and value.is_floating_point():
         # Convert on the device, so that only a quarter of the bytes is transferred.
@@ -119,6 +126,7 @@ def _copy_pixels(name: str, value: Any) -> Pixels | None:
         _check_float_range(name, low, high)
         _warn_of_rounding(name)
         value = value.detach().float().mul(255).add(0.5).byte()
+
     array = _array(value)
     return Pixels(array if on_device else array.copy("K"), planes_first=True)
 
@@ -136,6 +144,7 @@ def _array(value: Any) -> Any:
         from .._scores.arrays import array
 
         value = array(value)  # includes JAX arrays; masked values become NaN
+
     return value if hasattr(value, "tobytes") and hasattr(value, "astype") and hasattr(value, "ndim") else None
 
 
@@ -181,6 +190,7 @@ def _encode_pixels(name: str, extension: str, pixels: Pixels) -> bytes:
     array = _normalise_pixels(name, pixels.array, planes_first=pixels.planes_first)
     if extension == "png":
         return _encode_png(array)
+
     _check_depth(name, array.dtype.itemsize > 1)
     try:
         return _encode_image(importlib.import_module("PIL.Image").fromarray(array), extension)
@@ -201,26 +211,31 @@ def _normalise_pixels(name: str, array: Any, planes_first: bool) -> Any:
     Floats range from 0 to 1, as in torchvision.
     """
     if array.ndim == 3:
-        first, last = array.shape[0] in (1, 3, 4), array.shape[2] in (1, 3, 4)
+        first = array.shape[0] in (1, 3, 4)
+        last = array.shape[2] in (1, 3, 4)
         if first and (planes_first or not last):
             array = array.transpose(1, 2, 0)
         if array.shape[2] == 1:
             array = array[:, :, 0]
+
     if (array.ndim != 2 and (array.ndim != 3 or array.shape[2] not in (3, 4))) or not array.size:
         batch_hint = "; for a batch, pass one image per sample, as in images[i]" if array.ndim == 4 else ""
         raise TypeError(
             f"{name} has the shape {array.shape}: an image is height x width, with 1, 3 or 4 channels{batch_hint}"
         )
+
     if name == MASK:
         return _mask_pixels(array)
     if array.dtype.kind == "b":
         return array.astype("uint8") * 255
+
     if array.dtype.kind == "f":
         if array.dtype.itemsize == 2:
             array = array.astype("float32")  # half precision has too few steps
         _check_float_range(name, float(array.min()), float(array.max()))
         _warn_of_rounding(name)
         return (array * 255 + 0.5).astype("uint8")
+
     # Wider integers that fit in 8 bits become 8-bit pixels. Only uint16 asks for a 16-bit image.
     if array.dtype.itemsize > 1 and array.dtype.kind in "iu" and array.min() >= 0 and array.max() <= 255:
         return array.astype("uint8") if array.dtype != "uint16" else array
@@ -233,12 +248,14 @@ def _normalise_pixels(name: str, array: Any, planes_first: bool) -> Any:
 
 def _mask_pixels(array: Any) -> Any:
     """The object numbers unchanged, in the smallest type that holds them."""
-    low, high = array.min(), array.max()
+    low = array.min()
+    high = array.max()
     if not (low >= 0 and high <= 65535) or (array.dtype.kind == "f" and (array % 1).any()):
         raise ValueError(
             f"{MASK} has values from {low} to {high}: give whole numbers, 0 for the background and N for the N-th "
             "object, up to 65535; threshold probabilities first"
         )
+
     return array.astype("uint8" if high <= 255 and array.dtype != "uint16" else "uint16")
 
 

@@ -10,8 +10,6 @@ import numpy as np
 from .._scores.arrays import Floats, Indices, array
 from .objects import Images, Objects
 
-__all__ = ["box_overlaps", "keypoint_overlaps", "outcomes", "uncertainty"]
-
 Overlaps = Callable[[Objects, Objects], Floats]  # a row per detection, a column per true object
 
 COCO_SIGMAS = np.array([26, 25, 25, 35, 35, 79, 79, 72, 72, 62, 62, 107, 107, 87, 87, 89, 89]) / 1000
@@ -21,7 +19,8 @@ RARE = 5  # added to each class's total uncertainty, so that one stray detection
 
 def box_overlaps(detections: Objects, objects: Objects) -> Floats:
     """The intersection over the union; for a crowd, over the detection's area."""
-    detected, actual = detections.boxes[:, None], objects.boxes[None]
+    detected = detections.boxes[:, None]
+    actual = objects.boxes[None]
     sides = np.minimum(detected[..., 2:], actual[..., 2:]) - np.maximum(detected[..., :2], actual[..., :2])
     intersection = sides.clip(0).prod(axis=2)
     union = detections.areas[:, None] + np.where(objects.crowd, 0, objects.areas - intersection)
@@ -45,6 +44,7 @@ def keypoint_overlaps(sigmas: Any, count: int) -> Overlaps:
                 counted = ~counted
             errors = ((detections.points - points) ** 2).sum(axis=2) / (8 * tolerances**2 * (area + np.spacing(1)))
             result[:, index] = np.exp(-errors[:, counted]).mean(axis=1)
+
         return np.nan_to_num(result)  # an object with neither keypoints nor a box matches nothing
 
     return overlaps
@@ -66,23 +66,28 @@ def outcomes(
     for i, (detected, truth) in enumerate(zip(detections or (), objects)):
         if truth is None:
             continue
+
         # A detection can match only a true object of its own class.
         overlap = np.where(detected.labels[:, None] == truth.labels, overlaps(detected, truth), 0)
         counted = np.flatnonzero(~truth.ignored)
         false_positives: list[int] = []
+
         # A model that assumes one object is compared with the image's only object, whatever their overlap.
         if detected.single and len(counted) == 1:
             matched = overlap[0]
         else:
             matched, false_positives = _assign(overlap, _rank_detections(detected, threshold), truth, least)
+
         # The name of a true object does not depend on the model, so that the outcomes of two models can be paired.
         results = [(f"true:{classes[truth.labels[index]]}:{index}", float(matched[index])) for index in counted]
         results += [(f"false:{classes[detected.labels[index]]}:{index}", 0.0) for index in sorted(false_positives)]
         image = images.fields(i)
         for name, value in results:
             rows.append({**image, "object": name, "correct": value >= least, "loss": max(0.0, 1 - value)})
+
         if not results:
             rows.append({**image, "correct": True, "loss": 0.0})
+
     return rows
 
 
@@ -92,11 +97,13 @@ def uncertainty(detections: list[Objects] | None, threshold: float) -> Floats | 
         return None
     if any(detected.scores is None and len(detected.labels) and not detected.single for detected in detections):
         return None  # only images without detections have scores
+
     sums = np.zeros((len(detections), 1 + max(int(detected.labels.max(initial=0)) for detected in detections)))
     for index, detected in enumerate(detections):
         if detected.scores is not None:
             labels = np.broadcast_to(detected.labels, detected.scores.shape)  # a single object has a score per keypoint
             np.add.at(sums[index], labels, np.interp(detected.scores, (0, threshold, 1), (0, 1, 0)))
+
     # mAP weights classes equally, so a label of a rare class is worth more.
     balanced: Floats = sums @ (1 / (sums.sum(axis=0) + RARE))
     balanced *= sums.sum() / (balanced.sum() or 1)
@@ -114,7 +121,8 @@ def _rank_detections(detections: Objects, threshold: float) -> Indices:
 
 def _assign(overlap: Floats, order: Indices, objects: Objects, min_overlap: float) -> tuple[Floats, list[int]]:
     """The overlap of each true object with its detection, 0 without one, and the detections without an object."""
-    matched, false_positives = np.zeros(len(objects.labels)), []
+    matched = np.zeros(len(objects.labels))
+    false_positives = []
     for detection in order:
         # A true object is matched at most once, except for a crowd. One that counts is preferred to one that is
         # ignored. Among equal overlaps, the last wins.
@@ -126,4 +134,5 @@ def _assign(overlap: Floats, order: Indices, objects: Objects, min_overlap: floa
             matched[best] = overlap[detection, best]
         else:
             false_positives.append(int(detection))
+
     return matched, false_positives

@@ -41,6 +41,7 @@ class MaskReader:
         if len(names) == 1 and not isinstance(classes, Mapping) and background in by_value:
             by_value = {1: names[0]}
             self._is_binary = True
+
         if self._is_binary and background != 0:
             raise ValueError(f"background={background} needs classes: name the pixel values")
 
@@ -77,6 +78,7 @@ class MaskReader:
         values = array(_decoded(entry) if isinstance(entry, bytes) else entry)
         if values.dtype.kind not in "buif":
             raise ValueError(f"it is a {type(entry).__name__}: pass an array, a tensor, a PIL image or a PNG's bytes")
+
         while values.ndim > 2 and len(values) == 1:
             values = values[0]
         if values.ndim not in (2, 3) or not values.size:
@@ -100,11 +102,13 @@ class MaskReader:
             return np.asarray(values[0])
         if has_colours:
             raise ValueError("it has colours: convert each colour to its class index, or pass a palette image")
+
         if len(values) not in channels:
             raise ValueError(
                 f"it has {len(values)} channels for the classes {self.names}: name the class of each channel in "
                 "classes, or merge the masks of instances"
             )
+
         return values
 
     def _mask(self, values: NDArray[Any], ignored: Pixels, threshold: float) -> Mask:
@@ -134,6 +138,7 @@ class MaskReader:
                 f"the value {unknown[0]:g} is not one of {dict(zip(self._values, self.names))}: add it to classes, "
                 "whose list starts with the background, or pass it as ignore="
             )
+
         return Mask({i: values == value for i, value in enumerate(self._values) if value in present})
 
     def _from_probabilities(self, channels: NDArray[Any], ignored: Pixels, threshold: float) -> Mask:

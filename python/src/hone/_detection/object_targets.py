@@ -7,9 +7,9 @@ import numpy as np
 from .._scores.arrays import Floats
 from .objects import Objects
 
-__all__ = ["box_targets", "drop_filled_sizes", "keypoint_targets"]
-
-COUNT, WIDTH, HEIGHT = "log(1 + count)", "log(width)", "log(height)"
+COUNT = "log(1 + count)"
+WIDTH = "log(width)"
+HEIGHT = "log(height)"
 TYPICAL_SIZE = 0.2  # of the image's width and height; used only if no image has a box
 
 
@@ -21,13 +21,16 @@ def box_targets(images: list[Objects | None], sizes: Floats, classes: list[str])
         if objects is not None:
             boxes = objects.boxes[~objects.ignored]
             np.add.at(logs[i], objects.labels[~objects.ignored], np.log((boxes[:, 2:] - boxes[:, :2]) / sizes[i]))
+
     present = counts > 0
     logs /= np.maximum(counts, 1)[..., None]  # NaN for unlabelled images
+
     # Any constant would be an extreme size for some class, and the count already says that the class is absent.
     overall = np.median(logs[present], axis=0) if present.any() else np.log(TYPICAL_SIZE)
     for number in range(len(classes)):
         observed = logs[present[:, number], number]
         logs[counts[:, number] == 0, number] = np.median(observed, axis=0) if len(observed) else overall
+
     columns = [f"{name} {suffix}" for name in classes for suffix in (COUNT, WIDTH, HEIGHT)]
     return np.dstack([np.log1p(counts), logs]).reshape(len(images), -1), columns
 

@@ -17,9 +17,6 @@ from .._scores.arrays import Floats, Indices, array
 from .._scores.columns import aligned
 from ..errors import log
 
-__all__ = ["Images", "Objects", "class_names", "read_boxes", "read_keypoints"]
-
-
 T = TypeVar("T")
 Fields = dict[str, Any]  # an image's entry in torchvision's form
 
@@ -53,16 +50,19 @@ class Images:
         count = len(self.true)
         if not count:
             raise ValueError("true has no images: pass one entry per image, None for an unlabelled one")
+
         self.predicted = None if predicted is None else _entries("predicted", predicted, count)
         self.scenarios = [None] * count if scenarios is None else _entries("scenarios", scenarios, count)
         given = range(count) if examples is None else _entries("examples", examples, count)
         self.examples = [example if isinstance(example, Sample) else text(example) for example in given]
         names = [example.example if isinstance(example, Sample) else example for example in self.examples]
+
         for name, times in Counter(names).items():
             if not isinstance(name, str) or not name:
                 raise ValueError(f"examples has the entry {name!r}: pass names, whole numbers or hone.Sample objects")
             if times > 1:
                 raise ValueError(f"examples has the name {name!r} {times} times: give each image its own name")
+
         measured = _floats("sizes", aligned("sizes", sizes, ["width", "height"]))
         if measured.shape not in ((2,), (count, 2)) or not (np.isfinite(measured) & (measured > 0)).all():
             raise ValueError(f"sizes must be one positive (width, height), or one for each of the {count} images")
@@ -81,10 +81,12 @@ def class_names(classes: Any) -> tuple[list[str], dict[Any, int]]:
     """The names of the classes, and the class number of each label and name."""
     if isinstance(classes, (str, bytes, int, set, frozenset)) or classes is None:
         raise ValueError(f"classes={classes!r}: pass a list of names, or a dict from label to name")
+
     values = [plain(value) for value in (classes.values() if isinstance(classes, Mapping) else classes)]
     names = [str(value) for value in values]
     if not names or len(set(names)) < len(names):
         raise ValueError(f"classes={names}: name each class once")
+
     labels: Iterable[Any] = range(len(names)) if all(isinstance(value, str) for value in values) else values
     labels = map(plain, classes) if isinstance(classes, Mapping) else labels
     return names, {key: number for keys in (names, labels) for number, key in enumerate(keys)}
@@ -98,12 +100,14 @@ def read_boxes(images: Images, numbers: dict[Any, int]) -> tuple[list[Objects] |
         boxes = _boxes(fields["boxes"])
         if is_true and (bad := (boxes[:, 2:] == boxes[:, :2]).any(axis=1)).any():
             raise ValueError(f"box {bad.argmax()} has no area: omit it")
+
         if is_true and (bad := ((boxes[:, :2] < -MARGIN * size) | (boxes[:, 2:] > (1 + MARGIN) * size)).any(1)).any():
             raise ValueError(
                 f"box {bad.argmax()} has the corners {boxes[bad.argmax()].tolist()}, outside the image of "
                 f'{size[0]:g} x {size[1]:g}: check that sizes is (width, height) and that a "box" is x, y, width, '
                 "height, or clip the box"
             )
+
         return _objects(fields, boxes, np.empty((len(boxes), 0, 2)), numbers, is_true)
 
     detections, objects = _read(images, images.predicted, images.true, read)
@@ -120,6 +124,7 @@ def read_keypoints(
     predicted = images.predicted and _each(
         "predicted", images.predicted, lambda _, e: _fields(e, "keypoints", "points")
     )
+
     # Find the keypoints' names. Without ``classes``, each side may use only one class.
     entries = [fields for fields in (*true, *(predicted or ())) if fields]
     names = _keypoint_names(keypoints, [fields["keypoints"] for fields in entries])
@@ -134,32 +139,41 @@ def read_keypoints(
     def read(fields: Fields, size: Floats, is_true: bool) -> Objects | None:
         # A keypoint's optional third number is its visibility if it is true, and may be its score if it is predicted.
         points = _points(fields["keypoints"], names)
-        xy, third = points[..., :2].copy(), points[..., 2:]
+        xy = points[..., :2].copy()
+        third = points[..., 2:]
         if np.isinf(points).any() or (not is_true and np.isnan(xy).any()):
             raise ValueError("a keypoint is NaN, infinite or missing: only true keypoints may be NaN, for unlabelled")
+
         if is_true:
             xy[np.isnan(xy).any(axis=2) | (third <= 0).any(axis=2)] = np.nan
             is_placeholder = _find_placeholders(xy, fields, has_visibility=third.size > 0)
             xy[is_placeholder] = np.nan
             placeholders.append(is_placeholder.sum())
+
         unlabelled = np.isnan(xy).all(axis=(1, 2))
         if fields.get("single") and unlabelled.all():
             return None
+
         # An object without a box gets the box around its keypoints.
-        low, high = np.fmin.reduce(xy, axis=1), np.fmax.reduce(xy, axis=1)
+        low = np.fmin.reduce(xy, axis=1)
+        high = np.fmax.reduce(xy, axis=1)
         boxes = _boxes(fields["boxes"]) if "boxes" in fields else np.hstack([low, high])
         if len(boxes) != len(xy):
             raise ValueError(f"it has {len(boxes)} boxes for {len(xy)} objects")
+
         found = _objects(fields, boxes, xy, numbers, is_true)
         found.ignored |= unlabelled
+
         # The area scales the OKS. It is the given one, or that of the given box. Without either, it is half the squared
         # diagonal of the keypoints' box, or the image's area if they are one point.
         if is_true and "area" in fields:
             found.areas = _column(fields, "area", len(xy))
         elif "boxes" not in fields:
             found.areas = np.where((high > low).any(axis=1), ((high - low) ** 2).sum(axis=1) / 2, size.prod())
+
         if is_true and (bad := (found.areas <= 0) & ~found.ignored).any():
             raise ValueError(f"object {bad.argmax()} has no area: correct its area or box, or omit them")
+
         if fields.get("single") and not is_true:
             found.single = True
             if not np.isin(third, (0, 1, 2)).all():  # these would be visibility flags
@@ -173,17 +187,21 @@ def read_keypoints(
             "those, or each keypoint's visibility",
             sum(placeholders),
         )
+
     for name, side in (("true", objects), ("predicted", detections or [])):
         _check_pixels(name, [found.points for found in side if found], images.sizes)
+
     # Reject the input if most true keypoints lie outside their images.
     relative = [(found.points / size).reshape(-1, 2) for found, size in zip(objects, images.sizes) if found]
     known = np.concatenate([np.empty((0, 2)), *relative])
     known = known[~np.isnan(known[:, 0])]
+
     if 2 * (outside := int((np.abs(known - 0.5) > 0.5 + MARGIN).any(axis=1).sum())) > len(known):
         raise ValueError(
             f"{outside} of the {len(known)} true keypoints are outside their images: check that sizes is (width, "
             "height) in the keypoints' unit, and pass NaN for unlabelled keypoints"
         )
+
     return detections, objects, names
 
 
@@ -225,6 +243,7 @@ def _read(
     objects = _each("true", true, lambda i, entry: None if entry is None else read(entry, images.sizes[i], True))
     if predicted is None:
         return None, objects
+
     detections: list[Objects] = _each("predicted", predicted, lambda i, entry: read(entry, images.sizes[i], False))
     # Detections must have scores in all images or in none. ``scored`` has an example image of each case.
     scored = {found.scores is not None: i for i, found in enumerate(detections) if len(found.labels)}
@@ -239,24 +258,30 @@ def _fields(entry: Any, plural: str, singular: str) -> Fields:
         raise ValueError("it is None: pass [] for an image without detections")
     if isinstance(entry, (bytes, str)):
         entry = json.loads(entry)
+
     if isinstance(entry, Mapping):
         if entry and entry.get(plural) is None:
             raise ValueError(f'it has the keys {list(entry)}: pass a dict with "{plural}", or a list of objects')
         return {plural: [], **{key: value for key, value in entry.items() if value is not None}}
+
     # The form of boxes.json and keypoints.json: a list with a dict per object.
     if isinstance(entry, (list, tuple)) and all(isinstance(obj, Mapping) for obj in entry):
         if not all(singular in obj for obj in entry):
             raise ValueError(f'an object has no "{singular}"')
+
         fields: Fields = {plural: [obj[singular] for obj in entry]}
         for key, name in PLURALS.items():
             if any(key in obj for obj in entry):
                 fields[name] = [plain(obj.get(key, 0 if key in ("iscrowd", "ignore") else None)) for obj in entry]
+
         if any("box" in obj for obj in entry):
             boxes = _floats("the boxes", [obj.get("box") for obj in entry])
             if boxes.shape != (len(entry), 4) or (boxes[:, 2:] < 0).any():
                 raise ValueError('a "box" must be x, y, width, height, with a positive width and height')
             fields["boxes"] = np.hstack([boxes[:, :2], boxes[:, :2] + boxes[:, 2:]])
+
         return fields
+
     # A bare array of keypoints. With two dimensions, it is a single object.
     values = _floats(f"the {plural}", entry)
     if plural == "keypoints" and values.ndim == 2 and values.size:
@@ -298,29 +323,36 @@ def _boxes(value: Any) -> Floats:
         raise ValueError(f'"boxes" has the shape {boxes.shape}: pass a row of x1, y1, x2, y2 for each box')
     if (bad := ~np.isfinite(boxes).all(axis=1)).any():
         raise ValueError(f"box {bad.argmax()} has NaN or infinity")
+
     if (bad := (boxes[:, 2:] < boxes[:, :2]).any(axis=1)).any():
         raise ValueError(
             f'box {bad.argmax()}, {boxes[bad.argmax()].tolist()}, ends before it starts: "boxes" are x1, y1, x2, '
             "y2, not x, y, width, height"
         )
+
     return boxes
 
 
 def _objects(fields: Fields, boxes: Floats, points: Floats, numbers: dict[Any, int] | None, is_true: bool) -> Objects:
     count = len(boxes)
     labels = np.zeros(count, np.intp)
+
     # Labels may be omitted only if there is a single class.
     if numbers is not None and ("labels" in fields or any(numbers.values())):
         given = _to_list(fields.get("labels", ()))
         if len(given) != count:
             raise ValueError(f"it has {len(given)} labels for {count} objects: give each object its class")
-        if unknown := [label for label in given if label not in numbers]:
+
+        unknown = [label for label in given if label not in numbers]
+        if unknown:
             known = [key for key in numbers if isinstance(key, str) == isinstance(unknown[0], str)]
             raise ValueError(
                 f"the label {unknown[0]!r} is not one of {known}: add it to classes, which may be a dict from label "
                 "to name"
             )
+
         labels[:] = [numbers[label] for label in given]
+
     scores = _scores(_column(fields, "scores", count)) if "scores" in fields and not is_true else None
     crowd, ignore = (
         _column(fields, name, count) != 0 if name in fields and is_true else np.zeros(count, bool)
@@ -339,11 +371,13 @@ def _keypoint_names(given: Iterable[str] | None, entries: list[Any]) -> list[str
         if not names or len(set(names)) < len(names):
             raise ValueError(f"keypoints={given!r}: pass a list that names each keypoint once")
         return names
+
     orders = list(dict.fromkeys(tuple(obj) for objects in entries if _has_named_points(objects) for obj in objects))
     if len(orders) > 1:
         raise ValueError(f"objects have the keypoints {orders[0]} and {orders[1]}: list all names in keypoints=")
     if orders:
         return list(orders[0])
+
     for objects in entries:
         if (points := _floats("the keypoints", objects)).size:
             return [f"keypoint {number}" for number in range(points.shape[min(1, points.ndim - 1)])]
@@ -353,11 +387,13 @@ def _keypoint_names(given: Iterable[str] | None, entries: list[Any]) -> list[str
 def _points(objects: Any, names: list[str]) -> Floats:
     """An array (objects, keypoints, 2 or 3)."""
     if _has_named_points(objects):
-        if unknown := [name for obj in objects for name in obj if name not in names]:
+        unknown = [name for obj in objects for name in obj if name not in names]
+        if unknown:
             raise ValueError(f"the keypoint {unknown[0]!r} is not one of {names}: add it to keypoints=")
         absent = (np.nan, np.nan, 0)
         # A point without a third number gets the visibility 2, which means visible.
         objects = [[absent if obj.get(name) is None else (*obj[name], 2)[:3] for name in names] for obj in objects]
+
     points = _floats("the keypoints", objects)
     if not points.size:
         return np.empty((0, len(names), 2))
@@ -366,6 +402,7 @@ def _points(objects: Any, names: list[str]) -> Floats:
             f"its keypoints have the shape {points.shape}: pass an array (keypoints, 2 or 3) for each object, with "
             "equally many keypoints in all"
         )
+
     return points
 
 

@@ -36,6 +36,7 @@ def match(images: Images, reader: MaskReader, *, min_iou: float, threshold: floa
             has_ignored |= bool(ignored.any())
             for number, pixels in truth.pixels.items():
                 targets[i, number] = _describe(pixels)
+
         if images.predicted is None:
             continue
 

@@ -10,8 +10,6 @@ from typing import Any
 
 from .._outcomes.rows import plain
 
-__all__ = ["TargetComparison", "compare_targets"]
-
 SHOWN = 12  # rows of the printed table
 OUTSIDE = 0.05  # the share of real values outside the generated range from which a column is not covered
 ALPHA = 0.05  # the chance that any column of two equal distributions is reported
@@ -39,12 +37,14 @@ class TargetComparison:
             difference = "" if math.isnan(row["difference"]) else f"{row['difference']:+.2f}"
             outside = f"{100 * row['outside']:.0f} %"
             lines.append([row["name"], format_range(row["generated"]), format_range(row["real"]), difference, outside])
+
         widths = [max(map(len, cells)) for cells in zip(*lines)]
         text = ["  ".join([line[0].ljust(widths[0]), *map(str.rjust, line[1:], widths[1:])]) for line in lines]
         if len(self.table) > SHOWN:
             text.append(f"and {len(self.table) - SHOWN} more")
         if not self.uncovered:
             return "\n".join([*text, "These labels show no real values that the generator does not cover."])
+
         names = ", ".join(self.uncovered[:SHOWN]) + (" and others" if len(self.uncovered) > SHOWN else "")
         return "\n".join([*text, f"The generator does not cover: {names}. Widen its ranges, or add what it lacks."])
 
@@ -75,9 +75,11 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
     order = column_names(targets) or column_names(real_targets)
     if names is None:
         names = [] if are_default(order) else order
+
     given = [str(name) for name in names]
     if sorted(map(str, order)) == sorted(given):  # otherwise ``names`` renames the columns
         order.sort(key=lambda name: given.index(str(name)))
+
     targets = aligned("targets", targets, order)
     real_targets = aligned("real_targets", real_targets, order)
     targets, real_targets, kept = without_empty_columns(targets, real_targets)
@@ -116,12 +118,15 @@ def _compare_classes(sides: list[list[Any]], names: list[str] | None) -> list[tu
     _check_labelled(map(len, sides))
     if names is None and len({isinstance(label, str) for side in sides for label in side}) > 1:
         raise ValueError("some labels are names and some are numbers: pass the numbers' names as names=")
+
     generated, real = (Counter(map(name, side)) for side in sides)
     rows = []
     for label in sorted({*generated, *real}):
-        p, q = generated[label] / generated.total(), real[label] / real.total()
+        p = generated[label] / generated.total()
+        q = real[label] / real.total()
         row = {"name": label, "generated": p, "real": q, "difference": _standardised(p - q, p - p * p, q - q * q)}
         rows.append((not p, {**row, "outside": 0.0 if p else q}))
+
     return rows
 
 
@@ -135,16 +140,20 @@ def _compare_columns(sides: list[Any], names: list[str]) -> list[tuple[bool, dic
             f"targets has the shape {sides[0].shape} and real_targets {sides[1].shape}: pass matrices with a row per "
             "example and the same columns, or a class label per example"
         )
+
     width = sides[0].shape[1]
     names = names or [f"column {number}" for number in range(width)]
     if len(names) != width:
         raise ValueError(f"names has {len(names)} entries, but the targets have {width} columns")
+
     sides = [side.astype(np.float64) for side in sides]
     if any(np.isinf(side).any() for side in sides):
         raise ValueError("a target is infinite: pass NaN for a missing value")
+
     _check_labelled(int((~np.isnan(side)).sum()) for side in sides)
     for side in sides:
         drop_filled_sizes(side, names)
+
     rows = []
     for index, name in enumerate(names):
         generated, real = (side[~np.isnan(side[:, index]), index] for side in sides)
@@ -156,6 +165,7 @@ def _compare_columns(sides: list[Any], names: list[str]) -> list[tuple[bool, dic
         if len(generated) and len(real):
             gap = float(generated.mean() - real.mean())
             difference = _standardised(gap if abs(gap) > rounding else 0, generated.var(), real.var())
+
         share = outside / max(1, len(real))
         # Real values outside the range count if the generator makes no value or only one, or if they are too many for
         # chance. Dividing by the number of columns is the Bonferroni correction.
@@ -166,6 +176,7 @@ def _compare_columns(sides: list[Any], names: list[str]) -> list[tuple[bool, dic
         )
         row = {"name": name, "generated": ranges[0], "real": ranges[1], "difference": difference, "outside": share}
         rows.append((uncovered, row))
+
     return rows
 
 

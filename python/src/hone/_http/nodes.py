@@ -35,6 +35,7 @@ class Servers:
         issued = parse(token)
         self._token = issued or Token((), ())
         self._credentials: dict[str, str] = {}
+
         for entry in filter(None, map(str.strip, given.split(",") if given.strip() else self._token.servers)):
             server, user = _url(entry, hidden(given) if "@" in given else entry, "https" if issued else "http")
             if issued and server not in issued.servers and not _is_private(server):
@@ -43,6 +44,7 @@ class Servers:
                     "(write https://, or omit the server and HONE_SERVER to use the token's addresses)"
                 )
             self._credentials.setdefault(server, user or self._bearer)
+
         if not self._credentials:
             self._credentials[DEFAULT_SERVER] = self._bearer
         self._given = self._order = tuple(self._credentials)
@@ -83,6 +85,7 @@ class Servers:
             discovered = [other for other in order if other not in self._given]
             evicted = discovered[-1] if len(discovered) == MAX_LEARNT else ""
             self._order = (server, *(other for other in order if other != evicted))
+
         self.leader = server
 
     def failed(self, server: str) -> None:
@@ -109,6 +112,7 @@ def redirected(server: str, target: str, location: str) -> str:
         valid = bool(location and url.hostname and url.username is None and url.port != 0)
     except ValueError:
         valid = False
+
     if not valid:
         raise Unavailable(f"redirected to {hidden(location)!r}, which is not a valid URL", status=503)
     if url.scheme != urlsplit(server).scheme:
@@ -137,12 +141,14 @@ def _url(given: str, shown: str, scheme: str) -> tuple[str, str]:
         valid = url.scheme in ("http", "https") and url.hostname and url.port != 0
     except ValueError:
         valid = False
+
     if not valid or url.query or url.fragment:
         escape = "; in a password write %2C for a comma, and percent-encode other reserved characters as %XX"
         raise HoneError(
             f"{shown!r} is not a server's URL, as in {DEFAULT_SERVER}, or a comma-separated list"
             + (escape if shown != given else "")
         )
+
     user, at, host = url.netloc.rpartition("@")
     name, _, password = user.partition(":")
     basic = base64.b64encode(f"{unquote(name)}:{unquote(password)}".encode()).decode() if at else ""

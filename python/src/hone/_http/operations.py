@@ -8,9 +8,6 @@ from typing import Any, Protocol
 
 from ..errors import HoneError, Unavailable, log, problem
 
-__all__ = ["Progress", "operate"]
-
-
 Progress = Callable[[dict[str, Any]], object]
 
 ROUTE = "/v1/operations"
@@ -33,8 +30,11 @@ def operate(client: Asker, what: Mapping[str, Any], progress: Progress | None) -
     except KeyboardInterrupt:
         log.warning("the operation continues on the server: `hone operation list` shows its progress")
         raise
-    if failure := status.get("problem"):
+
+    failure = status.get("problem")
+    if failure:
         raise problem(failure["status"], "application/problem+json", json.dumps(failure).encode())
+
     result: dict[str, Any]
     (result,) = status["result"].values()
     return result

@@ -12,8 +12,6 @@ from typing import IO, Any
 
 from ..errors import HoneError
 
-__all__ = ["Answer"]
-
 # Reruns the query, and opens its result in the given media type.
 Ask = Callable[[str], "AbstractContextManager[IO[bytes]]"]
 
@@ -36,7 +34,8 @@ class Answer(list[dict[str, Any]]):
 
     def arrow(self) -> Any:
         """A ``pyarrow.Table`` of all rows."""
-        pyarrow, ipc = _import_optional("pyarrow"), _import_optional("pyarrow.ipc")
+        pyarrow = _import_optional("pyarrow")
+        ipc = _import_optional("pyarrow.ipc")
         with self._rerun(ARROW) as body:
             try:
                 return ipc.open_stream(body).read_all()
@@ -45,7 +44,8 @@ class Answer(list[dict[str, Any]]):
 
     def to_pandas(self) -> Any:
         """A ``pandas.DataFrame`` of all rows; levels are categories, in the order of the space."""
-        pyarrow, table = _import_optional("pyarrow"), self.arrow()
+        pyarrow = _import_optional("pyarrow")
+        table = self.arrow()
         _import_optional("pandas")
         for index, field in enumerate(table.schema):
             if pyarrow.types.is_decimal(field.type) and field.type.scale == 0:  # such as the result of sum(1)
@@ -53,6 +53,7 @@ class Answer(list[dict[str, Any]]):
                     table = table.set_column(index, field.name, table.column(index).cast("int64"))
                 except pyarrow.ArrowInvalid:  # it has more than 64 bits
                     continue
+
         return table.to_pandas()
 
     def to_polars(self) -> Any:
@@ -63,11 +64,13 @@ class Answer(list[dict[str, Any]]):
                 table = polars.read_ipc_stream(io.BytesIO(body.read()))
             except (http.client.HTTPException, OSError) as error:
                 raise HoneError(f"the response was truncated: {error}") from None
+
         for name, kind in table.schema.items():
             if isinstance(kind, polars.Decimal) and kind.scale == 0:
                 numbers = table[name].cast(polars.Int64, strict=False)
                 if numbers.null_count() == table[name].null_count():
                     table = table.with_columns(numbers)
+
         return table
 
 
@@ -84,6 +87,7 @@ class LongAnswer(Answer):
                 rows = [loads(line) for line in body]
             except (http.client.HTTPException, OSError, ValueError) as error:
                 raise HoneError(f"the response was truncated: {error}") from None
+
         # Become a plain Answer, whose list methods are not wrapped, so that the rows are fetched only once.
         self.__class__ = Answer  # type: ignore[assignment]
         self[:] = rows

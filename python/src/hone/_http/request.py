@@ -21,7 +21,6 @@ from .tokens import Trust, connect
 if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
 
-__all__ = ["Elsewhere", "Reached", "Request", "hang_up", "send"]
 
 SILENCE = 0.6  # seconds of silence before other nodes are asked who leads; an election has usually ended by then
 LOOKS = 1.0  # seconds between such leader checks
@@ -71,6 +70,7 @@ def send(
     headers = {"User-Agent": "hone-python", "Connection": "close", **request.headers}
     if credentials:
         headers["Authorization"] = credentials
+
     try:
         sock = connection.sock  # the connection drops this reference once it has the response
         sock.settimeout(STALLED)
@@ -80,6 +80,7 @@ def send(
             sock.settimeout(timeout)  # with TLS, a readable socket does not mean that the response has begun
             response = connection.getresponse()
             sock.settimeout(STALLED)
+
         is_html = (response.getheader("Content-Type") or "").startswith("text/html")  # the API never returns HTML
         if response.status // 100 == 2 and not is_html:
             return connection, response
@@ -90,10 +91,12 @@ def send(
     except (OSError, http.client.HTTPException) as error:
         connection.close()
         raise Unavailable(str(error) or type(error).__name__) from None
+
     connection.close()
     if response.status in (307, 308):
         leader = redirected(server, request.target, response.getheader("Location") or "")
         raise Elsewhere(f"it names {leader} as the leader", leader)
+
     failure = problem(response.status, response.getheader("Content-Type") or "", text, dict(response.getheaders()))
     if response.status // 100 == 2:
         raise HoneError(f"{server}: {failure.detail} (check the server's URL and any proxy in front of it)")
@@ -114,6 +117,7 @@ def _connect(url: SplitResult, trust: Trust, timeout: float) -> http.client.HTTP
         connection.connect()
     except (OSError, http.client.HTTPException) as error:
         raise Unavailable(str(error) or type(error).__name__) from None
+
     return connection
 
 
@@ -125,11 +129,14 @@ def _send_request(
         if request.body is None or len(request.body) <= LARGE:
             connection.request(request.method, path + request.target, request.body, headers)
             return None
+
         large = {"Content-Length": str(len(request.body)), "Expect": "100-continue"}
         connection.request(request.method, path + request.target, None, {**headers, **large})
-        if response := _early_response(connection, request.method):
+        response = _early_response(connection, request.method)
+        if response:
             return response
         connection.send(request.body)
+
     return None
 
 
@@ -158,12 +165,14 @@ def _early_response(connection: http.client.HTTPConnection, method: str) -> http
         return None
     finally:
         connection.sock.settimeout(STALLED)
+
     rest = connection.sock.makefile("rb", 0)
     line = first + rest.readline()
     if line.split()[1:2] == [b"100"]:
         while rest.readline().strip():
             pass
         return None
+
     response = http.client.HTTPResponse(cast(socket.socket, _ReplayedResponse(line, rest)), method=method)
     response.begin()
     return response
@@ -173,7 +182,8 @@ class _ReplayedResponse(io.RawIOBase):
     """A socket substitute for http.client that replays an already consumed status line."""
 
     def __init__(self, line: bytes, rest: socket.SocketIO) -> None:
-        self._line, self._rest = line, rest
+        self._line = line
+        self._rest = rest
 
     def makefile(self, _: str) -> io.BufferedReader:
         return io.BufferedReader(self)
@@ -186,7 +196,8 @@ class _ReplayedResponse(io.RawIOBase):
             return self._rest.readinto(buffer)
         with memoryview(buffer) as view:
             size = min(len(view), len(self._line))
-            view[:size], self._line = self._line[:size], self._line[size:]
+            view[:size] = self._line[:size]
+            self._line = self._line[size:]
         return size
 
     def close(self) -> None:

@@ -9,9 +9,6 @@ from typing import TypeVar
 
 from ..errors import HoneError, Unavailable, log
 
-__all__ = ["MAX_PAUSE", "jitter", "patiently", "pause_after", "pauses"]
-
-
 MAX_PAUSE = 5.0  # maximum backoff, in seconds
 MAX_ELECTION = 1.0  # maximum backoff while a node responds but knows no leader
 # The longest attempt that counts against the retry budget: nodes without a leader hold a request for seconds. A longer
@@ -43,7 +40,8 @@ def pause_after(error: HoneError, pause: float) -> float:
 def patiently(attempt: Callable[[], T], patience: float) -> T:
     """Calls ``attempt``, and retries on Unavailable for up to ``patience`` seconds after the first failure."""
     spent = 0.0
-    first, warned = True, False
+    first = True
+    warned = False
     for pause in pauses():
         started = time.monotonic()
         try:
@@ -52,13 +50,17 @@ def patiently(attempt: Callable[[], T], patience: float) -> T:
             elapsed = time.monotonic() - started
             if not first and elapsed <= MAX_HOLD:
                 spent += elapsed
+
             wait = pause_after(error, pause)
             if spent + wait > patience:
                 raise
+
             spent += wait
             if spent > TELL_AFTER and not warned:
                 log.warning("%s; retrying for %.0f s", error, patience - spent + wait)
                 warned = True
+
         first = False
         time.sleep(wait)
+
     raise AssertionError("the backoff sequence is infinite")

@@ -34,6 +34,7 @@ def parse(text: str) -> Token | None:
     """Decodes a Hone token, as ``api.ParseToken`` does in Go. Returns None for any other bearer token."""
     if not text.startswith(PREFIX):
         return None
+
     with contextlib.suppress(ValueError, IndexError):
         raw = base64.urlsafe_b64decode(text.removeprefix(PREFIX) + "==")
         if zlib.crc32(raw[:-4]).to_bytes(4, "big") == raw[-4:]:
@@ -43,21 +44,25 @@ def parse(text: str) -> Token | None:
             end = count + 1 + 32 * raw[count]
             pins = tuple(raw[offset : offset + 32] for offset in range(count + 1, end, 32))
             return Token(tuple(filter(None, raw[end:-4].decode().split(","))), pins)
+
     raise HoneError("the token is truncated or mistyped (copy the whole line that hone token create printed)")
 
 
 def from_environment() -> str:
     """``HONE_TOKEN``, or else the contents of the file that ``HONE_TOKEN_FILE`` names, or else ""."""
-    token, path = os.environ.get("HONE_TOKEN", "").strip(), os.environ.get("HONE_TOKEN_FILE", "")
+    token = os.environ.get("HONE_TOKEN", "").strip()
+    path = os.environ.get("HONE_TOKEN_FILE", "")
     if token or not path:
         return token
     if path.startswith(PREFIX):
         raise HoneError("HONE_TOKEN_FILE is a token, not the name of a file (set HONE_TOKEN instead)")
+
     try:
         with open(path, encoding="ascii", errors="replace") as file:
             lines = file.read().strip().splitlines()
     except OSError as error:
         raise HoneError(f"HONE_TOKEN_FILE: {error}") from None
+
     if len(lines) != 1:
         raise HoneError(f"HONE_TOKEN_FILE: {path} must contain a token on one line, and nothing else")
     return lines[0]
@@ -106,6 +111,7 @@ def connect(url: SplitResult, trust: Trust, timeout: float) -> http.client.HTTPC
         else:
             _verified[url.netloc, trust] = context
             return connection
+
     reason = reason or (
         f"its certificate is not from the CA that the token pins ({trust.pins[0][:6].hex()}): "
         "the token is for another cluster, the cluster has a new CA, or a proxy terminates TLS"
@@ -115,10 +121,12 @@ def connect(url: SplitResult, trust: Trust, timeout: float) -> http.client.HTTPC
 
 def _contexts(url: SplitResult, trust: Trust, timeout: float) -> Iterator[ssl.SSLContext]:
     """The contexts to try, cheapest first."""
-    if cached := _verified.get((url.netloc, trust)):
+    cached = _verified.get((url.netloc, trust))
+    if cached:
         yield cached
     if trust.public:
         yield ssl.create_default_context()
+
     if trust.pins and (cas := [der for der in _offered_cas(url, timeout) if _pin(der) in trust.pins]):
         context = _node_context()
         context.load_verify_locations(cadata=b"".join(cas))
@@ -142,8 +150,11 @@ def _offered_cas(url: SplitResult, timeout: float) -> list[bytes]:
         connection.request("GET", url.path + "/ca.pem")
         response = connection.getresponse()
         text = response.read(1 << 16)
-    if isinstance(failure := problem(response.status, "", b"", {}), Unavailable):
+
+    failure = problem(response.status, "", b"", {})
+    if isinstance(failure, Unavailable):
         raise failure
+
     try:
         return [base64.b64decode(block) for block in re.findall(rb"-BEGIN CERTIFICATE-+([^-]*)", text)]
     except binascii.Error:
@@ -163,6 +174,7 @@ def _pin(certificate: bytes) -> bytes:
         key = certificate[offset : _element(certificate, offset, 0x30)[1]]
     except (ValueError, IndexError):
         return b""
+
     return hashlib.sha256(key).digest() if end == len(certificate) else b""
 
 
@@ -170,7 +182,9 @@ def _element(der: bytes, offset: int, tag: int) -> tuple[int, int]:
     """Where the contents of the element at ``offset`` start and end."""
     if der[offset] != tag or der[offset + 1] == 0x80:  # 0x80 is an indefinite length
         raise ValueError("not the expected DER element")
-    start, length = offset + 2, der[offset + 1]
+
+    start = offset + 2
+    length = der[offset + 1]
     if length > 0x80:
         start += length - 0x80
         length = int.from_bytes(der[offset + 2 : start], "big")

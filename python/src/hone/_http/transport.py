@@ -124,10 +124,12 @@ class Transport:
         """Tries each server at most once, following redirects, until one responds."""
         failures: dict[str, Unavailable] = {}
         for first in self._servers.turn():
-            server, hops = first, 0
+            server = first
+            hops = 0
             while server and server not in failures:
                 try:
-                    credentials, trust = self._servers.credentials(server), self._servers.trust(server)
+                    credentials = self._servers.credentials(server)
+                    trust = self._servers.trust(server)
                     reply = send(server, request, credentials, self._other_leader, timeout=2 * LONG_POLL, trust=trust)
                 except Unavailable as error:
                     failures[server] = error
@@ -141,14 +143,17 @@ class Transport:
                     self._servers.answered(server)
                     self._has_responded = True
                     return reply
+
         if all(isinstance(failure, Untrusted) for failure in failures.values()):  # a retry would not help
             raise HoneError(next(iter(failures.values())).detail)
+
         hint = "(hone serve starts one; HONE_SERVER names another)"
         # The status is 0 if no server sent an HTTP response.
         status = max(error.status for error in failures.values())
         if len(failures) == 1:
             ((only, failure),) = failures.items()
             raise failure if status else Unavailable(f"no server answers at {only}: {failure.detail} {hint}")
+
         details = "; ".join(f"{url}: {failure.detail}" for url, failure in failures.items())
         raise Unavailable(f"no server is available: {details}" + ("" if status else " " + hint), status=status)
 
@@ -157,6 +162,7 @@ class Transport:
         others = [other for other in self._servers.turn() if other != server]
         if not others:
             return ""
+
         leader = self._query_leader(jitter.choice(others), LOOK_TIMEOUT)
         # The leader may be this server under another name; if it is merely busy, it responds quickly.
         if leader in ("", server) or self._query_leader(server, SELF_TIMEOUT) == server:
@@ -166,12 +172,14 @@ class Transport:
     def _query_leader(self, server: str, timeout: float) -> str:
         """The leader according to ``server``, possibly itself; "" if it does not respond in time."""
         try:
-            credentials, trust = self._servers.credentials(server), self._servers.trust(server)
+            credentials = self._servers.credentials(server)
+            trust = self._servers.trust(server)
             hang_up(send(server, WHO_LEADS, credentials, timeout=timeout, trust=trust))
         except Elsewhere as redirect:
             return redirect.server
         except HoneError:
             return ""
+
         return server
 
     def _poll(self, path: str, query: dict[str, str] | None = None, deadline: float | None = None) -> Any:

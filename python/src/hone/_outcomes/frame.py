@@ -12,8 +12,6 @@ from typing import Any
 from ..errors import HoneError
 from .rows import CONVERT, MEMBERS, plain, text, yes_or_no
 
-__all__ = ["lines"]
-
 ON_DEMAND = ("example", "scenario", "label", "prediction", "reward", "reward_spread")
 OWN = [name for name in MEMBERS if name not in ON_DEMAND]  # used if present
 
@@ -31,6 +29,7 @@ def lines(
     """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column."""
     factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
     available = [str(name) for name in frame.columns]
+
     # Map the fields of an outcome to columns: the example, the metrics, and any column that is named like a field and
     # is not a factor.
     wanted = {"example": example} if example is not None else {}
@@ -50,8 +49,10 @@ def lines(
     for column in (*wanted.values(), *factors.values()):
         if column not in available:
             raise HoneError(f"the table has no column {column!r}: it has {', '.join(available[:20])}")
+
     if not wanted.keys() & {"example", "sample"}:
         raise HoneError("specify the column that identifies the examples: example='...'")
+
     # Encode each column as a whole, and then fill a %-template of the JSON object once per row.
     labels = dict(zip(available, frame.columns))
     columns = [_column(frame[labels[column]], CONVERT.get(name, plain)) for name, column in wanted.items()]
@@ -76,11 +77,13 @@ def _column(column: Any, convert: Callable[[object], object]) -> Iterator[str]:
         return ("null" if value is None or not isfinite(value) else repr(value) for value in values)
     if kinds <= {int} and convert is not yes_or_no:
         return map(('"%d"' if convert is text else "%d").__mod__, values)
+
     cache: dict[tuple[type, Any], str] = {}  # most columns have few different values
 
     def encode_value(value: Any) -> str:
         if type(value) is str:
             return encode_basestring(value)
+
         encoded = cache.get((type(value), value))
         if encoded is None:
             encoded = json.dumps(convert(value), ensure_ascii=False, allow_nan=False)

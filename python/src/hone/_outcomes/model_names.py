@@ -6,8 +6,6 @@ import re
 
 from ..errors import HoneError, Mistake
 
-__all__ = ["check_version"]
-
 # The server's rule: a letter, then up to 62 letters, digits, '_', '.' or '-'; a version may begin with any of them.
 VERSION = re.compile(r"[A-Za-z][A-Za-z0-9_.-]{0,62}@[A-Za-z0-9_.-]{1,62}")
 
@@ -21,6 +19,7 @@ def check_version(model: str) -> None:
     """
     if VERSION.fullmatch(model):
         return
+
     line, _, version = model.rpartition("@")
     line, version = (re.sub(r"[^A-Za-z0-9_.-]+", "-", part) for part in (line, version))
     suggestion = f"{line.lstrip('0123456789_.-')[:63]}@{version}"

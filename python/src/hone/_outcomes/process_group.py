@@ -11,8 +11,6 @@ import time
 from pathlib import Path
 from typing import IO
 
-__all__ = ["Siblings"]
-
 SHOW = 3.0  # seconds allowed for processes that start together to create their runs
 
 
@@ -24,7 +22,8 @@ class Siblings:
     """
 
     def __init__(self, file: IO[str]) -> None:
-        self._file, self._since = file, time.monotonic()
+        self._file = file
+        self._since = time.monotonic()
 
     @staticmethod
     def join(server: str, model: str) -> Siblings | None:
@@ -32,6 +31,7 @@ class Siblings:
         parent = multiprocessing.parent_process()
         if parent is None:
             return None
+
         try:
             import fcntl
 
@@ -40,10 +40,12 @@ class Siblings:
             folder.mkdir(mode=0o700, exist_ok=True)
             if folder.stat().st_uid != os.getuid():  # another user created it
                 return None
+
             file = (folder / f"{os.getpid()}-{time.monotonic_ns()}").open("w", encoding="utf-8")
             fcntl.flock(file, fcntl.LOCK_EX)
         except (ImportError, OSError):  # no file locks or no directory: this process acts alone
             return None
+
         return Siblings(file)
 
     def leave(self) -> None:
@@ -60,7 +62,9 @@ class Siblings:
             fcntl.flock(lock_file, fcntl.LOCK_EX)
             self._file.write(str(rows))
             self._file.close()  # releases the lock
-            runs, counts = list(folder.glob("[0-9]*")), []
+            runs = list(folder.glob("[0-9]*"))
+            counts = []
+
             for run in runs:
                 with run.open(encoding="utf-8") as file:
                     try:
@@ -68,5 +72,7 @@ class Siblings:
                     except OSError:
                         return []
                     counts.append(file.read())
+
             shutil.rmtree(folder, ignore_errors=True)
+
         return [int(rows) for rows in counts if rows]  # a run that died or left has no count

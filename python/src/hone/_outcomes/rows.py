@@ -17,8 +17,6 @@ from typing import Any, TypedDict, get_type_hints
 from .._data.sample import Sample
 from ..errors import HoneError, Mistake
 
-__all__ = ["MEMBERS", "Outcome", "encode", "is_frame", "plain", "text", "yes_or_no"]
-
 _to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 MISSING = ("NAType", "NaTType", "MaskedConstant")  # the types of pandas.NA, pandas.NaT and numpy.ma.masked
 
@@ -78,16 +76,20 @@ def plain(value: object) -> object:
         return value if math.isfinite(value) else None
     if value is None or isinstance(value, (str, bool, int)):
         return value
+
     if isinstance(value, (float, Decimal)):
         number = float(value)
         return number if math.isfinite(number) else None
+
     if type(value).__name__ in MISSING:
         return None
     if isinstance(value, date):  # including datetime
         return value.isoformat()
+
     item = getattr(value, "item", None)  # scalars of numpy and torch, and arrays and tensors of one element
     if not callable(item):
         raise TypeError(f"a row cannot contain a value of type {type(value).__name__}: use a str, number or bool")
+
     scalar = item()
     if hasattr(scalar, "item"):
         raise TypeError(f"a row cannot contain a value of type {type(value).__name__}")
@@ -134,6 +136,7 @@ def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[
         raise
     except Exception as error:  # whatever a value's own conversion raises
         raise HoneError(str(error), mistakes=[Mistake(str(name), str(error))]) from None
+
     return line
 
 
@@ -149,9 +152,11 @@ def encode(row: object) -> bytes:
         to_dict = getattr(row, "to_dict", None)  # a row of pandas
         if not callable(to_dict) or not isinstance(row := to_dict(), Mapping):
             raise HoneError(f"a row is a dict, not a {type(row).__name__}")
+
     sample = row.get("sample")
     if isinstance(sample, Sample):
         row = {"example": sample.example, **row, "sample": sample.digest}
+
     line = _convert_fields(row, CONVERT)
     try:
         return _to_json(line).encode()

@@ -113,6 +113,7 @@ class Run(Posting):
         check_version(model)
         if batch < 1 or queue < batch:
             raise ValueError(f"batch={batch} and queue={queue} are invalid: the queue must fit at least one batch")
+
         super().__init__(
             client or Transport(server), space, model, run or "", process(rank, ranks), observer=observed_by
         )
@@ -128,17 +129,21 @@ class Run(Posting):
         """How many sample scores were logged; they are no part of :attr:`rows`."""
         self.posted_scores = 0
         """How many sample scores the server has acknowledged."""
-        self._task, self._eval_set = task or "", eval_set or ""
+        self._task = task or ""
+        self._eval_set = eval_set or ""
         self._trained_on = None if trained_on is None else named(trained_on)
         self._scored_data: list[str] = []
         self._spool = Spool()  # the lines of scores
         self._recorded = self._failed = False
-        self._batch_size, self._queue_limit, self._block_timeout = batch, queue, block
+        self._batch_size = batch
+        self._queue_limit = queue
+        self._block_timeout = block
         self._open_batches: dict[tuple[str, str], Batch] = {}  # by task and evaluation set, the oldest first
         self._thread: threading.Thread | None = None
         self._sealed = self._warned_of_drop = self._warned_of_fork = False
         self._pid = os.getpid()
-        self._explicit_ranks, self._in_group = (rank, ranks), False
+        self._explicit_ranks = (rank, ranks)
+        self._in_group = False
         alone = rank is None and ranks is None and self._ranks.of == 1
         self._siblings = Siblings.join(self._client.server, model) if alone else None
         self._detect_process_group()
@@ -163,6 +168,7 @@ class Run(Posting):
             problem = HoneError("a table is logged by log_frame(table, example='...', scenario=['...'])")
             self._reject_rows(len(rows), problem)  # type: ignore[arg-type]
             return
+
         for row in (rows,) if isinstance(rows, Mapping) or hasattr(rows, "to_dict") else rows:
             if os.getpid() == self._pid:
                 self._add(row, *key)
@@ -196,6 +202,7 @@ class Run(Posting):
         if os.getpid() != self._pid:
             self._drop_after_fork()
             return
+
         key = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
         self._detect_process_group()
         try:
@@ -229,6 +236,7 @@ class Run(Posting):
         if os.getpid() != self._pid:
             self._drop_after_fork()
             return
+
         self._detect_process_group()
         try:
             batches, missing, constant = self._spool_scores(samples, scores)
@@ -238,12 +246,15 @@ class Run(Posting):
                 self.scores += 1
                 self._record_rejection(1, HoneError(f"log_scores: {detail}"), scores=True)
             return
+
         self._scored_data += versions_of(samples)
         count = sum(len(batch.places) for batch in batches)
         if constant and count > 1:
             log.warning("all %d scores of %s are equal: they will not move the tilt", count, self.model)
+
         with self._changed:
-            first, self.scores = self.scores, self.scores + count + len(missing)
+            first = self.scores
+            self.scores = self.scores + count + len(missing)
             if missing:
                 problem = HoneError(f"score {first + missing[0] + 1} of the run is NaN, infinite or None")
                 self._record_rejection(len(missing), problem, scores=True)
@@ -254,19 +265,27 @@ class Run(Posting):
     def _spool_scores(self, samples: Scored, scores: Any) -> tuple[list[Batch], Sequence[int], bool]:
         """Batches of the finite scores, the positions of the others, and whether all scores are equal."""
         batches: list[Batch] = []
-        missing, distinct, spool, count = array("Q"), set[object](), self._spool, 0
+        missing = array("Q")
+        distinct = set[object]()
+        spool = self._spool
+        count = 0
+
         for rows, values in score_chunks(samples, scores):
             missing.extend(index for index, value in enumerate(values, count) if value is None)
             if len(distinct) < 2:
                 distinct |= set(values) - {None}
-            if positions := [index for index, value in enumerate(values, count) if value is not None]:
+
+            positions = [index for index, value in enumerate(values, count) if value is not None]
+            if positions:
                 if not batches or len(batches[-1].places) + len(positions) > SCORES:
                     batches.append(Batch(array("Q"), [], "", "", scores=True))
                 text = b"".join(score_line(rows[index - count], values[index - count]) + b"\n" for index in positions)
                 spool.expect(self.scores + count)
                 batches[-1].places.extend(positions)
                 batches[-1].spooled.append(partial(spool.read, *spool.append(text)))
+
             count += len(rows)
+
         return batches, missing, len(distinct) == 1
 
     def flush(self, timeout: float = 60.0) -> None:
@@ -279,6 +298,7 @@ class Run(Posting):
         """
         if os.getpid() != self._pid:
             return
+
         with self._changed:
             while self._open_batches:
                 self._enqueue_batch(next(iter(self._open_batches)), bounded=False)
@@ -297,12 +317,14 @@ class Run(Posting):
         """
         if os.getpid() != self._pid or self._closed:
             return
+
         try:
             self.flush(timeout)
         finally:
             self._stop()
             if self._siblings:
                 self._siblings.leave()
+
         self._record_training_data(AT_EXIT)
         self._raise_if_incomplete()
 
@@ -318,9 +340,12 @@ class Run(Posting):
         """
         if os.getpid() != self._pid or self._sealed:
             return
+
         patience = max(AT_EXIT, timeout)
         self._detect_process_group()
-        siblings, self._siblings = self._siblings, None
+        siblings = self._siblings
+        self._siblings = None
+
         try:
             if not self._closed:
                 try:
@@ -333,6 +358,7 @@ class Run(Posting):
             if siblings:
                 siblings.leave()
             raise
+
         self._record_training_data(patience)
         # Report this run's row count. Among siblings, which are processes without ranks, only the last to finish
         # reports: it sends every sibling's count, as if each were a rank. The others have no shares to send.
@@ -340,6 +366,7 @@ class Run(Posting):
         ranks = self._ranks
         if siblings and rows is None:
             shares = siblings.finish(self.rows)
+
         for number, share in enumerate(shares):
             if len(shares) > 1:
                 ranks = Ranks(number, len(shares), str(os.getpid()))
@@ -348,16 +375,19 @@ class Run(Posting):
                 body.update(rank=ranks.number, ranks=ranks.of, job=ranks.job)
             started = ranks.started if "ranks" in body else None
             response = self._post_seal(body, started, patience)
+
         self._sealed = True
         if shares:
             self._warn_about_seal(response)
 
     def _record_training_data(self, patience: float) -> None:
         """Records what the model was trained on. A failure is logged, and does not prevent sealing."""
-        recorded, self._recorded = self._recorded, True
+        recorded = self._recorded
+        self._recorded = True
         data = [] if recorded else lessons.of(self.model, self._eval_set, self._scored_data, self._trained_on)
         if not data:
             return
+
         try:
             record_training_data(self._client, self.model, data, patience)
         except HoneError as error:
@@ -373,6 +403,7 @@ class Run(Posting):
             if not any(mistake.field.endswith(tuple(times)) for mistake in error.mistakes):
                 raise
             response = self._client.post(path, body, patience=patience)  # older servers reject the time fields
+
         return response
 
     def _warn_about_seal(self, sealed: dict[str, Any]) -> None:
@@ -383,7 +414,9 @@ class Run(Posting):
                 "Another model needs another version",
                 self.model,
             )
-        if waits := sealed.get("waits_for"):
+
+        waits = sealed.get("waits_for")
+        if waits:
             log.warning(
                 "%s will be sealed once the other ranks have posted: %s. If only rank %d evaluates, "
                 "create its Run with ranks=1",
@@ -391,8 +424,11 @@ class Run(Posting):
                 waits,
                 self._ranks.number,
             )
-        if part := sealed.get("partial"):
+
+        part = sealed.get("partial")
+        if part:
             log.warning("%s was evaluated on only part of its evaluation set: %s", self.model, part)
+
         for line in sealed.get("warning", "").splitlines():
             log.warning("%s: %s", self.model, line)
 
@@ -425,6 +461,7 @@ class Run(Posting):
         """
         if self._in_group or group() is None or os.getpid() != self._pid:
             return
+
         with self._changed, suppress(ValueError):  # an explicit rank may be outside the group
             self._in_group = True
             self._ranks = process(*self._explicit_ranks)
@@ -438,15 +475,18 @@ class Run(Posting):
         except Exception as error:  # includes errors from a value's own conversion
             self._reject_rows(1, error)
             return
+
         with self._changed:
             # While this thread waits for queue space, another may open a batch or close the run.
             while not self._closed and (task, eval_set) not in self._open_batches and len(self._open_batches) >= OPEN:
                 self._enqueue_batch(next(iter(self._open_batches)))
             if not self._ensure_started(1):
                 return
+
             batch = self._open_batches.get((task, eval_set))
             if batch is None:
                 batch = self._open_batches[task, eval_set] = Batch([], [], task, eval_set)
+
             batch.rows.append(line)
             batch.places.append(self.rows)
             self.rows += 1
@@ -460,6 +500,7 @@ class Run(Posting):
             self.dropped += rows
             self._warn_drop("the run is closed")
             return False
+
         if self._thread is None:  # start now: no thread can be started during interpreter shutdown
             atexit.register(self._at_exit)
             self._thread = threading.Thread(target=self._post_all, name="hone-run", daemon=True)
@@ -487,10 +528,12 @@ class Run(Posting):
         # Once rows have been dropped, the version is incomplete anyway, so training is not held up again.
         if not self.dropped:
             self._wait(lambda: not full(), self._block_timeout)
+
         if self._closed or full():
             self.dropped += len(batch.rows)
             self._warn_drop(self._last.detail if self._last else f"the server is slower than {self._queue_limit} rows")
             return
+
         self._queue.append(batch)
         self._queued_rows += len(batch.rows)
         self._changed.notify_all()
@@ -510,17 +553,20 @@ class Run(Posting):
 
     def _raise_if_incomplete(self) -> None:
         """Raises if any row or score was rejected or not posted."""
-        if first := self._first_rejection:
+        first = self._first_rejection
+        if first:
             counted = str(self.posted) if self._ranks.of == 1 else "N, as many as all ranks have posted"
             rest = f"; the other {self.posted} count: seal(rows={counted}) seals the version with them alone"
             if self.scores:
                 rest = f"; {self.posted} rows and {self.posted_scores} scores count: seal(rows={counted}) seals them"
+
             raise HoneError(
                 f"{self.refused} of {self.rows + self.scores} rows of {self.model} were rejected: {first.detail}"
                 + (rest if self.posted or self.posted_scores else ""),
                 status=first.status,
                 mistakes=first.mistakes,
             )
+
         if self.posted < self.rows:
             raise HoneError(
                 f"{self.rows - self.posted} of {self.rows} rows were not posted ({self.dropped} dropped, "
@@ -531,7 +577,8 @@ class Run(Posting):
 
     def _stop(self) -> None:
         with self._changed:
-            self._closed, self._spool = True, Spool()  # frees the file
+            self._closed = True
+            self._spool = Spool()  # frees the file
             self._changed.notify_all()
         atexit.unregister(self._at_exit)
         if self._thread is not None:

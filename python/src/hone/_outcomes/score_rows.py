@@ -13,8 +13,6 @@ from .._data.sample import Sample
 from ..errors import HoneError
 from .rows import plain
 
-__all__ = ["Scored", "score_chunks", "score_line", "score_lines"]
-
 Scored = Dataset | Iterable[Sample | Row | str]
 
 
@@ -23,13 +21,17 @@ def score_chunks(samples: Scored, scores: Any) -> Iterator[tuple[list[Row | str]
     if hasattr(scores, "tolist"):  # in chunks: element by element is slow, and a list takes 32 bytes per score
         array = getattr(scores, "iloc", scores)  # pandas slices by position only there
         scores = chain.from_iterable(array[index : index + CHUNK].tolist() for index in range(0, len(scores), CHUNK))
-    sample_iter, given, count = iter(samples.rows if isinstance(samples, Dataset) else samples), iter(scores), 0
+
+    sample_iter = iter(samples.rows if isinstance(samples, Dataset) else samples)
+    given = iter(scores)
+    count = 0
     while True:
         rows = [sample.row if isinstance(sample, Sample) else sample for sample in islice(sample_iter, CHUNK)]
         values = [plain(v[0] if isinstance(v, list) and len(v) == 1 else v) for v in islice(given, CHUNK)]  # a column
         if len(rows) != len(values):
             have, want = (count + sum(1 for _ in chain(*rest)) for rest in ((values, given), (rows, sample_iter)))
             raise HoneError(f"{have} scores for {want} samples: pass one score for each sample, in order")
+
         if not rows:
             return
         count += len(rows)

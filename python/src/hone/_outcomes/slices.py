@@ -16,8 +16,6 @@ from typing import Any, overload
 from ..errors import HoneError
 from .rows import plain
 
-__all__ = ["Finding", "Findings", "slices"]
-
 
 @dataclass(frozen=True)
 class Finding:
@@ -95,6 +93,7 @@ class Findings(Sequence[Finding]):
             from matplotlib import pyplot
 
             _, ax = pyplot.subplots(figsize=(8, 1.4 + 0.45 * len(self)), layout="constrained")
+
         positions = range(len(self))
         paired = any(f.kind == "regression" for f in self)
         colours = ["C1" if f.kind in ("possible_leakage", "unknown_error") else "C0" for f in self]
@@ -103,6 +102,7 @@ class Findings(Sequence[Finding]):
         if with_interval:
             bounds = [f.lower for _, f in with_interval], [f.upper for _, f in with_interval]
             ax.hlines([i for i, _ in with_interval], *bounds, color="black", label="expected on new data (95 %)")
+
         ax.plot([f.elsewhere for f in self], positions, "D", color="C3", label="baseline" if paired else "elsewhere")
         suffix = {"possible_leakage": ", possible leakage", "unknown_error": ", share without an outcome"}
         labels = [f"{f.name}\n({f.n:,} rows{suffix.get(f.kind, '')})" for f in self]
@@ -148,6 +148,7 @@ def slices(
         flags |= {"order": order, "top": top, "fdr": fdr}
         if compare is not None:
             flags["compare"] = compare if isinstance(compare, str) else _save_table(compare, Path(folder, "baseline"))
+
         for flag, names in (("example", example), ("factors", factors), ("ignore", ignore)):
             flags[flag] = (names if isinstance(names, str) else ",".join(names)) or None
         command = [_find_binary(), "slices", "--output=json"]
@@ -155,6 +156,7 @@ def slices(
         command += [f"--column={name}={kind}" for name, kind in (columns or {}).items()]
         command.append(_save_table(table, Path(folder, "table")))
         result = subprocess.run(command, capture_output=True, encoding="utf-8", errors="replace", check=False)
+
     notes = result.stderr.replace(folder + os.sep, "").splitlines()
     if result.returncode:
         raise HoneError("\n".join(notes).removeprefix("hone: "))
@@ -183,9 +185,11 @@ def _save_table(table: Any, path: Path) -> str:
     """The path of a file that holds the table."""
     if isinstance(table, (str, os.PathLike)):
         return os.path.abspath(table)
+
     if hasattr(table, "write_parquet"):  # polars
         table.write_parquet(path)
         return str(path)
+
     if hasattr(table, "reset_index"):  # pandas
         has_named_index = any(name is not None and name not in table.columns for name in table.index.names)
         table = table.reset_index(drop=not has_named_index and table.index.dtype.kind in "iu")
@@ -199,6 +203,7 @@ def _save_table(table: Any, path: Path) -> str:
         table = table.to_pylist()
     elif isinstance(table, Mapping):  # lists by column
         table = [dict(zip(table, row)) for row in zip(*table.values())]
+
     # Write a list, so that a single row is not mistaken for a document that contains a table.
     path.write_text(json.dumps([_json_value(row) for row in table], ensure_ascii=False), encoding="utf-8")
     return str(path)
@@ -212,6 +217,7 @@ def _json_value(value: Any) -> object:
         return [_json_value(inner) for inner in value]
     if isinstance(value, os.PathLike):
         return str(value)
+
     try:
         return plain(value)
     except (TypeError, ValueError):

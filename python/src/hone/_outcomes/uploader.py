@@ -20,9 +20,6 @@ from .._http.transport import Transport
 from .._utils.ranks import Ranks
 from ..errors import HoneError, Mistake, Unavailable, log
 
-__all__ = ["Batch", "Posting"]
-
-
 WARNINGS = 3  # rejections that are logged
 TOO_LARGE = 413  # from the server, or a proxy in front of it
 
@@ -63,8 +60,12 @@ class Posting:
     def __init__(
         self, client: Transport, space: str, model: str, name: str, ranks: Ranks, *, observer: str = ""
     ) -> None:
-        self.space, self.model, self.name = space, model, name
-        self._client, self._ranks, self._observer = client, ranks, observer
+        self.space = space
+        self.model = model
+        self.name = name
+        self._client = client
+        self._ranks = ranks
+        self._observer = observer
         self._changed = threading.Condition(threading.RLock())
         self._queue: deque[Batch] = deque()
         self._queued_rows = 0  # rows in the queue
@@ -84,10 +85,12 @@ class Posting:
                 if self._closed:
                     return
                 batch = self._queue[0]
+
             # Post the batch in parts until none is left. A part that is too large is halved, and one with invalid rows
             # is posted again without them. Both need the rows in memory, so a rejected part is first read from its
             # spool.
             pending = [batch]
+
             while pending:
                 part = pending.pop()
                 rejection = self._post(part)
@@ -95,6 +98,7 @@ class Posting:
                     return
                 if rejection and part.spooled:
                     part = replace(part, rows=part.body().splitlines(), spooled=[])
+
                 with self._changed:
                     if rejection is None and part.scores:
                         self.posted_scores += len(part.places)
@@ -105,9 +109,11 @@ class Posting:
                         pending += [part.cut(half, None), part.cut(0, half)]
                     elif (remainder := self._drop_invalid_rows(part, rejection)).rows:
                         pending.append(remainder)
+
                     if not pending:
                         self._queue.popleft()
                         self._queued_rows -= 0 if batch.scores else len(batch.rows)  # scores do not count
+
                     self._replies += 1
                     self._changed.notify_all()
 
@@ -133,6 +139,7 @@ class Posting:
         query = {name: value for name, value in query.items() if value}
         body = batch.body()
         headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._idempotency_key(batch, body)}
+
         for pause in pauses():
             try:
                 with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as response:
@@ -146,9 +153,11 @@ class Posting:
                 wait = pause_after(error, pause)
             except Exception as error:  # a bug here must not kill the thread: close() would wait in vain
                 return HoneError(f"a batch was not posted: {type(error).__name__}: {error}")
+
             with self._changed:
                 if self._changed.wait_for(lambda: self._closed, wait):
                     return _CLOSED
+
         raise AssertionError("the backoff sequence is infinite")
 
     def _read_warnings(self, response: IO[bytes], row_kind: str) -> None:
@@ -157,9 +166,11 @@ class Posting:
             posted = dict(json.loads(response.read(1 << 16)))
         except (OSError, http.client.HTTPException, ValueError, TypeError):
             return
+
         self._sealed_before = self._sealed_before or bool(posted.get("sealed"))
         for line in str(posted.get("warning", "")).splitlines():
-            if (kind := re.sub(r"^[\d of]+", "", line)) not in self._warned:  # log each kind once, ignoring its counts
+            kind = re.sub(r"^[\d of]+", "", line)
+            if kind not in self._warned:  # log each kind once, ignoring its counts
                 self._warned.add(kind)
                 log.warning("%s of %s: %s", row_kind, self.model, line)
 
@@ -183,6 +194,7 @@ class Posting:
         if self._rejections <= WARNINGS:
             row_kind = "scores" if scores else "outcomes"
             log.warning("%d %s of %s were rejected: %s", rows, row_kind, self.model, error.detail)
+
         if self._rejections == WARNINGS:
             log.warning("further rejected outcomes of %s are counted but not logged", self.model)
 
@@ -198,6 +210,7 @@ def _with_run_positions(error: HoneError, batch: Batch) -> HoneError:
         word, _, number = row.partition(" ")
         if word != "row" or not number.isdecimal() or not 1 <= int(number) <= len(batch.rows):
             return mistake
+
         text = batch.rows[int(number) - 1].decode()
         shown = text if len(text) <= 200 else text[:200] + "..."
         where = f"{'score' if batch.scores else 'row'} {batch.first + batch.places[int(number) - 1] + 1} of the run"

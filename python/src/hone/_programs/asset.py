@@ -7,8 +7,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-__all__ = ["Asset"]
-
 
 @dataclass(frozen=True)
 class Asset:

@@ -8,8 +8,6 @@ from collections.abc import Awaitable, Sequence
 from concurrent.futures import Future
 from typing import Any
 
-__all__ = ["Waiter"]
-
 
 class Waiter:
     """Waits for results, all on one event loop: a client's connections are bound to the loop that opened them."""

@@ -17,8 +17,6 @@ from .ratelimit import Backoff, requested_delay
 from .requests import Questions
 from .tracebacks import Blamed, blaming, explained
 
-__all__ = ["Concurrent", "Request"]
-
 
 @dataclass(eq=False)
 class Request:
@@ -47,7 +45,9 @@ class Concurrent:
     """
 
     def __init__(self, fn: Callable[[Any], Any], concurrency: int, say: Say) -> None:
-        self._fn, self._concurrency, self._send = fn, concurrency, say
+        self._fn = fn
+        self._concurrency = concurrency
+        self._send = say
         self._slots = asyncio.Semaphore(concurrency)
         self._requests: set[Request] = set()
         self._accounted_until = time.monotonic()  # the working time up to here is apportioned to requests
@@ -57,7 +57,9 @@ class Concurrent:
         asyncio.run(self._run(questions, read))
 
     async def _run(self, questions: Questions, read: Callable[[bytes], Request | None]) -> None:
-        loop, lines = asyncio.get_running_loop(), asyncio.Queue[bytes | None]()
+        loop = asyncio.get_running_loop()
+        lines = asyncio.Queue[bytes | None]()
+
         # The default executor, which asyncio.to_thread uses too, would have at most 32 threads.
         loop.set_default_executor(ThreadPoolExecutor(self._concurrency + 8))
 
@@ -70,10 +72,12 @@ class Concurrent:
         reporter = asyncio.create_task(self._report_waiting())
         in_flight: set[asyncio.Task[None]] = set()
         while (line := await lines.get()) is not None:
-            if request := read(line):
+            request = read(line)
+            if request:
                 task = asyncio.create_task(self._serve(request))
                 in_flight.add(task)
                 task.add_done_callback(in_flight.discard)
+
         if in_flight:
             await asyncio.wait(in_flight)
         reporter.cancel()
@@ -83,6 +87,7 @@ class Concurrent:
         request.unanswered = request.queued = len(request.samples)
         self._requests.add(request)
         tasks = [asyncio.create_task(self._handle_sample(request, sample)) for sample in request.samples]
+
         try:
             await asyncio.gather(*tasks)
             final: dict[str, Any] = {"type": "done", "samples": len(tasks)}
@@ -96,6 +101,7 @@ class Concurrent:
             await asyncio.gather(*tasks, return_exceptions=True)
             self._apportion_time()
             self._requests.remove(request)
+
         self._send({**final, "id": request.id})
 
     async def _handle_sample(self, request: Request, sample: Any) -> None:
@@ -106,6 +112,7 @@ class Concurrent:
                 result = await self._call_with_retry(sample, backoff)
             finally:
                 request.backoffs.remove(backoff)
+
         response = await asyncio.to_thread(request.respond, sample, result)  # encoding an image would block the loop
         self._apportion_time()
         request.unanswered -= 1
@@ -127,6 +134,7 @@ class Concurrent:
         result = self._fn(sample) if is_async else await asyncio.to_thread(self._fn, sample)
         if isinstance(result, Future):
             result = asyncio.wrap_future(result)
+
         result = await result if inspect.isawaitable(result) else result
         if isinstance(result, Exception):
             raise result
@@ -134,7 +142,8 @@ class Concurrent:
 
     def _apportion_time(self) -> None:
         """Divides the time since the last call among the unanswered samples, so that requests' times add up."""
-        now, samples = time.monotonic(), sum(request.unanswered for request in self._requests)
+        now = time.monotonic()
+        samples = sum(request.unanswered for request in self._requests)
         for request in self._requests if samples else ():
             request.worked += (now - self._accounted_until) * request.unanswered / samples
         self._accounted_until = now

@@ -7,8 +7,6 @@ from typing import Any
 
 from .._data.serialize import kind, rows
 
-__all__ = ["checked", "each"]
-
 
 def checked(sample: object, outputs: Sequence[str]) -> Mapping[str, Any]:
     """Checks that a sample has exactly the declared outputs. If it is an exception, raises it."""
@@ -16,6 +14,7 @@ def checked(sample: object, outputs: Sequence[str]) -> Mapping[str, Any]:
         raise sample
     if not isinstance(sample, Mapping):
         raise TypeError(f"the generator returned {kind(sample)}; return a dict of {outputs}")
+
     missing = [name for name in outputs if name not in sample]
     extra = [name for name in sample if name not in outputs]
     if missing:
@@ -37,6 +36,7 @@ def each(returned: Any, indices: Sequence[int], outputs: Sequence[str]) -> list[
     if isinstance(returned, Mapping) and returned and all(isinstance(key, str) for key in returned):
         columns = {name: rows(name, column, len(indices)) for name, column in checked(returned, outputs).items()}
         return [dict(zip(columns, sample)) for sample in zip(*columns.values())]
+
     if isinstance(returned, Mapping):
         missing = [index for index in indices if index not in returned]
         extra = [key for key in returned if key not in indices]
@@ -44,15 +44,18 @@ def each(returned: Any, indices: Sequence[int], outputs: Sequence[str]) -> list[
             what = f"there is none for {missing[0]}" if missing else f"{extra[0]!r} is not the index of a draft"
             raise ValueError(f"{len(returned)} samples for {len(indices)} drafts: {what}")
         return [returned[index] for index in indices]
+
     try:
         samples = list(returned)
     except TypeError:
         raise TypeError(
             f"the generator returned {kind(returned)}; return a list with a sample for each draft"
         ) from None
+
     if len(samples) != len(indices):
         raise ValueError(
             f"{len(samples)} samples for {len(indices)} drafts; return one for each, in their order, "
             "or {draft.index: sample}: then the error names the missing one"
         )
+
     return samples

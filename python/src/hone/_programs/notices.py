@@ -11,11 +11,10 @@ from typing import Any
 
 from ..errors import HoneError
 
-__all__ = ["report_usage", "report_waiting", "sending", "supported"]
-
 Say = Callable[[dict[str, Any]], None]
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,62}\Z")
-MAX_NAMES, MAX_AMOUNT = 64, 1 << 50
+MAX_NAMES = 64
+MAX_AMOUNT = 1 << 50
 
 _senders: list[Say] = []
 
@@ -56,10 +55,12 @@ def report_waiting(request: str, reason: str) -> None:
 def _amount(name: str, amount: Any) -> int:
     if not NAME.match(name):
         raise ValueError(f"{name!r} is not a name of usage: a letter, then letters, digits or '_', as in input_tokens")
+
     try:
         integer = operator.index(amount)
     except TypeError:
         integer = -1
+
     if not 0 <= integer <= MAX_AMOUNT:
         raise ValueError(f"the usage {name} is {amount!r}; report a whole number of 0 or more")
     return integer

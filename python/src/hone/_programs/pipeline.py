@@ -23,8 +23,6 @@ from .notices import Say, supported
 from .ratelimit import StillLimited
 from .tracebacks import Blamed, Misshapen, blaming, explained, explained_sample
 
-__all__ = ["Units", "members_of", "write"]
-
 WRITERS = min(8, os.cpu_count() or 1)
 """How many threads write a generator's files."""
 AHEAD = 0.25
@@ -69,7 +67,8 @@ class Unit:
 
     def fail(self, error: BaseException) -> None:
         """Abandons the unit."""
-        self.error, self.left = self.error or error, 0
+        self.error = self.error or error
+        self.left = 0
         self.drafts.clear()
 
 
@@ -105,6 +104,7 @@ def write(
         if not partial:
             raise
         return explained_sample(index, error)
+
     files = {name: f"{index}.{name}" for name in contents}
     with blaming(f"sample {index}", fn):  # a full disk is not the sample's fault: it fails the unit
         for name, content in contents.items():
@@ -112,6 +112,7 @@ def write(
                 files[name] = "data:;base64," + b64encode(content).decode()
             else:
                 (directory / files[name]).write_bytes(content)
+
     return {"type": "sample", "index": index, "files": files}
 
 
@@ -133,7 +134,11 @@ class Units:
         eager: bool,
         partial: bool = False,
     ) -> None:
-        self._fn, self._make, self._batch, self._send, self._eager = fn, make, max(1, batch), say, eager
+        self._fn = fn
+        self._make = make
+        self._batch = max(1, batch)
+        self._send = say
+        self._eager = eager
         self._partial = partial
         self._units = deque[Unit]()
         self._requested = 0  # samples requested but not yet received
@@ -141,7 +146,8 @@ class Units:
         self._pipe_closed = False  # the response pipe has no reader
         self._writers = ThreadPoolExecutor(WRITERS)
         self._responses = SimpleQueue[_Response | None]()
-        self._unwritten, self._written = 0, Condition()  # samples made but not written; signals a decrease
+        self._unwritten = 0
+        self._written = Condition()  # samples made but not written; signals a decrease
         self._responder = Thread(target=self._send_responses)
         self._saved_switch_interval = sys.getswitchinterval()
         sys.setswitchinterval(SWITCH)
@@ -181,23 +187,28 @@ class Units:
                 break  # a batch must not mix settings
             while unit.drafts and len(batch) < self._batch:
                 batch.append((unit, unit.drafts.popleft()))
+
         if not batch:
             self._finish_units()
             return
+
         if self._eager:
             self._request_more()
         with self._written:  # backpressure: write one batch while making the next; more would only use memory
             self._written.wait_for(lambda: self._unwritten <= self._batch + 2 * WRITERS)
+
         started = time.monotonic()
         results: dict[Unit, Samples] = {}
         self._call(batch, results)
         self._latency = (time.monotonic() - started) / len(batch)
+
         # Charge each unit its share of the time, and hand its samples to the writer threads.
         for unit, entries in groupby(batch, lambda entry: entry[0]):
             count = len(list(entries))
             unit.worked += count * self._latency
             unit.left = max(0, unit.left - count)
-            if samples := results.get(unit):
+            samples = results.get(unit)
+            if samples:
                 with self._written:
                     self._unwritten += len(samples)
                 self._responses.put(_Response(unit, self._writers.submit(self._submit_writes, unit, samples)))
@@ -225,9 +236,11 @@ class Units:
                 self._retry_in_parts(batch, results, error)
                 return
             samples = [error]
+
         for (unit, draft), sample in zip(batch, samples):
             if unit.error:
                 continue
+
             members = members_of(self._fn, draft.index, sample)
             if isinstance(members, Exception):
                 if not unit.works:
@@ -237,7 +250,9 @@ class Units:
                     continue
             else:
                 unit.works = True
+
             results.setdefault(unit, []).append((draft.index, members))
+
         # Give up on a unit whose first HOPELESS samples all failed, unless it has no others to skip.
         for unit, _ in batch:
             if not unit.works and HOPELESS <= len(unit.failures) < unit.samples:
@@ -253,9 +268,11 @@ class Units:
             parts = [[entry] for entry in batch]
         else:
             parts = [list(entries) for _, entries in groupby(batch, lambda entry: entry[0])]
+
         if len(parts) == 1:
             batch[0][0].fail(error)
             return
+
         for part in parts:
             if not part[0][0].error:
                 self._call(part, results)
@@ -291,6 +308,7 @@ class Units:
             return
         if isinstance(response, BaseException):
             response = explained(response)
+
         unit.over = response["type"] != "sample"
         try:
             self._send(response)

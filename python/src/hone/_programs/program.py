@@ -163,7 +163,9 @@ class _Program:
     asked: str
 
     def __init__(self, fn: Callable[[Any], Any], description: dict[str, Any], concurrency: int = 0) -> None:
-        self._fn, self._concurrency, self._waiter = fn, concurrency, Waiter()
+        self._fn = fn
+        self._concurrency = concurrency
+        self._waiter = Waiter()
         self.description = {"type": "description", "protocol": PROTOCOL, **description}
         """What the program answers to ``describe``."""
         functools.update_wrapper(cast("Callable[[Any], Any]", self), fn)
@@ -193,6 +195,7 @@ class _Program:
                 self._describe(request, send)
             except Exception as error:
                 send({**explained(error), "id": str(request.get("id", ""))})
+
             return None
 
         try:
@@ -230,7 +233,9 @@ class Generator(_Program):
         concurrency: int = 0,
     ) -> None:
         super().__init__(fn, description, concurrency)
-        self._batch, self._memory, settings = batch, memory, settings or {}
+        self._batch = batch
+        self._memory = memory
+        settings = settings or {}
         self._choices = {name: [] if isinstance(values, str) else list(values) for name, values in settings.items()}
         self._defaults = {name: values if isinstance(values, str) else values[0] for name, values in settings.items()}
 
@@ -253,6 +258,7 @@ class Generator(_Program):
                     line = requests.line()
                     if line is None:
                         break
+
                     try:
                         request = _parse_request(line)
                         if request.get("type") == self.asked:
@@ -261,6 +267,7 @@ class Generator(_Program):
                             self._describe(request, send)
                     except Exception as error:
                         units.refuse(error)
+
                 if not units:
                     return
                 units.go_on()
@@ -272,7 +279,8 @@ class Generator(_Program):
         return [_draft(sample, unit, settings) for sample in unit["samples"]]
 
     def _concurrent_request(self, request: dict[str, Any]) -> Request:
-        directory, partial = Path(request["dir"]), "HONE_SAMPLE_ERRORS" in os.environ
+        directory = Path(request["dir"])
+        partial = "HONE_SAMPLE_ERRORS" in os.environ
 
         def respond(draft: Draft, result: Any) -> dict[str, Any]:
             members = members_of(self._fn, draft.index, self._checked(draft, result))
@@ -283,7 +291,8 @@ class Generator(_Program):
     def _generate(self, drafts: list[Draft]) -> list[Mapping[str, Any] | Blamed]:
         """Like ``_attempt``, but retries the drafts that are rate limited."""
         samples: dict[int, Mapping[str, Any] | Blamed] = {}
-        backoff, todo = Backoff(), list(range(len(drafts)))
+        backoff = Backoff()
+        todo = list(range(len(drafts)))
         while True:
             try:
                 # A retry gets copies of the drafts, which have a fresh rng.
@@ -294,6 +303,7 @@ class Generator(_Program):
                 if len(todo) == len(drafts) and requested_delay(error) is None:
                     raise
                 samples.update(dict.fromkeys(todo, error))
+
             todo = [i for i in todo if requested_delay(samples[i]) is not None]
             if not todo:
                 return [samples[i] for i in range(len(drafts))]
@@ -305,11 +315,13 @@ class Generator(_Program):
         if not self._batch:
             with blaming(f"sample {drafts[0].index}", self._fn):
                 return [checked(self._waiter.one(self(drafts[0])), outputs)]
+
         subject = f"samples {drafts[0].index} to {drafts[-1].index}"
         with blaming(subject, self._fn):
             returned = self._waiter.one(self(drafts))
             if isinstance(returned, Iterator):  # a lazy iterator does its work only now
                 returned = list(returned)
+
         with blaming(subject, self._fn, Misshapen):
             results = self._waiter.each(each(returned, [draft.index for draft in drafts], outputs))
         return [self._checked(draft, result) for draft, result in zip(drafts, results)]
@@ -337,7 +349,8 @@ class Gate(_Program):
         concurrency: int = 0,
     ) -> None:
         super().__init__(fn, description, concurrency)
-        self._defaults, self._batch = dict(defaults or {}), batch
+        self._defaults = dict(defaults or {})
+        self._batch = batch
 
     def _description_response(self) -> dict[str, Any]:
         return {**self.description, "batch": self._batch} if self._batch and _pipelined() else self.description
@@ -383,6 +396,7 @@ class Gate(_Program):
     def _response(self, candidate: Candidate, result: object) -> dict[str, Any]:
         if isinstance(result, Blamed):
             raise result
+
         with blaming(f"sample {candidate.index}", self._fn):
             verdict = self._verdict(result)
         response = {"type": "verdict", "index": candidate.index, "accepted": verdict.accepted}
@@ -415,6 +429,7 @@ class Gate(_Program):
             results = list(returned)
             if len(results) != len(candidates):
                 raise ValueError(f"{len(results)} answers for {len(candidates)} candidates; return one for each")
+
         return results
 
     def _verdict(self, result: object) -> Verdict:
@@ -425,6 +440,7 @@ class Gate(_Program):
             result = Verdict(False, result)
         elif not isinstance(result, Verdict):
             raise TypeError(f"the gate returned {kind(result)}; return True, a reason, or a hone.Verdict")
+
         scores = {}
         for name, value in result.scores.items():
             if name not in self.description["scores"]:
@@ -432,7 +448,9 @@ class Gate(_Program):
             scores[name] = float(value)
             if not math.isfinite(scores[name]):
                 raise ValueError(f"the score {name} is {scores[name]}; scores are finite numbers")
-        accepted, reason = bool(result.accepted), result.reason
+
+        accepted = bool(result.accepted)
+        reason = result.reason
         if not accepted and not reason:
             reason = f"rejected by {getattr(self, '__name__', 'the gate')}"
         return Verdict(accepted, reason, scores)
@@ -442,7 +460,8 @@ class _Files(Mapping[str, bytes]):
     """A sample's members, each read on access."""
 
     def __init__(self, directory: Path, files: Mapping[str, str]) -> None:
-        self._directory, self._files = directory, files
+        self._directory = directory
+        self._files = files
 
     def __getitem__(self, name: str) -> bytes:
         return (self._directory / self._files[name]).read_bytes()
@@ -516,17 +535,21 @@ def generator(
         raise ValueError(f"batch={batch}: expected the number of drafts per call")
     if not isinstance(memory, int) or memory < 0:
         raise ValueError(f"memory={memory!r}: expected a whole number of MiB, as in memory=12000")
+
     _check_concurrency(concurrency, batch)
     _check_version(version)
     outputs = list(outputs)
     for name in outputs:
         if not MEMBER_NAME.match(name):
             raise ValueError(f"{name!r} is not a file's name: lower-case words joined by dots, as in image.png")
+
     if not outputs or len(outputs) > MAX_MEMBERS or len(set(outputs)) < len(outputs):
         raise ValueError(f"outputs are 1 to {MAX_MEMBERS} distinct names, got {outputs}")
+
     description: dict[str, Any] = {"version": version, "outputs": outputs}
     if deterministic:
         description["deterministic"] = True
+
     for name, values in (settings or {}).items():
         if not isinstance(values, (str, list, tuple)) or not all(isinstance(v, str) for v in values) or values == []:
             raise ValueError(f"settings[{name!r}] is {values!r}: give its default as a string, or a list of strings")
@@ -584,16 +607,19 @@ def gate(
     """
     if not isinstance(batch, int) or batch < 0:
         raise ValueError(f"batch={batch!r}: it is how many candidates the function takes at once, as in batch=32")
+
     _check_concurrency(concurrency, batch)
     _check_version(version)
     description: dict[str, Any] = {"version": version, "scores": list(scores)}
     if checks:
         description["scores"] += [check.name for check in checks]
         description["checks"] = [{k: v for k, v in vars(check).items() if v not in (None, "")} for check in checks]
+
     if fit_share:
         description["fit_share"] = fit_share
     if parameters:
         description["parameters"] = [_parameter_declaration(name, value) for name, value in parameters.items()]
+
     defaults = {name: value for name, value in (parameters or {}).items() if not isinstance(value, type)}
     return lambda fn: Gate(fn, description, defaults, batch, concurrency)
 
@@ -642,6 +668,7 @@ def serve(program: Generator | Gate) -> None:
     """
     if not isinstance(program, (Generator, Gate)):
         raise TypeError(f"hone.serve takes a function decorated by @hone.generator or @hone.gate, not {kind(program)}")
+
     try:
         with _standard_streams() as (requests, responses):
             write_lock = Lock()
@@ -685,13 +712,18 @@ def _draft(sample: dict[str, Any], unit: dict[str, Any], settings: Mapping[str, 
 def _standard_streams() -> Iterator[tuple[int, IO[bytes]]]:
     """Reserves the standard streams for the protocol. Other code meanwhile reads /dev/null and prints to stderr."""
     # Unlike file descriptors 0 and 1, the duplicates are not inherited by child processes.
-    inherited_in, inherited_out, stdin, stdout = os.dup(0), os.dup(1), sys.stdin, sys.stdout
+    inherited_in = os.dup(0)
+    inherited_out = os.dup(1)
+    stdin = sys.stdin
+    stdout = sys.stdout
     devnull = os.open(os.devnull, os.O_RDONLY)
     os.dup2(devnull, 0)
     os.close(devnull)
     os.dup2(2, 1)
     stdout.flush()  # after the redirect, so that output buffered during import goes to stderr too
-    sys.stdin, sys.stdout = open(os.devnull), sys.stderr  # noqa: SIM115
+    sys.stdin = open(os.devnull)
+    sys.stdout = sys.stderr  # noqa: SIM115
+
     with open(inherited_out, "wb") as responses:
         try:
             yield inherited_in, responses
@@ -700,7 +732,8 @@ def _standard_streams() -> Iterator[tuple[int, IO[bytes]]]:
             os.close(inherited_in)
             os.dup2(inherited_out, 1)
             sys.stdin.close()
-            sys.stdin, sys.stdout = stdin, stdout
+            sys.stdin = stdin
+            sys.stdout = stdout
 
 
 def _check_concurrency(concurrency: object, batch: int) -> None:

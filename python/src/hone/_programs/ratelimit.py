@@ -14,17 +14,17 @@ from ..errors import _retry_after
 from .notices import report_waiting
 from .tracebacks import Blamed
 
-__all__ = ["Backoff", "RateLimited", "StillLimited", "requested_delay"]
-
 STATUSES = (429, 503, 529)
 """Too Many Requests, Service Unavailable, and Anthropic's Overloaded."""
 NO_CREDIT = re.compile(r"insufficient_quota|billing_hard_limit_reached|credit balance is too low")
 """How OpenAI and Anthropic say that waiting will not help. Other services use the status 402, Payment Required."""
-FIRST_DELAY, LONGEST_DELAY = 1.0, 30.0
+FIRST_DELAY = 1.0
+LONGEST_DELAY = 30.0
 """The bounds of the exponential backoff, in seconds."""
 PATIENCE = 1800.0
 """How long a sample is retried, in seconds. Then its request fails, so that another machine can try."""
-REPORT_AFTER, REPORT_EVERY = 5.0, 2.0
+REPORT_AFTER = 5.0
+REPORT_EVERY = 2.0
 """Hone is told of a sample that has been rate limited for this many seconds, and then at this interval."""
 
 
@@ -57,6 +57,7 @@ def requested_delay(error: object) -> float | None:
             break
         if isinstance(error, RateLimited):
             return float(error.retry_after)
+
         # openai, anthropic, aiohttp and urllib have these on the error; httpx and requests on its response.
         for source in (error, getattr(error, "response", None)):
             values = (getattr(source, name, None) for name in ("status_code", "status", "code"))
@@ -65,7 +66,9 @@ def requested_delay(error: object) -> float | None:
                 return math.inf
             if statuses.intersection(STATUSES):
                 return _delay_of(error) or _delay_of(getattr(error, "response", None))
+
         error = error.__cause__
+
     return None
 
 
@@ -98,11 +101,14 @@ class Backoff:
         """How long to wait after a rate limit. Raises :class:`StillLimited` if waiting is of no use."""
         if requested_delay(error) == math.inf:
             raise StillLimited("API quota exhausted", error.reason) from error.__cause__  # the server knows these words
+
         now = time.monotonic()
-        self._since, self.reason = now if self._since is None else self._since, error.reason
+        self._since = now if self._since is None else self._since
+        self.reason = error.reason
         remaining = self._since + PATIENCE - now
         if remaining <= 0:
             raise StillLimited(f"rate limited for {PATIENCE / 60:g} minutes", error.reason) from error.__cause__
+
         jittered = self._max_delay * random.SystemRandom().uniform(0.5, 1)  # leaves the function's own generator alone
         self._max_delay = min(2 * self._max_delay, LONGEST_DELAY)
         return min(remaining, max(jittered, requested_delay(error) or 0))
@@ -113,7 +119,8 @@ class Backoff:
 
     def sleep(self, error: Blamed, requests: Iterable[str]) -> None:
         """Blocks for the next delay, and keeps the requests from timing out."""
-        until, requests = time.monotonic() + self.delay(error), set(requests)
+        until = time.monotonic() + self.delay(error)
+        requests = set(requests)
         while (remaining := until - time.monotonic()) > 0:
             for request in requests if self.lasts() else ():
                 report_waiting(request, self.reason)

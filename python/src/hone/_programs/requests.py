@@ -6,8 +6,6 @@ import os
 import select
 from collections import deque
 
-__all__ = ["Questions"]
-
 
 class Questions:
     """The lines of a pipe, with a non-blocking check for the next one.
@@ -16,7 +14,10 @@ class Questions:
     """
 
     def __init__(self, pipe: int, answers: int) -> None:
-        self._pipe, self._lines, self._partial_line, self._eof = pipe, deque[bytes](), b"", False
+        self._pipe = pipe
+        self._lines = deque[bytes]()
+        self._partial_line = b""
+        self._eof = False
         self._poll = select.poll()
         self._poll.register(pipe, select.POLLIN)
         self._poll.register(answers, 0)  # reports only hang-ups and errors
@@ -38,11 +39,13 @@ class Questions:
         ready = [pipe for pipe, _ in self._poll.poll(None if wait else 0)]
         if not ready:
             return False
+
         chunk = os.read(self._pipe, 1 << 20) if self._pipe in ready else b""
         self._eof = not chunk
         if chunk and b"\n" not in chunk:
             self._partial_line += chunk
             return True
+
         *lines, self._partial_line = (self._partial_line + chunk).split(b"\n")
         self._lines.extend(lines)
         if self._eof and self._partial_line:

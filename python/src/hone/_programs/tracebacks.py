@@ -10,8 +10,6 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-__all__ = ["Blamed", "Misshapen", "blaming", "explained", "explained_sample"]
-
 
 class Blamed(Exception):
     """An exception in the user's function, with the sample that caused it."""

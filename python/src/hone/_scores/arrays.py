@@ -13,9 +13,6 @@ from numpy.typing import NDArray
 from .._outcomes.rows import MISSING, plain
 from ..errors import log
 
-__all__ = ["CHUNK", "Floats", "Indices", "Matrix", "Pool", "array", "by_class", "classes", "percentiles", "unit"]
-
-
 Floats = NDArray[np.floating[Any]]
 Indices = NDArray[np.intp]
 Pool = Callable[[Floats, tuple[int, ...]], Any]  # reduces these axes, as numpy.mean does
@@ -32,10 +29,12 @@ def array(value: Any) -> NDArray[Any]:
     """
     if _is_sparse(value) and math.prod(value.shape) > DENSE_LIMIT:
         raise MemoryError(f"a sparse matrix of the shape {value.shape} is too large as labels: pass fewer columns")
+
     if hasattr(value, "detach"):
         value = value.detach().cpu()
         value = value.to_dense() if hasattr(value, "to_dense") else value
         return np.asarray(value.float() if value.is_floating_point() else value)  # numpy has no bfloat16
+
     if isinstance(value, (list, tuple)) and any(
         hasattr(item, "detach") or isinstance(item, MaskedArray) for item in value
     ):
@@ -44,6 +43,7 @@ def array(value: Any) -> NDArray[Any]:
     values = np.asarray(value.toarray() if hasattr(value, "toarray") else value)
     if isinstance(value, MaskedArray) and value.mask.any():
         return np.where(value.mask, np.nan if values.dtype.kind in "biuf" else np.array(None), values)
+
     if values.dtype == object:
         missing = np.vectorize(lambda item: type(item).__name__ in MISSING, [bool])(values)
         return np.where(missing, np.array(None), values)
@@ -64,15 +64,18 @@ class Matrix:
         self._pool = pool or np.mean
         if pool and isinstance(value, (list, tuple)) and value and hasattr(value[0], "shape"):
             value = [_pooled_example(name, array(item), pool) for item in value]
+
         try:
             self._value = _indexable(value)
         except ValueError:
             raise ValueError(f"the rows of {name} differ in length: pass a matrix with one row per example") from None
+
         shape = tuple(self._value.shape)
         if len(shape) < 2 or 0 in shape or (len(shape) > 2 and not pool):
             raise ValueError(f"{name} has the shape {shape}: pass a matrix with one row per example")
         if rows is not None and shape[0] != rows:
             raise ValueError(f"{name} has {shape[0]} rows, but the embeddings have {rows}")
+
         # A last axis that is much longer than the two before it, or longer than two equal ones, suggests channels last.
         if len(shape) == 4 and shape[3] > max(shape[1:3]) and (shape[1] == shape[2] or shape[3] >= 2 * max(shape[1:3])):
             log.warning(
@@ -81,6 +84,7 @@ class Matrix:
                 name,
                 shape,
             )
+
         self.rows: int = shape[0]
         self.width: int = shape[_channel_axis(shape)]
         self.size: int = math.prod(shape[1:])
@@ -90,10 +94,12 @@ class Matrix:
         step = max(1, CHUNK // self.size)
         if len(at) > step:
             return np.concatenate([self[at[start : start + step]] for start in range(0, len(at), step)])
+
         try:
             rows = _pooled(array(self._select(at)), self._pool)
         except (ValueError, TypeError):
             raise ValueError(f"{self.name} has values that are not numbers") from None
+
         finite = np.isfinite(rows).all(axis=1)
         if not finite.all():
             raise ValueError(f"row {at[finite.argmin()]} of {self.name} has NaN or infinity")
@@ -106,6 +112,7 @@ class Matrix:
             if np.isfinite(chunk.data).all():  # otherwise, the loop below reports the row
                 yield chunk.row, chunk.col, chunk.data
                 return
+
         for position in range(len(at)):
             row = self[at[position : position + 1]][0]
             columns = np.flatnonzero(row)
@@ -137,6 +144,7 @@ def _pooled_example(name: str, example: NDArray[Any], pool: Pool) -> Floats:
             f"{name} is a list of arrays of the shape {example.shape}: concatenate a list of batches, or give each "
             "example a vector or a feature map (channels, height, width)"
         )
+
     embedding: Floats = _pooled(example[None], pool)[0]
     return embedding
 
@@ -166,6 +174,7 @@ def classes(name: str, labels: Any, rows: int, known: dict[Any, int]) -> Indices
         values = values[:, 0]
     elif values.ndim == 2 and values.dtype != object and np.allclose(values.sum(axis=1), 1):  # one-hot
         values = values.argmax(axis=1)
+
     if values.shape != (rows,):
         raise ValueError(f"{name} has the shape {values.shape}: pass one class for each of the {rows} examples")
 

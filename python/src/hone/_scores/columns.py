@@ -35,6 +35,7 @@ def aligned(argument: str, table: Any, names: list[Any]) -> Any:
     problem = f"{argument} has the columns {own[:10]}, but {names[:10]} are expected"
     if any(name != expected and name in names for name, expected in zip(own, names)):
         raise ValueError(f"{problem}: give both the same names")
+
     log.warning("%s: they are paired by position", problem)
     return table
 

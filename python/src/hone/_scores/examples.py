@@ -11,9 +11,6 @@ from ..errors import log
 from .arrays import CHUNK, WIDE, Floats, Indices, Matrix, Pool, array, classes, unit
 from .columns import aligned, column_names
 
-__all__ = ["WIDEST", "Examples", "class_affinity", "guess_classes", "number_classes"]
-
-
 WIDEST = 2048  # wider embeddings are projected at random, which bounds the d x d matrix of influence
 HASHES = 4  # the sums to which each hashed column is added, so that two columns hardly ever share all
 
@@ -41,17 +38,20 @@ class Examples:
 
     def __init__(self, prefix: str, embeddings: Any, probabilities: Any, pool: Pool = np.mean) -> None:
         matrix = Matrix(prefix + "embeddings", embeddings, pool=pool)
-        self.rows, self.width = matrix.rows, matrix.width
+        self.rows = matrix.rows
+        self.width = matrix.width
         self._embeddings = Hashed(matrix) if self.width > WIDE else matrix
         self.projection: Floats | None = None
         if self._embeddings.width > WIDEST:
             self.projection = np.random.default_rng(0).standard_normal((self.width, WIDEST), np.float32) / WIDEST**0.5
+
         self.probabilities: Matrix | None = None
         if probabilities is not None:
             if _one_column(probabilities):
                 positive = array(probabilities).astype(np.float64)  # the probability of class 1 of two
                 probabilities = np.column_stack([1 - positive, positive])
             self.probabilities = Matrix(prefix + "probabilities", probabilities, self.rows)
+
         self.labels: Indices = np.full(self.rows, -1, dtype=np.intp)
         self.class_names = column_names(probabilities)
 
@@ -79,11 +79,13 @@ class Examples:
             h = self._embeddings[rows]
             total += h.sum(axis=0, dtype=np.float64)
             varies = varies or bool((h != first).any())
+
         if not varies:
             raise ValueError(
                 f"all {self.rows} rows of {self._embeddings.name} are identical, so they tell no example from another: "
                 "check the model's inputs, or use an earlier layer or a pretrained encoder"
             )
+
         mean: Floats = (total / self.rows).astype(np.float32)
         return mean if self.projection is None else mean @ self.projection
 
@@ -97,6 +99,7 @@ class Examples:
                 "logits; for regression, detection and multi-label tasks, pass None instead, with targets= for "
                 "usefulness or uncertainty= for to_label"
             )
+
         return p
 
     def warn_of_one_class(self, predicted: Indices) -> None:
@@ -112,7 +115,8 @@ class Examples:
 
     def residuals(self, rows: Indices) -> Floats:
         """onehot(label) - probabilities: the negative gradient of the cross entropy by the logits."""
-        r, label_cells = -self.predicted(rows), (np.arange(len(rows)), self.labels[rows])
+        r = -self.predicted(rows)
+        label_cells = (np.arange(len(rows)), self.labels[rows])
         r[label_cells] = 0
         r[label_cells] = -r.sum(axis=1)  # 1 - p would round to 0 for a confident model
         return r
@@ -143,21 +147,27 @@ def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any
             f"embeddings have {made.width} columns and real_embeddings {real.width}: "
             "compute both with the same layer of the same model"
         )
+
     widths = {p.width for p in (made.probabilities, real.probabilities) if p}
     if len(widths) > 1:
         raise ValueError(f"probabilities and real_probabilities have different numbers of classes: {sorted(widths)}")
+
     for side in (made, real):
         side.centre()  # raises for identical embeddings
         if side.probabilities:  # raises for logits and regression outputs
             predicted = [side.predicted(rows).argmax(axis=1) for rows in side.chunks(np.arange(side.rows))]
             side.warn_of_one_class(np.concatenate(predicted))
+
     if labels is None:
         if real_labels is not None:
             raise ValueError("real_labels need labels of the training samples, too")
         if made.probabilities or real.probabilities:
             log.warning("probabilities are not used without the samples' labels: pass labels too, or None for both")
-        made.labels[:], real.labels[:], made.probabilities = 0, 0, None
+        made.labels[:] = 0
+        real.labels[:] = 0
+        made.probabilities = None
         return ["all"]
+
     return _number_labels(made, real, labels, real_labels, max(widths, default=0))
 
 
@@ -169,6 +179,7 @@ def _number_labels(made: Examples, real: Examples, labels: Any, real_labels: Any
     real_labels = aligned("real_labels", real_labels, names or column_names(labels))  # these may be one-hot
     labels = aligned("labels", labels, names)
     one_hot = any(len(getattr(side, "shape", ())) == 2 and side.shape[1] > 1 for side in (labels, real_labels))
+
     for keys in ([] if one_hot else names, range(columns)):
         known = {key: number for number, key in enumerate(keys)}
         made.labels = classes("labels", labels, made.rows, known)
@@ -176,6 +187,7 @@ def _number_labels(made: Examples, real: Examples, labels: Any, real_labels: Any
             real.labels = classes("real_labels", real_labels, real.rows, known)
         if len(known) == len(keys):
             break
+
     if made.labels.min() < 0:
         raise ValueError(f"labels[{made.labels.argmin()}] is missing: every training sample needs its class")
     if columns and len(known) > columns:
@@ -204,5 +216,6 @@ def class_affinity(made: Examples, real: Examples, count: int) -> Callable[[Indi
     centroids: Floats = np.zeros((count, min(made.width, WIDEST)), np.float32)
     for rows in made.chunks(np.arange(made.rows)):
         np.add.at(centroids, made.labels[rows], made.directions(rows))
+
     directions = unit(centroids)
     return lambda rows: real.directions(rows) @ directions.T

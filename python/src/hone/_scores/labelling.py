@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-__all__ = ["to_label"]
-
 
 def to_label(
     embeddings: Any,

@@ -8,8 +8,6 @@ import numpy as np
 
 from .arrays import CHUNK, Floats, Indices, unit
 
-__all__ = ["Kernel", "neighbour_contrast", "witness"]
-
 BANDWIDTH = 0.5  # relative to the median squared distance between samples
 OVERLAP = 0.25  # the least similarity to the real examples that the witness needs, relative to that among samples
 FLOOR = 0.1  # added to each column's standard deviation, relative to their mean
@@ -23,13 +21,16 @@ class Kernel:
         """Without ``same_unit``, a column with large numbers does not damp the others."""
         # ``made`` is the synthetic samples. The floor keeps a nearly constant column from dominating the distances.
         self._rows = np.concatenate([made, real])
-        self._centre, spread = made.mean(axis=0), np.ptp(made, axis=0).astype(bool) * made.std(axis=0)
+        self._centre = made.mean(axis=0)
+        spread = np.ptp(made, axis=0).astype(bool) * made.std(axis=0)
         floor = FLOOR * spread.mean() or 1
         if not same_unit:
             floor = np.where(np.ptp(self._rows, axis=0), np.minimum(floor, self._rows.std(axis=0)), 1)
+
         self._std = spread + floor
         self._points = (self._rows - self._centre) / self._std
         self._norms = np.square(self._points).sum(axis=1)
+
         # The bandwidth comes from the distances between at most 500 of the samples and all of them.
         distances = self._distances(made[:: 1 + len(made) // 500])[:, : len(made)]
         nonzero = distances[distances > 1e-3]  # duplicates must not make the bandwidth 0
@@ -71,14 +72,19 @@ def witness(
     Far from the real examples, the first term vanishes, and the second would favour every edge of the samples, also the
     farthest one. The value is then the logarithm of the first term.
     """
-    synthetic, count = read(rows[fitted]), len(fitted)
-    kernel, is_fitted = Kernel(synthetic, real, same_unit=same_unit), np.isin(np.arange(len(rows)), fitted)
+    synthetic = read(rows[fitted])
+    count = len(fitted)
+    kernel = Kernel(synthetic, real, same_unit=same_unit)
+    is_fitted = np.isin(np.arange(len(rows)), fitted)
+
     # The kernel's first ``count`` columns are the samples, and the others the real examples. The two sets are disjoint
     # if the samples are much less similar to the real examples than to each other. Subtracting 1 removes a sample's
     # similarity to itself, here and below.
     probe = kernel(synthetic[:: 1 + count // 500])
     disjoint = probe[:, count:].mean() < OVERLAP * (probe[:, :count].sum(axis=1).mean() - 1) / max(count - 1, 1)
-    values, step = np.empty(len(rows)), max(1, CHUNK // max(count + len(real), real.shape[1]))
+    values = np.empty(len(rows))
+    step = max(1, CHUNK // max(count + len(real), real.shape[1]))
+
     for chunk in (slice(start, start + step) for start in range(0, len(rows), step)):
         if disjoint:
             # Log-sum-exp, relative to the nearest real example so that it does not underflow.
@@ -89,6 +95,7 @@ def witness(
             similar = kernel(read(rows[chunk]))
             others = (similar[:, :count].sum(axis=1) - is_fitted[chunk]) / np.maximum(count - is_fitted[chunk], 1)
             values[chunk] = similar[:, count:].mean(axis=1) - others
+
     return values.round(6)  # equal samples tie, whatever the rounding errors
 
 

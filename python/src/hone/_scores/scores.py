@@ -66,6 +66,7 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
         raise ValueError("real_embeddings is required, as in hone.usefulness(embeddings, real_embeddings=...)")
     if subsample < 2:
         raise ValueError(f"subsample={subsample}: at least 2 examples are needed")
+
     synthetic, real = read_pair(embeddings, probabilities, real_embeddings, real_probabilities)
     target_pair = read_targets(targets, synthetic.rows, real_targets, real.rows)
     return score(synthetic, real, labels, real_labels, subsample, targets=target_pair)
@@ -151,13 +152,17 @@ def check_scores(
     values = array(scores).astype(float).ravel()
     if len(values) != len(levels) or not np.isfinite(values).all():
         raise ValueError(f"pass one finite score for each of the {len(levels)} samples")
+
     class_numbers: dict[Any, int] = {}
     numbers = classes("labels", np.zeros(len(values)) if labels is None else labels, len(values), class_numbers)
     groups = by_class(numbers, len(class_numbers))
+
     # Rank the scores within each class, centred on 0.
-    ranks, predicted = np.zeros(len(values)), np.zeros(len(values))
+    ranks = np.zeros(len(values))
+    predicted = np.zeros(len(values))
     for rows in groups:
         ranks[rows] = percentiles(values[rows]) - 0.5
+
     # Predict the ranks from the factors. Each factor adds the mean rank of its levels, and then the mean of what
     # remains for each pair of a level and a class.
     for factor in sorted({name for sample in levels for name in sample}):
@@ -167,6 +172,7 @@ def check_scores(
             effects = (np.bincount(cell, residuals) / (np.bincount(cell) + 10))[cell]  # ridge regression
             predicted += effects
             residuals -= effects
+
     # Split each class at the median prediction, with ties in random order, and compare the two halves' models.
     ties = np.random.default_rng(0).random(len(values))
     ordered = [rows[np.lexsort((ties[rows], predicted[rows]))] for rows in groups]

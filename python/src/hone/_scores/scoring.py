@@ -13,12 +13,10 @@ from .examples import Examples, class_affinity, number_classes
 from .matching import Kernel, neighbour_contrast, witness
 from .targets import Targets
 
-__all__ = ["Examples", "score"]
-
-
 DAMPING = 0.1  # of the embeddings' second moments, relative to their mean eigenvalue
 RIDGE = 0.3  # of the kernel regression
-GAP, ENOUGH = 2, 100  # no domain gap: below GAP standard deviations, with at least ENOUGH real examples
+GAP = 2
+ENOUGH = 100  # no domain gap: below GAP standard deviations, with at least ENOUGH real examples
 POOLED = 3  # the weight of the comparison across classes, if it tells all real examples from samples
 BORROWED = 0.25  # the least number of real examples of a class, relative to an equal share of the unlabelled ones
 
@@ -35,12 +33,16 @@ def score(
     influence = (
         _influence(made, real, labelled) if made.probabilities and real.probabilities and len(labelled) else None
     )
+
     # Influence counts for less if few real examples are labelled.
     weight = 2 * (len(labelled) / real.rows) ** 0.5
     real_by_class = _real_by_class(made, real, len(names))
     pooled = np.zeros(made.rows) if targets else _pooled_ranks(made, real, subsample)
     empty = np.zeros(made.rows, bool) if targets is None or targets.made_empty is None else targets.made_empty
-    scores, no_real, gaps = np.full(made.rows, 0.5), [], []
+    scores = np.full(made.rows, 0.5)
+    no_real = []
+    gaps = []
+
     # Within each class, add up the percentiles of matching, of likeness or the targets' matching, and of influence.
     for name, rows, reals in zip(names, by_class(made.labels, len(names)), real_by_class):
         if len(rows) and not len(reals):
@@ -56,16 +58,20 @@ def score(
             else:
                 likeness, gap = _likeness(made, rows, fitted, unit(examples))
                 ranks += percentiles(likeness) + pooled[rows]
+
             gaps += [gap] if len(reals) > 1 else []
             if influence is not None:
                 ranks += weight * percentiles(influence[rows])
+
             # Most real images may be empty, and empty samples must not outrank those with objects.
             for part in (empty[rows], ~empty[rows]):
                 scores[rows[part]] = percentiles(ranks[part])
+
     # Test both the sum and the maximum, so that many classes without a gap cannot hide one class with a gap.
     if real.rows >= ENOUGH and gaps and sum(gaps) < GAP * len(gaps) ** 0.5 and max(gaps) < 3 * GAP:
         log.warning("the training samples are distributed like the real examples, so all score 0.5: a tilt would harm")
         return np.full(made.rows, 0.5)
+
     if no_real:
         log.warning(
             "%d of %d classes have no real example, so all their samples score 0.5: %s",
@@ -73,6 +79,7 @@ def score(
             len(names),
             ", ".join(no_real[:10]) + (" ..." if len(no_real) > 10 else ""),
         )
+
     return scores
 
 
@@ -139,9 +146,12 @@ def _match_targets(
     targets: Targets, rows: Indices, reals: Indices, subsample: int, random: np.random.Generator
 ) -> tuple[Floats, float]:
     """Ranks the samples by the witness function of their targets, 0.5 if unlabelled. Also returns the targets' gap."""
-    ranks, known, reals = np.full(len(rows), 0.5), targets.made_known[rows], reals[targets.real_known[reals]]
+    ranks = np.full(len(rows), 0.5)
+    known = targets.made_known[rows]
+    reals = reals[targets.real_known[reals]]
     if known.sum() < 2 or not len(reals):
         return ranks, 0
+
     fitted = np.sort(random.permutation(known.sum())[:subsample])
     real = targets.real[np.sort(random.permutation(reals)[:subsample])]
     ranks[known] = percentiles(witness(targets.made.__getitem__, rows[known], fitted, real, same_unit=False))
@@ -162,6 +172,7 @@ def _likeness(synth: Examples, rows: Indices, fitted: Indices, real: Floats) -> 
     sides = np.where(np.arange(len(x)) < len(fitted), -1.0, 1.0)
     weights = inverse @ sides
     likeness = np.empty(len(rows))
+
     # The leave-one-out prediction of a kernel ridge regression has this closed form.
     likeness[fitted] = (sides - weights / np.diag(inverse))[: len(fitted)]
     for chunk in synth.chunks(np.setdiff1d(np.arange(len(rows)), fitted), len(x)):
@@ -169,6 +180,7 @@ def _likeness(synth: Examples, rows: Indices, fitted: Indices, real: Floats) -> 
         kernel -= 1
         kernel /= bandwidth
         likeness[chunk] = np.exp(kernel, out=kernel) @ weights.astype(np.float32)
+
     return likeness.round(6), _gap(gram, sides)  # equal samples tie, whatever the rounding errors
 
 
@@ -180,7 +192,9 @@ def _kernel_gap(synth: Floats, real: Floats, *, same_unit: bool = True) -> float
 def _gap(gram: Floats, sides: Floats) -> float:
     """The maximum mean discrepancy of the two sides, in standard deviations of what permuted sides would give."""
     # The statistic is s' K s, where s has the centred sides and K is the centred Gram matrix without its diagonal.
-    n, s, means = len(sides), sides - sides.mean(), gram.mean(axis=0)
+    n = len(sides)
+    s = sides - sides.mean()
+    means = gram.mean(axis=0)
     centred = gram - means - means[:, None] + means.mean()
     np.fill_diagonal(centred, 0)
     expected = -(s @ s) * centred.sum() / (n * (n - 1))

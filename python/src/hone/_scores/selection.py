@@ -17,8 +17,6 @@ import numpy as np
 from .arrays import Floats, Indices, array, unit
 from .examples import WIDEST, Examples
 
-__all__ = ["select"]
-
 log = logging.getLogger("hone")
 
 BLOCK = 5000  # candidates whose kernel matrix is in memory at once
@@ -42,12 +40,18 @@ def select(
     if outside is not None:
         outside = _rows("out_of_scope", outside, pool.rows)
         known = np.union1d(known, outside)
+
     unlabelled = np.setdiff1d(np.arange(pool.rows), known, assume_unique=True)
     if not hasattr(n, "__index__") or isinstance(n, bool) or n < 0:
         raise ValueError(f"n={n!r}: pass how many examples to choose, as a whole number")
-    if (n := operator.index(n)) > len(unlabelled):
+
+    n = operator.index(n)
+    if n > len(unlabelled):
         raise ValueError(f"n={n}, but only {len(unlabelled)} of the {pool.rows} examples are unlabelled")
-    weights, centre = _weights(pool, uncertainty, unlabelled), pool.centre()
+
+    weights = _weights(pool, uncertainty, unlabelled)
+    centre = pool.centre()
+
     # In detection, the value of a label is proportional to the uncertain objects in the labelled image itself.
     scale = np.ones(pool.rows) if uncertainty is None else weights.copy()
     distinct = _merge_duplicates(pool, known, weights)
@@ -55,6 +59,7 @@ def select(
     chosen = []
     if count:
         chosen = _choose(pool, centre, distinct, known, count, weights=weights, scale=scale, outside=outside)
+
     if count < n:
         log.warning(
             "%d of the %d chosen examples have the same embedding as a labelled or chosen one: ask for fewer, or use "
@@ -63,6 +68,7 @@ def select(
             n,
         )
         chosen += np.setdiff1d(unlabelled, distinct)[: n - count].tolist()
+
     return chosen
 
 
@@ -82,6 +88,7 @@ def _choose(
     random = np.random.default_rng(len(known))
     candidates = _sample(rows, weights, max(BLOCK, CANDIDATES * n), random)
     some = np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))
+
     # In few dimensions the angle alone carries too little information. An extra constant coordinate makes the angle
     # depend on the length too.
     lift = float(np.sqrt(np.square(pool.embeddings(some) - centre).sum(axis=1).mean())) if pool.width < NARROW else 0
@@ -108,7 +115,9 @@ def _choose(
         nearest = np.full(len(block), -np.inf, np.float32)
         for part in pool.chunks(region_labelled, len(block)):
             nearest = np.maximum(nearest, (x @ directions(part).T).max(axis=1))
-        kernel, covered = _kernel(x @ x.T, bandwidth), _kernel(nearest, bandwidth)
+
+        kernel = _kernel(x @ x.T, bandwidth)
+        covered = _kernel(nearest, bandwidth)
         gains = _greedy(kernel, covered, weights[block].astype(np.float32), scale[block])
         for rank, (gain, index) in enumerate(gains):
             entry = (gain, -rank, int(block[index]))
@@ -116,6 +125,7 @@ def _choose(
                 heapq.heappush(best, entry)
             elif heapq.heappushpop(best, entry) is entry:
                 break
+
     return [row for _, _, row in sorted(best, reverse=True)]
 
 
@@ -144,6 +154,7 @@ def _in_scope(
         coefficients = np.linalg.solve(_kernel(x @ x.T, bandwidth) + RIDGE * np.eye(len(x)), residuals)
         parts = pool.chunks(rows, len(x))
         estimate += np.concatenate([_kernel(directions(part) @ x.T, bandwidth) @ coefficients for part in parts])
+
     return estimate.clip(0.01, 1)  # no example is ruled out
 
 
@@ -153,19 +164,25 @@ def _rows(name: str, labelled: Any, rows: int) -> Indices:
         return np.arange(0)
     if isinstance(labelled, (Set, Mapping, Iterator)):
         labelled = list(labelled)
+
     values = array(labelled)
     if values.dtype == bool and values.shape == (rows,):
         return np.flatnonzero(values)
+
     is_integer = values.dtype.kind in "iu" or (values.dtype.kind == "f" and (values == values.round()).all())
     if values.size and (values.ndim != 1 or not is_integer):
         raise ValueError(f"{name} must be a list of row numbers, or a boolean for each of the {rows} examples")
-    if len(outside := values[(values < 0) | (values >= rows)]):
+
+    outside = values[(values < 0) | (values >= rows)]
+    if len(outside):
         raise ValueError(
             f"{name} has the row {outside[0]}, but the embeddings have the rows 0 to {rows - 1}: pass the embeddings "
             "of all real examples, labelled or not"
         )
+
     unique, counts = np.unique(values.astype(np.intp), return_counts=True)
-    if len(repeated := unique[counts > 1]):
+    repeated = unique[counts > 1]
+    if len(repeated):
         raise ValueError(f"{name} has the row {repeated[0]} more than once: pass row numbers, not labels, each once")
     return unique
 
@@ -181,6 +198,7 @@ def _weights(pool: Examples, uncertainty: Any, unlabelled: Indices) -> Floats:
         if (invalid := ~(np.isfinite(weights) & (weights >= 0))).any():
             i = invalid.argmax()
             raise ValueError(f"uncertainty[{i}] is {weights[i]}: pass finite numbers from 0, which means certain")
+
     if pool.probabilities:
         predicted = np.empty(pool.rows, np.intp)
         for rows in pool.chunks(np.arange(pool.rows)):
@@ -189,9 +207,12 @@ def _weights(pool: Examples, uncertainty: Any, unlabelled: Indices) -> Floats:
             weights[rows] *= np.maximum(1 - top[:, -1], 0) + top[:, -2]
             predicted[rows] = p.argmax(axis=1)
         pool.warn_of_one_class(predicted)
+
     if not len(unlabelled):
         return weights
-    if not (mean := weights[unlabelled].mean()):
+
+    mean = weights[unlabelled].mean()
+    if not mean:
         log.warning("no unlabelled example is uncertain, so they are chosen by their embeddings alone")
     return weights / (mean or 1) + FLOOR
 
@@ -227,16 +248,19 @@ def _blocks(
     if len(candidates) <= BLOCK:
         yield candidates, known
         return
+
     rows = np.concatenate([candidates, known])
     projection = random.standard_normal((directions(rows[:1]).shape[1], SKETCH), np.float32)
     sketch = np.concatenate([directions(part) @ projection for part in pool.chunks(rows)])
     regions = [np.arange(len(rows))]
+
     while regions:
         region = regions.pop()
         count = int(np.searchsorted(region, len(candidates)))
         if count <= BLOCK:
             yield rows[region[:count]], rows[region[count:]]
             continue
+
         # Halve the region at the candidates' median along their first principal component.
         projected = sketch[region] @ np.linalg.eigh(np.cov(sketch[region[: count : 1 + count // BLOCK]].T))[1][:, -1]
         low = projected < np.median(projected[:count])
@@ -262,15 +286,20 @@ def _greedy(kernel: Floats, covered: Floats, weights: Floats, scale: Floats) -> 
 
     np.fill_diagonal(kernel, 1)  # also for an example at the centre, which has no direction
     all_rows = np.arange(len(kernel))
+
     # ``bounds`` holds each candidate's last computed gain. Gains only fall, so it is an upper bound, and only the
     # highest stale ones need recomputing. ``fresh`` marks those that are exact; a chosen candidate has the bound -1.
     bounds = np.concatenate([gains(index) for index in np.array_split(all_rows, 1 + len(kernel) // REFRESHED)])
     fresh = np.ones(len(kernel), bool)
+
     for _ in all_rows:
         while not fresh[best := int(bounds.argmax())]:
             stale = np.argsort(np.where(fresh, 1, -bounds), kind="stable")[:REFRESHED]
             stale = stale[~fresh[stale]]
-            bounds[stale], fresh[stale] = gains(stale), True
+            bounds[stale] = gains(stale)
+            fresh[stale] = True
+
         yield float(bounds[best]), best
-        covered, bounds[best] = np.maximum(covered, kernel[best]), -1
+        covered = np.maximum(covered, kernel[best])
+        bounds[best] = -1
         fresh[:] = bounds <= 0

@@ -12,8 +12,6 @@ from ..errors import log
 from .arrays import Floats, array
 from .columns import aligned, column_names, without_empty_columns
 
-__all__ = ["Targets", "read_targets"]
-
 
 @dataclass(frozen=True)
 class Targets:
@@ -33,19 +31,25 @@ def read_targets(targets: Any, rows: int, real_targets: Any, real_rows: int) -> 
         return None
     if targets is None or real_targets is None:
         raise ValueError("targets and real_targets go together: give an unlabelled real example a row of NaN")
+
     real_targets = aligned("real_targets", real_targets, column_names(targets))
     targets, real_targets, _ = without_empty_columns(targets, real_targets)
-    made, real = _matrix("targets", targets, rows), _matrix("real_targets", real_targets, real_rows)
+    made = _matrix("targets", targets, rows)
+    real = _matrix("real_targets", real_targets, real_rows)
+
     if made.shape[1] != real.shape[1]:
         raise ValueError(
             f"targets have {made.shape[1]} columns and real_targets {real.shape[1]}: describe both in the same way, "
             "with the same classes or keypoints"
         )
+
     shared = ~np.isnan(made).all(axis=0) & ~np.isnan(real).all(axis=0)
     if not shared.any():
         log.warning("no column has values in both targets and real_targets, so only the embeddings are matched")
+
     made_empty = np.asarray(np.isnan(made).all(axis=1))
-    made, real = made[:, shared], real[:, shared]
+    made = made[:, shared]
+    real = real[:, shared]
     return Targets(*_impute_means(made), *_impute_means(real), made_empty)
 
 
@@ -57,17 +61,20 @@ def _matrix(name: str, value: Any, rows: int) -> Floats:
             f"{name} must be numbers in rows of equal width, with a row of NaN for an unlabelled example: for boxes, "
             "keypoints and masks, pass the targets of hone.match_boxes, hone.match_keypoints or hone.match_masks"
         ) from None
+
     if not targets.size or targets.shape[:1] != (rows,):
         raise ValueError(
             f"{name} has the shape {targets.shape}: pass a row for each of the {rows} embeddings, "
             "and a row of NaN for an unlabelled example"
         )
+
     targets = targets.reshape(rows, -1)
     if (infinite := np.isinf(targets).any(axis=1)).any():
         raise ValueError(
             f"row {infinite.argmax()} of {name} has infinity: use finite numbers, such as log(1 + count) for an image "
             "without objects"
         )
+
     return targets
 
 

@@ -11,10 +11,8 @@ from .arrays import Floats, Indices, by_class, percentiles
 from .examples import Examples, guess_classes
 from .matching import Kernel
 
-__all__ = ["weigh"]
-
-
-BLOCK, PER_CLASS = 3000, 30  # samples that are weighted together: at least this many, in all and for each class
+BLOCK = 3000
+PER_CLASS = 30  # samples that are weighted together: at least this many, in all and for each class
 REAL = 3000  # the most real examples that a block uses
 MATCHING = 8, 1.0  # the most steps, and the range of the log weights' change in one step
 INFLUENCE = 12, 1.4
@@ -30,21 +28,27 @@ def weigh(made: Examples, real: Examples, count: int) -> Floats:
     """See :func:`hone.sample_weights`. ``count`` is the number of classes."""
     if real.rows < 2:
         raise ValueError("the stopping rule needs at least 2 real examples")
+
     labelled = real.labels >= 0
     guess_classes(made, real, count)
-    random, weights = np.random.default_rng(0), np.ones(made.rows)
+    random = np.random.default_rng(0)
+    weights = np.ones(made.rows)
+
     # Weight each random block of samples on its own: by matching, and then by influence if real labels are known.
     # ``synth`` and ``actual`` are pairs of embeddings and labels.
     for block in np.array_split(random.permutation(made.rows), max(1, made.rows // max(BLOCK, PER_CLASS * count))):
         rows = random.permutation(real.rows)
         rows = rows[np.argsort(~labelled[rows], kind="stable")[:REAL]]  # the labelled ones first
-        synth, actual = (made.embeddings(block), made.labels[block]), (real.embeddings(rows), real.labels[rows])
+        synth = (made.embeddings(block), made.labels[block])
+        actual = (real.embeddings(rows), real.labels[rows])
         groups = [group for group in by_class(synth[1], count) if len(group)]
         fitted = _fit(_matching(*synth, *actual, count), weights[block], groups, actual[1], MATCHING)
-        if (known := int(labelled[rows].sum())) >= 2:
+        known = int(labelled[rows].sum())
+        if known >= 2:
             influence = _influence(*synth, actual[0][:known], actual[1][:known], count)
             fitted = _fit(influence, fitted, groups, actual[1][:known], INFLUENCE)
         weights[block] = fitted
+
     if np.allclose(weights, 1):
         log.warning("no weights bring the samples closer to held-out real examples, so all weights are 1")
     return weights
@@ -85,7 +89,8 @@ def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Ind
     ]
 
     def evaluate(weights: Floats, fitted: Indices, held_out: Indices) -> tuple[Floats, float]:
-        values, loss = np.zeros(len(synthetic)), 0.0
+        values = np.zeros(len(synthetic))
+        loss = 0.0
         for sample_rows, real_rows, kernel in classes:
             w = weights[sample_rows] / len(sample_rows)
             to_samples = kernel[:, : len(sample_rows)] @ w
@@ -95,6 +100,7 @@ def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Ind
             # (to_samples - w) / (1 - w) is a sample's mean kernel to the other samples, without itself.
             values[sample_rows] = to_fitted - (to_samples - w) / (1 - w)
             loss += len(real_rows) * float(w @ (to_samples - 2 * to_held_out))
+
         return values, loss
 
     return evaluate
@@ -103,7 +109,8 @@ def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Ind
 def _influence(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
     """The loss is the log loss of a weighted ridge regression, and a sample's value its influence on that loss."""
     # Approximate a Gaussian kernel with random Fourier features, and regress the one-hot labels on them.
-    random, centre = np.random.default_rng(0), synthetic.mean(axis=0)
+    random = np.random.default_rng(0)
+    centre = synthetic.mean(axis=0)
     bandwidth = max(float(np.sqrt(synthetic.var(axis=0).sum())), 1e-30)
     frequencies = random.standard_normal((synthetic.shape[1], FEATURES), np.float32) / bandwidth
     phases = 2 * np.pi * random.random(FEATURES, np.float32)

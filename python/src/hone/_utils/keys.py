@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import NoReturn, TypeVar
 
-__all__ = ["Known"]
-
 V = TypeVar("V")
 
 

@@ -10,8 +10,6 @@ from typing import Generic, TypeVar
 
 from ..errors import HoneError
 
-__all__ = ["ahead"]
-
 T = TypeVar("T")
 
 
@@ -31,7 +29,10 @@ def ahead(source: Generator[T, None, None], *, items: int, size: Callable[[T], i
 
 class _Reader(Generic[T]):
     def __init__(self, source: Generator[T, None, None], items: int, size: Callable[[T], int], max_bytes: int) -> None:
-        self._source, self._max_items, self._size_of, self._max_bytes = source, items, size, max_bytes
+        self._source = source
+        self._max_items = items
+        self._size_of = size
+        self._max_bytes = max_bytes
         self._pid = os.getpid()
         self._changed = threading.Condition()
         self._buffer: deque[tuple[T, int] | BaseException | None] = deque()  # an item and its size; None marks the end
@@ -57,12 +58,14 @@ class _Reader(Generic[T]):
     def take(self) -> tuple[T, int] | None:
         if os.getpid() != self._pid:  # after a fork there is no reader thread
             raise HoneError("this iteration was started in another process: start a new iteration in this one")
+
         with self._changed:
             self._changed.wait_for(lambda: self._buffer)
             item = self._buffer.popleft()
             if isinstance(item, tuple):
                 self._bytes -= item[1]
             self._changed.notify_all()
+
         if isinstance(item, BaseException):
             raise item
         return item

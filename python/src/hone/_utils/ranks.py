@@ -9,8 +9,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-__all__ = ["Ranks", "group", "here", "process"]
-
 # The environment variables in which launchers pass the rank and the world size.
 LAUNCHERS = (
     ("RANK", "WORLD_SIZE"),  # torchrun, accelerate, deepspeed
@@ -57,8 +55,10 @@ def here(environment: Mapping[str, str] | None = None) -> Ranks:
     if environment is None:
         environment = os.environ
         # If Lightning or torch.multiprocessing started the processes, only torch.distributed knows the rank.
-        if torch_rank := group():
+        torch_rank = group()
+        if torch_rank:
             return Ranks(*torch_rank, _job(environment, torch_rank[1]), _started())
+
     candidates = [(environment.get(number, ""), environment.get(of, "")) for number, of in LAUNCHERS]
     for rank, ranks in [*candidates, (environment.get("SLURM_PROCID", ""), _step_tasks(environment))]:
         if rank.isdecimal() and ranks.isdecimal() and int(rank) < int(ranks):
@@ -89,11 +89,13 @@ def _started() -> float | None:
     """When this process started, in Unix time; None on other systems than Linux."""
     if sys.platform != "linux":
         return None
+
     try:
         ticks = int(Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()[19])  # starttime in proc(5)
         age = time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
     except (OSError, IndexError, ValueError):
         return None
+
     return time.time() - age if 0 <= age < time.time() else None
 
 
@@ -104,6 +106,7 @@ def process(rank: int | None, ranks: int | None) -> Ranks:
         return detected
     if ranks is None:
         ranks = detected.of
+
     number = (detected.number if detected.of == ranks else 0) if rank is None else rank
     if not 0 <= number < ranks:
         raise ValueError(f"there is no rank {number} of {ranks}: ranks are numbered from 0")

@@ -13,8 +13,6 @@ from typing import Any
 
 from ..errors import HoneError
 
-__all__ = ["Spool"]
-
 SMALL = 4096  # rows that stay in memory, so that a job may keep any number of small versions open
 
 
@@ -26,7 +24,9 @@ class Spool:
     """
 
     def __init__(self, data: bytes | bytearray = b"", inherited: Any = None) -> None:
-        self._memory, self._file, self._lock = bytearray(data), -1, threading.RLock()
+        self._memory = bytearray(data)
+        self._file = -1
+        self._lock = threading.RLock()
         self._end = len(data)
         if inherited:
             self._adopt_file(inherited.detach())
@@ -60,6 +60,7 @@ class Spool:
                 self._memory += bytes(self._end - len(self._memory))
                 self._memory[at:end] = data
                 return end
+
             try:
                 while data:
                     data = data[os.pwrite(self._file, data, end - len(data)) :]
@@ -68,6 +69,7 @@ class Spool:
                     f"cannot write a temporary file in {tempfile.gettempdir()}: {error.strerror}; "
                     "free some space, or set TMPDIR to a larger disk"
                 ) from error
+
             return end
 
     def append(self, data: bytes) -> tuple[int, int]:

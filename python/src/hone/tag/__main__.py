@@ -21,6 +21,7 @@ def main() -> None:
         sys.exit(6 if isinstance(error, Unavailable) else {404: 3, 409: 4}.get(error.status, 1))
     except (KeyboardInterrupt, EOFError):
         sys.exit(130)
+
     json.dump(result, sys.stdout)
 
 

@@ -64,6 +64,7 @@ class Scorer:
         first = [image for _, image in _images(samples, _of_round(samples, 1)[:PROBE])]
         if not first:
             raise HoneError(f"{samples.name} has no readable image: the generator must write image.png or image.jpg")
+
         self._size = first[0].size
         self._encoder = encoder
         self._encoder._prefer_side(min(max(*self._size, MIN_SIDE), MAX_SIDE))
@@ -73,6 +74,7 @@ class Scorer:
         zoom = choose_zoom(encoder, [image for _, image in _images(real, steering[:PROBE])], first)
         if zoom > 1:
             print(f"The encoder compares the samples with crops of 1/{zoom} of the real images' size.", file=sys.stderr)
+
         photographs = (image for _, image in _images(real, steering))
         crops = _crops(photographs, self._size, zoom, each=min(zoom**2, MAX_REAL // len(steering)))
         self._real = _embed(encoder, crops, self._size)
@@ -82,6 +84,7 @@ class Scorer:
         recent: set[str] = set()
         for number in range(last_round - RECENT_ROUNDS + 1, last_round + 1):
             recent.update(_of_round(data, number)[:MAX_PER_ROUND])
+
         for batch in _batches(_images(data, recent - self._samples.keys())):
             images = dict(batch)
             self._samples.update(zip(images, _embed(self._encoder, images.values(), self._size)))

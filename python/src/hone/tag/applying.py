@@ -50,17 +50,21 @@ def apply(
     distinct = table.distinct
     answers = folder.answers()
     count = checked(distinct, answers)
+
     if count < LEAST:
         raise HoneError(
             f"{count} of these {len(distinct)} images are checked, but shares need {LEAST}, ideally 50: taggers can be "
             f"confidently wrong on real images. To label some by hand: hone tag check {shlex.quote(pictures)}"
         )
-    total, distinct = len(distinct), distinct if tags else distinct[: max(ENOUGH, count)]
+
+    total = len(distinct)
+    distinct = distinct if tags else distinct[: max(ENOUGH, count)]
     with Progress("pictures seen", len(distinct)) as progress:
         features = folder.seen(views(learnt.encoders), distinct, progress.at)
 
     judged: dict[str, Judged] = {}
-    reports, skipped = [], []
+    reports = []
+    skipped = []
     for name, factor in learnt.factors.items():
         labels = [answers[picture.digest].get(name) or UNCLEAR for picture in distinct[:count]]
         clear = count - labels.count(UNCLEAR)
@@ -70,10 +74,12 @@ def apply(
         estimate = judge(factor, features, np.arange(count), labels, np.random.default_rng(0))
         judged[name] = estimate
         reports.append(_factor_report(name, estimate, clear, len(distinct)))
+
     if tags:
         _write_tags(tags, table, distinct, judged, _excluded(learnt.factors))
     if observations:
         _write_counts(observations, judged, min(things or total, total))
+
     return {
         "pictures": total,
         "seen": len(distinct),
@@ -120,6 +126,7 @@ def _excluded(factors: Mapping[str, Factor]) -> dict[tuple[str, str], list[str]]
             for number, level in enumerate(parent.levels):
                 if other != name and absent[parent.truth == number].all():
                     found.setdefault((other, level), []).append(name)
+
     return found
 
 

@@ -26,11 +26,14 @@ def threshold(surety: Array, checked: Array, right: Array) -> float:
     for tenths in range(2, 11):
         cutoff = float(np.quantile(surety, 1 - tenths / 10))
         accepted = checked >= cutoff
-        count, wrong = int(accepted.sum()), int((accepted & (right == 0)).sum())
+        count = int(accepted.sum())
+        wrong = int((accepted & (right == 0)).sum())
+
         # The one-sided 90 % Clopper-Pearson upper bound of the error rate.
         bound = beta.ppf(0.9, wrong + 1, count - wrong) if count > wrong else 1.0
         if bound <= MOST_WRONG:
             best = cutoff
         elif count >= ENOUGH:
             break
+
     return best

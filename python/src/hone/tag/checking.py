@@ -37,6 +37,7 @@ def check(
     chosen = find(pictures, column).distinct[:count]
     if len(chosen) < LEAST:
         raise HoneError(f"{pictures} has {len(chosen)} distinct images, but shares need {LEAST} checked images")
+
     for _ in read(chosen):  # report an unreadable image now, not after fifty answers
         pass
     questions = Questions(folder, learnt, chosen)

@@ -47,14 +47,16 @@ class Classifier:
 
 def fit(seen: Array, levels: Levels, count: int, penalty: float, counts: Array | None = None) -> Classifier:
     """Fits a regularized logistic regression; ``counts`` are sample weights."""
-    mean, spread = seen.mean(axis=0), seen.std(axis=0)
+    mean = seen.mean(axis=0)
+    spread = seen.std(axis=0)
     spread = np.where(spread > 1e-9, spread, 1.0)
     seen, width = (seen - mean) / spread, seen.shape[1]
     counts = np.ones(len(levels)) if counts is None else counts
     sample_weights = counts / counts.sum()
 
     def loss(theta: Array) -> tuple[float, Array]:
-        weights, bias = theta[: width * count].reshape(width, count), theta[width * count :]
+        weights = theta[: width * count].reshape(width, count)
+        bias = theta[width * count :]
         logs = log_softmax(seen @ weights + bias, axis=1)
         delta = np.exp(logs)
         delta[np.arange(len(levels)), levels] -= 1
@@ -82,7 +84,8 @@ def _loss(model: Classifier, features: Array, levels: Levels) -> float:
 
 def _calibrate(model: Classifier, features: Array, levels: Levels) -> Classifier:
     """The classifier with a temperature and a bias per level fitted to held-out samples."""
-    scores, rows = model._logits(features), np.arange(len(levels))
+    scores = model._logits(features)
+    rows = np.arange(len(levels))
 
     def loss(theta: Array) -> tuple[float, Array]:
         logs = log_softmax(scores * np.exp(theta[0]) + theta[1:], axis=1)

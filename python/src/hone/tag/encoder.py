@@ -31,6 +31,7 @@ class Encoder:
             import transformers
         except ImportError as error:
             raise HoneError(f"the encoder {name} needs {error.name}, which is not installed: {INSTALL}") from None
+
         transformers.logging.set_verbosity_error()
         transformers.logging.disable_progress_bar()
         try:
@@ -38,14 +39,18 @@ class Encoder:
             model, loaded = transformers.AutoModel.from_pretrained(name, output_loading_info=True)
         except (OSError, ValueError, ImportError) as error:
             raise HoneError(f"the encoder {name} cannot be loaded: {_first_line(error)}") from None
+
         # CLIP and SigLIP also have a text model, which would need an input.
         self._model: Any = getattr(model, "vision_model", model).float().eval()
+
         # Weights that the checkpoint lacks are random, and differ between `learn` and `apply`.
         used = {id(weights) for weights in self._model.parameters()}
         missing = [key for key, p in model.named_parameters() if key in loaded["missing_keys"] and id(p) in used]
         self._pooled = not any("pooler" in key for key in missing)
-        if needed := [key for key in missing if "pooler" not in key and "mask_token" not in key]:
+        needed = [key for key in missing if "pooler" not in key and "mask_token" not in key]
+        if needed:
             raise HoneError(f"the encoder {name} cannot be used: its checkpoint has no weights for {needed[0]}")
+
         self._torch: Any = torch
         self._device = "cuda" if torch.cuda.is_available() else "cpu"
         self._model.to(self._device)
@@ -61,13 +66,16 @@ class Encoder:
         for size in ((side, side), self._native_size):
             self._size = size
             try:
-                first, second = self.look([image]), self.look([image])
+                first = self.look([image])
+                second = self.look([image])
             except Exception as error:  # each architecture raises another type
                 problem = f"{type(error).__name__}: {_first_line(error)}"
                 continue
+
             if np.abs(first - second).max() <= 1e-3 * np.abs(first).max():
                 return
             problem = "its output for one image differs from call to call"
+
         raise HoneError(f"the encoder {self.name} cannot be used: {problem}")
 
     def look(self, pictures: Sequence[Image.Image]) -> Array:

@@ -61,6 +61,7 @@ class Folder:
             arrays[f"{name}/truth"] = factor.truth
             for view, tagger in factor.taggers.items():
                 arrays |= {f"{name}/{view}/{part}": value for part, value in vars(tagger).items()}
+
         for view, values in next(iter(learnt.factors.values())).samples.items():
             arrays[f"samples/{view}"] = values.astype(np.float32)
         meta = {
@@ -86,16 +87,19 @@ class Folder:
             raise HoneError(f"{self.place} is not a tagger: hone tag learn creates one", status=404) from None
         except (ValueError, KeyError, OSError) as error:
             raise HoneError(f"{self.place} is an incomplete tagger: {error}; learn again") from None
+
         samples = {
             name.removeprefix("samples/"): kept[name].astype(np.float64) for name in kept if name.startswith("samples/")
         }
         factors = {}
+
         for name, levels in meta["factors"].items():
             taggers = {
                 view: Classifier(*(kept[f"{name}/{view}/{part}"] for part in ("mean", "spread", "weights", "bias")))
                 for view in samples
             }
             factors[name] = Factor(levels, kept[f"{name}/truth"], samples, taggers)
+
         return Learnt(meta["dataset"], meta["space"], meta["encoders"], factors)
 
     def answers(self) -> Answers:
@@ -105,6 +109,7 @@ class Folder:
             lines = (self.place / "checks.ndjson").read_bytes().splitlines()
         except FileNotFoundError:
             return labels
+
         for number, line in enumerate(lines, 1):
             try:
                 row = json.loads(line)
@@ -114,6 +119,7 @@ class Folder:
                     raise HoneError(
                         f"{self.place / 'checks.ndjson'}, line {number} is not a valid answer: fix or delete it"
                     ) from None
+
         return labels
 
     def say(self, picture: Picture, levels: Mapping[str, str]) -> None:
@@ -149,6 +155,7 @@ class Folder:
         if file.exists():
             with np.load(file) as saved:
                 cache = dict(zip(saved["digests"].tolist(), saved["rows"]))
+
         new = [picture for picture in pictures if picture.digest not in cache]
         peak = brightest(picture.path.read_bytes() for picture in pictures) if new else 0
         saved_at = time.monotonic()
@@ -157,9 +164,11 @@ class Folder:
             progress(number)
             if number == len(new) or time.monotonic() - saved_at > KEEP:
                 file.parent.mkdir(exist_ok=True)
-                digests, rows = np.array(list(cache)), np.stack(list(cache.values()))
+                digests = np.array(list(cache))
+                rows = np.stack(list(cache.values()))
                 _replace(file, lambda to, digests=digests, rows=rows: np.savez(to, digests=digests, rows=rows))  # type: ignore[misc]
                 saved_at = time.monotonic()
+
         return np.stack([cache[picture.digest] for picture in pictures]).astype(np.float64)
 
 

@@ -23,7 +23,8 @@ LEAST = 20
 FEW = 0.8
 """If a smaller fraction of the images is tagged, the tagger is retrained with the checked ones."""
 # In retraining, a checked image counts as WEIGHT samples, and is itself predicted by FOLDS-fold cross-validation.
-WEIGHT, FOLDS = 10.0, 4
+WEIGHT = 10.0
+FOLDS = 4
 BETTER = 3
 """Shares use the retrained tagger only if it gets more than this many additional images right; fewer may be chance."""
 DOUBTFUL = 0.25
@@ -76,13 +77,16 @@ def judge(
     levels = [*factor.levels, *(other for other in (NONE, UNCLEAR) if other in answers)]
     truth = np.array([levels.index(answer) for answer in answers])
     clear = np.array([answer != UNCLEAR for answer in answers])
-    clear_rows, clear_labels = checked[clear], truth[clear]
+    clear_rows = checked[clear]
+    clear_labels = truth[clear]
     by_view = {view: tagger.chances(seen[view]) for view, tagger in factor.taggers.items()}
     view = _best_view(by_view, clear_rows, clear_labels)
     probs = by_view[view]
     right = int((probs.argmax(axis=1)[clear_rows] == clear_labels).sum())
+
     # The images are stratified by predicted level, and their probabilities adjusted for label shift.
-    strata, adjusted = probs.argmax(axis=1), moved(probs, factor.trained)
+    strata = probs.argmax(axis=1)
+    adjusted = moved(probs, factor.trained)
 
     # If few images can be tagged, try a tagger that is retrained with the checked images. It replaces the first one for
     # the tags if it tags more, and for the shares if it is clearly more accurate.
@@ -91,9 +95,11 @@ def judge(
         retrained = _retrain_with_checked(factor, view, seen[view], clear_rows, clear_labels)
         confident_after, tags_after = _confident_tags(retrained, clear_rows, clear_labels)
         if confident_after.mean() > confident.mean():
-            confident, tags = confident_after, tags_after
+            confident = confident_after
+            tags = tags_after
         if (retrained.argmax(axis=1)[clear_rows] == clear_labels).sum() > right + BETTER:
-            strata, adjusted = retrained.argmax(axis=1), retrained
+            strata = retrained.argmax(axis=1)
+            adjusted = retrained
 
     # NONE and UNCLEAR get the probability 0. A person's answer overrides the tag of a checked image.
     padded = np.zeros((len(probs), len(levels)))
@@ -119,7 +125,8 @@ def _best_view(by_view: Mapping[str, Array], checked: Levels, truth: Levels) -> 
 
 def _confident_tags(probs: Array, checked: Levels, truth: Levels) -> tuple[Array, Levels]:
     """A mask of the images that are confident enough to tag, and the predicted levels."""
-    confidence, tags = probs.max(axis=1), probs.argmax(axis=1)
+    confidence = probs.max(axis=1)
+    tags = probs.argmax(axis=1)
     cutoff = threshold(confidence, confidence[checked], tags[checked] == truth)
     return (confidence >= cutoff).astype(np.float64), tags
 
@@ -127,7 +134,8 @@ def _confident_tags(probs: Array, checked: Levels, truth: Levels) -> tuple[Array
 def _retrain_with_checked(factor: Factor, view: str, features: Array, checked: Levels, truth: Levels) -> Array:
     """Probabilities after retraining with the checked images, whose own predictions are cross-validated."""
     known = truth < len(factor.levels)
-    checked, truth = checked[known], truth[known]
+    checked = checked[known]
+    truth = truth[known]
     usable = factor.truth >= 0
     samples = factor.samples[view][usable]
 

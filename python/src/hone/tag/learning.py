@@ -27,7 +27,8 @@ ABSENT = "(absent)"
 """The level of a factor that a sample does not have, such as handedness in an image without a hand."""
 LEAST_OF_LEVEL = 10
 """The minimum number of samples for learning a level."""
-EXAMPLES, EXAMPLE_SIZE = 4, 96
+EXAMPLES = 4
+EXAMPLE_SIZE = 96
 
 
 def learn(
@@ -53,11 +54,13 @@ def learn(
     peak = brightest(picture_of(sample.members, member)[1] for sample in data)
     pictures: list[Image.Image] = []
     sample_levels: list[dict[str, str]] = []
+
     with Progress("samples read", len(data)) as progress:
         for sample in data:
             pictures.append(decoded(picture_of(sample.members, member)[1], sample.key, peak=peak))
             sample_levels.append(_levels(sample))
             progress.at(len(pictures))
+
     about = Learnt(f"{data.name}@{data.version}", space, list(encoders), {})
     return learn_from(pictures, sample_levels, about, views_, Folder(tagger), wanted=factors)
 
@@ -73,12 +76,15 @@ def learn_from(
 ) -> dict[str, Any]:
     """Trains taggers on images whose factor levels are known."""
     known = dict.fromkeys(name for levels in shown for name in levels)
-    if unknown := [name for name in wanted if name not in known]:
+    unknown = [name for name in wanted if name not in known]
+    if unknown:
         raise HoneError(f"{about.dataset} has no factor {', '.join(unknown)}: it has {', '.join(known)}")
+
     samples = {}
     for view in views_:
         with Progress(f"samples seen by {view.name}", len(pictures)) as progress:
             samples[view.name] = np.stack(list(progress.each(features(view, pictures))))
+
     learnt: dict[str, Factor] = {}
     reports = []
     for name in wanted or known:
@@ -87,12 +93,14 @@ def learn_from(
         if len(levels) < 2:
             print(f"{name} is skipped: all samples have the same level", file=sys.stderr)
             continue
+
         truth = np.array([levels.index(level) if level in levels else -1 for level in labels])
         rows = truth >= 0
         taggers: dict[str, Classifier] = {}
         accuracy: dict[str, float] = {}
         for key, matrix in samples.items():
             taggers[key], accuracy[key] = train(matrix[rows], truth[rows], len(levels), np.random.default_rng(0))
+
         learnt[name] = Factor(levels, truth, samples, taggers)
         best = max(accuracy, key=lambda name: accuracy[name])
         reports.append({"factor": name, "levels": levels, "view": best, "right": round(accuracy[best], 4)})
@@ -100,6 +108,7 @@ def learn_from(
             example_rows = np.flatnonzero(truth == level)[:EXAMPLES]
             for number, index in enumerate(example_rows):
                 folder.keep_example(name, level, number, _thumbnail(pictures[index]))
+
     if not learnt:
         raise HoneError(f"{about.dataset} has no factor that varies: there is nothing to learn")
     folder.write(replace(about, factors=learnt))

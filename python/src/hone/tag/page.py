@@ -51,6 +51,7 @@ def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
             if self.headers.get_content_type() != "application/json":  # rejects cross-site form posts
                 self.send_error(HTTPStatus.UNSUPPORTED_MEDIA_TYPE)
                 return
+
             body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
             if self.path == "/answer":
                 questions.say(body["question"], body["levels"])

@@ -34,7 +34,8 @@ SIDE = 256
 """The longer side of a decoded image, in pixels: no view needs more."""
 DEPTHS = (255, 1023, 4095, 16383, 65535)
 """The maximum pixel values at 8, 10, 12, 14 and 16 bits."""
-PROBED, SHALLOW = 200, 8
+PROBED = 200
+SHALLOW = 8
 """The images from which a set's bit depth is inferred: at most, and while all have 8 bits."""
 COLUMNS = ("path", "file", "file_name", "image", "filename")
 """The recognised names of the column with image paths, as in ``hone import``."""
@@ -83,6 +84,7 @@ def find(place: str, column: str = "") -> Table:
         table = _table(root, column)
     else:
         raise HoneError(f"{place}: there is no such folder or table", status=404)
+
     if not table.pictures:
         raise HoneError(f"{place} has no images: expected files ending in {', '.join(sorted(KINDS))}")
     return table
@@ -96,6 +98,7 @@ def _table(path: Path, column: str) -> Table:
             rows = [{name: row[name] or "" for name in columns} for row in reader]
     except (UnicodeDecodeError, csv.Error) as error:
         raise HoneError(f"{path} is neither a folder of images nor a CSV table: {error}") from None
+
     path_column = column or next((name for name in COLUMNS if name in columns), "")
     if path_column not in columns:
         raise HoneError(
@@ -139,6 +142,7 @@ def brightest(contents: Iterable[bytes]) -> float:
             peak = peak if values is None else max(peak, values.max())
         if count == SHALLOW and not peak:
             break
+
     return peak
 
 
@@ -166,9 +170,12 @@ def _to_8_bit(values: Any, peak: float) -> Image.Image:
     """Scales a deep image, which Pillow would clip, to 8 bits. Brightness is preserved, since it may be a factor."""
     maximum = values.max()
     if values.min() >= 0 and 1 < maximum <= DEPTHS[-1]:
-        black, white = 0.0, next((depth for depth in DEPTHS if max(maximum, peak) <= depth), DEPTHS[-1])
+        black = 0.0
+        white = next((depth for depth in DEPTHS if max(maximum, peak) <= depth), DEPTHS[-1])
     else:  # not camera intensities, but for example depths or temperatures
-        black, white = values.min(), maximum
+        black = values.min()
+        white = maximum
+
     return Image.fromarray(((values - black) * (255 / max(1e-9, white - black))).astype(np.uint8))
 
 

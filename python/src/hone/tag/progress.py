@@ -11,7 +11,8 @@ from typing import TypeVar
 __all__ = ["Progress"]
 
 T = TypeVar("T")
-LATE, EVERY = 1.0, 0.2
+LATE = 1.0
+EVERY = 0.2
 """The seconds before progress is first shown, and between updates."""
 
 
@@ -19,7 +20,8 @@ class Progress:
     """Shows ``600 of 2000 samples read`` while active, if standard error is a terminal."""
 
     def __init__(self, what: str, total: int) -> None:
-        self._label, self._total = what, total
+        self._label = what
+        self._total = total
         self._started = self._last_update = time.monotonic()
         self._shown = False
 
@@ -27,7 +29,8 @@ class Progress:
         """Reports that ``number`` items are done."""
         now = time.monotonic()
         if sys.stderr.isatty() and now - self._started > LATE and now - self._last_update > EVERY:
-            self._last_update, self._shown = now, True
+            self._last_update = now
+            self._shown = True
             print(f"\r{number} of {self._total} {self._label}", end="", file=sys.stderr, flush=True)
 
     def each(self, things: Iterable[T]) -> Iterator[T]:

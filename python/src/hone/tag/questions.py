@@ -32,7 +32,8 @@ class Questions:
     """The state of a labelling session, shared by the web page and the terminal."""
 
     def __init__(self, folder: Folder, learnt: Learnt, pictures: Sequence[Picture]) -> None:
-        self.folder, self.learnt = folder, learnt
+        self.folder = folder
+        self.learnt = learnt
         self.asked = [Question(picture, tuple(learnt.factors)) for picture in pictures]
         saved = folder.answers()
         self.answers = [self._answers_to(question, saved.get(question.picture.digest, {})) for question in self.asked]
@@ -75,6 +76,7 @@ class Questions:
             rows = {view: numbers[answered] for view, numbers in features.items()}
             for i in doubted(factor, rows, [first[j][1][name] for j in answered], int(np.ceil(AGAIN * len(answered)))):
                 suspect.setdefault(answered[i], []).append(name)
+
         self.asked += [Question(first[i][0], tuple(names), again=True) for i, names in sorted(suspect.items())]
         self.answers += [{} for _ in suspect]
         return len(suspect)

@@ -48,9 +48,11 @@ def moved(chances: Array, trained: Array, rounds: int = 200) -> Array:
     for _ in range(rounds):
         adjusted = chances * (shares / np.maximum(trained, 1e-9))
         adjusted /= np.maximum(adjusted.sum(axis=1, keepdims=True), 1e-300)
-        previous, shares = shares, adjusted.mean(axis=0)
+        previous = shares
+        shares = adjusted.mean(axis=0)
         if np.abs(shares - previous).max() < 1e-6:
             break
+
     return adjusted
 
 
@@ -61,7 +63,10 @@ def by_strata(strata: Levels, weighed: Array, checked: Levels, levels: Levels, r
     """
     count = weighed.shape[1]
     # Each stratum's level shares have a Dirichlet posterior: a weak prior plus its checked images.
-    sizes, means, stratum_draws = [], [], []
+    sizes = []
+    means = []
+    stratum_draws = []
+
     for stratum in np.unique(strata):
         members = strata == stratum
         counts = np.bincount(levels[members[checked]], minlength=count)
@@ -69,6 +74,7 @@ def by_strata(strata: Levels, weighed: Array, checked: Levels, levels: Levels, r
         sizes.append(members.sum())
         means.append(posterior / posterior.sum())
         stratum_draws.append(random.dirichlet(HEED * posterior, DRAWS))
+
     # The strata's sizes are uncertain too. Each draw weights the strata's shares by a draw of their sizes.
     stratum_weights = random.dirichlet(sizes, DRAWS)
     draws = np.einsum("ds,sdl->dl", stratum_weights, np.stack(stratum_draws))

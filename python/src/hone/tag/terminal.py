@@ -21,7 +21,8 @@ COLUMNS = 64
 
 def ask(questions: Questions) -> None:
     """Asks all unanswered questions. After Ctrl-C or Ctrl-D, the next session resumes there."""
-    number, rechecked = 0, False
+    number = 0
+    rechecked = False
     while True:
         while number < len(questions.asked):
             if not questions.done(number):
@@ -39,9 +40,11 @@ def _ask(questions: Questions, number: int) -> None:
     tell(f"\n{title}: {question.picture.path}\n")
     for line in drawn(question.picture.path, min(COLUMNS, width)):
         tell(line)
+
     for factor in question.factors:
         if factor in questions.answers[number]:
             continue
+
         choices = questions.choices(factor)
         tell("  ".join([f"{index} {choice}" for index, choice in enumerate(choices, 1)] + ["? cannot tell"]))
         while True:
@@ -50,6 +53,7 @@ def _ask(questions: Questions, number: int) -> None:
             if reply and (level == "?" or level in choices):
                 break
             tell(f"a number from 1 to {len(choices)}, the level itself, or ?")
+
         questions.say(number, {factor: "" if level == "?" else level})
 
 

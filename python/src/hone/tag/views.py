@@ -58,6 +58,7 @@ class Statistics:
         height, width = gray.shape
         middle = gray[height // 4 : height - height // 4, width // 4 : width - width // 4]
         border = np.concatenate([gray[0], gray[-1], gray[:, 0], gray[:, -1]])
+
         # Mean differences at distances of 1, 2, 4 and 8 pixels: blur reduces those at short distances.
         differences = [
             np.abs(gray[step:] - gray[:-step]).mean() + np.abs(gray[:, step:] - gray[:, :-step]).mean()
